@@ -14,6 +14,7 @@ export const BUILT_IN_MODULES: readonly BuiltInModule[] = [
   { name: 'ReJSON', version: 20600, group: 'json' },
   { name: 'bf', version: 10001, group: 'bloom' },
   { name: 'vectorset', version: 1, group: 'vector-sets' },
+  { name: 'search', version: 21000, group: 'search' },
 ];
 
 export function builtInModule(name: string): BuiltInModule | undefined {

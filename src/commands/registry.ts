@@ -23,6 +23,7 @@ import { listCommands } from './list.js';
 import { pathHashCommands } from './path-hash.js';
 import { pubsubCommands } from './pubsub.js';
 import { scriptingCommands } from './scripting.js';
+import { searchCommands } from './search.js';
 import { serverCommands } from './server.js';
 import { serverAclCommands } from './server-acl.js';
 import { serverCommandCommands } from './server-command.js';
@@ -53,6 +54,7 @@ import { vectorSetCommands } from './vector-set.js';
 export const ALL_GROUPS: readonly CommandGroupSpec[] = [
   bitmapCommands,
   bloomCommands,
+  searchCommands,
   clusterCommands,
   connectionCommands,
   connectionClientCommands,

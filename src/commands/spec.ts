@@ -74,6 +74,7 @@ export const ACL_CATEGORY_NAMES = [
   'json',
   'bloom',
   'pathhash',
+  'search',
 ] as const;
 
 export type AclCategory = (typeof ACL_CATEGORY_NAMES)[number];
@@ -122,6 +123,7 @@ export type CommandGroup =
   | 'json'
   | 'bloom'
   | 'vector-sets'
+  | 'search'
   | 'pathhash';
 
 export type BeginSearch =

@@ -2,7 +2,14 @@
 import type { Opaque, Uint64 } from './types.js';
 
 /** @cpp RdbRecord::Kind */
-export type RecordKind = 'key' | 'library' | 'script' | 'stream-db' | 'unsupported-key' | 'unsupported-data';
+export type RecordKind =
+  | 'key'
+  | 'library'
+  | 'script'
+  | 'stream-db'
+  | 'unsupported-key'
+  | 'unsupported-data'
+  | 'notice';
 
 /** RdbRecord in native/core/persist/rdb_check.h. */
 export interface DataRecord {

@@ -23,6 +23,8 @@ export interface InfoBinding {
   /** `labels[i]` is the name under which `percentiles[i]` is shown. */
   latencies(percentiles: readonly Double[], labels: readonly string[]): string;
   hotKeys(): string;
+  search(): string;
+  hasSearchIndexes(): boolean;
   keyspace(): string;
   debug(): string;
 }

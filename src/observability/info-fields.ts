@@ -24,6 +24,8 @@ export interface InfoSection {
   readonly title: string;
   /** Shown only when it is asked for by name. */
   readonly hidden?: boolean;
+  /** While this is false, the section is shown only when it is asked for by name. */
+  readonly inUse?: (server: ObservedServer) => boolean;
   /** Lines of `name:value`, each with its CRLF. */
   readonly fields: (server: ObservedServer, stats: NativeStats) => string;
 }
@@ -46,6 +48,12 @@ export const infoSections: readonly InfoSection[] = [
   { names: ['cluster_info'], title: 'Cluster Info', fields: clusterInfoFields },
   { names: ['scriptingengines'], title: 'Scripting Engines', fields: scriptingFields },
   { names: ['hotkeys'], title: 'Hotkeys', fields: ({ native }) => native.info.hotKeys() },
+  {
+    names: ['search'],
+    title: 'Search',
+    inUse: ({ native }) => native.info.hasSearchIndexes(),
+    fields: ({ native }) => native.info.search(),
+  },
   { names: ['keyspace'], title: 'Keyspace', fields: ({ native }) => native.info.keyspace() },
   { names: ['debug'], title: 'Debug', hidden: true, fields: ({ native }) => native.info.debug() },
 ];

@@ -14,6 +14,7 @@ const DEFAULT_SECTIONS: ReadonlySet<string> = new Set([
   'module_list',
   'errorstats',
   'cluster',
+  'search',
   'keyspace',
 ]);
 
@@ -23,8 +24,12 @@ const defaultSections = selectSections(['default']);
 export function infoText(server: ObservedServer, asked: readonly string[]): string {
   const stats = server.native.stats.counters();
   let text = '';
-  for (const { title, fields } of asked.length === 0 ? defaultSections : selectSections(asked))
+  for (const { names, title, inUse, fields } of asked.length === 0
+    ? defaultSections
+    : selectSections(asked)) {
+    if (inUse?.(server) === false && !asked.some((word) => names.includes(asciiLower(word)))) continue;
     text += `${text === '' ? '# ' : '\r\n# '}${title}\r\n${fields(server, stats)}`;
+  }
   return text;
 }
 

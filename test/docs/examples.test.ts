@@ -29,7 +29,17 @@ function createProject() {
 }
 
 test.each(
-  examples(['README.md', 'docs/embedding.md', 'docs/json.md', 'docs/bloom.md', 'docs/vector-sets.md'], 'js'),
+  examples(
+    [
+      'README.md',
+      'docs/embedding.md',
+      'docs/json.md',
+      'docs/bloom.md',
+      'docs/vector-sets.md',
+      'docs/search.md',
+    ],
+    'js',
+  ),
 )('%s: program %i runs and exits', async (_page, _n, text) => {
   const cwd = createProject();
   writeFileSync(join(cwd, 'example.mjs'), text);

@@ -1316,6 +1316,7 @@ Napi::Value to_js(Napi::Env env, const RdbRecord::Kind& value) {
     case RdbRecord::Kind::kStreamDb: return latin1(env, "stream-db");
     case RdbRecord::Kind::kUnsupportedKey: return latin1(env, "unsupported-key");
     case RdbRecord::Kind::kUnsupportedData: return latin1(env, "unsupported-data");
+    case RdbRecord::Kind::kNotice: return latin1(env, "notice");
   }
   throw Napi::TypeError::New(env, "invalid RecordKind");
 }
@@ -1480,6 +1481,8 @@ constexpr Method<BindingContext> kInfoBinding[] = {
   {"errors", invoke_method<&InfoBinding::errors>},
   {"latencies", invoke_method<&InfoBinding::latencies>},
   {"hotKeys", invoke_method<&InfoBinding::hot_keys>},
+  {"search", invoke_method<&InfoBinding::search>},
+  {"hasSearchIndexes", invoke_method<&InfoBinding::has_search_indexes>},
   {"keyspace", invoke_method<&InfoBinding::keyspace>},
   {"debug", invoke_method<&InfoBinding::debug>},
 };

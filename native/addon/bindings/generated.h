@@ -213,6 +213,8 @@ struct InfoBinding : BindingContext {
   std::string errors();
   std::string latencies(const std::vector<double>& percentiles, const std::vector<std::string>& labels);
   std::string hot_keys();
+  std::string search();
+  bool has_search_indexes();
   std::string keyspace();
   std::string debug();
 };

@@ -6,6 +6,7 @@
 #include "base/info_text.h"
 #include "generated.h"
 #include "keyspace/lazyfree.h"
+#include "search/catalog.h"
 
 namespace kvasir::js {
 
@@ -266,6 +267,21 @@ std::string InfoBinding::hot_keys() {
   text.field("hotkeys_last_window_duration_ms", core.hot_keys.last_duration_us() / 1000);
   return text.take();
 }
+
+std::string InfoBinding::search() {
+  const search::Catalog::Totals totals = engine.search->totals();
+  InfoText text;
+  text.field("search_number_of_indexes", totals.indexes);
+  text.field("search_indexes_building", totals.indexing);
+  text.field("search_total_indexed_documents", totals.documents);
+  text.field("search_unlinked_vectors", totals.unlinked_vectors);
+  text.field("search_used_memory_indexes", totals.bytes);
+  text.field("search_indexing_failures", totals.failures);
+  text.field("search_open_cursors", totals.cursors);
+  return text.take();
+}
+
+bool InfoBinding::has_search_indexes() { return !engine.search->empty(); }
 
 std::string InfoBinding::keyspace() {
   InfoText text;

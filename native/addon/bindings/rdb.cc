@@ -11,6 +11,7 @@
 #include "keyspace/memory.h"
 #include "persist/aof_save.h"
 #include "persist/rdb_save.h"
+#include "search/saved_indexes.h"
 
 namespace kvasir::js {
 
@@ -69,6 +70,10 @@ RdbFileTarget::Options target_options(const Core& core, const SaveFileOptions& h
         RdbReplication{how.stream_db.value_or(0), *how.replication_id, how.replication_offset.value_or(0)};
   }
   if (how.without_functions.value_or(false)) to.header.libraries = {};
+  if (!how.without_data.value_or(false)) {
+    to.header.fields = search::definition_fields(*core.search);
+    to.trailer = search::graph_fields(*core.search);
+  }
   return to;
 }
 
@@ -103,8 +108,10 @@ std::optional<SaveFailure> RdbBinding::save_now(const std::string& path, const S
   RdbFileTarget::Options to = target_options(core, how);
   if (how.commands) {
     const int64_t annotation = engine.aof.timestamps ? wall_ms() / 1000 : 0;
-    target =
+    auto file =
         std::make_unique<AofFileTarget>(&writer, core.libraries, to.header.slots.imports, annotation, true);
+    file->preamble = search::definition_commands(*core.search);
+    target = std::move(file);
   } else {
     to.wait = true;
     target = std::make_unique<RdbFileTarget>(&core.keyspace, &writer, to);

@@ -15,6 +15,7 @@ HandlerMap all_handlers() {
   register_monitor_command(map);
   register_pubsub_commands(map);
   register_replication_commands(map);
+  register_search_commands(map);
   register_server_commands(map);
   register_slot_stats_command(map);
   register_sort_commands(map);

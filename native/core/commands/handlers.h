@@ -22,6 +22,7 @@ void register_transaction_commands(HandlerMap& map);
 void register_key_commands(HandlerMap& map);
 void register_connection_commands(HandlerMap& map);
 void register_client_commands(HandlerMap& map);
+void register_search_commands(HandlerMap& map);  // in search/
 void register_server_commands(HandlerMap& map);
 void register_slot_stats_command(HandlerMap& map);
 void register_sort_commands(HandlerMap& map);

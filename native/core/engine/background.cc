@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "engine/engine.h"
+#include "search/catalog.h"
 #include "state/events.h"
 
 namespace kvasir {
@@ -36,6 +37,7 @@ void Background::cron(int64_t hz) {
     }
   }
   snapshot_upkeep_.cron();
+  engine_.search->cron();
   core_.hot_keys.rotate_if_due(core_.mono_us);
   // Skipped during a load, which has presized the tables for keys that are not loaded yet.
   if (!core_.loading) dicts_.run(core_.settings.activerehashing, hz);
@@ -68,6 +70,8 @@ bool Background::between_turns() {
   const uint64_t clients_us = slices_ended_cpu_us_ == 0 ? 0 : thread_cpu_us() - slices_ended_cpu_us_;
   bool more = engine_.loading.run();
   if (run_long_command(clients_us)) more = true;
+  // Before the next long command starts, so that the queries that waited for the last one get their turn.
+  if (engine_.search->run()) more = true;
   if (engine_.saves.run()) more = true;
   // A failover waits for the replica to reach the primary's offset, so the slot sweeper must not advance that
   // offset by deleting keys.
@@ -103,7 +107,7 @@ bool Background::is_idle() const {
   return !flushed_ && engine_.loading.is_idle() && !engine_.saves.any() && !snapshot_upkeep_.unfinished() &&
          !engine_.sweeper.any() && !engine_.exports.any() && !engine_.eviction.running() &&
          !core_.waiting.any_ready() && !expire_cycle_.wants_time() && !engine_.defrag.is_due(core_.mono_us) &&
-         !engine_.wants_turn() && engine_.sliced.is_idle();
+         !engine_.wants_turn() && engine_.sliced.is_idle() && engine_.search->is_idle();
 }
 
 }  // namespace kvasir

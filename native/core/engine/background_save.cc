@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "engine/engine.h"
 #include "persist/aof_save.h"
+#include "search/saved_indexes.h"
 #include "state/events.h"
 
 namespace kvasir {
@@ -23,8 +24,10 @@ struct BackgroundSaves::Job {
         key_delay_us(options.key_delay_us),
         writer(std::make_unique<FileWriter>(fd, options.file)) {
     if (options.form == Form::kCommands) {
-      target = std::make_unique<AofFileTarget>(writer.get(), core->libraries,
-                                               options.rdb.header.slots.imports, annotation);
+      auto file = std::make_unique<AofFileTarget>(writer.get(), core->libraries,
+                                                  options.rdb.header.slots.imports, annotation);
+      file->preamble = search::definition_commands(*core->search);
+      target = std::move(file);
     } else {
       auto file = std::make_unique<RdbFileTarget>(&core->keyspace, writer.get(), options.rdb);
       rdb = file.get();
@@ -36,7 +39,7 @@ struct BackgroundSaves::Job {
   int64_t key_delay_us;
   std::unique_ptr<FileWriter> writer;
   std::unique_ptr<SnapshotTarget> target;
-  const RdbFileTarget* rdb = nullptr;  // `target`, if it writes an RDB file
+  RdbFileTarget* rdb = nullptr;        // `target`, if it writes an RDB file
   std::unique_ptr<SnapshotWalk> walk;  // null once the writer has all data
   bool exhausted = false;              // the walk has nothing more to deliver
   uint64_t due_us = 0;
@@ -128,6 +131,12 @@ bool BackgroundSaves::step(Job& job, uint64_t now_us, uint64_t until_us) {
   if (job.walk == nullptr) return false;
   if (job.walk->error() != 0) job.writer->fail("rdbSaveRio", job.walk->error());
   const bool failed = job.writer->error().operation != nullptr || job.walk->refused();
+  while (!failed && job.exhausted && job.rdb != nullptr && job.rdb->write_trailer_field()) {
+    if (job.writer->crowded()) return false;
+    if (mono_us() < until_us) continue;
+    job.due_us = now_us;
+    return true;
+  }
   if (failed || job.exhausted) {
     failed ? job.writer->finish() : job.target->end();
     job.walk.reset();

@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "base/reclaim.h"
+#include "search/catalog.h"
 
 namespace kvasir {
 
@@ -104,6 +105,8 @@ void Defragmenter::continue_pass(uint64_t until_us) {
 
 bool Defragmenter::step(uint64_t until_us) {
   if (pass_.stage == Stage::kScan) return scan.step(until_us);
+  if (pass_.stage == Stage::kIndexes)
+    return indexes_ != nullptr && indexes_->defrag(scan.relocator, until_us);
   return pass_.stage == Stage::kRelease ? mem_release_step() : mem_flush_step();
 }
 

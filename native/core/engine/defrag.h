@@ -9,6 +9,10 @@
 
 namespace kvasir {
 
+namespace search {
+class Catalog;
+}
+
 class Defragmenter {
  public:
   // activedefrag and the active-defrag-* parameters.
@@ -20,7 +24,8 @@ class Defragmenter {
     uint64_t cycle_us = 500;
   };
 
-  explicit Defragmenter(Keyspace* keyspace) : scan(keyspace) {}
+  explicit Defragmenter(Keyspace* keyspace, search::Catalog* indexes = nullptr)
+      : scan(keyspace), indexes_(indexes) {}
 
   // Measures fragmentation, and starts a pass or raises its CPU share.
   void cron(uint64_t now_us);
@@ -46,7 +51,7 @@ class Defragmenter {
   DefragScan scan;
 
  private:
-  enum class Stage : uint8_t { kFlushBefore, kScan, kFlushAfter, kRelease, kDone };
+  enum class Stage : uint8_t { kFlushBefore, kScan, kIndexes, kFlushAfter, kRelease, kDone };
   struct Pass {
     Stage stage = Stage::kFlushBefore;
     uint64_t started_us = 0, work_us = 0;
@@ -62,6 +67,7 @@ class Defragmenter {
   bool step(uint64_t until_us);
   void finish();
 
+  search::Catalog* indexes_;
   Pass pass_;
   uint64_t due_us_ = 0, cpu_percent_ = 0, finished_us_ = 0;
   // After a pass that gained little, the next starts only at this time, or once this many bytes are wasted.

@@ -1,5 +1,6 @@
 #include "engine/engine.h"
 
+#include "search/catalog.h"
 #include "state/client_registry.h"
 #include "state/events.h"
 
@@ -7,6 +8,7 @@ namespace kvasir {
 
 Engine::Engine(int databases, bool clustered, Hooks* hooks)
     : core(databases, clustered, &signals, hooks, &stream),
+      search(std::make_unique<search::Catalog>(&core)),
       aof(&stream, this),
       loading(this),
       saves(this),
@@ -15,8 +17,11 @@ Engine::Engine(int databases, bool clustered, Hooks* hooks)
       exports(this),
       scripts(this) {
   core.executor = this;
+  core.search = search.get();
   core.update_clock();
 }
+
+Engine::~Engine() = default;
 
 void Engine::forget(Client& c) {
   sliced.forget(c);

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -42,10 +43,12 @@ namespace kvasir {
 class Engine final : public Executor, private AofListener {
  public:
   Engine(int databases, bool clustered, Hooks* hooks);
+  ~Engine() override;
 
   KeyspaceSignals signals{this};
   ReplicationLog stream;
   Core core;
+  const std::unique_ptr<search::Catalog> search;
   CommandLog commandlog;
   LatencyMonitor latency;
   AofWriter aof;
@@ -55,7 +58,7 @@ class Engine final : public Executor, private AofListener {
   Eviction eviction;
   SlotSweeper sweeper;
   SlotExports exports;
-  Defragmenter defrag{&core.keyspace};
+  Defragmenter defrag{&core.keyspace, search.get()};
   // The client ids of the exports whose slots are paused for the handover.
   std::vector<uint64_t> handovers;
   Scripts scripts;

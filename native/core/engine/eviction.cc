@@ -93,6 +93,11 @@ EvictResult Eviction::run() {
     running_ = false;
     return note(EvictResult::kFail);
   }
+  // A sliced search query would keep a copy of each evicted key, and its index would not shrink.
+  if (ks.hold().reader != nullptr) {
+    ks.hold().holder->complete();
+    return run();
+  }
   return note(evict(over));
 }
 

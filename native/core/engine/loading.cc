@@ -10,6 +10,7 @@
 #include "engine/engine.h"
 #include "keyspace/keyspace_loader.h"
 #include "persist/rdb_load.h"
+#include "search/saved_indexes.h"
 #include "state/events.h"
 
 namespace kvasir {
@@ -163,6 +164,7 @@ void Loading::swap_in_staged() {
   KeyspaceLoader(core.keyspace).exchange(*aside_);
   core.watched.loaded();
   core.libraries.swap(staged_libraries_);
+  search::adopt_loaded_indexes(core, std::exchange(staged_search_fields_, {}));
   discard_staged();
 }
 
@@ -170,6 +172,7 @@ void Loading::discard_staged() {
   if (aside_ == nullptr) return;
   aside_->flush(-1, true);
   aside_.reset();
+  staged_search_fields_.clear();
   staged_libraries_.clear();
 }
 
@@ -189,6 +192,11 @@ bool Loading::step(uint64_t until_us) {
   result_ = loader_->result();
   replication_ = loader_->replication();
   slots_ = loader_->slots();
+  if (aside_ != nullptr) {
+    staged_search_fields_ = loader_->take_search_fields();
+  } else {
+    search::adopt_loaded_indexes(core, loader_->take_search_fields());
+  }
   const bool surplus = pushed_ && loader_->source().buffered() > 0;
   loader_.reset();
   if (surplus && result_ == RdbLoadResult::kOk) note_broken_end();

@@ -11,6 +11,7 @@
 
 #include "base/slice.h"
 #include "persist/load_types.h"
+#include "persist/rdb_file.h"
 
 namespace kvasir {
 
@@ -102,6 +103,7 @@ class Loading {
   bool pushed_ = false;
   std::unique_ptr<Keyspace> aside_;
   std::vector<std::string> staged_libraries_;
+  std::vector<RdbField> staged_search_fields_;
   uint64_t before_ = 0;  // total size of the files before the current one
 };
 

@@ -68,7 +68,7 @@ Reply& SlicedCommands::start(const Call& call, SlicedWork work) {
     job_->client = &c;
     c.blocked = Blocked::kSlices;
   }
-  if (work.hold.source != nullptr || work.hold.target != nullptr) {
+  if (work.hold.source != nullptr || work.hold.target != nullptr || work.hold.reader != nullptr) {
     work.hold.holder = this;
     core_.keyspace.set_hold(work.hold);
   }

@@ -161,6 +161,11 @@ Entry* Keyspace::set_expire(Database& db, const KeyRef& k, EntrySlot slot, int64
   return fresh;
 }
 
+void Keyspace::changing_during_hold(const Database& db, const Entry& e) const {
+  if (hold_.covers(&e) || (hold_.reader != nullptr && !hold_.reader->before_change(db, e)))
+    complete_held_work();
+}
+
 void Keyspace::store_held_target(const Collection& c) {
   auto* const e = const_cast<Entry*>(hold_.target);
   e->set_collection(c);

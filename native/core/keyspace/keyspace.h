@@ -145,6 +145,8 @@ class Keyspace : public AccessContext {
 
   // Changes since the last save, as rdb_changes_since_last_save.
   [[nodiscard]] uint64_t dirty() const { return dirty_; }
+  // Counts a change of something that is saved with the keys, such as the definition of a search index.
+  void count_definition_change() { count_changes(1); }
   // Subtracts changes that were saved or undone.
   void forget_changes(uint64_t count) { dirty_ -= std::min(dirty_, count); }
 
@@ -317,11 +319,12 @@ class Keyspace : public AccessContext {
   // Completes a long command that holds the entry, and hands the entry to the snapshots that still need it.
   // Precedes every write access.
   [[gnu::always_inline]] void changing(const Database& db, const KeyRef& k, Entry* e) {
-    if (hold_.holder != nullptr && hold_.covers(e)) [[unlikely]]
-      complete_held_work();
+    if (hold_.holder != nullptr) [[unlikely]]
+      changing_during_hold(db, *e);
     if (snapshots_.active()) [[unlikely]]
       Snapshots::hand_over(*db.slot(k.slot), e);
   }
+  [[gnu::noinline]] void changing_during_hold(const Database& db, const Entry& e) const;
   // Updates the index of hashes with expiring fields after an edit of e.
   void reindex_hash(Database& db, int slot, Entry* e);
   void file(Database& db, int slot, Entry* e);

@@ -1,4 +1,4 @@
-// Observers of changes in the keyspace: WATCH, client tracking and blocked clients.
+// Observers of changes in the keyspace: WATCH, client tracking, blocked clients and search indexes.
 //
 // An observer is called only while it is active. With none active, a write pays for one test of a mask.
 // Callbacks for single keys must not change the keyspace. They may activate or deactivate observers.
@@ -69,6 +69,7 @@ class KeyObservers {
     }
   }
 
+  [[nodiscard]] bool muted() const { return muted_; }
   // While muted, no observer is called. For changes that will be undone.
   void set_muted(bool muted) {
     muted_ = muted;

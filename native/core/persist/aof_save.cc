@@ -35,6 +35,7 @@ void AofFileTarget::begin(std::span<const Size> /*databases*/) {
   AofCommands out(&chunk());
   for (const std::string& source : libraries_) aof_write_library(out, source);
   for (const SlotImport& import : imports_) aof_write_slot_import(out, import);
+  out.written(preamble);
 }
 
 std::unique_ptr<Chunk> AofFileTarget::exchange_chunk(std::unique_ptr<Chunk> complete) {

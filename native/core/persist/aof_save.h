@@ -52,6 +52,9 @@ class AofFileTarget final : public AofTarget {
         second_(second),
         wait_(wait) {}
 
+  // Commands in RESP that precede the keys. Must be set before begin().
+  std::string preamble;
+
   void begin(std::span<const Size> databases) override;
   [[nodiscard]] bool full() const override { return writer_.full(); }
   // Finishes the file.

@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "keyspace/value.h"
 #include "persist/dump_payload.h"
+#include "persist/rdb_foreign_indexes.h"
 #include "persist/rdb_redis.h"
 #include "persist/rdb_unsupported.h"
 
@@ -187,8 +188,11 @@ RdbCheck::Step RdbCheck::read_field() {
     record(RdbRecord::Kind::kScript, bytes.str());
   }
   if (equals_nocase(name, "repl-stream-db")) record(RdbRecord::Kind::kStreamDb, bytes.str());
+  const bool is_search = name.starts_with(kSearchFieldPrefix);
+  if (is_search)
+    record(RdbRecord::Kind::kNotice, "Search indexes are not copied. Run FT.CREATE on the target.");
   // Printed as C strings: each ends at its first NUL.
-  const std::string value = bytes.str();
+  const std::string value = is_search ? std::to_string(bytes.size) + " bytes" : bytes.str();
   add_line(std::string("AUX FIELD ") + name.c_str() + " = '" + value.c_str() + "'");
   return Step::kNext;
 }
@@ -212,8 +216,11 @@ RdbCheck::Step RdbCheck::read_module_field() {
   if (!source_.length(&id) || !source_.length(&kind) || !source_.length(&when)) return Step::kShort;
   if (kind != static_cast<uint64_t>(RdbModulePart::kUnsigned)) return failed("bad when_opcode");
   add_line("MODULE AUX for: " + rdb_module_name(id));
-  report_unsupported(RdbRecord::Kind::kUnsupportedData, rdb_module_aux_message(id));
-  return rdb_skip_module_parts(source_) ? Step::kNext : Step::kShort;
+  ModuleAux aux;
+  if (!rdb_read_module_aux(source_, id, &aux)) return Step::kShort;
+  for (const std::string& notice : aux.notices) record(RdbRecord::Kind::kNotice, notice);
+  if (!aux.supported) report_unsupported(RdbRecord::Kind::kUnsupportedData, rdb_module_aux_message(id));
+  return aux.read || rdb_skip_module_parts(source_) ? Step::kNext : Step::kShort;
 }
 
 RdbCheck::Step RdbCheck::read_entry(uint8_t type) {

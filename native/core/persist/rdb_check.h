@@ -26,6 +26,7 @@ struct RdbRecord {
     kStreamDb,         // data: the database in which the replication log continues
     kUnsupportedKey,   // data: the message
     kUnsupportedData,  // data: the message, for data that is not part of a key
+    kNotice,           // data: a message about something that is left out, and can be made again
   };
   Kind kind;
   uint64_t db;

@@ -43,6 +43,7 @@ void rdb_write_header(RdbWriter& out, const RdbHeader& header) {
   }
   field(out, "aof-base", header.aof_base ? 1 : 0);
   if (!header.slots.open.empty()) rdb_write_field(out, kOpenSlotsField, header.slots.open);
+  for (const RdbField& extra : header.fields) rdb_write_field(out, extra.name, extra.value);
   for (const std::string& source : header.libraries) {
     opcode(out, RdbOpcode::kFunction);
     out.string(source);

@@ -17,6 +17,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
@@ -67,6 +68,15 @@ inline constexpr size_t kRdbIdDigits = 40;
 // The AUX field that stores ChangingSlots::open.
 inline constexpr char kOpenSlotsField[] = "cluster-slot-states";
 
+// The AUX fields of search indexes (search/saved_indexes.h) have names that start with this.
+inline constexpr std::string_view kSearchFieldPrefix = "kvasir-search-";
+
+struct RdbField {
+  std::string name, value;
+};
+// Gives one field with each call, and returns false after the last.
+using RdbFieldSource = std::function<bool(RdbField* out)>;
+
 struct RdbHeader {
   uint16_t version = kRdbVersion;
   bool aof_base = false;
@@ -76,6 +86,7 @@ struct RdbHeader {
   std::optional<RdbReplication> replication;
   ChangingSlots slots;
   std::span<const std::string> libraries;  // sources of functions
+  std::vector<RdbField> fields;
 };
 
 void rdb_write_header(RdbWriter& out, const RdbHeader& header);

@@ -14,6 +14,7 @@
 #include "base/clock.h"
 #include "keyspace/keyspace_loader.h"
 #include "keyspace/value.h"
+#include "persist/rdb_foreign_indexes.h"
 #include "persist/rdb_redis.h"
 #include "persist/rdb_unsupported.h"
 #include "types/hash/hash.h"
@@ -290,7 +291,7 @@ RdbLoader::Step RdbLoader::read_opcode(RdbOpcode code) {
       return read_field();
     case RdbOpcode::kModuleAux:
       activity_ = "read-module-aux";
-      return refuse_module_field();
+      return read_module_field();
     case RdbOpcode::kFunctionPreRelease:
       return end_with(report("Pre-release function format not supported.", true));
     case RdbOpcode::kFunction:
@@ -351,11 +352,15 @@ bool RdbLoader::read_slot_import() {
   return true;
 }
 
-RdbLoader::Step RdbLoader::refuse_module_field() {
+RdbLoader::Step RdbLoader::read_module_field() {
   uint64_t id, kind, when;
   if (!source_->length(&id) || !source_->length(&kind) || !source_->length(&when)) return Step::kShort;
   if (kind != static_cast<uint64_t>(RdbModulePart::kUnsigned))
     return end_with(report("bad when_opcode", false));
+  ModuleAux aux;
+  if (!rdb_read_module_aux(*source_, id, &aux)) return Step::kShort;
+  for (const std::string& notice : aux.notices) log(LogLevel::kWarning, "%s", notice.c_str());
+  if (aux.supported) return Step::kNext;
   const std::string message = rdb_module_aux_message(id);
   return end_unsupported(message, message);
 }
@@ -390,6 +395,8 @@ bool RdbLoader::note_field(Slice name, const std::string& value) {
   const auto is = [&](const char* known) { return equals_nocase(name, known); };
   if (!name.empty() && name[0] == '%') {
     log(LogLevel::kNotice, "RDB '%s': %s", name_.c_str(), text);
+  } else if (name.view().starts_with(kSearchFieldPrefix)) {
+    search_fields_.push_back({name.str(), value});
   } else if (is("repl-stream-db")) {
     replication_.stream_db = static_cast<int>(number());
   } else if (is("repl-id")) {

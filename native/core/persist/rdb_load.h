@@ -58,6 +58,8 @@ class RdbLoader final : private RdbSource::Pacer {
   [[nodiscard]] RdbLoadResult result() const { return result_; }
   [[nodiscard]] const RdbReplication& replication() const { return replication_; }
   [[nodiscard]] const ChangingSlots& slots() const { return slots_; }
+  // The AUX fields that start with kSearchFieldPrefix.
+  std::vector<RdbField> take_search_fields() { return std::exchange(search_fields_, {}); }
 
   [[nodiscard]] const LoadProgress& progress() const { return progress_; }
 
@@ -84,7 +86,7 @@ class RdbLoader final : private RdbSource::Pacer {
   bool note_field(Slice name, const std::string& value);
   bool read_slot_import();
   Step read_library();
-  Step refuse_module_field();
+  Step read_module_field();
   Step read_entry(uint8_t type);
   Step refuse_value(uint8_t type);
   Step refuse_key();
@@ -120,6 +122,7 @@ class RdbLoader final : private RdbSource::Pacer {
   ChangingSlots slots_;
   std::bitset<kSlotCount> importing_;  // the slots of slots_.imports
   std::vector<Line> lines_;
+  std::vector<RdbField> search_fields_;
 
   int64_t began_ms_ = 0;
   Database* db_ = nullptr;

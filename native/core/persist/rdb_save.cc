@@ -98,7 +98,17 @@ RdbEntryOptions RdbFileTarget::options_of(const Entry& e) const {
   return how;
 }
 
+bool RdbFileTarget::write_trailer_field() {
+  RdbField field;
+  if (failed_ || !options_.trailer || !options_.trailer(&field)) return false;
+  RdbWriter to = out();
+  rdb_write_field(to, field.name, field.value);
+  return true;
+}
+
 void RdbFileTarget::end() {
+  while (write_trailer_field()) {
+  }
   RdbWriter to = out();
   rdb_write_end(to);
   chunk_->checksum_follows = true;

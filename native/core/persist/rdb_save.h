@@ -29,7 +29,8 @@ namespace kvasir {
 class RdbFileTarget final : public SnapshotTarget, private ChunkSink, private RdbRecords {
  public:
   struct Options {
-    RdbHeader header;  // header.libraries must be valid until begin()
+    RdbHeader header;        // header.libraries must be valid until begin()
+    RdbFieldSource trailer;  // AUX fields that follow the keys; may be empty
     RdbAccess access = RdbAccess::kNone;
     // Block while the writer's queue is full. Otherwise the caller checks FileWriter::crowded().
     bool wait = false;
@@ -44,7 +45,9 @@ class RdbFileTarget final : public SnapshotTarget, private ChunkSink, private Rd
   bool entry(int db, int slot, const Entry& e) override;
   std::unique_ptr<CollectionSink> open(int db, int slot, const Entry& e, size_t elements) override;
   [[nodiscard]] bool full() const override { return writer_.full(); }
-  // Finishes the file.
+  // After the last entry: writes one field of the trailer. False if none was left.
+  bool write_trailer_field();
+  // Finishes the file, with what is left of the trailer.
   void end() override;
 
   // The database and the key that could not be written.

@@ -6,8 +6,6 @@
 
 namespace kvasir {
 
-namespace {
-
 std::string printable_key(const std::string& key) {
   constexpr size_t kMaxShown = 128;
   std::string text;
@@ -22,8 +20,6 @@ std::string printable_key(const std::string& key) {
   }
   return key.size() > kMaxShown ? text + "..." : text;
 }
-
-}  // namespace
 
 bool rdb_skip_module_parts(RdbInput& in) {
   uint64_t part, n;
@@ -94,7 +90,7 @@ bool rdb_skip_key_metadata(RdbInput& in) {
 
 std::string rdb_module_aux_message(uint64_t module_id) {
   return "The RDB file contains AUX module data I can't load: no matching module '" +
-         rdb_module_name(module_id) + "'. Drop the module's data, such as search indexes, on the source.";
+         rdb_module_name(module_id) + "'. Drop the module's data on the source.";
 }
 
 std::string rdb_unsupported_message(const std::string* key, uint64_t db, const std::string& unsupported) {

@@ -28,6 +28,8 @@ bool rdb_skip_array(RdbInput& in);
 // count as unsupported.
 bool rdb_skip_key_metadata(RdbInput& in);
 
+// The start of a name, with escapes for the bytes that are not printable ASCII.
+std::string printable_key(const std::string& key);
 // The complete message for a module's data outside keys.
 std::string rdb_module_aux_message(uint64_t module_id);
 // The complete message for a key, on one line. `key` is nullptr if the name must stay hidden.

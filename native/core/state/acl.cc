@@ -283,6 +283,29 @@ bool may_read_all_keys(const Core& core, const User* user, const Command& comman
   });
 }
 
+bool may_access_prefixes(const Core& core, const User* user, const Command& command,
+                         std::span<const Slice> argv, int db, std::span<const std::string> prefixes,
+                         uint8_t access) {
+  if (user == nullptr || !user->restricted) return true;
+  const auto covers = [&](const KeyPermission& p, const std::string& prefix) {
+    // A pattern that ends with a star matches whatever starts with something that it matches. The star must
+    // not be escaped, or inside a class.
+    const std::string& text = p.pattern.text();
+    const size_t bracket = text.find_last_of("[]");
+    const bool open_ended =
+        text.ends_with('*') && !text.ends_with("\\*") &&
+        (bracket == std::string::npos || (text[bracket] == ']' && text.find('\\') == std::string::npos));
+    return (p.access & access) == access && (text == "*" || (open_ended && p.pattern.matches(prefix)));
+  };
+  Check check(core, command, argv, db);
+  return std::ranges::any_of(user->selectors, [&](const Selector& s) {
+    const auto is_covered = [&](const std::string& prefix) {
+      return std::ranges::any_of(s.keys, [&](const KeyPermission& p) { return covers(p, prefix); });
+    };
+    return (s.all_keys || std::ranges::all_of(prefixes, is_covered)) && check.check_selector(s).allowed();
+  });
+}
+
 std::string acl_denied(Core& core, const Client& c, const Command& command, std::span<const Slice> argv,
                        AclVerdict verdict, AclContext context) {
   core.counters.acl_denied[static_cast<size_t>(verdict.denied)]++;

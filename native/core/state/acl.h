@@ -141,6 +141,12 @@ inline AclVerdict check_acl(const Core& core, const User* user, const Command& c
 bool may_read_all_keys(const Core& core, const User* user, const Command& command,
                        std::span<const Slice> argv, int db);
 
+// Whether one selector allows both the request and `access` (KeyPermission bits) to every key that starts
+// with one of the prefixes.
+bool may_access_prefixes(const Core& core, const User* user, const Command& command,
+                         std::span<const Slice> argv, int db, std::span<const std::string> prefixes,
+                         uint8_t access);
+
 // Where a request was refused, for ACL LOG.
 enum class AclContext : uint8_t { kToplevel, kMulti, kScript };
 

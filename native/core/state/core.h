@@ -194,6 +194,9 @@ class ClientPeaks {
 };
 
 struct Event;
+namespace search {
+class Catalog;
+}
 
 // Callbacks from the core into the layers above it.
 class Hooks {
@@ -262,6 +265,7 @@ class Core {
   Counters counters;
   Hooks* hooks;
   Executor* executor = nullptr;
+  search::Catalog* search = nullptr;  // the engine's
   Rng rng;
 
   Users users;

@@ -63,11 +63,17 @@ export async function preflight(
   const obstacles: string[] = [];
   const capacity = target && (await Capacity.of(source, target, options.flush ?? false));
   const types = target && new TargetTypes(target);
+  const notices = new Set<string>();
   let keys = 0;
   for await (const records of readRecords(source, await needsPayloads(source, target, capacity !== null))) {
     for (const record of records) {
       const { kind, db, data } = record;
       if (kind === 'unsupported-key' || kind === 'unsupported-data') unsupported.add(data.toString('latin1'));
+      if (kind === 'notice') {
+        const notice = data.toString('latin1');
+        if (!notices.has(notice)) report.warning(notice);
+        notices.add(notice);
+      }
       if (kind === 'library' && target !== null) {
         const library = data.toString('latin1');
         if (await lacksEngine(target, library))
@@ -183,6 +189,10 @@ async function* serverWarnings(source: Deployment, target: Deployment | null): A
     .map((fields) => text((fields as Reply[])[1]))
     .filter((name) => name !== 'lua' && !builtInModule(name));
   if (modules.length > 0) yield `Modules and their indexes do not carry over: ${modules.join(', ')}.`;
+
+  const indexes = await from.request(['FT._LIST']);
+  if (Array.isArray(indexes) && indexes.length > 0)
+    yield `Search indexes are not copied: ${indexes.map(text).join(', ')}. Run FT.CREATE on the target.`;
 
   const functions = await from.request(['FUNCTION', 'LIST']);
   if (functions instanceof ReplyError && source.version >= 7)

@@ -126,6 +126,10 @@ export class Replayer {
     const { source, writer, commands } = this.context;
     const command = commands.resolve(words);
     if (command === undefined) return this.#skipUnknown(name, args);
+    if (command.group === 'search') {
+      writer.skip(`The source ran ${words.slice(0, 2).join(' ')}. Search indexes are not copied.`);
+      return;
+    }
     if (name === 'xadd' && streamOptions(words).has('idmp')) {
       this.#skipChanged(words[1]!, 'XADD IDMP, which Kvasir does not support');
       return;

@@ -128,5 +128,12 @@ export const FIELD_METRICS: readonly FieldMetric[] = [
   own('current_save_keys_processed', 'snapshot_written_keys', 'Keys that the running save has written.'),
   own('total_net_cluster_slot_export_bytes', 'slot_migration_sent_bytes_total', 'Bytes sent to targets.'),
   own('total_net_cluster_slot_import_bytes', 'slot_migration_received_bytes_total', 'Bytes from sources.'),
+  own('search_number_of_indexes', 'search_indexes', 'Search indexes.'),
+  own('search_indexes_building', 'search_indexes_building', 'Search indexes that are still being built.'),
+  own('search_total_indexed_documents', 'search_documents', 'Documents, counted once for each index.'),
+  own('search_unlinked_vectors', 'search_unlinked_vectors', 'Vectors that queries must still scan.'),
+  own('search_used_memory_indexes', 'search_memory_bytes', 'Memory of search indexes.'),
+  own('search_indexing_failures', 'search_indexing_failures', 'Invalid keys that the present indexes met.'),
+  own('search_open_cursors', 'search_cursors', 'Open cursors of aggregations.'),
   own('eventloop_duration_max', 'event_loop_longest_iteration_seconds', 'Longest loop iteration.', 1e6),
 ];

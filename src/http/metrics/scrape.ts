@@ -30,7 +30,7 @@ function numeric(text: string | undefined): number {
 export async function scrape({ home, clustered }: Session): Promise<Exposition> {
   const databases = clustered ? 'cluster-databases' : 'databases';
   const [text, config, histograms, spikes, slowLength, slowest, clusterText, migrations] = await Promise.all([
-    home.ask(['INFO', 'all', 'debug']),
+    home.ask(['INFO', 'all', 'debug', 'search']),
     home.request(['CONFIG', 'GET', databases, 'io-threads']).then(recordOf),
     home.request(['LATENCY', 'HISTOGRAM']),
     home.request(['LATENCY', 'LATEST']),

@@ -14,7 +14,7 @@ const LAYERS = [
   ['persist'],
   ['state'],
   ['commands'],
-  ['datatypes'],
+  ['datatypes', 'search'],
   ['engine'],
   ['net'],
 ];
@@ -55,5 +55,5 @@ test('only the registry includes a data type from outside its folder', () => {
 test('handlers cannot bypass KeyWriter with the loader or a cast', () => {
   const suspects = includers(/KeyspaceLoader|const_cast<Entry/);
   expect(suspects).toContain('keyspace/keyspace_loader.h');
-  expect(suspects.filter((file) => ['commands', 'datatypes'].includes(folderOf(file)))).toEqual([]);
+  expect(suspects.filter((file) => ['commands', 'datatypes', 'search'].includes(folderOf(file)))).toEqual([]);
 });

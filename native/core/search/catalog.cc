@@ -1,0 +1,274 @@
+#include "search/catalog.h"
+
+#include <algorithm>
+
+#include "base/background.h"
+#include "base/memory_account.h"
+#include "search/limits.h"
+#include "search/live_index.h"
+#include "state/core.h"
+
+namespace kvasir::search {
+
+namespace {
+
+constexpr uint64_t kIndexingSliceUs = 1000;
+// A smaller index is freed at once.
+constexpr size_t kLazyfreeIndexBytes = 256 * 1024;
+
+CommandWords copy_definition(std::span<const Slice> argv) {
+  size_t bytes = 0;
+  for (const Slice word : argv) bytes += word.size + 1;
+  if (bytes > kMaxDefinitionBytes)
+    fail("A definition is limited to " + std::to_string(kMaxDefinitionBytes) + " bytes");
+  CommandWords words;
+  words.reserve(argv.size());
+  for (const Slice word : argv) words.push_back(word.str());
+  return words;
+}
+
+void free_index(std::shared_ptr<LiveIndex> index) {
+  if (index->index().bytes().total() < kLazyfreeIndexBytes) return;
+  MemoryAccount::current().lazyfree_pending++;
+  run_in_background([index = std::move(index)]() mutable {
+    index.reset();
+    MemoryAccount::current().lazyfree_pending--;
+    MemoryAccount::current().lazyfree_done++;
+  });
+}
+
+}  // namespace
+
+Catalog::Catalog(Core* core) : KeyObserver(&core->keyspace.observers, kObserveChanges), core_(*core) {}
+
+Catalog::~Catalog() = default;
+
+const Catalog::Indexes& Catalog::indexes(int db) const {
+  static const Indexes none;
+  const auto it = databases_.find(db);
+  return it == databases_.end() ? none : it->second.by_name;
+}
+
+std::vector<std::shared_ptr<LiveIndex>> Catalog::all() const {
+  std::vector<std::shared_ptr<LiveIndex>> list;
+  for (const auto& [db, database] : databases_) {
+    for (const auto& [name, index] : database.by_name) list.push_back(index);
+  }
+  return list;
+}
+
+LiveIndex* Catalog::find(int db, Slice name) const {
+  const auto it = indexes(db).find(name.view());
+  return it != indexes(db).end() ? it->second.get() : find_alias(db, name);
+}
+
+LiveIndex* Catalog::find_alias(int db, Slice alias) const {
+  const auto database = databases_.find(db);
+  if (database == databases_.end()) return nullptr;
+  const auto it = database->second.by_alias.find(alias.view());
+  return it == database->second.by_alias.end() ? nullptr : it->second;
+}
+
+Catalog::Totals Catalog::totals() const {
+  Totals sum{.indexes = size_, .cursors = cursors.size()};
+  for (const auto& live : all()) {
+    sum.indexing += live->is_indexing() ? 1 : 0;
+    sum.documents += live->index().documents().size();
+    sum.unlinked_vectors += live->index().unlinked_vectors();
+    sum.bytes += live->index().bytes().total();
+    sum.failures += live->index().errors().count;
+  }
+  return sum;
+}
+
+LiveIndex& Catalog::create(int db, std::span<const Slice> argv,
+                           const std::function<void(const Schema&)>& approve) {
+  if (find(db, argv[1]) != nullptr) fail("Index already exists");
+  if (size_ == kMaxIndexes) fail("A server is limited to " + std::to_string(kMaxIndexes) + " indexes");
+  CommandWords words = copy_definition(argv);
+  words.front() = "FT.CREATE";
+  Schema schema{Arguments(argv.subspan(2))};
+  if (approve) approve(schema);
+  const auto index = std::make_shared<LiveIndex>(&core_.keyspace, db, argv[1].str(), std::move(schema));
+  index->definition.push_back(std::move(words));
+  DatabaseIndexes& database = databases_[db];
+  database.by_name.emplace(index->name, index);
+  for (const std::string& prefix : index->schema().prefixes) {
+    database.by_prefix.emplace(prefix, index.get());
+    database.prefix_lengths[prefix.size()]++;
+  }
+  size_++;
+  set_observing(true);
+  schedule(*index);
+  return *index;
+}
+
+void Catalog::alter(LiveIndex& index, std::span<const Slice> argv) {
+  CommandWords words = copy_definition(argv);
+  Arguments args(argv.subspan(2));
+  args.refuse({"SKIPINITIALSCAN"});
+  if (!args.accept("SCHEMA")) fail("ALTER must be followed by SCHEMA");
+  if (!args.accept("ADD")) fail("Unknown action passed to ALTER SCHEMA");
+  Schema schema = index.schema();
+  schema.add_fields(args);
+  unpin(index);
+  index.extend(std::move(schema));
+  words[0] = "FT.ALTER";
+  words[1] = index.name;
+  index.definition.push_back(std::move(words));
+  schedule(index);
+}
+
+void Catalog::set_alias(LiveIndex& index, Slice alias) {
+  if (indexes(index.db).contains(alias.view())) fail("Alias conflicts with an existing index name");
+  if (alias.size > kMaxDefinitionBytes) fail("The alias is too long");
+  if (find_alias(index.db, alias) == &index) return;
+  if (index.aliases.size() == kMaxAliases)
+    fail("An index is limited to " + std::to_string(kMaxAliases) + " aliases");
+  remove_alias(index.db, alias);
+  index.aliases.insert(alias.str());
+  databases_[index.db].by_alias.emplace(alias.str(), &index);
+}
+
+void Catalog::remove_alias(int db, Slice alias) {
+  LiveIndex* const index = find_alias(db, alias);
+  if (index == nullptr) return;
+  index->aliases.erase(alias.str());
+  databases_[db].by_alias.erase(alias.str());
+}
+
+void Catalog::drop(LiveIndex& index) {
+  unpin(index);
+  std::erase(scheduled_, &index);
+  std::erase_if(cursors, [&](const auto& cursor) { return cursor.second.index == &index; });
+  for (Waiter& waiter : waiters_) {
+    if (waiter.index == &index) waiter.index = nullptr;
+  }
+  std::erase(defrag_queue_, &index);
+  DatabaseIndexes& database = databases_[index.db];
+  for (const std::string& alias : index.aliases) database.by_alias.erase(alias);
+  for (const std::string& prefix : index.schema().prefixes) {
+    auto it = database.by_prefix.lower_bound(prefix);
+    while (it->second != &index) ++it;
+    database.by_prefix.erase(it);
+    if (--database.prefix_lengths[prefix.size()] == 0) database.prefix_lengths.erase(prefix.size());
+  }
+  std::shared_ptr<LiveIndex> owner = std::move(database.by_name.extract(index.name).mapped());
+  if (database.by_name.empty()) databases_.erase(index.db);
+  set_observing(--size_ > 0);
+  free_index(std::move(owner));
+}
+
+// Completes the sliced query that has pinned the index.
+void Catalog::unpin(const LiveIndex& index) {
+  if (index.pinned()) core_.keyspace.hold().holder->complete();
+}
+
+void Catalog::on_changed(const Database& db, Slice key, bool /*by_client*/) {
+  const auto database = databases_.find(db.id());
+  if (database == databases_.end()) return;
+  for (const auto& [length, count] : database->second.prefix_lengths) {
+    if (length > key.size) break;
+    const auto [first, last] = database->second.by_prefix.equal_range(key.view().substr(0, length));
+    for (auto it = first; it != last; ++it) {
+      it->second->note_change(key);
+      schedule(*it->second);
+    }
+  }
+}
+
+void Catalog::before_flush(int db) {
+  for (std::shared_ptr<LiveIndex>& owner : all()) {
+    LiveIndex& index = *std::exchange(owner, nullptr);
+    if (db == -1 || index.db == db) drop(index);
+  }
+}
+
+void Catalog::after_swap(int a, int b) {
+  auto first = databases_.extract(a), second = databases_.extract(b);
+  for (auto* moved : {&first, &second}) {
+    if (moved->empty()) continue;
+    moved->key() = moved->key() == a ? b : a;
+    for (const auto& [name, index] : moved->mapped().by_name) index->db = moved->key();
+    databases_.insert(std::move(*moved));
+  }
+}
+
+void Catalog::complete(LiveIndex& index) {
+  while (!index.catch_up(UINT64_MAX)) core_.keyspace.hold().holder->complete();
+}
+
+void Catalog::schedule(LiveIndex& index) {
+  if (!index.scheduled && index.has_work()) {
+    index.scheduled = true;
+    scheduled_.push_back(&index);
+  }
+}
+
+// To the rest of the server, the client looks like one whose long command is queued.
+void Catalog::wait(Client& client, LiveIndex& index, uint64_t deadline_us) {
+  client.blocked = Blocked::kSlices;
+  client.sliced.queued = true;
+  waiters_.push_back({client.id, &index, command_began_us(), deadline_us});
+}
+
+uint64_t Catalog::command_began_us() const { return resumed_began_us_ != 0 ? resumed_began_us_ : mono_us(); }
+
+bool Catalog::run_slice() {
+  // While the script debugger runs, the keys have changes that will be undone.
+  if (core_.keyspace.observers.muted()) return false;
+  if (!core_.loading) {
+    const uint64_t until_us = mono_us() + kIndexingSliceUs;
+    for (const Waiter& waiter : waiters_) {
+      if (waiter.index != nullptr && mono_us() < until_us) waiter.index->catch_up(until_us);
+    }
+    for (size_t n = scheduled_.size(); n > 0 && mono_us() < until_us; n--) {
+      LiveIndex& index = *scheduled_.front();
+      scheduled_.pop_front();
+      index.scheduled = false;
+      index.run_background(until_us);
+      schedule(index);
+    }
+  }
+  wake_waiters();
+  return !core_.loading && !is_idle();
+}
+
+void Catalog::wake_waiters() {
+  const uint64_t now_us = mono_us();
+  const auto is_due = [&](const Waiter& w) {
+    return w.index == nullptr || w.index->is_current() || now_us >= w.deadline_us ||
+           !core_.clients.contains(w.client_id);
+  };
+  // A command that runs again may drop an index or wait again, so the due waiters are removed first.
+  const auto first_due = std::stable_partition(waiters_.begin(), waiters_.end(), std::not_fn(is_due));
+  const std::vector<Waiter> due(first_due, waiters_.end());
+  waiters_.erase(first_due, waiters_.end());
+  for (const Waiter& waiter : due) {
+    const auto it = core_.clients.find(waiter.client_id);
+    if (it == core_.clients.end() || it->second->blocked != Blocked::kSlices) continue;
+    Client& client = *it->second;
+    client.sliced.queued = false;
+    client.blocked = Blocked::kNo;
+    resumed_began_us_ = waiter.began_us;
+    client.rerun();
+    resumed_began_us_ = 0;
+  }
+}
+
+void Catalog::cron() {
+  std::erase_if(cursors, [&](const auto& cursor) { return cursor.second.expires_us < core_.mono_us; });
+}
+
+bool Catalog::defrag(Relocator& relocator, uint64_t until_us) {
+  if (defrag_queue_.empty()) {
+    for (const auto& index : all()) defrag_queue_.push_back(index.get());
+  }
+  while (!defrag_queue_.empty()) {
+    if (!defrag_queue_.back()->defrag(relocator)) defrag_queue_.pop_back();
+    if (mono_us() >= until_us) break;
+  }
+  return !defrag_queue_.empty();
+}
+
+}  // namespace kvasir::search

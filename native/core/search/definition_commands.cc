@@ -1,0 +1,135 @@
+// The commands that create, change, list and drop indexes and aliases.
+#include "commands/propagation_batch.h"
+#include "keyspace/key_writer.h"
+#include "search/command.h"
+
+namespace kvasir::search {
+
+namespace {
+
+// Clients compare with this text.
+constexpr const char* kUnknownIndex = "Unknown index name";
+constexpr uint64_t kDefinitionSliceUs = 1000;
+
+void reply_defined(const Call& call) {
+  call.ks().count_definition_change();
+  call.reply().ok();
+}
+
+// A small database is indexed before the reply.
+void start_indexing(const Call& call, LiveIndex& index) {
+  if (!call.core.loading) index.catch_up(mono_us() + kDefinitionSliceUs);
+}
+
+void create_command(Call& call) {
+  const auto approve = [&](const Schema& schema) { require_access(call, schema); };
+  start_indexing(call, call.core.search->create(call.client.db, call.argv, approve));
+  reply_defined(call);
+}
+
+void alter_command(Call& call) {
+  LiveIndex& index = open_index(call, 1, kUnknownIndex);
+  call.core.search->alter(index, call.argv);
+  start_indexing(call, index);
+  reply_defined(call);
+}
+
+// Deletes the keys of the index, and propagates that. If the client can wait, it deletes only some, and
+// returns false if there are more: the command then runs again in the next turn.
+bool delete_documents(const Call& call, LiveIndex& index) {
+  Keyspace& ks = call.ks();
+  Catalog& catalog = *call.core.search;
+  const bool lazy = call.core.settings.lazyfree_lazy_user_del;
+  PropagationBatch deleted(call, {lazy ? "UNLINK" : "DEL"});
+  if (index.pinned()) ks.hold().holder->complete();
+  if (!make_current(call, index)) return false;
+  const uint64_t until_us = may_wait(call) ? mono_us() + kDefinitionSliceUs : UINT64_MAX;
+  const IdTable<Document>& documents = index.index().documents();
+  Id id = documents.next(0);
+  while (id != kNoId) {
+    const std::string key = documents[id]->key().str();
+    KeyWriter(ks, call.db(), ks.ref(key), Lookup::kRaw).del(lazy);
+    if (call.propagating()) deleted.add({key});
+    id = documents.next(size_t{id} + 1);
+    if (mono_us() >= until_us) break;
+  }
+  deleted.flush();
+  if (id != kNoId) catalog.wait(call.client, index, Work::kUnlimited);
+  return id == kNoId;
+}
+
+void drop_command(Call& call) {
+  LiveIndex& index = open_index(call, 1, kUnknownIndex);
+  Arguments args(call.argv.subspan(2));
+  const bool with_documents = !args.accept("_FORCEKEEPDOCS") && args.accept("DD");
+  if (!args.done()) args.fail_unknown();
+  if (with_documents) {
+    require_access(call, index.schema(), KeyPermission::kRead | KeyPermission::kWrite);
+    if (!delete_documents(call, index)) return;
+    call.propagation().also({"FT.DROPINDEX", index.name});
+  }
+  call.core.search->drop(index);
+  reply_defined(call);
+}
+
+void list_command(Call& call) {
+  const Catalog::Indexes& indexes = call.core.search->indexes(call.client.db);
+  call.reply().set(std::ssize(indexes));
+  for (const auto& [name, index] : indexes) write_name(call.reply(), name);
+}
+
+void update_alias_command(Call& call) {
+  Catalog& catalog = *call.core.search;
+  LiveIndex& index = open_index(call, 2, "Unknown index name (or name is an alias itself)");
+  if (Slice(index.name) != call.arg(2)) fail("Unknown index name (or name is an alias itself)");
+  if (const LiveIndex* previous = catalog.find_alias(call.client.db, call.arg(1)))
+    require_access(call, previous->schema());
+  catalog.set_alias(index, call.arg(1));
+  reply_defined(call);
+}
+
+void add_alias_command(Call& call) {
+  if (call.core.search->find_alias(call.client.db, call.arg(1)) != nullptr) fail("Alias already exists");
+  update_alias_command(call);
+}
+
+void delete_alias_command(Call& call) {
+  const LiveIndex* index = call.core.search->find_alias(call.client.db, call.arg(1));
+  if (index == nullptr) fail("Alias does not exist");
+  require_access(call, index->schema());
+  call.core.search->remove_alias(call.client.db, call.arg(1));
+  reply_defined(call);
+}
+
+// Redis sends its replicas and its AOF forms that do nothing if their effect is there already.
+template <Handler F, bool (*IsNeeded)(const Call&)>
+void if_needed(Call& call) {
+  IsNeeded(call) ? F(call) : call.reply().ok();
+}
+
+bool has_name(const Call& call) { return call.core.search->find(call.client.db, call.arg(1)) != nullptr; }
+bool lacks_name(const Call& call) { return !has_name(call); }
+// The first field of FT.ALTER index SCHEMA ADD source [AS name] ...
+bool lacks_new_field(const Call& call) {
+  const bool renamed = call.argc() > 6 && equals_nocase(call.arg(5), "AS");
+  return open_index(call, 1, kUnknownIndex).schema().find(call.arg(renamed ? 6 : 4)) == kNoField;
+}
+
+}  // namespace
+
+void register_definition_commands(HandlerMap& map) {
+  map["ft._aliasaddifnx"] = guarded<if_needed<add_alias_command, lacks_name>>;
+  map["ft._aliasdelifx"] = guarded<if_needed<delete_alias_command, has_name>>;
+  map["ft._alterifnx"] = guarded<if_needed<alter_command, lacks_new_field>>;
+  map["ft._createifnx"] = guarded<if_needed<create_command, lacks_name>>;
+  map["ft._dropindexifx"] = guarded<if_needed<drop_command, has_name>>;
+  map["ft._list"] = guarded<list_command>;
+  map["ft.aliasadd"] = guarded<add_alias_command>;
+  map["ft.aliasdel"] = guarded<delete_alias_command>;
+  map["ft.aliasupdate"] = guarded<update_alias_command>;
+  map["ft.alter"] = guarded<alter_command>;
+  map["ft.create"] = guarded<create_command>;
+  map["ft.dropindex"] = guarded<drop_command>;
+}
+
+}  // namespace kvasir::search

@@ -1,0 +1,29 @@
+// The limits of search. docs/search.md lists them.
+#pragma once
+
+#include <cstddef>
+
+namespace kvasir::search {
+
+inline constexpr size_t kMaxIndexes = 10000;
+inline constexpr size_t kMaxAliases = 1024;  // of one index
+inline constexpr size_t kMaxFields = 1024;
+inline constexpr size_t kMaxPrefixes = 1024;
+inline constexpr size_t kMaxStopWords = 1024;
+inline constexpr size_t kMaxDefinitionBytes = 1 << 20;  // of one command
+
+inline constexpr size_t kMaxQueryBytes = 512 * 1024;  // with the parameters that stand for text
+inline constexpr size_t kMaxQueryClauses = 8192;
+inline constexpr size_t kMaxQueryDepth = 128;
+inline constexpr size_t kMaxPatternBytes = 256;  // of a fuzzy word or a wildcard pattern
+inline constexpr size_t kMaxListed = 65536;      // by PARAMS and INKEYS
+inline constexpr size_t kMaxResults = 10'000'000;
+inline constexpr size_t kMaxEffort = 1'000'000;  // EF_RUNTIME
+inline constexpr size_t kMaxQueryMemory = size_t{1} << 30;
+
+inline constexpr size_t kMaxSteps = 128;  // of an aggregation
+inline constexpr size_t kMaxColumns = 2048;
+inline constexpr size_t kMaxExpressionTerms = 256;
+inline constexpr size_t kMaxCursors = 128;  // of one index
+
+}  // namespace kvasir::search

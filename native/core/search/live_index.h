@@ -1,0 +1,93 @@
+// An index that follows the keys of a database. See docs/internals/search.md.
+//
+// A write updates the index at once, unless the index is pinned by a sliced query or the key's value is still
+// being written. Such keys are noted as stale. Expiry changes no key, so it is applied before each query. A
+// query runs only after catch_up() has returned true, and therefore sees every earlier write.
+#pragma once
+
+#include <cstdint>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "keyspace/keyspace.h"
+#include "search/index.h"
+#include "search/saved_graph.h"
+
+namespace kvasir::search {
+
+// The words of a command.
+using CommandWords = std::vector<std::string>;
+
+class LiveIndex : public Counted {
+ public:
+  LiveIndex(Keyspace* keyspace, int db, std::string name, Schema schema)
+      : name(std::move(name)), db(db), keyspace_(*keyspace), index_(std::move(schema)) {}
+
+  [[nodiscard]] const Index& index() const { return index_; }
+  [[nodiscard]] const Schema& schema() const { return index_.schema(); }
+
+  // The key, which the schema covers, has been written or deleted.
+  void note_change(Slice key);
+  // Reads all keys again, because some may have changed unnoticed.
+  void rescan();
+  // Replaces the schema by one that has more fields.
+  void extend(Schema schema);
+  // Keeps a piece of a saved graph until the keys have been read. Only before the first catch_up().
+  void add_saved_graph(size_t field, std::string piece);
+
+  // Whether the index agrees with the keyspace.
+  [[nodiscard]] bool is_current() const;
+  // Works towards that until mono_us() reaches `until_us`, and returns is_current(). Even without a time
+  // limit it fails if the index is pinned, or if a long command is writing a stale key.
+  bool catch_up(uint64_t until_us);
+  // Whether run_background() has work, other than expiry.
+  [[nodiscard]] bool has_work() const;
+  void run_background(uint64_t until_us);
+  // Whether existing keys are still being read, or their vectors linked.
+  [[nodiscard]] bool is_indexing() const;
+  // From 0 to 1.
+  [[nodiscard]] double progress() const;
+
+  // While pinned, the index does not change.
+  void set_pinned(bool pinned) { pinned_ = pinned; }
+  [[nodiscard]] bool pinned() const { return pinned_; }
+  // Whether the graphs may be read.
+  [[nodiscard]] bool has_valid_graphs() const { return !restoring_; }
+
+  // Relocates a few allocations. Returns false after the last, and starts anew at the next call.
+  bool defrag(Relocator& relocator);
+
+  const std::string name;
+  int db;
+  // FT.CREATE and each FT.ALTER, as they were given.
+  std::vector<CommandWords> definition;
+  std::set<std::string, std::less<>> aliases;
+  bool scheduled = false;  // for Catalog
+  uint64_t uses = 0;
+  bool used_dialect[2] = {};
+
+ private:
+  [[nodiscard]] bool is_being_written(const Entry* e) const {
+    return e != nullptr && e == keyspace_.hold().target;
+  }
+  [[nodiscard]] const Entry* find(Slice key) const { return keyspace_.db(db).find(keyspace_.ref(key)); }
+  [[nodiscard]] bool clock_went_back() const { return keyspace_.now_ms <= expired_until_ms_; }
+  void update(Slice key, const Entry* e);
+  bool step();
+  void scan_step();
+
+  Keyspace& keyspace_;
+  Index index_;
+  bool pinned_ = false;
+  bool scanning_ = true;
+  uint64_t scan_cursor_ = 0, scanned_keys_ = 0;
+  std::vector<GraphRestorer> restorers_;
+  bool restoring_ = false;  // restorers_.back() has begun
+  std::set<String, std::less<>, Allocator<String>> stale_keys_;
+  // The latest deadline that has hidden something from the index.
+  int64_t expired_until_ms_ = INT64_MIN;
+  size_t defrag_document_ = 0, defrag_field_ = 0, defrag_cursor_ = 0;
+};
+
+}  // namespace kvasir::search
