@@ -17,12 +17,14 @@ import { KeysScreen } from './keys/screen.js';
 import { MemoryScreen } from './memory/screen.js';
 import { addSample, type History } from './overview/history.js';
 import { OverviewScreen } from './overview/screen.js';
+import { SearchScreen } from './search/screen.js';
 
 const POLL_MS = 1000;
 const SCREENS = {
   overview: 'Overview',
   cluster: 'Cluster',
   keys: 'Keys',
+  search: 'Search',
   memory: 'Memory',
   command: 'Run',
   clients: 'Clients',
@@ -33,7 +35,7 @@ type ScreenName = keyof typeof SCREENS;
 export function Shell({ session, onSignIn }: { session: SessionInfo; onSignIn: () => void }): VNode {
   useWindowEvent('hashchange');
   const names = (Object.keys(SCREENS) as ScreenName[]).filter(
-    (name) => session.clustered || name !== 'cluster',
+    (name) => name !== (session.clustered ? 'search' : 'cluster'),
   );
   const screen = names.find((name) => location.hash === `#${name}`) ?? 'overview';
   const [node, setNode] = useState('');
@@ -86,6 +88,7 @@ export function Shell({ session, onSignIn }: { session: SessionInfo; onSignIn: (
           {screen === 'overview' && <OverviewScreen history={history} picker={picker} />}
           {screen === 'cluster' && <ClusterScreen />}
           {screen === 'keys' && <KeysScreen />}
+          {screen === 'search' && <SearchScreen />}
           {screen === 'memory' && <MemoryScreen clustered={session.clustered} />}
           {screen === 'command' && (
             <CommandScreen node={node} picker={picker} transcript={transcript} onChange={setTranscript} />

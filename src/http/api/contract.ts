@@ -35,6 +35,9 @@ export interface Api {
     confirmed: boolean;
     confirmedNode: string | null;
   }): CommandResult;
+  /** `indexes` lacks those that the user may not read, and those beyond a limit. */
+  indexes(input: { db: number }): { total: number; indexes: SearchIndex[] };
+  search(input: { db: number; index: Bytes; query: Bytes; cursor: string }): SearchPage;
   'sample-sources'(input: { db: number }): SampleSource[];
   /** With `random`, keys are drawn with RANDOMKEY instead of SCAN, and may repeat. */
   sample(input: { node: NodeId; db: number; lfu: boolean; random: boolean; cursor: string }): SamplePage;
@@ -221,6 +224,30 @@ export interface SampledKey {
 
 export interface SamplePage {
   readonly keys: SampledKey[];
+  readonly next: string | null;
+}
+
+export interface SearchIndex {
+  readonly name: Bytes;
+  readonly keyType: string;
+  readonly prefixes: Bytes[];
+  readonly fields: { readonly name: Bytes; readonly type: string }[];
+  readonly documents: number | null;
+  readonly failures: number | null;
+  readonly memory: number;
+  /** Below 1 while the index is being built. */
+  readonly progress: number;
+}
+
+export interface SearchHit {
+  readonly key: Excerpt;
+  readonly fields: { readonly name: Excerpt; readonly value: Excerpt }[];
+  readonly moreFields: number;
+}
+
+export interface SearchPage {
+  readonly total: number;
+  readonly hits: SearchHit[];
   readonly next: string | null;
 }
 

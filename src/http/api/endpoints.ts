@@ -8,6 +8,7 @@ import type { Endpoint, Input } from './input.js';
 import { listDatabases, scanKeys } from './keys.js';
 import { cancelMigrations, migrate, planMove, planRebalance } from './moves.js';
 import { sampleKeys, sampleSources } from './sample.js';
+import { listIndexes, searchIndex } from './search.js';
 import { commandLog, describeSession, listClients, stats } from './server.js';
 import { readValue } from './values.js';
 
@@ -21,6 +22,8 @@ const READING: ReadonlySet<string> = new Set<keyof Api>([
   'keys',
   'value',
   'element',
+  'indexes',
+  'search',
   'sample-sources',
   'sample',
   'nodes',
@@ -43,6 +46,8 @@ const ENDPOINTS: { [Name in keyof Api]: Endpoint<Name> } = {
   delete: deleteKey,
   expire: setTtl,
   command: runCommand,
+  indexes: listIndexes,
+  search: searchIndex,
   'sample-sources': sampleSources,
   sample: sampleKeys,
   nodes: listNodes,

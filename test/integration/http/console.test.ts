@@ -289,6 +289,20 @@ describe.skipIf(!executablePath)('console', () => {
     await click('Large requests');
     await see(`SET "${MARKUP}"`);
 
+    await server.call('FT.CREATE', 'books', 'PREFIX', 1, 'book:', 'SCHEMA', 'title', 'TEXT');
+    for (let i = 1; i <= 21; i++) await server.call('HSET', `book:${i}`, 'title', `École ${MARKUP}`);
+    await go('Search');
+    await see('title TEXT');
+    await page.getByLabel('Query').fill('(école');
+    await click('Search');
+    await see('Syntax error');
+    await page.getByLabel('Query').fill('école');
+    await click('Search');
+    await see('21 results');
+    await see(`École ${MARKUP}`);
+    await click('Next');
+    await see('book:21');
+
     await server.close();
     await see('Connection lost');
     await server.listen();
