@@ -99,7 +99,7 @@ export interface ReplicationBinding {
   feedLike(client: ClientId, otherClient: ClientId): void;
   /** The bytes of the log retained for a closed RDB connection, or -1. */
   retainedBytes(client: ClientId): number;
-  /** Stops retaining the log for an RDB connection, open or closed. */
+  /** Stops retaining the log for an RDB connection, open or closed, or for a backup. */
   release(client: ClientId): void;
   /** Sends bytes that are not part of the log. */
   send(client: ClientId, bytes: string): void;

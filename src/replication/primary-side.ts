@@ -450,6 +450,8 @@ export class PrimarySide {
     const { native } = this.#deps;
     const link = native.replication.describe(client);
     if (link === undefined) return;
+    // A backup is never sent the replication log, so none is kept for it.
+    if (this.#state.replicas.get(client)?.rdbOnly && !link.rdbChannel) native.replication.release(client);
     const id = this.#snapshotId();
     const offset = link.initialOffset;
     if (link.rdbChannel) {

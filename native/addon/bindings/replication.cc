@@ -159,10 +159,10 @@ Number ReplicationBinding::feed_from(uint64_t client, int64_t offset) {
 void ReplicationBinding::feed_like(uint64_t client, uint64_t other_client) {
   Connection* c = reactor.connections().find(client);
   const Connection* other = reactor.connections().find(other_client);
-  if (c == nullptr || other == nullptr || other->replica->reader == nullptr) return;
-  const ReplicationLog::Reader& reader = *other->replica->reader;
-  c->replica->reader = std::make_unique<ReplicationLog::Reader>(reader, reader.offset());
+  if (c == nullptr || other == nullptr) return;
   c->replica->initial_offset = other->replica->initial_offset;
+  if (const ReplicationLog::Reader* reader = other->replica->reader.get())
+    c->replica->reader = std::make_unique<ReplicationLog::Reader>(*reader, reader->offset());
 }
 
 Number ReplicationBinding::retained_bytes(uint64_t client) {
@@ -173,7 +173,8 @@ Number ReplicationBinding::retained_bytes(uint64_t client) {
 
 void ReplicationBinding::release(uint64_t client) {
   Connection* c = reactor.connections().find(client);
-  if (c != nullptr && c->replica != nullptr && c->replica->rdb_channel) c->replica->reader.reset();
+  if (c != nullptr && c->replica != nullptr && (c->replica->rdb_channel || c->replica->rdb_only))
+    c->replica->reader.reset();
   core.replication.places.erase(client);
 }
 

@@ -81,7 +81,9 @@ bool DatasetPipe::read_piece() {
   for (const uint64_t id : clients_) {
     Connection* c = connections_.find(id);
     if (c == nullptr) continue;
-    c->out.add_ref(buffer.get(), buffer->data(), static_cast<size_t>(n));
+    // Copied, because a short read would keep the whole buffer, and only an output's own blocks are exempt
+    // from maxmemory.
+    c->out.add_copy({buffer->data(), static_cast<size_t>(n)});
     writer_.queue_flush(*c);
   }
   return static_cast<size_t>(n) == kReadBytes;
