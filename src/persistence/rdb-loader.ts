@@ -36,6 +36,8 @@ type LoadKind = 'all' | 'base' | 'aside';
 export class RdbLoader {
   /** restore() has loaded a file. */
   foundAtStart = false;
+  /** The last load was that of a failed full sync, which has left the server without data. */
+  discarded = false;
   readonly #deps: RdbLoaderDependencies;
   /** Returns the current `dbfilename`. */
   readonly #file: () => RdbFile;
@@ -82,6 +84,7 @@ export class RdbLoader {
   /** Called when the second keyspace has replaced the first. */
   swappedIn(): void {
     const { slots } = this.#deps;
+    this.discarded = false;
     slots.loadBegins();
     this.#compileLibraries();
     slots.rdbLoaded(this.#fromPrimary);
@@ -90,6 +93,7 @@ export class RdbLoader {
 
   /** Called after a partly loaded data set and the sources of its function libraries have been deleted. */
   cleared(): void {
+    this.discarded = true;
     this.#compileLibraries();
   }
 
@@ -122,6 +126,7 @@ export class RdbLoader {
       // Check the libraries first, because the swap of the keyspaces cannot be undone.
       if (!this.#acceptLibraries(checkLibraries(native.links.loadedLibraries()))) return 'unreadable';
     } else if (result === 'ok') {
+      this.discarded = false;
       if (!this.#compileLibraries()) return this.#stopIfFatal('unreadable');
       slots.rdbLoaded(this.#fromPrimary);
       if (this.#kind === 'all') slots.loadEnded();

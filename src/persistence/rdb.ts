@@ -97,7 +97,11 @@ export class Rdb {
 
   /** Nothing has changed since the start or the last save. */
   get isCurrent(): boolean {
-    return !this.#replaced && this.#deps.native.stats.counters().dirty === 0;
+    return !this.#replaced && this.#unsaved === 0;
+  }
+
+  get #unsaved(): number {
+    return this.#deps.native.stats.counters().dirty;
   }
 
   /** `dbfilename` is from before the last full sync, which was diskless. */
@@ -298,7 +302,7 @@ export class Rdb {
   #startFileSave(forReplicas: boolean): { job: SnapshotJob; path: string } | null {
     const { log, native, jobs } = this.#deps;
     const files = this.#saveFiles();
-    const changes = native.stats.counters().dirty;
+    const changes = this.#unsaved;
     this.#saves++;
     const fileOptions = { ...this.#fileOptions(forReplicas, forReplicas), installAs: files.path };
     const job = jobs.startFile(files.temporaryPath, fileOptions);
@@ -431,6 +435,10 @@ export class Rdb {
     this.#cancelFileSave('shutdown', 'Cancelling the running background save to shut down');
     const wanted = config.value('save').length > 0 && !flags.has('nosave');
     if (!wanted && !flags.has('save')) return null;
+    if (!flags.has('save') && this.#replaced && this.loader.discarded && this.#unsaved === 0) {
+      log.notice('Keeping the RDB file, because a failed full sync has left no data to save.');
+      return null;
+    }
     log.notice('Saving the final RDB snapshot before exiting.');
     report('Saving the final RDB snapshot');
     return this.save({ keepCache: true, interrupt }) ? null : 'Error trying to save the DB';

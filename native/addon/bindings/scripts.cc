@@ -9,6 +9,17 @@ namespace kvasir::js {
 
 namespace {
 
+// Libraries are part of the RDB file. Outside a write command they change only when a load has ended, which
+// replaces them with the same ones, compiled.
+void count_library_changes(Core& core, size_t count) {
+  const Call* const call = core.running_call();
+  if (call != nullptr && (call->command.flags & kCmdWrite) != 0) core.keyspace.count_unsaved(count);
+}
+
+}  // namespace
+
+namespace {
+
 ProgramNames& names_of(Engine& engine, ProgramKind kind) {
   return kind == ProgramKind::kScript ? engine.scripts.by_digest : engine.scripts.functions;
 }
@@ -86,13 +97,21 @@ void ScriptsBinding::end_busy() { core.busy = nullptr; }
 
 std::vector<std::string> ScriptsBinding::libraries() { return core.libraries; }
 
-void ScriptsBinding::clear_libraries() { core.libraries.clear(); }
+void ScriptsBinding::clear_libraries() {
+  count_library_changes(core, core.libraries.size());
+  core.libraries.clear();
+}
 
-void ScriptsBinding::add_library(const std::string& source) { core.libraries.push_back(source); }
+void ScriptsBinding::add_library(const std::string& source) {
+  count_library_changes(core, 1);
+  core.libraries.push_back(source);
+}
 
 void ScriptsBinding::remove_library(const std::string& source) {
   const auto it = std::ranges::find(core.libraries, source);
-  if (it != core.libraries.end()) core.libraries.erase(it);
+  if (it == core.libraries.end()) return;
+  count_library_changes(core, 1);
+  core.libraries.erase(it);
 }
 
 std::string ScriptsBinding::dump() { return dump_libraries(core); }

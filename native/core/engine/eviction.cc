@@ -162,6 +162,8 @@ int64_t Eviction::evict_key(const EvictionSampler::Pick& pick) {
   if (timed) engine_.latency_sample("eviction-del", static_cast<int64_t>(mono_us() - began_us));
   ks.stats.evicted++;
   key.changed_uncounted();
+  // Unlike an expired key, an evicted one would come back from the RDB file.
+  ks.count_unsaved(1);
   key.add_event(kNotifyEvicted, "evicted");
   key.finish();
   engine_.propagator.record_delete(pick.db->id(), pick.key, lazy);

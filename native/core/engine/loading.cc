@@ -162,6 +162,7 @@ void Loading::cancel() {
 void Loading::swap_in_staged() {
   Core& core = engine_.core;
   KeyspaceLoader(core.keyspace).exchange(*aside_);
+  KeyspaceLoader(core.keyspace).mark_unsaved();
   core.watched.loaded();
   core.libraries.swap(staged_libraries_);
   search::adopt_loaded_indexes(core, std::exchange(staged_search_fields_, {}));
@@ -227,8 +228,8 @@ bool Loading::run() {
 void Loading::finish() {
   expects_pushes_ = false;
   if (pushed_) {
-    // The local RDB file no longer matches the data.
-    KeyspaceLoader(engine_.core.keyspace).mark_unsaved();
+    if (result_ == RdbLoadResult::kOk && aside_ == nullptr)
+      KeyspaceLoader(engine_.core.keyspace).mark_unsaved();
     end();
   }
   pushed_ = false;

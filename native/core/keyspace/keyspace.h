@@ -147,6 +147,8 @@ class Keyspace : public AccessContext {
   [[nodiscard]] uint64_t dirty() const { return dirty_; }
   // Counts a change of something that is saved with the keys, such as the definition of a search index.
   void count_definition_change() { count_changes(1); }
+  // Counts changes that the RDB file lacks, but that do not make the running command propagate.
+  void count_unsaved(uint64_t count) { dirty_ += count; }
   // Subtracts changes that were saved or undone.
   void forget_changes(uint64_t count) { dirty_ -= std::min(dirty_, count); }
 
@@ -262,7 +264,7 @@ class Keyspace : public AccessContext {
   friend class KeyWriter;
   friend class ReplicaKeyExpiry;
 
-  // Every change is counted here. `count` is not 0.
+  // The changes of commands are counted here. `count` is not 0.
   void count_changes(uint64_t count) {
     dirty_ += count;
     changed = true;
