@@ -1,8 +1,12 @@
 /** A replica that cannot hold its primary's data, or that reaches the wrong server, keeps its own data and confirms nothing. */
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
+import { ReplyReader } from '../../../src/base/reply-reader.js';
 import { memberOptions, startCluster } from '../../support/cluster.js';
 import { freePort, startKvasir } from '../../support/kvasir.js';
 import { infoField, linked, same } from '../../support/replication.js';
+import { encodeCommand } from '../../support/resp-client.js';
 
 async function pair(...replicaOptions: string[]) {
   const options = ['--enable-debug-command', 'yes', '--repl-diskless-sync-delay', '0'];
@@ -54,6 +58,41 @@ test('a replica confirms no offset after a write that failed', async () => {
   ]);
   await expect.poll(() => replica.send('GET', 'k')).toBe('later');
   expect(await primary.send('WAIT', 1, 1500)).toBe(0);
+});
+
+test('a replica confirms no offset after a script of its primary that failed', async () => {
+  const replica = await startKvasir();
+  onTestFinished(() => replica.kill());
+  const client = await replica.connect();
+  const rdb = 'REDIS0009\xff\0\0\0\0\0\0\0\0';
+  const log = Buffer.concat(
+    [
+      ['EVALSHA', '0'.repeat(40), 0],
+      ['REPLCONF', 'GETACK', '*'],
+      ['SET', 'later', 1],
+      ['REPLCONF', 'GETACK', '*'],
+    ].map(encodeCommand),
+  );
+  const acks: number[] = [];
+  // Before version 5, Redis replicates scripts instead of their effects.
+  const primary = createServer((socket) => {
+    const reader = new ReplyReader<string | string[]>(
+      ([name, option, offset]) => {
+        if (option === 'ACK') acks.push(Number(offset));
+        else if (name !== 'PSYNC') socket.write(name === 'PING' ? '+PONG\r\n' : '+OK\r\n');
+        else socket.write(`+FULLRESYNC ${'a'.repeat(40)} 100\r\n$${rdb.length}\r\n${rdb}${log}`, 'latin1');
+      },
+      { scalar: (_type, text) => `${text}`, aggregate: (_type, items) => items as string[] },
+    );
+    socket.on('error', () => {}).on('data', (bytes) => reader.push(bytes));
+  }).listen(0, '127.0.0.1');
+  onTestFinished(() => void primary.close());
+  await once(primary, 'listening');
+  await client.send('REPLICAOF', '127.0.0.1', (primary.address() as AddressInfo).port);
+  await expect.poll(() => client.send('GET', 'later')).toBe('1');
+  const seen = acks.length;
+  await expect.poll(() => acks.length).toBeGreaterThan(seen);
+  expect(Math.max(...acks)).toBe(100);
 });
 
 test("a cluster replica does not copy another node that has its primary's address", async () => {
