@@ -22,14 +22,16 @@ bool can_run_js(Napi::Env env) {
 [[gnu::noinline]] bool write_string_reply(napi_env env, napi_value value, Reply& reply) {
   char buffer[8192];  // enough for INFO
   size_t size = 0;
-  const napi_status status = napi_get_value_string_latin1(env, value, buffer, sizeof buffer, &size);
+  const napi_status status = napi_get_value_string_latin1(env, value, nullptr, 0, &size);
   if (status == napi_string_expected) return false;
   check_status(env, status);
-  if (size + 1 < sizeof buffer) {
+  if (size < sizeof buffer) {
+    check_status(env, napi_get_value_string_latin1(env, value, buffer, sizeof buffer, &size));
     write_reply(reply, {buffer, size});
     return true;
   }
-  check_status(env, napi_get_value_string_latin1(env, value, nullptr, 0, &size));
+  // The string is a rope, whose bytes V8 allocates only when they are read.
+  if (!reply.charge(size)) return true;
   const std::unique_ptr<char[]> bytes(new char[size + 1]);
   check_status(env, napi_get_value_string_latin1(env, value, bytes.get(), size + 1, &size));
   write_reply(reply, {bytes.get(), size});

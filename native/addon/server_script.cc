@@ -45,7 +45,7 @@ Slice checked_reply(Slice reply, bool text, const ScriptWatchdog& watchdog) {
     return Slice(
         "-ERR the reply is too large for a script: the limits are 536870888 bytes per string and 67108864 "
         "elements per array\r\n");
-  return watchdog.has_room(*bytes) ? reply : Slice("-ERR not enough memory for the reply in a script\r\n");
+  return watchdog.has_room(*bytes) ? reply : Slice(Scripts::kNoRoomForReply);
 }
 
 }  // namespace
@@ -121,6 +121,7 @@ napi_value ServerObject::call_from_script(napi_env env, napi_callback_info info)
 Napi::Value ServerObject::script_caller(bool text) {
   const Napi::Env env = Env();
   if (reply_constants_ == nullptr) reply_constants_ = std::make_unique<ReplyConstants>(env);
+  engine_->scripts.has_room = [this](size_t bytes) { return watchdog_->has_room(bytes); };
   napi_value f;
   check_status(env, napi_create_function(env, "call", NAPI_AUTO_LENGTH,
                                          text ? call_from_script<true> : call_from_script<false>, this, &f));

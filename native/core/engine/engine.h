@@ -109,7 +109,6 @@ class Engine final : public Executor, private AofListener {
   }
   void run_nested(Client& c, Pending p) override { dispatcher.run_nested(c, p); }
   bool end_wait(Client& c, WaitEnd end) override { return waits.end(c, end); }
-  bool enforce_output_limit(Client& c) override { return client_limits.enforce_output_limit(c); }
   Slicing request_slices(const Call& call) override { return sliced.request(call); }
   Reply& start_slices(const Call& call, SlicedWork work) override {
     return sliced.start(call, std::move(work));

@@ -88,6 +88,14 @@ std::string to_node(const char* word, int slot, const NodeEndpoints& node, const
   return std::string(word) + ' ' + std::to_string(slot) + ' ' + node.of(c.over_tls(), c.over_ipv6());
 }
 
+// The slots in which a new key can be created on this shard only.
+std::bitset<kSlotCount> exclusive_slots(const ClusterMap& map) {
+  std::bitset<kSlotCount> slots;
+  for (size_t slot = 0; slot < kSlotCount; slot++) slots[slot] = map.in_shard(static_cast<int>(slot));
+  for (const auto& [slot, node] : map.state().migrating) slots.reset(static_cast<size_t>(slot));
+  return slots;
+}
+
 constexpr const char* kDown = "CLUSTERDOWN The cluster is down";
 constexpr const char* kUnbound = "CLUSTERDOWN Hash slot not served";
 constexpr const char* kUnstable = "TRYAGAIN Multiple keys request during rehashing of slot";
@@ -170,8 +178,10 @@ void apply_cluster_state(Engine& engine, ClusterMap::State state) {
         core.slot_stats.reset(static_cast<int>(slot));
     }
   }
-  core.cluster.set(std::move(state));
   const ClusterMap& map = core.cluster;
+  const auto tracked = core.tracking.interested() ? exclusive_slots(map) : std::bitset<kSlotCount>();
+  core.cluster.set(std::move(state));
+  if (tracked.any()) core.tracking.slots_left(tracked & ~exclusive_slots(map));
   core.hot_keys.forget_slots([&](int slot) { return !map.in_shard(slot); });
   // Redirects clients that are blocked on keys now served elsewhere, since they would wait forever.
   std::vector<std::pair<Client*, std::string>> redirected;

@@ -62,7 +62,11 @@ std::optional<ProgramCall> refuse(const Call& call, Slice why) {
 
 }  // namespace
 
-Scripts::Runner::Runner() : client(kClientId, &replies) {
+Scripts::Runner::Runner(const Reply::Limit* has_room) : client(kClientId, &replies) {
+  client.reply.set_limit([this, has_room](size_t bytes) {
+    if (*has_room && !(*has_room)(client.out.total_memory() + bytes)) client.flags.output_dropped = true;
+    return !client.flags.output_dropped;
+  });
   // The script consumes each reply at once, so values are copied rather than referenced.
   replies.reference_from = 0;
   client.flags.fake = true;
@@ -177,7 +181,7 @@ std::optional<ProgramCall> Scripts::begin(const Call& call) {
   // The script's commands are propagated instead of the call.
   call.propagation().suppress();
   written_ = false;
-  if (runner_ == nullptr) runner_ = std::make_unique<Runner>();
+  if (runner_ == nullptr) runner_ = std::make_unique<Runner>(&has_room);
   Client& c = runner_->client;
   c.db = call.client.db;
   c.user = call.client.user;
@@ -268,6 +272,7 @@ Slice Scripts::call(std::span<const Slice> argv) {
   CHECK(running() && engine_.core.execution == execution_);
   Client& c = runner_->client;
   c.out.clear();
+  c.reply.muted = c.flags.output_dropped = false;
   runner_->replies.reset();
   Pending p;
   p.request.argv = const_cast<Slice*>(argv.data());
@@ -293,6 +298,11 @@ Slice Scripts::call(std::span<const Slice> argv) {
     engine_.core.last_ticks = ticks();
     engine_.dispatcher.run_nested(c, p);
     execution_->client.commands++;
+  }
+  if (c.flags.output_dropped) {
+    c.out.clear();
+    runner_->replies.reset();
+    return kNoRoomForReply;
   }
   iovec parts[2];
   const int n = c.out.peek(parts, 2);

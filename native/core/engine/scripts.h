@@ -83,6 +83,10 @@ class Scripts {
   // Runs a command, or refuses it with an error. The reply is valid until the next call. Precondition:
   // running().
   Slice call(std::span<const Slice> argv);
+  // Whether the script may hold a reply of this size. It is asked while the reply grows. If it refuses, the
+  // command runs to its end, and the script gets kNoRoomForReply.
+  Reply::Limit has_room;
+  static constexpr const char* kNoRoomForReply = "-ERR not enough memory for the reply in a script\r\n";
   // Whether ACLs let the caller run a command; nullopt if the command is unknown.
   [[nodiscard]] std::optional<bool> may_run(std::span<const Slice> argv) const;
   // Sets the RESP version (2 or 3) of the replies that the script receives.
@@ -105,7 +109,7 @@ class Scripts {
 
   // The client that runs the scripts' commands, created on first use.
   struct Runner {
-    Runner();
+    explicit Runner(const Reply::Limit* has_room);
     ReplyArena replies;
     Client client;
   };

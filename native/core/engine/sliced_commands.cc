@@ -14,10 +14,19 @@ namespace kvasir {
 
 namespace {
 
-// A slice is as long as the time spent on clients in the turn, within these limits.
-constexpr uint64_t kShortestCommandSliceUs = 500, kLongestCommandSliceUs = 2000;
-// Converts command-slice-threshold to a duration, so that a low threshold shortens the slices too.
+constexpr uint64_t kShortestCommandSliceUs = 500;
+// A command-slice-threshold below this shortens the slices too.
+constexpr uint64_t kFullSliceThreshold = 8000;
+// Converts such a threshold to a duration.
 constexpr uint64_t kElementsPerUs = 4;
+
+// A slice is as long as the time spent on clients in the turn. It has no upper limit, or a command would get
+// next to no time on a server whose turns are long, and all requests for its keys would wait with it.
+uint64_t command_slice_us(uint64_t clients_us, uint64_t threshold) {
+  const uint64_t share = std::max(clients_us, kShortestCommandSliceUs);
+  if (threshold >= kFullSliceThreshold) return share;
+  return std::max(std::min(share, threshold / kElementsPerUs), share * threshold / kFullSliceThreshold);
+}
 
 }  // namespace
 
@@ -67,6 +76,11 @@ Reply& SlicedCommands::start(const Call& call, SlicedWork work) {
   if (call.execution.origin == Origin::kClient) {
     job_->client = &c;
     c.blocked = Blocked::kSlices;
+    job_->reply.set_limit([&job = *job_](size_t bytes) {
+      if (job.client == nullptr) return false;
+      job.client->sliced.reply_memory = job.out.total_memory();
+      return job.client->reply.charge(bytes);
+    });
   }
   if (work.hold.source != nullptr || work.hold.target != nullptr || work.hold.reader != nullptr) {
     work.hold.holder = this;
@@ -119,9 +133,8 @@ bool SlicedCommands::run(uint64_t clients_us) {
   if (is_idle()) return false;
   if (gate_ == Gate::kResumed) gate_ = Gate::kOpen;
   if (job_ != nullptr && !job_->fiber.done()) {
-    const uint64_t share = std::clamp(clients_us, kShortestCommandSliceUs, kLongestCommandSliceUs);
     run_slice(mono_us() +
-              std::min(share, static_cast<uint64_t>(core_.settings.slice_threshold) / kElementsPerUs));
+              command_slice_us(clients_us, static_cast<uint64_t>(core_.settings.slice_threshold)));
     if (Client* const c = job_->client) {
       engine_.client_limits.client_changed(*c);
       engine_.client_limits.enforce_output_limit(*c);
@@ -159,7 +172,7 @@ void SlicedCommands::run_slice(uint64_t until_us) {
   }
   job.arena.reset();
   job.run_ns += ticks_to_ns(ticks() - began);
-  if (job.client != nullptr) job.client->sliced.reply_memory = job.out.memory() + job.out.ref_bytes();
+  if (job.client != nullptr) job.client->sliced.reply_memory = job.out.total_memory();
   if (!job.fiber.done()) return;
   core_.keyspace.set_hold({});
   if (gate_ == Gate::kPostponing) gate_ = Gate::kReleased;
@@ -170,6 +183,7 @@ void SlicedCommands::run_slice(uint64_t until_us) {
 void SlicedCommands::deliver_reply() {
   Client& c = *job_->client;
   c.sliced.reply_memory = 0;
+  if (c.flags.output_dropped) return;
   c.output_backlog += job_->out.bytes();
   c.out.splice(job_->out);
   if (core_.commits.enabled) c.flags.exposes_data = true;

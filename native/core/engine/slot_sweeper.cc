@@ -14,7 +14,17 @@ constexpr uint64_t kSweepSliceUs = 1000;
 
 void SlotSweeper::sweep(int slot) {
   const auto same = [&](const SlotDeletion& d) { return d.slot() == slot; };
-  if (std::none_of(slots_.begin(), slots_.end(), same)) slots_.emplace_back(slot);
+  if (std::any_of(slots_.begin(), slots_.end(), same)) return;
+  slots_.emplace_back(slot);
+  // The slots of a failed import are hidden already, and their job reveals them.
+  if (!core_->keyspace.db(0).hidden(slot)) set_moved(slot, true);
+}
+
+void SlotSweeper::set_moved(int slot, bool moved) {
+  if (core_->moved_slots.test(static_cast<size_t>(slot)) == moved) return;
+  core_->moved_slots.set(static_cast<size_t>(slot), moved);
+  Keyspace& ks = core_->keyspace;
+  for (int i = 0; i < ks.databases(); i++) ks.db(i).hide(slot, moved);
 }
 
 void SlotSweeper::finish(const std::function<bool(int slot)>& is_ours) {
@@ -29,6 +39,7 @@ void SlotSweeper::finish(const std::function<bool(int slot)>& is_ours) {
 
 void SlotSweeper::forget() {
   if (slots_.empty()) return;
+  for (const SlotDeletion& d : slots_) set_moved(d.slot(), false);
   slots_.clear();
   core_->hooks->emit(SlotsSweptEvent{});
 }
@@ -36,11 +47,13 @@ void SlotSweeper::forget() {
 bool SlotSweeper::step(SlotDeletion& deletion) {
   Keyspace& ks = core_->keyspace;
   const bool lazy = ks.lazyfree_server_del;
-  return deletion.step(ks, lazy, kChainsPerStep, [&](KeyWriter& key) {
+  const bool more = deletion.step(ks, lazy, kChainsPerStep, [&](KeyWriter& key) {
     signals_->propagate_delete(ks.db(key.db().id()), key.name(), lazy);
     key.attribute_to_server();
     key.changed_without_event();
   });
+  if (!more) set_moved(deletion.slot(), false);
+  return more;
 }
 
 bool SlotSweeper::run() {

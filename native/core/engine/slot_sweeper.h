@@ -1,6 +1,6 @@
 // Deletes the keys of slots that have moved to another cluster node, in slices between turns. Each deletion
 // is propagated to replicas and the AOF. Clients get no events, because for them the keys still exist on the
-// new node.
+// new node. The slots are hidden meanwhile, so that no command lists or counts those keys here.
 #pragma once
 
 #include <cstdint>
@@ -28,6 +28,7 @@ class SlotSweeper {
  private:
   // False: there are no keys left.
   bool step(SlotDeletion& deletion);
+  void set_moved(int slot, bool moved);
 
   Core* core_;
   Signals* signals_;

@@ -113,8 +113,8 @@ class Database {
 
   // The first slot from s on whose dict is not empty and that is not hidden; -1 if there is none.
   [[nodiscard]] int next_slot(KeyIndex i, int s) const;
-  // Cluster mode: hides a slot that is being imported. Its keys can be accessed by name and are saved to
-  // files, but are not counted, enumerated, evicted or expired.
+  // Cluster mode: hides a slot that is being imported or has moved away. Its keys can be accessed by name and
+  // are saved to files, but are not counted, enumerated, evicted or expired.
   void hide(int s, bool hidden);
   [[nodiscard]] bool hidden(int s) const {
     return clustered_ && (hidden_[static_cast<size_t>(s) / 64] >> (s % 64) & 1) != 0;

@@ -125,6 +125,7 @@ class Connection final : public Client, public Pollable {
   // Set from the time that a request blocks or is postponed until all saved requests have run.
   bool suspended : 1 = false;
   bool half_closed : 1 = false;  // its input ended while it was suspended; see net/read_ahead.h
+  bool peer_gone : 1 = false;    // see ConnectionTable::lose_peer()
   bool input_deferred = false;   // ReadAhead left input or EOF in the socket
   bool read_eof = false;         // ReadAhead has buffered all input
   bool retry_write = false;      // see ReplyWriter::on_writable()

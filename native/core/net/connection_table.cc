@@ -78,6 +78,8 @@ std::unique_ptr<Connection> ConnectionTable::create(Socket socket) {
   auto c = std::make_unique<Connection>(handler_, free_slots_.back(), core.next_client_id++,
                                         std::move(socket), replies_);
   free_slots_.pop_back();
+  c->reply.set_limit(
+      [this, &client = *c](size_t bytes) { return engine_->client_limits.admit_output(client, bytes); });
   c->created_ms = core.mono_ms;
   c->last_interaction_s = core.mono_s;
   return c;
@@ -234,6 +236,40 @@ void ConnectionTable::close(Connection& c) {
   events_.stop_watching(c);
   handler_->on_close(c);
   if (c.handshaking) handshakes_.cancel(c);
+  if (!turn_.running) poller_->wake();
+}
+
+bool ConnectionTable::has_delayed_requests(const Connection& c) const {
+  const Core& core = engine_->core;
+  if (c.is_replication_link() || c.needs_authentication(core.settings.auth_required) ||
+      c.resumed != nullptr || c.flags.close_after_reply) {
+    return false;
+  }
+  const bool more = c.saved.size() > 1 || c.turn_requests > 0 || !c.buffered.empty();
+  if (!c.suspended) return more;
+  switch (c.blocked) {
+    case Blocked::kNo:
+      return true;
+    case Blocked::kPostponed:
+      return core.pauses.scope() == PauseScope::kNone;
+    case Blocked::kSlices:
+      return c.sliced.queued || more;
+    case Blocked::kKeys:
+    case Blocked::kTask:
+    case Blocked::kReplicas:
+      break;
+  }
+  return false;
+}
+
+void ConnectionTable::lose_peer(Connection& c) {
+  if (!has_delayed_requests(c)) return close(c);
+  if (c.peer_gone) return;
+  c.peer_gone = c.half_closed = c.flags.reply_off = true;
+  c.writing = false;
+  events_.watch(c);
+  // The read that follows the last request closes the connection.
+  events_.mark_unread(c);
   if (!turn_.running) poller_->wake();
 }
 

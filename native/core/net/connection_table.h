@@ -57,6 +57,11 @@ class ConnectionTable {
   // Removes the client from the server and invalidates its handles. The object stays valid until
   // free_closed(), so a caller up the stack may go on using it.
   void close(Connection& c);
+  // Called when the peer has reset the connection, as it does when a reply reaches a socket that it has
+  // closed. Requests that the server has delayed for its own reasons would otherwise have run before that
+  // reply, so they still run, as those of a half-closed client and without replies. Otherwise this is
+  // close().
+  void lose_peer(Connection& c);
   [[nodiscard]] bool has_closed() const { return !closed_.empty(); }
   // The only place where connections are freed. No command may be running.
   void free_closed();
@@ -83,6 +88,7 @@ class ConnectionTable {
   std::unique_ptr<Connection> create(Socket socket);
   Connection* insert(std::unique_ptr<Connection> c);
   void destroy(std::unique_ptr<Connection> c);
+  [[nodiscard]] bool has_delayed_requests(const Connection& c) const;
   bool refuse_if_protected(Connection& c);
   void finish_handshake(Connection& c);
   void fail_handshake(Connection& c, const std::string& reason);

@@ -78,8 +78,8 @@ void ReadAhead::fill(Connection& c, size_t limit) {
       break;
     } else if (errno != EINTR) {
       core_.log(LogLevel::kVerbose, "Reading from client: %s", c.socket.error().c_str());
-      connections_.close(c);
-      return;
+      c.read_eof = true;
+      return connections_.lose_peer(c);
     }
   }
   events_.watch_unsent(c);
@@ -91,12 +91,10 @@ void ReadAhead::fill(Connection& c, size_t limit) {
     return;
   }
   // A replication link resumes from its offset, so its unexecuted input is not lost.
-  if (c.is_replication_link() || c.socket.take_error() != 0) {
-    connections_.close(c);
-    return;
-  }
-  c.half_closed = true;
+  if (c.is_replication_link()) return connections_.close(c);
   c.input_deferred = true;
+  if (c.peer_gone || c.socket.take_error() != 0) return connections_.lose_peer(c);
+  c.half_closed = true;
 }
 
 void ReadAhead::abandon_wait(Connection& c) {

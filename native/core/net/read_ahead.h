@@ -4,8 +4,8 @@
 // close_notify is a record like any other. So the end can be detected only by reading. The input goes to
 // Connection::buffered, and counts against client-query-buffer-limit and maxmemory-clients.
 //
-// A reset or a TLS error closes the connection. After EOF the peer may have gone or may still read, and the
-// server cannot tell which. The client is then *half-closed*:
+// For a reset or a TLS error, see ConnectionTable::lose_peer(). After EOF the peer may
+// have gone or may still read, and the server cannot tell which. The client is then *half-closed*:
 //
 //   - a wait for keys or replicas ends as if it had timed out, and so does any later one;
 //   - a task or a postponement runs its normal course;

@@ -83,7 +83,7 @@ bool ReplyWriter::handle_write_result(Connection& c, ssize_t n) {
   if (n < 0) {
     if (errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR) return false;
     core.log(LogLevel::kVerbose, "Error writing to client: %s", c.socket.error().c_str());
-    connections_.close(c);
+    connections_.lose_peer(c);
     return false;
   }
   // A write does not count as interaction with a primary or an import source. It succeeds as long as the
@@ -98,25 +98,36 @@ bool ReplyWriter::handle_write_result(Connection& c, ssize_t n) {
   return true;
 }
 
+// Takes the place of a send to a peer that has gone. Returns false if the connection is closing.
+bool ReplyWriter::drop_unsendable(Connection& c, size_t bytes) {
+  c.net_out += bytes;
+  c.out.consume(bytes);
+  c.output_backlog = 0;
+  connections_.lose_peer(c);
+  return !c.closing;
+}
+
 bool ReplyWriter::flush(Connection& c) {
   io_threads_.recall(c);
   const size_t held = c.out.bytes() - sendable_bytes(c);
   const size_t backlog = std::min(c.output_backlog, c.out.bytes());
   const size_t kept = std::max(held, backlog - std::min(backlog, kBacklogPerFlush));
-  while (c.out.bytes() > kept) {
+  while (c.out.bytes() > kept && !c.peer_gone) {
     iovec iov[kReplyIovecs];
     int count = c.out.peek(iov, kReplyIovecs);
     if (kept > 0) [[unlikely]]
       count = truncate_iovecs(iov, count, c.out.bytes() - kept);
     if (!handle_write_result(c, c.socket.send(iov, count))) break;
   }
+  if (c.peer_gone) [[unlikely]]
+    return drop_unsendable(c, c.out.bytes() - held);
   c.output_backlog = c.out.bytes() - held;
   bool more = c.output_backlog > 0;
   // If we stopped at our own limit, the socket may have room left. The edge-triggered poller would then
   // report nothing unless it is rearmed.
   bool rearm = more && c.out.bytes() == kept;
   if (!more && c.socket.unsent() && !c.closing) [[unlikely]]
-    more = !handle_write_result(c, c.socket.send(nullptr, 0));
+    more = !handle_write_result(c, c.socket.send(nullptr, 0)) && !c.peer_gone;
   if (c.closing) return false;
   if (c.replica != nullptr) [[unlikely]] {
     if (DatasetPipe* pipe = replica_feed_.dataset_pipe()) pipe->resume_if_drained();

@@ -47,6 +47,7 @@ class ReplyWriter {
     return engine_->held.in_use() ? engine_->held.sendable(c) : c.out.bytes();
   }
   bool handle_write_result(Connection& c, ssize_t n);
+  bool drop_unsendable(Connection& c, size_t bytes);
   void flush_and_settle(Connection& c);
   void close_writers_if_lease_expired(const Connection* busy);
 

@@ -230,8 +230,10 @@ bool RequestRunner::reject_if_half_closed(Connection& c, Pending& p) {
 [[gnu::always_inline]] inline void RequestRunner::finish_request(Connection& c, Pending& p) {
   p.request.release_buffers();
   advance_reply_skip(c);
-  if (c.flags.replica && !c.flags.monitor && !c.out.empty()) [[unlikely]]
-    replica_feed_.close_if_replied(c);
+  if (c.flags.replica || c.flags.output_dropped) [[unlikely]] {
+    if (c.flags.output_dropped) engine_->client_limits.enforce_output_limit(c);
+    if (c.flags.replica && !c.flags.monitor && !c.out.empty()) replica_feed_.close_if_replied(c);
+  }
   if (!c.out.empty() || c.flags.close_after_reply) writer_.queue_flush(c);
   engine_->client_limits.client_changed(c);
   // Checked now, so that a pipeline cannot pile up replies beyond the output limit before the turn ends.
@@ -333,6 +335,7 @@ void RequestRunner::rerun(Connection& c) {
 }
 
 void RequestRunner::unblocked(Connection& c) {
+  if (c.flags.output_dropped) engine_->client_limits.enforce_output_limit(c);
   if (c.closing) return;
   CHECK(c.suspended && !c.saved.empty());
   c.saved.pop_front();

@@ -36,9 +36,11 @@ class ReplyArena {
 
   // Returns space for n contiguous bytes; commit() says how many were used.
   char* reserve(size_t n) {
-    if (static_cast<size_t>(end_ - cur_) < n) next_chunk(n);
+    if (!has_room(n)) next_chunk(n);
     return cur_;
   }
+  // Whether reserve(n) would stay in the current chunk.
+  [[nodiscard]] bool has_room(size_t n) const { return static_cast<size_t>(end_ - cur_) >= n; }
   void commit(size_t n) { cur_ += n; }
   [[nodiscard]] const char* position() const { return cur_; }
   // A second arena of the turn, for frames, such as Pub/Sub messages, that several outputs refer to. Keeping
@@ -115,6 +117,8 @@ class Output {
   [[nodiscard]] size_t block_memory() const { return block_memory_; }
   // Memory held for this output beyond the running turn.
   [[nodiscard]] size_t memory() const { return block_memory_ + ranges_.capacity() * sizeof(Range); }
+  // memory() with the bytes in the arena and in referenced values.
+  [[nodiscard]] size_t total_memory() const { return memory() + bytes_ - owned_bytes_; }
 
   // Fills at most max iovecs from the front; returns their number.
   int peek(iovec* iov, int max) const;

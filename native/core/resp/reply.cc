@@ -5,6 +5,19 @@
 
 namespace kvasir {
 
+namespace {
+// References take no room in the arena, so they are charged whenever written() passes a multiple of this.
+constexpr uint64_t kReferenceChargeStep = 256 * 1024;
+}  // namespace
+
+bool Reply::charge(size_t n) {
+  if (!limit_ || limit_(n)) return true;
+  muted = true;
+  return false;
+}
+
+char* Reply::begin_chunk(size_t n) { return charge(n) ? arena_->reserve(n) : nullptr; }
+
 void Reply::line(char type, Slice s) {
   char* p = begin(s.size + 3);
   if (p == nullptr) return;
@@ -61,16 +74,18 @@ void Reply::bulk(const StrBuf* buf, Slice s) {
     bulk(s);
     return;
   }
+  const uint64_t before = written_;
   Slice framed;
   if (s.data == buf->data() && s.size == buf->size() && buf->frame(&framed)) {
     out_->add_ref(buf, framed.data, framed.size);
     written_ += framed.size;
-    return;
+  } else {
+    header('$', static_cast<int64_t>(s.size));
+    out_->add_ref(buf, s.data, s.size);
+    written_ += s.size;
+    raw({"\r\n", 2});
   }
-  header('$', static_cast<int64_t>(s.size));
-  out_->add_ref(buf, s.data, s.size);
-  written_ += s.size;
-  raw({"\r\n", 2});
+  if (written_ / kReferenceChargeStep != before / kReferenceChargeStep) charge(0);
 }
 
 void Reply::real(double v) {
@@ -111,8 +126,8 @@ void Reply::verbatim(Slice text, const char format[3]) {
 }
 
 void Reply::end_header(Output::Mark m, char type, int64_t n) {
-  if (muted) return;
-  char* p = arena_->reserve(24);
+  char* p = begin(24);
+  if (p == nullptr) return;
   const size_t len = head(p, type, static_cast<uint64_t>(n));
   arena_->commit(len);
   out_->fill(m, p, len);

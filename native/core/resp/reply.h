@@ -1,8 +1,12 @@
 // Writes replies in RESP2 or RESP3 into a client's Output. All differences between the two protocols are
 // handled here: handlers give a reply's type (a map, a double, a null), not its encoding.
+//
+// The writer asks its limit before it takes more memory, so a handler need not check the size of its reply.
+// After a refusal the rest is dropped, and the handler runs to its end.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <utility>
 
@@ -18,10 +22,18 @@ class Reply {
   Reply(Output* out, ReplyArena* arena) : out_(out), arena_(arena) {}
 
   uint8_t resp = 2;    // 2 or 3
-  bool muted = false;  // CLIENT REPLY OFF / SKIP: everything is dropped
+  bool muted = false;  // everything is dropped: CLIENT REPLY OFF / SKIP, or the limit has refused
   // If this points to an empty string, that string receives the text of the first error, even when muted. For
   // clients that expect no errors.
   std::string* first_error = nullptr;
+
+  // Whether the output may grow by this many bytes. It is asked about once per chunk of the arena, possibly
+  // on a fiber. If it returns false, its owner must see to it that the incomplete output is not used.
+  using Limit = std::function<bool(size_t bytes)>;
+  void set_limit(Limit limit) { limit_ = std::move(limit); }
+  // Asks the limit for n more bytes, and mutes the writer if it refuses. Call it before building a long part
+  // of a reply in other memory.
+  [[gnu::noinline]] bool charge(size_t n);
 
   // Bytes written so far by this writer (commandlog large-reply, tot-net-out of a command).
   [[nodiscard]] uint64_t written() const { return written_; }
@@ -110,7 +122,13 @@ class Reply {
   [[nodiscard]] ReplyArena& arena() const { return *arena_; }
 
  private:
-  char* begin(size_t n) { return muted ? nullptr : arena_->reserve(n); }
+  char* begin(size_t n) {
+    if (muted) return nullptr;
+    if (!arena_->has_room(n)) [[unlikely]]
+      return begin_chunk(n);
+    return arena_->reserve(n);
+  }
+  [[gnu::noinline, gnu::cold]] char* begin_chunk(size_t n);
   [[gnu::always_inline]] void end(const char* p, size_t n) {
     arena_->commit(n);
     out_->add_turn(p, n);
@@ -147,6 +165,7 @@ class Reply {
   uint64_t errors_ = 0;
   char last_error_[32] = {};  // the error's code word, for INFO errorstats
   uint8_t last_error_size_ = 0;
+  Limit limit_;
 };
 
 }  // namespace kvasir

@@ -69,6 +69,10 @@ struct ClientFlags {
   bool monitor : 1;
   bool pubsub : 1;
   bool replica : 1;  // receives our replication log
+  // Part of its output was refused, so it must be closed before anything more is sent
+  // (engine/client_limits.h).
+  bool output_dropped : 1;
+  bool over_client_memory : 1;  // the limit that refused was maxmemory-clients
   bool primary : 1;
   bool tracking : 1;
   bool slot_import : 1;  // the source of a slot import: its commands are applied and propagated
@@ -165,9 +169,14 @@ struct Client {
   [[nodiscard]] bool waiting() const { return blocked != Blocked::kNo && blocked != Blocked::kPostponed; }
   // Up to this many unsent bytes do not count against client-output-buffer-limit, as in Valkey.
   static constexpr size_t kExemptOutput = size_t{16} * 1024;
-  // Memory of the replies that counts against client-output-buffer-limit. With `ignore_exemption`, output
-  // below kExemptOutput counts too.
-  [[nodiscard]] size_t limited_output(bool ignore_exemption = false) const;
+  // Memory of the replies that counts against client-output-buffer-limit, once they have grown by `more`.
+  // With `ignore_exemption`, output below kExemptOutput counts too.
+  [[nodiscard]] size_t limited_output(bool ignore_exemption = false, size_t more = 0) const;
+  // Whether maxmemory-clients may close it.
+  [[nodiscard]] bool evictable() const {
+    const ClientClass klass = client_class();
+    return !flags.no_evict && !flags.fake && (klass == ClientClass::kNormal || klass == ClientClass::kPubsub);
+  }
   // Bytes of the replication log that a replica has yet to be sent. Replicas share that memory.
   [[nodiscard]] size_t unsent_log() const;
   // Bytes of the arguments of the client's running and waiting requests (argv-mem).

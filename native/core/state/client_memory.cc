@@ -32,7 +32,6 @@ size_t client_memory_limit(int64_t maxmemory_clients, int64_t maxmemory) {
 void ClientMemory::update(Client& c) {
   if (c.flags.close_asap) return;
   ClientAccount& a = c.account;
-  const ClientClass klass = c.client_class();
   const size_t bytes = c.memory();
   sums_[static_cast<size_t>(a.group)] -= a.bytes;
   a.group = group_of(c);
@@ -41,9 +40,7 @@ void ClientMemory::update(Client& c) {
   a.unauthenticated = !c.flags.authenticated;
   if (a.unauthenticated) unauthenticated_ += bytes;
   a.bytes = bytes;
-  const bool evictable =
-      !c.flags.no_evict && !c.flags.fake && (klass == ClientClass::kNormal || klass == ClientClass::kPubsub);
-  const int list = evictable ? static_cast<int>(std::bit_width(bytes)) - 1 : -1;
+  const int list = c.evictable() ? static_cast<int>(std::bit_width(bytes)) - 1 : -1;
   if (list == a.list) return;
   unlink(c);
   if (list >= 0) link(c, list);

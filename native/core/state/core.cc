@@ -9,19 +9,19 @@ namespace kvasir {
 Client::Client(uint64_t client_id, ReplyArena* arena) : id(client_id), reply(&out, arena) { flags = {}; }
 Client::~Client() = default;
 
-size_t Client::limited_output(bool ignore_exemption) const {
-  const size_t n = out.bytes() + sliced.reply_memory;
+size_t Client::limited_output(bool ignore_exemption, size_t more) const {
+  const size_t n = out.bytes() + sliced.reply_memory + more;
   if (n == 0 || (n <= kExemptOutput && !ignore_exemption)) return 0;
   // Counts at least kExemptOutput, the minimum size of a reply block.
-  return std::max(kExemptOutput, out.memory() + out.turn_bytes() + out.ref_bytes() + sliced.reply_memory);
+  return std::max(kExemptOutput, out.total_memory() + sliced.reply_memory + more);
 }
 
 size_t Client::unsent_log() const { return replica == nullptr ? 0 : replica->behind(); }
 
 size_t Client::memory() const {
-  return object_size() + out.memory() + out.turn_bytes() + out.ref_bytes() + sliced.reply_memory +
-         argv_memory() + argv.size() * sizeof(Slice) + query_size() + query_free() + name.capacity() +
-         lib_name.capacity() + lib_ver.capacity() + transaction_memory() +
+  return object_size() + out.total_memory() + sliced.reply_memory + argv_memory() +
+         argv.size() * sizeof(Slice) + query_size() + query_free() + name.capacity() + lib_name.capacity() +
+         lib_ver.capacity() + transaction_memory() +
          (subscriptions == nullptr ? 0 : subscriptions->memory()) +
          (tracking == nullptr ? 0 : tracking->memory());
 }

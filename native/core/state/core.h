@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bitset>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -225,8 +226,6 @@ class Executor {
   virtual void run_nested(Client& c, Pending p) = 0;
   // Answers and unblocks a client that waits for keys or replicas. False if it was not waiting.
   virtual bool end_wait(Client& c, WaitEnd end) = 0;
-  // Closes the client and returns true if it exceeds its output buffer limit.
-  virtual bool enforce_output_limit(Client& c) = 0;
   // Asks whether the running command, which is long, can run in slices.
   virtual Slicing request_slices(const Call& call) = 0;
   // Called by the handler to leave the rest of the command to `work`, which runs in slices. Returns the Reply
@@ -315,6 +314,8 @@ class Core {
 
   DebugSwitches debug;
   ClusterMap cluster;  // cluster mode only
+  // Slots that have moved away, and whose keys are hidden until engine/slot_sweeper.h has deleted them.
+  std::bitset<kSlotCount> moved_slots;
   SlotStats slot_stats;
 
   std::unique_ptr<KeyMigration> migration;  // the MIGRATE in flight
@@ -380,12 +381,6 @@ inline KeyRef Call::key(int i) const {
   const int slot = core.keyspace.clustered() ? static_cast<int>(key_slot(k)) : 0;
   if (i == command.first_key && first_hash != 0) return {k, first_hash, slot};
   return {k, hash_bytes(k), slot};
-}
-inline bool Call::within_output_limit() const {
-  if (client.flags.close_asap) return false;
-  const uint64_t most =
-      core.settings.output_limits[static_cast<size_t>(client.client_class()) % 3].hard_bytes;
-  return most == 0 || client.out.bytes() < most || !core.executor->enforce_output_limit(client);
 }
 
 }  // namespace kvasir

@@ -120,8 +120,9 @@ struct Call {
   // Ends the command without a reply and blocks the client until Waits::answer(); see task.h.
   void start_task() const;
 
-  // Called between the elements of an unbounded reply: false when the client is over its output limit.
-  [[nodiscard]] inline bool within_output_limit() const;
+  // False if the rest of the reply would be dropped. Reply bounds its own memory; this only saves the time of
+  // a loop that does nothing but reply, and that neither the data nor the request bounds.
+  [[nodiscard]] bool within_output_limit() const { return !client.flags.close_asap && !client.reply.muted; }
 
   // Common replies.
   void wrong_type() const {

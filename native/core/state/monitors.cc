@@ -64,6 +64,10 @@ void Monitors::remove(Client* c) {
 }
 
 void Monitors::feed(const Client& c, std::span<const Slice> argv, uint64_t redacted) {
+  const auto receives = [](const Client* m) {
+    return !m->flags.reply_off && !m->flags.reply_skip && Pushes::receives(*m);
+  };
+  if (std::ranges::none_of(clients_, receives)) return;
   const int64_t now_us = wall_us();
   char start[64];
   snprintf(start, sizeof start, "+%lld.%06lld [%d ", static_cast<long long>(now_us / 1000000),
@@ -86,7 +90,7 @@ void Monitors::feed(const Client& c, std::span<const Slice> argv, uint64_t redac
   PushBody rest(Slice(line_.data() + 1, line_.size() - 1), nullptr);
   const PushFrame frame = pushes_->frame(*clients_.front(), {line_.data(), 1}, rest);
   for (Client* m : clients_) {
-    if (!m->flags.reply_off && !m->flags.reply_skip) pushes_->send_now(*m, frame);
+    if (receives(m)) pushes_->send_now(*m, frame);
   }
   // Frees the buffer after a huge command.
   if (line_.capacity() > 64 * 1024) line_ = std::string();

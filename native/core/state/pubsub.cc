@@ -14,6 +14,7 @@ template <class Encode>
 size_t send_all(Pushes* pushes, const Topic& topic, Encode encode) {
   PushFrame frames[2];
   for (Client* c : topic.clients) {
+    if (!Pushes::receives(*c)) continue;
     PushFrame& f = frames[c->reply.resp - 2];
     if (f.empty()) f = encode(*c);
     pushes->send(*c, f);

@@ -73,20 +73,28 @@ PushFrame Pushes::encode(const Client& to, Slice head, PushBody& body, Slice tai
   return f;
 }
 
+bool Pushes::receives(const Client& c) {
+  return !c.flags.close_asap && !c.flags.close_after_reply && !c.flags.output_dropped;
+}
+
 void Pushes::send(Client& c, const PushFrame& f) {
   if (&c != current_) return send_now(c, f);
+  if (!receives(c)) return;
   f.add_to(deferred_);
   unfinished = true;
+  if (deferred_.bytes() > kLongOutput) c.reply.charge(deferred_.total_memory());
 }
 
 void Pushes::send_now(Client& c, const PushFrame& f) {
-  if (c.flags.close_asap || c.flags.close_after_reply) return;
+  if (!receives(c)) return;
   f.add_to(c.out);
   c.flags.exposes_data = true;
   c.output_added();
   if (current_ != nullptr && c.out.bytes() > kLongOutput) {
-    lagging_.push_back(&c);
+    if (lagging_.empty() || lagging_.back() != &c) lagging_.push_back(&c);
     unfinished = true;
+    // One transaction or script can send any number of pushes.
+    c.reply.charge(0);
   }
 }
 
@@ -104,7 +112,7 @@ void Pushes::take_back(Suspended* from) {
 
 void Pushes::end(std::vector<Client*>* lagging) {
   if (!deferred_.empty()) {
-    if (current_->flags.close_asap || current_->flags.close_after_reply) {
+    if (!receives(*current_)) {
       deferred_.clear();
     } else {
       current_->out.splice(deferred_);

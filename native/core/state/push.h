@@ -73,6 +73,8 @@ class Pushes {
   // The client of the outermost running command, or nullptr.
   [[nodiscard]] Client* current() const { return current_; }
   void begin(Client* c) { current_ = c; }
+  // False if a push to the client would be dropped, so that it need not be encoded.
+  static bool receives(const Client& c);
   void send(Client& c, const PushFrame& f);
   // Sends without waiting for the running command's reply, as MONITOR output requires.
   void send_now(Client& c, const PushFrame& f);

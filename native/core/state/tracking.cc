@@ -12,6 +12,8 @@ namespace kvasir {
 namespace {
 
 constexpr int kSliceKeys = 100;
+// Above this many keys in slots that have left, one message invalidates all keys.
+constexpr size_t kMaxSlotInvalidations = 10000;
 const Slice kChannel("__redis__:invalidate", 20);
 
 bool overlaps(Slice a, Slice b) {
@@ -112,6 +114,7 @@ void Tracking::update_interest() { set_observing(interested()); }
 void Tracking::drop_table() {
   items_ = 0;
   order_ = {};
+  slots_ = {};
   auto old = std::make_shared<Table>(std::move(table_));
   table_ = Table();
   if (old->size() > kSliceKeys) run_in_background([held = std::move(old)]() mutable { held.reset(); });
@@ -164,6 +167,7 @@ void Tracking::remember(Client& tracker, const Command& command, std::span<const
       key->name = name.str();
       key->place = order_.size();
       order_.push_back(key.get());
+      slots_.push_back(clustered_ ? static_cast<uint16_t>(key_slot(name)) : 0);
       it = table_.insert(std::move(key)).first;
     }
     std::vector<uint64_t>& ids = (*it)->ids;
@@ -189,6 +193,8 @@ Tracking::Table::node_type Tracking::take(Table::const_iterator it) {
   order_.back()->place = place;
   order_[place] = order_.back();
   order_.pop_back();
+  slots_[place] = slots_.back();
+  slots_.pop_back();
   return table_.extract(it);
 }
 
@@ -233,17 +239,35 @@ void Tracking::key_modified(Slice key, const Client* writer) {
   update_interest();
 }
 
-void Tracking::flushed() {
-  for (const auto& [id, c] : trackers_) {
-    if (c == pushes_->current()) {
-      pending_.push_back({true, {}});
-      pushes_->unfinished = true;
-    } else {
-      Invalidation what(invalidate_all_payload(*c));
-      send_invalidation(*c, what);
-    }
+void Tracking::invalidate_all(Client& c) {
+  if (&c == pushes_->current()) {
+    pending_.push_back({true, {}});
+    pushes_->unfinished = true;
+  } else {
+    Invalidation what(invalidate_all_payload(c));
+    send_invalidation(c, what);
   }
+}
+
+void Tracking::flushed() {
+  for (const auto& [id, c] : trackers_) invalidate_all(*c);
   drop_table();
+  update_interest();
+}
+
+void Tracking::slots_left(const std::bitset<kSlotCount>& slots) {
+  if (slots.none()) return;
+  std::vector<const Key*> keys;
+  for (size_t i = 0; i < slots_.size(); i++) {
+    if (!slots[slots_[i]]) continue;
+    if (keys.size() == kMaxSlotInvalidations) return flushed();
+    keys.push_back(order_[i]);
+  }
+  for (const Key* key : keys) invalidate(key->name);
+  // It is not known which keys a client in broadcasting mode has read.
+  for (const auto& [id, c] : trackers_) {
+    if (c->tracking->options.bcast) invalidate_all(*c);
+  }
   update_interest();
 }
 
@@ -281,6 +305,7 @@ void Tracking::send_invalidation(Client& tracker, Invalidation& what) {
     }
     to = it->second;
   }
+  if (!Pushes::receives(*to)) return;
   const bool push = to->reply.resp > 2;
   // With RESP2, invalidations can only be redirected to a client in Pub/Sub mode.
   if (!push && (t.options.redirect == 0 || !to->flags.pubsub)) return;

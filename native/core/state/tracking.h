@@ -12,6 +12,7 @@
 // Invalidations that a command causes for its own client follow its reply; see push.h.
 #pragma once
 
+#include <bitset>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -21,6 +22,7 @@
 #include <unordered_set>
 #include <vector>
 
+#include "base/crc16.h"
 #include "base/hash.h"
 #include "base/rng.h"
 #include "base/slice.h"
@@ -69,7 +71,8 @@ class Tracking final : private KeyObserver {
         executing_(std::move(executing)),
         pushes_(pushes),
         clients_(clients),
-        rng_(rng) {}
+        rng_(rng),
+        clustered_(ks->clustered()) {}
 
   size_t max_keys = 1000000;  // 0: no limit
 
@@ -100,6 +103,8 @@ class Tracking final : private KeyObserver {
   void key_modified(Slice key, const Client* writer);
   // A database is being flushed: conservatively invalidates all keys.
   void flushed();
+  // Cluster mode: keys of these slots can now change on another shard, which does not know who has read them.
+  void slots_left(const std::bitset<kSlotCount>& slots);
   // Called after each of the client's commands, to end CLIENT CACHING unless a transaction is open.
   static void command_done(Client& c, const Command* command);
 
@@ -148,6 +153,7 @@ class Tracking final : private KeyObserver {
   };
   void send_invalidation(Client& c, Invalidation& what);
   void invalidate(Slice key);
+  void invalidate_all(Client& c);
   void drop_table();
   void update_interest();
   Table::node_type take(Table::const_iterator it);
@@ -156,10 +162,12 @@ class Tracking final : private KeyObserver {
   Pushes* pushes_;
   const std::map<uint64_t, Client*>* clients_;
   Rng* rng_;
+  bool clustered_;
   std::map<uint64_t, Client*> trackers_;
   std::unordered_set<uint64_t> former_trackers_;  // connected clients that tracked once and do not now
   Table table_;
-  std::vector<Key*> order_;  // the same keys, for choosing one at random
+  std::vector<Key*> order_;      // the same keys, for choosing one at random
+  std::vector<uint16_t> slots_;  // the slot of each key in order_; 0 outside cluster mode
   size_t items_ = 0;
   unsigned over_limit_ = 0;  // consecutive limit_keys() calls that ended over the limit
   PrefixTable prefixes_;

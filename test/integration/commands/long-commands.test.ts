@@ -219,6 +219,50 @@ test('a deletion completes when its client is killed, and an incomplete reply co
   expect(await infoField(admin, 'client_output_buffer_limit_disconnections', 'stats')).toBe('1');
 });
 
+test.each<[string, Command[]]>([
+  ['waits for a held key', [['RPUSH', 'list', 'sent']]],
+  [
+    'follows a queued command',
+    [
+      ['SMEMBERS', 'set'],
+      ['RPUSH', 'list', 'sent'],
+    ],
+  ],
+  [
+    'follows a read that waits',
+    [
+      ['LRANGE', 'list', 0, -1],
+      ['RPUSH', 'list', 'sent'],
+    ],
+  ],
+])('a write that %s runs although its client has gone', async (_, commands) => {
+  const server = await start();
+  const [reader, writer, admin] = [await server.connect(), await server.connect(), await server.connect()];
+  await admin.pipeline([fill('list', 10 * SIZE), fill('set', 100)]);
+  await sendTogether(admin, [reader, ['LRANGE', 'list', 0, -1]], [writer, ...commands]);
+  writer.socket.resetAndDestroy();
+  await expect.poll(() => infoField(admin, 'connected_clients')).toBe('2');
+  expect(await admin.send('LINDEX', 'list', -1)).toBe('sent');
+});
+
+test('a long command gets as much time as clients whose requests are slow', async () => {
+  const server = await start('--command-slice-threshold', '10000');
+  const [client, ...others] = await Promise.all(range(4).map(() => server.connect()));
+  await client!.send(...fill('zset', 300_000));
+  let copied = false;
+  let rounds = 0;
+  // In a transaction a copy is not sliced, so each round takes twice the time that the long command needs.
+  const whole: Command = ['COPY', 'zset', 'other', 'REPLACE'];
+  const busy = async (other: RespClient) => {
+    for (; !copied; rounds++) await other.pipeline([['MULTI'], whole, whole, ['EXEC']]);
+  };
+  const copy = client!.send('COPY', 'zset', 'copy').then(() => {
+    copied = true;
+  });
+  await Promise.all([copy, ...others.map(busy)]);
+  expect(rounds).toBeLessThan(20);
+});
+
 test('a queued command is counted and logged once', async () => {
   const server = await start('--commandlog-execution-slower-than', '0');
   const [first, second, admin] = [await server.connect(), await server.connect(), await server.connect()];

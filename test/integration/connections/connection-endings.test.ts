@@ -22,6 +22,8 @@ interface State {
   name: string;
   /** Whether the server abandons the wait as soon as the client's input ends. */
   abandoned: boolean;
+  /** The server has delayed the command for its own reasons, so it runs even after a reset. */
+  survivesReset?: true;
   /**
    * More input than one read returns. In states where the server reads without limit, more than a socket
    * buffer holds.
@@ -114,6 +116,7 @@ describe.each(['1', '3'])('with io-threads %s', (threads) => {
     {
       name: 'is postponed by a MIGRATE',
       abandoned: false,
+      survivesReset: true,
       largeInputBytes: 100_000,
       async begin() {
         const migration = await stalledMigration();
@@ -141,12 +144,15 @@ describe.each(['1', '3'])('with io-threads %s', (threads) => {
       ])
       .catch((error) => error);
     await end();
-    if (state.abandoned || !ending.halfClose) await expect.poll(() => describeClient(id), FAST_POLL).toBe('');
+    const resumes = ending.halfClose || state.survivesReset;
+    if (state.abandoned || !resumes) await expect.poll(() => describeClient(id), FAST_POLL).toBe('');
     await wait.release();
     await expect.poll(() => describeClient(id), FAST_POLL).toBe('');
 
     expect(await admin.send('LLEN', 'jobs')).toBe(2);
-    expect(await admin.send('GET', 'written')).toBe(ending.halfClose ? '1' : null);
+    if (state.survivesReset) expect(await admin.send('GET', 'moving')).toBe('1');
+    // A reset discards the input that has not arrived yet, which may be that of the last write.
+    if (ending.halfClose || !resumes) expect(await admin.send('GET', 'written')).toBe(resumes ? '1' : null);
     expect(await admin.send('INFO', 'clients')).toContain('blocked_clients:0\r\n');
     if (!ending.halfClose) return;
     expect((await early)[1]).toMatchObject(REFUSED);

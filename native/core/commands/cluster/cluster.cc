@@ -34,23 +34,23 @@ void keyslot_command(Call& call) {
   if (clustered(call)) call.reply().integer(static_cast<int64_t>(key_slot(call.arg(2))));
 }
 
-size_t keys_of(const Database& db, int64_t slot) {
-  const SlotDicts* const dicts = db.slot(static_cast<int>(slot));
-  return dicts == nullptr ? 0 : dicts->keys.size();
+size_t keys_of(const Call& call, int64_t slot) {
+  const SlotDicts* const dicts = call.db().slot(static_cast<int>(slot));
+  return dicts == nullptr || call.core.moved_slots.test(static_cast<size_t>(slot)) ? 0 : dicts->keys.size();
 }
 
 void countkeysinslot_command(Call& call) {
   int64_t slot;
   if (!clustered(call) || !number(call, 2, &slot)) return;
   if (!is_slot(slot)) return call.reply().error("ERR Invalid slot");
-  call.reply().integer(static_cast<int64_t>(keys_of(call.db(), slot)));
+  call.reply().integer(static_cast<int64_t>(keys_of(call, slot)));
 }
 
 void getkeysinslot_command(Call& call) {
   int64_t slot, most;
   if (!clustered(call) || !number(call, 2, &slot) || !number(call, 3, &most)) return;
   if (!is_slot(slot) || most < 0) return call.reply().error("ERR Invalid slot or number of keys");
-  const size_t n = std::min(static_cast<size_t>(most), keys_of(call.db(), slot));
+  const size_t n = std::min(static_cast<size_t>(most), keys_of(call, slot));
   call.reply().array(static_cast<int64_t>(n));
   if (n == 0) return;
   EntryDict::ConstIterator it(call.db().slot(static_cast<int>(slot))->keys);

@@ -10,6 +10,7 @@
 #include "commands/handlers.h"
 #include "commands/propagation_batch.h"
 #include "commands/scan_args.h"
+#include "keyspace/value.h"
 #include "types/list/list.h"
 #include "types/set/set.h"
 #include "types/zset/zset.h"
@@ -364,7 +365,17 @@ void Sort::store() {
   }
   // Start with a quicklist, as Valkey does, so that the list is split into the same nodes as in Valkey.
   Collection list{Encoding::kQuicklist, Quicklist::make(limits)};
-  results([&](const SortValue& v) { list_push(list, ListEnd::kTail, {v.text, v.buffer}, limits); });
+  // Each GET multiplies the result, so a short request can ask for a list that would never fit.
+  const bool limited = call_.core.settings.maxmemory != 0 && !o_.get.empty() && !call_.is_replay();
+  int64_t room = limited ? call_.core.settings.maxmemory : INT64_MAX;
+  results([&](const SortValue& v) {
+    if (room >= 0) room -= static_cast<int64_t>(v.text.size) + 1;
+    if (room >= 0) list_push(list, ListEnd::kTail, {v.text, v.buffer}, limits);
+  });
+  if (room < 0) {
+    value_destroy(Entry::make_collection(k.key, Type::kList, list));
+    return call_.reply().error("OOM command not allowed when its result is larger than 'maxmemory'.");
+  }
   list_settle(list, limits);
   if (propagate_result) propagate_list(call_, k.key, list);
   KeyWriter key = write_key(call_, k, Lookup::kUpsert);
