@@ -23,6 +23,7 @@ import { listCommands } from './list.js';
 import { pathHashCommands } from './path-hash.js';
 import { pubsubCommands } from './pubsub.js';
 import { scriptingCommands } from './scripting.js';
+import { searchCommands } from './search.js';
 import { serverCommands } from './server.js';
 import { serverAclCommands } from './server-acl.js';
 import { serverCommandCommands } from './server-command.js';
@@ -48,10 +49,12 @@ import { streamCommands } from './stream.js';
 import { streamGroupsCommands } from './stream-groups.js';
 import { stringCommands } from './string.js';
 import { transactionsCommands } from './transactions.js';
+import { vectorSetCommands } from './vector-set.js';
 
 export const ALL_GROUPS: readonly CommandGroupSpec[] = [
   bitmapCommands,
   bloomCommands,
+  searchCommands,
   clusterCommands,
   connectionCommands,
   connectionClientCommands,
@@ -63,6 +66,7 @@ export const ALL_GROUPS: readonly CommandGroupSpec[] = [
   jsonCommands,
   listCommands,
   pathHashCommands,
+  vectorSetCommands,
   pubsubCommands,
   scriptingCommands,
   serverCommands,
@@ -225,6 +229,7 @@ const COLLECTIONS: ReadonlySet<CommandGroup> = new Set([
   'json',
   'bloom',
   'pathhash',
+  'vector-sets',
 ]);
 
 function elementOf({ handler }: CommandSpec): number {

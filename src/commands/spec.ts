@@ -74,6 +74,7 @@ export const ACL_CATEGORY_NAMES = [
   'json',
   'bloom',
   'pathhash',
+  'search',
 ] as const;
 
 export type AclCategory = (typeof ACL_CATEGORY_NAMES)[number];
@@ -121,6 +122,8 @@ export type CommandGroup =
   | 'bitmap'
   | 'json'
   | 'bloom'
+  | 'vector-sets'
+  | 'search'
   | 'pathhash';
 
 export type BeginSearch =

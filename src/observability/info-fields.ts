@@ -24,6 +24,8 @@ export interface InfoSection {
   readonly title: string;
   /** Shown only when it is asked for by name. */
   readonly hidden?: boolean;
+  /** While this is false, the section is shown only when it is asked for by name. */
+  readonly inUse?: (server: ObservedServer) => boolean;
   /** Lines of `name:value`, each with its CRLF. */
   readonly fields: (server: ObservedServer, stats: NativeStats) => string;
 }
@@ -46,6 +48,12 @@ export const infoSections: readonly InfoSection[] = [
   { names: ['cluster_info'], title: 'Cluster Info', fields: clusterInfoFields },
   { names: ['scriptingengines'], title: 'Scripting Engines', fields: scriptingFields },
   { names: ['hotkeys'], title: 'Hotkeys', fields: ({ native }) => native.info.hotKeys() },
+  {
+    names: ['search'],
+    title: 'Search',
+    inUse: ({ native }) => native.info.hasSearchIndexes(),
+    fields: ({ native }) => native.info.search(),
+  },
   { names: ['keyspace'], title: 'Keyspace', fields: ({ native }) => native.info.keyspace() },
   { names: ['debug'], title: 'Debug', hidden: true, fields: ({ native }) => native.info.debug() },
 ];
@@ -280,7 +288,7 @@ function clusterInfoFields({ cluster }: ObservedServer): string {
 function scriptingFields({ config, programs: { functions, retained } }: ObservedServer): string {
   const { script, function: library } = retained.code;
   const engines = functions.engines.filter(
-    ({ name }) => name !== 'JS' || config.bool('js-functions-enabled'),
+    ({ name }) => name !== 'JS' || config.choice('js-functions-enabled') !== 'no',
   );
   return formatFields([
     ['engines_count', engines.length],

@@ -2,18 +2,24 @@
 
 import type { RespVersion } from '../base/reply.js';
 import type { ProgramReply } from '../native/scripts.js';
+import { CHECKED_LENGTH, type HasRoom } from './copies.js';
 import { JsEngine, type JsFunction, type JsHost } from './js/engine.js';
-import { ScriptStopped } from './lua/value.js';
+import { LuaError, ScriptStopped } from './lua/value.js';
 import {
   type CompiledLibrary,
   type FunctionEngine,
   LibraryError,
+  RESULT_TOO_LARGE,
   type RegisteredFunction,
 } from './program.js';
+import { isRangeError } from './range-error.js';
 import { encodeReplyValue } from './reply-value.js';
 
 /** The heap of an empty library's V8 context, measured on Node 20. */
 const CONTEXT_BYTES = 200_000;
+
+/** js-functions-enabled */
+type JsAccess = 'no' | 'admin' | 'yes';
 
 export class JsFunctions implements FunctionEngine {
   readonly name = 'JS';
@@ -24,10 +30,16 @@ export class JsFunctions implements FunctionEngine {
   constructor(
     private readonly host: JsHost,
     tick: () => void,
-    enabled: boolean,
+    private readonly hasRoom: HasRoom,
+    private readonly access: JsAccess,
   ) {
-    this.disabled = enabled ? undefined : 'JavaScript functions are disabled (js-functions-enabled is no)';
-    this.#engine = new JsEngine(tick);
+    this.disabled =
+      access !== 'no' ? undefined : 'JavaScript functions are disabled (js-functions-enabled is no)';
+    this.#engine = new JsEngine(tick, hasRoom);
+  }
+
+  get needsAdministrator(): boolean {
+    return this.access === 'admin';
   }
 
   loadLibrary(source: string, name: string): CompiledLibrary {
@@ -44,21 +56,30 @@ export class JsFunctions implements FunctionEngine {
         name: one.name,
         description: one.description,
         flags: one.flags,
-        run: (keys, args, resp) => run(one, keys, args, resp),
+        run: (keys, args, resp) => run(one, keys, args, resp, this.hasRoom),
       }),
     );
     return { functions: registered, compiledBytes: CONTEXT_BYTES + source.length };
   }
 }
 
-function run(fn: JsFunction, keys: string[], args: string[], resp: RespVersion): ProgramReply {
+function run(
+  fn: JsFunction,
+  keys: string[],
+  args: string[],
+  resp: RespVersion,
+  hasRoom: HasRoom,
+): ProgramReply {
   try {
     const value = fn.run(keys, args);
-    return typeof value === 'string' || Number.isSafeInteger(value)
-      ? (value as string | number)
-      : { encoded: encodeReplyValue(value, resp) };
+    if (typeof value === 'string' || Number.isSafeInteger(value)) return value as string | number;
+    const encoded = encodeReplyValue(value, resp);
+    // V8 allocates the string's bytes when the core reads it.
+    return encoded.length < CHECKED_LENGTH || hasRoom(encoded.length) ? { encoded } : RESULT_TOO_LARGE;
   } catch (error) {
     if (error instanceof ScriptStopped) return { encoded: `-ERR ${error.message}\r\n` };
+    // The encoded result would be longer than V8's longest string.
+    if (error instanceof LuaError || isRangeError(error)) return RESULT_TOO_LARGE;
     throw error;
   }
 }

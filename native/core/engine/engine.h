@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -42,10 +43,12 @@ namespace kvasir {
 class Engine final : public Executor, private AofListener {
  public:
   Engine(int databases, bool clustered, Hooks* hooks);
+  ~Engine() override;
 
   KeyspaceSignals signals{this};
   ReplicationLog stream;
   Core core;
+  const std::unique_ptr<search::Catalog> search;
   CommandLog commandlog;
   LatencyMonitor latency;
   AofWriter aof;
@@ -55,7 +58,7 @@ class Engine final : public Executor, private AofListener {
   Eviction eviction;
   SlotSweeper sweeper;
   SlotExports exports;
-  Defragmenter defrag{&core.keyspace};
+  Defragmenter defrag{&core.keyspace, search.get()};
   // The client ids of the exports whose slots are paused for the handover.
   std::vector<uint64_t> handovers;
   Scripts scripts;
@@ -106,7 +109,6 @@ class Engine final : public Executor, private AofListener {
   }
   void run_nested(Client& c, Pending p) override { dispatcher.run_nested(c, p); }
   bool end_wait(Client& c, WaitEnd end) override { return waits.end(c, end); }
-  bool enforce_output_limit(Client& c) override { return client_limits.enforce_output_limit(c); }
   Slicing request_slices(const Call& call) override { return sliced.request(call); }
   Reply& start_slices(const Call& call, SlicedWork work) override {
     return sliced.start(call, std::move(work));

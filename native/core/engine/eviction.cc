@@ -93,6 +93,11 @@ EvictResult Eviction::run() {
     running_ = false;
     return note(EvictResult::kFail);
   }
+  // A sliced search query would keep a copy of each evicted key, and its index would not shrink.
+  if (ks.hold().reader != nullptr) {
+    ks.hold().holder->complete();
+    return run();
+  }
   return note(evict(over));
 }
 
@@ -157,6 +162,8 @@ int64_t Eviction::evict_key(const EvictionSampler::Pick& pick) {
   if (timed) engine_.latency_sample("eviction-del", static_cast<int64_t>(mono_us() - began_us));
   ks.stats.evicted++;
   key.changed_uncounted();
+  // Unlike an expired key, an evicted one would come back from the RDB file.
+  ks.count_unsaved(1);
   key.add_event(kNotifyEvicted, "evicted");
   key.finish();
   engine_.propagator.record_delete(pick.db->id(), pick.key, lazy);

@@ -10,6 +10,7 @@
 #include "engine/engine.h"
 #include "keyspace/keyspace_loader.h"
 #include "persist/rdb_load.h"
+#include "search/saved_indexes.h"
 #include "state/events.h"
 
 namespace kvasir {
@@ -161,8 +162,10 @@ void Loading::cancel() {
 void Loading::swap_in_staged() {
   Core& core = engine_.core;
   KeyspaceLoader(core.keyspace).exchange(*aside_);
+  KeyspaceLoader(core.keyspace).mark_unsaved();
   core.watched.loaded();
   core.libraries.swap(staged_libraries_);
+  search::adopt_loaded_indexes(core, std::exchange(staged_search_fields_, {}));
   discard_staged();
 }
 
@@ -170,6 +173,7 @@ void Loading::discard_staged() {
   if (aside_ == nullptr) return;
   aside_->flush(-1, true);
   aside_.reset();
+  staged_search_fields_.clear();
   staged_libraries_.clear();
 }
 
@@ -189,6 +193,11 @@ bool Loading::step(uint64_t until_us) {
   result_ = loader_->result();
   replication_ = loader_->replication();
   slots_ = loader_->slots();
+  if (aside_ != nullptr) {
+    staged_search_fields_ = loader_->take_search_fields();
+  } else {
+    search::adopt_loaded_indexes(core, loader_->take_search_fields());
+  }
   const bool surplus = pushed_ && loader_->source().buffered() > 0;
   loader_.reset();
   if (surplus && result_ == RdbLoadResult::kOk) note_broken_end();
@@ -219,8 +228,8 @@ bool Loading::run() {
 void Loading::finish() {
   expects_pushes_ = false;
   if (pushed_) {
-    // The local RDB file no longer matches the data.
-    KeyspaceLoader(engine_.core.keyspace).mark_unsaved();
+    if (result_ == RdbLoadResult::kOk && aside_ == nullptr)
+      KeyspaceLoader(engine_.core.keyspace).mark_unsaved();
     end();
   }
   pushed_ = false;

@@ -62,7 +62,11 @@ std::optional<ProgramCall> refuse(const Call& call, Slice why) {
 
 }  // namespace
 
-Scripts::Runner::Runner() : client(kClientId, &replies) {
+Scripts::Runner::Runner(const Reply::Limit* has_room) : client(kClientId, &replies) {
+  client.reply.set_limit([this, has_room](size_t bytes) {
+    if (*has_room && !(*has_room)(client.out.total_memory() + bytes)) client.flags.output_dropped = true;
+    return !client.flags.output_dropped;
+  });
   // The script consumes each reply at once, so values are copied rather than referenced.
   replies.reference_from = 0;
   client.flags.fake = true;
@@ -177,7 +181,7 @@ std::optional<ProgramCall> Scripts::begin(const Call& call) {
   // The script's commands are propagated instead of the call.
   call.propagation().suppress();
   written_ = false;
-  if (runner_ == nullptr) runner_ = std::make_unique<Runner>();
+  if (runner_ == nullptr) runner_ = std::make_unique<Runner>(&has_room);
   Client& c = runner_->client;
   c.db = call.client.db;
   c.user = call.client.user;
@@ -258,13 +262,17 @@ std::optional<bool> Scripts::may_run(std::span<const Slice> argv) const {
   const Command* cmd = engine_.core.table.find(argv[0]);
   if (cmd != nullptr && cmd->is_container && argv.size() > 1) cmd = CommandTable::find_sub(cmd, argv[1]);
   if (cmd == nullptr) return {};
-  return check_acl(engine_.core, execution_->client.user, *cmd, argv, runner_->client.db).allowed();
+  const Execution* const execution = running() ? execution_ : engine_.core.execution;
+  if (execution == nullptr) return false;
+  const int db = running() ? runner_->client.db : execution->client.db;
+  return check_acl(engine_.core, execution->client.user, *cmd, argv, db).allowed();
 }
 
 Slice Scripts::call(std::span<const Slice> argv) {
   CHECK(running() && engine_.core.execution == execution_);
   Client& c = runner_->client;
   c.out.clear();
+  c.reply.muted = c.flags.output_dropped = false;
   runner_->replies.reset();
   Pending p;
   p.request.argv = const_cast<Slice*>(argv.data());
@@ -290,6 +298,11 @@ Slice Scripts::call(std::span<const Slice> argv) {
     engine_.core.last_ticks = ticks();
     engine_.dispatcher.run_nested(c, p);
     execution_->client.commands++;
+  }
+  if (c.flags.output_dropped) {
+    c.out.clear();
+    runner_->replies.reset();
+    return kNoRoomForReply;
   }
   iovec parts[2];
   const int n = c.out.peek(parts, 2);

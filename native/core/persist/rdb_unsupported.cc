@@ -6,8 +6,6 @@
 
 namespace kvasir {
 
-namespace {
-
 std::string printable_key(const std::string& key) {
   constexpr size_t kMaxShown = 128;
   std::string text;
@@ -22,8 +20,6 @@ std::string printable_key(const std::string& key) {
   }
   return key.size() > kMaxShown ? text + "..." : text;
 }
-
-}  // namespace
 
 bool rdb_skip_module_parts(RdbInput& in) {
   uint64_t part, n;
@@ -55,10 +51,9 @@ bool rdb_skip_module_parts(RdbInput& in) {
 
 bool rdb_skip_module_value(RdbInput& in, uint64_t id, bool known_name) {
   const std::string name = rdb_module_name(id);
-  const std::string what = name == "vectorset" ? "a vector set" : "a module value";
   const std::string version =
       known_name ? ", encoding version " + std::to_string(rdb_module_version(id)) : "";
-  in.set_unsupported(what + " (type '" + name + "'" + version + ")", kDeleteKeyRemedy);
+  in.set_unsupported("a module value (type '" + name + "'" + version + ")", kDeleteKeyRemedy);
   return rdb_skip_module_parts(in);
 }
 
@@ -95,7 +90,7 @@ bool rdb_skip_key_metadata(RdbInput& in) {
 
 std::string rdb_module_aux_message(uint64_t module_id) {
   return "The RDB file contains AUX module data I can't load: no matching module '" +
-         rdb_module_name(module_id) + "'. Drop the module's data, such as search indexes, on the source.";
+         rdb_module_name(module_id) + "'. Drop the module's data on the source.";
 }
 
 std::string rdb_unsupported_message(const std::string* key, uint64_t db, const std::string& unsupported) {

@@ -14,7 +14,7 @@ import { describeKey, hasExpired } from './key-state.js';
 import { libraryConflict, libraryName } from './library.js';
 import { readRecords, requireNoOpenSlots, type Source, sourceReplication } from './source.js';
 import { TargetTypes } from './target-types.js';
-import { missingDatabase, type WritePolicy } from './writer.js';
+import { beyondDatabaseZero, missingDatabase, type WritePolicy } from './writer.js';
 
 export interface PreflightOptions extends WritePolicy {
   readonly check?: boolean;
@@ -63,11 +63,17 @@ export async function preflight(
   const obstacles: string[] = [];
   const capacity = target && (await Capacity.of(source, target, options.flush ?? false));
   const types = target && new TargetTypes(target);
+  const notices = new Set<string>();
   let keys = 0;
   for await (const records of readRecords(source, await needsPayloads(source, target, capacity !== null))) {
     for (const record of records) {
       const { kind, db, data } = record;
       if (kind === 'unsupported-key' || kind === 'unsupported-data') unsupported.add(data.toString('latin1'));
+      if (kind === 'notice') {
+        const notice = data.toString('latin1');
+        if (!notices.has(notice)) report.warning(notice);
+        notices.add(notice);
+      }
       if (kind === 'library' && target !== null) {
         const library = data.toString('latin1');
         if (await lacksEngine(target, library))
@@ -88,6 +94,14 @@ export async function preflight(
   }
   for (const db of databases)
     if (target !== null && !(await target.hasDatabase(db))) obstacles.push(missingDatabase(target, db));
+  if (options.onlyDatabaseZero) {
+    const flushed = target !== null && options.flush ? await target.each((shard) => shard.databases()) : [];
+    const used = { source: [...databases], target: flushed.flat().map(([db]) => db) };
+    for (const side of ['source', 'target'] as const) {
+      const other = used[side].find((db) => db !== 0);
+      if (other !== undefined) obstacles.push(beyondDatabaseZero(side, other));
+    }
+  }
   const memory = capacity?.verdict() ?? { obstacles: [], doubts: [] };
   obstacles.push(...(types?.obstacles ?? []), ...memory.obstacles);
   for (const doubt of memory.doubts) report.warning(doubt);
@@ -170,11 +184,15 @@ async function* serverWarnings(source: Deployment, target: Deployment | null): A
       yield `Commands from the AOF or a primary that failed on ${shard.name}: ${failed}. Its log says what is missing, such as the IDs of XADD IDMP.`;
   }
 
-  // Every Redis 8 has vectorset built in, and every Valkey 9.1 has lua.
+  // Every Valkey 9.1 has lua built in.
   const modules = (await from.list(['MODULE', 'LIST']))
     .map((fields) => text((fields as Reply[])[1]))
-    .filter((name) => name !== 'vectorset' && name !== 'lua' && !builtInModule(name));
+    .filter((name) => name !== 'lua' && !builtInModule(name));
   if (modules.length > 0) yield `Modules and their indexes do not carry over: ${modules.join(', ')}.`;
+
+  const indexes = await from.request(['FT._LIST']);
+  if (Array.isArray(indexes) && indexes.length > 0)
+    yield `Search indexes are not copied: ${indexes.map(text).join(', ')}. Run FT.CREATE on the target.`;
 
   const functions = await from.request(['FUNCTION', 'LIST']);
   if (functions instanceof ReplyError && source.version >= 7)

@@ -22,7 +22,12 @@ describe.skipIf(!executablePath)('console', () => {
     const user = ['admin on >secret ~* +@all', 'reader on >secret ~* +@all -@write -@admin'];
     [browser, cluster] = await Promise.all([
       chromium.launch({ executablePath, args: ['--disable-gpu', '--disable-quic'] }),
-      createCluster({ 'http-port': httpPort, 'enable-debug-command': true, user }),
+      createCluster({
+        'http-port': httpPort,
+        'http-console-writes': 'authenticated',
+        'enable-debug-command': true,
+        user,
+      }),
     ]);
   });
   afterAll(() => Promise.all([browser?.close(), cluster?.close()]));
@@ -71,6 +76,9 @@ describe.skipIf(!executablePath)('console', () => {
     onTestFinished(() => load.end().then(() => load.client.close()));
     load.begin();
     const { page, click, go, see, signIn, move } = await open(httpPort);
+    await go('Cluster');
+    await see('To edit keys, run commands and move slots, sign in');
+    expect(await page.getByRole('button', { name: 'Move slots' }).isDisabled()).toBe(true);
     await click('Sign in');
     await signIn('admin');
     await go('Keys');
@@ -82,6 +90,7 @@ describe.skipIf(!executablePath)('console', () => {
       MARKUP,
       '\\xff\\x00A',
       expect.stringMatching(/^1h/),
+      'Edit',
     ]);
     expect(await page.locator('main img').count()).toBe(0);
 
@@ -279,6 +288,20 @@ describe.skipIf(!executablePath)('console', () => {
     await go('Command log');
     await click('Large requests');
     await see(`SET "${MARKUP}"`);
+
+    await server.call('FT.CREATE', 'books', 'PREFIX', 1, 'book:', 'SCHEMA', 'title', 'TEXT');
+    for (let i = 1; i <= 21; i++) await server.call('HSET', `book:${i}`, 'title', `École ${MARKUP}`);
+    await go('Search');
+    await see('title TEXT');
+    await page.getByLabel('Query').fill('(école');
+    await click('Search');
+    await see('Syntax error');
+    await page.getByLabel('Query').fill('école');
+    await click('Search');
+    await see('21 results');
+    await see(`École ${MARKUP}`);
+    await click('Next');
+    await see('book:21');
 
     await server.close();
     await see('Connection lost');
