@@ -133,7 +133,10 @@ void vsim_command(Call& call) {
       std::min(static_cast<size_t>(std::max(request.effort, request.count)), set.size());
   const size_t work =
       request.exact || request.filter ? set.size() : std::min(kWorkPerCandidate * candidates, set.size());
-  reply_from(call, *found.entry, work, set.size(),
+  // A long filter makes each element cost as much as several.
+  constexpr size_t kStepsPerElement = 16;
+  const size_t weight = 1 + (request.filter ? request.filter->steps() / kStepsPerElement : 0);
+  reply_from(call, *found.entry, work * weight, set.size() * weight,
              [&set, request = std::move(request)](Reply& reply) { reply_similar(reply, set, request); });
 }
 

@@ -20,6 +20,8 @@ class AttributeFilter {
 
   // Where the expression stops being valid, or within the limits.
   [[nodiscard]] std::optional<size_t> error_offset() const { return error_offset_; }
+  // Its operands and operators.
+  [[nodiscard]] size_t steps() const { return steps_.size(); }
   // False also for empty attributes, and if they lack a field that the expression names. Precondition: the
   // expression is valid.
   [[nodiscard]] bool accepts(Slice attributes) const;
