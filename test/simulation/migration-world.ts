@@ -1,6 +1,6 @@
 /** Implements MigrationWorld (src/cluster/migration/world.ts) for simulated nodes. */
-import { migrationBus } from '../../src/cluster/migration/bus-world.js';
-import type { MigrationWorld, Peer } from '../../src/cluster/migration/world.js';
+import { gossipMigration } from '../../src/cluster/gossip/migration.js';
+import type { GrantHandover, MigrationWorld, Peer } from '../../src/cluster/migration/world.js';
 import type { KeyedData } from './keyed-data.js';
 import type { End, Holder } from './network.js';
 import { BUS_PORT } from './node.js';
@@ -117,9 +117,24 @@ export function migrationWorld(data: KeyedData): { world: MigrationWorld; accept
     return number;
   };
 
-  const onBus = migrationBus(bus, () => simulation.clock.after(0, () => node.turn(() => {})));
+  const onBus = gossipMigration(bus, {
+    settle: () => node.settle(),
+    settleSoon: () => simulation.clock.after(0, () => node.turn(() => {})),
+  });
+  const handover = onBus.handover as GrantHandover;
   const world: MigrationWorld = {
     ...onBus,
+    handover: {
+      ...handover,
+      grant: (slots, target) => {
+        handover.grant(slots, target);
+        simulation.ledger?.granted(node, slots);
+      },
+      take: (slots) => {
+        handover.take(slots);
+        simulation.ledger?.took(node, slots);
+      },
+    },
     now: () => node.now,
     wallClock: () => node.now,
     randomId: () => random.id(),
@@ -139,9 +154,6 @@ export function migrationWorld(data: KeyedData): { world: MigrationWorld; accept
     find: peerOf,
     importingByKey: false,
     migratingByKey: false,
-    get configEpoch() {
-      return bus.myself.configEpoch;
-    },
     nodeTimeout: simulation.settings.bus.nodeTimeout ?? 15_000,
     pauseTimeout: settings.pauseTimeout,
     replicationTimeout: settings.replicationTimeout,
@@ -192,14 +204,6 @@ export function migrationWorld(data: KeyedData): { world: MigrationWorld; accept
       clients.delete(client);
       if (known !== undefined) network.shut(known.end);
     },
-    grant: (slots, target) => {
-      onBus.grant(slots, target);
-      simulation.ledger?.granted(node, slots);
-    },
-    doubt: (slots) => {
-      bus.doubt(slots);
-      node.settle();
-    },
 
     bytesReceived: (client) => clients.get(client)?.received ?? 0,
     requestAcks: () => keyspace.offset,
@@ -225,11 +229,6 @@ export function migrationWorld(data: KeyedData): { world: MigrationWorld; accept
       if (bus.myself.isPrimary && !data.loading) data.propagateRunning();
     },
     propagate: (argv) => data.change({ kind: 'command', argv }),
-    take: (slots) => {
-      bus.take(slots);
-      node.settle();
-      simulation.ledger?.took(node, slots);
-    },
   };
   return { world, acceptor };
 }

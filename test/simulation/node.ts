@@ -1,11 +1,11 @@
 /** A simulated node: the bus state machine, a disk with nodes.conf, an inaccurate clock, and data. */
 import { ClusterBus } from '../../src/cluster/gossip/core.js';
+import { decodeAbort } from '../../src/cluster/gossip/migration.js';
 import { type BusSettings, type BusWorld, DEFAULT_SETTINGS } from '../../src/cluster/gossip/world.js';
-import { receiveModuleMessage } from '../../src/cluster/migration/bus-world.js';
 import type { Link } from '../../src/cluster/view/node.js';
 import { parseNodesConf, type SavedCluster, type SavedNode } from '../../src/cluster/view/nodes-conf.js';
 import { NOTHING_ANNOUNCED } from '../../src/cluster/wire/extensions.js';
-import { Flag } from '../../src/cluster/wire/wire.js';
+import { Flag, KvasirEvent } from '../../src/cluster/wire/wire.js';
 import { messageCost, saveCost, slotMapCost } from './costs.js';
 import { CountedData, type NodeData } from './data.js';
 import { KeyedData } from './keyed-data.js';
@@ -249,7 +249,7 @@ export class SimNode {
       this.#slotsChanged = false;
       this.data.slotsChanged();
     }
-    if (this.data instanceof KeyedData) this.data.migrations?.busSettled();
+    if (this.data instanceof KeyedData) this.data.migrations?.topologySettled();
   }
 
   // ------------------------------------------------------------------ the BusWorld implementation
@@ -310,7 +310,9 @@ export class SimNode {
       },
       publish: () => {},
       moduleMessage: (...message) => {
-        if (this.data instanceof KeyedData) receiveModuleMessage(this.data.migrations!, ...message);
+        const [sender, , event, payload] = message;
+        if (this.data instanceof KeyedData && event === KvasirEvent.abort)
+          this.data.migrations!.peerAborted(sender, ...decodeAbort(payload));
       },
     };
   }

@@ -143,6 +143,7 @@ export class ControllerTopology implements Topology {
     return {
       id,
       confirmedByBus: session.isConnected && store.state.nodes.get(id)?.health === 'up',
+      isDetached: this.#isSaveFailing || !this.host.data.canWriteFiles(),
       permitFullSync: () => role.permitFullSync(),
     };
   }

@@ -40,6 +40,8 @@ describe('a cluster with durable-replication', () => {
     await poll(() => replica.client.send('CLUSTER', 'REPLICATE', primary.id)).toBe('OK');
     for (const member of members) await poll(() => nodesOf(member)).toContain(`slave ${primary.id}`);
     if (options.includes('--durable-replication')) await inSync(primary);
+    if (members.length >= 3)
+      await poll(() => infoField(primary.client, 'durable_voters')).toMatch(/^\w+,\w+,\w+$/);
     return [primary, replica];
   }
 

@@ -13,7 +13,6 @@ import { WAIT_MS } from '../../support/timeouts.js';
 
 /** A key in the first shard. */
 const KEY = '{b}key';
-const MODULE_MESSAGE = 9;
 
 describe('a shard with durable-replication', () => {
   const members: Member[] = [];
@@ -38,63 +37,53 @@ describe('a shard with durable-replication', () => {
     await shows(primary, 'durable_replication', 'in-force');
     await shows(primary, 'durable_in_sync_replicas', 1);
     await shows(replica, 'durable_in_sync', 1);
+    if (members.length >= 3)
+      await poll(() => infoField(primary.client, 'durable_voters')).toMatch(/^\w+,\w+,\w+$/);
     return [primary, replica];
   }
 
   test('commits none of the writes of a new primary that a member lacks', async () => {
     const [first, second] = await start(3, '--cluster-node-timeout', '60000');
-    // `second` wins the election, but never learns that its ballot is accepted
-    // (docs/internals/durable-replication.md).
-    await second.client.send('DEBUG', 'DROP-CLUSTER-PACKET-FILTER', MODULE_MESSAGE);
     await second.client.send('CONFIG', 'SET', 'cluster-manual-failover-timeout', WAIT_MS);
-    expect(await second.client.send('CLUSTER', 'FAILOVER', 'FORCE')).toBe('OK');
-    await shows(first, 'master_link_status', 'up');
-    await poll(() => infoField(second.client, 'slave0')).toContain('state=online');
-    const before = Number(await infoField(second.client, 'master_repl_offset'));
+    await first.client.send('CONFIG', 'SET', 'cluster-manual-failover-timeout', WAIT_MS);
+    expect(await second.client.send('CLUSTER', 'FAILOVER')).toBe('OK');
+    await shows(second, 'role', 'master');
+    await shows(second, 'durable_in_sync_replicas', 1);
     signal(first, 'SIGSTOP');
+    const before = Number(await infoField(second.client, 'master_repl_offset'));
     const writes = [];
     for (const count of [1, 2]) {
       writes.push((await second.server.connect()).send('INCR', KEY));
       await shows(second, 'durable_held_clients', count);
     }
-    await second.client.send('DEBUG', 'DROP-CLUSTER-PACKET-FILTER', -1);
-    await shows(second, 'durable_replication', 'in-force');
-    expect(await infoField(second.client, 'durable_held_clients')).toBe('2');
     expect(Number(await infoField(second.client, 'durable_commit_offset'))).toBeLessThanOrEqual(before);
     signal(first, 'SIGCONT');
     expect(await Promise.all(writes)).toEqual([1, 2]);
   });
 
-  test('serves after a failover although a primary does not know the mode', async () => {
+  test('refuses a node without the mode, and keeps the guarantee', async () => {
     const [primary, replica] = await start(2);
     const stranger = await startMember();
     members.push(stranger);
-    await stranger.client.send('DEBUG', 'DROP-CLUSTER-PACKET-FILTER', MODULE_MESSAGE);
-    await stranger.client.send('CLUSTER', 'SET-CONFIG-EPOCH', 100);
-    await stranger.client.send('CLUSTER', 'ADDSLOTS', 16383);
     await meet(stranger, primary);
-    for (const member of members) await poll(() => clusterInfoField(member, 'cluster_size')).toBe('3');
-    await poll(() => nodesOf(stranger)).toContain(`slave ${primary.id}`);
+    await primary.server.logged(/Refusing to meet .* durable-replication yes/);
+    expect(await clusterInfoField(primary, 'cluster_known_nodes')).toBe('3');
     await set(primary, 'value');
     await shows(replica, 'durable_in_sync', 1);
     signal(primary, 'SIGKILL');
     await holds(replica, 'value');
   });
 
-  test('leads without a majority of keepers after a takeover', async () => {
+  test('leads without a majority of voters after a takeover', async () => {
     const [first, second] = await start(1, '--cluster-node-timeout', '60000');
     await set(first, 'value');
-    // `second` wins the election, but gets no further durable-replication message. So it lacks the majority
-    // of primaries that it needs to accept writes.
-    await second.client.send('DEBUG', 'DROP-CLUSTER-PACKET-FILTER', MODULE_MESSAGE);
-    await second.client.send('CONFIG', 'SET', 'cluster-manual-failover-timeout', WAIT_MS);
-    expect(await second.client.send('CLUSTER', 'FAILOVER', 'FORCE')).toBe('OK');
-    await shows(second, 'role', 'master');
     signal(first, 'SIGKILL');
-    await shows(second, 'durable_reason', 'waiting for a majority of primaries');
+    await shows(second, 'durable_majority', 0);
+    expect(await infoField(second.client, 'role')).toBe('slave');
     expect(await second.client.send('CLUSTER', 'FAILOVER', 'TAKEOVER')).toBe('OK');
     await holds(second, 'value');
     await shows(second, 'durable_replication', 'in-force');
+    await shows(second, 'durable_generation', 1);
   });
 
   test('counts a replica as in sync only when its AOF has the full sync', async () => {

@@ -131,7 +131,7 @@ describe('a frozen node', () => {
     harness.bus.frozen = true;
     harness.receive('a', MessageType.pong, { slots: slotRange(1, 5000) });
     harness.pass(1000);
-    expect(harness.bus.commands.bumpEpoch()).toEqual({ bumped: false, epoch: 2 });
+    expect([harness.bus.commands.bumpEpoch(), harness.bus.myself.configEpoch]).toEqual([FROZEN, 2]);
     expect(harness.bus.handover.offer([5001], harness.node('c'))).toMatch(/changing to durable-replication/);
     expect(harness.bus.handingOver).toBe(true);
     const colliding = frozen('a');

@@ -495,8 +495,8 @@ describe('commands', () => {
 
   test('BUMPEPOCH and SET-CONFIG-EPOCH', () => {
     const harness = Harness.up('a', CLUSTER);
-    expect(harness.bus.commands.bumpEpoch()).toEqual({ bumped: true, epoch: 4 });
-    expect(harness.bus.commands.bumpEpoch()).toEqual({ bumped: false, epoch: 4 });
+    expect([harness.bus.commands.bumpEpoch(), harness.bus.myself.configEpoch]).toEqual([null, 4]);
+    expect([harness.bus.commands.bumpEpoch(), harness.bus.myself.configEpoch]).toEqual([null, 4]);
     expect(harness.bus.commands.setConfigEpoch(9)).toMatch(
       /only when the node does not know any other node\.$/,
     );

@@ -51,6 +51,11 @@ export class Replica {
     }
     if (this.#needsFullSync) this.session.ask({ type: 'renew', incarnation, term: shard.term });
     const link = data.link();
+    // A replica that cannot log a write of its primary would have to exit.
+    if (!data.canWriteFiles()) {
+      if (link !== 'down') data.detach();
+      return;
+    }
     if (link === 'synced') {
       this.#retryDelay = FIRST_RETRY;
       if (!this.#hasPresented) this.#present(incarnation, shard);
