@@ -382,7 +382,8 @@ export class Migrations {
    * advancing. The failover would end the imports anyway.
    */
   failoverRequested(): void {
-    this.#failImports(FAILOVER);
+    // A node that waits for an election pauses writes too. Its imports are the next primary's to end.
+    if (this.#world.primary) this.#failImports(FAILOVER);
   }
 
   promoted(): void {

@@ -273,58 +273,78 @@ export class SimReplication {
     const { server } = this;
     switch (effect.type) {
       case 'log':
-        return server.log(effect.text);
+        server.log(effect.text);
+        break;
       case 'connect':
-        return this.#connect(effect.primary.host);
+        this.#connect(effect.primary.host);
+        break;
       case 'send':
-        return void (this.#link && server.send(this.#link, effect.bytes));
+        if (this.#link !== null) server.send(this.#link, effect.bytes);
+        break;
       case 'read-line':
-        return this.#read('line');
+        this.#read('line');
+        break;
       case 'receive':
         if (effect.mode === 'direct') server.lists.clear();
-        return this.#read('snapshot');
+        this.#read('snapshot');
+        break;
       case 'start-streaming':
         this.#acknowledged = '';
-        return this.#link === null ? this.step({ type: 'gone', broken: false }) : this.#read('log');
+        if (this.#link === null) this.step({ type: 'gone', broken: false });
+        else this.#read('log');
+        break;
       case 'acknowledge':
         this.#acknowledged = '';
-        return;
+        break;
       case 'disconnect':
-        return this.#disconnect();
+        this.#disconnect();
+        break;
       case 'close-primary':
         this.#disconnect();
-        return this.step({ type: 'gone', broken: false });
+        this.step({ type: 'gone', broken: false });
+        break;
       case 'prepare-load':
-        return server.stopAof();
+        server.stopAof();
+        break;
       case 'install':
-        return this.step({ type: 'installed', ok: true });
+        this.step({ type: 'installed', ok: true });
+        break;
       case 'load':
-        return this.#load();
+        this.#load();
+        break;
       case 'clear-dataset':
-        return server.lists.clear();
+        server.lists.clear();
+        break;
       case 'forget-history':
         this.discarded = true;
         this.#backlog = [];
         this.#dropReplicas();
-        return server.migrations.resynchronised();
+        server.migrations.resynchronised();
+        break;
       case 'adopt':
         this.discarded = false;
         this.#second = { id: '', offset: -1 };
         this.id = effect.position!.id;
         this.offset = effect.position!.offset;
-        return this.suspend();
+        this.suspend();
+        break;
       case 'rename':
-        return this.#rename(effect.id);
+        this.#rename(effect.id);
+        break;
       case 'branch-history':
         this.discarded = false;
-        return this.#rename(server.simulation.random.id());
+        this.#rename(server.simulation.random.id());
+        break;
       case 'drop-replicas':
-        return this.#dropReplicas();
+        this.#dropReplicas();
+        break;
       case 'role':
         if (effect.primary !== null) server.abandonReplies();
-        return this.suspend();
+        this.suspend();
+        break;
       case 'restart-aof':
-        return server.rewriteAof();
+        server.rewriteAof();
+        break;
     }
   }
 
