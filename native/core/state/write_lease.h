@@ -1,6 +1,6 @@
-// The time for which a cluster primary may accept writes without hearing from the other primaries. The
-// cluster bus renews this lease (src/cluster/gossip/failover/write-lease.ts). The core checks the lease against the clock
-// itself, because after the process was frozen, clients may be served before the bus runs.
+// The time for which a cluster primary may accept writes without hearing from the other primaries. Gossip
+// renews it (src/cluster/gossip/failover/write-lease.ts). The core checks it against the clock itself,
+// because after the process was frozen, clients may be served before the bus runs.
 #pragma once
 
 #include <cstdint>
