@@ -202,6 +202,7 @@ const message = tagged<Message>({
   request: { change },
   update: { entries, image: nullable(image), offsets: list(pair(isId, count)) },
   redirect: { leader: nullable(isId) },
+  'cut-off': { leader: isId },
   probe: {},
   present: {},
   'want-state': {},

@@ -77,6 +77,18 @@ describe('failover', () => {
     simulation.verify();
   });
 
+  test('the leadership moves when one node cannot reach the leader', () => {
+    const { simulation } = cluster(3, 1);
+    const leader = simulation.leader!;
+    const cutOff = simulation.hosts.find(
+      (host) => simulation.shardOf(host)!.id !== simulation.shardOf(leader)!.id,
+    )!;
+    simulation.separate([leader], [cutOff]);
+    simulation.run(10_000);
+    simulation.untilSettled();
+    expect([leader, cutOff]).not.toContain(simulation.leader);
+  });
+
   test('writes go on without a majority of voters', () => {
     const { simulation, append, groups, primary } = cluster(3, 1);
     for (const host of groups.slice(1).flat()) host.crash();

@@ -332,6 +332,11 @@ export class ControllerNode {
         if (store.raft.leader !== null && nodeOfVoter(store.raft.leader) === from) store.raft.leaderDied();
         session.redirected(from, message.leader);
         break;
+      case 'cut-off':
+        if (leader !== null) leader.yieldTo(from);
+        else if (session.isConnected && session.leader === message.leader)
+          peers.send(message.leader, message);
+        break;
       case 'probe':
         peers.reply(connection, { type: 'present' });
         if (from !== store.id) session.suggest(from);

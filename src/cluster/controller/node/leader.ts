@@ -8,13 +8,13 @@ import { Draft } from '../metadata/draft.js';
 import { elect, needsFailover, type ReportOf, type Waited } from '../metadata/election.js';
 import { decide } from '../metadata/rules.js';
 import { endTerm } from '../metadata/shard-rules.js';
-import type { ShardRecord } from '../metadata/state.js';
+import { type ShardRecord, voterKey } from '../metadata/state.js';
 import { nextVoterStep } from '../metadata/voters.js';
 import { Liveness } from './liveness.js';
 import type { Envelope, MessageOf } from './messages.js';
 import type { Peers } from './peers.js';
 import type { Store } from './store.js';
-import { failureTimeout, TICK } from './timing.js';
+import { answerTimeout, failureTimeout, TICK } from './timing.js';
 import type { Connection, ControllerWorld } from './world.js';
 
 /** Nodes repeat their requests, so more than this many can be dropped. */
@@ -40,6 +40,7 @@ export class Leader {
   #reviewAt = 0;
   #votersAt = 0;
   #seenIndex = 0;
+  readonly #since: number;
 
   constructor(
     private readonly world: ControllerWorld,
@@ -48,6 +49,7 @@ export class Leader {
     readonly term: number,
     silentSince: number,
   ) {
+    this.#since = world.now();
     this.liveness = new Liveness(world, store, peers, silentSince);
   }
 
@@ -77,6 +79,16 @@ export class Leader {
     const node = this.store.state.nodes.get(id);
     if (node !== undefined) this.liveness.vacated(node);
     this.#reviewAt = 0;
+  }
+
+  /** This voter hears a node that cannot reach us. One broken link must not cost that node its shard, so the voter leads instead. */
+  yieldTo(id: string): void {
+    const { raft, state } = this.store;
+    const voter = state.nodes.get(id);
+    // If every voter has a broken link, the leadership must still stay somewhere for a while.
+    const isRecent = this.world.now() - this.#since < answerTimeout(this.world.settings.nodeTimeout);
+    if (voter !== undefined && !voter.description.leaving && !isRecent)
+      raft.transferTo(voterKey(id, voter.description.file));
   }
 
   /** Tells the nodes to look for the next leader. */

@@ -19,6 +19,8 @@ export type Message =
       readonly offsets: readonly (readonly [node: string, offset: number])[];
     }
   | { readonly type: 'redirect'; readonly leader: string | null }
+  /** To a voter that names a leader which the sender cannot reach. The voter passes it on, to be made the leader. */
+  | { readonly type: 'cut-off'; readonly leader: string }
   /** From the leader to a silent node's address. The envelope of `present` tells which process is there. */
   | { readonly type: 'probe' }
   | { readonly type: 'present' }

@@ -13,7 +13,13 @@ const LONGEST_BACKOFF = 1000;
 /** In answer timeouts. The side that has accepted a connection waits longer. */
 const OUTBOUND_IDLE = 4;
 const INBOUND_IDLE = 60_000;
-const UNANSWERED: readonly Message['type'][] = ['request', 'join', 'switch-to-me', 'abort-migration'];
+const UNANSWERED: readonly Message['type'][] = [
+  'request',
+  'join',
+  'cut-off',
+  'switch-to-me',
+  'abort-migration',
+];
 
 /** The far end of an outbound connection. */
 export interface Destination {

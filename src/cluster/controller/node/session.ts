@@ -23,6 +23,8 @@ export class Session {
   #askedAt: number | null = null;
   #heartbeatAt = 0;
   #attempts = 0;
+  /** The leader that has left our last heartbeats unanswered. */
+  #unreachable: string | null = null;
   #reported = '';
   /** The last request of each kind. */
   readonly #requests = new Map<string, { readonly text: string; readonly at: number }>();
@@ -77,7 +79,10 @@ export class Session {
     const { store, world } = this;
     const now = world.now();
     const { nodeTimeout } = world.settings;
-    if (this.#isOverdue(answerTimeout(nodeTimeout))) this.follow(null);
+    if (this.#isOverdue(answerTimeout(nodeTimeout))) {
+      this.#unreachable = this.leader;
+      this.follow(null);
+    }
     if (store.raft.leader !== null) this.follow(nodeOfVoter(store.raft.leader));
     for (const [key, { at }] of this.#requests) if (now - at > 2 * RETRY) this.#requests.delete(key);
 
@@ -103,7 +108,7 @@ export class Session {
     if (this.leader === null) this.follow(from);
     if (from !== this.leader) return;
     this.#isAnswered = true;
-    this.#askedAt = null;
+    this.#askedAt = this.#unreachable = null;
     this.#attempts = 0;
     this.heardAt = world.now();
     if (offsets.length > 0) this.offsets = new Map(offsets);
@@ -111,6 +116,7 @@ export class Session {
 
   redirected(from: string, leader: string | null): void {
     if (from === this.leader) this.follow(null);
+    if (leader !== null && leader === this.#unreachable) this.peers.send(from, { type: 'cut-off', leader });
     // Two nodes that name each other must not be asked in a tight loop.
     if (leader !== null && this.leader === null && leader !== this.store.id) {
       const pause = this.#heartbeatAt;
