@@ -13,6 +13,7 @@ export class SimMigration {
   readonly #clients = new Set<number>();
   readonly #exports = new Map<number, { readonly slots: readonly number[]; isGated: boolean }>();
   #numbers = 0;
+  #isProceedDue = false;
   #running: readonly string[] = [];
 
   constructor(private readonly server: SimServer) {
@@ -161,7 +162,14 @@ export class SimMigration {
       requestAcks: () => server.replication.offset,
       replicaLinks: () => server.replication.replicas.map(({ nodeId, ...link }) => ({ ...link, id: nodeId })),
       persist: () => () => (server.host.isDiskFull ? 'failed' : 'done'),
-      proceedSoon: () => server.after(10, () => server.migrations.proceed()),
+      proceedSoon: () => {
+        if (this.#isProceedDue) return;
+        this.#isProceedDue = true;
+        server.after(10, () => {
+          this.#isProceedDue = false;
+          server.migrations.proceed();
+        });
+      },
       selectDatabaseZero: () => {},
       markImport: () => {},
       hide: (slots, hidden) => hidden && server.finishSweeps(slots),
