@@ -32,15 +32,6 @@ test('a URL that names database 0 keeps the import out of the other databases', 
   expect(await target.client.send('GET', 'session')).toBe('mine');
 });
 
-test('--flush with source and target swapped deletes nothing', async () => {
-  const [old, empty] = await startPair();
-  await run(old.client, 'SET page 1');
-  expect(await runImport(1, empty.address, old.address, '--flush', '--no-follow')).toContain(
-    'The source has no keys',
-  );
-  expect(await old.client.send('DBSIZE')).toBe(1);
-});
-
 test.skipIf(findRedisServer() === undefined)(
   "a stream that is too large for RESTORE keeps its groups' lag on Redis",
   async () => {

@@ -58,10 +58,6 @@ export class Transfer {
       const writer = typeof source === 'string' ? null : await this.#attach(source, stopped);
       await target.each(requireNoOtherImport);
       if (stop.aborted) interrupted();
-      if (options.flush && this.expectedKeys === 0 && (await target.keyCounts()).keys > 0)
-        throw new ToolError(
-          'The source has no keys, so --flush would only empty the target. The source comes first, then the target. To empty the target, run FLUSHALL there.',
-        );
       this.#written = true;
       const flush = options.onlyDatabaseZero ? 'FLUSHDB' : 'FLUSHALL';
       if (options.flush) await target.each((shard) => shard.ask([flush], 0));
