@@ -37,6 +37,7 @@ const ALLOWED: Record<string, string> = {
   'info-fields.ts': 'certificate expiry, age of loading_start_time',
   'log.ts': 'log timestamp',
   'certificate.ts': 'validity of a generated certificate',
+  'command-backup.ts': 'time of a backup',
   'deployment.ts': 'key expiry in an import, corrected by the clock of the servers',
   'effects.ts': 'definition',
   'rdb.ts': 'LASTSAVE',

@@ -240,6 +240,10 @@ export const NOT_SWEPT: readonly (readonly [reason: string, patterns: string])[]
   ['Valkey 9.1 lacks them', 'acl|*role acl|roles acl|digest config|info hotkeys|*'],
   ['Valkey needs a module for them; see `--json`', 'json.*'],
   ['Valkey needs a module for them', 'bf.* ft.*'],
+  [
+    'Valkey has no vector sets',
+    'vadd vcard vdim vemb vgetattr vinfo vismember vlinks vload vrandmember vrange vrem vsetattr vsim',
+  ],
   ['Valkey 9.1 has no path hashes', 'ph*'],
   ['Kvasir has no modules', 'module|load module|loadex module|unload'],
   ['They write or read files', 'save bgsave bgrewriteaof config|rewrite acl|load acl|save'],
