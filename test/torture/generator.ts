@@ -18,6 +18,7 @@ import { cacheTraffic, hugeValues, jsonGrowth, largeCollections, otherWrites } f
 import type { Call, Namespace, Operation } from './operation.js';
 import { pathHashes } from './path-hash-grammar.js';
 import { recentAdditions } from './recent-grammar.js';
+import { searchIndexes } from './search-grammar.js';
 import { vectorSets } from './vector-set-grammar.js';
 
 const table = new CommandTable();
@@ -73,7 +74,7 @@ export class Generator {
     this.#groups = [
       ...data,
       ...(profile.withoutRedis ? [] : [redisAdditions, recentAdditions]),
-      ...(profile.withoutModules ? [] : [json, jsonGrowth, bloom, pathHashes, vectorSets]),
+      ...(profile.withoutModules ? [] : [json, jsonGrowth, bloom, pathHashes, vectorSets, searchIndexes]),
       otherWrites(templates),
       ...(profile.cache ? [cacheTraffic] : []),
     ];
