@@ -8,11 +8,11 @@ import { imageOfView } from './controller/genesis.js';
 import { parseAs, tagged, text } from './controller/guards.js';
 import type { Founder } from './controller/metadata/cluster-rules.js';
 import type { Image } from './controller/metadata/state.js';
-import { randomId } from './controller/node/store.js';
 import { isFounder, isId } from './controller/shapes.js';
 import type { ClusterBus } from './gossip/core.js';
 import type { BusWorld } from './gossip/world.js';
 import type { ClusterNode } from './view/node.js';
+import { randomId } from './view/node.js';
 import { KVASIR_MODULE, KvasirEvent } from './wire/wire.js';
 
 const PROMISED = 'promisedController';

@@ -6,6 +6,7 @@ import { Pending } from '../pending.js';
 import type { Outcome, TopologyCommands } from '../topology.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import type { ClusterNode } from '../view/node.js';
+import { randomId } from '../view/node.js';
 import { checkOpenSlot, type SetSlot } from '../view/open-slots.js';
 import { ranges } from '../view/slot-set.js';
 import type { Command } from './metadata/changes.js';
@@ -14,7 +15,6 @@ import { decideCommand } from './metadata/rules.js';
 import { NOT_IN_SYNC } from './metadata/shard-rules.js';
 import { holdersOf } from './metadata/state.js';
 import type { ControllerNode } from './node/controller-node.js';
-import { randomId } from './node/store.js';
 
 export interface CommandHost {
   readonly world: BusWorld;
@@ -100,7 +100,7 @@ export class ControllerCommands implements TopologyCommands {
       return "CLUSTER RESET can't be called with master nodes containing keys";
     this.#notice(`Cluster reset (user request from '${by}').`);
     const pending = new Pending();
-    node.reset(hard, pending.resolve);
+    node.operations.reset(hard, pending.resolve);
     return pending;
   }
 
@@ -218,13 +218,13 @@ export class ControllerCommands implements TopologyCommands {
     const pending = new Pending();
     if (how === 'takeover') {
       this.#notice(`Taking over the primary (user request from '${by}').`);
-      node.takeOver(pending.resolve);
+      node.operations.takeOver(pending.resolve);
       return pending;
     }
     if (how === 'force') {
       if (!role.report.complete || !holdersOf(myShard).includes(store.id)) return NOT_IN_SYNC;
       this.#notice(`Forced failover user request accepted (user request from '${by}').`);
-      node.promote(
+      node.operations.promote(
         () => ({ type: 'force', incarnation: store.myself!.incarnation, complete: role.report.complete }),
         pending.resolve,
       );

@@ -2,6 +2,7 @@
 import type { BusWorld } from '../gossip/world.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import type { ClusterNode } from '../view/node.js';
+import { randomId } from '../view/node.js';
 import type { NodeTable } from '../view/node-table.js';
 import type { SavedCluster } from '../view/nodes-conf.js';
 import { Flag } from '../wire/wire.js';
@@ -9,7 +10,6 @@ import { decodeSaved } from './file-format.js';
 import { firstSaved, imageOfView } from './genesis.js';
 import { type Founder, found } from './metadata/cluster-rules.js';
 import type { Saved } from './node/saved.js';
-import { randomId } from './node/store.js';
 import { EMPTY_LOG } from './raft/types.js';
 
 type World = Pick<BusWorld, 'now' | 'wallOffset' | 'random' | 'log'>;

@@ -3,7 +3,7 @@
  * returned as the reply text without the `ERR ` prefix.
  */
 import { isIP } from 'node:net';
-import { ClusterNode } from '../view/node.js';
+import { ClusterNode, MAX_ASSIGNED_EPOCH } from '../view/node.js';
 import { checkOpenSlot, type SetSlot } from '../view/open-slots.js';
 import { Flag } from '../wire/wire.js';
 import type { BusContext } from './context.js';
@@ -13,9 +13,6 @@ import type { Roles } from './failover/roles.js';
 import type { Failures } from './membership/failures.js';
 import type { Links } from './membership/links.js';
 import type { Sender } from './sender.js';
-
-/** Epochs must stay safe integers, even after later increments. */
-const MAX_ASSIGNED_EPOCH = 2 ** 52;
 
 /** The reply to a command that a frozen bus refuses (ClusterBus.frozen). */
 export const FROZEN = 'The cluster is changing to durable-replication. Try again.';

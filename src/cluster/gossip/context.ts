@@ -4,7 +4,7 @@
  */
 
 import type { ClusterView } from '../view/cluster-view.js';
-import { ClusterNode, type Link } from '../view/node.js';
+import { ClusterNode, type Link, randomId } from '../view/node.js';
 import { NodeTable } from '../view/node-table.js';
 import { Flag } from '../wire/wire.js';
 import { Election, ManualFailover } from './failover/failover-state.js';
@@ -109,9 +109,7 @@ export class BusContext implements ClusterView {
   }
 
   randomId(): string {
-    let id = '';
-    while (id.length < 40) id += this.world.random(0x10000).toString(16).padStart(4, '0');
-    return id;
+    return randomId(this.world);
   }
 
   /** Creates a node in a new shard. Does not add it to the table. */

@@ -162,10 +162,6 @@ export class ClusterBus {
     return this.#sender.stats;
   }
 
-  resetStats(): void {
-    this.#sender.stats.reset();
-  }
-
   /** Modified by DEBUG. */
   get debug(): BusDebug {
     return this.#context.debug;

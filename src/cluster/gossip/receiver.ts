@@ -1,6 +1,6 @@
 /** Dispatches received messages by type and sender. */
 
-import type { ClusterNode, Link } from '../view/node.js';
+import { type ClusterNode, isLoopback, type Link } from '../view/node.js';
 import { bitmapHas, countOf } from '../view/slot-set.js';
 import { decode, type Header, type Message, scanLightPublishes } from '../wire/codec.js';
 import { decodeExtensions } from '../wire/extensions.js';
@@ -28,10 +28,6 @@ import type { Claims } from './slots/claims.js';
 
 /** The flags that are copied from each of a node's own messages. */
 const COPIED_FLAGS = Flag.lightPublish | Flag.lightModule | Flag.myPrimaryFail;
-
-function isLoopback(ip: string): boolean {
-  return ip.startsWith('127.') || ip === '::1';
-}
 
 export interface ReceiverParts {
   readonly sender: Sender;

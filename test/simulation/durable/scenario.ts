@@ -36,8 +36,10 @@ export class Scenario {
     if (!settings.durable) this.#switchMode(true);
     this.#write();
     for (let round = 0; round < rounds; round++) {
+      // A directory from when the node was alone reaches no other node, which is a limit of the guarantee (sole-voter.test.ts).
       for (const host of simulation.hosts)
-        if (random.chance(0.5)) this.#backups.set(host, copyOf(host.directory));
+        if (random.chance(0.5) && simulation.hosts.length > 1)
+          this.#backups.set(host, copyOf(host.directory));
       for (let left = 4 + random.below(8); left > 0; left--) {
         this.#inject();
         simulation.run(random.pick([5, 30, 200, 700, 2500]) * random.between(0.5, 1.5));

@@ -230,7 +230,8 @@ export class Simulation {
     const store = server.plane.controller?.node.store;
     if (store === undefined) return;
     const { raft, state } = store;
-    const log = `${state.header.cluster} ${state.header.generation.id}`;
+    // A node that is alone shares its log with no other process.
+    const log = `${state.header.cluster} ${state.nodes.size === 1 ? store.process : state.header.generation.id}`;
     if (raft.isLeader) {
       const leader = this.#leaders.get(`${log} ${raft.term}`) ?? store.process;
       this.#leaders.set(`${log} ${raft.term}`, leader);

@@ -7,6 +7,7 @@ import { type Slots, subtract, union } from './slot-ranges.js';
 import { acquire, assignedSlots, release } from './slot-rules.js';
 import {
   type Description,
+  type Generation,
   type Header,
   type Image,
   isLedBy,
@@ -81,6 +82,15 @@ export function hasAbsorbed(nodes: { get(id: string): NodeRecord | undefined }, 
   return image.nodes.some(({ id, origin }) => nodes.get(id)?.origin === origin);
 }
 
+/**
+ * A directory from when the node was alone knows no other node, and continues the log by itself. That log must rank below
+ * the one of the grown cluster, or their entries would be mixed.
+ */
+function next({ number, id }: Generation): Generation {
+  const head = (Number.parseInt(id.slice(0, 8), 36) + 1).toString(36).padStart(8, '0');
+  return { number, id: head + id.slice(8) };
+}
+
 /** Adds the nodes and shards of a cluster that has ended. Slots that are assigned here stay where they are. */
 export function absorb(draft: Draft, { image }: ChangeOf<'absorb'>): Refusal {
   if (hasAbsorbed(draft.nodes, image)) return null;
@@ -88,6 +98,8 @@ export function absorb(draft: Draft, { image }: ChangeOf<'absorb'>): Refusal {
   const outdated = image.nodes.flatMap(({ id }) => draft.nodes.get(id) ?? []);
   if (outdated.some(({ health }) => health === 'up')) return STALE;
   if (image.shards.some(({ id }) => draft.shards.get(id) !== undefined)) return STALE;
+  if (draft.nodes.all.length === 1)
+    draft.header = { ...draft.header, generation: next(draft.header.generation) };
   for (const node of outdated) removeNode(draft, node);
   const assigned = assignedSlots(draft);
   const epochs = new Set(draft.shards.all.map(({ epoch }) => epoch));

@@ -1,11 +1,9 @@
 /** The rules for slot ownership, and for the config epochs that clients see. */
+import { MAX_ASSIGNED_EPOCH } from '../../view/node.js';
 import { type ChangeOf, type CommandOf, type Refusal, STALE } from './changes.js';
 import type { Draft } from './draft.js';
 import { contains, intersect, overlaps, type Slots, subtract, union } from './slot-ranges.js';
 import { isLedBy, type NodeRecord } from './state.js';
-
-/** Epochs must stay safe integers, even after later increments. */
-const MAX_ASSIGNED_EPOCH = 2 ** 52;
 
 export function assignedSlots(draft: Draft): Slots {
   return union(

@@ -1,5 +1,6 @@
 /** Gets this process its start entry, and keeps the node's record equal to its description. */
 import { isDeepStrictEqual } from 'node:util';
+import { isLoopback } from '../../view/node.js';
 import type { Description } from '../metadata/state.js';
 import type { Session } from './session.js';
 import type { Store } from './store.js';
@@ -13,11 +14,9 @@ export interface LoadedFiles {
   readonly fromAof: boolean;
 }
 
-function isLoopback(ip: string): boolean {
-  return ip.startsWith('127.') || ip === '::1';
-}
-
 export class Registration {
+  /** The data have been loaded. Until then the node only votes. */
+  isLoaded = false;
   /** Our address on a connection with another node; '' until there was one. */
   #localIp = '';
   #hasWarned = false;
@@ -32,6 +31,7 @@ export class Registration {
   loaded({ intact, fromAof }: LoadedFiles): void {
     const { store } = this;
     const { copy, processes } = store.local;
+    this.isLoaded = true;
     if (store.isRegistered) return;
     const complete = copy.complete && intact;
     const term = intact || fromAof ? copy.term : 0;

@@ -5,7 +5,7 @@ import { nodeOfVoter } from '../metadata/state.js';
 import type { MessageOf } from './messages.js';
 import type { Peers } from './peers.js';
 import type { Store } from './store.js';
-import { answerTimeout, heartbeatInterval, RETRY, TICK } from './timing.js';
+import { answerTimeout, electionTimeout, heartbeatInterval, RETRY, TICK } from './timing.js';
 import type { Connection, ControllerWorld } from './world.js';
 
 /** Every so many attempts to find the leader ask any node, because the voters that we know may be long gone. */
@@ -26,6 +26,9 @@ export class Session {
   /** The leader that has left our last heartbeats unanswered. */
   #unreachable: string | null = null;
   #reported = '';
+  /** When another node last named a leader, and the nodes that have since named none or were not running. */
+  #leaderNamedAt: number;
+  readonly #leaderless = new Set<string>();
   /** The last request of each kind. */
   readonly #requests = new Map<string, { readonly text: string; readonly at: number }>();
 
@@ -33,7 +36,18 @@ export class Session {
     private readonly world: ControllerWorld,
     private readonly store: Store,
     private readonly peers: Peers,
-  ) {}
+  ) {
+    this.#leaderNamedAt = world.now();
+  }
+
+  /** The other nodes have no leader, or have not named one for long enough. */
+  get knowsNoLeader(): boolean {
+    const { store, world } = this;
+    if (this.isConnected) return false;
+    if (world.now() - this.#leaderNamedAt > electionTimeout(world.settings.nodeTimeout)) return true;
+    for (const id of store.state.nodes.keys()) if (id !== store.id && !this.#leaderless.has(id)) return false;
+    return true;
+  }
 
   /** A leader answers, so a majority of the voters is reachable. */
   get isConnected(): boolean {
@@ -111,11 +125,14 @@ export class Session {
     this.#askedAt = this.#unreachable = null;
     this.#attempts = 0;
     this.heardAt = world.now();
+    this.#leaderNamed();
     if (offsets.length > 0) this.offsets = new Map(offsets);
   }
 
   redirected(from: string, leader: string | null): void {
     if (from === this.leader) this.follow(null);
+    if (leader === null) this.#leaderless.add(from);
+    else this.#leaderNamed();
     if (leader !== null && leader === this.#unreachable) this.peers.send(from, { type: 'cut-off', leader });
     // Two nodes that name each other must not be asked in a tight loop.
     if (leader !== null && this.leader === null && leader !== this.store.id) {
@@ -133,9 +150,20 @@ export class Session {
     this.#requests.clear();
   }
 
+  /** The node is not at its address. */
+  vacated(node: string): void {
+    if (this.store.state.nodes.has(node)) this.#leaderless.add(node);
+    if (node === this.leader && node !== this.store.id) this.follow(null);
+  }
+
   /** After a stall of this process, the answer may be waiting to be read. */
   excuseSilence(): void {
     if (this.#askedAt !== null) this.#askedAt = this.world.now();
+  }
+
+  #leaderNamed(): void {
+    this.#leaderNamedAt = this.world.now();
+    this.#leaderless.clear();
   }
 
   #isOverdue(limit: number): boolean {

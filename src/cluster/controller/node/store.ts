@@ -1,4 +1,5 @@
 /** This node's copy of the state, its Raft log and its local facts, and their file. */
+import { randomId } from '../../view/node.js';
 import {
   type Image,
   type LogEntry,
@@ -16,12 +17,6 @@ import type { ControllerWorld } from './world.js';
 /** Committed entries that stay in the log, for nodes that lag a little. */
 const KEPT_ENTRIES = 100;
 const RETRY_SAVE = 1000;
-
-export function randomId(world: Pick<ControllerWorld, 'random'>): string {
-  let id = '';
-  while (id.length < 40) id += world.random(0x10000).toString(16).padStart(4, '0');
-  return id;
-}
 
 export class Store {
   state: Metadata;
@@ -101,6 +96,15 @@ export class Store {
   discardLog(): void {
     this.update({ file: randomId(this.world) });
     this.raft = this.#newRaft(EMPTY_LOG);
+    this.#needsRewrite = true;
+  }
+
+  /** As the sole voter, continues from a state that is ahead of our log. */
+  continueLog(): void {
+    const { index, voters } = this.state;
+    // Each term of a sole voter has an entry, so no lost term exceeds the index.
+    const term = Math.max(this.raft.term, index);
+    this.raft = this.#newRaft({ vote: { term, votedFor: null }, base: { index, term, voters }, entries: [] });
     this.#needsRewrite = true;
   }
 

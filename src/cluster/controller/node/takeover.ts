@@ -1,10 +1,12 @@
 /** CLUSTER FAILOVER TAKEOVER without a leader: collects the newest reachable state, and starts a new generation from it. */
+
+import { randomId } from '../../view/node.js';
 import type { Refusal } from '../metadata/changes.js';
 import { newGeneration } from '../metadata/cluster-rules.js';
 import { type Description, nodeOfVoter } from '../metadata/state.js';
 import type { Peers } from './peers.js';
 import type { Session } from './session.js';
-import { randomId, type Store } from './store.js';
+import type { Store } from './store.js';
 import { commandTimeout } from './timing.js';
 import type { ControllerWorld } from './world.js';
 

@@ -1,0 +1,102 @@
+/** Drives this node's Raft log: saves it, sends its messages, applies what is committed, and starts and ends the leader's duties. */
+import { nodeOfVoter } from '../metadata/state.js';
+import { Leader } from './leader.js';
+import type { MessageOf } from './messages.js';
+import type { Peers } from './peers.js';
+import type { Session } from './session.js';
+import type { Store } from './store.js';
+import type { Connection, ControllerWorld } from './world.js';
+
+export class Consensus {
+  /** Null unless this node leads the log. */
+  leader: Leader | null = null;
+  /** The connections on which other voters have last asked, by voter. */
+  readonly #askers = new Map<string, Connection>();
+  readonly #startedAt: number;
+
+  constructor(
+    private readonly world: ControllerWorld,
+    private readonly store: Store,
+    private readonly session: Session,
+    private readonly peers: Peers,
+  ) {
+    this.#startedAt = world.now();
+  }
+
+  get mayCampaign(): boolean {
+    const { raft, state, isFailing, isRegistered } = this.store;
+    if (isFailing || state.index > raft.lastIndex) return false;
+    if (isRegistered) return true;
+    // A leader that ignores our log has another process as this voter. A sole voter needs no vote, so nothing else would
+    // stop an old copy of its directory from leading beside the real leader.
+    return raft.voters.length === 1 ? this.session.knowsNoLeader : !this.session.isConnected;
+  }
+
+  received(connection: Connection, { raft, image }: MessageOf<'raft'>): void {
+    const { store } = this;
+    if (store.isFailing || raft.to !== store.raft.key) return;
+    if (raft.body.type === 'snapshot') {
+      if (image === null || image.index < raft.body.base.index) return;
+      store.advanceTo(image);
+    }
+    if (connection.inbound) this.#askers.set(raft.from, connection);
+    store.raft.step(raft);
+  }
+
+  closed(connection: Connection): void {
+    this.leader?.closed(connection);
+    for (const [voter, asked] of this.#askers) if (asked === connection) this.#askers.delete(voter);
+  }
+
+  /** The node is dead, or says that it does not lead. */
+  notLeading(node: string): void {
+    const { raft } = this.store;
+    if (raft.leader !== null && nodeOfVoter(raft.leader) === node) raft.leaderDied();
+  }
+
+  resign(): void {
+    this.leader?.resign(null);
+    this.leader = null;
+  }
+
+  /** Saves the log, and only then sends its messages and applies what is committed. */
+  advance(): void {
+    const { peers, store, world } = this;
+    this.#repairLog();
+    const { raft } = store;
+    const isSaved = store.save();
+    if (!isSaved) raft.stepDown();
+    for (const message of raft.takeMessages()) {
+      if (!isSaved) break;
+      const { type } = message.body;
+      const image = type === 'snapshot' ? store.state.image : null;
+      const asker = type === 'voted' || type === 'appended' ? this.#askers.get(message.to) : undefined;
+      if (asker !== undefined) peers.reply(asker, { type: 'raft', raft: message, image });
+      else peers.send(nodeOfVoter(message.to), { type: 'raft', raft: message, image });
+    }
+    if (isSaved && raft.commitIndex > store.state.index) store.apply(raft.committedAfter(store.state.index)!);
+    if (!raft.isLeader || this.leader?.term !== raft.term) this.resign();
+    if (raft.isLeader && this.leader === null) {
+      if (store.state.nodes.size > 1) world.log('notice', `Leading the controller in term ${raft.term}.`);
+      const silentSince = Math.max(raft.leaderHeardAt, this.session.heardAt, this.#startedAt);
+      this.leader = new Leader(world, store, peers, raft.term, silentSince);
+    }
+  }
+
+  /** Continues after the file was rolled back. */
+  #repairLog(): void {
+    const { store, world } = this;
+    const { raft, state } = store;
+    if (raft.rolledBack) {
+      world.log('warning', "The controller's file is older than what it has acknowledged. Voting anew.");
+      store.discardLog();
+    } else if (
+      state.index > raft.lastIndex &&
+      state.voters.join() === raft.key &&
+      raft.voters.every((key) => key === raft.key)
+    ) {
+      world.log('warning', "The controller's file is older than another node's state. Continuing from that.");
+      store.continueLog();
+    }
+  }
+}

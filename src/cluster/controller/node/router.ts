@@ -1,0 +1,190 @@
+/** Passes each message, and the end of each connection, to the parts of the node that it concerns. */
+import { compareGenerations, type Image } from '../metadata/state.js';
+import type { Consensus } from './consensus.js';
+import type { Meeting } from './meeting.js';
+import type { Envelope } from './messages.js';
+import type { Operations } from './operations.js';
+import type { Peers } from './peers.js';
+import type { Registration } from './registration.js';
+import type { Role } from './role.js';
+import type { Session } from './session.js';
+import type { Store } from './store.js';
+import type { Connection, ControllerWorld, Ending } from './world.js';
+
+/** `refused`: nothing listens at the address. `ended`: the far end has closed an established connection. */
+export type Closing = 'refused' | 'failed' | 'ended';
+
+interface Parts {
+  readonly store: Store;
+  readonly peers: Peers;
+  readonly session: Session;
+  readonly consensus: Consensus;
+  readonly registration: Registration;
+  readonly role: Role;
+  readonly meeting: Meeting;
+  readonly operations: Operations;
+}
+
+export class Router {
+  constructor(
+    private readonly world: ControllerWorld,
+    private readonly parts: Parts,
+    private readonly end: (ending: Ending) => void,
+  ) {}
+
+  close(connection: Connection): void {
+    this.closed(connection, 'failed');
+    this.world.close(connection);
+  }
+
+  closed(connection: Connection, how: Closing): void {
+    const { consensus, meeting, peers, session } = this.parts;
+    const destination = peers.destinationOf(connection);
+    if (how === 'ended' && destination?.address && destination.node === '' && !peers.hasAnswered(connection))
+      meeting.metGossip(destination.address);
+    peers.forget(connection);
+    meeting.closed(connection);
+    consensus.closed(connection);
+    if (destination === undefined) return;
+    if (destination.address === null) session.lost(destination.node);
+    if (how === 'refused') this.#vacated(destination.node);
+  }
+
+  received(connection: Connection, envelope: Envelope): void {
+    const { peers, registration, store } = this.parts;
+    const { from, to, message } = envelope;
+    const expected = peers.destinationOf(connection)?.node ?? '';
+    if (expected !== '' && expected !== from) {
+      this.close(connection);
+      this.#vacated(expected);
+      return;
+    }
+    peers.heard(connection, envelope);
+    if (to !== '' && to !== store.id) {
+      peers.reply(connection, { type: 'present' });
+      return;
+    }
+    if (message.type !== 'present') registration.learnAddress(connection);
+    if (this.#receiveFromAnyCluster(connection, envelope)) return;
+    const { cluster, generation } = store.state.header;
+    const lead = envelope.cluster === cluster ? compareGenerations(envelope.generation, generation) : null;
+    if (lead === 0) this.#receiveFromOurLog(connection, envelope);
+    else if (lead !== null && lead > 0) peers.reply(connection, { type: 'want-state' });
+    else if (!store.state.nodes.has(from)) peers.reply(connection, { type: 'present' });
+    else peers.reply(connection, { type: 'state', image: store.state.image });
+  }
+
+  /** Returns false for the messages that only make sense within one log. */
+  #receiveFromAnyCluster(connection: Connection, envelope: Envelope): boolean {
+    const { consensus, meeting, operations, peers, registration, store } = this.parts;
+    const { from, process, message } = envelope;
+    switch (message.type) {
+      case 'meet':
+      case 'met':
+        if (registration.isLoaded) meeting.met(connection, envelope, message.rank);
+        return true;
+      case 'join':
+        meeting.join(connection, message.image);
+        return true;
+      case 'want-state':
+        peers.reply(connection, { type: 'state', image: store.state.image });
+        return true;
+      case 'state':
+        operations.answered(from);
+        this.#consider(message.image);
+        return true;
+      case 'present':
+        if (store.state.nodes.get(from)?.process !== process) consensus.leader?.vacated(from);
+        return true;
+      case 'gossip': {
+        const address = peers.destinationOf(connection)?.address;
+        if (message.ended === store.state.header.cluster && registration.isLoaded)
+          this.end({ kind: 'gossip' });
+        else if (address) meeting.metGossip(address);
+        return true;
+      }
+      default:
+        return false;
+    }
+  }
+
+  #receiveFromOurLog(connection: Connection, envelope: Envelope): void {
+    const { consensus, peers, role, session, store } = this.parts;
+    const { from, process, message } = envelope;
+    const { leader } = consensus;
+    switch (message.type) {
+      case 'raft':
+        consensus.received(connection, message);
+        break;
+      case 'heartbeat':
+        if (leader !== null) {
+          leader.heartbeat(connection, envelope, message);
+          break;
+        }
+        // The state goes first: a sole voter decides whether to lead as soon as it has the redirect.
+        if (message.index < store.state.index && !session.isConnected)
+          peers.reply(connection, { type: 'state', image: store.state.image });
+        peers.reply(connection, { type: 'redirect', leader: session.isConnected ? session.leader : null });
+        break;
+      case 'request':
+        leader?.request({ node: from, process, change: message.change });
+        break;
+      case 'update':
+        session.received(connection, from, message);
+        break;
+      case 'redirect':
+        consensus.notLeading(from);
+        session.redirected(from, message.leader);
+        break;
+      case 'cut-off':
+        if (leader !== null) leader.yieldTo(from);
+        else if (session.isConnected && session.leader === message.leader)
+          peers.send(message.leader, message);
+        break;
+      case 'probe':
+        peers.reply(connection, { type: 'present' });
+        if (from !== store.id) session.suggest(from);
+        break;
+      case 'switch-to-me':
+        if (role.stance.kind === 'primary' && store.myShard?.nodes.includes(from)) {
+          this.world.log('notice', `Manual failover requested by replica ${from}.`);
+          role.stance.primary.switchTo(from);
+        }
+        break;
+      case 'abort-migration':
+        this.world.data.migrationAborted(from, message.name, message.reason);
+        break;
+    }
+  }
+
+  /** Adopts another node's state if it continues ours: later in the log, in a newer generation, or after a merge. */
+  #consider(image: Image): void {
+    const { consensus, session, store } = this.parts;
+    const { header } = store.state;
+    if (image.header.cluster === header.cluster) {
+      const lead = compareGenerations(image.header.generation, header.generation);
+      if (lead === 0) store.advanceTo(image);
+      if (lead <= 0) return;
+      if (store.state.index > 0 && store.state.nodes.size > 1)
+        store.update({ inherited: store.local.inherited ?? store.myShard ?? null });
+      this.world.log('notice', `Joining generation ${image.header.generation.number} of the controller.`);
+    } else {
+      const theirs = image.nodes.find(({ id }) => id === store.id);
+      const ours = store.myself;
+      if (ours === undefined || theirs?.origin !== ours.origin || theirs.merges <= ours.merges) return;
+      this.world.log('notice', `Joined a cluster of ${image.nodes.length} nodes.`);
+    }
+    consensus.resign();
+    store.switchTo(image, false);
+    session.follow(null);
+    session.hurry();
+  }
+
+  /** The node is not at its address. */
+  #vacated(node: string): void {
+    const { consensus, session } = this.parts;
+    consensus.leader?.vacated(node);
+    consensus.notLeading(node);
+    session.vacated(node);
+  }
+}
