@@ -53,47 +53,19 @@ async function buildInfo() {
   return { sha, dirty, id };
 }
 
-/** The bundle's entry points. They keep their `dist` names in `dist/bundle`. */
-const ENTRIES = [
-  'index.js',
-  'embedded/worker.js',
-  'cli/heap.js',
-  'cli/init-signals.js',
-  'cli/main.js',
-  'cli/cluster/local/node-main.js',
-  'cli/import/watchdog-main.js',
-  'cli/server.js',
-  'cli/process/program.js',
-];
-
 function loadEsbuild() {
   const esbuild = findTool('esbuild');
   if (esbuild === null) throw new Error('esbuild is not installed: run npm ci');
   return import(pathToFileURL(esbuild).href);
 }
 
-/** Bundles over 200 modules into a few files: resolving and linking them would double the start-up time. */
-async function bundle() {
+/** Imports scripts/NAME.ts. */
+async function importScript(name) {
   const { build } = await loadEsbuild();
-  const common = {
-    absWorkingDir: join(root, 'dist'),
-    bundle: true,
-    platform: 'node',
-    target: 'node20',
-    packages: 'external',
-    inject: ['./base/timers.js'],
-    sourcemap: true,
-    logLevel: 'error',
-  };
-  await build({ ...common, entryPoints: ENTRIES, outdir: 'bundle', splitting: true, format: 'esm' });
-  await build({
-    ...common,
-    entryPoints: ['index.js'],
-    outfile: 'bundle/index.cjs',
-    format: 'cjs',
-    define: { 'import.meta.url': 'moduleUrl' },
-    banner: { js: "'use strict';\nconst moduleUrl = require('node:url').pathToFileURL(__filename).href;" },
-  });
+  const outfile = join(root, '.cache/scripts', `${name}.mjs`);
+  const entryPoints = [join(root, 'scripts', `${name}.ts`)];
+  await build({ entryPoints, outfile, bundle: true, platform: 'node', format: 'esm', packages: 'external' });
+  return import(pathToFileURL(outfile).href);
 }
 
 /** Bundles the browser console with its libraries and their licences. src/http/page.ts inlines it into one document. */
@@ -138,15 +110,15 @@ function copyDeclarationsForCommonJs() {
 
 /** Checks that the generated C++ matches src/native, or with `write` regenerates it. */
 async function syncBindings(write) {
-  const { build } = await loadEsbuild();
-  const outfile = join(root, '.cache/bindings.mjs');
-  const entryPoints = [join(root, 'scripts/bindings/generate.ts')];
-  await build({ entryPoints, outfile, bundle: true, platform: 'node', format: 'esm', packages: 'external' });
-  (await import(pathToFileURL(outfile).href)).syncBindings(root, write);
+  (await importScript('bindings/generate')).syncBindings(root, write);
 }
 
 export async function buildTypeScript(force = false) {
-  if (!force && isFresh(STAMP, ['src', 'tsconfig.json', 'tsconfig.build.json', 'package.json'])) return;
+  if (
+    !force &&
+    isFresh(STAMP, ['src', 'scripts/bundle.ts', 'tsconfig.json', 'tsconfig.build.json', 'package.json'])
+  )
+    return;
   await withProgress('Compiling TypeScript', async () => {
     const packageFile = findTool('typescript/package.json');
     if (packageFile === null) throw new Error('typescript is not installed: run npm ci');
@@ -155,7 +127,7 @@ export async function buildTypeScript(force = false) {
     rmSync(join(root, 'dist'), { recursive: true, force: true });
     const { code, output } = await run([process.execPath, tsc, '-p', 'tsconfig.build.json']);
     if (code !== 0) throw new Error(output);
-    await bundle();
+    await (await importScript('bundle')).bundle(root);
     await bundleConsole();
     copyDeclarationsForCommonJs();
     writeFileSync(STAMP, `${JSON.stringify(await buildInfo())}\n`);

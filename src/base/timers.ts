@@ -1,6 +1,6 @@
 /**
  * Node's real timers, captured at load. The build substitutes them for the globals of the same names throughout the bundle
- * (`inject` in scripts/build.mjs), so an embedded server keeps running when a test framework installs fake timers.
+ * (`inject` in scripts/bundle.ts), so an embedded server keeps running when a test framework installs fake timers.
  */
 import hooks from 'node:perf_hooks';
 import timers from 'node:timers';

@@ -85,10 +85,13 @@ export function createProgram(program: string, serve: Serve, terminal: Terminal 
   return kvasir;
 }
 
+export const startsServer = (argv: readonly string[]): boolean =>
+  argv[2] === 'server' || argv[2] === 'container';
+
 export async function kvasirMain(argv: readonly string[], serve: Serve): Promise<void> {
   hideSecretArguments(/^[a-z][a-z-]*$/.test(argv[2] ?? '') ? `kvasir ${argv[2]}` : 'kvasir', argv.slice(2));
   // A server's log handles its own write errors.
-  if (argv[2] !== 'server' && argv[2] !== 'container') continueAfterOutputError();
+  if (!startsServer(argv)) continueAfterOutputError();
   const program = createProgram(argv[1] ?? 'kvasir', serve);
   await program.parseAsync(isShortHelp(program, argv.slice(2)) ? argv.with(-1, '--help') : argv);
 }

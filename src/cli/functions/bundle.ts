@@ -7,7 +7,6 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { basename, dirname, extname, join, parse, resolve } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import type { BuildFailure } from 'esbuild';
 import { packageRoot } from '../../base/package-root.js';
 import { ToolError } from '../../client/errors.js';
@@ -41,9 +40,7 @@ async function build(path: string): Promise<string> {
   const found = find('esbuild', path);
   if (found === null)
     throw new ToolError('Bundling requires esbuild. Install it with: npm install --save-dev esbuild');
-  const { default: esbuild } = (await import(pathToFileURL(found).href)) as {
-    default: typeof import('esbuild');
-  };
+  const esbuild = createRequire(found)(found) as typeof import('esbuild');
   try {
     const { outputFiles } = await esbuild.build({
       entryPoints: [path],

@@ -10,6 +10,7 @@ import type { Config } from '../../config/config.js';
 import { ProcessDirectory } from '../../config/directory.js';
 import { ConfigError, loadConfig, loadDirectives } from '../../config/file.js';
 import { openAddon } from '../../native/addon.js';
+import { claimHeap } from '../../scripting/heap.js';
 import { configure, type ServerSetup } from '../../server/configure.js';
 import { ListenError } from '../../server/listen.js';
 import { Server } from '../../server/server.js';
@@ -35,6 +36,7 @@ import { findV8Workers } from './v8-workers.js';
 
 export async function serve(start: ServerStart): Promise<void> {
   const addon = openAddon();
+  claimHeap();
   addon.keepLargeObjectsInHeap();
   addon.raiseStackLimit();
   closeLostTerminalsAtExit();

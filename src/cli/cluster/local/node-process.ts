@@ -11,12 +11,10 @@ import type { Report } from '../screen.js';
 import type { NodeLayout } from './layout.js';
 import { prepareConfig } from './node-config.js';
 
-/** A server refuses to shut down while it cannot save or is writing its first AOF, so SIGTERM is repeated. */
-export const STOP_RETRY_MS = 2000;
 const FIRST_RESTART_DELAY_MS = 100;
 const MAX_RESTART_DELAY_MS = 30_000;
 const LOG_TAIL_LINES = 5;
-const ENTRY = join(packageRoot, 'dist/bundle/cli/cluster/local/node-main.js');
+const ENTRY = join(packageRoot, 'dist/bundle/cluster-node.cjs');
 
 export class NodeProcess {
   readonly name: string;

@@ -22,7 +22,8 @@ import {
   type StartOptions,
   saveManifest,
 } from './layout.js';
-import { NodeProcess, STOP_RETRY_MS } from './node-process.js';
+import { NodeProcess } from './node-process.js';
+import { STOP_RETRY_MS } from './stop-retry.js';
 import { clientFlags, prepareCertificates, supervisorTls } from './tls.js';
 
 const WAIT_MS = 60_000;

@@ -1,0 +1,54 @@
+/**
+ * Starts the programs. Each is one CommonJS bundle (scripts/bundle.ts) that is compiled through a code cache. This file is a CommonJS
+ * bundle of its own and is compiled at every start, so it imports nothing of the programs.
+ */
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
+import { compileCached } from './code-cache.js';
+import { exitOnEarlySignals } from './init-signals.js';
+import { disableMemoryReducer } from './memory-reducer.js';
+
+/** What a program's bundle exports. It calls `started` once, when the code that such a run typically needs has run. */
+export interface Program {
+  main(started: () => void): Promise<void>;
+}
+
+/** Node's own code cache is invalid once a V8 flag has changed, so the modules that every run needs are loaded before that. */
+const COMMON_MODULES = ['node:crypto', 'node:net', 'node:perf_hooks', 'node:tty'];
+/** Node's exit code for a top-level await that never settles. */
+const UNFINISHED = 13;
+
+function launch(bundle: string, use: string, onStarted?: () => void): void {
+  const file = join(__dirname, bundle);
+  for (const name of COMMON_MODULES) require(name);
+  disableMemoryReducer();
+  const { script, saveCache } = compileCached(file, use);
+  const program: Program = script.runInThisContext()(createRequire(file), file);
+
+  const reportUnfinished = (): void => {
+    process.exitCode ??= UNFINISHED;
+  };
+  process.once('beforeExit', reportUnfinished);
+  void program
+    .main(() => {
+      saveCache();
+      onStarted?.();
+    })
+    .then(() => process.off('beforeExit', reportUnfinished));
+}
+
+/** Runs `kvasir-server`. */
+export function launchServer(onServing?: () => void): void {
+  launch('kvasir-server.js', 'server', onServing);
+}
+
+/** Runs `kvasir`. */
+export function launchTools(): void {
+  const command = process.argv[2] ?? '';
+  if (command === 'server' || command === 'container') {
+    if (process.pid === 1) exitOnEarlySignals();
+    launch('kvasir.js', 'server');
+  } else {
+    launch('kvasir.js', /^[a-z-]+$/.test(command) ? command : 'other');
+  }
+}
