@@ -16,7 +16,7 @@ import type { ErrorBoundary } from '../base/error-boundary.js';
 import { Handshakes } from './handshakes.js';
 import { SendQueue } from './send-queue.js';
 import type { BusLinks } from './topology.js';
-import { connectionId, UnknownPeers } from './unknown-peers.js';
+import { connectionId, MAX_CONNECTIONS, UnknownPeers } from './unknown-peers.js';
 import type { Link } from './view/node.js';
 import { Framer } from './wire/framer.js';
 
@@ -64,7 +64,7 @@ export class BusSockets {
     );
     return new Promise((resolve) => {
       server.once('error', resolve);
-      server.listen({ host, port, ipv6Only: host.includes(':'), backlog: 511 }, () => {
+      server.listen({ host, port, ipv6Only: host.includes(':'), backlog: MAX_CONNECTIONS }, () => {
         server.off('error', resolve);
         // An error while accepting one connection must not affect the others.
         server.on('error', () => {});

@@ -9,6 +9,7 @@ import { NodesFileError } from './nodes-file.js';
 
 /** The file is rewritten when its changes exceed both this and its first line, in bytes. */
 const MIN_CHANGES = 256 * 1024;
+const TYPICAL_CHANGE = 1024;
 
 export class ControllerFile {
   /** The path of the last rewrite. Changes are appended only there. */
@@ -39,8 +40,10 @@ export class ControllerFile {
 
   rewrite(saved: Saved): boolean {
     const path = this.#path;
+    this.#room = MIN_CHANGES;
+    if (path === null) return true;
     const bytes = encodeSaved(saved);
-    const failure = path === null ? null : replaceTextFile(path, bytes, { temporary: `${path}.tmp` });
+    const failure = replaceTextFile(path, bytes, { temporary: `${path}.tmp` });
     if (failure !== null && !this.#isFailing)
       this.warn(`Could not ${failure.step} ${path}: ${failure.reason}`);
     this.#isFailing = failure !== null;
@@ -51,10 +54,14 @@ export class ControllerFile {
 
   append(change: SavedChange, sync: boolean): boolean {
     const path = this.#path;
+    if (path === null) {
+      // A rewrite also compacts the log.
+      this.#room -= TYPICAL_CHANGE;
+      return this.#room >= 0;
+    }
     const bytes = encodeChange(change, sync);
     this.#room -= bytes.length;
     if (this.#room < 0 || path !== this.#written) return false;
-    if (path === null) return true;
     try {
       // Without O_CREAT, so that a file that was deleted is written whole again.
       const fd = openSync(toPath(path), constants.O_WRONLY | constants.O_APPEND);

@@ -2,6 +2,7 @@
 import type { Config } from '../config/config.js';
 import type { NativeServer } from '../native/addon.js';
 import type { AppendOnlyFile } from '../persistence/aof.js';
+import type { Rdb } from '../persistence/rdb.js';
 import type { Replication } from '../replication/replication.js';
 import type { TopologyWorld } from './control-plane.js';
 import type { DataPlane } from './controller/node/world.js';
@@ -13,6 +14,7 @@ export interface DataPlaneDependencies {
   readonly config: Config;
   readonly native: NativeServer;
   readonly aof: AppendOnlyFile;
+  readonly rdb: Rdb;
   readonly replication: Replication;
   readonly dataFiles: DataFiles;
   readonly world: TopologyWorld;
@@ -21,14 +23,14 @@ export interface DataPlaneDependencies {
 }
 
 export function dataPlane(deps: DataPlaneDependencies): DataPlane {
-  const { config, native, aof, replication, dataFiles, world } = deps;
+  const { config, native, aof, rdb, replication, dataFiles, world } = deps;
   const { replicaSide, history } = replication;
   const importing = () => deps.topology().view.table.importing;
   return {
     offset: () => dataFiles.copyOffset,
     hasKeys: () => native.cluster.hasKeys(),
     hasDiverged: () => replication.following && replicaSide.diverged,
-    canWriteFiles: () => !config.bool('appendonly') || aof.stats.writeOk,
+    canWriteFiles: () => !rdb.stopsWrites && (!config.bool('appendonly') || aof.stats.writeOk),
 
     lead: ({ flush, hasReplicas }) => {
       world.becomePrimary();

@@ -2,7 +2,7 @@
 import type { Socket } from 'node:net';
 
 /** All nodes of the largest cluster may connect at once. */
-const MAX_CONNECTIONS = 1024;
+export const MAX_CONNECTIONS = 2048;
 /** Twice MAX_CONTROL_MESSAGE. */
 const MAX_BYTES = 32 * 2 ** 20;
 

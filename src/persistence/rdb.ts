@@ -354,10 +354,15 @@ export class Rdb {
   }
 
   /** stop-writes-on-bgsave-error */
+  get stopsWrites(): boolean {
+    const { config } = this.#deps;
+    return (
+      !this.#state.lastOk && config.bool('stop-writes-on-bgsave-error') && config.value('save').length > 0
+    );
+  }
+
   #updateWriteBlock(): void {
-    const { config, native } = this.#deps;
-    const stops = config.bool('stop-writes-on-bgsave-error') && config.value('save').length > 0;
-    native.rdb.setSavesFailed(stops && !this.#state.lastOk);
+    this.#deps.native.rdb.setSavesFailed(this.stopsWrites);
   }
 
   // ------------------------------------------------------------------ the file

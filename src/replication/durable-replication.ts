@@ -73,6 +73,8 @@ function assignKeys(replicas: readonly ReplicaInfo[], old: ReadonlyMap<number, s
   return keys;
 }
 
+const PARAMETERS = ['durable-replication', 'cluster-node-timeout', 'replica-ignore-disk-write-errors'];
+
 export class DurableReplication {
   readonly #deps: DurableDependencies;
   readonly #following: () => boolean;
@@ -90,7 +92,7 @@ export class DurableReplication {
     this.#deps = deps;
     this.#following = following;
     deps.config.onChange((names) => {
-      if (names.includes('durable-replication') || names.includes('cluster-node-timeout')) this.configure();
+      if (names.some((name) => PARAMETERS.includes(name))) this.configure();
     });
   }
 
@@ -103,7 +105,11 @@ export class DurableReplication {
   }
 
   configure(): void {
-    const { native } = this.#deps;
+    const { config, isControlled, native } = this.#deps;
+    // Under a controller such a replica leaves the in-sync set and disconnects, instead of exiting.
+    native.parameters['replica-ignore-disk-write-errors'](
+      isControlled() || config.bool('replica-ignore-disk-write-errors'),
+    );
     native.durable.setEnabled(this.enabled);
     native.durable.setMaxHoldMs(this.#maxHoldMs);
     this.update();

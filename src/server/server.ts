@@ -109,9 +109,10 @@ export class Server implements ServerContext {
       };
       this.aof = this.#createAof(slots);
       this.rdb = this.#createRdb(slots);
+      // First, because replication overrides one of the settings.
+      followConfig(native, config, log);
       this.replication = this.#createReplication();
       this.shutdown = this.#createShutdown();
-      followConfig(native, config, log);
       this.acl = new Acl({ config, log, commands, native });
       this.acl.start(acl);
       if (config.bool('cluster-enabled')) this.cluster = this.#createCluster();

@@ -148,7 +148,7 @@ export class ControllerCommands implements TopologyCommands {
   setSlot(slot: number, order: SetSlot, fromPrimary: boolean): Outcome {
     const refusal = this.checkSetSlot(slot, order, fromPrimary);
     if (refusal !== null) return refusal;
-    const { table, myself } = this.host.view;
+    const { table } = this.host.view;
     const peer = order.action === 'stable' ? undefined : table.find(order.id);
     this.host.saveNow();
     if (order.action === 'stable') {
@@ -162,14 +162,24 @@ export class ControllerCommands implements TopologyCommands {
       );
       if (peer !== undefined) table[order.action].set(slot, peer);
     } else {
-      if (this.host.world.keysInSlot(slot) === 0) table.migrating.delete(slot);
-      if (fromPrimary || table.owner(slot) === peer) return null;
-      this.#notice(`Assigning slot ${slot} to node ${order.id} in shard ${peer!.shardId}`);
-      // The owner deletes the slot's keys only at the end of a migration, or if it has asked itself.
-      const cede = table.owner(slot) === myself || (peer === myself && table.importing.has(slot));
-      return this.#request({ type: 'assign-slot', slot, node: order.id, cede });
+      // Otherwise MIGRATING ends with the entry that moves the slot (projection.ts).
+      if (table.owner(slot) === peer && this.host.world.keysInSlot(slot) === 0) table.migrating.delete(slot);
+      if (!fromPrimary && table.owner(slot) !== peer) return this.#assign(slot, peer!);
     }
     return null;
+  }
+
+  #assign(slot: number, to: ClusterNode): Outcome {
+    const { table, myself } = this.host.view;
+    this.#notice(`Assigning slot ${slot} to node ${to.id} in shard ${to.shardId}`);
+    const isOurs = table.owner(slot) === myself;
+    // The owner deletes the slot's keys only at the end of a migration, or if it has asked itself.
+    const cede = isOurs || (to === myself && table.importing.has(slot));
+    const command = { type: 'assign-slot', slot, node: to.id, cede } as const;
+    const outcome = this.#request(command);
+    // The entry will delete the slot's keys here, so it must get none meanwhile.
+    if (isOurs && outcome instanceof Pending) table.migrating.set(slot, to);
+    return outcome;
   }
 
   adoptOpenSlots(text: string): void {

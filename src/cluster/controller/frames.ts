@@ -8,6 +8,7 @@ import { isEnvelope } from './shapes.js';
 /** The module ID, the payload's length and the event. */
 const MODULE_HEADER = 13;
 const PAYLOAD_AT = LIGHT_HEADER + MODULE_HEADER;
+const COMMA = Buffer.from(',');
 
 /** `publisher`: the link carries only published messages from here on. */
 export type FrameKind = 'controller' | 'publisher';
@@ -19,8 +20,34 @@ export function lightMessage(type: number, body: Uint8Array): Buffer {
   return bytes;
 }
 
+/** The JSON of entries and states, which the leader sends to every node. They are immutable. */
+const encoded = new WeakMap<object, Buffer>();
+
+function sharedJson(value: object): Buffer {
+  let json = encoded.get(value);
+  if (json === undefined) {
+    json = Buffer.from(JSON.stringify(value));
+    encoded.set(value, json);
+  }
+  return json;
+}
+
+function jsonOf(envelope: Envelope): Buffer {
+  const { message, ...sender } = envelope;
+  if (message.type !== 'update' && message.type !== 'state') return Buffer.from(JSON.stringify(envelope));
+  const { image, entries, ...rest } = { entries: [], ...message };
+  const head = JSON.stringify({ ...sender, message: rest }).slice(0, -'}}'.length);
+  return Buffer.concat([
+    Buffer.from(`${head},"image":`),
+    image === null ? Buffer.from('null') : sharedJson(image),
+    Buffer.from(',"entries":['),
+    ...entries.flatMap((entry, i) => (i === 0 ? [sharedJson(entry)] : [COMMA, sharedJson(entry)])),
+    Buffer.from(']}}'),
+  ]);
+}
+
 export function encodeFrame(envelope: Envelope, kind: FrameKind = 'controller'): Buffer {
-  const payload = Buffer.from(JSON.stringify(envelope));
+  const payload = jsonOf(envelope);
   return lightMessage(MessageType.module, moduleBody(KVASIR_MODULE, KvasirEvent[kind], payload));
 }
 

@@ -37,14 +37,26 @@ export function where<T>(guard: Guard<T>, holds: (value: T) => boolean): Guard<T
   return (value): value is T => guard(value) && holds(value);
 }
 
-type Fields<T> = { readonly [Name in keyof T]-?: Guard<T[Name]> };
+export type Fields<T> = { readonly [Name in keyof T]-?: Guard<T[Name]> };
 
 export function record<T>(fields: Fields<T>): Guard<T> {
-  const guards = Object.entries<Guard<unknown>>(fields);
-  return (value): value is T =>
-    typeof value === 'object' &&
-    value !== null &&
-    guards.every(([name, guard]) => guard((value as Record<string, unknown>)[name]));
+  const names = Object.keys(fields);
+  const guards = Object.values<Guard<unknown>>(fields);
+  return (value): value is T => {
+    if (typeof value !== 'object' || value === null) return false;
+    for (let i = 0; i < names.length; i++) if (!guards[i]!(value[names[i] as keyof object])) return false;
+    return true;
+  };
+}
+
+/** Some of the fields of a record. */
+export function partial<T>(fields: Fields<T>): Guard<Partial<T>> {
+  const guards = new Map(Object.entries<Guard<unknown>>(fields));
+  return (value): value is Partial<T> => {
+    if (typeof value !== 'object' || value === null) return false;
+    for (const name in value) if (guards.get(name)?.(value[name as keyof object]) === false) return false;
+    return true;
+  };
 }
 
 /** A union whose members differ in `type`. */

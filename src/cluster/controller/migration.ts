@@ -1,9 +1,9 @@
 /** Atomic slot migration in a durable cluster: the handover is one entry of the log. */
 import type { MigrationBus, Turns } from '../migration/world.js';
-import type { ClusterView } from '../view/cluster-view.js';
 import type { ControllerNode } from './node/controller-node.js';
+import type { Projection } from './projection.js';
 
-export function controllerMigration(node: ControllerNode, view: ClusterView, turns: Turns): MigrationBus {
+export function controllerMigration(node: ControllerNode, view: Projection, turns: Turns): MigrationBus {
   const { moves, peers, role, store } = node;
   const { table, myself } = view;
   return {
@@ -22,7 +22,8 @@ export function controllerMigration(node: ControllerNode, view: ClusterView, tur
       open: (name, source, slots) => {
         if (moves.open(name, source, slots)) turns.settleSoon();
       },
-      isOpen: (name) => moves.isOpen(name),
+      // From the same view as ownerOf(): a move that looks closed beside its old owner counts as failed.
+      isOpen: (name) => view.moves.has(name),
       complete: (name) => {
         if (moves.complete(name)) turns.settleSoon();
       },

@@ -5,7 +5,7 @@ import { ClusterNode, type Link } from '../view/node.js';
 import type { NodeTable } from '../view/node-table.js';
 import { Flag, SLOTS } from '../wire/wire.js';
 import { type Slots, subtract } from './metadata/slot-ranges.js';
-import type { Metadata, NodeRecord, Patch, ShardRecord } from './metadata/state.js';
+import { idOf, type Metadata, type NodeRecord, type Patch, type ShardRecord } from './metadata/state.js';
 import type { ControllerNode } from './node/controller-node.js';
 
 const HEALTH_FLAGS = { up: 0, gone: Flag.pfail, failed: Flag.fail } as const;
@@ -13,6 +13,8 @@ const HEALTH_FLAGS = { up: 0, gone: Flag.pfail, failed: Flag.fail } as const;
 export class Projection implements ClusterView {
   up = false;
   size = 0;
+  /** The IDs of the moves that were open when the table was last refreshed. */
+  moves: ReadonlySet<string> = new Set();
   #isCovered = false;
   /** The patches since the last refresh; null: the whole state is new. */
   #patches: Patch[] | null = null;
@@ -66,7 +68,6 @@ export class Projection implements ClusterView {
     const { table } = this;
     const patches = this.#patches;
     this.#patches = [];
-    const idOf = (record: { id: string } | string) => (typeof record === 'string' ? record : record.id);
     const nodeIds = patches?.flatMap((patch) => patch.nodes.map(idOf)) ?? [
       ...table.nodes.map(idOf),
       ...nodes.keys(),
@@ -83,6 +84,7 @@ export class Projection implements ClusterView {
       for (const id of nodeIds) if (!nodes.has(id)) this.#removeNode(id);
       this.#count();
     }
+    if (patches?.length !== 0) this.moves = new Set(this.#state.moves.keys());
     const isHeldChanged = this.#hold(this.node().moves.heldSlots, isChanged);
     this.up = this.node().isServing && this.size > 0 && (this.#isCovered || !requireFullCoverage);
     return isChanged || isHeldChanged;

@@ -1,16 +1,18 @@
 /** Validates the controller's messages and saved records, which are JSON (docs/internals/formats.md). */
-import { isDeepStrictEqual } from 'node:util';
-import { acceptable, addressOrNone } from '../view/announced-text.js';
+import { addressOrNone, isAcceptable } from '../view/announced-text.js';
 import type { Announced } from '../wire/extensions.js';
 import { isNodeId, SLOTS } from '../wire/wire.js';
 import {
   either,
+  type Fields,
+  type Guard,
   integer,
   isBoolean,
   list,
   nullable,
   oneOf,
   pair,
+  partial,
   record,
   tagged,
   text,
@@ -19,7 +21,6 @@ import {
 import type { Change, Command, Member } from './metadata/changes.js';
 import type { Founder, Rank } from './metadata/cluster-rules.js';
 import type { Report } from './metadata/election.js';
-import { union } from './metadata/slot-ranges.js';
 import type {
   Contact,
   Description,
@@ -31,6 +32,7 @@ import type {
   NodeRecord,
   Patch,
   ShardRecord,
+  Write,
 } from './metadata/state.js';
 import { findInconsistency } from './metadata/verify.js';
 import type { Envelope, Message } from './node/messages.js';
@@ -48,7 +50,7 @@ const ip = text((value) => addressOrNone(value) === value);
 const voter = text((value) => /^[0-9a-z]{40}\/[0-9a-z]{40}$/.test(value));
 const voters = list(voter);
 const slots = where(list(where(pair(slot, slot), ([first, last]) => first <= last)), (ranges) =>
-  isDeepStrictEqual(union(ranges, []), ranges),
+  ranges.every(([first], i) => i === 0 || first > ranges[i - 1]![1] + 1),
 );
 
 const announced = where(
@@ -61,7 +63,7 @@ const announced = where(
     clientTlsPort: port,
     availabilityZone: anyText,
   }),
-  (value) => isDeepStrictEqual(acceptable(value), value),
+  isAcceptable,
 );
 
 const description = record<Description>({
@@ -79,7 +81,7 @@ const description = record<Description>({
 
 export const isFounder = record<Founder>({ id: isId, process: isId, description });
 
-const node = record<NodeRecord>({
+const nodeFields: Fields<NodeRecord> = {
   id: isId,
   description,
   shard: isId,
@@ -90,9 +92,10 @@ const node = record<NodeRecord>({
   merges: count,
   command: count,
   refusal: nullable(anyText),
-});
+};
+const node = record(nodeFields);
 
-const shard = record<ShardRecord>({
+const shardFields: Fields<ShardRecord> = {
   id: isId,
   nodes: ids,
   primary: isId,
@@ -106,9 +109,11 @@ const shard = record<ShardRecord>({
   ceded: slots,
   unconfirmed: ids,
   inherited: record({ term: count, version: count }),
-});
+};
+const shard = record(shardFields);
 
-const move = record<Move>({ id: anyText, source: isId, target: isId, slots });
+const moveFields: Fields<Move> = { id: anyText, source: isId, target: isId, slots };
+const move = record(moveFields);
 const generation = record<Generation>({ number: count, id: idOrNone });
 const contact = record<Contact>({ id: isId, ip, busPort: port });
 
@@ -127,11 +132,17 @@ const image = where(
   (value) => findInconsistency(value) === null,
 );
 
+function writes<T extends { readonly id: string }>(fields: Fields<T>): Guard<readonly Write<T>[]> {
+  const id = fields.id as Guard<string>;
+  const edit = where(pair(id, partial(fields)), ([, changed]) => !('id' in changed));
+  return list(either(edit, either(record(fields), id)));
+}
+
 const patch = record<Patch>({
   header: nullable(header),
-  nodes: list(either(node, isId)),
-  shards: list(either(shard, isId)),
-  moves: list(either(move, anyText)),
+  nodes: writes(nodeFields),
+  shards: writes(shardFields),
+  moves: writes(moveFields),
 });
 
 const entries = where(

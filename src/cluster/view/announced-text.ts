@@ -44,3 +44,13 @@ export function acceptable(announced: Announced): Announced {
     clientIpv6: isIpv6Text(clientIpv6) ? clientIpv6 : '',
   };
 }
+
+/** Whether acceptable() would drop nothing. */
+export function isAcceptable({ hostname, nodename, clientIpv4, clientIpv6 }: Announced): boolean {
+  return (
+    isAuxText(hostname) &&
+    isAuxText(nodename) &&
+    (clientIpv4 === '' || isIPv4(clientIpv4)) &&
+    (clientIpv6 === '' || isIpv6Text(clientIpv6))
+  );
+}

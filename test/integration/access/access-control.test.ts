@@ -73,7 +73,7 @@ test('the bus limits the memory and the number of unknown peers', async () => {
   for (const socket of large) socket.write(unfinished);
   await expect.poll(() => large.filter((socket) => !socket.destroyed).length).toBeLessThanOrEqual(2);
   expect(oldest.destroyed).toBe(false);
-  for (let i = 0; i < 1024; i++) await open(port);
+  for (let i = 0; i < 2048; i++) await open(port);
   await expect.poll(() => oldest.destroyed).toBe(true);
   expect(await (await server.connect()).send('PING')).toBe('PONG');
 });

@@ -140,6 +140,20 @@ export class Scenario {
         server?.freeze();
         simulation.clock.after(random.pick([100, 1500, 5000]), () => server?.thaw());
       },
+      stalls: () => {
+        for (const one of hosts) {
+          const stall = (left: number) => {
+            const stalled = one.process;
+            stalled?.freeze();
+            simulation.clock.after(random.between(10, 80), () => {
+              stalled?.thaw();
+              if (left > 0) simulation.clock.after(random.below(10), () => stall(left - 1));
+            });
+          };
+          stall(8);
+        }
+        if (random.chance(0.7)) faults['cancelled migration']!();
+      },
       partition: () =>
         simulation.separate(random.sample(hosts, 1 + random.below(Math.ceil(hosts.length / 2)))),
       'broken link': () => host !== other && simulation.separate([host], [other]),

@@ -117,10 +117,15 @@ export class SimServer implements Endpoint {
     this.#frozen ??= [];
   }
 
-  thaw(): void {
+  /** A real server may take everything that has arrived before it settles. */
+  thaw(how = this.simulation.random.pick(['together', 'apart'])): void {
     const events = this.#frozen ?? [];
     this.#frozen = null;
-    for (const event of events) this.deliver(event);
+    if (how === 'apart') for (const event of events) this.deliver(event);
+    else if (events.length > 0)
+      this.deliver(() => {
+        for (const event of events) if (this.isAlive) event();
+      });
   }
 
   settle(): void {

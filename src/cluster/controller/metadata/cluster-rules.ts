@@ -1,4 +1,6 @@
 /** The rules for beginning and ending a log: founding, merging, new generations and the return to gossip. */
+import { countOf } from '../../view/slot-set.js';
+import { SLOTS } from '../../wire/wire.js';
 import { type ChangeOf, type Refusal, STALE } from './changes.js';
 import { Draft } from './draft.js';
 import { removeNode } from './node-rules.js';
@@ -70,6 +72,12 @@ export function markUsed(draft: Draft, used: boolean): Refusal {
   if (!used && draft.nodes.all.length > 1) return STALE;
   if (draft.header.used !== used) draft.header = { ...draft.header, used };
   return null;
+}
+
+/** Any primary of a cluster that serves all slots may have acknowledged a write that the log has yet to hear of. */
+export function markUsedIfServing(draft: Draft): void {
+  if (draft.header.used || draft.nodes.all.length === 1) return;
+  if (draft.shards.all.reduce((sum, { slots }) => sum + countOf(slots), 0) === SLOTS) markUsed(draft, true);
 }
 
 export function dissolve(draft: Draft, { into }: ChangeOf<'dissolve'>): Refusal {

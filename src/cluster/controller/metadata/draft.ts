@@ -1,5 +1,5 @@
 /** Collects the effects of a batch of changes on top of the committed state, which stays untouched. */
-import type { Header, Metadata, Move, NodeRecord, Patch, ShardRecord } from './state.js';
+import type { Header, Metadata, Move, NodeRecord, Patch, ShardRecord, Write } from './state.js';
 
 class Overlay<Record extends { readonly id: string }> {
   readonly #changes = new Map<string, Record | null>();
@@ -25,8 +25,13 @@ class Overlay<Record extends { readonly id: string }> {
     this.#changes.set(id, null);
   }
 
-  get changes(): (Record | string)[] {
-    return [...this.#changes].map(([id, record]) => record ?? id);
+  get changes(): Write<Record>[] {
+    return [...this.#changes].map(([id, record]) => {
+      const old = this.base.get(id);
+      if (record === null || old === undefined) return record ?? id;
+      const fields = Object.entries(record).filter(([name, value]) => value !== old[name as keyof Record]);
+      return [id, Object.fromEntries(fields) as Partial<Record>];
+    });
   }
 }
 

@@ -5,6 +5,9 @@ import { endTerm, newShard, without } from './shard-rules.js';
 import { holdersOf, type NodeRecord } from './state.js';
 
 const MAX_FORGOTTEN = 64;
+const LAST_COPY =
+  'Only this node has all acknowledged writes of its shard. Wait until a replica is in sync, or give up those writes with ' +
+  'CLUSTER FAILOVER TAKEOVER on a replica first.';
 
 /** The new process may have lost writes, so the node leaves the in-sync set and the primary role. */
 export function start(draft: Draft, node: NodeRecord, process: string, change: ChangeOf<'start'>): Refusal {
@@ -46,9 +49,13 @@ export function removeNode(draft: Draft, node: NodeRecord): void {
   draft.nodes.delete(node.id);
 }
 
-export function forget(draft: Draft, { node: id }: CommandOf<'forget'>): Refusal {
+export function forget(draft: Draft, sender: NodeRecord, { node: id }: CommandOf<'forget'>): Refusal {
   const node = draft.nodes.get(id);
   if (node === undefined) return draft.header.forgotten.includes(id) ? null : `Unknown node ${id}`;
+  const shard = draft.shardOf(node);
+  // A node that resets itself has no keys, or discards them.
+  if (id !== sender.id && shard.slots.length > 0 && shard.nodes.length > 1 && holdersOf(shard).join() === id)
+    return LAST_COPY;
   removeNode(draft, node);
   const forgotten = [...without(draft.header.forgotten, id), id].slice(-MAX_FORGOTTEN);
   draft.header = { ...draft.header, forgotten };

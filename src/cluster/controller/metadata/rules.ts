@@ -65,7 +65,7 @@ export function decideCommand(draft: Draft, sender: NodeRecord, command: Command
     case 'assign-slot':
       return assignSlot(draft, command);
     case 'forget':
-      return forget(draft, command);
+      return forget(draft, sender, command);
     case 'replicate':
       return replicate(draft, sender, command);
     case 'new-shard':

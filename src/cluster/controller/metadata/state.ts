@@ -92,7 +92,7 @@ export interface Header {
   /** Unix time in ms. It only orders clusters that meet. */
   readonly createdAt: number;
   readonly generation: Generation;
-  /** A node has had keys. */
+  /** A node has had keys, or several nodes have served all slots. */
   readonly used: boolean;
   /** The highest config epoch. */
   readonly epoch: number;
@@ -102,12 +102,14 @@ export interface Header {
   readonly successor: 'gossip' | Contact | null;
 }
 
-/** The records that an entry writes, and the IDs of those that it removes. */
+/** A new record, the changed fields of an existing one, or the ID of a removed one. */
+export type Write<Record> = Record | readonly [id: string, fields: Partial<Record>] | string;
+
 export interface Patch {
   readonly header: Header | null;
-  readonly nodes: readonly (NodeRecord | string)[];
-  readonly shards: readonly (ShardRecord | string)[];
-  readonly moves: readonly (Move | string)[];
+  readonly nodes: readonly Write<NodeRecord>[];
+  readonly shards: readonly Write<ShardRecord>[];
+  readonly moves: readonly Write<Move>[];
 }
 
 export type LogEntry = Entry<Patch>;
@@ -129,6 +131,7 @@ export class Metadata {
   readonly nodes = new Map<string, NodeRecord>();
   readonly shards = new Map<string, ShardRecord>();
   readonly moves = new Map<string, Move>();
+  #image: Image | null = null;
 
   constructor(image: Image) {
     this.index = image.index;
@@ -137,9 +140,10 @@ export class Metadata {
     this.write(image);
   }
 
+  /** The same object until the state changes. */
   get image(): Image {
     const { index, voters, header, nodes, shards, moves } = this;
-    return {
+    this.#image ??= {
       index,
       voters,
       header,
@@ -147,11 +151,13 @@ export class Metadata {
       shards: [...shards.values()],
       moves: [...moves.values()],
     };
+    return this.#image;
   }
 
   /** Returns false, and changes nothing, unless the entry is the next one. */
   apply({ index, voters, data }: LogEntry): boolean {
     if (index !== this.index + 1) return false;
+    this.#image = null;
     this.index = index;
     this.voters = voters ?? this.voters;
     if (data !== null) this.write(data);
@@ -159,6 +165,7 @@ export class Metadata {
   }
 
   write({ header, nodes, shards, moves }: Patch): void {
+    this.#image = null;
     this.header = header ?? this.header;
     writeRecords(this.nodes, nodes);
     writeRecords(this.shards, shards);
@@ -170,13 +177,18 @@ export class Metadata {
   }
 }
 
+export function idOf(write: Write<{ readonly id: string }>): string {
+  return typeof write === 'string' ? write : 'id' in write ? write.id : write[0];
+}
+
 function writeRecords<Record extends { readonly id: string }>(
   records: Map<string, Record>,
-  changes: readonly (Record | string)[],
+  writes: readonly Write<Record>[],
 ): void {
-  for (const change of changes) {
-    if (typeof change === 'string') records.delete(change);
-    else records.set(change.id, change);
+  for (const write of writes) {
+    if (typeof write === 'string') records.delete(write);
+    else if ('id' in write) records.set(write.id, write);
+    else if (records.has(write[0])) records.set(write[0], { ...records.get(write[0])!, ...write[1] });
   }
 }
 

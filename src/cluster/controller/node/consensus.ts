@@ -55,7 +55,7 @@ export class Consensus {
   }
 
   resign(): void {
-    this.leader?.resign(null);
+    this.leader?.resign();
     this.leader = null;
   }
 

@@ -49,6 +49,8 @@ export class ControllerNode {
   readonly #consensus: Consensus;
   readonly #router: Router;
   readonly #replicaMigration: ReplicaMigration;
+  /** The state changes only in settle(), so that the host never sees it differ from its views or the server's role. */
+  readonly #events: (() => void)[] = [];
   #expectedAt: number;
   #housekeepingAt = 0;
 
@@ -141,9 +143,9 @@ export class ControllerNode {
     const isPaused = stance.kind === 'primary' && stance.primary.pausesWrites;
     if (isPaused || (isChanging && now - role.since < URGENT_WINDOW)) return URGENT;
     const isBusy = isChanging || this.meeting.isBusy || this.operations.isBusy;
-    const watches = isBusy || (this.#consensus.leader !== null && store.state.nodes.size > 1);
-    const dueAt = Math.min(store.raft.dueAt, this.session.dueAt);
-    return Math.max(URGENT, Math.min(dueAt - now, watches ? TICK : LONGEST_SLEEP));
+    const leaderDueAt = this.#consensus.leader?.dueAt ?? Number.POSITIVE_INFINITY;
+    const dueAt = Math.min(store.raft.dueAt, this.session.dueAt, leaderDueAt);
+    return Math.max(URGENT, Math.min(dueAt - now, isBusy ? TICK : LONGEST_SLEEP));
   }
 
   // ------------------------------------------------------------------ events
@@ -153,11 +155,11 @@ export class ControllerNode {
   }
 
   closed(connection: Connection, how: Closing): void {
-    this.#router.closed(connection, how);
+    this.#events.push(() => this.#router.closed(connection, how));
   }
 
   received(connection: Connection, envelope: Envelope): void {
-    this.#router.received(connection, envelope);
+    this.#events.push(() => this.#router.received(connection, envelope));
   }
 
   /** The host replaces this node. */
@@ -175,6 +177,7 @@ export class ControllerNode {
       this.session.excuseSilence();
       peers.excuseSilence();
     }
+    for (const event of this.#events.splice(0)) event();
     if (now >= this.#housekeepingAt) {
       this.#housekeepingAt = now + LONGEST_SLEEP / 2;
       for (const connection of peers.expired()) this.#router.close(connection);
@@ -187,7 +190,7 @@ export class ControllerNode {
       const { index } = store.state;
       this.#act();
       const envelopes = peers.takeLoopback();
-      for (const envelope of envelopes) this.received(LOOPBACK, envelope);
+      for (const envelope of envelopes) this.#router.received(LOOPBACK, envelope);
       const hasUnsaved = store.raft.unsaved !== null && !store.isFailing;
       if (envelopes.length === 0 && !hasUnsaved && index === store.state.index) break;
     }

@@ -1,9 +1,9 @@
 /**
  * The duties of the log's leader. It decides one batch at a time against the committed state: the nodes' health, their
- * requests, and the failovers that follow. It sends the committed entries to every node.
+ * requests, and the failovers that follow.
  */
 import type { Request } from '../metadata/changes.js';
-import { mayReturnToGossip } from '../metadata/cluster-rules.js';
+import { markUsedIfServing, mayReturnToGossip } from '../metadata/cluster-rules.js';
 import { Draft } from '../metadata/draft.js';
 import { elect, needsFailover, type ReportOf, type Waited } from '../metadata/election.js';
 import { decide } from '../metadata/rules.js';
@@ -14,7 +14,8 @@ import { Liveness } from './liveness.js';
 import type { Envelope, MessageOf } from './messages.js';
 import type { Peers } from './peers.js';
 import type { Store } from './store.js';
-import { answerTimeout, failureTimeout, TICK } from './timing.js';
+import { Subscribers } from './subscribers.js';
+import { answerTimeout, decisionInterval, failureTimeout, TICK } from './timing.js';
 import type { Connection, ControllerWorld } from './world.js';
 
 /** Nodes repeat their requests, so more than this many can be dropped. */
@@ -25,42 +26,36 @@ const MAX_NODES_WITH_ALL_OFFSETS = 32;
 const REPORT_TIMEOUT = 500;
 const REVIEW_VOTERS = 1000;
 
-interface Subscriber {
-  readonly process: string;
-  /** The last entry that the node has, or was sent. */
-  index: number;
-}
-
 export class Leader {
   readonly liveness: Liveness;
-  readonly #subscribers = new Map<Connection, Subscriber>();
+  readonly #subscribers: Subscribers;
   #requests: Request[] = [];
   /** When each shard's current term without a primary was first seen. */
   readonly #leaderless = new Map<string, { readonly term: number; readonly since: number }>();
   #reviewAt = 0;
   #votersAt = 0;
-  #seenIndex = 0;
+  #decidedAt = Number.NEGATIVE_INFINITY;
   readonly #since: number;
 
   constructor(
     private readonly world: ControllerWorld,
     private readonly store: Store,
-    private readonly peers: Peers,
+    peers: Peers,
     readonly term: number,
     silentSince: number,
   ) {
     this.#since = world.now();
+    this.#subscribers = new Subscribers(store, peers);
     this.liveness = new Liveness(world, store, peers, silentSince);
   }
 
   heartbeat(connection: Connection, { from, process }: Envelope, message: MessageOf<'heartbeat'>): void {
-    let subscriber = this.#subscribers.get(connection);
-    if (subscriber === undefined) {
-      subscriber = { process, index: message.index };
-      this.#subscribers.set(connection, subscriber);
-    }
     if (this.liveness.heard(process, connection, message.report)) this.#reviewAt = this.#votersAt = 0;
-    this.#send(connection, subscriber, this.#offsetsFor(from));
+    this.#subscribers.answer(
+      connection,
+      { node: from, process, index: message.index },
+      this.#offsetsFor(from),
+    );
   }
 
   request(request: Request): void {
@@ -68,10 +63,9 @@ export class Leader {
   }
 
   closed(connection: Connection): void {
-    const subscriber = this.#subscribers.get(connection);
-    if (subscriber === undefined) return;
-    this.#subscribers.delete(connection);
-    this.liveness.closed(subscriber.process, connection);
+    const process = this.#subscribers.remove(connection);
+    if (process === undefined) return;
+    this.liveness.closed(process, connection);
     this.#reviewAt = 0;
   }
 
@@ -91,26 +85,32 @@ export class Leader {
       raft.transferTo(voterKey(id, voter.description.file));
   }
 
-  /** Tells the nodes to look for the next leader. */
-  resign(successor: string | null): void {
-    for (const connection of this.#subscribers.keys())
-      this.peers.reply(connection, { type: 'redirect', leader: successor });
+  resign(): void {
+    this.#subscribers.redirect();
+  }
+
+  /** When update() next has work. */
+  get dueAt(): number {
+    const { state } = this.store;
+    if (state.nodes.size === 1) return Number.POSITIVE_INFINITY;
+    const now = this.world.now();
+    const notBefore = this.#decidedAt + decisionInterval(state);
+    const isHeldBack = now < notBefore && (this.#requests.length > 0 || this.#reviewAt < notBefore);
+    if (isHeldBack) return notBefore;
+    return now + (this.#leaderless.size > 0 ? TICK : Math.max(TICK, this.liveness.dueAt - now));
   }
 
   update(): void {
     const { raft, state } = this.store;
     const now = this.world.now();
-    if (state.index !== this.#seenIndex) {
-      this.#seenIndex = state.index;
-      this.#reviewAt = this.#votersAt = 0;
-      for (const [connection, subscriber] of this.#subscribers)
-        if (subscriber.index < state.index) this.#send(connection, subscriber, []);
-    }
+    if (this.#subscribers.update()) this.#reviewAt = this.#votersAt = 0;
     if (!raft.isReady || state.index !== raft.lastIndex || state.header.successor !== null) return;
+    if (now < this.#decidedAt + decisionInterval(state)) return;
     if (now >= this.#reviewAt || this.#requests.length > 0) {
-      this.#reviewAt = now + TICK / 2;
+      this.#decidedAt = now;
       this.liveness.probe();
       const { patch } = this.#decideBatch();
+      this.#reviewAt = this.#leaderless.size > 0 ? now + TICK / 2 : this.liveness.dueAt;
       if (patch !== null) raft.propose(patch);
     }
     if (now >= this.#votersAt && raft.isReady && state.index === raft.lastIndex) {
@@ -132,7 +132,13 @@ export class Leader {
       const health = this.liveness.healthOf(node);
       if (health !== node.health) draft.updateNode(node.id, { health });
     }
-    for (const request of this.#requests.splice(0)) decide(draft, request);
+    for (const request of this.#requests.splice(0)) {
+      this.#subscribers.asked(request.node);
+      decide(draft, request);
+    }
+    if (draft.header.successor === null) markUsedIfServing(draft);
+    for (const id of this.#leaderless.keys())
+      if (draft.shards.get(id) === undefined) this.#leaderless.delete(id);
     const reportOf: ReportOf = (node) => this.liveness.reportOf(node);
     for (const shard of draft.shards.all) {
       if (shard.led) this.#leaderless.delete(shard.id);
@@ -149,16 +155,6 @@ export class Leader {
     const waited = now - this.#leaderless.get(id)!.since;
     if (waited > failureTimeout(this.world.settings.nodeTimeout)) return 'timeout';
     return waited > REPORT_TIMEOUT ? 'brief' : 'no';
-  }
-
-  #send(connection: Connection, subscriber: Subscriber, offsets: MessageOf<'update'>['offsets']): void {
-    const { raft, state } = this.store;
-    // A sole voter's entry counts as committed before it is saved, and is applied only afterwards.
-    const entries =
-      raft.committedAfter(subscriber.index)?.filter(({ index }) => index <= state.index) ?? null;
-    const image = entries === null ? state.image : null;
-    subscriber.index = image?.index ?? entries?.at(-1)?.index ?? subscriber.index;
-    this.peers.reply(connection, { type: 'update', entries: entries ?? [], image, offsets });
   }
 
   #offsetsFor(id: string): [string, number][] {

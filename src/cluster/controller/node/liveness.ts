@@ -3,13 +3,14 @@ import type { Report } from '../metadata/election.js';
 import type { Health, NodeRecord } from '../metadata/state.js';
 import type { Peers } from './peers.js';
 import type { Store } from './store.js';
-import { failureTimeout, heartbeatInterval, TICK } from './timing.js';
+import { failureTimeout, heartbeatInterval, searchInterval, TICK } from './timing.js';
 import type { Connection, ControllerWorld } from './world.js';
 
 /** The time that nodes get to find a new leader, in ms, however long they have been silent. */
 const GRACE = 2000;
 /** A node that has missed so many heartbeats is probed. */
 const LATE = 1.5;
+const LONGEST_REST = 1000;
 
 interface Process {
   heardAt: number;
@@ -24,6 +25,8 @@ interface Process {
 export class Liveness {
   /** By process ID. */
   readonly #processes = new Map<string, Process>();
+  /** By the last probe(): when a node may next need a probe or change its health, unless an event comes first. */
+  dueAt = 0;
 
   /** `silentSince`: when we last knew that the nodes had a leader. */
   constructor(
@@ -41,7 +44,9 @@ export class Liveness {
   heard(id: string, connection: Connection, report: Report): boolean {
     const process = this.#of(id);
     const old = process.report;
-    const isNews = process.isDead || old?.stoppedIn !== report.stoppedIn || old.complete !== report.complete;
+    const wasLate = this.#isLate(process);
+    const isNews =
+      wasLate || process.isDead || old?.stoppedIn !== report.stoppedIn || old.complete !== report.complete;
     Object.assign(process, { heardAt: this.world.now(), report, connection, isDead: false, probes: 0 });
     return isNews;
   }
@@ -86,22 +91,39 @@ export class Liveness {
   probe(): void {
     const { store, world } = this;
     const now = world.now();
+    const { nodeTimeout } = world.settings;
     const recorded = new Set<string>();
-    for (const { id, process: processId, description } of store.state.nodes.values()) {
+    this.dueAt = now + LONGEST_REST;
+    for (const { id, process: processId, description, health } of store.state.nodes.values()) {
       recorded.add(processId);
       const process = this.#of(processId);
-      if (processId === store.process || now < process.probeAt || !this.#isLate(process)) continue;
-      process.probeAt =
-        now + Math.min(TICK * ++process.probes, heartbeatInterval(world.settings.nodeTimeout));
-      if (description.ip !== '') this.peers.sendTo(description, id, { type: 'probe' });
+      if (processId === store.process) continue;
+      if (!this.#isLate(process)) {
+        this.#dueBy(this.#lateAt(process) + 1);
+        continue;
+      }
+      if (health !== 'failed') this.#dueBy(process.heardAt + failureTimeout(nodeTimeout) + 1);
+      if (now >= process.probeAt && description.ip !== '') {
+        process.probeAt =
+          now + Math.min(searchInterval(store.state, 0) * ++process.probes, heartbeatInterval(nodeTimeout));
+        this.peers.sendTo(description, id, { type: 'probe' });
+      }
+      if (description.ip !== '') this.#dueBy(process.probeAt);
     }
     for (const [id, { connection }] of this.#processes)
       if (connection === null && !recorded.has(id)) this.#processes.delete(id);
   }
 
-  #isLate({ connection, heardAt }: Process): boolean {
-    const interval = heartbeatInterval(this.world.settings.nodeTimeout);
-    return connection === null || this.world.now() - heardAt > LATE * interval + TICK;
+  #dueBy(time: number): void {
+    this.dueAt = Math.min(this.dueAt, Math.max(time, this.world.now() + TICK / 2));
+  }
+
+  #lateAt({ heardAt }: Process): number {
+    return heardAt + LATE * heartbeatInterval(this.world.settings.nodeTimeout) + TICK;
+  }
+
+  #isLate(process: Process): boolean {
+    return process.connection === null || this.world.now() > this.#lateAt(process);
   }
 
   #of(id: string): Process {

@@ -97,7 +97,7 @@ export class Meeting {
       done();
       world.log(
         'warning',
-        `Not merging with the cluster of ${nameOf(contact)}: both clusters have had keys. Empty one node at a time, ` +
+        `Not merging with the cluster of ${nameOf(contact)}: both clusters have had keys, or all slots. Empty one node at a time, ` +
           'and send it CLUSTER RESET first.',
       );
     } else if (yieldsTo(ours, theirs)) {
@@ -164,7 +164,7 @@ export class Meeting {
     for (const [connection, image] of this.#guests) {
       if (hasAbsorbed(state.nodes, image)) {
         this.#guests.delete(connection);
-        this.peers.reply(connection, { type: 'state', image: state.image });
+        this.peers.replyState(connection);
       } else {
         this.session.ask({ type: 'absorb', id: image.header.cluster, image });
       }

@@ -23,7 +23,7 @@ export class Moves {
     );
   }
 
-  isOpen(id: string): boolean {
+  #isOpen(id: string): boolean {
     return this.store.state.moves.has(id);
   }
 
@@ -35,7 +35,7 @@ export class Moves {
 
   /** As the source. */
   complete(id: string): boolean {
-    check(this.isOpen(id), 'a source asks to complete only a move whose closing it will see');
+    check(this.#isOpen(id), 'a source asks to complete only a move whose closing it will see');
     return this.session.ask({ type: 'complete-move', id });
   }
 
@@ -46,7 +46,7 @@ export class Moves {
   /** As a primary: closes the moves whose migrations have failed here. */
   update(): void {
     const shard = this.store.myself?.shard;
-    for (const id of this.#undecided) if (!this.isOpen(id)) this.#undecided.delete(id);
+    for (const id of this.#undecided) if (!this.#isOpen(id)) this.#undecided.delete(id);
     for (const { id, source, target } of this.store.state.moves.values())
       if ((source === shard || target === shard) && !this.world.data.wantsMove(id))
         this.session.ask({ type: 'close-move', id });

@@ -2,7 +2,7 @@
 import type { BusAddress } from '../metadata/state.js';
 import type { Envelope, Message } from './messages.js';
 import type { Store } from './store.js';
-import { answerTimeout } from './timing.js';
+import { answerTimeout, isLarge } from './timing.js';
 import type { Connection, ControllerWorld } from './world.js';
 
 /** Messages to this node itself take this connection. */
@@ -48,6 +48,7 @@ export class Peers {
   readonly #inbound = new Map<Connection, number>();
   /** Where nodes have connected from that are not at their recorded addresses, as after a restart. */
   readonly #learned = new Map<string, BusAddress>();
+  readonly #stateSentAt = new WeakMap<Connection, number>();
   #loopback: Envelope[] = [];
 
   constructor(
@@ -67,6 +68,15 @@ export class Peers {
   reply(connection: Connection, message: Message): void {
     if (connection === LOOPBACK) this.#loopback.push(this.envelope('', message));
     else this.world.send(connection, this.envelope('', message));
+  }
+
+  /** The receiver repeats its question until it has read the state, so a large one is not sent each time. */
+  replyState(connection: Connection): void {
+    const { store, world } = this;
+    const sentAt = this.#stateSentAt.get(connection) ?? Number.NEGATIVE_INFINITY;
+    if (isLarge(store.state) && world.now() - sentAt < answerTimeout(world.settings.nodeTimeout)) return;
+    this.#stateSentAt.set(connection, world.now());
+    this.reply(connection, { type: 'state', image: store.state.image });
   }
 
   takeLoopback(): Envelope[] {

@@ -11,6 +11,8 @@ const ORPHANED_FOR = 5000;
 export class ReplicaMigration {
   #slots: Slots = [];
   #orphanedSince: number | null = null;
+  /** The last result of orphanedPrimary(), which visits every shard, and its arguments. */
+  #found: { readonly key: string; readonly orphan: string | null } | null = null;
 
   constructor(
     private readonly world: ControllerWorld,
@@ -35,9 +37,11 @@ export class ReplicaMigration {
     const { allowReplicaMigration, migrationBarrier, minReplicas } = world.settings;
     const now = world.now();
     const mayMove = allowReplicaMigration && this.role.stance.kind === 'replica' && store.isRegistered;
-    const orphan = mayMove
-      ? orphanedPrimary(store.state, store.id, Math.max(migrationBarrier, minReplicas))
-      : null;
+    const barrier = Math.max(migrationBarrier, minReplicas);
+    const key = `${store.state.header.generation.id} ${store.state.index} ${barrier}`;
+    if (mayMove && this.#found?.key !== key)
+      this.#found = { key, orphan: orphanedPrimary(store.state, store.id, barrier) };
+    const orphan = mayMove ? this.#found!.orphan : null;
     this.#orphanedSince = orphan === null ? null : (this.#orphanedSince ?? now);
     if (orphan === null || now - this.#orphanedSince! < ORPHANED_FOR || !this.commands.isEmpty) return;
     this.#migrate(orphan, 'Migrating to orphaned primary');

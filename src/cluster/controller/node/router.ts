@@ -9,6 +9,7 @@ import type { Registration } from './registration.js';
 import type { Role } from './role.js';
 import type { Session } from './session.js';
 import type { Store } from './store.js';
+import { isLarge } from './timing.js';
 import type { Connection, ControllerWorld, Ending } from './world.js';
 
 /** `refused`: nothing listens at the address. `ended`: the far end has closed an established connection. */
@@ -71,7 +72,7 @@ export class Router {
     if (lead === 0) this.#receiveFromOurLog(connection, envelope);
     else if (lead !== null && lead > 0) peers.reply(connection, { type: 'want-state' });
     else if (!store.state.nodes.has(from)) peers.reply(connection, { type: 'present' });
-    else peers.reply(connection, { type: 'state', image: store.state.image });
+    else peers.replyState(connection);
   }
 
   /** Returns false for the messages that only make sense within one log. */
@@ -122,8 +123,7 @@ export class Router {
           break;
         }
         // The state goes first: a sole voter decides whether to lead as soon as it has the redirect.
-        if (message.index < store.state.index && !session.isConnected)
-          peers.reply(connection, { type: 'state', image: store.state.image });
+        if (!session.isConnected && this.#needsState(message.index)) peers.replyState(connection);
         peers.reply(connection, { type: 'redirect', leader: session.isConnected ? session.leader : null });
         break;
       case 'request':
@@ -155,6 +155,13 @@ export class Router {
         this.world.data.migrationAborted(from, message.name, message.reason);
         break;
     }
+  }
+
+  /** Whether a node at this index should not wait for a leader. In a large cluster most nodes lag a little. */
+  #needsState(index: number): boolean {
+    const { state, keptEntries } = this.parts.store;
+    const mayLag = isLarge(state) && state.header.successor === null && index > 0;
+    return index < state.index - (mayLag ? keptEntries : 0);
   }
 
   /** Adopts another node's state if it continues ours: later in the log, in a newer generation, or after a merge. */

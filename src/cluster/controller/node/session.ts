@@ -5,12 +5,11 @@ import { nodeOfVoter } from '../metadata/state.js';
 import type { MessageOf } from './messages.js';
 import type { Peers } from './peers.js';
 import type { Store } from './store.js';
-import { answerTimeout, electionTimeout, heartbeatInterval, RETRY, TICK } from './timing.js';
+import { answerTimeout, electionTimeout, heartbeatInterval, RETRY, searchInterval, TICK } from './timing.js';
 import type { Connection, ControllerWorld } from './world.js';
 
 /** Every so many attempts to find the leader ask any node, because the voters that we know may be long gone. */
 const ASK_ANY_NODE = 4;
-const LONGEST_SEARCH_PAUSE = 1000;
 
 export class Session {
   /** The node that we take for the leader. */
@@ -61,7 +60,8 @@ export class Session {
   /** Callers repeat this until they see the result. It sends only what is new, or has had time to get lost, and returns true then. */
   ask(change: Change): boolean {
     const key = 'id' in change ? `${change.type} ${change.id}` : change.type;
-    const text = JSON.stringify(change);
+    // The state of a cluster that has ended is final, and may be large.
+    const text = change.type === 'absorb' ? key : JSON.stringify(change);
     const now = this.world.now();
     const last = this.#requests.get(key);
     if (this.leader === null || (last?.text === text && now - last.at < RETRY)) return false;
@@ -76,7 +76,9 @@ export class Session {
     this.#isAnswered = false;
     this.#askedAt = null;
     this.#requests.clear();
-    this.#heartbeatAt = leader === null ? this.world.now() + TICK : 0;
+    const { store, world } = this;
+    const spread = searchInterval(store.state, 0) - TICK;
+    this.#heartbeatAt = leader === null ? world.now() + TICK + (spread > 0 ? world.random(spread) : 0) : 0;
   }
 
   /** Sends the next heartbeat at once. */
@@ -105,7 +107,7 @@ export class Session {
     this.#reported = news;
     const to = this.leader ?? this.#nextContact();
     if (this.leader !== null) this.#askedAt ??= now;
-    const searchPause = Math.min(TICK * (1 + Math.floor(this.#attempts / 10)), LONGEST_SEARCH_PAUSE);
+    const searchPause = searchInterval(store.state, this.#attempts);
     this.#heartbeatAt = now + (this.isConnected ? heartbeatInterval(nodeTimeout) : searchPause);
     if (to !== undefined) this.peers.send(to, { type: 'heartbeat', index: store.state.index, report });
   }

@@ -14,8 +14,6 @@ import { EMPTY_LOG, type RaftHost, type SavedLog } from '../raft/types.js';
 import { type Local, type Saved, savedFrom } from './saved.js';
 import type { ControllerWorld } from './world.js';
 
-/** Committed entries that stay in the log, for nodes that lag a little. */
-const KEPT_ENTRIES = 100;
 const RETRY_SAVE = 1000;
 
 export class Store {
@@ -60,6 +58,11 @@ export class Store {
   /** The state has this process's start entry. Until then it is only history. */
   get isRegistered(): boolean {
     return this.myself?.process === this.process;
+  }
+
+  /** How many committed entries stay in the log, for nodes that lag a little. */
+  get keptEntries(): number {
+    return Math.max(100, this.state.nodes.size >> 1);
   }
 
   get isFailing(): boolean {
@@ -123,7 +126,7 @@ export class Store {
       this.#needsRewrite ||
       !world.append({ local, applied, log: unsaved }, mustSync)
     ) {
-      raft.compact(this.state.index - KEPT_ENTRIES);
+      raft.compact(this.state.index - this.keptEntries);
       this.#needsRewrite = !world.rewrite({ local: this.#local, image: this.state.image, log: raft.image });
       this.#failedAt = this.#needsRewrite ? world.now() : null;
       if (this.#needsRewrite) return false;

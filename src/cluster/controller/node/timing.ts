@@ -1,4 +1,5 @@
-/** The intervals that derive from cluster-node-timeout, in ms. */
+/** The intervals that derive from cluster-node-timeout and the cluster's size, in ms. */
+import type { Metadata } from '../metadata/state.js';
 
 /** How often work that waits for another node is repeated. */
 export const RETRY = 200;
@@ -31,4 +32,20 @@ export function failureTimeout(nodeTimeout: number): number {
 /** How long a command waits for the controller. */
 export function commandTimeout(nodeTimeout: number): number {
   return clamp(nodeTimeout, 5000, 15_000);
+}
+
+/** In a large cluster, work that would involve every node at once is spread out. */
+export function isLarge({ nodes }: Metadata): boolean {
+  return nodes.size > 64;
+}
+
+/** The least time between the leader's decisions, each of which visits every node. */
+export function decisionInterval(state: Metadata): number {
+  return isLarge(state) ? Math.floor(state.nodes.size / 40) : 0;
+}
+
+/** Between a node's attempts to find the leader. A new leader contacts each node, so in a large cluster they need not hurry. */
+export function searchInterval(state: Metadata, attempts: number): number {
+  const backoff = Math.min(TICK * (1 + Math.floor(attempts / 10)), 1000);
+  return Math.max(backoff, Math.min(state.nodes.size, 2000));
 }
