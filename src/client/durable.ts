@@ -10,7 +10,7 @@ export interface DurableState {
   readonly reason: string | null;
   /** Null on a replica. */
   readonly inSyncReplicas: number | null;
-  /** Null on a primary. */
+  /** Null on a primary, and until the controller has taken over. */
   readonly inSync: boolean | null;
   /** The mean time for which recent replies were held. */
   readonly addedLatencyUs: number;
@@ -101,9 +101,10 @@ export function awaitedVoters(nodes: readonly DurableNode[]): string | null {
 
 /**
  * The reason why durable-replication is not yet in force with all voters and all replicas in sync, or null.
- * Also null if a node has it off, since waiting would not help.
+ * Also null if a node has it off, or during an upgrade from 0.2.0, since waiting would not help.
  */
 export function awaitedDurability(nodes: readonly DurableNode[]): string | null {
-  if (!nodes.every(hasModeOn)) return null;
+  const isUpgrading = nodes.some(({ reason }) => reason?.endsWith('a release without the controller'));
+  if (!nodes.every(hasModeOn) || isUpgrading) return null;
   return modeProblems(nodes)[0] ?? syncProblems(nodes)[0] ?? awaitedVoters(nodes);
 }

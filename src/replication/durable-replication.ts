@@ -20,7 +20,7 @@ export interface DurableStatus {
   readonly reason: string | null;
   /** The size of the in-sync set (in-sync-set.ts). Applies only to a primary. */
   readonly inSyncReplicas: number;
-  /** Whether this server is in its primary's in-sync set. Applies only to a replica in a cluster. */
+  /** Whether this server is in its primary's in-sync set. Applies only to a replica under the controller. */
   readonly inSync: boolean | null;
   isInSync(replica: ReplicaInfo): boolean;
   /** Null unless a controller runs the cluster. `leader` is null while no majority of the voters is reachable. */

@@ -69,7 +69,8 @@ export class GossipTopology implements Topology {
 
   get durableStatus(): ClusterStatus {
     const { nodes } = this.bus.table;
-    const common = { inSync: this.isPrimary ? null : false, inSyncReplicas: null, controller: null };
+    // Under gossip a replica cannot know whether it is in sync. Tools would never hand over to one that denies it.
+    const common = { inSync: null, inSyncReplicas: null, controller: null };
     const off = nodes.find(({ wantsController }) => wantsController === false);
     if (off !== undefined) {
       const reason = `node ${off.id} does not have durable-replication on, or runs a release without the controller`;
