@@ -40,6 +40,11 @@ export class DataFiles {
   /** While the RDB file predates a diskless sync, the highest offset that it can have. */
   #offsetBeforeSync = 0;
   #loadedOffset = 0;
+  /**
+   * The lowest offset to report while #unconfirmed. Gossip reads no offset from an AOF, and 0.2.0 wrote none. Before the
+   * controller has taken over, a complete copy must still beat a primary that has started empty.
+   */
+  #leastOffset = 0;
   /** The offset of the loaded data under the controller, until this node has led or synchronized. */
   #copyOffset: number | null = null;
   #trusted = false;
@@ -99,7 +104,9 @@ export class DataFiles {
           : replication.clusterOffset;
       this.#copyOffset = this.#durability === OTHER_SHARD ? 0 : fromAof ? Math.max(0, recorded) : inRdb;
     }
-    return { outdatedAt: complete ? null : this.#loadedOffset, intact, fromAof };
+    const least = Number(config.bool('durable-replication') && !isControlled() && found);
+    if (intact) this.#leastOffset = least;
+    return { outdatedAt: complete ? null : Math.max(least, this.#loadedOffset), intact, fromAof };
   }
 
   /** The offset by which the controller compares copies. */
@@ -121,8 +128,8 @@ export class DataFiles {
   /** The offset to report on the bus. */
   get offset(): number {
     const { clusterOffset, following } = this.#deps.replication;
-    const limited = this.#offsetLimit < clusterOffset && following && this.#unconfirmed;
-    return limited ? this.#offsetLimit : clusterOffset;
+    if (!following || !this.#unconfirmed) return clusterOffset;
+    return Math.max(this.#leastOffset, Math.min(this.#offsetLimit, clusterOffset));
   }
 
   /**
@@ -143,13 +150,14 @@ export class DataFiles {
 
   shardChanged(): void {
     this.#durability = OTHER_SHARD;
-    this.#offsetLimit = 0;
+    this.#offsetLimit = this.#leastOffset = 0;
     this.#copyOffset = null;
   }
 
   /** A full sync is about to replace the data. */
   discardsData(): void {
     const { rdb, replication } = this.#deps;
+    this.#leastOffset = 0;
     const earlier = rdb.predatesSync ? this.#offsetBeforeSync : 0;
     this.#offsetBeforeSync = Math.max(earlier, replication.history.offset);
   }
@@ -158,7 +166,7 @@ export class DataFiles {
   update(): void {
     const { aof, config, rdb } = this.#deps;
     this.distrustOldFile();
-    if (this.#offsetLimit !== Infinity && !this.#unconfirmed) this.#offsetLimit = Infinity;
+    if (!this.#unconfirmed) [this.#leastOffset, this.#offsetLimit] = [0, Infinity];
     if (this.#durability === OTHER_SHARD && (this.#unconfirmed || (rdb.predatesSync && !aof.hasBase))) return;
     this.#record(aof.hasBase ? runningDurability(config) : null);
   }
