@@ -48,7 +48,7 @@ const idOrNone = either(isId, oneOf(''));
 const ids = list(isId);
 const ip = text((value) => addressOrNone(value) === value);
 const voter = text((value) => /^[0-9a-z]{40}\/[0-9a-z]{40}$/.test(value));
-const voters = list(voter);
+const voters = where(list(voter), (keys) => new Set(keys).size === keys.length);
 const slots = where(list(where(pair(slot, slot), ([first, last]) => first <= last)), (ranges) =>
   ranges.every(([first], i) => i === 0 || first > ranges[i - 1]![1] + 1),
 );

@@ -1,45 +1,9 @@
 /** Scripted faults in a simulated durable cluster, and a few random runs. */
 import { describe, expect, test } from 'vitest';
-import type { Envelope } from '../../../src/cluster/controller/node/messages.js';
 import { copyOf } from './data.js';
 import type { Host } from './host.js';
 import { Scenario } from './scenario.js';
-import { type SimSettings, Simulation } from './simulation.js';
-
-/** A slot of the first shard. */
-const SLOT = 100;
-
-function cluster(shards: number, replicas: number, settings: Partial<SimSettings> = {}) {
-  const simulation = new Simulation(1, settings);
-  const groups = simulation.form(shards, replicas);
-  const append = (host: Host) => {
-    const reply = simulation.ledger.send(host, SLOT, 'append');
-    simulation.until('the reply', () => reply.answered);
-  };
-  append(groups[0]![0]!);
-  return { simulation, groups, append, primary: groups[0]![0]!, replica: groups[0]![1]! };
-}
-
-const asks = (envelope: Envelope, type: string) =>
-  envelope.message.type === 'request' && envelope.message.change.type === type;
-
-function migrate(source: Host, target: Host): void {
-  const argv = ['CLUSTER', 'MIGRATESLOTS', 'SLOTSRANGE', `${SLOT}`, `${SLOT}`, 'NODE', target.id];
-  source.server.deliver(() => expect(source.server.migrations.migrate(argv, 'test')).toBeNull());
-}
-
-/** Moves the leadership away, so that the host's requests cross the network. */
-function depose(simulation: Simulation, ...hosts: Host[]): void {
-  while (hosts.includes(simulation.leader!)) {
-    const leader = simulation.leader!;
-    const to = simulation.hosts.find(
-      (host) => !hosts.includes(host) && simulation.state!.voters.includes(host.node.store.raft.key),
-    )!;
-    leader.server.deliver(() => leader.node.store.raft.transferTo(to.node.store.raft.key));
-    simulation.run(200);
-    simulation.untilSettled();
-  }
-}
+import { asks, cluster, depose, migrate, SLOT } from './script.js';
 
 describe('failover', () => {
   test('a crashed primary is replaced within 2 s, also when it led the controller', () => {

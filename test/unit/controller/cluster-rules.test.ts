@@ -1,13 +1,21 @@
 /** The controller's rules for merges, new generations, the return to gossip and the choice of voters. */
 import { describe, expect, test } from 'vitest';
 import { type Change, STALE } from '../../../src/cluster/controller/metadata/changes.js';
-import { mayReturnToGossip, newGeneration, yieldsTo } from '../../../src/cluster/controller/metadata/cluster-rules.js';
+import {
+  mayReturnToGossip,
+  newGeneration,
+  yieldsTo,
+} from '../../../src/cluster/controller/metadata/cluster-rules.js';
 import { nodeOfVoter, voterKey } from '../../../src/cluster/controller/metadata/state.js';
 import { nextVoterStep } from '../../../src/cluster/controller/metadata/voters.js';
 import { founder, Topology } from './topology.js';
 
 const DISSOLVE: Change = { type: 'dissolve', into: { id: 'x', ip: '10.0.0.2', busPort: 16379 } };
-const absorb = ({ state }: Topology): Change => ({ type: 'absorb', id: state.header.cluster, image: state.image });
+const absorb = ({ state }: Topology): Change => ({
+  type: 'absorb',
+  id: state.header.cluster,
+  image: state.image,
+});
 
 function openMove(topology: Topology, source: string, target: string, slot: number) {
   const { version } = topology.shardOf(target);
@@ -139,7 +147,11 @@ test.each<[string, (topology: Topology) => unknown, boolean]>([
   ['all nodes have the mode off', () => {}, true],
   ['a node has it on', (topology) => topology.describe('b', { durable: true }), false],
   ['a shard has no primary', (topology) => topology.restart('a'), false],
-  ['a shard has not reported', (topology) => topology.edit((draft) => draft.updateShard('A', { unconfirmed: ['a'] })), false],
+  [
+    'a shard has not reported',
+    (topology) => topology.edit((draft) => draft.updateShard('A', { unconfirmed: ['a'] })),
+    false,
+  ],
   ['a move is open', (topology) => openMove(topology, 'a', 'c', 0), false],
 ])('whether gossip takes over when %s', (_, before, returns) => {
   const topology = Topology.of('ab', 'c');

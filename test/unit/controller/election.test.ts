@@ -1,6 +1,11 @@
 /** Which node the controller makes a shard's primary. */
 import { describe, expect, test } from 'vitest';
-import { elect, needsFailover, type Report, type Waited } from '../../../src/cluster/controller/metadata/election.js';
+import {
+  elect,
+  needsFailover,
+  type Report,
+  type Waited,
+} from '../../../src/cluster/controller/metadata/election.js';
 import { endTerm } from '../../../src/cluster/controller/metadata/shard-rules.js';
 import type { NodeRecord } from '../../../src/cluster/controller/metadata/state.js';
 import { Topology } from './topology.js';
@@ -12,7 +17,9 @@ function reporter(topology: Topology, reports: Reports) {
   return ({ id }: NodeRecord): Report | undefined => {
     const report = reports[id];
     const usual = { stoppedIn: topology.shardOf(id).term, term: 1, offset: 0, complete: true };
-    return report === undefined ? undefined : { ...usual, ...(typeof report === 'number' ? { offset: report } : report) };
+    return report === undefined
+      ? undefined
+      : { ...usual, ...(typeof report === 'number' ? { offset: report } : report) };
   };
 }
 
@@ -50,7 +57,9 @@ test.each<[string, Topology | null, Reports, boolean]>([
   ['the primary is up', Topology.of('abc'), { b: 5 }, false],
 ])('whether a term ends when %s', (_, given, reports, ends) => {
   const topology = given ?? orphaned('ab');
-  expect(topology.edit((draft) => needsFailover(draft, topology.shardOf('a'), reporter(topology, reports)))).toBe(ends);
+  expect(
+    topology.edit((draft) => needsFailover(draft, topology.shardOf('a'), reporter(topology, reports))),
+  ).toBe(ends);
 });
 
 describe('with members that are up', () => {
@@ -75,11 +84,14 @@ describe('with members that are up', () => {
     expect(outcome(leaderless(), { b: 5 })).toBe('b [b] (ac)');
   });
 
-  test.each(['leaving', 'noFailover'])('a member with %s is passed over, and leaves the set if it is ahead', (flag) => {
-    const topology = leaderless();
-    topology.describe('c', { [flag]: true });
-    expect(outcome(topology, { b: 5, c: 6 })).toBe('b [b] (ac)');
-  });
+  test.each(['leaving', 'noFailover'])(
+    'a member with %s is passed over, and leaves the set if it is ahead',
+    (flag) => {
+      const topology = leaderless();
+      topology.describe('c', { [flag]: true });
+      expect(outcome(topology, { b: 5, c: 6 })).toBe('b [b] (ac)');
+    },
+  );
 
   test('the priority decides between equal offsets', () => {
     const topology = leaderless();

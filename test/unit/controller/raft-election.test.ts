@@ -142,7 +142,8 @@ describe('check-quorum', () => {
   test('a server ignores candidates while it hears a leader', () => {
     const group = RaftGroup.led('abc');
     for (const to of 'ab')
-      for (const kind of ['pre', 'normal'] as const) expect(group.ask('c', to, 9, vote(9, 9, kind))).toEqual([]);
+      for (const kind of ['pre', 'normal'] as const)
+        expect(group.ask('c', to, 9, vote(9, 9, kind))).toEqual([]);
     expect(group.leaders).toBe('a');
     group.now += ELECTION_TIMEOUT;
     expect(group.ask('c', 'b', 9, vote(9, 9))).toEqual([voted(true)]);

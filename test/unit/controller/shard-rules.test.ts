@@ -98,7 +98,11 @@ describe('a change of the in-sync set', () => {
 
   test('is refused if it names another shard, a node of one, or the primary as a replica', () => {
     const topology = Topology.of('ab', 'c');
-    const changes = [{ ...topology.setInSync('a'), shard: 'C' }, topology.setInSync('ac'), topology.setInSync('aa')];
+    const changes = [
+      { ...topology.setInSync('a'), shard: 'C' },
+      topology.setInSync('ac'),
+      topology.setInSync('aa'),
+    ];
     for (const change of changes) expect(topology.ask('a', change)).toBe(STALE);
   });
 });

@@ -35,7 +35,10 @@ describe('a move', () => {
       'the source has lost and regained its role',
       (topology) => [...'ba'].map((id) => topology.order(id, { type: 'take-over', incarnation: 1 })),
     ],
-    ['a slot has been assigned', (topology) => topology.order('a', { type: 'assign-slot', slot: 5, node: 'e', cede: true })],
+    [
+      'a slot has been assigned',
+      (topology) => topology.order('a', { type: 'assign-slot', slot: 5, node: 'e', cede: true }),
+    ],
   ])('cannot be completed after %s', (_, before) => {
     const topology = moving();
     before(topology);
@@ -88,6 +91,8 @@ describe('commands', () => {
   });
 
   test('SET-CONFIG-EPOCH takes no epoch that would overflow later', () => {
-    expect(Topology.of('a').order('a', { type: 'set-epoch', epoch: 2 ** 53 - 1 })).toMatch(/Invalid config epoch/);
+    expect(Topology.of('a').order('a', { type: 'set-epoch', epoch: 2 ** 53 - 1 })).toMatch(
+      /Invalid config epoch/,
+    );
   });
 });

@@ -12,7 +12,7 @@ import {
   type NodeRecord,
   type ShardRecord,
 } from '../../../src/cluster/controller/metadata/state.js';
-import { findInconsistency } from '../../../src/cluster/controller/metadata/verify.js';
+import { findInconsistency, fits } from '../../../src/cluster/controller/metadata/verify.js';
 import { NOTHING_ANNOUNCED } from '../../../src/cluster/wire/extensions.js';
 
 export function founder(id: string): Founder {
@@ -61,6 +61,7 @@ export class Topology {
   edit<T>(run: (draft: Draft) => T): T {
     const draft = new Draft(this.state);
     const result = run(draft);
+    expect(draft.patch === null || fits(this.state, draft.patch)).toBe(true);
     this.state.apply({ index: this.state.index + 1, term: 1, voters: null, data: draft.patch });
     expect(findInconsistency(this.state.image)).toBeNull();
     return result;

@@ -25,6 +25,14 @@ class Overlay<Record extends { readonly id: string }> {
     this.#changes.set(id, null);
   }
 
+  write(writes: readonly Write<Record>[]): void {
+    for (const write of writes) {
+      if (typeof write === 'string') this.delete(write);
+      else if ('id' in write) this.put(write);
+      else if (this.get(write[0]) !== undefined) this.put({ ...this.get(write[0])!, ...write[1] });
+    }
+  }
+
   get changes(): Write<Record>[] {
     return [...this.#changes].map(([id, record]) => {
       const old = this.base.get(id);
@@ -46,6 +54,12 @@ export class Draft {
     this.nodes = new Overlay(base.nodes);
     this.shards = new Overlay(base.shards);
     this.moves = new Overlay(base.moves);
+  }
+
+  write({ nodes, shards, moves }: Patch): void {
+    this.nodes.write(nodes);
+    this.shards.write(shards);
+    this.moves.write(moves);
   }
 
   shardOf(node: NodeRecord): ShardRecord {

@@ -1,10 +1,15 @@
-/** The invariants of the state. The rules keep them, and a state from a peer or a file is refused without them. */
+/** The invariants of the state. The rules keep them, and a state or entry from a peer or a file is refused without them. */
 import { countOf } from '../../view/slot-set.js';
-import { contains, overlaps, union } from './slot-ranges.js';
-import { holdersOf, type Image } from './state.js';
+import { Draft } from './draft.js';
+import { contains, overlaps, subtract, union } from './slot-ranges.js';
+import { holdersOf, type Image, idOf, type Metadata, type Patch } from './state.js';
 
 /** Returns the first invariant that does not hold, or null. */
-export function findInconsistency({ nodes, shards, moves }: Image): string | null {
+export function findInconsistency({
+  nodes,
+  shards,
+  moves,
+}: Pick<Image, 'nodes' | 'shards' | 'moves'>): string | null {
   const shardOfNode = new Map(nodes.map(({ id, shard }) => [id, shard]));
   const shardById = new Map(shards.map((shard) => [shard.id, shard]));
   if (shardOfNode.size !== nodes.length || shardById.size !== shards.length) return 'IDs are unique';
@@ -27,4 +32,33 @@ export function findInconsistency({ nodes, shards, moves }: Image): string | nul
       return 'a move is between primaries, from the owner';
   }
   return null;
+}
+
+/** Whether the invariants hold after the patch, given that they do before. It reads only the shards that the patch concerns. */
+export function fits(state: Metadata, patch: Patch): boolean {
+  const draft = new Draft(state);
+  draft.write(patch);
+  const moves = draft.moves.all;
+  const shardIds = new Set([
+    ...patch.shards.map(idOf),
+    ...moves.flatMap(({ source, target }) => [source, target]),
+  ]);
+  const nodeIds = new Set(patch.nodes.map(idOf));
+  for (const id of nodeIds)
+    for (const node of [state.nodes.get(id), draft.nodes.get(id)])
+      if (node !== undefined) shardIds.add(node.shard);
+  const shards = [...shardIds].flatMap((id) => draft.shards.get(id) ?? []);
+  for (const shard of [...shards, ...[...shardIds].flatMap((id) => state.shards.get(id) ?? [])])
+    for (const id of shard.nodes) nodeIds.add(id);
+  const nodes = [...nodeIds].flatMap((id) => draft.nodes.get(id) ?? []);
+  const gained = union(
+    shards.flatMap(({ id, slots }) => subtract(slots, state.shards.get(id)?.slots ?? [])),
+    [],
+  );
+  if (
+    gained.length > 0 &&
+    draft.shards.all.some(({ id, slots }) => !shardIds.has(id) && overlaps(slots, gained))
+  )
+    return false;
+  return findInconsistency({ nodes, shards, moves }) === null;
 }

@@ -113,7 +113,9 @@ export class Leader {
       this.#reviewAt = this.#leaderless.size > 0 ? now + TICK / 2 : this.liveness.dueAt;
       if (patch !== null) raft.propose(patch);
     }
-    if (now >= this.#votersAt && raft.isReady && state.index === raft.lastIndex) {
+    // The voters of the state and of the log differ only after an invalid message.
+    const isCurrent = state.index === raft.lastIndex && state.voters.join() === raft.voters.join();
+    if (now >= this.#votersAt && raft.isReady && isCurrent) {
       this.#votersAt = now + REVIEW_VOTERS;
       const step = nextVoterStep(state, raft.key, (node) => this.liveness.isLive(node));
       if (step?.type === 'change') raft.changeVoters(step.voters);

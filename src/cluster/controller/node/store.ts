@@ -9,6 +9,7 @@ import {
   type ShardRecord,
   voterKey,
 } from '../metadata/state.js';
+import { fits } from '../metadata/verify.js';
 import { Raft } from '../raft/raft.js';
 import { EMPTY_LOG, type RaftHost, type SavedLog } from '../raft/types.js';
 import { type Local, type Saved, savedFrom } from './saved.js';
@@ -73,11 +74,11 @@ export class Store {
     this.#local = { ...this.#local, ...fields };
   }
 
-  /** Skips the entries that are applied already. Returns false if some before them are missing. */
+  /** Skips the entries that are applied already. Returns false if some before them are missing, or one is invalid. */
   apply(entries: readonly LogEntry[]): boolean {
     for (const entry of entries) {
       if (entry.index <= this.state.index) continue;
-      if (!this.state.apply(entry)) return false;
+      if ((entry.data !== null && !fits(this.state, entry.data)) || !this.state.apply(entry)) return false;
       this.#applied.push(entry);
       this.world.stateChanged(entry.data ?? { header: null, nodes: [], shards: [], moves: [] });
     }

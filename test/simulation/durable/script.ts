@@ -1,0 +1,63 @@
+/** Building blocks of the scripted scenarios. */
+import { expect } from 'vitest';
+import type { Envelope } from '../../../src/cluster/controller/node/messages.js';
+import type { Host } from './host.js';
+import { type SimSettings, Simulation } from './simulation.js';
+
+/** A slot of the first shard. */
+export const SLOT = 100;
+
+export function cluster(shards: number, replicas: number, settings: Partial<SimSettings> = {}) {
+  const simulation = new Simulation(1, settings);
+  const groups = simulation.form(shards, replicas);
+  const append = (host: Host) => {
+    const reply = simulation.ledger.send(host, SLOT, 'append');
+    simulation.until('the reply', () => reply.answered);
+  };
+  append(groups[0]![0]!);
+  return { simulation, groups, append, primary: groups[0]![0]!, replica: groups[0]![1]! };
+}
+
+export const asks = (envelope: Envelope, type: string) =>
+  envelope.message.type === 'request' && envelope.message.change.type === type;
+
+export function migrate(source: Host, target: Host): void {
+  const argv = ['CLUSTER', 'MIGRATESLOTS', 'SLOTSRANGE', `${SLOT}`, `${SLOT}`, 'NODE', target.id];
+  source.server.deliver(() => expect(source.server.migrations.migrate(argv, 'test')).toBeNull());
+}
+
+/** Moves the leadership away, so that the host's requests cross the network. */
+export function depose(simulation: Simulation, ...hosts: Host[]): void {
+  while (hosts.includes(simulation.leader!)) {
+    const leader = simulation.leader!;
+    const to = simulation.hosts.find(
+      (host) => !hosts.includes(host) && simulation.state!.voters.includes(host.node.store.raft.key),
+    )!;
+    leader.server.deliver(() => leader.node.store.raft.transferTo(to.node.store.raft.key));
+    simulation.run(200);
+    simulation.untilSettled();
+  }
+}
+
+/** Keeps the matching messages from their receivers. release() lets later ones pass, and delivers the kept ones. */
+export function hold(simulation: Simulation, matches: (envelope: Envelope, to: Host) => boolean) {
+  const held: (() => void)[] = [];
+  simulation.filter = (to, envelope, deliver) =>
+    matches(envelope, to) && held.push(deliver) ? 'taken' : 'pass';
+  return {
+    arrival: () => simulation.until('a message to hold', () => held.length > 0),
+    release: () => {
+      simulation.filter = null;
+      for (const deliver of held.splice(0)) deliver();
+    },
+  };
+}
+
+export function failOver(host: Host, how: 'default' | 'force' | 'takeover') {
+  return host.order((commands) => commands.failover(how, 'test', false));
+}
+
+export function restart(...hosts: Host[]): void {
+  for (const host of hosts) host.crash();
+  for (const host of hosts) host.start();
+}
