@@ -1,11 +1,12 @@
 import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { defineConfig } from 'vitest/config';
+import { defaultExclude, defineConfig } from 'vitest/config';
 import { TEST_MS, WAIT_MS } from './test/support/timeouts.js';
 
 export default defineConfig({
   test: {
     include: ['test/**/*.test.{ts,mjs}'],
+    exclude: [...defaultExclude, 'test/upgrade/**'],
     // Keeps the plans of interrupted reshards out of the home directory.
     env: { XDG_STATE_HOME: join(tmpdir(), 'kvasir-test-state') },
     reporters: ['default', './test/support/skip-reporter.ts'],

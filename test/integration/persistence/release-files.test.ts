@@ -1,15 +1,17 @@
-/** Files written by version 0.1.0 load completely. */
+/** Files written by earlier releases load completely. */
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { freePort, KvasirProcess, type ProcessSettings } from '../../support/kvasir-process.js';
 import { RespError } from '../../support/resp-client.js';
 
-function copyFixture(name: string) {
+function copyFixture(name: string, release = '0.1.0') {
   const directory = mkdtempSync(join(tmpdir(), 'kvasir-release-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
-  cpSync(new URL(`../../fixtures/release-0.1.0/${name}`, import.meta.url), directory, { recursive: true });
+  cpSync(new URL(`../../fixtures/release-${release}/${name}`, import.meta.url), directory, {
+    recursive: true,
+  });
   return directory;
 }
 
@@ -70,26 +72,33 @@ test.each([
     expect(await client.send(...command.split(' ')), command).toEqual(reply);
 });
 
-test('nodes.conf with doubtful slots', async () => {
-  const directory = copyFixture('cluster');
+/** Free ports replace those in the file, so that the node contacts no cluster that runs on this machine. */
+async function openNode(release: string, ...options: string[]) {
+  const directory = copyFixture('cluster', release);
   const path = join(directory, 'nodes.conf');
-  // Free ports replace those in the file, so that the node contacts no cluster that runs on this machine.
   const [port, bus] = [await freePort(), await freePort()];
-  const saved = readFileSync(path, 'utf8')
-    .replace(':7000@17000', `:${port}@${bus}`)
-    .replace('@17001', `@${await freePort()}`)
-    .replace('@17002', `@${await freePort()}`);
+  let saved = readFileSync(path, 'utf8').replace(':7000@17000', `:${port}@${bus}`);
+  for (const other of ['@17001', '@17002', '@17003']) saved = saved.replace(other, `@${await freePort()}`);
   writeFileSync(path, saved);
-  const client = await open(
-    directory,
-    ['--cluster-enabled', 'yes', '--cluster-port', `${bus}`, '--cluster-node-timeout', '600000'],
-    { port },
-  );
+  const cluster = [
+    '--cluster-enabled',
+    'yes',
+    '--cluster-port',
+    `${bus}`,
+    '--cluster-node-timeout',
+    '600000',
+  ];
+  const client = await open(directory, [...cluster, ...options], { port });
   rmSync(path);
   expect(await client.send('CLUSTER', 'SAVECONFIG')).toBe('OK');
   const withoutLinkState = (text: string) => text.replace(/\d+ \d+ (\d+) (dis)?connected/g, '$1');
-  expect(saved).toContain('doubtfulSlots 100-199,3300');
-  expect(withoutLinkState(readFileSync(path, 'utf8'))).toBe(withoutLinkState(saved));
+  return { client, before: withoutLinkState(saved), after: withoutLinkState(readFileSync(path, 'utf8')) };
+}
+
+test('nodes.conf with doubtful slots', async () => {
+  const { before, after } = await openNode('0.1.0');
+  expect(before).toContain('doubtfulSlots 100-199,3300');
+  expect(after).toBe(before);
 });
 
 test('an ACL file', async () => {
@@ -119,4 +128,64 @@ test('a rewritten configuration file', async () => {
     expect(await client.send('CONFIG', 'GET', name)).toEqual([name, value]);
   }
   expect(await client.send('AUTH', 'app', 'example')).toBe('OK');
+});
+
+describe('release 0.2.0', () => {
+  const DOCUMENT =
+    '{"name":"caf\xc3\xa9","tags":["a",null,true,7],"price":1.5,"stock":{"count":9007199254740993}}';
+  const NEW_TYPES: [command: string, reply: unknown][] = [
+    ['DBSIZE', 4],
+    ['JSON.GET document', DOCUMENT],
+    ['PEXPIRETIME document', DEADLINE],
+    ['BF.MEXISTS growing a b c d e f g absent', [1, 1, 1, 1, 1, 1, 1, 0]],
+    [
+      'BF.INFO growing',
+      expect.arrayContaining(['Capacity', 12, 'Number of filters', 2, 'Error rate', '0.001']),
+    ],
+    ['BF.CARD growing', 7],
+    ['BF.MEXISTS fixed x absent', [1, 0]],
+    ['BF.INFO fixed', expect.arrayContaining(['Capacity', 20, 'Expansion rate', null])],
+    ['PHPREFIXES routes /api/billing/7', ['/api/billing', '/api', '']],
+    ['PHGETALL routes /api', ['backend', 'main', 'weight', '2']],
+  ];
+
+  test.each([
+    ['rdb', 'no'],
+    ['aof-command-base', 'yes'],
+  ])('JSON, Bloom filters and path hashes in %s', async (name, appendonly) => {
+    const client = await open(copyFixture(name, '0.2.0'), [
+      '--appendonly',
+      appendonly,
+      '--aof-load-truncated',
+      'no',
+    ]);
+    for (const [command, reply] of NEW_TYPES)
+      expect(await client.send(...command.split(' ')), command).toEqual(reply);
+  });
+
+  test('an ACL file with roles', async () => {
+    const directory = copyFixture('acl', '0.2.0');
+    const path = join(directory, 'users.acl');
+    const client = await open(directory, ['--aclfile', path]);
+    expect(await client.send('ACL', 'LIST')).toEqual(readFileSync(path, 'utf8').trimEnd().split('\n'));
+    expect(await client.send('AUTH', 'app', 'example')).toBe('OK');
+    expect(await client.send('LPUSH', 'queue:1', 'job')).toBe(1);
+    expect(await client.send('GET', 'report:1')).toBeNull();
+    expect(await client.send('SET', 'report:1', 'value')).toBeInstanceOf(RespError);
+  });
+
+  test('the directory of a durable primary, whose files count as complete', async () => {
+    const { client, before, after } = await openNode(
+      '0.2.0',
+      '--durable-replication',
+      'yes',
+      '--appendonly',
+      'yes',
+    );
+    expect(before).toMatch(/ durability clean-shutdown-aof inSync \S+\n$/);
+    // A primary that waits for its replica's offset saves no `durability`.
+    expect(after.replace(/ durability aof-written:\S+/, '')).toBe(before.replace(/ durability .*/, ''));
+    expect(after).toContain(' durability ');
+    expect(await client.send('CLUSTER', 'GETKEYSINSLOT', 3300, 9)).toEqual(['{b}key']);
+  });
 });

@@ -1,0 +1,152 @@
+/** Clusters of release 0.2.0 are upgraded under writes, and lose none that they have acknowledged. */
+import { describe, expect, test } from 'vitest';
+import { SLOT } from '../support/slot-migration.js';
+import { KVASIR, ToolProcess } from '../support/tool-process.js';
+import { LISTS, type Node, ReleaseCluster } from './release-cluster.js';
+
+const DURABLE = ['--durable-replication', 'yes'];
+const AOF = ['--appendonly', 'yes'];
+const RDB = ['--save', '3600 1'];
+
+async function restart(cluster: ReleaseCluster, node: Node): Promise<void> {
+  await node.stop();
+  await node.start('current');
+  await cluster.whole();
+  await cluster.takesWrites();
+}
+
+async function runTool(command: string, { port }: Node, ...options: string[]): Promise<void> {
+  const tool = new ToolProcess([
+    ...KVASIR,
+    'cluster',
+    command,
+    `127.0.0.1:${port}`,
+    '--wait',
+    30,
+    ...options,
+  ]);
+  const { code, stdout, stderr } = await tool.finish();
+  expect(code, stdout + stderr).toBe(0);
+}
+
+async function handOver(cluster: ReleaseCluster, primary: Node): Promise<void> {
+  await runTool('hand-over', primary);
+  await primary.shows({ role: 'slave' });
+  await cluster.whole();
+}
+
+/** The steps of docs/deployment.md. */
+async function upgradeNodeByNode(cluster: ReleaseCluster): Promise<void> {
+  for (const [primary, ...replicas] of cluster.shards) {
+    for (const replica of replicas) await restart(cluster, replica);
+    if (replicas.length > 0) await handOver(cluster, primary!);
+    await restart(cluster, primary!);
+  }
+}
+
+/** As a StatefulSet may do it: a primary hands over to a replica that still runs the release. */
+async function upgradePrimariesFirst(cluster: ReleaseCluster): Promise<void> {
+  for (const node of cluster.nodes) {
+    await handOver(cluster, node);
+    await restart(cluster, node);
+  }
+}
+
+async function durableCluster(shards: number, ...members: string[][]): Promise<ReleaseCluster> {
+  const cluster = await ReleaseCluster.start(shards, ...members.map((options) => [...DURABLE, ...options]));
+  if (shards >= 3) await cluster.inForce('release');
+  return cluster;
+}
+
+async function verifyControlled(cluster: ReleaseCluster): Promise<void> {
+  await cluster.inForce('current');
+  await cluster.verify();
+}
+
+describe('node by node', () => {
+  test.each([
+    ['three shards without files', 3, [[], []]],
+    ['three shards without replicas', 3, [AOF]],
+    ['one shard with two replicas', 1, [AOF, AOF, AOF]],
+  ])('a durable cluster of %s', async (_, shards, members) => {
+    const cluster = await durableCluster(shards, ...members);
+    await upgradeNodeByNode(cluster);
+    await verifyControlled(cluster);
+  });
+
+  test('a durable cluster, primaries first', async () => {
+    const cluster = await durableCluster(3, AOF, AOF);
+    await upgradePrimariesFirst(cluster);
+    await verifyControlled(cluster);
+  });
+
+  test('a durable cluster, by `kvasir cluster restart`', async () => {
+    const cluster = await durableCluster(3, AOF, AOF);
+    const supervisors = cluster.nodes.map(async (node) => {
+      if ((await node.process.exited) !== null) await node.start('current');
+    });
+    await runTool('restart', cluster.nodes[0]!, '--command', 'kill {pid}', '--yes');
+    await Promise.all(supervisors);
+    await verifyControlled(cluster);
+  });
+
+  test('a gossip cluster, which can then be made durable', async () => {
+    const cluster = await ReleaseCluster.start(3, AOF, AOF);
+    await upgradeNodeByNode(cluster);
+    for (const node of cluster.nodes) {
+      await node.shows({ durable_replication: 'off' });
+      await node.send('CONFIG', 'SET', 'durable-replication', 'yes');
+    }
+    await verifyControlled(cluster);
+  });
+});
+
+describe('a durable cluster stopped as a whole', () => {
+  test.each<[string, NodeJS.Signals, string[][]]>([
+    ['with an AOF', 'SIGTERM', [AOF, AOF]],
+    ['with an AOF', 'SIGKILL', [AOF, AOF]],
+    ['with an RDB file', 'SIGTERM', [RDB, RDB]],
+    ['with an AOF only on its replicas', 'SIGTERM', [[], AOF]],
+  ])('%s, by %s', async (_, signal, members) => {
+    const cluster = await durableCluster(3, ...members);
+    await Promise.all(cluster.nodes.map((node) => node.stop(signal)));
+    await Promise.all(cluster.nodes.map((node) => node.start('current')));
+    await verifyControlled(cluster);
+  });
+
+  test('does not elect an outdated replica while its primary is still down', async () => {
+    const cluster = await durableCluster(3, RDB, RDB);
+    const [primary, replica] = cluster.shards[0] as [Node, Node];
+    await replica.stop();
+    await primary.shows({ durable_in_sync_replicas: '0' });
+    await cluster.takesWrites();
+    await Promise.all(cluster.nodes.map((node) => node.stop()));
+    await Promise.all(cluster.nodes.filter((node) => node !== primary).map((node) => node.start('current')));
+    await replica.process.logged(/unable to failover|Failover election won/);
+    await primary.start('current');
+    await verifyControlled(cluster);
+  });
+});
+
+test.each([
+  ['gossip', []],
+  ['durable', DURABLE],
+])('the versions replicate and migrate slots in both directions in a %s cluster', async (_, mode) => {
+  const cluster = await ReleaseCluster.start(3, mode, mode);
+  const [[oldPrimary, newReplica], [oldReplica, newPrimary]] = cluster.shards as [[Node, Node], [Node, Node]];
+  await restart(cluster, newReplica);
+  await restart(cluster, newPrimary);
+  await handOver(cluster, oldReplica);
+  for (const [source, target] of [
+    [oldPrimary, newPrimary],
+    [newPrimary, oldPrimary],
+  ] as const) {
+    const range = ['SLOTSRANGE', SLOT, SLOT];
+    expect(await source.send('CLUSTER', 'MIGRATESLOTS', ...range, 'NODE', target.id)).toBe('OK');
+    await expect.poll(() => target.send('EXISTS', LISTS[0])).toBe(1);
+    await expect.poll(() => source.send('CLUSTER', 'COUNTKEYSINSLOT', SLOT)).toBe(0);
+    await cluster.whole();
+    await cluster.takesWrites();
+  }
+  await cluster.verify();
+});
