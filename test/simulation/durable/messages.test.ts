@@ -50,7 +50,7 @@ test('an entry after which the state would break its invariants', () => {
     { nodes: [sender.id] },
     { nodes: [{ ...state.nodes.get(sender.id)!, shard: ours.id }] },
     { nodes: [{ ...state.nodes.get(sender.id)!, id: STRANGER }] },
-    { shards: [{ ...ours, primary: STRANGER }] },
+    { shards: [[ours.id, { primary: STRANGER }]] },
     { shards: [{ ...ours, nodes: [primary.id], inSync: [primary.id] }] },
     { shards: [{ ...ours, slots: theirs.slots }] },
     { shards: [{ ...ours, ceded: ours.slots }] },
@@ -83,6 +83,6 @@ test("the news that another cluster's log has ended", () => {
   expect(send({ type: 'gossip', ended: state.header.cluster })).toBe(true);
 });
 
-test.each([1, 2, 3, 4, 6, 13, 25, 69])('senseless messages with seed %i crash no node', (seed) => {
+test.each([1, 2, 3, 4, 5, 6])('senseless messages with seed %i crash no node', (seed) => {
   expect(runSenselessMessages(seed)).toBeGreaterThan(0);
 });

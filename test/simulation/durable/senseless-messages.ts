@@ -1,6 +1,8 @@
 /** A busy cluster in which some messages are changed on their way, so that they are well-formed but make no sense. */
-import { decodeFrame, encodeFrame } from '../../../src/cluster/controller/frames.js';
+import { decodeFrame, lightMessage } from '../../../src/cluster/controller/frames.js';
 import type { Envelope } from '../../../src/cluster/controller/node/messages.js';
+import { moduleBody } from '../../../src/cluster/wire/codec.js';
+import { KVASIR_MODULE, KvasirEvent, MessageType } from '../../../src/cluster/wire/wire.js';
 import type { Random } from '../random.js';
 import type { Host } from './host.js';
 import { Simulation } from './simulation.js';
@@ -10,6 +12,12 @@ type Tree = Record<string, unknown>;
 const ROUNDS = 12;
 /** The share of changed messages. Most messages are heartbeats without content. */
 const RATE = { empty: 0.03, other: 0.25 };
+
+/** Like encodeFrame(), for any value. */
+export function frameOf(value: unknown): Buffer {
+  const body = moduleBody(KVASIR_MODULE, KvasirEvent.controller, Buffer.from(JSON.stringify(value)));
+  return lightMessage(MessageType.module, body);
+}
 
 /** Every object or array in the value, with each of its keys. */
 export function placesIn(value: unknown): [parent: Tree, key: string][] {
@@ -48,8 +56,8 @@ export function runSenselessMessages(seed: number): number {
     const places = placesIn(random.chance(0.9) ? changed.message : changed);
     for (const [parent, key] of random.sample(places, Math.min(places.length, 1 + random.below(2))))
       parent[key] = otherValue(parent[key], random, ids);
-    const decoded = decodeFrame(encodeFrame(changed));
-    if (decoded === null || JSON.stringify(decoded) === text) return 'pass';
+    const decoded = decodeFrame(frameOf(changed));
+    if (decoded === null || JSON.stringify(changed) === text) return 'pass';
     delivered++;
     Object.assign(envelope, decoded);
     deliver();

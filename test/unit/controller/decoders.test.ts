@@ -12,7 +12,7 @@ import type { LogEntry, ShardRecord } from '../../../src/cluster/controller/meta
 import type { Envelope, Message } from '../../../src/cluster/controller/node/messages.js';
 import { replay, type SavedChange } from '../../../src/cluster/controller/node/saved.js';
 import { ControllerFile } from '../../../src/cluster/controller-file.js';
-import { placesIn } from '../../simulation/durable/senseless-messages.js';
+import { frameOf, placesIn } from '../../simulation/durable/senseless-messages.js';
 import { Random } from '../../simulation/random.js';
 import { temporaryDirectory } from '../../support/tool-process.js';
 import { founder } from './topology.js';
@@ -29,6 +29,10 @@ const VOTER = IMAGE.voters[0]!;
 function entry(index: number, term = 1): LogEntry {
   const data = { header: { ...IMAGE.header, epoch: index }, nodes: [], shards: [], moves: [] };
   return { index, term, data, voters: null };
+}
+
+function edit(fields: Partial<ShardRecord>): LogEntry {
+  return { ...entry(2), data: { header: null, nodes: [], shards: [[A, fields]], moves: [] } };
 }
 
 function envelopeOf(message: Message): Envelope {
@@ -68,16 +72,17 @@ function* mistyped<T>(value: T): Generator<T> {
 }
 
 describe('a frame', () => {
-  const passes = (message: unknown) => decodeFrame(encodeFrame(envelopeOf(message as Message))) !== null;
+  const passes = (message: unknown) => decodeFrame(frameOf(envelopeOf(message as Message))) !== null;
 
   test.each(MESSAGES)('with $type is read back, and refused with any field of a wrong type', (message) => {
     const envelope = envelopeOf(message);
     expect(decodeFrame(encodeFrame(envelope))).toEqual(envelope);
-    for (const wrong of mistyped(envelope)) expect(decodeFrame(encodeFrame(wrong))).toBeNull();
+    for (const wrong of mistyped(envelope)) expect(decodeFrame(frameOf(wrong))).toBeNull();
   });
 
   test('may have fields of a later release, but no unknown type', () => {
     expect(passes({ type: 'probe', later: 1 })).toBe(true);
+    expect(passes(append(1, edit({ term: 2, later: 1 } as Partial<ShardRecord>)))).toBe(true);
     for (const type of ['later', 'constructor', '__proto__']) expect(passes({ type })).toBe(false);
   });
 
@@ -94,6 +99,8 @@ describe('a frame', () => {
     ['entries with a gap', append(1, entry(2), entry(4))],
     ['entries that do not follow prevIndex', append(1, entry(3))],
     ['a voter that is named twice', append(1, { ...entry(2), voters: [VOTER, VOTER] })],
+    ['a changed field of a wrong type', append(1, edit({ term: -1 }))],
+    ['a changed ID', append(1, edit({ id: B }))],
     ['a reversed range', withShard({ slots: [[5, 4]] })],
     [
       'unsorted ranges',
