@@ -3,6 +3,9 @@
 export { type CommandReply, ReplyError } from './base/reply-reader.js';
 export { type ClusterOptions, createCluster, type EmbeddedCluster } from './embedded/cluster.js';
 export { createServer, EmbeddedServer } from './embedded/server.js';
+export type { Faults, NodeChoice } from './embedded/testing/faults.js';
+export type { Clock, Snapshot, TestHooks } from './embedded/testing/types.js';
+export { useServer } from './embedded/testing/use-server.js';
 export type {
   Address,
   CloseOptions,

@@ -27,6 +27,8 @@ struct Watch {
   EpollPoller* poller;
   uint32_t edge;  // EPOLLET or 0
   bool ignored = false;
+  bool parked = false;  // ignored until its poller is no longer frozen
+  bool reads = true, writes = false;
 
   [[nodiscard]] epoll_event event(bool read, bool write) {
     epoll_event ev{};
@@ -54,9 +56,10 @@ class EpollHub : public std::enable_shared_from_this<EpollHub> {
     std::replace(pollers_.begin(), pollers_.end(), p, static_cast<EpollPoller*>(nullptr));
   }
   Watch* add(EpollPoller* poller, int fd, Pollable* target, bool edge) const;
-  void watch(Watch* w, bool read, bool write) const;
+  void watch(Watch* w, bool read, bool write);
   void remove(Watch* w);
-  void ignore(Watch* w) const;
+  void ignore(Watch* w);
+  void watch_parked(const EpollPoller* poller);
   // Whether a single poller owns the thread, and so decides how the thread waits.
   [[nodiscard]] bool alone() const { return owns_thread_ && pollers_.size() == 1; }
   // Dispatches ready events without waiting, ignoring Node's loop. Must not be called during a dispatch.
@@ -93,6 +96,7 @@ class EpollHub : public std::enable_shared_from_this<EpollHub> {
   int wait(int ms);
   bool dispatch(int n);
   void run_turns(bool all);
+  void unpark(Watch* w);
 
   uv_loop_t* loop_;
   int epoll_;
@@ -102,6 +106,7 @@ class EpollHub : public std::enable_shared_from_this<EpollHub> {
   BusyPoll busy_poll_;
   std::vector<EpollPoller*> pollers_;  // nullptr for one that has been destroyed
   std::vector<Watch*> removed_;        // freed once no pending event can refer to them
+  std::vector<Watch*> parked_;
   epoll_event events_[kMaxEvents];
 };
 
@@ -158,12 +163,27 @@ Watch* EpollHub::add(EpollPoller* poller, int fd, Pollable* target, bool edge) c
   return w;
 }
 
-void EpollHub::watch(Watch* w, bool read, bool write) const {
+void EpollHub::watch(Watch* w, bool read, bool write) {
+  unpark(w);
+  w->reads = read;
+  w->writes = write;
   epoll_event ev = w->event(read, write);
   epoll_ctl(epoll_, std::exchange(w->ignored, false) ? EPOLL_CTL_ADD : EPOLL_CTL_MOD, w->fd, &ev);
 }
 
-void EpollHub::ignore(Watch* w) const {
+void EpollHub::unpark(Watch* w) {
+  if (std::exchange(w->parked, false)) std::erase(parked_, w);
+}
+
+// Adding a descriptor to the set reports its present state, so no edge is lost.
+void EpollHub::watch_parked(const EpollPoller* poller) {
+  for (Watch* w : std::vector(parked_)) {
+    if (w->poller == poller) watch(w, w->reads, w->writes);
+  }
+}
+
+void EpollHub::ignore(Watch* w) {
+  unpark(w);
   if (!std::exchange(w->ignored, true)) epoll_ctl(epoll_, EPOLL_CTL_DEL, w->fd, nullptr);
 }
 
@@ -177,7 +197,7 @@ void EpollHub::remove(Watch* w) {
 int EpollHub::timeout_ms(int ms) {
   const uint64_t now = now_ms();
   for (const EpollPoller* p : pollers_) {
-    if (p == nullptr) continue;
+    if (p == nullptr || p->frozen_) continue;
     if (p->waking_) return 0;
     if (p->due_ms_ == 0) continue;
     const int left = p->due_ms_ <= now ? 0 : static_cast<int>(std::min<uint64_t>(p->due_ms_ - now, 1U << 30));
@@ -204,6 +224,11 @@ bool EpollHub::dispatch(int n) {
       continue;
     }
     if (w->target == nullptr) continue;
+    if (w->poller->frozen_) [[unlikely]] {
+      ignore(w);
+      parked_.emplace_back(w)->parked = true;
+      continue;
+    }
     const uint32_t ready = events_[i].events;
     w->poller->waking_ = true;
     const AccountScope scope(w->poller->account_);
@@ -219,7 +244,7 @@ void EpollHub::run_turns(bool all) {
   // A turn may destroy its poller, or others.
   for (size_t i = 0; i < pollers_.size(); i++) {
     EpollPoller* p = pollers_[i];
-    if (p == nullptr) continue;
+    if (p == nullptr || p->frozen_) continue;
     if (p->due_ms_ != 0 && p->due_ms_ <= now) {
       p->due_ms_ = 0;
       p->waking_ = true;
@@ -290,6 +315,10 @@ Poller::Handle EpollPoller::add(int fd, Pollable* target, bool edge) {
 void EpollPoller::watch(Handle h, bool read, bool write) { hub_->watch(static_cast<Watch*>(h), read, write); }
 void EpollPoller::remove(Handle h) { hub_->remove(static_cast<Watch*>(h)); }
 void EpollPoller::ignore(Handle h) { hub_->ignore(static_cast<Watch*>(h)); }
+void EpollPoller::set_frozen(bool frozen) {
+  frozen_ = frozen;
+  if (!frozen) hub_->watch_parked(this);
+}
 void EpollPoller::poll() { hub_->poll(); }
 // uv_now() is cached from the start of the turn, so using it would wake too early.
 void EpollPoller::wake_after(uint64_t ms) { due_ms_ = uv_hrtime() / 1000000 + ms; }

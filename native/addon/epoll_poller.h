@@ -40,6 +40,7 @@ class EpollPoller final : public Poller {
   void remove(Handle h) override;
   void ignore(Handle h) override;
   void allow_busy_poll(uint32_t us) override { busy_poll_us_ = us; }
+  void set_frozen(bool frozen) override;
   void poll() override;
   void wake() override { waking_ = true; }
   void wake_after(uint64_t ms) override;
@@ -50,6 +51,7 @@ class EpollPoller final : public Poller {
   std::function<void()> turn_;
   MemoryAccount& account_ = MemoryAccount::current();  // of the server that owns this poller
   bool waking_ = true;                                 // the next turn must run without waiting for events
+  bool frozen_ = false;
   uint32_t busy_poll_us_ = 0;
   uint64_t due_ms_ = 0;  // uv_now() time of the next timed turn; 0: none
 };

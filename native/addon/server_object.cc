@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/text.h"
 #include "crash_report.h"
+#include "state/events.h"
 
 namespace kvasir {
 
@@ -98,6 +99,8 @@ ServerObject::~ServerObject() {
 
 void ServerObject::turn() {
   in_turn_ = true;
+  if (kept_.reports_turns) [[unlikely]]
+    emit(TurnEvent{});
   reactor_->turn();
   in_turn_ = false;
   if (scope_) {

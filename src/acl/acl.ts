@@ -238,6 +238,13 @@ export class Acl {
     } catch (error) {
       return `Error loading ACLs, opening file '${file}': ${strerror(error)}`;
     }
+    const error = this.replace(text, file);
+    if (error === null) this.#reconcileRequirepass();
+    return error;
+  }
+
+  /** Replaces all users and roles by those in the text of an ACL file. Returns its errors, or null. */
+  replace(text: string, file: string): string | null {
     const parsed = parseAclFile(text, file, this.#context);
     if (typeof parsed === 'string') return parsed;
     const { users, roles } = parsed;
@@ -248,14 +255,13 @@ export class Acl {
       if (!users.has(name)) this.remove(name);
     }
     for (const user of users.values()) this.#put(user);
-    this.#reconcileRequirepass();
     return null;
   }
 
   /** Writes the ACL file. Returns false on failure, and logs the reason. */
   save(): boolean {
     const path = this.#path(this.#options.config.str('aclfile'));
-    const error = writeAclFile(path, `${this.#fileLines().join('\n')}\n`);
+    const error = writeAclFile(path, this.fileText());
     if (error !== null) this.#options.log.warning(error);
     return error === null;
   }
@@ -265,6 +271,10 @@ export class Acl {
     users: (): string[] => this.all().map((user) => user.describe()),
     roles: (): string[] => this.allRoles().map((role) => role.describe()),
   };
+
+  fileText(): string {
+    return `${this.#fileLines().join('\n')}\n`;
+  }
 
   #fileLines(): string[] {
     return [

@@ -21,6 +21,8 @@ export class ErrorBoundary {
   readonly #stop: (error: unknown) => void;
   readonly #loggedAt = new Map<string, number>();
   #closed = false;
+  /** The work that has come up since hold(). */
+  #held: (() => void)[] | null = null;
 
   constructor(log: Log, stop: (error: unknown) => void) {
     this.#log = log;
@@ -30,6 +32,7 @@ export class ErrorBoundary {
   /** Returns undefined if `work` threw. `task` is a constant that names it in the log. */
   run<Result>(task: string, outcome: Outcome, work: () => Result): Result | undefined {
     if (this.#closed) return undefined;
+    if (this.#held !== null) return void this.#held.push(() => this.run(task, outcome, work));
     try {
       return work();
     } catch (error) {
@@ -43,7 +46,26 @@ export class ErrorBoundary {
     outcome: Outcome,
     callback: (...args: Args) => void,
   ): (...args: Args) => void {
-    return (...args) => this.run(task, outcome, () => callback(...args));
+    let last: { held: unknown; args: Args } | undefined;
+    return (...args) => {
+      if (this.#held !== null) {
+        // A periodic timer fires once after a stopped process continues, however often it was due.
+        if (last?.held === this.#held && last.args.every((arg, i) => arg === args[i])) return;
+        last = { held: this.#held, args };
+      }
+      this.run(task, outcome, () => callback(...args));
+    };
+  }
+
+  /** Postpones all work until release(), as if the process were stopped. */
+  hold(): void {
+    this.#held ??= [];
+  }
+
+  release(held: 'run' | 'discard'): void {
+    const queue = this.#held?.splice(0) ?? [];
+    this.#held = null;
+    if (held === 'run') for (const work of queue) work();
   }
 
   /** Applies `outcome` if the promise rejects. Use it for a promise that nothing awaits. */

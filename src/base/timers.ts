@@ -5,7 +5,17 @@
 import hooks from 'node:perf_hooks';
 import timers from 'node:timers';
 
-export const { setTimeout, clearTimeout, setInterval, clearInterval, setImmediate, clearImmediate } = timers;
+/** The original of a function that sinon or Vitest had replaced before this module was loaded. */
+export function unfaked<Timer extends object>(timer: Timer, name: string): Timer {
+  return (timer as { clock?: Record<string, Timer> }).clock?.[`_${name}`] ?? timer;
+}
+
+export const setTimeout = unfaked(timers.setTimeout, 'setTimeout');
+export const clearTimeout = unfaked(timers.clearTimeout, 'clearTimeout');
+export const setInterval = unfaked(timers.setInterval, 'setInterval');
+export const clearInterval = unfaked(timers.clearInterval, 'clearInterval');
+export const setImmediate = unfaked(timers.setImmediate, 'setImmediate');
+export const clearImmediate = unfaked(timers.clearImmediate, 'clearImmediate');
 export const { performance } = hooks;
 
 export function sleep(ms: number): Promise<void> {

@@ -13,6 +13,7 @@ import {
   connect as tlsConnect,
 } from 'node:tls';
 import type { ErrorBoundary } from '../base/error-boundary.js';
+import { useRealTicks, withRealTicks } from '../base/real-ticks.js';
 import { Handshakes } from './handshakes.js';
 import { SendQueue } from './send-queue.js';
 import type { BusLinks } from './topology.js';
@@ -55,7 +56,7 @@ export class BusSockets {
         TASK,
         () => socket.destroy(),
         () => {
-          this.#unknown.add(socket);
+          this.#unknown.add(useRealTicks(socket));
           const tls = this.#tls();
           if (tls === null) this.#accepted(socket);
           else this.#securedBy(tls).emit('connection', socket.unref());
@@ -64,13 +65,16 @@ export class BusSockets {
     );
     return new Promise((resolve) => {
       server.once('error', resolve);
-      server.listen({ host, port, ipv6Only: host.includes(':'), backlog: MAX_CONNECTIONS }, () => {
+      server.once('listening', () => {
         server.off('error', resolve);
         // An error while accepting one connection must not affect the others.
         server.on('error', () => {});
         this.#servers.push(server.unref());
         resolve(null);
       });
+      withRealTicks(() =>
+        server.listen({ host, port, ipv6Only: host.includes(':'), backlog: MAX_CONNECTIONS }),
+      );
     });
   }
 
@@ -87,7 +91,7 @@ export class BusSockets {
           this.#boundary.run(
             TASK,
             () => socket.destroy(),
-            () => this.#accepted(socket),
+            () => this.#accepted(useRealTicks(socket)),
           ),
       );
       // Node leaves the socket open after a handshake has timed out.
@@ -143,7 +147,9 @@ export class BusSockets {
     const early = this.#queuedBeforeConnect.get(link);
     if (early === undefined) return null;
     this.#queuedBeforeConnect.delete(link);
-    const socket = tls === null ? connect(to) : tlsConnect({ ...to, ...tls.client });
+    const socket = useRealTicks(
+      withRealTicks(() => (tls === null ? connect(to) : tlsConnect({ ...to, ...tls.client }))),
+    );
     this.#serve(link, socket);
     socket.once(tls === null ? 'connect' : 'secureConnect', () =>
       this.#guard(link, () => {

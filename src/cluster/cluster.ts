@@ -69,7 +69,7 @@ export interface ClusterDependencies {
 export class Cluster {
   readonly #deps: ClusterDependencies;
   /** Null on a server that keeps no files. */
-  readonly #file: NodesFile | null;
+  #file: NodesFile | null;
   readonly #sockets: BusSockets;
   readonly #map: ClusterMapWriter;
   readonly #plane: ControlPlane;
@@ -101,13 +101,7 @@ export class Cluster {
       deps.boundary.wrap('the slot migration cron', 'stop', (skipped: number) => this.#tick(skipped)),
     );
     const { config, log, native } = deps;
-    this.#file =
-      config.directory.scratch !== null
-        ? null
-        : new NodesFile(config.directory.path, config.str('cluster-config-file'), {
-            lock: (path) => native.cluster.lockFile(path),
-            warn: (text) => log.warning(text),
-          });
+    this.#file = config.directory.scratch !== null ? null : this.#nodesFile();
     const saved = this.#load();
     this.dataFiles = new DataFiles(
       {
@@ -166,6 +160,23 @@ export class Cluster {
   /** The controller runs the cluster. */
   get isControlled(): boolean {
     return this.#plane.controller !== null;
+  }
+
+  #nodesFile(): NodesFile {
+    const { config, log, native } = this.#deps;
+    return new NodesFile(config.directory.path, config.str('cluster-config-file'), {
+      lock: (path) => native.cluster.lockFile(path),
+      warn: (text) => log.warning(text),
+    });
+  }
+
+  /** Makes a server that keeps no files write nodes.conf and the controller's file from now on. */
+  keepFiles(): void {
+    if (this.#file !== null) return;
+    this.#file = this.#nodesFile();
+    this.#plane.controller?.node.store.invalidate();
+    this.#plane.controller?.node.store.save();
+    this.save();
   }
 
   #fatalOnFileError<T>(read: () => T): T {

@@ -11,12 +11,17 @@ import { SLOTS } from '../cluster/wire/wire.js';
 import { closedError } from './instance.js';
 import { checkOptions, FILE_OPTIONS, invalidArgument } from './options.js';
 import { EmbeddedServer } from './server.js';
+import { shareClock } from './testing/clock.js';
+import { controlOf } from './testing/control.js';
+import { answers, createFaults, type Faults, waitUntil } from './testing/faults.js';
+import type { Clock } from './testing/types.js';
 import type { CommandArgument, ServerOptions } from './types.js';
 
 const MAX_NODES = 100;
 const MAX_REDIRECTS = 5;
 const READY_TIMEOUT_MS = 60_000;
 const POLL_MS = 20;
+const FAILOVER_RETRY_MS = 6000;
 /** Nodes learn each other's roles and offsets from pings, so they ping this often until the cluster is ready. */
 const FORMING_PING_INTERVAL_MS = 100;
 
@@ -47,17 +52,22 @@ export class EmbeddedCluster {
   readonly urls: string[];
   /** The first of `urls`. */
   readonly url: string;
+  /** The one clock of all nodes. */
+  readonly clock: Clock;
+  readonly faults: Faults;
 
   constructor(servers: readonly EmbeddedServer[]) {
     this.servers = servers;
     this.nodes = servers.map(({ address }) => ({ host: address!.host, port: address!.port }));
     this.urls = servers.map(({ url }) => url);
     this.url = this.urls[0]!;
+    this.clock = shareClock(servers.map(controlOf));
+    this.faults = createFaults(servers, (replica, primary) => promote(servers, replica, primary));
   }
 
-  /** As EmbeddedServer.call() on the first running node, following MOVED redirects. */
+  /** As EmbeddedServer.call() on the first node that answers, following MOVED redirects. */
   async call(command: string, ...args: CommandArgument[]): Promise<CommandReply> {
-    let server = this.servers.find(({ address }) => address !== undefined);
+    let server = this.servers.find((one) => one.address !== undefined && answers(one));
     for (let redirects = 0; server !== undefined; redirects++) {
       try {
         return await server.call(command, ...args);
@@ -213,6 +223,38 @@ async function form(servers: readonly EmbeddedServer[], shards: number): Promise
     const hasVoters = controller?.leader !== null && controller?.voters.length === votersFor(servers.length);
     return hasVoters && (inSync ?? inSyncReplicas === servers.length / shards - 1);
   });
+}
+
+/** A manual failover is abandoned after 5 seconds, and is then requested again. */
+async function promote(
+  servers: readonly EmbeddedServer[],
+  replica: EmbeddedServer,
+  primary: EmbeddedServer,
+): Promise<void> {
+  const id = await replica.call('CLUSTER', 'MYID');
+  const isPrimaryFor = async (server: EmbeddedServer): Promise<boolean> =>
+    ((await server.call('CLUSTER', 'SLOTS')) as string[][][]).some((range) => range[2]![2] === id);
+  const isPrimary = async (server: EmbeddedServer): Promise<boolean> =>
+    ((await server.call('ROLE')) as unknown[])[0] === 'master';
+  const info = parseInfo(`${await replica.call('CLUSTER', 'INFO')}`);
+  const isDurable = parseDurableState(`${await replica.call('INFO', 'replication')}`).mode !== 'off';
+  const voters = (await Promise.all(servers.filter(answers).map(isPrimary))).filter(Boolean).length;
+  const canElect = isDurable || voters > Number(info.cluster_size) / 2;
+  const how = answers(primary) ? [] : [canElect ? 'FORCE' : 'TAKEOVER'];
+  let requestedAt = -Infinity;
+  await waitUntil('The replica was not promoted', async () => {
+    if (await isPrimary(replica)) return true;
+    if (monotonicMs() - requestedAt < FAILOVER_RETRY_MS) return false;
+    requestedAt = monotonicMs();
+    await replica.call('CLUSTER', 'FAILOVER', ...how).catch(async (error) => {
+      // An automatic failover may have come first.
+      if (!(await isPrimary(replica))) throw error;
+    });
+    return false;
+  });
+  await waitUntil('The nodes did not agree on the new primary', async () =>
+    (await Promise.all(servers.filter(answers).map(isPrimaryFor))).every(Boolean),
+  );
 }
 
 async function closeAll(servers: readonly EmbeddedServer[]): Promise<void> {

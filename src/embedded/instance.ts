@@ -2,11 +2,15 @@
 import { resolve } from 'node:path';
 import { fromUtf8, toUtf8 } from '../base/bytes.js';
 import { ServerError } from '../base/server-error.js';
+import { nextIteration } from '../base/timers.js';
 import { parseBindAddress } from '../config/bind-address.js';
 import { PrivateDirectory } from '../config/directory.js';
 import { checkDescriptor } from '../native/descriptors.js';
 import { Server, type StartOptions } from '../server/server.js';
 import { configureEmbedded, type DirectiveLine, type EmbeddedSetup } from './options.js';
+import { type ClockSetting, SYSTEM_CLOCK } from './testing/clock-setting.js';
+import type { AskKit } from './testing/control.js';
+import { Kit } from './testing/kit.js';
 import type { Address, ListenOptions } from './types.js';
 
 /** How many of the latest log warnings are quoted in an error. */
@@ -23,6 +27,9 @@ export interface InstanceSpec {
    * directory.
    */
   readonly scratch: string;
+  /** `scratch` has the files of a run that crashed, and the server continues with them. */
+  readonly resumes: boolean;
+  readonly clock: ClockSetting;
 }
 
 export interface Endpoint {
@@ -38,6 +45,7 @@ export interface Instance {
   stop(save: boolean): Promise<void>;
   /** Opens a connection for call() and returns its descriptor. */
   connect(): Promise<number>;
+  readonly ask: AskKit;
   /** Undefined unless the server is serving. */
   readonly endpoint: Endpoint | undefined;
   /** As Server.stopped. */
@@ -51,6 +59,7 @@ export function closedError(): ServerError {
 export class LocalInstance implements Instance {
   readonly stopped: Promise<Error | null>;
   readonly #server: Server;
+  readonly #kit: Kit;
   readonly #listen: ListenOptions;
   readonly #startOptions: StartOptions;
   #warnings: string[] = [];
@@ -59,13 +68,19 @@ export class LocalInstance implements Instance {
   constructor(spec: InstanceSpec, ownsThread: boolean) {
     const directory = new PrivateDirectory(fromUtf8(spec.cwd));
     const setup = configureEmbedded(spec.lines, directory);
-    if (!setup.usesFiles) directory.divertTo(fromUtf8(spec.scratch));
+    if (spec.resumes) setup.config.assign('dir', fromUtf8(spec.scratch));
+    else if (!setup.usesFiles) directory.divertTo(fromUtf8(spec.scratch));
     setup.log.onWarning = (text) => {
       this.#warnings = [...this.#warnings, text.trim()].slice(-QUOTED_WARNINGS);
     };
     this.#listen = spec.listen;
-    this.#startOptions = { ephemeralPort: applyListenOptions(setup, spec), skipLoad: !setup.usesFiles };
-    this.#server = new Server(setup, { ownsThread });
+    this.#startOptions = {
+      ephemeralPort: applyListenOptions(setup, spec),
+      skipLoad: !setup.usesFiles && !spec.resumes,
+    };
+    this.#server = new Server(setup, { ownsThread, onTurn: () => this.#kit.clock.follow() });
+    this.#kit = new Kit(this.#server);
+    if (spec.clock.mode !== SYSTEM_CLOCK.mode || spec.clock.ms !== 0) this.#kit.setClock(spec.clock, 0);
     this.stopped = this.#server.stopped.then((error) => error && this.#withWarnings(error));
   }
 
@@ -79,8 +94,16 @@ export class LocalInstance implements Instance {
     await Promise.allSettled([this.#server.start(this.#startOptions)]);
     const { endpoint } = this;
     if (endpoint === undefined) throw (await this.stopped) ?? closedError();
+    this.#kit.state.started();
     return endpoint;
   }
+
+  readonly ask: AskKit = async (name, ...args) => {
+    // Promise reactions can run between the turns of two servers, when a turn's events have been collected.
+    await nextIteration();
+    if (this.#server.ended) throw closedError();
+    return Reflect.apply(this.#kit[name], this.#kit, args);
+  };
 
   #describeEndpoint(): Endpoint {
     const { config, port } = this.#server;
@@ -93,7 +116,10 @@ export class LocalInstance implements Instance {
   }
 
   async stop(save: boolean): Promise<void> {
-    if (!this.#server.ended) this.#warnings = [];
+    if (!this.#server.ended) {
+      this.#warnings = [];
+      this.#kit.setFrozen(false);
+    }
     const stopping = this.#server.stop(new Set(save ? [] : ['nosave', 'now', 'force']));
     // An application that exits during the wait for replicas still gets its final snapshot.
     if (this.#server.shutdown.draining) onExitDuring(stopping, () => this.#server.stop(new Set(['now'])));

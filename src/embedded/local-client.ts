@@ -1,6 +1,7 @@
 /** Adapts a Connection over a socket pair to call(): its arguments, its errors, and draining before close(). */
 import { Socket } from 'node:net';
 import { isUint8Array } from 'node:util/types';
+import { useRealTicks } from '../base/real-ticks.js';
 import { BUFFER_REPLIES, type CommandReply, ReplyError } from '../base/reply-reader.js';
 import { ServerError } from '../base/server-error.js';
 import { sleep } from '../base/timers.js';
@@ -84,8 +85,22 @@ export class LocalClient {
     }
   }
 
+  /** Rejects the pending requests. */
+  close(): void {
+    this.#closed = true;
+    this.#connection.then(
+      (connection) => connection.close(),
+      () => {},
+    );
+  }
+
   #open(fd: number): Connection<CommandReply<Buffer>> {
-    const connection = new Connection(new Socket({ fd }).unref(), ADDRESS, ACCESS, BUFFER_REPLIES);
+    const connection = new Connection(
+      useRealTicks(new Socket({ fd })).unref(),
+      ADDRESS,
+      ACCESS,
+      BUFFER_REPLIES,
+    );
     connection.onClose = () => {
       this.#closed = true;
     };

@@ -1,7 +1,9 @@
 /** Turns the options of createServer() into a configuration, through the loader that reads valkey.conf. */
-import { fromUtf8, toUtf8 } from '../base/bytes.js';
+import { mkdirSync } from 'node:fs';
+import { fromUtf8, toPath, toUtf8 } from '../base/bytes.js';
+import { strerror } from '../base/errno.js';
 import { type Config, findParameter } from '../config/config.js';
-import type { PrivateDirectory } from '../config/directory.js';
+import { joinPath, type PrivateDirectory } from '../config/directory.js';
 import { ConfigError, isDirective, loadDirectives } from '../config/file.js';
 import { isMultiple } from '../config/parameter.js';
 import type { ParameterName } from '../config/parameters.js';
@@ -40,6 +42,12 @@ const PROCESS_OPTIONS: readonly ParameterName[] = [
   'watchdog-period',
 ];
 
+/** The names that client libraries have for these parameters. */
+const CLIENT_NAMES = new Map([
+  ['password', 'requirepass'],
+  ['host', 'bind'],
+]);
+
 export interface EmbeddedSetup extends ServerSetup {
   /** The parameters that the options set, directly or in an included file. */
   readonly given: ReadonlySet<string>;
@@ -50,15 +58,31 @@ export function invalidArgument(message: string): TypeError {
   return Object.assign(new TypeError(message), { code: 'ERR_INVALID_ARG_VALUE' });
 }
 
+/** Returns the options with `password` and `host` under the names of their parameters. */
 export function checkOptions<T extends object>(options: T): T {
-  if (typeof options === 'object' && options !== null) return options;
-  throw invalidArgument('The options must be an object.');
+  if (typeof options !== 'object' || options === null)
+    throw invalidArgument('The options must be an object.');
+  const named: Record<string, unknown> = Object.create(null);
+  for (const [name, value] of Object.entries(options)) {
+    const parameter = CLIENT_NAMES.get(name) ?? name;
+    if ((named[parameter] ?? null) !== null && (value ?? null) !== null)
+      throw invalidArgument(`${parameter} is given twice, under two names.`);
+    named[parameter] ??= value;
+  }
+  return named as T;
+}
+
+function unknownOption(name: string): TypeError {
+  const hyphenated = name.replace(/_|(?<=[a-z])(?=[A-Z])/g, '-').toLowerCase();
+  const meant = hyphenated === 'username' ? 'user' : hyphenated;
+  const hint = isDirective(meant) ? `. Did you mean '${meant}'?` : '';
+  return invalidArgument(`There is no configuration parameter '${name}'${hint}`);
 }
 
 /** @throws TypeError for an unknown name or a value of the wrong type. */
 export function toDirectiveLines(options: object): DirectiveLine[] {
   return Object.entries(options).flatMap(([name, value]: [string, unknown]) => {
-    if (!isDirective(name)) throw invalidArgument(`There is no configuration parameter '${name}'`);
+    if (!isDirective(name)) throw unknownOption(name);
     if (value === undefined || value === null) return [];
     return linesOf(name, Array.isArray(value) ? value : [value]).map((words) => [name, ...words]);
   });
@@ -90,6 +114,7 @@ export function configureEmbedded(
   lines: readonly DirectiveLine[],
   directory: PrivateDirectory,
 ): EmbeddedSetup {
+  createDir(lines, directory);
   let given: ReadonlySet<string> = new Set();
   let setup: ServerSetup;
   try {
@@ -119,6 +144,16 @@ export function configureEmbedded(
     if (warning !== null) log.warning(warning);
   });
   return { ...setup, given, usesFiles };
+}
+
+function createDir(lines: readonly DirectiveLine[], directory: PrivateDirectory): void {
+  const [, path] = lines.find(([name]) => name!.toLowerCase() === 'dir') ?? [];
+  if (!path) return;
+  try {
+    mkdirSync(toPath(joinPath(directory.path, path)), { recursive: true });
+  } catch (error) {
+    throw invalidArgument(`dir: cannot create '${toUtf8(path)}': ${strerror(error)}`);
+  }
 }
 
 /** A warning about the parameters in `names` that enable something an embedded server cannot do, or null. */

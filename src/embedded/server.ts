@@ -21,6 +21,11 @@ import {
   invalidArgument,
   toDirectiveLines,
 } from './options.js';
+import { SharedClock } from './testing/clock.js';
+import { type ClockSetting, SYSTEM_CLOCK } from './testing/clock-setting.js';
+import { type AskKit, afterSentCommands, type Control, registerControl } from './testing/control.js';
+import type { ServerState } from './testing/state.js';
+import type { Clock, Snapshot } from './testing/types.js';
 import type {
   Address,
   CloseOptions,
@@ -44,6 +49,8 @@ interface Run {
   /** listen() has succeeded. */
   listened?: boolean;
   client?: LocalClient;
+  readonly scratch: string;
+  frozen?: boolean;
   /** The latest close(), while it is pending. */
   closing?: Promise<void> | undefined;
   /** The promise that a queued listen() awaits before it begins the next run. */
@@ -59,6 +66,12 @@ export class EmbeddedServer extends EventEmitter<{ listening: [Address]; close: 
   #referenced = true;
   /** Unsettled calls of listen(), call() and close(). They keep the process alive despite unref(). */
   #operations = 0;
+  #clock: Clock & { setting: ClockSetting };
+  readonly #snapshots = new WeakMap<Snapshot, { state: ServerState; clock: ClockSetting }>();
+  /** Where the last run listened. */
+  #lastListen: ListenOptions = {};
+  /** The scratch directory of a run that crashed on request, with the files for a restart. */
+  #remains: string | undefined;
 
   /** @throws TypeError for an unknown option or an invalid value. */
   constructor(options: ServerOptions | ServerConfig = {}) {
@@ -73,6 +86,14 @@ export class EmbeddedServer extends EventEmitter<{ listening: [Address]; close: 
     this.#usesFiles = usesFiles;
     const warning = describeInapplicable(config, given);
     if (warning !== null) process.emitWarning(warning, { code: 'KVASIR_PROCESS_OPTION' });
+    const control = this.#createControl();
+    registerControl(this, control);
+    this.#clock = new SharedClock([control]);
+  }
+
+  /** For tests: the time that commands see. It keeps its setting when the server closes. */
+  get clock(): Clock {
+    return this.#clock;
   }
 
   /** Undefined unless the server is listening. */
@@ -113,6 +134,7 @@ export class EmbeddedServer extends EventEmitter<{ listening: [Address]; close: 
       throw error;
     }
     run.listened = true;
+    this.#lastListen = { ...listen, port: endpoint.address.port || undefined };
     this.emit('listening', endpoint.address);
     return endpoint.address;
   }
@@ -133,9 +155,33 @@ export class EmbeddedServer extends EventEmitter<{ listening: [Address]; close: 
     return this.#track(run.client.send(request));
   }
 
+  /** For tests: records the data, scripts, users, settings, subscriptions and clock, for reset(). */
+  async snapshot(): Promise<Snapshot> {
+    await this.#finishCommands();
+    const snapshot = { time: this.#clock.now() };
+    this.#snapshots.set(snapshot, { clock: this.#clock.setting, state: await this.#ask('capture') });
+    return snapshot;
+  }
+
+  /** For tests: returns to a snapshot, or to an empty server with its original options. Clients stay connected. */
+  async reset(snapshot?: Snapshot): Promise<void> {
+    const saved =
+      snapshot === undefined ? { state: null, clock: SYSTEM_CLOCK } : this.#snapshots.get(snapshot);
+    if (saved === undefined)
+      throw invalidArgument('reset(): expected a snapshot of this server, or no argument.');
+    await this.#finishCommands();
+    // The next call() gets a connection without a selected database, a transaction or a blocked command.
+    this.#run?.client?.close();
+    const follows = snapshot === undefined && this.#clock.setting.mode === 'following';
+    const clock: ClockSetting = follows ? { mode: 'following', ms: 0 } : saved.clock;
+    await this.#ask('restore', saved.state, clock);
+    this.#clock.setting = clock;
+  }
+
   /** Shuts down as SHUTDOWN does, in any state. Rejects, and keeps serving, if the data cannot be saved. */
   async close({ save = true }: CloseOptions = {}): Promise<void> {
     const run = this.#run;
+    this.#discardRemains();
     if (run === undefined) return;
     const { restart } = run;
     run.closing = this.#stop(run, save);
@@ -170,8 +216,17 @@ export class EmbeddedServer extends EventEmitter<{ listening: [Address]; close: 
   }
 
   #begin(listen: ListenOptions): Run {
-    const scratch = resolve(tmpdir(), `kvasir-${randomBytes(12).toString('hex')}`);
-    const spec = { lines: this.#lines, listen, cwd: process.cwd(), scratch };
+    const resumes = this.#remains !== undefined;
+    const scratch = this.#remains ?? resolve(tmpdir(), `kvasir-${randomBytes(12).toString('hex')}`);
+    this.#remains = undefined;
+    const spec = {
+      lines: this.#lines,
+      listen,
+      cwd: process.cwd(),
+      scratch,
+      resumes,
+      clock: this.#clock.setting,
+    };
     let instance: Instance;
     try {
       instance = this.#inWorker ? new WorkerInstance(spec, this.#usesFiles) : new LocalInstance(spec, false);
@@ -181,11 +236,14 @@ export class EmbeddedServer extends EventEmitter<{ listening: [Address]; close: 
     }
     const run: Run = {
       instance,
+      scratch,
       started: instance.start(),
       keepAlive: setInterval(() => {}, LONGEST_TIMER_MS),
       ended: instance.stopped.then(async (error) => {
         await run.client?.settled();
-        removeScratch(scratch);
+        // A restart that could not listen may be tried again.
+        if (resumes && !run.listened && run.closing === undefined) this.#remains = scratch;
+        if (scratch !== this.#remains) removeScratch(scratch);
         clearInterval(run.keepAlive);
         this.#run = undefined;
         // A run that never listened is reported by the rejection of listen().
@@ -203,6 +261,59 @@ export class EmbeddedServer extends EventEmitter<{ listening: [Address]; close: 
     if (client !== undefined && this.#operations > 0) await client.drain();
     await instance.stop(save);
     await ended;
+  }
+
+  readonly #ask: AskKit = async (name, ...args) => {
+    const run = this.#run;
+    if (run === undefined) throw closedError();
+    return this.#track(run.started.then(() => run.instance.ask(name, ...args)));
+  };
+
+  async #finishCommands(): Promise<void> {
+    if (this.#operations > 0) await this.#run?.client?.drain();
+    await afterSentCommands();
+  }
+
+  #createControl(): Control {
+    const server = this;
+    return {
+      inWorker: this.#inWorker,
+      get isRunning() {
+        return server.#run !== undefined && (!server.#run.listened || server.address !== undefined);
+      },
+      get isFrozen() {
+        return server.#run?.frozen ?? false;
+      },
+      ask: this.#ask,
+      setClock: (clock) => {
+        this.#clock = clock;
+      },
+      setFrozen: async (frozen) => {
+        await afterSentCommands();
+        await this.#ask('setFrozen', frozen);
+        if (this.#run !== undefined) this.#run.frozen = frozen;
+      },
+      crash: () => this.#crash(),
+      restart: async () => {
+        if (this.address === undefined) await this.listen(this.#lastListen);
+      },
+    };
+  }
+
+  async #crash(): Promise<void> {
+    await afterSentCommands();
+    const run = this.#run;
+    if (run === undefined) return;
+    if (!this.#usesFiles) this.#remains = run.scratch;
+    // It fails only if the server has ended already.
+    await Promise.allSettled([this.#ask('crash', !this.#usesFiles)]);
+    await this.#track(run.ended);
+  }
+
+  #discardRemains(): void {
+    // A run that has not ended removes its own directory.
+    if (this.#remains !== undefined && this.#run === undefined) removeScratch(this.#remains);
+    this.#remains = undefined;
   }
 
   #emitEnd(error: Error | null): void {

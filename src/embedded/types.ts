@@ -17,6 +17,10 @@ export type ServerOptions = {
 } & {
   /** Serve from a worker thread, so that the application and the server do not block each other. */
   worker?: boolean | undefined;
+  /** Another name for `requirepass`. */
+  password?: string | undefined;
+  /** Another name for `bind`. */
+  host?: string | undefined;
   [alias: string]: OptionValue;
 };
 

@@ -4,6 +4,7 @@ import { Worker } from 'node:worker_threads';
 import { packageRoot } from '../base/package-root.js';
 import { ServerError } from '../base/server-error.js';
 import { closedError, type Endpoint, type Instance, type InstanceSpec } from './instance.js';
+import type { AskKit } from './testing/control.js';
 import {
   claim,
   fromWireError,
@@ -60,6 +61,8 @@ export class WorkerInstance implements Instance {
   connect(): Promise<number> {
     return this.#request({ method: 'connect' }) as Promise<number>;
   }
+
+  readonly ask: AskKit = (name, ...args) => this.#request({ method: 'ask', name, args }) as Promise<never>;
 
   stop(save: boolean): Promise<void> {
     const ticket = new Int32Array(new SharedArrayBuffer(4));

@@ -2,9 +2,11 @@
 
 import { errorCode } from '../base/errno.js';
 import { ServerError } from '../base/server-error.js';
+import type { KitRequests } from './testing/kit.js';
 
 export type WorkerRequest =
   | { readonly method: 'start' | 'connect' }
+  | { readonly method: 'ask'; readonly name: keyof KitRequests; readonly args: readonly unknown[] }
   /**
    * Both threads race to claim() `ticket`, and the worker stops only if it wins. The application's thread
    * claims the ticket to withdraw the request.

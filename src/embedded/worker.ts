@@ -10,6 +10,7 @@ function post(message: WorkerMessage): void {
 }
 
 async function handle(request: WorkerRequest): Promise<unknown> {
+  if (request.method === 'ask') return instance.ask(request.name, ...(request.args as []));
   if (request.method !== 'stop') return instance[request.method]();
   return claim(request.ticket) ? instance.stop(request.save) : undefined;
 }

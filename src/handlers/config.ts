@@ -31,11 +31,15 @@ export function configRewriteCommand({ server }: CommandCall): Reply {
 }
 
 export function configResetStatCommand({ server }: CommandCall): Reply {
+  resetStatistics(server);
+  return OK;
+}
+
+export function resetStatistics(server: CommandCall['server']): void {
   server.native.stats.reset();
   server.programs.scripts.evicted = 0;
   server.cluster?.topology.stats.reset();
   server.rdb.resetStats();
   server.aof.resetStats();
   server.replication.primarySide.stats = { full: 0, partialOk: 0, partialFailed: 0 };
-  return OK;
 }

@@ -27,6 +27,7 @@ import type { ReplicationBinding } from './replication.js';
 import type { ProgramReply, ScriptsBinding } from './scripts.js';
 import type { ParametersBinding, SettingsBinding } from './settings.js';
 import type { StatsBinding } from './stats.js';
+import type { TestingBinding } from './testing.js';
 import type { TlsBinding } from './tls.js';
 
 export interface NativeOptions {
@@ -96,6 +97,7 @@ export interface ServerBindings {
   readonly scripts: ScriptsBinding;
   readonly settings: SettingsBinding;
   readonly stats: StatsBinding;
+  readonly testing: TestingBinding;
   readonly tls: TlsBinding;
 }
 

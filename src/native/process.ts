@@ -42,5 +42,7 @@ export interface ProcessBinding {
   execute(path: Utf8, words: readonly Utf8[]): string;
   /** The clock that measures durations, as Valkey names it. */
   clockName(): string;
+  /** The system's Unix time in milliseconds, which an application's fake timers cannot replace. */
+  systemTimeMs(): number;
   compilerVersion(): string;
 }

@@ -126,5 +126,12 @@ export interface RdbBinding {
   setSavesFailed: Setter<boolean, 'core.settings.saves_failed'>;
   /** Undefined: the load continues between turns, and `loaded` reports its end. */
   load(path: string, how: LoadOptions): LoadResult | OpenFailure | undefined;
+  /** Returns an RDB of all databases and libraries. */
+  saveToMemory(): Buffer | SaveFailure;
+  /**
+   * Loads the result of saveToMemory() into a second keyspace, for `links.swapInLoaded` or `links.discardLoaded`. Returns false if
+   * that fails, or if another load is running.
+   */
+  stageFromMemory(rdb: Buffer): boolean;
   loading(): LoadStats;
 }

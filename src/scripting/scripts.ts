@@ -129,6 +129,19 @@ export class Scripts {
     for (const number of [...this.#byDigest.values()]) this.#remove(number);
   }
 
+  sources(): string[] {
+    return [...this.#byDigest.values()].map((number) => this.#at(number).source);
+  }
+
+  /** Makes the cache hold these scripts and no others. */
+  replace(sources: readonly string[]): void {
+    const missing = new Set(sources);
+    for (const number of [...this.#byDigest.values()]) {
+      if (!missing.delete(this.#at(number).source)) this.#remove(number);
+    }
+    for (const source of missing) this.load(source);
+  }
+
   #at(number: number): Script {
     return this.table.at(number) as Script;
   }

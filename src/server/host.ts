@@ -15,6 +15,8 @@ export interface ServerHost {
   readonly restart?: ServerContext['restart'];
   /** Periodic work. Returns true to be called at the full `hz` rate. */
   onCron?(): boolean;
+  /** Precedes every turn, while `native.testing.reportTurns` is on. */
+  onTurn?(): void;
   onRoleChange?(): void;
   onShutdownRequested?(): void;
   /** Progress of a shutdown, for a supervisor. */

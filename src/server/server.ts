@@ -312,6 +312,7 @@ export class Server implements ServerContext {
     'slot-client-closing': ({ client, reason }) => this.cluster?.migrations.clientClosing(client, reason),
     'slot-client-gone': ({ client }) => this.cluster?.migrations.clientGone(client),
     'slots-swept': () => this.cluster?.migrations.swept(),
+    turn: () => this.#host.onTurn?.(),
     flushed: ({ slot }) => this.cluster?.migrations.flushed(slot),
   };
 

@@ -16,6 +16,8 @@ const ALLOWED: Record<string, string> = {
   'rdb.cc': 'RDB and AOF timestamps',
   'stats.cc': 'server_time_usec',
   'clock.h': 'definition',
+  'process.cc': 'the clock of a test',
+  'clock-setting.ts': 'the clock of a test',
   'core.h': 'cached reading',
   'monitors.cc': 'MONITOR timestamp',
   'server.cc': 'TIME',

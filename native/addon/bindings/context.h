@@ -53,6 +53,7 @@ struct BindingState {
   FileLock cluster_lock;
   AofLock aof_lock;
   EmergencyLog emergency_log;
+  bool reports_turns = false;
   size_t startup_memory = 0;  // used_memory() of the empty server
 };
 

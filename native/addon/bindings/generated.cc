@@ -325,6 +325,15 @@ Napi::Value to_js(Napi::Env env, const SlotsSweptEvent& value) {
 }
 
 template <>
+Napi::Value to_js(Napi::Env env, const TurnEvent& value) {
+  return make_object(env, "("
+  ") => ({"
+    "'type': 'turn',"
+  "})", {
+  });
+}
+
+template <>
 Napi::Value to_js(Napi::Env env, const FlushedEvent& value) {
   return make_object(env, "("
     "_slot,"
@@ -1164,6 +1173,32 @@ Napi::Value to_js(Napi::Env env, const NativeStats& value) {
 }
 
 template <>
+Napi::Value to_js(Napi::Env env, const Subscription& value) {
+  return make_object(env, "("
+    "_client,"
+    "_kind,"
+    "_name,"
+  ") => ({"
+    "'client': _client,"
+    "'kind': _kind,"
+    "'name': _name,"
+  "})", {
+    field_to_js(env, value.client),
+    field_to_js(env, value.kind),
+    field_to_js(env, value.name),
+  });
+}
+
+template <>
+Subscription from_js(const Napi::Value& value) {
+  return {
+    get_property<uint64_t>(value, "client"),
+    get_property<int>(value, "kind"),
+    get_property<std::string>(value, "name"),
+  };
+}
+
+template <>
 TlsIdentity from_js(const Napi::Value& value) {
   return {
     get_property<std::string>(value, "certificate"),
@@ -1651,6 +1686,8 @@ constexpr Method<BindingContext> kRdbBinding[] = {
   {"markSaved", invoke_method<&RdbBinding::mark_saved>},
   {"setSavesFailed", invoke_method<&RdbBinding::set_saves_failed>},
   {"load", invoke_method<&RdbBinding::load>},
+  {"saveToMemory", invoke_method<&RdbBinding::save_to_memory>},
+  {"stageFromMemory", invoke_method<&RdbBinding::stage_from_memory>},
   {"loading", invoke_method<&RdbBinding::loading>},
 };
 
@@ -1743,6 +1780,17 @@ constexpr Method<BindingContext> kStatsBinding[] = {
   {"histograms", invoke_method<&StatsBinding::histograms>},
 };
 
+constexpr Method<BindingContext> kTestingBinding[] = {
+  {"setClock", invoke_method<&TestingBinding::set_clock>},
+  {"reportTurns", invoke_method<&TestingBinding::report_turns>},
+  {"setFrozen", invoke_method<&TestingBinding::set_frozen>},
+  {"hasClients", invoke_method<&TestingBinding::has_clients>},
+  {"activity", invoke_method<&TestingBinding::activity>},
+  {"subscriptions", invoke_method<&TestingBinding::subscriptions>},
+  {"setSubscriptions", invoke_method<&TestingBinding::set_subscriptions>},
+  {"unpause", invoke_method<&TestingBinding::unpause>},
+};
+
 constexpr Method<BindingContext> kTlsBinding[] = {
   {"configure", invoke_method<&TlsBinding::configure>},
   {"check", invoke_method<&TlsBinding::check>},
@@ -1785,6 +1833,7 @@ constexpr Method<ModuleContext> kProcessBinding[] = {
   {"claimHashSeed", invoke_method<&ProcessBinding::claim_hash_seed>},
   {"execute", invoke_method<&ProcessBinding::execute>},
   {"clockName", invoke_method<&ProcessBinding::clock_name>},
+  {"systemTimeMs", invoke_method<&ProcessBinding::system_time_ms>},
   {"compilerVersion", invoke_method<&ProcessBinding::compiler_version>},
 };
 
@@ -1810,6 +1859,7 @@ std::vector<ServerBinding> server_bindings() {
     {"scripts", kScriptsBinding, false},
     {"settings", kSettingsBinding, false},
     {"stats", kStatsBinding, false},
+    {"testing", kTestingBinding, true},
     {"tls", kTlsBinding, false},
   };
 }

@@ -521,6 +521,8 @@ struct RdbBinding : BindingContext {
   void mark_saved(uint64_t changes);
   void set_saves_failed(bool value) { assign(core.settings.saves_failed, value); }
   std::optional<std::variant<RdbLoadResult, OpenFailure>> load(const std::string& path, const LoadOptions& how);
+  std::variant<Napi::Buffer<char>, SaveFailure> save_to_memory();
+  bool stage_from_memory(const Napi::Buffer<char>& rdb);
   LoadStats loading();
 };
 
@@ -682,6 +684,23 @@ struct StatsBinding : BindingContext {
   std::vector<std::tuple<std::string, Number, std::vector<std::tuple<Number, Number>>>> histograms();
 };
 
+struct Subscription {
+  uint64_t client;
+  int kind;
+  std::string name;
+};
+
+struct TestingBinding : BindingContext {
+  void set_clock(bool stopped, int64_t unix_ms, int64_t skip_ms);
+  void report_turns(bool value) { assign(kept.reports_turns, value); }
+  void set_frozen(bool frozen);
+  bool has_clients();
+  Number activity();
+  std::vector<Subscription> subscriptions();
+  void set_subscriptions(const std::vector<Subscription>& subscriptions);
+  void unpause();
+};
+
 struct TlsIdentity {
   std::string certificate;
   std::string key;
@@ -798,6 +817,7 @@ struct ProcessBinding : ModuleContext {
   bool claim_hash_seed(const std::string& wanted);
   std::string execute(const Utf8& path, const std::vector<Utf8>& words);
   std::string clock_name();
+  Number system_time_ms();
   std::string compiler_version();
 };
 

@@ -166,6 +166,8 @@ std::string ProcessBinding::execute(const Utf8& path, const std::vector<Utf8>& w
   return strerror(errno);
 }
 
+Number ProcessBinding::system_time_ms() { return wall_ms(); }
+
 std::string ProcessBinding::clock_name() {
   if (!clock_detail::has_counter) return "POSIX clock_gettime";
   constexpr uint64_t kMany = 1000000000;

@@ -1,5 +1,6 @@
 // Implements src/native/rdb.ts.
 #include <fcntl.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -177,6 +178,54 @@ std::optional<std::variant<RdbLoadResult, OpenFailure>> RdbBinding::load(const s
   if (how.now || engine.loading.run_first()) return engine.loading.result();
   reactor.poller().wake();
   return std::nullopt;
+}
+
+std::variant<Napi::Buffer<char>, SaveFailure> RdbBinding::save_to_memory() {
+  const int fd = memfd_create("kvasir-snapshot", MFD_CLOEXEC);
+  // The writer closes its own descriptor.
+  const int copy = fd < 0 ? -1 : fcntl(fd, F_DUPFD_CLOEXEC, 0);
+  if (copy < 0) {
+    SaveFailure failure = save_failure("open", errno);
+    if (fd >= 0) ::close(fd);
+    return failure;
+  }
+  FileWriter::Options to_file;
+  to_file.compress = to_file.checksum = false;
+  to_file.to_pipe = true;
+  FileWriter writer(copy, to_file);
+  RdbFileTarget::Options to = target_options(core, {});
+  to.wait = true;
+  if (to.access == RdbAccess::kNone) to.access = RdbAccess::kIdle;
+  RdbFileTarget target(&core.keyspace, &writer, to);
+  deliver_all(core.keyspace, target, [] {});
+  writer.finish();
+  writer.wait();
+  FileWriter::Error error = writer.error();
+  const size_t size = writer.written();
+  void* const bytes =
+      error.operation == nullptr ? mmap(nullptr, size, PROT_READ, MAP_SHARED, fd, 0) : nullptr;
+  if (bytes == MAP_FAILED) error = {"mmap", errno};
+  ::close(fd);
+  if (error.operation != nullptr) return save_failure(error.operation, error.number);
+  const auto unmap = [size](void* mapped) { munmap(mapped, size); };
+  const std::unique_ptr<void, decltype(unmap)> mapping(bytes, unmap);
+  return Napi::Buffer<char>::Copy(env, static_cast<const char*>(bytes), size);
+}
+
+bool RdbBinding::stage_from_memory(const Napi::Buffer<char>& rdb) {
+  if (engine.loading.active() || core.loading) return false;
+  Loading::Pushed how;
+  how.options.drop_expired = false;
+  how.options.from_file = false;
+  how.aside = how.serving = true;
+  how.total = rdb.Length();
+  engine.loading.begin_pushed(how);
+  engine.loading.push({rdb.Data(), rdb.Length()});
+  engine.loading.push_end(true);
+  engine.loading.run_to_end();
+  // Ends the load.
+  engine.loading.run();
+  return engine.loading.result() == RdbLoadResult::kOk;
 }
 
 LoadStats RdbBinding::loading() {

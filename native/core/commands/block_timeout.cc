@@ -18,7 +18,7 @@ bool deadline_in(const Call& call, int64_t ms, int64_t* deadline_ms) {
     call.reply().error("ERR timeout is out of range");
     return false;
   }
-  *deadline_ms = ms == 0 ? kNoDeadline : ceil_to_ms(call.core.mono_us) + ms;
+  *deadline_ms = ms == 0 ? kNoDeadline : call.core.clock.elapsed_ms(ceil_to_ms(call.core.mono_us)) + ms;
   return true;
 }
 

@@ -44,6 +44,27 @@ void Background::cron(int64_t hz) {
   if (!core_.loading) engine_.defrag.cron(core_.mono_us);
 }
 
+void Background::expire_all_due() {
+  DCHECK(core_.execution == nullptr);
+  if (!expires_actively()) return;
+  Keyspace& ks = core_.keyspace;
+  // A key normally lives through the millisecond of its expiry time, but a stopped clock never leaves that.
+  ks.now_ms++;
+  const int last_slot = ks.clustered() ? Database::kSlots - 1 : 0;
+  for (int id = 0; id < ks.databases(); id++) {
+    Database& db = ks.db(id);
+    for (bool looked = true; looked;) ks.expire_fields(db, Keyspace::kMaxFields, &looked);
+    if (db.expires_size() == 0) continue;
+    uint64_t cursor = 0;
+    do {
+      cursor = db.scan(KeyIndex::kExpiring, cursor, 0, last_slot, true, [&](const Entry* e) {
+        if (e->expire_ms() < ks.now_ms) ks.expire_if_due(db, ks.ref(e->key()), *e);
+      });
+    } while (cursor != 0);
+  }
+  ks.now_ms--;
+}
+
 // The expiry cycle skips a hash while a long command is reading it (keyspace/key_hold.h). If long commands
 // read a hash back to back, the cycle would always skip it, so its fields are expired here, between two such
 // commands.

@@ -18,6 +18,8 @@ class Background {
 
   // Periodic work on the data, hz times a second: expiry, table sizes, defragmentation.
   void cron(int64_t hz);
+  // Deletes every key and field whose time has come, however long that takes. For a clock that a test moves.
+  void expire_all_due();
   // The slice at the end of a turn. True: there is more, and the loop should turn again soon.
   bool between_turns();
   // Whether no background work is due and no message is waiting to be sent.

@@ -56,6 +56,8 @@ RdbLoadOptions Loading::with_settings(RdbLoadOptions options) const {
   options.strict_version = core.settings.rdb_version_check_strict;
   options.verify_checksum = core.settings.rdb_checksum && !core.debug.skip_checksum_validation;
   options.hide_user_data = core.settings.hide_user_data_from_log;
+  const int64_t system_ms = wall_ms();
+  options.clock_offset_ms = core.clock.unix_us(system_ms * 1000) / 1000 - system_ms;
   options.pace = &core.settings.load_pace;
   return options;
 }

@@ -47,9 +47,9 @@ void Waits::serve(const DbKey& key) {
 }
 
 void Waits::end_overdue() {
-  core_.waiting.mark_due_retries(core_.mono_ms);
+  core_.waiting.mark_due_retries(core_.elapsed_ms());
   if (core_.waiting.any_ready()) serve_ready();
-  while (Client* c = core_.waiting.overdue(core_.mono_ms)) end(*c, WaitEnd::kTimeout);
+  while (Client* c = core_.waiting.overdue(core_.elapsed_ms())) end(*c, WaitEnd::kTimeout);
   if (!core_.replication.waiting().empty()) serve_waiting_for_replicas();
 }
 
@@ -142,7 +142,7 @@ void Waits::serve_waiting_for_replicas() {
     if (what.local && !core_.settings.aof_enabled) {
       end_replica_wait(*c, "ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.");
     } else if (reached(what, &replicas, &synced) ||
-               (what.deadline_ms != kNoDeadline && what.deadline_ms <= core_.mono_ms)) {
+               (what.deadline_ms != kNoDeadline && what.deadline_ms <= core_.elapsed_ms())) {
       end_replica_wait(*c, nullptr);
     }
   }

@@ -30,6 +30,8 @@ class Poller {
   virtual void ignore(Handle h) = 0;
   // Lets the following waits poll for this long before they sleep (net/busy_poll.h).
   virtual void allow_busy_poll(uint32_t us) {}
+  // While frozen, no event is reported and no turn runs. Not to be called in a turn.
+  virtual void set_frozen(bool frozen) {}
   // Dispatches ready events without waiting. Used in the middle of a long turn.
   virtual void poll() = 0;
   // Makes the loop run another turn without waiting for events.

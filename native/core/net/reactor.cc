@@ -275,9 +275,11 @@ void Reactor::wake_for_deadlines() {
     const int64_t at = static_cast<int64_t>(due / 1000) + 1;
     if (next == 0 || at < next) next = at;
   }
-  for (const int64_t wait :
-       {engine_->core.waiting.next_deadline_ms(), engine_->core.replication.next_deadline_ms()}) {
-    if (wait != kNoDeadline && (next == 0 || wait < next)) next = wait;
+  const Core& core = engine_->core;
+  for (const int64_t wait : {core.waiting.next_deadline_ms(), core.replication.next_deadline_ms()}) {
+    if (wait == kNoDeadline || core.clock.stopped()) continue;
+    const int64_t at = core.mono_ms + std::clamp<int64_t>(wait - core.elapsed_ms(), 0, kLongestWaitMs);
+    if (next == 0 || at < next) next = at;
   }
   // Usually the cron is the only deadline and its timer is still set, unless it has just fired.
   const bool soon = engine_->core.mono_us + 2 * kPollerErrorUs >= next_cron_us_;

@@ -26,6 +26,7 @@ struct RdbLoadOptions {
   bool empty_lazily = true;
   // Skip expired keys, as a primary does unless it is replaying an AOF.
   bool drop_expired = true;
+  int64_t clock_offset_ms = 0;  // of the clock by which they expire, from the system's
   // Propagate the deletion of skipped keys to the replication log.
   bool propagate_expired = false;
   // The RDB comes from our primary, so its migrating and importing slot states apply here too.

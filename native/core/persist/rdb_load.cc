@@ -137,7 +137,7 @@ RdbLoadResult RdbLoader::short_read() {
 }
 
 RdbLoadResult RdbLoader::load() {
-  began_ms_ = wall_ms();
+  began_ms_ = wall_ms() + options_.clock_offset_ms;
   if (options_.verify_checksum && !options_.skip_checksum) source_->keep_checksum();
   Slice magic;
   if (!source_->read_magic(&magic)) return short_read();

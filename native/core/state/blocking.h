@@ -31,7 +31,7 @@ inline constexpr int64_t kNoDeadline = 0;
 struct BlockedOnKeys {
   Type type;             // the value type that can serve it
   bool unblock_on_gone;  // also wake if the key is deleted or changes type (XREADGROUP)
-  int64_t deadline_ms;   // monotonic clock; kNoDeadline: no timeout
+  int64_t deadline_ms;   // as Core::elapsed_ms(); kNoDeadline: no timeout
   uint64_t order = 0;    // queue position; 0: blocking for the first time
   std::vector<std::pair<size_t, std::string>> new_args;  // replacement arguments for the rerun
   uint64_t run_ns = 0;                                   // time spent in the command so far
@@ -60,8 +60,8 @@ class BlockedClients final : private KeyObserver {
   // Puts the client into the queue of each key: at the end, or where it was if it has blocked before. A key
   // named twice counts once.
   void block(Client* c, int db, std::vector<std::string> keys, std::unique_ptr<BlockedOnKeys> what);
-  // Runs the blocked client's command again at this monotonic time, even if no key has changed. At most once
-  // per block().
+  // Runs the blocked client's command again at this Core::elapsed_ms(), even if no key has changed. At most
+  // once per block().
   void retry_at(Client* c, int64_t time_ms);
   // Marks a key ready for each client whose retry is due.
   void mark_due_retries(int64_t now_ms);

@@ -42,15 +42,16 @@ size_t Client::transaction_memory() const {
 }
 
 void Core::update_clock() {
-  wall_us = kvasir::wall_us();
+  wall_us = clock.unix_us(kvasir::wall_us());
   wall_ms = wall_us / 1000;
   wall_s = wall_ms / 1000;
   mono_us = kvasir::mono_us();
   mono_ms = static_cast<int64_t>(mono_us / 1000);
   mono_s = mono_ms / 1000;
   if (execution == nullptr) keyspace.now_ms = wall_ms;
-  keyspace.lru_clock = static_cast<uint32_t>(mono_s) & 0xffffff;
-  keyspace.lfu_clock = static_cast<uint32_t>(mono_s / 60);
+  const int64_t elapsed_s = elapsed_ms() / 1000;
+  keyspace.lru_clock = static_cast<uint32_t>(elapsed_s) & 0xffffff;
+  keyspace.lfu_clock = static_cast<uint32_t>(elapsed_s / 60);
   last_ticks = ticks();
 }
 

@@ -43,6 +43,7 @@
 #include "state/pubsub.h"
 #include "state/push.h"
 #include "state/replication.h"
+#include "state/server_clock.h"
 #include "state/sliced_work.h"
 #include "state/slot_stats.h"
 #include "state/task.h"
@@ -299,8 +300,13 @@ class Core {
   int64_t mono_s = 0;
   int64_t mono_ms = 0;
   uint64_t mono_us = 0;
+  ServerClock clock;  // the wall_ readings come from it
+  // The clock of the deadlines of blocked clients.
+  [[nodiscard]] int64_t elapsed_ms() const { return clock.elapsed_ms(mono_ms); }
   // The longest timeout that a command accepts. As in Valkey, its end must fit a Unix time too.
-  [[nodiscard]] int64_t max_timeout_ms() const { return INT64_MAX - std::max(wall_ms, mono_ms); }
+  [[nodiscard]] int64_t max_timeout_ms() const {
+    return INT64_MAX - std::max(wall_ms, std::max(mono_ms, elapsed_ms()) + 1);
+  }
 
   Pauses pauses;
   WriteLease write_lease;

@@ -110,6 +110,9 @@ struct SlotClientGoneEvent {
 struct SlotsSweptEvent {
 };
 
+struct TurnEvent {
+};
+
 struct FlushedEvent {
   std::optional<int> slot;
 };
@@ -137,6 +140,7 @@ using EventVariant = std::variant<
   SlotClientClosingEvent,
   SlotClientGoneEvent,
   SlotsSweptEvent,
+  TurnEvent,
   FlushedEvent>;
 
 // A class, so that Hooks can declare it without this header.

@@ -29,7 +29,7 @@ struct WaitsForReplicas {
   bool aof = false;          // and be fsynced to their AOFs
   bool local = false;        // and to the local AOF
   uint64_t aof_inserts = 0;  // AofWriter::Position::inserts when the wait began
-  int64_t deadline_ms = 0;   // monotonic clock; kNoDeadline: no timeout
+  int64_t deadline_ms = 0;   // as Core::elapsed_ms(); kNoDeadline: no timeout
   uint64_t run_ns = 0;       // time spent in the command so far
 };
 

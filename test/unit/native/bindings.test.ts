@@ -40,7 +40,9 @@ test('an unsupported type is reported with its position', () => {
 test('the core emits every event', () => {
   const events = captures(read('native/core/state/events.h'), /^struct (\w+Event) /gm);
   expect(events).toContain('AofFailedEvent');
-  expect(new Set(captures(core, /\bemit\(\s*(\w+)\{/g))).toEqual(new Set(events));
+  expect(new Set(captures(core + read('native/addon/server_object.cc'), /\bemit\(\s*(\w+)\{/g))).toEqual(
+    new Set(events),
+  );
 });
 
 test('every field of the settings is set and is read', () => {

@@ -49,7 +49,7 @@ void swapdb_command(Call& call) {
 
 void time_command(Call& call) {
   // The clock is frozen during a script.
-  const int64_t us = call.client.flags.fake ? call.execution.wall_us : wall_us();
+  const int64_t us = call.client.flags.fake ? call.execution.wall_us : call.core.clock.unix_us(wall_us());
   call.reply().array(2);
   call.reply().bulk_integer(us / 1000000);
   call.reply().bulk_integer(us % 1000000);

@@ -216,7 +216,7 @@ void schedule_claim(const Call& call, const ReadArguments& a, Sources* sources) 
   // Idle times follow the wall clock. The limit bounds the delay after that clock has been set forward.
   constexpr int64_t kLongestWaitMs = 10'000;
   call.core.waiting.retry_at(&call.client,
-                             call.core.mono_ms + std::min(a.min_idle_ms - longest_idle, kLongestWaitMs));
+                             call.core.elapsed_ms() + std::min(a.min_idle_ms - longest_idle, kLongestWaitMs));
 }
 
 // ------------------------------------------------------------------ replying

@@ -1,0 +1,60 @@
+/** The part of the test kit that runs on the server's thread, between turns. */
+import type { Server } from '../../server/server.js';
+import { type ClockSetting, CoreClock } from './clock-setting.js';
+import { type ServerState, StateKeeper } from './state.js';
+
+/** Arguments and results are plain data, so that they can cross to a worker. */
+export type KitRequests = Pick<
+  Kit,
+  'setClock' | 'capture' | 'restore' | 'setFrozen' | 'crash' | 'hasClients' | 'activity'
+>;
+
+export class Kit {
+  readonly clock: CoreClock;
+  readonly state: StateKeeper;
+
+  constructor(private readonly server: Server) {
+    this.clock = new CoreClock(server.native);
+    this.state = new StateKeeper(server);
+  }
+
+  setClock(setting: ClockSetting, skipMs: number): void {
+    this.clock.set(setting, skipMs);
+  }
+
+  capture(): ServerState {
+    return this.state.capture();
+  }
+
+  /** `state` null: no data, and everything else as at the start. */
+  restore(state: ServerState | null, clock: ClockSetting): void {
+    this.state.restore(state, () => this.clock.set(clock, 0));
+  }
+
+  /** Whether a client is connected, other than that of call(). */
+  hasClients(): boolean {
+    return this.server.native.testing.hasClients();
+  }
+
+  activity(): number {
+    return this.server.native.testing.activity();
+  }
+
+  setFrozen(frozen: boolean): void {
+    this.server.native.testing.setFrozen(frozen);
+    if (frozen) this.server.boundary.hold();
+    else this.server.boundary.release('run');
+  }
+
+  /**
+   * Begins to end the server. Clients and peers see only that their connections close. With `save`, a server without file options
+   * first writes its data and identity to its scratch directory, as if it had synced every change.
+   */
+  crash(save: boolean): void {
+    const { server } = this;
+    server.boundary.release('discard');
+    server.native.reactor.dropConnections();
+    if (save) server.cluster?.keepFiles();
+    void server.stop(new Set([save ? 'save' : 'nosave', 'now', 'force']));
+  }
+}
