@@ -32,7 +32,7 @@ const FULL = process.argv.includes('--full');
  * The tools that check the package. They are not development dependencies, because every install from git
  * would then download them.
  */
-const CHECKERS = ['jest@30.5.2', 'publint@0.3.25', '@arethetypeswrong/cli@0.18.5'];
+const CHECKERS = ['jest@30.5.2', '@sinonjs/fake-timers@15', 'publint@0.3.25', '@arethetypeswrong/cli@0.18.5'];
 const CHECK_TIMEOUT_MS = 180_000;
 const NPM_INSTALL = ['install', '--no-audit', '--no-fund', '--prefer-offline'];
 
@@ -214,6 +214,7 @@ function checkConsumers({ dir }, tarball) {
   for (const [label, command, ...args] of [
     ['jest', tool('jest'), '--runInBand'],
     ['node:test', process.execPath, '--test', 'node-test.cjs'],
+    ['sinon', process.execPath, 'fake-timers.cjs'],
     ['tsc', tool('tsc', root), '--noEmit', '--strict', '--module', 'node16', 'types.mts', 'types.cts'],
     ['publint', tool('publint'), 'run', '--strict', tarball],
     ['attw', tool('attw'), tarball],
@@ -221,6 +222,14 @@ function checkConsumers({ dir }, tarball) {
     execute(command, args, { cwd: dir, timeout: CHECK_TIMEOUT_MS });
     console.log(`${label}: passes`);
   }
+}
+
+function checkRecipes({ dir }) {
+  execute(join(root, 'node_modules/.bin/vitest'), ['run', 'test/docs/recipes.test.ts'], {
+    cwd: root,
+    env: { ...process.env, KVASIR_INSTALLED_IN: dir },
+  });
+  console.log('the recipes of docs/testing.md: pass in Vitest, Jest and node:test');
 }
 
 function checkOtherSystems({ kvasir, env }) {
@@ -274,9 +283,13 @@ await main(async () => {
     await checkTools(bare);
     checkOtherSystems(bare);
 
-    const consumer = install(join(work, 'consumer'), ['--ignore-scripts', tarball, ...CHECKERS]);
+    // The libraries that the recipes of docs/testing.md use are in the folder above this project.
+    mkdirSync(join(work, 'libraries'));
+    symlinkSync(join(root, 'node_modules'), join(work, 'libraries/node_modules'));
+    const consumer = install(join(work, 'libraries/consumer'), ['--ignore-scripts', tarball, ...CHECKERS]);
     await checkServes(consumer, join(consumer.kvasir, PREBUILD), 'tarball, --ignore-scripts');
     checkConsumers(consumer, tarball);
+    checkRecipes(consumer);
 
     // node-gyp-build looks for the addon in the folder that KVASIR_PREBUILD names.
     const cloned = install(

@@ -1,5 +1,14 @@
 // Type-checked by scripts/pack-test.mjs against the installed package.
-import { createCluster, createServer, EmbeddedServer, type ListenOptions, type ServerConfig } from 'kvasir';
+import * as nodeTest from 'node:test';
+import {
+  createCluster,
+  createServer,
+  EmbeddedServer,
+  type ListenOptions,
+  type ServerConfig,
+  type Snapshot,
+  useServer,
+} from 'kvasir';
 
 const config: ServerConfig = { maxclients: 10, save: ['60', '1'] };
 await createServer(config).listen({ port: 0 });
@@ -14,6 +23,10 @@ await using server = createServer({ worker: true, requirepass: process.env.PASSW
 server.on('error', (error) => console.log(error.message, new URL(server.url)));
 await using cluster = await createCluster({ shards: 3, replicas: 1, 'maxmemory-policy': 'allkeys-lru' });
 await cluster.call('SET', 'k', 1);
+await cluster.faults.restart(await cluster.faults.failover(0));
+
+const fixture: Snapshot = await useServer(nodeTest, { password: 'secret' }).snapshot();
+await server.clock.set(new Date(fixture.time));
 
 // @ts-expect-error An object is not a value of any option.
 createServer({ maxclients: {} });
