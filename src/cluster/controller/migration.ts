@@ -28,8 +28,8 @@ export function controllerMigration(node: ControllerNode, view: Projection, turn
         if (moves.complete(name)) turns.settleSoon();
       },
       hold: (name) => {
-        moves.hold(name);
-        turns.settle();
+        // settle() lets the job proceed, which calls this again.
+        if (moves.hold(name)) turns.settle();
       },
     },
   };

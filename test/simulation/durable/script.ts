@@ -61,3 +61,20 @@ export function restart(...hosts: Host[]): void {
   for (const host of hosts) host.crash();
   for (const host of hosts) host.start();
 }
+
+/** Whether an append to SLOT is answered within `ms`. */
+export function commits(simulation: Simulation, host: Host, ms = 1000): boolean {
+  const reply = simulation.ledger.send(host, SLOT, 'append');
+  simulation.run(ms);
+  return reply.answered;
+}
+
+/** Adds a node that has met `other`. */
+export function join(simulation: Simulation, other: Host): Host {
+  const host = simulation.addHost();
+  host.start();
+  simulation.until('the start', () => host.server.isLoaded);
+  simulation.meet(host, other);
+  simulation.until('the meeting', () => host.node.store.state.nodes.has(other.id));
+  return host;
+}

@@ -39,8 +39,11 @@ export class Moves {
     return this.session.ask({ type: 'complete-move', id });
   }
 
-  hold(id: string): void {
+  /** Returns false if the move was held already. */
+  hold(id: string): boolean {
+    const isNew = !this.#undecided.has(id);
     this.#undecided.add(id);
+    return isNew;
   }
 
   /** As a primary: closes the moves whose migrations have failed here. */
