@@ -36,6 +36,8 @@ export class SimServer implements Endpoint {
   isAlive = true;
   isLoaded = false;
   isPaused = false;
+  /** As a replica, it has failed to apply a write. */
+  hasDiverged = false;
   isMapStale = true;
   /** The offset of the loaded data, until this process has led or synchronized. */
   loadedOffset: number | null = null;

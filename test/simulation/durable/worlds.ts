@@ -80,7 +80,7 @@ function dataPlane(server: SimServer): DataPlane {
   return {
     offset: () => (replication.discarded ? 0 : (server.loadedOffset ?? offsetOf(server))),
     hasKeys: () => server.lists.size > 0,
-    hasDiverged: () => false,
+    hasDiverged: () => server.hasDiverged,
     canWriteFiles: () => server.canWriteAof,
     lead: ({ flush }) => {
       replication.step({ type: 'unfollow' });

@@ -1,0 +1,161 @@
+/** When a node may discard its data, and what it reports about them after a restart. */
+import { describe, expect, test } from 'vitest';
+import { STALE } from '../../../src/cluster/controller/metadata/changes.js';
+import { copyOf, emptyDirectory } from './data.js';
+import type { Host } from './host.js';
+import { asks, cluster, commits, depose, failOver, hold, restart, SLOT } from './script.js';
+import type { Simulation } from './simulation.js';
+
+const lengthOf = ({ server }: Host) => server.lists.get(SLOT)?.length ?? 0;
+
+/** More than the backlog holds. */
+function writeMany(simulation: Simulation, primary: Host): void {
+  for (let i = 0; i < 70; i++) simulation.ledger.send(primary, SLOT, 'append');
+}
+
+/** The replica has the first write only, is cut off from its primary, and is neither member nor candidate. */
+function withOutdatedReplica() {
+  const parts = cluster(3, 1);
+  const { simulation, append, primary, replica } = parts;
+  depose(simulation, primary, replica);
+  simulation.separate([primary], [replica]);
+  restart(replica);
+  append(primary);
+  simulation.until('the start entry', () => replica.stance === 'replica');
+  return parts;
+}
+
+describe('a full sync waits for a new incarnation', () => {
+  test('on a candidate', () => {
+    const { simulation, primary, replica } = cluster(3, 1);
+    depose(simulation, primary, replica);
+    const requests = hold(simulation, (envelope) => asks(envelope, 'renew') || asks(envelope, 'set-in-sync'));
+    restart(replica);
+    writeMany(simulation, primary);
+    simulation.run(2000);
+    expect(lengthOf(replica)).toBe(1);
+    requests.release();
+    simulation.verify();
+  });
+
+  test('on a replica that the primary may have asked to add', () => {
+    const { simulation, primary, replica } = withOutdatedReplica();
+    const requests = hold(simulation, (envelope) => asks(envelope, 'renew') || asks(envelope, 'set-in-sync'));
+    simulation.network.heal();
+    requests.arrival();
+    replica.server.deliver(() => replica.server.replication.step({ type: 'detach' }));
+    writeMany(simulation, primary);
+    simulation.run(2500);
+    expect(lengthOf(replica)).toBe(2);
+    requests.release();
+    simulation.verify();
+  });
+
+  test('on a replica that has asked to be promoted, which makes that request stale', () => {
+    const { simulation, primary, replica } = withOutdatedReplica();
+    const command = hold(simulation, (envelope) => asks(envelope, 'command'));
+    const outcome = failOver(replica, 'takeover');
+    command.arrival();
+    simulation.network.heal();
+    simulation.until('the full sync', () => lengthOf(replica) === lengthOf(primary));
+    command.release();
+    expect(simulation.outcomeOf(outcome)).toBe(STALE);
+  });
+});
+
+describe('a restarted primary', () => {
+  test('neither leads nor feeds a replica before its start entry', () => {
+    const { simulation, primary, replica } = withOutdatedReplica();
+    hold(simulation, ({ from }, to) => from === primary.id || to === primary);
+    primary.crash();
+    Object.assign(primary.directory, { aof: null, isIntact: false });
+    simulation.network.heal();
+    primary.start();
+    simulation.run(3000);
+    expect([primary.stance, primary.server.serves(SLOT), lengthOf(replica)]).toEqual(['waiting', false, 1]);
+  });
+
+  test('keeps no term for an incomplete RDB file, which may be from any earlier one', () => {
+    const { primary } = cluster(1, 1);
+    restart(primary);
+    primary.node.loaded({ intact: false, fromAof: false });
+    expect(primary.node.role.report).toMatchObject({ term: 0, complete: false });
+  });
+
+  test('remembers that its files were incomplete, also if it crashes at once', () => {
+    const { simulation, primary, replica } = cluster(3, 1);
+    replica.crash();
+    primary.crash();
+    primary.directory.isIntact = false;
+    simulation.separate([primary]);
+    for (let i = 0; i < 2; i++) {
+      restart(primary);
+      simulation.until('the load', () => primary.server.isLoaded);
+    }
+    expect(primary.node.role.report.complete).toBe(false);
+  });
+});
+
+test('a directory from before an earlier restart is not elected while the newer copy is down', () => {
+  const { simulation, append, primary, replica } = cluster(3, 1);
+  const old = copyOf(replica.directory);
+  restart(replica);
+  simulation.run(100);
+  simulation.untilSettled();
+  append(primary);
+  primary.crash();
+  replica.crash();
+  replica.directory = old;
+  replica.start();
+  simulation.run(8000);
+  expect(replica.stance).not.toBe('primary');
+  primary.start();
+  simulation.verify();
+});
+
+test.each(['primary', 'replica'])('a %s of a later term beats a longer log of an earlier one', (role) => {
+  const { simulation, append, groups, primary } = cluster(3, 2);
+  const others = groups[0]!.slice(1);
+  simulation.separate([primary]);
+  writeMany(simulation, primary);
+  const old = copyOf(primary.directory);
+  simulation.until('the failover', () => others.some(({ stance }) => stance === 'primary'));
+  simulation.run(4000);
+  simulation.network.heal();
+  simulation.untilSettled();
+  append(others.find(({ stance }) => stance === 'primary')!);
+  const lost = others.find(({ stance }) => stance !== role)!;
+  for (const host of groups[0]!) host.crash();
+  primary.directory = old;
+  lost.directory = { ...emptyDirectory(), nodesConf: lost.directory.nodesConf };
+  for (const host of groups[0]!) host.start();
+  simulation.run(100);
+  simulation.verify();
+});
+
+test('a member that has diverged is not elected', () => {
+  const { simulation, primary, replica } = cluster(3, 1);
+  replica.server.hasDiverged = true;
+  primary.crash();
+  simulation.run(5000);
+  expect(replica.stance).not.toBe('primary');
+});
+
+test("another shard's data count for nothing in an election, and are deleted by a takeover", () => {
+  const { simulation, groups, replica } = cluster(3, 1);
+  const other = groups[1]![0]!;
+  depose(simulation, replica, other);
+  simulation.separate([replica], [other]);
+  simulation.outcomeOf(replica.order((commands) => commands.replicate(other.id)));
+  expect(replica.node.role.report).toMatchObject({ term: 0, offset: 0, complete: false });
+  expect([simulation.outcomeOf(failOver(replica, 'takeover')), lengthOf(replica)]).toEqual([null, 0]);
+});
+
+test('a primary that was forgotten commits nothing, and keeps its keys also when it is met', () => {
+  const { simulation, groups, primary } = cluster(3, 1);
+  const other = groups[1]![0]!;
+  simulation.outcomeOf(other.order((commands) => commands.forget(primary.id, 'test')));
+  simulation.run(100);
+  simulation.meet(other, primary);
+  expect([commits(simulation, primary), primary.stance, lengthOf(primary)]).toEqual([false, 'apart', 1]);
+});

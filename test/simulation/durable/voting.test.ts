@@ -1,0 +1,131 @@
+/** What a node saves before it votes, acknowledges or applies an entry, and what its leader decides on. */
+import { expect, test } from 'vitest';
+import { decodeSaved } from '../../../src/cluster/controller/file-format.js';
+import { copyOf } from './data.js';
+import type { Host } from './host.js';
+import { cluster, hold, restart } from './script.js';
+
+const LAST_SLOT = 16383;
+const unassign = (host: Host) => host.order((commands) => commands.delSlots([LAST_SLOT]));
+const assign = (host: Host) => host.order((commands) => commands.addSlots([LAST_SLOT]));
+
+function threeVoters() {
+  const { simulation } = cluster(3, 0);
+  const leader = simulation.leader!;
+  const [first, second] = simulation.hosts.filter((host) => host !== leader) as [Host, Host];
+  return { simulation, leader, first, second };
+}
+
+test('each vote and acknowledgement is in the synced part of the file', () => {
+  const { simulation, leader } = threeVoters();
+  const seen = new Set<string>();
+  simulation.filter = (_, { from, message }) => {
+    if (message.type !== 'raft') return 'pass';
+    const { controller, controllerSynced } = simulation.hostOf(from).directory;
+    const { vote, base, entries } = decodeSaved(Buffer.concat(controller!.slice(0, controllerSynced)))!.saved
+      .log;
+    const { body, term, to } = message.raft;
+    if (body.type === 'voted' && body.granted && !body.pre) expect(vote).toEqual({ term, votedFor: to });
+    else if (body.type === 'appended' && body.ok)
+      expect(base.index + entries.length).toBeGreaterThanOrEqual(body.index);
+    else return 'pass';
+    seen.add(body.type);
+    return 'pass';
+  };
+  restart(leader);
+  simulation.run(100);
+  simulation.verify();
+  expect([...seen].sort()).toEqual(['appended', 'voted']);
+});
+
+test('a voter that cannot save an entry does not acknowledge it', () => {
+  const { simulation, leader, first, second } = threeVoters();
+  const { index } = simulation.state!;
+  simulation.separate([first]);
+  second.isDiskFull = true;
+  unassign(leader);
+  simulation.run(500);
+  expect(simulation.state!.index).toBe(index);
+});
+
+test('a sole voter that cannot save an entry neither applies nor sends it', () => {
+  const { simulation, primary } = cluster(1, 1);
+  simulation.run(2000);
+  const { index } = simulation.state!;
+  primary.isDiskFull = true;
+  unassign(primary);
+  simulation.run(500);
+  expect(simulation.state!.index).toBe(index);
+});
+
+test('the leader decides nothing while an entry is not committed', () => {
+  const { simulation, leader, first, second } = threeVoters();
+  simulation.outcomeOf(unassign(leader));
+  simulation.run(50);
+  const answers = hold(
+    simulation,
+    ({ message }) => message.type === 'raft' && message.raft.body.type === 'appended',
+  );
+  const outcomes = [first, second].map((host) => {
+    const outcome = assign(host);
+    simulation.run(100);
+    return outcome;
+  });
+  answers.release();
+  expect(outcomes.map((outcome) => simulation.outcomeOf(outcome))).toEqual([
+    null,
+    `Slot ${LAST_SLOT} is already busy`,
+  ]);
+});
+
+test('a voter whose file was rolled back continues as another voter', () => {
+  const { simulation, leader, first } = threeVoters();
+  const [old, { key }] = [copyOf(first.directory), first.node.store.raft];
+  simulation.outcomeOf(unassign(leader));
+  simulation.run(50);
+  first.crash();
+  first.directory = old;
+  first.start();
+  simulation.run(100);
+  simulation.verify();
+  expect(simulation.state!.voters).not.toContain(key);
+});
+
+test.each(['a damaged line', "another node's content"])(
+  'a voter whose file has %s continues as another voter',
+  (fault) => {
+    const { simulation, leader, first, second } = threeVoters();
+    const { id } = first;
+    const { key } = first.node.store.raft;
+    for (const change of [unassign, assign]) simulation.outcomeOf(change(leader));
+    simulation.run(50);
+    first.crash();
+    if (fault === 'a damaged line') first.directory.controller![1] = Buffer.from('damaged\n');
+    else first.directory.controller = copyOf(second.directory).controller;
+    first.start();
+    expect([first.node.store.id, first.node.store.raft.key === key]).toEqual([id, false]);
+    simulation.verify();
+  },
+);
+
+test('a voter behind the compacted log takes the state of the snapshot', () => {
+  const { simulation, leader, first } = threeVoters();
+  first.crash();
+  for (let i = 0; i < 130; i++) for (const change of [unassign, assign]) simulation.outcomeOf(change(leader));
+  const { index } = simulation.state!;
+  hold(simulation, ({ message }, to) => to === first && message.type !== 'raft');
+  first.start();
+  simulation.until('the snapshot', () => first.node.store.state.index >= index, 5000);
+  expect(first.node.store.raft.baseIndex).toBe(leader.node.store.raft.baseIndex);
+});
+
+test('a leader that has stalled does not take the others for failed', () => {
+  const { simulation, primary } = cluster(1, 1);
+  simulation.run(2000);
+  const { index } = simulation.state!;
+  hold(simulation, () => true);
+  primary.server.freeze();
+  simulation.run(2 * simulation.settings.nodeTimeout);
+  primary.server.thaw();
+  expect(simulation.state!.index).toBe(index);
+});

@@ -1,0 +1,211 @@
+/** What a node says about its files and its offset. After a restart, that decides whose data the shard keeps. */
+import { describe, expect, test } from 'vitest';
+import { DataFiles } from '../../../src/cluster/data-files.js';
+import { OTHER_SHARD } from '../../../src/cluster/durability.js';
+
+const SYNCED = 'aof-synced';
+
+/** By default a restarted replica under the controller, which has loaded keys from an AOF that ends at offset 50. */
+function server(saved: string | null = SYNCED, settings: Record<string, unknown> = {}) {
+  const values: Record<string, unknown> = { dir: '/a', appendonly: true, appendfsync: 'always', ...settings };
+  const listeners: ((names: string[]) => void)[] = [];
+  const read = (name: string) => values[name];
+  const state = {
+    isControlled: true,
+    hasKeys: true,
+    aof: { foundAtStart: true, hasBase: true, stats: { writeOk: true } },
+    rdb: { loader: { foundAtStart: false }, predatesSync: false, isCurrent: true },
+    topology: {
+      recovering: false,
+      view: { myself: { isReplica: true } },
+      commands: { saveConfig: () => {} },
+    },
+    replication: {
+      following: true,
+      clusterOffset: 0,
+      history: { offset: 0, secondOffset: -1 },
+      replicaSide: { discarded: false, offset: 0, dataAge: Infinity },
+      fields: () => ({
+        replicationId: 'shared',
+        replicationOffset: state.replication.history.offset,
+        streamDb: 0,
+      }),
+    },
+  };
+  const { aof, rdb, replication } = state;
+  const dependencies = {
+    config: {
+      value: read,
+      bool: (name: string) => read(name) === true,
+      choice: read,
+      onChange: (listener: never) => listeners.push(listener),
+    },
+    native: {
+      cluster: { hasKeys: () => state.hasKeys },
+      aof: { loadedOffset: () => 50 },
+      replication: { setOffset: (offset: number) => (replication.history.offset = offset) },
+    },
+    ...{ aof, rdb, replication },
+    topology: () => state.topology,
+    isControlled: () => state.isControlled,
+    isRestored: () => true,
+  };
+  const files = new DataFiles(dependencies as never, saved);
+  const configure = (name: string, value: unknown) => {
+    values[name] = value;
+    for (const listener of listeners) listener([name]);
+  };
+  const synchronize = (offset: number) => {
+    Object.assign(replication.replicaSide, { offset, dataAge: 0 });
+    replication.clusterOffset = replication.history.offset = offset;
+    files.update();
+  };
+  return { state, files, configure, synchronize };
+}
+
+describe('under the controller', () => {
+  test("a copy has its AOF's offset until it has synchronized, and the core continues from that", () => {
+    const { state, files, synchronize } = server();
+    expect(files.assessLoad().intact).toBe(true);
+    expect([files.copyOffset, state.replication.history.offset]).toEqual([50, 50]);
+    synchronize(70);
+    expect(files.copyOffset).toBe(70);
+  });
+
+  test('an empty AOF is a complete copy, and a missing one is not', () => {
+    const { state, files } = server();
+    state.hasKeys = false;
+    expect(files.assessLoad().intact).toBe(true);
+    state.aof.foundAtStart = false;
+    expect(files.assessLoad().intact).toBe(false);
+  });
+
+  test('a clean shutdown without keys does not vouch for files that are gone', () => {
+    const { state, files } = server('clean-shutdown-aof-empty');
+    state.hasKeys = state.aof.foundAtStart = false;
+    expect(files.assessLoad().intact).toBe(false);
+  });
+
+  test.each<[string, string, (one: ReturnType<typeof server>) => unknown]>([
+    ['files of another shard', OTHER_SHARD, () => {}],
+    ['data of the previous shard', SYNCED, ({ files }) => files.shardChanged()],
+    [
+      'data that a full sync has discarded',
+      SYNCED,
+      ({ state }) => (state.replication.replicaSide.discarded = true),
+    ],
+  ])('%s have no offset', (_, saved, event) => {
+    const one = server(saved);
+    one.files.assessLoad();
+    event(one);
+    expect(one.files.copyOffset).toBe(0);
+  });
+
+  test('DEBUG RESTART does not vouch for files that lack writes', () => {
+    const { state, files } = server();
+    state.aof.stats.writeOk = false;
+    files.trustDuring(() => files.shutDown() === undefined);
+    expect(files.durability).toBeNull();
+  });
+});
+
+describe('under gossip', () => {
+  function gossiping(...args: Parameters<typeof server>) {
+    const one = server(...args);
+    one.state.isControlled = false;
+    return one;
+  }
+
+  test('deletions of expired keys at the start do not raise the offset, on the bus or in a file', () => {
+    const { state, files, synchronize } = gossiping(null, { appendonly: false });
+    Object.assign(state.replication, { clusterOffset: 90, history: { offset: 90, secondOffset: 51 } });
+    files.limitToLoadedOffset();
+    expect([files.offset, files.assessLoad().outdatedAt, files.filePosition()!.replicationOffset]).toEqual([
+      50, 50, 50,
+    ]);
+    expect(files.filePosition()!.replicationId).not.toBe('shared');
+    synchronize(95);
+    expect([files.offset, files.filePosition()!.replicationId]).toEqual([95, 'shared']);
+  });
+
+  test.each([OTHER_SHARD, null])("another shard's offset is not reported (saved: %s)", (saved) => {
+    const { state, files } = gossiping(saved);
+    state.replication.clusterOffset = 90;
+    if (saved === null) files.shardChanged();
+    expect(files.offset).toBe(0);
+  });
+
+  test('with the mode on, a complete AOF beats only a primary without keys, and only until a full sync', () => {
+    const DURABLE = { 'durable-replication': true };
+    const [complete, incomplete, empty] = [
+      gossiping(SYNCED, DURABLE),
+      gossiping(null, DURABLE),
+      gossiping(null, DURABLE),
+    ];
+    empty.state.hasKeys = false;
+    expect(
+      [complete, incomplete, empty].map(({ files }) => [files.assessLoad().outdatedAt, files.offset]),
+    ).toEqual([
+      [null, 1],
+      [1, 0],
+      [0, 0],
+    ]);
+    complete.files.discardsData();
+    expect(complete.files.offset).toBe(0);
+  });
+});
+
+describe('nodes.conf', () => {
+  test('vouches for no AOF without a base', () => {
+    const { state, files } = server();
+    state.aof.hasBase = false;
+    files.update();
+    expect(files.durability).toBeNull();
+  });
+
+  test('vouches for no files in a directory that the server has left', () => {
+    const { files, configure } = server();
+    configure('dir', '/b');
+    expect(files.durability).toBeNull();
+    files.nodesConfMoved();
+    expect(files.durability).toBe(SYNCED);
+  });
+
+  test("marks another shard's files until they are replaced, also at a shutdown", () => {
+    const { state, files, synchronize } = server();
+    files.shardChanged();
+    files.shutDown();
+    expect(files.durability).toBe(OTHER_SHARD);
+    state.rdb.predatesSync = true;
+    state.aof.hasBase = false;
+    synchronize(10);
+    expect(files.durability).toBe(OTHER_SHARD);
+    state.aof.hasBase = true;
+    files.update();
+    expect(files.durability).toBe(SYNCED);
+  });
+
+  test('marks an RDB file with a higher offset than a diskless sync has brought', () => {
+    const { state, files, synchronize } = server(null, { appendonly: false });
+    state.aof.hasBase = false;
+    synchronize(90);
+    files.discardsData();
+    state.rdb.predatesSync = true;
+    synchronize(10);
+    expect(files.durability).toBe(OTHER_SHARD);
+  });
+
+  test.each<[string, boolean, (one: ReturnType<typeof server>) => unknown, string | null]>([
+    ['a complete AOF', true, () => {}, 'clean-shutdown-aof'],
+    ['a failed write to the AOF', true, ({ state }) => (state.aof.stats.writeOk = false), null],
+    ['an AOF without a base', true, ({ state }) => (state.aof.hasBase = false), null],
+    ['a current RDB file', false, () => {}, 'clean-shutdown'],
+    ['an outdated RDB file', false, ({ state }) => (state.rdb.isCurrent = false), null],
+    ['a renamed RDB file', false, ({ configure }) => configure('dbfilename', 'other.rdb'), null],
+  ])('at a shutdown with %s', (_, appendonly, before, durability) => {
+    const one = server(null, { appendonly });
+    before(one);
+    one.files.shutDown();
+    expect(one.files.durability).toBe(durability);
+  });
+});
