@@ -3,6 +3,7 @@
 #include <unordered_map>
 
 #include "base/clock.h"
+#include "engine/group.h"
 #include "engine/redirect.h"
 #include "generated.h"
 
@@ -32,7 +33,10 @@ void ClusterBinding::set_map(const ClusterMapState& map) {
   state.myself = map.myself;
   state.primary = map.primary;
   state.up = map.up;
-  apply_cluster_state(engine, std::move(state));
+  if (core.keyspace.clustered())
+    apply_cluster_state(engine, std::move(state));
+  else
+    apply_group_state(engine, std::move(state));
 }
 
 Number ClusterBinding::clock_ms() { return mono_ms(); }

@@ -4,6 +4,7 @@
 #include <cstring>
 
 #include "engine/engine.h"
+#include "engine/group.h"
 #include "engine/key_migration.h"
 #include "engine/redirect.h"
 #include "state/events.h"
@@ -45,6 +46,7 @@ bool is_exempt_from_throttle(const Client& c, const Pending& p) {
 }
 
 constexpr const char* kNoAuth = "NOAUTH Authentication required.";
+constexpr const char* kNotServing = "MASTERDOWN This node of a group does not serve data. See INFO group.";
 constexpr const char* kLoadingError = "LOADING Valkey is loading the dataset in memory";
 
 }  // namespace
@@ -147,7 +149,22 @@ Verdict Admission::check(Client& c, const Pending& p, Origin origin) {
   }
   const bool writes = (flags & kCmdWrite) != 0;
 
-  if (core_.replica && c.flags.capa_redirect && from_client && !core_.keyspace.clustered()) [[unlikely]] {
+  if (is_in_group(core_) && !leads_group(core_) && from_client && !c.flags.fake) [[unlikely]] {
+    switch (route_in_group(core_, c, cmd.program == Program::kNone ? flags : flags | kCmdReadonly)) {
+      case GroupRoute::kHere:
+        break;
+      case GroupRoute::kRedirect:
+        redirect(c, p, group_redirect(core_, c));
+        return Verdict::kRefused;
+      case GroupRoute::kDisconnect:
+        c.flags.close_after_reply = true;
+        return Verdict::kRefused;
+      case GroupRoute::kUnavailable:
+        reject(c, p, kNotServing);
+        return Verdict::kRefused;
+    }
+  } else if (core_.replica && c.flags.capa_redirect && from_client && !core_.keyspace.clustered())
+      [[unlikely]] {
     if (writes || ((flags & kCmdReadonly) != 0 && !c.flags.readonly)) {
       // During FAILOVER it is not yet known which of the two servers will be the primary.
       if (engine_.propagator.failing_over()) return postpone_for_pause();

@@ -5,6 +5,7 @@
 
 #include "base/numbers.h"
 #include "engine/engine.h"
+#include "engine/group.h"
 
 namespace kvasir {
 
@@ -47,7 +48,7 @@ bool Committer::requires_too_few() const {
 
 void Committer::data_replaced() {
   engine_.held.abandon_all("a full sync replaces the data");
-  if (!core_.keyspace.clustered()) core_.commits.primary_announces = false;
+  if (!has_topology(core_)) core_.commits.primary_announces = false;
   core_.commits.restart(core_.replication.offset());
   suspend();
 }
@@ -58,7 +59,7 @@ void Committer::role_changing(bool to_replica) {
   engine_.held.abandon_all("this server has become a replica");
   suspended_ = true;
   required_.clear();
-  core_.commits.primary_announces = core_.keyspace.clustered();
+  core_.commits.primary_announces = has_topology(core_);
 }
 
 int64_t Committer::acknowledgeable() const {

@@ -1,5 +1,6 @@
 #include "engine/engine.h"
 
+#include "engine/group.h"
 #include "search/catalog.h"
 #include "state/client_registry.h"
 #include "state/events.h"
@@ -57,7 +58,7 @@ void Engine::aof_log(bool warning, const std::string& text) {
 void Engine::aof_latency(const char* event, uint64_t us) { latency_sample(event, static_cast<int64_t>(us)); }
 
 std::optional<int64_t> Engine::aof_replication_offset() const {
-  if (!core.commits.enabled || !core.keyspace.clustered()) return std::nullopt;
+  if (!core.commits.enabled || !has_topology(core)) return std::nullopt;
   const Replication& replication = core.replication;
   if (!core.replica) return replication.offset();
   return replication.discarded ? 0 : replication.confirmable(replication.offset());

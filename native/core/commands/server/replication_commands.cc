@@ -172,7 +172,8 @@ bool note_option(const Call& call, ReplicaLink& link, int at) {
     }
     link.rdb_client_id = id;
   } else if (equals_nocase(name, "set-cluster-node-id")) {
-    if (!call.ks().clustered()) {
+    // A node of a group has a map too.
+    if (!call.ks().clustered() && call.core.cluster.state().myself == ClusterMap::kNobody) {
       call.reply().error("ERR This instance has cluster support disabled");
       return false;
     }

@@ -1,0 +1,30 @@
+// A node of a failover group (docs/group.md). Its map (state/cluster_map.h) has no slots: it names the node,
+// the primary, and whether the node may serve data.
+#pragma once
+
+#include <string>
+
+#include "state/core.h"
+
+namespace kvasir {
+
+class Engine;
+
+inline bool is_in_group(const Core& core) {
+  return core.cluster.state().myself != ClusterMap::kNobody && !core.keyspace.clustered();
+}
+
+// The control plane chooses this server's primary.
+inline bool has_topology(const Core& core) { return core.keyspace.clustered() || is_in_group(core); }
+
+inline bool leads_group(const Core& core) { return core.cluster.up() && core.cluster.primary(); }
+
+enum class GroupRoute : uint8_t { kHere, kRedirect, kDisconnect, kUnavailable };
+
+// What a node that is not the serving primary does with a request that has these flags.
+GroupRoute route_in_group(const Core& core, const Client& c, uint64_t flags);
+std::string group_redirect(const Core& core, const Client& c);
+// Installs a new view of the group. A node that stops being the serving primary closes its writers.
+void apply_group_state(Engine& engine, ClusterMap::State state);
+
+}  // namespace kvasir
