@@ -300,7 +300,7 @@ class Step extends FullSyncStep {
     }
     if (this.env.primaryNode !== null) {
       pendingReplies.push('primary-id-length', 'primary-id');
-      bytes += command('CLUSTER', 'MYID');
+      bytes += command(this.env.primaryNode.idCommand ?? 'CLUSTER', 'MYID');
     }
     if (password !== null) {
       pendingReplies.unshift('auth');

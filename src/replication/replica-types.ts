@@ -64,6 +64,8 @@ export interface Position {
 /** The cluster node that this server must replicate. Its address may have passed to another server. */
 export interface PrimaryNode {
   readonly id: string;
+  /** The command with the subcommand MYID, by which the primary tells its ID. The default is CLUSTER. */
+  readonly idCommand?: string;
   /** The node has answered on the current cluster bus connection, which confirms its address. */
   readonly confirmedByBus: boolean;
   /** The shard has no primary that we may follow, so no link is opened. */

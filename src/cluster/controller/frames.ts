@@ -51,12 +51,27 @@ export function encodeFrame(envelope: Envelope, kind: FrameKind = 'controller'):
   return lightMessage(MessageType.module, moduleBody(KVASIR_MODULE, KvasirEvent[kind], payload));
 }
 
-/** Null for any other message of the bus. */
-export function frameKind(bytes: Buffer): FrameKind | null {
+export function frameOf(event: number, value: object): Buffer {
+  return lightMessage(
+    MessageType.module,
+    moduleBody(KVASIR_MODULE, event, Buffer.from(JSON.stringify(value))),
+  );
+}
+
+function eventOf(bytes: Buffer): number | null {
   if (bytes.length < PAYLOAD_AT || bytes.readUInt16BE(Field.type) !== (MessageType.module | LIGHT))
     return null;
-  if (bytes.readBigUInt64LE(LIGHT_HEADER) !== KVASIR_MODULE) return null;
-  const event = bytes[PAYLOAD_AT - 1];
+  return bytes.readBigUInt64LE(LIGHT_HEADER) === KVASIR_MODULE ? bytes[PAYLOAD_AT - 1]! : null;
+}
+
+/** Null unless the message has this event. */
+export function payloadOf(bytes: Buffer, event: number): string | null {
+  return eventOf(bytes) === event ? bytes.toString('utf8', PAYLOAD_AT) : null;
+}
+
+/** Null for any other message of the bus. */
+export function frameKind(bytes: Buffer): FrameKind | null {
+  const event = eventOf(bytes);
   return event === KvasirEvent.controller
     ? 'controller'
     : event === KvasirEvent.publisher

@@ -127,7 +127,7 @@ const header = record<Header>({
   successor: nullable(either(oneOf('gossip'), contact)),
 });
 
-const image = where(
+export const image = where(
   record<Image>({ index: count, voters, header, nodes: list(node), shards: list(shard), moves: list(move) }),
   (value) => findInconsistency(value) === null,
 );
@@ -165,6 +165,7 @@ const command = tagged<Command>({
 
 const change = tagged<Change>({
   start: { description, replaces: count },
+  admit: { id: isId, process: isId, description, shard: isId },
   describe: { description },
   'set-in-sync': {
     shard: isId,
@@ -223,6 +224,7 @@ const message = tagged<Message>({
   join: { image },
   gossip: { ended: nullable(isId) },
   'switch-to-me': {},
+  'switch-over': {},
   'abort-migration': { name: anyText, reason: anyText },
 });
 

@@ -171,4 +171,6 @@ export const KvasirEvent = {
   publisher: 9,
   /** The change from gossip to the controller (mode-change.ts). */
   modeChange: 10,
+  /** Between the peers of a group (src/group/standing.ts). */
+  group: 11,
 } as const;

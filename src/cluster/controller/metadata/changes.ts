@@ -29,6 +29,14 @@ export type Command =
 export type Change =
   /** `replaces`: the incarnation that the sender believes to have ended. */
   | { readonly type: 'start'; readonly description: Description; readonly replaces: number }
+  /** A new node of a group. Its shard is created if there is none, as for a witness. */
+  | {
+      readonly type: 'admit';
+      readonly id: string;
+      readonly process: string;
+      readonly description: Description;
+      readonly shard: string;
+    }
   | { readonly type: 'describe'; readonly description: Description }
   | {
       readonly type: 'set-in-sync';

@@ -99,6 +99,20 @@ function next({ number, id }: Generation): Generation {
   return { number, id: head + id.slice(8) };
 }
 
+/** The node starts outside the in-sync set. A delayed copy of the request does not bring a removed node back. */
+export function admit(draft: Draft, { id, process, description, shard }: ChangeOf<'admit'>): Refusal {
+  if (draft.nodes.get(id) !== undefined) return null;
+  const existing = draft.shards.get(shard);
+  if (draft.header.forgotten.includes(id) || existing?.unconfirmed.length) return STALE;
+  if (draft.nodes.all.length === 1)
+    draft.header = { ...draft.header, generation: next(draft.header.generation) };
+  const initial = { incarnation: 1, origin: draft.header.cluster, merges: 0, command: 0, refusal: null };
+  draft.nodes.put({ id, process, description, shard, health: 'up', ...initial });
+  if (existing === undefined) draft.shards.put(newShard(shard, id, draft.nextEpoch()));
+  else draft.updateShard(shard, { nodes: [...existing.nodes, id] });
+  return null;
+}
+
 /** Adds the nodes and shards of a cluster that has ended. Slots that are assigned here stay where they are. */
 export function absorb(draft: Draft, { image }: ChangeOf<'absorb'>): Refusal {
   if (hasAbsorbed(draft.nodes, image)) return null;

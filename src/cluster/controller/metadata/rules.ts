@@ -1,6 +1,6 @@
 /** Decides a request. The rules are pure: they read and write only the draft, and a refused change leaves it as it was. */
 import { type Command, type Refusal, type Request, STALE } from './changes.js';
-import { absorb, confirm, dissolve, markUsed } from './cluster-rules.js';
+import { absorb, admit, confirm, dissolve, markUsed } from './cluster-rules.js';
 import type { Draft } from './draft.js';
 import { forget, replicate, start, startShard } from './node-rules.js';
 import { force, renew, setInSync, switchPrimary, takeOver } from './shard-rules.js';
@@ -29,6 +29,8 @@ export function decide(draft: Draft, { node, process, change }: Request): Refusa
     case 'describe':
       draft.updateNode(node, { description: change.description });
       return null;
+    case 'admit':
+      return admit(draft, change);
     case 'set-in-sync':
       return setInSync(draft, sender, change);
     case 'renew':

@@ -35,6 +35,8 @@ export type Message =
   | { readonly type: 'gossip'; readonly ended: string | null }
   /** CLUSTER FAILOVER, from a replica to its primary. */
   | { readonly type: 'switch-to-me' }
+  /** SENTINEL FAILOVER, from any node of a group to its primary. */
+  | { readonly type: 'switch-over' }
   | { readonly type: 'abort-migration'; readonly name: string; readonly reason: string };
 
 export type MessageOf<Type extends Message['type']> = Extract<Message, { type: Type }>;

@@ -18,6 +18,7 @@ const UNANSWERED: readonly Message['type'][] = [
   'join',
   'cut-off',
   'switch-to-me',
+  'switch-over',
   'abort-migration',
 ];
 
@@ -116,6 +117,11 @@ export class Peers {
       record.process === process
     )
       this.close(route.connection);
+  }
+
+  /** The node has been seen at this address. */
+  learn(node: string, address: BusAddress): void {
+    this.#learned.set(node, address);
   }
 
   close(connection: Connection): void {

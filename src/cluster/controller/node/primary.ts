@@ -86,9 +86,14 @@ export class Primary {
     return this.world.data.progress().committed >= offset;
   }
 
-  switchTo(to: string): void {
-    const until = this.world.now() + this.world.settings.manualFailoverTimeout;
+  switchTo(to: string, timeout = this.world.settings.manualFailoverTimeout): void {
+    const until = this.world.now() + timeout;
     if (this.#switch?.to !== to) this.#switch = { to, until, pausedAt: null };
+  }
+
+  /** A request that has been sent may still be accepted. */
+  abortSwitch(): void {
+    this.#switch = null;
   }
 
   update(shard: ShardRecord, isLeaving: boolean): void {

@@ -36,7 +36,7 @@ export interface ReplicaConnection {
 }
 
 /** The server's data and replication. */
-export interface DataPlane {
+export interface ReplicationPlane {
   /** The replication offset of the data; 0 if they belong to no history. */
   offset(): number;
   hasKeys(): boolean;
@@ -65,7 +65,9 @@ export interface DataPlane {
   require(clients: readonly number[], copies: number): void;
   /** Closes the clients whose replies wait for a commit. */
   abandonReplies(): void;
+}
 
+export interface DataPlane extends ReplicationPlane {
   /** Deletes the keys of those slots that are not being imported. */
   deleteKeys(slots: Slots): void;
   /** Completes those deletions at once. */
