@@ -186,9 +186,19 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
     'replica-announce-port': 'Port reported to the primary.',
     'propagation-error-behavior': 'Reaction when a command from the primary or the AOF fails.',
   },
+  Group: {
+    'failover-group': 'Kvasir only. Run as a node of the [group](group.md) of this name.',
+    'failover-peers':
+      'Kvasir only. The nodes that form the group, each as `HOST:PORT` or `HOST:PORT@BUSPORT`.',
+    'failover-witness': 'Kvasir only. Vote, but hold no data.',
+    'failover-port': "Kvasir only. Port that leads to the primary's `port`; 0 for none.",
+    'failover-tls-port': "Kvasir only. Port that leads to the primary's `tls-port`; 0 for none.",
+  },
   Cluster: {
     'cluster-enabled': 'Run as a cluster node.',
     'cluster-databases': 'Numbered databases in cluster mode.',
+    'cluster-bus-password':
+      'Kvasir only. [Passwords](group.md#passwords) of which a node needs one to use the bus. `nopass` also admits nodes without.',
     'cluster-port': 'Bus port; 0 for the client port plus 10000.',
     'cluster-config-file': 'File in which the node keeps its view of the cluster.',
     'cluster-config-save-behavior': 'With `best-effort`, keep running if that file cannot be written.',

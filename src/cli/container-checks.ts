@@ -82,6 +82,7 @@ export function requireNoIgnoredData({ config }: ServerSetup): void {
   }
   // A replica that was killed in its first sync has the same files, and synchronizes again.
   if (config.bool('cluster-enabled') || config.value('replicaof') !== null) return;
+  if (config.str('failover-group') !== '' && sizeOf(joinPath(volume, 'group.conf'))) return;
   if (!isUnusedAof(joinPath(volume, aofDirectory), aof)) return;
   const ignored = [aof, rdb].find((name) => hasData(joinPath(volume, name)));
   if (ignored === undefined) return;

@@ -27,7 +27,7 @@ export type ServerArgs =
   | { action: 'refuse'; message: string };
 
 const SENTINEL_REFUSAL =
-  'Kvasir does not run as Sentinel (it can be watched by one). Use valkey-sentinel, or the cluster mode.';
+  'Kvasir does not run as Sentinel (it can be watched by one). For failover without Sentinel, use --failover-group.';
 const HOST_REFUSAL =
   'A server takes no -h <host>. Use --bind <address> to choose where it listens, or --help.';
 const TEST_MEMORY_USAGE =

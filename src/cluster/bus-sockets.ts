@@ -14,6 +14,7 @@ import {
 } from 'node:tls';
 import type { ErrorBoundary } from '../base/error-boundary.js';
 import { useRealTicks, withRealTicks } from '../base/real-ticks.js';
+import { BusAccess, type BusAccessRules } from './bus-access.js';
 import { Handshakes } from './handshakes.js';
 import { SendQueue } from './send-queue.js';
 import type { BusLinks } from './topology.js';
@@ -35,6 +36,7 @@ export class BusSockets {
   /** Messages queued for links that have no socket yet. */
   readonly #queuedBeforeConnect = new Map<Link, Buffer[]>();
   readonly #tls: () => PeerTls | null;
+  readonly #access: BusAccess;
   /** Performs the TLS handshake on accepted connections. `tls` holds the settings it was created with. */
   #secured: { server: TlsServer; tls: PeerTls } | null = null;
 
@@ -42,7 +44,14 @@ export class BusSockets {
    * `settleSoon` schedules the end of the turn, and is called after an event was reported to the bus. `tls`
    * returns the settings for new connections.
    */
-  constructor(links: BusLinks, settleSoon: () => void, tls: () => PeerTls | null, boundary: ErrorBoundary) {
+  constructor(
+    links: BusLinks,
+    settleSoon: () => void,
+    tls: () => PeerTls | null,
+    boundary: ErrorBoundary,
+    rules: BusAccessRules,
+  ) {
+    this.#access = new BusAccess(rules);
     this.#boundary = boundary;
     this.#links = links;
     this.#settleSoon = settleSoon;
@@ -80,7 +89,11 @@ export class BusSockets {
 
   #accepted(socket: Socket): void {
     const ip = (address: string | undefined) => (address ?? '').replace(/^::ffff:/, '');
-    this.#serve(this.#links.accepted(ip(socket.remoteAddress), ip(socket.localAddress), socket), socket);
+    this.#serve(
+      this.#links.accepted(ip(socket.remoteAddress), ip(socket.localAddress), socket),
+      socket,
+      null,
+    );
   }
 
   #securedBy(tls: PeerTls): TlsServer {
@@ -150,19 +163,24 @@ export class BusSockets {
     const socket = useRealTicks(
       withRealTicks(() => (tls === null ? connect(to) : tlsConnect({ ...to, ...tls.client }))),
     );
-    this.#serve(link, socket);
+    this.#serve(link, socket, `${to.host}:${to.port}`);
     socket.once(tls === null ? 'connect' : 'secureConnect', () =>
       this.#guard(link, () => {
         link.localIp = socket.localAddress ?? '';
-        this.#links.linkUp(link);
-        this.#settleSoon();
+        if (!this.#access.isProving(socket)) this.#linkUp(link);
       }),
     );
-    for (const bytes of early) socket.write(bytes);
+    for (const bytes of early) this.#access.write(socket, bytes);
     return socket;
   }
 
-  #serve(link: Link, socket: Socket): void {
+  #linkUp(link: Link): void {
+    this.#links.linkUp(link);
+    this.#settleSoon();
+  }
+
+  /** `destination` is null for an inbound link. */
+  #serve(link: Link, socket: Socket, destination: string | null): void {
     const links = this.#links;
     const framer = new Framer(() => link.node !== null);
     this.#sockets.add(socket.unref());
@@ -182,13 +200,20 @@ export class BusSockets {
       return !link.closed;
     };
     const takePublishes = (bytes: Buffer): number => links.receivedPublishes(link, bytes);
+    const receive = this.#access.add(socket, destination, {
+      established: () => link.inbound || this.#linkUp(link),
+      deliver: (bytes) => {
+        if (!framer.push(bytes, takeMessage, takePublishes) && !link.closed) {
+          links.invalidFrame(link);
+          this.#settleSoon();
+        }
+        return !link.closed;
+      },
+    });
     socket.on('data', (chunk) =>
       this.#guard(link, () => {
-        const wellFormed = framer.push(chunk, takeMessage, takePublishes);
+        receive(chunk);
         if (unknownId !== null) limitUnknown(unknownId);
-        if (wellFormed || link.closed) return;
-        links.invalidFrame(link);
-        this.#settleSoon();
       }),
     );
     socket.on('error', (error) =>
@@ -214,8 +239,13 @@ export class BusSockets {
     this.#outgoing.drain((link, bytes) => {
       const socket = link.handle as Socket | null;
       if (socket === null) this.#queuedBeforeConnect.get(link)?.push(bytes);
-      else if (!socket.destroyed) this.#guard(link, () => socket.write(bytes));
+      else if (!socket.destroyed) this.#guard(link, () => this.#access.write(socket, bytes));
     });
+  }
+
+  /** Closes the links that the current passwords no longer allow. */
+  enforcePassword(): void {
+    this.#access.enforce();
   }
 
   close(link: Link): void {
@@ -227,7 +257,7 @@ export class BusSockets {
   buffered(link: Link): number {
     const socket = link.handle as Socket | null;
     let bytes = this.#outgoing.bytesFor(link);
-    if (socket !== null) bytes += socket.writableLength;
+    if (socket !== null) bytes += socket.writableLength + this.#access.buffered(socket);
     else for (const early of this.#queuedBeforeConnect.get(link) ?? []) bytes += early.length;
     return bytes;
   }

@@ -7,26 +7,27 @@ import { monotonicMs } from '../base/clock.js';
 import type { ErrorBoundary } from '../base/error-boundary.js';
 import type { Log } from '../base/log.js';
 import { ServerError } from '../base/server-error.js';
-import { parseBindAddress } from '../config/bind-address.js';
 import type { Config } from '../config/config.js';
 import type { NativeServer } from '../native/addon.js';
 import type { SlotFields } from '../native/rdb.js';
 import type { AppendOnlyFile } from '../persistence/aof.js';
 import type { Rdb } from '../persistence/rdb.js';
 import type { Replication } from '../replication/replication.js';
+import { configuredKeys } from './bus-password.js';
 import type { PeerTls } from './bus-sockets.js';
 import { BusSockets } from './bus-sockets.js';
 import { ControlPlane, type PlaneHost, type TopologyWorld } from './control-plane.js';
 import { ControllerFile } from './controller-file.js';
 import { DataFiles } from './data-files.js';
-import { dataPlane } from './data-plane.js';
+import { dataPlane, flushData } from './data-plane.js';
 import { DURABILITY_PARAMETERS } from './durability.js';
 import type { Level, PrimaryAddress } from './gossip/world.js';
+import { listenOnAll } from './listen.js';
 import { ClusterMapWriter } from './map.js';
 import { Migrations } from './migration/migrations.js';
 import { migrationWorld } from './migration-world.js';
 import { NodesFile, NodesFileError } from './nodes-file.js';
-import { BUS_PORT_OFFSET, HIGHEST_PORT, isTopologyParameter, topologySettings } from './settings.js';
+import { busPortOf, HIGHEST_PORT, isTopologyParameter, topologySettings } from './settings.js';
 import { Ticker } from './ticker.js';
 import type { Topology, TopologySettings } from './topology.js';
 import { TopologyReplies } from './topology-replies.js';
@@ -117,7 +118,10 @@ export class Cluster {
     this.#plane = this.#fatalOnFileError(
       () => new ControlPlane(world, this.#host(world), this.#settings(), saved),
     );
-    this.#sockets = new BusSockets(this.#plane, () => this.#settleSoon(), deps.tls, deps.boundary);
+    this.#sockets = new BusSockets(this.#plane, () => this.#settleSoon(), deps.tls, deps.boundary, {
+      keys: () => configuredKeys(config),
+      warn: (text) => log.warning(text),
+    });
     this.replies = new TopologyReplies(this.topology.views);
     this.#wasPrimary = this.topology.isPrimary;
     this.migrations = new Migrations(
@@ -143,6 +147,7 @@ export class Cluster {
         this.dataFiles.update();
         this.#settleSoon();
       }
+      if (names.includes('cluster-bus-password')) this.#sockets.enforcePassword();
       if (!names.some(isTopologyParameter)) return;
       this.#plane.configured(this.#settings());
       // The bus itself changes parameters when it switches primaries, so this may run inside the bus. Defer
@@ -224,9 +229,9 @@ export class Cluster {
 
   // ------------------------------------------------------------------ lifecycle
 
-  /** @throws ClusterFatal */
+  /** @throws ServerError */
   async start(): Promise<void> {
-    const { config, log } = this.#deps;
+    const { config } = this.#deps;
     const port = this.#busPort();
     if (port > HIGHEST_PORT) {
       throw new ClusterFatal(
@@ -235,20 +240,8 @@ export class Cluster {
         'ERANGE',
       );
     }
-    let bound = 0;
-    for (const address of config.value('bind')) {
-      const { name, host, optional } = parseBindAddress(address);
-      const error = await this.#sockets.listen(host, port);
-      if (this.#closed) return this.#sockets.end();
-      if (error === null) bound++;
-      else if (!missing(error, optional)) {
-        log.warning(
-          `Warning: Could not create server TCP listening socket ${name}:${port}: ${error.message}`,
-        );
-        throw new ClusterFatal(`Failed listening on port ${port} (cluster), aborting.`, error.code);
-      }
-    }
-    if (bound === 0) throw new ClusterFatal(`Failed listening on port ${port} (cluster), aborting.`);
+    await listenOnAll(config, port, 'cluster', (host) => this.#sockets.listen(host, port));
+    if (this.#closed) return this.#sockets.end();
     this.#boundPort = port;
     // Ephemeral ports are known only now.
     this.#plane.configured(this.#settings());
@@ -267,11 +260,6 @@ export class Cluster {
     this.#plane.loaded(this.dataFiles.assessLoad());
     this.dataFiles.update();
     this.settle();
-  }
-
-  /** A full sync is about to replace the data. */
-  discardsData(): void {
-    this.dataFiles.discardsData();
   }
 
   /**
@@ -487,10 +475,7 @@ export class Cluster {
   }
 
   #busPort(): number {
-    const { config, port } = this.#deps;
-    const tlsPort = config.int('tls-port');
-    const clients = (config.bool('tls-cluster') && tlsPort) || port() || tlsPort;
-    return config.int('cluster-port') || clients + BUS_PORT_OFFSET;
+    return busPortOf(this.#deps.config, this.#deps.port());
   }
 
   #settings(): TopologySettings {
@@ -525,7 +510,7 @@ export class Cluster {
   }
 
   #world(): TopologyWorld {
-    const { config, log, native, replication, rdb } = this.#deps;
+    const { config, log, native, replication } = this.#deps;
     const changed = () => {
       this.#mapChanged = true;
     };
@@ -569,12 +554,7 @@ export class Cluster {
         this.dataFiles.distrustOldFile();
         this.#afterLoad(() => replication.replicaSide.unfollow());
       },
-      flush: () => {
-        // Otherwise a restart would reload the data from the AOF.
-        native.cluster.propagate(['FLUSHALL']);
-        native.links.clearDataset(config.bool('replica-lazy-flush'));
-        rdb.flushed();
-      },
+      flush: () => flushData(this.#deps),
       deleteKeys: (slots, line) => {
         native.cluster.sweep(slots);
         if (log.enabled('notice')) this.#logInBatches(slots, line);
@@ -656,10 +636,4 @@ export class Cluster {
     log.warning("Fatal: can't update cluster config file.");
     fatal();
   }
-}
-
-/** Whether a listen error is tolerable: the address family is unsupported, or an optional address does not exist. */
-function missing(error: NodeJS.ErrnoException, optional: boolean): boolean {
-  if (error.code === 'EAFNOSUPPORT' || error.code === 'EPROTONOSUPPORT') return true;
-  return optional && (error.code === 'EADDRNOTAVAIL' || error.code === 'EINVAL');
 }

@@ -10,7 +10,7 @@ import type { Rdb } from '../persistence/rdb.js';
 import { newId } from '../replication/history.js';
 import type { Replication } from '../replication/replication.js';
 import { cleanShutdown, isComplete, OTHER_SHARD, runningDurability } from './durability.js';
-import type { LoadedData, Topology } from './topology.js';
+import type { LoadedData } from './topology.js';
 
 interface DataFilesDependencies {
   config: Config;
@@ -18,7 +18,12 @@ interface DataFilesDependencies {
   aof: AppendOnlyFile;
   rdb: Rdb;
   replication: Replication;
-  topology: () => Topology;
+  /** See Topology. */
+  topology: () => {
+    readonly recovering: boolean;
+    readonly view: { readonly myself: { readonly isReplica: boolean } };
+    readonly commands: { saveConfig(): void };
+  };
   /** The controller runs the cluster. */
   isControlled: () => boolean;
   /** The load at start-up has ended. */

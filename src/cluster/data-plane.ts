@@ -5,27 +5,44 @@ import type { AppendOnlyFile } from '../persistence/aof.js';
 import type { Rdb } from '../persistence/rdb.js';
 import type { Replication } from '../replication/replication.js';
 import type { TopologyWorld } from './control-plane.js';
-import type { DataPlane } from './controller/node/world.js';
+import type { DataPlane, ReplicationPlane } from './controller/node/world.js';
 import type { DataFiles } from './data-files.js';
 import type { Migrations } from './migration/migrations.js';
 import type { Topology } from './topology.js';
 
-export interface DataPlaneDependencies {
+export interface ReplicationPlaneDependencies {
   readonly config: Config;
   readonly native: NativeServer;
   readonly aof: AppendOnlyFile;
   readonly rdb: Rdb;
   readonly replication: Replication;
   readonly dataFiles: DataFiles;
+}
+
+export interface DataPlaneDependencies extends ReplicationPlaneDependencies {
   readonly world: TopologyWorld;
   readonly migrations: () => Migrations;
   readonly topology: () => Topology;
 }
 
-export function dataPlane(deps: DataPlaneDependencies): DataPlane {
-  const { config, native, aof, rdb, replication, dataFiles, world } = deps;
+export function flushData({
+  config,
+  native,
+  rdb,
+}: Pick<ReplicationPlaneDependencies, 'config' | 'native' | 'rdb'>): void {
+  // Otherwise a restart would reload the data from the AOF.
+  native.cluster.propagate(['FLUSHALL']);
+  native.links.clearDataset(config.bool('replica-lazy-flush'));
+  rdb.flushed();
+}
+
+/** The part that a cluster and a group share. The controller changes roles only once the data are loaded. */
+export function replicationPlane(
+  deps: ReplicationPlaneDependencies,
+  pauseWrites: (paused: boolean) => void,
+): ReplicationPlane {
+  const { config, native, aof, rdb, replication, dataFiles } = deps;
   const { replicaSide, history } = replication;
-  const importing = () => deps.topology().view.table.importing;
   return {
     offset: () => dataFiles.copyOffset,
     hasKeys: () => native.cluster.hasKeys(),
@@ -33,10 +50,11 @@ export function dataPlane(deps: DataPlaneDependencies): DataPlane {
     canWriteFiles: () => !rdb.stopsWrites && (!config.bool('appendonly') || aof.stats.writeOk),
 
     lead: ({ flush, hasReplicas }) => {
-      world.becomePrimary();
+      dataFiles.distrustOldFile();
+      replicaSide.unfollow();
       // Without a backlog, writes do not advance the offset by which copies are compared.
       if (hasReplicas && !native.replication.state().recording) native.replication.recordFrom(history.offset);
-      if (flush) world.flush();
+      if (flush) flushData(deps);
       native.durable.suspend();
     },
     follow: ({ host, port }, unrelated) => {
@@ -58,7 +76,7 @@ export function dataPlane(deps: DataPlaneDependencies): DataPlane {
     },
     reconnect: () => replicaSide.reconnect(),
     present: (copyId) => native.durable.setCopyId(copyId),
-    pauseWrites: (paused) => (paused ? world.pauseWrites(Number.POSITIVE_INFINITY) : world.resumeWrites()),
+    pauseWrites,
 
     progress: () => native.durable.stats(),
     replicas: () =>
@@ -72,7 +90,16 @@ export function dataPlane(deps: DataPlaneDependencies): DataPlane {
       })),
     require: (clients, copies) => native.durable.require(clients, copies),
     abandonReplies: () => native.durable.abandonReplies(),
+  };
+}
 
+export function dataPlane(deps: DataPlaneDependencies): DataPlane {
+  const { native, world } = deps;
+  const importing = () => deps.topology().view.table.importing;
+  return {
+    ...replicationPlane(deps, (paused) =>
+      paused ? world.pauseWrites(Number.POSITIVE_INFINITY) : world.resumeWrites(),
+    ),
     deleteKeys: (slots) => {
       const withKeys = world.slotsWithKeys(slots).filter((slot) => !importing().has(slot));
       if (withKeys.length > 0)

@@ -23,6 +23,13 @@ export function isTopologyParameter(name: string): boolean {
   return name.startsWith('cluster-') || PARAMETERS.has(name);
 }
 
+/** The port on which the bus listens. `port`: that for plain clients. */
+export function busPortOf(config: Config, port: number): number {
+  const tlsPort = config.int('tls-port');
+  const clients = (config.bool('tls-cluster') && tlsPort) || port || tlsPort;
+  return config.int('cluster-port') || clients + BUS_PORT_OFFSET;
+}
+
 function boundIp(config: Config): string {
   const hosts = config.value('bind').map((address) => parseBindAddress(address).host);
   const [host = ''] = hosts;

@@ -120,13 +120,13 @@ export interface CommandTableOptions {
 
 export class CommandTable {
   /** Every command and subcommand, indexed by id. */
-  readonly all: readonly Command[];
+  all: readonly Command[];
   /** The commands of each ACL category, indexed as ACL_CATEGORY_NAMES. */
-  readonly byCategory: readonly (readonly Command[])[];
+  byCategory: readonly (readonly Command[])[];
   /** Counts the changes to the table. */
   revision = 0;
   private readonly byName = new Map<string, Command>();
-  private readonly byFullName: ReadonlyMap<string, Command>;
+  private readonly byFullName: Map<string, Command>;
 
   constructor(groups: readonly CommandGroupSpec[] = ALL_GROUPS, options: CommandTableOptions = {}) {
     const all: Command[] = [];
@@ -192,6 +192,17 @@ export class CommandTable {
     this.byName.delete(oldName);
     if (newName !== '') this.byName.set(newName, command);
     return true;
+  }
+
+  /** Removes the commands of the last group. No id changes. */
+  dropLast({ commands }: CommandGroupSpec): void {
+    const count = this.all.findIndex(({ spec }) => spec === commands[0]);
+    const isKept = ({ id }: Command) => id < count;
+    this.revision++;
+    this.all = this.all.slice(0, count);
+    this.byCategory = this.byCategory.map((members) => members.filter(isKept));
+    for (const names of [this.byName, this.byFullName])
+      for (const [name, command] of names) if (!isKept(command)) names.delete(name);
   }
 
   /** The table for the native dispatcher, ordered by id, with the commands' current names. */

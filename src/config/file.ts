@@ -10,6 +10,7 @@ import { errorCode, strerror } from '../base/errno.js';
 import { normalizeText, readTextFile } from '../base/text-file.js';
 import { type Config, findParameter, isSensitive } from './config.js';
 import { absolutePath, joinPath } from './directory.js';
+import { checkGroup } from './group.js';
 import { expandWildcard, isWildcard } from './include.js';
 import { isMultiple } from './parameter.js';
 import { quote, splitWords } from './quoting.js';
@@ -328,6 +329,8 @@ class Loader {
     }
     if (config.bool('cluster-enabled') && config.value('replicaof') !== null)
       throw new ConfigError('replicaof directive not allowed in cluster mode');
+    const problem = checkGroup(config);
+    if (problem !== null) throw new ConfigError(problem);
     config.loaded();
   }
 }

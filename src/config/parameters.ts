@@ -1,7 +1,7 @@
 // The table of parameters: every name that Valkey 9.1.2 knows, with its range, default and traits. Facts from config.c
 // and server.h of that release. Grouped by subject; within a group by type and name.
 //
-// Kvasir's own: busy-poll-us, command-slice-threshold, durable-replication*, import-mode-client, io-uring,
+// Kvasir's own: busy-poll-us, command-slice-threshold, cluster-bus-password, durable-replication*, failover-*, import-mode-client, io-uring,
 // js-functions-enabled and script-memory-limit (docs/scripting.md).
 //
 // A few exist only so that a configuration file or a client written for Valkey finds them (rdma-*, jemalloc-bg-thread,
@@ -28,6 +28,7 @@ import {
   UINT64_MAX,
   VOLATILE,
 } from './parameter.js';
+import { peerList } from './peers.js';
 import * as s from './special.js';
 import { subnetList } from './subnets.js';
 import {
@@ -37,6 +38,7 @@ import {
   clusterConfigFile,
   fileName,
   fraction,
+  groupName,
   hashSeed,
   ipv4OrEmpty,
   ipv6OrEmpty,
@@ -298,6 +300,13 @@ export const parameters = [
   text('primaryuser', null, SENSITIVE, { alias: 'masteruser' }),
   text('replica-announce-ip', null, 0, { alias: 'slave-announce-ip' }),
 
+  // Group
+  bool('failover-witness', false, IMMUTABLE | HIDDEN),
+  int('failover-port', 0, 65535, 0, IMMUTABLE | HIDDEN),
+  int('failover-tls-port', 0, 65535, 0, IMMUTABLE | HIDDEN),
+  special('failover-peers', peerList, HIDDEN),
+  text('failover-group', null, IMMUTABLE | HIDDEN, { valid: groupName }),
+
   // Cluster
   bool('cluster-allow-pubsubshard-when-down', true),
   bool('cluster-allow-reads-when-down', false),
@@ -326,6 +335,7 @@ export const parameters = [
   int('cluster-replica-validity-factor', 0, INT_MAX, 10, 0, { alias: 'cluster-slave-validity-factor' }),
   int('cluster-slot-migration-log-max-len', 0, INT64_MAX, 1000, 0, { unsigned: true }),
   int('slot-migration-max-failover-repl-bytes', -1, INT64_MAX, 0, 0, { unit: 'memory-or-negative' }),
+  special('cluster-bus-password', s.passwords, SENSITIVE | HIDDEN),
   text('cluster-announce-client-ipv4', null, 0, { valid: ipv4OrEmpty }),
   text('cluster-announce-client-ipv6', null, 0, { valid: ipv6OrEmpty }),
   text('cluster-announce-hostname', null, 0, { valid: announcedHostname }),

@@ -255,6 +255,19 @@ export const rdmaBind = bindCodec([], (name, addresses) =>
   addresses.length > 0 ? bindLine(name, addresses) : null,
 );
 
+const MAX_PASSWORDS = 8;
+
+export const passwords: Codec<readonly string[]> = {
+  multiple: true,
+  default: [],
+  parse: (words) =>
+    words.length > MAX_PASSWORDS
+      ? { error: 'Too many passwords specified.' }
+      : { value: words.filter(Boolean) },
+  format: (words) => words.join(' '),
+  rewrite: (name, words) => (words.length === 0 ? [] : bindLine(name, words)),
+};
+
 export const replicaOf: Codec<Address | null> = {
   multiple: true,
   default: null,

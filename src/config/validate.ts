@@ -31,6 +31,12 @@ export function clusterConfigFile(value: string): Verdict {
   return value === '' ? "cluster-config-file can't be empty" : null;
 }
 
+export function groupName(value: string): Verdict {
+  return /^[\w.:-]{0,128}$/.test(value)
+    ? null
+    : 'a group name has up to 128 letters, digits and characters of . : _ -';
+}
+
 export function shutdownFlags(flags: readonly string[]): Verdict {
   return flags.includes('save') && flags.includes('nosave')
     ? "shutdown options SAVE and NOSAVE can't be used simultaneously"

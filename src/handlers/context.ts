@@ -8,6 +8,7 @@ import type { Reply, RespVersion } from '../base/reply.js';
 import type { Cluster } from '../cluster/cluster.js';
 import type { CommandTable } from '../commands/registry.js';
 import type { ShutdownFlags } from '../config/shutdown-flags.js';
+import type { Group } from '../group/group.js';
 import type { ObservedServer } from '../observability/source.js';
 import type { AppendOnlyFile } from '../persistence/aof.js';
 import type { Rdb } from '../persistence/rdb.js';
@@ -44,6 +45,8 @@ export interface ServerContext extends CommandTableContext, ObservedServer {
   readonly programs: Programs;
   /** null: cluster mode is off. */
   readonly cluster: Cluster | null;
+  /** null: this server is not a node of a failover group. */
+  readonly group: Group | null;
 }
 
 export interface ClientContext {

@@ -27,6 +27,7 @@ import {
 } from './config.js';
 import type { TsHandler } from './context.js';
 import { debugCommand } from './debug.js';
+import { GROUP_HANDLERS } from './group.js';
 import { help } from './help.js';
 import {
   commandCount,
@@ -164,9 +165,9 @@ export const HANDLERS: Readonly<Record<string, TsHandler>> = {
  * @throws Error if a declared handler does not exist.
  */
 export function bindHandlers(table: CommandTable): (TsHandler | undefined)[] {
-  return table.all.map(({ spec, fullName }) => {
+  return table.all.map(({ spec, fullName, parent }) => {
     if (spec.handler !== 'typescript') return undefined;
-    const handler = spec.name === 'help' ? help : HANDLERS[fullName];
+    const handler = spec.name === 'help' ? help : (HANDLERS[fullName] ?? GROUP_HANDLERS[parent?.name ?? '']);
     if (handler === undefined) throw new Error(`The command '${fullName}' has no handler in src/handlers.`);
     return handler;
   });

@@ -12,6 +12,8 @@ export function replicaOf({ server, client }: CommandCall, args: string[]): Repl
   const { replicaSide } = replication;
   const [, host, portText] = args as [string, string, string];
   if (config.bool('cluster-enabled')) return new ErrorReply('ERR REPLICAOF not allowed in cluster mode.');
+  const refusal = server.group?.replicaOfRefusal;
+  if (refusal) return new ErrorReply(`ERR ${refusal}`);
   if (replication.failingOver) return new ErrorReply('ERR REPLICAOF not allowed while failing over.');
   const describeRequester = () => `(user request from '${native.reactor.describeClient(client.id)}')`;
   if (asciiLower(host) === 'no' && asciiLower(portText) === 'one') {
@@ -19,6 +21,7 @@ export function replicaOf({ server, client }: CommandCall, args: string[]): Repl
       replicaSide.unfollow();
       log.notice(`PRIMARY MODE enabled ${describeRequester()}`);
     }
+    server.group?.roleChosen();
     return OK;
   }
   // The client is one of this server's replicas, which may have to resynchronize after the role change.
@@ -37,6 +40,7 @@ export function replicaOf({ server, client }: CommandCall, args: string[]): Repl
     return new Status('OK Already connected to specified master');
   }
   replicaSide.follow(host, port);
+  server.group?.roleChosen();
   log.notice(`REPLICAOF ${host}:${port} enabled ${describeRequester()}`);
   return OK;
 }

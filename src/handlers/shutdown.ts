@@ -18,7 +18,7 @@ export function shutdown({ server, client }: CommandCall, args: string[]): Reply
     else return SYNTAX_ERROR;
   }
   if ((abort && flags.size > 0) || (flags.has('nosave') && flags.has('save'))) return SYNTAX_ERROR;
-  if (flags.has('failover') && !server.config.bool('cluster-enabled'))
+  if (flags.has('failover') && !server.config.bool('cluster-enabled') && server.group === null)
     return new ErrorReply('ERR SHUTDOWN FAILOVER is only supported in cluster mode.');
   if (abort) return server.shutdown.abort() ? OK : new ErrorReply('ERR No shutdown in progress.');
   // If a script is running, this SHUTDOWN comes from another client while the server is BUSY. Require NOSAVE

@@ -11,18 +11,20 @@ const RECOVERING = new ErrorReply("NOMASTERLINK Can't SYNC while a replica may h
 
 /** PSYNC replicationid offset [FAILOVER] */
 export function psync({ server, client }: CommandCall, args: string[]): Reply {
-  if (server.cluster?.refusesSyncs) return RECOVERING;
+  if ((server.cluster ?? server.group)?.refusesSyncs) return RECOVERING;
   const offset = parseInteger(args[2]!);
   if (offset === null) {
     server.log.warning(`Replica client id #${client.id} asks for synchronization but with a wrong offset`);
     return NOT_AN_INTEGER;
   }
   const failover = args.length > 3 && asciiLower(args[3]!) === 'failover';
+  if (failover && server.group?.isControlled)
+    return new ErrorReply('ERR PSYNC FAILOVER is not allowed in a group.');
   return server.replication.synchronize(client.id, { id: args[1]!, offset: Number(offset), failover });
 }
 
 export function sync({ server, client }: CommandCall): Reply {
-  if (server.cluster?.refusesSyncs) return RECOVERING;
+  if ((server.cluster ?? server.group)?.refusesSyncs) return RECOVERING;
   return server.replication.synchronize(client.id, null);
 }
 
@@ -35,7 +37,9 @@ export function failover({ server }: CommandCall, args: string[]): Reply {
   if (server.config.bool('cluster-enabled')) {
     return new ErrorReply('ERR FAILOVER not allowed in cluster mode.');
   }
-  if (args.length === 2 && asciiLower(args[1]!) === 'abort') return server.replication.abortFailover();
+  const group = server.group?.isControlled ? server.group.commands : null;
+  if (args.length === 2 && asciiLower(args[1]!) === 'abort')
+    return group === null ? server.replication.abortFailover() : group.failover(null);
   const wanted: { -readonly [K in keyof FailoverTarget]: FailoverTarget[K] } = {
     timeout: null,
     target: null,
@@ -59,5 +63,5 @@ export function failover({ server }: CommandCall, args: string[]): Reply {
       return SYNTAX_ERROR;
     }
   }
-  return server.replication.requestFailover(wanted);
+  return group === null ? server.replication.requestFailover(wanted) : group.failover(wanted);
 }

@@ -34,5 +34,7 @@ export interface Backend {
   readonly origins?: Map<number, string>;
   /** Why the server should get no traffic; null if it is ready. */
   notReadyReason?(): string | null;
+  /** 'primary' or 'replica' if the server is ready as one; otherwise what it is instead. */
+  role?(): string;
   addMetrics?(metrics: Exposition): void;
 }

@@ -72,6 +72,11 @@ export class Router {
       const reason = path === '/readyz' && backend.notReadyReason?.();
       return reason ? { status: 503, body: `${reason}\n` } : { body: 'ok\n' };
     }
+    if ((path === '/primary' || path === '/replica') && backend.role) {
+      if (!reads) return wrongMethod('GET, HEAD');
+      const role = backend.role();
+      return { status: path === `/${role}` ? 200 : 503, body: `${role}\n` };
+    }
     // Skip the Host check for a scrape that needs a password: a DNS rebinding attacker does not have the
     // password.
     if (path !== '/metrics' || !backend.needsPassword?.(readCredentials(request)?.user))

@@ -46,6 +46,12 @@ export const infoSections: readonly InfoSection[] = [
   { names: ['latencystats'], title: 'Latencystats', fields: latencyFields },
   { names: ['cluster'], title: 'Cluster', fields: clusterFields },
   { names: ['cluster_info'], title: 'Cluster Info', fields: clusterInfoFields },
+  {
+    names: ['group'],
+    title: 'Group',
+    inUse: ({ group }) => Boolean(group),
+    fields: ({ group }) => formatFields(group?.infoFields() ?? []),
+  },
   { names: ['scriptingengines'], title: 'Scripting Engines', fields: scriptingFields },
   { names: ['hotkeys'], title: 'Hotkeys', fields: ({ native }) => native.info.hotKeys() },
   {

@@ -14,6 +14,7 @@ const DEFAULT_SECTIONS: ReadonlySet<string> = new Set([
   'module_list',
   'errorstats',
   'cluster',
+  'group',
   'search',
   'keyspace',
 ]);

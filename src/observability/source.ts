@@ -1,6 +1,7 @@
 /** The server state that INFO and the reports read. ServerContext extends it. */
 import type { Cluster } from '../cluster/cluster.js';
 import type { Config } from '../config/config.js';
+import type { Group } from '../group/group.js';
 import type { NativeServer } from '../native/addon.js';
 import type { AppendOnlyFile } from '../persistence/aof.js';
 import type { Rdb } from '../persistence/rdb.js';
@@ -17,6 +18,7 @@ export interface ObservedServer {
   readonly replication: Pick<Replication, 'infoFields' | 'primarySide' | 'replicaSide'>;
   readonly programs: Pick<Programs, 'scripts' | 'functions' | 'retained'>;
   readonly cluster: Pick<Cluster, 'topology' | 'linkCount' | 'linkMemory' | 'migrations'> | null;
+  readonly group?: Pick<Group, 'infoFields'> | null;
   readonly uptimeMs: number;
   /** The bound TCP port; 0: none. */
   readonly port: number;

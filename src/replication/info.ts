@@ -32,13 +32,15 @@ export function replicationInfo(
   { config, native }: { config: Config; native: NativeServer },
   { following, history, primarySide, replicaSide, durable }: Parts,
   failoverState: string,
+  standby: { readonly kind: 'waiting' | 'witness' } | null,
 ): InfoField[] {
   const state = native.replication.state();
   const replicas = primarySide.replicas;
   const { status } = durable;
+  const isReplica = following || standby?.kind === 'waiting';
   const fields: InfoField[] = [
-    ['role', following ? 'slave' : 'master'],
-    ...(following ? replicaFields(config, native, replicaSide.status) : []),
+    ['role', standby?.kind === 'witness' ? 'witness' : isReplica ? 'slave' : 'master'],
+    ...(isReplica ? replicaFields(config, native, replicaSide.status) : []),
     ['connected_slaves', replicas.length],
   ];
   const lag = config.int('min-replicas-max-lag');

@@ -28,6 +28,9 @@ import { PrimarySide, replicaName } from './primary-side.js';
 import { ReplicaSide } from './replica-side.js';
 import type { PrimaryNode } from './replica-types.js';
 
+/** A node of a group that follows no primary, and is none itself. */
+export type Standby = { readonly kind: 'waiting' } | { readonly kind: 'witness'; readonly group: string };
+
 export interface ReplicationDependencies {
   config: Config;
   log: Log;
@@ -50,6 +53,8 @@ export interface ReplicationDependencies {
   clusterStatus: () => ClusterStatus | null;
   /** A controller runs the cluster. */
   isControlled: () => boolean;
+  /** Null outside a group. */
+  group: () => { readonly standby: Standby | null; readonly isSwitching: boolean } | null;
   rewriting: () => boolean;
 }
 
@@ -320,12 +325,17 @@ export class Replication {
   // ------------------------------------------------------------------ INFO and ROLE
 
   infoFields(): InfoField[] {
-    return replicationInfo(this.#deps, this, FAILOVER_PHASES[this.#failover.phase]);
+    const group = this.#deps.group();
+    const phase = group?.isSwitching ? 'waiting' : this.#failover.phase;
+    return replicationInfo(this.#deps, this, FAILOVER_PHASES[phase], group?.standby ?? null);
   }
 
   /** ROLE */
   role(): Reply {
     if (this.following) return this.replicaSide.role();
+    const standby = this.#deps.group()?.standby;
+    if (standby)
+      return standby.kind === 'witness' ? ['sentinel', [standby.group]] : ['slave', '', 0, 'none', -1];
     const online = this.primarySide.replicas.filter(({ stage }) => stage === 'online');
     return [
       'master',

@@ -2,7 +2,8 @@
 import { ruleContext } from '../acl/acl.js';
 import { AclDeclarations, type Declared } from '../acl/declarations.js';
 import { Log } from '../base/log.js';
-import { CommandTable } from '../commands/registry.js';
+import { failoverGroupCommands } from '../commands/group.js';
+import { ALL_GROUPS, CommandTable } from '../commands/registry.js';
 import { Config } from '../config/config.js';
 import type { WorkingDirectory } from '../config/directory.js';
 import type { Directives } from '../config/file.js';
@@ -26,7 +27,8 @@ export function configure(
   read: (config: Config, directives: Directives) => void,
 ): ServerSetup {
   const log = new Log({}, { datagram: (path, data) => openAddon().unixDatagramSend(path, data) });
-  const commands = new CommandTable();
+  // ACL rules and rename-command may name a group's commands before `failover-group` is read.
+  const commands = new CommandTable([...ALL_GROUPS, failoverGroupCommands]);
   const config = new Config({
     directory,
     log: (level, message) => log.write(level, Buffer.from(message, 'latin1')),
@@ -40,6 +42,7 @@ export function configure(
     user: (words, source) => acl.addUser(words, source),
     role: (words, source) => acl.addRole(words, source),
   });
+  if (config.str('failover-group') === '') commands.dropLast(failoverGroupCommands);
   configureLog(log, config);
   config.onChange(() => configureLog(log, config));
   return { config, log, commands, acl };

@@ -88,6 +88,7 @@ function createBackend(server: HttpDependencies): Backend {
     admit: (socket, user) => admit(server, socket, user),
     needsPassword: (user = DEFAULT_USER) => !isNopass(server, user),
     notReadyReason: () => notReadyReason(server),
+    role: () => roleOf(server),
   };
 }
 
@@ -143,14 +144,24 @@ function readOnlyReason({ config, acl }: HttpDependencies, user: string | null):
   return 'To edit keys, run commands and move slots, sign in as a user that has a password.';
 }
 
+function roleOf(server: HttpDependencies): string {
+  const { group, replication } = server;
+  if (group?.standby?.kind === 'witness') return 'witness';
+  // A primary that is about to stop serves until it has handed over.
+  if (!server.loading && group?.isPrimary) return 'primary';
+  return notReadyReason(server) ?? (replication.following ? 'replica' : 'primary');
+}
+
 function notReadyReason({
   loading,
   shutdownRemainingMs,
   replication,
   cluster,
+  group,
 }: HttpDependencies): string | null {
   if (loading) return 'loading';
   if (shutdownRemainingMs !== null) return 'shutting down';
+  if (group?.notReadyReason) return group.notReadyReason;
   const fields = new Map(replication.infoFields());
   if (fields.get('master_link_status') === 'down') return 'syncing';
   if (Number(fields.get('replica_failed_commands')) > 0) return 'replicated commands failed';

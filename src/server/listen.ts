@@ -119,7 +119,7 @@ function bindUnix({ config, log, native }: ListenDependencies): boolean {
 /** The bus port follows from the client port, so an ephemeral client port is chosen again until both are usable. */
 export async function openClusterBus(
   deps: ListenDependencies,
-  cluster: Cluster,
+  cluster: Pick<Cluster, 'start'>,
   ephemeralPort: boolean,
 ): Promise<void> {
   const { config } = deps;

@@ -18,6 +18,7 @@ import { Cluster } from '../cluster/cluster.js';
 import type { CommandTable } from '../commands/registry.js';
 import type { Config } from '../config/config.js';
 import type { ShutdownFlags } from '../config/shutdown-flags.js';
+import type { Group } from '../group/group.js';
 import type { ServerContext } from '../handlers/context.js';
 import type { NativeServer } from '../native/addon.js';
 import { dispatchEvent, type EventHandlers, type NativeEvent } from '../native/events.js';
@@ -72,6 +73,7 @@ export class Server implements ServerContext {
   readonly #loop: Loop;
   readonly #snapshots: SnapshotJobs;
   readonly #createdAt = monotonicMs();
+  #group: Group | null = null;
   #state: 'starting' | 'serving' | 'ended' = 'starting';
   /** Resolves to the function that stops the HTTP service. */
   #http: Promise<() => void> | undefined;
@@ -127,7 +129,11 @@ export class Server implements ServerContext {
       if (names.includes('requirepass')) this.acl.followPassword();
     });
     this.replication.durable.configure();
-    this.replication.replicaSide.configure();
+    if (config.str('failover-group') === '') this.replication.replicaSide.configure();
+  }
+
+  get group(): Group | null {
+    return this.#group?.hasLeft ? null : this.#group;
   }
 
   get port(): number {
@@ -188,6 +194,7 @@ export class Server implements ServerContext {
 
   async #listenAndLoad({ ephemeralPort = false, skipLoad = false }: StartOptions): Promise<void> {
     const { config, log } = this;
+    if (config.str('failover-group') !== '') await this.#createGroup();
     // Starts before the client listeners, because there must be no await between opening those and starting the load.
     if (!this.ended && config.int('http-port') !== 0) {
       this.#http = import('./http.js').then(({ startHttp }) => startHttp(this));
@@ -196,11 +203,12 @@ export class Server implements ServerContext {
     if (this.ended) return;
     this.#loop.start();
     const kinds = openListeners(this, ephemeralPort);
-    if (this.cluster !== null) {
+    const bus = this.cluster ?? this.group;
+    if (bus !== null) {
       // Resolving a host name in `bind` takes several event loop iterations, during which no client may see
       // or save the empty keyspace.
       this.native.aof.setLoading(true, 0);
-      await openClusterBus(this, this.cluster, ephemeralPort);
+      await openClusterBus(this, bus, ephemeralPort);
       if (!this.ended) this.native.aof.setLoading(false, 0);
     }
     if (this.ended) return;
@@ -208,7 +216,7 @@ export class Server implements ServerContext {
     log.notice('Server initialized');
     if (!skipLoad) await this.#load();
     if (this.ended) return;
-    this.cluster?.loaded();
+    bus?.loaded();
     // Delete the keys that expired while the server was down, before the first client can turn active expiry off.
     this.#loop.tick();
     if (this.ended) return;
@@ -246,7 +254,7 @@ export class Server implements ServerContext {
     this.#resolveStopped(this.#release().then(() => error));
     this.native.reactor.halt();
     if (this.programs.execution.running !== null) this.#abandonScript();
-    if (error !== null) this.cluster?.close();
+    if (error !== null) (this.cluster ?? this.group)?.close();
   }
 
   /** The script stops halfway, so its writes must reach neither a replica nor the append-only file. */
@@ -263,7 +271,7 @@ export class Server implements ServerContext {
     const stopHttp = await this.#http?.catch(() => undefined);
     const release = (step: () => void): void => this.boundary.run('the shutdown', 'continue', step);
     release(() => stopHttp?.());
-    release(() => this.cluster?.close());
+    release(() => (this.cluster ?? this.group)?.close());
     release(() => this.replication.replicaSide.close());
     release(() => this.rdb.close());
     release(() => this.aof.close());
@@ -291,12 +299,14 @@ export class Server implements ServerContext {
     'replica-ack': () => this.replication.primarySide.acks.onAck(),
     'replica-copy': () => {
       this.cluster?.replicasChanged();
+      this.group?.settleSoon();
       this.replication.durable.updateSoon();
     },
     'replica-file-sent': ({ client }) => this.replication.primarySide.onFileSent(client),
     'replica-gone': ({ client }) => {
       this.replication.primarySide.onReplicaGone(client);
       this.cluster?.replicasChanged();
+      this.group?.settleSoon();
     },
     'dataset-read': ({ replicas }) => {
       if (replicas > 0)
@@ -408,8 +418,10 @@ export class Server implements ServerContext {
       native,
       jobs: this.#snapshots,
       rewriting: () => this.aof.rewriting,
-      history: () =>
-        this.cluster === null ? this.replication.fields() : this.cluster.dataFiles.filePosition(),
+      history: () => {
+        const files = this.group?.isControlled ? this.group.dataFiles : this.cluster?.dataFiles;
+        return files === undefined ? this.replication.fields() : files.filePosition();
+      },
       slots,
       librariesLoaded: () => this.programs.functions.adopt(),
       checkLibraries: (sources) => this.programs.functions.check(sources),
@@ -431,17 +443,18 @@ export class Server implements ServerContext {
       aof,
       rdb,
       port: () => (config.bool('tls-replication') && config.int('tls-port')) || this.port,
-      nodeId: () => this.cluster?.topology.view.myself.id ?? null,
-      primaryNode: () => this.cluster?.topology.primaryNode ?? null,
-      clusterReplica: () => this.cluster?.topology.view.myself.isReplica ?? false,
+      nodeId: () => this.cluster?.topology.view.myself.id ?? this.group?.nodeId ?? null,
+      primaryNode: () => this.cluster?.topology.primaryNode ?? this.group?.primaryNode ?? null,
+      clusterReplica: () => this.cluster?.topology.view.myself.isReplica ?? this.group?.isReplica ?? false,
       roleChanged: (replica) => {
         log.role = replica ? 'replica' : 'primary';
         this.#host.onRoleChange?.();
       },
       dataReplaced: () => this.cluster?.migrations.resynchronised(),
-      discardsData: () => this.cluster?.discardsData(),
-      clusterStatus: () => this.cluster?.topology.durableStatus ?? null,
-      isControlled: () => this.cluster?.isControlled ?? false,
+      discardsData: () => (this.cluster ?? this.group)?.dataFiles.discardsData(),
+      clusterStatus: () => this.cluster?.topology.durableStatus ?? this.group?.durableStatus ?? null,
+      isControlled: () => (this.cluster ?? this.group)?.isControlled ?? false,
+      group: () => this.group,
       rewriting: () => aof.rewriting,
     });
   }
@@ -462,6 +475,19 @@ export class Server implements ServerContext {
     });
   }
 
+  async #createGroup(): Promise<void> {
+    const { Group } = await import('../group/group.js');
+    if (this.ended) return;
+    const { acl, boundary, config, log, native, aof, rdb, replication } = this;
+    const passwordsOf = (name: string) => {
+      const user = acl.get(name);
+      return user?.flags.includes('nopass') && user.enabled ? null : user?.enabled ? user.passwords : [];
+    };
+    const tls = () => this.tls.peer;
+    this.#group = new Group({ boundary, config, log, native, aof, rdb, replication, tls, passwordsOf });
+    this.#group.configure();
+  }
+
   #createShutdown(): Shutdown {
     const host = this.#host;
     return new Shutdown({
@@ -470,7 +496,7 @@ export class Server implements ServerContext {
       requestTick: () => this.#loop.scheduleCron(),
       isLoading: () => this.loading,
       timeoutMs: () => this.config.int('shutdown-timeout') * 1000,
-      departure: () => this.cluster?.departure ?? null,
+      departure: () => (this.cluster ?? this.group)?.departure ?? null,
       drain: this.replication.drain,
       steps: [
         (flags) =>
@@ -484,6 +510,7 @@ export class Server implements ServerContext {
       onStatus: (status) => host.onShutdownStatus?.(status),
       commit: (flags) => {
         this.cluster?.leave(flags.has('failover'));
+        this.group?.shutDown();
         this.#end(null);
         host.onShutdownCommitted?.();
       },

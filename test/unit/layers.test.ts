@@ -13,6 +13,7 @@ const LAYERS = [
   ['persistence'],
   ['replication'],
   ['cluster'],
+  ['group'],
   ['observability', 'client'],
   ['handlers', 'http'],
   ['server'],

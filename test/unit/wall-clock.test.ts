@@ -33,6 +33,7 @@ const ALLOWED: Record<string, string> = {
   'rdb_load.cc': 'key expiry',
   'acl.ts': 'ACL LOG timestamps',
   'cluster.ts': 'gossip timestamps',
+  'group.ts': 'time at which a log was founded',
   'migration-world.ts': 'job timestamps',
   'nodes-file.ts': 'temporary file name',
   'observability.ts': 'age of latency timestamps',

@@ -1,0 +1,96 @@
+/** Decides which sockets of the bus need a password (bus-password.ts), and closes those that may not use it. */
+import type { Socket } from 'node:net';
+import { monotonicMs } from '../base/clock.js';
+import { type BusKeys, type ChannelEnds, PasswordChannel } from './bus-password.js';
+
+/** The shortest interval between warnings, in ms. Nodes reconnect many times a second. */
+const WARN_EVERY = 30_000;
+const MAX_DESTINATIONS = 4096;
+const LOOPBACK = /^(::1$|(::ffff:)?127\.)/;
+
+export interface BusAccessRules {
+  keys(): BusKeys;
+  /** Links without a password are accepted only from this host. */
+  isProtected?(): boolean;
+  warn(text: string): void;
+}
+
+export class BusAccess {
+  /** Null for a socket that has no password because this node had none. */
+  readonly #channels = new Map<Socket, PasswordChannel | null>();
+  /** While passwords are being introduced: the destinations to try without one. */
+  readonly #withoutPassword = new Set<string>();
+  #warnedAt = Number.NEGATIVE_INFINITY;
+
+  constructor(private readonly rules: BusAccessRules) {}
+
+  /** Returns the function that takes the socket's input. `destination` is null for an inbound socket. */
+  add(socket: Socket, destination: string | null, ends: Omit<ChannelEnds, 'write'>): (chunk: Buffer) => void {
+    const own = this.rules.keys();
+    const isInbound = destination === null;
+    const peer = destination ?? socket.remoteAddress ?? 'an unknown address';
+    const isShutOut = isInbound && this.rules.isProtected?.() === true && !LOOPBACK.test(peer);
+    const allowsNone = own.allowsNone && !isShutOut;
+    const isPlain = allowsNone && (own.keys.length === 0 || this.#withoutPassword.has(destination ?? ''));
+    const write = (bytes: Buffer) => void socket.write(bytes);
+    const channel = isPlain
+      ? null
+      : new PasswordChannel(isInbound, { ...own, allowsNone }, { ...ends, write });
+    let hasConnected = false;
+    this.#channels.set(socket, channel);
+    socket.once('connect', () => {
+      hasConnected = true;
+    });
+    socket.once('close', () => {
+      this.#channels.delete(socket);
+      const wasRefused = channel === null ? socket.bytesRead === 0 : !channel.isEstablished;
+      if (!hasConnected || !wasRefused || own.keys.length === 0) return;
+      if (this.#withoutPassword.size >= MAX_DESTINATIONS) this.#withoutPassword.clear();
+      if (allowsNone && channel !== null) this.#withoutPassword.add(peer);
+      else this.#withoutPassword.delete(peer);
+      if (!allowsNone && socket.readableEnded)
+        this.#warn(`${peer} does not accept our password for the bus.`);
+    });
+    if (channel === null) return ends.deliver;
+    return (chunk) => {
+      if (channel.receive(chunk)) return;
+      socket.destroy();
+      this.#warn(
+        isShutOut
+          ? `Refusing ${peer} on the bus in protected mode. Set requirepass on every node, or protected-mode no.`
+          : `Refusing ${peer} on the bus: it has no password that this node accepts.`,
+      );
+    };
+  }
+
+  /** The socket waits for the far end to prove its password. */
+  isProving(socket: Socket): boolean {
+    return this.#channels.get(socket)?.isEstablished === false;
+  }
+
+  write(socket: Socket, bytes: Buffer): void {
+    const channel = this.#channels.get(socket);
+    if (channel) channel.send(bytes);
+    else socket.write(bytes);
+  }
+
+  buffered(socket: Socket): number {
+    return this.#channels.get(socket)?.buffered ?? 0;
+  }
+
+  enforce(): void {
+    const { keys, allowsNone } = this.rules.keys();
+    for (const [socket, channel] of this.#channels) {
+      const offered = channel?.isEstablished === false ? channel.own : null;
+      const used = offered?.keys ?? (channel?.key ? [channel.key] : []);
+      const needsNone = offered?.allowsNone ?? used.length === 0;
+      if ((needsNone && !allowsNone) || used.some((key) => !keys.includes(key))) socket.destroy();
+    }
+  }
+
+  #warn(text: string): void {
+    if (monotonicMs() - this.#warnedAt < WARN_EVERY) return;
+    this.#warnedAt = monotonicMs();
+    this.rules.warn(text);
+  }
+}

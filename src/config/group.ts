@@ -1,0 +1,23 @@
+// The checks of a failover group's parameters that need the whole configuration.
+
+import type { Config } from './config.js';
+
+const GROUP_ONLY = ['failover-peers', 'failover-witness', 'failover-port', 'failover-tls-port'] as const;
+
+/** Returns why a server cannot start with these parameters, or null. */
+export function checkGroup(config: Config): string | null {
+  if (config.str('failover-group') === '') {
+    const given = GROUP_ONLY.find((name) => !['', 'no', '0'].includes(config.text(name)));
+    return given === undefined ? null : `${given} needs failover-group`;
+  }
+  if (config.bool('cluster-enabled')) return 'failover-group cannot be combined with cluster-enabled';
+  if (config.wasLoaded('durable-replication') && !config.bool('durable-replication'))
+    return 'failover-group cannot be combined with durable-replication no';
+  if (config.bool('failover-witness') && config.value('replicaof') !== null)
+    return 'failover-witness cannot be combined with replicaof, because a witness holds no data';
+  if (config.int('failover-tls-port') !== 0 && config.int('tls-port') === 0)
+    return 'failover-tls-port needs tls-port';
+  if (config.int('failover-port') !== 0 && config.int('port') === 0 && config.int('tls-port') !== 0)
+    return 'failover-port needs port. For TLS, use failover-tls-port';
+  return null;
+}

@@ -1,0 +1,32 @@
+/** The address of a node that a client is told. */
+import { isIP } from 'node:net';
+import type { NodeRecord } from '../cluster/controller/metadata/state.js';
+import type { Config } from '../config/config.js';
+import type { Address } from '../replication/replica-types.js';
+
+export interface Transport {
+  readonly tls: boolean;
+  readonly ipv6: boolean;
+}
+
+export function clientAddress(
+  config: Config,
+  { description }: NodeRecord,
+  { tls, ipv6 }: Transport,
+): Address {
+  const { ip, tcpPort, tlsPort, announced } = description;
+  const announcesName =
+    config.str('replica-announce-ip') !== '' && isIP(config.str('replica-announce-ip')) === 0;
+  const name =
+    announcesName || config.choice('cluster-preferred-endpoint-type') === 'hostname'
+      ? announced.hostname
+      : '';
+  const [plain, secure] = [announced.clientPort || tcpPort, announced.clientTlsPort || tlsPort];
+  return {
+    host: name || (ipv6 ? announced.clientIpv6 : announced.clientIpv4) || ip,
+    port: tls ? secure || plain : plain || secure,
+  };
+}
+
+/** For messages that have no single client. */
+export const PLAIN: Transport = { tls: false, ipv6: false };

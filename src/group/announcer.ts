@@ -1,0 +1,41 @@
+/** Publishes the events of Sentinel that clients subscribe to. Each node tells only its own subscribers. */
+import type { NodeRecord } from '../cluster/controller/metadata/state.js';
+import type { Config } from '../config/config.js';
+import { clientAddress, PLAIN } from './addresses.js';
+import type { Member } from './member.js';
+import { dataShard } from './roster.js';
+
+export class Announcer {
+  /** "host port" of the last primary; '' before the first. */
+  #primary = '';
+  /** Whether each replica, by "host port", was in sync. */
+  #replicas = new Map<string, boolean>();
+
+  constructor(
+    private readonly config: Config,
+    private readonly publish: (channel: string, message: string) => void,
+  ) {}
+
+  update({ node, primary }: Member): void {
+    if (primary === null) return;
+    const name = this.config.str('failover-group');
+    const { state } = node.store;
+    const { nodes, inSync } = dataShard(state)!;
+    const addressOf = (one: NodeRecord) => {
+      const { host, port } = clientAddress(this.config, one, PLAIN);
+      return `${host} ${port}`;
+    };
+    const [before, now] = [this.#primary, addressOf(primary)];
+    const known = this.#replicas;
+    const others = nodes.filter((id) => id !== primary.id);
+    this.#primary = now;
+    this.#replicas = new Map(others.map((id) => [addressOf(state.nodes.get(id)!), inSync.includes(id)]));
+    if (before === '') return;
+    if (before !== now) this.publish('+switch-master', `${name} ${before} ${now}`);
+    for (const [address, isUp] of this.#replicas) {
+      const instance = `slave ${address.replace(' ', ':')} ${address} @ ${name} ${now}`;
+      if (!known.has(address)) this.publish('+slave', instance);
+      else if (known.get(address) !== isUp) this.publish(isUp ? '-sdown' : '+sdown', instance);
+    }
+  }
+}

@@ -1,0 +1,210 @@
+/** SENTINEL, GROUP and FAILOVER on a node of a group. */
+import { asciiLower } from '../base/bytes.js';
+import type { Log } from '../base/log.js';
+import { ErrorReply, NULL_ARRAY, OK, type Reply, SYNTAX_ERROR } from '../base/reply.js';
+import type { Refusal } from '../cluster/controller/metadata/changes.js';
+import { NOT_IN_SYNC } from '../cluster/controller/metadata/shard-rules.js';
+import { holdersOf, type NodeRecord } from '../cluster/controller/metadata/state.js';
+import type { Config } from '../config/config.js';
+import type { Address } from '../replication/replica-types.js';
+import type { FailoverTarget } from '../replication/replication.js';
+import { clientAddress, type Transport } from './addresses.js';
+import { inGroupTerms, type Member } from './member.js';
+import type { GroupPlane } from './plane.js';
+import { dataShard } from './roster.js';
+import { SentinelReplies } from './sentinel.js';
+import { obstacleOf } from './status.js';
+
+const NO_SUCH_GROUP = new ErrorReply('ERR No such master with that name');
+const NO_REPLICA = 'No suitable replica to promote';
+
+export interface CommandHost {
+  readonly plane: GroupPlane;
+  settleSoon(): void;
+  release(): void;
+}
+
+type Outcome = Reply | Promise<Reply>;
+
+const refuse = (text: string): Reply => new ErrorReply(`ERR ${inGroupTerms(text)}`);
+
+export class GroupCommands {
+  /** GROUP LEAVE waits for the node's removal. */
+  #isLeaving = false;
+
+  constructor(
+    private readonly host: CommandHost,
+    private readonly config: Config,
+    private readonly log: Log,
+  ) {}
+
+  sentinel(args: readonly string[], client: Transport): Reply {
+    const { member, id } = this.host.plane;
+    const subcommand = asciiLower(args[1]!);
+    const replies = member && new SentinelReplies(this.config, member, client);
+    if (subcommand === 'myid') return id;
+    if (subcommand === 'masters' || subcommand === 'primaries')
+      return replies === null ? [] : [replies.primary()];
+    const isOurs = args[2] === this.config.str('failover-group');
+    if (subcommand.startsWith('get-')) return isOurs && replies !== null ? replies.address() : NULL_ARRAY;
+    if (!isOurs) return NO_SUCH_GROUP;
+    if (member === null || replies === null) return this.#notAMember;
+    switch (subcommand) {
+      case 'replicas':
+      case 'slaves':
+        return replies.replicas();
+      case 'sentinels':
+        return replies.sentinels();
+      case 'ckquorum':
+        return replies.quorum();
+      case 'failover':
+        return args.length > 4 || asciiLower(args[3] ?? 'coordinated') !== 'coordinated'
+          ? SYNTAX_ERROR
+          : this.#switchOver(member);
+      default:
+        return replies.primary();
+    }
+  }
+
+  /** `by` describes the client, for the log. */
+  group(args: readonly string[], by: string): Outcome {
+    const { member } = this.host.plane;
+    const subcommand = asciiLower(args[1]!);
+    this.log.notice(`GROUP ${subcommand.toUpperCase()} requested by '${by}'.`);
+    this.host.settleSoon();
+    if (member === null && subcommand === 'leave') {
+      this.host.release();
+      return OK;
+    }
+    if (member === null) return this.#notAMember;
+    if (subcommand === 'forget') return this.#forget(member, args[2]!);
+    if (subcommand === 'failover') return this.#promote(member, asciiLower(args[2]!));
+    return this.#leave(member, subcommand === 'leave');
+  }
+
+  /** FAILOVER on a member. Null: ABORT. */
+  failover(wanted: FailoverTarget | null): Reply {
+    const member = this.host.plane.member!;
+    const { leading } = member;
+    this.host.settleSoon();
+    if (wanted === null) {
+      if (!leading?.isSwitching) return refuse('No failover in progress.');
+      leading.abortSwitch();
+      return OK;
+    }
+    if (leading === null) return refuse('FAILOVER is not valid when server is a replica.');
+    if (leading.isSwitching) return refuse('FAILOVER already in progress.');
+    if (wanted.force)
+      return refuse('FAILOVER FORCE could lose writes. Send the replica GROUP FAILOVER TAKEOVER.');
+    if (!member.node.session.isConnected) return refuse('FAILOVER needs a majority of the voters.');
+    const { target, timeout } = wanted;
+    const [successor] = target === null ? [leading.successor] : this.#nodesAt(member, target);
+    if (successor === undefined)
+      return refuse(
+        target === null
+          ? 'FAILOVER requires connected replicas.'
+          : 'FAILOVER target HOST and PORT is not a replica.',
+      );
+    if (!leading.inSyncReplicas.includes(successor.id))
+      return refuse('FAILOVER target replica is not online.');
+    this.log.notice(`FAILOVER requested to node ${successor.id}.`);
+    leading.switchTo(successor.id, timeout ?? undefined);
+    return OK;
+  }
+
+  /** The node is no member any more. */
+  left(): void {
+    if (this.#isLeaving) this.host.release();
+  }
+
+  get #notAMember(): Reply {
+    return new ErrorReply(`ERR This node is not in the group yet: ${obstacleOf(this.host.plane)}.`);
+  }
+
+  #nodesAt({ node }: Member, { host, port }: Address): NodeRecord[] {
+    return [...node.store.state.nodes.values()].filter((one) => {
+      const { ip, tcpPort, tlsPort, announced } = one.description;
+      const told = [false, true].map((flag) => clientAddress(this.config, one, { tls: flag, ipv6: flag }));
+      const hosts = [ip, announced.hostname, ...told.map((address) => address.host)].map(asciiLower);
+      return (
+        hosts.includes(asciiLower(host)) &&
+        [tcpPort, tlsPort, ...told.map((address) => address.port)].includes(port)
+      );
+    });
+  }
+
+  #switchOver(member: Member): Reply {
+    const { peers, session, store } = member.node;
+    const { primary, leading } = member;
+    if (!session.isConnected) return new ErrorReply('NOQUORUM A failover needs a majority of the voters.');
+    if (leading?.isSwitching) return new ErrorReply('INPROG Failover already in progress');
+    const isFit = (id: string) => {
+      const { health, description } = store.state.nodes.get(id)!;
+      return id !== primary?.id && health === 'up' && !description.noFailover && !description.leaving;
+    };
+    const hasSuccessor =
+      leading === null ? dataShard(store.state)!.inSync.some(isFit) : leading.successor !== undefined;
+    if (primary === null || !hasSuccessor) return new ErrorReply(`NOGOODSLAVE ${NO_REPLICA}`);
+    if (leading !== null) leading.switchTo(leading.successor!.id);
+    else peers.send(primary.id, { type: 'switch-over' });
+    this.host.settleSoon();
+    return OK;
+  }
+
+  #decided(ask: (done: (refusal: Refusal) => void) => void): Promise<Reply> {
+    return new Promise((resolve) => ask((refusal) => resolve(refusal === null ? OK : refuse(refusal))));
+  }
+
+  /** `name` is a node ID, or HOST:PORT. */
+  #forget(member: Member, name: string): Outcome {
+    const { commands, store } = member.node;
+    const [, host, port] = /^\[?(.+?)\]?:(\d+)$/.exec(name) ?? [];
+    const found =
+      host === undefined
+        ? [store.state.nodes.get(name)]
+        : this.#nodesAt(member, { host, port: Number(port) });
+    const [node] = found;
+    if (node === undefined) return refuse(`Unknown node ${name}`);
+    if (found.length > 1) return refuse(`Several nodes have the address ${name}. Give a node ID.`);
+    const refusal = this.#protectData(member, node.id);
+    if (refusal !== null) return refusal;
+    return this.#decided((done) => commands.add(() => ({ type: 'forget', node: node.id }), done));
+  }
+
+  #protectData({ node, primary }: Member, id: string): Reply | null {
+    const shard = dataShard(node.store.state)!;
+    if (id === shard.primary) return refuse('That node is the primary. Fail over first.');
+    return primary === null && holdersOf(shard).includes(id)
+      ? refuse('That node may have the only copy of the data, because the primary is down. Fail over first.')
+      : null;
+  }
+
+  #promote(member: Member, how: string): Outcome {
+    const { operations, role, session, store } = member.node;
+    if (how !== 'force' && how !== 'takeover') return SYNTAX_ERROR;
+    if (this.config.bool('failover-witness'))
+      return refuse('A witness has no data, and cannot be the primary.');
+    if (store.myShard === undefined) return refuse('This node was removed from the group.');
+    if (member.leading !== null && session.isConnected) return refuse('This node is the primary already.');
+    if (how === 'takeover') return this.#decided((done) => operations.takeOver(done));
+    if (!role.report.complete || !holdersOf(store.myShard).includes(store.id)) return refuse(NOT_IN_SYNC);
+    const force = () =>
+      ({ type: 'force', incarnation: store.myself!.incarnation, complete: role.report.complete }) as const;
+    return this.#decided((done) => operations.promote(force, done));
+  }
+
+  /** GROUP LEAVE, or GROUP RESET, after which the node joins again. */
+  #leave(member: Member, isForGood: boolean): Outcome {
+    const { operations, session, store } = member.node;
+    const isLast = store.state.nodes.size === 1 && store.myself !== undefined;
+    const refusal = isLast && isForGood ? null : this.#protectData(member, store.id);
+    if (refusal !== null)
+      return member.leading !== null && isForGood
+        ? refuse('The primary leaves last. Send GROUP LEAVE to the other nodes first, or fail over.')
+        : refusal;
+    if (store.myself !== undefined && !session.isConnected)
+      return refuse('Leaving needs a majority of the voters.');
+    this.#isLeaving = isForGood;
+    return this.#decided((done) => operations.reset(true, done));
+  }
+}

@@ -1,0 +1,105 @@
+/** Asks the addresses in `failover-peers` for their standing. One of them may be this node. */
+import { answerTimeout, RETRY } from '../cluster/controller/node/timing.js';
+import type { Link } from '../cluster/view/node.js';
+import { formatPeer, type Peer } from '../config/peers.js';
+import type { Answer } from './formation.js';
+import type { GroupLinks } from './links.js';
+import { encodeStanding, type Standing } from './standing.js';
+import type { GroupWorld } from './world.js';
+
+/** The interval of a member that has a leader, in ms. It only looks out for mistakes in the configuration. */
+const RELAXED = 5000;
+
+interface Contact {
+  readonly peer: Peer;
+  link: Link | null;
+  /** The last answer on `link`. */
+  standing: Standing | null;
+  /** When the oldest unanswered question was sent. */
+  askedAt: number | null;
+}
+
+const isLoopback = (ip: string): boolean => ip.startsWith('127.') || ip === '::1';
+
+export class Discovery {
+  /** The entry at which this process has answered. */
+  myself: Peer | null = null;
+  /** Our address on a connection with another peer; '' until there was one. */
+  localIp = '';
+  #contacts: Contact[] = [];
+  #askedAt = Number.NEGATIVE_INFINITY;
+
+  constructor(
+    private readonly world: GroupWorld,
+    private readonly links: GroupLinks,
+    private readonly process: string,
+  ) {}
+
+  get answers(): Answer[] {
+    return this.#contacts.flatMap(({ peer, standing }) => (standing === null ? [] : [{ peer, standing }]));
+  }
+
+  get silent(): Peer[] {
+    return this.#contacts.filter(({ standing }) => standing === null).map(({ peer }) => peer);
+  }
+
+  configure(peers: readonly Peer[]): void {
+    const old = new Map(this.#contacts.map((contact) => [formatPeer(contact.peer), contact]));
+    this.#contacts = peers.map(
+      (peer) => old.get(formatPeer(peer)) ?? { peer, link: null, standing: null, askedAt: null },
+    );
+    for (const contact of old.values()) if (!this.#contacts.includes(contact)) this.#disconnect(contact);
+    if (this.#contacts.some(({ peer }) => !old.has(formatPeer(peer)))) this.hurry();
+  }
+
+  /** Asks again at the next update(). */
+  hurry(): void {
+    this.#askedAt = Number.NEGATIVE_INFINITY;
+  }
+
+  dueAt(isEager: boolean): number {
+    return this.#askedAt + (isEager ? RETRY / 2 : RELAXED);
+  }
+
+  update(isEager: boolean, ours: () => Standing): void {
+    const { links, world } = this;
+    const now = world.now();
+    if (now < this.dueAt(isEager)) return;
+    this.#askedAt = now;
+    const question = encodeStanding(ours());
+    for (const contact of this.#contacts) {
+      if (now - (contact.askedAt ?? now) > answerTimeout(world.settings.nodeTimeout))
+        this.#disconnect(contact);
+      contact.link ??= links.connect(contact.peer.host, contact.peer.busPort);
+      contact.askedAt ??= now;
+      links.send(contact.link, question);
+    }
+  }
+
+  /** Returns the peer, unless the link is not ours. */
+  answered(link: Link, standing: Standing): Peer | undefined {
+    const contact = this.#contacts.find((one) => one.link === link);
+    if (contact === undefined) return undefined;
+    contact.standing = standing;
+    contact.askedAt = null;
+    const isMyself = standing.node.process === this.process;
+    if (isMyself) this.myself = contact.peer;
+    // A host's own name may resolve to a loopback address, which other hosts cannot use.
+    const isBetter = this.localIp === '' || (isLoopback(this.localIp) && !isLoopback(link.localIp));
+    if (isBetter && link.localIp !== '' && (!isMyself || this.#contacts.length === 1))
+      this.localIp = link.localIp;
+    return contact.peer;
+  }
+
+  /** Returns false if the link is not ours. */
+  closed(link: Link): boolean {
+    const contact = this.#contacts.find((one) => one.link === link);
+    if (contact !== undefined) this.#disconnect(contact);
+    return contact !== undefined;
+  }
+
+  #disconnect(contact: Contact): void {
+    if (contact.link !== null) this.links.close(contact.link);
+    contact.link = contact.standing = contact.askedAt = null;
+  }
+}

@@ -1,0 +1,73 @@
+/** A node's files. group.conf is the lock, and has what must outlast a damaged controller's file, which lies beside it. */
+import type { Log } from '../base/log.js';
+import { decodeSaved } from '../cluster/controller/file-format.js';
+import type { Saved } from '../cluster/controller/node/saved.js';
+import { ControllerFile } from '../cluster/controller-file.js';
+import { NodesFile, NodesFileError } from '../cluster/nodes-file.js';
+import type { Config } from '../config/config.js';
+import type { NativeServer } from '../native/addon.js';
+import type { Identity } from './world.js';
+
+const NAME = 'group.conf';
+
+export interface Found {
+  readonly saved: Saved | null;
+  readonly identity: Identity | null;
+  /** See cluster/durability.ts. */
+  readonly durability: string | null;
+}
+
+export class GroupFiles {
+  readonly controller: ControllerFile;
+  /** Null on a server that keeps no files. */
+  readonly #file: NodesFile | null;
+
+  constructor(
+    config: Config,
+    native: NativeServer,
+    private readonly log: Log,
+  ) {
+    const warn = (text: string) => log.warning(text);
+    const { path, scratch } = config.directory;
+    const name = config.wasLoaded('cluster-config-file') ? config.str('cluster-config-file') : NAME;
+    this.#file =
+      scratch !== null
+        ? null
+        : new NodesFile(path, name, { lock: (file) => native.cluster.lockFile(file), warn });
+    this.controller = new ControllerFile(() => this.#file?.path ?? null, warn);
+  }
+
+  /** @throws NodesFileError */
+  open(): Found {
+    if (this.#file === null) return { saved: null, identity: null, durability: null };
+    const text = this.#file.open() ?? '';
+    const [, node, cluster, durability] =
+      /^node ([0-9a-f]{40}) log ([0-9a-f]{40})(?: durability (\S+))?\n/.exec(text) ?? [];
+    if (node === undefined && text !== '')
+      throw new NodesFileError(`${this.#file.path} is damaged, or is not the file of a group. Remove it.`);
+    const identity = node === undefined ? null : { node, cluster: cluster! };
+    const bytes = this.controller.read();
+    const decoded = bytes === null ? null : decodeSaved(bytes);
+    const isUsable =
+      decoded !== null &&
+      !decoded.isDamaged &&
+      (node ?? decoded.saved.local.node) === decoded.saved.local.node;
+    if (!isUsable && (bytes !== null || identity !== null))
+      this.log.warning(
+        "The controller's file is missing or damaged. Fetching the state from the other nodes.",
+      );
+    return { saved: isUsable ? decoded.saved : null, identity, durability: durability ?? null };
+  }
+
+  /** Returns false on failure. A newcomer has no identity. */
+  save(identity: Identity | null, durability: string | null): boolean {
+    const rest = durability === null ? '' : ` durability ${durability}`;
+    const text = identity === null ? '' : `node ${identity.node} log ${identity.cluster}${rest}\n`;
+    return (this.#file?.save(text, true) ?? null) === null;
+  }
+
+  /** Returns false if the files stay where they are. @throws NodesFileError */
+  moveTo(directory: string): boolean {
+    return this.#file?.moveTo(directory) ?? false;
+  }
+}

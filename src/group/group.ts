@@ -1,0 +1,492 @@
+/**
+ * Connects a group's control plane (plane.ts) to a server's sockets, files, data and replication. Its decisions reach the data
+ * plane as a map without slots (native/core/engine/group.h). The server loads this folder only if `failover-group` is set.
+ */
+import { monotonicMs } from '../base/clock.js';
+import type { InfoField } from '../base/info-field.js';
+import { ServerError } from '../base/server-error.js';
+import { type BusKeys, configuredKeys, keyOf } from '../cluster/bus-password.js';
+import { BusSockets } from '../cluster/bus-sockets.js';
+import type { ClusterDependencies } from '../cluster/cluster.js';
+import { durableStatus } from '../cluster/controller/status.js';
+import { DataFiles } from '../cluster/data-files.js';
+import { replicationPlane } from '../cluster/data-plane.js';
+import { listenOnAll } from '../cluster/listen.js';
+import { NodesFileError } from '../cluster/nodes-file.js';
+import { busPortOf, HIGHEST_PORT } from '../cluster/settings.js';
+import { SLOTS } from '../cluster/wire/wire.js';
+import { findParameter } from '../config/config.js';
+import type { ClusterStatus } from '../replication/durable-replication.js';
+import type { PrimaryNode } from '../replication/replica-types.js';
+import type { Standby } from '../replication/replication.js';
+import { clientAddress } from './addresses.js';
+import { Announcer } from './announcer.js';
+import { GroupCommands } from './commands.js';
+import { GroupFiles } from './files.js';
+import { digestOf, holdingsOf } from './holdings.js';
+import { inGroupTerms } from './member.js';
+import { GroupPlane } from './plane.js';
+import { PrimaryPort } from './primary-port.js';
+import { isWitness } from './roster.js';
+import { groupSettings } from './settings.js';
+import { groupFields, obstacleOf } from './status.js';
+import type { GroupSettings, GroupWorld } from './world.js';
+
+const TASK = 'the group';
+/** Added to the monotonic clock, because the controller treats time 0 as long ago. */
+const CLOCK_START = 2 ** 40;
+const RETRY_SAVE = 1000;
+const NO_OWNERS = new Int16Array(SLOTS).fill(-1);
+const TRANSPORTS = [false, true].flatMap((tls) => [false, true].map((ipv6) => ({ tls, ipv6 })));
+
+export interface GroupDependencies extends Omit<ClusterDependencies, 'port' | 'fatal'> {
+  /** The hashes of an ACL user's passwords; null if it needs none. */
+  passwordsOf: (user: string) => readonly string[] | null;
+}
+
+export class Group {
+  readonly plane: GroupPlane;
+  readonly dataFiles: DataFiles;
+  readonly commands: GroupCommands;
+  /** After GROUP LEAVE the server is an ordinary one. */
+  hasLeft = false;
+  readonly #deps: GroupDependencies;
+  readonly #files: GroupFiles;
+  readonly #sockets: BusSockets;
+  readonly #announcer: Announcer;
+  readonly #ports: PrimaryPort[] = [];
+  #settings: GroupSettings;
+  #busPort = 0;
+  #isLoaded = false;
+  #isClosed = false;
+  #isSettling = false;
+  #timer: NodeJS.Timeout | undefined;
+  /** When to write group.conf; null: it is current. */
+  #saveAt: number | null = null;
+  #isSaveFailing = false;
+  #map = '';
+  /** A newcomer that has been a replica, or was sent REPLICAOF NO ONE, works as an ordinary server. Any other holds its data. */
+  #isOrdinary = false;
+  #isHolding = false;
+  #digest = '';
+
+  /** @throws ServerError */
+  constructor(deps: GroupDependencies) {
+    this.#deps = deps;
+    const { boundary, config, log, native } = deps;
+    this.#settings = groupSettings(config, 0);
+    this.#files = new GroupFiles(config, native, log);
+    const { saved, identity, durability } = this.#openFiles();
+    const topology = () => ({
+      recovering: this.plane.member?.node.role.hasBegun === false,
+      view: { myself: { isReplica: this.isReplica } },
+      commands: { saveConfig: () => this.#saveSoon() },
+    });
+    const isControlled = () => this.isControlled;
+    this.dataFiles = new DataFiles(
+      { ...deps, topology, isControlled, isRestored: () => this.#isLoaded },
+      durability,
+    );
+    this.plane = new GroupPlane(this.#world(), saved, identity);
+    this.#sockets = new BusSockets(this.plane.links, () => this.settleSoon(), deps.tls, boundary, {
+      keys: () => this.#busKeys,
+      isProtected: () => this.#isProtected,
+      warn: (text) => log.warning(text),
+    });
+    this.commands = new GroupCommands(this, config, log);
+    this.#announcer = new Announcer(config, (channel, message) => {
+      log.notice(`${channel} ${message}`);
+      const bytes = Buffer.from(channel + message, 'latin1');
+      native.cluster.publish(bytes, 0, channel.length, bytes.length, false);
+    });
+    this.#checkKind();
+    if (!config.wasLoaded('repl-diskless-sync-delay')) config.derive('repl-diskless-sync-delay', '0');
+    this.#followPassword();
+    config.onApply('dir', () => this.#moveFiles());
+    config.onApply('durable-replication', () =>
+      this.isControlled && !config.bool('durable-replication') ? 'a group is always durable' : undefined,
+    );
+    config.onChange((names) => {
+      if (this.hasLeft) return;
+      if (names.includes('requirepass')) this.#followPassword();
+      this.#settings = groupSettings(config, this.#busPort);
+      // The core commits by the new minimum from the end of this turn on, so it needs the replicas to wait for now.
+      if (names.includes('min-replicas-to-write') && this.#isLoaded) this.#decide();
+      this.settleSoon();
+    });
+  }
+
+  #openFiles(): ReturnType<GroupFiles['open']> {
+    try {
+      return this.#files.open();
+    } catch (error) {
+      if (!(error instanceof NodesFileError)) throw error;
+      throw new ServerError(
+        'ERR_KVASIR_CONFIG',
+        `Each node of a group needs a dir of its own. ${error.message}`,
+      );
+    }
+  }
+
+  #checkKind(): void {
+    const store = this.plane.member?.node.store;
+    if (store?.myself === undefined || isWitness(store.state, store.myself) === this.#settings.isWitness)
+      return;
+    const kind = this.#settings.isWitness ? 'a data node' : 'a witness';
+    throw new ServerError(
+      'ERR_KVASIR_CONFIG',
+      `This directory belongs to ${kind}. To change failover-witness, start with an empty directory.`,
+    );
+  }
+
+  // ------------------------------------------------------------------ lifecycle
+
+  /** Sets the role in which the data are loaded. A member ignores `replicaof`. */
+  configure(): void {
+    const { config, replication } = this.#deps;
+    const store = this.plane.member?.node.store;
+    if (store !== undefined) {
+      const primary = this.isReplica ? store.state.nodes.get(store.myShard!.primary)!.description : null;
+      const port = config.bool('tls-replication') ? primary?.tlsPort : primary?.tcpPort;
+      config.assign('replicaof', ...(primary?.ip ? [primary.ip, String(port)] : ['no', 'one']));
+    }
+    this.#isOrdinary = config.value('replicaof') !== null;
+    this.#writeMap();
+    if (store !== undefined) config.derive('durable-replication', 'yes');
+    replication.replicaSide.configure();
+  }
+
+  /** @throws ServerError */
+  async start(): Promise<void> {
+    const { boundary, config } = this.#deps;
+    const busPort = busPortOf(config, config.int('port'));
+    if (busPort > HIGHEST_PORT)
+      throw new ServerError(
+        'ERANGE',
+        'A group also listens on port + 10000. Use a port up to 55535, or set cluster-port.',
+      );
+    await listenOnAll(config, busPort, 'group', (host) => this.#sockets.listen(host, busPort));
+    for (const name of ['failover-port', 'failover-tls-port'] as const) {
+      if (config.int(name) === 0) continue;
+      const port = new PrimaryPort(
+        { boundary, config, isProtected: () => this.#isProtected },
+        name !== 'failover-port',
+      );
+      this.#ports.push(port);
+      await port.listen(config.int(name));
+    }
+    if (this.#isClosed) return this.close();
+    this.#busPort = busPort;
+    this.#settings = groupSettings(config, busPort);
+    // A voter takes part while its data load.
+    this.#settle();
+  }
+
+  /** Called once the data have been loaded at start-up. */
+  loaded(): void {
+    this.#isLoaded = true;
+    this.dataFiles.limitToLoadedOffset();
+    this.plane.loaded(this.dataFiles.assessLoad());
+    this.#settle();
+  }
+
+  /** The hooks with which a shutdown lets a member give up its duties first. */
+  readonly departure = {
+    begin: (): void => this.#setStopping(true),
+    isDone: (): boolean => this.plane.member?.node.hasLeft ?? true,
+    cancel: (): void => this.#setStopping(false),
+  };
+
+  #setStopping(isStopping: boolean): void {
+    if (this.plane.member !== null) this.plane.member.node.isStopping = isStopping;
+    this.settleSoon();
+  }
+
+  /** Called after the final save. */
+  shutDown(): void {
+    if (!this.#isLoaded || !this.isControlled) return;
+    this.dataFiles.shutDown();
+    this.#save();
+    this.close();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    clearTimeout(this.#timer);
+    this.#sockets.end();
+    for (const port of this.#ports) port.close();
+  }
+
+  /** Makes a newcomer an ordinary server for good. */
+  release(): void {
+    const { config, log } = this.#deps;
+    log.notice(`Left group ${this.#settings.name}. Remove the failover-* parameters before the next start.`);
+    this.hasLeft = this.#isOrdinary = true;
+    this.#hold();
+    this.#writeMap();
+    this.#files.controller.remove();
+    this.#save();
+    config.assign('failover-group', '');
+    config.assign('failover-peers');
+    config.assign('failover-witness', 'no');
+    config.assign('failover-port', '0');
+    config.assign('failover-tls-port', '0');
+    this.close();
+  }
+
+  /** A newcomer has obeyed REPLICAOF. */
+  roleChosen(): void {
+    this.#isOrdinary = true;
+    this.#hold();
+    this.#writeMap();
+  }
+
+  // ------------------------------------------------------------------ queries
+
+  /** This node is a member. */
+  get isControlled(): boolean {
+    return this.plane.member !== null;
+  }
+
+  /** The state makes this node a replica. */
+  get isReplica(): boolean {
+    const store = this.plane.member?.node.store;
+    return store?.myShard !== undefined && store.myShard.primary !== store.id;
+  }
+
+  get replicaOfRefusal(): string | null {
+    return this.isControlled || this.#settings.isWitness
+      ? 'REPLICAOF is not allowed in a group. Use FAILOVER to change the primary, or GROUP LEAVE first.'
+      : null;
+  }
+
+  get nodeId(): string | null {
+    return this.isControlled ? this.plane.id : null;
+  }
+
+  get primaryNode(): PrimaryNode | null {
+    return this.plane.member?.primaryNode ?? null;
+  }
+
+  get durableStatus(): ClusterStatus | null {
+    const { member } = this.plane;
+    if (member === null) return null;
+    const status = durableStatus(member.node);
+    const reason = status.reason && inGroupTerms(status.reason);
+    return { ...status, reason };
+  }
+
+  /** Whether to refuse syncs, because one could replace a replica's data with older data. */
+  get refusesSyncs(): boolean {
+    return !this.#isLoaded || (this.plane.member?.refusesSyncs ?? !this.#isOrdinary);
+  }
+
+  /** This node accepts writes. */
+  get isPrimary(): boolean {
+    const { member } = this.plane;
+    return member === null
+      ? this.#isOrdinary && !this.#deps.replication.following
+      : member.primary?.id === this.plane.id;
+  }
+
+  /** Why a node that follows no primary must not be taken for one. */
+  get standby(): Standby | null {
+    const { isWitness, name } = this.#settings;
+    if (isWitness) return { kind: 'witness', group: name };
+    return this.isPrimary ? null : { kind: 'waiting' };
+  }
+
+  get isSwitching(): boolean {
+    return this.plane.member?.leading?.isSwitching ?? false;
+  }
+
+  /** Why a load balancer should not send requests here, or null. */
+  get notReadyReason(): string | null {
+    const { member } = this.plane;
+    if (member === null) return this.#isOrdinary ? null : 'not in a group yet';
+    if (member.node.isLeaving) return 'cannot write its files';
+    if (member.primary === null) return obstacleOf(this.plane) ?? 'no primary';
+    const { id, myShard } = member.node.store;
+    return myShard!.inSync.includes(id) ? null : 'syncing';
+  }
+
+  infoFields(): InfoField[] {
+    return groupFields(this.plane, this.#deps.config);
+  }
+
+  get #isProtected(): boolean {
+    return this.#deps.config.bool('protected-mode') && this.#deps.passwordsOf('default') === null;
+  }
+
+  /** Whoever may log in as a replica may use the bus, unless the bus has passwords of its own. */
+  get #busKeys(): BusKeys {
+    const { config, passwordsOf } = this.#deps;
+    if (config.value('cluster-bus-password').length > 0) return configuredKeys(config);
+    const accepted = passwordsOf(config.str('primaryuser') || 'default');
+    const own = config.str('primaryauth') === '' ? [] : [keyOf(config.str('primaryauth'))];
+    const keys = [...new Set([...own, ...(accepted ?? [])])];
+    // Replicas may log in by their certificates alone, which the bus checks too.
+    return { keys, allowsNone: accepted === null || (keys.length === 0 && config.bool('tls-cluster')) };
+  }
+
+  /** All nodes have the same line, so replicas log in with `requirepass` unless they are told otherwise. */
+  #followPassword(): void {
+    const { config } = this.#deps;
+    const isUnset = config.str('primaryauth') === '' || config.isDerived(findParameter('primaryauth')!);
+    if (isUnset && config.str('primaryuser') === '') config.derive('primaryauth', config.str('requirepass'));
+  }
+
+  // ------------------------------------------------------------------ pending work
+
+  settleSoon(): void {
+    if (this.#isSettling || this.#isClosed || this.#busPort === 0) return;
+    this.#isSettling = true;
+    setImmediate(
+      this.#deps.boundary.wrap(TASK, 'continue', () => {
+        this.#isSettling = false;
+        this.#settle();
+      }),
+    );
+  }
+
+  #settle(): void {
+    this.#decide();
+    clearTimeout(this.#timer);
+    if (this.#isClosed) return;
+    this.#sockets.enforcePassword();
+    this.#sockets.flush();
+    const settle = this.#deps.boundary.wrap(TASK, 'continue', () => this.settleSoon());
+    this.#timer = setTimeout(settle, this.plane.wakeIn).unref();
+  }
+
+  /** An exception stops the server, because its role might then contradict what it tells other nodes. */
+  #decide(): void {
+    if (this.#isClosed || this.#busPort === 0) return;
+    this.#deps.boundary.run('a change of the group', 'stop', () => {
+      this.#hold();
+      this.plane.settle();
+      if (this.hasLeft) return;
+      const { member } = this.plane;
+      if (this.#isLoaded && member !== null) this.dataFiles.update();
+      if (this.#saveAt !== null && monotonicMs() >= this.#saveAt) this.#save();
+      this.#writeMap();
+      if (member !== null) this.#announcer.update(member);
+      const primary = member?.primary?.description;
+      for (const port of this.#ports)
+        port.leadTo(
+          primary?.ip ? { host: primary.ip, port: port.isTls ? primary.tlsPort : primary.tcpPort } : null,
+        );
+    });
+  }
+
+  /** Stops expiry, so that the data of a newcomer stay as the other nodes were told. */
+  #hold(): void {
+    const isHolding = !this.isControlled && !this.#isOrdinary;
+    if (isHolding === this.#isHolding) return;
+    this.#isHolding = isHolding;
+    this.#digest = '';
+    this.#pauseWrites(isHolding);
+  }
+
+  #pauseWrites(paused: boolean): void {
+    const { replication } = this.#deps.native;
+    if (paused) replication.pause('failover');
+    else replication.unpause('failover');
+  }
+
+  #writeMap(): void {
+    const { config, native } = this.#deps;
+    const { member, id } = this.plane;
+    const primary = member?.primary ?? null;
+    const addresses =
+      primary === null ? [] : TRANSPORTS.map((transport) => clientAddress(config, primary, transport));
+    const endpoints = addresses.map(({ host, port }) => `${host}:${port}`);
+    const map = {
+      myself: member === null && this.#isOrdinary ? -1 : 0,
+      primary: primary === null ? -1 : Number(primary.id !== id),
+      // A primary that has not been told of its replacement yet must not count as a replica that serves.
+      up: member?.isServing === true && (primary?.id === id || this.#deps.replication.following),
+      endpoints: [...endpoints, ...endpoints],
+    };
+    const text = JSON.stringify(map);
+    if (text !== this.#map)
+      native.cluster.setMap({ ...map, owners: NO_OWNERS, migrating: [], importing: [] });
+    this.#map = text;
+  }
+
+  // ------------------------------------------------------------------ files
+
+  #saveSoon(): void {
+    this.#saveAt = 0;
+    this.settleSoon();
+  }
+
+  #save(): boolean {
+    const store = this.plane.member?.node.store;
+    const identity = store === undefined ? null : { node: store.id, cluster: store.state.header.cluster };
+    // The file that says whether the data are complete may lack that they are not.
+    this.#isSaveFailing = !this.#files.save(identity, store?.isFailing ? null : this.dataFiles.durability);
+    this.#saveAt = this.#isSaveFailing ? monotonicMs() + RETRY_SAVE : null;
+    return !this.#isSaveFailing;
+  }
+
+  /** Otherwise a server started in the new `dir` would be a newcomer with data. Returns an error, if any. */
+  #moveFiles(): string | undefined {
+    if (this.hasLeft) return undefined;
+    this.#save();
+    try {
+      if (!this.#files.moveTo(this.#deps.config.directory.path)) return undefined;
+    } catch (error) {
+      if (!(error instanceof NodesFileError)) throw error;
+      return error.message;
+    }
+    this.dataFiles.nodesConfMoved();
+    const store = this.plane.member?.node.store;
+    store?.invalidate();
+    return store?.save() !== false && this.#save() ? undefined : "error saving the group's files";
+  }
+
+  // ------------------------------------------------------------------ the control plane's world
+
+  #world(): GroupWorld {
+    const { config, log, native, replication } = this.#deps;
+    const { controller } = this.#files;
+    const data = replicationPlane({ ...this.#deps, dataFiles: this.dataFiles }, (paused) =>
+      this.#pauseWrites(paused),
+    );
+    const settings = () => this.#settings;
+    return {
+      now: () => CLOCK_START + monotonicMs(),
+      unixNow: () => Date.now(),
+      random: (below) => Math.floor(Math.random() * below),
+      log: (level, text) => log.write(level, text),
+      get settings() {
+        return settings();
+      },
+      data: { ...data, canWriteFiles: () => !this.#isSaveFailing && data.canWriteFiles() },
+      holdings: (withDigest) => {
+        if (replication.failingOver || native.rdb.loading().active) return null;
+        const holdings = holdingsOf(native, replication, this.#isHolding);
+        if (withDigest && this.#isHolding && holdings.hasData) this.#digest ||= digestOf(native);
+        return { ...holdings, isServing: !this.isControlled && this.isPrimary, digest: this.#digest };
+      },
+      connect: (link, host, port) => this.#sockets.connect(link, host, port, config.str('bind-source-addr')),
+      send: (link, bytes) => this.#sockets.send(link, bytes),
+      close: (link) => this.#sockets.close(link),
+      rewrite: (saved) => controller.rewrite(saved),
+      append: (change, sync) => controller.append(change, sync),
+      joined: () => {
+        this.#hold();
+        this.#save();
+        this.#writeMap();
+        config.derive('durable-replication', 'yes');
+        replication.durable.configure();
+      },
+      left: () => {
+        this.#isOrdinary = false;
+        if (!config.wasLoaded('durable-replication')) config.derive('durable-replication', 'no');
+        this.commands.left();
+      },
+    };
+  }
+}

@@ -1,0 +1,33 @@
+/** Describes a server's data for the rules in formation.ts. */
+import { createHash } from 'node:crypto';
+import type { NativeServer } from '../native/addon.js';
+import type { Replication } from '../replication/replication.js';
+import type { Holdings } from './standing.js';
+
+export function digestOf(native: NativeServer): string {
+  const parts = [native.debug.digest(), ...native.scripts.libraries().sort()];
+  return createHash('sha256').update(JSON.stringify(parts)).digest('hex');
+}
+
+/** `isAsLoaded`: no client has written since the start. */
+export function holdingsOf(
+  native: NativeServer,
+  { history, replicaSide }: Replication,
+  isAsLoaded: boolean,
+): Omit<Holdings, 'isServing' | 'digest'> {
+  const follows = replicaSide.primary;
+  const isLinked = replicaSide.phase === 'connected';
+  const current = { id: history.id, offset: history.offset };
+  const earlier =
+    history.secondOffset > 0 ? { id: history.secondId, offset: history.secondOffset - 1 } : null;
+  const isTrusted = !replicaSide.diverged && (follows === null || isLinked || replicaSide.cached);
+  // A primary that has loaded a file starts a new history, in which it has only deleted the keys that had expired.
+  const position = !isTrusted ? null : isAsLoaded && follows === null ? earlier : current;
+  return {
+    hasData: native.cluster.hasKeys() || native.scripts.libraries().length > 0,
+    position,
+    includes: isTrusted ? [current, ...(earlier === null ? [] : [earlier])] : [],
+    follows,
+    isLinked,
+  };
+}

@@ -1,0 +1,241 @@
+/** A member of a group: a node of the controller, with the duties that only groups have. */
+import { encodeFrame } from '../cluster/controller/frames.js';
+import type { NodeRecord } from '../cluster/controller/metadata/state.js';
+import { ControllerNode } from '../cluster/controller/node/controller-node.js';
+import type { Envelope, Message } from '../cluster/controller/node/messages.js';
+import type { Primary } from '../cluster/controller/node/primary.js';
+import type { Saved } from '../cluster/controller/node/saved.js';
+import type { ControllerSettings, ControllerWorld, DataPlane } from '../cluster/controller/node/world.js';
+import type { Link } from '../cluster/view/node.js';
+import type { PrimaryNode } from '../replication/replica-types.js';
+import type { GroupLinks } from './links.js';
+import { dataShard, replacedNode, whyFailoverIsManual } from './roster.js';
+import type { Standing } from './standing.js';
+import type { GroupWorld } from './world.js';
+
+/** The longest that the first writes of a new group wait for its other nodes, in ms. */
+const LONGEST_OPENING = 5000;
+/** How long failover must have been manual before that is logged, in ms. Nodes join one by one. */
+const MANUAL_FOR = 3000;
+/** A group never merges with a cluster. */
+const REFUSED: readonly Message['type'][] = ['meet', 'met', 'join', 'gossip'];
+
+const nothing = (): void => {};
+
+const NO_SLOTS = {
+  deleteKeys: nothing,
+  finishDeleting: nothing,
+  mayLeaveShard: () => false,
+  wantsMove: () => false,
+  migrationAborted: nothing,
+};
+
+/** A witness leads a shard without data. */
+const NO_DATA: DataPlane = {
+  ...NO_SLOTS,
+  offset: () => 0,
+  hasKeys: () => false,
+  hasDiverged: () => false,
+  canWriteFiles: () => true,
+  lead: nothing,
+  follow: nothing,
+  detach: nothing,
+  link: () => 'down',
+  reconnect: nothing,
+  present: nothing,
+  pauseWrites: nothing,
+  progress: () => ({ committed: 0, lastWrite: 0 }),
+  replicas: () => [],
+  require: nothing,
+  abandonReplies: nothing,
+};
+
+/** The controller's texts name the commands of a cluster. */
+export function inGroupTerms(text: string): string {
+  return text
+    .replace(/CLUSTER (REPLICATE|RESET)/g, 'GROUP RESET')
+    .replaceAll('CLUSTER FAILOVER', 'GROUP FAILOVER')
+    .replace('the cluster configuration file', 'group.conf and group.conf.controller')
+    .replace(/\b(cluster|shard(?: [0-9a-f]{40})?)\b/g, (word) => (word.length > 7 ? 'the group' : 'group'));
+}
+
+export class Member {
+  readonly node: ControllerNode;
+  /** While a new group waits for its nodes: how many it expects, and until when. */
+  #opening: { readonly nodes: number; readonly until: number } | null = null;
+  #isPausedByRole = false;
+  #isPaused = false;
+  #manual: { readonly reason: string; readonly since: number; isLogged: boolean } | null = null;
+
+  constructor(
+    private readonly world: GroupWorld,
+    links: GroupLinks,
+    settings: () => ControllerSettings,
+    process: string,
+    saved: Saved,
+  ) {
+    const { isWitness } = world.settings;
+    const pauseWrites = (paused: boolean) => {
+      this.#isPausedByRole = paused;
+      this.#applyPause();
+    };
+    const host: ControllerWorld = {
+      now: () => world.now(),
+      random: (below) => world.random(below),
+      log: (level, text) => {
+        if (!isWitness || !text.startsWith('Leading shard')) world.log(level, inGroupTerms(text));
+      },
+      get settings() {
+        return settings();
+      },
+      data: isWitness
+        ? NO_DATA
+        : {
+            ...world.data,
+            ...NO_SLOTS,
+            pauseWrites,
+            // Replicas are about to join, and an election among them compares offsets.
+            lead: ({ flush }) => world.data.lead({ flush, hasReplicas: true }),
+          },
+      connect: (address, port) => links.connect(address, port),
+      send: (link, envelope) => links.send(link as Link, encodeFrame(envelope)),
+      close: (link) => links.close(link as Link),
+      rewrite: (whole) => world.rewrite(whole),
+      append: (change, sync) => world.append(change, sync),
+      stateChanged: nothing,
+    };
+    this.node = new ControllerNode(host, process, saved);
+  }
+
+  /** Null unless this node is the group's primary. */
+  get leading(): Primary | null {
+    const { stance } = this.node.role;
+    return stance.kind === 'primary' && !this.world.settings.isWitness ? stance.primary : null;
+  }
+
+  /** Whether this node may answer reads, and as the primary writes. */
+  get isServing(): boolean {
+    const { isServing, store } = this.node;
+    if (!isServing || this.world.settings.isWitness) return false;
+    return store.local.copy.complete || this.world.data.link() === 'synced';
+  }
+
+  /** The primary to which this node sends clients; null while it does not know of one that serves. */
+  get primary(): NodeRecord | null {
+    const { session, store } = this.node;
+    const shard = dataShard(store.state);
+    if (!store.isRegistered || !shard?.led) return null;
+    const primary = store.state.nodes.get(shard.primary)!;
+    if (primary.id === store.id) return this.leading?.hasLease ? primary : null;
+    const isLinked = this.node.role.stance.kind === 'replica' && this.world.data.link() === 'synced';
+    const isInformed = this.world.now() - session.heardAt <= this.world.settings.nodeTimeout;
+    return primary.health === 'up' && (session.isConnected || isInformed || isLinked) ? primary : null;
+  }
+
+  get primaryNode(): PrimaryNode {
+    const { role, session, store } = this.node;
+    const { stance } = role;
+    if (stance.kind !== 'replica') return { id: '', confirmedByBus: false, isDetached: true };
+    const id = stance.replica.primary;
+    return {
+      id,
+      idCommand: 'SENTINEL',
+      confirmedByBus: session.isConnected && store.state.nodes.get(id)?.health === 'up',
+      isDetached: !this.world.data.canWriteFiles(),
+      permitFullSync: () => role.permitFullSync(),
+    };
+  }
+
+  get refusesSyncs(): boolean {
+    return this.leading === null && this.node.role.stance.kind !== 'replica';
+  }
+
+  /** Holds writes until the group has so many nodes, so that even the first write survives a failover. */
+  openWith(nodes: number): void {
+    this.#opening = { nodes, until: this.world.now() + LONGEST_OPENING };
+    this.#applyPause();
+  }
+
+  received(link: Link, envelope: Envelope): void {
+    const { node } = this;
+    const { cluster, from, message } = envelope;
+    if (REFUSED.includes(message.type)) return;
+    node.received(link, envelope);
+    if (message.type !== 'switch-over' || cluster !== node.store.state.header.cluster) return;
+    const successor = this.leading?.successor;
+    if (successor === undefined || !node.store.state.nodes.has(from) || this.leading!.isSwitching) return;
+    this.world.log('notice', `Manual failover requested through node ${from}.`);
+    this.leading!.switchTo(successor.id);
+  }
+
+  /** A newcomer repeats its request until our answer shows it in the state. */
+  admit({ node, isWitness }: Standing): void {
+    const { session, store } = this.node;
+    const shard = isWitness ? node.id : dataShard(store.state)?.id;
+    if (store.isRegistered && shard !== undefined && !store.state.nodes.has(node.id))
+      session.ask({
+        type: 'admit',
+        id: node.id,
+        process: node.process,
+        description: node.description,
+        shard,
+      });
+  }
+
+  settle(): void {
+    this.#forgetReplacedNode();
+    this.node.settle();
+    this.#proceedOpening();
+    this.#warnIfManual();
+  }
+
+  end(): void {
+    this.#opening = null;
+    this.node.end();
+    this.#applyPause();
+  }
+
+  #applyPause(): void {
+    const paused = this.#isPausedByRole || this.#opening !== null;
+    if (paused !== this.#isPaused) this.world.data.pauseWrites(paused);
+    this.#isPaused = paused;
+  }
+
+  #proceedOpening(): void {
+    if (this.#opening === null) return;
+    const { state } = this.node.store;
+    const { inSync, nodes } = dataShard(state)!;
+    const hasVoters = state.nodes.size < 3 || state.voters.length >= 3;
+    const isComplete = state.nodes.size >= this.#opening.nodes && inSync.length === nodes.length && hasVoters;
+    if (isComplete || this.world.now() >= this.#opening.until) this.#opening = null;
+    this.#applyPause();
+  }
+
+  #forgetReplacedNode(): void {
+    const { commands, session, store } = this.node;
+    const replaced =
+      this.leading !== null && session.isConnected && commands.isEmpty && replacedNode(store.state);
+    if (!replaced) return;
+    commands.add(
+      () => ({ type: 'forget', node: replaced.id }),
+      (refusal) =>
+        refusal === null &&
+        this.world.log('notice', `Removed node ${replaced.id}, whose address has a new node.`),
+    );
+  }
+
+  #warnIfManual(): void {
+    const { world } = this;
+    const { isRegistered, state } = this.node.store;
+    const reason = isRegistered ? whyFailoverIsManual(state) : null;
+    if (reason !== (this.#manual?.reason ?? null))
+      this.#manual = reason === null ? null : { reason, since: world.now(), isLogged: false };
+    if (this.#manual === null || this.#manual.isLogged || world.now() - this.#manual.since < MANUAL_FOR)
+      return;
+    this.#manual.isLogged = true;
+    world.log(
+      'warning',
+      `Failover is manual: ${reason}. If the primary is lost, use GROUP FAILOVER TAKEOVER.`,
+    );
+  }
+}

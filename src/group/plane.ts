@@ -1,0 +1,207 @@
+/** The control plane of a node in a group: first a newcomer, then a member. It has no sockets, files or clocks of its own (world.ts). */
+import { isIP } from 'node:net';
+import { decodeFrame, encodeFrame, frameKind } from '../cluster/controller/frames.js';
+import type { Founder } from '../cluster/controller/metadata/cluster-rules.js';
+import type { LoadedFiles } from '../cluster/controller/node/registration.js';
+import type { Saved } from '../cluster/controller/node/saved.js';
+import type { ControllerSettings } from '../cluster/controller/node/world.js';
+import { acceptable } from '../cluster/view/announced-text.js';
+import { type Link, randomId } from '../cluster/view/node.js';
+import { formatPeer } from '../config/peers.js';
+import { Discovery } from './discovery.js';
+import { GroupLinks } from './links.js';
+import { Member } from './member.js';
+import { Newcomer } from './newcomer.js';
+import { decodeStanding, encodeStanding, type Holdings, type Standing } from './standing.js';
+import type { GroupWorld, Identity } from './world.js';
+
+const NOTHING: Holdings = {
+  hasData: false,
+  position: null,
+  includes: [],
+  follows: null,
+  isLinked: false,
+  isServing: false,
+  digest: '',
+};
+
+export class GroupPlane {
+  readonly links: GroupLinks;
+  readonly discovery: Discovery;
+  phase: Newcomer | Member;
+  /** The random ID of this run of the server. */
+  readonly #process: string;
+  /** The ID of the controller's file that a newcomer will write. */
+  #file: string;
+  #loaded: LoadedFiles | null = null;
+  #rival = '';
+
+  /** `saved` is null for a newcomer. */
+  constructor(
+    private readonly world: GroupWorld,
+    saved: Saved | null,
+    former: Identity | null,
+  ) {
+    this.#process = randomId(world);
+    this.#file = randomId(world);
+    this.links = new GroupLinks(world, {
+      received: (link, bytes) => this.#received(link, bytes),
+      closed: (link, how) => this.discovery.closed(link) || this.member?.node.closed(link, how),
+    });
+    this.discovery = new Discovery(world, this.links, this.#process);
+    this.phase = saved === null ? new Newcomer(world, this.discovery, former) : this.#member(saved);
+  }
+
+  get member(): Member | null {
+    return this.phase instanceof Member ? this.phase : null;
+  }
+
+  get id(): string {
+    return this.phase instanceof Member ? this.phase.node.store.id : this.phase.id;
+  }
+
+  /** The time until settle() next has work, in ms. */
+  get wakeIn(): number {
+    const dueIn = Math.max(1, this.discovery.dueAt(this.#isSearching) - this.world.now());
+    return Math.min(dueIn, this.member?.node.wakeIn ?? dueIn);
+  }
+
+  get #isSearching(): boolean {
+    return this.member?.node.session.isConnected !== true;
+  }
+
+  loaded(files: LoadedFiles): void {
+    this.#loaded = this.world.settings.isWitness ? { intact: true, fromAof: true } : files;
+    this.member?.node.loaded(this.#loaded);
+  }
+
+  /** Ends a batch of events and runs the pending work. Messages may leave only afterwards. */
+  settle(): void {
+    const { discovery, phase } = this;
+    discovery.configure(this.world.settings.peers);
+    if (phase instanceof Newcomer) this.#advance(phase);
+    const { member } = this;
+    member?.settle();
+    if (member?.node.ending) this.#leave(member);
+    discovery.update(this.#isSearching, () => this.#standing(false));
+    this.links.abortIdle();
+  }
+
+  #advance(newcomer: Newcomer): void {
+    const { world } = this;
+    const holdings = this.#holdings;
+    const saved = holdings && newcomer.update(this.#myself, holdings);
+    if (!holdings || !saved) return;
+    const isFounder = saved.image.nodes.length === 1 && saved.image.header.cluster === newcomer.claims;
+    world.log(
+      'notice',
+      `${isFounder ? 'Founded' : 'Joined'} group ${world.settings.name} as node ${newcomer.id}.`,
+    );
+    const member = this.#member(saved);
+    this.phase = member;
+    member.node.store.save();
+    world.joined();
+    if (isFounder && !holdings.isServing) member.openWith(world.settings.peers.length);
+    member.node.loaded(this.#loaded!);
+  }
+
+  #leave(member: Member): void {
+    const { cluster } = member.node.store.state.header;
+    member.end();
+    this.#file = randomId(this.world);
+    this.phase = new Newcomer(this.world, this.discovery, { node: randomId(this.world), cluster });
+    this.links.abortAll();
+    this.world.left();
+  }
+
+  #member(saved: Saved): Member {
+    return new Member(this.world, this.links, () => this.#settings, this.#process, saved);
+  }
+
+  /** The configured description, completed by what the peers call this node. */
+  get #settings(): ControllerSettings {
+    const { settings } = this.world;
+    const { myself, localIp } = this.discovery;
+    const { announced, ip } = settings.description;
+    const host = myself?.host ?? this.member?.node.store.myself?.description.announced.hostname ?? '';
+    const description = {
+      ...settings.description,
+      ip: ip || (isIP(host) !== 0 ? host : localIp),
+      announced: acceptable({ ...announced, hostname: announced.hostname || (isIP(host) === 0 ? host : '') }),
+    };
+    return { ...settings, description, allowReplicaMigration: false, migrationBarrier: 0 };
+  }
+
+  get #myself(): Founder {
+    const description = { ...this.#settings.description, file: this.#file, leaving: false };
+    return { id: this.id, process: this.#process, description };
+  }
+
+  /** Null while they are not known. */
+  get #holdings(): Holdings | null {
+    const { phase } = this;
+    return this.#loaded && this.world.holdings(phase instanceof Newcomer && phase.hasRival);
+  }
+
+  #standing(withImage: boolean): Standing {
+    const { name, isWitness } = this.world.settings;
+    const { phase } = this;
+    const common = { group: name, node: this.#myself, isWitness, holdings: this.#holdings ?? NOTHING };
+    if (phase instanceof Newcomer)
+      return {
+        ...common,
+        cluster: '',
+        claims: phase.claims,
+        backs: phase.backs,
+        joins: phase.joins,
+        image: null,
+      };
+    const { state } = phase.node.store;
+    const image = withImage ? state.image : null;
+    return { ...common, cluster: state.header.cluster, claims: '', backs: '', joins: '', image };
+  }
+
+  #received(link: Link, bytes: Buffer): void {
+    const standing = decodeStanding(bytes);
+    const envelope = frameKind(bytes) === 'controller' ? decodeFrame(bytes) : null;
+    if (standing !== null) this.#receivedStanding(link, standing);
+    else if (envelope === null) this.links.invalidFrame(link);
+    else if (this.member !== null) this.member.received(link, envelope);
+    else this.#answerAsNewcomer(link);
+  }
+
+  /** The answer shows that the node which the sender expects here is gone. */
+  #answerAsNewcomer(link: Link): void {
+    const { ip, busPort } = this.#settings.description;
+    const sender = { cluster: '', generation: { number: 0, id: '' }, from: this.id, process: this.#process };
+    this.links.send(link, encodeFrame({ ...sender, to: '', ip, busPort, message: { type: 'present' } }));
+  }
+
+  #receivedStanding(link: Link, theirs: Standing): void {
+    const { member } = this;
+    const peer = this.discovery.answered(link, theirs);
+    const isOurGroup = theirs.group === this.world.settings.name;
+    // A newcomer that has not loaded its data must not look empty.
+    if (link.inbound && (member !== null || this.#holdings !== null))
+      this.links.send(link, encodeStanding(this.#standing(isOurGroup && theirs.cluster === '')));
+    if (member === null || !isOurGroup) return;
+    const { peers, store } = member.node;
+    const { cluster } = store.state.header;
+    const { id, description } = theirs.node;
+    if (theirs.joins === cluster) {
+      member.admit(theirs);
+    } else if (theirs.cluster === cluster && id !== store.id) {
+      peers.learn(id, { ip: description.ip || link.peerIp, busPort: description.busPort });
+    } else if (
+      peer !== undefined &&
+      theirs.cluster !== cluster &&
+      !['', this.#rival].includes(theirs.cluster)
+    ) {
+      this.#rival = theirs.cluster;
+      this.world.log(
+        'warning',
+        `${formatPeer(peer)} belongs to another group of this name. Groups never merge.`,
+      );
+    }
+  }
+}

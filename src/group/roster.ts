@@ -1,0 +1,48 @@
+/** Reads the controller's state as a group: one shard has all slots and the data, and each witness has an empty shard. */
+import {
+  holdersOf,
+  type Metadata,
+  type NodeRecord,
+  type ShardRecord,
+  voterKey,
+} from '../cluster/controller/metadata/state.js';
+
+export function dataShard({ shards }: Metadata): ShardRecord | undefined {
+  return [...shards.values()].find(({ slots }) => slots.length > 0);
+}
+
+export function isWitness(state: Metadata, { shard }: NodeRecord): boolean {
+  return state.shards.get(shard)!.slots.length === 0;
+}
+
+export function isVoter({ voters }: Metadata, { id, description }: NodeRecord): boolean {
+  return voters.includes(voterKey(id, description.file));
+}
+
+/** Why no other node would take over if the primary's host were lost, or null. */
+export function whyFailoverIsManual(state: Metadata): string | null {
+  const shard = dataShard(state);
+  if (state.voters.length < 3) return 'the group has fewer than three voters';
+  const others = (shard?.nodes ?? []).filter((id) => id !== shard!.primary);
+  return others.some((id) => !state.nodes.get(id)!.description.noFailover)
+    ? null
+    : 'the group has no replica that may be promoted';
+}
+
+/** A node that is down, has no write that others lack, and whose address or name now belongs to another node. */
+export function replacedNode(state: Metadata): NodeRecord | undefined {
+  const nodes = [...state.nodes.values()];
+  const holders = holdersOf(dataShard(state)!);
+  const isSamePlace = ({ description: a }: NodeRecord, { description: b }: NodeRecord) => {
+    if (a.busPort !== b.busPort) return false;
+    // Addresses pass between the pods of a StatefulSet, but names do not.
+    const [name, otherName] = [a.announced.hostname, b.announced.hostname];
+    return name !== '' && otherName !== '' ? name === otherName : a.ip === b.ip;
+  };
+  return nodes.find(
+    (node) =>
+      node.health !== 'up' &&
+      !holders.includes(node.id) &&
+      nodes.some((other) => other.health === 'up' && isSamePlace(node, other)),
+  );
+}

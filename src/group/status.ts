@@ -1,0 +1,66 @@
+/** The section Group of INFO. */
+import { escapeListValue } from '../base/bytes.js';
+import type { InfoField } from '../base/info-field.js';
+import { durableStatus } from '../cluster/controller/status.js';
+import type { Config } from '../config/config.js';
+import { clientAddress, PLAIN } from './addresses.js';
+import { inGroupTerms, Member } from './member.js';
+import type { GroupPlane } from './plane.js';
+import { dataShard, isVoter, isWitness, whyFailoverIsManual } from './roster.js';
+
+/** Why this node knows of no primary that serves, or null. */
+export function obstacleOf({ phase }: GroupPlane): string | null {
+  if (!(phase instanceof Member)) return phase.obstacle.reason;
+  if (phase.primary !== null) return null;
+  const { reason } = durableStatus(phase.node);
+  if (reason !== null) return inGroupTerms(reason);
+  return phase.node.session.isConnected
+    ? 'the primary is down, and no replica that is in sync can take over'
+    : 'waiting for a majority of voters';
+}
+
+export function groupFields(plane: GroupPlane, config: Config): InfoField[] {
+  const { phase } = plane;
+  const obstacle = obstacleOf(plane);
+  const trouble = phase instanceof Member ? 'down' : phase.obstacle.isError ? 'error' : 'forming';
+  const fields: InfoField[] = [
+    ['group_name', config.str('failover-group')],
+    ['group_node_id', plane.id],
+    ['group_state', obstacle === null ? 'ok' : trouble],
+  ];
+  if (obstacle !== null) fields.push(['group_reason', obstacle]);
+  if (!(phase instanceof Member)) return fields;
+  const { session, store } = phase.node;
+  const { state } = store;
+  const shard = dataShard(state);
+  const manual = whyFailoverIsManual(state);
+  fields.push(['group_failover', manual === null ? 'automatic' : 'manual']);
+  if (manual !== null) fields.push(['group_failover_reason', manual]);
+  fields.push(
+    ['group_primary', phase.primary?.id ?? ''],
+    ['group_term', shard?.term ?? 0],
+    ['group_majority', Number(session.isConnected)],
+    ['group_voters', state.voters.length],
+    ['group_nodes', state.nodes.size],
+  );
+  for (const [i, node] of [...state.nodes.values()].entries()) {
+    const { host, port } = clientAddress(config, node, PLAIN);
+    const row = {
+      id: node.id,
+      ip: escapeListValue(host),
+      port,
+      role: isWitness(state, node) ? 'witness' : node.id === shard?.primary ? 'primary' : 'replica',
+      health: node.health,
+      in_sync: Number(shard?.inSync.includes(node.id)),
+      voter: Number(isVoter(state, node)),
+      offset: node.id === store.id ? phase.node.role.report.offset : (session.offsets.get(node.id) ?? 0),
+    };
+    fields.push([
+      `group_node${i}`,
+      Object.entries(row)
+        .map(([name, value]) => `${name}=${value}`)
+        .join(),
+    ]);
+  }
+  return fields;
+}

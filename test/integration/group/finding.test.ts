@@ -1,0 +1,218 @@
+/** How clients find a group's primary: SENTINEL, redirects, closed connections, the HTTP probe and failover-port. */
+import { networkInterfaces } from 'node:os';
+import { expect, onTestFinished, test } from 'vitest';
+import { Certificates } from '../../support/certificates.js';
+import {
+  errorOf,
+  type GroupNode,
+  groupNodes,
+  groupOptions,
+  NAME,
+  primaryAmong,
+  settled,
+  startGroup,
+} from '../../support/group.js';
+import { httpClient } from '../../support/http.js';
+import { freePort } from '../../support/kvasir.js';
+import { RespClient, type RespValue } from '../../support/resp-client.js';
+
+type Three = [GroupNode, GroupNode, GroupNode];
+
+const outsideIp = Object.values(networkInterfaces())
+  .flat()
+  .find((one) => one?.family === 'IPv4' && !one.address.startsWith('127.'))?.address;
+
+function fieldsOf(reply: RespValue): Record<string, string> {
+  const words = reply as string[];
+  return Object.fromEntries(words.flatMap((word, i) => (i % 2 === 0 ? [[word, words[i + 1]!]] : [])));
+}
+
+/** Each node gets a port for `parameter`. Returns the nodes, the primary first, and their ports. */
+async function startWith(
+  parameter: string,
+  options: (node: GroupNode) => Promise<string[]> | string[] = () => [],
+) {
+  const all = await groupNodes(3);
+  const ports = new Map<GroupNode, number>();
+  for (const node of all) ports.set(node, await freePort());
+  await Promise.all(
+    all.map(async (node) =>
+      node.start(groupOptions(all, parameter, `${ports.get(node)}`, ...(await options(node)))),
+    ),
+  );
+  return { nodes: (await settled(all)) as Three, ports };
+}
+
+test('every node answers as a Sentinel, and announces a switch', async () => {
+  const nodes = (await startGroup()) as Three;
+  const [primary, replica] = nodes;
+  for (const node of nodes) {
+    expect(await node.send('SENTINEL', 'GET-PRIMARY-ADDR-BY-NAME', NAME)).toEqual([
+      '127.0.0.1',
+      `${primary.port}`,
+    ]);
+    expect(((await node.send('SENTINEL', 'MASTERS')) as RespValue[]).map(fieldsOf)).toMatchObject([
+      {
+        name: NAME,
+        port: `${primary.port}`,
+        flags: 'master',
+        'num-slaves': '2',
+        'num-other-sentinels': '2',
+        quorum: '2',
+      },
+    ]);
+    const ports = async (what: string) =>
+      ((await node.send('SENTINEL', what, NAME)) as RespValue[])
+        .map((one) => Number(fieldsOf(one).port))
+        .sort();
+    const allBut = (left: GroupNode) =>
+      nodes
+        .filter((one) => one !== left)
+        .map(({ port }) => port)
+        .sort();
+    expect(await ports('REPLICAS')).toEqual(allBut(primary));
+    expect(await ports('SENTINELS')).toEqual(allBut(node));
+    expect(await node.send('SENTINEL', 'CKQUORUM', NAME)).toMatch(/^OK 3 usable/);
+  }
+  expect(await replica.send('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', 'other')).toBeNull();
+  expect(errorOf(await replica.send('SENTINEL', 'MASTER', 'other'))).toBe(
+    'ERR No such master with that name',
+  );
+  expect(errorOf(await replica.send('SENTINEL', 'FAILOVER', NAME, 'NOW'))).toMatch(/syntax/);
+
+  const subscribers = await Promise.all(nodes.map((node) => node.connect()));
+  for (const subscriber of subscribers) await subscriber.send('SUBSCRIBE', '+switch-master');
+  expect(await replica.send('SENTINEL', 'FAILOVER', NAME)).toBe('OK');
+  const next = await primaryAmong(nodes.slice(1));
+  for (const subscriber of subscribers)
+    expect(await subscriber.readReply()).toEqual([
+      'message',
+      '+switch-master',
+      `${NAME} 127.0.0.1 ${primary.port} 127.0.0.1 ${next.port}`,
+    ]);
+  await settled(nodes);
+  for (const node of nodes) expect((await node.info()).sync_full).toBe(node === primary ? '2' : '0');
+});
+
+test('a demoted primary closes its writers, and redirects the clients that asked for it', async () => {
+  const [primary, target] = (await startGroup()) as Three;
+  const [writer, idle, blocked, redirected, admin] = await Promise.all(
+    [1, 2, 3, 4, 5].map(() => primary.connect()),
+  );
+  await writer!.send('SET', 'a', 1);
+  await redirected!.pipeline([
+    ['CLIENT', 'CAPA', 'redirect'],
+    ['SET', 'b', 1],
+  ]);
+  blocked!.write('BLPOP list 0\r\n');
+  await expect.poll(async () => (await primary.info()).blocked_clients).toBe('1');
+
+  expect(errorOf(await target.send('FAILOVER'))).toMatch(/not valid when server is a replica/);
+  expect(errorOf(await admin!.send('FAILOVER', 'ABORT'))).toMatch(/No failover in progress/);
+  expect(errorOf(await admin!.send('FAILOVER', 'TO', '127.0.0.1', 1))).toMatch(/is not a replica/);
+  expect(
+    errorOf(await admin!.send('FAILOVER', 'TO', '127.0.0.1', target.port, 'FORCE', 'TIMEOUT', 1)),
+  ).toMatch(/could lose writes/);
+  expect(await admin!.send('FAILOVER', 'TO', '127.0.0.1', target.port)).toBe('OK');
+  await primaryAmong([target]);
+  await writer!.closed();
+  await blocked!.closed();
+  expect(errorOf(await redirected!.send('SET', 'b', 2))).toBe(`REDIRECT ${target.address}`);
+  await expect.poll(() => idle!.send('GET', 'a')).toBe('1');
+  idle!.write('SET a 2\r\n');
+  await idle!.closed();
+  expect(await admin!.send('ROLE')).toMatchObject({ 0: 'slave', 2: target.port });
+  expect(await target.send('MGET', 'a', 'b')).toEqual(['1', '1']);
+});
+
+test('a primary that reaches no other node stops serving', async () => {
+  const [primary, ...others] = (await startGroup(3, '--cluster-node-timeout', '1000')) as Three;
+  const writer = await primary.connect();
+  await writer.send('SET', 'a', 1);
+  for (const node of others) node.signal('SIGSTOP');
+  await writer.closed();
+  expect(errorOf(await primary.send('GET', 'a'))).toMatch(/^MASTERDOWN/);
+  expect(await primary.info()).toMatchObject({ role: 'slave', group_state: 'down' });
+  expect(await primary.send('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', NAME)).toBeNull();
+  for (const node of others) node.signal('SIGCONT');
+  expect(await (await settled([primary, ...others]))[0]!.send('GET', 'a')).toBe('1');
+});
+
+test('the HTTP probes tell the role', async () => {
+  const { nodes, ports } = await startWith('--http-port');
+  const statuses = (path: string) =>
+    Promise.all(nodes.map(async (node) => (await httpClient(ports.get(node)!).get(path)).status));
+  expect(await statuses('/primary')).toEqual([200, 503, 503]);
+  expect(await statuses('/replica')).toEqual([503, 200, 200]);
+  expect(await statuses('/readyz')).toEqual([200, 200, 200]);
+  await nodes[0].send('FAILOVER', 'TO', '127.0.0.1', nodes[2].port);
+  await expect.poll(() => statuses('/primary')).toEqual([503, 503, 200]);
+});
+
+test('failover-port leads to the primary, which checks the ACL', async () => {
+  const { nodes, ports } = await startWith('--failover-port', () => [
+    '--user',
+    'reader',
+    'on',
+    '>secret',
+    '~*',
+    '+get',
+  ]);
+  const [primary, replica] = nodes;
+  const through = () => RespClient.connect({ port: ports.get(replica)! });
+  const client = await through();
+  expect(await client.send('SET', 'a', 'x'.repeat(1 << 20))).toBe('OK');
+  await client.send('AUTH', 'reader', 'secret');
+  expect(errorOf(await client.send('SET', 'a', 2))).toMatch(/^NOPERM/);
+  await primary.kill();
+  await client.closed();
+  await expect.poll(async () => (await through()).send('APPEND', 'a', '')).toBe(1 << 20);
+});
+
+test.skipIf(outsideIp === undefined)('failover-port does not make a remote client local', async () => {
+  const { nodes, ports } = await startWith('--failover-port', () => [
+    '--bind',
+    '0.0.0.0',
+    '--enable-debug-command',
+    'local',
+  ]);
+  const [primary, replica] = nodes;
+  const from = (host: string) => RespClient.connect({ host, localAddress: host, port: ports.get(replica)! });
+  expect(await (await from('127.0.0.1')).send('DEBUG', 'SLEEP', 0)).toBe('OK');
+  expect(errorOf(await (await from(outsideIp!)).readReply())).toMatch(/^DENIED/);
+  await replica.send('CONFIG', 'SET', 'protected-mode', 'no');
+  expect(errorOf(await (await from(outsideIp!)).readReply())).toMatch(/^DENIED/);
+  await primary.send('CONFIG', 'SET', 'protected-mode', 'no');
+  expect(errorOf(await (await from(outsideIp!)).send('DEBUG', 'SLEEP', 0))).toMatch(/not allowed/);
+});
+
+test('a group runs over TLS, and failover-tls-port leaves the certificate check to the primary', async () => {
+  const certificates = new Certificates();
+  onTestFinished(() => certificates.remove());
+  const tlsPorts = new Map<GroupNode, number>();
+  const { nodes, ports } = await startWith('--failover-tls-port', async (node) => {
+    tlsPorts.set(node, await freePort());
+    return [
+      ...certificates.serverOptions(tlsPorts.get(node)!),
+      '--tls-cluster',
+      'yes',
+      '--tls-replication',
+      'yes',
+    ];
+  });
+  const [primary, replica] = nodes;
+  const secure = await RespClient.connect({ port: tlsPorts.get(replica)!, tls: certificates.client() });
+  expect(await secure.send('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', NAME)).toEqual([
+    '127.0.0.1',
+    `${tlsPorts.get(primary)}`,
+  ]);
+  const set = async (name: string | null) =>
+    (await RespClient.connect({ port: ports.get(replica)!, tls: certificates.client(name) })).send(
+      'SET',
+      'a',
+      1,
+    );
+  expect(await set('client')).toBe('OK');
+  await expect(set(null)).rejects.toThrow();
+  await expect(set('stranger')).rejects.toThrow();
+});

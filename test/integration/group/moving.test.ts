@@ -1,0 +1,96 @@
+/** The ways into a group and out of it. */
+import { copyFileSync, existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import {
+  errorOf,
+  GroupNode,
+  groupNodes,
+  groupOptions,
+  primaryAmong,
+  settled,
+  startGroup,
+} from '../../support/group.js';
+
+type Three = [GroupNode, GroupNode, GroupNode];
+
+const following = ({ port }: GroupNode) => ['--replicaof', '127.0.0.1', `${port}`];
+const linked = (node: GroupNode) =>
+  expect.poll(async () => (await node.info()).master_link_status).toBe('up');
+
+/** Leaves an RDB file with this value in the node's directory. */
+async function seed(node: GroupNode, value: string): Promise<void> {
+  await node.start([]);
+  await node.send('SET', 'a', value);
+  await node.send('SAVE');
+  await node.kill();
+}
+
+test('a running primary with replicas becomes a group with one switchover, and an ordinary one again', async () => {
+  const nodes = (await groupNodes(3)) as Three;
+  const [old, first, second] = nodes;
+  await old.start(['--repl-diskless-sync-delay', '0']);
+  await old.send('SET', 'a', 1);
+  for (const node of [first, second]) await node.start(groupOptions(nodes, ...following(old)));
+  await Promise.all([first, second].map(linked));
+  expect(await first.send('GET', 'a')).toBe('1');
+  expect(await old.send('FAILOVER', 'TO', '127.0.0.1', first.port)).toBe('OK');
+  await primaryAmong([first]);
+  const writer = await first.connect();
+  expect(await writer.send('INCR', 'a')).toBe(2);
+  await old.kill();
+  await old.start(groupOptions(nodes));
+  expect((await settled(nodes))[0]).toBe(first);
+  expect(await writer.send('INCR', 'a')).toBe(3);
+
+  // A member ignores the replicaof that is left in its configuration.
+  await first.kill('SIGTERM');
+  await first.start();
+  const [primary, ...replicas] = (await settled(nodes)) as Three;
+  const client = await primary.connect();
+  expect(errorOf(await client.send('GROUP', 'LEAVE'))).toMatch(/primary leaves last/);
+  for (const node of [...replicas, primary]) {
+    await expect.poll(() => node.send('GROUP', 'LEAVE')).toBe('OK');
+    await client.send('INCR', 'a');
+    expect(existsSync(join(node.directory, 'group.conf.controller'))).toBe(false);
+  }
+  expect(await primary.info()).toMatchObject({ role: 'master', durable_replication: 'off' });
+  expect(await primary.send('CONFIG', 'GET', 'failover-group')).toEqual(['failover-group', '']);
+  for (const node of replicas) await expect.poll(() => node.send('GET', 'a')).toBe('6');
+  expect(await replicas[0].send('REPLICAOF', 'NO', 'ONE')).toBe('OK');
+  expect(await replicas[0].send('INCR', 'a')).toBe(7);
+});
+
+test('empty nodes wait for the one with data, and equal copies are no conflict', async () => {
+  const nodes = (await groupNodes(3)) as Three;
+  await seed(nodes[2], 'kept');
+  copyFileSync(join(nodes[2].directory, 'dump.rdb'), join(nodes[1].directory, 'dump.rdb'));
+  for (const node of nodes)
+    await node.start(groupOptions(nodes, '--replica-priority', node === nodes[0] ? '1' : '100'));
+  expect((await settled(nodes))[0]).not.toBe(nodes[0]);
+  for (const node of nodes) expect(await node.send('GET', 'a')).toBe('kept');
+});
+
+test('two different data sets are an error that names both, until one is given up', async () => {
+  const nodes = (await groupNodes(3)) as Three;
+  await Promise.all([seed(nodes[0], 'one'), seed(nodes[1], 'other')]);
+  await Promise.all(nodes.map((node) => node.start(groupOptions(nodes))));
+  for (const node of nodes) {
+    const [line] = await node.process!.logged(/# Not in group main yet: .* have different data/);
+    for (const { address } of nodes.slice(0, 2)) expect(line).toContain(address);
+    expect((await node.info()).group_state).toBe('error');
+  }
+  await nodes[0].send('REPLICAOF', '127.0.0.1', nodes[1].port);
+  await settled(nodes);
+  expect(await nodes[0].send('GET', 'a')).toBe('other');
+});
+
+test("a group does not overwrite a new node's data", async () => {
+  const nodes = await startGroup(1);
+  const other = await GroupNode.create();
+  await seed(other, 'mine');
+  await other.start(groupOptions([...nodes, other]));
+  await other.process!.logged(new RegExp(`${other.peer} and ${nodes[0]!.peer} have different data`));
+  expect((await other.info()).db0).toMatch(/^keys=1,/);
+  await settled(nodes);
+});

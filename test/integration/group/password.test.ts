@@ -1,0 +1,78 @@
+/** The password of the bus, in groups and in durable clusters. */
+import { expect, test } from 'vitest';
+import { parseInfo } from '../../../src/base/info-text.js';
+import {
+  GroupNode,
+  groupNodes,
+  groupOptions,
+  NAME,
+  primaryAmong,
+  settled,
+  startGroup,
+} from '../../support/group.js';
+
+test('a node without the password cannot join, and the password changes node by node', async () => {
+  const nodes = await startGroup(3, '--requirepass', 'old');
+  await nodes[0]!.send('SET', 'a', 1);
+  const stranger = await GroupNode.create();
+  const isRefused = async (...options: string[]) => {
+    await stranger.start(groupOptions(nodes, ...options));
+    await stranger.process!.logged(/Not in group main yet: a new group needs all its peers/);
+    await stranger.kill();
+    await settled(nodes);
+  };
+  await isRefused();
+  expect(nodes[0]!.log).toMatch(/Refusing 127.0.0.1 on the bus: it has no password/);
+
+  const steps = [
+    ['ACL', 'SETUSER', 'default', '>new'],
+    ['CONFIG', 'SET', 'primaryauth', 'new'],
+    ['CONFIG', 'SET', 'requirepass', 'new'],
+  ];
+  for (const step of steps) {
+    for (const node of nodes) {
+      expect(await node.send(...step)).toBe('OK');
+      node.password = 'new';
+      const [primary] = await settled(nodes);
+      await primary!.send('SENTINEL', 'FAILOVER', NAME);
+      await primaryAmong(nodes.filter((one) => one !== primary));
+    }
+  }
+  await isRefused('--requirepass', 'old');
+  expect(stranger.log).toMatch(/does not accept our password/);
+  stranger.password = 'new';
+  await stranger.start(groupOptions(nodes, '--requirepass', 'new'));
+  await settled([...nodes, stranger]);
+  expect(await stranger.send('GET', 'a')).toBe('1');
+});
+
+test('a durable cluster gets a password node by node, and then refuses a node without it', async () => {
+  const nodes = await groupNodes(3);
+  const [first, second, stranger] = nodes as [GroupNode, GroupNode, GroupNode];
+  await Promise.all(
+    nodes.map((node) => node.start(['--cluster-enabled', 'yes', '--durable-replication', 'yes'])),
+  );
+  const known = async (node: GroupNode) =>
+    parseInfo(`${await node.send('CLUSTER', 'INFO')}`).cluster_known_nodes;
+  await second.send('CLUSTER', 'MEET', '127.0.0.1', first.port, first.busPort);
+  await expect.poll(() => Promise.all([first, second].map(known))).toEqual(['2', '2']);
+  let slot = 0;
+  for (const passwords of ['one nopass', 'one', 'two one', 'two']) {
+    for (const node of [first, second]) {
+      expect(await node.send('CONFIG', 'SET', 'cluster-bus-password', passwords)).toBe('OK');
+      for (const one of [first, second]) expect(await one.send('CLUSTER', 'ADDSLOTS', slot++)).toBe('OK');
+    }
+  }
+  const subscriber = await second.connect();
+  await subscriber.send('SUBSCRIBE', 'news');
+  await first.send('PUBLISH', 'news', 'x'.repeat(200_000));
+  expect(await subscriber.readReply()).toEqual(['message', 'news', 'x'.repeat(200_000)]);
+
+  await stranger.send('CONFIG', 'SET', 'cluster-bus-password', 'one');
+  await stranger.send('CLUSTER', 'MEET', '127.0.0.1', first.port, first.busPort);
+  await stranger.process!.logged(/does not accept our password/);
+  expect(await known(first)).toBe('2');
+  await stranger.send('CONFIG', 'SET', 'cluster-bus-password', 'two');
+  await stranger.send('CLUSTER', 'MEET', '127.0.0.1', first.port, first.busPort);
+  await expect.poll(() => known(first)).toBe('3');
+});
