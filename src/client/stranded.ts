@@ -1,13 +1,21 @@
-/** Finds replicas that hold the last reachable copy of slots, because their primary is gone and no other has the slots. */
+/** Finds replicas that hold the last reachable copy of keys, because their primary is gone and no other has them. */
 import { findings } from './check.js';
 import { NodeError } from './errors.js';
 import { readInfo } from './info.js';
 import { totalKeys } from './keys.js';
 import type { ClusterView, Member } from './view.js';
 
-export interface StrandedReplica {
+/** What a replica reports if it does not know its offset, as after a start from an AOF. */
+const NO_OFFSET = 1;
+
+interface ReplicaCopy {
   readonly replica: Member;
   readonly keys: number;
+}
+
+export interface StrandedReplica extends ReplicaCopy {
+  /** The other replicas of the shard that may be newer, because an offset is not known. */
+  readonly rivals: readonly ReplicaCopy[];
 }
 
 /**
@@ -17,20 +25,33 @@ export interface StrandedReplica {
  */
 export async function strandedReplicas(view: ClusterView): Promise<StrandedReplica[]> {
   const { uncovered } = findings(view.members, view.absent);
-  const isStranded = ({ replica, primaryId, lines }: Member): boolean =>
-    replica &&
-    !view.primaries.some(({ id }) => id === primaryId) &&
+  // The target of a key-by-key move has keys before it has the slot.
+  const migrations = view.members.flatMap(({ migrating }) => [...migrating]);
+  const hasMovedKeys = ({ primaryId, importing }: Member): boolean =>
+    [...importing, ...migrations.filter(([, target]) => target === primaryId)].some(
+      ([slot]) => !view.primaries.some((primary) => primary.importing.has(slot)),
+    );
+  const hasUncoveredSlots = ({ primaryId, lines }: Member): boolean =>
     [...(lines.find(({ id }) => id === primaryId)?.slots ?? [])].some((slot) => uncovered.has(slot));
+  const isStranded = (node: Member): boolean =>
+    node.replica &&
+    !view.primaries.some(({ id }) => id === node.primaryId) &&
+    (hasUncoveredSlots(node) || hasMovedKeys(node));
   const copies = await Promise.all(view.members.filter(isStranded).map(describeCopy));
   const ranked = copies
     .filter(({ keys }) => keys > 0)
     .sort((a, b) => Number(b.intact) - Number(a.intact) || b.offset - a.offset || b.keys - a.keys);
-  return ranked.filter(
-    (copy) => copy === ranked.find(({ replica }) => replica.primaryId === copy.replica.primaryId),
-  );
+  return ranked.flatMap((copy) => {
+    const [newest, ...others] = ranked.filter(({ replica }) => replica.primaryId === copy.replica.primaryId);
+    if (copy !== newest) return [];
+    const rivals = others.filter(
+      ({ intact, offset }) => intact === copy.intact && Math.min(offset, copy.offset) <= NO_OFFSET,
+    );
+    return [{ ...copy, rivals }];
+  });
 }
 
-async function describeCopy(replica: Member): Promise<StrandedReplica & { intact: boolean; offset: number }> {
+async function describeCopy(replica: Member): Promise<ReplicaCopy & { intact: boolean; offset: number }> {
   const { name, connection } = replica;
   if ((await readInfo(connection, 'persistence')).loading === '1')
     throw new NodeError(

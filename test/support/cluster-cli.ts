@@ -65,7 +65,11 @@ export function runCli(args: readonly string[], settings?: CliSettings): Promise
   return settings === undefined ? runHere(args) : runProgram(args, settings);
 }
 
-async function runHere(args: readonly string[]): Promise<Finished> {
+/** @param answer answers the command's questions; by default, the input has ended */
+export async function runHere(
+  args: readonly string[],
+  answer = async (): Promise<string | null> => null,
+): Promise<Finished> {
   const finished = { code: 0, signal: null, stdout: '', stderr: '' };
   const out = (text: string) => {
     finished.stdout += text;
@@ -75,7 +79,7 @@ async function runHere(args: readonly string[]): Promise<Finished> {
   };
   const ask = async (question: string) => {
     out(`${question}\n`);
-    return null;
+    return answer();
   };
   const program = new Command().exitOverride().configureOutput({ writeOut: out, writeErr: err });
   addClusterCommand(program, { out, err, ask, columns: () => null });

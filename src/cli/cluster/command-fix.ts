@@ -11,8 +11,16 @@ import { showFindings, showStraySlots } from './command-check.js';
 import type { Context, MoveOptions } from './context.js';
 import { type AddressOutcome, fixAddresses } from './fix-addresses.js';
 import { type RecoveryOutcome, recoverController } from './fix-controller.js';
-import { promoteReplicas, promotionAdvice, requireLostByPeers } from './fix-promotions.js';
+import { promoteReplicas, promotionAdvice } from './fix-promotions.js';
 import { describeStep, runStep } from './fix-steps.js';
+import {
+  absentHolders,
+  confirmLoss,
+  requireKnownOwners,
+  requireNoAbsentHolder,
+  requireUnchanged,
+  waitUntilLost,
+} from './fix-unreachable.js';
 import { KeyMover } from './key-mover.js';
 import { type FixStep, slotPlan, spreadPlan } from './plan-fix.js';
 import { settledController } from './require-durable.js';
@@ -53,10 +61,13 @@ export async function runFix(
   });
 }
 
-async function fix(context: Context, view: ClusterView, options: FixOptions): Promise<boolean> {
+async function fix(context: Context, first: ClusterView, options: FixOptions): Promise<boolean> {
   const { report } = context;
+  const controller = await settledController(context, first);
+  // Under a controller, only a leader marks nodes as failed.
+  const detectsFailures = controller === null || controller.leader !== null;
+  const view = options.withUnreachable && detectsFailures ? await waitUntilLost(context, first) : first;
   const found = showFindings(context, view);
-  const controller = await settledController(context, view);
   const outcome =
     controller === null
       ? await recoverShards(context, view, options)
@@ -92,10 +103,10 @@ async function recoverShards(
   view: ClusterView,
   { withUnreachable }: FixOptions,
 ): Promise<RecoveryOutcome> {
-  if (withUnreachable) requireLostByPeers(view);
   const stranded = await strandedReplicas(view);
   if (stranded.length === 0) return 'unchanged';
-  if (!withUnreachable) throw new ToolError(promotionAdvice(stranded));
+  if (!withUnreachable || stranded.some(({ rivals }) => rivals.length > 0))
+    throw new ToolError(promotionAdvice(stranded));
   if (!(await promoteReplicas(context, view, stranded))) return 'declined';
   return context.dryRun ? 'planned' : 'recovered';
 }
@@ -130,17 +141,18 @@ async function fixSlots(
   options: FixOptions,
 ): Promise<boolean> {
   const { report } = context;
-  refuseUnreachable(view, options);
-  for (const { name, primaryId } of view.absent)
-    if (view.absentPrimaries.some(({ id, slots: owned }) => id === primaryId && owned.count > 0))
-      report.warning(
-        `The replica ${name} does not answer either. It may have the keys, and loses them if it starts later.`,
-      );
+  requireKnownOwners(view);
+  if (!options.withUnreachable) requireNoAbsentHolder(view);
+  for (const { name, replica } of absentHolders(view))
+    report.warning(
+      `The ${replica ? 'replica' : 'primary'} ${name} does not answer. It may have keys of these slots, which are lost unless you start it first.`,
+    );
   const steps = await planSteps(view, found, slots);
   report.step(`Plan for fixing ${counted(slots.length, 'slot')}:`);
   for (const step of steps) report.line(`  ${describeStep(step)}`);
   if (context.dryRun) return true;
-  if (!context.yes && !(await report.confirm('Fix these slots?'))) return false;
+  if (!(await confirmLoss(context, absentHolders(view), 'Fix these slots?'))) return false;
+  await requireUnchanged(view);
   await runSteps(context, view, steps, options);
   await waitForAgreement(context, view);
   const now = await view.refresh();
@@ -158,16 +170,6 @@ async function agree(context: Context, view: ClusterView): Promise<boolean> {
   if (!(await waitForAgreement(context, view)))
     throw new ToolError('Timed out waiting for the nodes to agree on slot ownership.');
   return showFindings(context, await view.refresh()).errors.length === 0;
-}
-
-function refuseUnreachable({ absentPrimaries }: ClusterView, { withUnreachable }: FixOptions): void {
-  const owners = absentPrimaries.filter(({ slots }) => slots.count > 0);
-  if (owners.length === 0 || withUnreachable) return;
-  const ownerList = owners.map(({ name, reason }) => `${name} (${reason})`).join(', ');
-  throw new ToolError(
-    `Unreachable primaries own slots: ${ownerList}. Reassigning these slots loses their keys. ` +
-      'Use --with-unreachable-primaries to do it anyway.',
-  );
 }
 
 async function planSteps(

@@ -190,8 +190,8 @@ async function requireLedShard(view: ClusterView, { id, name }: NodeState): Prom
 
 /** @throws ToolError */
 async function requireNoStrandedCopy(view: ClusterView, { id, name }: NodeState): Promise<void> {
-  const stranded = (await strandedReplicas(view)).filter(({ replica }) =>
-    [replica.id, replica.primaryId].includes(id),
+  const stranded = (await strandedReplicas(view)).filter((copy) =>
+    [copy, ...copy.rivals].some(({ replica }) => [replica.id, replica.primaryId].includes(id)),
   );
   if (stranded.length > 0) throw new ToolError(`${name} was not removed. ${promotionAdvice(stranded)}`);
 }

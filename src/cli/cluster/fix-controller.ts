@@ -11,9 +11,9 @@ import {
 import { ToolError } from '../../client/errors.js';
 import { isLeaderless, leaderlessAdvice, readShards, type ShardCopies } from '../../client/leaderless.js';
 import { counted } from '../../client/node-state.js';
-import { ClusterView } from '../../client/view.js';
+import type { ClusterView } from '../../client/view.js';
 import type { Context } from './context.js';
-import { requireLostByPeers } from './fix-promotions.js';
+import { confirmLoss, requireUnchanged } from './fix-unreachable.js';
 import { until, waitForAgreement } from './waiting.js';
 
 /** `planned`: --dry-run found changes to make. */
@@ -26,7 +26,6 @@ export async function recoverController(
   controller: ControllerState,
   withUnreachable: boolean,
 ): Promise<RecoveryOutcome> {
-  const { report } = context;
   const hasMajority = controller.leader !== null;
   if (!hasMajority && (!withUnreachable || mayElectLeader(view, controller)))
     throw new ToolError(noMajorityAdvice(view, controller));
@@ -35,16 +34,18 @@ export async function recoverController(
   if (!withUnreachable && leaderless.length > 0)
     throw new ToolError(leaderless.map(leaderlessAdvice).join(' '));
   if (withUnreachable) requireLostByReplicas(shards);
-  // Only a leader marks nodes as failed.
-  if (withUnreachable && hasMajority) requireLostByPeers(view);
   const promotions = leaderless.filter(({ copies }) => copies.length > 0);
   if (!hasMajority && promotions.length === 0) promotions.push(foundingShard(shards));
   if (promotions.length === 0) return 'unchanged';
 
   showPlan(context, view, controller, promotions);
   if (context.dryRun) return 'planned';
-  if (!context.yes && !(await report.confirm('Take over, and accept this loss?'))) return 'declined';
-  await requireUnchanged(context, view, hasMajority);
+  const passedOver = promotions.flatMap(({ absent }) => absent);
+  if (!(await confirmLoss(context, passedOver, 'Take over, and accept this loss?'))) return 'declined';
+  await requireUnchanged(
+    view,
+    async ({ members }) => ((await readController(members))?.leader !== null) !== hasMajority,
+  );
   for (const shard of promotions) await promote(context, view, shard);
   if (!(await waitForAgreement(context, view)))
     throw new ToolError('The takeover has not reached every node. Run this command again.');
@@ -95,15 +96,6 @@ function showPlan(
     `Failovers and slot moves that only the unreachable voters know of (${absent.join(' ')}) will be undone. ` +
       'If those nodes still run, writes that they acknowledge can be lost too: stop them first.',
   );
-}
-
-/** The operator may have taken long to confirm. A node that has returned meanwhile may have newer data. */
-function requireUnchanged({ access }: Context, view: ClusterView, hadMajority: boolean): Promise<void> {
-  return ClusterView.use(view.members[0]!.address, access, async (now) => {
-    const hasReturned = now.members.some(({ id }) => view.absent.some((node) => node.id === id));
-    if (hasReturned || ((await readController(now.members))?.leader !== null) !== hadMajority)
-      throw new ToolError('The cluster has changed meanwhile. Nothing was changed. Run this command again.');
-  });
 }
 
 async function promote(context: Context, view: ClusterView, { copies }: ShardCopies): Promise<void> {

@@ -1,0 +1,132 @@
+/** Keeps `kvasir cluster fix` from passing over a node that does not answer and may have the newest keys. */
+import { findings } from '../../client/check.js';
+import { ToolError } from '../../client/errors.js';
+import { readSetting } from '../../client/info.js';
+import { stateOf } from '../../client/node-state.js';
+import { isReachable } from '../../client/nodes-text.js';
+import { type AbsentNode, ClusterView } from '../../client/view.js';
+import type { Context } from './context.js';
+import { until } from './waiting.js';
+
+/** The reasons of a node that has accepted the connection: it is silent, or has replied with an error. */
+const ACCEPTS_CONNECTIONS = /^(no answer to |[A-Z]{3,} )/;
+const DEFAULT_NODE_TIMEOUT_MS = 15_000;
+/** A silent node is suspected one node timeout after a ping, which is sent up to half a timeout after its last answer. */
+const NODE_TIMEOUTS_TO_SUSPECT = 1.5;
+
+/**
+ * The unreachable nodes that may have the keys of an open or uncovered slot: its owner, the target of its
+ * migration, their replicas, and replicas whose primary was forgotten.
+ */
+export function absentHolders({ members, absent }: ClusterView): AbsentNode[] {
+  const { uncovered } = findings(members, absent);
+  const lines = members.flatMap((member) => member.lines);
+  const targets = new Set(members.flatMap(({ migrating }) => [...migrating.values()]));
+  // The seed node may have missed a change, so the view of every member counts.
+  const ownsUncovered = (id: string): boolean =>
+    lines.some((line) => line.id === id && [...line.slots].some((slot) => uncovered.has(slot)));
+  const primaries = absent.filter(
+    ({ id, replica, slots }) => slots.count > 0 || ownsUncovered(id) || (!replica && targets.has(id)),
+  );
+  const replicas = absent.filter(
+    ({ replica, primaryId }) =>
+      replica &&
+      (primaries.some(({ id }) => id === primaryId) ||
+        (uncovered.count > 0 && !lines.some(({ id }) => id === primaryId))),
+  );
+  return [...new Set([...primaries, ...replicas])];
+}
+
+/** The view has only the nodes that the seed knows, so the slots of any other node look unassigned. @throws ToolError */
+export function requireKnownOwners({ members, absent }: ClusterView): void {
+  const { uncovered } = findings(members, absent);
+  const known = new Set([...members, ...absent].map(({ id }) => id));
+  for (const { name, lines } of members) {
+    const owner = lines.find(({ id, slots }) => !known.has(id) && [...slots].some((s) => uncovered.has(s)));
+    if (owner !== undefined)
+      throw new ToolError(
+        `${members[0]!.name} does not know ${stateOf(owner).name}, which owns slots. ` +
+          `Nothing was changed. Run this command on ${name}.`,
+      );
+  }
+}
+
+/** For a run without --with-unreachable-primaries. @throws ToolError */
+export function requireNoAbsentHolder(view: ClusterView): void {
+  const holders = absentHolders(view);
+  if (holders.length === 0) return;
+  const list = holders.map(({ name, reason }) => `${name} (${reason})`).join(', ');
+  const problem = holders.some(({ slots }) => slots.count > 0)
+    ? `Unreachable primaries own slots: ${list}. Reassigning these slots loses their keys.`
+    : `Unreachable nodes may have keys of these slots: ${list}. Fixing the slots without them loses those keys.`;
+  throw new ToolError(`${problem} Start the nodes, or use --with-unreachable-primaries to do it anyway.`);
+}
+
+/**
+ * Refuses to pass over a node that only this tool cannot reach, as behind a load balancer or with another password. A node
+ * that has just fallen silent looks the same, so this waits for the others to notice.
+ * @returns the view afterwards. @throws ToolError
+ */
+export async function waitUntilLost(context: Context, view: ClusterView): Promise<ClusterView> {
+  if (runningHolder(view) === null) return view;
+  context.report.step('Waiting for the nodes to confirm that the unreachable ones are down');
+  const setting = await readSetting(view.members[0]!.connection, 'cluster-node-timeout');
+  const suspectMs = NODE_TIMEOUTS_TO_SUSPECT * Number(setting ?? DEFAULT_NODE_TIMEOUT_MS);
+  const waitMs = Math.min(context.waitMs, suspectMs);
+  await until({ ...context, waitMs }, view, (now) => runningHolder(now) === null);
+  const now = await view.refresh();
+  const problem = runningHolder(now);
+  if (problem === null) return now;
+  throw new ToolError(
+    `${problem}, and it may have the newest keys. Nothing was changed. ` +
+      'Run this where it answers, or stop it and try again.',
+  );
+}
+
+function runningHolder(view: ClusterView): string | null {
+  for (const { id, name, reason } of absentHolders(view)) {
+    const peer = view.members.find(({ lines }) => lines.some((line) => line.id === id && isReachable(line)));
+    if (peer !== undefined) return `${name} does not answer (${reason}), but ${peer.name} still reaches it`;
+  }
+  return null;
+}
+
+/**
+ * Asks before a step that loses what only the `passedOver` nodes have. --yes does not cover a replica that may just
+ * be stalled. @throws ToolError
+ */
+export async function confirmLoss(
+  { report, yes }: Context,
+  passedOver: readonly AbsentNode[],
+  question: string,
+): Promise<boolean> {
+  if (!yes) return report.confirm(question);
+  const stalled = passedOver.find(({ replica, reason }) => replica && ACCEPTS_CONNECTIONS.test(reason));
+  if (stalled === undefined) return true;
+  throw new ToolError(
+    `The replica ${stalled.name} may have the newest keys, and still accepts connections (${stalled.reason}). ` +
+      'Nothing was changed. Wait for it. To go on without it, stop it or leave out --yes.',
+  );
+}
+
+/**
+ * The operator may have taken long to confirm. A node that has returned or taken over meanwhile may have newer data.
+ * @param hasChanged a further test of the present state
+ * @throws ToolError
+ */
+export function requireUnchanged(
+  view: ClusterView,
+  hasChanged: (now: ClusterView) => Promise<boolean> = async () => false,
+): Promise<void> {
+  const { address, connection } = view.members[0]!;
+  const { uncovered } = findings(view.members, view.absent);
+  return ClusterView.use(address, connection.access, async (now) => {
+    const isOutdated = now.members.some(
+      ({ id, replica, slots }) =>
+        !view.members.some((before) => before.id === id && (replica || !before.replica)) ||
+        [...slots].some((slot) => uncovered.has(slot)),
+    );
+    if (isOutdated || (await hasChanged(now)))
+      throw new ToolError('The cluster has changed meanwhile. Nothing was changed. Run this command again.');
+  });
+}
