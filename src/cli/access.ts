@@ -177,11 +177,13 @@ export function parseServer(text: string): Partial<ServerOptions> {
 
 /** Expects --url and --askpass to have been applied. @throws ToolError */
 export function endpointOf(options: ServerOptions, side?: Side, variables?: readonly string[]): Endpoint {
-  const { host = '127.0.0.1', port = 6379, socket } = options;
-  // Node would connect to this machine instead. In a script, an empty value is a variable that was not set.
-  if (host === '' || socket === '') throw new ToolError(`The ${host === '' ? 'host' : 'socket'} is empty.`);
+  const { port = 6379, socket } = options;
+  // In a script, an empty value is a variable that was not set. If nothing else names the server, it must not mean this machine.
+  if (!options.host && !socket && (options.host === '' || socket === ''))
+    throw new ToolError(`The ${options.host === '' ? 'host' : 'socket'} is empty.`);
+  const host = options.host || '127.0.0.1';
   return {
-    address: { host, port, ...(socket !== undefined && { path: socket }) },
+    address: { host, port, ...(socket && { path: socket }) },
     access: accessOf({ ...options, host }, side, variables),
   };
 }

@@ -50,3 +50,32 @@ test.skipIf(findRedisServer() === undefined)(
     expect(await target.client.send('XINFO', 'GROUPS', 'events')).toEqual(groups);
   },
 );
+
+test('without --flush and --replace, a URL that names database 0 still copies every database', async () => {
+  const [source, target] = await startPair();
+  await run(source.client, 'SELECT 3', 'SET session theirs');
+  const urls = [source, target].map(({ address }) => `redis://${address}/0`);
+  expect(await runImport(0, ...urls, '--no-follow')).toContain('covers all databases');
+  await run(target.client, 'SELECT 3');
+  expect(await target.client.send('GET', 'session')).toBe('theirs');
+});
+
+test.each([
+  [['MOVE k 3']],
+  [['COPY k k DB 3']],
+  [['SWAPDB 0 3']],
+  [['FLUSHALL', 'SELECT 3', 'FLUSHDB', 'SET k stop']],
+])('with a URL that names database 0, %j does not reach another database', async (commands) => {
+  const [source, target] = await startPair();
+  await run(source.client, 'SET k theirs');
+  const following = await startFollowing(source.address, `redis://${target.address}/0`, '--flush');
+  await run(target.client, 'SELECT 3', 'SET k mine');
+  await run(source.client, ...commands);
+  expect(await following.ended).toMatchObject({
+    code: 1,
+    output: expect.stringContaining('names database 0'),
+  });
+  expect(await target.client.send('GET', 'k')).toBe('mine');
+  await run(target.client, 'SELECT 0');
+  expect(await target.client.send('DBSIZE')).toBe(commands[0] === 'FLUSHALL' ? 0 : 1);
+});

@@ -40,7 +40,7 @@ export function addImportCommand(program: Command): void {
     .option('--check', 'only list what would not carry over')
     .option('--config <file>', 'with --check: also check this redis.conf')
     .option('--replace', 'overwrite keys and function libraries that the target already has')
-    .option('--flush', 'first delete all keys of the target, in all databases')
+    .option('--flush', 'first delete all keys and search indexes of the target, in all databases')
     .option('--skip-unsupported', 'leave out data that Kvasir cannot hold')
     .option('--no-follow', 'exit as soon as the copy is verified')
     .option('--scan', 'copy by SCAN, which needs no snapshot but cannot follow changes')
@@ -66,7 +66,11 @@ async function runImport(
   given: ImportOptions,
   report: Report,
 ): Promise<void> {
-  const options = { ...given, onlyDatabaseZero: [from, to].some(namesDatabase) };
+  const namesDatabaseZero = [from, to].some(namesDatabase);
+  // Without these options nothing that the target has is deleted or overwritten, in any database.
+  const options = { ...given, onlyDatabaseZero: namesDatabaseZero && Boolean(given.flush || given.replace) };
+  if (namesDatabaseZero && !options.onlyDatabaseZero)
+    report.warning('A URL names database 0, but an import covers all databases.');
   const configOnly = from.endsWith('.conf');
   for (const file of [configOnly ? from : undefined, options.config]) {
     if (file === undefined) continue;

@@ -94,9 +94,12 @@ export class Replayer {
         return this.#applyToDatabases(name, words);
       case 'function':
         return this.#applyToLibraries(words);
-      default:
+      default: {
+        const destination = destinationOf(name, words, this.db);
         await this.context.writer.requireDatabase(this.db);
+        if (destination !== null) await this.context.writer.requireDatabase(destination.db);
         return this.#applyToKeys(name, words, args);
+      }
     }
   }
 
@@ -262,13 +265,17 @@ export class Replayer {
       throw new ToolError(`The source ran ${name.toUpperCase()}, which would affect the target's own keys.`);
     if (name === 'swapdb' && writer.skipped.count > 0)
       throw new ToolError('Cannot follow SWAPDB after keys were skipped.');
-    if (name === 'flushdb' && !(await writer.target.hasDatabase(this.db))) return;
+    if (name === 'swapdb') for (const db of words.slice(1)) await writer.requireDatabase(Number(db));
+    const { onlyDatabaseZero } = writer.policy;
+    const onlyDb = name === 'flushdb' ? this.db : name === 'flushall' && onlyDatabaseZero ? 0 : null;
+    // Nothing was copied to such a database.
+    if (onlyDb && (onlyDatabaseZero || !(await writer.target.hasDatabase(onlyDb)))) return;
     const flushed = ({ db, key }: KeyName): boolean =>
-      (name === 'flushall' || db === this.db) && source.shardOf(key) === this.shard;
+      (onlyDb === null || db === onlyDb) && source.shardOf(key) === this.shard;
     writer.forgetSkipped(flushed);
     await writer.target.each(async (shard) => {
       if (source.shards.length === 1) {
-        await shard.ask(words, name === 'flushdb' ? this.db : 0);
+        await shard.ask(onlyDb === null ? words : ['FLUSHDB', ...words.slice(1)], onlyDb ?? 0);
         return;
       }
       // The keys of the source's other shards stay.

@@ -15,7 +15,7 @@ import { isVectorSet } from './target-types.js';
 export interface WritePolicy {
   readonly replace?: boolean;
   readonly skipUnsupported?: boolean;
-  /** A URL names database 0, so the user does not expect any other to change. */
+  /** A URL names database 0, so the user does not expect --flush or --replace to reach any other. */
   readonly onlyDatabaseZero?: boolean;
 }
 
@@ -49,7 +49,7 @@ export class Writer {
    */
   constructor(
     readonly target: Deployment,
-    private readonly policy: WritePolicy,
+    readonly policy: WritePolicy,
     private readonly following: boolean,
     readonly skipped: Findings,
   ) {

@@ -11,8 +11,8 @@ import { inputLines, withoutByteOrderMark } from './input.js';
 import { InvalidLineError, runLine } from './line.js';
 import { Session, type SessionSettings } from './session.js';
 
-/** Also matches a SELECT with stray characters around it. */
-const SELECT_LINE = /^\W*select\b/i;
+/** Also matches a SELECT with stray characters around it, but not a comment. */
+const SELECT_LINE = /^[^\w#;/-]*select\b/i;
 
 /** Each mode returns false if the exit code must be 1, and throws ToolError if the connection fails. */
 export class BatchShell {
@@ -62,7 +62,7 @@ export class BatchShell {
       try {
         const outcome = await runLine(this.#session, line);
         if (outcome === 'error' && this.stopOnError) return false;
-        if (outcome === 'error' && SELECT_LINE.test(line)) return stopAfterSelect(number);
+        if (outcome === 'error' && this.#selectsOtherDatabase(line)) return stopAfterSelect(number);
         if (outcome !== 'exit') continue;
         this.#session.close();
         break;
@@ -71,10 +71,16 @@ export class BatchShell {
         process.stderr.write(`Line ${number}: ${error.message}\n`);
         valid = false;
         if (this.stopOnError) break;
-        if (SELECT_LINE.test(line)) return stopAfterSelect(number);
+        if (this.#selectsOtherDatabase(line)) return stopAfterSelect(number);
       }
     }
     return valid;
+  }
+
+  /** A refused SELECT of the present database does no harm, as for a user who may not run SELECT. */
+  #selectsOtherDatabase(line: string): boolean {
+    const database = /^\s*select\s+(\d+)\s*$/i.exec(line)?.[1];
+    return SELECT_LINE.test(line) && Number(database) !== this.#session.database;
   }
 
   async scan(pattern: string, count: number, intervalMs: number): Promise<boolean> {

@@ -75,6 +75,10 @@ export class Session {
     return this.#connection !== null;
   }
 
+  get database(): number {
+    return this.#settings.database;
+  }
+
   get prompt(): string {
     if (this.#connection === null) return 'not connected> ';
     const { address, database } = this.#settings;

@@ -71,6 +71,19 @@ test.each(['SELECT 99', 'select 3;', 'SELECT\u00a03', 'SELECT "3'])('nothing run
   expect(await client.send('GET', 'a')).toBe('kept');
 });
 
+test.each(['# Select the defaults', '-- SELECT 3', '// select 3', 'SELECT 0'])(
+  'a failed line that would not change the database does not end the run: %s',
+  async (line) => {
+    await client.send('ACL', 'SETUSER', 'app', 'on', '>secret', '~*', '+@all', '-select');
+    expect((await cli(`${line}\nSET a changed\n`, '--user', 'app', '-a', 'secret')).code).toBe(0);
+    expect(await client.send('GET', 'a')).toBe('changed');
+  },
+);
+
+test('an empty -s is ignored if -h names the server', async () => {
+  expect(await cli('', '-h', '127.0.0.1', '-s', '', 'GET', 'a')).toMatchObject({ code: 0, stdout: 'kept\n' });
+});
+
 test.each(['-h', '-s'])('an empty %s does not mean this machine', async (option) => {
   expect(await cli('', option, '', 'FLUSHDB')).toMatchObject({
     code: 1,
