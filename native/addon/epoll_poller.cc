@@ -95,8 +95,9 @@ class EpollHub : public std::enable_shared_from_this<EpollHub> {
   int timeout_ms(int ms);
   int wait(int ms);
   bool dispatch(int n);
-  void run_turns(bool all);
   void unpark(Watch* w);
+  // `after_js`: JavaScript has run since the last turn.
+  void run_turns(bool after_js);
 
   uv_loop_t* loop_;
   int epoll_;
@@ -239,7 +240,7 @@ bool EpollHub::dispatch(int n) {
   return node;
 }
 
-void EpollHub::run_turns(bool all) {
+void EpollHub::run_turns(bool after_js) {
   const uint64_t now = now_ms();
   // A turn may destroy its poller, or others.
   for (size_t i = 0; i < pollers_.size(); i++) {
@@ -249,8 +250,8 @@ void EpollHub::run_turns(bool all) {
       p->due_ms_ = 0;
       p->waking_ = true;
     }
-    if (!all && !p->waking_) continue;
-    p->waking_ = false;
+    if (!p->waking_ && !(after_js && p->called_)) continue;
+    p->waking_ = p->called_ = false;
     const AccountScope scope(p->account_);
     const std::function<void()> turn = p->turn_;
     turn();
@@ -273,8 +274,6 @@ void EpollHub::on_prepare() {
 
 void EpollHub::run_shared() {
   if (std::exchange(readable_, false)) poll();
-  // Runs a turn for every poller: JavaScript has run since the last turn, and may have queued work without
-  // calling wake().
   run_turns(true);
   uv_update_time(loop_);
   const int ms = timeout_ms(-1);
@@ -288,15 +287,13 @@ void EpollHub::run_owned() {
   // If the thread has only one server, its memory account is selected once here instead of for every event.
   const AccountScope scope(alone() && pollers_[0] != nullptr ? pollers_[0]->account_
                                                              : MemoryAccount::current());
-  // JavaScript has run since the last turn, and may have queued work without calling wake().
-  bool all = true;
+  bool after_js = true;
   while (!pollers_.empty()) {
     const bool due = uv_backend_timeout(loop_) == 0;
     const int n = wait(due ? 0 : timeout_ms(uv_backend_timeout(loop_)));
     uv_update_time(loop_);
     const bool node = dispatch(n);
-    run_turns(all);
-    all = false;
+    run_turns(std::exchange(after_js, false));
     if (node || due) break;
   }
   uv_idle_start(&handles_->idle, [](uv_idle_t*) {});

@@ -8,8 +8,8 @@
 // and no iteration of Node's loop.
 //
 // On a thread shared with an application, our set is a member of Node's loop, and each iteration runs one
-// turn. This costs a second epoll_wait, but libuv does the waiting and counts it as idle time, which
-// performance.eventLoopUtilization() reports.
+// turn of each server that has work. This costs a second epoll_wait, but libuv does the waiting and counts it
+// as idle time, which performance.eventLoopUtilization() reports.
 //
 // All pollers of a thread share one set. None of them keeps the loop alive.
 #pragma once
@@ -44,6 +44,8 @@ class EpollPoller final : public Poller {
   void poll() override;
   void wake() override { waking_ = true; }
   void wake_after(uint64_t ms) override;
+  // JavaScript has called into the server, and may have queued work. The next iteration runs a turn.
+  void note_call() { called_ = true; }
 
  private:
   friend class EpollHub;
@@ -52,6 +54,7 @@ class EpollPoller final : public Poller {
   MemoryAccount& account_ = MemoryAccount::current();  // of the server that owns this poller
   bool waking_ = true;                                 // the next turn must run without waiting for events
   bool frozen_ = false;
+  bool called_ = false;
   uint32_t busy_poll_us_ = 0;
   uint64_t due_ms_ = 0;  // uv_now() time of the next timed turn; 0: none
 };

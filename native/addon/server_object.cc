@@ -274,6 +274,7 @@ Napi::Value ServerObject::call_binding(const js::Method<js::BindingContext>& met
                                        const Napi::CallbackInfo& info) {
   if (!reactor_) throw Napi::Error::New(Env(), "the server is closed");
   const AccountScope account(*account_);
+  poller_->note_call();
   const Napi::Value result = method.invoke({Env(), *this, *engine_, engine_->core, *reactor_, kept_}, info);
   if (wakes_loop) poller_->wake();
   return result;

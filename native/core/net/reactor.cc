@@ -15,11 +15,31 @@ namespace {
 constexpr int64_t kLongestWaitMs = 3600L * 1000;
 // The poller counts in milliseconds, so it may wake this much too early.
 constexpr uint64_t kPollerErrorUs = 1000;
+constexpr uint64_t kSleepUs = 1'000'000;
+// Long enough for the rates in INFO to fall to zero, and for idle clients' buffers to be trimmed.
+constexpr uint64_t kSleepAfterUs = 4'000'000;
+// Replication sends a PING or an acknowledgement now and then. So many commands for each link are no
+// activity.
+constexpr uint64_t kIdleCommandsPerLink = 2;
+// A higher `hz` asks for precise timing, and each cron of a sleeping server visits all clients.
+constexpr int64_t kMaxSleepingHz = 10;
+constexpr size_t kMaxSleepingClients = 1000;
 
 // The size from which a reply refers to a string instead of copying it; 0: never.
 int64_t zero_copy_threshold(const Settings& s) {
   if (s.min_io_threads_avoid_copy_reply != 0 && s.io_threads >= s.min_io_threads_avoid_copy_reply) return 1;
   return s.io_threads > 1 ? s.min_string_size_avoid_copy_reply_threaded : s.min_string_size_avoid_copy_reply;
+}
+
+// Whether keys or fields may expire, or a table is being resized.
+bool needs_upkeep(Keyspace& keyspace) {
+  for (int i = 0; i < keyspace.databases(); i++) {
+    const Database& db = keyspace.db(i);
+    const TableUsage& usage = db.table_usage();
+    if (db.all_expires() > 0 || !db.hash_deadlines().empty()) return true;
+    if (usage.keys.rehashing + usage.expires.rehashing > 0) return true;
+  }
+  return false;
 }
 
 }  // namespace
@@ -281,14 +301,19 @@ void Reactor::wake_for_deadlines() {
     const int64_t at = core.mono_ms + std::clamp<int64_t>(wait - core.elapsed_ms(), 0, kLongestWaitMs);
     if (next == 0 || at < next) next = at;
   }
+  if (asleep_ && engine_->core.counters.commands_processed != seen_commands_ && !is_still_idle()) {
+    asleep_ = false;
+    cron_timer_set_ = false;
+  }
+  const uint64_t cron_us = next_cron_us_ + (asleep_ ? kSleepUs : 0);
   // Usually the cron is the only deadline and its timer is still set, unless it has just fired.
-  const bool soon = engine_->core.mono_us + 2 * kPollerErrorUs >= next_cron_us_;
+  const bool soon = engine_->core.mono_us + 2 * kPollerErrorUs >= cron_us;
   if (next == 0 && (cron_hz_ == 0 || (cron_timer_set_ && !soon))) return;
   int64_t ms = next == 0 ? kLongestWaitMs : std::clamp<int64_t>(next - mono_ms(), 1, kLongestWaitMs);
   cron_timer_set_ = false;
   if (cron_hz_ > 0) {
     const uint64_t now = mono_us();
-    const auto cron_ms = static_cast<int64_t>((next_cron_us_ - std::min(next_cron_us_, now) + 999) / 1000);
+    const auto cron_ms = static_cast<int64_t>((cron_us - std::min(cron_us, now) + 999) / 1000);
     cron_timer_set_ = cron_ms <= ms;
     ms = std::min(ms, cron_ms);
   }
@@ -313,6 +338,28 @@ bool Reactor::cron_due() const {
   return cron_hz_ > 0 && engine_->core.mono_us + kPollerErrorUs >= next_cron_us_;
 }
 
+// Whether nothing but replication's heartbeats has arrived since the last cron.
+bool Reactor::is_still_idle() const {
+  const Core& core = engine_->core;
+  const uint64_t links = core.replication.replicas().size() + (core.replication.primary != nullptr ? 1 : 0);
+  return core.counters.commands_processed - seen_commands_ <= kIdleCommandsPerLink * links &&
+         core.keyspace.dirty() == seen_changes_;
+}
+
+bool Reactor::has_periodic_work() const {
+  const AofWriter& aof = engine_->aof;
+  return cron_hz_ > kMaxSleepingHz || engine_->core.clients.size() > kMaxSleepingClients ||
+         !engine_->background.is_idle() || needs_upkeep(engine_->core.keyspace) ||
+         (aof.active() && (aof.waiting() > 0 || aof.pending_syncs() > 0));
+}
+
+void Reactor::update_sleep(uint64_t now_us) {
+  if (!is_still_idle() || has_periodic_work()) active_us_ = now_us;
+  seen_commands_ = engine_->core.counters.commands_processed;
+  seen_changes_ = engine_->core.keyspace.dirty();
+  asleep_ = now_us - active_us_ > kSleepAfterUs;
+}
+
 void Reactor::run_cron() {
   Core& core = engine_->core;
   const uint64_t began = mono_us();
@@ -321,13 +368,14 @@ void Reactor::run_cron() {
   if (next_cron_us_ <= began) next_cron_us_ = began + period;
   cron_timer_set_ = false;
   listeners_.resume();
+  update_sleep(began);
   if (core.debug.cron_paused) return;
   engine_->background.cron(cron_hz_);
   engine_->load.cron(core.counters, cron_hz_);
   core.client_peaks.advance(core.mono_s);
   if (engine_->admission.refresh_pauses()) runner_.resume_postponed();
   io_threads_.cron();
-  client_cron_.run(cron_hz_);
+  client_cron_.run(asleep_ ? 1 : cron_hz_);
   if (core.commits.enabled) {
     engine_->committer.cron();
     if (core.commits.announcement_requested) poller_->wake();

@@ -39,6 +39,7 @@ class Reactor final : private ConnectionHandler {
   // Called from a long command: reads and answers the other clients, usually with the error in Core::busy.
   void serve_while_busy();
   // Runs the periodic work as soon as no request is in progress, and then `hz` times a second after a turn.
+  // An idle server wakes for it only once a second.
   void cron(int64_t hz);
 
   // Stops accepting, reading and executing after the running request, because the server is about to end and
@@ -71,6 +72,9 @@ class Reactor final : private ConnectionHandler {
   void finish_turn();
   [[nodiscard]] bool cron_due() const;
   void run_cron();
+  [[nodiscard]] bool is_still_idle() const;
+  [[nodiscard]] bool has_periodic_work() const;
+  void update_sleep(uint64_t now_us);
   void wake_for_deadlines();
 
   // ConnectionHandler
@@ -101,10 +105,13 @@ class Reactor final : private ConnectionHandler {
   PrimaryShare primary_share_;
   FsyncGroup fsync_group_;
 
-  int64_t cron_hz_ = 0;          // 0: the cron has not started
-  uint64_t next_cron_us_ = 0;    // mono_us()
-  bool cron_timer_set_ = false;  // the poller's timer is set for next_cron_us_
-  int64_t trimmed_s_ = 0;        // the second in which buffers were last trimmed
+  int64_t cron_hz_ = 0;                            // 0: the cron has not started
+  uint64_t next_cron_us_ = 0;                      // mono_us()
+  bool cron_timer_set_ = false;                    // the poller's timer is set for next_cron_us_
+  bool asleep_ = false;                            // the timer is set for a second later
+  uint64_t seen_commands_ = 0, seen_changes_ = 0;  // at the last cron
+  uint64_t active_us_ = 0;                         // when a cron last saw activity
+  int64_t trimmed_s_ = 0;                          // the second in which buffers were last trimmed
 };
 
 }  // namespace kvasir
