@@ -33,8 +33,9 @@ Compares Kvasir with Valkey: the server on one core, the load on another, altern
   --tries N          migrations per write rate (20)
   --cluster          measure cluster mode instead
   --peers            measure elections for one real node among 1,999 mock peers instead
-  --scale            measure a real cluster on this host instead; --only kvasir leaves Valkey out
-  --nodes N          its nodes, half of them replicas (100)
+  --scale            measure durable clusters of 100, 500 and --nodes embedded servers instead; --only picks sizes
+  --processes        measure a cluster of processes in both modes beside Valkey instead; --only kvasir,durable leaves Valkey out
+  --nodes N          the nodes of those, half of them replicas (2000 and 100)
   --durable          measure durable-replication beside asynchronous replication and Valkey's WAIT instead
   --access           measure TLS, new connections, ACL rules and functions instead
   --console          measure the cost of an open console and of scrapes instead, with --saved-keys keys
@@ -56,6 +57,7 @@ const MODES = [
   'cluster',
   'peers',
   'scale',
+  'processes',
   'durable',
   'access',
   'console',
@@ -102,7 +104,8 @@ const FLAGS = {
   cluster: { type: 'boolean', default: false },
   peers: { type: 'boolean', default: false },
   scale: { type: 'boolean', default: false },
-  nodes: { type: 'string', default: '100' },
+  processes: { type: 'boolean', default: false },
+  nodes: { type: 'string' },
   durable: { type: 'boolean', default: false },
   access: { type: 'boolean', default: false },
   console: { type: 'boolean', default: false },
@@ -166,7 +169,7 @@ export function parseOptions(argv: readonly string[]): {
     warmup: numberOption('warmup', values.warmup ?? time.warmup, 0, 3600, false),
     expirySeconds: numberOption('expiry-seconds', values['expiry-seconds'], 1, 3600, false),
     tries: numberOption('tries', values.tries, 1, 1000),
-    nodes: numberOption('nodes', values.nodes, 6, 2000),
+    nodes: numberOption('nodes', values.nodes ?? (values.scale ? '2000' : '100'), 6, 2000),
     keys: numberOption('keys', values.keys, 1, 1e9),
     savedKeys: numberOption('saved-keys', values['saved-keys'], 1000, 1e9),
     valueSize: numberOption('value-size', values['value-size'], 0, 2 ** 29),

@@ -14,8 +14,9 @@ import { jsonBench } from './json.js';
 import { memoryBench } from './memory.js';
 import { migrationBench } from './migration/main.js';
 import { redisLoadBench } from './redis-load.js';
+import { durableScaleBench } from './scale/durable-cluster.js';
 import { peersBench } from './scale/peers.js';
-import { scaleBench } from './scale/real-cluster.js';
+import { processesBench } from './scale/real-cluster.js';
 import { searchBench } from './search/main.js';
 import { stallsBench } from './stalls.js';
 import { threadsBench } from './threads.js';
@@ -38,7 +39,8 @@ export const MODES: Readonly<Record<ModeName, Mode>> = {
     seconds: (s) => 50 + s.rounds * 34 * wholeSeconds(s.seconds),
   },
   peers: { run: peersBench, seconds: (s) => s.rounds * 15 },
-  scale: { run: scaleBench, seconds: (s) => s.rounds * (80 + 0.7 * s.nodes) },
+  scale: { run: durableScaleBench, seconds: (s) => 90 + 0.2 * s.nodes },
+  processes: { run: processesBench, seconds: (s) => s.rounds * (110 + 0.9 * s.nodes) },
   durable: { run: durableBench, seconds: (s) => 20 + s.rounds * 6 * (s.seconds + s.warmup) },
   access: {
     run: (s) => accessBench(s, requireBenchmark(s)),

@@ -26,7 +26,8 @@ describe('options', () => {
   });
 
   it('need an even number of nodes, and enough for a failover', () => {
-    expect(parseOptions(['--scale']).settings.nodes).toBe(100);
+    expect(parseOptions(['--scale']).settings.nodes).toBe(2000);
+    expect(parseOptions(['--processes']).settings.nodes).toBe(100);
     expect(() => parseOptions(['--scale', '--nodes', '13'])).toThrow('must be even');
     expect(() => parseOptions(['--scale', '--nodes', '4'])).toThrow('from 6');
   });

@@ -1,6 +1,8 @@
 import { markdownTable, serverName, significant } from '../../report/format.js';
 import { median } from '../../report/stats.js';
 
+const OURS = ['kvasir', 'durable'];
+
 /** The result of one round, by row title. Lower values are better. */
 export type Figures = Readonly<Record<string, number>>;
 
@@ -16,8 +18,12 @@ export function figuresTable(programs: readonly { id: string }[], rounds: readon
       const range = ` (${significant(Math.min(...values))} to ${significant(Math.max(...values))})`;
       row[serverName(programs[i]!.id)] = significant(median(values)) + (values.length > 1 ? range : '');
     }
-    const [ours, ...theirs] = sides.map(median);
-    row['÷ Valkey'] = theirs.length === 0 ? '' : (ours! / Math.min(...theirs)).toFixed(2);
+    const medians = sides.map(median);
+    const theirs = medians.filter((_, i) => !OURS.includes(programs[i]!.id));
+    for (const [i, { id }] of programs.entries()) {
+      if (!OURS.includes(id) || theirs.length === 0) continue;
+      row[`${i === 0 ? '' : `${serverName(id)} `}÷ Valkey`] = (medians[i]! / Math.min(...theirs)).toFixed(2);
+    }
     return row;
   });
   return markdownTable(rows);

@@ -19,6 +19,11 @@ const WAIT_SECONDS = 180;
 const SHARDS_STARTED_AT_ONCE = 4;
 const POLL_MS = 100;
 
+interface Side extends ServerProgram {
+  readonly name: string;
+  readonly args: readonly string[];
+}
+
 interface Shard {
   readonly primary: BenchNode;
   readonly replica: BenchNode;
@@ -49,11 +54,12 @@ async function secondsOf(run: () => Promise<void>): Promise<number> {
   return (performance.now() - begin) / 1000;
 }
 
-async function startShards(program: ServerProgram, cores: string, count: number): Promise<Shard[]> {
+async function startShards(program: Side, cores: string, count: number): Promise<Shard[]> {
   const start = async (epoch: number): Promise<BenchNode> => {
     const bus = await freePort();
     const server = await BenchServer.start(program, cores, [
       ...['--cluster-enabled', 'yes', '--cluster-port', `${bus}`],
+      ...program.args,
       ...['--cluster-node-timeout', `${NODE_TIMEOUT_MS}`, '--repl-diskless-sync-delay', '0'],
     ]);
     await server.client.command('CLUSTER', 'SET-CONFIG-EPOCH', `${epoch}`);
@@ -131,7 +137,7 @@ async function killAndRecover(shards: readonly Shard[]): Promise<void> {
   );
 }
 
-async function measure(program: ServerProgram, cores: string, shardCount: number): Promise<Figures> {
+async function measure(program: Side, cores: string, shardCount: number): Promise<Figures> {
   const progress = (step: string) => process.stderr.write(`${program.id}: ${step}\n`);
   progress('starting');
   const shards = await startShards(program, cores, shardCount);
@@ -146,23 +152,24 @@ async function measure(program: ServerProgram, cores: string, shardCount: number
   return { 'Time to form, s': formed, ...idleFigures, 'Recovery from the kill, s': recovered };
 }
 
-export async function scaleBench(settings: ModeSettings): Promise<void> {
+export async function processesBench(settings: ModeSettings): Promise<void> {
   const { nodes, cores, rounds, only, folder } = settings;
   const shards = nodes / 2;
-  const programs = named(
-    settings.programs.map((program) => ({ ...program, name: program.id })),
-    only,
+  const [kvasir, ...peers] = settings.programs.map(
+    (program): Side => ({ ...program, name: program.id, args: [] }),
   );
+  const durable = { ...kvasir!, id: 'durable', name: 'durable', args: ['--durable-replication', 'yes'] };
+  const programs = named([kvasir!, durable, ...peers], only);
   const figures = await sampleRounds(programs, rounds, (program) =>
     measure(program, cores.join(), shards).finally(killAllServers),
   );
-  publish(folder, 'scale.md', [
+  publish(folder, 'processes.md', [
     `# A real cluster of ${nodes} nodes`,
-    `${provenance(`--scale --nodes ${nodes} --rounds ${rounds}`)}; ${versions(programs)}. ` +
+    `${provenance(`--processes --nodes ${nodes} --rounds ${rounds}`)}; ${versions(settings.programs)}. ` +
       (rounds === 1 ? 'One run.' : 'Medians and ranges of alternating rounds.'),
-    `${shards} primaries with a replica each and no keys share two cores, one disk and the loopback interface. The node timeout is ${NODE_TIMEOUT_MS / 1000} s.`,
+    `${shards} primaries with a replica each and no keys share two cores, one disk and the loopback interface. The node timeout is ${NODE_TIMEOUT_MS / 1000} s. "Durable" is Kvasir with \`durable-replication yes\`.`,
     figuresTable(programs, figures),
     'Forming lasts from the first `CLUSTER MEET` until every replica is in sync and every node knows all slots and replicas. Recovery lasts from ' +
-      `the SIGKILL of ${victimCount(shards)} primaries until every other node is up and knows their successors. It includes the node timeout.`,
+      `the SIGKILL of ${victimCount(shards)} primaries until every other node is up and knows their successors. With gossip it includes the node timeout.`,
   ]);
 }

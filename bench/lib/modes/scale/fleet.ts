@@ -1,0 +1,111 @@
+/** The servers of a large durable cluster, many to a process, in three zones. */
+import { type ChildProcess, fork } from 'node:child_process';
+import { once } from 'node:events';
+import { readdirSync, readFileSync } from 'node:fs';
+import { SLOTS } from '../../../../src/cluster/wire/wire.js';
+import { RespClient } from '../../servers/resp.js';
+import { freePort } from '../../servers/server.js';
+import type { HostRequest } from './host-process.js';
+
+export const NODE_TIMEOUT_MS = 15_000;
+const MOST_SERVERS_PER_PROCESS = 100;
+const ZONES = ['a', 'b', 'c'] as const;
+type Zone = (typeof ZONES)[number];
+
+export interface Member {
+  readonly id: string;
+  readonly port: number;
+  readonly bus: number;
+  readonly zone: Zone;
+  readonly pid: number;
+  readonly client: RespClient;
+}
+
+export interface FleetShard {
+  readonly primary: Member;
+  readonly replica: Member;
+  readonly firstSlot: number;
+  readonly lastSlot: number;
+}
+
+/** Just under half of the primaries. They make up zone a. */
+export const victimCount = (shards: number): number => Math.ceil(shards / 2) - 1;
+
+export function cpuMs(pid: number): number {
+  const ranNs = (task: string) =>
+    Number(readFileSync(`/proc/${pid}/task/${task}/schedstat`, 'utf8').split(' ')[0]);
+  return readdirSync(`/proc/${pid}/task`).reduce((sum, task) => sum + ranNs(task), 0) / 1e6;
+}
+
+export class Fleet {
+  readonly shards: FleetShard[] = [];
+  readonly #processes = new Map<ChildProcess, Zone>();
+
+  constructor(private readonly root: string) {}
+
+  get members(): Member[] {
+    return this.shards.flatMap(({ primary, replica }) => [primary, replica]);
+  }
+
+  get pids(): number[] {
+    return [...this.#processes.keys()].map(({ pid }) => pid!);
+  }
+
+  /** The first primary starts first, so it will lead the controller. It has a process of its own, whose CPU time is the leader's. */
+  async start(shards: number): Promise<void> {
+    const victims = victimCount(shards);
+    const zones = Array.from({ length: shards }, (_, i): [Zone, Zone] => {
+      const [other, third] = i % 2 === 0 ? (['b', 'c'] as const) : (['c', 'b'] as const);
+      return [i < victims ? 'a' : third, other];
+    });
+    const free = { a: await this.#host('a', 1), b: [] as Member[], c: [] as Member[] };
+    for (const zone of ZONES) {
+      const count = zones.flat().filter((one) => one === zone).length;
+      while (free[zone].length < count)
+        free[zone].push(
+          ...(await this.#host(zone, Math.min(MOST_SERVERS_PER_PROCESS, count - free[zone].length))),
+        );
+    }
+    const firstSlot = (shard: number) => Math.floor((shard * SLOTS) / shards);
+    for (const [i, pair] of zones.entries()) {
+      const [primary, replica] = pair.map((zone) => free[zone].shift()!) as [Member, Member];
+      this.shards.push({ primary, replica, firstSlot: firstSlot(i), lastSlot: firstSlot(i + 1) - 1 });
+    }
+  }
+
+  /** With SIGKILL. Without a zone: all. */
+  kill(zone?: Zone): void {
+    for (const [child, its] of this.#processes) {
+      if (zone !== undefined && its !== zone) continue;
+      child.kill('SIGKILL');
+      this.#processes.delete(child);
+    }
+    for (const member of this.members) if (zone === undefined || member.zone === zone) member.client.close();
+  }
+
+  async #host(zone: Zone, count: number): Promise<Member[]> {
+    const ports: { port: number; bus: number }[] = [];
+    while (ports.length < count) ports.push({ port: await freePort(), bus: await freePort() });
+    const child = fork(new URL('./host-process.js', import.meta.url), { execArgv: [] });
+    this.#processes.set(child, zone);
+    const servers = ports.map(({ port, bus }) => ({
+      port,
+      'cluster-port': bus,
+      'cluster-enabled': true,
+      'durable-replication': true,
+      'cluster-node-timeout': NODE_TIMEOUT_MS,
+      'availability-zone': zone,
+      'repl-diskless-sync-delay': 0,
+      loglevel: 'nothing' as const,
+    }));
+    child.send({ root: this.root, servers } satisfies HostRequest);
+    const [answer] = await Promise.race([once(child, 'message'), once(child, 'exit')]);
+    if (answer !== 'listening') throw new Error(`a process of ${count} servers has not started`);
+    return Promise.all(
+      ports.map(async (address) => {
+        const client = await RespClient.open(address.port);
+        return { ...address, zone, pid: child.pid!, client, id: await client.command('CLUSTER', 'MYID') };
+      }),
+    );
+  }
+}
