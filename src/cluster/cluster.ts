@@ -408,7 +408,7 @@ export class Cluster {
 
   #applyChanges(): void {
     this.#plane.settle();
-    this.replies.invalidate();
+    this.replies.invalidate(this.topology.slotsVersion);
     if (this.#mapChanged) {
       this.#mapChanged = false;
       if (this.#map.mayWait(this.topology.view)) this.#mapUpdateDeferred = true;
@@ -436,7 +436,7 @@ export class Cluster {
   }
 
   #settleSoon(): void {
-    this.replies.invalidate();
+    this.replies.invalidate(this.topology.slotsVersion);
     if (this.#settling || this.#closed) return;
     this.#settling = true;
     setImmediate(

@@ -53,6 +53,8 @@ export class DataFiles {
   /** The offset of the loaded data under the controller, until this node has led or synchronized. */
   #copyOffset: number | null = null;
   #trusted = false;
+  /** The final state is recorded. Timers may still fire before the process ends. */
+  #isShutDown = false;
   /** The `dir` that holds the current nodes.conf. */
   #nodesConfDirectory: string;
   /** `dir` or `dbfilename` has changed, so the next start may load an older RDB file. */
@@ -187,7 +189,7 @@ export class DataFiles {
   }
 
   #record(durability: string | null): void {
-    if (durability === this.#durability) return;
+    if (durability === this.#durability || this.#isShutDown) return;
     this.#durability = durability;
     this.#deps.topology().commands.saveConfig();
   }
@@ -210,6 +212,7 @@ export class DataFiles {
       ? aof.hasBase && aof.stats.writeOk
       : rdb.isCurrent && !this.#rdbRenamed;
     this.update();
+    this.#isShutDown = true;
     if (this.#trusted) this.#durability = cleanShutdown(config, false);
     else if (this.#durability !== OTHER_SHARD)
       this.#durability = saved ? cleanShutdown(config, native.cluster.hasKeys()) : null;

@@ -27,9 +27,9 @@ export class TopologyReplies {
 
   constructor(private readonly views: Views) {}
 
-  /** The state of the bus may have changed. */
-  invalidate(): void {
-    this.#generation++;
+  /** The state of the bus may have changed. `version`: see Topology.slotsVersion. */
+  invalidate(version?: number): void {
+    this.#generation = version ?? this.#generation + 1;
   }
 
   slots(requester: RequestingClient, endpoint: Endpoint, resp: RespVersion): Reply {

@@ -89,6 +89,8 @@ export interface Topology {
   readonly primaryNode: PrimaryNode | null;
   /** Only meaningful with durable-replication on. */
   readonly durableStatus: ClusterStatus;
+  /** Changes whenever the reply to CLUSTER SLOTS may have; undefined if any event may change it. */
+  readonly slotsVersion?: number;
   /** The number of upcoming ticks that would do nothing. Any other call may lower it. */
   readonly idleTicks: number;
   /** If settle() has work before the next tick: in how many ms. */

@@ -116,8 +116,10 @@ Dispatcher::Dispatcher(Engine* engine) : engine_(*engine), core_(engine->core) {
   if (c.transaction != nullptr && !p.command->ends_transaction) {
     queue(c, p);
   } else {
-    if (core_.commits.enabled && HeldReplies::exposes_data(*p.command)) [[unlikely]]
-      c.flags.exposes_data = true;
+    if (core_.commits.enabled && HeldReplies::exposes_data(*p.command)) [[unlikely]] {
+      // The EXEC of a refused transaction runs nothing.
+      if (c.transaction == nullptr || !c.transaction->refused) c.flags.exposes_data = true;
+    }
     changed = run(c, p, origin, verdict == Verdict::kAdmittedOutOfMemory);
     if (c.waiting()) return {Executed::kBlocked, changed};
   }

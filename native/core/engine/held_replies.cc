@@ -31,7 +31,8 @@ bool HeldReplies::exposes_data(const Command& command) {
   // and would treat a held reply as a failure.
   if ((command.flags & kCmdMayReplicate) != 0) return name != "publish" && name != "spublish";
   return command.program != Program::kNone || name == "exec" || name == "function|list" ||
-         name == "function|dump" || name == "cluster|countkeysinslot" || name == "cluster|getkeysinslot";
+         name == "function|dump" || name == "cluster|countkeysinslot" || name == "cluster|getkeysinslot" ||
+         name == "cluster|slot-stats";
 }
 
 size_t HeldReplies::sendable(Client& c) {

@@ -107,7 +107,11 @@ export class ControllerLinks implements BusLinks {
     } else if (kind === 'controller') {
       this.#bind(link, envelope);
       node.received(link, envelope);
-    } else if (envelope.cluster === node.store.state.header.cluster && envelope.to === node.store.id) {
+    } else if (
+      envelope.cluster === node.store.state.header.cluster &&
+      envelope.to === node.store.id &&
+      !this.#isForgotten(envelope.from)
+    ) {
       const old = this.#inlets.get(envelope.from);
       if (old !== undefined && old !== link) this.close(old);
       this.#inlets.set(envelope.from, link);
@@ -127,6 +131,16 @@ export class ControllerLinks implements BusLinks {
       stats.countReceived(type, length);
       world.publish(bytes, channelAt, messageAt, end, type === MessageType.publishshard);
     });
+  }
+
+  /** Closes the links on which removed nodes publish. */
+  dropForgotten(): void {
+    for (const [id, link] of this.#inlets) if (this.#isForgotten(id)) this.close(link);
+  }
+
+  #isForgotten(id: string): boolean {
+    const { header, nodes } = this.host.node.store.state;
+    return !nodes.has(id) && header.forgotten.includes(id);
   }
 
   #receivedGossip(link: Link, bytes: Buffer): void {

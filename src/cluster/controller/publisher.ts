@@ -1,4 +1,7 @@
-/** PUBLISH in a durable cluster. Messages take links of their own, opened on demand, so that they never delay the controller's. */
+/**
+ * PUBLISH in a durable cluster. Messages take links of their own, opened on demand, so that they never delay the controller's.
+ * They are sent in batches, and each batch to a few nodes in each turn of the event loop.
+ */
 import type { BusWorld } from '../gossip/world.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import { type ClusterNode, type Link, newLink } from '../view/node.js';
@@ -10,6 +13,16 @@ import { lightMessage } from './frames.js';
 const IDLE = 60_000;
 /** The wait before a new connection after one has failed, in ms. Messages are dropped meanwhile. */
 const BACKOFF = 100;
+const NODES_PER_TURN = 64;
+/** In bytes. A larger message is a batch of its own. */
+const MAX_BATCH = 64 * 2 ** 20;
+
+/** The batch that is being sent. `nodes` have yet to get it. */
+interface Round {
+  readonly messages: number;
+  readonly bytes: Buffer;
+  readonly nodes: ClusterNode[];
+}
 
 interface Outlet {
   link: Link | null;
@@ -22,6 +35,9 @@ const addressOf = ({ ip, busPort }: ClusterNode): string => `${ip} ${busPort}`;
 
 export class Publisher {
   readonly #outlets = new Map<ClusterNode, Outlet>();
+  /** The messages for other shards that have come since the round began. */
+  readonly #waiting: Buffer[] = [];
+  #round: Round | null = null;
 
   /** `greeting` makes the first message of a link. */
   constructor(
@@ -36,12 +52,42 @@ export class Publisher {
     const { table, myself } = this.view;
     const type = sharded ? MessageType.publishshard : MessageType.publish;
     const bytes = lightMessage(type, publishBody(channel, message));
-    for (const node of sharded ? (table.shards.get(myself.shardId) ?? []) : table.nodes) {
-      const link = node.is(Flag.myself | Flag.noaddr | Flag.fail) ? null : this.#linkTo(node);
-      if (link === null) continue;
-      this.stats.countSent(type, bytes.length);
-      this.world.send(link, bytes);
+    for (const node of table.shards.get(myself.shardId) ?? []) this.#send(node, type, bytes, 1);
+    if (!sharded) this.#waiting.push(bytes);
+  }
+
+  get isBusy(): boolean {
+    return this.#round !== null || this.#waiting.length > 0;
+  }
+
+  proceed(): void {
+    if (!this.isBusy) return;
+    const { table, myself } = this.view;
+    if (this.#round === null) {
+      const nodes = table.nodes.filter(({ shardId }) => shardId !== myself.shardId);
+      const waiting = this.#waiting.splice(0, this.#batchLength());
+      const bytes = waiting.length === 1 ? waiting[0]! : Buffer.concat(waiting);
+      this.#round = { messages: waiting.length, bytes, nodes };
     }
+    const { messages, bytes, nodes } = this.#round;
+    for (const node of nodes.splice(-NODES_PER_TURN)) this.#send(node, MessageType.publish, bytes, messages);
+    if (nodes.length === 0) this.#round = null;
+  }
+
+  #batchLength(): number {
+    let bytes = 0;
+    const over = this.#waiting.findIndex(({ length }) => {
+      bytes += length;
+      return bytes > MAX_BATCH;
+    });
+    return over < 0 ? this.#waiting.length : Math.max(1, over);
+  }
+
+  #send(node: ClusterNode, type: number, bytes: Buffer, messages: number): void {
+    const link = node.is(Flag.myself | Flag.noaddr | Flag.fail) ? null : this.#linkTo(node);
+    if (link === null) return;
+    this.stats.countSent(type, bytes.length, messages);
+    this.world.send(link, bytes);
   }
 
   /** Returns false if the link is not ours. */

@@ -214,6 +214,7 @@ const message = tagged<Message>({
   request: { change },
   update: { entries, image: nullable(image), offsets: list(pair(isId, count)) },
   redirect: { leader: nullable(isId) },
+  moved: { voters: list(contact) },
   'cut-off': { leader: isId },
   probe: {},
   present: {},

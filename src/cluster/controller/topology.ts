@@ -70,6 +70,7 @@ export class ControllerTopology implements Topology {
   readonly stats = new BusStats();
   readonly debug: BusDebug = { dropType: -1, closeOnDrop: false, noRandomPing: false, noReconnection: false };
   readonly links: ControllerLinks;
+  slotsVersion = 0;
   readonly #nodesConf: NodesConfWriter;
   #settings: TopologySettings;
   #controllerSettings: ControllerSettings;
@@ -77,6 +78,7 @@ export class ControllerTopology implements Topology {
   #saveAt: number | null = null;
   #isSaveFailing = false;
   #isMapStale = true;
+  #tickedAt = 0;
 
   constructor(
     readonly world: BusWorld,
@@ -84,6 +86,7 @@ export class ControllerTopology implements Topology {
     settings: TopologySettings,
     start: ControllerStart,
   ) {
+    this.#tickedAt = world.now();
     this.#settings = settings;
     this.#controllerSettings = controllerSettings(settings);
     this.view = new Projection(world, start.table, start.myself, () => this.node);
@@ -153,10 +156,14 @@ export class ControllerTopology implements Topology {
   }
 
   get idleTicks(): number {
-    return Math.max(0, Math.floor(this.node.wakeIn / TICK) - 1);
+    const { wakeIn } = this.node;
+    if (wakeIn <= TICK) return 0;
+    const dueAt = Math.min(this.world.now() + wakeIn, this.#saveAt ?? Number.POSITIVE_INFINITY);
+    return Math.max(0, Math.ceil((dueAt - this.#tickedAt) / TICK) - 1);
   }
 
   get urgentIn(): number | null {
+    if (this.links.publisher.isBusy) return 0;
     const { wakeIn } = this.node;
     return wakeIn < TICK / 2 ? wakeIn : null;
   }
@@ -173,6 +180,7 @@ export class ControllerTopology implements Topology {
   }
 
   tick(): void {
+    this.#tickedAt = this.world.now();
     this.links.publisher.tick(this.#settings.sendBufferLimit);
   }
 
@@ -185,11 +193,14 @@ export class ControllerTopology implements Topology {
     const { node, view, world } = this;
     const [wasUp, wasPrimary] = [view.up, this.isPrimary];
     node.settle();
+    this.links.publisher.proceed();
     const now = world.now();
     if (view.refresh(this.#settings.requireFullCoverage)) {
+      this.links.dropForgotten();
       this.#saveAt ??= now + SAVE_DELAY + SAVE_DELAY_PER_NODE * view.table.count;
       this.#isMapStale = true;
     }
+    if (this.#isMapStale) this.slotsVersion++;
     if (view.up !== wasUp)
       world.log(view.up ? 'notice' : 'warning', `Cluster state changed: ${view.up ? 'ok' : 'fail'}`);
     if (this.#isMapStale || view.up !== wasUp || this.isPrimary !== wasPrimary) world.slotsChanged();

@@ -12,8 +12,8 @@ export class BusStats {
   moduleBytesReceived = 0;
   linksOverLimit = 0;
 
-  countSent(type: number, bytes: number): void {
-    this.sent[type]!++;
+  countSent(type: number, bytes: number, messages = 1): void {
+    this.sent[type]! += messages;
     this.bytesSent += bytes;
     if (isPublish(type)) this.pubsubBytesSent += bytes;
     else if (type === MessageType.module) this.moduleBytesSent += bytes;

@@ -105,6 +105,15 @@ describe('durable-replication outside a cluster', () => {
     expect(await tracker.send('PING')).toBe('PONG');
   });
 
+  test('answers the EXEC of a refused transaction while a write waits', async () => {
+    const { server, admin, stall } = await shard(1, '--cluster-node-timeout', '600000');
+    stall();
+    (await server.connect()).send('SET', 'key', 'value').catch(() => {});
+    await shows(admin, 'durable_held_clients', 1);
+    const [, , aborted] = await admin.pipeline([['MULTI'], ['GET'], ['EXEC']]);
+    expect(aborted).toMatchObject({ message: expect.stringMatching(/^EXECABORT/) });
+  });
+
   test('answers long pipelines in order, also before QUIT', async () => {
     const { server } = await shard(2, '--durable-replication-buffer-limit', '64kb');
     const clients = await Promise.all([1, 2, 3].map(() => server.connect()));

@@ -89,3 +89,17 @@ test('two clusters that serve all slots do not merge, although they have reporte
   simulation.run(3000);
   expect(simulation.hosts.map(({ node }) => node.store.state.nodes.size)).toEqual([2, 2, 2, 2]);
 });
+
+test('a source whose handover stays undecided stops serving the slots, and no others', () => {
+  const { simulation, source, target, append } = cluster();
+  append(source);
+  simulation.filter = (_, envelope) =>
+    asks(envelope, 'close-move') || asks(envelope, 'complete-move') ? 'taken' : 'pass';
+  const argv = ['CLUSTER', 'MIGRATESLOTS', 'SLOTSRANGE', `${SLOT}`, `${SLOT}`, 'NODE', target.id];
+  source.server.deliver(() => source.server.migrations.migrate(argv, 'test'));
+  simulation.until('the end of the pause', () => source.server.migrations.jobs[0]!.ended);
+  expect([SLOT, SLOT + 1].map((slot) => source.server.serves(slot))).toEqual([false, true]);
+  simulation.filter = null;
+  simulation.verify();
+  append(source);
+});

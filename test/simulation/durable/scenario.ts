@@ -175,6 +175,15 @@ export class Scenario {
         simulation.run(random.between(0, 250));
         this.#inject();
       },
+      'handover without a majority': () => {
+        const source = this.#migrate();
+        const isGranted = () => source?.migrations.jobs[0]?.state === 'failover-granted';
+        for (let waited = 0; source !== undefined && waited < 500 && !isGranted(); waited++)
+          simulation.run(1);
+        if (!isGranted()) return;
+        simulation.separate([source!.host]);
+        simulation.run(random.pick([500, 6000]));
+      },
       'cancelled migration': () => {
         const source = this.#migrate();
         simulation.clock.after(random.between(0, 300), () =>

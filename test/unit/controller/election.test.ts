@@ -142,3 +142,9 @@ describe('after all have restarted', () => {
     expect(outcome(topology, { ...reports, c: 3 })).toBe('c [c] (ab)');
   });
 });
+
+test('without a complete copy, a later term beats the longer log of a deposed primary', () => {
+  const topology = restarted();
+  outcome(topology, { a: incomplete(9), b: { ...incomplete(7), term: 2 }, c: { ...incomplete(0), term: 3 } });
+  expect(topology.shardOf('a').primary).toBe('b');
+});

@@ -61,7 +61,7 @@ export class Topology {
   edit<T>(run: (draft: Draft) => T): T {
     const draft = new Draft(this.state);
     const result = run(draft);
-    expect(draft.patch === null || fits(this.state, draft.patch)).toBe(true);
+    expect(draft.patch === null || fits(this.state, [draft.patch])).toBe(true);
     this.state.apply({ index: this.state.index + 1, term: 1, voters: null, data: draft.patch });
     expect(findInconsistency(this.state.image)).toBeNull();
     return result;

@@ -37,6 +37,14 @@ export function needsFailover(draft: Draft, shard: ShardRecord, reportOf: Report
   });
 }
 
+/** `copies` are in order of their offsets. A deposed primary's may be the highest, so the term comes first if all know theirs. */
+function newestOf(copies: readonly Copy[]): Copy[] {
+  const terms = copies.filter(({ offset }) => offset > 0).map(({ term }) => term);
+  const least = terms.includes(0) ? 0 : Math.max(0, ...terms);
+  const latest = copies.filter(({ term }) => term >= least);
+  return latest.filter(({ offset }) => offset === latest[0]!.offset);
+}
+
 /** Begins a term if the reports allow it. That loses no write unless no complete copy has survived. */
 export function elect(draft: Draft, shard: ShardRecord, reportOf: ReportOf, waited: Waited): void {
   const nodes = shard.nodes.map((id) => draft.nodes.get(id)!);
@@ -82,7 +90,7 @@ export function elect(draft: Draft, shard: ShardRecord, reportOf: ReportOf, wait
     if (waited === 'timeout') choices.push(...complete);
     else choices = choices.filter(({ offset }) => offset === choices[0]!.offset);
   } else {
-    choices = silent.length > 0 ? [] : copies.filter(({ offset }) => offset === copies[0]!.offset);
+    choices = silent.length > 0 ? [] : newestOf(copies);
   }
   const winner = choices.find(mayLead);
   if (winner !== undefined) beginTerm(draft, shard, winner.node.id, []);

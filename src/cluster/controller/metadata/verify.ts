@@ -34,16 +34,16 @@ export function findInconsistency({
   return null;
 }
 
-/** Whether the invariants hold after the patch, given that they do before. It reads only the shards that the patch concerns. */
-export function fits(state: Metadata, patch: Patch): boolean {
+/** Whether the invariants hold after the patches, given that they do before. It reads only the shards that they concern. */
+export function fits(state: Metadata, patches: readonly Patch[]): boolean {
   const draft = new Draft(state);
-  draft.write(patch);
+  for (const patch of patches) draft.write(patch);
   const moves = draft.moves.all;
   const shardIds = new Set([
-    ...patch.shards.map(idOf),
+    ...patches.flatMap(({ shards }) => shards.map(idOf)),
     ...moves.flatMap(({ source, target }) => [source, target]),
   ]);
-  const nodeIds = new Set(patch.nodes.map(idOf));
+  const nodeIds = new Set(patches.flatMap(({ nodes }) => nodes.map(idOf)));
   for (const id of nodeIds)
     for (const node of [state.nodes.get(id), draft.nodes.get(id)])
       if (node !== undefined) shardIds.add(node.shard);

@@ -23,10 +23,11 @@ import { Store } from './store.js';
 import { electionTimeout, TICK } from './timing.js';
 import type { Connection, ControllerWorld, Ending } from './world.js';
 
-/** The interval of settle() while writers wait for a change of role, and for how long after that change. In ms. */
+/** The shortest interval of settle() while writers wait for a change of role, in ms. It grows with the time since that change. */
 const URGENT = 2;
-const URGENT_WINDOW = 1000;
-const LONGEST_SLEEP = 1000;
+const URGENT_GROWTH = 1 / 8;
+/** The longest interval while writes or the leader's answer are awaited, and that of the housekeeping. */
+const WATCHFUL = 1000;
 /** A call that is later than this, in ms, shows a stall of this process. */
 const STALL = 300;
 const MAX_ROUNDS = 100_000;
@@ -52,6 +53,7 @@ export class ControllerNode {
   /** The state changes only in settle(), so that the host never sees it differ from its views or the server's role. */
   readonly #events: (() => void)[] = [];
   #expectedAt: number;
+  #settledAt = 0;
   #housekeepingAt = 0;
 
   constructor(
@@ -140,12 +142,22 @@ export class ControllerNode {
     const isChanging =
       (stance.kind === 'primary' && stance.primary.isBusy) ||
       (stance.kind === 'replica' && stance.replica.isBusy);
-    const isPaused = stance.kind === 'primary' && stance.primary.pausesWrites;
-    if (isPaused || (isChanging && now - role.since < URGENT_WINDOW)) return URGENT;
-    const isBusy = isChanging || this.meeting.isBusy || this.operations.isBusy;
-    const leaderDueAt = this.#consensus.leader?.dueAt ?? Number.POSITIVE_INFINITY;
-    const dueAt = Math.min(store.raft.dueAt, this.session.dueAt, leaderDueAt);
-    return Math.max(URGENT, Math.min(dueAt - now, isBusy ? TICK : LONGEST_SLEEP));
+    if (stance.kind === 'primary' && stance.primary.pausesWrites) return URGENT;
+    const isBusy = this.meeting.isBusy || this.operations.isBusy;
+    const isWatchful =
+      !this.session.isAtRest ||
+      this.isLeaving !== store.myself?.description.leaving ||
+      (stance.kind === 'primary' && !stance.primary.isAtRest);
+    const dueAt = Math.min(
+      store.raft.dueAt,
+      this.session.dueAt,
+      this.#consensus.leader?.dueAt ?? Number.POSITIVE_INFINITY,
+      isBusy ? now + TICK : isWatchful ? this.#settledAt + WATCHFUL : Number.POSITIVE_INFINITY,
+      isChanging
+        ? now + Math.min(TICK, Math.floor((now - role.since) * URGENT_GROWTH))
+        : Number.POSITIVE_INFINITY,
+    );
+    return Math.max(URGENT, dueAt - now);
   }
 
   // ------------------------------------------------------------------ events
@@ -179,7 +191,7 @@ export class ControllerNode {
     }
     for (const event of this.#events.splice(0)) event();
     if (now >= this.#housekeepingAt) {
-      this.#housekeepingAt = now + LONGEST_SLEEP / 2;
+      this.#housekeepingAt = now + WATCHFUL / 2;
       for (const connection of peers.expired()) this.#router.close(connection);
       this.#replicaMigration.helpOrphans();
     }
@@ -195,6 +207,7 @@ export class ControllerNode {
       if (envelopes.length === 0 && !hasUnsaved && index === store.state.index) break;
     }
     this.#consensus.advance();
+    this.#settledAt = world.now();
     this.#expectedAt = world.now() + Math.max(this.wakeIn, TICK);
   }
 

@@ -145,7 +145,11 @@ export class Meeting {
       return;
     }
     this.#joinAt = 0;
-    if (!store.isRegistered) return;
+    // A node that cannot register may need the MEET to find its cluster.
+    if (!store.isRegistered) {
+      this.#sendInvitations(now);
+      return;
+    }
     const hasKeys = (!header.used || nodes.size === 1) && world.data.hasKeys();
     if (header.used ? nodes.size === 1 && !hasKeys : hasKeys) {
       session.ask({ type: 'mark-used', used: hasKeys });

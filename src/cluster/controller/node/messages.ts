@@ -2,7 +2,7 @@
 import type { Change } from '../metadata/changes.js';
 import type { Rank } from '../metadata/cluster-rules.js';
 import type { Report } from '../metadata/election.js';
-import type { BusAddress, Generation, Image, LogEntry, Patch } from '../metadata/state.js';
+import type { BusAddress, Contact, Generation, Image, LogEntry, Patch } from '../metadata/state.js';
 import type { RaftMessage } from '../raft/types.js';
 
 export type Message =
@@ -19,6 +19,8 @@ export type Message =
       readonly offsets: readonly (readonly [node: string, offset: number])[];
     }
   | { readonly type: 'redirect'; readonly leader: string | null }
+  /** Precedes a redirect. After a change of all addresses, the voters find each other through any node that knows them. */
+  | { readonly type: 'moved'; readonly voters: readonly Contact[] }
   /** To a voter that names a leader which the sender cannot reach. The voter passes it on, to be made the leader. */
   | { readonly type: 'cut-off'; readonly leader: string }
   /** From the leader to a silent node's address. The envelope of `present` tells which process is there. */

@@ -1,5 +1,5 @@
 /** Connections to other nodes, opened on demand and closed when idle. A message that cannot be sent is dropped. */
-import type { BusAddress } from '../metadata/state.js';
+import type { BusAddress, Contact } from '../metadata/state.js';
 import type { Envelope, Message } from './messages.js';
 import type { Store } from './store.js';
 import { answerTimeout, isLarge } from './timing.js';
@@ -32,6 +32,7 @@ export interface Destination {
 
 interface Route extends Destination {
   connection: Connection | null;
+  dialled?: BusAddress;
   /** The process that has answered on the connection. */
   process: string | null;
   /** The connections in a row that got no answer. It selects the next address. */
@@ -40,6 +41,9 @@ interface Route extends Destination {
   usedAt: number;
   askedAt: number | null;
 }
+
+const isSame = (a: BusAddress, b: BusAddress | undefined): boolean =>
+  a.ip === b?.ip && a.busPort === b.busPort;
 
 export class Peers {
   /** By node ID, or by node ID and address. */
@@ -95,11 +99,17 @@ export class Peers {
     return (this.#outbound.get(connection)?.process ?? null) !== null;
   }
 
+  /** The address to which an outbound connection was opened. */
+  addressOf(connection: Connection): BusAddress | undefined {
+    return this.#outbound.get(connection)?.dialled;
+  }
+
   /** Called for each message from the node that the connection was meant for. */
   heard(connection: Connection, { from, process, ip, busPort }: Envelope): void {
     if (connection === LOOPBACK) return;
     const own = this.#outbound.get(connection);
     if (own !== undefined) {
+      if (own.node === '' && own.address !== null) this.learn(from, own.address);
       own.process = process;
       own.askedAt = null;
       return;
@@ -107,7 +117,7 @@ export class Peers {
     this.#inbound.set(connection, this.world.now());
     const record = this.store.state.nodes.get(from);
     if (record === undefined) return;
-    this.#learned.set(from, { ip: ip || connection.peerIp, busPort });
+    this.learn(from, { ip: ip || connection.peerIp, busPort });
     // Our connection may lead to a dead process, or to a copy of the node.
     const route = this.#routes.get(from);
     if (
@@ -119,9 +129,29 @@ export class Peers {
       this.close(route.connection);
   }
 
-  /** The node has been seen at this address. */
-  learn(node: string, address: BusAddress): void {
+  /** The node may be at this address. If it does not answer at its recorded one, that is tried next. */
+  learn(node: string, { ip, busPort }: BusAddress): void {
+    const address = { ip, busPort };
+    const recorded = this.store.state.nodes.get(node)?.description;
+    if (recorded === undefined || isSame(address, this.#learned.get(node) ?? recorded)) return;
+    if (isSame(address, recorded)) {
+      this.#learned.delete(node);
+      return;
+    }
     this.#learned.set(node, address);
+    const route = this.#routes.get(node);
+    if (route === undefined || route.process !== null) return;
+    if (route.connection !== null) this.close(route.connection);
+    route.failures = 1;
+    route.notBefore = 0;
+  }
+
+  /** The nodes that we have found away from their recorded addresses. */
+  get moved(): Contact[] {
+    return [...this.#learned].flatMap(([id, found]) => {
+      const recorded = this.store.state.nodes.get(id)?.description;
+      return found.ip === '' || isSame(found, recorded) ? [] : [{ id, ...found }];
+    });
   }
 
   close(connection: Connection): void {
@@ -188,6 +218,7 @@ export class Peers {
       const addresses = route.address === null ? this.#addressesOf(route.node) : [route.address];
       const address = addresses[route.failures % addresses.length];
       if (address === undefined || now < route.notBefore) return;
+      route.dialled = address;
       route.connection = this.world.connect(address.ip, address.busPort);
       this.#outbound.set(route.connection, route);
     }
@@ -200,8 +231,7 @@ export class Peers {
     if (recorded === undefined) return [];
     const addresses: BusAddress[] = recorded.ip === '' ? [] : [recorded];
     const learned = this.#learned.get(node);
-    if (learned !== undefined && (learned.ip !== recorded.ip || learned.busPort !== recorded.busPort))
-      addresses.push(learned);
+    if (learned !== undefined && !isSame(learned, recorded)) addresses.push(learned);
     const { hostname } = recorded.announced;
     if (hostname !== '') addresses.push({ ip: hostname, busPort: recorded.busPort });
     return addresses;

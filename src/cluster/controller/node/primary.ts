@@ -70,6 +70,12 @@ export class Primary {
     return this.isSwitching || this.#inSync.joining.length > 0 || this.#links.size < this.#recorded.length;
   }
 
+  /** No write waits for a replica, so none can be late. */
+  get isAtRest(): boolean {
+    const { committed, lastWrite } = this.world.data.progress();
+    return committed >= lastWrite;
+  }
+
   /** False once another node may have been elected without our knowledge. */
   get hasLease(): boolean {
     const lease = Math.max(this.world.settings.nodeTimeout, SHORTEST_LEASE);

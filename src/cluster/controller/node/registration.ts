@@ -19,6 +19,9 @@ export class Registration {
   isLoaded = false;
   /** Our address on a connection with another node; '' until there was one. */
   #localIp = '';
+  /** The last result of describe(), and a recorded description that is known to equal it. */
+  #described: { readonly from: object; readonly result: Description; equals: Description | null } | null =
+    null;
   #hasWarned = false;
   #askedAt: number | null = null;
 
@@ -53,7 +56,17 @@ export class Registration {
   describe(leaving: boolean): Description {
     const { description } = this.world.settings;
     const ip = description.ip || this.#localIp || (this.store.myself?.description.ip ?? '');
-    return { ...description, ip, file: this.store.local.file, leaving };
+    const { file } = this.store.local;
+    const last = this.#described;
+    if (
+      last?.from === description &&
+      last.result.ip === ip &&
+      last.result.file === file &&
+      last.result.leaving === leaving
+    )
+      return last.result;
+    this.#described = { from: description, result: { ...description, ip, file, leaving }, equals: null };
+    return this.#described.result;
   }
 
   update(leaving: boolean): void {
@@ -67,7 +80,9 @@ export class Registration {
     } else if (store.isRegistered) {
       this.#askedAt = null;
       if (local.processes.length !== 1) store.update({ processes: [store.process] });
-      if (!isDeepStrictEqual(description, myself.description)) session.ask({ type: 'describe', description });
+      if (this.#described!.equals === myself.description) return;
+      if (isDeepStrictEqual(description, myself.description)) this.#described!.equals = myself.description;
+      else session.ask({ type: 'describe', description });
     } else if (session.isConnected) {
       // Another process has held our node ID since this file was written, and may have acknowledged more.
       if (local.copy.complete && !local.processes.includes(myself.process))

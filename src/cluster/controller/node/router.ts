@@ -1,5 +1,5 @@
 /** Passes each message, and the end of each connection, to the parts of the node that it concerns. */
-import { compareGenerations, type Image } from '../metadata/state.js';
+import { compareGenerations, type Image, nodeOfVoter } from '../metadata/state.js';
 import type { Consensus } from './consensus.js';
 import type { Meeting } from './meeting.js';
 import type { Envelope } from './messages.js';
@@ -56,6 +56,7 @@ export class Router {
     const { from, to, message } = envelope;
     const expected = peers.destinationOf(connection)?.node ?? '';
     if (expected !== '' && expected !== from) {
+      if (envelope.cluster === store.state.header.cluster) peers.learn(from, peers.addressOf(connection)!);
       this.close(connection);
       this.#vacated(expected);
       return;
@@ -118,13 +119,11 @@ export class Router {
         consensus.received(connection, message);
         break;
       case 'heartbeat':
-        if (leader !== null) {
-          leader.heartbeat(connection, envelope, message);
-          break;
-        }
-        // The state goes first: a sole voter decides whether to lead as soon as it has the redirect.
-        if (!session.isConnected && this.#needsState(message.index)) peers.replyState(connection);
-        peers.reply(connection, { type: 'redirect', leader: session.isConnected ? session.leader : null });
+        if (leader !== null) leader.heartbeat(connection, envelope, message);
+        else this.#redirect(connection, message.index);
+        break;
+      case 'moved':
+        for (const voter of message.voters) peers.learn(voter.id, voter);
         break;
       case 'request':
         leader?.request({ node: from, process, change: message.change });
@@ -155,6 +154,16 @@ export class Router {
         this.world.data.migrationAborted(from, message.name, message.reason);
         break;
     }
+  }
+
+  /** Answers a heartbeat. The redirect goes last: a sole voter decides whether to lead as soon as it has that. */
+  #redirect(connection: Connection, index: number): void {
+    const { peers, session, store } = this.parts;
+    const voters = store.state.voters.map(nodeOfVoter);
+    const movedVoters = peers.moved.filter(({ id }) => voters.includes(id));
+    if (!session.isConnected && this.#needsState(index)) peers.replyState(connection);
+    if (movedVoters.length > 0) peers.reply(connection, { type: 'moved', voters: movedVoters });
+    peers.reply(connection, { type: 'redirect', leader: session.isConnected ? session.leader : null });
   }
 
   /** Whether a node at this index should not wait for a leader. In a large cluster most nodes lag a little. */

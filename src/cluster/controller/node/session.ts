@@ -53,6 +53,11 @@ export class Session {
     return this.leader !== null && this.#isAnswered;
   }
 
+  /** The leader has answered, or its answer is not late yet. */
+  get isAtRest(): boolean {
+    return this.isConnected && !this.#isOverdue(RETRY);
+  }
+
   get dueAt(): number {
     return this.#requests.size > 0 ? this.world.now() + TICK : this.#heartbeatAt;
   }
@@ -176,6 +181,8 @@ export class Session {
     const { id, state } = this.store;
     const voters = state.voters.map(nodeOfVoter).filter((node) => node !== id);
     const asksAny = ++this.#attempts % ASK_ANY_NODE === 0 || voters.length === 0;
+    const moved = this.#attempts % 2 === 1 ? this.peers.moved : [];
+    if (moved.length > 0) return moved[this.world.random(moved.length)]!.id;
     const choices = asksAny ? [...state.nodes.keys()].filter((node) => node !== id) : voters;
     return choices.length === 0 ? undefined : choices[this.world.random(choices.length)];
   }

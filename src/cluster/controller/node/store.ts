@@ -76,9 +76,17 @@ export class Store {
 
   /** Skips the entries that are applied already. Returns false if some before them are missing, or one is invalid. */
   apply(entries: readonly LogEntry[]): boolean {
-    for (const entry of entries) {
-      if (entry.index <= this.state.index) continue;
-      if ((entry.data !== null && !fits(this.state, entry.data)) || !this.state.apply(entry)) return false;
+    const fresh = entries.filter(({ index }) => index > this.state.index);
+    if (
+      fresh.length > 0 &&
+      !fits(
+        this.state,
+        fresh.flatMap(({ data }) => data ?? []),
+      )
+    )
+      return false;
+    for (const entry of fresh) {
+      if (!this.state.apply(entry)) return false;
       this.#applied.push(entry);
       this.world.stateChanged(entry.data ?? { header: null, nodes: [], shards: [], moves: [] });
     }
