@@ -2,6 +2,7 @@
 
 export { type CommandReply, ReplyError } from './base/reply-reader.js';
 export { type ClusterOptions, createCluster, type EmbeddedCluster } from './embedded/cluster.js';
+export { createGroup, type EmbeddedGroup, type GroupOptions } from './embedded/group.js';
 export { createServer, EmbeddedServer } from './embedded/server.js';
 export type { Faults, NodeChoice } from './embedded/testing/faults.js';
 export type { Clock, Snapshot, TestHooks } from './embedded/testing/types.js';

@@ -8,6 +8,7 @@ import { addClusterCommand } from './cluster/command.js';
 import { addConsoleCommand } from './console.js';
 import { inContainer } from './container.js';
 import { addFunctionsCommand } from './functions/command.js';
+import { addGroupCommand } from './group/command.js';
 import { addImportCommand } from './import/command.js';
 import { continueAfterOutputError } from './output-errors.js';
 import { hideSecretArguments } from './process/title.js';
@@ -77,6 +78,7 @@ export function createProgram(program: string, serve: Serve, terminal: Terminal 
 
   addShellCommand(kvasir);
   addClusterCommand(kvasir);
+  addGroupCommand(kvasir);
   addConsoleCommand(kvasir, terminal);
   addFunctionsCommand(kvasir);
   addImportCommand(kvasir);

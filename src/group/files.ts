@@ -20,21 +20,28 @@ export interface Found {
 export class GroupFiles {
   readonly controller: ControllerFile;
   /** Null on a server that keeps no files. */
-  readonly #file: NodesFile | null;
+  #file: NodesFile | null = null;
 
   constructor(
-    config: Config,
-    native: NativeServer,
+    private readonly config: Config,
+    private readonly native: NativeServer,
     private readonly log: Log,
   ) {
-    const warn = (text: string) => log.warning(text);
-    const { path, scratch } = config.directory;
+    this.controller = new ControllerFile(
+      () => this.#file?.path ?? null,
+      (text) => log.warning(text),
+    );
+    if (config.directory.scratch === null) this.keep();
+  }
+
+  /** Makes a server that keeps no files write these from now on. */
+  keep(): void {
+    const { config, log, native } = this;
     const name = config.wasLoaded('cluster-config-file') ? config.str('cluster-config-file') : NAME;
-    this.#file =
-      scratch !== null
-        ? null
-        : new NodesFile(path, name, { lock: (file) => native.cluster.lockFile(file), warn });
-    this.controller = new ControllerFile(() => this.#file?.path ?? null, warn);
+    this.#file ??= new NodesFile(config.directory.path, name, {
+      lock: (path) => native.cluster.lockFile(path),
+      warn: (text) => log.warning(text),
+    });
   }
 
   /** @throws NodesFileError */

@@ -441,9 +441,19 @@ export class Group {
       return error.message;
     }
     this.dataFiles.nodesConfMoved();
+    return this.#saveAll() ? undefined : "error saving the group's files";
+  }
+
+  /** Makes a server that keeps no files write the group's files from now on. */
+  keepFiles(): void {
+    this.#files.keep();
+    this.#saveAll();
+  }
+
+  #saveAll(): boolean {
     const store = this.plane.member?.node.store;
     store?.invalidate();
-    return store?.save() !== false && this.#save() ? undefined : "error saving the group's files";
+    return store?.save() !== false && this.#save();
   }
 
   // ------------------------------------------------------------------ the control plane's world

@@ -4,6 +4,7 @@
  */
 import { connect, createServer, isIP, type Server, type Socket } from 'node:net';
 import type { ErrorBoundary } from '../base/error-boundary.js';
+import { useRealTicks, withRealTicks } from '../base/real-ticks.js';
 import { listenOnAll } from '../cluster/listen.js';
 import type { Config } from '../config/config.js';
 import type { Address } from '../replication/replica-types.js';
@@ -45,13 +46,14 @@ export class PrimaryPort {
         boundary.run(
           TASK,
           () => client.destroy(),
-          () => this.#accept(client),
+          () => this.#accept(useRealTicks(client)),
         ),
       );
       this.#servers.push(server.unref());
       return new Promise((resolve) => {
         server.on('error', resolve);
-        server.listen({ host, port, ipv6Only: host.includes(':') }, () => resolve(null));
+        server.once('listening', () => resolve(null));
+        withRealTicks(() => server.listen({ host, port, ipv6Only: host.includes(':') }));
       });
     });
   }
@@ -107,7 +109,8 @@ export class PrimaryPort {
       return;
     }
     const source = needsSource ? { localAddress: local, family: isIP(local) } : {};
-    const upstream = connect({ host, port, noDelay: true, allowHalfOpen: true, keepAlive: true, ...source });
+    const options = { host, port, noDelay: true, allowHalfOpen: true, keepAlive: true, ...source };
+    const upstream = useRealTicks(withRealTicks(() => connect(options)));
     this.#clients.set(client.setTimeout(0), upstream.unref());
     upstream.on('error', () => client.destroy());
     // The client may never close its side.

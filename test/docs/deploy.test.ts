@@ -15,14 +15,17 @@ test.each(examples)('the example "%s" loads', (line) => {
   ).not.toThrow();
 });
 
-test.each(['compose.yaml', 'deploy/kubernetes/cluster/kustomization.yaml', 'docs/containers.md'])(
-  '%s names the image of this version',
-  (file) => {
-    expect(new Set(readPage(file).match(/(?<=kvasir:|newTag: )\d+\.\d+\.\d+/g))).toEqual(
-      new Set([KVASIR_VERSION]),
-    );
-  },
-);
+test.each([
+  'compose.yaml',
+  'deploy/compose.group.yaml',
+  'deploy/kubernetes/group/kustomization.yaml',
+  'deploy/kubernetes/cluster/kustomization.yaml',
+  'docs/containers.md',
+])('%s names the image of this version', (file) => {
+  expect(new Set(readPage(file).match(/(?<=kvasir:|newTag: )\d+\.\d+\.\d+/g))).toEqual(
+    new Set([KVASIR_VERSION]),
+  );
+});
 
 test('the build of the image gets the inputs of npm run build', () => {
   const admitted = readPage('.dockerignore').match(/(?<=^!).*/gm)!;

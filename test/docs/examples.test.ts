@@ -33,6 +33,7 @@ test.each(
     [
       'README.md',
       'docs/embedding.md',
+      'docs/group.md',
       'docs/json.md',
       'docs/bloom.md',
       'docs/vector-sets.md',

@@ -58,13 +58,21 @@ export class Kubernetes {
   readonly #job;
   #addresses = 1;
 
-  static async create(folder: 'cluster' | 'tls', parameters: readonly string[] = []): Promise<Kubernetes> {
-    const ports = { client: await freePort(), bus: await freePort(), http: await freePort() };
+  static async create(
+    folder: 'cluster' | 'tls' | 'group',
+    parameters: readonly string[] = [],
+  ): Promise<Kubernetes> {
+    const ports = {
+      client: await freePort(),
+      bus: await freePort(),
+      http: await freePort(),
+      primary: await freePort(),
+    };
     return new Kubernetes(folder, ports, parameters);
   }
 
   private constructor(
-    folder: string,
+    private readonly folder: string,
     readonly ports: Readonly<Record<string, number>>,
     /** Further server arguments of every pod. */
     private readonly parameters: readonly string[],
@@ -72,7 +80,10 @@ export class Kubernetes {
     const objects = loadObjects(folder);
     this.#set = objects.find(({ kind }) => kind === 'StatefulSet');
     this.#job = objects.find(({ kind }) => kind === 'Job');
-    cpSync(join(MANIFESTS, 'cluster/kvasir.conf'), join(this.#directory, 'config/kvasir.conf'));
+    cpSync(
+      join(MANIFESTS, folder === 'tls' ? 'cluster' : folder, 'kvasir.conf'),
+      join(this.#directory, 'config/kvasir.conf'),
+    );
     if (folder === 'tls') {
       const certificates = new Certificates();
       onTestFinished(() => certificates.remove());
@@ -100,7 +111,10 @@ export class Kubernetes {
     const network = ['bind', 'http-bind', 'bind-source-addr'].flatMap((name) => [`--${name}`, ip]);
     const { client, bus, http } = this.ports;
     const ports = ['--port', client!, '--cluster-port', bus!, '--http-port', http!];
-    const [file, ...options] = this.#localize(container, args);
+    if (this.folder === 'group') ports.push('--failover-port', this.ports.primary!);
+    const [file, ...options] = this.#localize(container, args).map((word) =>
+      word.replace(/-nodes:\d+$/, `$&@${bus}`),
+    );
     mkdirSync(this.#volume(ordinal), { recursive: true });
     const process = this.#image.run(
       [...ENTRYPOINT, file!, ...network, ...ports, ...options, ...this.parameters, ...parameters],

@@ -26,7 +26,7 @@ spec:
     - { name: client, port: 6379, targetPort: client }
     - { name: http, port: 9121, targetPort: http }
 ---
-# The cluster bus has no password, so only the nodes may reach it.
+# The cluster bus has no password unless cluster-bus-password is set, so only the nodes may reach it.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

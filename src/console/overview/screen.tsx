@@ -14,6 +14,7 @@ import {
 } from '../format.js';
 import type { Query } from '../hooks.js';
 import { Chart } from './chart.js';
+import { GroupCard } from './group.js';
 import type { CommandRate, History } from './history.js';
 import { PersistenceStatus, ReplicationStatus } from './status.js';
 
@@ -49,6 +50,7 @@ function Dashboard({ info, points, latency, commands }: History): VNode {
         <Notice tone="info">Loading the data set: {formatPercent(Number(info.loading_loaded_perc))}</Notice>
       )}
       <Totals info={info} />
+      <GroupCard info={info} />
       <div class="charts">
         <Chart
           title="Requests"
@@ -119,7 +121,7 @@ export function OverviewScreen({
   picker: ComponentChildren;
 }): VNode {
   const info = history.data?.info;
-  const role = info?.role === 'master' ? 'Primary' : 'Replica';
+  const role = info?.role === 'master' ? 'Primary' : info?.role === 'witness' ? 'Witness' : 'Replica';
   return (
     <>
       <Heading

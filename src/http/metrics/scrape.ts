@@ -10,6 +10,7 @@ import type { Session } from '../session.js';
 import { addDurable } from './durable.js';
 import { Exposition } from './exposition.js';
 import { FIELD_METRICS } from './fields.js';
+import { addGroup } from './group.js';
 
 const STATUS_VALUES: Readonly<Record<string, number>> = { ok: 1, up: 1, err: 0, fail: 0, down: 0 };
 const INSTANCE_LABELS =
@@ -52,6 +53,7 @@ export async function scrape({ home, clustered }: Session): Promise<Exposition> 
   addSlowEvents(metrics, spikes, slowLength, slowest);
   addReplication(metrics, info);
   addDurable(metrics, info);
+  addGroup(metrics, info);
   addCluster(metrics, info);
   if (migrations !== null) addMigrations(metrics, migrations);
   return metrics;

@@ -1,4 +1,4 @@
-/** The directory of a local cluster: cluster.json, and a subdirectory for each node, named after its port. */
+/** The directory of a local cluster or group: cluster.json or group.json, and a subdirectory for each node, named after its port. */
 import { existsSync, mkdirSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join, resolve } from 'node:path';
@@ -6,11 +6,14 @@ import { fromUtf8 } from '../../../base/bytes.js';
 import type { Address } from '../../../client/address.js';
 import { ToolError } from '../../../client/errors.js';
 import { parseArguments } from '../../../config/file.js';
+import { formatPeer } from '../../../config/peers.js';
 import { quote } from '../../../config/quoting.js';
 import { readText } from '../../read-text.js';
 import { writeFiles } from '../../write-files.js';
 import { lastValue, nameOf, withPassword } from './node-config.js';
 import { certificateParameters, listenerParameters, type TlsStartOptions } from './tls.js';
+
+export type Kind = 'cluster' | 'group';
 
 /** Fixed when the cluster is created. */
 interface Shape {
@@ -19,6 +22,9 @@ interface Shape {
   readonly host: string;
   /** The port of the first node. */
   readonly port: number;
+  /** Only a group has these. */
+  readonly name?: string;
+  readonly witnesses?: number;
 }
 
 export interface StartOptions extends Partial<Shape>, TlsStartOptions {
@@ -44,29 +50,39 @@ export interface NodeLayout {
   readonly overrides: readonly string[];
 }
 
-const DEFAULT_SHAPE: Shape = { shards: 3, replicas: 0, host: '127.0.0.1', port: 7000 };
+const DEFAULT_SHAPES: Record<Kind, Shape> = {
+  cluster: { shards: 3, replicas: 0, host: '127.0.0.1', port: 7000 },
+  group: { shards: 1, replicas: 2, host: '127.0.0.1', port: 7000, name: 'main', witnesses: 0 },
+};
 const MAX_NODES = 256;
 const BUS_PORT_OFFSET = 10_000;
 /** The first node gets the given port, and each further node gets the next higher one. */
-const PORT_PARAMETERS = ['cluster-port', 'http-port'];
+const PORT_PARAMETERS = ['cluster-port', 'http-port', 'failover-port', 'failover-tls-port'];
 /**
  * Parameters that the user cannot give, because the supervisor sets them or each node needs its own value.
  */
 const RESERVED_PARAMETERS =
-  'port bind dir daemonize supervised logfile pidfile unixsocket tls-port cluster-enabled cluster-config-file'.split(
+  'port bind dir daemonize supervised logfile pidfile unixsocket tls-port cluster-enabled cluster-config-file failover-group failover-peers failover-witness'.split(
     ' ',
   );
 
-const manifestFile = (directory: string): string => join(directory, 'cluster.json');
+const manifestFile = (directory: string, kind: Kind): string => join(directory, `${kind}.json`);
 
 /** Combines the command line with the saved manifest, if there is one. Writes nothing. @throws ToolError */
-export function resolveManifest(options: StartOptions, serverArguments: readonly string[]): Manifest {
-  const saved = readManifest(options.dir);
+export function resolveManifest(
+  options: StartOptions,
+  serverArguments: readonly string[],
+  kind: Kind = 'cluster',
+): Manifest {
+  const other = kind === 'group' ? 'cluster' : 'group';
+  if (existsSync(manifestFile(options.dir, other)))
+    throw new ToolError(`${options.dir} holds a ${other}. Use another --dir.`);
+  const saved = readManifest(manifestFile(options.dir, kind));
   const pick = <K extends keyof Shape>(name: K): Shape[K] => {
-    const value = (options as Partial<Shape>)[name] ?? (saved ?? DEFAULT_SHAPE)[name];
+    const value = (options as Partial<Shape>)[name] ?? (saved ?? DEFAULT_SHAPES[kind])[name];
     if (saved === null || saved[name] === value) return value;
     throw new ToolError(
-      `${options.dir} holds a cluster with --${name} ${saved[name]}. Omit the option, or use another --dir.`,
+      `${options.dir} holds a ${kind} with --${name} ${saved[name]}. Omit the option, or use another --dir.`,
     );
   };
   const tls = options.tls ?? saved?.tls;
@@ -81,6 +97,7 @@ export function resolveManifest(options: StartOptions, serverArguments: readonly
     replicas: pick('replicas'),
     host: pick('host'),
     port: pick('port'),
+    ...(kind === 'group' && { name: pick('name')!, witnesses: pick('witnesses')! }),
     parameters: [
       ...kept.map((line) => (password === undefined ? line : withPassword(line, password))),
       ...given,
@@ -93,7 +110,8 @@ export function resolveManifest(options: StartOptions, serverArguments: readonly
 }
 
 export function saveManifest(directory: string, manifest: Manifest): Promise<void> {
-  return writeFiles([[manifestFile(directory), `${JSON.stringify(manifest, null, 2)}\n`]]);
+  const file = manifestFile(directory, manifest.name === undefined ? 'cluster' : 'group');
+  return writeFiles([[file, `${JSON.stringify(manifest, null, 2)}\n`]]);
 }
 
 export function parameterValue({ parameters }: Manifest, name: string): string | null {
@@ -118,19 +136,33 @@ export function prepareNodes(root: string, manifest: Manifest): NodeLayout[] {
       ...ports,
       ...listenerParameters(manifest.tls, port, parameters),
       `bind ${host}`,
-      'cluster-enabled yes',
+      ...(manifest.name === undefined ? ['cluster-enabled yes'] : groupParameters(manifest, i)),
       'daemonize no',
     ];
     return { address: { host, port }, directory, configFile, overrides };
   });
 }
 
-function nodeCount({ shards, replicas }: Shape): number {
-  return shards * (1 + replicas);
+function groupParameters(manifest: Manifest, index: number): string[] {
+  const { name, host, port, replicas } = manifest;
+  const busPort = Number(parameterValue(manifest, 'cluster-port')) || port + BUS_PORT_OFFSET;
+  const peers = Array.from({ length: nodeCount(manifest) }, (_, i) =>
+    formatPeer({ host, port: port + i, busPort: busPort + i }),
+  );
+  return [
+    `failover-group ${quote(fromUtf8(name!))}`,
+    `failover-peers ${peers.join(' ')}`,
+    `failover-witness ${index > replicas ? 'yes' : 'no'}`,
+  ];
+}
+
+function nodeCount({ shards, replicas, witnesses = 0 }: Shape): number {
+  return shards * (1 + replicas) + witnesses;
 }
 
 function checkShape(manifest: Manifest): void {
   const nodes = nodeCount(manifest);
+  if (manifest.name === '') throw new ToolError('--name must not be empty.');
   if (nodes > MAX_NODES) throw new ToolError(`A local cluster can have ${MAX_NODES} nodes, not ${nodes}.`);
   if (isIP(manifest.host) === 0 || /^[0.:]+$/.test(manifest.host)) {
     throw new ToolError('--host must be one IP address of this machine: the nodes redirect clients to it.');
@@ -156,14 +188,15 @@ function parseParameters(serverArguments: readonly string[], password: string | 
   return password ? [`requirepass ${quote(fromUtf8(password))}`, ...lines] : lines;
 }
 
-function readManifest(directory: string): Manifest | null {
-  const file = manifestFile(directory);
+function readManifest(file: string): Manifest | null {
   if (!existsSync(file)) return null;
   try {
     const manifest = JSON.parse(readText(file)) as Manifest;
     const { shards, replicas, port, parameters, created } = manifest;
     const valid =
-      [shards, replicas + 1, port].every((number) => Number.isInteger(number) && number > 0) &&
+      [shards, replicas + 1, (manifest.witnesses ?? 0) + 1, port].every(
+        (number) => Number.isInteger(number) && number > 0,
+      ) &&
       typeof (manifest.tls ?? false) === 'boolean' &&
       typeof created === 'boolean' &&
       Array.isArray(parameters) &&

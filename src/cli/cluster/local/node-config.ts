@@ -12,7 +12,7 @@ import { ToolError } from '../../../client/errors.js';
 import { quote, splitWords } from '../../../config/quoting.js';
 import { openAddon } from '../../../native/addon.js';
 
-const NODE_CONFIG = `# This node's own settings. The parameters in ../cluster.json take precedence.
+const NODE_CONFIG = `# This node's own settings. The parameters in the JSON file of the parent directory take precedence.
 appendonly yes
 repl-diskless-sync-delay 0
 js-functions-enabled admin

@@ -7,73 +7,35 @@ import { totalKeys } from '../../../client/keys.js';
 import { counted } from '../../../client/node-state.js';
 import { ClusterView, type Member, openMember } from '../../../client/view.js';
 import { RECOVERING } from '../../../cluster/gossip/failover/recovery.js';
-import { openAddon } from '../../../native/addon.js';
 import { applyPlan, MIN_PRIMARIES_FOR_FAILOVER } from '../command-create.js';
 import type { Context } from '../context.js';
 import { createPlan } from '../plan-create.js';
 import type { Report } from '../screen.js';
 import { showDurable } from '../show-durable.js';
 import { waitForDurability, waitForService, waitForSync } from '../waiting.js';
-import {
-  type Manifest,
-  parameterValue,
-  prepareNodes,
-  resolveManifest,
-  type StartOptions,
-  saveManifest,
-} from './layout.js';
-import { NodeProcess } from './node-process.js';
-import { STOP_RETRY_MS } from './stop-retry.js';
-import { clientFlags, prepareCertificates, supervisorTls } from './tls.js';
+import { type Manifest, parameterValue, type StartOptions, saveManifest } from './layout.js';
+import type { NodeProcess } from './node-process.js';
+import { type Running, superviseNodes, WAIT_MS } from './supervise.js';
+import { clientFlags } from './tls.js';
 
-const WAIT_MS = 60_000;
 const RESET_RETRY_MS = 100;
-const SLOW_STOP_MS = 5000;
-/** npm forwards a signal that the terminal has already sent to the whole process group. */
-const DUPLICATE_SIGNAL_MS = 1000;
 
 /** Returns false if a node did not shut down cleanly. @throws ToolError if the cluster did not start */
-export async function runStart(
+export function runStart(
   report: Report,
   options: StartOptions,
   serverArguments: readonly string[],
 ): Promise<boolean> {
-  // Reports an unsupported system or runtime once, before any node is started.
-  openAddon();
-  const manifest = resolveManifest(options, serverArguments);
-  const layouts = prepareNodes(options.dir, manifest);
-  if (manifest.tls) await prepareCertificates(options.dir, manifest.host, manifest.parameters);
-  const signalled = stopSignal(() => {
-    for (const node of nodes) node.stop('SIGKILL');
-  });
-  report.step(`Starting ${counted(layouts.length, 'node')} in ${options.dir}`);
-  const nodes = layouts.map((layout) => new NodeProcess(layout, report));
-  const ended = Promise.all(nodes.map((node) => node.ended));
-  try {
-    await Promise.race([signalled, ended, bringUp(report, options.dir, manifest, nodes).then(() => ended)]);
-  } finally {
-    await stopNodes(report, nodes);
-  }
-  const clean = await ended;
-  const failed = nodes.filter((_, i) => !clean[i]);
-  for (const { name, logFile } of failed) report.error(`${name} did not shut down cleanly. See ${logFile}`);
-  if (failed.length === 0) report.ok('Cluster stopped.');
-  return failed.length === 0;
+  return superviseNodes(report, 'cluster', options, serverArguments, (running) =>
+    bringUp(report, options.dir, running),
+  );
 }
 
 async function bringUp(
   report: Report,
   directory: string,
-  manifest: Manifest,
-  nodes: readonly NodeProcess[],
+  { manifest, nodes, access }: Running,
 ): Promise<void> {
-  await Promise.all(nodes.map(({ ready }) => ready));
-  // Save the manifest only after the nodes have started, so that a port in use or an invalid parameter is not
-  // stored.
-  await saveManifest(directory, manifest);
-  const { layout } = nodes[0]!;
-  const tls = manifest.tls ? supervisorTls(layout.directory, layout.overrides) : null;
-  const access = { user: null, password: parameterValue(manifest, 'requirepass'), timeoutMs: WAIT_MS, tls };
   const context: Context = { report, access, dryRun: false, yes: true, waitMs: WAIT_MS };
   if (!manifest.created) {
     await withMembers(context, nodes, resetUnfinished);
@@ -172,36 +134,4 @@ async function announce(
   if (ready)
     report.ok(`Cluster ready. Connect with "kvasir cli -c -h ${host} -p ${port}${tls}". Ctrl+C stops it.`);
   else report.warning(`Some nodes are still down or syncing. Run "kvasir cluster check ${nodes[0]!.name}".`);
-}
-
-/** Resolves at the first signal. A later SIGINT calls `force`. */
-function stopSignal(force: () => void): Promise<void> {
-  return new Promise((resolve) => {
-    let first: number | undefined;
-    const onSignal = (signal: NodeJS.Signals): void => {
-      // Without a terminal, as under nohup, SIGHUP is ignored.
-      if (signal === 'SIGHUP' && !process.stdout.isTTY) return;
-      first ??= monotonicMs();
-      if (signal === 'SIGINT' && monotonicMs() - first > DUPLICATE_SIGNAL_MS) force();
-      resolve();
-    };
-    for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, onSignal);
-  });
-}
-
-async function stopNodes(report: Report, nodes: readonly NodeProcess[]): Promise<void> {
-  const terminate = (): void => {
-    for (const node of nodes) node.stop('SIGTERM');
-  };
-  report.step('Stopping the nodes');
-  terminate();
-  const retry = setInterval(terminate, STOP_RETRY_MS);
-  const notice = setTimeout(() => {
-    for (const { name, logFile } of nodes.filter(({ pid }) => pid !== undefined)) {
-      report.warning(`Waiting for ${name}; see ${logFile}. Ctrl+C kills it without saving.`);
-    }
-  }, SLOW_STOP_MS);
-  await Promise.allSettled(nodes.map(({ ended }) => ended));
-  clearInterval(retry);
-  clearTimeout(notice);
 }

@@ -1,0 +1,52 @@
+# A group of three: KVASIR_PASSWORD=... docker compose -f deploy/compose.group.yaml up. See docs/group.md.
+# Other services connect to kvasir:6380, which leads to the primary, or use the three nodes as Sentinels for "main".
+name: kvasir-group
+
+x-node: &node
+  build: ..
+  image: kvasir:0.2.0
+  command:
+    - --failover-group
+    - main
+    - --failover-peers
+    - kvasir-a:6379
+    - kvasir-b:6379
+    - kvasir-c:6379
+    - --failover-port
+    - '6380'
+    # A container's address vanishes with it, so only this timeout shows a crash.
+    - --cluster-node-timeout
+    - '5000'
+    - --maxmemory
+    - 1gb
+  environment:
+    KVASIR_PASSWORD: ${KVASIR_PASSWORD:?Set KVASIR_PASSWORD in the environment or in .env}
+  networks:
+    default:
+      aliases: [kvasir]
+  # Passes on a stop that arrives before Node has started.
+  init: true
+  restart: unless-stopped
+  # The final save takes as long as the data requires. The default kills the server after 10 s.
+  stop_grace_period: 10m
+  read_only: true
+  cap_drop: [ALL]
+  security_opt: [no-new-privileges:true]
+
+services:
+  kvasir-a:
+    <<: *node
+    volumes: ['a:/data']
+    # For the host only.
+    ports: ['127.0.0.1:6379:6380', '127.0.0.1:9121:9121']
+  kvasir-b:
+    <<: *node
+    volumes: ['b:/data']
+  kvasir-c:
+    <<: *node
+    volumes: ['c:/data']
+
+volumes:
+  a:
+  b:
+  c:

@@ -1,0 +1,28 @@
+# The name of each pod. Nodes must find each other before they are ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: kvasir-nodes
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/name: kvasir
+  ports:
+    - { name: client, port: 6379, targetPort: client }
+    - { name: http, port: 9121, targetPort: http }
+---
+# Any ready node. Port 6379 leads to the primary, and 26379 is for clients in Sentinel mode.
+apiVersion: v1
+kind: Service
+metadata:
+  name: kvasir
+spec:
+  # The console's requests must stay on one node.
+  sessionAffinity: ClientIP
+  selector:
+    app.kubernetes.io/name: kvasir
+  ports:
+    - { name: primary, port: 6379, targetPort: primary }
+    - { name: sentinel, port: 26379, targetPort: client }
+    - { name: http, port: 9121, targetPort: http }

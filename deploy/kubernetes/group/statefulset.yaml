@@ -1,0 +1,116 @@
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: kvasir
+spec:
+  # Further pods join by themselves. After scaling down, send GROUP FORGET for each pod that is gone.
+  replicas: 3
+  serviceName: kvasir-nodes
+  # No pod is ready without the others, so they must start together. Updates still go one pod at a time.
+  podManagementPolicy: Parallel
+  # Gives clients time to find a restarted pod before the next one stops.
+  minReadySeconds: 10
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: kvasir
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: kvasir
+    spec:
+      # Covers the final save. A primary that is stopped first hands over its role.
+      terminationGracePeriodSeconds: 600
+      # Makes the pause container PID 1. The kernel discards a signal to PID 1 that has no handler.
+      shareProcessNamespace: true
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile:
+          type: RuntimeDefault
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/name: kvasir
+      containers:
+        - name: kvasir
+          image: kvasir
+          args:
+            - /etc/kvasir/kvasir.conf
+            - --failover-peers
+            - kvasir-0.kvasir-nodes:6379
+            - kvasir-1.kvasir-nodes:6379
+            - kvasir-2.kvasir-nodes:6379
+            - --cluster-announce-hostname
+            - $(POD_NAME).kvasir-nodes.$(POD_NAMESPACE).svc
+            - --cluster-announce-ip
+            - $(POD_IP)
+          env:
+            - name: KVASIR_PASSWORD
+              valueFrom:
+                secretKeyRef: { name: kvasir, key: password }
+            - name: POD_NAME
+              valueFrom:
+                fieldRef: { fieldPath: metadata.name }
+            - name: POD_NAMESPACE
+              valueFrom:
+                fieldRef: { fieldPath: metadata.namespace }
+            - name: POD_IP
+              valueFrom:
+                fieldRef: { fieldPath: status.podIP }
+          ports:
+            - { name: client, containerPort: 6379 }
+            - { name: primary, containerPort: 6380 }
+            - { name: bus, containerPort: 16379 }
+            - { name: http, containerPort: 9121 }
+          # Passes while the node loads or synchronizes. Only five minutes without any answer fail it.
+          livenessProbe:
+            httpGet: { path: /healthz, port: http, scheme: HTTP }
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 30
+          readinessProbe:
+            httpGet: { path: /readyz, port: http, scheme: HTTP }
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 3
+          resources:
+            requests: { cpu: 500m, memory: 1536Mi }
+            limits: { memory: 1536Mi }
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+          volumeMounts:
+            - { name: data, mountPath: /data }
+            - { name: config, mountPath: /etc/kvasir, readOnly: true }
+      volumes:
+        - name: config
+          configMap:
+            name: kvasir
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests:
+            storage: 8Gi
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: kvasir
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: kvasir

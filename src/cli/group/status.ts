@@ -1,0 +1,43 @@
+/** `kvasir group status` */
+import { parseInfo } from '../../base/info-text.js';
+import { formatAddress } from '../../client/address.js';
+import { Connection } from '../../client/connection.js';
+import { ToolError } from '../../client/errors.js';
+import { type GroupNode, type GroupState, parseGroup, problemsOf } from '../../client/group.js';
+import type { Endpoint } from '../access.js';
+import type { Report } from '../cluster/screen.js';
+
+/** @throws ToolError */
+export async function readGroup({ address, access }: Endpoint): Promise<GroupState> {
+  const connection = await Connection.open(address, access);
+  const info = await connection.ask(['INFO', 'group']).finally(() => connection.close());
+  const group = parseGroup(parseInfo(`${info}`));
+  if (group === null)
+    throw new ToolError(`${connection.name} is not in a group. Start it with --failover-group.`);
+  return group;
+}
+
+export function describeNode(node: GroupNode): string {
+  const { role, health, inSync, isVoter } = node;
+  const state = health !== 'up' ? ['down'] : role === 'replica' ? [inSync ? 'in sync' : 'not in sync'] : [];
+  return `${formatAddress(node)}: ${[role, ...state, ...(isVoter ? ['voter'] : [])].join(', ')}`;
+}
+
+export function warnIfManual(report: Report, { manual }: GroupState): void {
+  if (manual !== null) report.warning(`Failover is manual: ${manual}.`);
+}
+
+/** Returns false if the group has a problem. */
+export async function runStatus(report: Report, endpoint: Endpoint): Promise<boolean> {
+  const group = await readGroup(endpoint);
+  report.step(`Group ${group.name}, as ${formatAddress(endpoint.address)} sees it`);
+  for (const node of group.nodes)
+    report.line(
+      `${describeNode(node)}${node.role === 'witness' ? '' : `, offset ${node.offset}`}, ID ${node.id}`,
+    );
+  warnIfManual(report, group);
+  const problems = problemsOf(group);
+  for (const problem of problems) report.error(problem);
+  if (problems.length === 0) report.ok('Every node is up and in sync.');
+  return problems.length === 0;
+}
