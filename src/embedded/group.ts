@@ -50,7 +50,11 @@ export class EmbeddedGroup {
     this.servers = servers;
     this.sentinels = servers.map(({ address }) => ({ host: address!.host, port: address!.port }));
     this.clock = shareClock(servers.map(controlOf));
-    this.faults = createFaults(servers, (replica, primary) => this.#promote(replica, primary));
+    this.faults = createFaults(
+      servers,
+      (replica, primary) => this.#promote(replica, primary),
+      (server) => this.#primaryPortOf(server),
+    );
   }
 
   /** Waits until the nodes that answer agree on a primary among them. */
@@ -88,6 +92,14 @@ export class EmbeddedGroup {
   ref(): this {
     for (const server of this.servers) server.ref();
     return this;
+  }
+
+  /** By the newest state, because a node that has just restarted does not know its role yet. */
+  async #primaryPortOf({ address }: EmbeddedServer): Promise<number | undefined> {
+    const groups = await Promise.all(this.servers.filter(answers).map(groupOf));
+    const { nodes } = groups.sort((a, b) => b.term - a.term)[0]!;
+    const isReplica = nodes.some(({ port, role }) => port === address!.port && role === 'replica');
+    return isReplica ? nodes.find(({ role }) => role === 'primary')?.port : undefined;
   }
 
   /** A request is refused while the replica syncs, and another replica may be elected first. */

@@ -46,8 +46,20 @@ export async function waitUntil(failure: string, reached: () => Promise<boolean>
   }
 }
 
+/** The port of the primary of a server that answers; undefined unless it is a replica. */
+type PrimaryPortOf = (server: EmbeddedServer) => Promise<number | undefined>;
+
+const portInRole: PrimaryPortOf = async (server) => {
+  const [role, , port] = (await server.call('ROLE')) as [string, unknown, number];
+  return role === 'slave' ? port : undefined;
+};
+
 /** The servers must be listening, each on a port of its own. */
-export function createFaults(servers: readonly EmbeddedServer[], promote: Promote): Faults {
+export function createFaults(
+  servers: readonly EmbeddedServer[],
+  promote: Promote,
+  primaryPortOf = portInRole,
+): Faults {
   const ports = servers.map(({ address }) => address!.port);
 
   function choose(node: NodeChoice): EmbeddedServer {
@@ -59,8 +71,8 @@ export function createFaults(servers: readonly EmbeddedServer[], promote: Promot
   /** Undefined unless `server` answers, and is the replica of one of `servers`. */
   async function primaryOf(server: EmbeddedServer): Promise<EmbeddedServer | undefined> {
     if (!answers(server)) return undefined;
-    const [role, , port] = (await server.call('ROLE')) as [string, unknown, number];
-    return role === 'slave' ? servers[ports.indexOf(port)] : undefined;
+    const port = await primaryPortOf(server);
+    return port === undefined ? undefined : servers[ports.indexOf(port)];
   }
 
   async function dropClients(server: EmbeddedServer): Promise<void> {

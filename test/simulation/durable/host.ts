@@ -2,7 +2,9 @@
 import { DEFAULT_SETTINGS } from '../../../src/cluster/gossip/world.js';
 import type { Outcome, TopologyCommands, TopologySettings } from '../../../src/cluster/topology.js';
 import { NOTHING_ANNOUNCED } from '../../../src/cluster/wire/extensions.js';
+import type { GroupSettings } from '../../../src/group/world.js';
 import { emptyDirectory, type Persistence } from './data.js';
+import { GroupServer } from './group-server.js';
 import { BUS_PORT, PORT, SimServer } from './server.js';
 import type { Simulation } from './simulation.js';
 import type { Machine } from './sockets.js';
@@ -15,6 +17,8 @@ export class Host implements Machine {
   isPowered = true;
   isDiskFull = false;
   settings: TopologySettings;
+  /** Set on a node of a group. */
+  group: Pick<GroupSettings, 'name' | 'peers' | 'isWitness'> | null = null;
   loadMode: 'file' | 'direct';
   /** The longest time that a load at start-up takes. */
   loadMs = 50;
@@ -53,7 +57,7 @@ export class Host implements Machine {
 
   start(): void {
     this.isPowered = true;
-    this.process ??= new SimServer(this.simulation, this);
+    this.process ??= new (this.group === null ? SimServer : GroupServer)(this.simulation, this);
   }
 
   /** The process ends, and its host closes its connections. */

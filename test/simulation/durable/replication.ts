@@ -171,7 +171,7 @@ export class SimReplication {
     }
     for (const [name, first, second] of wordsOf(what)) {
       if (first === 'SET-CLUSTER-NODE-ID') feed.nodeId = second!;
-      const lines = name === 'PSYNC' ? [] : name === 'CLUSTER' ? ['$40', server.id] : ['+OK'];
+      const lines = name === 'PSYNC' ? [] : first === 'MYID' ? ['$40', server.id] : ['+OK'];
       for (const line of lines) server.send(feed.socket, line);
       if (name === 'PSYNC') this.#psync(feed, first!, Number(second) - 1);
     }

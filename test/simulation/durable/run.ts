@@ -1,13 +1,14 @@
-/** Runs the random scenario for a range of seeds: `npm run test:durable -- FIRST [LAST]`. A single seed prints its log. */
+/** Runs the random scenario for a range of seeds: `npm run test:durable -- [group] FIRST [LAST]`. A single seed prints its log. */
+import { GroupScenario } from './group-scenario.js';
 import { Scenario } from './scenario.js';
 
-const first = Number(process.argv[2] ?? 1);
-const last = Number(process.argv[3] ?? first);
+const isGroup = process.argv[2] === 'group';
+const [first = 1, last = first] = process.argv.slice(isGroup ? 3 : 2).map(Number);
 const totals: Record<string, number> = {};
 let acknowledged = 0;
 let failed = 0;
 for (let seed = first; seed <= last; seed++) {
-  const scenario = new Scenario(seed);
+  const scenario = new (isGroup ? GroupScenario : Scenario)(seed);
   let failure: Error | null = null;
   try {
     const result = scenario.run();

@@ -20,7 +20,7 @@ export interface Result {
 export class Scenario {
   readonly simulation: Simulation;
   readonly #faults: Record<string, number> = {};
-  readonly #backups = new Map<Host, Directory>();
+  protected readonly backups = new Map<Host, Directory>();
   #isWriting = true;
 
   constructor(seed: number) {
@@ -29,17 +29,13 @@ export class Scenario {
 
   run(rounds = 3): Result {
     const { simulation } = this;
-    const { random, settings } = simulation;
-    const replicas = Math.max(settings.minReplicas, random.pick([0, 1, 1, 1, 2, 2]));
-    simulation.network.maxDelay = random.pick([1, 5, 30]);
-    simulation.form(random.pick([1, 2, 3, 3, 4]), replicas, () => this.#persistence(replicas));
-    if (!settings.durable) this.#switchMode(true);
+    const { random } = simulation;
+    this.form();
     this.#write();
     for (let round = 0; round < rounds; round++) {
       // A directory from when the node was alone reaches no other node, which is a limit of the guarantee (sole-voter.test.ts).
       for (const host of simulation.hosts)
-        if (random.chance(0.5) && simulation.hosts.length > 1)
-          this.#backups.set(host, copyOf(host.directory));
+        if (random.chance(0.5) && simulation.hosts.length > 1) this.backups.set(host, copyOf(host.directory));
       for (let left = 4 + random.below(8); left > 0; left--) {
         this.#inject();
         simulation.run(random.pick([5, 30, 200, 700, 2500]) * random.between(0.5, 1.5));
@@ -52,7 +48,16 @@ export class Scenario {
     return { acknowledged: simulation.ledger.acknowledged, faults: this.#faults };
   }
 
-  #persistence(replicas: number): Persistence {
+  protected form(): void {
+    const { simulation } = this;
+    const { random, settings } = simulation;
+    const replicas = Math.max(settings.minReplicas, random.pick([0, 1, 1, 1, 2, 2]));
+    simulation.network.maxDelay = random.pick([1, 5, 30]);
+    simulation.form(random.pick([1, 2, 3, 3, 4]), replicas, () => this.persistence(replicas));
+    if (!settings.durable) this.#switchMode(true);
+  }
+
+  protected persistence(replicas: number): Persistence {
     return replicas === 0
       ? 'always'
       : this.simulation.random.pick(['always', 'everysec', 'everysec', 'none']);
@@ -64,14 +69,14 @@ export class Scenario {
     this.simulation.clock.after(REQUEST_INTERVAL, () => this.#write());
   }
 
-  #note(fault: string, ...hosts: Host[]): void {
+  protected note(fault: string, ...hosts: Host[]): void {
     this.#faults[fault] = (this.#faults[fault] ?? 0) + 1;
     this.simulation.log(null, `${fault} ${hosts.map(({ name }) => name).join(' ')}`);
   }
 
   #repair(): void {
     const { simulation } = this;
-    this.#note('repair');
+    this.note('repair');
     simulation.network.heal();
     for (const host of simulation.hosts) {
       host.isDiskFull = false;
@@ -152,7 +157,7 @@ export class Scenario {
           };
           stall(8);
         }
-        if (random.chance(0.7)) faults['cancelled migration']!();
+        if (random.chance(0.7)) faults['cancelled migration']?.();
       },
       partition: () =>
         simulation.separate(random.sample(hosts, 1 + random.below(Math.ceil(hosts.length / 2)))),
@@ -166,6 +171,19 @@ export class Scenario {
         host.isDiskFull = true;
         simulation.clock.after(random.pick([300, 4000]), () => (host.isDiskFull = false));
       },
+      ...this.operatorFaults(host),
+    };
+    const likelier = ['migration with a fault', 'crash'].filter((fault) => fault in faults);
+    const name = random.pick([...Object.keys(faults), ...likelier]);
+    this.note(name, host, other);
+    faults[name]!();
+  }
+
+  protected operatorFaults(host: Host): Record<string, () => unknown> {
+    const { simulation } = this;
+    const { random } = simulation;
+    const server = host.process;
+    return {
       failover: () => server && host.order((commands) => commands.failover('default', 'simulation', false)),
       'forced failover': () =>
         server && host.order((commands) => commands.failover('force', 'simulation', false)),
@@ -191,9 +209,6 @@ export class Scenario {
         );
       },
     };
-    const name = random.pick([...Object.keys(faults), 'migration with a fault', 'crash']);
-    this.#note(name, host, other);
-    faults[name]!();
   }
 
   #migrate(slot = this.simulation.random.pick(SLOTS_IN_USE), to?: Host) {
@@ -218,13 +233,23 @@ export class Scenario {
 
   #maintain(): void {
     const { simulation } = this;
-    const { hosts, random, settings } = simulation;
+    const { hosts, random } = simulation;
     const host = random.pick(hosts);
+    const tasks = this.tasks(host, this.backups.get(host));
+    const name = random.pick(Object.keys(tasks));
+    this.note(name, host);
+    tasks[name]!();
+    simulation.run(300);
+    simulation.untilSettled();
+  }
+
+  protected tasks(host: Host, backup: Directory | undefined): Record<string, () => unknown> {
+    const { simulation } = this;
+    const { hosts, random, settings } = simulation;
     const peers = simulation.shardOf(host)!.nodes.length - 1;
-    const backup = this.#backups.get(host);
     // A sole voter's file is the log.
     const isReplaceable = hosts.length >= 3 && peers > 0;
-    const tasks: Record<string, () => unknown> = {
+    return {
       'new replica': () => this.#join(simulation.shardOf(host)!.primary),
       'new shard': () => {
         const primary = this.#join(null);
@@ -237,7 +262,7 @@ export class Scenario {
         if (!isReplaceable || backup === undefined) return;
         host.crash();
         host.directory = backup;
-        this.#backups.delete(host);
+        this.backups.delete(host);
         host.start();
       },
       'copied directory': () => {
@@ -266,14 +291,9 @@ export class Scenario {
         if (settings.minReplicas > 0) return;
         this.#switchMode(false);
         this.#switchMode(true);
-        this.#backups.clear();
+        this.backups.clear();
       },
     };
-    const name = random.pick(Object.keys(tasks));
-    this.#note(name, host);
-    tasks[name]!();
-    simulation.run(300);
-    simulation.untilSettled();
   }
 
   #switchMode(durable: boolean): void {
@@ -292,7 +312,7 @@ export class Scenario {
   #join(primary: string | null): Host {
     const { simulation } = this;
     const other = simulation.random.pick(simulation.hosts);
-    const host = simulation.addHost(primary === null ? 'always' : this.#persistence(1));
+    const host = simulation.addHost(primary === null ? 'always' : this.persistence(1));
     host.settings = { ...host.settings, wantsController: true };
     host.start();
     simulation.until('the start', () => host.server.isLoaded);
@@ -321,7 +341,7 @@ export class Scenario {
     host.crash();
     simulation.hosts = simulation.hosts.filter((one) => one !== host);
     // An old copy of a voter would count the removed node among the voters.
-    this.#backups.clear();
+    this.backups.clear();
   }
 
   #expectOk(outcome: Parameters<Simulation['outcomeOf']>[0]): void {

@@ -61,14 +61,23 @@ export class SimServer implements Endpoint {
   ) {
     this.ip = host.ip;
     this.replication = new SimReplication(this);
+    this.plane = this.createPlane();
+    this.#migration = new SimMigration(this);
+    this.migrations = this.createMigrations(this.#migration);
+    this.after(0, () => this.#tick());
+    this.after(simulation.random.between(1, host.loadMs), () => this.#loadFiles());
+  }
+
+  protected createPlane(): ControlPlane {
+    const { host } = this;
     const { nodesConf } = host.directory;
     const parsed = nodesConf === null ? null : parseNodesConf(nodesConf, false);
     if (parsed?.ok === false) throw new Error(`nodes.conf cannot be read: ${parsed.line}`);
-    this.plane = new ControlPlane(topologyWorld(this), planeHost(this), host.settings, parsed?.saved ?? null);
-    this.#migration = new SimMigration(this);
-    this.migrations = new Migrations(this.#migration.world);
-    this.after(0, () => this.#tick());
-    this.after(simulation.random.between(1, host.loadMs), () => this.#loadFiles());
+    return new ControlPlane(topologyWorld(this), planeHost(this), host.settings, parsed?.saved ?? null);
+  }
+
+  protected createMigrations({ world }: SimMigration): Migrations {
+    return new Migrations(world);
   }
 
   get now(): number {

@@ -1,0 +1,128 @@
+/** createGroup(), `kvasir group`, the metrics, and the deployments of a group. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { createGroup } from 'kvasir';
+import { expect, onTestFinished, test } from 'vitest';
+import { parse } from 'yaml';
+import { packageRoot } from '../../../src/base/package-root.js';
+import { Config } from '../../../src/config/config.js';
+import { loadConfig, parseArguments } from '../../../src/config/file.js';
+import { httpClient } from '../../support/http.js';
+import { Kubernetes, PASSWORD } from '../../support/kubernetes.js';
+import { freePort } from '../../support/kvasir.js';
+import { RespClient } from '../../support/resp-client.js';
+import { KVASIR, ToolProcess, temporaryDirectory } from '../../support/tool-process.js';
+
+test('createGroup() starts a group whose faults lose nothing, and which the tools show', async () => {
+  const httpPort = await freePort();
+  const group = await createGroup({ name: 'orders', replicas: 1, witnesses: 1, 'http-port': httpPort });
+  onTestFinished(() => group.close());
+  const [first, second, witness] = group.servers;
+  const status = () =>
+    new ToolProcess([...KVASIR, 'group', 'status', `127.0.0.1:${group.sentinels[2]!.port}`]).exited;
+  expect(await group.primary()).toBe(first);
+  expect(await witness!.call('ROLE')).toEqual(['sentinel', ['orders']]);
+  expect(await status()).toMatchObject({
+    code: 0,
+    stdout: expect.stringMatching(/: primary, voter.*: witness, voter/s),
+  });
+  const { body } = await httpClient(httpPort).get('/metrics');
+  expect(body).toContain('kvasir_group_state{group="orders",state="ok"} 1');
+  expect(body.match(/^kvasir_group_node_in_sync\{.* 1$/gm)).toHaveLength(2);
+
+  await group.call('INCR', 'a');
+  expect(await group.faults.failover(0)).toBe(second);
+  await expect(first!.call('INCR', 'a')).rejects.toThrow(/^READONLY/);
+  await group.call('INCR', 'a');
+  await group.faults.crash(1);
+  expect(await group.call('INCR', 'a')).toBe(3);
+  expect(await status()).toMatchObject({
+    code: 1,
+    stdout: expect.stringContaining(`${group.sentinels[1]!.port} is down`),
+  });
+  await group.faults.restart(1);
+  await group.faults.failover(1);
+  expect(await second!.call('GET', 'a')).toBe('3');
+});
+
+test.each([{ replicas: -1 }, { name: '' }, { name: 'a b' }, { port: 1 }, { witnesses: 99 }])(
+  'createGroup(%j) is refused',
+  (options) => expect(createGroup(options)).rejects.toThrow(TypeError),
+);
+
+test('kvasir group start runs a group, and keeps its data and shape', async () => {
+  const ports = async () => {
+    for (;;) {
+      const [a, b, c] = [await freePort(), await freePort(), await freePort()];
+      if (b === a + 1 && c === a + 2) return a;
+    }
+  };
+  const [directory, port, busPort] = [temporaryDirectory(), await ports(), await ports()];
+  const run = (...args: (string | number)[]) =>
+    new ToolProcess([...KVASIR, 'group', 'start', '--dir', directory, ...args]);
+  const increment = async (tool: ToolProcess) => {
+    await tool.printed('Ctrl+C stops it');
+    const client = await RespClient.connect({
+      port: Number(/kvasir cli -h \S+ -p (\d+)/.exec(tool.stdout)![1]),
+    });
+    const [, count] = await client.pipeline([
+      ['AUTH', 'secret'],
+      ['INCR', 'a'],
+    ]);
+    expect(await tool.kill('SIGTERM')).toMatchObject({
+      code: 0,
+      stdout: expect.stringMatching(/witness, voter, pid.*Group stopped/s),
+    });
+    return count;
+  };
+  expect(
+    await increment(
+      run('-p', port, '-a', 'secret', '--replicas', 1, '--witnesses', 1, '--', '--cluster-port', busPort),
+    ),
+  ).toBe(1);
+  expect(await increment(run())).toBe(2);
+  expect(await run('--replicas', 2).exited).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('holds a group with --replicas 1'),
+  });
+});
+
+test('the StatefulSet forms a group, which outlives new addresses and a lost volume', async () => {
+  const pods = await Kubernetes.create('group');
+  const { ordinals } = pods;
+  const increment = async () => {
+    await pods.ready(...ordinals);
+    const client = await RespClient.connect({ host: pods.pods.get(1)!.ip, port: pods.ports.primary });
+    await client.send('AUTH', Buffer.from(PASSWORD));
+    return client.send('INCR', 'a').finally(() => client.close());
+  };
+  for (const ordinal of ordinals) pods.start(ordinal);
+  expect(await increment()).toBe(1);
+  expect(await pods.send(0, 'SENTINEL', 'GET-MASTER-ADDR-BY-NAME', 'main')).toEqual([
+    expect.stringMatching(/\.svc$/),
+    `${pods.ports.client}`,
+  ]);
+  await Promise.all(ordinals.map((ordinal) => pods.kill(ordinal)));
+  for (const ordinal of ordinals) pods.start(ordinal);
+  expect(await increment()).toBe(2);
+  await pods.kill(0);
+  pods.deleteVolume(0);
+  pods.start(0);
+  await expect.poll(() => pods.send(0, 'INFO', 'group').catch(String)).toMatch(/group_nodes:3\b/);
+  await expect.poll(() => pods.send(0, 'GET', 'a')).toBe('2');
+});
+
+test('the Compose file lists each of its services as a peer', () => {
+  const { services } = parse(readFileSync(join(packageRoot, 'deploy/compose.group.yaml'), 'utf8'), {
+    merge: true,
+  });
+  for (const { command } of Object.values<{ command: string[] }>(services)) {
+    const config = new Config();
+    loadConfig(
+      config,
+      { arguments: parseArguments(command), readStdin: () => '' },
+      { renameCommand: () => null, user: () => null },
+    );
+    expect(config.value('failover-peers').map(({ host }) => host)).toEqual(Object.keys(services));
+  }
+});

@@ -1,0 +1,106 @@
+/** A simulated node of a group: the real control plane, called as src/group/group.ts calls it. */
+import { decodeSaved } from '../../../src/cluster/controller/file-format.js';
+import { controllerSettings } from '../../../src/cluster/controller/topology.js';
+import { GroupPlane } from '../../../src/group/plane.js';
+import type { GroupWorld } from '../../../src/group/world.js';
+import { SimServer } from './server.js';
+import { planeHost, topologyWorld } from './worlds.js';
+
+const nothing = () => {};
+
+/** A group has no slots to migrate. */
+const NO_MIGRATIONS = {
+  isIdle: true,
+  jobs: [],
+  imports: () => [],
+  ...Object.fromEntries(
+    'tick promoted ownershipChanged topologySettled failoverRequested restored replaced adopt resynchronised'
+      .split(' ')
+      .map((name) => [name, nothing]),
+  ),
+};
+
+function groupWorld(server: SimServer): GroupWorld {
+  const { host, replication } = server;
+  const { now, random, log, connect, send, close } = topologyWorld(server);
+  const { data, rewrite, append } = planeHost(server);
+  const saveIdentity = () => {
+    const store = server.plane.controller?.node.store;
+    if (!host.isDiskFull)
+      host.directory.nodesConf = store ? `${store.id} ${store.state.header.cluster} myself` : null;
+  };
+  return {
+    ...{ now, random, log, connect, send, close, data, rewrite, append },
+    unixNow: () => 0,
+    get settings() {
+      return { ...controllerSettings(host.settings), ...host.group! };
+    },
+    holdings: (withDigest) => ({
+      hasData: server.lists.size > 0,
+      position: null,
+      includes: [],
+      follows: replication.state.primary,
+      isLinked: replication.state.phase === 'connected',
+      isServing: false,
+      digest: withDigest ? JSON.stringify([...server.lists]) : '',
+    }),
+    joined: saveIdentity,
+    left: saveIdentity,
+  };
+}
+
+/** Gives a group's plane the members of ControlPlane that the simulator uses. */
+function asControlPlane(plane: GroupPlane) {
+  const { links } = plane;
+  return {
+    group: plane,
+    get controller() {
+      return plane.member;
+    },
+    get topology() {
+      const { member, wakeIn } = plane;
+      const store = member?.node.store;
+      const primaryId = store?.myShard?.primary ?? plane.id;
+      const primary = primaryId === plane.id ? null : store!.state.nodes.get(primaryId);
+      return {
+        view: { myself: { id: plane.id, primary: primary?.description ?? null } },
+        isPrimary: Boolean(member?.leading),
+        refusesSyncs: member?.refusesSyncs ?? true,
+        primaryNode: member?.primaryNode ?? { id: '', confirmedByBus: false, isDetached: true },
+        urgentIn: wakeIn < 50 ? wakeIn : null,
+      };
+    },
+    idleTicks: 0,
+    tick: nothing,
+    settle: () => plane.settle(),
+    loaded: plane.loaded.bind(plane),
+    accepted: links.accepted.bind(links),
+    linkUp: links.linkUp.bind(links),
+    linkFailed: links.linkFailed.bind(links),
+    linkDown: links.linkDown.bind(links),
+    received: links.received.bind(links),
+  };
+}
+
+export class GroupServer extends SimServer {
+  get group(): GroupPlane {
+    return this.plane.group;
+  }
+
+  protected override createPlane() {
+    const { controller, nodesConf } = this.host.directory;
+    const decoded = controller && decodeSaved(Buffer.concat(controller));
+    const [node, cluster] = nodesConf?.split(' ') ?? [];
+    const saved = decoded?.isDamaged === false ? decoded.saved : null;
+    return asControlPlane(new GroupPlane(groupWorld(this), saved, node ? { node, cluster: cluster! } : null));
+  }
+
+  protected override createMigrations() {
+    return NO_MIGRATIONS;
+  }
+
+  override serves(): boolean {
+    const { member, id } = this.group;
+    return this.isLoaded && member?.primary?.id === id;
+  }
+}
