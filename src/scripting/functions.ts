@@ -1,9 +1,16 @@
 /** Function libraries (FUNCTION LOAD, FCALL). The core keeps their sources and writes them to RDB and AOF files. */
+import { oneLine } from '../base/bytes.js';
 import type { Log } from '../base/log.js';
 import type { NativeServer } from '../native/addon.js';
 import type { Execution } from './execution.js';
 import { programFlags, TEXT } from './flags.js';
-import { type FunctionEngine, LibraryError, NOT_PORTABLE, type RegisteredFunction } from './program.js';
+import {
+  type CompiledLibrary,
+  type FunctionEngine,
+  LibraryError,
+  NOT_PORTABLE,
+  type RegisteredFunction,
+} from './program.js';
 import type { ProgramTable } from './program-table.js';
 import type { CodeSize, RetainedMemory } from './retained-memory.js';
 import { readShebang } from './shebang.js';
@@ -15,6 +22,8 @@ export interface Library {
   readonly size: CodeSize;
   readonly functions: readonly RegisteredFunction[];
   readonly errorInValkey?: string | null | undefined;
+  /** Why a library from a file or from our primary has no functions here. */
+  readonly loadError?: string;
 }
 
 /** How FUNCTION RESTORE treats existing libraries. */
@@ -26,6 +35,11 @@ const ADMINISTRATION = ['ACL', 'SETUSER', 'default'];
 
 const bytesOf = (libraries: readonly Library[]): number =>
   libraries.reduce((sum, { size }) => sum + size.source + size.compiled, 0);
+
+/** A library that does not run. Its source is kept for files and replicas. */
+function withoutFunctions(name: string, engine: FunctionEngine, source: string): Library {
+  return { name, engine, source, functions: [], size: { source: 2 * source.length, compiled: 0 } };
+}
 
 interface Entry {
   /** The function's index in the ProgramTable. */
@@ -115,7 +129,7 @@ export class Functions {
         byName.delete(library.name);
         byName.set(library.name, library);
       }
-      this.#exchange(present, [...byName.values()]);
+      this.#exchange(present, [...byName.values()], true);
       return null;
     } catch (error) {
       if (!(error instanceof LibraryError)) throw error;
@@ -123,8 +137,15 @@ export class Functions {
     }
   }
 
-  /** Replaces `removed` with `added`. Throws if an added function's name is taken by another library. */
-  #exchange(removed: readonly Library[], added: readonly Library[]): void {
+  /**
+   * Replaces `removed` with `added`. Throws if an added function's name is taken by another library, unless the server
+   * that accepted both may not have run one of them as we do. The later library then gets the name, as it did there.
+   */
+  #exchange(
+    removed: readonly Library[],
+    added: readonly Library[],
+    isReplayed = this.native.scripts.isReplaying(),
+  ): void {
     const gone = new Set(removed);
     const owners = new Map<string, Library>();
     for (const library of added) {
@@ -132,7 +153,11 @@ export class Functions {
         const lower = name.toLowerCase();
         const present = this.#functions.get(lower)?.library;
         const owner = owners.get(lower) ?? (present !== undefined && !gone.has(present) ? present : library);
-        if (owner !== library) throw new LibraryError(`Function ${name} already exists`);
+        if (owner !== library) {
+          if (!isReplayed || !(owner.engine.mayLoadDifferently || library.engine.mayLoadDifferently))
+            throw new LibraryError(`Function ${name} already exists`);
+          this.log.warning(`Function ${name} of library '${library.name}' hides that of '${owner.name}'.`);
+        }
         owners.set(lower, library);
       }
     }
@@ -145,7 +170,8 @@ export class Functions {
   #remove(library: Library): void {
     this.#libraries.delete(library.name);
     this.retained.remove('function', library.size);
-    for (const { name } of library.functions) this.#removeFunction(name);
+    for (const { name } of library.functions)
+      if (this.#functions.get(name.toLowerCase())?.library === library) this.#removeFunction(name);
   }
 
   #removeFunction(name: string): void {
@@ -161,6 +187,12 @@ export class Functions {
     this.native.scripts.addLibrary(library.source);
     if (library.errorInValkey)
       this.log.warning(`Function library '${library.name}': ${library.errorInValkey}. ${NOT_PORTABLE}`);
+    if (library.loadError !== undefined) {
+      const advice = 'It is kept without functions. Replace it with FUNCTION LOAD REPLACE.';
+      this.log.warning(
+        `Function library '${library.name}' failed to load: ${oneLine(library.loadError)}. ${advice}`,
+      );
+    }
     for (const fn of library.functions) {
       // Of two names in a library that differ only in case, the later one wins.
       this.#removeFunction(fn.name);
@@ -217,17 +249,22 @@ export class Functions {
     if (engine === undefined) throw new LibraryError(`Engine '${shebang.engine}' not found`);
     if (engine.disabled !== undefined) {
       if (!isReplayed) throw new LibraryError(engine.disabled);
-      // Keeps the source for files and replicas, without running it.
-      return { name, engine, source, functions: [], size: { source: 2 * source.length, compiled: 0 } };
+      return withoutFunctions(name, engine, source);
     }
     if (engine.needsAdministrator && !isReplayed && !this.native.scripts.mayRun(ADMINISTRATION))
       throw new LibraryError(
         'only users who may run ACL SETUSER can load JavaScript libraries (js-functions-enabled is admin)',
       );
-    const load = () => engine.loadLibrary(shebang.body, name);
-    const { functions, compiledBytes, errorInValkey } = isReplayed
-      ? this.execution.watch(load)
-      : this.execution.compile('function', load);
+    const load = () => engine.loadLibrary(shebang.body, name, isReplayed);
+    let compiled: CompiledLibrary;
+    try {
+      compiled = isReplayed ? this.execution.watch(load) : this.execution.compile('function', load);
+    } catch (error) {
+      if (!(error instanceof LibraryError && isReplayed && engine.mayLoadDifferently)) throw error;
+      // A refusal would make the keys of its file unreadable, or drop it from a replica.
+      return { ...withoutFunctions(name, engine, source), loadError: error.message };
+    }
+    const { functions, compiledBytes, errorInValkey } = compiled;
     if (functions.length === 0) throw new LibraryError('No functions registered');
     // The core has a second copy of the source.
     const size = { source: 2 * source.length, compiled: compiledBytes };

@@ -24,6 +24,7 @@ type JsAccess = 'no' | 'admin' | 'yes';
 export class JsFunctions implements FunctionEngine {
   readonly name = 'JS';
   readonly isText = true;
+  readonly mayLoadDifferently = true;
   readonly disabled: string | undefined;
   readonly #engine: JsEngine;
 
@@ -42,10 +43,10 @@ export class JsFunctions implements FunctionEngine {
     return this.access === 'admin';
   }
 
-  loadLibrary(source: string, name: string): CompiledLibrary {
+  loadLibrary(source: string, name: string, isReplayed: boolean): CompiledLibrary {
     let functions: JsFunction[];
     try {
-      functions = this.#engine.loadLibrary(name, source, this.host);
+      functions = this.#engine.loadLibrary(name, source, this.host, isReplayed);
     } catch (error) {
       throw new LibraryError(
         error instanceof ScriptStopped || error instanceof Error ? error.message : String(error),

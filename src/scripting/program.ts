@@ -37,11 +37,14 @@ export interface FunctionEngine {
   readonly disabled?: string | undefined;
   /** Only administrators may load libraries for this engine. */
   readonly needsAdministrator?: boolean;
+  /** The same source may register other functions, or fail, at another time or with another version of Node. */
+  readonly mayLoadDifferently?: boolean;
   /**
    * source: the text after the shebang, starting with that line's line break.
+   * isReplayed: the library comes from a file or from our primary.
    * @throws LibraryError
    */
-  loadLibrary(source: string, name: string): CompiledLibrary;
+  loadLibrary(source: string, name: string, isReplayed: boolean): CompiledLibrary;
 }
 
 export interface CompiledScript extends Program {

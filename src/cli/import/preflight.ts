@@ -138,7 +138,11 @@ async function checkTarget(sources: readonly Fields[], target: Deployment): Prom
 
 /** False if the target does not list its engines. */
 export async function lacksEngine(target: Deployment, library: string): Promise<boolean> {
-  const engines = (await target.shards[0]!.list(['FUNCTION', 'STATS'])).at(-1);
+  const shard = target.shards[0]!;
+  // Kvasir's FUNCTION STATS lists JavaScript if it holds such a library, whether or not it can load one.
+  const info = `${await shard.request(['INFO', 'scriptingengines'])}`;
+  const named = [...info.matchAll(/^engine_\d+:name=([^,]+)/gm)].map(([, name]) => name!);
+  const engines = named.length > 0 ? named : (await shard.list(['FUNCTION', 'STATS'])).at(-1);
   const needed = /^#!(\S+)/.exec(library)?.[1]?.toLowerCase();
   return Array.isArray(engines) && !engines.some((engine) => text(engine).toLowerCase() === needed);
 }

@@ -12,13 +12,15 @@ import { programFlags } from '../flags.js';
 import { ScriptStopped } from '../lua/value.js';
 import { isRangeError } from '../range-error.js';
 import { BoundaryError, exportToLibrary, importFromLibrary, type Primitive } from './boundary.js';
-import { instrument, RESERVED } from './instrument.js';
+import { escapeForbiddenKeywords, instrument, RESERVED } from './instrument.js';
 import { type HostApi, type LibraryApi, type Program, realm } from './realm.js';
 import { ReplyCursor, ResultBuilder } from './values.js';
 
 /** Steps before a call's first clock check. realm.ts schedules the later ones. */
 const FIRST_STEPS = 8;
 const LOAD_LIMIT_MS = 500;
+/** For a library that has met LOAD_LIMIT_MS before, perhaps on a faster or less busy machine. */
+const RELOAD_LIMIT_MS = 10_000;
 /**
  * The longest string that a library may split into an array. A V8 array holds at most 2^27 elements. The
  * limit allows for up to three elements per two characters, and for an array that grows by doubling.
@@ -68,14 +70,16 @@ export class JsEngine {
 
   /**
    * @param source the bytes that the client sent, with the first line, `#!js name=…`
+   * @param isReplayed the library comes from a file or from our primary
    * @throws an Error that says why the library cannot be loaded; its message is bytes, too
    */
-  loadLibrary(name: string, source: string, host: JsHost): JsFunction[] {
+  loadLibrary(name: string, source: string, host: JsHost, isReplayed = false): JsFunction[] {
     // After 50,000 backtracks V8 switches to its linear-time engine, if that supports the expression.
     setFlagsFromString('--enable-experimental-regexp-engine-on-excessive-backtracks');
     const { textOf, bytesOf } = openAddon();
     try {
-      return new Library(name, textOf(source), host, this.tick, this.hasRoom).functions;
+      const limitMs = isReplayed ? RELOAD_LIMIT_MS : LOAD_LIMIT_MS;
+      return new Library(name, textOf(source), host, this.tick, this.hasRoom, limitMs).functions;
     } catch (error) {
       throw new Error(bytesOf((error as Error).message));
     }
@@ -113,6 +117,7 @@ class Library {
     private readonly host: JsHost,
     tick: () => void,
     private readonly hasRoom: HasRoom,
+    loadLimitMs: number,
   ) {
     const program = instrument(name, source);
     const context = createContext(Object.create(null), {
@@ -124,10 +129,14 @@ class Library {
     const compile = (text: string): unknown => scriptOf(name, text).runInContext(context);
     const create = compile(`'use strict';(${realm})`) as typeof realm;
     const { names, link } = create(name, exportToLibrary(this.#hostApi()), host.words.join(), MAX_PARTS);
-    this.#api = importFromLibrary(link(compile(surrounding(program, names)) as () => Program));
+    const wrapped = surrounding(program, names);
+    const escaped = escapeForbiddenKeywords(wrapped);
+    // Compiled for its syntax errors only.
+    if (escaped !== wrapped) scriptOf(name, escaped);
+    this.#api = importFromLibrary(link(compile(wrapped) as () => Program));
     const begun = performance.now();
     this.#tick = () => {
-      if (performance.now() - begun > LOAD_LIMIT_MS) {
+      if (performance.now() - begun > loadLimitMs) {
         throw new Error('Error registering functions: FUNCTION LOAD timeout');
       }
     };

@@ -10,7 +10,8 @@
  * throws (bundled packages contain many that are never called). `import()` is rejected, because Node would return a promise from
  * its own context.
  *
- * Line breaks are never inserted or removed, so line numbers are preserved.
+ * Line breaks are never inserted or removed, so line numbers are preserved. The source is parsed as a module and V8 compiles the
+ * output as a script, so each rewrite must keep both readings the same: V8 would run unchecked whatever it reads differently.
  */
 import {
   type AnonymousFunctionDeclaration,
@@ -54,6 +55,13 @@ function refuse(library: string, what: string, { loc }: Node): never {
 export function instrument(library: string, source: string): string {
   return new Instrumenter(library, source).run();
 }
+
+/**
+ * Returns a text that compiles only if `output` uses neither `import` nor `async` as a keyword. An escape is valid in every
+ * other place where these words can be. With it V8 itself confirms that a library cannot get a promise.
+ */
+export const escapeForbiddenKeywords = (output: string): string =>
+  output.replaceAll('import', 'im\\u0070ort').replaceAll('async', 'as\\u0079nc');
 
 class Instrumenter {
   /** The pieces of the output, in source order. */
@@ -112,7 +120,13 @@ class Instrumenter {
     else if ('async' in node && node.async) this.#asyncFunction(node);
     else {
       this.#check(node);
+      // In a module `a <!--b` is a comparison. In a script it would begin a comment.
+      if (node.type === 'UnaryExpression' && this.source.startsWith('<!--', node.start - 1))
+        this.#insert(node.start, ' ');
       this.#children(node);
+      // A rewritten initializer or next member could defeat automatic semicolon insertion. Between statements, the
+      // assignment to LINE prevents that.
+      if (node.type === 'PropertyDefinition') this.#insert(node.end, ';');
     }
   }
 
@@ -169,7 +183,7 @@ class Instrumenter {
       this.#insert(node.start + 1, `${STEP};${ofFunction ? TRACED[0] : ''}`);
       this.#children(node);
       if (ofFunction) this.#insert(node.end - 1, TRACED[1]);
-    } else if (node.type.endsWith('Statement')) {
+    } else if (node.type.endsWith('Statement') || node.type === 'VariableDeclaration') {
       this.#insert(node.start, `{${STEP};`);
       this.#visit(node);
       this.#insert(node.end, '}');
@@ -181,9 +195,10 @@ class Instrumenter {
   }
 
   #spread({ argument }: SpreadElement): void {
-    this.#insert(argument.start, WEIGH);
+    // A node's range leaves out its parentheses, which a comma expression needs.
+    this.#insert(argument.start, `${WEIGH}(`);
     this.#visit(argument);
-    this.#insert(argument.end, ')');
+    this.#insert(argument.end, '))');
   }
 
   #asyncFunction(node: AsyncFunction): void {
@@ -198,9 +213,9 @@ class Instrumenter {
   /** `static async *[key](…) {…}`: rewrites the text before and after the key. */
   #asyncMethod({ start, end, key, computed, ...node }: AsyncMethod): void {
     const isStatic = 'static' in node && node.static;
-    this.#replace(start, key.start, `${isStatic ? 'static ' : ''}${computed ? '[' : ''}`);
+    this.#replace(start, key.start, `${isStatic ? 'static ' : ''}${computed ? '[(' : ''}`);
     this.#visit(key);
-    this.#replace(key.end, end, `${computed ? ']' : ''}(){${NO_ASYNC}}`);
+    this.#replace(key.end, end, `${computed ? ')]' : ''}(){${NO_ASYNC}}`);
   }
 }
 

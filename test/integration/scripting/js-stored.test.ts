@@ -1,0 +1,98 @@
+/** A stored JavaScript library may not load as it did when it was accepted. That must cost neither the data nor the library. */
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { encodeRequest } from '../../../src/client/connection.js';
+import { startKvasir } from '../../support/kvasir.js';
+import { startTool } from '../../support/moving.js';
+import { temporaryDirectory } from '../../support/tool-process.js';
+
+const js = (topLevel = '') =>
+  `#!js name=js\n${topLevel}\nserver.registerFunction('f', () => 1, { flags: ['no-writes'] })`;
+const LUA =
+  "#!lua name=lua\nserver.register_function{function_name = 'f', callback = function() return 2 end, flags = {'no-writes'}}";
+const NOT_FOUND = { message: 'ERR Function not found' };
+
+async function start(...options: string[]) {
+  const server = await startKvasir(['--repl-diskless-sync-delay', '0', ...options]);
+  onTestFinished(() => server.kill());
+  return { server, client: await server.connect() };
+}
+
+/** Starts a server from an AOF with a key and these libraries. */
+function startFromAof(libraries: string[], ...options: string[]) {
+  const directory = temporaryDirectory();
+  const aof = join(directory, 'appendonlydir');
+  const commands = [['SET', 'k', 'v'], ...libraries.map((source) => ['FUNCTION', 'LOAD', source])];
+  mkdirSync(aof);
+  writeFileSync(join(aof, 'appendonly.aof.manifest'), 'file appendonly.aof.1.incr.aof seq 1 type i\n');
+  writeFileSync(join(aof, 'appendonly.aof.1.incr.aof'), Buffer.concat(commands.map(encodeRequest)));
+  return start('--dir', directory, '--appendonly', 'yes', ...options);
+}
+
+/** Returns servers that have got the libraries from the AOF, from an RDB file and from a primary. */
+async function everyArrival(...libraries: string[]) {
+  const holder = await startFromAof(libraries, '--js-functions-enabled', 'no');
+  await holder.client.send('SAVE');
+  const [, directory] = (await holder.client.send('CONFIG', 'GET', 'dir')) as string[];
+  const servers = await Promise.all([
+    startFromAof(libraries),
+    start('--dir', directory!),
+    start('--replicaof', '127.0.0.1', `${holder.server.port}`, '--repl-diskless-load', 'swapdb'),
+  ]);
+  const dump = await holder.client.send('FUNCTION', 'DUMP');
+  for (const { client } of servers) {
+    await expect.poll(() => client.send('GET', 'k')).toBe('v');
+    expect(await client.send('FUNCTION', 'DUMP')).toBe(dump);
+  }
+  return servers;
+}
+
+test('a library that throws is kept without functions, and can be replaced', async () => {
+  const failing = js("throw new Error('expired')");
+  const servers = await everyArrival(failing);
+  for (const { server, client } of servers) {
+    await server.logged(/Function library 'js' failed to load: .*expired/);
+    expect(await client.send('FCALL_RO', 'f', 0)).toMatchObject(NOT_FOUND);
+  }
+  const { client } = servers[0];
+  expect(await client.send('FUNCTION', 'LOAD', 'REPLACE', failing)).toMatchObject({
+    message: expect.stringContaining('expired'),
+  });
+  await client.send('FUNCTION', 'LOAD', 'REPLACE', js());
+  expect(await client.send('FCALL', 'f', 0)).toBe(1);
+});
+
+test('a library may take longer than FUNCTION LOAD allows', async () => {
+  for (const { client } of await everyArrival(js('for (const end = Date.now() + 600; Date.now() < end; );')))
+    expect(await client.send('FCALL_RO', 'f', 0)).toBe(1);
+});
+
+test('a Lua library keeps the function name that it took while JavaScript was disabled', async () => {
+  const servers = await everyArrival(js(), LUA);
+  for (const { client } of servers) expect(await client.send('FCALL_RO', 'f', 0)).toBe(2);
+  const { client } = servers[0];
+  await client.send('FUNCTION', 'DELETE', 'js');
+  expect(await client.send('FCALL', 'f', 0)).toBe(2);
+  expect(await client.send('FUNCTION', 'LOAD', js())).toMatchObject({
+    message: 'ERR Function f already exists',
+  });
+});
+
+test('import asks whether the target can load JavaScript, not whether it has any', async () => {
+  const [source, empty, disabled] = await Promise.all([
+    start(),
+    start(),
+    startFromAof([js()], '--js-functions-enabled', 'no'),
+  ]);
+  await source.client.pipeline([['FUNCTION', 'LOAD', js()], ['SAVE']]);
+  const file = join(source.server.directory, 'dump.rdb');
+  const importTo = (port: number) => startTool(['import', file, `127.0.0.1:${port}`, '--flush']).ended;
+  expect(await importTo(empty.server.port)).toMatchObject({ code: 0 });
+  expect(await empty.client.send('FCALL', 'f', 0)).toBe(1);
+  expect(await importTo(disabled.server.port)).toEqual({
+    code: 1,
+    output: expect.stringContaining('no engine'),
+  });
+  expect(await disabled.client.send('GET', 'k')).toBe('v');
+});
