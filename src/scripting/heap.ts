@@ -29,7 +29,7 @@ let size = Math.min(getHeapStatistics().heap_size_limit, sizeFromFlags());
 let standalone = false;
 /** The last reading of systemRoom(), plus the heap in use at that time. */
 let roomWithoutHeap = Infinity;
-let gc: (() => void) | undefined;
+let gc: ((options?: { type: 'minor' }) => void) | undefined;
 
 /** The memory of the machine, or the cgroup's hard limit if that is less. @throws if no file descriptor is free. */
 const systemMemory = (): number => Math.min(totalmem(), hardMemoryLimit());
@@ -88,5 +88,7 @@ export function collectGarbage(): number {
   }
   const start = performance.now();
   gc();
+  // Typed arrays are freed in the background, and count until the next collection waits for that.
+  gc({ type: 'minor' });
   return performance.now() - start;
 }

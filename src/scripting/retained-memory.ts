@@ -7,16 +7,7 @@
  */
 import type { NativeServer } from '../native/addon.js';
 import type { ProgramKind } from '../native/scripts.js';
-import {
-  collectGarbage,
-  heapCapacity,
-  heapInUse,
-  heapResident,
-  heapRoom,
-  heapUsed,
-  MB,
-  ownsHeap,
-} from './heap.js';
+import { collectGarbage, heapCapacity, heapInUse, heapResident, heapUsed, MB, ownsHeap } from './heap.js';
 
 /** The server's own code and tables stay below this, and are not counted. */
 const SERVER_HEAP = 24 * MB;
@@ -29,6 +20,9 @@ const MEASURED_GROWTH = { bytes: 48 * MB, ms: 1000 };
 const COLLECTION_SHARE = 0.01;
 /** The share of the heap's capacity for the script cache, and separately for libraries. */
 const CODE_SHARE = 0.25;
+
+/** Libraries can keep typed arrays, which are outside V8's heap. In a shared heap they may be the application's. */
+const isOverCapacity = (): boolean => (ownsHeap() ? heapInUse() : heapUsed()) > heapCapacity();
 
 export interface CodeSize {
   source: number;
@@ -89,15 +83,15 @@ export class RetainedMemory {
 
   /** To be called now and then while functions run, so that isHeapFull() costs nothing in the usual case. */
   sample(): void {
-    this.#mayBeFull ||= heapRoom() < 0;
+    this.#mayBeFull ||= isOverCapacity();
   }
 
   isHeapFull(): boolean {
     if (!this.#mayBeFull) return false;
     // If the heap looks full, collect garbage and look again. Skip that only if it was also full after a
     // recent collection.
-    if (heapRoom() < 0 && (!this.#wasFull || performance.now() >= this.#nextCollection)) this.#measure();
-    this.#wasFull = heapRoom() < 0;
+    if (isOverCapacity() && (!this.#wasFull || performance.now() >= this.#nextCollection)) this.#measure();
+    this.#wasFull = isOverCapacity();
     this.#mayBeFull = this.#wasFull;
     return this.#wasFull;
   }

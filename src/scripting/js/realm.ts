@@ -483,6 +483,16 @@ export function realm(library: string, hostApi: HostApi, words: string, maxParts
   delete (Error as { captureStackTrace?: unknown }).captureStackTrace;
   Object.defineProperty(Error, 'stackTraceLimit', { value: undefined, writable: false, configurable: false });
 
+  // V8's registry of symbols is shared with the server and never freed, so each library gets its own.
+  const symbols: Record<string, symbol> = { __proto__: null } as never;
+  const makeSymbol = Symbol;
+  Symbol.for = (key) => {
+    const text = `${key}`;
+    symbols[text] ??= makeSymbol(text);
+    return symbols[text];
+  };
+  Symbol.keyFor = (symbol) => (symbols[symbol.description!] === symbol ? symbol.description : undefined);
+
   /** Limits the input length of a method that builds arrays from a string (`this`, or its first argument). */
   function bound(owner: object, name: string, longest: number): void {
     const methods = owner as Record<string, (...args: unknown[]) => unknown>;

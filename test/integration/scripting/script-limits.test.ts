@@ -165,6 +165,22 @@ describe('memory between scripts', () => {
     await expect.poll(() => info('used_memory')).toBeLessThan(20 * MB);
   });
 
+  test.each(['new Uint8Array(4e6)', "Symbol.for(args[0] + 'x'.repeat(4e6))"])(
+    'a library that keeps %s is limited, and a flush frees the memory',
+    async (value) => {
+      const { send } = await start([], ['--max-old-space-size=64']);
+      // The loop outlasts the interval between two memory checks.
+      const body = `kept.push(${value}); for (const end = Date.now() + 15; Date.now() < end; );`;
+      const library = `${js(body)}; const kept = []`;
+      await send('FUNCTION', 'LOAD', library);
+      let reply = null;
+      for (let i = 0; i < 60 && reply === null; i++) reply = await send('FCALL', 'f', 0, i);
+      expect(reply).toMatch(/^OOM the JavaScript heap is full/);
+      await send('FUNCTION', 'FLUSH');
+      expect(await send('FUNCTION', 'LOAD', library)).toBe('lib');
+    },
+  );
+
   test('a replaced JavaScript library is freed', async () => {
     const { send } = await start();
     for (let i = 0; i < 60; i++) {

@@ -1,8 +1,10 @@
 /** JavaScript libraries: registration, arguments and return values, and stopping a function. */
+import { Script } from 'node:vm';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { openAddon } from '../../../src/native/addon.js';
 import type { ReplyValue } from '../../../src/native/scripts.js';
 import type { JsFunction } from '../../../src/scripting/js/engine.js';
+import { escapeForbiddenKeywords } from '../../../src/scripting/js/instrument.js';
 import { FakeHost } from './script-host.js';
 
 const { bytesOf, textOf } = openAddon();
@@ -236,6 +238,35 @@ describe('errors', () => {
     const replies = load(source).map((one) => one.run([], []));
     expect(replies).toEqual([...Array(6).fill({ err: said }), 5]);
   });
+});
+
+it('has a registry of symbols', () => {
+  const body = `const a = Symbol.for('a');
+    return [a === Symbol.for('a'), a === Symbol.for('b'), Symbol.keyFor(a), Symbol.keyFor(Symbol('a'))]`;
+  expect(run(body)).toEqual([true, false, 'a', null]);
+});
+
+describe('instrumentation', () => {
+  it.each<[body: string, result: ReplyValue]>([
+    ['let b = 1; const less = 0 <!--b; /*\n return typeof kvasir$tick // */\n return [less, b]', [true, 0]],
+    ['return [...([1], [2])]', [2]],
+    ['for (let i = 0; i < 3; i++) var last = i; return last', 2],
+    ["class A { a = () => () => {}\n ['b'] = 1 } return Object.keys(new A())", ['a', 'b']],
+    ["class A { a = async () => {}\n ['b'] = 1 } return Object.keys(new A())", ['a', 'b']],
+    ["class A { a = 1\n async ['b']() {} } return typeof new A().b", 'function'],
+    ["return Object.keys({ async [('a', 'b')]() {} })", ['b']],
+    ["const async = { import: 'import' }; return async.import + /async/.source /* import */", 'importasync'],
+  ])('keeps the meaning of %j', (body, result) => {
+    expect(run(body)).toEqual(result);
+  });
+
+  it.each(["import('x')", 'async function f() {}', '(async () => 1)', '({ async f() {} })'])(
+    'lets V8 find a %s that it has missed',
+    (source) => {
+      expect(() => new Script(source)).not.toThrow();
+      expect(() => new Script(escapeForbiddenKeywords(source))).toThrow();
+    },
+  );
 });
 
 describe('a long-running function', () => {
