@@ -276,7 +276,13 @@ class QueryParser {
     in_.skip_blanks();
     const size_t offset = in_.offset();
     in_.expect("@");
-    return {in_.word(), offset};
+    // LangChain does not escape the dots of its names, such as metadata.year.
+    std::string name = in_.word();
+    while (in_.peek() == '.' && in_.sees_word(1)) {
+      name.push_back(in_.take());
+      name += in_.word();
+    }
+    return {std::move(name), offset};
   }
   // In dialect 1, a field that cannot be searched this way gives kNoField, and so no results.
   [[nodiscard]] size_t resolve(const FieldName& field, std::optional<FieldType> type) const {
