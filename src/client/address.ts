@@ -8,6 +8,8 @@ export interface Address {
   readonly path?: string;
   /** The name that a cluster node announces. Used only for TLS. */
   readonly hostname?: string;
+  /** The IP address to connect from. */
+  readonly localAddress?: string;
 }
 
 const HIGHEST_PORT = 65_535;

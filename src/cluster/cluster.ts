@@ -31,7 +31,7 @@ import { busPortOf, HIGHEST_PORT, isTopologyParameter, topologySettings } from '
 import { Ticker } from './ticker.js';
 import type { Topology, TopologySettings } from './topology.js';
 import { TopologyReplies } from './topology-replies.js';
-import type { Link } from './view/node.js';
+import type { ClusterNode, Link } from './view/node.js';
 import { parseNodesConf, type SavedCluster } from './view/nodes-conf.js';
 
 const TICK = 100;
@@ -65,6 +65,8 @@ export interface ClusterDependencies {
   tls: () => PeerTls | null;
   /** Stops the server because nodes.conf cannot be written, before other nodes rely on the unsaved state. */
   fatal: () => void;
+  /** Slots are about to move from this node to `target`, atomically or key by key. */
+  slotsLeaving: (target: ClusterNode) => void;
 }
 
 export class Cluster {
@@ -135,6 +137,7 @@ export class Cluster {
         topology: () => this.topology,
         restoring: () => this.restoring,
         swept: () => this.migrations.swept(),
+        slotsLeaving: deps.slotsLeaving,
         proceed: () => {
           if (!this.#closed) this.migrations.proceed();
         },
@@ -428,6 +431,7 @@ export class Cluster {
     if (isPrimary && !this.#wasPrimary) this.migrations.promoted();
     this.#wasPrimary = isPrimary;
     this.migrations.ownershipChanged();
+    if (isPrimary) new Set(this.topology.view.table.migrating.values()).forEach(this.#deps.slotsLeaving);
   }
 
   /** A replica has presented its copy, or has disconnected. */

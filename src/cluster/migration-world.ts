@@ -21,6 +21,7 @@ export interface MigrationDependencies extends PersistenceDependencies {
   restoring: () => boolean;
   swept: () => void;
   proceed: () => void;
+  slotsLeaving: (target: ClusterNode) => void;
 }
 
 export function migrationWorld(deps: MigrationDependencies): MigrationWorld {
@@ -91,15 +92,17 @@ export function migrationWorld(deps: MigrationDependencies): MigrationWorld {
     get password() {
       return config.str('primaryauth') || null;
     },
-    connect: ({ host, port }) =>
-      native.links.open({
+    connect: ({ id, host, port }) => {
+      deps.slotsLeaving(known(id)!);
+      return native.links.open({
         addresses: [host],
         port,
         source: config.str('bind-source-addr'),
         mptcp: config.bool('repl-mptcp'),
         keepalive: config.int('tcp-keepalive'),
         tls: config.bool('tls-replication'),
-      }),
+      });
+    },
     write: (link, bytes) => native.links.write(link, bytes),
     listen: (link) => native.links.readLine(link),
     closeLink: (link) => native.links.close(link),

@@ -235,4 +235,25 @@ const replicatedForms = Object.entries(REPLICATED_FORMS).map(([base, suffix]): C
   };
 });
 
-export const searchCommands = group('search', [...replicatedForms, ...COMMANDS]);
+/** docs/internals/search.md has their operations. */
+const BETWEEN_NODES = [
+  ft('_shardread', {
+    summary: "Gives another node of a cluster this shard's part of a query, or its index definitions.",
+    complexity: 'That of the query',
+    arity: -2,
+    flags: ['readonly', 'admin', 'noscript'],
+    categories: [],
+    arguments: [choice('operation', 'PART REST VERSION DEFINITIONS'), optional(multiple(string('argument')))],
+  }),
+
+  ft('_shardwrite', {
+    summary: "Changes this shard's index definitions for another node of a cluster.",
+    complexity: PER_KEY,
+    arity: -3,
+    flags: ['write', 'admin', 'noscript'],
+    categories: [],
+    arguments: [choice('operation', 'DECIDE APPLY INSTALL COUNTER'), multiple(string('argument'))],
+  }),
+];
+
+export const searchCommands = group('search', [...replicatedForms, ...BETWEEN_NODES, ...COMMANDS]);

@@ -35,7 +35,7 @@ type ScreenName = keyof typeof SCREENS;
 export function Shell({ session, onSignIn }: { session: SessionInfo; onSignIn: () => void }): VNode {
   useWindowEvent('hashchange');
   const names = (Object.keys(SCREENS) as ScreenName[]).filter(
-    (name) => name !== (session.clustered ? 'search' : 'cluster'),
+    (name) => session.clustered || name !== 'cluster',
   );
   const screen = names.find((name) => location.hash === `#${name}`) ?? 'overview';
   const [node, setNode] = useState('');

@@ -39,7 +39,7 @@ const RETRY_SAVE = 1000;
 const NO_OWNERS = new Int16Array(SLOTS).fill(-1);
 const TRANSPORTS = [false, true].flatMap((tls) => [false, true].map((ipv6) => ({ tls, ipv6 })));
 
-export interface GroupDependencies extends Omit<ClusterDependencies, 'port' | 'fatal'> {
+export interface GroupDependencies extends Omit<ClusterDependencies, 'port' | 'fatal' | 'slotsLeaving'> {
   /** The hashes of an ACL user's passwords; null if it needs none. */
   passwordsOf: (user: string) => readonly string[] | null;
 }

@@ -14,6 +14,7 @@ import type { AppendOnlyFile } from '../persistence/aof.js';
 import type { Rdb } from '../persistence/rdb.js';
 import type { Replication } from '../replication/replication.js';
 import type { Programs } from '../scripting/programs.js';
+import type { ClusterSearch } from '../search/cluster-search.js';
 
 /** The part of the server that the COMMAND handlers need. */
 export interface CommandTableContext {
@@ -45,6 +46,7 @@ export interface ServerContext extends CommandTableContext, ObservedServer {
   readonly programs: Programs;
   /** null: cluster mode is off. */
   readonly cluster: Cluster | null;
+  readonly search: ClusterSearch | null;
   /** null: this server is not a node of a failover group. */
   readonly group: Group | null;
 }

@@ -160,13 +160,16 @@ export const HANDLERS: Readonly<Record<string, TsHandler>> = {
   sync,
 };
 
+/** In a cluster, the native handlers of FT.* call this, with arguments of their own. */
+const searchAllShards: TsHandler = ({ server, client }, args) => server.search!.run(client.db, args);
+
 /**
- * Returns the handlers by Command.id; undefined for native commands and containers.
+ * Returns the handlers by Command.id; undefined for containers, and for native commands that need none.
  * @throws Error if a declared handler does not exist.
  */
 export function bindHandlers(table: CommandTable): (TsHandler | undefined)[] {
   return table.all.map(({ spec, fullName, parent }) => {
-    if (spec.handler !== 'typescript') return undefined;
+    if (spec.handler !== 'typescript') return fullName.startsWith('ft.') ? searchAllShards : undefined;
     const handler = spec.name === 'help' ? help : (HANDLERS[fullName] ?? GROUP_HANDLERS[parent?.name ?? '']);
     if (handler === undefined) throw new Error(`The command '${fullName}' has no handler in src/handlers.`);
     return handler;

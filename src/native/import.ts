@@ -9,7 +9,8 @@ export type RecordKind =
   | 'stream-db'
   | 'unsupported-key'
   | 'unsupported-data'
-  | 'notice';
+  | 'notice'
+  | 'index';
 
 /** RdbRecord in native/core/persist/rdb_check.h. */
 export interface DataRecord {

@@ -28,6 +28,7 @@ import type { SlotsInFiles } from '../persistence/slots-in-files.js';
 import { SnapshotJobs } from '../persistence/snapshot-jobs.js';
 import { Replication } from '../replication/replication.js';
 import { Programs } from '../scripting/programs.js';
+import { ClusterSearch } from '../search/cluster-search.js';
 import type { ServerSetup } from './configure.js';
 import { seedHashes } from './hash-seed.js';
 import type { ServerHost } from './host.js';
@@ -64,6 +65,7 @@ export class Server implements ServerContext {
   readonly replication: Replication;
   readonly programs: Programs;
   readonly cluster: Cluster | null = null;
+  readonly search: ClusterSearch | null = null;
   readonly tls: Tls;
   readonly shutdown: Shutdown;
   /** Resolves when everything is released: to the error that ended the server, or to null after a shutdown. */
@@ -117,7 +119,10 @@ export class Server implements ServerContext {
       this.shutdown = this.#createShutdown();
       this.acl = new Acl({ config, log, commands, native });
       this.acl.start(acl);
-      if (config.bool('cluster-enabled')) this.cluster = this.#createCluster();
+      if (config.bool('cluster-enabled')) {
+        this.cluster = this.#createCluster();
+        this.search = this.#createSearch(this.cluster);
+      }
     } catch (error) {
       this.boundary.close();
       this.#loop.stop();
@@ -271,6 +276,7 @@ export class Server implements ServerContext {
     const stopHttp = await this.#http?.catch(() => undefined);
     const release = (step: () => void): void => this.boundary.run('the shutdown', 'continue', step);
     release(() => stopHttp?.());
+    release(() => this.search?.close());
     release(() => (this.cluster ?? this.group)?.close());
     release(() => this.replication.replicaSide.close());
     release(() => this.rdb.close());
@@ -472,6 +478,7 @@ export class Server implements ServerContext {
       port: () => this.port,
       tls: () => this.tls.peer,
       fatal: () => this.#fail('ERR_KVASIR_FATAL', 'The cluster configuration file cannot be written.'),
+      slotsLeaving: (target) => this.search?.offerDefinitions(target),
     });
   }
 
@@ -486,6 +493,12 @@ export class Server implements ServerContext {
     const tls = () => this.tls.peer;
     this.#group = new Group({ boundary, config, log, native, aof, rdb, replication, tls, passwordsOf });
     this.#group.configure();
+  }
+
+  #createSearch(cluster: Cluster): ClusterSearch {
+    const { boundary, config, log, native } = this;
+    const view = () => cluster.topology.view;
+    return new ClusterSearch({ boundary, config, log, native, view, tls: () => this.tls.peer });
   }
 
   #createShutdown(): Shutdown {

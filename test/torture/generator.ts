@@ -43,9 +43,9 @@ const repeatsTimeOption = (name: string, args: readonly string[]): boolean =>
   /^[mh]setex$/.test(name) && args.filter((arg) => /^[ep]x(at)?$/i.test(arg)).length > 1;
 /**
  * Commands that are generated elsewhere: MIGRATE and RESTORE-ASKING by key-migration.ts, FLUSHSLOT by
- * `Cluster.slotFlushes`.
+ * `Cluster.slotFlushes`, and FT._SHARDWRITE by the nodes of a cluster.
  */
-const CLUSTER_COMMANDS = ['migrate', 'restore-asking', 'cluster|flushslot'];
+const CLUSTER_COMMANDS = ['migrate', 'restore-asking', 'cluster|flushslot', 'ft._shardwrite'];
 
 export interface Profile {
   /** Leave out the commands that span slots. */

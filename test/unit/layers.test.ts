@@ -15,6 +15,7 @@ const LAYERS = [
   ['cluster'],
   ['group'],
   ['observability', 'client'],
+  ['search'],
   ['handlers', 'http'],
   ['server'],
   ['embedded'],

@@ -42,6 +42,7 @@ const ALLOWED: Record<string, string> = {
   'certificate.ts': 'validity of a generated certificate',
   'command-backup.ts': 'time of a backup',
   'deployment.ts': 'key expiry in an import, corrected by the clock of the servers',
+  'definitions.ts': 'version of the search indexes in a cluster',
   'effects.ts': 'definition',
   'rdb.ts': 'LASTSAVE',
   'rdb-receiver.ts': 'temporary file name',

@@ -6,6 +6,7 @@
 #include "engine/group.h"
 #include "engine/redirect.h"
 #include "generated.h"
+#include "search/definitions.h"
 
 namespace kvasir::js {
 
@@ -47,6 +48,15 @@ void ClusterBinding::set_write_lease(int64_t writes_until, int64_t replies_until
   core.pauses.end(PauseReason::kWriteLease);
   core.update_pauses();
 }
+
+std::string ClusterBinding::index_digest(int db, const std::string& name) {
+  const search::LiveIndex* const index = core.search->find(db, name);
+  return index == nullptr ? "" : search::digest_of(*index);
+}
+
+std::string ClusterBinding::index_version(int db) { return search::version_of(*core.search, db); }
+
+std::string ClusterBinding::index_definitions(int db) { return search::encode_definitions(*core.search, db); }
 
 Number ClusterBinding::count_keys(int slot) { return core.keyspace.keys_in_slot(slot); }
 

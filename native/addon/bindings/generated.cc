@@ -1352,6 +1352,7 @@ Napi::Value to_js(Napi::Env env, const RdbRecord::Kind& value) {
     case RdbRecord::Kind::kUnsupportedKey: return latin1(env, "unsupported-key");
     case RdbRecord::Kind::kUnsupportedData: return latin1(env, "unsupported-data");
     case RdbRecord::Kind::kNotice: return latin1(env, "notice");
+    case RdbRecord::Kind::kIndex: return latin1(env, "index");
   }
   throw Napi::TypeError::New(env, "invalid RecordKind");
 }
@@ -1451,6 +1452,9 @@ constexpr Method<BindingContext> kClusterBinding[] = {
   {"replicateCommand", invoke_method<&ClusterBinding::replicate_command>},
   {"propagateCommand", invoke_method<&ClusterBinding::propagate_command>},
   {"propagate", invoke_method<&ClusterBinding::propagate>},
+  {"indexDigest", invoke_method<&ClusterBinding::index_digest>},
+  {"indexVersion", invoke_method<&ClusterBinding::index_version>},
+  {"indexDefinitions", invoke_method<&ClusterBinding::index_definitions>},
   {"lockFile", invoke_method<&ClusterBinding::lock_file>},
 };
 

@@ -117,6 +117,9 @@ struct ClusterBinding : BindingContext {
   void replicate_command();
   void propagate_command();
   void propagate(const std::vector<std::string>& argv);
+  std::string index_digest(int db, const std::string& name);
+  std::string index_version(int db);
+  std::string index_definitions(int db);
   std::string lock_file(const std::string& path);
 };
 

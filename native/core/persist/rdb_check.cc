@@ -11,6 +11,7 @@
 #include "persist/rdb_foreign_indexes.h"
 #include "persist/rdb_redis.h"
 #include "persist/rdb_unsupported.h"
+#include "persist/search_record.h"
 
 namespace kvasir {
 
@@ -23,6 +24,17 @@ RdbCheck::RdbCheck(RdbSource::Pacer* pacer, std::vector<RdbRecord>* records, boo
     : source_(pacer), profiled_(false), now_ms_(wall_ms()), records_(records), payloads_(payloads) {
   source_.keep_checksum();
 }
+
+namespace {
+
+void record_index_definition(std::vector<RdbRecord>* records, Slice definition) {
+  search::RecordReader in(definition);
+  const uint64_t db = in.number(INT32_MAX);
+  if (records != nullptr && in.valid())
+    records->push_back({RdbRecord::Kind::kIndex, db, "", -1, in.rest().str()});
+}
+
+}  // namespace
 
 void RdbCheck::record(RdbRecord::Kind kind, std::string data) {
   if (records_ != nullptr)
@@ -189,8 +201,7 @@ RdbCheck::Step RdbCheck::read_field() {
   }
   if (equals_nocase(name, "repl-stream-db")) record(RdbRecord::Kind::kStreamDb, bytes.str());
   const bool is_search = name.starts_with(kSearchFieldPrefix);
-  if (is_search)
-    record(RdbRecord::Kind::kNotice, "Search indexes are not copied. Run FT.CREATE on the target.");
+  if (name == search::kDefinitionField) record_index_definition(records_, bytes);
   // Printed as C strings: each ends at its first NUL.
   const std::string value = is_search ? std::to_string(bytes.size) + " bytes" : bytes.str();
   add_line(std::string("AUX FIELD ") + name.c_str() + " = '" + value.c_str() + "'");
@@ -219,6 +230,7 @@ RdbCheck::Step RdbCheck::read_module_field() {
   ModuleAux aux;
   if (!rdb_read_module_aux(source_, id, &aux)) return Step::kShort;
   for (const std::string& notice : aux.notices) record(RdbRecord::Kind::kNotice, notice);
+  for (const std::string& definition : aux.definitions) record_index_definition(records_, definition);
   if (!aux.supported) report_unsupported(RdbRecord::Kind::kUnsupportedData, rdb_module_aux_message(id));
   return aux.read || rdb_skip_module_parts(source_) ? Step::kNext : Step::kShort;
 }

@@ -27,6 +27,7 @@ struct RdbRecord {
     kUnsupportedKey,   // data: the message
     kUnsupportedData,  // data: the message, for data that is not part of a key
     kNotice,           // data: a message about something that is left out, and can be made again
+    kIndex,            // data: a command that defines a search index, as strings of persist/search_record.h
   };
   Kind kind;
   uint64_t db;

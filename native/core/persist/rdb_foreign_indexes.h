@@ -1,5 +1,5 @@
-// The search indexes in an RDB file of Redis or Valkey. They are not recreated, but the keys are loaded, and
-// each index is named so that its owner can create it again.
+// The search indexes in an RDB file of Redis or Valkey. Each is translated into commands, or else named so
+// that its owner can create it again.
 #pragma once
 
 #include <cstdint>
@@ -11,9 +11,10 @@
 namespace kvasir {
 
 struct ModuleAux {
-  bool read = false;                 // it is search's
-  bool supported = false;            // and holds nothing but indexes
-  std::vector<std::string> notices;  // for the user, each on one line
+  bool read = false;                     // it is search's
+  bool supported = false;                // and holds nothing but indexes
+  std::vector<std::string> notices;      // for the user, each on one line
+  std::vector<std::string> definitions;  // values of search::kDefinitionField
 };
 
 // Reads the parts of a module's data outside keys, up to their end marker. Of another module's it reads

@@ -17,6 +17,7 @@
 #include "persist/rdb_foreign_indexes.h"
 #include "persist/rdb_redis.h"
 #include "persist/rdb_unsupported.h"
+#include "persist/search_record.h"
 #include "types/hash/hash.h"
 
 namespace kvasir {
@@ -360,6 +361,8 @@ RdbLoader::Step RdbLoader::read_module_field() {
   ModuleAux aux;
   if (!rdb_read_module_aux(*source_, id, &aux)) return Step::kShort;
   for (const std::string& notice : aux.notices) log(LogLevel::kWarning, "%s", notice.c_str());
+  for (std::string& definition : aux.definitions)
+    search_fields_.push_back({std::string(search::kDefinitionField), std::move(definition)});
   if (aux.supported) return Step::kNext;
   const std::string message = rdb_module_aux_message(id);
   return end_unsupported(message, message);

@@ -1,6 +1,6 @@
 // FT.AGGREGATE and FT.CURSOR.
 #include "search/aggregation.h"
-#include "search/command.h"
+#include "search/coordinator.h"
 
 namespace kvasir::search {
 
@@ -52,7 +52,7 @@ void skip_step(Arguments& args) {
   }
 }
 
-AggregateRequest parse_aggregate(const Call& call, LiveIndex& index) {
+AggregateRequest parse_aggregate_request(const Call& call, LiveIndex& index) {
   AggregateRequest request;
   SharedOptions shared;
   bool with_scores = false;
@@ -143,23 +143,33 @@ Page open_cursor(Core& core, Cursor cursor) {
 
 std::string user_name(const Call& call) { return call.client.user == nullptr ? "" : call.client.user->name; }
 
-void aggregate_command(Call& call) {
-  LiveIndex& index = open_index(call);
-  const auto request = std::make_shared<AggregateRequest>(parse_aggregate(call, index));
-  if (std::optional<Cursor>& cursor = request->cursor) {
-    cursor->index = &index;
-    cursor->user = user_name(call);
+class AggregateCommand final : public QueryCommand {
+ public:
+  AggregateCommand(Core& core, AggregateRequest request) : core_(core), request_(std::move(request)) {
+    timeout_ms = request_.timeout_ms;
   }
-  run_query(call, index, request->timeout_ms,
-            [request, &core = call.core](const KeyView& view, Work& work, Reply& reply) {
-              const std::shared_ptr<const Table> table =
-                  aggregate(request->aggregation, request->query, view, work);
-              std::optional<Cursor> cursor = request->cursor;
-              if (!cursor) return write_rows(reply, *table, 0, table->rows.size());
-              cursor->table = table;
-              open_cursor(core, std::move(*cursor)).write(reply);
-            });
-}
+
+  void answer(const KeyView& view, Work& work, Reply& reply) const override {
+    write(reply, aggregate(request_.aggregation, request_.query, view, work));
+  }
+  void write_part(const KeyView& view, const Scope* scope, Work& work, PartWriter& out) const override {
+    aggregate_part(request_.aggregation, request_.query, view, scope, work, out);
+  }
+  void merge(Parts parts, Work& work, Reply& reply) const override {
+    write(reply, merge_aggregation(request_.aggregation, request_.query, parts, work));
+  }
+
+ private:
+  void write(Reply& reply, const std::shared_ptr<const Table>& table) const {
+    std::optional<Cursor> cursor = request_.cursor;
+    if (!cursor) return write_rows(reply, *table, 0, table->rows.size());
+    cursor->table = table;
+    open_cursor(core_, std::move(*cursor)).write(reply);
+  }
+
+  Core& core_;
+  const AggregateRequest request_;
+};
 
 void cursor_command(Call& call) {
   const bool deleting = equals_nocase(call.arg(1), "DEL");
@@ -190,8 +200,17 @@ void cursor_command(Call& call) {
 
 }  // namespace
 
+std::shared_ptr<const QueryCommand> parse_aggregate(const Call& call, LiveIndex& index) {
+  AggregateRequest request = parse_aggregate_request(call, index);
+  if (std::optional<Cursor>& cursor = request.cursor) {
+    cursor->index = &index;
+    cursor->user = user_name(call);
+  }
+  return std::make_shared<AggregateCommand>(call.core, std::move(request));
+}
+
 void register_aggregate_commands(HandlerMap& map) {
-  map["ft.aggregate"] = guarded<aggregate_command>;
+  map["ft.aggregate"] = guarded<query_command<parse_aggregate>>;
   map["ft.cursor"] = guarded<cursor_command>;
 }
 

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "search/expression.h"
+#include "search/part.h"
 #include "search/query.h"
 
 namespace kvasir::search {
@@ -130,9 +131,14 @@ struct Table : Counted {
 };
 
 class KeyView;
-class Work;
+struct Scope;
 
 std::shared_ptr<Table> aggregate(const Aggregation& aggregation, const Query& query, const KeyView& view,
                                  Work& work);
+// In a cluster, each shard runs the steps up to the first that needs the rows of all, and its share of that.
+void aggregate_part(const Aggregation& aggregation, const Query& query, const KeyView& view,
+                    const Scope* scope, Work& work, PartWriter& out);
+std::shared_ptr<Table> merge_aggregation(const Aggregation& aggregation, const Query& query, Parts parts,
+                                         Work& work);
 
 }  // namespace kvasir::search

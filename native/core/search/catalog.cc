@@ -17,10 +17,7 @@ constexpr uint64_t kIndexingSliceUs = 1000;
 constexpr size_t kLazyfreeIndexBytes = 256 * 1024;
 
 CommandWords copy_definition(std::span<const Slice> argv) {
-  size_t bytes = 0;
-  for (const Slice word : argv) bytes += word.size + 1;
-  if (bytes > kMaxDefinitionBytes)
-    fail("A definition is limited to " + std::to_string(kMaxDefinitionBytes) + " bytes");
+  require_definition_size(argv);
   CommandWords words;
   words.reserve(argv.size());
   for (const Slice word : argv) words.push_back(word.str());
@@ -38,6 +35,23 @@ void free_index(std::shared_ptr<LiveIndex> index) {
 }
 
 }  // namespace
+
+void require_definition_size(std::span<const Slice> argv) {
+  // The name may be that of a longer form, such as FT._CREATEIFNX.
+  size_t bytes = sizeof "FT.CREATE";
+  for (const Slice word : argv.subspan(1)) bytes += word.size + 1;
+  if (bytes > kMaxDefinitionBytes)
+    fail("A definition is limited to " + std::to_string(kMaxDefinitionBytes) + " bytes");
+}
+
+Schema altered(Schema schema, std::span<const Slice> argv) {
+  Arguments args(argv.subspan(2));
+  args.refuse({"SKIPINITIALSCAN"});
+  if (!args.accept("SCHEMA")) fail("ALTER must be followed by SCHEMA");
+  if (!args.accept("ADD")) fail("Unknown action passed to ALTER SCHEMA");
+  schema.add_fields(args);
+  return schema;
+}
 
 Catalog::Catalog(Core* core) : KeyObserver(&core->keyspace.observers, kObserveChanges), core_(*core) {}
 
@@ -104,17 +118,13 @@ LiveIndex& Catalog::create(int db, std::span<const Slice> argv,
 }
 
 void Catalog::alter(LiveIndex& index, std::span<const Slice> argv) {
-  CommandWords words = copy_definition(argv);
-  Arguments args(argv.subspan(2));
-  args.refuse({"SKIPINITIALSCAN"});
-  if (!args.accept("SCHEMA")) fail("ALTER must be followed by SCHEMA");
-  if (!args.accept("ADD")) fail("Unknown action passed to ALTER SCHEMA");
-  Schema schema = index.schema();
-  schema.add_fields(args);
+  std::vector<Slice> named(argv.begin(), argv.end());
+  named[0] = "FT.ALTER";
+  named[1] = index.name;
+  CommandWords words = copy_definition(named);
+  Schema schema = altered(index.schema(), argv);
   unpin(index);
   index.extend(std::move(schema));
-  words[0] = "FT.ALTER";
-  words[1] = index.name;
   index.definition.push_back(std::move(words));
   schedule(index);
 }
@@ -155,8 +165,14 @@ void Catalog::drop(LiveIndex& index) {
   }
   std::shared_ptr<LiveIndex> owner = std::move(database.by_name.extract(index.name).mapped());
   if (database.by_name.empty()) databases_.erase(index.db);
-  set_observing(--size_ > 0);
+  set_observing(--size_ > 0 || !counters_.empty());
   free_index(std::move(owner));
+}
+
+void Catalog::set_counter(int db, uint64_t counter) {
+  counters_[db] = counter;
+  std::erase_if(counters_, [](const auto& entry) { return entry.second == 0; });
+  set_observing(size_ > 0 || !counters_.empty());
 }
 
 // Completes the sliced query that has pinned the index.
@@ -182,6 +198,8 @@ void Catalog::before_flush(int db) {
     LiveIndex& index = *std::exchange(owner, nullptr);
     if (db == -1 || index.db == db) drop(index);
   }
+  if (db == -1) counters_.clear();
+  set_counter(std::max(db, 0), 0);
 }
 
 void Catalog::after_swap(int a, int b) {
@@ -258,6 +276,10 @@ void Catalog::wake_waiters() {
 
 void Catalog::cron() {
   std::erase_if(cursors, [&](const auto& cursor) { return cursor.second.expires_us < core_.mono_us; });
+  std::erase_if(kept_answers, [&](const auto& kept) {
+    const auto client = core_.clients.find(kept.first);
+    return client == core_.clients.end() || !client->second->sliced.queued;
+  });
 }
 
 bool Catalog::defrag(Relocator& relocator, uint64_t until_us) {

@@ -1,8 +1,8 @@
 // The search indexes of a server: their names, the writes that reach them, their background work and the
 // clients that wait for them. See docs/internals/search.md.
 //
-// It observes the keyspace only while an index exists. Indexes belong to the contents of their database: a
-// flush drops them, and SWAPDB moves them.
+// It observes the keyspace only while an index or a counter exists. Indexes belong to the contents of their
+// database: a flush drops them, and SWAPDB moves them.
 #pragma once
 
 #include <cstdint>
@@ -27,6 +27,10 @@ namespace kvasir::search {
 
 struct Schema;
 
+// Both throw Error. `argv` is a whole FT.CREATE or FT.ALTER.
+void require_definition_size(std::span<const Slice> argv);
+Schema altered(Schema schema, std::span<const Slice> argv);
+
 class Catalog final : private KeyObserver {
  public:
   using Indexes = std::map<std::string, std::shared_ptr<LiveIndex>, std::less<>>;
@@ -40,6 +44,7 @@ class Catalog final : private KeyObserver {
   virtual ~Catalog();
 
   [[nodiscard]] bool empty() const { return size_ == 0; }
+  [[nodiscard]] size_t size() const { return size_; }
   [[nodiscard]] const Indexes& indexes(int db) const;
   // Of all databases.
   [[nodiscard]] std::vector<std::shared_ptr<LiveIndex>> all() const;
@@ -57,6 +62,11 @@ class Catalog final : private KeyObserver {
   void set_alias(LiveIndex& index, Slice alias);
   void remove_alias(int db, Slice alias);
   void drop(LiveIndex& index);
+
+  // In a cluster, each change of a database's definitions raises its counter. A flush resets it to 0.
+  [[nodiscard]] uint64_t counter(int db) const { return counters_.contains(db) ? counters_.at(db) : 0; }
+  [[nodiscard]] const std::map<int, uint64_t>& counters() const { return counters_; }
+  void set_counter(int db, uint64_t counter);
 
   // Makes the index current now, however long that takes.
   void complete(LiveIndex& index);
@@ -77,6 +87,12 @@ class Catalog final : private KeyObserver {
   bool defrag(Relocator& relocator, uint64_t until_us);
 
   Cursors cursors;
+  // By client: what the shards have answered to a command that waits for its slices (search/coordinator.h).
+  struct KeptAnswer {
+    std::shared_ptr<const std::string> bytes;
+    uint64_t reply_bytes;  // of the client so far; with more, that command has been refused
+  };
+  std::map<uint64_t, KeptAnswer> kept_answers;
 
  private:
   struct DatabaseIndexes {
@@ -102,6 +118,7 @@ class Catalog final : private KeyObserver {
   Core& core_;
   std::map<int, DatabaseIndexes> databases_;  // only those with an index
   size_t size_ = 0;
+  std::map<int, uint64_t> counters_;
   std::deque<LiveIndex*> scheduled_;
   std::vector<Waiter> waiters_;
   uint64_t resumed_began_us_ = 0;  // 0: no waiter's command is running

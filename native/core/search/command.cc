@@ -9,6 +9,7 @@ void register_search_commands(HandlerMap& map) {
   search::register_definition_commands(map);
   search::register_info_command(map);
   search::register_query_commands(map);
+  search::register_shard_commands(map);
 }
 
 namespace search {
@@ -36,10 +37,22 @@ void run_in_slices(const Call& call, LiveIndex& index, uint64_t deadline_us, con
   call.core.executor->start_slices(call, {{.reader = view.get()}, std::move(job)});
 }
 
+void require_prefixes(const Call& call, std::span<const std::string> prefixes, uint8_t access) {
+  const Client& client = call.client;
+  if (call.is_replay() ||
+      may_access_prefixes(call.core, client.user, call.command, call.argv, client.db, prefixes, access)) {
+    return;
+  }
+  const AclContext context = client.flags.fake          ? AclContext::kScript
+                             : call.execution.depth > 0 ? AclContext::kMulti
+                                                        : AclContext::kToplevel;
+  acl_denied(call.core, call.execution.client, call.command, call.argv, {Denied::kKey, 1}, context);
+  fail("NOPERM User does not have the required permissions to query the index");
+}
+
 }  // namespace
 
 void run_guarded(Call& call, Handler handler) {
-  if (call.ks().clustered()) return call.reply().error("ERR Search is not supported in cluster mode");
   if (call.ks().observers.muted())
     return call.reply().error("ERR Search is not supported while a script is debugged");
   try {
@@ -50,16 +63,12 @@ void run_guarded(Call& call, Handler handler) {
 }
 
 void require_access(const Call& call, const Schema& schema, uint8_t access) {
-  const Client& client = call.client;
-  if (call.is_replay() || may_access_prefixes(call.core, client.user, call.command, call.argv, client.db,
-                                              schema.prefixes, access)) {
-    return;
-  }
-  const AclContext context = client.flags.fake          ? AclContext::kScript
-                             : call.execution.depth > 0 ? AclContext::kMulti
-                                                        : AclContext::kToplevel;
-  acl_denied(call.core, call.execution.client, call.command, call.argv, {Denied::kKey, 1}, context);
-  fail("NOPERM User does not have the required permissions to query the index");
+  require_prefixes(call, schema.prefixes, access);
+}
+
+void require_access_to_all_keys(const Call& call, uint8_t access) {
+  const std::string all[] = {""};
+  require_prefixes(call, all, access);
 }
 
 LiveIndex& open_index(const Call& call, int at, const char* missing) {
@@ -67,6 +76,16 @@ LiveIndex& open_index(const Call& call, int at, const char* missing) {
   if (index == nullptr) fail(missing != nullptr ? missing : excerpt(call.arg(at)) + ": no such index");
   require_access(call, index->schema());
   return *index;
+}
+
+uint64_t deadline_of(const Call& call, size_t timeout_ms) {
+  return timeout_ms == 0 ? Work::kUnlimited : call.core.search->command_began_us() + timeout_ms * 1000;
+}
+
+bool catch_up_briefly(const Call& call, LiveIndex& index) {
+  const bool is_current = index.catch_up(mono_us() + kCatchUpUs);
+  call.core.search->schedule(index);
+  return is_current;
 }
 
 bool may_wait(const Call& call) {
@@ -126,10 +145,9 @@ Query SharedOptions::parse(Slice text, LiveIndex& index) const {
   return parse_query(text, index.schema(), query);
 }
 
-void run_query(const Call& call, LiveIndex& index, size_t timeout_ms, const QueryBody& body) {
-  const uint64_t deadline_us =
-      timeout_ms == 0 ? Work::kUnlimited : call.core.search->command_began_us() + timeout_ms * 1000;
-  if (!make_current(call, index, deadline_us)) return;
+bool run_query(const Call& call, LiveIndex& index, size_t timeout_ms, const QueryBody& body) {
+  const uint64_t deadline_us = deadline_of(call, timeout_ms);
+  if (!make_current(call, index, deadline_us)) return false;
   const KeyView view(&call.ks(), index);
   Slicing how = Slicing::kWhole;
   if (const auto threshold = static_cast<uint64_t>(call.core.settings.slice_threshold);
@@ -137,17 +155,24 @@ void run_query(const Call& call, LiveIndex& index, size_t timeout_ms, const Quer
     try {
       Work work(std::min<uint64_t>(threshold, INT32_MAX) * kStepsPerElement, deadline_us);
       body(view, work, call.reply());
-      index.uses++;
-      return;
+      return true;
     } catch (const OverBudget&) {
       how = call.core.executor->request_slices(call);
     }
   }
-  if (how == Slicing::kQueued) return;
-  index.uses++;
-  if (how == Slicing::kSliced) return run_in_slices(call, index, deadline_us, body);
-  Work work(Work::kUnlimited, deadline_us);
-  body(view, work, call.reply());
+  if (how == Slicing::kSliced) {
+    run_in_slices(call, index, deadline_us, body);
+  } else if (how == Slicing::kWhole) {
+    Work work(Work::kUnlimited, deadline_us);
+    body(view, work, call.reply());
+  }
+  return how != Slicing::kQueued;
+}
+
+void run_without_waiting(const Call& call, LiveIndex& index, const QueryBody& body) {
+  catch_up_briefly(call, index);
+  Work work;
+  body(KeyView(&call.ks(), index), work, call.reply());
 }
 
 void write_name(Reply& reply, Slice name) {

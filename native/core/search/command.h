@@ -21,9 +21,19 @@ void guarded(Call& call) {
 // Fails with NOPERM unless the client may access all keys that the schema covers. `access` has the bits of
 // KeyPermission.
 void require_access(const Call& call, const Schema& schema, uint8_t access = KeyPermission::kRead);
+void require_access_to_all_keys(const Call& call, uint8_t access);
 // The index that argument `at` names, which the client may read. `missing` replaces the usual error.
 LiveIndex& open_index(const Call& call, int at = 1, const char* missing = nullptr);
 
+// The same call with other arguments. What its handler adds to propagation() is dropped.
+inline Call with_arguments(const Call& call, std::span<const Slice> argv) {
+  return {call.core, call.execution, call.client, call.command, argv, nullptr, 0};
+}
+
+// The mono_us() time at which the command times out. `timeout_ms` is 0 for never.
+uint64_t deadline_of(const Call& call, size_t timeout_ms);
+// Works on the index for a moment, and returns whether it is current.
+bool catch_up_briefly(const Call& call, LiveIndex& index);
 // Whether the command may end without a reply and run again later.
 bool may_wait(const Call& call);
 // Makes the index current. False: that takes a while, and the client now waits; the handler must return.
@@ -43,8 +53,11 @@ struct SharedOptions {
 // abandoned, by an exception from Work, and started again, so it must not spend work once it has begun to
 // reply.
 using QueryBody = std::function<void(const KeyView& view, Work& work, Reply& reply)>;
-// Runs the body on the current index: now if it turns out to be short, and otherwise in slices.
-void run_query(const Call& call, LiveIndex& index, size_t timeout_ms, const QueryBody& body);
+// Runs the body on the current index: now if it turns out to be short, and otherwise in slices. False: the
+// client waits, and its command will run again.
+bool run_query(const Call& call, LiveIndex& index, size_t timeout_ms, const QueryBody& body);
+// Runs the body now and in one piece, on an index that may not be current.
+void run_without_waiting(const Call& call, LiveIndex& index, const QueryBody& body);
 
 // Writes a simple string, as Redis does for names, unless the bytes need a bulk string.
 void write_name(Reply& reply, Slice name);
@@ -54,9 +67,13 @@ void write_pairs(Reply& reply, std::span<const Value> pairs);
 void begin_resp3_results(Reply& reply, size_t rows);
 void end_resp3_results(Reply& reply, size_t total);
 
+// The handler that changes only this node's definitions. Fails unless `argv` is such a command.
+Handler definition_handler(std::span<const Slice> argv);
+
 void register_aggregate_commands(HandlerMap& map);
 void register_definition_commands(HandlerMap& map);
 void register_info_command(HandlerMap& map);
 void register_query_commands(HandlerMap& map);
+void register_shard_commands(HandlerMap& map);
 
 }  // namespace kvasir::search

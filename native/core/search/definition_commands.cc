@@ -1,7 +1,7 @@
 // The commands that create, change, list and drop indexes and aliases.
 #include "commands/propagation_batch.h"
 #include "keyspace/key_writer.h"
-#include "search/command.h"
+#include "search/coordinator.h"
 
 namespace kvasir::search {
 
@@ -58,12 +58,16 @@ bool delete_documents(const Call& call, LiveIndex& index) {
   return id == kNoId;
 }
 
-void drop_command(Call& call) {
-  LiveIndex& index = open_index(call, 1, kUnknownIndex);
+bool drops_documents(const Call& call) {
   Arguments args(call.argv.subspan(2));
   const bool with_documents = !args.accept("_FORCEKEEPDOCS") && args.accept("DD");
   if (!args.done()) args.fail_unknown();
-  if (with_documents) {
+  return with_documents;
+}
+
+void drop_command(Call& call) {
+  LiveIndex& index = open_index(call, 1, kUnknownIndex);
+  if (drops_documents(call)) {
     require_access(call, index.schema(), KeyPermission::kRead | KeyPermission::kWrite);
     if (!delete_documents(call, index)) return;
     call.propagation().also({"FT.DROPINDEX", index.name});
@@ -73,6 +77,7 @@ void drop_command(Call& call) {
 }
 
 void list_command(Call& call) {
+  if (!has_cluster_definitions(call)) return;
   const Catalog::Indexes& indexes = call.core.search->indexes(call.client.db);
   call.reply().set(std::ssize(indexes));
   for (const auto& [name, index] : indexes) write_name(call.reply(), name);
@@ -115,21 +120,74 @@ bool lacks_new_field(const Call& call) {
   return open_index(call, 1, kUnknownIndex).schema().find(call.arg(renamed ? 6 : 4)) == kNoField;
 }
 
+enum class Change : uint8_t { kCreate, kAlter, kDrop, kSetAlias, kDeleteAlias };
+
+struct DefinitionCommand {
+  const char* name;
+  Change change;
+  Handler handler;
+};
+
+constexpr DefinitionCommand kDefinitionCommands[] = {
+    {"ft._aliasaddifnx", Change::kSetAlias, if_needed<add_alias_command, lacks_name>},
+    {"ft._aliasdelifx", Change::kDeleteAlias, if_needed<delete_alias_command, has_name>},
+    {"ft._alterifnx", Change::kAlter, if_needed<alter_command, lacks_new_field>},
+    {"ft._createifnx", Change::kCreate, if_needed<create_command, lacks_name>},
+    {"ft._dropindexifx", Change::kDrop, if_needed<drop_command, has_name>},
+    {"ft.aliasadd", Change::kSetAlias, add_alias_command},
+    {"ft.aliasdel", Change::kDeleteAlias, delete_alias_command},
+    {"ft.aliasupdate", Change::kSetAlias, update_alias_command},
+    {"ft.alter", Change::kAlter, alter_command},
+    {"ft.create", Change::kCreate, create_command},
+    {"ft.dropindex", Change::kDrop, drop_command},
+};
+
+const DefinitionCommand& definition_named(Slice name) {
+  for (const DefinitionCommand& command : kDefinitionCommands) {
+    if (name == command.name) return command;
+  }
+  fail("ERR Unknown definition command");
+}
+
+// The shards run the command as another user, so this makes the checks of its handler beforehand.
+void authorize_change(const Call& call, Change change, bool deletes_documents) {
+  if (change == Change::kCreate) {
+    require_definition_size(call.argv);
+    return require_access(call, Schema(Arguments(call.argv.subspan(2))));
+  }
+  const uint8_t access =
+      deletes_documents ? KeyPermission::kRead | KeyPermission::kWrite : KeyPermission::kRead;
+  for (const Slice name : call.argv.subspan(1, change == Change::kSetAlias ? 2 : 1)) {
+    if (const LiveIndex* index = call.core.search->find(call.client.db, name))
+      require_access(call, index->schema(), access);
+  }
+}
+
+void definition_command(Call& call) {
+  const DefinitionCommand& command = definition_named(call.command.fullname);
+  if (!is_distributed(call)) return command.handler(call);
+  const bool drops = command.change == Change::kDrop, deletes_documents = drops && drops_documents(call);
+  change_cluster_definitions(call, drops ? call.argv.first(2) : call.argv, deletes_documents,
+                             [&] { authorize_change(call, command.change, deletes_documents); });
+}
+
 }  // namespace
 
+Handler definition_handler(std::span<const Slice> argv) {
+  const DefinitionCommand& command = definition_named(argv.front());
+  const Change change = command.change;
+  // A shard does not delete documents: its slots may be moving.
+  const bool fits = change == Change::kCreate  ? argv.size() >= 3
+                    : change == Change::kAlter ? argv.size() >= 6
+                                               : argv.size() == (change == Change::kSetAlias ? 3U : 2U);
+  if (!fits) fail("ERR wrong number of arguments for '" + argv.front().str() + "' command");
+  return command.handler;
+}
+
 void register_definition_commands(HandlerMap& map) {
-  map["ft._aliasaddifnx"] = guarded<if_needed<add_alias_command, lacks_name>>;
-  map["ft._aliasdelifx"] = guarded<if_needed<delete_alias_command, has_name>>;
-  map["ft._alterifnx"] = guarded<if_needed<alter_command, lacks_new_field>>;
-  map["ft._createifnx"] = guarded<if_needed<create_command, lacks_name>>;
-  map["ft._dropindexifx"] = guarded<if_needed<drop_command, has_name>>;
   map["ft._list"] = guarded<list_command>;
-  map["ft.aliasadd"] = guarded<add_alias_command>;
-  map["ft.aliasdel"] = guarded<delete_alias_command>;
-  map["ft.aliasupdate"] = guarded<update_alias_command>;
-  map["ft.alter"] = guarded<alter_command>;
-  map["ft.create"] = guarded<create_command>;
-  map["ft.dropindex"] = guarded<drop_command>;
+  for (const DefinitionCommand& command : kDefinitionCommands)
+    map[command.name] = guarded<definition_command>;
 }
 
 }  // namespace kvasir::search

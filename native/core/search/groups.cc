@@ -48,14 +48,17 @@ void Groups::reduce(const Reducer& reducer, State& state, std::span<const Value>
   if (reducer.kind == Reducer::Kind::kCount) {
     state.count++;
   } else if (reducer.kind == Reducer::Kind::kFirstValue) {
-    const Value order = reducer.order ? row[reducer.order->column] : Value();
-    const bool descending = reducer.order && reducer.order->descending;
-    if (state.count++ > 0 && compare_for_sort(order, state.order, descending) >= 0) return;
-    state.value = value.copy_to(arena_);
-    state.order = order.copy_to(arena_);
+    reduce_first(reducer, state, value, reducer.order ? row[reducer.order->column] : Value());
   } else {
     reduce_value(reducer, state, value);
   }
+}
+
+void Groups::reduce_first(const Reducer& reducer, State& state, const Value& value, const Value& order) {
+  const bool descending = reducer.order && reducer.order->descending;
+  if (state.count++ > 0 && compare_for_sort(order, state.order, descending) >= 0) return;
+  state.value = value.copy_to(arena_);
+  state.order = order.copy_to(arena_);
 }
 
 void Groups::reduce_value(const Reducer& reducer, State& state, const Value& value) {
@@ -66,9 +69,9 @@ void Groups::reduce_value(const Reducer& reducer, State& state, const Value& val
     }
   } else if (!value.exists()) {
     return;
-  } else if (reducer.kind == Reducer::Kind::kCountDistinct) {
+  } else if (reducer.kind == Reducer::Kind::kCountDistinct && !keeps_distinct_values_) {
     if (is_new(state, value)) state.count++;
-  } else if (reducer.kind == Reducer::Kind::kList) {
+  } else if (reducer.kind == Reducer::Kind::kCountDistinct || reducer.kind == Reducer::Kind::kList) {
     if (is_new(state, value)) keep(state, value);
   } else if (reducer.kind == Reducer::Kind::kSample) {
     if (state.sample == nullptr) state.sample = arena_.make<Value>(reducer.sample_size);
@@ -167,6 +170,91 @@ void Groups::write(size_t group, std::span<Value> row) {
   for (size_t i = 0; i < step_.keys.size(); i++) row[step_.keys[i].output] = groups_[group]->keys[i];
   for (size_t i = 0; i < step_.reducers.size(); i++)
     row[step_.reducers[i].output] = result_of(step_.reducers[i], groups_[group]->states[i]);
+}
+
+void Groups::write_part(PartWriter& out) {
+  out.number(groups_.size());
+  for (const Group* group : groups_) {
+    for (size_t i = 0; i < step_.keys.size(); i++) out.value(group->keys[i]);
+    for (size_t i = 0; i < step_.reducers.size(); i++) {
+      const Reducer& reducer = step_.reducers[i];
+      const State& state = group->states[i];
+      out.number(state.count);
+      out.real(state.result);
+      out.real(state.squares);
+      out.value(state.order);
+      out.value(state.sample != nullptr  ? result_of(reducer, state)
+                : state.items != nullptr ? Value::list(kept(state))
+                                         : state.value);
+    }
+  }
+}
+
+void Groups::merge(PartReader& in) {
+  Arena scratch;
+  keys_.resize(step_.keys.size());
+  for (size_t left = in.number(keys_.empty() ? 1 : kIdLimit); left > 0; left--) {
+    scratch.clear();
+    for (Value& key : keys_) key = in.value(scratch);
+    const Group& group = group_of(keys_);
+    for (size_t i = 0; i < step_.reducers.size(); i++)
+      merge_state(step_.reducers[i], group.states[i], in, scratch);
+    Work::require_room(arena_.bytes());
+  }
+}
+
+void Groups::merge_state(const Reducer& reducer, State& state, PartReader& in, Arena& scratch) {
+  constexpr uint64_t kMaxCount = uint64_t{1} << 48;
+  using enum Reducer::Kind;
+  const size_t count = in.number(kMaxCount);
+  const double result = in.real(), squares = in.real();
+  const Value order = in.value(scratch), value = in.value(scratch);
+  if (count == 0) return;
+  switch (reducer.kind) {
+    case kCountDistinct:
+    case kList:
+    case kQuantile:
+      return reduce_value(reducer, state, value);
+    case kFirstValue:
+      return reduce_first(reducer, state, value, order);
+    case kMin:
+    case kMax:
+      return reduce_number(reducer, state, result);
+    case kSample:
+      PartReader::require(value.is_list() && value.items().size() == std::min(count, reducer.sample_size));
+      merge_sample(reducer, state, value.items(), count);
+      break;
+    case kDeviation: {
+      // Chan's method.
+      const double delta = result - state.result;
+      const double share = static_cast<double>(count) / static_cast<double>(state.count + count);
+      state.squares += squares + delta * delta * static_cast<double>(state.count) * share;
+      state.result += delta * share;
+      break;
+    }
+    case kCount:
+    case kSum:
+    case kAverage:
+      state.result += result;
+  }
+  state.count += count;
+}
+
+// Draws without replacement from both sets of values, each of which is represented by its sample.
+void Groups::merge_sample(const Reducer& reducer, State& state, std::span<const Value> sample, size_t count) {
+  if (state.sample == nullptr) state.sample = arena_.make<Value>(reducer.sample_size);
+  std::vector<Value> samples[] = {{state.sample, state.sample + std::min(state.count, reducer.sample_size)},
+                                  {sample.begin(), sample.end()}};
+  size_t left[] = {state.count, count};
+  for (size_t i = 0; i < reducer.sample_size && left[0] + left[1] > 0; i++) {
+    work_.spend(Work::kLookupSteps);
+    const size_t side = rng_.below(left[0] + left[1]) < left[0] ? 0 : 1;
+    std::vector<Value>& values = samples[side];
+    std::swap(values[rng_.below(values.size())], values.back());
+    state.sample[i] = side == 0 ? values.back() : values.back().copy_to(arena_);
+    values.pop_back();
+    left[side]--;
+  }
 }
 
 }  // namespace kvasir::search

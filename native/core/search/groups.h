@@ -24,6 +24,12 @@ class Groups {
   // Writes a group's keys and results into the row. Groups are in the order of their first rows.
   void write(size_t group, std::span<Value> row);
 
+  // For a shard: must precede add() if write_part() follows.
+  void keep_distinct_values() { keeps_distinct_values_ = true; }
+  void write_part(PartWriter& out);
+  // Adds a shard's groups.
+  void merge(PartReader& in);
+
  private:
   struct Item {
     Value value;
@@ -56,6 +62,9 @@ class Groups {
   void reduce(const Reducer& reducer, State& state, std::span<const Value> row);
   void reduce_value(const Reducer& reducer, State& state, const Value& value);
   void reduce_number(const Reducer& reducer, State& state, double x);
+  void reduce_first(const Reducer& reducer, State& state, const Value& value, const Value& order);
+  void merge_state(const Reducer& reducer, State& state, PartReader& in, Arena& scratch);
+  void merge_sample(const Reducer& reducer, State& state, std::span<const Value> sample, size_t count);
   bool is_new(const State& state, const Value& value);
   void keep(State& state, const Value& value);
   std::span<Value> kept(const State& state);
@@ -71,6 +80,7 @@ class Groups {
   std::vector<Value> keys_;
   std::vector<size_t> choices_;  // for each key that is a list, a position in it
   Rng rng_;
+  bool keeps_distinct_values_ = false;
 };
 
 }  // namespace kvasir::search

@@ -61,15 +61,23 @@ Neighbors in_order_of_id(const std::vector<vec::Neighbor>& found, Work& work) {
 
 }  // namespace
 
-Hits::Hits(const Query& query, const Index& index, Work& work, size_t wanted) : query_(query), index_(index) {
+Hits::Hits(const Query& query, const Index& index, Work& work, size_t wanted, const Scope* scope)
+    : query_(query), index_(index) {
   for (const VectorSearch& range : query.vector_ranges)
     ranges_.push_back(in_order_of_id(find_within_radius(*index.field(range.field).graph, range, work), work));
   matcher_ = make_matcher(query.filter, index, ranges_, work);
-  const bool unfiltered =
-      query.filter.kind == Clause::Kind::kAll || query.filter.kind == Clause::Kind::kOptional;
+  const auto collect = [&] {
+    Ids ids = matcher_->collect();
+    if (scope == nullptr) return ids;
+    const ScopeFilter filter(*scope, index, work);
+    std::erase_if(ids, [&](Id id) { return !filter.contains(id); });
+    return ids;
+  };
+  const bool is_all = scope == nullptr && query.filter.kind == Clause::Kind::kAll;
+  const bool unfiltered = is_all || (scope == nullptr && query.filter.kind == Clause::Kind::kOptional);
   if (query.nearest) {
     const VectorSearch& search = *query.nearest;
-    const Ids candidates = unfiltered ? Ids() : matcher_->collect();
+    const Ids candidates = unfiltered ? Ids() : collect();
     if (search.count == 0 || (!unfiltered && candidates.empty())) return;
     ListedIds filter(candidates);
     vec::Query knn;
@@ -85,7 +93,7 @@ Hits::Hits(const Query& query, const Index& index, Work& work, size_t wanted) : 
     for (const vec::Neighbor neighbor : found) ids_.push_back(neighbor.id);
     nearest_ = in_order_of_id(found, work);
     total_ = ids_.size();
-  } else if (query.filter.kind == Clause::Kind::kAll) {
+  } else if (is_all) {
     const IdTable<Document>& documents = index.documents();
     for (Id id = documents.next(0); id != kNoId && ids_.size() < wanted;
          id = documents.next(size_t{id} + 1)) {
@@ -94,7 +102,7 @@ Hits::Hits(const Query& query, const Index& index, Work& work, size_t wanted) : 
     }
     total_ = documents.size();
   } else {
-    ids_ = matcher_->collect();
+    ids_ = collect();
     total_ = ids_.size();
   }
 }

@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "search/matcher.h"
+#include "search/scope.h"
 
 namespace kvasir::search {
 
@@ -11,8 +12,10 @@ class Hits {
  public:
   static constexpr size_t kAll = SIZE_MAX;
 
-  // The caller needs at most the first `wanted` ids. All arguments must outlive this object.
-  Hits(const Query& query, const Index& index, Work& work, size_t wanted = kAll);
+  // The caller needs at most the first `wanted` ids. Without a scope, all documents count. All arguments must
+  // outlive this object.
+  Hits(const Query& query, const Index& index, Work& work, size_t wanted = kAll,
+       const Scope* scope = nullptr);
 
   [[nodiscard]] size_t total() const { return total_; }
   // With KNN nearest first, otherwise ascending.

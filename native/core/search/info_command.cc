@@ -1,17 +1,82 @@
 // FT.INFO. Some clients read the reply by position, so it has all of Redis's fields, in Redis's order. Those
 // that describe Redis's own structures, such as its garbage collector, are 0.
 #include <algorithm>
+#include <cmath>
 
-#include "search/command.h"
+#include "search/coordinator.h"
+#include "search/hits.h"
 
 namespace kvasir::search {
 
 namespace {
 
+// What FT.INFO reports of an index's contents, on one server or summed over shards.
+struct IndexStatistics {
+  struct OfField {
+    IndexingErrors errors;
+    size_t graph_bytes = 0;
+  };
+
+  explicit IndexStatistics(const Schema& schema) : fields(schema.fields.size()) {}
+  explicit IndexStatistics(const LiveIndex& live) : progress(live.progress()), bytes(live.index().bytes()) {
+    const Index& index = live.index();
+    documents = index.documents().size();
+    highest_id = index.documents().highest();
+    terms = index.words().size();
+    postings = index.postings();
+    uses = live.uses;
+    indexing = live.is_indexing() ? 1 : 0;
+    errors = index.errors();
+    for (size_t i = 0; i < live.schema().fields.size(); i++)
+      fields.push_back({index.field(i).errors, index.field(i).graph ? index.field(i).graph->bytes() : 0});
+  }
+
+  void write_part(PartWriter& out) {
+    out.real(progress);
+    for (const size_t* n : sums()) out.number(*n);
+    for (const IndexingErrors* e : all_errors()) {
+      out.number(e->count);
+      out.string(e->last);
+      out.string(e->last_key);
+    }
+  }
+  void merge(PartReader in) {
+    progress = std::fmin(progress, in.real());
+    for (size_t* n : sums()) *n += in.number();
+    for (IndexingErrors* e : all_errors()) {
+      const uint64_t count = in.number();
+      const Slice last = in.string(), last_key = in.string();
+      if (count > 0) *e = {e->count + count, last.str(), last_key.str()};
+    }
+    PartReader::require(in.done());
+  }
+
+  size_t documents = 0, highest_id = 0, terms = 0, postings = 0, uses = 0;
+  size_t indexing = 0;  // the number of shards that are
+  double progress = 1;
+  IndexBytes bytes;
+  IndexingErrors errors;
+  std::vector<OfField> fields;
+
+ private:
+  std::vector<size_t*> sums() {
+    std::vector<size_t*> all{&documents,      &highest_id, &terms,           &postings,
+                             &uses,           &indexing,   &bytes.documents, &bytes.keys,
+                             &bytes.postings, &bytes.tags, &bytes.words,     &bytes.vectors};
+    for (OfField& field : fields) all.push_back(&field.graph_bytes);
+    return all;
+  }
+  std::vector<IndexingErrors*> all_errors() {
+    std::vector<IndexingErrors*> all{&errors};
+    for (OfField& field : fields) all.push_back(&field.errors);
+    return all;
+  }
+};
+
 class InfoWriter {
  public:
-  InfoWriter(Reply& reply, const LiveIndex& live, const Cursors& cursors)
-      : reply_(reply), live_(live), index_(live.index()), schema_(live.schema()), cursors_(cursors) {}
+  InfoWriter(Reply& reply, const LiveIndex& live, const IndexStatistics& statistics, const Cursors& cursors)
+      : reply_(reply), live_(live), stats_(statistics), schema_(live.schema()), cursors_(cursors) {}
 
   void write() {
     const bool lists_stop_words = !schema_.stop_words.is_default();
@@ -23,11 +88,11 @@ class InfoWriter {
     reply_.array(std::ssize(schema_.fields));
     for (const Field& field : schema_.fields) write_attribute(field);
     write_sizes();
-    count("hash_indexing_failures", index_.errors().count);
+    count("hash_indexing_failures", stats_.errors.count);
     real("total_indexing_time", 0);
-    count("indexing", live_.is_indexing() ? 1 : 0);
-    real("percent_indexed", live_.progress());
-    count("number_of_uses", live_.uses);
+    count("indexing", stats_.indexing > 0 ? 1 : 0);
+    real("percent_indexed", stats_.progress);
+    count("number_of_uses", stats_.uses);
     count("cleaning", 0);
     section("gc_stats", 7);
     for (const char* name : {"bytes_collected", "total_ms_run", "total_cycles", "average_cycle_time_ms",
@@ -46,11 +111,11 @@ class InfoWriter {
     count("dialect_2", live_.used_dialect[1] ? 1 : 0);
     count("dialect_3", 0);
     count("dialect_4", 0);
-    write_errors(index_.errors(), 1);
+    write_errors(stats_.errors, 1);
     text("background indexing status", "OK");
     reply_.status("field statistics");
     reply_.array(std::ssize(schema_.fields));
-    for (size_t i = 0; i < schema_.fields.size(); i++) write_statistics(schema_.fields[i], index_.field(i));
+    for (size_t i = 0; i < schema_.fields.size(); i++) write_statistics(schema_.fields[i], stats_.fields[i]);
   }
 
  private:
@@ -127,11 +192,11 @@ class InfoWriter {
   }
 
   void write_sizes() {
-    const IndexBytes bytes = index_.bytes();
-    const size_t documents = index_.documents().size(), postings = index_.postings();
+    const IndexBytes& bytes = stats_.bytes;
+    const size_t documents = stats_.documents, postings = stats_.postings;
     count("num_docs", documents);
-    count("max_doc_id", index_.documents().highest());
-    count("num_terms", index_.words().size());
+    count("max_doc_id", stats_.highest_id);
+    count("num_terms", stats_.terms);
     count("num_records", postings);
     megabytes("inverted_sz_mb", bytes.postings);
     megabytes("vector_index_sz_mb", bytes.vectors);
@@ -158,34 +223,60 @@ class InfoWriter {
     reply_.bulk(errors.count > 0 ? errors.last_key : "N/A");
   }
 
-  void write_statistics(const Field& field, const FieldIndex& index) {
-    reply_.map(index.graph ? 5 : 3);
+  void write_statistics(const Field& field, const IndexStatistics::OfField& statistics) {
+    const bool is_vector = field.type == FieldType::kVector;
+    reply_.map(is_vector ? 5 : 3);
     text("identifier", field.location.text());
     text("attribute", field.name);
-    write_errors(index.errors, 0);
-    if (!index.graph) return;
-    count("memory", index.graph->bytes());
+    write_errors(statistics.errors, 0);
+    if (!is_vector) return;
+    count("memory", statistics.graph_bytes);
     count("marked_deleted", 0);
   }
 
   Reply& reply_;
   const LiveIndex& live_;
-  const Index& index_;
+  const IndexStatistics& stats_;
   const Schema& schema_;
   const Cursors& cursors_;
 };
 
-void info_command(Call& call) {
-  constexpr uint64_t kInfoCatchUpUs = 500;
-  LiveIndex& index = open_index(call);
-  // It reports the progress of a scan, so it does not wait for one.
-  index.catch_up(mono_us() + kInfoCatchUpUs);
-  call.core.search->schedule(index);
-  InfoWriter(call.reply(), index, call.core.search->cursors).write();
-}
+class InfoCommand final : public QueryCommand {
+ public:
+  InfoCommand(const LiveIndex& live, const Cursors& cursors) : live_(live), cursors_(cursors) {
+    // It reports the progress of a scan, so it does not wait for one.
+    is_search = false;
+  }
+
+  void answer(const KeyView& /*view*/, Work& /*work*/, Reply& reply) const override {
+    InfoWriter(reply, live_, IndexStatistics(live_), cursors_).write();
+  }
+
+  void write_part(const KeyView& view, const Scope* scope, Work& work, PartWriter& out) const override {
+    Query all;
+    all.filter = Clause(Clause::Kind::kAll);
+    IndexStatistics statistics(live_);
+    statistics.documents = Hits(all, view.index(), work, 0, scope).total();
+    statistics.write_part(out);
+  }
+
+  void merge(Parts parts, Work& work, Reply& reply) const override {
+    IndexStatistics sum(live_.schema());
+    for (const Slice part : parts) sum.merge({part, work});
+    InfoWriter(reply, live_, sum, cursors_).write();
+  }
+
+ private:
+  const LiveIndex& live_;
+  const Cursors& cursors_;
+};
 
 }  // namespace
 
-void register_info_command(HandlerMap& map) { map["ft.info"] = guarded<info_command>; }
+std::shared_ptr<const QueryCommand> parse_info(const Call& call, LiveIndex& index) {
+  return std::make_shared<InfoCommand>(index, call.core.search->cursors);
+}
+
+void register_info_command(HandlerMap& map) { map["ft.info"] = guarded<query_command<parse_info>>; }
 
 }  // namespace kvasir::search

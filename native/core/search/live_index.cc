@@ -16,7 +16,7 @@ constexpr size_t kMaxUnlinkedVectors = 256;
 
 void LiveIndex::note_change(Slice key) {
   // A scan that has not begun will find the key. That is the case throughout a load.
-  if (scanning_ && scan_cursor_ == 0 && index_.documents().size() == 0) return;
+  if (scanning_ && scan_slot_ == 0 && scan_cursor_ == 0 && index_.documents().size() == 0) return;
   const size_t unlinked = index_.unlinked_vectors();
   update(key, find(key));
   if (restorers_.empty() && index_.unlinked_vectors() > unlinked) index_.link_vectors(kMaxUnlinkedVectors);
@@ -42,6 +42,7 @@ void LiveIndex::update(Slice key, const Entry* e) {
 
 void LiveIndex::rescan() {
   scanning_ = true;
+  scan_slot_ = 0;
   scan_cursor_ = scanned_keys_ = 0;
 }
 
@@ -97,12 +98,20 @@ bool LiveIndex::step() {
   return true;
 }
 
+// Unlike Database::scan(), it includes hidden slots: see search/scope.h.
 void LiveIndex::scan_step() {
-  scan_cursor_ = keyspace_.db(db).scan(KeyIndex::kAll, scan_cursor_, 0, 0, false, [&](const Entry* e) {
-    scanned_keys_++;
-    if (schema().covers(e->key())) update(e->key(), e);
-  });
-  scanning_ = scan_cursor_ != 0;
+  const Database& database = keyspace_.db(db);
+  for (; scan_slot_ < database.slot_count(); scan_slot_++, scan_cursor_ = 0) {
+    const SlotDicts* const dicts = database.slot(scan_slot_);
+    if (dicts == nullptr || dicts->keys.empty()) continue;
+    scan_cursor_ = dicts->keys.scan(scan_cursor_, [&](const Entry* e) {
+      scanned_keys_++;
+      if (schema().covers(e->key())) update(e->key(), e);
+    });
+    if (scan_cursor_ == 0) scan_slot_++;
+    break;
+  }
+  scanning_ = scan_slot_ < database.slot_count();
 }
 
 bool LiveIndex::has_work() const {
@@ -138,7 +147,7 @@ double LiveIndex::progress() const {
     has_graph = true;
     vectors += index_.field(i).graph->size();
   }
-  if (scanning_) return share(scanned_keys_, keyspace_.db(db).size()) / (has_graph ? 2 : 1);
+  if (scanning_) return share(scanned_keys_, keyspace_.db(db).all_keys()) / (has_graph ? 2 : 1);
   return (1 + share(vectors - index_.unlinked_vectors(), vectors)) / 2;
 }
 

@@ -81,6 +81,7 @@ class LiveIndex : public Counted {
   Index index_;
   bool pinned_ = false;
   bool scanning_ = true;
+  int scan_slot_ = 0;
   uint64_t scan_cursor_ = 0, scanned_keys_ = 0;
   std::vector<GraphRestorer> restorers_;
   bool restoring_ = false;  // restorers_.back() has begun

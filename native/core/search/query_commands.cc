@@ -1,6 +1,6 @@
-// FT.SEARCH, FT.EXPLAIN and FT.TAGVALS.
+// FT.SEARCH and FT.EXPLAIN.
 #include "search/best.h"
-#include "search/command.h"
+#include "search/coordinator.h"
 #include "search/hits.h"
 
 namespace kvasir::search {
@@ -24,6 +24,9 @@ struct SearchRequest {
   std::vector<Property> returned;
   std::optional<Property> sort_by;
   bool descending = false;
+
+  // The number of results up to the end of the page.
+  [[nodiscard]] size_t wanted() const { return count == 0 ? 0 : offset + count; }
 };
 
 class SearchParser {
@@ -147,36 +150,81 @@ class SearchParser {
   std::optional<Slice> sort_name_;
 };
 
+struct SearchResult {
+  Slice key;
+  double score;
+  Value sort_key;
+  std::span<const Value> content;
+};
+
+void write_results(Reply& reply, const SearchRequest& request, std::span<const SearchResult> results,
+                   size_t total) {
+  const bool labelled = reply.resp == 3;
+  const int64_t parts = 1 + request.with_scores + request.with_sort_keys + request.with_content;
+  const auto label = [&](const char* name) {
+    if (labelled) reply.status(name);
+    return true;
+  };
+  if (labelled) {
+    begin_resp3_results(reply, results.size());
+  } else {
+    reply.array(1 + std::ssize(results) * parts);
+    reply.integer(static_cast<int64_t>(total));
+  }
+  YieldPoints points;
+  for (const SearchResult& result : results) {
+    points.pass();
+    if (labelled) reply.map(parts + 1);
+    if (label("id")) reply.bulk(result.key);
+    if (request.with_scores && label("score")) reply.real(result.score);
+    if (request.with_sort_keys && label("sortkey")) result.sort_key.write(reply);
+    if (request.with_content && label("extra_attributes")) write_pairs(reply, result.content);
+    if (labelled && label("values")) reply.array(0);
+  }
+  if (labelled) end_resp3_results(reply, total);
+}
+
 class Search {
  public:
-  Search(const SearchRequest& request, const KeyView& view, Work& work)
+  Search(const SearchRequest& request, const KeyView& view, Work& work, size_t wanted, const Scope* scope)
       : request_(request),
         reported_(request.query.reported()),
         view_(view),
         work_(work),
-        wanted_(request.count == 0 ? 0 : request.offset + request.count),
-        hits_(request.query, view.index(), work, request.sort_by && wanted_ > 0 ? Hits::kAll : wanted_) {}
+        wanted_(wanted),
+        hits_(request.query, view.index(), work, request.sort_by && wanted_ > 0 ? Hits::kAll : wanted_,
+              scope) {}
 
   void run(Reply& reply) {
     Vector<Ranked> page = rank();
     page.erase(page.begin(),
                page.begin() + static_cast<std::ptrdiff_t>(std::min(request_.offset, page.size())));
-    Vector<Result> results;
+    Vector<SearchResult> results;
     results.reserve(page.size());
     for (const Ranked& ranked : page) results.push_back(result_of(ranked));
-    write(reply, results);
+    write_results(reply, request_, results, hits_.total());
+  }
+
+  // The total, and then each result after the values that rank it.
+  void write_part(PartWriter& out) {
+    out.number(hits_.total());
+    for (const Ranked& ranked : rank()) {
+      const SearchResult result = result_of(ranked);
+      const std::optional<VectorSearch>& nearest = request_.query.nearest;
+      out.value(nearest ? Value::stored(hits_.distance(*nearest, hits_.ids()[ranked.position]).value_or(0))
+                        : Value());
+      out.value(ranked.key);
+      out.string(result.key);
+      out.real(result.score);
+      out.value(result.sort_key);
+      out.value(Value::list(result.content));
+    }
   }
 
  private:
   struct Ranked {
     Value key;
     uint32_t position;  // in Hits::ids()
-  };
-  struct Result {
-    Slice key;
-    double score;
-    Value sort_key;
-    std::span<const Value> content;
   };
 
   // The first wanted_ hits.
@@ -225,10 +273,10 @@ class Search {
     return property.location ? view_.read(document, *property.location, arena_, work_) : Value();
   }
 
-  Result result_of(const Ranked& ranked) {
+  SearchResult result_of(const Ranked& ranked) {
     work_.spend(2 * Work::kLookupSteps);
     const Document& document = view_.index().document(hits_.ids()[ranked.position]);
-    Result result{document.key(), request_.with_scores ? hits_.score(document.id) : 0, Value(), {}};
+    SearchResult result{document.key(), request_.with_scores ? hits_.score(document.id) : 0, Value(), {}};
     if (request_.with_sort_keys && request_.sort_by && ranked.key.exists()) {
       // Redis marks a number of a hash as a string, unless its field is SORTABLE.
       const Schema& schema = view_.index().schema();
@@ -255,32 +303,6 @@ class Search {
     return result;
   }
 
-  void write(Reply& reply, const Vector<Result>& results) const {
-    const bool labelled = reply.resp == 3;
-    const int64_t parts = 1 + request_.with_scores + request_.with_sort_keys + request_.with_content;
-    const auto label = [&](const char* name) {
-      if (labelled) reply.status(name);
-      return true;
-    };
-    if (labelled) {
-      begin_resp3_results(reply, results.size());
-    } else {
-      reply.array(1 + std::ssize(results) * parts);
-      reply.integer(static_cast<int64_t>(hits_.total()));
-    }
-    YieldPoints points;
-    for (const Result& result : results) {
-      points.pass();
-      if (labelled) reply.map(parts + 1);
-      if (label("id")) reply.bulk(result.key);
-      if (request_.with_scores && label("score")) reply.real(result.score);
-      if (request_.with_sort_keys && label("sortkey")) result.sort_key.write(reply);
-      if (request_.with_content && label("extra_attributes")) write_pairs(reply, result.content);
-      if (labelled && label("values")) reply.array(0);
-    }
-    if (labelled) end_resp3_results(reply, hits_.total());
-  }
-
   const SearchRequest& request_;
   const std::vector<const VectorSearch*> reported_;
   const KeyView& view_;
@@ -290,26 +312,85 @@ class Search {
   Arena arena_;
 };
 
-SearchRequest parse_search(const Call& call, LiveIndex& index) {
-  return SearchParser(index).parse(call.arg(2), Arguments(call.argv.subspan(3)));
-}
+class SearchCommand final : public QueryCommand {
+ public:
+  explicit SearchCommand(SearchRequest request) : request_(std::move(request)) {
+    timeout_ms = request_.timeout_ms;
+  }
 
-void search_command(Call& call) {
-  LiveIndex& index = open_index(call);
-  const auto request = std::make_shared<const SearchRequest>(parse_search(call, index));
-  run_query(call, index, request->timeout_ms, [request](const KeyView& view, Work& work, Reply& reply) {
-    Search(*request, view, work).run(reply);
-  });
+  void answer(const KeyView& view, Work& work, Reply& reply) const override {
+    Search(request_, view, work, request_.wanted(), nullptr).run(reply);
+  }
+
+  void write_part(const KeyView& view, const Scope* scope, Work& work, PartWriter& out) const override {
+    // SORTBY applies to the nearest of all shards, which may be any of this shard's.
+    const bool needs_all = request_.query.nearest && request_.sort_by && request_.wanted() > 0;
+    Search(request_, view, work, needs_all ? Hits::kAll : request_.wanted(), scope).write_part(out);
+  }
+
+  void merge(Parts parts, Work& work, Reply& reply) const override {
+    Arena arena;
+    Vector<Candidate> all;
+    size_t total = 0;
+    for (const Slice part : parts) {
+      PartReader in(part, work);
+      total += in.number(kIdLimit);
+      while (!in.done()) {
+        const Candidate& read = all.emplace_back(Candidate{
+            in.value(arena), in.value(arena), {in.string(), in.real(), in.value(arena), in.list(arena)}});
+        PartReader::require(read.result.content.size() % 2 == 0);
+        Work::require_room(all.size() * sizeof(Candidate));
+      }
+    }
+    const std::optional<VectorSearch>& nearest = request_.query.nearest;
+    if (nearest) {
+      sort(all, &Candidate::distance, false, work);
+      total = std::min(total, nearest->count);
+      all.resize(std::min(all.size(), total));
+    }
+    sort(all, &Candidate::rank, !request_.sort_by || request_.descending, work);
+    Vector<SearchResult> page;
+    for (size_t i = request_.offset; i < std::min(all.size(), request_.wanted()); i++) {
+      work.spend(4 + all[i].result.content.size());
+      page.push_back(all[i].result);
+    }
+    write_results(reply, request_, page, total);
+  }
+
+ private:
+  struct Candidate {
+    Value distance, rank;
+    SearchResult result;
+    size_t position = 0;
+  };
+
+  // Stable.
+  static void sort(Vector<Candidate>& all, Value Candidate::*key, bool descending, Work& work) {
+    for (size_t i = 0; i < all.size(); i++) all[i].position = i;
+    sort_in_steps(all, work, [&](const Candidate& a, const Candidate& b) {
+      const int order = compare_for_sort(a.*key, b.*key, descending);
+      return order != 0 ? order < 0 : a.position < b.position;
+    });
+  }
+
+  const SearchRequest request_;
+};
+
+SearchRequest parse_search_request(const Call& call, LiveIndex& index) {
+  return SearchParser(index).parse(call.arg(2), Arguments(call.argv.subspan(3)));
 }
 
 std::string explanation(const Call& call) {
   LiveIndex& index = open_index(call);
-  return explain(parse_search(call, index).query, index.schema());
+  return explain(parse_search_request(call, index).query, index.schema());
 }
 
-void explain_command(Call& call) { call.reply().bulk(explanation(call)); }
+void explain_command(Call& call) {
+  if (has_cluster_definitions(call)) call.reply().bulk(explanation(call));
+}
 
 void explain_lines_command(Call& call) {
+  if (!has_cluster_definitions(call)) return;
   const std::string text = explanation(call);
   call.reply().array(std::ranges::count(text, '\n') + 1);
   for (size_t at = 0; at <= text.size();) {
@@ -319,31 +400,17 @@ void explain_lines_command(Call& call) {
   }
 }
 
-void tag_values_command(Call& call) {
-  LiveIndex& index = open_index(call);
-  const size_t field = index.schema().find(call.arg(2));
-  if (field == kNoField) fail("No such field");
-  if (index.schema().fields[field].type != FieldType::kTag) fail("Not a tag field");
-  if (!index.schema().fields[field].indexed) fail("The field has NOINDEX");
-  run_query(call, index, 0, [field](const KeyView& view, Work& work, Reply& reply) {
-    TermList tags;
-    view.index().field(field).tags.expand({Pattern::Kind::kPrefix, ""}, work, &tags);
-    YieldPoints points;
-    reply.set(std::ssize(tags));
-    for (const Term* tag : tags) {
-      reply.bulk(tag->text());
-      points.pass();
-    }
-  });
-}
-
 }  // namespace
+
+std::shared_ptr<const QueryCommand> parse_search(const Call& call, LiveIndex& index) {
+  return std::make_shared<SearchCommand>(parse_search_request(call, index));
+}
 
 void register_query_commands(HandlerMap& map) {
   map["ft.explain"] = guarded<explain_command>;
   map["ft.explaincli"] = guarded<explain_lines_command>;
-  map["ft.search"] = guarded<search_command>;
-  map["ft.tagvals"] = guarded<tag_values_command>;
+  map["ft.search"] = guarded<query_command<parse_search>>;
+  map["ft.tagvals"] = guarded<query_command<parse_tag_values>>;
 }
 
 }  // namespace kvasir::search

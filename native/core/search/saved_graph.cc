@@ -1,7 +1,7 @@
 #include "search/saved_graph.h"
 
 #include "base/xxh3.h"
-#include "search/record.h"
+#include "persist/search_record.h"
 
 namespace kvasir::search {
 

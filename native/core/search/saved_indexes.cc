@@ -3,15 +3,15 @@
 #include <set>
 
 #include "persist/aof_object.h"
+#include "persist/search_record.h"
 #include "search/live_index.h"
-#include "search/record.h"
 #include "state/core.h"
 
 namespace kvasir::search {
 
 namespace {
 
-constexpr std::string_view kDefinitionField = "kvasir-search-definition", kGraphField = "kvasir-search-graph";
+constexpr std::string_view kGraphField = "kvasir-search-graph";
 static_assert(kDefinitionField.starts_with(kSearchFieldPrefix) &&
               kGraphField.starts_with(kSearchFieldPrefix));
 
@@ -22,6 +22,8 @@ void for_each_definition(const Catalog& catalog, const F& visit) {
     for (const CommandWords& words : index->definition) visit(index->db, words);
     for (const std::string& alias : index->aliases) visit(index->db, {"FT.ALIASADD", alias, index->name});
   }
+  for (const auto& [db, counter] : catalog.counters())
+    visit(db, {"FT._SHARDWRITE", "COUNTER", std::to_string(counter)});
 }
 
 class GraphSource {
@@ -74,10 +76,12 @@ class IndexLoader {
     const bool is_alias = argv[0] == "FT.ALIASADD";
     const Slice name = argv[is_alias ? 2 : 1];
     try {
-      if (core_.keyspace.clustered()) fail("Search is not supported in cluster mode");
       if (db >= static_cast<uint64_t>(core_.keyspace.databases())) fail("The server has too few databases");
       LiveIndex* const index = catalog_.find(static_cast<int>(db), name);
-      if (argv[0] == "FT.CREATE") {
+      if (argv[0] == "FT._SHARDWRITE") {
+        const size_t counter = Arguments(std::span(argv).subspan(2)).integer(0, INT64_MAX);
+        if (core_.keyspace.clustered()) catalog_.set_counter(static_cast<int>(db), counter);
+      } else if (argv[0] == "FT.CREATE") {
         // DEBUG RELOAD NOFLUSH loads into a keyspace that has indexes.
         if (index != nullptr) catalog_.drop(*index);
         created_.emplace(db, catalog_.create(static_cast<int>(db), argv).name);

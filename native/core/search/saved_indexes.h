@@ -8,7 +8,7 @@
 //   field,
 //                              and a piece of its graph (search/saved_graph.h)
 //
-// Numbers and strings are those of search/record.h.
+// Numbers and strings are those of persist/search_record.h.
 #pragma once
 
 #include <string>

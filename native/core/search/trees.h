@@ -50,6 +50,16 @@ class IdSet {
     }
   }
 
+  // Whether test(Id) is true for one of the ids.
+  template <class F>
+  [[nodiscard]] bool any(const F& test) const {
+    if (!many_) return only_ != kNoId && test(only_);
+    for (auto at = many_->first(); at; at.next()) {
+      if (test(at.key())) return true;
+    }
+    return false;
+  }
+
   // Precondition: the set lacks the id.
   void add(Id id) {
     if (size() == 0) {

@@ -46,6 +46,7 @@ class Value {
 
   // Each has its kind as a precondition.
   [[nodiscard]] double number() const { return number_; }
+  [[nodiscard]] bool has_all_digits() const { return all_digits_; }
   [[nodiscard]] Slice bytes() const { return {static_cast<const char*>(data_), size_}; }
   [[nodiscard]] std::span<const Value> items() const { return {static_cast<const Value*>(data_), size_}; }
 

@@ -196,7 +196,7 @@ async function* serverWarnings(source: Deployment, target: Deployment | null): A
 
   const indexes = await from.request(['FT._LIST']);
   if (Array.isArray(indexes) && indexes.length > 0)
-    yield `Search indexes are not copied: ${indexes.map(text).join(', ')}. Run FT.CREATE on the target.`;
+    yield `A copy by SCAN would leave out these search indexes: ${indexes.map(text).join(', ')}. A snapshot brings them.`;
 
   const functions = await from.request(['FUNCTION', 'LIST']);
   if (functions instanceof ReplyError && source.version >= 7)

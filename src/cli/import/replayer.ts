@@ -130,7 +130,7 @@ export class Replayer {
     const command = commands.resolve(words);
     if (command === undefined) return this.#skipUnknown(name, args);
     if (command.group === 'search') {
-      writer.skip(`The source ran ${words.slice(0, 2).join(' ')}. Search indexes are not copied.`);
+      writer.skip(`The source ran ${words.slice(0, 2).join(' ')}. Changes of search indexes are not copied.`);
       return;
     }
     if (name === 'xadd' && streamOptions(words).has('idmp')) {

@@ -7,6 +7,7 @@ import { openAddon } from '../../native/addon.js';
 import type { DataRecord } from '../../native/import.js';
 import { type Deployment, explain, type KeyName } from './deployment.js';
 import type { Findings } from './findings.js';
+import { IndexCopier } from './indexes.js';
 import { KeySet } from './key-set.js';
 import { describeKey, hasExpired, NO_DEADLINE, needsValkey9 } from './key-state.js';
 import { copyLibrary, libraryConflict } from './library.js';
@@ -40,6 +41,7 @@ export class Writer {
   /** The names of the keys that were left out, by database. */
   readonly #skippedKeys = new Map<number, Set<string>>();
   readonly #targetIsValkey9: boolean;
+  readonly #indexes: IndexCopier;
   /** The target's function libraries before the first one was copied. */
   #ownLibraries: Promise<Set<string>> | null = null;
 
@@ -54,6 +56,7 @@ export class Writer {
     readonly skipped: Findings,
   ) {
     this.#targetIsValkey9 = Number.parseInt(target.info.valkey_version ?? '', 10) >= 9;
+    this.#indexes = new IndexCopier(target, (text) => skipped.add(`Skipped: ${text}`));
   }
 
   /** Precondition: nothing has been written yet. */
@@ -72,6 +75,7 @@ export class Writer {
     for (const record of records) {
       const { kind, data } = record;
       if (kind === 'library') await this.#writeLibrary(data);
+      else if (kind === 'index') await this.#indexes.copy(record.db, data);
       else if (kind === 'unsupported-key') this.skip(data.toString('latin1'), record);
       else if (kind === 'unsupported-data') this.skip(data.toString('latin1'));
     }

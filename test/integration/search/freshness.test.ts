@@ -1,6 +1,5 @@
 /** A query sees every earlier write, and nothing that has expired or that its user may not read. */
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { startKvasir } from '../../support/kvasir.js';
 import { infoField } from '../../support/replication.js';
 import { failsWith, found, indexInfo, must, searchServer, words } from '../../support/search.js';
 
@@ -181,15 +180,4 @@ describe('an index', () => {
       inverted_sz_mb: '0',
     });
   });
-});
-
-test('a cluster node refuses every command', async () => {
-  const server = await startKvasir(['--cluster-enabled', 'yes']);
-  onTestFinished(() => server.stop());
-  const client = await server.connect();
-  onTestFinished(() => client.close());
-  for (const command of [CREATE, 'FT.SEARCH i *', 'FT._LIST'])
-    expect(await client.send(...words(command))).toMatchObject(
-      failsWith('Search is not supported in cluster mode'),
-    );
 });

@@ -7,6 +7,7 @@ import { ClusterView } from '../../../client/view.js';
 import type { DataRecord } from '../../../native/import.js';
 import { Deployment } from '../../import/deployment.js';
 import { Findings } from '../../import/findings.js';
+import { IndexCopier } from '../../import/indexes.js';
 import { compareStates, describeKey, hasExpired, readKey } from '../../import/key-state.js';
 import { copyLibrary } from '../../import/library.js';
 import { Writer } from '../../import/writer.js';
@@ -47,6 +48,8 @@ export function runRestore(
             await copyLibrary(connection, Buffer.from(source, 'latin1'));
         await writeKeys(context, backup, survey.keys, target, options);
         await verifyKeys(context, backup, survey.keys, target);
+        const indexes = new IndexCopier(target, (text) => report.warning(text));
+        for (const { db, data } of survey.indexes) await indexes.copy(db, data);
       } catch (error) {
         if (!(error instanceof ToolError)) throw error;
         throw new ToolError(`${error.message}\nThe restore is incomplete. Run it again to continue.`);

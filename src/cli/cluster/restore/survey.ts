@@ -33,6 +33,8 @@ export class Survey {
   expired = 0;
   /** The source of each function library, by name. */
   readonly libraries = new Map<string, string>();
+  /** The commands that define search indexes. */
+  readonly indexes: DataRecord[] = [];
   readonly demands = new Map<Shard, Demand>();
   readonly #obstacles = new Set<string>();
 
@@ -109,6 +111,7 @@ export class Survey {
           if (kind === 'unsupported-key' || kind === 'unsupported-data')
             unsupported.add(data.toString('latin1'));
         }
+        for (const record of records) if (record.kind === 'index') this.indexes.push(record);
         const keys = records.filter(({ kind }) => kind === 'key');
         const live = keys.filter(({ deadline }) => !hasExpired(deadline, target.now()));
         this.expired += keys.length - live.length;

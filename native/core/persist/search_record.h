@@ -1,5 +1,5 @@
-// The encoding of search's AUX fields in RDB files: unsigned LEB128 numbers, and strings that follow their
-// length.
+// The encoding of search's AUX fields in RDB files, and of its data between nodes: unsigned LEB128 numbers,
+// and strings that follow their length.
 #pragma once
 
 #include <cstdint>
@@ -8,6 +8,9 @@
 #include "base/slice.h"
 
 namespace kvasir::search {
+
+// The name of the AUX field that has a database, and then the words of a command that defines an index.
+inline constexpr std::string_view kDefinitionField = "kvasir-search-definition";
 
 inline void put_number(uint64_t n, std::string* out) {
   for (; n >= 0x80; n >>= 7) out->push_back(static_cast<char>(n | 0x80));

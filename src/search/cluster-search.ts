@@ -1,0 +1,152 @@
+/**
+ * Runs the FT.* commands that a cluster node receives on all shards. The native handler checks a command, calls run(), and
+ * runs again with the answer: see native/core/search/coordinator.cc and docs/internals/search.md.
+ */
+import type { Log } from '../base/log.js';
+import { ErrorReply, OK, Raw, type Reply } from '../base/reply.js';
+import { ReplyError } from '../base/reply-reader.js';
+import { NodeError } from '../client/errors.js';
+import type { ClusterNode } from '../cluster/view/node.js';
+import { Attempts } from './attempts.js';
+import { Definitions } from './definitions.js';
+import { type LinkDependencies, Links } from './links.js';
+import { decodeStrings, encodeString } from './records.js';
+import { DefinitionsDiffer, Shards } from './shards.js';
+
+/** A command is checked at most this often against newer definitions. */
+const MAX_CHECKS = 100;
+/** kTimeoutError in native/core/search/work.h */
+const TIMEOUT = new ErrorReply('Timeout limit was reached');
+const REDIRECTIONS = ['MOVED', 'ASK', 'TRYAGAIN'];
+
+export interface SearchDependencies extends LinkDependencies {
+  readonly log: Log;
+}
+
+/** Null: this node now has the newest definitions, and the command must be checked against them. */
+type Outcome = Reply | null;
+
+export class ClusterSearch {
+  readonly #deps: SearchDependencies;
+  readonly #links: Links;
+  /** This node's changes of definitions run one at a time. */
+  #lastChange: Promise<unknown> = Promise.resolve();
+  /** The offers that are under way, by node ID and database. */
+  readonly #offers = new Set<string>();
+
+  constructor(deps: SearchDependencies) {
+    this.#deps = deps;
+    this.#links = new Links(deps);
+  }
+
+  /** `request` is the operation, the number of earlier checks, the timeout in ms or 0, and the command. */
+  async run(db: number, request: readonly string[]): Promise<Reply> {
+    const [operation, checks, timeoutMs, ...command] = request;
+    if (Number(checks) >= MAX_CHECKS) return new ErrorReply('TRYAGAIN The index definitions keep changing');
+    try {
+      const outcome = await withTimeout(this.#perform(operation!, db, command), Number(timeoutMs));
+      return outcome ?? new Raw(`S${Number(checks) + 1}`);
+    } catch (error) {
+      if (error instanceof ReplyError) return new ErrorReply(error.message);
+      if (error instanceof NodeError)
+        return new ErrorReply(`CLUSTERDOWN A shard does not answer: ${error.message}`);
+      throw error;
+    }
+  }
+
+  /** Slots are about to move to the node. Should they be our last, the definitions would otherwise be lost. */
+  offerDefinitions(node: ClusterNode): void {
+    const { boundary, config, log, native } = this.#deps;
+    for (let db = 0; db < config.int('cluster-databases'); db++) {
+      const key = `${node.id} ${db}`;
+      if (/^0+$/.test(native.cluster.indexVersion(db)) || this.#offers.has(key)) continue;
+      this.#offers.add(key);
+      const offer = this.#definitions(db)
+        .offer(node)
+        .catch((error: unknown) => {
+          if (!(error instanceof ReplyError || error instanceof NodeError)) throw error;
+          log.warning(
+            `Cannot send the search indexes of database ${db} to node ${node.id}: ${error.message}`,
+          );
+        });
+      boundary.watch(
+        'sending search indexes',
+        'continue',
+        offer.finally(() => this.#offers.delete(key)),
+      );
+    }
+  }
+
+  close(): void {
+    this.#links.close();
+  }
+
+  #definitions(db: number): Definitions {
+    return new Definitions(this.#links, this.#deps.view, this.#deps.native, db);
+  }
+
+  #shards(db: number): Shards {
+    return new Shards(this.#links, this.#deps.view, db);
+  }
+
+  async #perform(operation: string, db: number, command: readonly string[]): Promise<Outcome> {
+    const digests = () => command.slice(1, 3).map((name) => this.#deps.native.cluster.indexDigest(db, name));
+    // The native handler has checked the client's permissions for these indexes.
+    const checked = digests();
+    const isUnchanged = () => digests().every((digest, i) => digest === checked[i]);
+    const [digest = ''] = checked;
+    try {
+      if (operation === 'query') {
+        const shares = await this.#shards(db).parts(digest, command);
+        return new Raw(
+          shares.reduce((all, { content }) => all + encodeString(content), `P${encodeString(digest)}`),
+        );
+      }
+      if (operation === 'sync') {
+        await this.#definitions(db).synchronize();
+        return null;
+      }
+      if (operation === 'delete' && digest !== '') await this.#deleteDocuments(db, digest, command[1]!);
+      const change = this.#lastChange.then(() => this.#definitions(db).change(command, isUnchanged));
+      this.#lastChange = change.catch(() => {});
+      return (await change) ? OK : null;
+    } catch (error) {
+      if (!(error instanceof DefinitionsDiffer)) throw error;
+      await this.#definitions(db).synchronize(error.node);
+      return null;
+    }
+  }
+
+  /** Deletes as a client would, so that each deletion follows its slot's migration. */
+  async #deleteDocuments(db: number, digest: string, index: string): Promise<void> {
+    const links = this.#links;
+    const verb = this.#deps.config.bool('lazyfree-lazy-user-del') ? 'UNLINK' : 'DEL';
+    let attempts = new Attempts(links.patienceMs);
+    for (;;) {
+      // A part has a byte that tells whether the shard has more documents, and then some keys.
+      const shares = await this.#shards(db).parts(digest, ['ft.dropindex', index]);
+      const redirected = await Promise.all(
+        shares.map(async ({ node, content }) => {
+          const requests = decodeStrings(content.slice(1)).flatMap((key) => [['ASKING'], [verb, key]]);
+          const errors = (await links.pipeline(node, db, requests)).filter(
+            (reply) => reply instanceof ReplyError,
+          );
+          const failure = errors.find(({ code }) => !REDIRECTIONS.includes(code));
+          if (failure !== undefined) throw links.explain(node, failure);
+          return errors.length > 0;
+        }),
+      );
+      if (redirected.includes(true)) await attempts.failed('Some documents are in slots that keep moving');
+      else if (shares.every(({ content }) => content.startsWith('\0'))) return;
+      else attempts = new Attempts(links.patienceMs);
+    }
+  }
+}
+
+function withTimeout(work: Promise<Outcome>, timeoutMs: number): Promise<Outcome> {
+  if (timeoutMs === 0) return work;
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(resolve, timeoutMs, TIMEOUT).unref();
+    work.then(resolve, reject).finally(() => clearTimeout(timer));
+  });
+}
