@@ -2,11 +2,13 @@
 import { freePort } from '../support/kvasir-process.js';
 import { RespError, type RespValue } from '../support/resp-client.js';
 import { DATABASES, TAGS } from './dataset.js';
+import { CLUSTER_INDEX, checkIndex, SCHEMA } from './indexes.js';
 import { errorCode, type Operation, send } from './operation.js';
 import { waitForReplica } from './replica.js';
 import type { Round } from './round.js';
 import { parseInfo, type Server, TIMEOUT_MS, waitFor } from './server.js';
 import { type Outcome, withoutRefused } from './shadow.js';
+import { keysOf } from './state.js';
 
 /** The node timeout is long, so that neither a stall nor a loaded machine causes a failover. */
 async function nodeOptions(): Promise<string[]> {
@@ -74,6 +76,29 @@ export class Cluster {
    */
   followRedirections(): void {
     this.round.execute = (operations) => this.#execute(operations);
+  }
+
+  /** Gives each database a search index, which both nodes must answer from as the keys are after each step. */
+  async watchIndexes(): Promise<void> {
+    // A flush of both nodes drops an index.
+    const create = async (db: number) => {
+      await Promise.all(this.nodes.map((node) => node.call('SELECT', db)));
+      await this.nodes[1].call('FT._CREATEIFNX', CLUSTER_INDEX, ...SCHEMA);
+    };
+    for (const db of DATABASES) await create(db);
+    this.round.checkStep = async (state) => {
+      await this.waitForAgreement();
+      for (const db of DATABASES) {
+        await create(db);
+        for (const node of this.nodes)
+          await checkIndex(
+            (...args) => node.call(...args),
+            CLUSTER_INDEX,
+            keysOf(state, db),
+            () => true,
+          );
+      }
+    };
   }
 
   async addReplica(primary: Server): Promise<Server> {

@@ -13,7 +13,7 @@ import { MemoryBound, waitForSnapshotMemoryRelease } from './memory.js';
 import { type Call, isBulkWrite, type Namespace, type Operation } from './operation.js';
 import { MB, Server, TIMEOUT_MS } from './server.js';
 import { directExecutor, type Executor, Shadow } from './shadow.js';
-import { assertSameState, readState } from './state.js';
+import { assertSameState, readState, type State } from './state.js';
 
 export interface Settings {
   readonly seed: number;
@@ -173,8 +173,12 @@ export class Round {
       actual,
       clockTolerance(this.usesMigrate),
     );
+    await this.checkStep(actual);
     for (const subject of this.subjects) await waitForSnapshotMemoryRelease(subject);
   }
+
+  /** A scenario's own check of the state after each step. */
+  checkStep = async (_state: State): Promise<void> => {};
 
   draw(count: number, { namespaces = NAMESPACES, withoutFlushAll = false }: WriteOptions = {}): Operation[] {
     const random = this.#commandRandom;

@@ -65,6 +65,7 @@ export const SCENARIOS: readonly Scenario[] = [
     cluster: true,
     async run(round) {
       const cluster = await Cluster.start(round);
+      await cluster.watchIndexes();
       for (const name of ['MIGRATE', 'MIGRATE back'])
         await round.step(name, () => migrateKeyByKey(round, cluster));
     },
@@ -84,6 +85,7 @@ export const SCENARIOS: readonly Scenario[] = [
     cluster: true,
     async run(round) {
       const cluster = await Cluster.start(round);
+      await cluster.watchIndexes();
       round.slotFlushes = await cluster.slotFlushes();
       const primary = round.random.pick(cluster.nodes);
       const replica = await cluster.addReplica(primary);

@@ -1,6 +1,8 @@
 /** Reads the whole logical state of servers with ordinary commands, and finds the first difference. */
 import { quote } from '../interop/differential/resp.js';
 import type { RespClient, RespValue } from '../support/resp-client.js';
+import { DATABASES } from './dataset.js';
+import { checkIndex, INDEXES, readDefinitions } from './indexes.js';
 import { batchWrites } from './operation.js';
 import { type Server, toRecord } from './server.js';
 
@@ -14,6 +16,13 @@ export type Tolerance = (aspect: string, expected: string, actual: string) => bo
 type Readable = Pick<Server, 'control' | 'call' | 'info'>;
 
 export const keyLabel = (db: number, key: string): string => `db ${db} key ${JSON.stringify(key)}`;
+
+/** The keys of one database, by name. */
+export function keysOf(state: State, db: number): Map<string, Aspects> {
+  const start = `db ${db} key `;
+  const inDatabase = [...state].filter(([label]) => label.startsWith(start));
+  return new Map(inDatabase.map(([label, aspects]) => [JSON.parse(label.slice(start.length)), aspects]));
+}
 
 /** A failed comparison. The report lists the commands on the keys in `labels`. */
 export class Difference extends Error {
@@ -110,7 +119,26 @@ async function readValue(client: RespClient, key: string, type: string): Promise
   }
 }
 
-/** The union of the servers' keys and function libraries. No client may write meanwhile. */
+/** Adds the server's search indexes to its state, and checks their answers against it. */
+async function readIndexes(
+  server: Readable,
+  state: State,
+  isWanted: (key: string) => boolean,
+): Promise<void> {
+  // Valkey has no such field. In a cluster, an index answers for the keys of other nodes too.
+  const { search_number_of_indexes, cluster_enabled } = await server.info('search', 'cluster');
+  if (!(Number(search_number_of_indexes) > 0) || cluster_enabled === '1') return;
+  for (const db of DATABASES) {
+    await server.call('SELECT', db);
+    for (const [name, definition] of await readDefinitions((...args) => server.control.send(...args))) {
+      state.set(`db ${db} index ${name}`, { type: ['index'], definition });
+      if (INDEXES.includes(name))
+        await checkIndex((...args) => server.call(...args), name, keysOf(state, db), isWanted);
+    }
+  }
+}
+
+/** The union of the servers' keys, search indexes and function libraries. No client may write meanwhile. */
 export const readState = (...servers: Readable[]): Promise<State> => readKeys(servers, () => true);
 
 /** Like `readState`, but reads only the wanted keys. Clients may write to the other keys meanwhile. */
@@ -135,6 +163,7 @@ export async function readKeys(
         state.set(label, { type: [types[i]!], deadline: [String(deadlines[i])], ...values[i] });
       }
     }
+    await readIndexes(server, state, isWanted);
     for (const library of ((await server.call('FUNCTION', 'LIST', 'WITHCODE')) as RespValue[]).map(
       toRecord,
     )) {

@@ -12,7 +12,8 @@ import { describeCounts, type Loss, noCounts, type SlotData } from './history.js
 import { JobQueue, QUEUE_NAME, QUEUE_PREFIX, type Verdicts } from './job-queue.js';
 import type { RoundResult } from './launch.js';
 import { drawPlan, type RoundSettings } from './plan.js';
-import { type Checkpoint, settle } from './settle.js';
+import { Searches } from './searches.js';
+import { type Checkpoint, settle, type View } from './settle.js';
 import { Workload } from './workload.js';
 
 /** The workloads' hash tags. Each shard initially owns two of them. */
@@ -31,6 +32,8 @@ export class ClusterRound {
   readonly #findings: string[] = [];
   readonly #workloads: Workload[] = [];
   #queue!: JobQueue;
+  /** Valkey has none. */
+  #searches: Searches | undefined;
   #checkpoint!: Checkpoint<Readings>;
   #episodes = 0;
 
@@ -88,6 +91,7 @@ export class ClusterRound {
       );
     }
     this.#queue = new JobQueue(cluster, this.#counts, await slotOf(QUEUE_NAME));
+    if (this.settings.mode !== 'valkey') this.#searches = new Searches(cluster, this.#workloads[0]!.database);
     this.#checkpoint = await this.#settle();
     this.#queue.open();
     do {
@@ -107,6 +111,9 @@ export class ClusterRound {
     const clients = this.#workloads.map((workload) =>
       workload.run(view.ownerOf(workload.slot)!, stop.signal).catch(cluster.fail),
     );
+    const searches = this.#searches
+      ?.run(new Random(this.settings.seed, this.#episodes), stop.signal)
+      .catch(cluster.fail);
     void this.#queue.produce(stop.signal);
     const slots = [...this.#workloads, this.#queue].map(({ slot }) => slot);
     const faults = new Faults(cluster, random, slots, view);
@@ -116,7 +123,7 @@ export class ClusterRound {
     // Keep the clients running during the start of the recovery.
     await sleep(cluster.plan.nodeTimeoutMs);
     stop.abort();
-    await Promise.all(clients);
+    await Promise.all([...clients, searches]);
     this.#check(await this.#settle(), faults.migrations);
   }
 
@@ -125,11 +132,15 @@ export class ClusterRound {
    * compared between nodes, since the queue's worker keeps writing.
    */
   #settle(isWanted = (key: string) => !key.startsWith(QUEUE_PREFIX)): Promise<Checkpoint<Readings>> {
-    return settle(this.#cluster, isWanted, async (view) => {
+    const read = async (view: View): Promise<Readings> => {
       const slots: SlotData[] = [];
       for (const workload of this.#workloads)
         slots.push(await workload.readData(view.ownerOf(workload.slot)!));
       return { slots, jobs: await this.#queue.verify(view.ownerOf(this.#queue.slot)!) };
+    };
+    return settle(this.#cluster, isWanted, read, async (state, view) => {
+      await this.#searches?.create(view.primaries[0]!);
+      await this.#searches?.check(state, (key) => key.startsWith('{'));
     });
   }
 

@@ -180,6 +180,7 @@ export async function settle<Readings>(
   cluster: Cluster,
   isWanted: (key: string) => boolean,
   read: (view: View) => Promise<Readings>,
+  check: (state: State, view: View) => Promise<void>,
 ): Promise<Checkpoint<Readings>> {
   const { patienceMs } = cluster.settings;
   const began = Date.now();
@@ -199,6 +200,7 @@ export async function settle<Readings>(
       if (cluster.settings.mode === 'durable') await checkController(cluster);
       const readings = await read(view);
       const state = await readConverged(cluster, view, isWanted);
+      await check(state, view);
       if (`${await agreedView(cluster)}` !== `${view}`) throw new Error('the roles keep changing');
       checkpoint = { time, view, state, readings };
       return true;

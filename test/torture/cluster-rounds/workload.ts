@@ -122,7 +122,7 @@ export class Workload {
     private readonly counts: Counts,
     readonly tag: string,
     readonly slot: number,
-    private readonly database: number,
+    readonly database: number,
   ) {
     this.history = new History(tag);
     this.#log = `{${tag}}log`;
@@ -178,7 +178,7 @@ export class Workload {
         client,
         kind,
         { value, pushes: true },
-        transaction(['RPUSH', this.#queue, value], append),
+        transaction(['RPUSH', this.#queue, value], this.#changeDocument(), append),
       );
     const from = random.int(0, ACCOUNTS - 1);
     const to = (from + random.int(1, ACCOUNTS - 1)) % ACCOUNTS;
@@ -189,6 +189,12 @@ export class Workload {
         ? [['EVAL', TRANSFER_SCRIPT, 3, source, target, this.#log, amount, value]]
         : transaction(['DECRBY', source, amount], ['INCRBY', target, amount], append);
     return this.#write(client, kind, { value, transfer: { from, to, amount } }, commands);
+  }
+
+  /** For searches.ts. */
+  #changeDocument(): Command {
+    const count = this.history.writes.size;
+    return ['HSET', `{${this.tag}}document${count % 16}`, 'f0', `t${count % 3}`, 'f1', count + 1];
   }
 
   async #write(
