@@ -13,35 +13,35 @@ const structured = (_: Error, sites: NodeJS.CallSite[]) => sites;
 let prepareStackTrace = Error.prepareStackTrace;
 let stackTraceLimit = Error.stackTraceLimit;
 
-/** A range of lines in a JavaScript file. */
-interface Lines {
+/** A range of character positions in a JavaScript file. Lines would not do: a bundle has many functions on one. */
+interface Range {
   readonly file: string | null;
   readonly first: number;
   last: number;
 }
 
-/** The line ranges of runtime functions that implement operations, and so do not count as Lua stack frames. */
-const operations: Lines[] = [];
+/** The ranges of runtime functions that implement operations, and so do not count as Lua stack frames. */
+const operations: Range[] = [];
 
 /**
- * Adds a line range to `operations`: call this above the functions, and call its result below them. File
+ * Adds a range to `operations`: call this above the functions, and call its result below them. File
  * names are not enough: a bundle is a single file.
  */
 export function operationsFromHere(): () => void {
   const here = () => callSites(3)[2]!;
   const begin = here();
-  const lines = { file: begin.getFileName(), first: begin.getLineNumber()!, last: Number.POSITIVE_INFINITY };
-  operations.push(lines);
+  const range = { file: begin.getFileName(), first: begin.getPosition(), last: Number.POSITIVE_INFINITY };
+  operations.push(range);
   return () => {
-    lines.last = here().getLineNumber()!;
+    range.last = here().getPosition();
   };
 }
 const endOfOperations = operationsFromHere();
 
 /** Whether a call site is in one of those ranges. */
 function isOperation(site: NodeJS.CallSite, file: string): boolean {
-  const line = site.getLineNumber()!;
-  return operations.some((lines) => lines.file === file && lines.first < line && line < lines.last);
+  const at = site.getPosition();
+  return operations.some((range) => range.file === file && range.first < at && at < range.last);
 }
 
 /** The Lua source position of a line of compiled code. */
