@@ -1,8 +1,10 @@
 /** Decides which sockets of the bus need a password (bus-password.ts), and closes those that may not use it. */
 import type { Socket } from 'node:net';
 import { monotonicMs } from '../base/clock.js';
+import type { ErrorBoundary } from '../base/error-boundary.js';
 import { type BusKeys, type ChannelEnds, PasswordChannel } from './bus-password.js';
 
+const TASK = 'a cluster bus link';
 /** The shortest interval between warnings, in ms. Nodes reconnect many times a second. */
 const WARN_EVERY = 30_000;
 const MAX_DESTINATIONS = 4096;
@@ -22,7 +24,10 @@ export class BusAccess {
   readonly #withoutPassword = new Set<string>();
   #warnedAt = Number.NEGATIVE_INFINITY;
 
-  constructor(private readonly rules: BusAccessRules) {}
+  constructor(
+    private readonly rules: BusAccessRules,
+    private readonly boundary: ErrorBoundary,
+  ) {}
 
   /** Returns the function that takes the socket's input. `destination` is null for an inbound socket. */
   add(socket: Socket, destination: string | null, ends: Omit<ChannelEnds, 'write'>): (chunk: Buffer) => void {
@@ -38,10 +43,10 @@ export class BusAccess {
       : new PasswordChannel(isInbound, { ...own, allowsNone }, { ...ends, write });
     let hasConnected = false;
     this.#channels.set(socket, channel);
-    socket.once('connect', () => {
+    const connected = (): void => {
       hasConnected = true;
-    });
-    socket.once('close', () => {
+    };
+    const closed = (): void => {
       this.#channels.delete(socket);
       const wasRefused = channel === null ? socket.bytesRead === 0 : !channel.isEstablished;
       if (!hasConnected || !wasRefused || own.keys.length === 0) return;
@@ -50,7 +55,9 @@ export class BusAccess {
       else this.#withoutPassword.delete(peer);
       if (!allowsNone && socket.readableEnded)
         this.#warn(`${peer} does not accept our password for the bus.`);
-    });
+    };
+    socket.once('connect', this.boundary.wrap(TASK, 'continue', connected));
+    socket.once('close', this.boundary.wrap(TASK, 'continue', closed));
     if (channel === null) return ends.deliver;
     return (chunk) => {
       if (channel.receive(chunk)) return;

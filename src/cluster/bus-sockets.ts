@@ -51,7 +51,7 @@ export class BusSockets {
     boundary: ErrorBoundary,
     rules: BusAccessRules,
   ) {
-    this.#access = new BusAccess(rules);
+    this.#access = new BusAccess(rules, boundary);
     this.#boundary = boundary;
     this.#links = links;
     this.#settleSoon = settleSoon;
