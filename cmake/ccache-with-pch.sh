@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # usage: ccache-with-pch.sh ROOT COMPILER ARGUMENT...
 #
-# Lets clones share the objects of the development build. A header that clang has precompiled holds absolute paths, so each clone
+# Lets clones share objects that are compiled on a precompiled header. Such a header holds absolute paths, so each clone
 # makes its own. In its place ccache hashes the file NAME.pch.sum, which depends only on the text of the headers.
 set -e
 export CCACHE_BASEDIR="$1" CCACHE_NOHASHDIR=1 CCACHE_DEPEND=1 CCACHE_PCH_EXTSUM=1

@@ -17,18 +17,7 @@ set(CMAKE_CXX_ARCHIVE_CREATE "<CMAKE_AR> qcT <TARGET> <OBJECTS>")
 set(CMAKE_CXX_ARCHIVE_APPEND "<CMAKE_AR> qT <TARGET> <OBJECTS>")
 set(CMAKE_CXX_ARCHIVE_FINISH "")
 
-find_program(KVASIR_CCACHE ccache)
-if(KVASIR_CCACHE AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_CURRENT_LIST_DIR}/ccache-with-pch.sh ${CMAKE_SOURCE_DIR})
-endif()
-
-# precompile(TARGET HEADER...): the standard library and the given headers. Angle brackets keep the clone's path out of the list.
-function(precompile target)
-  set(headers algorithm array atomic bit cmath cstring deque functional map memory mutex optional span string unordered_map
-    unordered_set vector ${ARGN})
-  list(TRANSFORM headers REPLACE "(.+)" "<\\1>")
-  target_precompile_headers(${target} PRIVATE ${headers})
-endfunction()
+include(${CMAKE_CURRENT_LIST_DIR}/precompile.cmake)
 
 # Moves the layers below state/ out of the list `sources` into kvasir_lower, so that a change in state/ does not compile them again.
 function(split_lower_layers sources)

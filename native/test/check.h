@@ -1,5 +1,8 @@
-// A very small test harness: TEST(name) { CHECK(...); CHECK_EQ(a, b); } and TEST_MAIN() once a program.
+// A very small test harness: TEST(name) { CHECK(...); CHECK_EQ(a, b); } and TEST_MAIN() once a file.
 // CHECK is the core's and aborts. A failed CHECK_EQ prints both values, and the program ends with status 1.
+//
+// Many files may share one program, so a file keeps its own names in an anonymous namespace.
+// usage: PROGRAM [NAME_test.cc] [part of a case's name]
 #pragma once
 
 #include <cstdio>
@@ -14,6 +17,7 @@
 namespace kvasir::test {
 
 struct Case {
+  const char* file;
   const char* name;
   void (*fn)();
 };
@@ -26,13 +30,16 @@ inline int& failures() {
   return n;
 }
 struct Register {
-  Register(const char* name, void (*fn)()) { cases().push_back({name, fn}); }
+  Register(const char* file, const char* name, void (*fn)()) { cases().push_back({file, name, fn}); }
 };
 
 inline int run_all(int argc, char** argv) {
-  const std::string only = argc > 1 ? argv[1] : "";
+  std::string file;
+  std::string only;
+  for (int i = 1; i < argc; i++) (std::string(argv[i]).ends_with(".cc") ? file : only) = argv[i];
   int ran = 0;
   for (const Case& c : cases()) {
+    if (!file.empty() && !("/" + std::string(c.file)).ends_with("/" + file)) continue;
     if (!only.empty() && std::string(c.name).find(only) == std::string::npos) continue;
     const int before = failures();
     c.fn();
@@ -45,9 +52,9 @@ inline int run_all(int argc, char** argv) {
 
 }  // namespace kvasir::test
 
-#define TEST(name)                                                      \
-  static void test_##name();                                            \
-  static const ::kvasir::test::Register reg_##name(#name, test_##name); \
+#define TEST(name)                                                                \
+  static void test_##name();                                                      \
+  static const ::kvasir::test::Register reg_##name(__FILE__, #name, test_##name); \
   static void test_##name()
 #define CHECK_EQ(a, b)                                                                                     \
   do {                                                                                                     \
@@ -60,4 +67,4 @@ inline int run_all(int argc, char** argv) {
     }                                                                                                      \
   } while (0)
 #define TEST_MAIN() \
-  int main(int argc, char** argv) { return ::kvasir::test::run_all(argc, argv); }
+  __attribute__((weak)) int main(int argc, char** argv) { return ::kvasir::test::run_all(argc, argv); }
