@@ -10,6 +10,7 @@ import { infoField, linked } from '../support/replication.js';
 import { type RespClient, RespError } from '../support/resp-client.js';
 import { findValkeyServer, type RunningValkey, startValkey } from '../support/valkey.js';
 
+const valkeyServer = findValkeyServer();
 const OPTIONS = ['--repl-diskless-sync-delay', '0', '--enable-debug-command', 'yes'];
 const EVERY_KIND = KINDS.flatMap((_, n) => keyCommands(n));
 const UNSUPPORTED = [
@@ -57,24 +58,27 @@ describe.skipIf(findRedisServer() === undefined)("Redis's RDB", () => {
   const dump = async (key: string) => (await source.send('DUMP', key)) as string;
   const checkRdb = () => startTool(['check-rdb', join(redis.directory, 'dump.rdb')]).ended;
 
-  test('RESTORE and FUNCTION RESTORE reach a Valkey replica in its own format', async () => {
-    const valkey = await startValkey(findValkeyServer()!, ['--replicaof', '127.0.0.1', `${kvasir.port}`]);
-    onTestFinished(() => valkey.stop());
-    const replica = await valkey.connect();
-    await linked(replica);
-    await run(source, ...EVERY_KIND, [
-      'FUNCTION',
-      'LOAD',
-      "#!lua name=l\nredis.register_function('f', function() end)",
-    ]);
-    for (const key of KINDS.map((_, n) => keyName(n))) {
-      const deadline = Math.max(0, Number(await source.send('PEXPIRETIME', key)));
-      await run(target, ['RESTORE', key, deadline, await dump(key), 'ABSTTL']);
-    }
-    await run(target, ['FUNCTION', 'RESTORE', `${await source.send('FUNCTION', 'DUMP')}`], 'WAIT 1 0');
-    expect(await expectEqualData([source], [replica])).toBe(KINDS.length);
-    expect(await replica.send('FUNCTION', 'LIST')).toHaveLength(1);
-  });
+  test.skipIf(valkeyServer === undefined)(
+    'RESTORE and FUNCTION RESTORE reach a Valkey replica in its own format',
+    async () => {
+      const valkey = await startValkey(valkeyServer!, ['--replicaof', '127.0.0.1', `${kvasir.port}`]);
+      onTestFinished(() => valkey.stop());
+      const replica = await valkey.connect();
+      await linked(replica);
+      await run(source, ...EVERY_KIND, [
+        'FUNCTION',
+        'LOAD',
+        "#!lua name=l\nredis.register_function('f', function() end)",
+      ]);
+      for (const key of KINDS.map((_, n) => keyName(n))) {
+        const deadline = Math.max(0, Number(await source.send('PEXPIRETIME', key)));
+        await run(target, ['RESTORE', key, deadline, await dump(key), 'ABSTTL']);
+      }
+      await run(target, ['FUNCTION', 'RESTORE', `${await source.send('FUNCTION', 'DUMP')}`], 'WAIT 1 0');
+      expect(await expectEqualData([source], [replica])).toBe(KINDS.length);
+      expect(await replica.send('FUNCTION', 'LIST')).toHaveLength(1);
+    },
+  );
 
   test.each([
     ['type 22', 12, '16 02 81000003a352944000 0161 0178 00 0162 0179'],
