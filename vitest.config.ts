@@ -3,6 +3,9 @@ import { join } from 'node:path';
 import { defaultExclude, defineConfig } from 'vitest/config';
 import { TEST_MS, WAIT_MS } from './test/support/timeouts.js';
 
+// Node parses these certificates at every start, which adds a fifth to a server's. No test needs them.
+delete process.env.NODE_EXTRA_CA_CERTS;
+
 export default defineConfig({
   test: {
     include: ['test/**/*.test.{ts,mjs}'],

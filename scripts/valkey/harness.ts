@@ -101,7 +101,14 @@ export class Harness {
       ],
       {
         cwd: this.#directory,
-        env: { ...process.env, VALKEY_BIN_DIR: programs, TERM: 'dumb', LC_ALL: 'C' },
+        // Node would parse the extra certificates at the start of every server.
+        env: {
+          ...process.env,
+          NODE_EXTRA_CA_CERTS: undefined,
+          VALKEY_BIN_DIR: programs,
+          TERM: 'dumb',
+          LC_ALL: 'C',
+        },
         stdio: ['ignore', output, output],
         detached: true,
       },
