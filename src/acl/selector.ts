@@ -173,7 +173,7 @@ export class Selector {
   #category(name: string, allow: boolean): RuleError | null {
     const category = (ACL_CATEGORY_NAMES as readonly string[]).indexOf(name.slice(1));
     if (category < 0) return 'unknown';
-    for (const command of this.#context.commands.byCategory[category]!) this.#permit(command, allow);
+    for (const command of this.#context.commands.inCategory(category)) this.#permit(command, allow);
     this.#recordRule(name, allow);
     return null;
   }

@@ -35,7 +35,6 @@ import { sortedSetCommands } from './sorted-set.js';
 import { sortedSetAlgebraCommands } from './sorted-set-algebra.js';
 import {
   ACL_CATEGORY,
-  ACL_CATEGORY_NAMES,
   COMMAND_FLAG,
   type CommandGroup,
   type CommandGroupSpec,
@@ -121,12 +120,11 @@ export interface CommandTableOptions {
 export class CommandTable {
   /** Every command and subcommand, indexed by id. */
   all: readonly Command[];
-  /** The commands of each ACL category, indexed as ACL_CATEGORY_NAMES. */
-  byCategory: readonly (readonly Command[])[];
   /** Counts the changes to the table. */
   revision = 0;
   private readonly byName = new Map<string, Command>();
   private readonly byFullName: Map<string, Command>;
+  private byCategory: (readonly Command[])[] = [];
 
   constructor(groups: readonly CommandGroupSpec[] = ALL_GROUPS, options: CommandTableOptions = {}) {
     const all: Command[] = [];
@@ -139,15 +137,18 @@ export class CommandTable {
       }
     }
     this.all = all;
-    this.byCategory = ACL_CATEGORY_NAMES.map((_, bit) =>
-      all.filter(({ categories }) => categories & (1 << bit)),
-    );
     this.byFullName = new Map(all.map((command) => [command.fullName, command]));
   }
 
   /** Number of commands, not counting subcommands. */
   get size(): number {
     return this.byName.size;
+  }
+
+  /** @param category An index of ACL_CATEGORY_NAMES. */
+  inCategory(category: number): readonly Command[] {
+    this.byCategory[category] ??= this.all.filter(({ categories }) => categories & (1 << category));
+    return this.byCategory[category];
   }
 
   /** The top-level commands, as COMMAND lists them. */
@@ -200,7 +201,7 @@ export class CommandTable {
     const isKept = ({ id }: Command) => id < count;
     this.revision++;
     this.all = this.all.slice(0, count);
-    this.byCategory = this.byCategory.map((members) => members.filter(isKept));
+    this.byCategory = [];
     for (const names of [this.byName, this.byFullName])
       for (const [name, command] of names) if (!isKept(command)) names.delete(name);
   }
@@ -372,7 +373,6 @@ function isFixedRange(spec: KeySpec): spec is FixedRange {
 }
 
 function mask<T extends string>(bits: Readonly<Record<T, number>>, names: readonly T[]): number {
-  let result = 0;
-  for (const name of names) result |= bits[name];
-  return result;
+  // A loop would make this hot enough to start V8's optimizer, whose code adds 4 MB to an idle server.
+  return names.reduce((result, name) => result | bits[name], 0);
 }

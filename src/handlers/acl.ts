@@ -33,9 +33,10 @@ export function aclCat({ server }: CommandCall, args: string[]): Reply {
   if (args.length === 2) return [...ACL_CATEGORY_NAMES];
   const category = (ACL_CATEGORY_NAMES as readonly string[]).indexOf(asciiLower(args[2]!));
   if (category < 0) return new ErrorReply(`ERR Unknown category '${args[2]}'`);
-  return server.commands.byCategory[category]!.filter((command) => command.subcommands.size === 0).map(
-    (command) => command.fullName,
-  );
+  return server.commands
+    .inCategory(category)
+    .filter((command) => command.subcommands.size === 0)
+    .map((command) => command.fullName);
 }
 
 /** ACL SETUSER username [rule ...] */

@@ -6,7 +6,7 @@
  * both. A stale, damaged or half-written file is therefore ignored and written again, and concurrent starts need no lock.
  */
 import { isAscii } from 'node:buffer';
-import { closeSync, constants, ftruncateSync, openSync, readFileSync, statSync, writevSync } from 'node:fs';
+import { closeSync, fstatSync, readSync, constants, ftruncateSync, openSync, readFileSync, statSync, writevSync } from 'node:fs';
 import { cachedDataVersionTag } from 'node:v8';
 import { Script } from 'node:vm';
 import { crc32 } from 'node:zlib';
@@ -21,27 +21,25 @@ export interface CachedScript {
 
 /** @param use Separates the caches of runs that need different functions of the script. */
 export function compileCached(file: string, use: string): CachedScript {
-  const source = readFileSync(file);
-  // Node keeps a long latin1 string outside the heap, without decoding it.
-  const text = source.toString(isAscii(source) ? 'latin1' : 'utf8');
-  const compile = (cachedData?: Buffer): Script =>
-    new Script(text, { filename: file, ...(cachedData && { cachedData }) });
   // Node 21 and the first releases of 22 have no crc32.
   if (crc32 === undefined || 'bun' in process.versions || 'deno' in process.versions)
-    return { script: compile(), saveCache: () => {} };
+    return { script: new Script(readFileSync(file, 'utf8'), { filename: file }), saveCache: () => {} };
 
+  // Node keeps a long latin1 string outside the heap, without decoding it.
+  const { source, sourceCrc } = withBytesOf(file, (bytes) => ({
+    source: bytes.toString(isAscii(bytes) ? 'latin1' : 'utf8'),
+    sourceCrc: crc32(bytes),
+  }));
   const tag = cachedDataVersionTag();
   const cacheFile = `${file}.${use}-${process.version}-${tag.toString(16)}.cache`;
-  const checksum = (code: Buffer): number => crc32(code, crc32(source));
-  const cached = readCache(cacheFile, checksum);
-  const script = compile(cached);
-  if (cached !== undefined && !script.cachedDataRejected) return { script, saveCache: () => {} };
+  const script = compileFromCache(file, source, sourceCrc, cacheFile) ?? new Script(source, { filename: file });
+  if (script.cachedDataRejected === false) return { script, saveCache: () => {} };
 
   const saveCache = (): void => {
     try {
       // Loading a JavaScript library changes a flag, and the next start would reject what is saved after that.
       if (statSync(file).uid !== process.geteuid?.() || cachedDataVersionTag() !== tag) return;
-      writeCache(cacheFile, script, checksum);
+      writeCache(cacheFile, script, sourceCrc);
     } catch {
       // The installation is read-only or the disk is full. The next start compiles again.
     }
@@ -49,23 +47,42 @@ export function compileCached(file: string, use: string): CachedScript {
   return { script, saveCache };
 }
 
-function readCache(path: string, checksum: (code: Buffer) => number): Buffer | undefined {
+/** Frees the bytes when `use` returns. An ordinary Buffer would stay until a full collection, which an idle server never runs. */
+function withBytesOf<T>(path: string, use: (bytes: Buffer) => T): T {
+  const fd = openSync(path, 'r');
   try {
-    const bytes = readFileSync(path);
-    const code = bytes.subarray(CRC_BYTES);
-    return code.length > 0 && bytes.readUInt32LE() === checksum(code) ? code : undefined;
-  } catch {
-    return undefined;
+    const { size } = fstatSync(fd);
+    const memory = new ArrayBuffer(size, { maxByteLength: size });
+    const bytes = Buffer.from(memory, 0, size);
+    let length = 0;
+    for (let count = -1; count !== 0 && length < size; length += count) count = readSync(fd, bytes, length, size - length, length);
+    const result = use(bytes.subarray(0, length));
+    memory.resize(0);
+    return result;
+  } finally {
+    closeSync(fd);
   }
 }
 
-function writeCache(path: string, script: Script, checksum: (code: Buffer) => number): void {
+function compileFromCache(filename: string, source: string, sourceCrc: number, cacheFile: string): Script | null {
+  try {
+    return withBytesOf(cacheFile, (bytes) => {
+      const cachedData = bytes.subarray(CRC_BYTES);
+      const isIntact = cachedData.length > 0 && bytes.readUInt32LE() === crc32(cachedData, sourceCrc);
+      return isIntact ? new Script(source, { filename, cachedData }) : null;
+    });
+  } catch {
+    return null;
+  }
+}
+
+function writeCache(path: string, script: Script, sourceCrc: number): void {
   // Opened first, so that a read-only installation does not pay for the serialization at every start.
   const fd = openSync(path, constants.O_WRONLY | constants.O_CREAT, 0o644);
   try {
     const code = script.createCachedData();
     const header = Buffer.alloc(CRC_BYTES);
-    header.writeUInt32LE(checksum(code));
+    header.writeUInt32LE(crc32(code, sourceCrc));
     ftruncateSync(fd, writevSync(fd, [header, code]));
   } finally {
     closeSync(fd);

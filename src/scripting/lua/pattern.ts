@@ -395,15 +395,20 @@ const CLASSES: Readonly<Record<string, RegExp>> = {
   x: /[0-9A-Fa-f]/,
   z: /\0/,
 };
+/** By the letter after the %. Filled on demand. */
 const classes = new Map<number, CharacterSet>();
-for (const [letter, members] of Object.entries(CLASSES)) {
-  const has = Uint8Array.from({ length: 256 }, (_, code) =>
-    members.test(String.fromCharCode(code)) ? 1 : 0,
-  );
-  classes.set(letter.charCodeAt(0), characterSet(has));
-  classes.set(letter.toUpperCase().charCodeAt(0), characterSet(has.map((one) => 1 - one)));
-}
 
 function escaped(code: number): CharacterSet {
-  return classes.get(code) ?? single(code);
+  const known = classes.get(code);
+  if (known !== undefined) return known;
+  const letter = String.fromCharCode(code);
+  const lower = letter.toLowerCase();
+  const members = CLASSES[lower];
+  if (members === undefined) return single(code);
+  const isComplement = letter !== lower;
+  const set = characterSet(
+    Uint8Array.from({ length: 256 }, (_, i) => (members.test(String.fromCharCode(i)) === isComplement ? 0 : 1)),
+  );
+  classes.set(code, set);
+  return set;
 }
