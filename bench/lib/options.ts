@@ -40,6 +40,7 @@ Compares Kvasir with Valkey: the server on one core, the load on another, altern
   --access           measure TLS, new connections, ACL rules and functions instead
   --console          measure the cost of an open console and of scrapes instead, with --saved-keys keys
   --memory           measure the memory of sessions, counters, hashes and sorted sets beside Valkey and Redis instead
+  --start            measure the time to the first reply and the memory after --seconds of idling instead
   --redis            measure the loading of a Redis 8.8 file beside Redis instead
   --json             measure JSON documents beside valkey-json instead
   --json-module PATH the library of valkey-json, which Valkey loads for --json
@@ -62,6 +63,7 @@ const MODES = [
   'access',
   'console',
   'memory',
+  'start',
   'redis',
   'json',
   'search',
@@ -110,6 +112,7 @@ const FLAGS = {
   access: { type: 'boolean', default: false },
   console: { type: 'boolean', default: false },
   memory: { type: 'boolean', default: false },
+  start: { type: 'boolean', default: false },
   redis: { type: 'boolean', default: false },
   json: { type: 'boolean', default: false },
   search: { type: 'boolean', default: false },

@@ -19,6 +19,7 @@ import { peersBench } from './scale/peers.js';
 import { processesBench } from './scale/real-cluster.js';
 import { searchBench } from './search/main.js';
 import { stallsBench } from './stalls.js';
+import { startBench } from './start.js';
 import { threadsBench } from './threads.js';
 
 interface Mode {
@@ -48,6 +49,7 @@ export const MODES: Readonly<Record<ModeName, Mode>> = {
   },
   console: { run: consoleBench, seconds: (s) => 55 + s.rounds * 81 },
   memory: { run: (s, flags) => memoryBench(s, secondPeer(flags['redis-server'])), seconds: () => 90 },
+  start: { run: startBench, seconds: (s) => 1 + s.rounds * 4 * (0.1 + s.seconds) },
   redis: {
     run(settings, flags) {
       const redis = secondPeer(flags['redis-server']);

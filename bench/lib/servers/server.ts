@@ -13,6 +13,8 @@ export interface ServerProgram {
 }
 
 const START_TIMEOUT_MS = 30_000;
+/** A start is polled each millisecond for this long. */
+const EXACT_START_MS = 500;
 const LOAD_TIMEOUT_MS = 300_000;
 const running = new Set<BenchServer>();
 const starting = new Set<ChildProcess>();
@@ -44,6 +46,8 @@ export class BenchServer {
     private readonly child: ChildProcess,
     private readonly folder: string,
     readonly client: RespClient,
+    /** From the spawn to the first PONG. */
+    readonly firstReplyMs: number,
   ) {}
 
   /**
@@ -63,6 +67,7 @@ export class BenchServer {
     const log = join(folder, 'log');
     const socket = namespace.length > 0 ? join(folder, 'socket') : null;
     const fd = openSync(log, 'w');
+    const spawnedAt = performance.now();
     const child = spawn(
       'taskset',
       ['-c', String(core), ...namespace, program.path, '--port', String(port), '--dir', folder]
@@ -85,14 +90,15 @@ export class BenchServer {
         if (died !== null) throw new Error(died);
         const client = await RespClient.open(socket ?? port).catch(() => null);
         if (client && (await client.command('PING').catch(() => '')) === 'PONG') {
+          const firstReplyMs = performance.now() - spawnedAt;
           const pid = Number(infoField(await client.command('INFO', 'server'), 'process_id') ?? child.pid);
-          const server = new BenchServer(program, port, pid, child, folder, client);
+          const server = new BenchServer(program, port, pid, child, folder, client, firstReplyMs);
           running.add(server);
           return server;
         }
         client?.close();
         if (Date.now() > deadline) throw new Error('does not answer PING');
-        await sleep(20);
+        await sleep(performance.now() - spawnedAt < EXACT_START_MS ? 1 : 20);
       }
     } catch (error) {
       child.kill('SIGKILL');
