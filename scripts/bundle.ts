@@ -20,7 +20,7 @@ const MODULE_URL = "const moduleUrl = require('node:url').pathToFileURL(__filena
 
 /** Most runs need none of these. In the programs, each is loaded when one of its exports is first read. */
 const LAZY_MODULES =
-  /^(acorn|node:(child_process|dns(\/promises)?|fs\/promises|https?|readline|tls|stream\/\w+))$/;
+  /^(acorn|node:(child_process|dns(\/promises)?|fs\/promises|https?|readline|tls|stream\/\w+)|\.\.\/cluster\/cluster\.js)$/;
 /**
  * These are part of the programs. The code cache then covers them, and a server does not depend on files that an upgrade may have
  * replaced since it started.
@@ -30,14 +30,14 @@ const INLINED_PACKAGES = /^(acorn|commander)$/;
 const programImports: Plugin = {
   name: 'program-imports',
   setup(build) {
-    build.onResolve({ filter: LAZY_MODULES }, ({ path, kind, importer }) =>
-      kind === 'import-statement' && !importer.includes('node_modules') ? { path, namespace: 'lazy' } : null,
+    build.onResolve({ filter: LAZY_MODULES }, ({ path, kind, resolveDir }) =>
+      kind === 'import-statement' ? { path, namespace: 'lazy', pluginData: resolveDir } : null,
     );
     build.onResolve({ filter: INLINED_PACKAGES }, ({ path }) => ({ path: resolve(path) }));
     // esbuild's view of a CommonJS module inherits from the prototype of its exports.
-    build.onLoad({ filter: /./, namespace: 'lazy' }, ({ path }) => ({
+    build.onLoad({ filter: /./, namespace: 'lazy' }, ({ path, pluginData }) => ({
       contents: `module.exports = Object.create(new Proxy({}, { get: (_, name) => require('${path}')[name] }));`,
-      resolveDir: '/',
+      resolveDir: pluginData,
     }));
   },
 };
@@ -90,7 +90,7 @@ export async function bundle(root: string): Promise<void> {
       banner: { js: "'use strict';" },
     },
     programOptions('kvasir-server', ['acorn']),
-    programOptions('kvasir', ['acorn', 'commander']),
+    programOptions('kvasir', ['commander']),
   ];
   await Promise.all(
     builds.map((options) => build({ ...COMMON, absWorkingDir: join(root, 'dist'), ...options })),

@@ -1,4 +1,4 @@
-/** The `kvasir` program and its subcommands. `kvasir server` takes the same arguments as `kvasir-server`. */
+/** The `kvasir` program and its subcommands. `kvasir server` and `kvasir container` start from server-command.ts instead. */
 
 import { Command } from 'commander';
 import { KVASIR_VERSION, VALKEY_VERSION } from '../base/version.js';
@@ -6,18 +6,16 @@ import { runCheckAof } from './check-aof.js';
 import { runCheckRdb } from './check-rdb.js';
 import { addClusterCommand } from './cluster/command.js';
 import { addConsoleCommand } from './console.js';
-import { inContainer } from './container.js';
 import { addFunctionsCommand } from './functions/command.js';
 import { addGroupCommand } from './group/command.js';
 import { addImportCommand } from './import/command.js';
 import { continueAfterOutputError } from './output-errors.js';
 import { hideSecretArguments } from './process/title.js';
 import { addReadyCommand } from './ready.js';
-import { processTerminal, reportStartFailure, runServer, type Serve, type Terminal } from './server.js';
+import { processTerminal, type Terminal } from './server.js';
 import { addShellCommand } from './shell/command.js';
 
-/** @param program the program's path, which a restart of `kvasir server` runs again. */
-export function createProgram(program: string, serve: Serve, terminal: Terminal = processTerminal): Command {
+export function createProgram(terminal: Terminal = processTerminal): Command {
   const kvasir = new Command('kvasir')
     .description('A Valkey-compatible in-memory data store for Node.js.')
     .version(`kvasir ${KVASIR_VERSION} (Valkey ${VALKEY_VERSION})`, '-v, --version', 'print the version')
@@ -26,7 +24,7 @@ export function createProgram(program: string, serve: Serve, terminal: Terminal 
     .enablePositionalOptions()
     .showHelpAfterError();
 
-  const addServerCommand = (name: string, description: string, start: Serve): Command =>
+  const addServerCommand = (name: string, description: string): Command =>
     kvasir
       .command(name)
       .description(description)
@@ -34,25 +32,10 @@ export function createProgram(program: string, serve: Serve, terminal: Terminal 
       .helpOption(false)
       .allowUnknownOption()
       .passThroughOptions()
-      .action(async (args: string[]) => {
-        try {
-          const code = await runServer(program, args, start, terminal, [name]);
-          if (code !== null) process.exitCode = code;
-        } catch (error) {
-          reportStartFailure(error);
-        }
-      });
+      .action(() => kvasir.error(`error: '${name}' must be the first argument`));
 
-  addServerCommand(
-    'server',
-    'run a server, with the arguments of kvasir-server (see kvasir server --help)',
-    serve,
-  );
-  addServerCommand(
-    'container',
-    'as server, with an AOF, http-port 9121 and the password in KVASIR_PASSWORD',
-    (start) => serve(inContainer(start)),
-  );
+  addServerCommand('server', 'run a server, with the arguments of kvasir-server (see kvasir server --help)');
+  addServerCommand('container', 'as server, with an AOF, http-port 9121 and the password in KVASIR_PASSWORD');
 
   kvasir
     .command('check-aof')
@@ -87,14 +70,10 @@ export function createProgram(program: string, serve: Serve, terminal: Terminal 
   return kvasir;
 }
 
-export const startsServer = (argv: readonly string[]): boolean =>
-  argv[2] === 'server' || argv[2] === 'container';
-
-export async function kvasirMain(argv: readonly string[], serve: Serve): Promise<void> {
+export async function kvasirMain(argv: readonly string[]): Promise<void> {
   hideSecretArguments(/^[a-z][a-z-]*$/.test(argv[2] ?? '') ? `kvasir ${argv[2]}` : 'kvasir', argv.slice(2));
-  // A server's log handles its own write errors.
-  if (!startsServer(argv)) continueAfterOutputError();
-  const program = createProgram(argv[1] ?? 'kvasir', serve);
+  continueAfterOutputError();
+  const program = createProgram();
   await program.parseAsync(isShortHelp(program, argv.slice(2)) ? argv.with(-1, '--help') : argv);
 }
 

@@ -5,8 +5,19 @@
  * V8's tag of version, flags and CPU features. V8 checks neither the source nor the bytes, so the file starts with a CRC-32 of
  * both. A stale, damaged or half-written file is therefore ignored and written again, and concurrent starts need no lock.
  */
+/// <reference lib="es2024.arraybuffer" />
 import { isAscii } from 'node:buffer';
-import { closeSync, fstatSync, readSync, constants, ftruncateSync, openSync, readFileSync, statSync, writevSync } from 'node:fs';
+import {
+  closeSync,
+  constants,
+  fstatSync,
+  ftruncateSync,
+  openSync,
+  readFileSync,
+  readSync,
+  statSync,
+  writevSync,
+} from 'node:fs';
 import { cachedDataVersionTag } from 'node:v8';
 import { Script } from 'node:vm';
 import { crc32 } from 'node:zlib';
@@ -32,7 +43,8 @@ export function compileCached(file: string, use: string): CachedScript {
   }));
   const tag = cachedDataVersionTag();
   const cacheFile = `${file}.${use}-${process.version}-${tag.toString(16)}.cache`;
-  const script = compileFromCache(file, source, sourceCrc, cacheFile) ?? new Script(source, { filename: file });
+  const script =
+    compileFromCache(file, source, sourceCrc, cacheFile) ?? new Script(source, { filename: file });
   if (script.cachedDataRejected === false) return { script, saveCache: () => {} };
 
   const saveCache = (): void => {
@@ -55,7 +67,8 @@ function withBytesOf<T>(path: string, use: (bytes: Buffer) => T): T {
     const memory = new ArrayBuffer(size, { maxByteLength: size });
     const bytes = Buffer.from(memory, 0, size);
     let length = 0;
-    for (let count = -1; count !== 0 && length < size; length += count) count = readSync(fd, bytes, length, size - length, length);
+    for (let count = -1; count !== 0 && length < size; length += count)
+      count = readSync(fd, bytes, length, size - length, length);
     const result = use(bytes.subarray(0, length));
     memory.resize(0);
     return result;
@@ -64,7 +77,12 @@ function withBytesOf<T>(path: string, use: (bytes: Buffer) => T): T {
   }
 }
 
-function compileFromCache(filename: string, source: string, sourceCrc: number, cacheFile: string): Script | null {
+function compileFromCache(
+  filename: string,
+  source: string,
+  sourceCrc: number,
+  cacheFile: string,
+): Script | null {
   try {
     return withBytesOf(cacheFile, (bytes) => {
       const cachedData = bytes.subarray(CRC_BYTES);

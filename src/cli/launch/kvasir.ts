@@ -1,11 +1,5 @@
-/** The bundle behind `kvasir`. */
-import { kvasirMain, startsServer } from '../main.js';
-import type { Program } from './launch.js';
+/** The bundle of the tools: `kvasir` with any command but `server` and `container`. */
+import { kvasirMain } from '../main.js';
+import type { Main } from './launch.js';
 
-export const main: Program['main'] = async (started) => {
-  await kvasirMain(process.argv, async (start) => {
-    await (await import('../process/program.js')).serve(start);
-    started();
-  });
-  if (!startsServer(process.argv)) started();
-};
+export const main: Main = (started) => kvasirMain(process.argv).then(started);

@@ -8,38 +8,38 @@ import { compileCached } from './code-cache.js';
 import { exitOnEarlySignals } from './init-signals.js';
 import { disableMemoryReducer } from './memory-reducer.js';
 
-/** What a program's bundle exports. It calls `started` once, when the code that such a run typically needs has run. */
-export interface Program {
-  main(started: () => void): Promise<void>;
-}
+/** An export of a bundle. It calls `started` once, when the code that such a run typically needs has run. */
+export type Main = (started: () => void) => Promise<void>;
 
 /** Node's own code cache is invalid once a V8 flag has changed, so the modules that every run needs are loaded before that. */
 const COMMON_MODULES = ['node:crypto', 'node:net', 'node:perf_hooks', 'node:tty'];
 /** Node's exit code for a top-level await that never settles. */
 const UNFINISHED = 13;
 
-function launch(bundle: string, use: string, onStarted?: () => void): void {
+function launch(bundle: string, entry: string, use: string, onStarted?: () => void): void {
   const file = join(__dirname, bundle);
   for (const name of COMMON_MODULES) require(name);
   disableMemoryReducer();
   const { script, saveCache } = compileCached(file, use);
-  const program: Program = script.runInThisContext()(createRequire(file), file);
+  const main: Main = script.runInThisContext()(createRequire(file), file)[entry];
 
   const reportUnfinished = (): void => {
     process.exitCode ??= UNFINISHED;
   };
   process.once('beforeExit', reportUnfinished);
-  void program
-    .main(() => {
-      saveCache();
-      onStarted?.();
-    })
-    .then(() => process.off('beforeExit', reportUnfinished));
+  void main(() => {
+    saveCache();
+    onStarted?.();
+  }).then(() => process.off('beforeExit', reportUnfinished));
 }
+
+/** A guess from the arguments. With the wrong cache, a server only has more to compile. */
+const serverUse = (): string =>
+  process.argv.some((word) => word.includes('cluster')) ? 'cluster' : 'server';
 
 /** Runs `kvasir-server`. */
 export function launchServer(onServing?: () => void): void {
-  launch('kvasir-server.js', 'server', onServing);
+  launch('kvasir-server.js', 'main', serverUse(), onServing);
 }
 
 /** Runs `kvasir`. */
@@ -47,8 +47,8 @@ export function launchTools(): void {
   const command = process.argv[2] ?? '';
   if (command === 'server' || command === 'container') {
     if (process.pid === 1) exitOnEarlySignals();
-    launch('kvasir.js', 'server');
+    launch('kvasir-server.js', 'commandMain', command === 'server' ? serverUse() : command);
   } else {
-    launch('kvasir.js', /^[a-z-]+$/.test(command) ? command : 'other');
+    launch('kvasir.js', 'main', /^[a-z-]+$/.test(command) ? command : 'other');
   }
 }

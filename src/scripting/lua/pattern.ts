@@ -407,7 +407,9 @@ function escaped(code: number): CharacterSet {
   if (members === undefined) return single(code);
   const isComplement = letter !== lower;
   const set = characterSet(
-    Uint8Array.from({ length: 256 }, (_, i) => (members.test(String.fromCharCode(i)) === isComplement ? 0 : 1)),
+    Uint8Array.from({ length: 256 }, (_, i) =>
+      members.test(String.fromCharCode(i)) === isComplement ? 0 : 1,
+    ),
   );
   classes.set(code, set);
   return set;

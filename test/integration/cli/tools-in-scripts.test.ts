@@ -26,7 +26,7 @@ const withSubcommands = (command: Command): Command[] => [
 ];
 
 test('no command declares -h for anything but a host', () => {
-  for (const command of withSubcommands(createProgram('kvasir', async () => {}))) {
+  for (const command of withSubcommands(createProgram())) {
     for (const { short, long } of command.createHelp().visibleOptions(command))
       expect(short === '-h', `${command.name()} ${long}`).toBe(long === '--host');
   }

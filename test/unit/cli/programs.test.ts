@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { createProgram } from '../../../src/cli/main.js';
 import { testBlock, testMemory } from '../../../src/cli/memory-test.js';
 import { runServer, type ServerStart, type Terminal } from '../../../src/cli/server.js';
+import { serverCommandMain } from '../../../src/cli/server-command.js';
 
 function terminal(input = '') {
   const text = { out: '', err: '' };
@@ -67,14 +68,12 @@ describe('kvasir-server', () => {
 describe('kvasir', () => {
   test('server takes the arguments of kvasir-server', async () => {
     let start: ServerStart | undefined;
-    const program = createProgram(
-      '/bin/kvasir',
+    await serverCommandMain(
+      ['node', '/bin/kvasir', 'server', 'a.conf', '--save', '', '--port', '1', '--help'],
       async (given) => {
         start = given;
       },
-      terminal().io,
     );
-    await program.parseAsync(['node', 'kvasir', 'server', 'a.conf', '--save', '', '--port', '1', '--help']);
     expect(start!.options).toBe('save "" \nport "1" \nhelp ');
     expect(start!.command.slice(process.execArgv.length, process.execArgv.length + 2)).toEqual([
       '/bin/kvasir',
@@ -84,18 +83,13 @@ describe('kvasir', () => {
 
   test('server --version is the server’s', async () => {
     const { io, text } = terminal();
-    await createProgram('/bin/kvasir', async () => {}, io).parseAsync([
-      'node',
-      'kvasir',
-      'server',
-      '--version',
-    ]);
+    await serverCommandMain(['node', 'kvasir', 'server', '--version'], async () => {}, io);
     expect(text.out).toMatch(/^Kvasir server v=9\.1\.2 /);
     process.exitCode = undefined;
   });
 
   test('lists only what exists', () => {
-    const names = createProgram('kvasir', async () => {}).commands.map((command) => command.name());
+    const names = createProgram().commands.map((command) => command.name());
     expect(names).toEqual([
       'server',
       'container',

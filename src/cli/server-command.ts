@@ -1,0 +1,21 @@
+import { inContainer } from './container.js';
+import { hideSecretArguments } from './process/title.js';
+import { processTerminal, reportStartFailure, runServer, type Serve, type Terminal } from './server.js';
+
+/** The entry point of `kvasir server` and `kvasir container`. `argv[2]` is that word. */
+export async function serverCommandMain(
+  [, program, command, ...args]: readonly string[],
+  serve: Serve,
+  terminal: Terminal = processTerminal,
+): Promise<void> {
+  hideSecretArguments(`kvasir ${command}`, args);
+  const start: Serve = command === 'container' ? (given) => serve(inContainer(given)) : serve;
+  try {
+    const code = await runServer(program!, args[0] === '--' ? args.slice(1) : args, start, terminal, [
+      command!,
+    ]);
+    if (code !== null) process.exitCode = code;
+  } catch (error) {
+    reportStartFailure(error);
+  }
+}
