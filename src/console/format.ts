@@ -1,4 +1,5 @@
 /** Numbers and times as the console shows them. */
+import { KEY_TYPES } from '../base/key-types.js';
 
 export const MISSING = '–';
 
@@ -50,8 +51,7 @@ export function formatDateTime(unixSeconds: number): string {
 
 /** A short name for the types that modules have named. */
 export function formatType(type: string): string {
-  if (type === 'ReJSON-RL') return 'json';
-  return type === 'bloomfltr' || type === 'MBbloom--' ? 'bloom' : type;
+  return KEY_TYPES.get(type)?.alias ?? type;
 }
 
 export function plural(count: number, noun: string): string {

@@ -1,6 +1,7 @@
 /** The records of a source: from an RDB file, or from a server by SCAN and DUMP. */
 import { errorCode, strerror } from '../../base/errno.js';
 import type { Fields } from '../../base/info-text.js';
+import { isKeyType } from '../../base/key-types.js';
 import { ReplyError } from '../../base/reply-reader.js';
 import { NodeError, ToolError } from '../../client/errors.js';
 import { parseNodes } from '../../client/nodes-text.js';
@@ -15,14 +16,6 @@ export type Source = string | Deployment;
 
 /** Types whose support on the target can be checked without reading the value. */
 const PLAIN_TYPES = new Set(['string', 'list', 'set', 'zset', 'hash']);
-const OTHER_SUPPORTED_TYPES = new Set([
-  'stream',
-  'ReJSON-RL',
-  'MBbloom--',
-  'bloomfltr',
-  'pathhash',
-  'vectorset',
-]);
 const NO_DATA = Buffer.alloc(0);
 
 /** Without `payloads`, the records of keys may lack data and deadline, and no key counts as accessed. */
@@ -94,7 +87,7 @@ async function readRecord(source: Deployment, name: KeyName, payload: boolean): 
     const type = text(await shard.ask(['TYPE', key], db));
     const record = { db, key, deadline: NO_DEADLINE };
     if (type === 'none') return null;
-    if (PLAIN_TYPES.has(type) || (shard.readsTouchKeys && OTHER_SUPPORTED_TYPES.has(type)))
+    if (PLAIN_TYPES.has(type) || (shard.readsTouchKeys && isKeyType(type)))
       return { ...record, kind: 'key', data: NO_DATA };
     if (shard.readsTouchKeys) {
       const message = `Key ${describeKey(name)} holds a value of type ${type}, which Kvasir does not support.`;

@@ -1,5 +1,6 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
+import { KEY_TYPES } from '../../base/key-types.js';
 import type { Bytes } from '../../http/api/contract.js';
 import { parsePattern } from '../bytes.js';
 import { Button, Form, Select } from '../components/controls.js';
@@ -9,19 +10,9 @@ import { DatabasePicker } from './database-picker.js';
 import { KeyDetail } from './key-detail.js';
 import { KeyList, type KeyStates, type Search } from './key-list.js';
 
-const TYPES = {
+const TYPES: Record<string, string> = {
   '': 'All types',
-  string: 'Strings',
-  hash: 'Hashes',
-  list: 'Lists',
-  set: 'Sets',
-  zset: 'Sorted sets',
-  stream: 'Streams',
-  pathhash: 'Path hashes',
-  vectorset: 'Vector sets',
-  'ReJSON-RL': 'JSON',
-  bloomfltr: 'Bloom filters',
-  'MBbloom--': 'Bloom filters from Redis',
+  ...Object.fromEntries([...KEY_TYPES].map(([type, { title }]) => [type, title])),
 };
 
 export function KeysScreen(): VNode {

@@ -1,6 +1,7 @@
 /** One page of a value, by type. */
 import type { ComponentChildren, VNode } from 'preact';
 import { useState } from 'preact/hooks';
+import type { KeyType } from '../../base/key-types.js';
 import type { Bytes, Excerpt, ValuePage, ValueRow } from '../../http/api/contract.js';
 import { decodeUtf8, hexDump, printable } from '../bytes.js';
 import { Segmented } from '../components/controls.js';
@@ -62,7 +63,7 @@ const COLUMNS: Readonly<Record<string, Column<ValueRow>[]>> = {
   ],
   bloomfltr: BLOOM_COLUMNS,
   'MBbloom--': BLOOM_COLUMNS,
-};
+} satisfies Record<Exclude<KeyType, 'string'>, Column<ValueRow>[]>;
 
 /** For each type with editable rows, a function that returns a row's field, index or member. */
 const ELEMENT_NAMES: Readonly<Record<string, (row: ValueRow) => Excerpt>> = {

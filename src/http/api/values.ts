@@ -1,4 +1,5 @@
 /** Reads one page of a value of any type. */
+import { isKeyType, KEY_TYPES, type KeyType } from '../../base/key-types.js';
 import type { Connection } from '../../client/connection.js';
 import { HttpError } from '../errors.js';
 import { countOf, listOf, pairsOf, recordOf } from '../replies.js';
@@ -168,28 +169,31 @@ async function readVectorSet({ node, key, cursor, count }: PageRequest): Promise
 }
 
 interface Reader {
-  length(node: Connection, key: Bytes): Promise<unknown>;
+  /** For a type without `elements` in KEY_TYPES. */
+  length?(node: Connection, key: Bytes): Promise<unknown>;
   read(request: PageRequest): Promise<Rows>;
 }
 
-const lengthBy =
-  (command: string): Reader['length'] =>
-  (node, key) =>
-    node.ask([command, key]);
+const BLOOM_READER: Reader = { length: (node, key) => node.ask(['BF.CARD', key]), read: readBloom };
 
-const READERS = new Map<string, Reader>([
-  ['string', { length: lengthBy('STRLEN'), read: readString }],
-  ['list', { length: lengthBy('LLEN'), read: readList }],
-  ['set', { length: lengthBy('SCARD'), read: readSet }],
-  ['zset', { length: lengthBy('ZCARD'), read: readSortedSet }],
-  ['hash', { length: lengthBy('HLEN'), read: readHash }],
-  ['stream', { length: lengthBy('XLEN'), read: readStream }],
-  ['pathhash', { length: lengthBy('PHPATHCOUNT'), read: readPathHash }],
-  ['vectorset', { length: lengthBy('VCARD'), read: readVectorSet }],
-  ['ReJSON-RL', { length: jsonLength, read: readJson }],
-  ['bloomfltr', { length: lengthBy('BF.CARD'), read: readBloom }],
-  ['MBbloom--', { length: lengthBy('BF.CARD'), read: readBloom }],
-]);
+const READERS: Readonly<Record<KeyType, Reader>> = {
+  string: { read: readString },
+  list: { read: readList },
+  set: { read: readSet },
+  zset: { read: readSortedSet },
+  hash: { read: readHash },
+  stream: { read: readStream },
+  pathhash: { read: readPathHash },
+  vectorset: { read: readVectorSet },
+  'ReJSON-RL': { length: jsonLength, read: readJson },
+  bloomfltr: BLOOM_READER,
+  'MBbloom--': BLOOM_READER,
+};
+
+function lengthOf(type: KeyType, node: Connection, key: Bytes): Promise<unknown> | undefined {
+  const command = KEY_TYPES.get(type)?.elements?.command;
+  return command === undefined ? READERS[type].length?.(node, key) : node.ask([command, key]);
+}
 
 export const readValue: Endpoint<'value'> = async (session, input) => {
   const key = input.bytes('key');
@@ -208,13 +212,12 @@ export const readValue: Endpoint<'value'> = async (session, input) => {
     memory,
     encoding: typeof encoding === 'string' ? encoding : null,
   };
-  const reader = READERS.get(type);
-  if (reader === undefined) return { ...summary, length: 0, rows: [], next: null };
-  const length = Number(await reader.length(node, key));
+  if (!isKeyType(type)) return { ...summary, length: 0, rows: [], next: null };
+  const length = Number((await lengthOf(type, node, key)) ?? 0);
   const count = Math.max(1, Math.min(PAGE_ROWS, Math.floor((PAGE_BYTES * length) / (memory || 1))));
   return {
     ...summary,
     length,
-    ...(await reader.read({ node, key, cursor: input.bytes('cursor'), count, length, memory })),
+    ...(await READERS[type].read({ node, key, cursor: input.bytes('cursor'), count, length, memory })),
   };
 };

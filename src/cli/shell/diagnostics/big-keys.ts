@@ -1,4 +1,5 @@
 /** --bigkeys and --memkeys: the largest key and the average size of each type, in valkey-cli's format. */
+import { KEY_TYPES } from '../../../base/key-types.js';
 import { ReplyError } from '../../../base/reply-reader.js';
 import type { Argument, Connection } from '../../../client/connection.js';
 import { NodeError } from '../../../client/errors.js';
@@ -12,17 +13,6 @@ export interface SizeSettings extends ScanSettings {
   readonly samples: number;
 }
 
-/** By the reply to TYPE. A type that is not here, such as JSON, is measured with MEMORY USAGE. */
-const ELEMENT_COUNTS = new Map([
-  ['string', { command: 'STRLEN', unit: 'bytes' }],
-  ['list', { command: 'LLEN', unit: 'items' }],
-  ['set', { command: 'SCARD', unit: 'members' }],
-  ['hash', { command: 'HLEN', unit: 'fields' }],
-  ['zset', { command: 'ZCARD', unit: 'members' }],
-  ['stream', { command: 'XLEN', unit: 'entries' }],
-  ['pathhash', { command: 'PHPATHCOUNT', unit: 'paths' }],
-  ['vectorset', { command: 'VCARD', unit: 'elements' }],
-]);
 /** The summary lists these even if there is no such key. */
 const BASIC_TYPES = ['string', 'list', 'set', 'hash', 'zset', 'stream'];
 /** A key of these types that has no elements was deleted after TYPE. */
@@ -83,8 +73,9 @@ class BigKeys {
     return measured;
   }
 
+  /** A type without an element count, such as JSON, is measured with MEMORY USAGE. */
   #elementCount(type: string) {
-    return this.settings.measure === 'elements' ? ELEMENT_COUNTS.get(type) : undefined;
+    return this.settings.measure === 'elements' ? KEY_TYPES.get(type)?.elements : undefined;
   }
 
   #sizeRequest(key: string, type: string): Argument[] {
