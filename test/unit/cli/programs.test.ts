@@ -97,6 +97,7 @@ describe('kvasir', () => {
       'check-rdb',
       'cli',
       'cluster',
+      'group',
       'console',
       'functions',
       'import',
