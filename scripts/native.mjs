@@ -8,7 +8,7 @@
  *   node-gyp   without cmake; uses binding.gyp and needs python
  */
 import { spawn, spawnSync } from 'node:child_process';
-import { accessSync, constants, existsSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { accessSync, constants, existsSync, readdirSync, realpathSync, rmSync, statSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { availableParallelism } from 'node:os';
 import { delimiter, dirname, join, resolve } from 'node:path';
@@ -47,10 +47,11 @@ export function nodePrefix() {
 function findNodeGyp() {
   const own = resolveModule('node-gyp/bin/node-gyp.js');
   if (own !== null) return own;
-  // npm bundles node-gyp and passes its path to scripts.
-  const npm = process.env.npm_execpath;
-  const bundled = npm ? join(dirname(npm), '../node_modules/node-gyp/bin/node-gyp.js') : null;
-  for (const file of [process.env.npm_config_node_gyp, bundled]) {
+  // npm bundles node-gyp and passes its path to scripts. A user who runs install.mjs directly has only the PATH.
+  const bundled = [process.env.npm_execpath, findProgram('npm'), join(dirname(process.execPath), 'npm')]
+    .filter((npm) => npm && existsSync(npm))
+    .map((npm) => join(realpathSync(npm), '../../node_modules/node-gyp/bin/node-gyp.js'));
+  for (const file of [process.env.npm_config_node_gyp, ...bundled]) {
     if (file && existsSync(file)) return file;
   }
   return null;

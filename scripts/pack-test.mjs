@@ -256,7 +256,11 @@ async function checkNodeGyp(work, tarball, essentials) {
   const project = install(join(work, 'damaged'), [tarball], { PATH });
   const prebuilt = join(project.kvasir, PREBUILD);
   writeFileSync(prebuilt, readFileSync(prebuilt).subarray(0, 4000));
-  execute('npm', ['rebuild', 'kvasir'], { cwd: project.dir, env: project.env });
+  const options = { cwd: project.dir, env: project.env, encoding: 'utf8' };
+  const { stderr } = spawnSync('node', ['-e', "require('kvasir').createServer()"], options);
+  const remedy = /^ {2}node ".*"$/m.exec(stderr);
+  expect(remedy !== null, `the error names no remedy:\n${stderr}`);
+  execute('sh', ['-c', remedy[0]], options);
   await checkServes(
     project,
     join(project.kvasir, 'build/Release/kvasir.node'),
@@ -294,9 +298,10 @@ await main(async () => {
     // node-gyp-build looks for the addon in the folder that KVASIR_PREBUILD names.
     const cloned = install(
       join(work, 'git'),
-      [`git+file://${source}`],
+      ['--allow-git=all', `git+file://${source}`],
       FULL ? {} : { KVASIR_PREBUILD: root },
     );
+    execute('node', ['node_modules/kvasir/scripts/install.mjs'], { cwd: cloned.dir, env: cloned.env });
     await checkServes(cloned, join(FULL ? cloned.kvasir : root, 'build/Release/kvasir.node'), 'git URL');
 
     if (FULL) await checkNodeGyp(work, tarball, essentials);

@@ -30,7 +30,14 @@ export async function installDependencies() {
   const npm = process.env.npm_execpath;
   const command = npm?.endsWith('.js') ? [process.execPath, npm] : [findProgram('npm') ?? 'npm'];
   await withProgress('Installing dependencies (npm ci)', async () => {
-    const { code, output } = await run([...command, 'ci', '--include=dev', '--no-fund', '--no-audit']);
+    const { code, output } = await run([
+      ...command,
+      'ci',
+      '--include=dev',
+      '--no-fund',
+      '--no-audit',
+      '--no-dry-run',
+    ]);
     if (code !== 0) throw new Error(`${output}\nnpm ci failed with exit code ${code}`);
   });
 }

@@ -25,5 +25,5 @@ test('a damaged addon is reported with its name and the reason', () => {
   mkdirSync(join(dir, 'build/Release'), { recursive: true });
   writeFileSync(file, 'not a library');
   expect(() => loadAddon(dir)).toThrow(`Tried: ${file}\nReason: `);
-  expect(() => loadAddon(dir)).toThrow(/npm rebuild kvasir/);
+  expect(() => loadAddon(dir)).toThrow(`node "${dir}/scripts/install.mjs"`);
 });
