@@ -19,6 +19,7 @@ WORKDIR /opt/kvasir
 COPY --from=build /src/package.json package.json
 COPY --from=build /src/LICENSE LICENSE
 COPY --from=build /src/bin bin
+COPY --from=build /src/deploy/container bin
 COPY --from=build /src/dist/build-info.json dist/build-info.json
 COPY --from=build /src/dist/bundle dist/bundle
 COPY --from=build /src/build/Release/kvasir.node build/Release/kvasir.node

@@ -1,10 +1,12 @@
 /** `kvasir container`, the entry point of the image: `kvasir server` with a container's defaults and checks. */
 import { createHash } from 'node:crypto';
+import { constants, statSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { hostname } from 'node:os';
 import { fromUtf8 } from '../base/bytes.js';
 import { parseBindAddress } from '../config/bind-address.js';
 import type { Config } from '../config/config.js';
+import { openAddon } from '../native/addon.js';
 import type { ServerSetup } from '../server/configure.js';
 import { lastValue } from './cluster/local/node-config.js';
 import { requireAccess, requireNoIgnoredData } from './container-checks.js';
@@ -15,6 +17,24 @@ const DEFAULTS = [
   ['http-port', '9121'],
   ['js-functions-enabled', 'admin'],
 ];
+
+/** Compose files and charts for Valkey and Redis begin their command with one of these. */
+const SERVER_PROGRAM = /^(.*\/)?(valkey|redis|kvasir)-server$/;
+const OTHER_PROGRAM = /^(.*\/)?(sh|bash|kvasir|(valkey|redis)-cli)$/;
+
+/** Returns the server's arguments in a container's command. If that names a shell or a tool, it replaces this process. */
+export function serverArguments(command: readonly string[]): readonly string[] {
+  const [first = '', ...rest] = command;
+  if (SERVER_PROGRAM.test(first)) return rest;
+  if (!OTHER_PROGRAM.test(first) || isConfigFile(first)) return command;
+  throw new Error(`${first}: ${openAddon().execute('/usr/bin/env', ['env', ...command])}`);
+}
+
+/** A configuration file may be called `kvasir` too. Unlike a program, it is not executable. */
+function isConfigFile(path: string): boolean {
+  const stat = statSync(path, { throwIfNoEntry: false });
+  return stat?.isFile() === true && (stat.mode & constants.S_IXUSR) === 0;
+}
 
 export function inContainer(start: ServerStart): ServerStart {
   return {

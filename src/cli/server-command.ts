@@ -1,4 +1,4 @@
-import { inContainer } from './container.js';
+import { inContainer, serverArguments } from './container.js';
 import { hideSecretArguments } from './process/title.js';
 import { processTerminal, reportStartFailure, runServer, type Serve, type Terminal } from './server.js';
 
@@ -11,9 +11,9 @@ export async function serverCommandMain(
   hideSecretArguments(`kvasir ${command}`, args);
   const start: Serve = command === 'container' ? (given) => serve(inContainer(given)) : serve;
   try {
-    const code = await runServer(program!, args[0] === '--' ? args.slice(1) : args, start, terminal, [
-      command!,
-    ]);
+    const rest = args[0] === '--' ? args.slice(1) : args;
+    const words = command === 'container' ? serverArguments(rest) : rest;
+    const code = await runServer(program!, words, start, terminal, [command!]);
     if (code !== null) process.exitCode = code;
   } catch (error) {
     reportStartFailure(error);

@@ -84,6 +84,25 @@ test('a file overrides the defaults, but not the password, and cannot make it a 
   expect(config).toEqual({ appendonly: 'no', primaryauth: 'theirs', daemonize: 'no' });
 });
 
+test.each(
+  [
+    [...ENTRYPOINT, 'valkey-server'],
+    [...ENTRYPOINT, '/usr/local/bin/redis-server'],
+    [...ENTRYPOINT, 'sh', '-c', 'exec redis-server "$@"', 'sh'],
+    ['valkey-server'],
+  ].map((words) => [words]),
+)('the command %j of an existing deployment starts the server', async (words) => {
+  const { exec, port, httpPort, health } = await createContainer({});
+  const server = exec(...words, '--port', port, '--http-port', httpPort, '--requirepass', 'secret');
+  await server.printed('Ready to accept connections');
+  expect(await health()).toMatchObject({ code: 0 });
+  expect(await exec('redis-cli', '-p', port, '-a', 'secret', 'ping').exited).toMatchObject({
+    code: 0,
+    stdout: 'PONG\n',
+  });
+  expect(await server.kill(STOPSIGNAL)).toMatchObject({ code: 0 });
+});
+
 test('a line for the default user admits an old and a new password', async () => {
   const { volume, start, cli } = await createContainer();
   const hashes = [PASSWORD, 'new'].map(
