@@ -31,6 +31,7 @@ import { busPortOf, HIGHEST_PORT, isTopologyParameter, topologySettings } from '
 import { Ticker } from './ticker.js';
 import type { Topology, TopologySettings } from './topology.js';
 import { TopologyReplies } from './topology-replies.js';
+import { lacksOnlyOtherShards } from './view/cluster-view.js';
 import type { ClusterNode, Link } from './view/node.js';
 import { parseNodesConf, type SavedCluster } from './view/nodes-conf.js';
 
@@ -331,7 +332,9 @@ export class Cluster {
   /** Why a load balancer should not send requests here, or null. */
   get notReadyReason(): string | null {
     if (this.#plane.controller?.node.isLeaving) return 'cannot write its files';
-    return this.topology.view.up ? null : 'cluster down';
+    // If the loss of one shard made every node unready, an orchestrator would hide the console and stop all drains.
+    const { view } = this.topology;
+    return view.up || lacksOnlyOtherShards(view) ? null : 'cluster down';
   }
 
   /** Prepares for shutdown. `handOver`: a replica that has caught up should take over at once. */

@@ -62,6 +62,10 @@ export class Projection implements ClusterView {
     else this.#patches?.push(patch);
   }
 
+  get isServing(): boolean {
+    return this.node().isServing;
+  }
+
   /** Returns whether the table has changed. */
   refresh(requireFullCoverage: boolean): boolean {
     const { nodes, shards } = this.#state;

@@ -100,6 +100,10 @@ export class BusContext implements ClusterView {
     this.myself = this.newNode(this.randomId(), Flag.myself | Flag.primary);
   }
 
+  get isServing(): boolean {
+    return this.safeToVote && this.reachesMajority && !this.recovering;
+  }
+
   get now(): number {
     return this.world.now();
   }

@@ -1,3 +1,4 @@
+import { SLOTS } from '../wire/wire.js';
 import type { ClusterNode, Link } from './node.js';
 import type { NodeTable } from './node-table.js';
 
@@ -7,6 +8,8 @@ export interface ClusterView {
   readonly myself: ClusterNode;
   /** Whether this node considers the cluster up. */
   readonly up: boolean;
+  /** Whether this node would be up if every slot were served. */
+  readonly isServing: boolean;
   /** The number of primaries that own slots. */
   readonly size: number;
   readonly currentEpoch: number;
@@ -20,4 +23,11 @@ export interface ClusterView {
   wallOffset(): number;
   /** Bytes that wait to be sent on the link. */
   buffered(link: Link): number;
+}
+
+/** Whether the cluster is down only because other shards have failed. */
+export function lacksOnlyOtherShards({ isServing, myself, table }: ClusterView): boolean {
+  const failed = table.nodes.filter((node) => node.failed && node.slots.count > 0);
+  const assigned = table.nodes.reduce((sum, node) => sum + node.slots.count, 0);
+  return isServing && assigned === SLOTS && failed.length > 0 && !failed.includes(myself.primary ?? myself);
 }

@@ -8,7 +8,7 @@ import { connect } from 'node:net';
 import { networkInterfaces, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { createServer } from 'kvasir';
+import { createCluster, createServer } from 'kvasir';
 import { expect, onTestFinished, test } from 'vitest';
 import { Certificates } from '../../support/certificates.js';
 import { ENTRY_POINTS } from '../../support/entry-points.js';
@@ -60,6 +60,20 @@ test('a node is not ready while its cluster is down', async () => {
   const { get, api } = await startHttpServer({ 'cluster-enabled': true });
   expect(await get('/readyz')).toMatchObject({ status: 503, body: 'cluster down\n' });
   expect(await api('cluster')).toMatchObject({ ok: false, nodes: [{ myself: true, slots: [] }] });
+});
+
+test('a node stays ready while another shard is lost, but not in a minority', async () => {
+  const port = await freePort();
+  const cluster = await createCluster({ shards: 3, 'cluster-node-timeout': 1000, 'http-port': port });
+  onTestFinished(() => cluster.close());
+  const status = async () => (await fetch(`http://127.0.0.1:${port}/readyz`)).status;
+  await cluster.faults.crash(2);
+  await expect
+    .poll(() => cluster.call('CLUSTER', 'INFO'))
+    .toMatch(/cluster_state:fail.*cluster_slots_fail:[1-9]/s);
+  await expect.poll(status).toBe(200);
+  await cluster.faults.crash(1);
+  await expect.poll(status).toBe(503);
 });
 
 test('a port in use fails the start, and a close during the start frees the port', async () => {
