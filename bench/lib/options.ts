@@ -48,6 +48,7 @@ Compares Kvasir with Valkey: the server on one core, the load on another, altern
   --stalls           measure how long heavy commands make other clients wait instead
   --costs            measure INFO, cluster commands, the bus and Lua instead
   --sweep            measure the time inside each command instead
+  --test-kit         measure a test suite on an embedded server beside ioredis-mock and a spawned Valkey instead
   --results FOLDER   folder whose results are overwritten (bench/results)
 `;
 
@@ -70,6 +71,7 @@ const MODES = [
   'stalls',
   'costs',
   'sweep',
+  'test-kit',
 ] as const;
 export type ModeName = (typeof MODES)[number];
 
@@ -120,6 +122,7 @@ const FLAGS = {
   'json-module': { type: 'string' },
   costs: { type: 'boolean', default: false },
   sweep: { type: 'boolean', default: false },
+  'test-kit': { type: 'boolean', default: false },
   tries: { type: 'string', default: '20' },
   kvasir: { type: 'string' },
   valkey: { type: 'string' },

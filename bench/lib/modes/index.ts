@@ -20,6 +20,7 @@ import { processesBench } from './scale/real-cluster.js';
 import { searchBench } from './search/main.js';
 import { stallsBench } from './stalls.js';
 import { startBench } from './start.js';
+import { testKitBench } from './test-kit/main.js';
 import { threadsBench } from './threads.js';
 
 interface Mode {
@@ -75,5 +76,6 @@ export const MODES: Readonly<Record<ModeName, Mode>> = {
   },
   stalls: { run: stallsBench, seconds: (s) => 20 + s.rounds * 25 },
   costs: { run: costsBench, seconds: (s) => 60 + (3 + s.rounds) * 40 * s.seconds },
+  'test-kit': { run: testKitBench, seconds: (s) => 10 + s.rounds * 5 },
   sweep: { run: sweepBench, seconds: (s) => 10 + s.rounds * 20 * s.seconds },
 };

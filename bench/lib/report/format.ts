@@ -75,6 +75,14 @@ export function publishTable(
   publish(folder, file, [[...head, ...rows.map((cells) => `| ${cells.join(' | ')} |`)].join('\n')]);
 }
 
+/** Replaces the part of a manual's page that the markers with this name enclose. */
+export function replaceMarked(page: string, name: string, text: string): string {
+  const markers = [`<!-- ${name}: written by npm run bench -->`, `<!-- end of ${name} -->`];
+  const [begin, end] = markers.map((marker) => page.indexOf(marker)) as [number, number];
+  if (begin < 0 || end < begin) throw new Error(`the page lacks the markers ${markers.join(' and ')}`);
+  return `${page.slice(0, begin)}${markers[0]}\n\n${text}\n\n${page.slice(end)}`;
+}
+
 /** Prints a page and writes it to a file. */
 export function publish(folder: string, file: string, paragraphs: readonly string[]): void {
   const text = `${paragraphs.join('\n\n')}\n`;

@@ -1,9 +1,10 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { featureCells, replaceFeatureTable } from '../../../bench/lib/modes/features/main.js';
+import { featureCells } from '../../../bench/lib/modes/features/main.js';
 import { checkPaths, mptcp } from '../../../bench/lib/modes/features/mptcp.js';
 import { figuresTable } from '../../../bench/lib/modes/scale/figures.js';
 import { mainThreadBetween, threadRows } from '../../../bench/lib/modes/threads.js';
 import { type ModeSettings, parseOptions } from '../../../bench/lib/options.js';
+import { replaceMarked } from '../../../bench/lib/report/format.js';
 import { EMPTY_SAMPLE } from '../../../bench/lib/report/results.js';
 import { secondPeer } from '../../../bench/lib/servers/programs.js';
 import { readPage } from '../../docs/pages.js';
@@ -65,10 +66,11 @@ describe('the feature table', () => {
   });
 
   it('replaces only itself in the manual', () => {
-    const page = replaceFeatureTable(readPage('docs/benchmarks.md'), 'FIRST');
+    const page = replaceMarked(readPage('docs/benchmarks.md'), 'features', 'FIRST');
     expect(page).toMatch(/^# Benchmarks.*FIRST.*## Running them/s);
-    expect(replaceFeatureTable(page, 'SECOND')).toBe(page.replace('FIRST', 'SECOND'));
-    expect(() => replaceFeatureTable('# Other', '')).toThrow('markers');
+    expect(replaceMarked(page, 'features', 'SECOND')).toBe(page.replace('FIRST', 'SECOND'));
+    expect(replaceMarked(readPage('docs/testing.md'), 'test-kit', 'TABLE')).toContain('\nTABLE\n');
+    expect(() => replaceMarked('# Other', 'features', '')).toThrow('markers');
   });
 
   it('refuses a Multipath TCP run that the counters contradict', () => {

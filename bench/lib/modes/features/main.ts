@@ -7,6 +7,7 @@ import {
   markdownTable,
   provenance,
   publish,
+  replaceMarked,
   serverName,
   versions,
 } from '../../report/format.js';
@@ -15,9 +16,6 @@ import { killAllServers } from '../../servers/server.js';
 import type { FeatureRow } from './feature.js';
 import { mptcp } from './mptcp.js';
 import { prefetch, simd, zeroCopy } from './switches.js';
-
-const BEGIN = '<!-- features: written by npm run bench -->';
-const END = '<!-- end of features -->';
 
 export function featureCells(feature: string, row: FeatureRow): Record<string, string> {
   const [on, off] = [medianSample(row.on), medianSample(row.off)];
@@ -34,12 +32,6 @@ export function featureCells(feature: string, row: FeatureRow): Record<string, s
     'CPU µs/req': joinFigures([on, off], 'cpuUs'),
     'resident MB': joinFigures([on, off], 'residentMb'),
   };
-}
-
-export function replaceFeatureTable(page: string, text: string): string {
-  const [begin, end] = [page.indexOf(BEGIN), page.indexOf(END)];
-  if (begin < 0 || end < begin) throw new Error(`the page lacks the markers ${BEGIN} and ${END}`);
-  return `${page.slice(0, begin)}${BEGIN}\n\n${text}\n\n${page.slice(end)}`;
 }
 
 export async function featuresBench(settings: ModeSettings): Promise<void> {
@@ -63,5 +55,5 @@ export async function featuresBench(settings: ModeSettings): Promise<void> {
   process.stdout.write(`\n${text}\n`);
   // A run with --only must not overwrite the manual's full table.
   if (only.length === 0)
-    writeFileSync(manualPage, replaceFeatureTable(readFileSync(manualPage, 'utf8'), text));
+    writeFileSync(manualPage, replaceMarked(readFileSync(manualPage, 'utf8'), 'features', text));
 }
