@@ -98,7 +98,9 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
     'shutdown-on-sigint': 'SHUTDOWN options for SIGINT.',
     'shutdown-on-sigterm': 'SHUTDOWN options for SIGTERM.',
     hz: 'Housekeeping runs per second, kept between 1 and 500.',
-    'availability-zone': 'Zone name reported to clients.',
+    'availability-zone': 'Zone name reported to clients. The cluster tools spread each shard over zones.',
+    'machine-name':
+      'Kvasir only. The machine of a node that has an address of its own, as a pod does. The cluster tools spread each shard over machines.',
     'extended-redis-compatibility': 'Identify as Redis in HELLO and INFO.',
     'hash-seed': 'Fixed seed, for the same SCAN order on several servers.',
     'import-mode': 'Suspend expiry and eviction while a tool copies data in.',

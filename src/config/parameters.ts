@@ -195,6 +195,7 @@ export const parameters = [
   bool('syslog-enabled', false, IMMUTABLE),
   bool('use-exit-on-panic', false, HIDDEN),
   bytes('availability-zone', ''),
+  text('machine-name', '', HIDDEN),
   bytes('hash-seed', null, IMMUTABLE, { valid: hashSeed }),
   choice('enable-debug-command', protectedActions, 'no', IMMUTABLE),
   choice('enable-module-command', protectedActions, 'no', IMMUTABLE),

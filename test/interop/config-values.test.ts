@@ -274,6 +274,7 @@ const unknownToValkey = [
   'http-tls',
   'import-mode-client',
   'io-uring',
+  'machine-name',
   'busy-poll-us',
   'command-slice-threshold',
   'cluster-bus-password',

@@ -102,11 +102,21 @@ export class Kubernetes {
     return `${this.#shortName(ordinal)}.${NAMESPACE}.svc`;
   }
 
+  /** Two pods share each machine. Without knowing that, `form` would put them into one shard. */
+  machineOf(ordinal: number): string {
+    return `machine-${ordinal % 3}`;
+  }
+
   /** Starts a pod on a new address, and does not wait for it. */
   start(ordinal: number, ...parameters: string[]): void {
     const ip = `127.0.77.${++this.#addresses}`;
     const container = this.#container;
-    const env = this.#environment(container, { 'metadata.name': `kvasir-${ordinal}`, 'status.podIP': ip });
+    const env = this.#environment(container, {
+      'metadata.name': `kvasir-${ordinal}`,
+      'status.podIP': ip,
+      'spec.nodeName': this.machineOf(ordinal),
+      "metadata.labels['topology.kubernetes.io/zone']": '',
+    });
     const args = container.args.map((arg: string) => arg.replace(/\$\((\w+)\)/g, (_, name) => env[name]!));
     const network = ['bind', 'http-bind', 'bind-source-addr'].flatMap((name) => [`--${name}`, ip]);
     const { client, bus, http } = this.ports;

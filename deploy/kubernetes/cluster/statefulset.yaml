@@ -39,6 +39,13 @@ spec:
                 labelSelector:
                   matchLabels:
                     app.kubernetes.io/name: kvasir
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: kvasir
       containers:
         - name: kvasir
           image: kvasir
@@ -48,6 +55,10 @@ spec:
             - $(POD_NAME).kvasir-nodes.$(POD_NAMESPACE).svc
             - --cluster-announce-ip
             - $(POD_IP)
+            - --machine-name
+            - $(NODE_NAME)
+            - --availability-zone
+            - $(ZONE)
           env:
             - name: KVASIR_PASSWORD
               valueFrom:
@@ -61,6 +72,13 @@ spec:
             - name: POD_IP
               valueFrom:
                 fieldRef: { fieldPath: status.podIP }
+            - name: NODE_NAME
+              valueFrom:
+                fieldRef: { fieldPath: spec.nodeName }
+            # Empty unless Kubernetes copies this label from the node to the pod.
+            - name: ZONE
+              valueFrom:
+                fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" }
           ports:
             - { name: client, containerPort: 6379 }
             - { name: bus, containerPort: 16379 }
@@ -110,6 +128,8 @@ metadata:
   name: kvasir
 spec:
   maxUnavailable: 1
+  # A pod that is not ready does not hold up the drain of its machine.
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:
       app.kubernetes.io/name: kvasir

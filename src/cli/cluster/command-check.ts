@@ -11,18 +11,33 @@ import { compareSettings } from '../../client/settings.js';
 import { ClusterView, type Member } from '../../client/view.js';
 import { SLOTS } from '../../cluster/wire/wire.js';
 import type { Context } from './context.js';
+import { repairPlacement, showPlacement } from './placement.js';
 import { showDurable } from './show-durable.js';
 
+export interface CheckOptions {
+  readonly searchMultipleOwners?: boolean;
+  readonly repairPlacement?: boolean;
+}
+
 /** Returns false if there are errors. */
-export function runCheck(context: Context, seed: Address, searchMultipleOwners: boolean): Promise<boolean> {
+export function runCheck(context: Context, seed: Address, options: CheckOptions): Promise<boolean> {
   return ClusterView.use(seed, context.access, async (view) => {
     await showNodes(context, view);
     const { errors } = showFindings(context, view);
-    const strays = searchMultipleOwners ? await showStraySlots(context, view) : [];
+    const strays = options.searchMultipleOwners ? await showStraySlots(context, view) : [];
     const settingsMatch = await showSettings(context, view.members);
     const durabilityProblems = await showDurable(context, view);
     for (const text of durabilityProblems) context.report.error(text);
-    return errors.length === 0 && strays.length === 0 && settingsMatch && durabilityProblems.length === 0;
+    const moves = await showPlacement(context, view);
+    const isSound =
+      errors.length === 0 && strays.length === 0 && settingsMatch && durabilityProblems.length === 0;
+    if (!options.repairPlacement || moves.length === 0) return isSound;
+    if (!isSound || view.absent.length > 0)
+      throw new ToolError(
+        'No replica was moved. Every node must answer, and the cluster must have no errors.',
+      );
+    await repairPlacement(context, view, moves);
+    return true;
   });
 }
 

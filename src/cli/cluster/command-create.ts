@@ -9,6 +9,7 @@ import { peerAddress } from '../../client/peer-address.js';
 import { ClusterView, type Member, openMember } from '../../client/view.js';
 import { requireEqualSettings, showFindings } from './command-check.js';
 import type { Context } from './context.js';
+import { readSites } from './placement.js';
 import { type CreatePlan, createPlan, primaryCount } from './plan-create.js';
 import { waitForJoin, waitForReplicas, waitForService, waitForVoters } from './waiting.js';
 
@@ -45,10 +46,9 @@ export function requireDistinct(nodes: readonly Member[]): void {
   if (twice !== undefined) throw new ToolError(`${twice.name} is listed twice`);
 }
 
-/** Hosts are told apart by their peer addresses, because all nodes may be behind one load balancer. */
 export async function planCluster(nodes: readonly Member[], replicas: number): Promise<CreatePlan<Member>> {
-  const addresses = await Promise.all(nodes.map((node) => peerAddress(node)));
-  return createPlan(nodes, replicas, (node) => addresses[nodes.indexOf(node)]!.host);
+  const { hostOf, zoneOf } = await readSites(nodes);
+  return createPlan(nodes, replicas, hostOf, zoneOf);
 }
 
 async function create(context: Context, nodes: readonly Member[], replicas: number): Promise<boolean> {

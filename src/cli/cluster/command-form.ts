@@ -19,7 +19,14 @@ import { applyPlan, planCluster, requireDistinct, requireEnoughNodes, showPlan }
 import { follow, runAddNode, runDelNode } from './command-nodes.js';
 import type { Context } from './context.js';
 import { promotionAdvice } from './fix-promotions.js';
-import { isAlone, remainingCreation, replacedNodes, replicaAssignments } from './plan-form.js';
+import { readSites } from './placement.js';
+import {
+  isAlone,
+  remainingCreation,
+  replacedNodes,
+  replicaAssignments,
+  spreadAssignments,
+} from './plan-form.js';
 import { requireSameMode } from './require-durable.js';
 import { ClusterWatcher } from './restart/watcher.js';
 
@@ -157,7 +164,8 @@ function assignReplicas(
     // be reachable members, because a node that is down would look like a missing replica.
     const listed = nodes.map((node) => (context.dryRun && isAlone(node) ? node : view.member(node.id)));
     const all = [...new Set([...listed, ...view.members])];
-    const assignments = replicaAssignments(all, listed, replicas);
+    const sites = await readSites(all, view.members);
+    const assignments = spreadAssignments(all, replicaAssignments(all, listed, replicas), sites);
     // A primary without slots may be the target of a migration, and must then not become a replica.
     if (assignments.length > 0 && (await runningMigrations(view.primaries)).length > 0)
       throw new ToolError('Slots are being migrated. Run this command again afterwards.');

@@ -12,7 +12,7 @@ import { address, count, integer, port, positive } from '../arguments.js';
 import { runTool } from '../exit-code.js';
 import { runBackup } from './command-backup.js';
 import { type CallOptions, runCall, runSetTimeout } from './command-call.js';
-import { runCheck, runInfo } from './command-check.js';
+import { type CheckOptions, runCheck, runInfo } from './command-check.js';
 import { runCreate } from './command-create.js';
 import { runFix } from './command-fix.js';
 import { runForm } from './command-form.js';
@@ -121,13 +121,15 @@ export function addClusterCommand(program: Command, screen: Screen = processScre
     (host: string, port: string | undefined, options: CommonOptions & T) =>
       run(port === undefined ? host : `${host}:${port}`, options, work);
 
-  withSeed(add('check', 'check slot coverage and agreement between nodes; exit code 1 on errors', false))
+  withSeed(
+    add('check', 'check slot coverage, agreement and the placement of replicas; exit code 1 on errors', true),
+  )
     .option('--search-multiple-owners', 'also look for keys on primaries that do not own their slot')
-    .action(
-      onSeed((context, seed, options: RepairFlags) =>
-        runCheck(context, seed, options.searchMultipleOwners ?? false),
-      ),
-    );
+    .option(
+      '--repair-placement',
+      "move replicas away from their primaries' hosts and zones, one sync at a time",
+    )
+    .action(onSeed<CheckOptions>(runCheck));
 
   withSeed(
     add('info', 'list the primaries with their slots, keys and replicas, and the versions', false),

@@ -16,18 +16,19 @@ export function primaryCount(nodes: number, replicas: number): number {
   return Math.floor(nodes / (replicas + 1));
 }
 
-/** @param hostOf nodes on one host fail together, so they go to different shards where possible */
+/** For `hostOf` and `zoneOf`, see Sites. */
 export function createPlan<N>(
   nodes: readonly N[],
   replicas: number,
   hostOf: (node: N) => string,
+  zoneOf: (host: string) => string = () => '',
 ): CreatePlan<N> {
-  const ordered = interleaved(nodes, hostOf);
+  const ordered = interleaved(interleaved(nodes, hostOf), (node) => zoneOf(hostOf(node)));
   const count = primaryCount(nodes.length, replicas);
   const chosen = ordered.slice(0, count);
   const rest = ordered.slice(count);
   const hosts = chosen.map(hostOf);
-  const places = placeReplicas(hosts, rest.map(hostOf));
+  const places = placeReplicas(hosts, rest.map(hostOf), zoneOf);
   const bound = (i: number) => Math.round((i * SLOTS) / count);
   return {
     primaries: chosen.map((node, i) => ({ node, first: bound(i), last: bound(i + 1) - 1 })),
@@ -36,7 +37,7 @@ export function createPlan<N>(
   };
 }
 
-/** Orders the nodes round-robin by host, so that the first ones are on different hosts. */
+/** Orders the nodes round-robin by host (or zone), so that the first ones are on different ones. */
 function interleaved<N>(nodes: readonly N[], hostOf: (node: N) => string): N[] {
   const byHost = new Map<string, N[]>();
   for (const node of nodes) byHost.set(hostOf(node), [...(byHost.get(hostOf(node)) ?? []), node]);

@@ -5,6 +5,7 @@ import { formatSlots, type NodeState } from '../../client/node-state.js';
 import type { NodeLine } from '../../client/nodes-text.js';
 import { type AbsentNode, type ClusterView, clientAddress, type Member, ownLine } from '../../client/view.js';
 import type { CreatePlan } from './plan-create.js';
+import { improvePlaces, type Sites } from './plan-replicas.js';
 
 function peersOf({ id, lines }: QueriedNode): NodeLine[] {
   return lines.filter((line) => line.id !== id && !line.flags.has('handshake'));
@@ -94,4 +95,25 @@ export function replicaAssignments<N extends NodeState>(
     shard.count++;
     return [{ node, primary: shard.primary }];
   });
+}
+
+/** Exchanges the primaries of `assignments` so that the new replicas are far from their shards. No other replica moves. */
+export function spreadAssignments<N extends NodeState>(
+  all: readonly N[],
+  assignments: readonly { node: N; primary: N }[],
+  { hostOf, zoneOf }: Sites<N>,
+): { node: N; primary: N }[] {
+  const primaries = [...new Set(assignments.map(({ primary }) => primary))];
+  const present = primaries.flatMap((primary) =>
+    all.filter((node) => node.replica && node.primaryId === primary.id).map((node) => ({ node, primary })),
+  );
+  const pairs = [...present, ...assignments];
+  const places = improvePlaces(
+    primaries.map(hostOf),
+    pairs.map(({ node }) => hostOf(node)),
+    zoneOf,
+    pairs.map(({ primary }) => primaries.indexOf(primary)),
+    present.length,
+  );
+  return assignments.map(({ node }, i) => ({ node, primary: primaries[places[present.length + i]!]! }));
 }

@@ -1,28 +1,51 @@
 /**
- * Assigns replicas to primaries so that a host failure does the least damage. The first goal is no replica on its primary's host,
- * and the second is no two replicas of a primary on one host.
+ * Assigns replicas to primaries so that the failure of a host or a zone does the least damage. The goals, in order: no replica on its
+ * primary's host, none in its primary's zone, no two replicas of a primary on one host, and no two in one zone.
  *
  * The cost of a primary's replicas on one host grows faster than their number. A greedy assignment is improved by cyclic
  * exchanges (a replica of A goes to B, one of B to C, one of C to A) while any cycle lowers the cost. With such convex costs, an
- * assignment that no cycle improves is optimal.
+ * assignment that no cycle improves is optimal. With zones, that holds only for the first two goals.
  */
 
-/** The cost of a replica on its primary's host. It exceeds any total cost of replicas that share a host. */
-const PRIMARY_HOST_COST = 1e9;
+/** The cost of each goal exceeds any total cost of the later ones. */
+const COSTS = { primaryHost: 1e12, primaryZone: 1e8, siblingHost: 1e4, siblingZone: 1 };
+
+/** '' if the host's zone is unknown. */
+type ZoneOf = (host: string) => string;
+
+/** Where nodes run. Those on one host fail together, and so may those in one zone. */
+export interface Sites<N> {
+  readonly hostOf: (node: N) => string;
+  readonly zoneOf: ZoneOf;
+}
 
 /**
  * @param primaries the host of each primary
  * @param replicas the host of each replica
  * @returns the index of each replica's primary. Replicas are divided evenly, and the first primaries get the remainder.
  */
-export function placeReplicas(primaries: readonly string[], replicas: readonly string[]): number[] {
+export function placeReplicas(
+  primaries: readonly string[],
+  replicas: readonly string[],
+  zoneOf: ZoneOf = () => '',
+): number[] {
   if (primaries.length === 0) return replicas.map(() => 0);
-  const placement = new Placement(primaries, replicas);
+  const placement = new Placement(primaries, replicas, zoneOf, 0);
   placement.start();
-  while (placement.improve()) {
-    // Terminates, because each exchange lowers the cost by at least one.
-  }
-  return placement.places;
+  return placement.finish();
+}
+
+/** As placeReplicas(), from given `places`. Each primary keeps its number of replicas, and the first `pinned` replicas stay. */
+export function improvePlaces(
+  primaries: readonly string[],
+  replicas: readonly string[],
+  zoneOf: ZoneOf,
+  places: readonly number[],
+  pinned = 0,
+): number[] {
+  const placement = new Placement(primaries, replicas, zoneOf, pinned);
+  for (const [replica, primary] of places.entries()) placement.put(replica, primary);
+  return placement.finish();
 }
 
 export function sharedHosts(
@@ -41,29 +64,50 @@ export function sharedHosts(
 
 class Placement {
   readonly places: number[];
-  /** For each primary, its number of replicas by host. */
-  readonly #hosts: Map<string, number>[];
+  /** For each primary, its number of replicas by host and by zone. */
+  readonly #counts: { hosts: Map<string, number>; zones: Map<string, number> }[];
 
   constructor(
     private readonly primaries: readonly string[],
     private readonly replicas: readonly string[],
+    private readonly zoneOf: ZoneOf,
+    private readonly pinned: number,
   ) {
     this.places = replicas.map(() => -1);
-    this.#hosts = primaries.map(() => new Map());
+    this.#counts = primaries.map(() => ({ hosts: new Map(), zones: new Map() }));
   }
 
-  /** The cost of giving the primary one more replica on this host. */
-  #cost(primary: number, host: string): number {
-    const onHost = this.#hosts[primary]!.get(host) ?? 0;
-    return onHost + (this.primaries[primary] === host ? PRIMARY_HOST_COST : 0);
+  /** The cost of giving the primary one more replica on this host, after `leaving` of those there have left. */
+  #cost(primary: number, host: string, leaving = 0): number {
+    const { hosts, zones } = this.#counts[primary]!;
+    const [own, zone] = [this.primaries[primary]!, this.zoneOf(host)];
+    const ofHost =
+      ((hosts.get(host) ?? 0) - leaving) * COSTS.siblingHost + (own === host ? COSTS.primaryHost : 0);
+    if (zone === '') return ofHost;
+    const inZone = (zones.get(zone) ?? 0) - leaving;
+    return ofHost + inZone * COSTS.siblingZone + (this.zoneOf(own) === zone ? COSTS.primaryZone : 0);
   }
 
-  #put(replica: number, primary: number): void {
+  #count(primary: number, host: string, change: number): void {
+    const { hosts, zones } = this.#counts[primary]!;
+    const zone = this.zoneOf(host);
+    hosts.set(host, (hosts.get(host) ?? 0) + change);
+    zones.set(zone, (zones.get(zone) ?? 0) + change);
+  }
+
+  put(replica: number, primary: number): void {
     const host = this.replicas[replica]!;
     const before = this.places[replica]!;
-    if (before >= 0) this.#hosts[before]!.set(host, this.#hosts[before]!.get(host)! - 1);
-    this.#hosts[primary]!.set(host, (this.#hosts[primary]!.get(host) ?? 0) + 1);
+    if (before >= 0) this.#count(before, host, -1);
+    this.#count(primary, host, 1);
     this.places[replica] = primary;
+  }
+
+  finish(): number[] {
+    while (this.#improve()) {
+      // Terminates, because each exchange lowers the cost by at least one.
+    }
+    return this.places;
   }
 
   start(): void {
@@ -78,13 +122,14 @@ class Placement {
         if (best < 0 || this.#cost(primary, host) < this.#cost(best, host)) best = primary;
       }
       room[best]!--;
-      this.#put(replica, best);
+      this.put(replica, best);
     });
   }
 
   /** Finds a cycle of exchanges that lowers the cost (Bellman-Ford), and applies it. */
-  improve(): boolean {
+  #improve(): boolean {
     const count = this.primaries.length;
+    if (count === 0) return false;
     const distance = new Array<number>(count).fill(0);
     const from = new Array<number>(count).fill(-1);
     const moved = new Array<number>(count).fill(-1);
@@ -94,7 +139,7 @@ class Placement {
       for (const replica of this.#movable()) {
         const source = this.places[replica]!;
         const host = this.replicas[replica]!;
-        const left = this.#saving(source, host);
+        const left = this.#cost(source, host, 1);
         for (let target = 0; target < count; target++) {
           if (target === source) continue;
           const reached = distance[source]! + this.#cost(target, host) - left;
@@ -114,18 +159,14 @@ class Placement {
       ring.push([moved[primary]!, primary]);
       if (from[primary] === at) break;
     }
-    for (const [replica, primary] of ring) this.#put(replica, primary);
+    for (const [replica, primary] of ring) this.put(replica, primary);
     return true;
-  }
-
-  #saving(primary: number, host: string): number {
-    return this.#cost(primary, host) - 1;
   }
 
   /** One replica for each pair of primary and host. The others are interchangeable with it. */
   #movable(): number[] {
     const seen = new Set<string>();
-    return [...this.replicas.keys()].filter((replica) => {
+    return [...this.replicas.keys()].slice(this.pinned).filter((replica) => {
       const kind = `${this.places[replica]} ${this.replicas[replica]}`;
       return !seen.has(kind) && seen.add(kind);
     });

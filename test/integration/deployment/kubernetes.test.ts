@@ -206,6 +206,20 @@ test('a primary that has lost its volume is not ready until the Job has made it 
   expect(check.stdout).not.toContain('does not answer');
 });
 
+test('no shard is on one machine, and the loss of a shard leaves the other pods ready', async () => {
+  const { cluster, application } = await install('cluster', '--cluster-node-timeout', '3000');
+  await application.end();
+  for (const replica of [3, 4, 5])
+    expect(cluster.machineOf(await primaryOf(cluster, replica))).not.toBe(cluster.machineOf(replica));
+  const lost = [await primaryOf(cluster, 5), 5];
+  await Promise.all(lost.map((ordinal) => cluster.kill(ordinal)));
+  for (const ordinal of cluster.ordinals.filter((one) => !lost.includes(one))) {
+    await expect.poll(() => cluster.send(ordinal, 'CLUSTER', 'INFO')).toMatch(/cluster_slots_fail:[1-9]/);
+    await cluster.ready(ordinal);
+    expect(await cluster.send(ordinal, 'CLUSTER', 'INFO')).toContain('cluster_state:fail');
+  }
+});
+
 test.each(['StatefulSet', 'Job'])('the program of the %s is not PID 1, which ignores signals', (name) => {
   const { template } = loadObjects('cluster').find(({ kind }) => kind === name).spec;
   expect(template.spec.shareProcessNamespace).toBe(true);
