@@ -63,7 +63,8 @@ export class PrimaryPort {
     if (target?.host === this.#target?.host && target?.port === this.#target?.port) return;
     this.#target = target;
     for (const [client, upstream] of this.#clients) {
-      if (upstream !== null) this.#dismiss(client, upstream);
+      // No half-close: the server would take it for the client's, and answer a waiting command with an error.
+      if (upstream !== null) setTimeout(() => client.destroy(), FAREWELL).unref();
       else if (target !== null) this.#relay(client, target);
     }
   }
@@ -116,11 +117,5 @@ export class PrimaryPort {
     // The client may never close its side.
     upstream.once('end', () => client.once('finish', () => client.destroy()));
     client.pipe(upstream).pipe(client);
-  }
-
-  #dismiss(client: Socket, upstream: Socket): void {
-    client.unpipe(upstream);
-    upstream.end();
-    setTimeout(() => client.destroy(), FAREWELL).unref();
   }
 }
