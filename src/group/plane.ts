@@ -13,7 +13,7 @@ import { GroupLinks } from './links.js';
 import { Member } from './member.js';
 import { Newcomer } from './newcomer.js';
 import { decodeStanding, encodeStanding, type Holdings, type Standing } from './standing.js';
-import type { GroupWorld, Identity } from './world.js';
+import type { GroupSettings, GroupWorld, Identity } from './world.js';
 
 const NOTHING: Holdings = {
   hasData: false,
@@ -35,6 +35,9 @@ export class GroupPlane {
   #file: string;
   #loaded: LoadedFiles | null = null;
   #rival = '';
+  /** The last value of #settings, with what it was derived from. */
+  #derived: { from: GroupSettings; host: string; localIp: string; settings: ControllerSettings } | null =
+    null;
 
   /** `saved` is null for a newcomer. */
   constructor(
@@ -124,12 +127,16 @@ export class GroupPlane {
     const { myself, localIp } = this.discovery;
     const { announced, ip } = settings.description;
     const host = myself?.host ?? this.member?.node.store.myself?.description.announced.hostname ?? '';
+    const last = this.#derived;
+    if (last?.from === settings && last.host === host && last.localIp === localIp) return last.settings;
     const description = {
       ...settings.description,
       ip: ip || (isIP(host) !== 0 ? host : localIp),
       announced: acceptable({ ...announced, hostname: announced.hostname || (isIP(host) === 0 ? host : '') }),
     };
-    return { ...settings, description, allowReplicaMigration: false, migrationBarrier: 0 };
+    const derived = { ...settings, description, allowReplicaMigration: false, migrationBarrier: 0 };
+    this.#derived = { from: settings, host, localIp, settings: derived };
+    return derived;
   }
 
   get #myself(): Founder {

@@ -134,6 +134,8 @@ export class GroupScenario extends Scenario {
       },
       removal: () => {
         if (planeOf(host).member!.leading || !(isWitness || copies > settings.minReplicas + 1)) return;
+        // GROUP LEAVE closes the bus at once, so the node cannot ask to join again.
+        host.group = { ...host.group!, peers: [] };
         host.server.deliver(() => host.node.operations.reset(true, () => {}));
         simulation.until('the removal', () => planeOf(host).member === null);
         host.crash();

@@ -2,7 +2,7 @@
 import { decodeSaved } from '../../../src/cluster/controller/file-format.js';
 import { controllerSettings } from '../../../src/cluster/controller/topology.js';
 import { GroupPlane } from '../../../src/group/plane.js';
-import type { GroupWorld } from '../../../src/group/world.js';
+import type { GroupSettings, GroupWorld } from '../../../src/group/world.js';
 import { SimServer } from './server.js';
 import { planeHost, topologyWorld } from './worlds.js';
 
@@ -24,6 +24,7 @@ function groupWorld(server: SimServer): GroupWorld {
   const { host, replication } = server;
   const { now, random, log, connect, send, close } = topologyWorld(server);
   const { data, rewrite, append } = planeHost(server);
+  let cached: { from: unknown; group: unknown; settings: GroupSettings } | undefined;
   const saveIdentity = () => {
     const store = server.plane.controller?.node.store;
     if (!host.isDiskFull)
@@ -33,7 +34,13 @@ function groupWorld(server: SimServer): GroupWorld {
     ...{ now, random, log, connect, send, close, data, rewrite, append },
     unixNow: () => 0,
     get settings() {
-      return { ...controllerSettings(host.settings), ...host.group! };
+      if (cached?.from !== host.settings || cached.group !== host.group)
+        cached = {
+          from: host.settings,
+          group: host.group,
+          settings: { ...controllerSettings(host.settings), ...host.group! },
+        };
+      return cached.settings;
     },
     holdings: (withDigest) => ({
       hasData: server.lists.size > 0,
