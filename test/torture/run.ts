@@ -7,7 +7,8 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import { KVASIR_SERVER } from '../support/kvasir-process.js';
 import { findValkeyServer } from '../support/valkey.js';
 import { type Counts, describeCounts, noCounts } from './cluster-rounds/history.js';
-import { launchRound, namespaceObstacle } from './cluster-rounds/launch.js';
+import { launchRound } from './cluster-rounds/launch.js';
+import { namespaceObstacle } from './cluster-rounds/network.js';
 import { megabytes } from './memory.js';
 import { Round, type Settings } from './round.js';
 import { COVERAGE, SCENARIOS, type Scenario } from './scenarios.js';
@@ -74,6 +75,9 @@ const command = new Command('npm run test:torture --')
       'strict',
     ]),
   )
+  .addOption(
+    new Option('--group', 'the same check on a failover group').conflicts(['durable', 'strict', 'valkey']),
+  )
   .option('--walks <n>', 'walks at a time', wholeNumber, 3)
   .option(
     '--patience <seconds>',
@@ -94,6 +98,7 @@ const options = command.opts<{
   durable?: true;
   strict?: true;
   valkey?: true;
+  group?: true;
   walks: number;
   patience: number;
   maxFailures: number;
@@ -115,7 +120,8 @@ const settings: Settings = {
   patienceMs: options.patience * 1000,
   deadline: options.round === undefined ? performance.now() + options.seconds * 1000 : Infinity,
 };
-const clusterMode = (['durable', 'strict', 'valkey'] as const).find((mode) => options[mode]) ?? 'default';
+const clusterMode =
+  (['durable', 'strict', 'valkey', 'group'] as const).find((mode) => options[mode]) ?? 'default';
 const onlyClusters = (options.round === undefined ? options.scenario : nameOf(options.round)) === CLUSTER;
 if (clusterMode !== 'default' && !onlyClusters)
   command.error(`error: --${clusterMode} needs --scenario cluster, or the --round of a cluster (5, 15, ...)`);

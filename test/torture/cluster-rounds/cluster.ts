@@ -6,7 +6,7 @@ import { type RespArgument, RespError } from '../../support/resp-client.js';
 import { eventually, Finding, ServerProcess } from '../walk/process.js';
 import { type Event, eventsInLog } from './excuses.js';
 import { addHost, createRouter, nodeAddress, onHost, PORT } from './network.js';
-import type { Plan, RoundSettings } from './plan.js';
+import { isDurable, type Plan, type RoundSettings } from './plan.js';
 
 /** Each shard's initial slots, and a key whose slot never leaves that shard. */
 export const SHARDS = [
@@ -26,6 +26,7 @@ export class Node {
   readonly processes: ServerProcess[] = [];
   /** Whether a fault has stalled or stopped this node. */
   busy = false;
+  isWitness = false;
   exitExpected = false;
   /** From then on it may refuse writes with MISCONF. */
   hasHadFullDisk = false;
@@ -100,9 +101,16 @@ export class Cluster {
     this.failed = new Promise((_, reject) => {
       this.fail = reject;
     });
-    this.nodes = Array.from({ length: SHARDS.length * (1 + plan.replicas) }, (_, host) =>
-      this.#createNode(host % SHARDS.length),
+    const shards = this.isGroup ? 1 : SHARDS.length;
+    const copies = shards * (1 + plan.replicas);
+    this.nodes = Array.from({ length: copies + plan.witnesses }, (_, host) =>
+      this.#createNode(host % shards),
     );
+    for (const node of this.nodes.slice(copies)) node.isWitness = true;
+  }
+
+  get isGroup(): boolean {
+    return this.settings.mode === 'group';
   }
 
   #createNode(shard: number): Node {
@@ -111,7 +119,7 @@ export class Cluster {
     const home = join(directory, `n${host}`);
     mkdirSync(home);
     const hasDiskFaults =
-      mode === 'durable' || (this.plan.persistence === 'always' && program.kind === 'kvasir');
+      isDurable(mode) || (this.plan.persistence === 'always' && program.kind === 'kvasir');
     const disk = hasDiskFaults ? new FaultyDisk(home) : undefined;
     disk?.syncAll();
     this.hosts.push(new Node(host, shard, disk?.directory ?? home, disk));
@@ -172,7 +180,7 @@ export class Cluster {
       host: node.address,
       port: PORT,
       directory: node.directory,
-      parameters: this.plan.parameters,
+      parameters: { ...this.plan.parameters, ...(node.isWitness && { 'failover-witness': 'yes' }) },
       logFile: join(directory, `${node.name}.log`),
       patienceMs,
       extraOptions: serverOptions,
@@ -186,6 +194,15 @@ export class Cluster {
       if (!node.exitExpected || server.defect !== undefined) this.fail(crash());
     });
     if (!(await server.ready())) throw crash();
+    if (this.isGroup) await this.#identify(node);
+  }
+
+  /** A node that has not joined its group yet gets a new ID at each start. */
+  async #identify(node: Node): Promise<void> {
+    const id = await node.process.send('SENTINEL', 'MYID');
+    if (typeof id !== 'string' || id === node.id) return;
+    node.id = id;
+    this.note(`${node.name} is ${id} at ${node.address}${node.isWitness ? ', a witness' : ''}`);
   }
 
   /** Sends an operator's command. Any reply is acceptable, since the roles may have changed. */
@@ -223,6 +240,7 @@ export class Cluster {
     createRouter();
     for (const { host } of nodes) addHost(host);
     await Promise.all(nodes.map((node) => this.start(node)));
+    if (this.isGroup) return;
     for (const node of nodes) {
       node.id = String(await node.process.call('CLUSTER', 'MYID'));
       await node.process.call('CLUSTER', 'SET-CONFIG-EPOCH', node.host + 1);

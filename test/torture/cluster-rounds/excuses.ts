@@ -56,8 +56,9 @@ export function eventsInLog(log: string, author: Place, nodes: readonly (Place &
       events.push({ kind, host, shard, time: Date.parse(date!) });
     if (text!.startsWith('All primary replication stream processed')) primaryPaused = true;
     if (text!.startsWith('Failover election won')) add(primaryPaused ? 'handed-over' : 'elected');
-    if (text!.startsWith('Leading shard') && isFollowing) add('elected');
-    if (/^(Following \w+|Leading shard \w+) in term/.test(text!)) isFollowing = text!.startsWith('Following');
+    if (text!.startsWith('Leading ') && isFollowing) add('elected');
+    if (/^(Following \w+|Leading shard \w+|Leading the group) in term/.test(text!))
+      isFollowing = text!.startsWith('Following');
     if (text!.startsWith('Manual failover timed out')) add('handover-timed-out');
     if (/^(Failover election won|Manual failover timed out|Forced failover)/.test(text!))
       primaryPaused = false;

@@ -8,9 +8,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '../../interop/differential/random.js';
 import { BARRIER_KEYS, type Cluster, type Node, SHARDS } from './cluster.js';
 import { isPromotion } from './excuses.js';
+import { visitGroup } from './group-guest.js';
 import { BUS_PORT, type Cut, PORT, partition } from './network.js';
+import { GROUP_NAME, isDurable } from './plan.js';
 import { Resize } from './resize.js';
-import { confirmCopies, View } from './settle.js';
+import { confirmCopies, View, viewCommand } from './settle.js';
 
 /** The test itself may have destroyed the only copy of a write, so the round can prove nothing more. */
 export class Inconclusive extends Error {}
@@ -33,8 +35,10 @@ const ALL = [
 const DURABLE_ONLY = ['link', 'link', 'full-disk', 'full-disk'] as const;
 /** These come one to an episode, among operators' commands. Outdated files may lose writes while every better copy is unreachable. */
 const OLD_FILES = ['copy', 'rollback'] as const;
+/** In a group, a change of the members may take their place. */
+const GROUP_CHANGES = ['replacement', 'guest'] as const;
 const COMMANDS = ['failover', 'migration'] as const;
-type Kind = (typeof ALL | typeof DURABLE_ONLY | typeof OLD_FILES)[number];
+type Kind = (typeof ALL | typeof DURABLE_ONLY | typeof OLD_FILES | typeof GROUP_CHANGES)[number];
 
 const names = (nodes: readonly Node[]): string => nodes.map(({ name }) => name).join(' ');
 
@@ -51,7 +55,7 @@ export class Faults {
     private readonly slots: readonly number[],
     private view: View,
   ) {
-    this.#focus = random.int(0, SHARDS.length - 1);
+    this.#focus = cluster.isGroup ? 0 : random.int(0, SHARDS.length - 1);
   }
 
   /** Returns when every fault has ended and every node runs. */
@@ -59,17 +63,19 @@ export class Faults {
     const { cluster, random } = this;
     const timeout = cluster.plan.nodeTimeoutMs;
     const possible = ALL.filter((kind) => kind !== 'power-loss' || cluster.plan.persistence === 'always');
-    const isDurable = cluster.settings.mode === 'durable';
-    const usual = random.chance(0.2) ? LOSSLESS : [...possible, ...(isDurable ? DURABLE_ONLY : [])];
-    const usesOldFiles = isDurable && random.chance(0.25);
-    const kinds = usesOldFiles ? COMMANDS : usual;
+    const { mode } = cluster.settings;
+    const usual = random.chance(0.2) ? LOSSLESS : [...possible, ...(isDurable(mode) ? DURABLE_ONLY : [])];
+    const usesOldFiles = isDurable(mode) && random.chance(0.25);
+    const kinds = (usesOldFiles ? COMMANDS : usual).filter(
+      (kind) => kind !== 'migration' || !cluster.isGroup,
+    );
     const steps = Array.from({ length: random.int(2, 6) }, () => ({
       kind: random.pick<Kind>(kinds),
       pauseMs: random.int(0, random.pick([10, 100, timeout, 2 * timeout])),
     }));
-    if (usesOldFiles) steps[0]!.kind = random.pick(OLD_FILES);
+    if (usesOldFiles) steps[0]!.kind = random.pick([...OLD_FILES, ...(cluster.isGroup ? GROUP_CHANGES : [])]);
     const tasks =
-      isDurable && !usesOldFiles && random.chance(0.4) ? [this.#resize().catch(cluster.fail)] : [];
+      mode === 'durable' && !usesOldFiles && random.chance(0.4) ? [this.#resize().catch(cluster.fail)] : [];
     for (const { kind, pauseMs } of steps) {
       await this.#refreshView();
       if (random.chance(0.3)) this.#focus = random.int(0, cluster.shardCount - 1);
@@ -103,7 +109,11 @@ export class Faults {
       case 'copy':
         return this.#runCopy();
       case 'rollback':
-        return this.#rollBack();
+        return this.#rollBack('earlier');
+      case 'replacement':
+        return this.#rollBack('none');
+      case 'guest':
+        return visitGroup(this.cluster, this.random, this.#duration());
     }
   }
 
@@ -120,7 +130,7 @@ export class Faults {
   async #refreshView(): Promise<void> {
     const idle = this.cluster.nodes.filter((node) => !node.busy);
     const connected = idle.filter((node) => node.partitions === 0);
-    const reply = await (connected[0] ?? idle[0])?.process.send('CLUSTER', 'NODES');
+    const reply = await (connected[0] ?? idle[0])?.process.send(...viewCommand(this.cluster));
     if (typeof reply === 'string') this.view = new View(this.cluster, reply);
   }
 
@@ -147,7 +157,12 @@ export class Faults {
   async #failOver(...options: string[]): Promise<void> {
     const primary = this.view.primaryOf(this.#focus);
     const replica = this.random.pick(this.cluster.shard(this.#focus).filter((node) => node !== primary));
-    await this.cluster.order(replica, 'CLUSTER', 'FAILOVER', ...options);
+    const { cluster } = this;
+    if (!cluster.isGroup) await cluster.order(replica, 'CLUSTER', 'FAILOVER', ...options);
+    else if (options.length > 0) await cluster.order(replica, 'GROUP', 'FAILOVER', ...options);
+    else if (primary && this.random.chance(0.5))
+      await cluster.order(primary, 'FAILOVER', 'TO', replica.address, PORT);
+    else await cluster.order(replica, 'SENTINEL', 'FAILOVER', GROUP_NAME);
   }
 
   async #migrate(): Promise<void> {
@@ -207,7 +222,9 @@ export class Faults {
   #breakLink(): Promise<void> {
     const { cluster, random } = this;
     const node = this.#victim() ?? cluster.shard(this.#focus)[0]!;
-    const peers = random.pick([cluster.shard(node.shard), this.view.primaries, cluster.nodes]);
+    const peers = cluster.isGroup
+      ? cluster.nodes
+      : random.pick([cluster.shard(node.shard), this.view.primaries, cluster.nodes]);
     return this.#cut([node], [random.pick(peers.filter((other) => other !== node))]);
   }
 
@@ -253,6 +270,7 @@ export class Faults {
     const { cluster } = this;
     const node = this.#victim()!;
     const copy = cluster.addGuest(node.shard);
+    copy.isWitness = node.isWitness;
     await node.copyFiles(copy.directory);
     await sleep(this.#duration());
     cluster.note(`${copy.name}: start from a copy of the files of ${node.name}`);
@@ -263,18 +281,18 @@ export class Faults {
     await cluster.removeGuest(copy);
   }
 
-  /** Restarts a node from an earlier copy of its files. */
-  async #rollBack(): Promise<void> {
+  /** Restarts a node from an earlier copy of its files, or without any. */
+  async #rollBack(files: 'earlier' | 'none'): Promise<void> {
     const { cluster } = this;
     const node = this.#victim()!;
     const earlier = mkdtempSync(join(cluster.settings.directory, `earlier-${node.name}-`));
-    await node.copyFiles(earlier);
+    if (files === 'earlier') await node.copyFiles(earlier);
     await sleep(this.#duration());
     const confirmedAt = await this.#awaitAllCopies(node.shard);
     if (confirmedAt === undefined) {
       cluster.note(`${node.name}: not rolled back, since its shard is not in sync`);
     } else {
-      this.#claim([node], 'SIGKILL, and its files are rolled back');
+      this.#claim([node], `SIGKILL, and its files are ${files === 'none' ? 'deleted' : 'rolled back'}`);
       const signalledAt = Date.now();
       await cluster.kill(node);
       this.#requireSurvivor([node], confirmedAt, signalledAt);

@@ -1,7 +1,7 @@
 /** A BullMQ queue with a producer and a worker. A job may run twice, but an acknowledged addition or completion must stay. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Queue, Worker } from 'bullmq';
-import { Cluster as ClusterClient } from 'ioredis';
+import { Cluster as ClusterClient, Redis } from 'ioredis';
 import { RespError } from '../../support/resp-client.js';
 import { keyLabel, type State } from '../state.js';
 import { eventually, Finding } from '../walk/process.js';
@@ -9,6 +9,7 @@ import type { Cluster, Node } from './cluster.js';
 import type { Witness } from './excuses.js';
 import { CHECKPOINT, type Counts, type Loss } from './history.js';
 import { PORT } from './network.js';
+import { GROUP_NAME } from './plan.js';
 
 export const QUEUE_NAME = '{jobs}';
 export const QUEUE_PREFIX = `bull:${QUEUE_NAME}:`;
@@ -34,7 +35,7 @@ export class JobQueue {
   #runs = 0;
   #queue!: Queue;
   #worker!: Worker;
-  #connection!: ClusterClient;
+  #connection!: ClusterClient | Redis;
 
   constructor(
     private readonly cluster: Cluster,
@@ -44,7 +45,16 @@ export class JobQueue {
 
   open(): void {
     const addresses = this.cluster.nodes.map(({ address }) => ({ host: address, port: PORT }));
-    const connection = new ClusterClient(addresses, { clusterRetryStrategy: () => 200 }).on('error', ignore);
+    const retry = () => 200;
+    const bySentinel = {
+      name: GROUP_NAME,
+      sentinels: addresses,
+      sentinelRetryStrategy: retry,
+      retryStrategy: retry,
+    };
+    const connection = this.cluster.isGroup
+      ? new Redis({ ...bySentinel, maxRetriesPerRequest: null }).on('error', ignore)
+      : new ClusterClient(addresses, { clusterRetryStrategy: retry }).on('error', ignore);
     this.#connection = connection;
     this.#queue = new Queue(QUEUE_NAME, { connection, skipVersionCheck: true }).on('error', ignore);
     this.#worker = new Worker(QUEUE_NAME, async () => `run${this.#runs++}`, {

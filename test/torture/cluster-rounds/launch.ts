@@ -2,12 +2,13 @@
  * Runs a cluster round in a process with network, mount and PID namespaces of its own. Its addresses and names collide with
  * no other run's, and the kernel removes its servers and their namespaces when it ends, even by SIGKILL.
  */
-import { spawn, spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Counts } from './history.js';
+import { UNSHARE_ARGUMENTS } from './network.js';
 import type { RoundSettings } from './plan.js';
 
 export interface RoundResult {
@@ -19,22 +20,6 @@ export interface RoundResult {
 }
 
 export const RESULT_FILE = 'result.json';
-
-/** `ip netns` keeps its names under /run. */
-const UNSHARE_ARGUMENTS = [
-  ...['--net', '--mount', '--pid', '--mount-proc', '--kill-child'],
-  ...['sh', '-c', 'mount -t tmpfs tmpfs /run && exec "$@"', 'sh'],
-];
-const PROBE =
-  'ip netns add n && ip link add v0 type veth peer name v1 netns n && nsenter --net=/run/netns/n true && ' +
-  'ip rule add ipproto tcp dport 1 blackhole && echo 1 > /proc/sys/net/ipv4/ip_forward';
-
-/** Why this machine cannot run cluster rounds; undefined if it can. */
-export function namespaceObstacle(): string | undefined {
-  const probe = spawnSync('unshare', [...UNSHARE_ARGUMENTS, 'sh', '-c', PROBE], { encoding: 'utf8' });
-  if (probe.status === 0) return undefined;
-  return probe.error?.message ?? probe.stderr.trim().split('\n')[0];
-}
 
 export async function launchRound(settings: RoundSettings): Promise<RoundResult> {
   const main = fileURLToPath(new URL('main.js', import.meta.url));

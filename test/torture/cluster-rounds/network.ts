@@ -4,10 +4,11 @@
  * Host n has the subnet 10.77.n.0/24, with the node at .2 and the router at .1. A client that binds to the router's address there
  * shares the partitions of that host. A client that does not bind gets the address in its peer's subnet, and so reaches every node.
  */
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 
 export const PORT = 6379;
+export const FAILOVER_PORT = 6380;
 export const BUS_PORT = PORT + 10_000;
 
 export const nodeAddress = (host: number): string => `10.77.${host}.2`;
@@ -21,6 +22,22 @@ export interface Cut {
   readonly from: number;
   readonly to: number;
   readonly port?: number | undefined;
+}
+
+/** Run a command as the router, in namespaces that end with it. `ip netns` keeps its names under /run. */
+export const UNSHARE_ARGUMENTS = [
+  ...['--net', '--mount', '--pid', '--mount-proc', '--kill-child'],
+  ...['sh', '-c', 'mount -t tmpfs tmpfs /run && exec "$@"', 'sh'],
+];
+const PROBE =
+  'ip netns add n && ip link add v0 type veth peer name v1 netns n && nsenter --net=/run/netns/n true && ' +
+  'ip rule add ipproto tcp dport 1 blackhole && echo 1 > /proc/sys/net/ipv4/ip_forward';
+
+/** Why this machine cannot build the star; undefined if it can. */
+export function namespaceObstacle(): string | undefined {
+  const probe = spawnSync('unshare', [...UNSHARE_ARGUMENTS, 'sh', '-c', PROBE], { encoding: 'utf8' });
+  if (probe.status === 0) return undefined;
+  return probe.error?.message ?? probe.stderr.trim().split('\n')[0];
 }
 
 function ip(commands: readonly string[], wrapper: readonly string[] = []): void {

@@ -1,12 +1,18 @@
 /** The settings of a cluster round (round.ts). */
 import type { Random } from '../../interop/differential/random.js';
 import type { Parameters, Program } from '../walk/process.js';
+import { FAILOVER_PORT, nodeAddress, PORT } from './network.js';
 
 /**
  * `default` allows the losses in docs/guarantees.md, and the others allow none. `durable` turns on durable-replication,
  * `strict` does not, and `valkey` runs Valkey nodes and counts a write as acknowledged once WAIT has confirmed it.
+ * `group` runs a failover group instead of a cluster: one shard, which may include witnesses.
  */
-export type Mode = 'default' | 'durable' | 'strict' | 'valkey';
+export type Mode = 'default' | 'durable' | 'strict' | 'valkey' | 'group';
+
+export const isDurable = (mode: Mode): boolean => mode === 'durable' || mode === 'group';
+
+export const GROUP_NAME = 'main';
 
 export interface RoundSettings {
   readonly seed: number;
@@ -26,6 +32,7 @@ export type Persistence = 'none' | 'rdb' | 'everysec' | 'always';
 export interface Plan {
   /** The number of replicas per shard. */
   readonly replicas: number;
+  readonly witnesses: number;
   readonly nodeTimeoutMs: number;
   readonly persistence: Persistence;
   readonly databases: number;
@@ -70,7 +77,26 @@ export function drawPlan(random: Random, mode: Mode): Plan {
     ...PERSISTENCE[persistence],
     ...(mode === 'durable' && { 'durable-replication': 'yes' }),
   };
-  return { replicas, nodeTimeoutMs, persistence, databases, parameters };
+  const plan = { replicas, witnesses: 0, nodeTimeoutMs, persistence, databases, parameters };
+  return mode === 'group' ? asGroup(random, plan) : plan;
+}
+
+/** The group has three or five nodes, which all vote. */
+function asGroup(random: Random, plan: Plan): Plan {
+  const witnesses = plan.replicas === 1 ? 1 : random.pick([0, 0, 2]);
+  const peers = Array.from(
+    { length: 1 + plan.replicas + witnesses },
+    (_, host) => `${nodeAddress(host)}:${PORT}`,
+  );
+  const parameters = {
+    ...plan.parameters,
+    'cluster-enabled': 'no',
+    'failover-group': GROUP_NAME,
+    'failover-peers': peers.join(' '),
+    'failover-port': FAILOVER_PORT,
+    ...(random.chance(0.5) && { 'cluster-bus-password': 'torture' }),
+  };
+  return { ...plan, witnesses, parameters };
 }
 
 /**

@@ -83,7 +83,7 @@ export class ClusterRound {
     cluster.note(JSON.stringify(cluster.plan));
     await cluster.form();
     const slotOf = async (key: string) =>
-      Number(await cluster.nodes[0]!.process.call('CLUSTER', 'KEYSLOT', key));
+      cluster.isGroup ? 0 : Number(await cluster.nodes[0]!.process.call('CLUSTER', 'KEYSLOT', key));
     for (const tag of TAGS) {
       const database = this.#random.int(0, cluster.plan.databases - 1);
       this.#workloads.push(

@@ -1,10 +1,12 @@
 /** Waits until the cluster agrees and its replicas equal their primaries, and reads its data. */
+import { parseGroup } from '../../../src/client/group.js';
 import { RespError, type RespValue } from '../../support/resp-client.js';
 import { parseInfo, toRecord } from '../server.js';
 import { assertSameState, readKeys, type State } from '../state.js';
 import { eventually } from '../walk/process.js';
 import { BARRIER_KEYS, type Cluster, type Node } from './cluster.js';
-import { confirmation, isConfirmed } from './plan.js';
+import { PORT } from './network.js';
+import { confirmation, GROUP_NAME, isConfirmed, isDurable } from './plan.js';
 
 /** A line of CLUSTER NODES. */
 interface Member {
@@ -16,6 +18,33 @@ interface Member {
   readonly slots: string[];
 }
 
+function clusterMembers(reply: RespValue): Member[] {
+  const lines = String(reply).trim().split('\n').sort();
+  return lines.map((line) => {
+    const [id, , flags = '', primaryId, , , epoch, link, ...slots] = line.split(' ');
+    const connected = link === 'connected';
+    return { id: id!, flags: flags.split(','), primaryId: primaryId!, epoch: epoch!, connected, slots };
+  });
+}
+
+/** The primary of a group counts as the owner of all slots. */
+function groupMembers(reply: RespValue): Member[] {
+  const { nodes, term } = parseGroup(parseInfo(reply))!;
+  const primary = nodes.find(({ role }) => role === 'primary');
+  return nodes.map(({ id, role, health }) => ({
+    id,
+    flags: [role === 'replica' ? 'slave' : 'master'],
+    primaryId: role === 'replica' ? primary!.id : '-',
+    epoch: `${term}`,
+    connected: health === 'up',
+    slots: role === 'primary' ? ['0-16383'] : [],
+  }));
+}
+
+/** The command from whose reply a View is made. */
+export const viewCommand = ({ isGroup }: Cluster): string[] =>
+  isGroup ? ['INFO', 'group'] : ['CLUSTER', 'NODES'];
+
 /** One node's view of the cluster. */
 export class View {
   readonly members: Member[];
@@ -24,12 +53,7 @@ export class View {
     private readonly cluster: Cluster,
     reply: RespValue,
   ) {
-    const lines = String(reply).trim().split('\n').sort();
-    this.members = lines.map((line) => {
-      const [id, , flags = '', primaryId, , , epoch, link, ...slots] = line.split(' ');
-      const connected = link === 'connected';
-      return { id: id!, flags: flags.split(','), primaryId: primaryId!, epoch: epoch!, connected, slots };
-    });
+    this.members = cluster.isGroup ? groupMembers(reply) : clusterMembers(reply);
   }
 
   /** The nodes that have slots. */
@@ -70,27 +94,43 @@ export class View {
 
 const FINISHED_JOB = /^(success|failed|cancelled)$/;
 
+async function checkClusterNode({ name, process }: Node): Promise<void> {
+  const { cluster_state, cluster_slots_assigned, cluster_slots_in_doubt } = parseInfo(
+    await process.call('CLUSTER', 'INFO'),
+  );
+  if (cluster_state !== 'ok' || cluster_slots_assigned !== '16384' || Number(cluster_slots_in_doubt) > 0)
+    throw new Error(
+      `${name} is in state ${cluster_state}, with ${cluster_slots_assigned} slots assigned and ${cluster_slots_in_doubt} in doubt`,
+    );
+  for (const job of ((await process.call('CLUSTER', 'GETSLOTMIGRATIONS')) as RespValue[]).map(toRecord)) {
+    if (!FINISHED_JOB.test(String(job.state))) throw new Error(`${name} has a migration in ${job.state}`);
+  }
+}
+
+/** @throws unless the node knows exactly the round's nodes, and sends Sentinel clients to the primary */
+async function checkGroupNode({ nodes }: Cluster, { name, process }: Node, view: View): Promise<void> {
+  const { group_state, group_reason } = await process.info('group');
+  if (group_state !== 'ok') throw new Error(`${name} is in state ${group_state}: ${group_reason}`);
+  const sorted = (all: readonly { id: string }[]) => `${all.map(({ id }) => id).sort()}`;
+  if (sorted(view.members) !== sorted(nodes)) throw new Error(`${name} has other members: ${view}`);
+  const address = await process.call('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', GROUP_NAME);
+  if (`${address}` !== `${view.primaryOf(0)?.address},${PORT}`)
+    throw new Error(`${name} sends clients to ${address}, but sees "${view}"`);
+}
+
 /** @throws unless every node is healthy, has no migration under way, and has the same view */
 async function agreedView(cluster: Cluster): Promise<View> {
   let agreed: View | undefined;
-  for (const { name, process } of cluster.nodes) {
-    const view = new View(cluster, await process.call('CLUSTER', 'NODES'));
+  for (const node of cluster.nodes) {
+    const { name, process } = node;
+    const view = new View(cluster, await process.call(...viewCommand(cluster)));
     for (const { id, flags, connected } of view.members) {
       if (!connected || !flags.every((flag) => ['myself', 'master', 'slave'].includes(flag)))
         throw new Error(`${name} sees ${view.nameOf(id)} as ${flags}${connected ? '' : ', disconnected'}`);
     }
     agreed ??= view;
     if (`${view}` !== `${agreed}`) throw new Error(`n0 sees "${agreed}", but ${name} sees "${view}"`);
-    const { cluster_state, cluster_slots_assigned, cluster_slots_in_doubt } = parseInfo(
-      await process.call('CLUSTER', 'INFO'),
-    );
-    if (cluster_state !== 'ok' || cluster_slots_assigned !== '16384' || Number(cluster_slots_in_doubt) > 0)
-      throw new Error(
-        `${name} is in state ${cluster_state}, with ${cluster_slots_assigned} slots assigned and ${cluster_slots_in_doubt} in doubt`,
-      );
-    for (const job of ((await process.call('CLUSTER', 'GETSLOTMIGRATIONS')) as RespValue[]).map(toRecord)) {
-      if (!FINISHED_JOB.test(String(job.state))) throw new Error(`${name} has a migration in ${job.state}`);
-    }
+    await (cluster.isGroup ? checkGroupNode(cluster, node, view) : checkClusterNode(node));
   }
   if (
     cluster.nodes.some(({ shard }) => agreed!.primaryOf(shard) === undefined) ||
@@ -100,14 +140,16 @@ async function agreedView(cluster: Cluster): Promise<View> {
   return agreed!;
 }
 
-/** @throws unless all nodes name the same leader and five voters, of the first generation */
+/** @throws unless all nodes name the same leader and up to five voters, of the first generation */
 async function checkController({ nodes }: Cluster): Promise<void> {
   const reports = new Set<string>();
+  const wanted = Math.min(nodes.length, 5);
   for (const { name, process } of nodes) {
     const info = await process.info('replication');
     const voters = info.durable_voters?.split(',').sort() ?? [];
     const report = `leader ${info.durable_leader}, voters ${voters}, generation ${info.durable_generation}`;
-    const hasVoters = nodes.filter(({ id }) => voters.includes(id)).length === 5 && voters.length === 5;
+    const hasVoters =
+      nodes.filter(({ id }) => voters.includes(id)).length === wanted && voters.length === wanted;
     if (!hasVoters || info.durable_majority !== '1' || info.durable_generation !== '0')
       throw new Error(`${name} has ${report}`);
     reports.add(report);
@@ -130,7 +172,7 @@ export async function confirmCopies({ plan, settings }: Cluster, primary: Node):
   if (!isConfirmed(plan, confirmed))
     throw new Error(`the replicas of ${primary.name} do not confirm a write: ${JSON.stringify(confirmed)}`);
   const { durable_replication: state, durable_in_sync_replicas: inSync } = parseInfo(info!);
-  if (settings.mode === 'durable' && (state !== 'in-force' || Number(inSync) !== plan.replicas))
+  if (isDurable(settings.mode) && (state !== 'in-force' || Number(inSync) !== plan.replicas))
     throw new Error(
       `${primary.name} has durable_replication:${state} and durable_in_sync_replicas:${inSync}`,
     );
@@ -149,7 +191,9 @@ async function readConverged(
     // Valkey is run only to count its lost writes, so its replicas are not compared.
     if (cluster.settings.mode === 'valkey') continue;
     const expected = await readKeys([primary.process], isWanted);
-    for (const { name, process } of cluster.shard(primary.shard).filter((node) => node !== primary)) {
+    for (const { name, process } of cluster
+      .shard(primary.shard)
+      .filter((node) => node !== primary && !node.isWitness)) {
       await process.call('READONLY');
       assertSameState(`${name} differs from ${primary.name}`, expected, await readKeys([process], isWanted));
     }
@@ -197,7 +241,7 @@ export async function settle<Readings>(
       }
       if (cluster.settings.mode === 'valkey') await reattachEmptyPrimaries(cluster);
       const view = await agreedView(cluster);
-      if (cluster.settings.mode === 'durable') await checkController(cluster);
+      if (isDurable(cluster.settings.mode)) await checkController(cluster);
       const readings = await read(view);
       const state = await readConverged(cluster, view, isWanted);
       await check(state, view);

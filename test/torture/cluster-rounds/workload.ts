@@ -8,14 +8,14 @@ import { Finding, isDisconnection } from '../walk/process.js';
 import type { Cluster, Node } from './cluster.js';
 import type { Witness } from './excuses.js';
 import { ACCOUNTS, type Counts, History, type SlotData, type Write } from './history.js';
-import { clientAddress, PORT } from './network.js';
-import { confirmation, isConfirmed } from './plan.js';
+import { clientAddress, FAILOVER_PORT, PORT } from './network.js';
+import { confirmation, GROUP_NAME, isConfirmed } from './plan.js';
 
 type Command = readonly RespArgument[];
 
 /** Errors that mean that the command has not run. Any other error is a `Finding`. */
 const REFUSAL =
-  /^(MOVED|CLUSTERDOWN|TRYAGAIN|LOADING|BUSY|NOREPLICAS|READONLY|MASTERDOWN|UNBLOCKED|EXECABORT)\b/;
+  /^(MOVED|REDIRECT|CLUSTERDOWN|TRYAGAIN|LOADING|BUSY|NOREPLICAS|READONLY|MASTERDOWN|UNBLOCKED|EXECABORT)\b/;
 const TRANSFER_SCRIPT =
   "redis.call('DECRBY', KEYS[1], ARGV[1]) redis.call('INCRBY', KEYS[2], ARGV[1]) " +
   "return redis.call('RPUSH', KEYS[3], ARGV[2])";
@@ -29,9 +29,13 @@ type Result =
   | { readonly outcome: 'acknowledged'; readonly reply: RespValue; readonly witness: Witness }
   | { readonly outcome: 'refused' | 'unknown'; readonly reason: string };
 
+/** How a client of a group finds the primary. */
+const ROUTES = ['redirect', 'sentinel', 'failover-port'] as const;
+
 /** A client that uses one node until that node redirects it or fails. It never retries a command. */
 class Client {
   #connection: RespClient | undefined;
+  readonly #route: (typeof ROUTES)[number] | undefined;
 
   /**
    * A client with a `home` node is subject to that node's partitions, and gives up on a slow reply. A client
@@ -43,7 +47,9 @@ class Client {
     private readonly database: number,
     public node: Node,
     readonly home: Node | undefined,
-  ) {}
+  ) {
+    this.#route = cluster.isGroup ? random.pick(ROUTES) : undefined;
+  }
 
   /** Sends the commands, followed by WAIT if `confirm` is set. Returns the result of the last command. */
   async send(commands: readonly Command[], confirm: boolean): Promise<Result> {
@@ -67,8 +73,10 @@ class Client {
     const reply = replies.at(-1)!;
     const errors = replies.flat().filter((item) => item instanceof RespError);
     if (errors.length === 0) return { outcome: 'acknowledged', reply, witness };
+    const servers = this.#route === 'failover-port' ? this.cluster.hosts : [node];
     const isRefusal = ({ message }: RespError) =>
-      REFUSAL.test(message) || (node.hasHadFullDisk && message.startsWith('MISCONF'));
+      REFUSAL.test(message) ||
+      (servers.some(({ hasHadFullDisk }) => hasHadFullDisk) && message.startsWith('MISCONF'));
     if (!(reply instanceof RespError) || !errors.every(isRefusal))
       throw new Finding(`${node.name}: ${JSON.stringify(commands)} got ${JSON.stringify(replies)}`);
     const reason = errors[0]!.message;
@@ -90,20 +98,32 @@ class Client {
 
   async #connect(): Promise<RespClient | undefined> {
     if (this.#connection !== undefined) return this.#connection;
-    const { plan, settings } = this.cluster;
     try {
-      this.#connection = await RespClient.connect({
-        host: this.node.address,
-        port: PORT,
-        ...(this.home && { localAddress: clientAddress(this.home.host) }),
-        timeoutMs: this.home ? 2 * plan.nodeTimeoutMs : settings.patienceMs,
-      });
-      if ((await this.#connection.send('SELECT', this.database)) === 'OK') return this.#connection;
+      if (this.#route === 'sentinel') await this.#askForPrimary();
+      const connection = await this.#open(this.#route === 'failover-port' ? FAILOVER_PORT : PORT);
+      if (this.#route === 'redirect') await connection.send('CLIENT', 'CAPA', 'redirect');
+      if ((await connection.send('SELECT', this.database)) === 'OK') return connection;
     } catch {
       // The node is down or cut off.
     }
     this.#moveTo(undefined);
     return undefined;
+  }
+
+  async #open(port: number): Promise<RespClient> {
+    const { plan, settings } = this.cluster;
+    this.#connection = await RespClient.connect({
+      host: this.node.address,
+      port,
+      ...(this.home && { localAddress: clientAddress(this.home.host) }),
+      timeoutMs: this.home ? 2 * plan.nodeTimeoutMs : settings.patienceMs,
+    });
+    return this.#connection;
+  }
+
+  async #askForPrimary(): Promise<void> {
+    const address = await (await this.#open(PORT)).send('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', GROUP_NAME);
+    this.#moveTo(this.cluster.nodesAndGuests.find((node) => `${address}` === `${node.address},${PORT}`));
   }
 }
 

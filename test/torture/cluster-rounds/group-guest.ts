@@ -1,0 +1,40 @@
+/** Adds a node to a group, and removes it again while clients write. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { parseGroup } from '../../../src/client/group.js';
+import type { Random } from '../../interop/differential/random.js';
+import { eventually } from '../walk/process.js';
+import type { Cluster } from './cluster.js';
+import { GROUP_NAME } from './plan.js';
+
+const RETRY_MS = 300;
+
+export async function visitGroup(cluster: Cluster, random: Random, durationMs: number): Promise<void> {
+  const { patienceMs } = cluster.settings;
+  const guest = cluster.addGuest(0);
+  guest.isWitness = random.chance(0.3);
+  await cluster.start(guest);
+  const other = random.pick(cluster.nodes);
+  const record = async () =>
+    parseGroup(await other.process.info('group'))!.nodes.find(({ id }) => id === guest.id);
+  await eventually(
+    () => `${guest.name} does not join`,
+    patienceMs,
+    async () => (await record()) !== undefined,
+  );
+  await sleep(durationMs);
+  const leaves = random.chance(0.5);
+  await eventually(
+    () => `${guest.name} is not removed`,
+    patienceMs,
+    async () => {
+      const role = (await record())?.role;
+      if (role === undefined) return true;
+      if (role === 'primary') await cluster.order(other, 'SENTINEL', 'FAILOVER', GROUP_NAME);
+      else if (leaves) await cluster.order(guest, 'GROUP', 'LEAVE');
+      else await cluster.order(other, 'GROUP', 'FORGET', guest.id);
+      await sleep(RETRY_MS);
+      return false;
+    },
+  );
+  await cluster.removeGuest(guest);
+}
