@@ -10,6 +10,7 @@ import { costsBench } from './costs/main.js';
 import { sweepBench } from './costs/sweep.js';
 import { durableBench } from './durable.js';
 import { featuresBench } from './features/main.js';
+import { groupBench } from './group/main.js';
 import { jsonBench } from './json.js';
 import { memoryBench } from './memory.js';
 import { migrationBench } from './migration/main.js';
@@ -44,6 +45,7 @@ export const MODES: Readonly<Record<ModeName, Mode>> = {
   scale: { run: durableScaleBench, seconds: (s) => 90 + 0.2 * s.nodes },
   processes: { run: processesBench, seconds: (s) => s.rounds * (110 + 0.9 * s.nodes) },
   durable: { run: durableBench, seconds: (s) => 20 + s.rounds * 6 * (s.seconds + s.warmup) },
+  group: { run: groupBench, seconds: (s) => 20 + s.rounds * (80 + 6 * (s.seconds + s.warmup)) },
   access: {
     run: (s) => accessBench(s, requireBenchmark(s)),
     seconds: (s) => 5 + s.rounds * (12 + 16 * wholeSeconds(s.seconds)),

@@ -1,4 +1,4 @@
-import { connect, type Socket } from 'node:net';
+import { connect, type Socket, type TcpNetConnectOpts } from 'node:net';
 import { parseFields, parseInfo } from '../../../src/base/info-text.js';
 import { type ReplyDecoder, ReplyReader } from '../../../src/base/reply-reader.js';
 
@@ -41,12 +41,11 @@ export class RespClient {
     socket.on('close', () => this.fail(new Error('the server closed the connection')));
   }
 
-  /** address: a port of this host, or the path of a Unix socket. */
-  static open(address: number | string): Promise<RespClient> {
+  /** address: a port of this host, the path of a Unix socket, or the ends of a TCP connection. */
+  static open(address: number | string | TcpNetConnectOpts): Promise<RespClient> {
     return new Promise((resolve, reject) => {
-      const socket = connect(
-        typeof address === 'string' ? { path: address } : { host: '127.0.0.1', port: address, noDelay: true },
-      );
+      const ends = typeof address === 'number' ? { host: '127.0.0.1', port: address } : address;
+      const socket = connect(typeof ends === 'string' ? { path: ends } : { ...ends, noDelay: true });
       socket.once('error', reject);
       socket.once('connect', () => {
         socket.off('error', reject);

@@ -1,0 +1,100 @@
+/** Compares a failover group with Valkey and three Sentinels: what each fault costs the clients, and the rate of SET. */
+import { execFile } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { namespaceObstacle, UNSHARE_ARGUMENTS } from '../../../../test/torture/cluster-rounds/network.js';
+import { named } from '../../filter.js';
+import { sampleRounds } from '../../load/rounds.js';
+import type { ModeSettings } from '../../options.js';
+import {
+  markdownTable,
+  provenance,
+  publish,
+  serverName,
+  significant,
+  versions,
+} from '../../report/format.js';
+import { median } from '../../report/stats.js';
+import type { Outcome } from './outcome.js';
+import { CLIENTS, throughputRows } from './throughput.js';
+import { FAULTS, type Trial } from './trial.js';
+import { POLL_MS } from './writer.js';
+
+const TIMEOUT_MS = 5000;
+
+async function launchTrial(trial: Omit<Trial, 'folder'>): Promise<Outcome> {
+  const folder = mkdtempSync(join(tmpdir(), 'kvasir-bench-'));
+  const main = fileURLToPath(new URL('trial-process.js', import.meta.url));
+  const args = [...UNSHARE_ARGUMENTS, process.execPath, main, JSON.stringify({ ...trial, folder })];
+  const { stdout } = await promisify(execFile)('unshare', args).catch(({ stderr }) => {
+    throw new Error(
+      `the ${trial.fault} of ${serverName(trial.program.id)}, with logs in ${folder}:\n${stderr}`,
+    );
+  });
+  rmSync(folder, { recursive: true });
+  return JSON.parse(stdout);
+}
+
+export function faultRow(title: string, outcomes: readonly Outcome[]): Record<string, string> {
+  const pauses = outcomes.map(({ pauseMs }) => pauseMs);
+  const total = (field: keyof Outcome) => outcomes.reduce((sum, outcome) => sum + outcome[field], 0);
+  return {
+    Fault: title,
+    'ms without writes': significant(median(pauses)),
+    'lowest – highest': `${significant(Math.min(...pauses))} – ${significant(Math.max(...pauses))}`,
+    'acknowledged writes': `${total('acknowledged')}`,
+    lost: `${total('lost')}`,
+  };
+}
+
+async function faultRows(faults: readonly Trial['fault'][], { programs, cores, rounds }: ModeSettings) {
+  const obstacle = namespaceObstacle();
+  if (obstacle !== undefined)
+    throw new Error(
+      `the faults need root, iproute2 and network namespaces, but --only set does not: ${obstacle}`,
+    );
+  const rows: Record<string, string>[] = [];
+  for (const fault of faults) {
+    process.stderr.write(`${fault}\n`);
+    const outcomes = await sampleRounds(programs, rounds, (program) =>
+      launchTrial({ program, fault, cores, timeoutMs: TIMEOUT_MS }),
+    );
+    rows.push(...programs.map(({ id }, i) => faultRow(`${fault}: ${serverName(id)}`, outcomes[i]!)));
+  }
+  return rows;
+}
+
+export async function groupBench(settings: ModeSettings): Promise<void> {
+  const { programs, only, keys, valueSize, rounds, seconds, folder } = settings;
+  const parts = named(
+    [...FAULTS, 'set'].map((name) => ({ name })),
+    only,
+  ).map(({ name }) => name);
+  const faults = FAULTS.filter((fault) => parts.includes(fault));
+  const page = [
+    '# A group beside Valkey with Sentinel',
+    `${provenance(`--group --rounds ${rounds} --seconds ${seconds}`)}; ${versions(programs)}. ` +
+      'One primary with two replicas, without persistence; medians of alternating rounds.',
+  ];
+  if (faults.length > 0)
+    page.push(
+      markdownTable(await faultRows(faults, settings)),
+      'Each round starts three hosts in network namespaces. Valkey has a Sentinel on each, with a quorum of 2. ' +
+        `\`cluster-node-timeout\` and \`down-after-milliseconds\` are ${TIMEOUT_MS}, Sentinel's \`failover-timeout\` is ${2 * TIMEOUT_MS}, ` +
+        'and `min-replicas-to-write` is 0. The switchover is `SENTINEL FAILOVER COORDINATED`. The crash is SIGKILL and the freeze SIGSTOP, ' +
+        "of the primary's process. The partition cuts off its host.",
+      `Two clients set one new key at a time, and ask every Sentinel for the primary every ${POLL_MS} ms. The time without writes is the longest gap ` +
+        "between the surviving writes of the client on a fourth host. The other client is on the primary's host. " +
+        'Both stop a second after the first has reached the new primary, so a longer partition would lose more. Writes are totals of all rounds.',
+    );
+  if (parts.includes('set'))
+    page.push(
+      markdownTable(await throughputRows(settings)),
+      `The replicas share a core with the ${CLIENTS} clients of kvasir-load. ${keys} keys with values of ${valueSize} B. ` +
+        'The group replies once both replicas have a write; Valkey does not wait for them.',
+    );
+  publish(folder, 'group.md', page);
+}

@@ -1,0 +1,22 @@
+import { expect, test } from 'vitest';
+import { faultRow } from '../../../bench/lib/modes/group/main.js';
+import { outcomeOf } from '../../../bench/lib/modes/group/outcome.js';
+
+const writes = (prefix: string, times: number[]) =>
+  times.map((time) => ({ key: `${prefix}${time}`, server: '', time }));
+
+test('a write that is lost counts for either client, and does not end a pause', () => {
+  const kept = new Set(['a0', 'a1', 'a50', 'b0', 'unacknowledged']);
+  expect(outcomeOf(writes('a', [0, 1, 30, 50]), writes('b', [0, 25]), kept)).toEqual({
+    pauseMs: 49,
+    acknowledged: 6,
+    lost: 2,
+  });
+});
+
+test('a row has the median pause and the total loss, so that no round hides one', () => {
+  const outcomes = [10, 300, 20].map((pauseMs, i) => ({ pauseMs, acknowledged: 100, lost: i === 1 ? 7 : 0 }));
+  const row = faultRow('crash', outcomes);
+  expect(Number(row['ms without writes'])).toBe(20);
+  expect(row).toMatchObject({ 'acknowledged writes': '300', lost: '7' });
+});
