@@ -2,6 +2,7 @@
 import * as nodeTest from 'node:test';
 import {
   createCluster,
+  createGroup,
   createServer,
   EmbeddedServer,
   type ListenOptions,
@@ -24,6 +25,8 @@ server.on('error', (error) => console.log(error.message, new URL(server.url)));
 await using cluster = await createCluster({ shards: 3, replicas: 1, 'maxmemory-policy': 'allkeys-lru' });
 await cluster.call('SET', 'k', 1);
 await cluster.faults.restart(await cluster.faults.failover(0));
+await using group = await createGroup({ name: 'orders', witnesses: 1, maxclients: 10 });
+await group.faults.crash(await group.primary());
 
 const fixture: Snapshot = await useServer(nodeTest, { password: 'secret' }).snapshot();
 await server.clock.set(new Date(fixture.time));

@@ -45,6 +45,20 @@ test('createGroup() starts a group whose faults lose nothing, and which the tool
   expect(await second!.call('GET', 'a')).toBe('3');
 });
 
+test("a group's nodes share a clock, and replace a frozen primary while it stands still", async () => {
+  const group = await createGroup({ 'cluster-node-timeout': 1000 });
+  onTestFinished(() => group.close());
+  await group.clock.freeze();
+  await group.call('SET', 'a', 1, 'EX', 100);
+  await group.clock.advance(40_000);
+  const frozen = await group.primary();
+  await group.faults.freeze(frozen);
+  expect(await group.call('PTTL', 'a')).toBe(60_000);
+  await group.faults.resume(frozen);
+  await group.clock.advance(60_001);
+  for (const server of group.servers) await expect.poll(() => server.call('EXISTS', 'a')).toBe(0);
+});
+
 test.each([{ replicas: -1 }, { name: '' }, { name: 'a b' }, { port: 1 }, { witnesses: 99 }])(
   'createGroup(%j) is refused',
   (options) => expect(createGroup(options)).rejects.toThrow(TypeError),
