@@ -62,6 +62,10 @@ TEST(cbor_items_become_json) {
   CHECK_EQ(from_cbor("d84d44feff0001"), "[-2,256]");
   CHECK_EQ(from_cbor("d8554400002040"), "[2.5]");
   CHECK_EQ(from_cbor("da0001000042c0bf"), "[-1.5]");
+  // An element of a float array has the fewest digits that identify it at its width.
+  CHECK_EQ(from_cbor("d85550cdcccc3d85eb9f41ffff7f7f01000000"), "[0.1,19.99,3.4028235e38,1e-45]");
+  CHECK_EQ(from_cbor("d85446cd344842ff7b"), "[0.3,3.14,65504.0]");
+  CHECK_EQ(from_cbor("da00010000429a3e"), "[0.3]");
   for (const char* bad : {"", "0000", "81", "a10101", "4100", "f7", "f97c00", "d84d4100",
                           "9bffffffffffffffff", "c100", "81818181818181818100"})
     CHECK_EQ(from_cbor(bad), "invalid");

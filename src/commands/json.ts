@@ -59,7 +59,7 @@ function debug(name: string, summary: string): CommandSpec {
     arity: -3,
     flags: ['readonly'],
     categories: ['json'],
-    keys: [keyAt(2, ['RO'])],
+    keys: [keyAt(2, ['RO', 'access'])],
     arguments: KEY_AND_PATH,
     handler: native(`json.debug|${name}`),
   });
@@ -206,6 +206,13 @@ export const jsonCommands = group('json', [
     arity: 4,
     ...UPDATES,
     arguments: [KEY, PATH, double('factor')],
+  }),
+
+  json('numpowby', {
+    summary: 'Raises each matching number to a power.',
+    arity: 4,
+    ...UPDATES,
+    arguments: [KEY, PATH, double('exponent')],
   }),
 
   json('objkeys', {

@@ -87,6 +87,7 @@ const consoleWrites = ['no', 'authenticated', 'yes'] as const;
 const endpointTypes = ['ip', 'hostname', 'unknown-endpoint'] as const;
 const nodesConfSaves = ['sync', 'best-effort'] as const;
 const propagationErrors = ['ignore', 'panic', 'panic-on-replicas'] as const;
+const moduleDialects = ['valkey', 'redis'] as const;
 const logFormats = ['legacy', 'logfmt', 'json'] as const;
 const logTimestamps = ['legacy', 'iso8601', 'milliseconds'] as const;
 const noFailoverModes = ['no', 'yes', 'if-empty'] as const;
@@ -110,6 +111,7 @@ export const parameters = [
   int('max-new-tls-connections-per-cycle', 1, 1000, 1, 0, { unsigned: true }),
   int('json.max-document-size', 0, INT64_MAX, 0, HIDDEN, { unit: 'memory' }),
   int('json.max-path-limit', 0, 1000, 128, HIDDEN),
+  choice('module-dialect', moduleDialects, 'valkey', HIDDEN),
   int('bf.bloom-capacity', 1, Number.MAX_SAFE_INTEGER, 100, HIDDEN, { alias: 'bf-initial-size' }),
   int('bf.bloom-expansion', 0, UINT_MAX, 2, HIDDEN, { alias: 'bf-expansion-factor' }),
   int('bf.bloom-memory-usage-limit', 0, INT64_MAX, 128 * MB, HIDDEN, { unit: 'memory' }),

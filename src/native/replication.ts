@@ -113,6 +113,8 @@ export interface ReplicationBinding {
   setGoodReplicas: Setter<number, 'core.good_replicas'>;
   /** Resets `failedCommands` and `diverged`, after a full sync or a promotion. */
   clearFailures(): void;
+  /** Decides the dialect of the primary's JSON writes. `knowsVersion`: it has REPLCONF VERSION, which Redis lacks. */
+  identifyPrimary(knowsVersion: boolean, fullSync: boolean): void;
   /** Puts a SELECT before the next command in the log, for a replica that joins. */
   forceSelect(): void;
   setRole(replica: boolean, primaryAddress: string): void;

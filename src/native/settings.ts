@@ -3,6 +3,8 @@ import type { Int, Setter, Uint64 } from './types.js';
 
 /** @cpp FsyncPolicy */
 type FsyncPolicy = 'always' | 'everysec' | 'no';
+/** @cpp ModuleDialect */
+type ModuleDialect = 'valkey' | 'redis';
 type CommandAccess = 'yes' | 'no' | 'local';
 type VersionCheck = 'strict' | 'relaxed';
 type PropagationErrorBehavior = 'ignore' | 'panic' | 'panic-on-replicas';
@@ -32,6 +34,8 @@ export interface ParametersBinding {
   'proto-max-bulk-len': Setter<number, 'core.settings.proto_max_bulk_len'>;
   'json.max-document-size': Setter<number, 'core.settings.json_max_document_bytes'>;
   'json.max-path-limit': Setter<number, 'core.settings.json_max_depth'>;
+  'module-dialect': Setter<ModuleDialect, 'core.dialects.chosen'>;
+  'aof-use-rdb-preamble'(enabled: boolean): void;
   'bf.bloom-capacity'(items: Uint64): void;
   'bf.bloom-expansion'(factor: number): void;
   'bf.bloom-fp-rate'(rate: string): void;

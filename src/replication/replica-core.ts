@@ -34,6 +34,7 @@ export const NOT_A_REPLICA: ReplicaState = {
   phase: 'none',
   cached: false,
   pendingReplies: [],
+  knowsVersion: true,
   stage: 'header',
   mode: 'file',
   start: null,
@@ -249,6 +250,7 @@ class Step extends FullSyncStep {
       this.retryLater();
       return;
     }
+    if (pending === 'version') this.state.knowsVersion = !text.startsWith('-ERR Unrecognized REPLCONF option');
     if (text.startsWith('-')) {
       this.log(`(Non critical) Primary does not understand REPLCONF ${OPTION_NAMES[pending]}: ${text}`);
     }
@@ -289,7 +291,7 @@ class Step extends FullSyncStep {
       pendingReplies.splice(1, 0, 'address');
       bytes += command('REPLCONF', 'ip-address', address);
     }
-    const capabilities = ['eof', 'psync2'];
+    const capabilities = ['eof', 'psync2', 'dialects'];
     if (skipsChecksum) capabilities.push('skip-rdb-checksum');
     if (dualChannel) capabilities.push('dual-channel');
     bytes += command('REPLCONF', ...capabilities.flatMap((name) => ['capa', name]));

@@ -31,6 +31,8 @@ export interface ReplicaState {
   readonly phase: ReplicaPhase;
   readonly cached: boolean;
   readonly pendingReplies: readonly PendingReply[];
+  /** The primary has REPLCONF VERSION, so it is not Redis. */
+  readonly knowsVersion: boolean;
   /** The progress of a full sync. `header`: the payload's header has not arrived. */
   readonly stage: 'header' | 'receiving' | 'installing' | 'loading';
   readonly mode: LoadMode;

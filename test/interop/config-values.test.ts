@@ -290,6 +290,7 @@ const unknownToValkey = [
   'js-functions-enabled',
   'json.max-document-size',
   'json.max-path-limit',
+  'module-dialect',
   'bf.bloom-capacity',
   'bf.bloom-expansion',
   'bf.bloom-fp-rate',

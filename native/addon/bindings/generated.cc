@@ -757,6 +757,14 @@ Napi::Value to_js(Napi::Env env, const DatabaseOverhead& value) {
 }
 
 template <>
+ModuleDialect from_js(const Napi::Value& value) {
+  const std::string name = latin1_bytes(value);
+  if (name == "valkey") return ModuleDialect::kValkey;
+  if (name == "redis") return ModuleDialect::kRedis;
+  throw Napi::TypeError::New(value.Env(), "invalid ModuleDialect: " + name);
+}
+
+template <>
 VersionCheck from_js(const Napi::Value& value) {
   const std::string name = latin1_bytes(value);
   if (name == "strict") return VersionCheck::kStrict;
@@ -1578,6 +1586,8 @@ constexpr Method<BindingContext> kParametersBinding[] = {
   {"proto-max-bulk-len", invoke_method<&ParametersBinding::proto_max_bulk_len>},
   {"json.max-document-size", invoke_method<&ParametersBinding::json_max_document_size>},
   {"json.max-path-limit", invoke_method<&ParametersBinding::json_max_path_limit>},
+  {"module-dialect", invoke_method<&ParametersBinding::module_dialect>},
+  {"aof-use-rdb-preamble", invoke_method<&ParametersBinding::aof_use_rdb_preamble>},
   {"bf.bloom-capacity", invoke_method<&ParametersBinding::bf_bloom_capacity>},
   {"bf.bloom-expansion", invoke_method<&ParametersBinding::bf_bloom_expansion>},
   {"bf.bloom-fp-rate", invoke_method<&ParametersBinding::bf_bloom_fp_rate>},
@@ -1730,6 +1740,7 @@ constexpr Method<BindingContext> kReplicationBinding[] = {
   {"ping", invoke_method<&ReplicationBinding::ping>},
   {"setGoodReplicas", invoke_method<&ReplicationBinding::set_good_replicas>},
   {"clearFailures", invoke_method<&ReplicationBinding::clear_failures>},
+  {"identifyPrimary", invoke_method<&ReplicationBinding::identify_primary>},
   {"forceSelect", invoke_method<&ReplicationBinding::force_select>},
   {"setRole", invoke_method<&ReplicationBinding::set_role>},
   {"pause", invoke_method<&ReplicationBinding::pause>},

@@ -353,6 +353,8 @@ struct ParametersBinding : BindingContext {
   void proto_max_bulk_len(int64_t value) { assign(core.settings.proto_max_bulk_len, value); }
   void json_max_document_size(int64_t value) { assign(core.settings.json_max_document_bytes, value); }
   void json_max_path_limit(int64_t value) { assign(core.settings.json_max_depth, value); }
+  void module_dialect(const ModuleDialect& value) { assign(core.dialects.chosen, value); }
+  void aof_use_rdb_preamble(bool enabled);
   void bf_bloom_capacity(uint64_t items);
   void bf_bloom_expansion(int64_t factor);
   void bf_bloom_fp_rate(const std::string& rate);
@@ -613,6 +615,7 @@ struct ReplicationBinding : BindingContext {
   void ping();
   void set_good_replicas(int64_t value) { assign(core.good_replicas, value); }
   void clear_failures();
+  void identify_primary(bool knows_version, bool full_sync);
   void force_select();
   void set_role(bool replica, const std::string& primary_address);
   void pause(const PauseReason& reason);

@@ -104,6 +104,11 @@ void ReplicationBinding::clear_failures() {
   core.replication.diverged_at.reset();
 }
 
+void ReplicationBinding::identify_primary(bool knows_version, bool full_sync) {
+  const bool redis = !knows_version || (full_sync && core.dialects.of_file == ModuleDialect::kRedis);
+  core.dialects.of_primary = redis ? ModuleDialect::kRedis : ModuleDialect::kValkey;
+}
+
 void ReplicationBinding::shift(int64_t bytes) {
   core.replication.shift(bytes);
   core.commits.restart(core.replication.offset());
@@ -130,6 +135,7 @@ void ReplicationBinding::set_stage(uint64_t client, const ReplicaStage& stage, b
   ReplicaLink& link = *c->replica;
   link.stage = stage;
   link.held = held;
+  link.took_snapshot |= stage == ReplicaStage::kSaving || stage == ReplicaStage::kBgTransfer;
   if (link.stage == ReplicaStage::kOnline) link.ack_s = core.mono_s;
   if (link.streams()) reactor.writer().queue_flush(*c);
 }

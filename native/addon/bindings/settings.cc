@@ -99,6 +99,8 @@ void ParametersBinding::loglevel(const LogThreshold& level) {
                                                              : LogLevel::kWarning;
 }
 
+void ParametersBinding::aof_use_rdb_preamble(bool enabled) { core.dialects.marks_every_write |= !enabled; }
+
 void ParametersBinding::import_mode(bool enabled) {
   core.settings.import_mode = core.keyspace.import_mode = enabled;
 }

@@ -5,17 +5,27 @@
 
 namespace kvasir {
 
-// Most RESP3 clients expect Redis's reply shapes. The libraries named here expect the RESP2 shapes.
+inline bool chooses_redis(const Call& call) { return call.core.dialects.chosen == ModuleDialect::kRedis; }
+
+// In Valkey's dialect too, most RESP3 clients expect Redis's reply shapes.
 inline bool wants_redis_shapes(const Call& call) {
-  if (call.reply().resp == 2) return false;
-  const std::string& library = call.client.lib_name;
-  return !library.starts_with("Glide") && !library.starts_with("ioredis") && !library.starts_with("iovalkey");
+  return call.reply().resp != 2 && (chooses_redis(call) || !call.client.flags.expects_valkey_shapes);
 }
 
-// Whether the command has already run on another server or comes from the AOF. In import mode, that includes
-// the commands that a client with CLIENT IMPORT-SOURCE ON relays from the source server.
+// Takes the arguments of CLIENT SETINFO. It is called even if the user may not run that command, so that
+// replies do not depend on permissions.
+void note_client_library(Client& client, std::span<const Slice> argv);
+
+// Whether the client relays another server's commands in import mode. That lifts limits, so its user must be
+// one who could change them.
+bool is_importer(const Call& call);
+
+// Whether the command has already run on another server or comes from the AOF.
 inline bool is_replayed(const Call& call) {
-  return call.is_replay() || (call.client.flags.import_source && call.ks().import_mode);
+  return call.is_replay() || (call.client.flags.import_source && is_importer(call));
 }
+
+// Declares that a replica of this kind would refuse the running write, or would give it another effect.
+void note_inapplicable(const Call& call, ReplicaKind kind);
 
 }  // namespace kvasir

@@ -3,6 +3,7 @@
 #include <cstdio>
 #include <cstring>
 
+#include "commands/module_dialect.h"
 #include "engine/engine.h"
 #include "engine/group.h"
 #include "engine/key_migration.h"
@@ -241,6 +242,7 @@ bool Admission::refuse_by_acl(Client& c, const Pending& p) {
   const int db = queueing && !is_exec(c, *p.command) ? c.transaction->db : c.db;
   const AclVerdict verdict = check_acl(core_, c.user, *p.command, p.args(), db);
   if (verdict.allowed()) return false;
+  if (p.command->fullname == "client|setinfo") note_client_library(c, p.args());
   const AclContext context = queueing ? AclContext::kMulti : AclContext::kToplevel;
   return reject(c, p, "NOPERM " + acl_denied(core_, c, *p.command, p.args(), verdict, context));
 }

@@ -103,6 +103,7 @@ class Engine final : public Executor, private AofListener {
 
  private:
   // Executor
+  [[nodiscard]] size_t memory_not_counted() const override { return eviction.not_counted(); }
   [[nodiscard]] uint64_t aof_inserts() const override { return aof.end().inserts; }
   [[nodiscard]] bool is_durable(const WaitsForReplicas& what) const override {
     return propagator.is_durable(what);

@@ -73,6 +73,7 @@ void Loading::begin_progress(uint64_t bytes) {
 
 void Loading::announce(uint64_t bytes) {
   announced_ = true;
+  engine_.core.dialects.of_file.reset();
   begin_progress(bytes);
 }
 
@@ -84,6 +85,8 @@ void Loading::note(uint64_t bytes) {
 }
 
 void Loading::end() {
+  ModuleDialects& dialects = engine_.core.dialects;
+  if (announced_ && !dialects.of_file) dialects.marks_every_write = true;
   announced_ = false;
   if (aside_ == nullptr) engine_.core.watched.loaded();
   engine_.core.loading = engine_.core.keyspace.loading = engine_.core.async_loading = false;
@@ -193,6 +196,8 @@ bool Loading::step(uint64_t until_us) {
   for (const RdbLoader::Line& line : loader_->take_lines()) core.log(line.level, "%s", line.text.c_str());
   if (more) return true;
   result_ = loader_->result();
+  core.dialects.of_file = progress_.by_redis ? ModuleDialect::kRedis : ModuleDialect::kValkey;
+  core.dialects.marks_every_write |= progress_.by_redis;
   replication_ = loader_->replication();
   slots_ = loader_->slots();
   if (aside_ != nullptr) {

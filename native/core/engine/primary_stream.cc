@@ -3,6 +3,7 @@
 #include <climits>
 
 #include "base/numbers.h"
+#include "datatypes/json/json_dialect.h"
 #include "engine/engine.h"
 #include "persist/aof_object.h"
 
@@ -16,17 +17,25 @@ constexpr size_t kKeptTransactionBytes = 64 * 1024;
 PrimaryStream::PrimaryStream(Engine* engine) : engine_(*engine), core_(engine->core) {}
 
 void PrimaryStream::applied(const Client& primary, const Pending& p, int db_before, bool changed) {
+  std::span<const Slice> argv = p.args();
+  const std::string name = argv.empty() ? std::string() : json::forwarded_name(core_.dialects, argv[0]);
+  std::vector<Slice> marked;
+  if (!name.empty()) {
+    marked.assign(argv.begin(), argv.end());
+    marked[0] = name;
+    argv = marked;
+  }
   const bool in_transaction = primary.transaction != nullptr || !transaction_.empty();
   if (in_transaction) {
     AofCommands commands(&transaction_);
     commands.begin(p.request.argc);
-    for (const Slice& arg : p.args()) commands.arg(arg);
+    for (const Slice& arg : argv) commands.arg(arg);
     if (primary.transaction != nullptr) return;
   }
   ReplicationLog& stream = engine_.stream;
   const uint64_t begin = stream.offset();
   if (changed) engine_.propagator.note_time();
-  if (!in_transaction) stream.append(-1, p.args());
+  if (!in_transaction) stream.append(-1, argv);
   stream.append_raw(transaction_, primary.db);
   if (changed && engine_.aof.active()) engine_.aof.append_replicated(begin, db_before, primary.db);
   if (core_.commits.enabled) {

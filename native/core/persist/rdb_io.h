@@ -132,6 +132,11 @@ class RdbInput {
     if (why_.empty()) why_ = what;
     return false;
   }
+  // Like refuse(), for a valid value that does not fit `memory_room`.
+  bool refuse_for_memory() {
+    out_of_memory = true;
+    return miss("Not enough memory");
+  }
   // Whether a reason was recorded. A failed read without one means that the input ended.
   [[nodiscard]] bool refused() const { return !why_.empty(); }
   // Whether the reason is corrupt data, as opposed to truncation.
@@ -147,6 +152,9 @@ class RdbInput {
   int version = kRdbVersion;
   // Set if the current key is valid but cannot be loaded: describes its value and the remedy.
   std::string unsupported;
+  // The memory for a value of a type that can be far larger than its encoding.
+  size_t memory_room = SIZE_MAX;
+  bool out_of_memory = false;
   // The hash templates of a file from Redis; null until the file has defined one.
   std::shared_ptr<RdbHashTemplates> hash_templates;
 

@@ -149,6 +149,7 @@ RdbLoadResult RdbLoader::load() {
   }
   const int version = atoi(magic.str().c_str() + 6);  // NOLINT(cert-err34-c): a non-number gives version 0
   source_->version = version;
+  progress_.by_redis = is_redis_version(version);
   if (version < 1 || redis != (version <= kLastForeignVersion) ||
       (options_.strict_version && is_unknown_version(version))) {
     log(LogLevel::kWarning, "Can't handle RDB format version %d", version);
@@ -408,8 +409,11 @@ bool RdbLoader::note_field(Slice name, const std::string& value) {
     replication_.offset = number();
   } else if (is("redis-ver")) {
     log(LogLevel::kNotice, "Loading RDB produced by Redis version %s", text);
+    progress_.by_redis = !by_valkey_;
   } else if (is("valkey-ver")) {
     log(LogLevel::kNotice, "Loading RDB produced by Valkey version %s", text);
+    by_valkey_ = true;
+    progress_.by_redis = false;
   } else if (is("ctime")) {
     log(LogLevel::kNotice, "RDB age %" PRId64 " seconds", std::max<int64_t>(0, began_ms_ / 1000 - number()));
   } else if (is("used-mem")) {

@@ -58,6 +58,7 @@ struct ClientFlags {
   bool no_touch : 1;
   bool readonly : 1;
   bool import_source : 1;
+  bool expects_valkey_shapes : 1;  // its library wants the RESP2 shapes of JSON and Bloom replies in RESP3
   bool reply_off : 1;
   bool reply_skip_next : 1;  // this command was CLIENT REPLY SKIP: mute the next one
   bool reply_skip : 1;

@@ -37,6 +37,7 @@
 #include "state/hot_keys.h"
 #include "state/key_access.h"
 #include "state/migrate.h"
+#include "state/module_dialects.h"
 #include "state/monitors.h"
 #include "state/pause.h"
 #include "state/pending.h"
@@ -234,6 +235,8 @@ class Executor {
   virtual Reply& start_slices(const Call& call, SlicedWork work) = 0;
   // The number of writes so far that went to the AOF but not to the replication log.
   [[nodiscard]] virtual uint64_t aof_inserts() const = 0;
+  // The bytes of used_memory that do not count towards maxmemory.
+  [[nodiscard]] virtual size_t memory_not_counted() const = 0;
   // Whether a restart after a power loss would load the writes that a WAITAOF waits for.
   [[nodiscard]] virtual bool is_durable(const WaitsForReplicas& what) const = 0;
 };
@@ -262,6 +265,7 @@ class Core {
   LocalEdits local_edits{&keyspace};
   CommandTable table;
   Settings settings;
+  ModuleDialects dialects;
   Counters counters;
   Hooks* hooks;
   Executor* executor = nullptr;

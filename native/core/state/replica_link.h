@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "replog/replication_log.h"
@@ -20,10 +21,15 @@ enum class ReplicaStage : uint8_t {
   kBgTransfer,   // bg_transfer: receives the log while it loads the RDB from its RDB channel
 };
 
+// What a replica runs, as far as its handshake tells. Only Kvasir after 0.2 applies the JSON and Bloom writes
+// of both dialects; Kvasir 0.2 counts as Valkey.
+enum class ReplicaKind : uint8_t { kValkey, kRedis, kKvasir };
+
 struct ReplicaLink {
   ReplicaStage stage = ReplicaStage::kNone;
   // --- from REPLCONF ---
   bool capa_eof = false, capa_psync2 = false, capa_dual_channel = false;
+  bool capa_dialects = false;
   bool skip_checksum = false;  // its connection checks integrity, so the RDB needs no checksum
   bool rdb_only = false;       // wants no replication log
   bool rdb_channel = false;    // the RDB channel of a dual-channel sync
@@ -40,7 +46,10 @@ struct ReplicaLink {
   bool held = false;                               // the log is not sent before its first ACK
   int64_t initial_offset = 0;                      // the offset of its snapshot
   int64_t ack_offset = 0, aof_offset = -1;         // applied; durable in its AOF, or -1
-  int64_t ack_s = 0;                               // time of its last ACK
+  bool took_snapshot = false;                      // its sync is a full one
+  // Set once it was sent a write that it cannot apply: no later offset counts as acknowledged.
+  std::optional<int64_t> diverged_at;
+  int64_t ack_s = 0;    // time of its last ACK
   int64_t input_s = 0;  // time of its last input, which may be a newline while it loads
   // --- durable-replication ---
   bool acks_every_write = false;
@@ -56,6 +65,9 @@ struct ReplicaLink {
   ReplicaLink(const ReplicaLink&) = delete;
   ReplicaLink& operator=(const ReplicaLink&) = delete;
 
+  [[nodiscard]] ReplicaKind kind() const {
+    return capa_dialects ? ReplicaKind::kKvasir : version == 0 ? ReplicaKind::kRedis : ReplicaKind::kValkey;
+  }
   // Whether the log may be sent now.
   [[nodiscard]] bool streams() const {
     return reader != nullptr && !held &&

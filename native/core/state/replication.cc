@@ -15,6 +15,8 @@ ReplicaLink::~ReplicaLink() {
 void Replication::record_from(int64_t offset) {
   discarded = false;
   backlog_ = std::make_unique<ReplicationLog::Reader>(stream_);
+  for (KindHistory& history : kinds_) history.last_inapplicable.reset();
+  snapshot_offsets_.clear();
   base_ = offset - static_cast<int64_t>(stream_->offset());
 }
 
@@ -41,7 +43,12 @@ std::unique_ptr<ReplicationLog::Reader> Replication::reader_from(int64_t offset)
   return std::make_unique<ReplicationLog::Reader>(*backlog_, static_cast<uint64_t>(offset - base_));
 }
 
-void Replication::add(Client* c) { replicas_.push_back(c); }
+void Replication::add(Client* c) {
+  replicas_.push_back(c);
+  const ReplicaLink& link = *c->replica;
+  if (!link.observer && !link.rdb_only && !link.old_protocol)
+    kinds_[static_cast<size_t>(link.kind())].served = true;
+}
 
 void Replication::remove(Client* c) {
   std::erase(replicas_, c);
@@ -51,9 +58,36 @@ void Replication::remove(Client* c) {
 
 void Replication::acknowledged(Client& c, int64_t offset, int64_t aof_offset, int64_t now_s) {
   ReplicaLink& link = *c.replica;
-  link.ack_offset = std::max(link.ack_offset, offset);
-  link.aof_offset = std::max(link.aof_offset, aof_offset);
+  if (link.ack_offset < 0) check_missed_writes(c);
+  const int64_t most = link.diverged_at.value_or(INT64_MAX);
+  link.ack_offset = std::max(link.ack_offset, std::min(offset, most));
+  link.aof_offset = std::max(link.aof_offset, std::min(aof_offset, most));
   link.ack_s = now_s;
+}
+
+void Replication::check_missed_writes(Client& c) {
+  constexpr size_t kMaxAddresses = 1024;
+  ReplicaLink& link = *c.replica;
+  if (link.kind() == ReplicaKind::kKvasir || link.observer) return;
+  const std::string address = c.peer_ip() + ':' + std::to_string(link.listening_port);
+  if (snapshot_offsets_.size() == kMaxAddresses) snapshot_offsets_.clear();
+  int64_t& snapshot_offset = snapshot_offsets_[address];
+  if (link.took_snapshot) snapshot_offset = link.initial_offset;
+  const std::optional<int64_t> missed = kinds_[static_cast<size_t>(link.kind())].last_inapplicable;
+  if (missed && *missed >= snapshot_offset) link.diverged_at = snapshot_offset;
+}
+
+std::vector<const Client*> Replication::note_inapplicable(ReplicaKind kind) {
+  std::vector<const Client*> diverged;
+  if (recording()) kinds_[static_cast<size_t>(kind)].last_inapplicable = offset();
+  for (const Client* c : replicas_) {
+    ReplicaLink& link = *c->replica;
+    // One that has acknowledged nothing is checked when it first does.
+    if (link.kind() != kind || link.observer || link.ack_offset < 0 || link.diverged_at) continue;
+    link.diverged_at = offset();
+    diverged.push_back(c);
+  }
+  return diverged;
 }
 
 int64_t Replication::count_reached(uint64_t stream_offset, bool aof) const {

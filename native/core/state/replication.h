@@ -10,10 +10,12 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <map>
 #include <memory>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "replog/replication_log.h"
@@ -83,6 +85,13 @@ class Replication {
   std::map<uint64_t, Place> places;
   void acknowledged(Client& c, int64_t offset, int64_t aof_offset, int64_t now_s);
 
+  // --- replicas that are other servers, which acknowledge a write even if it has failed there ---
+  // Whether a replica of this kind has ever connected.
+  [[nodiscard]] bool has_served(ReplicaKind kind) const { return kinds_[static_cast<size_t>(kind)].served; }
+  // Records that the next write in the log is one that replicas of this kind cannot apply. Returns the
+  // connected ones that were in sync until now.
+  std::vector<const Client*> note_inapplicable(ReplicaKind kind);
+
   // Converts an offset of the log to a replication offset.
   [[nodiscard]] int64_t offset_of(uint64_t stream_offset) const {
     return base_ + static_cast<int64_t>(stream_offset);
@@ -128,6 +137,16 @@ class Replication {
   bool ack_due = false;
 
  private:
+  struct KindHistory {
+    bool served = false;
+    std::optional<int64_t> last_inapplicable;  // an offset at or before the start of that write
+  };
+
+  // Marks a replica that has missed a write since its last full sync, also on an earlier connection.
+  void check_missed_writes(Client& c);
+
+  std::array<KindHistory, 3> kinds_;
+  std::map<std::string, int64_t> snapshot_offsets_;  // of each replica's last full sync, by its address
   ReplicationLog* stream_;
   std::unique_ptr<ReplicationLog::Reader> backlog_;
   int64_t base_ = 0;

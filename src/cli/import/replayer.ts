@@ -18,6 +18,7 @@ import {
   splitByKey,
   streamOptions,
   toClientSyntax,
+  withDialect,
 } from './rewrite.js';
 import { UnknownCommands } from './unknown-commands.js';
 import type { Writer } from './writer.js';
@@ -165,8 +166,11 @@ export class Replayer {
       this.#replaceOwnKeys(name, words, keys);
     }
     const parts = writer.target.clustered && !source.clustered ? splitByKey(name, args, keys) : null;
-    if (parts === null) this.#send(first, toClientSyntax(name, words, args));
-    else for (const part of parts) this.#send((part[1] as Buffer).toString('latin1'), part);
+    const fromRedis = source.info.valkey_version === undefined;
+    for (const part of parts ?? [toClientSyntax(name, words, args)]) {
+      const key = parts === null ? first : (part[1] as Buffer).toString('latin1');
+      this.#send(key, withDialect(part, words[0]!, fromRedis));
+    }
   }
 
   /** Skips the keys that a command unknown to Kvasir has written. */

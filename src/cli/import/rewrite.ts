@@ -87,6 +87,16 @@ export function toClientSyntax(name: string, words: readonly string[], args: Buf
   }
 }
 
+/**
+ * Marks a JSON write with its source's dialect, unless it has a mark. The marks are those of
+ * native/core/datatypes/json/json_dialect.h.
+ */
+export function withDialect(args: readonly Argument[], loggedName: string, fromRedis: boolean): readonly Argument[] {
+  if (!/^json\./i.test(loggedName)) return args;
+  if (/^(jSON|JsON|JSoN)\./.test(loggedName)) return args.with(0, loggedName);
+  return args.with(0, (fromRedis ? 'jSON' : 'JSoN') + loggedName.slice(4));
+}
+
 /** One command per key, with the key first, if the keys are independent. A propagated command has already met its NX or XX condition. */
 export function splitByKey(name: string, args: Buffer[], keys: KeyReference[]): Argument[][] | null {
   if (name === 'del' || name === 'unlink') return keys.map(({ position }) => [name, args[position]!]);

@@ -7,7 +7,11 @@ import { excerpt } from './keys.js';
 const kindOf = async (node: Connection, key: Bytes): Promise<string> =>
   String(await node.ask(['JSON.TYPE', key]));
 
-const pathOf = (step: string | number | null): string => (step === null ? '$' : `$[${JSON.stringify(step)}]`);
+/** Escapes only quotes and backslashes, as both dialects can. */
+function pathOf(step: string | number | null): string {
+  if (step === null) return '$';
+  return typeof step === 'number' ? `$[${step}]` : `$["${step.replace(/["\\]/g, '\\$&')}"]`;
+}
 
 /** The JSON path of the row with this label, or of the whole document if `label` is null. */
 export async function jsonPath(node: Connection, key: Bytes, label: Bytes | null): Promise<string> {

@@ -130,7 +130,7 @@ describe('the handshake', () => {
     ]);
     expect(harness.send({ type: 'connected', channel: 'main' })).toEqual(['send PING', 'read-line']);
     expect(harness.line('+PONG')).toEqual([
-      'send REPLCONF listening-port 7000 REPLCONF capa eof capa psync2 REPLCONF version 9.1.2',
+      'send REPLCONF listening-port 7000 REPLCONF capa eof capa psync2 capa dialects REPLCONF version 9.1.2',
       'read-line',
     ]);
     expect(harness.line('+OK')).toEqual(['read-line']);
@@ -168,7 +168,7 @@ describe('the handshake', () => {
     harness.send({ type: 'connected', channel: 'main' });
     expect(harness.line('-NOAUTH Authentication required.')[0]).toBe(
       'send AUTH me secret REPLCONF listening-port 7000 REPLCONF ip-address 10.0.0.1 ' +
-        'REPLCONF capa eof capa psync2 capa skip-rdb-checksum REPLCONF version 9.1.2',
+        'REPLCONF capa eof capa psync2 capa dialects capa skip-rdb-checksum REPLCONF version 9.1.2',
     );
     expect(harness.line('-WRONGPASS no')).toEqual(['disconnect']);
     expect(harness.log.at(-1)).toBe('Unable to AUTH to PRIMARY: -WRONGPASS no');

@@ -2,6 +2,7 @@
 #include "commands/connection/client_attributes.h"
 #include "commands/connection/client_commands.h"
 #include "commands/handlers.h"
+#include "commands/module_dialect.h"
 #include "state/core.h"
 
 namespace kvasir {
@@ -46,6 +47,7 @@ void setinfo_command(Call& call) {
     return;
   }
   (is_name ? call.client.lib_name : call.client.lib_ver) = call.arg(3).str();
+  note_client_library(call.client, call.argv);
   call.reply().ok();
 }
 

@@ -4,6 +4,7 @@
 #include "base/numbers.h"
 #include "commands/expire_args.h"
 #include "commands/handlers.h"
+#include "commands/memory_room.h"
 #include "commands/slicing.h"
 #include "persist/dump_payload.h"
 #include "persist/rdb_file.h"
@@ -97,6 +98,7 @@ void restore_command(Call& call) {
   }
   RdbInput in({payload.data, payload.size - kPayloadFooterBytes});
   in.version = version;
+  in.memory_room = memory_room(call, payload.size);
   if (in.left() == 0) return reply.error("ERR Bad data format");
   const auto type = static_cast<uint8_t>(payload[0]);
   if (is_foreign_version(version) && type >= kFirstForeignType) {
@@ -112,6 +114,7 @@ void restore_command(Call& call) {
     return reply.error("ERR " +
                        rdb_unsupported_message(&key, static_cast<uint64_t>(db.id()), in.unsupported));
   }
+  if (in.out_of_memory) return reply.error(kNoMemoryRoom);
   if (loaded != RdbLoaded::kOk) {
     call.core.log(LogLevel::kVerbose, "Internal error in RDB reading offset %zu -> %s",
                   payload.size - kPayloadFooterBytes - in.left(), in.refusal());

@@ -39,6 +39,8 @@ void note_capability(const Call& call, ReplicaLink& link, Slice name) {
     link.capa_eof = true;
   } else if (equals_nocase(name, "psync2")) {
     link.capa_psync2 = true;
+  } else if (equals_nocase(name, "dialects")) {
+    link.capa_dialects = true;
   } else if (equals_nocase(name, "skip-rdb-checksum")) {
     link.skip_checksum = call.client.over_tls();
   } else if (equals_nocase(name, "dual-channel") && s.dual_channel) {

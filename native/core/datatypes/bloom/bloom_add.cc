@@ -1,8 +1,9 @@
 // BF.ADD, BF.MADD, BF.INSERT and BF.RESERVE.
 //
 // Kvasir and Valkey propagate the creation of a filter as a BF.INSERT with every property, SEED included. A
-// replayed command that creates a filter without SEED therefore comes from Redis. Such a filter gets Redis's
-// hash scheme and Redis's stock defaults, so that it does not depend on this server's configuration.
+// replayed command that creates a filter without SEED therefore comes from Redis, or from Redis's dialect.
+// Such a filter gets Redis's hash scheme and Redis's stock defaults, so that it does not depend on this
+// server's configuration.
 #include <algorithm>
 #include <optional>
 #include <vector>
@@ -16,6 +17,9 @@ namespace kvasir::bloom {
 
 namespace {
 
+// The largest properties that Redis accepts.
+constexpr uint64_t kRedisMaxCapacity = 1 << 30, kRedisMaxExpansion = 1 << 15;
+
 struct AddOptions {
   explicit AddOptions(const Call& call) : wanted(is_replayed(call) ? Settings() : call.core.settings.bloom) {}
 
@@ -23,7 +27,8 @@ struct AddOptions {
   std::optional<Seed> seed;
   bool nonscaling = false;
   bool nocreate = false;
-  int64_t scale_to = 0;  // VALIDATESCALETO
+  int64_t scale_to = 0;   // VALIDATESCALETO
+  bool tightens = false;  // TIGHTENING
 
   [[nodiscard]] bool scales() const { return !nonscaling && wanted.expansion != 0; }
 };
@@ -100,6 +105,7 @@ bool parse_insert_options(const Call& call, int* at, AddOptions* options) {
       ok = value(parse_expansion, &wanted.expansion);
     } else if (is("tightening")) {
       ok = value(parse_ratio, &wanted.ratio);
+      options->tightens = true;
     } else if (is("seed")) {
       ok = value(parse_seed, &options->seed);
     } else if (is("validatescaleto")) {
@@ -134,7 +140,8 @@ bool parse_reserve_options(const Call& call, AddOptions* options) {
 
 Recipe recipe_for(const Call& call, const AddOptions& options) {
   const Settings& wanted = options.wanted;
-  if (is_replayed(call) && !options.seed) {
+  // Only Valkey's scheme has a seed and a ratio.
+  if (!options.seed && (is_replayed(call) || (chooses_redis(call) && !options.tightens))) {
     const uint32_t scaling = options.scales() ? 0 : uint32_t{kNoScaling};
     return {
         .scheme = Scheme::kRedis, .expansion = wanted.expansion, .options = kExactSize | kHash64 | scaling};
@@ -171,24 +178,37 @@ bool check_reach(const Call& call, const AddOptions& options) {
 bool create_filter(const Call& call, KeyWriter& key, const AddOptions& options) {
   auto chain = std::make_unique<Chain>(recipe_for(call, options));
   Shape shape;
-  if (!check_status(call,
-                    chain->recipe().first_shape(options.wanted.capacity, options.wanted.error, &shape)) ||
-      !check_status(call, chain->append(shape, 0, nullptr, max_bytes(call))))
+  if (!check_status(call, chain->recipe().first_shape(options.wanted.capacity, options.wanted.error, &shape)))
     return false;
+  const uint64_t limit = shape.bytes > max_bytes(call) ? max_bytes(call) : affordable_bytes(call, 0);
+  if (!check_status(call, chain->append(shape, 0, nullptr, limit), limit)) return false;
   store(key, std::move(chain));
   return true;
 }
 
-void propagate_creation(const Call& call, const Chain& chain, std::span<const Slice> items) {
+// Names every property, in a form that the module with the chain's scheme accepts.
+void propagate_creation(const Call& call, const Chain& chain, const AddOptions& options,
+                        std::span<const Slice> items) {
   const Recipe& recipe = chain.recipe();
-  if (!call.propagating() || recipe.scheme == Scheme::kRedis) return;
+  if (!call.propagating()) return;
+  note_scheme(call, chain);
   char capacity[kInt64Chars], expansion[kInt64Chars], error[kDoubleChars], ratio[kDoubleChars];
   std::vector<Slice> argv = {"BF.INSERT", call.arg(1)};
   const auto option = [&](Slice name, Slice value) { argv.insert(argv.end(), {name, value}); };
-  option("CAPACITY", {capacity, format_u64(capacity, chain.filters().front().shape.capacity)});
-  option("ERROR", {error, format_double(error, recipe.error)});
-  option("TIGHTENING", {ratio, format_double(ratio, recipe.ratio)});
-  option("SEED", {recipe.seed.data(), recipe.seed.size()});
+  const Slice capacity_text(capacity, format_u64(capacity, options.wanted.capacity));
+  const Slice error_text(error, format_double(error, options.wanted.error));
+  if (recipe.scheme == Scheme::kRedis && items.empty()) {
+    argv = {"BF.RESERVE", call.arg(1), error_text, capacity_text};
+  } else {
+    option("CAPACITY", capacity_text);
+    option("ERROR", error_text);
+  }
+  if (recipe.scheme == Scheme::kValkey) {
+    option("TIGHTENING", {ratio, format_double(ratio, recipe.ratio)});
+    option("SEED", {recipe.seed.data(), recipe.seed.size()});
+  } else if (options.wanted.capacity > kRedisMaxCapacity || recipe.expansion > kRedisMaxExpansion) {
+    note_inapplicable(call, ReplicaKind::kRedis);
+  }
   if (recipe.scales()) {
     option("EXPANSION", {expansion, format_u64(expansion, recipe.expansion)});
   } else {
@@ -209,7 +229,7 @@ void add_items(const Call& call, KeyWriter& key, const AddOptions& options, int 
 
   Chain& chain = Chain::of(key.edit());
   const std::span<const Slice> items = call.argv.subspan(static_cast<size_t>(first));
-  const uint64_t limit = max_bytes(call);
+  const uint64_t limit = affordable_bytes(call, chain.extent().bytes);
   std::vector<bool> added;
   Status status = Status::kOk;
   for (const Slice item : items) {
@@ -227,16 +247,20 @@ void add_items(const Call& call, KeyWriter& key, const AddOptions& options, int 
   }
   if (as_array) call.reply().array(std::ssize(added) + (status == Status::kOk ? 0 : 1));
   for (const bool is_new : added) reply_flag(call, is_new);
-  check_status(call, status);
+  check_status(call, status, limit);
 
   key.changed(kNotifyGeneric, "bloom.add", changes);
   // A replica applies commands without the filter's memory limit and would accept the items that were refused
   // here, so those are not propagated.
   if (creates) {
     key.changed(kNotifyGeneric, "bloom.reserve");
-    propagate_creation(call, chain, items.first(added.size()));
-  } else if (changes > 0 && status != Status::kOk && call.propagating()) {
-    call.propagation().rewrite(call.argv.first(static_cast<size_t>(first) + added.size()));
+    propagate_creation(call, chain, options, items.first(added.size()));
+  } else if (changes > 0 && call.propagating()) {
+    // Redis knows none of these options, which mean nothing for a filter that exists.
+    if (options.seed || options.tightens || options.scale_to != 0)
+      note_inapplicable(call, ReplicaKind::kRedis);
+    if (status != Status::kOk)
+      call.propagation().rewrite(call.argv.first(static_cast<size_t>(first) + added.size()));
   }
 }
 
@@ -261,7 +285,7 @@ void reserve_command(Call& call) {
   if (key.exists()) return call.reply().error("ERR item exists");
   if (!create_filter(call, key, options)) return;
   key.changed(kNotifyGeneric, "bloom.reserve");
-  propagate_creation(call, Chain::of(key.view()), {});
+  propagate_creation(call, Chain::of(key.view()), options, {});
   call.reply().ok();
 }
 

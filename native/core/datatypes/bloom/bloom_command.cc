@@ -27,7 +27,7 @@ bool check_status(const Call& call, Status status) {
 }
 
 bool check_filter(const Call& call, const Entry* entry) {
-  if (entry == nullptr || entry->type() == kValkeyBloom || entry->type() == kRedisBloom) return true;
+  if (entry == nullptr || is_filter(*entry)) return true;
   call.wrong_type();
   return false;
 }

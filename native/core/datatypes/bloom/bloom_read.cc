@@ -12,6 +12,8 @@ namespace {
 template <bool kAsArray>
 void exists_command(Call& call) {
   const Entry* entry = call.ks().lookup_read(call.db(), call.key(1));
+  // Redis finds nothing in a key of another type.
+  if (chooses_redis(call) && entry != nullptr && !is_filter(*entry)) entry = nullptr;
   if (!check_filter(call, entry)) return;
   if (kAsArray) call.reply().array(call.argc() - 2);
   for (const Slice item : call.argv.subspan(2))
@@ -71,7 +73,7 @@ void info_command(Call& call) {
   if (call.argc() > 3) return static_cast<void>(wrong_arity(call));
   const Chain* chain = require_filter(call);
   if (chain == nullptr) return;
-  const bool redis = wants_redis_shapes(call), single = call.argc() == 3;
+  const bool redis = chooses_redis(call) || wants_redis_shapes(call), single = call.argc() == 3;
   std::vector<const InfoField*> fields;
   for (const InfoField& field : kInfoFields) {
     if (field.scope == InfoField::kValkeyIfScaling && !chain->recipe().scales()) continue;
@@ -79,7 +81,10 @@ void info_command(Call& call) {
       fields.push_back(&field);
   }
   if (fields.empty()) return call.reply().error("ERR invalid information value");
-  if (single && !redis) return fields.front()->reply(call, *chain);
+  if (single && !wants_redis_shapes(call)) {
+    if (redis) call.reply().array(1);
+    return fields.front()->reply(call, *chain);
+  }
   redis ? call.reply().map(std::ssize(fields)) : call.reply().array(2 * std::ssize(fields));
   for (const InfoField* field : fields) {
     call.reply().status(field->label);

@@ -16,7 +16,9 @@ bool parse_cursor(const Call& call, int64_t* cursor) {
 
 void create_decoded(const Call& call, KeyWriter& key, decltype(decode_blob)& decode, Slice bytes) {
   std::unique_ptr<Chain> chain;
-  if (!check_status(call, decode(bytes, max_bytes(call), &chain))) return;
+  const uint64_t affordable = affordable_bytes(call, 0, bytes.size);
+  if (!check_status(call, decode(bytes, affordable, &chain), affordable)) return;
+  note_scheme(call, *chain);
   store(key, std::move(chain));
   key.changed(kNotifyGeneric, "bloom.reserve");
   call.reply().ok();
@@ -59,6 +61,7 @@ void loadchunk_command(Call& call) {
   if (room == 0) return call.reply().error("ERR invalid offset - no link found");
   if (piece.size > room) return call.reply().error("ERR invalid chunk - Too big for current filter");
   Chain::of(key.edit()).overwrite_bits(offset, piece);
+  note_scheme(call, Chain::of(key.view()));
   key.changed_without_event();
   call.reply().ok();
 }

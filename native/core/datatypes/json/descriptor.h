@@ -8,16 +8,15 @@ namespace kvasir {
 
 namespace json {
 void register_array_commands(HandlerMap& map);
+void register_get_commands(HandlerMap& map);
 void register_read_commands(HandlerMap& map);
 void register_scalar_commands(HandlerMap& map);
 void register_write_commands(HandlerMap& map);
 }  // namespace json
 
 inline constexpr RegisterCommands kJsonCommands[] = {
-    json::register_array_commands,
-    json::register_read_commands,
-    json::register_scalar_commands,
-    json::register_write_commands,
+    json::register_array_commands,  json::register_get_commands,   json::register_read_commands,
+    json::register_scalar_commands, json::register_write_commands,
 };
 
 extern const TypeCodec kJsonCodec;

@@ -3,6 +3,7 @@
 
 #include "base/numbers.h"
 #include "datatypes/json/descriptor.h"
+#include "datatypes/json/json_dialect.h"
 #include "persist/type_codec.h"
 #include "types/json/builder.h"
 #include "types/json/parser.h"
@@ -44,6 +45,7 @@ bool load_string_node(ModuleReader& in, json::Builder& out) {
 // Loads the oldest encoding, in which each value is a type code followed by its contents.
 bool load_node(ModuleReader& in, json::Builder& out, size_t depth) {
   uint64_t code = 0, n = 0;
+  if (out.excess() != json::Builder::Excess::kNone) return false;
   if (!in.integer(&code)) return false;
   switch (code) {
     case kNull:
@@ -93,17 +95,21 @@ bool load_node(ModuleReader& in, json::Builder& out, size_t depth) {
 }
 
 bool load_document(ModuleReader& in, Collection* c) {
+  const json::Allowance allowance = {.memory_bytes = in.input().memory_room};
   if (in.version() == kNodesVersion) {
-    json::Builder builder;
-    if (!load_node(in, builder, 0)) return false;
-    *c = json::make_document(builder.finish());
-    return true;
+    json::Builder builder(allowance);
+    const bool complete = load_node(in, builder, 0);
+    json::Owned root = complete ? builder.finish() : json::Owned();
+    if (builder.excess() != json::Builder::Excess::kNone) return in.input().refuse_for_memory();
+    if (complete) *c = json::make_document(std::move(root));
+    return complete;
   }
   Slice bytes;
   if (!in.string(&bytes)) return false;
   if (bytes.size > json::kMaxTextBytes) return in.input().refuse("JSON document too large");
-  json::Parsed parsed =
-      (in.version() == kCborVersion ? json::parse_cbor : json::parse_text)(bytes, json::kMaxDepth);
+  json::Parsed parsed = in.version() == kCborVersion ? json::parse_cbor(bytes, json::kMaxDepth, allowance)
+                                                     : json::parse_text(bytes, json::kMaxDepth, {allowance});
+  if (parsed.status == json::Parsed::Status::kOutOfMemory) return in.input().refuse_for_memory();
   if (parsed.status == json::Parsed::Status::kTooDeep)
     return in.input().refuse("JSON document nested too deeply");
   if (parsed.status != json::Parsed::Status::kOk) return in.input().refuse(kInvalidDocument);
@@ -114,7 +120,7 @@ bool load_document(ModuleReader& in, Collection* c) {
 void write_document_command(AofCommands& out, Slice key, CollectionView c) {
   json::Writer writer;
   writer.value(json::root_of(c));
-  out.command({"JSON.SET", key, ".", writer.text()});
+  out.command({json::kMarkedSet, key, ".", writer.text()});
 }
 
 uint64_t scan_document(CollectionView c, const ElementSizeVisitor& visit) {

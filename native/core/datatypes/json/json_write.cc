@@ -2,38 +2,13 @@
 #include <map>
 
 #include "datatypes/json/descriptor.h"
-#include "datatypes/json/json_query.h"
+#include "datatypes/json/json_place.h"
 #include "types/json/big.h"
 #include "types/json/builder.h"
 
 namespace kvasir::json {
 
 namespace {
-
-using Miss = Selection::Miss;
-
-constexpr const char* kNewKeyNeedsRoot = "SYNTAXERR A new Valkey key's path must be root";
-constexpr const char* kNotAnObject = "ERROR Cannot insert a member into a non-object value";
-
-bool is_root(Slice path) { return path.empty() || path == Slice("$") || path == Slice("."); }
-
-// Drops the expiry time, as valkey-json does.
-void set_document(KeyWriter& key, Owned root) {
-  key.set(Entry::make_collection(key.name(), kJson, make_document(std::move(root))));
-}
-
-// Checks the size limit. The limit applies to the compact text, which is never longer than `text`, so the
-// compact text is measured only if `text` is over the limit.
-bool check_new_document(const Call& call, const Parsed& parsed, Slice text) {
-  return text.size <= max_document_bytes(call) ||
-         check_growth(call, {}, static_cast<int64_t>(text_size(parsed.value.value())));
-}
-
-// The error if the path gives no location to store a value at, or nullptr.
-const char* placement_error(const Query& query) {
-  const Miss miss = query.selection().miss();
-  return miss == Miss::kNoMember ? kNoSuchPath : miss == Miss::kNotObject ? kNotAnObject : query.mismatch();
-}
 
 bool check_places(const Call& call, const Query& query) {
   return placement_error(query) == nullptr || fail(call, placement_error(query));
@@ -43,46 +18,9 @@ bool select_places(const Call& call, Query& query) {
   return query.select(Selection::Purpose::kSet) && check_places(call, query);
 }
 
-// Recursive matches may contain each other.
-bool are_disjoint(const Query& query) { return query.matches().size() == 1 || !query.path().is_recursive(); }
-
-// Checks the limits for putting a value at every match. Adds the bytes by which the document would grow to
-// *growth, which may already count earlier edits. `replaces`: the matched values go away.
-bool check_placement(const Call& call, const Query& query, const Parsed& parsed, bool replaces,
-                     int64_t* growth) {
-  const auto size = static_cast<int64_t>(text_size(parsed.value.value()));
-  const bool disjoint = are_disjoint(query);
-  for (const Match& match : query.matches()) {
-    if (!check_depth(call, query.selection().depth(match) + (match.is_parent ? 1 : 0) + parsed.depth))
-      return false;
-    *growth += size;
-    if (match.is_parent) {
-      *growth += static_cast<int64_t>(escaped_size(query.path().segments().back().name)) +
-                 (match.value.count() > 0 ? 4 : 3);
-    } else if (replaces && disjoint) {
-      *growth -= static_cast<int64_t>(text_size(match.value));
-    }
-  }
-  return check_growth(call, query.root(), *growth);
-}
-
-Owned last_name(const Query& query) {
-  Builder name;
-  name.string(query.path().segments().back().name);
-  return name.finish();
-}
-
-size_t place_value(Collection& document, const Query& query, Owned value) {
-  size_t left = query.matches().size();
-  return query.edit(document, kToAnyValue, [&](Editor& editor, Location location, size_t i) {
-    Owned placed = --left == 0 ? Owned(value.release()) : Owned(value.value());
-    if (!query.matches()[i].is_parent) return editor.replace(location, std::move(placed));
-    editor.add_member(location, last_name(query).value(), std::move(placed));
-  });
-}
-
 // JSON.SET key path value [NX | XX]
 void json_set_command(Call& call) {
+  if (follows_redis(call)) return redis_set_command(call);
   if (!check_max_args(call, 5)) return;
   const bool nx = call.argc() == 5 && equals_nocase(call.arg(4), "nx");
   const bool xx = call.argc() == 5 && equals_nocase(call.arg(4), "xx");
@@ -90,18 +28,17 @@ void json_set_command(Call& call) {
   KeyWriter key = write_key(call, 1);
   if (!check_document(call, key.entry())) return;
   Parsed parsed;
-  if (is_root(call.arg(2))) {
-    // A replayed NX already succeeded on the originating server. The key can still exist here, because Redis
-    // deletes a document that JSON.DEL empties and we keep it.
+  if (is_root(call, call.arg(2))) {
+    // A replayed NX already succeeded on the originating server. The key can still exist here, because Kvasir
+    // 0.2 applied Redis's writes in this dialect, and kept a document that Redis had deleted as empty.
     const bool overrides_nx = nx && key.exists() && is_replayed(call);
     if ((key.exists() ? nx : xx) && !overrides_nx) return call.reply().null();
     if (!value_arg(call, 3, &parsed) || !check_new_document(call, parsed, call.arg(3))) return;
-    if (overrides_nx && call.propagating()) call.propagation().rewrite(call.argv.first(4));
-    set_document(key, std::move(parsed.value));
-    declare(key, "json.set", 1);
+    set_document(call, key, std::move(parsed.value), "json.set",
+                 {.differs_in_other_dialect = call.arg(2).empty()}, call.argv.first(overrides_nx ? 4 : 0));
     return call.reply().ok();
   }
-  if (!key.exists()) return call.reply().error(kNewKeyNeedsRoot);
+  if (!key.exists()) return static_cast<void>(fail_below_missing_root(call));
   Query query(call, root_of(key.view()), call.arg(2));
   // For XX with a path that can match several values, Redis sets the members that exist, while valkey-json
   // requires all of them to exist.
@@ -111,9 +48,10 @@ void json_set_command(Call& call) {
     return;
   if (std::ranges::any_of(query.matches(), [&](const Match& m) { return m.is_parent ? xx : nx; }))
     return call.reply().null();
-  int64_t growth = 0;
-  if (!value_arg(call, 3, &parsed) || !check_placement(call, query, parsed, true, &growth)) return;
-  declare(key, "json.set", place_value(key.edit(), query, std::move(parsed.value)));
+  Growth growth;
+  if (!value_arg(call, 3, &parsed) || !check_placement(call, query, parsed, Placing::kReplacement, &growth))
+    return;
+  query.declare(key, "json.set", place_value(key.edit(), query, std::move(parsed.value)));
   call.reply().ok();
 }
 
@@ -141,7 +79,7 @@ class MultiSet {
   // The command's planned edits to one key.
   struct Plan {
     std::vector<int> args;
-    int64_t growth = 0;
+    Growth growth;
     // Set if a later path depends on earlier edits so much that `growth` is too rough for checking the
     // limits. dry_run() then checks them.
     bool needs_dry_run = false;
@@ -157,28 +95,35 @@ class MultiSet {
     Parsed& parsed = value_of(arg);
     Plan& plan = plans_[call_.arg(arg).view()];
     const bool repeated = !plan.args.empty();
-    if (is_root(path)) {
+    plan.growth.memory_bytes = &planned_memory_;
+    if (is_root(call_, path)) {
       accept(arg, plan);
       if (!value_arg(call_, arg + 2, &parsed)) return false;
-      plan.growth = static_cast<int64_t>(text_size(parsed.value.value()));
-      return check_growth(call_, {}, plan.growth);
+      plan.growth.text_bytes = static_cast<int64_t>(text_size(parsed.value.value()));
+      return check_growth(call_, {}, plan.growth.text_bytes);
     }
     if (!key.exists()) return fail(call_, "SYNTAXERR Command syntax error");
-    Query query(call_, root_of(key.view()), path);
+    Query query(call_, root_of(key.view()), path, arg);
     if (!select(query, plan)) return false;
     if (is_replayed(call_) && placement_error(query) != nullptr) return true;
     accept(arg, plan);
+    // Redis finds all places before it sets the first, and fails if a path has none.
+    differs_in_redis_ |= query.matches().empty();
+    places_[arg] = {query.matches().size(), std::ranges::any_of(query.matches(), &Match::is_parent)};
     if (repeated && (!query.path().is_definite() || nears_size_limit(query.root(), plan, arg)))
       plan.needs_dry_run = true;
     return check_places(call_, query) && value_arg(call_, arg + 2, &parsed) &&
-           (plan.needs_dry_run || check_placement(call_, query, parsed, !repeated, &plan.growth));
+           (plan.needs_dry_run ||
+            check_placement(call_, query, parsed,
+                            repeated ? Placing::kOverEarlierEdits : Placing::kReplacement, &plan.growth));
   }
 
   // Whether setting this definite path may take the document over the size limit. The estimate can be too
   // high, because `growth` does not subtract the values that later paths replace.
   [[nodiscard]] bool nears_size_limit(Value root, const Plan& plan, int arg) const {
     const size_t most = text_size(root) + escaped_size(call_.arg(arg + 1)) + 4 + call_.arg(arg + 2).size;
-    return static_cast<int64_t>(most) + plan.growth > static_cast<int64_t>(max_document_bytes(call_));
+    return static_cast<int64_t>(most) + plan.growth.text_bytes >
+           static_cast<int64_t>(max_document_bytes(call_));
   }
 
   void accept(int arg, Plan& plan) {
@@ -192,7 +137,7 @@ class MultiSet {
     if (query.path().is_definite() || is_replayed(call_)) return query.select(Selection::Purpose::kSet);
     if (rough_size(query.root()) > 2 * plan.budgeted_size) {
       plan.budgeted_size = rough_size(query.root());
-      budget_.add_document(query.root());
+      add_to_budget(call_, query.root(), &budget_);
     }
     query.budget() = budget_;
     const bool selected = query.select(Selection::Purpose::kSet);
@@ -203,31 +148,42 @@ class MultiSet {
   // Checks the limits by making the key's edits on a copy.
   bool dry_run(Plan& plan) {
     plan.budgeted_size = 0;
-    Owned copy(root_of(write_key(call_, plan.args[0]).view()));
+    const Value root = root_of(write_key(call_, plan.args[0]).view());
+    const size_t used = mem_used();
+    if (planned_memory_ + memory_size(root) > memory_room(call_, 0)) return fail(call_, kNoMemoryRoom);
+    Owned copy(root);
     for (const int arg : plan.args) {
       const Parsed& parsed = value_of(arg);
-      Query query(call_, copy.value(), call_.arg(arg + 1));
-      int64_t growth = 0;
-      if (!select(query, plan) || !check_placement(call_, query, parsed, true, &growth)) return false;
+      Query query(call_, copy.value(), call_.arg(arg + 1), arg);
+      size_t memory_bytes = planned_memory_;
+      Growth growth = {0, &memory_bytes};
+      if (!select(query, plan) || !check_placement(call_, query, parsed, Placing::kReplacement, &growth))
+        return false;
       Collection document = make_document(std::exchange(copy, Owned()));
       place_value(document, query, Owned(parsed.value.value()));
       copy = Owned(Cell::adopt(document.data));
     }
+    planned_memory_ += mem_used() - std::min(mem_used(), used + memory_size(root));
     return true;
   }
 
   void apply(int arg) {
     KeyWriter key = write_key(call_, arg);
-    size_t edits = 1;
-    if (is_root(call_.arg(arg + 1))) {
-      set_document(key, std::move(value_of(arg).value));
-    } else {
-      Query query(call_, root_of(key.view()), call_.arg(arg + 1));
-      query.budget() = Budget::unlimited();
-      query.select(Selection::Purpose::kSet);
-      edits = place_value(key.edit(), query, std::move(value_of(arg).value));
+    const Slice path = call_.arg(arg + 1);
+    if (is_root(call_, path)) {
+      return set_document(call_, key, std::move(value_of(arg).value), "json.mset",
+                          {.differs_in_other_dialect = differs_in_redis_ || path.empty()});
     }
-    declare(key, "json.mset", edits);
+    Query query(call_, root_of(key.view()), path, arg);
+    query.budget() = Budget::unlimited();
+    query.select(Selection::Purpose::kSet);
+    const std::pair places(query.matches().size(), std::ranges::any_of(query.matches(), &Match::is_parent));
+    const bool depends_on_earlier =
+        !query.path().is_definite() && plans_[call_.arg(arg).view()].args[0] != arg;
+    differs_in_redis_ |=
+        query.portability().differs_in_other_dialect || places != places_[arg] || depends_on_earlier;
+    query.portability().differs_in_other_dialect = differs_in_redis_;
+    query.declare(key, "json.mset", place_value(key.edit(), query, std::move(value_of(arg).value)));
   }
 
   const Call& call_;
@@ -235,10 +191,15 @@ class MultiSet {
   std::vector<int> accepted_;  // the key arguments to apply
   std::map<std::string_view, Plan> plans_;
   Budget budget_;
+  size_t planned_memory_ = 0;
+  // By key argument: the number of matches before the command, and whether one is a new member.
+  std::map<int, std::pair<size_t, bool>> places_;
+  bool differs_in_redis_ = false;
 };
 
 void json_mset_command(Call& call) {
-  if (call.argc() % 3 == 1 || wrong_arity(call)) MultiSet(call).run();
+  if (call.argc() % 3 != 1) return static_cast<void>(wrong_arity(call));
+  follows_redis(call) ? redis_mset_command(call) : MultiSet(call).run();
 }
 
 // The result of patching a non-object: the patch itself, without its null members.
@@ -291,39 +252,76 @@ int64_t merge_growth(Value target, Value patch) {
   return growth;
 }
 
-// JSON.MERGE key path patch
+// Whether the dialects store different values if the patch creates its match.
+bool has_null_members(Value patch) {
+  if (!patch.is_object()) return false;
+  for (Children c(patch); c.next();) {
+    if (c.value.kind() == Kind::kNull || has_null_members(c.value)) return true;
+  }
+  return false;
+}
+
+// Checks the limits for merging the patch into every match.
+bool check_merge(const Call& call, Query& query, const Parsed& parsed) {
+  const Value patch = parsed.value.value();
+  if (query.matches().size() > 1) query.budget().spend(query.matches().size() * (rough_size(patch) / 8));
+  if (!query.check_budget()) return false;
+  // check_placement() adds the whole patch size for each match, so subtract the excess here.
+  Growth growth;
+  if (query.are_disjoint()) {
+    const auto size = static_cast<int64_t>(text_size(patch));
+    for (const Match& match : query.matches())
+      growth.text_bytes += match.is_parent ? 0 : merge_growth(match.value, patch) - size;
+  }
+  return check_placement(call, query, parsed, Placing::kPatch, &growth);
+}
+
+// JSON.MERGE key path patch. Redis stores a patch that creates its match as it is, and one that is null too.
 void merge_command(Call& call) {
   KeyWriter key = write_key(call, 1);
   Parsed parsed;
   if (!check_document(call, key.entry()) || !value_arg(call, 3, &parsed)) return;
   const Value patch = parsed.value.value();
+  const bool redis = follows_redis(call), is_null = patch.kind() == Kind::kNull;
+  const auto created = [&] { return redis ? Owned(patch) : patched(patch); };
   if (!key.exists()) {
-    if (!is_root(call.arg(2))) return call.reply().error(kNewKeyNeedsRoot);
+    if (!is_root(call, call.arg(2))) return static_cast<void>(fail_below_missing_root(call));
     if (!check_new_document(call, parsed, call.arg(3))) return;
-    set_document(key, patched(patch));
-    declare(key, "json.merge", 1);
+    const bool differs = has_null_members(patch);
+    set_document(call, key, differs ? created() : std::move(parsed.value), "json.merge", {differs});
     return call.reply().ok();
   }
   Query query(call, root_of(key.view()), call.arg(2));
-  if (!select_places(call, query)) return;
-  if (query.matches().size() > 1) query.budget().spend(query.matches().size() * (rough_size(patch) / 8));
-  if (!query.check_budget()) return;
-  // check_placement() adds the whole patch size for each match, so subtract the excess here.
-  int64_t growth = 0;
-  if (are_disjoint(query)) {
-    const auto size = static_cast<int64_t>(text_size(patch));
-    for (const Match& match : query.matches())
-      growth += match.is_parent ? 0 : merge_growth(match.value, patch) - size;
-  }
-  if (!check_placement(call, query, parsed, false, &growth)) return;
-  const auto changes = [&](size_t i) { return !query.matches()[i].is_parent || patch.kind() != Kind::kNull; };
+  if (!(redis ? select_redis_places(call, query, Existence::kAny) : select_places(call, query))) return;
+  if (redis && !(is_replayed(call) && query.matches().size() == 1)) query.drop_too_deep(parsed.depth);
+  if (redis && query.matches().empty()) return call.reply().null();
+  if (!check_merge(call, query, parsed)) return;
+  query.portability().differs_in_other_dialect |=
+      is_null ? !query.path().is_root()
+              : std::ranges::any_of(query.matches(), &Match::is_parent) && has_null_members(patch);
+  const auto changes = [&](size_t i) { return redis || !is_null || !query.matches()[i].is_parent; };
   const size_t edits =
       query.edit(key.edit(), changes, [&](Editor& editor, std::vector<Step>& location, size_t i) {
-        if (!query.matches()[i].is_parent) return merge_at(editor, location, patch);
-        editor.add_member(location, last_name(query).value(), patched(patch));
+        if (query.matches()[i].is_parent)
+          return editor.add_member(location, last_name(query).value(), created());
+        redis&& is_null ? editor.replace(location, Owned()) : merge_at(editor, location, patch);
       });
-  declare(key, "json.merge", edits);
+  query.declare(key, "json.merge", edits);
   call.reply().ok();
+}
+
+// Returns the number of deleted values. Redis counts only the outermost, and deletes a key whose root is left
+// empty.
+size_t delete_matches(const Call& call, KeyWriter& key, Query& query) {
+  if (query.in_redis()) query.keep_outermost();
+  const auto below_root = [&](size_t i) { return query.selection().depth(query.matches()[i]) > 0; };
+  const size_t deleted = query.edit(
+      key.edit(), below_root, [](Editor& editor, Location location, size_t) { editor.erase(location); });
+  const bool emptied = deleted > 0 && root_of(key.view()).count() == 0;
+  query.portability().differs_in_other_dialect |= emptied;
+  if (emptied && query.in_redis()) key.remove(call.core.settings.lazyfree_lazy_user_del);
+  query.declare(key, "json.del", deleted);
+  return deleted;
 }
 
 // JSON.DEL key [path]
@@ -332,19 +330,15 @@ void del_command(Call& call) {
   KeyWriter key = write_key(call, 1);
   if (!check_document(call, key.entry())) return;
   if (!key.exists()) return call.reply().integer(0);
-  size_t deleted = 1;
-  if (is_root(path_arg(call, 2))) {
+  if (is_root(call, path_arg(call, 2))) {
     key.remove(call.core.settings.lazyfree_lazy_user_del);
-  } else {
-    Query query(call, root_of(key.view()), call.arg(2));
-    if (!query.select(Selection::Purpose::kUpdate)) return;
-    if (!query.has_legacy_wildcard_on_scalar() && !query.check_mismatch()) return;
-    const auto below_root = [&](size_t i) { return query.selection().depth(query.matches()[i]) > 0; };
-    deleted = query.edit(key.edit(), below_root,
-                         [](Editor& editor, Location location, size_t) { editor.erase(location); });
+    declare(call, key, "json.del", 1, {.differs_in_other_dialect = path_arg(call, 2).empty()});
+    return call.reply().integer(1);
   }
-  declare(key, "json.del", deleted);
-  call.reply().integer(static_cast<int64_t>(deleted));
+  Query query(call, root_of(key.view()), call.arg(2));
+  if (!query.select(Selection::Purpose::kUpdate)) return;
+  if (!query.has_legacy_wildcard_on_scalar() && !query.check_mismatch()) return;
+  call.reply().integer(static_cast<int64_t>(delete_matches(call, key, query)));
 }
 
 // The text of the empty value of the same kind; nullptr if the value is empty already.
@@ -368,20 +362,28 @@ const char* cleared_text(Value v) {
 
 // JSON.CLEAR key [path]
 void clear_command(Call& call) {
-  if (!check_max_args(call, 3)) return;
+  if (call.argc() > 3) return static_cast<void>(wrong_arity(call));
   KeyWriter key = write_key(call, 1);
   if (!require_document(call, key.entry())) return;
   Query query(call, root_of(key.view()), path_arg(call, 2));
   if (!query.select(Selection::Purpose::kUpdate) || !query.check_mismatch()) return;
   std::vector<const char*> texts;
   texts.reserve(query.matches().size());
-  for (const Match& match : query.matches()) texts.push_back(cleared_text(match.value));
+  for (const Match& match : query.matches()) {
+    const char* text = cleared_text(match.value);
+    // Redis leaves strings and booleans alone, and its zero is an integer.
+    const bool redis_clears = match.value.is_container() || match.value.is_numeric();
+    query.portability().differs_in_other_dialect |= text != nullptr && !redis_clears;
+    if (query.in_redis() && text != nullptr && !match.value.is_container())
+      text = redis_clears ? "0" : nullptr;
+    texts.push_back(text);
+  }
   const size_t cleared = query.edit(
       key.edit(), [&](size_t i) { return texts[i] != nullptr; },
       [&](Editor& editor, Location location, size_t i) {
         editor.replace(location, parse_text(texts[i], 1).value);
       });
-  declare(key, "json.clear", cleared);
+  query.declare(key, "json.clear", cleared);
   call.reply().integer(static_cast<int64_t>(cleared));
 }
 

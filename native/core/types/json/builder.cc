@@ -9,6 +9,10 @@ namespace kvasir::json {
 
 namespace {
 
+// Memory is measured once for this much text, or for this many children of a big container. A value takes up
+// to about 28 times its text.
+constexpr size_t kCheckInterval = 1024;
+
 bool has_duplicate_names(Value object) {
   std::bitset<1024> seen;
   for (Children c(object); c.next();) {
@@ -27,7 +31,31 @@ bool has_duplicate_names(Value object) {
 
 }  // namespace
 
+Builder::Builder(const Allowance& allowance)
+    : max_text_bytes_(allowance.text_bytes),
+      max_used_memory_(allowance.memory_bytes == SIZE_MAX ? SIZE_MAX : mem_used() + allowance.memory_bytes),
+      next_check_(std::min(kCheckInterval, max_text_bytes_)) {}
+
+bool Builder::check(size_t coming_bytes) {
+  if (excess_ != Excess::kNone) return false;
+  // The last part has no separator.
+  if (text_bytes_ > 0 && text_bytes_ - 1 > max_text_bytes_) {
+    excess_ = Excess::kText;
+  } else if (max_used_memory_ != SIZE_MAX && mem_used() + 2 * coming_bytes > max_used_memory_) {
+    // The bytes count twice: in the buffer, and in the finished value.
+    excess_ = Excess::kMemory;
+  }
+  next_check_ = excess_ == Excess::kNone ? std::min(text_bytes_ + kCheckInterval, max_text_bytes_) : 0;
+  return excess_ == Excess::kNone;
+}
+
+void Builder::real(double v, FloatWidth width) {
+  char text[kFloatTextChars];
+  number({text, format_float(text, v, width)});
+}
+
 void Builder::integer(int64_t v) {
+  if (!charge(1)) return;
   if (v >= 0 && v < kTagInteger - kTagSmallInteger) return put(static_cast<uint8_t>(kTagSmallInteger + v));
   const auto bytes = static_cast<size_t>(std::bit_width(static_cast<uint64_t>(v < 0 ? ~v : v))) / 8 + 1;
   put(static_cast<uint8_t>(kTagInteger + bytes - 1));
@@ -37,6 +65,7 @@ void Builder::integer(int64_t v) {
 
 void Builder::number(Slice text) {
   if (int64_t v = 0; parse_i64(text, &v) || text == Slice("-0")) return integer(v);
+  if (!charge(text.size)) return;
   if (text.size <= kTagSmallInteger - kTagShortNumber) {
     put(static_cast<uint8_t>(kTagShortNumber + text.size - 1));
   } else {
@@ -46,7 +75,9 @@ void Builder::number(Slice text) {
 }
 
 void Builder::string(Slice bytes) {
-  if (escaped_size(bytes) == bytes.size) return plain_string(bytes);
+  const size_t escaped = escaped_size(bytes);
+  if (escaped == bytes.size) return plain_string(bytes);
+  if (!charge(escaped + 2)) return;
   long_header(kTagEscapedString, bytes.size);
   bytes_.append(bytes);
 }
@@ -68,6 +99,7 @@ void Builder::add_big(Owned big) {
 }
 
 void Builder::close(const Open& container) {
+  if (excess_ != Excess::kNone) return;
   const size_t size = bytes_.size() - container.offset;
   if (size > kMaxPackedBytes || container.count > kMaxPackedCount ||
       pending_.size() > container.first_pending)
@@ -92,17 +124,20 @@ Owned Builder::take_as_big(const Open& container) {
     const Value v = std::exchange(next, next.after());
     return v.tag() == kTagPending ? pending_[pending++].release() : Cell::copy_of(v);
   };
+  const auto goes_on = [&](size_t i) {
+    return i < container.count && ((i + 1) % kCheckInterval != 0 || check(0));
+  };
   Cell big;
   if (container.object) {
     BigObject* object = BigObject::create();
-    for (size_t i = 0; i < container.count; i++) {
+    for (size_t i = 0; goes_on(i); i++) {
       const Value name = std::exchange(next, next.after());
       object->set(name, take());
     }
     big = Cell::adopt(object);
   } else {
     BigArray* array = BigArray::create();
-    for (size_t i = 0; i < container.count; i++) array->insert(i, take());
+    for (size_t i = 0; goes_on(i); i++) array->insert(i, take());
     big = Cell::adopt(array);
   }
   pending_.resize(container.first_pending);
@@ -111,7 +146,9 @@ Owned Builder::take_as_big(const Open& container) {
 }
 
 Owned Builder::finish() {
-  Owned result = pending_.empty() ? Owned(Value(bytes_.at(0))) : std::move(pending_.front());
+  Owned result;
+  if (check(0)) result = pending_.empty() ? Owned(Value(bytes_.at(0))) : std::move(pending_.front());
+  text_bytes_ = 0;
   pending_.clear();
   bytes_.truncate(0);
   return result;

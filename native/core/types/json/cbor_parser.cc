@@ -31,11 +31,12 @@ double decode_float(uint64_t bits, size_t bytes) {
 
 class CborParser {
  public:
-  CborParser(Slice bytes, size_t max_depth) : input_(bytes), max_depth_(max_depth) {}
+  CborParser(Slice bytes, size_t max_depth, const Allowance& allowance)
+      : input_(bytes), max_depth_(max_depth), out_(allowance) {}
 
   Parsed run() {
-    if (item(0) && left() == 0) return {out_.finish(), Parsed::Status::kOk, 0, depth_};
-    return {{}, depth_ > max_depth_ ? Parsed::Status::kTooDeep : Parsed::Status::kInvalid, at_};
+    const bool complete = item(0) && left() == 0;
+    return finish_parsing(out_, complete, at_, depth_, max_depth_);
   }
 
  private:
@@ -106,7 +107,7 @@ class CborParser {
     const bool indefinite = head.info == Head::kIndefinite;
     for (; indefinite ? left() == 0 || input_[at_] != '\xff' : open.count < head.argument; open.count++) {
       if (Head name{}; open.object && (!read_head(&name) || !text(name))) return false;
-      if (!item(depth)) return false;
+      if (!item(depth) || out_.excess() != Builder::Excess::kNone) return false;
     }
     if (indefinite) at_++;
     out_.close(open);
@@ -131,11 +132,17 @@ class CborParser {
     Head head{};
     if (tag < 64 || tag > 87 || width > 8 || !read_head(&head)) return false;
     if (head.major != Major::kBytes || head.argument > left() || head.argument % width != 0) return false;
+    const FloatWidth float_width = bfloat       ? FloatWidth::kBfloat
+                                   : width == 2 ? FloatWidth::kHalf
+                                   : width == 4 ? FloatWidth::kSingle
+                                                : FloatWidth::kDouble;
     Builder::Open open = out_.open(false);
     for (; open.count < head.argument / width; open.count++) {
+      if (out_.excess() != Builder::Excess::kNone) return false;
       const uint64_t bits = read(width, little_endian);
       if (is_float) {
-        if (!real(bfloat ? decode_float(bits << 16, 4) : decode_float(bits, width))) return false;
+        if (!real(bfloat ? decode_float(bits << 16, 4) : decode_float(bits, width), float_width))
+          return false;
       } else if (is_signed) {
         const size_t unused = 64 - 8 * width;
         out_.integer(static_cast<int64_t>(bits << unused) >> unused);
@@ -152,17 +159,9 @@ class CborParser {
     out_.number({text, format_u64(text, n)});
   }
 
-  // A whole float gets ".0", so that it does not become an integer.
-  bool real(double v) {
-    if (!std::isfinite(v)) return false;
-    char text[kDoubleChars + 2];
-    size_t size = format_double(text, v);
-    if (std::string_view(text, size).find_first_of(".e") == std::string_view::npos) {
-      text[size++] = '.';
-      text[size++] = '0';
-    }
-    out_.number({text, size});
-    return true;
+  bool real(double v, FloatWidth width = FloatWidth::kDouble) {
+    if (std::isfinite(v)) out_.real(v, width);
+    return std::isfinite(v);
   }
 
   const Slice input_;
@@ -174,9 +173,9 @@ class CborParser {
 
 }  // namespace
 
-Parsed parse_cbor(Slice bytes, size_t max_depth) {
+Parsed parse_cbor(Slice bytes, size_t max_depth, const Allowance& allowance) {
   CHECK(max_depth <= kMaxDepth && bytes.size <= kMaxTextBytes);
-  return CborParser(bytes, max_depth).run();
+  return CborParser(bytes, max_depth, allowance).run();
 }
 
 }  // namespace kvasir::json

@@ -9,8 +9,8 @@ namespace kvasir::json {
 
 namespace {
 
-size_t cell_memory(const Cell& cell, size_t samples) {
-  if (cell.value().is_big()) return memory_size(cell.value(), samples);
+size_t cell_memory(const Cell& cell) {
+  if (cell.value().is_big()) return memory_size(cell.value());
   return cell.allocation() == nullptr ? 0 : mem_usable(cell.allocation());
 }
 
@@ -111,20 +111,21 @@ class DocumentDefrag {
 
 }  // namespace
 
-size_t memory_size(Value v, size_t samples) {
+size_t memory_size(Value v) {
   if (!v.is_big()) return v.packed_size();
-  // Measures at least kMaxPackedCount children, because an object's members vary too much for a small sample.
-  const size_t measured = std::min(v.count(), std::max(samples, kMaxPackedCount));
-  size_t children = 0;
-  if (v.is_array()) {
-    for (size_t i = 0; i < measured; i++) children += cell_memory(v.big_array().at(i), samples);
-  } else {
-    const Member* member = v.big_object().first();
-    for (size_t i = 0; i < measured; i++, member = member->next)
-      children += mem_usable(member) + cell_memory(member->cell, samples);
+  if (v.is_object()) {
+    size_t bytes = v.big_object().own_bytes();
+    for (const Member* member = v.big_object().first(); member != nullptr; member = member->next)
+      bytes += mem_usable(member) + cell_memory(member->cell);
+    return bytes;
   }
-  const size_t own = v.is_array() ? v.big_array().own_bytes() : v.big_object().own_bytes();
-  return own + (measured == v.count() ? children : children / measured * v.count());
+  size_t bytes = v.big_array().own_bytes();
+  for (size_t at = 0; at < v.count();) {
+    const std::span<const Cell> cells = v.big_array().run(at);
+    for (const Cell& cell : cells) bytes += cell_memory(cell);
+    at += cells.size();
+  }
+  return bytes;
 }
 
 }  // namespace kvasir::json
@@ -139,10 +140,8 @@ constinit const CollectionOps kJsonOps = {
         [](CollectionView c) {
           return json::root_of(c).is_big() ? 1 + json::text_size(json::root_of(c)) / 64 : 1;
         },
-    .bytes =
-        [](CollectionView c, size_t samples) {
-          return json::cell_memory(json::Cell::adopt(const_cast<void*>(c.data)), samples);
-        },
+    .bytes = [](CollectionView c,
+                size_t) { return json::cell_memory(json::Cell::adopt(const_cast<void*>(c.data))); },
     .mix =
         [](CollectionView c, Sha1::Digest* digest) {
           json::DocumentDigest document;

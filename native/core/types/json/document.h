@@ -15,9 +15,9 @@ namespace json {
 inline Value root_of(CollectionView c) { return Value(c.data); }
 inline Collection make_document(Owned root) { return {Encoding::kRaw, root.release().allocate()}; }
 
-// The bytes of memory that a value of a document takes. For a container with more than `samples` children,
-// the size is extrapolated from a sample.
-size_t memory_size(Value v, size_t samples);
+// The bytes of memory that a value of a document takes. It visits every child of a big container, because
+// their sizes vary too much for a sample.
+size_t memory_size(Value v);
 
 }  // namespace json
 }  // namespace kvasir

@@ -10,10 +10,20 @@ namespace kvasir::json {
 
 class Path::Parser {
  public:
-  Parser(Slice text, Path* path) : begin_(text.data), at_(text.data), end_(text.end()), path_(*path) {}
+  Parser(Slice text, Path* path)
+      : begin_(text.data),
+        at_(text.data),
+        end_(text.end()),
+        path_(*path),
+        corrects_(path->syntax_ == Syntax::kValkey) {}
 
   void run() {
-    if (!take('$') && peek() == '.' && peek(1) != '.' && peek(1) != '*') at_++;
+    if (take('$')) {
+      // valkey-json reads $a as the member "a", and Redis as the member "$a".
+      if (corrects_ && at_name() && peek() != '*') return static_cast<void>(fail());
+    } else if (peek() == '.' && peek(1) != '.' && peek(1) != '*') {
+      at_++;
+    }
     if (at_ < end_) path_.segments_.reserve(4);
     if (segments(&path_.segments_, true) && at_ < end_) fail();
   }
@@ -30,7 +40,12 @@ class Path::Parser {
       for (const char c : std::string_view(".[]()<>=!'\" |&")) ends[static_cast<uint8_t>(c)] = true;
       return ends;
     }();
-    return at_ < end_ && !kEndsName[static_cast<uint8_t>(*at_)];
+    return at_ < end_ && !kEndsName[static_cast<uint8_t>(*at_)] && !at_other_space() &&
+           !(*at_ == ',' && in_standard_filter_);
+  }
+  // valkey-json takes these for part of a name.
+  [[nodiscard]] bool at_other_space() const {
+    return (peek() == '\t' || peek() == '\n' || peek() == '\r') && corrects_;
   }
   bool take(char c) {
     if (peek() != c) return false;
@@ -38,7 +53,7 @@ class Path::Parser {
     return true;
   }
   void skip_spaces() {
-    while (peek() == ' ') at_++;
+    for (; peek() == ' ' || at_other_space(); at_++) path_.extends_valkey_ |= peek() != ' ';
   }
   // Skips spaces on both sides.
   bool token(std::string_view text) {
@@ -97,13 +112,35 @@ class Path::Parser {
     if (token("*")) {
       segment->op = Op::kWildcard;
     } else if (token("?")) {
-      segment->op = Op::kFilter;
-      segment->filter = std::make_unique<Filter>();
-      if (!nested_filter(segment->filter.get())) return false;
+      if (!filter(segment)) return false;
     } else if (!(at_quote() ? names(segment) : indexes(segment))) {
       return false;
     }
     return token("]") || fail();
+  }
+
+  // valkey-json knows only a filter that is one pair of parentheses. Any other follows RFC 9535.
+  bool filter(Segment* segment) {
+    path_.has_filter_ = true;
+    segment->filter = std::make_unique<Filter>();
+    const bool parenthesized = peek() == '(';
+    const bool outer =
+        std::exchange(in_standard_filter_, corrects_ && (in_standard_filter_ || !parenthesized));
+    if (!nested_filter(segment->filter.get())) return false;
+    const bool standard = in_standard_filter_ || (corrects_ && !segment->filter->parenthesized);
+    in_standard_filter_ = outer;
+    segment->op = standard ? Op::kStandardFilter : Op::kFilter;
+    path_.extends_valkey_ |= standard;
+    return !standard || compares_single_values(*segment->filter) ||
+           fail("SYNTAXERR A path that can match several values cannot be compared");
+  }
+
+  static bool compares_single_values(const Filter& f) {
+    const auto single = [](const Operand& o) {
+      return std::ranges::all_of(o.segments, &Segment::is_definite);
+    };
+    return std::ranges::all_of(f.terms, compares_single_values) &&
+           (f.op == Filter::Op::kExists || (single(f.left) && single(f.right)));
   }
 
   // Turns the segment into a union if a comma follows.
@@ -128,11 +165,19 @@ class Path::Parser {
   bool indexes(Segment* segment) {
     const auto read = [this](Segment* choice) { return integer(&choice->index); };
     segment->op = Op::kIndex;
-    if (peek() != ':' && !read(segment)) return false;
+    const bool has_start = peek() != ':';
+    if (has_start && !read(segment)) return false;
     if (!token(":")) return more_choices(segment, read);
     segment->op = Op::kSlice;
-    if (peek() != ':' && peek() != ']' && !integer(&segment->end)) return false;
+    const bool has_end = peek() != ':' && peek() != ']';
+    if (has_end && !integer(&segment->end)) return false;
     if (token(":") && peek() != ']' && !integer(&segment->stride)) return false;
+    // valkey-json gives a backward slice the bounds of a forward one, so it never reaches the first element.
+    if (segment->stride < 0 && corrects_) {
+      if (!has_start) segment->index = INT64_MAX;
+      if (!has_end) segment->end = INT64_MIN;
+      path_.extends_valkey_ |= !has_start || segment->end < 0;
+    }
     return segment->stride != 0 || fail("SYNTAXERR Step in the slice cannot be zero");
   }
 
@@ -194,7 +239,11 @@ class Path::Parser {
         {"==", Filter::Op::kEqual},          {"!=", Filter::Op::kNotEqual}, {"<=", Filter::Op::kLessOrEqual},
         {">=", Filter::Op::kGreaterOrEqual}, {"<", Filter::Op::kLess},      {">", Filter::Op::kGreater},
     };
-    if (token("(")) return nested_filter(out) && (token(")") || fail());
+    if (token("(")) {
+      const bool valid = nested_filter(out) && (token(")") || fail());
+      out->parenthesized = true;
+      return valid;
+    }
     out->offset = static_cast<size_t>(at_ - begin_);
     if (!operand(&out->left)) return false;
     for (const auto& [text, op] : kComparisons) {
@@ -208,7 +257,10 @@ class Path::Parser {
   bool operand(Operand* out) {
     if (peek() == '@' || peek() == '$') {
       out->origin = *at_++ == '@' ? Operand::Origin::kCurrent : Operand::Origin::kRoot;
-      return segments(&out->segments, false);
+      if (!segments(&out->segments, false)) return false;
+      const auto definite = std::ranges::count_if(out->segments, &Segment::is_definite);
+      path_.extends_valkey_ |= out->origin == Operand::Origin::kCurrent && definite > 1;
+      return true;
     }
     return literal(&out->literal);
   }
@@ -235,16 +287,24 @@ class Path::Parser {
   const char* at_;
   const char* const end_;
   Path& path_;
+  const bool corrects_;
+  bool in_standard_filter_ = false;
   size_t descents_ = 0;
   size_t nesting_ = 0;
 };
 
-Path::Path(Slice text) : legacy_(text.empty() || text[0] != '$') {
+Path::Path(Slice text, Syntax syntax) : syntax_(syntax), legacy_(text.empty() || text[0] != '$') {
   if (text.size > kMaxPathBytes) {
     error_ = "LIMIT Query string size limit is exceeded";
+  } else if (is_redis(syntax)) {
+    parse_as_redis(text.view());
   } else {
     Parser(text, this).run();
   }
+}
+
+bool Path::is_legacy(Slice text, Syntax syntax) {
+  return is_redis(syntax) ? is_legacy_in_redis(text.view()) : !text.view().starts_with('$');
 }
 
 bool Path::is_definite() const { return std::ranges::all_of(segments_, &Segment::is_definite); }

@@ -2,6 +2,7 @@
 
 #include <numeric>
 #include <optional>
+#include <tuple>
 #include <unordered_set>
 
 namespace kvasir::json {
@@ -31,15 +32,25 @@ bool satisfies(Value a, Filter::Op op, Value b) {
                            : op == Filter::Op::kGreater || op == Filter::Op::kGreaterOrEqual;
 }
 
+// RFC 9535's comparison. Either value may be missing.
+bool satisfies_standard(Value a, Filter::Op op, Value b) {
+  using Op = Filter::Op;
+  const bool same = a && b ? equal(a, b) : !a && !b;
+  if (op == Op::kEqual || op == Op::kNotEqual) return same == (op == Op::kEqual);
+  if (same) return op == Op::kLessOrEqual || op == Op::kGreaterOrEqual;
+  return a && b && a.kind() != Kind::kBoolean && satisfies(a, op, b);
+}
+
 }  // namespace
 
 // Applies one segment at a time to all current matches. After a recursive descent (..) it removes duplicate
-// matches, so the work of several descents adds up instead of multiplying.
+// matches, so the work of several descents adds up instead of multiplying. Redis's syntax keeps them.
 class Selection::Evaluator {
  public:
-  // Without a trail, the matches have no locations.
-  Evaluator(Value root, Budget& budget, std::vector<Link>* trail)
-      : root_(root), budget_(budget), trail_(trail) {}
+  // Without a trail, the matches have no locations. `expressions` is needed for Redis's filters.
+  Evaluator(Value root, Syntax syntax, Budget& budget, std::vector<Link>* trail,
+            ExpressionEvaluator* expressions = nullptr)
+      : root_(root), syntax_(syntax), budget_(budget), trail_(trail), expressions_(expressions) {}
 
   // `creates`: an object that lacks the member named by the last segment matches too, with Match::is_parent
   // set.
@@ -87,8 +98,8 @@ class Selection::Evaluator {
         if (creates && &segment == &segments.back() && next.size() == before && match.value.is_object())
           add({match.value, match.trail, true}, &next);
       }
-      descended = descended || segment.op == Op::kDescend;
-      overlapping = overlapping || descended || segment.op == Op::kUnion;
+      descended = descended || (segment.op == Op::kDescend && !is_redis(syntax_));
+      overlapping = overlapping || descended || (segment.op == Op::kUnion && !is_redis(syntax_));
       if (descended &&
           (segment.op == Op::kUnion || segment.op == Op::kFilter || segment.op == Op::kObjectWildcard))
         remove_duplicates(&next);
@@ -119,7 +130,9 @@ class Selection::Evaluator {
     if (segment.op == Op::kName ? !v.is_object() : !v.is_array()) return {};
     budget_.spend(v.is_big() ? 4 + segment.name.size / 32 : v.count() / 4);
     if (segment.op == Op::kName) return v.find(segment.name);
-    const Step index = static_cast<Step>(segment.index) + (segment.index < 0 ? v.count() : 0);
+    Step index = static_cast<Step>(segment.index) + (segment.index < 0 ? v.count() : 0);
+    // Redis takes an index before the first element for the first element.
+    if (segment.index < 0 && index >= v.count() && is_redis(syntax_)) index = 0;
     return index < v.count() ? Child{v.child(index), {}, index} : Child{};
   }
 
@@ -144,7 +157,10 @@ class Selection::Evaluator {
         if (const Child child = lookup(v, segment); child.value) add(enter(from, child), out);
         return;
       case Op::kUnion:
-        for (const Segment& choice : segment.choices) expand(from, choice, out);
+        for (const Segment& choice : segment.choices) {
+          if (budget_.exhausted()) break;
+          expand(from, choice, out);
+        }
         return;
       case Op::kSlice:
         if (v.is_array()) slice(from, segment, out);
@@ -159,14 +175,27 @@ class Selection::Evaluator {
         return;
       case Op::kFilter:
         return filter(from, *segment.filter, out);
+      case Op::kStandardFilter:
+      case Op::kExpression:
+        if (v.is_container()) filter_children(from, segment, out);
+        return;
       case Op::kDescend:
         return;
     }
   }
 
+  void filter_children(const Match& from, const Segment& segment, Matches* out) {
+    for (Children c(from.value); !budget_.exhausted() && c.next();) {
+      if (segment.op == Op::kExpression ? expressions_->test(*segment.expression, root_, c.value)
+                                        : test_standard(c.value, *segment.filter))
+        add(enter(from, c), out);
+    }
+  }
+
   void slice(const Match& from, const Segment& segment, Matches* out) {
     const auto size = static_cast<int64_t>(from.value.count());
-    const auto clamp = [size](int64_t i) { return std::clamp<int64_t>(i < 0 ? i + size : i, 0, size); };
+    const int64_t shift = segment.stride < 0 && syntax_ == Syntax::kValkey ? -1 : 0;
+    const auto clamp = [&](int64_t i) { return std::clamp(i < 0 ? i + size : i, shift, size + shift); };
     const int64_t end = clamp(segment.end);
     Segment element{Op::kIndex};
     element.index = clamp(segment.index);
@@ -228,6 +257,23 @@ class Selection::Evaluator {
     return holds ? std::optional(condition.offset) : std::nullopt;
   }
 
+  bool test_standard(Value v, const Filter& condition) {
+    if (!budget_.spend(1)) return false;
+    const auto holds = [&](const Filter& term) { return test_standard(v, term); };
+    if (condition.op == Filter::Op::kOr) return std::ranges::any_of(condition.terms, holds);
+    if (condition.op == Filter::Op::kAnd) return std::ranges::all_of(condition.terms, holds);
+    const auto first_value = [&](const Operand& operand) {
+      Value first;
+      any_value(v, operand, [&](Value found) { return static_cast<bool>(first = found); });
+      return first;
+    };
+    const Value left = first_value(condition.left);
+    if (condition.op == Filter::Op::kExists) return static_cast<bool>(left);
+    const Value right = first_value(condition.right);
+    return budget_.spend(left && right ? comparison_cost(left, right) : 1) &&
+           satisfies_standard(left, condition.op, right);
+  }
+
   template <class Predicate>
   bool any_value(Value current, const Operand& operand, const Predicate& predicate) {
     if (operand.origin == Operand::Origin::kLiteral) return predicate(operand.literal.value());
@@ -237,33 +283,63 @@ class Selection::Evaluator {
     if (!v || rest.empty()) return v && predicate(v);
     if (!budget_.spend(8)) return false;
     Matches matches;
-    Evaluator(root_, budget_, nullptr).run(v, rest, false, &matches);
+    Evaluator(root_, syntax_, budget_, nullptr).run(v, rest, false, &matches);
     return std::ranges::any_of(matches,
                                [&](const Match& m) { return !budget_.exhausted() && predicate(m.value); });
   }
 
   const Value root_;
+  const Syntax syntax_;
   Budget& budget_;
   std::vector<Link>* const trail_;
+  ExpressionEvaluator* const expressions_;
 };
 
 Selection::Selection(Value root, const Path& path, Purpose purpose, Budget& budget) {
   CHECK(path.error().empty());
   const std::vector<Segment>& segments = path.segments();
   const bool edits = purpose != Purpose::kRead;
+  const bool redis = is_redis(path.syntax());
+  if (redis && (path.has_filter() || path.projection() != nullptr))
+    expressions_ = std::make_unique<ExpressionEvaluator>(budget);
+  if (path.projection() != nullptr) {
+    CHECK(!edits);
+    for (const Value result : expressions_->project(*path.projection(), root)) matches_.push_back({result});
+    return;
+  }
   if (edits) {
     trail_.reserve(8);
     trail_.push_back({0, 0, 0});
   }
   const bool creates = purpose == Purpose::kSet && !path.is_root() &&
-                       segments.back().op == Segment::Op::kName && !path.is_recursive();
-  Evaluator evaluator(root, budget, edits ? &trail_ : nullptr);
+                       segments.back().op == Segment::Op::kName &&
+                       (redis ? path.is_definite() : !path.is_recursive());
+  Evaluator evaluator(root, path.syntax(), budget, edits ? &trail_ : nullptr, expressions_.get());
   miss_ = evaluator.run(root, segments, creates, &matches_);
   if (!edits) return;
-  if (std::ranges::count(segments, Segment::Op::kUnion, &Segment::op) > 0)
+  if (!redis && std::ranges::count(segments, Segment::Op::kUnion, &Segment::op) > 0)
     evaluator.remove_duplicates(&matches_);
   // Charges the budget for the edits too: each one descends from the root.
   for (const Match& match : matches_) budget.spend(depth(match) / 2);
+}
+
+std::vector<Value> Selection::select_operand(Value start, std::span<const Segment> segments,
+                                             ExpressionEvaluator& expressions) {
+  Matches matches;
+  if (expressions.budget().spend(2))
+    Evaluator(start, Syntax::kRedis, expressions.budget(), nullptr, &expressions)
+        .run(start, segments, false, &matches);
+  std::vector<Value> values(matches.size());
+  std::ranges::transform(matches, values.begin(), &Match::value);
+  return values;
+}
+
+void Selection::keep(const std::vector<bool>& kept) {
+  size_t count = 0;
+  for (size_t i = 0; i < matches_.size(); i++) {
+    if (kept[i]) matches_[count++] = matches_[i];
+  }
+  matches_.resize(count);
 }
 
 void Selection::locate(const Match& match, std::vector<Step>* location) const {
@@ -278,7 +354,7 @@ std::vector<size_t> Selection::edit_order() const {
   std::iota(order.rbegin(), order.rend(), size_t{0});
   const auto key = [this](size_t i) {
     const Link& link = trail_[matches_[i].trail];
-    return std::pair<size_t, Step>(link.depth, link.step);
+    return std::tuple<size_t, Step, size_t>(link.depth, link.step, ~i);
   };
   if (!std::ranges::is_sorted(order, std::greater(), key)) std::ranges::sort(order, std::greater(), key);
   return order;

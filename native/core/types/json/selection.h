@@ -4,41 +4,12 @@
 #include <algorithm>
 #include <vector>
 
+#include "types/json/budget.h"
 #include "types/json/editor.h"
+#include "types/json/expression.h"
 #include "types/json/path.h"
 
 namespace kvasir::json {
-
-// Bounds the time and memory of one command in proportion to its document.
-class Budget {
- public:
-  Budget() = default;
-  static Budget unlimited() { return {SIZE_MAX, SIZE_MAX}; }
-
-  void add_document(Value root) {
-    steps_ += 8 * rough_size(root);
-    max_values_ = std::max(max_values_, kBaseValues + rough_size(root));
-  }
-
-  // A step is about the work of visiting one value. Both return false once the budget is exhausted.
-  bool spend(size_t steps) {
-    steps_ -= std::min(steps, steps_);
-    return !exhausted();
-  }
-  bool may_hold(size_t values) {
-    if (values > max_values_) steps_ = 0;
-    return !exhausted();
-  }
-  [[nodiscard]] bool exhausted() const { return steps_ == 0; }
-
- private:
-  static constexpr size_t kBaseSteps = size_t{4} << 20, kBaseValues = size_t{1} << 20;
-
-  Budget(size_t steps, size_t max_values) : steps_(steps), max_values_(max_values) {}
-
-  size_t steps_ = kBaseSteps;
-  size_t max_values_ = kBaseValues;
-};
 
 struct Match {
   Value value;
@@ -50,21 +21,29 @@ struct Match {
 // The matches are invalid after an edit, except as arguments of depth() and locate().
 class Selection {
  public:
-  // Except for kRead, the matches are distinct and have locations.
+  // Except for kRead, the matches have locations, and the path must not be a projection. They are also
+  // distinct, except in Redis's syntax.
   enum class Purpose : uint8_t { kRead, kUpdate, kSet };
   // Why a path matched nothing, if it failed before its first segment that can match several values.
   enum class Miss : uint8_t { kNone, kNoMember, kNotObject, kNotArray, kOutOfBounds, kNotContainer };
 
   // The matches are incomplete if the budget is exhausted when the constructor returns.
   Selection(Value root, const Path& path, Purpose purpose, Budget& budget);
+  // The matches of a path inside an expression. As in Redis, `start` is also the root for its filters.
+  static std::vector<Value> select_operand(Value start, std::span<const Segment> segments,
+                                           ExpressionEvaluator& expressions);
 
   [[nodiscard]] const std::vector<Match>& matches() const { return matches_; }
   [[nodiscard]] Miss miss() const { return miss_; }
 
+  // Keeps the matches whose positions are set.
+  void keep(const std::vector<bool>& kept);
+
   // The number of containers around the value.
   [[nodiscard]] size_t depth(const Match& match) const { return trail_[match.trail].depth; }
   void locate(const Match& match, std::vector<Step>* location) const;
-  // The positions in matches(), in an order in which no edit invalidates a later location.
+  // The positions in matches(), in an order in which no edit invalidates a later location. The
+  // matches of one value keep their order.
   [[nodiscard]] std::vector<size_t> edit_order() const;
 
  private:
@@ -77,15 +56,7 @@ class Selection {
   std::vector<Match> matches_;
   std::vector<Link> trail_;  // the first link is the root
   Miss miss_ = Miss::kNone;
+  std::unique_ptr<ExpressionEvaluator> expressions_;  // owns the results of a projection
 };
-
-// The budget's steps for comparing two values.
-inline size_t comparison_cost(Value a, Value b) {
-  if (a.is_container() && b.is_container())
-    return std::min(rough_size(a), rough_size(b)) + std::max(rough_size(a), rough_size(b)) / 16;
-  if (a.is_container() || b.is_container()) return 1;
-  const size_t x = a.packed_size(), y = b.packed_size();
-  return 1 + (a.is_numeric() && b.is_numeric() ? (x + y) / 8 : std::min(x, y) / 64);
-}
 
 }  // namespace kvasir::json

@@ -1,5 +1,7 @@
 #include <charconv>
+#include <cmath>
 
+#include "base/numbers.h"
 #include "types/json/builder.h"
 #include "types/json/parser.h"
 
@@ -52,15 +54,21 @@ size_t largest_exponent(std::string_view mantissa) {
 
 class TextParser {
  public:
-  TextParser(Slice text, size_t max_depth)
-      : begin_(text.data), at_(text.data), end_(text.end()), max_depth_(max_depth) {}
+  TextParser(Slice text, size_t max_depth, const TextOptions& options)
+      : begin_(text.data),
+        at_(text.data),
+        end_(text.end()),
+        max_depth_(max_depth),
+        options_(options),
+        out_(options.allowance) {}
 
   Parsed run() {
-    if (std::string_view(at_, end_).starts_with("\xef\xbb\xbf")) at_ += 3;  // byte order mark
-    if (value(0) && peek() == 0 && at_ == end_) return {out_.finish(), Parsed::Status::kOk, 0, depth_};
-    return {{},
-            depth_ > max_depth_ ? Parsed::Status::kTooDeep : Parsed::Status::kInvalid,
-            static_cast<size_t>(at_ - begin_)};
+    // A byte order mark.
+    if (!options_.as_redis && std::string_view(at_, end_).starts_with("\xef\xbb\xbf")) at_ += 3;
+    const bool complete = value(0) && peek() == 0 && at_ == end_;
+    Parsed parsed = finish_parsing(out_, complete, static_cast<size_t>(at_ - begin_), depth_, max_depth_);
+    if (out_of_range_) parsed.status = Parsed::Status::kOutOfRange;
+    return parsed;
   }
 
  private:
@@ -116,10 +124,14 @@ class TextParser {
     if (depth > max_depth_) return false;
     Builder::Open open = out_.open(*at_++ == '{');
     const char closer = open.object ? '}' : ']';
+    bool narrows = !open.object && options_.array_width.has_value();
     if (!take(closer)) {
       do {
         if (open.object && (peek() != '"' || !string() || !take(':'))) return false;
-        if (!value(depth)) return false;
+        narrows = narrows && (peek() == '-' || (peek() >= '0' && peek() <= '9'));
+        if (!(narrows ? number(options_.array_width) : value(depth)) ||
+            out_.excess() != Builder::Excess::kNone)
+          return false;
         open.count++;
       } while (take(','));
       if (!take(closer)) return false;
@@ -148,7 +160,7 @@ class TextParser {
     return true;
   }
 
-  bool number() {
+  bool number(std::optional<FloatWidth> width = {}) {
     const char* const first = at_;
     take_adjacent('-');
     const char* const whole = at_;
@@ -156,8 +168,27 @@ class TextParser {
     if (take_adjacent('.') && !digits()) return false;
     const std::string_view mantissa(whole, at_);
     if ((take_adjacent('e') || take_adjacent('E')) && !exponent(largest_exponent(mantissa))) return false;
-    out_.number({first, static_cast<size_t>(at_ - first)});
+    const Slice text(first, static_cast<size_t>(at_ - first));
+    if (options_.as_redis) return reformatted_number(text, width);
+    out_.number(text);
     return true;
+  }
+
+  // Redis keeps integers of 64 bits, signed or not, and reads every other number as a double.
+  bool reformatted_number(Slice text, std::optional<FloatWidth> width) {
+    int64_t small = 0;
+    uint64_t large = 0;
+    const auto [end, error] = std::from_chars(text.begin(), text.end(), large);
+    if (!width && ((error == std::errc() && end == text.end()) || parse_i64(text, &small))) {
+      out_.number(text);
+      return true;
+    }
+    const double v = to_double(text);
+    if (!std::isfinite(v)) return false;
+    const double stored = narrow(v, width.value_or(FloatWidth::kDouble));
+    out_of_range_ = !std::isfinite(stored);
+    if (!out_of_range_) out_.real(stored, width.value_or(FloatWidth::kDouble));
+    return !out_of_range_;
   }
 
   bool exponent(size_t largest) {
@@ -174,7 +205,9 @@ class TextParser {
   const char* at_;
   const char* const end_;
   const size_t max_depth_;
+  const TextOptions& options_;
   size_t depth_ = 0;
+  bool out_of_range_ = false;
   std::string unescaped_;
   Builder out_;
 };
@@ -201,9 +234,19 @@ bool decode_escape(const char** at, const char* end, std::string* out) {
   return true;
 }
 
-Parsed parse_text(Slice text, size_t max_depth) {
+Parsed finish_parsing(Builder& builder, bool complete, size_t offset, size_t depth, size_t max_depth) {
+  using Status = Parsed::Status;
+  Owned value = complete ? builder.finish() : Owned();
+  if (builder.excess() != Builder::Excess::kNone)
+    return {
+        {}, builder.excess() == Builder::Excess::kText ? Status::kTooLarge : Status::kOutOfMemory, offset};
+  if (complete) return {std::move(value), Status::kOk, 0, depth};
+  return {{}, depth > max_depth ? Status::kTooDeep : Status::kInvalid, offset};
+}
+
+Parsed parse_text(Slice text, size_t max_depth, const TextOptions& options) {
   CHECK(max_depth <= kMaxDepth && text.size <= kMaxTextBytes);
-  return TextParser(text, max_depth).run();
+  return TextParser(text, max_depth, options).run();
 }
 
 }  // namespace kvasir::json

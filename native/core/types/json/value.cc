@@ -26,14 +26,27 @@ double saturate(std::string_view text) {
   return std::copysign(tiny ? 0.0 : HUGE_VAL, text[0] == '-' ? -1.0 : 1.0);
 }
 
-// Whether the value is written as an integer from 2^63 to 2^64 - 1.
+bool same_value(Value a, Value b, bool same_kinds) {
+  if (a.kind() != b.kind() && (same_kinds || !a.is_numeric() || !b.is_numeric())) return false;
+  if (a.is_numeric()) return std::is_eq(compare_numbers(a, b));
+  if (a.kind() == Kind::kString) return a.text() == b.text();
+  if (!a.is_container()) return a.tag() == b.tag();
+  if (a.count() != b.count()) return false;
+  for (Children x(a), y(b); x.next() && y.next();) {
+    const Value other =
+        a.is_array() || x.name.text() == y.name.text() ? y.value : b.find(x.name.text()).value;
+    if (!other || !same_value(x.value, other, same_kinds)) return false;
+  }
+  return true;
+}
+
+}  // namespace
+
 bool read_large_unsigned(Value v, uint64_t* n) {
   if (v.kind() != Kind::kNumber) return false;
   const auto [end, error] = std::from_chars(v.text().begin(), v.text().end(), *n);
   return error == std::errc() && end == v.text().end();
 }
-
-}  // namespace
 
 int64_t Value::integer() const {
   if (tag() < kTagInteger) return tag() - kTagSmallInteger;
@@ -45,8 +58,12 @@ int64_t Value::integer() const {
 
 double Value::real() const {
   if (kind() == Kind::kInteger) return static_cast<double>(integer());
+  return to_double(text());
+}
+
+double to_double(Slice number) {
   double v = 0;
-  return parse_double(text(), &v) ? v : saturate(text().view());
+  return parse_double(number, &v) ? v : saturate(number.view());
 }
 
 size_t Value::count() const {
@@ -61,6 +78,13 @@ Value Value::child(Step step) const {
   Value v(p_ + kContainerHeader);
   for (size_t skip = is_object() ? 2 * step + 1 : step; skip > 0; skip--) v = v.after();
   return v;
+}
+
+Child Value::entry(Step step) const {
+  if (tag() == kTagBigObject) return big_object().at(step).as_child();
+  if (is_array()) return {child(step), {}, step};
+  const Value name = step == 0 ? Value(p_ + kContainerHeader) : child(step - 1).after();
+  return {name.after(), name, step};
 }
 
 Child Value::find(Slice name) const {
@@ -158,18 +182,8 @@ std::partial_ordering compare_numbers(Value a, Value b) {
   return a.real() <=> b.real();
 }
 
-bool equal(Value a, Value b) {
-  if (a.is_numeric() && b.is_numeric()) return std::is_eq(compare_numbers(a, b));
-  if (a.kind() != b.kind()) return false;
-  if (a.kind() == Kind::kString) return a.text() == b.text();
-  if (!a.is_container()) return a.tag() == b.tag();
-  if (a.count() != b.count()) return false;
-  for (Children x(a), y(b); x.next() && y.next();) {
-    const Value other =
-        a.is_array() || x.name.text() == y.name.text() ? y.value : b.find(x.name.text()).value;
-    if (!other || !equal(x.value, other)) return false;
-  }
-  return true;
-}
+bool equal(Value a, Value b) { return same_value(a, b, false); }
+
+bool identical(Value a, Value b) { return same_value(a, b, true); }
 
 }  // namespace kvasir::json

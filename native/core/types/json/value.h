@@ -107,6 +107,8 @@ class Value {
   // The methods below are for containers.
   [[nodiscard]] size_t count() const;
   [[nodiscard]] Value child(Step step) const;
+  // The child with its name.
+  [[nodiscard]] Child entry(Step step) const;
   // The result has no value if the object has no such member.
   [[nodiscard]] Child find(Slice name) const;
   [[nodiscard]] const BigArray& big_array() const { return *reinterpret_cast<const BigArray*>(p_); }
@@ -165,6 +167,8 @@ class Children : public Child {
   const Cell *cell_ = nullptr, *cells_end_ = nullptr;
 };
 
+// The value of a valid JSON number. Infinite if it exceeds the range of a double.
+double to_double(Slice number);
 // The length of the compact text. O(1) for a big value.
 size_t text_size(Value v);
 // The length of a string's text without its quotes.
@@ -177,5 +181,9 @@ size_t nesting(Value v);
 std::partial_ordering compare_numbers(Value a, Value b);
 // Numbers are compared by value, and members in any order.
 bool equal(Value a, Value b);
+// Like equal(), but an integer differs from every other kind of number, as 1 from 1.0.
+bool identical(Value a, Value b);
+// Whether the value is written as an integer from 2^63 to 2^64 - 1.
+bool read_large_unsigned(Value v, uint64_t* n);
 
 }  // namespace kvasir::json

@@ -1,0 +1,35 @@
+#include "commands/module_dialect.h"
+
+namespace kvasir {
+
+void note_client_library(Client& client, std::span<const Slice> argv) {
+  if (!equals_nocase(argv[2], "lib-name")) return;
+  const std::string_view library = argv[3].view();
+  client.flags.expects_valkey_shapes =
+      library.starts_with("Glide") || library.starts_with("ioredis") || library.starts_with("iovalkey");
+}
+
+bool is_importer(const Call& call) {
+  if (!call.client.flags.import_source || !call.ks().import_mode) return false;
+  const User* const user = call.client.user;
+  if (user == nullptr || !user->restricted) return true;
+  const Slice argv[] = {"config", "set", "import-mode", "yes"};
+  const Command* const config = call.core.table.find(argv[0]);
+  const Command* const set = config == nullptr ? nullptr : CommandTable::find_sub(config, argv[1]);
+  return set != nullptr && check_acl(call.core, user, *set, argv, call.client.db).allowed();
+}
+
+void note_inapplicable(const Call& call, ReplicaKind kind) {
+  if (!call.propagating() || (call.execution.targets & kToReplicas) == 0) return;
+  const bool redis = kind == ReplicaKind::kRedis;
+  for (const Client* replica : call.core.replication.note_inapplicable(kind)) {
+    call.core.log(
+        LogLevel::kWarning,
+        "Replica %s runs %s, which cannot repeat a write of '%s' exactly. Its acknowledgements do not "
+        "count until its next full sync. See module-dialect.",
+        replica->peer_address().c_str(), redis ? "Redis" : "Valkey or Kvasir 0.2",
+        call.command.fullname.c_str());
+  }
+}
+
+}  // namespace kvasir

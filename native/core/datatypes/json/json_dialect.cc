@@ -1,0 +1,91 @@
+#include "datatypes/json/json_dialect.h"
+
+#include <algorithm>
+
+#include "types/json/utf8.h"
+
+namespace kvasir::json {
+
+namespace {
+
+constexpr uint32_t kNotifyModule = 1 << 13;
+
+constexpr std::pair<std::string_view, Syntax> kMarks[] = {
+    {"jSON.", Syntax::kRedis}, {"JsON.", Syntax::kValkey}, {"JSoN.", Syntax::kPlainValkey}};
+
+std::optional<Syntax> mark_of(Slice name) {
+  for (const auto& [prefix, syntax] : kMarks) {
+    if (name.view().starts_with(prefix)) return syntax;
+  }
+  return std::nullopt;
+}
+
+std::string marked(Slice name, Syntax syntax) {
+  const std::string_view prefix =
+      std::ranges::find_if(kMarks, [&](const auto& m) { return m.second == syntax; })->first;
+  return name.str().replace(0, prefix.size(), prefix);
+}
+
+Syntax syntax_of_source(ModuleDialect dialect) {
+  return dialect == ModuleDialect::kRedis ? Syntax::kRedis : Syntax::kPlainValkey;
+}
+
+// Redis refuses a path or a value that is not UTF-8.
+bool has_text_arguments(const Call& call) {
+  const int key_step = call.command.single_key() ? call.argc() : call.command.key_step;
+  for (int i = 2; i < call.argc(); i++) {
+    if ((i - 1) % key_step != 0 && !is_utf8(call.arg(i))) return false;
+  }
+  return true;
+}
+
+}  // namespace
+
+Syntax replayed_syntax(const Call& call) {
+  if (const std::optional<Syntax> mark = mark_of(call.arg(0))) return *mark;
+  const ModuleDialects& dialects = call.core.dialects;
+  switch (call.execution.origin) {
+    case Origin::kPrimary:
+      return syntax_of_source(dialects.of_primary);
+    case Origin::kFile:
+      return syntax_of_source(dialects.of_file.value_or(dialects.chosen));
+    case Origin::kSlotImport:
+      return Syntax::kPlainValkey;
+    case Origin::kClient:
+      break;
+  }
+  return syntax_of_source(dialects.chosen);
+}
+
+std::string forwarded_name(const ModuleDialects& dialects, Slice name) {
+  if (dialects.of_primary == ModuleDialect::kValkey && !dialects.marks_every_write) return {};
+  const Slice family = "json.";
+  if (name.size < family.size || !equals_nocase({name.data, family.size}, family) || mark_of(name)) return {};
+  return marked(name, syntax_of_source(dialects.of_primary));
+}
+
+void declare(const Call& call, KeyWriter& key, const char* event, size_t edits, Portability portability,
+             std::span<const Slice> argv) {
+  const Syntax syntax = syntax_of(call);
+  const bool redis = syntax == Syntax::kRedis;
+  key.changed(redis ? kNotifyModule : uint32_t{kNotifyGeneric}, event, edits > 0 ? 1 : 0);
+  if (edits == 0 || !call.propagating()) return;
+  const ReplicaKind other = redis ? ReplicaKind::kValkey : ReplicaKind::kRedis;
+  if (portability.differs_in_other_dialect) note_inapplicable(call, other);
+  if (portability.extends_valkey) note_inapplicable(call, ReplicaKind::kValkey);
+  // JSON.MSET declares each of its keys.
+  if (call.propagation().rewritten()) return;
+  const bool is_last_key = call.command.single_key() || key.name().data == call.arg(call.argc() - 3).data;
+  if (!redis && is_last_key && call.core.replication.has_served(other) && !has_text_arguments(call))
+    note_inapplicable(call, other);
+  const bool marks =
+      redis || portability.extends_valkey || call.core.dialects.marks_every_write || mark_of(call.arg(0));
+  if (!marks && argv.empty()) return;
+  if (argv.empty()) argv = call.argv;
+  std::vector<Slice> logged(argv.begin(), argv.end());
+  const std::string name = marks ? marked(call.arg(0), syntax) : call.arg(0).str();
+  logged[0] = name;
+  call.propagation().rewrite(logged);
+}
+
+}  // namespace kvasir::json

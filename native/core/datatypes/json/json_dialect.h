@@ -1,0 +1,39 @@
+// The dialect of one JSON command, and how a write keeps it in the replication log and the AOF.
+//
+// A logged write that needs it carries a mark: one lower-case letter in "JSON". Other servers ignore the case
+// of a name, and the mark changes no offset, so a replica can add it to what it forwards. It needs no state,
+// and so survives partial syncs, rewrites, slot migrations and imports. A write without a mark has the
+// dialect of its source.
+#pragma once
+
+#include "commands/module_dialect.h"
+#include "keyspace/key_writer.h"
+#include "types/json/path.h"
+
+namespace kvasir::json {
+
+// A command of a file that this server writes. src/cli/import/rewrite.ts has these marks too.
+inline constexpr const char* kMarkedSet = "JSoN.SET";
+
+Syntax replayed_syntax(const Call& call);
+// Never kPlainRedis.
+inline Syntax syntax_of(const Call& call) {
+  if (is_replayed(call)) return replayed_syntax(call);
+  return chooses_redis(call) ? Syntax::kRedis : Syntax::kValkey;
+}
+inline bool follows_redis(const Call& call) { return syntax_of(call) == Syntax::kRedis; }
+
+// The name under which a replica logs its primary's command. Empty if it stays as it is.
+std::string forwarded_name(const ModuleDialects& dialects, Slice name);
+
+// How other servers would apply a write.
+struct Portability {
+  bool differs_in_other_dialect = false;
+  bool extends_valkey = false;  // valkey-json would refuse or misread it
+};
+
+// Declares the edits to the key, and prepares the write's propagation. `argv` replaces its arguments.
+void declare(const Call& call, KeyWriter& key, const char* event, size_t edits, Portability portability = {},
+             std::span<const Slice> argv = {});
+
+}  // namespace kvasir::json
