@@ -274,6 +274,8 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
       'Longest compact text of a [JSON](json.md) document; 0 for the fixed limit of 512 MB.',
     'json.max-path-limit': 'Deepest nesting of a JSON document.',
     'module-dialect': "Whether JSON and Bloom commands follow Valkey's or Redis's [dialect](json.md#dialects).",
+    'replica-features':
+      'The [features](moving.md#writes-that-a-replica-lacks) that all Valkey or Redis replicas have.',
     'bf.bloom-capacity': 'Capacity of a new [Bloom filter](bloom.md).',
     'bf.bloom-fp-rate': 'Error rate of a new Bloom filter, above 0 and below 1.',
     'bf.bloom-expansion': 'Factor by which the capacity grows along a chain of filters; 0 for no scaling.',

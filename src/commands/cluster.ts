@@ -132,6 +132,7 @@ export const clusterCommands = group('cluster', [
         flags: ['write', 'admin', 'no_async_loading', 'all_dbs'],
         categories: ['keyspace'],
         arguments: [integer('slot'), optional(oneof('flush-type', [token('ASYNC'), token('SYNC')]))],
+        replicaNeeds: ['valkey-9'],
         handler: native('cluster|flushslot'),
       }),
 

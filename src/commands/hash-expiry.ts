@@ -24,6 +24,7 @@ export const hashExpiryCommands = group('hash', [
     arity: -6,
     flags: ['write', 'fast'],
     categories: ['hash'],
+    replicaNeeds: ['field-expiry'],
     keys: [keyAt(1, ['RW', 'update'])],
     arguments: [
       key('key', { spec: 0 }),
@@ -41,6 +42,7 @@ export const hashExpiryCommands = group('hash', [
     arity: -6,
     flags: ['write', 'fast'],
     categories: ['hash'],
+    replicaNeeds: ['field-expiry'],
     keys: [keyAt(1, ['RW', 'update'])],
     arguments: [
       key('key', { spec: 0 }),
@@ -73,6 +75,7 @@ export const hashExpiryCommands = group('hash', [
     arity: -5,
     flags: ['write', 'fast'],
     categories: ['hash'],
+    replicaNeeds: ['field-expiry'],
     keys: [keyAt(1, ['RW', 'access', 'update'])],
     arguments: [
       key('key', { spec: 0 }),
@@ -97,6 +100,7 @@ export const hashExpiryCommands = group('hash', [
     arity: -5,
     flags: ['write', 'fast'],
     categories: ['hash'],
+    replicaNeeds: ['field-expiry'],
     keys: [keyAt(1, ['RW', 'update'])],
     arguments: [
       key('key', { spec: 0 }),
@@ -112,6 +116,7 @@ export const hashExpiryCommands = group('hash', [
     arity: -6,
     flags: ['write', 'fast'],
     categories: ['hash'],
+    replicaNeeds: ['field-expiry'],
     keys: [keyAt(1, ['RW', 'update'])],
     arguments: [
       key('key', { spec: 0 }),
@@ -129,6 +134,7 @@ export const hashExpiryCommands = group('hash', [
     arity: -6,
     flags: ['write', 'fast'],
     categories: ['hash'],
+    replicaNeeds: ['field-expiry'],
     keys: [keyAt(1, ['RW', 'update'])],
     arguments: [
       key('key', { spec: 0 }),
@@ -176,6 +182,7 @@ export const hashExpiryCommands = group('hash', [
     arity: -6,
     flags: ['write', 'denyoom', 'fast'],
     categories: ['hash'],
+    replicaNeeds: ['field-expiry'],
     keys: [keyAt(1, ['RW', 'insert'])],
     arguments: [
       key('key', { spec: 0 }),

@@ -43,6 +43,8 @@ import {
   GET_KEYS_NAMES,
   KEY_FLAG,
   type KeySpec,
+  REPLICA_FEATURE,
+  type ReplicaFeature,
 } from './spec.js';
 import { streamCommands } from './stream.js';
 import { streamGroupsCommands } from './stream-groups.js';
@@ -224,6 +226,7 @@ export class CommandTable {
         ...command.legacyKeys,
         element: COLLECTIONS.has(command.group) ? elementOf(spec) : -1,
         keySpecs: command.keySpecs.flatMap(encodeKeySpec),
+        replicaNeeds: mask(REPLICA_FEATURE, replicaNeedsOf(command)),
         keyRule: GET_KEYS_NAMES.indexOf(spec.getKeys ?? 'none'),
         dbArgs: DB_ARGS_NAMES.indexOf(spec.dbArgs ?? 'none'),
       };
@@ -243,6 +246,19 @@ const COLLECTIONS: ReadonlySet<CommandGroup> = new Set([
   'pathhash',
   'vector-sets',
 ]);
+
+const FEATURE_OF_GROUP: Partial<Record<CommandGroup, ReplicaFeature>> = {
+  json: 'json',
+  bloom: 'bloom',
+  search: 'search',
+  'vector-sets': 'vector-sets',
+  pathhash: 'valkey-9.2',
+};
+
+function replicaNeedsOf({ group, spec }: Command): ReplicaFeature[] {
+  const shared = FEATURE_OF_GROUP[group];
+  return [...(shared === undefined ? [] : [shared]), ...(spec.replicaNeeds ?? [])];
+}
 
 function elementOf({ handler }: CommandSpec): number {
   return typeof handler === 'object' ? (handler.element ?? 0) : 0;

@@ -221,6 +221,22 @@ export interface NativeHandler {
   readonly element?: number;
 }
 
+/** What a write can need of a Valkey or Redis replica, with the bits of native/core/state/replica_features.h. */
+export const REPLICA_FEATURE = {
+  json: 1 << 0,
+  bloom: 1 << 1,
+  search: 1 << 2,
+  'vector-sets': 1 << 3,
+  javascript: 1 << 4,
+  'field-expiry': 1 << 5,
+  msetex: 1 << 6,
+  redis: 1 << 7,
+  valkey: 1 << 8,
+  'valkey-9': 1 << 9,
+  'valkey-9.2': 1 << 10,
+} as const;
+export type ReplicaFeature = keyof typeof REPLICA_FEATURE;
+
 export interface CommandSpec {
   /** Lower case; without the container's name in a subcommand. */
   readonly name: string;
@@ -241,6 +257,8 @@ export interface CommandSpec {
   readonly keys?: readonly KeySpec[];
   readonly getKeys?: GetKeysName;
   readonly dbArgs?: DbArgsName;
+  /** What a replica needs to repeat its writes, beyond Redis 7.2 and the feature of its group. */
+  readonly replicaNeeds?: readonly ReplicaFeature[];
   readonly docFlags?: readonly ('deprecated' | 'syscmd')[];
   readonly deprecatedSince?: string;
   readonly replacedBy?: string;

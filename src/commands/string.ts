@@ -289,6 +289,7 @@ export const stringCommands = group('string', [
     flags: ['write', 'denyoom'],
     categories: ['string'],
     tips: ['request_policy:multi_shard', 'response_policy:all_succeeded'],
+    replicaNeeds: ['msetex'],
     keys: [keysCounted(1, ['OW', 'update'], { step: 2 })],
     arguments: [
       integer('numkeys'),

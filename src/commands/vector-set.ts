@@ -120,6 +120,8 @@ export const vectorSetCommands = group('vector-sets', [
     summary: 'Adds a saved element with its links. For AOF rewrites and slot migrations.',
     arity: -12,
     ...access(['write', 'denyoom'], ['RW', 'insert']),
+    // No server but Kvasir has both.
+    replicaNeeds: ['redis', 'valkey'],
     docFlags: ['syscmd'],
     arguments: [
       KEY,

@@ -88,6 +88,16 @@ const endpointTypes = ['ip', 'hostname', 'unknown-endpoint'] as const;
 const nodesConfSaves = ['sync', 'best-effort'] as const;
 const propagationErrors = ['ignore', 'panic', 'panic-on-replicas'] as const;
 const moduleDialects = ['valkey', 'redis'] as const;
+const replicaFeatures = [
+  'none',
+  'json',
+  'bloom',
+  'search',
+  'vector-sets',
+  'javascript',
+  'field-expiry',
+  'msetex',
+] as const;
 const logFormats = ['legacy', 'logfmt', 'json'] as const;
 const logTimestamps = ['legacy', 'iso8601', 'milliseconds'] as const;
 const noFailoverModes = ['no', 'yes', 'if-empty'] as const;
@@ -112,6 +122,7 @@ export const parameters = [
   int('json.max-document-size', 0, INT64_MAX, 0, HIDDEN, { unit: 'memory' }),
   int('json.max-path-limit', 0, 1000, 128, HIDDEN),
   choice('module-dialect', moduleDialects, 'valkey', HIDDEN),
+  flagSet('replica-features', replicaFeatures, HIDDEN),
   int('bf.bloom-capacity', 1, Number.MAX_SAFE_INTEGER, 100, HIDDEN, { alias: 'bf-initial-size' }),
   int('bf.bloom-expansion', 0, UINT_MAX, 2, HIDDEN, { alias: 'bf-expansion-factor' }),
   int('bf.bloom-memory-usage-limit', 0, INT64_MAX, 128 * MB, HIDDEN, { unit: 'memory' }),

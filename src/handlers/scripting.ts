@@ -1,5 +1,6 @@
 /** SCRIPT and FUNCTION. */
 
+import { REPLICA_FEATURE } from '../commands/spec.js';
 import { globMatch } from '../base/glob.js';
 import { ErrorReply, MapReply, OK, type Reply, SetReply, Status } from '../base/reply.js';
 import type { ProgramKind } from '../native/scripts.js';
@@ -73,6 +74,10 @@ export const scriptDebug: TsHandler = ({ server, client }, args) => {
 /** Commands that change libraries are propagated verbatim to replicas and the AOF. */
 const propagate = ({ server }: CommandCall): void => server.native.cluster.propagateCommand();
 
+/** Other servers have only Lua. */
+const needsOf = (sources: readonly string[]): number =>
+  sources.every((source) => /^#!lua\s/i.test(source)) ? 0 : REPLICA_FEATURE.javascript;
+
 export const functionKill = killHandler('function');
 
 /** FUNCTION LOAD [REPLACE] code */
@@ -81,7 +86,9 @@ export const functionLoad: TsHandler = (call, args) =>
     const options = args.slice(2, -1);
     const other = options.find((option) => option.toLowerCase() !== 'replace');
     if (other !== undefined) return new ErrorReply(`ERR Unknown option given: ${other}`);
-    const name = call.server.programs.functions.load(args[args.length - 1]!, options.length > 0);
+    const source = args[args.length - 1]!;
+    const name = call.server.programs.functions.load(source, options.length > 0);
+    call.server.native.replication.noteNeeds(needsOf([source]));
     propagate(call);
     return name;
   });
@@ -187,6 +194,7 @@ export const functionRestore: TsHandler = (call, args) =>
     // such a payload, replicas get a dump of the resulting libraries in our own RDB version.
     const { native, replication } = call.server;
     const version = Buffer.from(args[2]!.slice(-10), 'latin1').readUInt16LE();
+    native.replication.noteNeeds(needsOf(sources) | (version < 12 ? 0 : REPLICA_FEATURE['valkey-9']));
     if (version < 12 || version === 80 || replication.following) propagate(call);
     else native.cluster.propagate(['FUNCTION', 'RESTORE', native.scripts.dump(), 'FLUSH']);
     return OK;

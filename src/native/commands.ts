@@ -30,6 +30,8 @@ export interface NativeCommand {
   readonly element: number;
   /** KEY_SPEC_INTS numbers for each key spec, see encodeKeySpec. */
   readonly keySpecs: readonly number[];
+  /** REPLICA_FEATURE bits. */
+  readonly replicaNeeds: number;
   /** An index into GET_KEYS_NAMES, for commands whose key specs are incomplete. */
   readonly keyRule: number;
   /** An index into DB_ARGS_NAMES. */

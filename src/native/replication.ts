@@ -25,7 +25,12 @@ export interface ReplicaInfo {
   /** 0xMMmmpp; 0 if not announced. */
   version: number;
   rdbClientId: number;
+  /** The offset up to which it has every write. */
   ackOffset: number;
+  /** The offset in its last ACK. It is above `ackOffset` if it has missed writes. */
+  receivedOffset: number;
+  /** It is another server, and was sent a write that it may have refused. */
+  missedWrites: boolean;
   /** It has sent an ACK, so it has loaded the data. */
   acknowledged: boolean;
   /** It has durable-replication on. */
@@ -113,6 +118,8 @@ export interface ReplicationBinding {
   setGoodReplicas: Setter<number, 'core.good_replicas'>;
   /** Resets `failedCommands` and `diverged`, after a full sync or a promotion. */
   clearFailures(): void;
+  /** Records that the running command needs these REPLICA_FEATURE bits of a replica. */
+  noteNeeds(features: number): void;
   /** Decides the dialect of the primary's JSON writes. `knowsVersion`: it has REPLCONF VERSION, which Redis lacks. */
   identifyPrimary(knowsVersion: boolean, fullSync: boolean): void;
   /** Puts a SELECT before the next command in the log, for a replica that joins. */

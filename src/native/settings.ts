@@ -35,6 +35,7 @@ export interface ParametersBinding {
   'json.max-document-size': Setter<number, 'core.settings.json_max_document_bytes'>;
   'json.max-path-limit': Setter<number, 'core.settings.json_max_depth'>;
   'module-dialect': Setter<ModuleDialect, 'core.dialects.chosen'>;
+  'replica-features'(names: readonly string[]): void;
   'aof-use-rdb-preamble'(enabled: boolean): void;
   'bf.bloom-capacity'(items: Uint64): void;
   'bf.bloom-expansion'(factor: number): void;

@@ -14,6 +14,8 @@ export interface FailoverReplica extends Address {
   ackOffset: number;
   /** It is too old for a type in the data. It acknowledges the writes of that type, but does not have them. */
   lacksType?: boolean;
+  /** It was sent a write that it may have refused. */
+  missedWrites?: boolean;
 }
 
 export interface FailoverState {
@@ -99,12 +101,17 @@ function request(state: FailoverState, event: FailoverEvent & { type: 'request' 
   if (!force && candidates.every((r) => r.lacksType)) {
     return refuse('FAILOVER would lose the path hashes, which replicas before 9.2 do not have.');
   }
+  if (!force && !candidates.some(hasAllData)) {
+    return refuse('FAILOVER would lose writes that the replica may have refused. See replica-features.');
+  }
   const targetName = target === null ? 'any replica' : `${target.host}:${target.port}`;
   return {
     state: { phase: 'waiting', target, force, deadline: timeout === null ? null : now + timeout },
     effects: [notice(`FAILOVER requested to ${targetName}.`), { type: 'pause' }, status('OK')],
   };
 }
+
+const hasAllData = ({ lacksType, missedWrites }: FailoverReplica): boolean => !lacksType && !missedWrites;
 
 function tick(state: FailoverState, event: FailoverEvent & { type: 'tick' }): FailoverStep {
   if (state.phase !== 'waiting') return { state, effects: [] };
@@ -114,7 +121,7 @@ function tick(state: FailoverState, event: FailoverEvent & { type: 'tick' }): Fa
     return follow(state, state.target, `FAILOVER to ${host}:${port} time out exceeded, failing over.`);
   }
   const caughtUp = (r: FailoverReplica | undefined) =>
-    r !== undefined && r.ackOffset === event.offset && (state.force || !r.lacksType);
+    r !== undefined && r.ackOffset === event.offset && (state.force || hasAllData(r));
   const replica = state.target === null ? event.replicas.find(caughtUp) : find(event.replicas, state.target);
   if (replica === undefined || !caughtUp(replica)) return { state, effects: [] };
   const target = { host: replica.host, port: replica.port };

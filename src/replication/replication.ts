@@ -234,8 +234,9 @@ export class Replication {
         host: replica.address,
         port: replica.port,
         online: replica.stage === 'online',
-        ackOffset: replica.ackOffset,
+        ackOffset: replica.receivedOffset,
         lacksType: this.primarySide.lacksType(replica),
+        missedWrites: replica.missedWrites,
       }));
   }
 
@@ -266,7 +267,7 @@ export class Replication {
     const { native } = this.#deps;
     const lagging = () => {
       const { offset } = this.history;
-      return this.primarySide.copies.filter(({ ackOffset }) => ackOffset !== offset);
+      return this.primarySide.copies.filter(({ receivedOffset }) => receivedOffset !== offset);
     };
     return {
       inSync: () => lagging().length === 0,
@@ -283,7 +284,7 @@ export class Replication {
     const { log } = this.#deps;
     const all = this.primarySide.copies.length;
     for (const replica of lagging) {
-      const behind = this.history.offset - replica.ackOffset;
+      const behind = this.history.offset - replica.receivedOffset;
       log.notice(
         `Lagging replica ${replicaName(replica)} reported offset ${behind} behind master, lag=${lagOf(replica)}, ` +
           `state=${STAGE_NAMES[replica.stage] ?? ''}.`,

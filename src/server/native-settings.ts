@@ -8,6 +8,7 @@ import type {
   BoolName,
   ChoiceName,
   ChoiceValue,
+  FlagSetName,
   IntName,
   ParameterName,
   SpecialName,
@@ -25,7 +26,9 @@ type ValueOf<Name extends ParameterName> = Name extends BoolName
       ? ChoiceValue<Name>
       : Name extends SpecialName
         ? SpecialValue<Name>
-        : string;
+        : Name extends FlagSetName
+          ? readonly string[]
+          : string;
 
 /** ParametersBinding is assignable to this only if each member names a parameter and accepts all its values. */
 type ParameterSetters = {

@@ -19,6 +19,7 @@ const writesTo = (key: string) => [
   `JSON.SET ${key} $ {"a":"text","b":1}`,
   `JSON.CLEAR ${key} $.*`,
 ];
+const WITH_MODULES = ['--replica-features', 'json', 'bloom'];
 const AS_REDIS = ['{"a":"text","b":0}', DEADLINE];
 const AS_VALKEY = ['{"a":"","b":0}', -1];
 const stateOf = (client: RespClient, key: string) => run(client, `JSON.GET ${key}`, `PEXPIRETIME ${key}`);
@@ -112,7 +113,7 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
     ['Valkey', 'redis', 'BF.ADD f a'],
     ['Valkey', 'redis', 'JSON.MERGE k $.s null'],
   ] as const)('a %s replica of the dialect %s does not count after %s', async (kind, dialect, write) => {
-    const { client, port } = await startServer('Kvasir', '--module-dialect', dialect);
+    const { client, port } = await startServer('Kvasir', '--module-dialect', dialect, ...WITH_MODULES);
     const [other] = await Promise.all([replicaOf({ port }, kind), replicaOf({ port }, 'Kvasir')]);
     const portable = ['JSON.SET k $ {"s":"x","l":[{"n":1},{"n":2}]}', 'JSON.NUMINCRBY k $.l[?(@.n>1)].n 1'];
     expect((await run(client, ...portable, 'WAIT 2 0')).at(-1)).toBe(2);
@@ -131,7 +132,7 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
   });
 
   test("a Redis replica counts for Redis's dialect, and is sent what it knows", async () => {
-    const { client, port } = await startServer('Kvasir', '--module-dialect', 'redis', '--appendonly', 'yes');
+    const { client, port } = await startServer('Kvasir', '--module-dialect', 'redis', '--appendonly', 'yes', ...WITH_MODULES);
     await replicaOf({ port }, 'Redis');
     await run(client, 'CONFIG SET bf-initial-size 7', 'BF.ADD f a', 'BF.RESERVE g 0.5 9 NONSCALING', ...writesTo('k'));
     expect(await client.send('WAIT', 1, 0)).toBe(1);

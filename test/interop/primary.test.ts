@@ -186,7 +186,7 @@ describe.skipIf(binary === undefined)('a Valkey replica of data with a path hash
     const source = await primary();
     const old = await replica(source.server.port);
     await linked(old.client);
-    await source.client.pipeline([PATH_HASH, ['WAIT', 1, 0]]);
+    await source.client.send(...PATH_HASH);
     for (const target of [[], ['TO', '127.0.0.1', old.server.port]]) {
       expect(await source.client.send('FAILOVER', ...target)).toMatchObject({
         message: expect.stringContaining('would lose the path hashes'),

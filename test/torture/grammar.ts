@@ -92,6 +92,7 @@ export const jsonGrowth: Group = {
   weight: 2,
   entries: [
     valid(1, 'JSON.SET', document, '$', wideDocument),
+    valid(0.5, 'JSON.NUMPOWBY', document, oneOf('$.a[1:9][0]', '$.a[::-99][0]'), upTo(2)),
     valid(
       3,
       oneOf(['JSON.DEL', document, numbered('$.b.m', 1000)], ['JSON.ARRPOP', document, '$.a', upTo(1000)]),

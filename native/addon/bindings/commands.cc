@@ -36,6 +36,7 @@ std::unique_ptr<Command> to_command(const NativeCommand& declared) {
   c->key_step = declared.key_step;
   c->element = declared.element;
   c->key_specs.assign(declared.key_specs.begin(), declared.key_specs.end());
+  c->replica_needs = static_cast<ReplicaFeatures>(declared.replica_needs);
   c->key_rule = static_cast<KeyRule>(declared.key_rule);
   c->db_args = static_cast<DbArgs>(declared.db_args);
   c->program = program_of(c->fullname);

@@ -527,6 +527,7 @@ NativeCommand from_js(const Napi::Value& value) {
     get_property<int64_t>(value, "keyStep"),
     get_property<int64_t>(value, "element"),
     get_property<std::vector<int64_t>>(value, "keySpecs"),
+    get_property<int64_t>(value, "replicaNeeds"),
     get_property<int64_t>(value, "keyRule"),
     get_property<int64_t>(value, "dbArgs"),
   };
@@ -1020,6 +1021,8 @@ Napi::Value to_js(Napi::Env env, const ReplicaInfo& value) {
     "_version,"
     "_rdb_client_id,"
     "_ack_offset,"
+    "_received_offset,"
+    "_missed_writes,"
     "_acknowledged,"
     "_durable,"
     "_copy_id,"
@@ -1048,6 +1051,8 @@ Napi::Value to_js(Napi::Env env, const ReplicaInfo& value) {
     "'version': _version,"
     "'rdbClientId': _rdb_client_id,"
     "'ackOffset': _ack_offset,"
+    "'receivedOffset': _received_offset,"
+    "'missedWrites': _missed_writes,"
     "'acknowledged': _acknowledged,"
     "'durable': _durable,"
     "'copyId': _copy_id,"
@@ -1076,6 +1081,8 @@ Napi::Value to_js(Napi::Env env, const ReplicaInfo& value) {
     field_to_js(env, value.version),
     field_to_js(env, value.rdb_client_id),
     field_to_js(env, value.ack_offset),
+    field_to_js(env, value.received_offset),
+    field_to_js(env, value.missed_writes),
     field_to_js(env, value.acknowledged),
     field_to_js(env, value.durable),
     field_to_js(env, value.copy_id),
@@ -1587,6 +1594,7 @@ constexpr Method<BindingContext> kParametersBinding[] = {
   {"json.max-document-size", invoke_method<&ParametersBinding::json_max_document_size>},
   {"json.max-path-limit", invoke_method<&ParametersBinding::json_max_path_limit>},
   {"module-dialect", invoke_method<&ParametersBinding::module_dialect>},
+  {"replica-features", invoke_method<&ParametersBinding::replica_features>},
   {"aof-use-rdb-preamble", invoke_method<&ParametersBinding::aof_use_rdb_preamble>},
   {"bf.bloom-capacity", invoke_method<&ParametersBinding::bf_bloom_capacity>},
   {"bf.bloom-expansion", invoke_method<&ParametersBinding::bf_bloom_expansion>},
@@ -1740,6 +1748,7 @@ constexpr Method<BindingContext> kReplicationBinding[] = {
   {"ping", invoke_method<&ReplicationBinding::ping>},
   {"setGoodReplicas", invoke_method<&ReplicationBinding::set_good_replicas>},
   {"clearFailures", invoke_method<&ReplicationBinding::clear_failures>},
+  {"noteNeeds", invoke_method<&ReplicationBinding::note_needs>},
   {"identifyPrimary", invoke_method<&ReplicationBinding::identify_primary>},
   {"forceSelect", invoke_method<&ReplicationBinding::force_select>},
   {"setRole", invoke_method<&ReplicationBinding::set_role>},

@@ -144,6 +144,7 @@ struct NativeCommand {
   int64_t key_step;
   int64_t element;
   std::vector<int64_t> key_specs;
+  int64_t replica_needs;
   int64_t key_rule;
   int64_t db_args;
 };
@@ -354,6 +355,7 @@ struct ParametersBinding : BindingContext {
   void json_max_document_size(int64_t value) { assign(core.settings.json_max_document_bytes, value); }
   void json_max_path_limit(int64_t value) { assign(core.settings.json_max_depth, value); }
   void module_dialect(const ModuleDialect& value) { assign(core.dialects.chosen, value); }
+  void replica_features(const std::vector<std::string>& names);
   void aof_use_rdb_preamble(bool enabled);
   void bf_bloom_capacity(uint64_t items);
   void bf_bloom_expansion(int64_t factor);
@@ -571,6 +573,8 @@ struct ReplicaInfo {
   Number version;
   Number rdb_client_id;
   Number ack_offset;
+  Number received_offset;
+  bool missed_writes;
   bool acknowledged;
   bool durable;
   Number copy_id;
@@ -615,6 +619,7 @@ struct ReplicationBinding : BindingContext {
   void ping();
   void set_good_replicas(int64_t value) { assign(core.good_replicas, value); }
   void clear_failures();
+  void note_needs(int64_t features);
   void identify_primary(bool knows_version, bool full_sync);
   void force_select();
   void set_role(bool replica, const std::string& primary_address);

@@ -13,7 +13,7 @@ namespace kvasir::js {
 
 namespace {
 
-ReplicaInfo describe_replica(const Client& c) {
+ReplicaInfo describe_replica(const Replication& replication, const Client& c) {
   const ReplicaLink none;
   const ReplicaLink& link = c.replica == nullptr ? none : *c.replica;
   return {.id = c.id,
@@ -24,6 +24,8 @@ ReplicaInfo describe_replica(const Client& c) {
           .version = link.version,
           .rdb_client_id = link.rdb_client_id,
           .ack_offset = std::max<int64_t>(link.ack_offset, 0),
+          .received_offset = link.received_offset,
+          .missed_writes = link.ack_offset >= 0 && replication.missed_by(link) != 0,
           .acknowledged = link.ack_offset >= 0,
           .durable = link.acks_every_write,
           .copy_id = link.copy_id,
@@ -66,14 +68,14 @@ Number ReplicationBinding::offset() { return core.replication.offset(); }
 
 std::vector<ReplicaInfo> ReplicationBinding::replicas() {
   std::vector<ReplicaInfo> list;
-  for (const Client* c : core.replication.replicas()) list.push_back(describe_replica(*c));
+  for (const Client* c : core.replication.replicas()) list.push_back(describe_replica(core.replication, *c));
   return list;
 }
 
 std::optional<ReplicaInfo> ReplicationBinding::describe(uint64_t client) {
   Connection* c = reactor.connections().find(client);
   if (c == nullptr) return std::nullopt;
-  return describe_replica(*c);
+  return describe_replica(core.replication, *c);
 }
 
 void ReplicationBinding::record_from(int64_t offset) {
@@ -102,6 +104,10 @@ void ReplicationBinding::set_offset(int64_t offset) {
 void ReplicationBinding::clear_failures() {
   core.replication.failed_commands = 0;
   core.replication.diverged_at.reset();
+}
+
+void ReplicationBinding::note_needs(int64_t features) {
+  core.replication.note_needs(static_cast<ReplicaFeatures>(features));
 }
 
 void ReplicationBinding::identify_primary(bool knows_version, bool full_sync) {

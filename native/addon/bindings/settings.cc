@@ -101,6 +101,13 @@ void ParametersBinding::loglevel(const LogThreshold& level) {
 
 void ParametersBinding::aof_use_rdb_preamble(bool enabled) { core.dialects.marks_every_write |= !enabled; }
 
+void ParametersBinding::replica_features(const std::vector<std::string>& names) {
+  core.replication.declared_features = 0;
+  for (size_t i = 0; i < kReplicaFeatureCount; i++) {
+    if (std::ranges::count(names, kReplicaFeatureNames[i]) > 0) core.replication.declared_features |= 1 << i;
+  }
+}
+
 void ParametersBinding::import_mode(bool enabled) {
   core.settings.import_mode = core.keyspace.import_mode = enabled;
 }

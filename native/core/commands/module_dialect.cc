@@ -19,17 +19,4 @@ bool is_importer(const Call& call) {
   return set != nullptr && check_acl(call.core, user, *set, argv, call.client.db).allowed();
 }
 
-void note_inapplicable(const Call& call, ReplicaKind kind) {
-  if (!call.propagating() || (call.execution.targets & kToReplicas) == 0) return;
-  const bool redis = kind == ReplicaKind::kRedis;
-  for (const Client* replica : call.core.replication.note_inapplicable(kind)) {
-    call.core.log(
-        LogLevel::kWarning,
-        "Replica %s runs %s, which cannot repeat a write of '%s' exactly. Its acknowledgements do not "
-        "count until its next full sync. See module-dialect.",
-        replica->peer_address().c_str(), redis ? "Redis" : "Valkey or Kvasir 0.2",
-        call.command.fullname.c_str());
-  }
-}
-
 }  // namespace kvasir

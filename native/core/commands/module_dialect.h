@@ -1,6 +1,7 @@
 // Tells the module commands (JSON, Bloom) whether to follow Valkey's or Redis's conventions for a caller.
 #pragma once
 
+#include "commands/replica_needs.h"
 #include "state/core.h"
 
 namespace kvasir {
@@ -24,8 +25,5 @@ bool is_importer(const Call& call);
 inline bool is_replayed(const Call& call) {
   return call.is_replay() || (call.client.flags.import_source && is_importer(call));
 }
-
-// Declares that a replica of this kind would refuse the running write, or would give it another effect.
-void note_inapplicable(const Call& call, ReplicaKind kind);
 
 }  // namespace kvasir

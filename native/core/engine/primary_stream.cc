@@ -17,6 +17,8 @@ constexpr size_t kKeptTransactionBytes = 64 * 1024;
 PrimaryStream::PrimaryStream(Engine* engine) : engine_(*engine), core_(engine->core) {}
 
 void PrimaryStream::applied(const Client& primary, const Pending& p, int db_before, bool changed) {
+  if (p.command != nullptr && p.command->replica_needs != 0) [[unlikely]]
+    core_.replication.note_needs(p.command->replica_needs);
   std::span<const Slice> argv = p.args();
   const std::string name = argv.empty() ? std::string() : json::forwarded_name(core_.dialects, argv[0]);
   std::vector<Slice> marked;

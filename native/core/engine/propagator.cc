@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "commands/replica_needs.h"
 #include "engine/engine.h"
 #include "engine/redirect.h"
 
@@ -56,6 +57,8 @@ void Propagator::propagate(const Call& call, bool changed) {
   if (count == 0) return;
   const int db = call.client.db;
   const uint8_t targets = execution.targets;
+  if (call.command.replica_needs != 0) [[unlikely]]
+    note_needs(call, call.command.replica_needs);
   const auto each_effect = [&](const auto& visit) {
     for (const auto& item : p.items_before()) visit(item.db, arguments_of(item), targets);
     if (itself)

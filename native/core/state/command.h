@@ -11,6 +11,7 @@
 
 #include "base/histogram.h"
 #include "base/slice.h"
+#include "state/replica_features.h"
 
 namespace kvasir {
 
@@ -91,6 +92,7 @@ struct alignas(64) Command {
   int element = -1;
   // KeyFlag bits (key_access.h) if the command always has exactly one key, at first_key; otherwise 0.
   uint32_t lone_key_flags = 0;
+  ReplicaFeatures replica_needs = 0;  // to repeat its writes
   KeyRule key_rule = KeyRule::kSpecs;
   Program program = Program::kNone;
   DbArgs db_args = DbArgs::kNone;

@@ -3,10 +3,10 @@
 
 #include <cstdint>
 #include <memory>
-#include <optional>
 #include <string>
 
 #include "replog/replication_log.h"
+#include "state/replica_features.h"
 
 namespace kvasir {
 
@@ -21,19 +21,19 @@ enum class ReplicaStage : uint8_t {
   kBgTransfer,   // bg_transfer: receives the log while it loads the RDB from its RDB channel
 };
 
-// What a replica runs, as far as its handshake tells. Only Kvasir after 0.2 applies the JSON and Bloom writes
-// of both dialects; Kvasir 0.2 counts as Valkey.
+// What a replica runs, as far as its handshake tells. Kvasir 0.2 counts as Valkey.
 enum class ReplicaKind : uint8_t { kValkey, kRedis, kKvasir };
 
 struct ReplicaLink {
   ReplicaStage stage = ReplicaStage::kNone;
   // --- from REPLCONF ---
   bool capa_eof = false, capa_psync2 = false, capa_dual_channel = false;
-  bool capa_dialects = false;
-  bool skip_checksum = false;  // its connection checks integrity, so the RDB needs no checksum
-  bool rdb_only = false;       // wants no replication log
-  bool rdb_channel = false;    // the RDB channel of a dual-channel sync
-  bool observer = false;       // reads the log but keeps no copy, so it never counts as a replica
+  bool capa_dialects = false;     // Kvasir after 0.2
+  bool capa_rdb_channel = false;  // Redis 8
+  bool skip_checksum = false;     // its connection checks integrity, so the RDB needs no checksum
+  bool rdb_only = false;          // wants no replication log
+  bool rdb_channel = false;       // the RDB channel of a dual-channel sync
+  bool observer = false;          // reads the log but keeps no copy, so it never counts as a replica
   bool without_data = false, without_functions = false;  // rdb-filter-only
   bool old_protocol = false;                             // sent SYNC, and sends no ACKs
   uint32_t version = 0;                                  // 0xMMmmpp; 0: not known
@@ -47,10 +47,12 @@ struct ReplicaLink {
   int64_t initial_offset = 0;                      // the offset of its snapshot
   int64_t ack_offset = 0, aof_offset = -1;         // applied; durable in its AOF, or -1
   bool took_snapshot = false;                      // its sync is a full one
-  // Set once it was sent a write that it cannot apply: no later offset counts as acknowledged.
-  std::optional<int64_t> diverged_at;
-  int64_t ack_s = 0;    // time of its last ACK
-  int64_t input_s = 0;  // time of its last input, which may be a newline while it loads
+  int64_t snapshot_offset = 0;  // of its last full sync, maybe on an earlier connection; 0 if not known
+  // What it lacks for the writes since then. Unless this is 0, its acknowledged offsets stand still.
+  ReplicaFeatures missed = 0;
+  int64_t received_offset = 0;  // from its last ACK, even if it has missed a write
+  int64_t ack_s = 0;            // time of its last ACK
+  int64_t input_s = 0;          // time of its last input, which may be a newline while it loads
   // --- durable-replication ---
   bool acks_every_write = false;
   uint64_t copy_id = 0;
@@ -68,6 +70,8 @@ struct ReplicaLink {
   [[nodiscard]] ReplicaKind kind() const {
     return capa_dialects ? ReplicaKind::kKvasir : version == 0 ? ReplicaKind::kRedis : ReplicaKind::kValkey;
   }
+  // The features that its handshake proves.
+  [[nodiscard]] ReplicaFeatures features() const;
   // Whether the log may be sent now.
   [[nodiscard]] bool streams() const {
     return reader != nullptr && !held &&

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <bit>
 
 #include "state/blocking.h"
 
@@ -12,10 +13,28 @@ ReplicaLink::~ReplicaLink() {
   if (file >= 0) ::close(file);
 }
 
+ReplicaFeatures ReplicaLink::features() const {
+  switch (kind()) {
+    case ReplicaKind::kKvasir:
+      return UINT16_MAX;
+    case ReplicaKind::kRedis:
+      return kFeatureRedis | (capa_rdb_channel ? kFeatureVectorSets | kFeatureFieldExpiry : 0);
+    case ReplicaKind::kValkey:
+      break;
+  }
+  ReplicaFeatures has = kFeatureValkey;
+  if (version >= 0x090000) has |= kFeatureValkey9 | kFeatureFieldExpiry;
+  if (version >= 0x090100) has |= kFeatureMsetex;
+  if (version >= 0x090200) has |= kFeatureValkey92;
+  // Only Kvasir has durable-replication.
+  if (acks_every_write) has |= kFeatureJson | kFeatureBloom | kFeatureJavaScript;
+  return has;
+}
+
 void Replication::record_from(int64_t offset) {
   discarded = false;
   backlog_ = std::make_unique<ReplicationLog::Reader>(stream_);
-  for (KindHistory& history : kinds_) history.last_inapplicable.reset();
+  last_needed_ = {};
   snapshot_offsets_.clear();
   base_ = offset - static_cast<int64_t>(stream_->offset());
 }
@@ -47,7 +66,7 @@ void Replication::add(Client* c) {
   replicas_.push_back(c);
   const ReplicaLink& link = *c->replica;
   if (!link.observer && !link.rdb_only && !link.old_protocol)
-    kinds_[static_cast<size_t>(link.kind())].served = true;
+    served_[static_cast<size_t>(link.kind())] = true;
 }
 
 void Replication::remove(Client* c) {
@@ -58,36 +77,37 @@ void Replication::remove(Client* c) {
 
 void Replication::acknowledged(Client& c, int64_t offset, int64_t aof_offset, int64_t now_s) {
   ReplicaLink& link = *c.replica;
-  if (link.ack_offset < 0) check_missed_writes(c);
-  const int64_t most = link.diverged_at.value_or(INT64_MAX);
+  if (link.ack_offset < 0) link.snapshot_offset = snapshot_offset_of(c);
+  link.missed = missed_by(link);
+  link.received_offset = offset;
+  link.ack_s = now_s;
+  const int64_t most = link.missed == 0 ? INT64_MAX : link.snapshot_offset;
   link.ack_offset = std::max(link.ack_offset, std::min(offset, most));
   link.aof_offset = std::max(link.aof_offset, std::min(aof_offset, most));
-  link.ack_s = now_s;
 }
 
-void Replication::check_missed_writes(Client& c) {
+int64_t Replication::snapshot_offset_of(const Client& c) {
   constexpr size_t kMaxAddresses = 1024;
-  ReplicaLink& link = *c.replica;
-  if (link.kind() == ReplicaKind::kKvasir || link.observer) return;
-  const std::string address = c.peer_ip() + ':' + std::to_string(link.listening_port);
+  const ReplicaLink& link = *c.replica;
+  if (link.kind() == ReplicaKind::kKvasir || link.observer) return 0;
   if (snapshot_offsets_.size() == kMaxAddresses) snapshot_offsets_.clear();
-  int64_t& snapshot_offset = snapshot_offsets_[address];
-  if (link.took_snapshot) snapshot_offset = link.initial_offset;
-  const std::optional<int64_t> missed = kinds_[static_cast<size_t>(link.kind())].last_inapplicable;
-  if (missed && *missed >= snapshot_offset) link.diverged_at = snapshot_offset;
+  int64_t& known = snapshot_offsets_[c.peer_ip() + ':' + std::to_string(link.listening_port)];
+  if (link.took_snapshot) known = link.initial_offset;
+  return known;
 }
 
-std::vector<const Client*> Replication::note_inapplicable(ReplicaKind kind) {
-  std::vector<const Client*> diverged;
-  if (recording()) kinds_[static_cast<size_t>(kind)].last_inapplicable = offset();
-  for (const Client* c : replicas_) {
-    ReplicaLink& link = *c->replica;
-    // One that has acknowledged nothing is checked when it first does.
-    if (link.kind() != kind || link.observer || link.ack_offset < 0 || link.diverged_at) continue;
-    link.diverged_at = offset();
-    diverged.push_back(c);
+void Replication::note_needs(ReplicaFeatures features) {
+  if (!recording()) return;
+  for (; features != 0; features &= features - 1) last_needed_[std::countr_zero(features)] = offset();
+}
+
+ReplicaFeatures Replication::missed_by(const ReplicaLink& link) const {
+  if (link.kind() == ReplicaKind::kKvasir || link.observer) return 0;
+  ReplicaFeatures needed = 0;
+  for (size_t i = 0; i < kReplicaFeatureCount; i++) {
+    if (last_needed_[i] >= link.snapshot_offset) needed |= 1 << i;
   }
-  return diverged;
+  return needed & ~(link.features() | declared_features);
 }
 
 int64_t Replication::count_reached(uint64_t stream_offset, bool aof) const {

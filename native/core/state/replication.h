@@ -87,10 +87,12 @@ class Replication {
 
   // --- replicas that are other servers, which acknowledge a write even if it has failed there ---
   // Whether a replica of this kind has ever connected.
-  [[nodiscard]] bool has_served(ReplicaKind kind) const { return kinds_[static_cast<size_t>(kind)].served; }
-  // Records that the next write in the log is one that replicas of this kind cannot apply. Returns the
-  // connected ones that were in sync until now.
-  std::vector<const Client*> note_inapplicable(ReplicaKind kind);
+  [[nodiscard]] bool has_served(ReplicaKind kind) const { return served_[static_cast<size_t>(kind)]; }
+  // Records that the next write in the log needs these features.
+  void note_needs(ReplicaFeatures features);
+  // What the replica lacks for the writes since its last full sync.
+  [[nodiscard]] ReplicaFeatures missed_by(const ReplicaLink& link) const;
+  ReplicaFeatures declared_features = 0;  // replica-features
 
   // Converts an offset of the log to a replication offset.
   [[nodiscard]] int64_t offset_of(uint64_t stream_offset) const {
@@ -137,15 +139,11 @@ class Replication {
   bool ack_due = false;
 
  private:
-  struct KindHistory {
-    bool served = false;
-    std::optional<int64_t> last_inapplicable;  // an offset at or before the start of that write
-  };
+  int64_t snapshot_offset_of(const Client& c);
 
-  // Marks a replica that has missed a write since its last full sync, also on an earlier connection.
-  void check_missed_writes(Client& c);
-
-  std::array<KindHistory, 3> kinds_;
+  std::array<bool, 3> served_{};  // by ReplicaKind
+  // By feature: an offset at or before the start of the last write that needed it.
+  std::array<std::optional<int64_t>, kReplicaFeatureCount> last_needed_;
   std::map<std::string, int64_t> snapshot_offsets_;  // of each replica's last full sync, by its address
   ReplicationLog* stream_;
   std::unique_ptr<ReplicationLog::Reader> backlog_;

@@ -5,6 +5,7 @@
 #include "commands/expire_args.h"
 #include "commands/handlers.h"
 #include "commands/memory_room.h"
+#include "commands/replica_needs.h"
 #include "commands/slicing.h"
 #include "persist/dump_payload.h"
 #include "persist/rdb_file.h"
@@ -72,6 +73,15 @@ bool parse_restore_options(const Call& call, RestoreOptions* o) {
   return true;
 }
 
+ReplicaFeatures needs_of_payload(Slice payload, Type type) {
+  const uint16_t version = payload_version(payload, false).value_or(kRdbNewestVersion);
+  const ReplicaFeatures reader = version > kRdbVersion      ? kFeatureValkey92
+                                 : version == kRdbVersion   ? kFeatureValkey9
+                                 : version > kRdbOldVersion ? kFeatureRedis
+                                                            : 0;
+  return reader | needs_of_type(type);
+}
+
 // RESTORE key ttl payload [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]
 void restore_command(Call& call) {
   Keyspace& ks = call.ks();
@@ -127,11 +137,13 @@ void restore_command(Call& call) {
       call.propagation().rewrite({ks.lazyfree_server_del ? "UNLINK" : "DEL", k.key});
     return reply.ok();
   }
-  // A payload from Redis or from a newer RDB version is propagated in the format of Valkey 9.1, if Valkey 9.1
-  // can represent the value.
-  const std::string converted = (is_redis_version(version) || version > kRdbVersion) && call.propagating()
-                                    ? portable_payload(*e, call.core.settings.rdb_compression)
-                                    : "";
+  // A payload that a replica may refuse for its version is propagated in the oldest format that has the
+  // value.
+  const bool converts = is_redis_version(version) || version > kRdbVersion ||
+                        (version == kRdbVersion && call.core.replication.has_served(ReplicaKind::kRedis));
+  const std::string converted =
+      converts && call.propagating() ? portable_payload(*e, call.core.settings.rdb_compression) : "";
+  note_needs(call, needs_of_payload(converted.empty() ? payload : Slice(converted), e->type()));
   if (key.exists()) key.remove(ks.lazyfree_server_del);
   key.set(e);
   ks.set_access(e, options.freq, options.idle_s);

@@ -8,6 +8,7 @@
 #include "commands/found_value.h"
 #include "commands/handlers.h"
 #include "commands/key_batch.h"
+#include "commands/replica_needs.h"
 #include "commands/slicing.h"
 #include "keyspace/value.h"
 
@@ -168,6 +169,9 @@ void copy_command(Call& call) {
       call.core.waiting.clients() > 0 && !call.core.waiting.queue({id, target.key.str()}).empty();
   const Slicing how = make_empty == nullptr || awaited ? Slicing::kWhole : plan_whole_value(call, *e);
   if (how == Slicing::kQueued) return;
+  // Redis's modules cannot copy these values.
+  if ((needs_of_type(e->type()) & (kFeatureVectorSets | kFeatureBloom)) != 0)
+    note_inapplicable(call, ReplicaKind::kRedis);
   Entry* copy = how == Slicing::kWhole
                     ? value_duplicate(*e, target.key, e->expire_ms())
                     : Entry::make_collection(target.key, e->type(), make_empty(), e->expire_ms());

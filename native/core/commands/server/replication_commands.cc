@@ -41,6 +41,8 @@ void note_capability(const Call& call, ReplicaLink& link, Slice name) {
     link.capa_psync2 = true;
   } else if (equals_nocase(name, "dialects")) {
     link.capa_dialects = true;
+  } else if (equals_nocase(name, "rdb-channel-repl")) {
+    link.capa_rdb_channel = true;
   } else if (equals_nocase(name, "skip-rdb-checksum")) {
     link.skip_checksum = call.client.over_tls();
   } else if (equals_nocase(name, "dual-channel") && s.dual_channel) {
@@ -69,8 +71,9 @@ bool note_filter(const Call& call, ReplicaLink& link, Slice words) {
   return true;
 }
 
-// The fields that a replica with durable-replication adds to its ACK: COPY id [AWAIT offset].
-void note_durable_fields(const Call& call, int at) {
+// The fields that a replica with durable-replication adds to its ACK: COPY id [AWAIT offset]. Returns whether
+// the ID has changed.
+bool note_durable_fields(const Call& call, int at) {
   ReplicaLink& link = *call.client.replica;
   const auto field = [&](Slice name, int64_t* value) {
     if (at + 1 >= call.argc() || !equals_nocase(call.arg(at), name)) return false;
@@ -83,10 +86,10 @@ void note_durable_fields(const Call& call, int at) {
     link.awaited_offset = awaited;
     call.core.commits.announcement_requested = true;
   }
-  if (durable == link.acks_every_write && static_cast<uint64_t>(copy_id) == link.copy_id) return;
+  if (durable == link.acks_every_write && static_cast<uint64_t>(copy_id) == link.copy_id) return false;
   link.acks_every_write = durable;
   link.copy_id = static_cast<uint64_t>(copy_id);
-  call.core.hooks->emit(ReplicaCopyEvent{});
+  return true;
 }
 
 // The argument of REPLCONF GETACK is `*`, the primary's commit offset, or `off`.
@@ -101,6 +104,19 @@ void note_getack(Core& core, Slice argument) {
   }
 }
 
+void warn_of_missed_writes(Core& core, const Client& replica, ReplicaFeatures missed) {
+  std::string names;
+  for (size_t i = 0; i < kReplicaFeatureCount; i++) {
+    if ((missed >> i & 1) != 0) names.append(names.empty() ? "" : " ").append(kReplicaFeatureNames[i]);
+  }
+  core.log(
+      LogLevel::kWarning,
+      "Replica %s was sent a write that needs '%s'. Its acknowledgements do not count until its next full "
+      "sync.%s",
+      replica.peer_address().c_str(), names.c_str(),
+      (missed & ~kDeclarableFeatures) == 0 ? " If it has that feature, declare it in replica-features." : "");
+}
+
 // REPLCONF ACK offset [FACK offset] has no reply. During a full sync the control plane is notified, because
 // the ACK can move the replica to its next stage.
 void note_ack(const Call& call, int at) {
@@ -109,11 +125,15 @@ void note_ack(const Call& call, int at) {
   if (!c.flags.replica || !parse_i64(call.arg(at + 1), &offset)) return;
   const bool has_fack = call.argc() > at + 3 && equals_nocase(call.arg(at + 2), "fack");
   if (has_fack && !parse_i64(call.arg(at + 3), &synced)) return;
+  const ReplicaFeatures missed_before = c.replica->missed;
+  // The durable fields tell what the replica runs, and their event reads the new offset.
+  const bool copy_changed = note_durable_fields(call, at + (has_fack ? 4 : 2));
   call.core.replication.acknowledged(c, offset, synced, call.core.mono_s);
+  if ((c.replica->missed & ~missed_before) != 0) warn_of_missed_writes(call.core, c, c.replica->missed);
   if (c.replica->held || c.replica->stage == ReplicaStage::kBgTransfer) {
     call.core.hooks->emit(ReplicaSyncAckEvent{c.id});
   }
-  note_durable_fields(call, at + (has_fack ? 4 : 2));
+  if (copy_changed) call.core.hooks->emit(ReplicaCopyEvent{});
   if (call.core.replication.reports_acks) call.core.hooks->emit(ReplicaAckEvent{});
 }
 

@@ -126,6 +126,7 @@ class SetWithDeadline {
 
   // Propagates without the conditions, which held here, and with an absolute deadline.
   void propagate_set() {
+    note_field_deadline(call_, deadline_);
     if (!options_.has(kOptNx | kOptXx | kOptFnx | kOptFxx | kOptEx | kOptPx | kOptExat)) return;
     const DeadlineDigits digits(deadline_);
     std::vector<Slice> argv{call_.arg(0), call_.arg(1)};

@@ -3,8 +3,14 @@
 #include <limits>
 
 #include "base/numbers.h"
+#include "commands/replica_needs.h"
 
 namespace kvasir {
+
+void note_field_deadline(const Call& call, int64_t deadline) {
+  constexpr int64_t kLatestInRedis = (int64_t{1} << 46) - 1;
+  if (deadline != kNoExpiry && deadline > kLatestInRedis) note_inapplicable(call, ReplicaKind::kRedis);
+}
 
 void ChangedFields::propagate_removal() const {
   if (!rewrite_) return;
@@ -14,6 +20,7 @@ void ChangedFields::propagate_removal() const {
 }
 
 void ChangedFields::propagate_deadline(int64_t deadline) const {
+  note_field_deadline(call_, deadline);
   if (!rewrite_) return;
   char time[kInt64Chars], count[kInt64Chars];
   std::vector<Slice> argv{deadline == kNoExpiry ? "HPERSIST" : "HPEXPIREAT", call_.arg(1)};

@@ -106,4 +106,7 @@ bool check_field_count(const Call& call, const FieldList& list, int words, const
 inline constexpr const char* kFieldCountMismatch =
     "ERR numfields should be greater than 0 and match the provided number of fields";
 
+// Declares a field deadline that the running write sets, because Redis refuses a very late one.
+void note_field_deadline(const Call& call, int64_t deadline);
+
 }  // namespace kvasir

@@ -26,6 +26,16 @@ std::string marked(Slice name, Syntax syntax) {
   return name.str().replace(0, prefix.size(), prefix);
 }
 
+bool can_be_marked(Slice name) {
+  const Slice family = "json.";
+  return name.size >= family.size && equals_nocase({name.data, family.size}, family);
+}
+
+// rename-command may have given the command a name without room for the mark.
+Slice markable_name(const Call& call) {
+  return can_be_marked(call.arg(0)) ? call.arg(0) : Slice(call.command.fullname);
+}
+
 Syntax syntax_of_source(ModuleDialect dialect) {
   return dialect == ModuleDialect::kRedis ? Syntax::kRedis : Syntax::kPlainValkey;
 }
@@ -59,8 +69,7 @@ Syntax replayed_syntax(const Call& call) {
 
 std::string forwarded_name(const ModuleDialects& dialects, Slice name) {
   if (dialects.of_primary == ModuleDialect::kValkey && !dialects.marks_every_write) return {};
-  const Slice family = "json.";
-  if (name.size < family.size || !equals_nocase({name.data, family.size}, family) || mark_of(name)) return {};
+  if (!can_be_marked(name) || mark_of(name)) return {};
   return marked(name, syntax_of_source(dialects.of_primary));
 }
 
@@ -69,7 +78,9 @@ void declare(const Call& call, KeyWriter& key, const char* event, size_t edits, 
   const Syntax syntax = syntax_of(call);
   const bool redis = syntax == Syntax::kRedis;
   key.changed(redis ? kNotifyModule : uint32_t{kNotifyGeneric}, event, edits > 0 ? 1 : 0);
-  if (edits == 0 || !call.propagating()) return;
+  // A path of JSON.MSET that matches nothing here may match on a replica that reads it differently.
+  const bool misread = portability.extends_valkey || portability.differs_in_other_dialect;
+  if (!call.propagating() || (edits == 0 && (call.command.single_key() || !misread))) return;
   const ReplicaKind other = redis ? ReplicaKind::kValkey : ReplicaKind::kRedis;
   if (portability.differs_in_other_dialect) note_inapplicable(call, other);
   if (portability.extends_valkey) note_inapplicable(call, ReplicaKind::kValkey);
@@ -78,12 +89,12 @@ void declare(const Call& call, KeyWriter& key, const char* event, size_t edits, 
   const bool is_last_key = call.command.single_key() || key.name().data == call.arg(call.argc() - 3).data;
   if (!redis && is_last_key && call.core.replication.has_served(other) && !has_text_arguments(call))
     note_inapplicable(call, other);
-  const bool marks =
-      redis || portability.extends_valkey || call.core.dialects.marks_every_write || mark_of(call.arg(0));
+  const bool marks = redis || portability.extends_valkey || mark_of(call.arg(0)) ||
+                     (call.core.dialects.marks_every_write && can_be_marked(call.arg(0)));
   if (!marks && argv.empty()) return;
   if (argv.empty()) argv = call.argv;
   std::vector<Slice> logged(argv.begin(), argv.end());
-  const std::string name = marks ? marked(call.arg(0), syntax) : call.arg(0).str();
+  const std::string name = marks ? marked(markable_name(call), syntax) : call.arg(0).str();
   logged[0] = name;
   call.propagation().rewrite(logged);
 }

@@ -9,16 +9,9 @@ bool parse_reply_format(const Call& call, Slice name, Slice text_name, ReplyForm
   return *out != ReplyFormat::kText || name == text_name || fail(call, "ERR wrong reply format");
 }
 
-size_t max_text_bytes(const Call& call, Value root) {
-  const size_t output_limit =
-      call.core.settings.output_limits[static_cast<size_t>(ClientClass::kNormal)].hard_bytes;
-  // The document itself is never refused here, so that it meets the output limit like any other value.
-  return output_limit == 0 ? max_reply_bytes(root)
-                           : std::min(max_reply_bytes(root), output_limit + 6 * rough_size(root));
-}
-
 void reply_text(const Call& call, const Writer& out) {
-  out.overflowed() ? call.reply().error(kReplyTooLarge) : call.reply().bulk(out.text());
+  if (!out.overflowed()) return call.reply().bulk(out.text());
+  if (!call.reply().muted) call.reply().error(kReplyTooLarge);
 }
 
 namespace {
@@ -26,7 +19,7 @@ namespace {
 // Not inlined, so that the writer's buffer does not enlarge the stack frames of the recursion.
 [[gnu::noinline]] void reply_value_as_text(const Call& call, Value v, const Layout& layout,
                                            size_t max_bytes) {
-  Writer out(layout, max_bytes);
+  Writer out(layout, max_bytes, &call.reply());
   out.value(v);
   reply_text(call, out);
 }

@@ -18,8 +18,6 @@ inline bool fail_format_in_resp2(const Call& call) {
   return fail(call, "ERR FORMAT argument is not supported on RESP2");
 }
 
-// The longest text to build for a reply. It is not yet in the output buffer, but would not fit there either.
-size_t max_text_bytes(const Call& call, Value root);
 void reply_text(const Call& call, const Writer& out);
 void reply_formatted(const Call& call, Value v, ReplyFormat format, const Layout& layout = {},
                      size_t max_bytes = SIZE_MAX);

@@ -95,7 +95,7 @@ void get_several_paths(const Call& call, Value root, std::span<const Slice> path
 // the reply.
 void get_expanded(const Call& call, Value root, const GetOptions& options) {
   size_t bytes = 0, count = 0;
-  const size_t most = max_text_bytes(call, root);
+  const size_t most = max_reply_bytes(root);
   const bool valid = for_each_path(call, root, options.paths, [&](const Query& query, Slice) {
     bytes += rough_size_of(query.matches());
     count += query.matches().size();
@@ -124,7 +124,7 @@ void json_get_command(Call& call) {
     if (options.paths.empty()) options.paths.emplace_back("$");
     return get_expanded(call, root, options);
   }
-  Writer out(options.layout, max_text_bytes(call, root));
+  Writer out(options.layout, max_reply_bytes(root), &call.reply());
   if (options.paths.size() > 1) return get_several_paths(call, root, options.paths, out);
   if (options.paths.empty()) {
     out.value(root);
@@ -140,7 +140,7 @@ void reply_one_of_many(const Call& call, Value root, const Path& path, Budget& b
   const Selection selection(root, path, Selection::Purpose::kRead, budget);
   if (budget.exhausted()) return call.reply().error(budget.error());
   if (path.is_legacy() && selection.matches().empty()) return call.reply().null();
-  Writer out({}, max_text_bytes(call, root));
+  Writer out({}, max_reply_bytes(root), &call.reply());
   write_matches(out, selection.matches(), path.is_legacy());
   // Only a text that is longer than its document counts as work.
   budget.spend((out.text().size - std::min(out.text().size, 6 * rough_size(root))) / 8);
@@ -211,7 +211,7 @@ void resp_command(Call& call) {
   if (!root) return;
   Query query(call, root, path_arg(call, 2));
   if (!query.select_or_compute() || !query.check_legacy(kToAnyValue)) return;
-  if (!query.path().is_legacy() && rough_size_of(query.matches()) > max_text_bytes(call, root))
+  if (!query.path().is_legacy() && rough_size_of(query.matches()) > max_reply_bytes(root))
     return call.reply().error(kReplyTooLarge);
   query.reply(kToAnyValue,
               [&](size_t i) { reply_as_resp(call.reply(), query.matches()[i].value, query.in_redis()); });

@@ -176,7 +176,7 @@ class Path::Parser {
     if (segment->stride < 0 && corrects_) {
       if (!has_start) segment->index = INT64_MAX;
       if (!has_end) segment->end = INT64_MIN;
-      path_.extends_valkey_ |= !has_start || segment->end < 0;
+      path_.extends_valkey_ |= !has_start || segment->end < 0 || segment->stride < -1;
     }
     return segment->stride != 0 || fail("SYNTAXERR Step in the slice cannot be zero");
   }

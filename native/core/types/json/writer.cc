@@ -4,6 +4,13 @@
 
 namespace kvasir::json {
 
+bool Writer::extend() const {
+  const size_t size = out_.size();
+  if (size > max_bytes_ || (reply_ != nullptr && (reply_->muted || !reply_->charge(size)))) return false;
+  granted_ = size + std::min(kChargeStep, max_bytes_ - size);
+  return true;
+}
+
 void Writer::value(Value v) {
   if (overflowed()) return;
   if (compact_ || !v.is_container()) return write_compact(v);

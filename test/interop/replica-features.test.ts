@@ -1,0 +1,89 @@
+/**
+ * Valkey and Redis acknowledge a write that they have refused. These replicas are the real servers, without
+ * modules, so their own statistics tell whether they did.
+ */
+import { describe, expect, test } from 'vitest';
+import { forwarded, run, type ServerKind, startServer } from '../support/moving.js';
+import { findRedisServer } from '../support/redis.js';
+import { infoField, linked } from '../support/replication.js';
+import type { RespArgument } from '../support/resp-client.js';
+import { findValkeyServer } from '../support/valkey.js';
+
+type Write = (string | RespArgument[])[];
+const LIBRARY = "#!js name=lib\nserver.registerFunction('f', () => 1);";
+const PATH_HASH = 'PHSET p a FIELDS 1 f v';
+const VECTOR = 'VADD v VALUES 2 1 0 a';
+
+async function replicaOf(port: number, kind: ServerKind) {
+  const replica = await startServer(kind, '--replicaof', `127.0.0.1 ${port}`);
+  await linked(replica.client);
+  return replica;
+}
+
+describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefined)('a replica', () => {
+  test.each(['Valkey', 'Redis'] as const)('that runs %s counts exactly while it refuses nothing', async (kind) => {
+    const [primary, replica, other] = await Promise.all([
+      startServer('Kvasir'),
+      startServer(kind),
+      startServer('Kvasir'),
+    ]);
+    const restore = async (write: string, key: string): Promise<Write> => {
+      const [, payload] = await run(other.client, write, `DUMP ${key}`);
+      return [['RESTORE', key, 0, payload as string]];
+    };
+    const [, libraries] = await run(other.client, ['FUNCTION', 'LOAD', LIBRARY], 'FUNCTION DUMP');
+    const writes: Write[] = [
+      [PATH_HASH],
+      ['MULTI', PATH_HASH, 'SET k lost', 'DEL p', 'EXEC'],
+      [['EVAL', "return server.call('JSON.SET', 'j', '$', '1')", 0]],
+      ['BF.ADD f a'],
+      ['FT.CREATE i SCHEMA f TAG'],
+      [VECTOR],
+      [VECTOR, 'COPY v w'],
+      [['FUNCTION', 'LOAD', LIBRARY]],
+      [['FUNCTION', 'RESTORE', libraries as string]],
+      ['HSET h f v', 'HEXPIRE h 1000 FIELDS 1 f', 'HSETEX h EX 1000 FIELDS 1 g v', 'HINCRBYFLOAT h n 1'],
+      ['HSET h f v', `HPEXPIREAT h ${2 ** 50} FIELDS 1 f`],
+      [`HSETEX h PXAT ${2 ** 50} FIELDS 1 f v`],
+      ['SET s a', 'SET s b IFEQ a', 'DELIFEQ s b'],
+      await restore('RPUSH l a', 'l'),
+      await restore('HSETEX h EX 1000 FIELDS 1 f v', 'h'),
+      await restore('JSON.SET j $ 1', 'j'),
+      await restore(PATH_HASH, 'p'),
+      await restore(VECTOR, 'v'),
+    ];
+    for (const write of writes) {
+      await run(primary.client, 'FLUSHALL', 'FUNCTION FLUSH');
+      await run(replica.client, 'REPLICAOF NO ONE', 'DEBUG CHANGE-REPL-ID', `REPLICAOF 127.0.0.1 ${primary.port}`);
+      await linked(replica.client);
+      await run(replica.client, 'CONFIG RESETSTAT');
+      expect((await run(primary.client, 'SET synced 1', 'WAIT 1 0'))[1]).toBe(1);
+      await run(primary.client, ...write);
+      await forwarded(primary.client, replica.client, 'marker');
+      const refused = (await infoField(replica.client, 'total_error_replies', 'stats')) !== '0';
+      const counted = await primary.client.send('WAIT', 1, refused ? 100 : 0);
+      expect.soft(counted, String(write).slice(0, 50)).toBe(refused ? 0 : 1);
+    }
+  });
+
+  test('that lacks a write does not count after a partial sync or a promotion, and is not promoted', async () => {
+    const primary = await startServer('Kvasir');
+    const [valkey, next] = await Promise.all([replicaOf(primary.port, 'Valkey'), replicaOf(primary.port, 'Kvasir')]);
+    await run(primary.client, VECTOR, 'DEL v', 'CLIENT KILL TYPE replica');
+    await forwarded(primary.client, valkey.client, 'marker');
+    await forwarded(primary.client, next.client, 'marker');
+    expect(await run(primary.client, 'WAIT 1 0', 'WAIT 2 100')).toEqual([1, 1]);
+    expect(await primary.client.send('FAILOVER', 'TO', '127.0.0.1', valkey.port)).toHaveProperty(
+      'message',
+      expect.stringContaining('would lose writes'),
+    );
+    await primary.server.logged(/needs 'vector-sets'/);
+
+    await run(next.client, 'REPLICAOF NO ONE');
+    await run(valkey.client, `REPLICAOF 127.0.0.1 ${next.port}`);
+    await forwarded(next.client, valkey.client, 'marker');
+    expect(await infoField(next.client, 'sync_partial_ok', 'stats')).toBe('1');
+    expect(await next.client.send('WAIT', 1, 100)).toBe(0);
+    expect(await run(next.client, 'CONFIG SET replica-features vector-sets', 'WAIT 1 0')).toEqual(['OK', 1]);
+  });
+});
