@@ -133,9 +133,14 @@ Page take_page(Cursors& cursors, Cursors::iterator it) {
 Page open_cursor(Core& core, Cursor cursor) {
   Cursors& cursors = core.search->cursors;
   const auto same_index = [&](const auto& other) { return other.second.index == cursor.index; };
-  if (cursor.table->rows.size() > cursor.page_rows &&
-      static_cast<size_t>(std::ranges::count_if(cursors, same_index)) >= kMaxCursors)
-    fail("Too many cursors allocated for index");
+  if (cursor.table->rows.size() > cursor.page_rows) {
+    if (static_cast<size_t>(std::ranges::count_if(cursors, same_index)) >= kMaxCursors)
+      fail("Too many cursors allocated for index");
+    size_t held = cursor.table->arena.bytes();
+    for (const auto& [id, other] : cursors) held += other.table->arena.bytes();
+    if (held > Work::room())
+      fail("Open cursors would hold more than " + std::to_string(Work::room() >> 20) + " MB of memory");
+  }
   int64_t id = 0;
   while (id == 0 || cursors.contains(id)) id = static_cast<int64_t>(core.rng.below(INT32_MAX));
   return take_page(cursors, cursors.emplace(id, std::move(cursor)).first);

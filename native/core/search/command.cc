@@ -24,7 +24,8 @@ constexpr uint64_t kStepsPerElement = 16;
 void run_in_slices(const Call& call, LiveIndex& index, uint64_t deadline_us, const QueryBody& body) {
   const auto view = std::make_shared<KeyView>(&call.ks(), index);
   index.set_pinned(true);
-  auto job = [view, body, deadline_us, &index, &catalog = *call.core.search](Reply& reply) {
+  auto job = [view, body, deadline_us, &index, &core = call.core](Reply& reply) {
+    Work::limit_memory(core.settings.maxmemory);
     try {
       Work work(Work::kUnlimited, deadline_us, &reply.muted);
       body(*view, work, reply);
@@ -32,7 +33,7 @@ void run_in_slices(const Call& call, LiveIndex& index, uint64_t deadline_us, con
       reply.error(error.reply);
     }
     index.set_pinned(false);
-    catalog.schedule(index);
+    core.search->schedule(index);
   };
   call.core.executor->start_slices(call, {{.reader = view.get()}, std::move(job)});
 }
@@ -55,6 +56,7 @@ void require_prefixes(const Call& call, std::span<const std::string> prefixes, u
 void run_guarded(Call& call, Handler handler) {
   if (call.ks().observers.muted())
     return call.reply().error("ERR Search is not supported while a script is debugged");
+  Work::limit_memory(call.core.settings.maxmemory);
   try {
     handler(call);
   } catch (const Error& error) {

@@ -22,13 +22,15 @@ void Groups::add(std::span<const Value> row) {
     }
     const Group& group = group_of(keys_);
     for (size_t i = 0; i < step_.reducers.size(); i++) reduce(step_.reducers[i], group.states[i], row);
-    Work::require_room(arena_.bytes());
   }
 }
 
 Groups::Group& Groups::group_of(std::span<const Value> keys) {
   identity_.assign(1, '\0');
-  for (const Value& key : keys) key.append_identity(&identity_);
+  for (const Value& key : keys) {
+    key.append_identity(&identity_);
+    Work::require_room(identity_.size());
+  }
   work_.spend(Work::kLookupSteps + identity_.size() / Work::kBytesPerStep);
   const uint64_t hash = hash_bytes(identity_);
   if (Group* known = by_identity_.find(identity_, hash)) return *known;
@@ -39,6 +41,7 @@ Groups::Group& Groups::group_of(std::span<const Value> keys) {
     group->keys[i] = keys[i].exists() ? keys[i].copy_to(arena_) : Value::null();
   by_identity_.insert_new(group, hash);
   groups_.push_back(group);
+  Work::require_room(arena_.bytes());
   return *group;
 }
 
@@ -52,6 +55,7 @@ void Groups::reduce(const Reducer& reducer, State& state, std::span<const Value>
   } else {
     reduce_value(reducer, state, value);
   }
+  Work::require_room(arena_.bytes());
 }
 
 void Groups::reduce_first(const Reducer& reducer, State& state, const Value& value, const Value& order) {

@@ -12,7 +12,7 @@ namespace {
 constexpr size_t kMaxCopiedBytes = 256 << 20;
 
 Value json_as_text(json::Value v, Arena& arena) {
-  json::Writer writer({}, kMaxQueryMemory);
+  json::Writer writer({}, Work::room());
   writer.value(v);
   Work::require_room(arena.bytes() + writer.text().size);
   return Value::text(arena.copy(writer.text()));

@@ -41,8 +41,13 @@ class Work {
   }
   // Fails if the query would hold too much memory.
   static void require_room(size_t bytes) {
-    if (bytes > kMaxQueryMemory)
-      fail("The query needs more than " + std::to_string(kMaxQueryMemory >> 20) + " MB of memory");
+    if (bytes > room_) fail("The query needs more than " + std::to_string(room_ >> 20) + " MB of memory");
+  }
+  [[nodiscard]] static size_t room() { return room_; }
+  // Sets room() for the query that this thread starts next.
+  static void limit_memory(uint64_t maxmemory) {
+    room_ =
+        maxmemory == 0 ? kMaxQueryMemory : std::clamp<size_t>(maxmemory, kMinQueryMemory, kMaxQueryMemory);
   }
 
  private:
@@ -53,8 +58,13 @@ class Work {
     next_check_ = std::min(budget_, spent_ + kStepsPerCheck);
     if (deadline_us_ != kUnlimited && mono_us() > deadline_us_) fail(kTimeoutError);
     if (abandoned_ != nullptr && *abandoned_) fail("The client has gone");
+    // While this query yields, one of another server may run on the thread.
+    const size_t own_room = room_;
     points_.check();
+    room_ = own_room;
   }
+
+  static inline thread_local size_t room_ = kMaxQueryMemory;
 
   const uint64_t budget_, deadline_us_;
   const bool* const abandoned_;
