@@ -71,8 +71,8 @@ export function replicationPlane(
     },
     link: () => {
       if (replicaSide.phase === 'connect' || replicaSide.phase === 'none') return 'down';
-      const isOnDisk = !config.bool('appendonly') || aof.hasBase;
-      return replicaSide.phase === 'connected' && isOnDisk ? 'synced' : 'syncing';
+      if (replicaSide.phase !== 'connected') return 'syncing';
+      return !config.bool('appendonly') || aof.hasBase ? 'synced' : 'received';
     },
     reconnect: () => replicaSide.reconnect(),
     present: (copyId) => native.durable.setCopyId(copyId),

@@ -136,6 +136,7 @@ export function migrationWorld(deps: MigrationDependencies): MigrationWorld {
     selectDatabaseZero: (client) => native.migration.selectFirstDatabase(client),
     markImport: (client) => native.migration.beginImport(client),
     hide: (slots, hidden) => native.cluster.setHidden(slots, hidden),
+    refuseFlushes: (slots) => native.cluster.acceptImport(slots),
     countKeys: (slot) => native.cluster.countKeys(slot),
     deleteKeys: (slots) => {
       if (slots.length > 0) native.cluster.sweep(slots);

@@ -1,35 +1,36 @@
 /**
  * The change from gossip to the controller, a two-phase commit. The node with the lowest ID proposes its view. A node with the
  * same view saves a promise and freezes, so that no election or handover can change that view. With every promise the proposer
- * starts the log. A node stays frozen until it gets the log's state, or the proposer withdraws.
+ * starts the log. A node stays frozen until it gets the log's state, or the proposer withdraws. A trial round without
+ * promises comes first, so that nodes are frozen only for a moment, and not while another one stalls or refuses.
  */
 import { createHash } from 'node:crypto';
 import { imageOfView } from './controller/genesis.js';
-import { parseAs, tagged, text } from './controller/guards.js';
+import { isBoolean, parseAs, tagged, text } from './controller/guards.js';
 import type { Founder } from './controller/metadata/cluster-rules.js';
 import type { Image } from './controller/metadata/state.js';
 import { isFounder, isId } from './controller/shapes.js';
 import type { ClusterBus } from './gossip/core.js';
+import { PROMISED } from './gossip/topology.js';
 import type { BusWorld } from './gossip/world.js';
 import type { ClusterNode } from './view/node.js';
 import { randomId } from './view/node.js';
 import { KVASIR_MODULE, KvasirEvent } from './wire/wire.js';
 
-const PROMISED = 'promisedController';
 /** How long the proposer's view must stay the same before it is proposed, in ms. A MEET may be on its way. */
 const QUIET = 300;
 /** How long the proposer waits for promises, and a frozen node before it asks for the outcome. */
 const ROUND = 1000;
 
 type Step =
-  | { readonly type: 'propose'; readonly cluster: string; readonly view: string }
+  | { readonly type: 'propose'; readonly cluster: string; readonly view: string; readonly isTrial: boolean }
   | { readonly type: 'promise'; readonly cluster: string; readonly founder: Founder }
   | { readonly type: 'ask'; readonly cluster: string }
   /** From the proposer, or from a node that does not promise. */
   | { readonly type: 'withdraw'; readonly cluster: string };
 
 const isStep = tagged<Step>({
-  propose: { cluster: isId, view: text() },
+  propose: { cluster: isId, view: text(), isTrial: isBoolean },
   promise: { cluster: isId, founder: isFounder },
   ask: { cluster: isId },
   withdraw: { cluster: isId },
@@ -44,8 +45,16 @@ export interface ModeChangeHost {
   isIdle(): boolean;
 }
 
+interface Round {
+  readonly cluster: string;
+  readonly view: string;
+  readonly isTrial: boolean;
+  readonly until: number;
+  readonly promises: Map<string, Founder>;
+}
+
 export class ModeChange {
-  #round: { cluster: string; view: string; until: number; promises: Map<string, Founder> } | null = null;
+  #round: Round | null = null;
   #seen = { view: '', at: 0 };
   #askAt = 0;
 
@@ -93,7 +102,7 @@ export class ModeChange {
     if (step.type === 'propose') {
       const isFree = this.#round === null && (promised === null || promised.proposer === sender);
       const agrees = isFree && step.view === this.#view;
-      if (agrees) this.#promise(`${cluster}:${sender}`);
+      if (agrees && !step.isTrial) this.#promise(`${cluster}:${sender}`);
       this.#send(
         node,
         agrees ? { type: 'promise', cluster, founder: host.founder() } : { type: 'withdraw', cluster },
@@ -125,7 +134,9 @@ export class ModeChange {
     const round = this.#round;
     if (round === null) return null;
     if (view !== round.view || now > round.until) this.#withdraw();
-    else if (round.promises.size === bus.table.count) return this.#found(round.cluster, round.promises);
+    else if (round.promises.size < bus.table.count) return null;
+    else if (round.isTrial) this.#beginRound(round.view, false);
+    else return this.#found(round.cluster, round.promises);
     return null;
   }
 
@@ -135,13 +146,19 @@ export class ModeChange {
   }
 
   #propose(view: string | null, now: number): void {
-    const { bus, host } = this;
+    const { bus } = this;
     if (view !== this.#seen.view) this.#seen = { view: view ?? '', at: now };
     if (view === null || (bus.table.count > 1 && now - this.#seen.at < QUIET)) return;
+    this.#beginRound(view, bus.table.count > 1);
+  }
+
+  #beginRound(view: string, isTrial: boolean): void {
+    const { bus, host } = this;
     const cluster = randomId(host.world);
-    this.#round = { cluster, view, until: now + ROUND, promises: new Map([[bus.myself.id, host.founder()]]) };
-    bus.frozen = true;
-    this.#send(null, { type: 'propose', cluster, view });
+    const promises = new Map([[bus.myself.id, host.founder()]]);
+    this.#round = { cluster, view, isTrial, until: host.world.now() + ROUND, promises };
+    bus.frozen = !isTrial;
+    this.#send(null, { type: 'propose', cluster, view, isTrial });
   }
 
   #withdraw(): void {

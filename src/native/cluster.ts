@@ -38,6 +38,8 @@ export interface ClusterBinding {
   finishSweeps(): void;
   /** Keys of hidden slots are visible only to commands that name them. */
   setHidden(slots: readonly Int[], hidden: boolean): void;
+  /** Refuses flushes of these hidden slots until they are revealed. */
+  acceptImport(slots: readonly Int[]): void;
   /** The migrations recorded in the file that was loaded last. */
   loadedSlots(): LoadedSlots;
   /** Delivers to this server's subscribers only. The message follows the channel in `bytes`. */

@@ -222,6 +222,7 @@ export function migrationWorld(data: KeyedData): { world: MigrationWorld; accept
     selectDatabaseZero: () => {},
     markImport: () => {},
     hide: (slots, hidden) => data.hide(slots, hidden),
+    refuseFlushes: () => {},
     countKeys: (slot) => data.keyspace.count(slot),
     deleteKeys: (slots) => data.sweep(slots),
     finishSweeps: () => data.finishSweeps(),

@@ -90,7 +90,12 @@ void ClusterBinding::set_hidden(const std::vector<int>& slots, bool hidden) {
   if (hidden) engine.sweeper.finish([&](int slot) { return std::ranges::find(slots, slot) != slots.end(); });
   for (const int slot : slots) {
     for (int i = 0; i < core.keyspace.databases(); i++) core.keyspace.db(i).hide(slot, hidden);
+    core.accepted_slots.reset(static_cast<size_t>(slot));
   }
+}
+
+void ClusterBinding::accept_import(const std::vector<int>& slots) {
+  for (const int slot : slots) core.accepted_slots.set(static_cast<size_t>(slot));
 }
 
 LoadedSlots ClusterBinding::loaded_slots() {

@@ -1462,6 +1462,7 @@ constexpr Method<BindingContext> kClusterBinding[] = {
   {"sweep", invoke_method<&ClusterBinding::sweep>},
   {"finishSweeps", invoke_method<&ClusterBinding::finish_sweeps>},
   {"setHidden", invoke_method<&ClusterBinding::set_hidden>},
+  {"acceptImport", invoke_method<&ClusterBinding::accept_import>},
   {"loadedSlots", invoke_method<&ClusterBinding::loaded_slots>},
   {"publish", invoke_method<&ClusterBinding::publish>},
   {"replicateCommand", invoke_method<&ClusterBinding::replicate_command>},

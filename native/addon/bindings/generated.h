@@ -112,6 +112,7 @@ struct ClusterBinding : BindingContext {
   void sweep(const std::vector<int>& slots);
   void finish_sweeps();
   void set_hidden(const std::vector<int>& slots, bool hidden);
+  void accept_import(const std::vector<int>& slots);
   LoadedSlots loaded_slots();
   void publish(const Napi::Buffer<char>& bytes, int channel_at, int message_at, int end, bool sharded);
   void replicate_command();

@@ -50,6 +50,12 @@ constexpr const char* kNoAuth = "NOAUTH Authentication required.";
 constexpr const char* kNotServing = "MASTERDOWN This node of a group does not serve data. See INFO group.";
 constexpr const char* kLoadingError = "LOADING Valkey is loading the dataset in memory";
 
+// Whether writes are paused until the controller decides, which has no time limit.
+bool awaits_controller(const Core& core) {
+  return core.commits.enabled && core.keyspace.clustered() && (core.replica || !core.cluster.up()) &&
+         core.pauses.scope_of(PauseReason::kClient) == PauseScope::kNone;
+}
+
 }  // namespace
 
 std::string malformed_request_error(const Request& r, const Command* command) {
@@ -194,8 +200,14 @@ Verdict Admission::check(Client& c, const Pending& p, Origin origin) {
   if (core_.replica && from_client && refuse_on_replica(c, p, flags)) [[unlikely]]
     return Verdict::kRefused;
   if (refuse_in_current_state(c, p, flags)) return Verdict::kRefused;
-  if (core_.pauses.scope() != PauseScope::kNone && is_paused(c, flags)) [[unlikely]]
-    return postpone_for_pause();
+  if (core_.pauses.scope() != PauseScope::kNone && is_paused(c, flags)) [[unlikely]] {
+    if (!awaits_controller(core_)) return postpone_for_pause();
+    // A cluster does not log messages, and a replica's clients cannot change its log.
+    if (!core_.replica && (cmd.flags & kCmdPubsub) == 0) {
+      reject(c, p, "CLUSTERDOWN The cluster is down");
+      return Verdict::kRefused;
+    }
+  }
   if (gates_writes_ && from_client && waits_at_gate(c, p, flags)) [[unlikely]]
     return Verdict::kPostponed;
   if (core_.keyspace.hold().holder != nullptr && engine_.sliced.postpones(c, p)) [[unlikely]]

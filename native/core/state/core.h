@@ -326,6 +326,8 @@ class Core {
   ClusterMap cluster;  // cluster mode only
   // Slots that have moved away, and whose keys are hidden until engine/slot_sweeper.h has deleted them.
   std::bitset<kSlotCount> moved_slots;
+  // Imported slots whose source may delete its copy at any moment. Clients cannot flush them.
+  std::bitset<kSlotCount> accepted_slots;
   SlotStats slot_stats;
 
   std::unique_ptr<KeyMigration> migration;  // the MIGRATE in flight

@@ -164,7 +164,8 @@ const command = tagged<Command>({
 });
 
 const change = tagged<Change>({
-  start: { description, replaces: count },
+  start: { description, replaces: count, takesOver: isBoolean },
+  return: { description, shard },
   admit: { id: isId, process: isId, description, shard: isId },
   describe: { description },
   'set-in-sync': {

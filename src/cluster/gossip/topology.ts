@@ -12,6 +12,9 @@ import type { BusDebug } from './context.js';
 import type { ClusterBus } from './core.js';
 import { gossipMigration } from './migration.js';
 
+/** The variable of nodes.conf with the cluster and the proposer of a promise (../mode-change.ts). */
+export const PROMISED = 'promisedController';
+
 export class GossipTopology implements Topology {
   readonly migration: MigrationBus;
   readonly urgentIn = null;
@@ -71,6 +74,13 @@ export class GossipTopology implements Topology {
     const { nodes } = this.bus.table;
     // Under gossip a replica cannot know whether it is in sync. Tools would never hand over to one that denies it.
     const common = { inSync: null, inSyncReplicas: null, controller: null };
+    const proposer = this.vars.get(PROMISED)?.split(':')[1];
+    if (proposer !== undefined && this.bus.commands.find(proposer)?.is(Flag.fail | Flag.pfail)) {
+      const reason =
+        `node ${proposer} has stopped while starting the controller, and no shard fails over until it returns; ` +
+        'if it is lost, send CLUSTER FAILOVER TAKEOVER to its replica and CLUSTER FORGET to every node';
+      return { ...common, mode: 'not-in-force', reason };
+    }
     const off = nodes.find(({ wantsController }) => wantsController === false);
     if (off !== undefined) {
       const reason = `node ${off.id} does not have durable-replication on, or runs a release without the controller`;

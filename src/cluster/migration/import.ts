@@ -112,6 +112,8 @@ export class ImportJob extends Job {
       this.#pauseAsked = world.now();
       this.sendControl('REQUEST-PAUSE');
     } else {
+      // Under the controller the request cannot be taken back, so a flush would destroy the only copy.
+      if (world.handover.kind === 'entry') world.refuseFlushes(this.slots);
       this.setState('failover-requested');
       this.#failoverAsked = world.now();
       this.sendControl('REQUEST-FAILOVER');

@@ -155,6 +155,8 @@ export interface MigrationWorld extends MigrationBus {
   markImport(client: number): void;
   /** Hides or reveals the slots' keys. Before hiding, it completes any running deletion of those keys. */
   hide(slots: readonly number[], hidden: boolean): void;
+  /** Refuses flushes of these hidden slots until they are revealed. */
+  refuseFlushes(slots: readonly number[]): void;
   /** In all databases, hidden or not. */
   countKeys(slot: number): number;
   /** Deletes the keys of slots that we do not own, and calls `swept` when the last one is gone. */

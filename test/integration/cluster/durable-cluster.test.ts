@@ -101,6 +101,8 @@ describe('a cluster with durable-replication', () => {
     await crash(primary);
     await shows(primary, 'durable_reason', 'waiting for an in-sync replica to take over');
     expect(((await primary.client.send('GET', KEY)) as RespError).message).toMatch(/^CLUSTERDOWN/);
+    expect(((await primary.client.send('FLUSHALL')) as RespError).message).toMatch(/^CLUSTERDOWN/);
+    expect(await primary.client.send('PUBLISH', 'news', 'x')).toBe(0);
     await crash(replica);
     await primary.server.logged(/No copy with all acknowledged writes has survived/);
     await append(primary, 'b');
@@ -128,6 +130,54 @@ describe('a cluster with durable-replication', () => {
     await crash(primary);
     await holds(primary, ['a', 'b']);
     await inSync(primary);
+  });
+
+  test('keeps the data of a new replica that takes over before its first AOF is written', async () => {
+    members.push(...(await startCluster(3, 0, DURABLE)));
+    const slowDisk = [
+      '--appendonly',
+      'yes',
+      '--repl-diskless-load',
+      'swapdb',
+      '--rdb-key-save-delay',
+      '10000000',
+    ];
+    const [primary, replica] = [members[0]!, await startMember(...DURABLE, ...slowDisk)];
+    members.push(replica);
+    await append(primary, 'a');
+    await meet(replica, primary);
+    await poll(() => replica.client.send('CLUSTER', 'REPLICATE', primary.id)).toBe('OK');
+    await shows(replica, 'master_link_status', 'up');
+    await poll(() => infoField(replica.client, 'durable_voters')).toMatch(/^\w+,\w+,\w+$/);
+    signal(primary, 'SIGKILL');
+    expect(await replica.client.send('CLUSTER', 'FAILOVER', 'TAKEOVER')).toBe('OK');
+    await holds(replica, ['a']);
+  });
+
+  test('refuses a flush on the target while the controller decides a handover', async () => {
+    members.push(...(await startCluster(3, 0, [...DURABLE, '--cluster-node-timeout', '10000'])));
+    await poll(() => infoField(members[0]!.client, 'durable_voters')).toMatch(/^\w+,\w+,\w+$/);
+    const leaderId = await infoField(members[0]!.client, 'durable_leader');
+    const leader = members.find(({ id }) => id === leaderId)!;
+    const [source, target] = members.filter((member) => member !== leader) as [Member, Member];
+    const key = ['b', 'c', 'a'][members.indexOf(source)]!;
+    const slot = String(await source.client.send('CLUSTER', 'KEYSLOT', key));
+    const reaches = ({ client }: Member, state: string) =>
+      poll(async () => String(await client.send('CLUSTER', 'GETSLOTMIGRATIONS'))).toContain(state);
+    await poll(() => source.client.send('SET', key, 'kept')).toBe('OK');
+    await target.client.send('DEBUG', 'SLOTMIGRATION', 'PREVENT-FAILOVER', 1);
+    await source.client.send('CLUSTER', 'MIGRATESLOTS', 'SLOTSRANGE', slot, slot, 'NODE', target.id);
+    await reaches(source, 'failover-paused');
+    signal(leader, 'SIGSTOP');
+    signal(source, 'SIGSTOP');
+    await target.client.send('DEBUG', 'SLOTMIGRATION', 'PREVENT-FAILOVER', 0);
+    await reaches(target, 'failover-requested');
+    for (const flush of [['FLUSHALL'], ['FLUSHDB'], ['CLUSTER', 'FLUSHSLOT', slot]])
+      expect(((await target.client.send(...flush)) as RespError).message).toMatch(/^TRYAGAIN/);
+    signal(source, 'SIGCONT');
+    signal(leader, 'SIGCONT');
+    await poll(() => target.client.send('GET', key)).toBe('kept');
+    await poll(() => target.client.send('FLUSHALL')).toBe('OK');
   });
 
   test('moves a slot, and keeps it when the target fails at once', async () => {

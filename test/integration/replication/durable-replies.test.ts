@@ -171,16 +171,18 @@ describe('durable-replication outside a cluster', () => {
     const { admin } = await shard(1, '--maxmemory-policy', 'allkeys-lru', '--enable-debug-command', 'yes');
     await admin.send('DEBUG', 'SET-ACTIVE-EXPIRE', 0);
     await admin.send('SET', 'key', 'value');
+    await admin.send('PFADD', 'visitors', 'a');
     await admin.send('SET', 'expiring', 'value', 'PX', 50);
     await admin.send('HSETEX', 'hash', 'PX', 50, 'FIELDS', 1, 'field', 'value');
     await admin.send('CONFIG', 'SET', 'min-replicas-to-write', 2);
     await admin.send('DEBUG', 'SET-ACTIVE-EXPIRE', 1);
     await expect.poll(() => admin.send('GET', 'expiring')).toBeNull();
     await expect.poll(() => admin.send('HGET', 'hash', 'field')).toBeNull();
+    expect(await admin.send('PFCOUNT', 'visitors')).toBe(1);
     await admin.send('CONFIG', 'SET', 'maxmemory', 1);
     expect(await admin.send('GET', 'key')).toBe('value');
     await admin.send('CONFIG', 'SET', 'maxmemory', 0, 'min-replicas-to-write', 1);
-    await expect.poll(() => admin.send('DBSIZE')).toBe(1);
+    await expect.poll(() => admin.send('DBSIZE')).toBe(2);
   });
 
   test('closes the connections of held replies when the primary is demoted', async () => {

@@ -38,6 +38,20 @@ describe('a takeover', () => {
     expect([generationOf(replica), replica.node.store.myShard!.slots[0]![0]]).toEqual([1, 1]);
   });
 
+  test('works in every shard after the primaries are lost and the replicas have restarted', () => {
+    const { simulation, groups } = cluster(3, 1);
+    const replicas = groups.map(([, replica]) => replica!);
+    for (const host of simulation.hosts) host.losePower();
+    for (const host of replicas) host.start();
+    simulation.separate([replicas[0]!]);
+    simulation.run(100);
+    takeOver(simulation, replicas[0]!);
+    simulation.network.heal();
+    simulation.until('the new generation', () => replicas.every((host) => generationOf(host) === 1));
+    for (const host of replicas.slice(1)) takeOver(simulation, host);
+    expect(replicas.map(({ stance }) => stance)).toEqual(['primary', 'primary', 'primary']);
+  });
+
   test('elects nobody in a shard whose primary has not reported', () => {
     const { simulation, groups, replica } = cluster(3, 1);
     const [otherPrimary, otherReplica] = groups[1] as [Host, Host];

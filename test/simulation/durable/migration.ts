@@ -173,6 +173,7 @@ export class SimMigration {
       selectDatabaseZero: () => {},
       markImport: () => {},
       hide: (slots, hidden) => hidden && server.finishSweeps(slots),
+      refuseFlushes: () => {},
       countKeys: (slot) => (server.lists.has(slot) ? 1 : 0),
       deleteKeys: (slots) => server.sweep(slots),
       finishSweeps: () => server.finishSweeps(),

@@ -163,6 +163,10 @@ export class Scenario {
         simulation.separate(random.sample(hosts, 1 + random.below(Math.ceil(hosts.length / 2)))),
       'broken link': () => host !== other && simulation.separate([host], [other]),
       'one-way link': () => host !== other && network.cut(host.ip, other.ip),
+      firewall: () => {
+        network.firewalled.add(host.ip);
+        for (const socket of server?.sockets ?? []) socket.reset();
+      },
       heal: () => network.heal(),
       'reset connections': () => {
         for (const socket of server?.sockets ?? []) if (random.chance(0.5)) socket.reset();
@@ -258,6 +262,16 @@ export class Scenario {
         this.#migrate(undefined, primary);
       },
       removal: () => peers > settings.minReplicas && this.#remove(host),
+      'forgotten last copy': () => {
+        const other = hosts.find((one) => one !== host);
+        if (peers > 0 || hosts.length < 3 || host.persistence === 'none' || host.server.lists.size === 0)
+          return;
+        host.crash();
+        simulation.run(2 * settings.nodeTimeout);
+        this.#expectOk(other!.order((commands) => commands.forget(host.id, 'simulation')));
+        host.start();
+        this.backups.clear();
+      },
       'rolled-back directory': () => {
         if (!isReplaceable || backup === undefined) return;
         host.crash();
@@ -289,6 +303,7 @@ export class Scenario {
       },
       'mode off and on': () => {
         if (settings.minReplicas > 0) return;
+        if (random.chance(0.5)) this.#migrate();
         this.#switchMode(false);
         this.#switchMode(true);
         this.backups.clear();

@@ -98,6 +98,8 @@ export class Socket {
 export class Network {
   readonly machines = new Map<string, Machine>();
   readonly stalled = new Set<Socket>();
+  /** Addresses that get no new connections, as behind a firewall. They can still open their own. */
+  readonly firewalled = new Set<string>();
   maxDelay = 2;
   readonly #cuts = new Set<string>();
 
@@ -121,6 +123,7 @@ export class Network {
 
   heal(): void {
     this.#cuts.clear();
+    this.firewalled.clear();
     const stalled = [...this.stalled];
     this.stalled.clear();
     for (const socket of stalled) socket.flush();
@@ -132,7 +135,8 @@ export class Network {
     const syn = () => {
       const machine = this.machines.get(ip);
       if (socket.isClosed) return;
-      if (!machine?.isPowered || this.isCut(from.ip, ip) || this.isCut(ip, from.ip)) {
+      const isCut = this.firewalled.has(ip) || this.isCut(from.ip, ip) || this.isCut(ip, from.ip);
+      if (!machine?.isPowered || isCut) {
         this.clock.after(SYN_RETRY, syn);
         return;
       }

@@ -129,3 +129,30 @@ test('a leader that has stalled does not take the others for failed', () => {
   primary.server.thaw();
   expect(simulation.state!.index).toBe(index);
 });
+
+test('a node that accepts no connections does not become a voter', () => {
+  const { simulation, leader } = threeVoters();
+  const { voters } = simulation.state!;
+  const added = [simulation.addHost(), simulation.addHost()];
+  for (const host of added) {
+    simulation.network.firewalled.add(host.ip);
+    host.start();
+    simulation.until('the start', () => host.server.isLoaded);
+    simulation.meet(host, leader);
+  }
+  simulation.until('the meetings', () => simulation.state!.nodes.size === 5);
+  simulation.run(20_000);
+  expect(simulation.state!.voters).toEqual(voters);
+  simulation.network.heal();
+  simulation.untilSettled();
+});
+
+test('a voter that accepts no more connections is replaced', () => {
+  const { simulation } = cluster(4, 0);
+  const isVoter = (host: Host) => simulation.state!.voters.includes(host.node.store.raft.key);
+  const voter = simulation.hosts.find((host) => isVoter(host) && host !== simulation.leader)!;
+  simulation.network.firewalled.add(voter.ip);
+  for (const socket of voter.server.sockets) socket.reset();
+  simulation.until('the replacement', () => !isVoter(voter) && simulation.state!.voters.length === 3);
+  expect(simulation.state!.nodes.get(voter.id)!.health).toBe('up');
+});

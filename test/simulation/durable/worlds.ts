@@ -97,7 +97,7 @@ function dataPlane(server: SimServer): DataPlane {
       const { phase } = replication.state;
       if (phase === 'connected') server.loadedOffset = null;
       if (phase === 'connect' || phase === 'none') return 'down';
-      return phase === 'connected' && server.isAofCurrent ? 'synced' : 'syncing';
+      return phase !== 'connected' ? 'syncing' : server.isAofCurrent ? 'synced' : 'received';
     },
     reconnect: () => replication.step({ type: 'reconnect' }),
     present: (copyId) => {

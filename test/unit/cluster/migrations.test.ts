@@ -200,6 +200,7 @@ class Node {
       proceedSoon: () => {},
       markImport: () => {},
       hide: (slots, hidden) => done.push(`${hidden ? 'hide' : 'show'} ${slots.join()}`),
+      refuseFlushes: () => {},
       deleteKeys: (slots) => done.push(`delete ${slots.join()}`),
       finishSweeps: () => done.push('finish sweeps'),
       propagateCommand: () => done.push('propagate command'),

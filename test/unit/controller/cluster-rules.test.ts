@@ -135,6 +135,16 @@ describe('a new generation', () => {
     expect(topology.roles('a')).toBe('b [b] ()');
   });
 
+  test('does not delete the keys of a slot that has come back', () => {
+    const assign = (topology: Topology, node: string) =>
+      topology.order('a', { type: 'assign-slot', slot: 100, node, cede: true });
+    const { old, topology, confirm } = split((old) => assign(old, 'a'));
+    assign(old, 'c');
+    expect(topology.shardOf('c').ceded).toEqual([[100, 100]]);
+    confirm('c');
+    expect(topology.shardOf('c').ceded).toEqual([]);
+  });
+
   test('takes no slot from a confirmed shard', () => {
     const { old, topology, confirm } = split();
     old.order('a', { type: 'assign-slot', slot: 0, node: 'c', cede: true });

@@ -95,7 +95,11 @@ export class Topology {
   }
 
   start(id: string, replaces = this.node(id).incarnation, process = `${id}${replaces + 1}`): Refusal {
-    return this.ask(id, { type: 'start', description: this.node(id).description, replaces }, process);
+    return this.ask(
+      id,
+      { type: 'start', description: this.node(id).description, replaces, takesOver: false },
+      process,
+    );
   }
 
   restart(ids: string): void {

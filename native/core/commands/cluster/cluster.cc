@@ -69,6 +69,9 @@ void flushslot_command(Call& call) {
     lazy = equals_nocase(call.arg(3), "async");
     if (!lazy && !equals_nocase(call.arg(3), "sync")) return call.syntax_error();
   }
+  if (call.core.accepted_slots.test(static_cast<size_t>(slot)) && !call.is_replay()) {
+    return call.reply().error("TRYAGAIN The slot is being handed over to this node");
+  }
   // Tells the control plane, because a running migration of the slot would bring the keys back, or finish
   // without them.
   if (!call.is_replay()) call.core.hooks->emit(FlushedEvent{static_cast<int>(slot)});

@@ -22,6 +22,10 @@ bool flush(Call& call, int db) {
     call.syntax_error();
     return false;
   }
+  if (call.core.accepted_slots.any() && !call.is_replay()) {
+    call.reply().error("TRYAGAIN Migrated slots are being handed over to this node");
+    return false;
+  }
   call.ks().flush(db, async);
   // Propagate even if the database was empty: a replica's may not be.
   call.propagation().force();

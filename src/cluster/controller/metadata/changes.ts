@@ -27,8 +27,15 @@ export type Command =
 
 /** A node repeats a change until it sees the result, so each is idempotent or names the version that it assumes. */
 export type Change =
-  /** `replaces`: the incarnation that the sender believes to have ended. */
-  | { readonly type: 'start'; readonly description: Description; readonly replaces: number }
+  /** `replaces`: the incarnation that the sender believes to have ended. `takesOver`: an operator has sent it TAKEOVER. */
+  | {
+      readonly type: 'start';
+      readonly description: Description;
+      readonly replaces: number;
+      readonly takesOver: boolean;
+    }
+  /** From a node that the state lacks. `shard`: its last record of its shard. */
+  | { readonly type: 'return'; readonly description: Description; readonly shard: ShardRecord }
   /** A new node of a group. Its shard is created if there is none, as for a witness. */
   | {
       readonly type: 'admit';

@@ -175,6 +175,8 @@ export function confirm(draft: Draft, sender: NodeRecord, { shard: theirs }: Cha
     const slots = confirmed.reduce((left: Slots, shard) => subtract(left, shard.slots), theirs.slots);
     release(draft, union(ours.slots, slots), false);
     acquire(draft, ours.id, slots);
+    // The shard may have got a slot back, and have its only copy.
+    draft.updateShard(ours.id, { ceded: subtract(ours.ceded, theirs.slots) });
   }
   const isFinal = isComparable && term >= ours.term && isLedBy(theirs, sender.id);
   draft.updateShard(ours.id, { unconfirmed: isFinal ? [] : without(ours.unconfirmed, sender.id) });

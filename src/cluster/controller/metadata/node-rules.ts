@@ -1,7 +1,7 @@
 /** The rules for a node's start, its shard and its removal. */
 import { type ChangeOf, type CommandOf, type Refusal, STALE } from './changes.js';
 import type { Draft } from './draft.js';
-import { endTerm, newShard, without } from './shard-rules.js';
+import { beginTerm, endTerm, newShard, without } from './shard-rules.js';
 import { holdersOf, type NodeRecord } from './state.js';
 
 const MAX_FORGOTTEN = 64;
@@ -23,6 +23,19 @@ export function start(draft: Draft, node: NodeRecord, process: string, change: C
   if (shard.inSync.includes(id))
     draft.updateShard(shard.id, { inSync: without(shard.inSync, id), candidates: [...shard.candidates, id] });
   return null;
+}
+
+/** Both at once, because the record of a shard that has not reported may still be replaced by one that names the old process. */
+export function startAndTakeOver(
+  draft: Draft,
+  node: NodeRecord,
+  process: string,
+  change: ChangeOf<'start'>,
+): Refusal {
+  if (node.process === process) return null;
+  const refusal = start(draft, node, process, change);
+  if (refusal === null) beginTerm(draft, draft.shardOf(node), node.id, [], []);
+  return refusal;
 }
 
 /** The slots of a shard without nodes become unassigned. */

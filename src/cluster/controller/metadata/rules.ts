@@ -2,7 +2,8 @@
 import { type Command, type Refusal, type Request, STALE } from './changes.js';
 import { absorb, admit, confirm, dissolve, markUsed } from './cluster-rules.js';
 import type { Draft } from './draft.js';
-import { forget, replicate, start, startShard } from './node-rules.js';
+import { forget, replicate, start, startAndTakeOver, startShard } from './node-rules.js';
+import { takeBack } from './return-rules.js';
 import { force, renew, setInSync, switchPrimary, takeOver } from './shard-rules.js';
 import {
   addSlots,
@@ -20,8 +21,11 @@ const UNCONFIRMED = 'This shard has not reported since CLUSTER FAILOVER TAKEOVER
 
 export function decide(draft: Draft, { node, process, change }: Request): Refusal {
   const sender = draft.nodes.get(node);
-  if (sender === undefined || draft.header.successor !== null) return STALE;
+  if (draft.header.successor !== null) return STALE;
+  if (change.type === 'return') return takeBack(draft, node, process, change);
+  if (sender === undefined) return STALE;
   if (change.type === 'confirm') return confirm(draft, sender, change);
+  if (change.type === 'start' && change.takesOver) return startAndTakeOver(draft, sender, process, change);
   if (change.type !== 'command' && draft.shardOf(sender).unconfirmed.length > 0) return UNCONFIRMED;
   if (change.type === 'start') return start(draft, sender, process, change);
   if (sender.process !== process) return STALE;

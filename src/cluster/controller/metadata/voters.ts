@@ -13,11 +13,20 @@ export type VoterStep =
 /** Whether the node has answered the current leader lately. */
 export type IsLive = (node: NodeRecord) => boolean;
 
-const keyOf = (node: NodeRecord): string => voterKey(node.id, node.description.file);
+export const keyOf = (node: NodeRecord): string => voterKey(node.id, node.description.file);
 
-/** The next step towards the wanted voters, of which there is always a live majority; null if there is none to take. */
-export function nextVoterStep(state: Metadata, leader: string, isLive: IsLive): VoterStep | null {
+/**
+ * The next step towards the wanted voters, of which there is always a live majority; null if there is none to take.
+ * `isCutOff`: the leader's own connection to the node has not worked for long, although its heartbeats may arrive.
+ */
+export function nextVoterStep(
+  state: Metadata,
+  leader: string,
+  isHeard: IsLive,
+  isCutOff: IsLive = () => false,
+): VoterStep | null {
   const { voters, nodes } = state;
+  const isLive = (node: NodeRecord) => isHeard(node) && !isCutOff(node);
   const recordOf = (key: string) => {
     const node = nodes.get(nodeOfVoter(key));
     return node !== undefined && keyOf(node) === key ? node : undefined;
@@ -32,6 +41,7 @@ export function nextVoterStep(state: Metadata, leader: string, isLive: IsLive): 
     voters.flatMap((key) => recordOf(key) ?? []),
     leader,
     isFit,
+    (node) => node.health === 'failed' || isCutOff(node),
   ).map(keyOf);
   if (wanted.length === 0) return null;
 
@@ -49,7 +59,13 @@ export function nextVoterStep(state: Metadata, leader: string, isLive: IsLive): 
   return to === undefined ? null : { type: 'transfer', to };
 }
 
-function wantedVoters(state: Metadata, current: NodeRecord[], leader: string, isFit: IsLive): NodeRecord[] {
+function wantedVoters(
+  state: Metadata,
+  current: NodeRecord[],
+  leader: string,
+  isFit: IsLive,
+  isLost: IsLive,
+): NodeRecord[] {
   const spare = [...state.nodes.values()].filter((node) => !current.includes(node) && isFit(node));
   const available = Math.min(MOST_VOTERS, current.length + spare.length);
   if (available < 3) return soleVoter(state, [...current, ...spare]);
@@ -57,7 +73,7 @@ function wantedVoters(state: Metadata, current: NodeRecord[], leader: string, is
   const size = available === MOST_VOTERS ? MOST_VOTERS : 3;
   const cost = (node: NodeRecord, chosen: readonly NodeRecord[]): number =>
     chosen.reduce((sum, other) => sum + (other === node ? 0 : closeness(node, other)), 0) +
-    (node.health === 'failed' ? MOST_VOTERS * 2 * SAME_ZONE : 0);
+    (isLost(node) ? MOST_VOTERS * 2 * SAME_ZONE : 0);
   const cheapest = (choices: readonly NodeRecord[], chosen: readonly NodeRecord[]) =>
     choices.reduce((a, b) => (cost(b, chosen) < cost(a, chosen) ? b : a));
 

@@ -217,7 +217,7 @@ export class ControllerNode {
     if (isLoaded) role.update(isLeaving);
     this.session.update(isLoaded ? role.report : NO_REPORT);
     if (isLoaded) {
-      this.#registration.update(isLeaving);
+      this.#registration.update(isLeaving, this.operations.isTakingOver);
       this.meeting.update();
       if (role.stance.kind === 'primary') this.moves.update();
       this.#replicaMigration.followLastSlots();

@@ -9,13 +9,13 @@ import { elect, needsFailover, type ReportOf, type Waited } from '../metadata/el
 import { decide } from '../metadata/rules.js';
 import { endTerm } from '../metadata/shard-rules.js';
 import { type ShardRecord, voterKey } from '../metadata/state.js';
-import { nextVoterStep } from '../metadata/voters.js';
 import { Liveness } from './liveness.js';
 import type { Envelope, MessageOf } from './messages.js';
 import type { Peers } from './peers.js';
 import type { Store } from './store.js';
 import { Subscribers } from './subscribers.js';
 import { answerTimeout, decisionInterval, failureTimeout, TICK } from './timing.js';
+import { VoterReview } from './voter-review.js';
 import type { Connection, ControllerWorld } from './world.js';
 
 /** Nodes repeat their requests, so more than this many can be dropped. */
@@ -24,16 +24,15 @@ const MAX_QUEUED_REQUESTS = 10_000;
 const MAX_NODES_WITH_ALL_OFFSETS = 32;
 /** How long an election waits for the report of a node that is up, in ms. */
 const REPORT_TIMEOUT = 500;
-const REVIEW_VOTERS = 1000;
 
 export class Leader {
   readonly liveness: Liveness;
   readonly #subscribers: Subscribers;
+  readonly #voters: VoterReview;
   #requests: Request[] = [];
   /** When each shard's current term without a primary was first seen. */
   readonly #leaderless = new Map<string, { readonly term: number; readonly since: number }>();
   #reviewAt = 0;
-  #votersAt = 0;
   #decidedAt = Number.NEGATIVE_INFINITY;
   readonly #since: number;
 
@@ -47,10 +46,12 @@ export class Leader {
     this.#since = world.now();
     this.#subscribers = new Subscribers(store, peers);
     this.liveness = new Liveness(world, store, peers, silentSince);
+    this.#voters = new VoterReview(world, store, peers, this.liveness);
   }
 
   heartbeat(connection: Connection, { from, process }: Envelope, message: MessageOf<'heartbeat'>): void {
-    if (this.liveness.heard(process, connection, message.report)) this.#reviewAt = this.#votersAt = 0;
+    const mayEnd = this.store.state.nodes.get(from)?.description.durable === false;
+    if (this.liveness.heard(process, connection, message) || mayEnd) this.#hurry();
     this.#subscribers.answer(
       connection,
       { node: from, process, index: message.index },
@@ -73,6 +74,10 @@ export class Leader {
     const node = this.store.state.nodes.get(id);
     if (node !== undefined) this.liveness.vacated(node);
     this.#reviewAt = 0;
+  }
+
+  answered(id: string): void {
+    this.#voters.answered(id);
   }
 
   /** This voter hears a node that cannot reach us. One broken link must not cost that node its shard, so the voter leads instead. */
@@ -103,7 +108,7 @@ export class Leader {
   update(): void {
     const { raft, state } = this.store;
     const now = this.world.now();
-    if (this.#subscribers.update()) this.#reviewAt = this.#votersAt = 0;
+    if (this.#subscribers.update()) this.#hurry();
     if (!raft.isReady || state.index !== raft.lastIndex || state.header.successor !== null) return;
     if (now < this.#decidedAt + decisionInterval(state)) return;
     if (now >= this.#reviewAt || this.#requests.length > 0) {
@@ -113,20 +118,19 @@ export class Leader {
       this.#reviewAt = this.#leaderless.size > 0 ? now + TICK / 2 : this.liveness.dueAt;
       if (patch !== null) raft.propose(patch);
     }
-    // The voters of the state and of the log differ only after an invalid message.
-    const isCurrent = state.index === raft.lastIndex && state.voters.join() === raft.voters.join();
-    if (now >= this.#votersAt && raft.isReady && isCurrent) {
-      this.#votersAt = now + REVIEW_VOTERS;
-      const step = nextVoterStep(state, raft.key, (node) => this.liveness.isLive(node));
-      if (step?.type === 'change') raft.changeVoters(step.voters);
-      else if (step?.type === 'transfer') raft.transferTo(step.to);
-    }
+    this.#voters.update();
+  }
+
+  #hurry(): void {
+    this.#reviewAt = 0;
+    this.#voters.hurry();
   }
 
   #decideBatch(): Draft {
     const { state } = this.store;
     const draft = new Draft(state);
-    if (mayReturnToGossip(state)) {
+    // Each node continues from its own copy of the state.
+    if (mayReturnToGossip(state) && this.liveness.areAllCurrent) {
       draft.header = { ...draft.header, successor: 'gossip' };
       return draft;
     }

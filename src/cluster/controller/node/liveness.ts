@@ -1,6 +1,7 @@
 /** The leader's knowledge of the other processes: their heartbeats and reports, and what answers at their addresses. */
 import type { Report } from '../metadata/election.js';
 import type { Health, NodeRecord } from '../metadata/state.js';
+import type { MessageOf } from './messages.js';
 import type { Peers } from './peers.js';
 import type { Store } from './store.js';
 import { failureTimeout, heartbeatInterval, searchInterval, TICK } from './timing.js';
@@ -16,6 +17,8 @@ interface Process {
   heardAt: number;
   /** Null until its first heartbeat to this leader. */
   report: Report | null;
+  /** The last entry that it has applied. */
+  index: number;
   connection: Connection | null;
   probeAt: number;
   probes: number;
@@ -41,13 +44,20 @@ export class Liveness {
   }
 
   /** Returns true if the heartbeat may allow a new decision. */
-  heard(id: string, connection: Connection, report: Report): boolean {
+  heard(id: string, connection: Connection, { report, index }: MessageOf<'heartbeat'>): boolean {
     const process = this.#of(id);
     const old = process.report;
     const wasLate = this.#isLate(process);
     const isNews =
       wasLate || process.isDead || old?.stoppedIn !== report.stoppedIn || old.complete !== report.complete;
-    Object.assign(process, { heardAt: this.world.now(), report, connection, isDead: false, probes: 0 });
+    Object.assign(process, {
+      heardAt: this.world.now(),
+      report,
+      index,
+      connection,
+      isDead: false,
+      probes: 0,
+    });
     return isNews;
   }
 
@@ -85,6 +95,12 @@ export class Liveness {
 
   isLive(node: NodeRecord): boolean {
     return this.reportOf(node) !== undefined && !this.#isLate(this.#of(node.process));
+  }
+
+  /** Whether every node runs, and has applied the whole log. */
+  get areAllCurrent(): boolean {
+    const { index, nodes } = this.store.state;
+    return [...nodes.values()].every((node) => this.isLive(node) && this.#of(node.process).index >= index);
   }
 
   /** Probes the silent nodes, which also tells them who leads. */
@@ -130,7 +146,7 @@ export class Liveness {
     let process = this.#processes.get(id);
     if (process === undefined) {
       const heardAt = this.world.now();
-      process = { heardAt, report: null, connection: null, probeAt: 0, probes: 0, isDead: false };
+      process = { heardAt, report: null, index: 0, connection: null, probeAt: 0, probes: 0, isDead: false };
       this.#processes.set(id, process);
     }
     return process;

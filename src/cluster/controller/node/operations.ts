@@ -23,6 +23,8 @@ interface Parts {
 }
 
 export class Operations {
+  /** From CLUSTER FAILOVER TAKEOVER until its reply. */
+  isTakingOver = false;
   #takeover: Takeover | null = null;
   #reset: { readonly hard: boolean; readonly done: Done; readonly until: number } | null = null;
 
@@ -47,11 +49,15 @@ export class Operations {
 
   takeOver(done: Done): void {
     const { peers, session, store } = this.parts;
-    if (this.#takeover !== null) {
+    if (this.isTakingOver) {
       done('A takeover is in progress');
       return;
     }
-    this.#takeover = new Takeover(this.world, store, session, peers, done);
+    this.isTakingOver = true;
+    this.#takeover = new Takeover(this.world, store, session, peers, (refusal) => {
+      this.isTakingOver = false;
+      done(refusal);
+    });
     session.hurry();
   }
 

@@ -99,6 +99,11 @@ export class Peers {
     return (this.#outbound.get(connection)?.process ?? null) !== null;
   }
 
+  /** Whether this process has answered on our current connection to its node. */
+  reaches(node: string, process: string): boolean {
+    return this.#routes.get(node)?.process === process;
+  }
+
   /** The address to which an outbound connection was opened. */
   addressOf(connection: Connection): BusAddress | undefined {
     return this.#outbound.get(connection)?.dialled;
@@ -133,7 +138,8 @@ export class Peers {
   learn(node: string, { ip, busPort }: BusAddress): void {
     const address = { ip, busPort };
     const recorded = this.store.state.nodes.get(node)?.description;
-    if (recorded === undefined || isSame(address, this.#learned.get(node) ?? recorded)) return;
+    if (recorded === undefined || node === this.store.id) return;
+    if (isSame(address, this.#learned.get(node) ?? recorded)) return;
     if (isSame(address, recorded)) {
       this.#learned.delete(node);
       return;

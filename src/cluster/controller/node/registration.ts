@@ -1,7 +1,9 @@
 /** Gets this process its start entry, and keeps the node's record equal to its description. */
 import { isDeepStrictEqual } from 'node:util';
 import { isLoopback } from '../../view/node.js';
-import type { Description } from '../metadata/state.js';
+import { Draft } from '../metadata/draft.js';
+import { prospectOf } from '../metadata/return-rules.js';
+import type { Description, ShardRecord } from '../metadata/state.js';
 import type { Session } from './session.js';
 import type { Store } from './store.js';
 import type { Connection, ControllerWorld } from './world.js';
@@ -69,27 +71,41 @@ export class Registration {
     return this.#described.result;
   }
 
-  update(leaving: boolean): void {
+  /** `isTakingOver`: an operator's TAKEOVER is waiting. */
+  update(leaving: boolean, isTakingOver: boolean): void {
     const { session, store } = this;
     const { myself, myShard, local } = store;
-    if (myself === undefined || myShard === undefined) return;
     const description = this.describe(leaving);
-    if (myShard.unconfirmed.length > 0) {
-      if (myShard.unconfirmed.includes(store.id))
-        session.ask({ type: 'confirm', shard: local.inherited ?? myShard });
+    if (myself === undefined || myShard === undefined) {
+      if (local.inherited !== null && session.isConnected) this.#return(description, local.inherited);
+      return;
+    }
+    const isUnconfirmed = myShard.unconfirmed.length > 0;
+    if (myShard.unconfirmed.includes(store.id)) {
+      session.ask({ type: 'confirm', shard: local.inherited ?? myShard });
     } else if (store.isRegistered) {
+      if (isUnconfirmed) return;
       this.#askedAt = null;
       if (local.processes.length !== 1) store.update({ processes: [store.process] });
       if (this.#described!.equals === myself.description) return;
       if (isDeepStrictEqual(description, myself.description)) this.#described!.equals = myself.description;
       else session.ask({ type: 'describe', description });
-    } else if (session.isConnected) {
+    } else if (session.isConnected && (!isUnconfirmed || isTakingOver)) {
       // Another process has held our node ID since this file was written, and may have acknowledged more.
       if (local.copy.complete && !local.processes.includes(myself.process))
         store.update({ copy: { ...local.copy, complete: false } });
-      session.ask({ type: 'start', description, replaces: myself.incarnation });
+      session.ask({ type: 'start', description, replaces: myself.incarnation, takesOver: isUnconfirmed });
       this.#warnOfTwin(myself.description);
     }
+  }
+
+  /** The decision is final, so that a removed node does not take a slot that is unassigned for a moment much later. */
+  #return(description: Description, shard: ShardRecord): void {
+    const { session, store, world } = this;
+    const isUnwanted = store.state.header.forgotten.includes(store.id) && !world.data.hasKeys();
+    const prospect = isUnwanted ? 'never' : prospectOf(new Draft(store.state), store.id, shard);
+    if (prospect === 'now') session.ask({ type: 'return', description, shard });
+    else if (prospect === 'never') store.update({ inherited: null });
   }
 
   #warnOfTwin({ ip, tcpPort, tlsPort }: Description): void {

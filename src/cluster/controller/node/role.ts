@@ -15,7 +15,8 @@ export type Stance =
   | { readonly kind: 'primary'; readonly primary: Primary }
   | { readonly kind: 'replica'; readonly replica: Replica };
 
-const REMOVED = 'this node was removed from the cluster; CLUSTER RESET makes it a new one';
+const REMOVED =
+  'this node was removed from the cluster; CLUSTER RESET makes it a new one, and `kvasir import` reads its files';
 const CONFLICT =
   'this primary was elected on the other side of a CLUSTER FAILOVER TAKEOVER; send it CLUSTER FAILOVER TAKEOVER to ' +
   'keep its data, or CLUSTER REPLICATE to discard them';

@@ -72,7 +72,7 @@ export class Router {
     const lead = envelope.cluster === cluster ? compareGenerations(envelope.generation, generation) : null;
     if (lead === 0) this.#receiveFromOurLog(connection, envelope);
     else if (lead !== null && lead > 0) peers.reply(connection, { type: 'want-state' });
-    else if (!store.state.nodes.has(from)) peers.reply(connection, { type: 'present' });
+    else if (lead === null && !store.state.nodes.has(from)) peers.reply(connection, { type: 'present' });
     else peers.replyState(connection);
   }
 
@@ -97,6 +97,7 @@ export class Router {
         return true;
       case 'present':
         if (store.state.nodes.get(from)?.process !== process) consensus.leader?.vacated(from);
+        else consensus.leader?.answered(from);
         return true;
       case 'gossip': {
         const address = peers.destinationOf(connection)?.address;

@@ -107,7 +107,8 @@ export class Session {
     if (store.raft.leader !== null) this.follow(nodeOfVoter(store.raft.leader));
     for (const [key, { at }] of this.#requests) if (now - at > 2 * RETRY) this.#requests.delete(key);
 
-    const news = `${report.stoppedIn} ${report.complete} ${store.isRegistered}`;
+    const index = world.settings.description.durable ? 0 : store.state.index;
+    const news = `${report.stoppedIn} ${report.complete} ${store.isRegistered} ${index}`;
     if (now < this.#heartbeatAt && (news === this.#reported || this.leader === null)) return;
     this.#reported = news;
     const to = this.leader ?? this.#nextContact();
@@ -140,6 +141,8 @@ export class Session {
     if (from === this.leader) this.follow(null);
     if (leader === null) this.#leaderless.add(from);
     else this.#leaderNamed();
+    // We may be a copy of the sole voter, and must keep asking often enough to know that it still leads.
+    if (leader === this.store.id) this.#attempts = 0;
     if (leader !== null && leader === this.#unreachable) this.peers.send(from, { type: 'cut-off', leader });
     // Two nodes that name each other must not be asked in a tight loop.
     if (leader !== null && this.leader === null && leader !== this.store.id) {

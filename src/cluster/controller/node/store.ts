@@ -86,7 +86,9 @@ export class Store {
     )
       return false;
     for (const entry of fresh) {
+      const { myShard } = this;
       if (!this.state.apply(entry)) return false;
+      this.#keepIfRemoved(myShard);
       this.#applied.push(entry);
       this.world.stateChanged(entry.data ?? { header: null, nodes: [], shards: [], moves: [] });
     }
@@ -125,7 +127,9 @@ export class Store {
     const { raft, world } = this;
     const unsaved = raft.unsaved;
     const local = this.#local === this.#savedLocal ? null : this.#local;
-    const mustSync = unsaved !== null || local !== null;
+    // With the mode off the log may end, and then no node could send the entries again.
+    const mayEnd = !world.settings.description.durable && this.#applied.length > 0;
+    const mustSync = unsaved !== null || local !== null || mayEnd;
     if (!mustSync && !this.#needsRewrite && this.#applied.length === 0) return true;
     if (this.#failedAt !== null && world.now() - this.#failedAt < RETRY_SAVE) return false;
     const applied = this.#applied;
@@ -152,9 +156,16 @@ export class Store {
   }
 
   #replace(image: Image): void {
+    const { myShard } = this;
     this.state = new Metadata(image);
+    this.#keepIfRemoved(myShard);
     this.#needsRewrite = true;
     this.world.stateChanged(null);
+  }
+
+  #keepIfRemoved(shard: ShardRecord | undefined): void {
+    if (shard !== undefined && this.myself === undefined)
+      this.update({ inherited: this.#local.inherited ?? shard });
   }
 
   #newRaft(log: SavedLog<Patch>): Raft<Patch> {

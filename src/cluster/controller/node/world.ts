@@ -50,8 +50,8 @@ export interface ReplicationPlane {
   follow(primary: { readonly host: string; readonly port: number }, unrelated: boolean): void;
   /** Closes the link to the primary, or suspends commits. */
   detach(): void;
-  /** `synced`: the link is up, and a restart would load the data that came over it. */
-  link(): 'down' | 'syncing' | 'synced';
+  /** `received`: the link is up. `synced`: and a restart would load the data that came over it. */
+  link(): 'down' | 'syncing' | 'received' | 'synced';
   reconnect(): void;
   /** Puts this ID into our acknowledgements. */
   present(copyId: number): void;

@@ -113,6 +113,12 @@ export class Raft<Data> {
     return role.name === 'leader' && role.transfer === null && this.#commit === this.lastIndex;
   }
 
+  /** As the leader: how long a follower has not answered. */
+  silenceOf(key: string): number {
+    const follower = this.#role.name === 'leader' ? this.#role.followers.get(key) : undefined;
+    return follower === undefined ? 0 : this.host.now() - follower.heardAt;
+  }
+
   /** When tick() next has work. */
   get dueAt(): number {
     if (this.#role.name === 'leader')

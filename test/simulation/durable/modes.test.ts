@@ -1,0 +1,44 @@
+/** Switching between gossip and the controller while nodes are away. */
+import { expect, test } from 'vitest';
+import type { Host } from './host.js';
+import { asks, cluster, depose, hold, migrate, SLOT } from './script.js';
+import { Simulation } from './simulation.js';
+
+const runsGossip = ({ server }: Host) => server.plane.controller === null;
+
+test('the log does not end before the target of a migration has heard of its completion', () => {
+  const { simulation, groups, primary: source } = cluster(4, 0);
+  const target = groups[1]![0]!;
+  depose(simulation, source, target);
+  const completion = hold(simulation, (envelope) => asks(envelope, 'complete-move'));
+  migrate(source, target);
+  completion.arrival();
+  for (const host of simulation.hosts) host.configure({ wantsController: false });
+  simulation.run(200);
+  target.crash();
+  completion.release();
+  simulation.run(3000);
+  expect(runsGossip(source)).toBe(false);
+  target.start();
+  simulation.until('gossip', () => simulation.hosts.every(runsGossip) && target.server.serves(SLOT));
+  expect(target.server.lists.get(SLOT)).toHaveLength(1);
+});
+
+test('no node promises to follow the controller while another one stalls', () => {
+  const simulation = new Simulation(1, { durable: false, nodeTimeout: 15_000 });
+  const hosts = simulation.form(3, 0).flat();
+  const [, other, stalled] = hosts.sort((a, b) => (a.id < b.id ? -1 : 1)) as [Host, Host, Host];
+  simulation.run(20_000);
+  stalled.configure({ wantsController: true });
+  simulation.until('the news', () =>
+    hosts.every(({ server }) => server.plane.topology.commands.find(stalled.id)!.wantsController),
+  );
+  stalled.server.freeze();
+  for (const host of hosts.slice(0, 2)) host.configure({ wantsController: true });
+  for (let waited = 0; waited < 4000; waited += 50) {
+    simulation.run(50);
+    expect(other.server.plane.topology.nodesConfBytes(null).toString()).not.toContain('promised');
+  }
+  stalled.server.thaw();
+  simulation.untilSettled();
+});

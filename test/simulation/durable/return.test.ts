@@ -1,0 +1,63 @@
+/** Nodes that the state lacks, because they were forgotten or a new generation has never known them. */
+import { expect, test } from 'vitest';
+import type { Host } from './host.js';
+import { cluster, depose, failOver, join, migrate, SLOT } from './script.js';
+
+const forget = (by: Host, host: Host) => by.order((commands) => commands.forget(host.id, 'test'));
+
+test.each(['down', 'up'])(
+  'a forgotten primary that is %s returns with the only copy of its slots',
+  (health) => {
+    const { simulation, groups, primary } = cluster(3, 0);
+    if (health === 'down') primary.crash();
+    expect(simulation.outcomeOf(forget(groups[1]![0]!, primary))).toBeNull();
+    primary.start();
+    simulation.verify();
+    expect(primary.server.lists.get(SLOT)).toHaveLength(1);
+  },
+);
+
+test('a forgotten primary stays out, with its keys, once others have its slots', () => {
+  const { simulation, groups, primary } = cluster(3, 0);
+  const other = groups[1]![0]!;
+  const slots = [...primary.server.plane.topology.view.myself.slots];
+  primary.crash();
+  simulation.outcomeOf(forget(other, primary));
+  simulation.outcomeOf(other.order((commands) => commands.addSlots(slots)));
+  primary.start();
+  simulation.run(3000);
+  simulation.outcomeOf(other.order((commands) => commands.delSlots([SLOT])));
+  simulation.run(3000);
+  expect([primary.stance, primary.server.lists.has(SLOT)]).toEqual(['apart', true]);
+});
+
+test('a forgotten node without keys, and a forgotten replica, stay out', () => {
+  const { simulation, groups, replica } = cluster(3, 1);
+  const removed = [replica, groups[2]![1]!, groups[2]![0]!];
+  for (const host of removed) expect(simulation.outcomeOf(forget(groups[1]![0]!, host))).toBeNull();
+  simulation.run(3000);
+  expect(removed.map(({ stance }) => stance)).toEqual(['apart', 'apart', 'apart']);
+});
+
+test('a shard that the founder of a generation has missed keeps its slots and its replica', () => {
+  const { simulation, append, groups, primary } = cluster(2, 1);
+  const founder = groups[1]![1]!;
+  const others = () => simulation.hosts.filter((host) => host !== founder);
+  depose(simulation, founder);
+  founder.crash();
+  const [added, addedReplica] = [join(simulation, primary), join(simulation, primary)];
+  simulation.outcomeOf(addedReplica.order((commands) => commands.replicate(added.id)));
+  simulation.run(2000);
+  migrate(primary, added);
+  simulation.until('the move', () => added.server.serves(SLOT));
+  append(added);
+  simulation.separate([founder], others());
+  founder.start();
+  simulation.run(100);
+  expect(simulation.outcomeOf(failOver(founder, 'takeover'))).toBeNull();
+  simulation.network.heal();
+  simulation.until('the return', () => founder.node.store.state.nodes.has(addedReplica.id));
+  simulation.verify();
+  expect([added.stance, addedReplica.stance]).toEqual(['primary', 'replica']);
+  expect(added.server.lists.get(SLOT)).toHaveLength(2);
+});
