@@ -42,3 +42,21 @@ test('no node promises to follow the controller while another one stalls', () =>
   stalled.server.thaw();
   simulation.untilSettled();
 });
+
+test('a removed node stays out when the others return to gossip', () => {
+  const { simulation, primary, replica } = cluster(3, 1);
+  simulation.outcomeOf(primary.order((commands) => commands.forget(replica.id, 'test')));
+  const others = simulation.hosts.filter((host) => host !== replica);
+  for (const host of others) host.configure({ wantsController: false });
+  simulation.until('gossip', () => others.every(runsGossip));
+  simulation.run(3000);
+  expect([runsGossip(replica), replica.stance]).toEqual([false, 'apart']);
+});
+
+test('all nodes can be reset at once', () => {
+  const simulation = new Simulation(1, {});
+  const hosts = simulation.form(5, 0).flat();
+  const outcomes = hosts.map((host) => host.order((commands) => commands.reset(true, 'test')));
+  expect(outcomes.map((outcome) => simulation.outcomeOf(outcome))).toEqual(hosts.map(() => null));
+  expect(hosts.map(({ node }) => node.store.state.nodes.size)).toEqual(hosts.map(() => 1));
+});

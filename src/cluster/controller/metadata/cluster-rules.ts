@@ -138,7 +138,7 @@ export function absorb(draft: Draft, { image }: ChangeOf<'absorb'>): Refusal {
 export function mayReturnToGossip({ nodes, shards, moves }: Metadata): boolean {
   for (const { description } of nodes.values()) if (description.durable) return false;
   for (const { led, unconfirmed } of shards.values()) if (!led || unconfirmed.length > 0) return false;
-  return moves.size === 0;
+  return moves.size === 0 && nodes.size > 0;
 }
 
 /** The first state of a new generation, in which `founder` is the only voter and the primary of its shard. */

@@ -224,6 +224,7 @@ export class ControllerNode {
       this.operations.update(() => this.#registration.describe(isLeaving));
     }
     this.#consensus.leader?.update();
-    if (isLoaded && store.state.header.successor === 'gossip') this.ending = { kind: 'gossip' };
+    if (isLoaded && store.state.header.successor === 'gossip' && store.myself !== undefined)
+      this.ending ??= { kind: 'gossip' };
   }
 }

@@ -101,7 +101,11 @@ export class Router {
         return true;
       case 'gossip': {
         const address = peers.destinationOf(connection)?.address;
-        if (message.ended === store.state.header.cluster && registration.isLoaded)
+        if (
+          message.ended === store.state.header.cluster &&
+          registration.isLoaded &&
+          store.myself !== undefined
+        )
           this.end({ kind: 'gossip' });
         else if (address) meeting.metGossip(address);
         return true;
