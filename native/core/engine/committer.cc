@@ -9,6 +9,17 @@
 
 namespace kvasir {
 
+namespace {
+
+// A node without slots and without a log shows nothing that a failover could take back.
+bool is_new_node(const Core& core) {
+  const ClusterMap::State& map = core.cluster.state();
+  return core.keyspace.clustered() && core.replication.offset() == 0 &&
+         std::ranges::find(map.owners, map.myself) == map.owners.end();
+}
+
+}  // namespace
+
 Committer::Committer(Engine* engine) : engine_(*engine), core_(engine->core) {}
 
 void Committer::set_enabled(bool enabled) {
@@ -80,7 +91,10 @@ void Committer::run() {
 }
 
 void Committer::commit_acknowledged() {
-  if (requires_too_few()) return;
+  if (requires_too_few()) {
+    if (core_.commits.committed() < 0 && is_new_node(core_)) core_.commits.commit(0);
+    return;
+  }
   const std::vector<Client*>& replicas = core_.replication.replicas();
   const int64_t last_write = core_.commits.last_write(core_.replication.offset());
   int64_t offset = logged_;

@@ -108,12 +108,16 @@ async function copyFunctions({ report }: Context, from: Member, to: Member): Pro
     return;
   }
   const present = await listLibraries(to);
-  if (present !== '') {
-    // Equal libraries were copied by an earlier, interrupted run.
-    if (present === (await listLibraries(from))) return;
+  // Equal libraries were copied by an earlier, interrupted run, or there are none.
+  if (present === (await listLibraries(from))) return;
+  if (present !== '')
     throw new NodeError(to.name, 'the node already has functions; remove them with FUNCTION FLUSH');
-  }
-  await to.connection.ask(['FUNCTION', 'RESTORE', String(dump)]);
+  const reply = await to.connection.request(['FUNCTION', 'RESTORE', String(dump)]);
+  if (!(reply instanceof ReplyError)) return;
+  const remedy = reply.message.startsWith('NOREPLICAS')
+    ? ' Set its min-replicas-to-write to 0 until it has a replica.'
+    : '';
+  throw new NodeError(to.name, `cannot copy the functions: ${reply.message}${remedy}`);
 }
 
 /** The code of all libraries, in an order that is the same on every node. */

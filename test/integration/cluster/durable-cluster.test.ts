@@ -154,6 +154,11 @@ describe('a cluster with durable-replication', () => {
     await holds(replica, ['a']);
   });
 
+  test('answers on a new node that has fewer replicas than min-replicas-to-write', async () => {
+    members.push(await startMember(...DURABLE, '--min-replicas-to-write', '1'));
+    expect(await members[0]!.client.send('FUNCTION', 'LIST')).toEqual([]);
+  });
+
   test('refuses a flush on the target while the controller decides a handover', async () => {
     members.push(...(await startCluster(3, 0, [...DURABLE, '--cluster-node-timeout', '10000'])));
     await poll(() => infoField(members[0]!.client, 'durable_voters')).toMatch(/^\w+,\w+,\w+$/);

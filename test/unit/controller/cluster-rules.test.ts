@@ -203,6 +203,12 @@ describe('the voters', () => {
     expect(steps(topology, 'abc', 'b')).toEqual(['ac', 'acd']);
   });
 
+  test('get another leader before they shrink, if the leader was removed', () => {
+    const topology = Topology.of('a', 'b', 'c');
+    topology.order('b', { type: 'forget', node: 'a' });
+    expect(steps(topology, 'abc')).toEqual(['to b']);
+  });
+
   test('count a node with a new file as another voter', () => {
     const topology = Topology.of('a', 'b', 'c');
     topology.describe('b', { file: 'new' });

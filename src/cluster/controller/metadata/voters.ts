@@ -45,6 +45,12 @@ export function nextVoterStep(
   ).map(keyOf);
   if (wanted.length === 0) return null;
 
+  // A leader that may be stopped soon hands over first, so that the voters do not depend on it.
+  if (!wanted.includes(leader) || recordOf(leader)!.description.leaving) {
+    const to = wanted.find((key) => key !== leader && voters.includes(key) && isFit(recordOf(key)!));
+    if (to !== undefined) return { type: 'transfer', to };
+  }
+
   const surplus = voters.filter((key) => !wanted.includes(key) && key !== leader);
   const remove = (key: string) => voters.filter((other) => other !== key);
   const changed = [
@@ -52,11 +58,7 @@ export function nextVoterStep(
     ...wanted.filter((key) => !voters.includes(key)).map((key) => [...voters, key]),
     ...surplus.filter(answers).map(remove),
   ].find((next) => next.filter(answers).length * 2 > next.length);
-  if (changed !== undefined) return { type: 'change', voters: changed };
-
-  if (wanted.includes(leader) && !recordOf(leader)!.description.leaving) return null;
-  const to = wanted.find((key) => key !== leader && voters.includes(key) && isFit(recordOf(key)!));
-  return to === undefined ? null : { type: 'transfer', to };
+  return changed === undefined ? null : { type: 'change', voters: changed };
 }
 
 function wantedVoters(
