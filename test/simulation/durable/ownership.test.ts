@@ -73,7 +73,7 @@ test('the only node with all writes of a shard is forgotten only after a takeove
   source.crash();
   simulation.run(5000);
   const forget = () => simulation.outcomeOf(target.order((commands) => commands.forget(source.id, 'test')));
-  expect(forget()).toMatch(/Only this node has all acknowledged writes/);
+  expect(forget()).toMatch(/Only this node may have all acknowledged writes/);
   simulation.outcomeOf(replica.order((commands) => commands.failover('takeover', 'test', false)));
   simulation.run(100);
   expect(forget()).toBeNull();

@@ -61,3 +61,13 @@ test('a shard that the founder of a generation has missed keeps its slots and it
   expect([added.stance, addedReplica.stance]).toEqual(['primary', 'replica']);
   expect(added.server.lists.get(SLOT)).toHaveLength(2);
 });
+
+test('the only complete copy is not forgotten beside a replica that has lost its files', () => {
+  const { simulation, groups, primary, replica } = cluster(3, 1);
+  primary.crash();
+  replica.crash();
+  replica.directory.isIntact = false;
+  replica.start();
+  simulation.run(3 * simulation.settings.nodeTimeout);
+  expect(simulation.outcomeOf(forget(groups[1]![0]!, primary))).toMatch(/^Only this node/);
+});

@@ -6,7 +6,7 @@ import { holdersOf, type NodeRecord } from './state.js';
 
 const MAX_FORGOTTEN = 64;
 const LAST_COPY =
-  'Only this node has all acknowledged writes of its shard. Wait until a replica is in sync, or give up those writes with ' +
+  'Only this node may have all acknowledged writes of its shard. Wait until another one is in sync, or give up those writes with ' +
   'CLUSTER FAILOVER TAKEOVER on a replica first.';
 
 /** The new process may have lost writes, so the node leaves the in-sync set and the primary role. */
@@ -66,9 +66,10 @@ export function forget(draft: Draft, sender: NodeRecord, { node: id }: CommandOf
   const node = draft.nodes.get(id);
   if (node === undefined) return draft.header.forgotten.includes(id) ? null : `Unknown node ${id}`;
   const shard = draft.shardOf(node);
-  // A node that resets itself has no keys, or discards them.
-  if (id !== sender.id && shard.slots.length > 0 && shard.nodes.length > 1 && holdersOf(shard).join() === id)
-    return LAST_COPY;
+  const isHolder = shard.slots.length > 0 && holdersOf(shard).includes(id);
+  const hasOtherCopy = shard.inSync.some((other) => other !== id && draft.nodes.get(other)!.health === 'up');
+  // A node that resets itself has no keys, or discards them. A shard's only node can return (return-rules.ts).
+  if (id !== sender.id && isHolder && shard.nodes.length > 1 && !hasOtherCopy) return LAST_COPY;
   removeNode(draft, node);
   const forgotten = [...without(draft.header.forgotten, id), id].slice(-MAX_FORGOTTEN);
   draft.header = { ...draft.header, forgotten };
