@@ -273,7 +273,8 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
     'json.max-document-size':
       'Longest compact text of a [JSON](json.md) document; 0 for the fixed limit of 512 MB.',
     'json.max-path-limit': 'Deepest nesting of a JSON document.',
-    'module-dialect': "Whether JSON and Bloom commands follow Valkey's or Redis's [dialect](json.md#dialects).",
+    'module-dialect':
+      "Whether JSON and Bloom commands follow Valkey's or Redis's [dialect](json.md#dialects).",
     'replica-features':
       'The [features](moving.md#writes-that-a-replica-lacks) that all Valkey or Redis replicas have.',
     'bf.bloom-capacity': 'Capacity of a new [Bloom filter](bloom.md).',

@@ -1,8 +1,8 @@
 /** SCRIPT and FUNCTION. */
 
-import { REPLICA_FEATURE } from '../commands/spec.js';
 import { globMatch } from '../base/glob.js';
 import { ErrorReply, MapReply, OK, type Reply, SetReply, Status } from '../base/reply.js';
+import { REPLICA_FEATURE } from '../commands/spec.js';
 import type { ProgramKind } from '../native/scripts.js';
 import type { RestorePolicy } from '../scripting/functions.js';
 import { LibraryError } from '../scripting/program.js';

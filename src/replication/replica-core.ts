@@ -250,7 +250,8 @@ class Step extends FullSyncStep {
       this.retryLater();
       return;
     }
-    if (pending === 'version') this.state.knowsVersion = !text.startsWith('-ERR Unrecognized REPLCONF option');
+    if (pending === 'version')
+      this.state.knowsVersion = !text.startsWith('-ERR Unrecognized REPLCONF option');
     if (text.startsWith('-')) {
       this.log(`(Non critical) Primary does not understand REPLCONF ${OPTION_NAMES[pending]}: ${text}`);
     }

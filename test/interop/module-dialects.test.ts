@@ -5,8 +5,8 @@
 import { appendFileSync, cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { findRedisServer } from '../support/redis.js';
 import { forwarded, run, type ServerKind, startFollowing, startServer } from '../support/moving.js';
+import { findRedisServer } from '../support/redis.js';
 import { linked } from '../support/replication.js';
 import { encodeCommand, type RespClient } from '../support/resp-client.js';
 import { findValkeyServer } from '../support/valkey.js';
@@ -23,7 +23,8 @@ const WITH_MODULES = ['--replica-features', 'json', 'bloom'];
 const AS_REDIS = ['{"a":"text","b":0}', DEADLINE];
 const AS_VALKEY = ['{"a":"","b":0}', -1];
 const stateOf = (client: RespClient, key: string) => run(client, `JSON.GET ${key}`, `PEXPIRETIME ${key}`);
-const directoryOf = async (client: RespClient) => ((await client.send('CONFIG', 'GET', 'dir')) as string[])[1]!;
+const directoryOf = async (client: RespClient) =>
+  ((await client.send('CONFIG', 'GET', 'dir')) as string[])[1]!;
 
 async function replicaOf({ port }: { port: number }, kind: ServerKind, ...options: string[]) {
   const replica = await startServer(kind, '--replicaof', `127.0.0.1 ${port}`, ...options);
@@ -35,7 +36,13 @@ test('a write keeps its dialect in the AOF and on a replica when the parameter c
   const primary = await startServer('Kvasir', '--appendonly', 'yes');
   const replica = await replicaOf(primary, 'Kvasir', '--module-dialect', 'redis', '--appendonly', 'yes');
   await run(primary.client, ...writesTo('v'), 'JSON.SET l $ [1,2,3]', 'JSON.DEL l $[::-2]');
-  await run(primary.client, 'CONFIG SET module-dialect redis', ...writesTo('r'), 'BF.RESERVE f 0.001 7', 'BF.ADD f a');
+  await run(
+    primary.client,
+    'CONFIG SET module-dialect redis',
+    ...writesTo('r'),
+    'BF.RESERVE f 0.001 7',
+    'BF.ADD f a',
+  );
   expect(await primary.client.send('WAIT', 1, 0)).toBe(1);
   const digest = await primary.client.send('DEBUG', 'DIGEST');
   for (const { client } of [primary, replica]) {
@@ -43,7 +50,12 @@ test('a write keeps its dialect in the AOF and on a replica when the parameter c
     expect(await client.send('DEBUG', 'DIGEST')).toBe(digest);
   }
   for (const dialect of ['redis', 'valkey']) {
-    const replies = await run(primary.client, `CONFIG SET module-dialect ${dialect}`, 'DEBUG LOADAOF', 'DEBUG DIGEST');
+    const replies = await run(
+      primary.client,
+      `CONFIG SET module-dialect ${dialect}`,
+      'DEBUG LOADAOF',
+      'DEBUG DIGEST',
+    );
     expect(replies.at(-1)).toBe(digest);
   }
 });
@@ -53,91 +65,126 @@ test('a file with empty search records loads, and one with an index does not', a
   const record = (moduleId: string, count: number) => `f781${moduleId}0201020${count}00`;
   const load = async (indexes: number) => {
     const parts = `${record('b1c76dca97b4d001', 0)}${record('7edfe29dd7b1d014', indexes)}00016b0176ff${'00'.repeat(8)}`;
-    writeFileSync(join(await directoryOf(client), 'dump.rdb'), Buffer.concat([Buffer.from('REDIS0009'), Buffer.from(parts, 'hex')]));
-    return client.pipeline([['DEBUG', 'RELOAD', 'NOSAVE'], ['GET', 'k']]);
+    writeFileSync(
+      join(await directoryOf(client), 'dump.rdb'),
+      Buffer.concat([Buffer.from('REDIS0009'), Buffer.from(parts, 'hex')]),
+    );
+    return client.pipeline([
+      ['DEBUG', 'RELOAD', 'NOSAVE'],
+      ['GET', 'k'],
+    ]);
   };
   expect(await load(0)).toEqual(['OK', 'v']);
   await expect(load(1)).rejects.toThrow('closed');
   await expect.poll(() => server.log).toContain("no matching module 'ft_index0'");
 });
 
-describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefined)('with other servers', () => {
-  const send = (client: RespClient, key: string) => run(client, ...writesTo(key).map((line) => `DEBUG REPLICATE ${line}`));
+describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefined)(
+  'with other servers',
+  () => {
+    const send = (client: RespClient, key: string) =>
+      run(client, ...writesTo(key).map((line) => `DEBUG REPLICATE ${line}`));
 
-  test("a Redis primary's writes, also down a chain, from the AOF and after a promotion", async () => {
-    const redis = await startServer('Redis');
-    const replica = await replicaOf(redis, 'Kvasir', '--appendonly', 'yes');
-    const chained = await replicaOf(replica, 'Kvasir');
-    await send(redis.client, 'r');
-    await run(redis.client, 'CLIENT KILL TYPE replica');
-    await send(redis.client, 'after-partial-sync');
-    await forwarded(redis.client, chained.client, 'last');
-    await run(replica.client, 'REPLICAOF NO ONE', ...writesTo('v'));
-    await forwarded(replica.client, chained.client, 'own');
-    await expect.poll(() => replica.client.send('INFO', 'persistence')).toMatch(/aof_rewrite_in_progress:0\s+aof_rewrite_scheduled:0/);
-    await run(replica.client, 'DEBUG LOADAOF');
-    for (const { client } of [replica, chained]) {
-      const states = await Promise.all(['r', 'after-partial-sync', 'v'].map((key) => stateOf(client, key)));
-      expect(states).toEqual([AS_REDIS, AS_REDIS, AS_VALKEY]);
-    }
-  });
+    test("a Redis primary's writes, also down a chain, from the AOF and after a promotion", async () => {
+      const redis = await startServer('Redis');
+      const replica = await replicaOf(redis, 'Kvasir', '--appendonly', 'yes');
+      const chained = await replicaOf(replica, 'Kvasir');
+      await send(redis.client, 'r');
+      await run(redis.client, 'CLIENT KILL TYPE replica');
+      await send(redis.client, 'after-partial-sync');
+      await forwarded(redis.client, chained.client, 'last');
+      await run(replica.client, 'REPLICAOF NO ONE', ...writesTo('v'));
+      await forwarded(replica.client, chained.client, 'own');
+      await expect
+        .poll(() => replica.client.send('INFO', 'persistence'))
+        .toMatch(/aof_rewrite_in_progress:0\s+aof_rewrite_scheduled:0/);
+      await run(replica.client, 'DEBUG LOADAOF');
+      for (const { client } of [replica, chained]) {
+        const states = await Promise.all(['r', 'after-partial-sync', 'v'].map((key) => stateOf(client, key)));
+        expect(states).toEqual([AS_REDIS, AS_REDIS, AS_VALKEY]);
+      }
+    });
 
-  test("Redis's AOF, and the writes that follow it in the same file", async () => {
-    const redis = await startServer('Redis', '--appendonly', 'yes');
-    const { client } = await startServer('Kvasir', '--appendonly', 'yes');
-    const [from, to] = [await directoryOf(redis.client), await directoryOf(client)].map((dir) => join(dir, 'appendonlydir'));
-    cpSync(join(from!, 'appendonly.aof.1.base.rdb'), join(to!, 'appendonly.aof.1.base.rdb'));
-    const increment = join(to!, 'appendonly.aof.1.incr.aof');
-    appendFileSync(increment, Buffer.concat(writesTo('r').map((line) => encodeCommand(line.split(' ')))));
-    await run(client, 'DEBUG LOADAOF', ...writesTo('v'), 'DEBUG LOADAOF');
-    expect(readFileSync(increment, 'latin1').match(/json\.clear/gi)).toHaveLength(2);
-    expect([await stateOf(client, 'r'), await stateOf(client, 'v')]).toEqual([AS_REDIS, AS_VALKEY]);
-  });
+    test("Redis's AOF, and the writes that follow it in the same file", async () => {
+      const redis = await startServer('Redis', '--appendonly', 'yes');
+      const { client } = await startServer('Kvasir', '--appendonly', 'yes');
+      const [from, to] = [await directoryOf(redis.client), await directoryOf(client)].map((dir) =>
+        join(dir, 'appendonlydir'),
+      );
+      cpSync(join(from!, 'appendonly.aof.1.base.rdb'), join(to!, 'appendonly.aof.1.base.rdb'));
+      const increment = join(to!, 'appendonly.aof.1.incr.aof');
+      appendFileSync(increment, Buffer.concat(writesTo('r').map((line) => encodeCommand(line.split(' ')))));
+      await run(client, 'DEBUG LOADAOF', ...writesTo('v'), 'DEBUG LOADAOF');
+      expect(readFileSync(increment, 'latin1').match(/json\.clear/gi)).toHaveLength(2);
+      expect([await stateOf(client, 'r'), await stateOf(client, 'v')]).toEqual([AS_REDIS, AS_VALKEY]);
+    });
 
-  test.each([
-    ['Redis', 'valkey', AS_REDIS],
-    ['Valkey', 'redis', AS_VALKEY],
-  ] as const)('an import from %s into the dialect %s', async (kind, dialect, expected) => {
-    const [source, target] = await Promise.all([startServer(kind), startServer('Kvasir', '--module-dialect', dialect)]);
-    await startFollowing(source.address, target.address);
-    await send(source.client, 'k');
-    await forwarded(source.client, target.client, 'last');
-    expect(await stateOf(target.client, 'k')).toEqual(expected);
-  });
+    test.each([
+      ['Redis', 'valkey', AS_REDIS],
+      ['Valkey', 'redis', AS_VALKEY],
+    ] as const)('an import from %s into the dialect %s', async (kind, dialect, expected) => {
+      const [source, target] = await Promise.all([
+        startServer(kind),
+        startServer('Kvasir', '--module-dialect', dialect),
+      ]);
+      await startFollowing(source.address, target.address);
+      await send(source.client, 'k');
+      await forwarded(source.client, target.client, 'last');
+      expect(await stateOf(target.client, 'k')).toEqual(expected);
+    });
 
-  test.each([
-    ['Redis', 'valkey', 'BF.ADD f a'],
-    ['Redis', 'valkey', 'JSON.CLEAR k $.s'],
-    ['Redis', 'valkey', 'JSON.SET k $.l[*].new 1'],
-    ['Valkey', 'valkey', 'JSON.DEL k $.l[::-1]'],
-    ['Valkey', 'redis', 'BF.ADD f a'],
-    ['Valkey', 'redis', 'JSON.MERGE k $.s null'],
-  ] as const)('a %s replica of the dialect %s does not count after %s', async (kind, dialect, write) => {
-    const { client, port } = await startServer('Kvasir', '--module-dialect', dialect, ...WITH_MODULES);
-    const [other] = await Promise.all([replicaOf({ port }, kind), replicaOf({ port }, 'Kvasir')]);
-    const portable = ['JSON.SET k $ {"s":"x","l":[{"n":1},{"n":2}]}', 'JSON.NUMINCRBY k $.l[?(@.n>1)].n 1'];
-    expect((await run(client, ...portable, 'WAIT 2 0')).at(-1)).toBe(2);
-    const counted = async (key: string) => {
-      await forwarded(client, other.client, key);
-      await run(client, 'WAIT 1 0');
-      return client.send('WAIT', 2, 300);
-    };
-    await run(client, write);
-    expect(await counted('first')).toBe(1);
-    await run(client, 'CLIENT KILL TYPE replica');
-    expect(await counted('after-partial-sync')).toBe(1);
-    await run(client, 'FLUSHALL');
-    await run(other.client, 'REPLICAOF NO ONE', 'DEBUG CHANGE-REPL-ID', `REPLICAOF 127.0.0.1 ${port}`);
-    expect((await run(client, 'SET after full-sync', 'WAIT 2 0')).at(-1)).toBe(2);
-  });
+    test.each([
+      ['Redis', 'valkey', 'BF.ADD f a'],
+      ['Redis', 'valkey', 'JSON.CLEAR k $.s'],
+      ['Redis', 'valkey', 'JSON.SET k $.l[*].new 1'],
+      ['Valkey', 'valkey', 'JSON.DEL k $.l[::-1]'],
+      ['Valkey', 'redis', 'BF.ADD f a'],
+      ['Valkey', 'redis', 'JSON.MERGE k $.s null'],
+    ] as const)('a %s replica of the dialect %s does not count after %s', async (kind, dialect, write) => {
+      const { client, port } = await startServer('Kvasir', '--module-dialect', dialect, ...WITH_MODULES);
+      const [other] = await Promise.all([replicaOf({ port }, kind), replicaOf({ port }, 'Kvasir')]);
+      const portable = ['JSON.SET k $ {"s":"x","l":[{"n":1},{"n":2}]}', 'JSON.NUMINCRBY k $.l[?(@.n>1)].n 1'];
+      expect((await run(client, ...portable, 'WAIT 2 0')).at(-1)).toBe(2);
+      const counted = async (key: string) => {
+        await forwarded(client, other.client, key);
+        await run(client, 'WAIT 1 0');
+        return client.send('WAIT', 2, 300);
+      };
+      await run(client, write);
+      expect(await counted('first')).toBe(1);
+      await run(client, 'CLIENT KILL TYPE replica');
+      expect(await counted('after-partial-sync')).toBe(1);
+      await run(client, 'FLUSHALL');
+      await run(other.client, 'REPLICAOF NO ONE', 'DEBUG CHANGE-REPL-ID', `REPLICAOF 127.0.0.1 ${port}`);
+      expect((await run(client, 'SET after full-sync', 'WAIT 2 0')).at(-1)).toBe(2);
+    });
 
-  test("a Redis replica counts for Redis's dialect, and is sent what it knows", async () => {
-    const { client, port } = await startServer('Kvasir', '--module-dialect', 'redis', '--appendonly', 'yes', ...WITH_MODULES);
-    await replicaOf({ port }, 'Redis');
-    await run(client, 'CONFIG SET bf-initial-size 7', 'BF.ADD f a', 'BF.RESERVE g 0.5 9 NONSCALING', ...writesTo('k'));
-    expect(await client.send('WAIT', 1, 0)).toBe(1);
-    const log = readFileSync(join(await directoryOf(client), 'appendonlydir/appendonly.aof.1.incr.aof'), 'latin1');
-    expect(log).toContain(String(encodeCommand('BF.INSERT f CAPACITY 7 ERROR 0.01 EXPANSION 2 ITEMS a'.split(' '))));
-    expect(log).toContain(String(encodeCommand('BF.RESERVE g 0.5 9 NONSCALING'.split(' '))));
-  });
-});
+    test("a Redis replica counts for Redis's dialect, and is sent what it knows", async () => {
+      const { client, port } = await startServer(
+        'Kvasir',
+        '--module-dialect',
+        'redis',
+        '--appendonly',
+        'yes',
+        ...WITH_MODULES,
+      );
+      await replicaOf({ port }, 'Redis');
+      await run(
+        client,
+        'CONFIG SET bf-initial-size 7',
+        'BF.ADD f a',
+        'BF.RESERVE g 0.5 9 NONSCALING',
+        ...writesTo('k'),
+      );
+      expect(await client.send('WAIT', 1, 0)).toBe(1);
+      const log = readFileSync(
+        join(await directoryOf(client), 'appendonlydir/appendonly.aof.1.incr.aof'),
+        'latin1',
+      );
+      expect(log).toContain(
+        String(encodeCommand('BF.INSERT f CAPACITY 7 ERROR 0.01 EXPANSION 2 ITEMS a'.split(' '))),
+      );
+      expect(log).toContain(String(encodeCommand('BF.RESERVE g 0.5 9 NONSCALING'.split(' '))));
+    });
+  },
+);

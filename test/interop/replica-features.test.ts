@@ -21,54 +21,65 @@ async function replicaOf(port: number, kind: ServerKind) {
 }
 
 describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefined)('a replica', () => {
-  test.each(['Valkey', 'Redis'] as const)('that runs %s counts exactly while it refuses nothing', async (kind) => {
-    const [primary, replica, other] = await Promise.all([
-      startServer('Kvasir'),
-      startServer(kind),
-      startServer('Kvasir'),
-    ]);
-    const restore = async (write: string, key: string): Promise<Write> => {
-      const [, payload] = await run(other.client, write, `DUMP ${key}`);
-      return [['RESTORE', key, 0, payload as string]];
-    };
-    const [, libraries] = await run(other.client, ['FUNCTION', 'LOAD', LIBRARY], 'FUNCTION DUMP');
-    const writes: Write[] = [
-      [PATH_HASH],
-      ['MULTI', PATH_HASH, 'SET k lost', 'DEL p', 'EXEC'],
-      [['EVAL', "return server.call('JSON.SET', 'j', '$', '1')", 0]],
-      ['BF.ADD f a'],
-      ['FT.CREATE i SCHEMA f TAG'],
-      [VECTOR],
-      [VECTOR, 'COPY v w'],
-      [['FUNCTION', 'LOAD', LIBRARY]],
-      [['FUNCTION', 'RESTORE', libraries as string]],
-      ['HSET h f v', 'HEXPIRE h 1000 FIELDS 1 f', 'HSETEX h EX 1000 FIELDS 1 g v', 'HINCRBYFLOAT h n 1'],
-      ['HSET h f v', `HPEXPIREAT h ${2 ** 50} FIELDS 1 f`],
-      [`HSETEX h PXAT ${2 ** 50} FIELDS 1 f v`],
-      ['SET s a', 'SET s b IFEQ a', 'DELIFEQ s b'],
-      await restore('RPUSH l a', 'l'),
-      await restore('HSETEX h EX 1000 FIELDS 1 f v', 'h'),
-      await restore('JSON.SET j $ 1', 'j'),
-      await restore(PATH_HASH, 'p'),
-      await restore(VECTOR, 'v'),
-    ];
-    for (const write of writes) {
-      await run(primary.client, 'FLUSHALL', 'FUNCTION FLUSH');
-      await run(replica.client, 'REPLICAOF NO ONE', 'DEBUG CHANGE-REPL-ID', `REPLICAOF 127.0.0.1 ${primary.port}`);
-      await linked(replica.client);
-      await run(replica.client, 'CONFIG RESETSTAT');
-      expect((await run(primary.client, 'SET synced 1', 'WAIT 1 0'))[1]).toBe(1);
-      await run(primary.client, ...write);
-      await forwarded(primary.client, replica.client, 'marker');
-      const refused = (await infoField(replica.client, 'total_error_replies', 'stats')) !== '0';
-      const counted = await primary.client.send('WAIT', 1, refused ? 100 : 0);
-      expect.soft(counted, String(write).slice(0, 50)).toBe(refused ? 0 : 1);
-    }
-  });
+  test.each(['Valkey', 'Redis'] as const)(
+    'that runs %s counts exactly while it refuses nothing',
+    async (kind) => {
+      const [primary, replica, other] = await Promise.all([
+        startServer('Kvasir'),
+        startServer(kind),
+        startServer('Kvasir'),
+      ]);
+      const restore = async (write: string, key: string): Promise<Write> => {
+        const [, payload] = await run(other.client, write, `DUMP ${key}`);
+        return [['RESTORE', key, 0, payload as string]];
+      };
+      const [, libraries] = await run(other.client, ['FUNCTION', 'LOAD', LIBRARY], 'FUNCTION DUMP');
+      const writes: Write[] = [
+        [PATH_HASH],
+        ['MULTI', PATH_HASH, 'SET k lost', 'DEL p', 'EXEC'],
+        [['EVAL', "return server.call('JSON.SET', 'j', '$', '1')", 0]],
+        ['BF.ADD f a'],
+        ['FT.CREATE i SCHEMA f TAG'],
+        [VECTOR],
+        [VECTOR, 'COPY v w'],
+        [['FUNCTION', 'LOAD', LIBRARY]],
+        [['FUNCTION', 'RESTORE', libraries as string]],
+        ['HSET h f v', 'HEXPIRE h 1000 FIELDS 1 f', 'HSETEX h EX 1000 FIELDS 1 g v', 'HINCRBYFLOAT h n 1'],
+        ['HSET h f v', `HPEXPIREAT h ${2 ** 50} FIELDS 1 f`],
+        [`HSETEX h PXAT ${2 ** 50} FIELDS 1 f v`],
+        ['SET s a', 'SET s b IFEQ a', 'DELIFEQ s b'],
+        await restore('RPUSH l a', 'l'),
+        await restore('HSETEX h EX 1000 FIELDS 1 f v', 'h'),
+        await restore('JSON.SET j $ 1', 'j'),
+        await restore(PATH_HASH, 'p'),
+        await restore(VECTOR, 'v'),
+      ];
+      for (const write of writes) {
+        await run(primary.client, 'FLUSHALL', 'FUNCTION FLUSH');
+        await run(
+          replica.client,
+          'REPLICAOF NO ONE',
+          'DEBUG CHANGE-REPL-ID',
+          `REPLICAOF 127.0.0.1 ${primary.port}`,
+        );
+        await linked(replica.client);
+        await run(replica.client, 'CONFIG RESETSTAT');
+        expect((await run(primary.client, 'SET synced 1', 'WAIT 1 0'))[1]).toBe(1);
+        await run(primary.client, ...write);
+        await forwarded(primary.client, replica.client, 'marker');
+        const refused = (await infoField(replica.client, 'total_error_replies', 'stats')) !== '0';
+        const counted = await primary.client.send('WAIT', 1, refused ? 100 : 0);
+        expect.soft(counted, String(write).slice(0, 50)).toBe(refused ? 0 : 1);
+      }
+    },
+  );
 
   test('that lacks a write does not count after a partial sync or a promotion, and is not promoted', async () => {
     const primary = await startServer('Kvasir');
-    const [valkey, next] = await Promise.all([replicaOf(primary.port, 'Valkey'), replicaOf(primary.port, 'Kvasir')]);
+    const [valkey, next] = await Promise.all([
+      replicaOf(primary.port, 'Valkey'),
+      replicaOf(primary.port, 'Kvasir'),
+    ]);
     await run(primary.client, VECTOR, 'DEL v', 'CLIENT KILL TYPE replica');
     await forwarded(primary.client, valkey.client, 'marker');
     await forwarded(primary.client, next.client, 'marker');

@@ -91,7 +91,11 @@ export function toClientSyntax(name: string, words: readonly string[], args: Buf
  * Marks a JSON write with its source's dialect, unless it has a mark. The marks are those of
  * native/core/datatypes/json/json_dialect.h.
  */
-export function withDialect(args: readonly Argument[], loggedName: string, fromRedis: boolean): readonly Argument[] {
+export function withDialect(
+  args: readonly Argument[],
+  loggedName: string,
+  fromRedis: boolean,
+): readonly Argument[] {
   if (!/^json\./i.test(loggedName)) return args;
   if (/^(jSON|JsON|JSoN)\./.test(loggedName)) return args.with(0, loggedName);
   return args.with(0, (fromRedis ? 'jSON' : 'JSoN') + loggedName.slice(4));

@@ -19,7 +19,8 @@ const store = (text: string) => run(client, 'DEL k', ['JSON.SET', 'k', '$', utf8
 /** A regular expression stands for an error. */
 async function expectReply(args: RespArgument[], expected: unknown): Promise<void> {
   const reply = await client.send(...args);
-  if (expected instanceof RegExp) expect(reply instanceof RespError ? reply.message : 'no error').toMatch(expected);
+  if (expected instanceof RegExp)
+    expect(reply instanceof RespError ? reply.message : 'no error').toMatch(expected);
   else expect(reply).toEqual(typeof expected === 'string' ? utf8(expected) : expected);
 }
 
@@ -108,7 +109,11 @@ describe("Redis's dialect", () => {
     [WORDS, '$[?@=~"\\\\p{L}"]', /not supported/],
     ['["ก"]', '$[?@=~"\\\\w"]', /not supported/],
     [`["${'a'.repeat(200)}"]`, '$[?@=~"(a*)*b"]', '[]'],
-    ['[1e2,1.50,-0,1E21,0.00000015,1e23,18446744073709551615]', '.', '[100.0,1.5,-0.0,1e21,1.5e-7,1e23,18446744073709551615]'],
+    [
+      '[1e2,1.50,-0,1E21,0.00000015,1e23,18446744073709551615]',
+      '.',
+      '[100.0,1.5,-0.0,1e21,1.5e-7,1e23,18446744073709551615]',
+    ],
   ])('path %#', selects);
 
   test.each([
@@ -164,12 +169,19 @@ describe("Redis's dialect", () => {
     await run(other, 'HELLO 3', 'CLIENT SETINFO LIB-NAME ioredis');
     expect(await other.send('JSON.TYPE', 'k')).toEqual(['array']);
     expect(await other.send('JSON.GET', 'k', 'FORMAT', 'EXPAND1', '$[*]')).toEqual([[true, '{"a":1.5}']]);
-    expect(String(await other.raw('JSON.ARRPOP', 'k', 'FORMAT', 'EXPAND', '$'))).toBe('*1\r\n%1\r\n$1\r\na\r\n,1.5\r\n');
+    expect(String(await other.raw('JSON.ARRPOP', 'k', 'FORMAT', 'EXPAND', '$'))).toBe(
+      '*1\r\n%1\r\n$1\r\na\r\n,1.5\r\n',
+    );
   });
 
   test("a Bloom filter has Redis's scheme and replies", async () => {
     await store('1');
-    expect(await run(client, 'BF.ADD f a', 'TYPE f', 'BF.INFO f ITEMS', 'BF.EXISTS k a')).toEqual([1, 'MBbloom--', [1], 0]);
+    expect(await run(client, 'BF.ADD f a', 'TYPE f', 'BF.INFO f ITEMS', 'BF.EXISTS k a')).toEqual([
+      1,
+      'MBbloom--',
+      [1],
+      0,
+    ]);
     expect(await client.send('BF.INFO', 'f')).toHaveLength(10);
   });
 });

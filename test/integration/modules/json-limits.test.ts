@@ -11,7 +11,8 @@ const list = (count: number, item: string) => `[${Array(count).fill(item)}]`;
 /** Takes about 28 times its text with 129 elements, and less than its text with 128. */
 const nested = (elements: number) => `${'{"":'.repeat(100)}${list(elements, '0')}${'}'.repeat(100)}`;
 const usedMemory = async (client: RespClient) => Number(await infoField(client, 'used_memory', 'memory'));
-const peakRss = (pid: number) => Number(/VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))![1]) * 1024;
+const peakRss = (pid: number) =>
+  Number(/VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))![1]) * 1024;
 
 async function outcome(client: RespClient, ...args: RespArgument[]): Promise<string> {
   const reply = await client.send(...args);
@@ -29,7 +30,14 @@ describe.each(['valkey', 'redis'])('in the dialect %s', (dialect) => {
     await run(client, 'JSON.SET k $ {"a":[]}', `CONFIG SET ${setting}`);
     const value = list(4000, nested(129));
     const before = peakRss(server.pid);
-    for (const command of ['SET k $', 'SET k $.b', 'MSET k $', 'MERGE k $', 'ARRAPPEND k $.a', 'ARRINDEX k $.a'])
+    for (const command of [
+      'SET k $',
+      'SET k $.b',
+      'MSET k $',
+      'MERGE k $',
+      'ARRAPPEND k $.a',
+      'ARRINDEX k $.a',
+    ])
       expect(await outcome(client, ...`JSON.${command}`.split(' '), value), command).toMatch(error);
     expect(await client.send('JSON.GET', 'k')).toBe('{"a":[]}');
     // The sanitizer keeps freed memory. The whole value takes more than 60 MB.
@@ -48,7 +56,10 @@ describe.each(['valkey', 'redis'])('in the dialect %s', (dialect) => {
       ['JSON.STRAPPEND', 'k', '$.rows[*].s', text],
       ['JSON.ARRAPPEND', 'k', '$.rows[*].a', text],
       ['JSON.ARRINSERT', 'k', '$.rows[*].a', 0, text],
-      ['JSON.MSET', ...Array.from({ length: 20 }, (_, i) => ['k', `$.rows[${i * 100}:${i * 100 + 100}].s`, text]).flat()],
+      [
+        'JSON.MSET',
+        ...Array.from({ length: 20 }, (_, i) => ['k', `$.rows[${i * 100}:${i * 100 + 100}].s`, text]).flat(),
+      ],
       // One more element makes every container around it big.
       ['JSON.ARRAPPEND', 'k', `$.deep[*]${'[""]'.repeat(100)}`, 0],
       ['JSON.MERGE', 'k', '$.deep[*]', nested(129)],
@@ -61,13 +72,22 @@ describe.each(['valkey', 'redis'])('in the dialect %s', (dialect) => {
 
   test('a transaction, RESTORE and a Bloom filter cannot pass maxmemory', async () => {
     const { client } = await start();
-    const [, payload] = await run(client, ['JSON.SET', 'k', '$', list(1500, nested(129))], 'DUMP k', 'FLUSHALL SYNC');
+    const [, payload] = await run(
+      client,
+      ['JSON.SET', 'k', '$', list(1500, nested(129))],
+      'DUMP k',
+      'FLUSHALL SYNC',
+    );
     const maxmemory = (await usedMemory(client)) + 4 * MB;
     await run(client, ['CONFIG', 'SET', 'maxmemory', maxmemory]);
     expect(await outcome(client, 'RESTORE', 'k', 0, payload as string)).toMatch(/^OOM/);
     expect(await outcome(client, 'BF.RESERVE', 'f', 0.01, 50_000_000)).toMatch(/^OOM/);
     await run(client, 'BF.RESERVE f 1e-9 1000 EXPANSION 10000');
-    const added = (await client.send('BF.MADD', 'f', ...Array.from({ length: 1010 }, (_, i) => i))) as unknown[];
+    const added = (await client.send(
+      'BF.MADD',
+      'f',
+      ...Array.from({ length: 1010 }, (_, i) => i),
+    )) as unknown[];
     expect(added.at(-1)).toHaveProperty('message', expect.stringMatching(/^OOM/));
     const writes = Array.from({ length: 200 }, (_, i) => [
       `JSON.SET k${i} $ ${list(100, '0')}`,
@@ -88,7 +108,9 @@ describe.each(['valkey', 'redis'])('in the dialect %s', (dialect) => {
       expect(replies[0]).toBe('[]');
       expect(replies.at(-1)).toHaveProperty('message', expect.stringMatching(/^LIMIT .* work/));
     }
-    expect(await client.send('JSON.MGET', ...Array(1000).fill('large'), '[-1].a')).toEqual(Array(1000).fill('1'));
+    expect(await client.send('JSON.MGET', ...Array(1000).fill('large'), '[-1].a')).toEqual(
+      Array(1000).fill('1'),
+    );
   });
 
   test('a user who may only write cannot test values', async () => {
@@ -100,8 +122,12 @@ describe.each(['valkey', 'redis'])('in the dialect %s', (dialect) => {
     const card = '$.cards[?(@.pin>5000)]';
     const commands = [
       ...['SET', 'MSET', 'MERGE'].map((name) => `${name} k ${card}.s 1`),
-      ...['DEL', 'FORGET', 'CLEAR', 'TOGGLE', 'ARRPOP', 'GET', 'TYPE', 'MGET'].map((name) => `${name} k ${card}`),
-      ...['NUMINCRBY', 'NUMMULTBY', 'NUMPOWBY', 'ARRAPPEND', 'ARRINDEX'].map((name) => `${name} k ${card}.a 1`),
+      ...['DEL', 'FORGET', 'CLEAR', 'TOGGLE', 'ARRPOP', 'GET', 'TYPE', 'MGET'].map(
+        (name) => `${name} k ${card}`,
+      ),
+      ...['NUMINCRBY', 'NUMMULTBY', 'NUMPOWBY', 'ARRAPPEND', 'ARRINDEX'].map(
+        (name) => `${name} k ${card}.a 1`,
+      ),
       ...['ARRINSERT', 'ARRTRIM'].map((name) => `${name} k ${card}.a 0 0`),
       ...['MEMORY', 'FIELDS', 'DEPTH'].map((name) => `DEBUG ${name} k ${card}`),
       `STRAPPEND k ${card}.s "x"`,
@@ -109,7 +135,9 @@ describe.each(['valkey', 'redis'])('in the dialect %s', (dialect) => {
     for (const command of commands) {
       const args = `JSON.${command}`.split(' ');
       expect(await outcome(writer, ...args), command).toMatch(/^NOPERM/);
-      expect(await outcome(writer, 'EVAL', 'return server.call(unpack(ARGV))', 0, ...args), command).toMatch(/ACL|NOPERM/);
+      expect(await outcome(writer, 'EVAL', 'return server.call(unpack(ARGV))', 0, ...args), command).toMatch(
+        /ACL|NOPERM/,
+      );
     }
     expect(await client.send('JSON.GET', 'k')).toBe(document);
     await run(writer, 'JSON.SET k $.cards[*].s 1');
@@ -140,7 +168,10 @@ test('in import mode, only a user who may change the limits is exempt from them'
 });
 
 test.each([
-  ['a large member after small ones', JSON.stringify({ ...Array(200).fill(1), last: Array(400).fill('x'.repeat(5000)) })],
+  [
+    'a large member after small ones',
+    JSON.stringify({ ...Array(200).fill(1), last: Array(400).fill('x'.repeat(5000)) }),
+  ],
   ['a large element before small ones', `["${'x'.repeat(MB)}",${Array(50_000).fill(1)}]`],
   ['deep containers', list(100, nested(129))],
 ])('MEMORY USAGE is within a fifth for %s', async (_, text) => {
