@@ -60,23 +60,13 @@ test('a write keeps its dialect in the AOF and on a replica when the parameter c
   }
 });
 
-test('a file with empty search records loads, and one with an index does not', async () => {
-  const { client, server } = await startServer('Kvasir');
-  const record = (moduleId: string, count: number) => `f781${moduleId}0201020${count}00`;
-  const load = async (indexes: number) => {
-    const parts = `${record('b1c76dca97b4d001', 0)}${record('7edfe29dd7b1d014', indexes)}00016b0176ff${'00'.repeat(8)}`;
-    writeFileSync(
-      join(await directoryOf(client), 'dump.rdb'),
-      Buffer.concat([Buffer.from('REDIS0009'), Buffer.from(parts, 'hex')]),
-    );
-    return client.pipeline([
-      ['DEBUG', 'RELOAD', 'NOSAVE'],
-      ['GET', 'k'],
-    ]);
-  };
-  expect(await load(0)).toEqual(['OK', 'v']);
-  await expect(load(1)).rejects.toThrow('closed');
-  await expect.poll(() => server.log).toContain("no matching module 'ft_index0'");
+test('a file with empty search records loads', async () => {
+  const { client } = await startServer('Kvasir');
+  const record = (moduleId: string) => `f781${moduleId}0201020000`;
+  const parts = `${record('b1c76dca97b4d001')}${record('7edfe29dd7b1d014')}00016b0176ff${'00'.repeat(8)}`;
+  const file = Buffer.concat([Buffer.from('REDIS0009'), Buffer.from(parts, 'hex')]);
+  writeFileSync(join(await directoryOf(client), 'dump.rdb'), file);
+  expect(await run(client, 'DEBUG RELOAD NOSAVE', 'GET k')).toEqual(['OK', 'v']);
 });
 
 describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefined)(

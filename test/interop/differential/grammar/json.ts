@@ -47,7 +47,8 @@ function segment(random: Random): string {
     `..[${index()}]`,
     `[${index()},${index()}]`,
     `["${name}", '${random.pick(NAMES)}']`,
-    `[${index()}:${random.pick(['', index()])}${random.pick(['', ':2', ':-1'])}]`,
+    // A backward slice that can reach the first element is a documented difference.
+    `[${index()}:${random.pick(['', ':2', index(), `${index()}:2`, `${random.int(0, 3)}:-1`])}]`,
     `[?(${condition(random, 2)})]`,
   ]);
 }
