@@ -3,7 +3,7 @@
 #include <climits>
 
 #include "base/numbers.h"
-#include "datatypes/json/json_dialect.h"
+#include "commands/json_marks.h"
 #include "engine/engine.h"
 #include "persist/aof_object.h"
 

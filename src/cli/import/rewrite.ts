@@ -89,7 +89,7 @@ export function toClientSyntax(name: string, words: readonly string[], args: Buf
 
 /**
  * Marks a JSON write with its source's dialect, unless it has a mark. The marks are those of
- * native/core/datatypes/json/json_dialect.h.
+ * native/core/commands/json_marks.h.
  */
 export function withDialect(
   args: readonly Argument[],

@@ -1,7 +1,6 @@
 #include "datatypes/json/json_dialect.h"
 
-#include <algorithm>
-
+#include "commands/json_marks.h"
 #include "types/json/utf8.h"
 
 namespace kvasir::json {
@@ -10,34 +9,9 @@ namespace {
 
 constexpr uint32_t kNotifyModule = 1 << 13;
 
-constexpr std::pair<std::string_view, Syntax> kMarks[] = {
-    {"jSON.", Syntax::kRedis}, {"JsON.", Syntax::kValkey}, {"JSoN.", Syntax::kPlainValkey}};
-
-std::optional<Syntax> mark_of(Slice name) {
-  for (const auto& [prefix, syntax] : kMarks) {
-    if (name.view().starts_with(prefix)) return syntax;
-  }
-  return std::nullopt;
-}
-
-std::string marked(Slice name, Syntax syntax) {
-  const std::string_view prefix =
-      std::ranges::find_if(kMarks, [&](const auto& m) { return m.second == syntax; })->first;
-  return name.str().replace(0, prefix.size(), prefix);
-}
-
-bool can_be_marked(Slice name) {
-  const Slice family = "json.";
-  return name.size >= family.size && equals_nocase({name.data, family.size}, family);
-}
-
 // rename-command may have given the command a name without room for the mark.
 Slice markable_name(const Call& call) {
   return can_be_marked(call.arg(0)) ? call.arg(0) : Slice(call.command.fullname);
-}
-
-Syntax syntax_of_source(ModuleDialect dialect) {
-  return dialect == ModuleDialect::kRedis ? Syntax::kRedis : Syntax::kPlainValkey;
 }
 
 // Redis refuses a path or a value that is not UTF-8.
@@ -65,12 +39,6 @@ Syntax replayed_syntax(const Call& call) {
       break;
   }
   return syntax_of_source(dialects.chosen);
-}
-
-std::string forwarded_name(const ModuleDialects& dialects, Slice name) {
-  if (dialects.of_primary == ModuleDialect::kValkey && !dialects.marks_every_write) return {};
-  if (!can_be_marked(name) || mark_of(name)) return {};
-  return marked(name, syntax_of_source(dialects.of_primary));
 }
 
 void declare(const Call& call, KeyWriter& key, const char* event, size_t edits, Portability portability,

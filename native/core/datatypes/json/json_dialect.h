@@ -1,9 +1,4 @@
-// The dialect of one JSON command, and how a write keeps it in the replication log and the AOF.
-//
-// A logged write that needs it carries a mark: one lower-case letter in "JSON". Other servers ignore the case
-// of a name, and the mark changes no offset, so a replica can add it to what it forwards. It needs no state,
-// and so survives partial syncs, rewrites, slot migrations and imports. A write without a mark has the
-// dialect of its source.
+// The dialect of one JSON command. commands/json_marks.h tells how a logged write keeps it.
 #pragma once
 
 #include "commands/module_dialect.h"
@@ -22,9 +17,6 @@ inline Syntax syntax_of(const Call& call) {
   return chooses_redis(call) ? Syntax::kRedis : Syntax::kValkey;
 }
 inline bool follows_redis(const Call& call) { return syntax_of(call) == Syntax::kRedis; }
-
-// The name under which a replica logs its primary's command. Empty if it stays as it is.
-std::string forwarded_name(const ModuleDialects& dialects, Slice name);
 
 // How other servers would apply a write.
 struct Portability {
