@@ -17,6 +17,7 @@ import {
   type AnonymousFunctionDeclaration,
   type AnyNode,
   type ArrowFunctionExpression,
+  type BlockStatement,
   type FunctionDeclaration,
   type FunctionExpression,
   type MethodDefinition,
@@ -41,6 +42,8 @@ const TRACED = [
   `let ${LINE}=0;try{`,
   `}catch(${RESERVED}error){throw ${RESERVED}at(${RESERVED}error,${LINE})}`,
 ] as const;
+/** For a function whose body would not be valid as a block. Its exceptions get the line of its caller. */
+const UNTRACED = [`let ${LINE}=0;`, ''] as const;
 const NO_ASYNC = `${RESERVED}noAsync()`;
 
 function syntaxError(what: string, library: string, { line, column }: Position): Error {
@@ -180,9 +183,10 @@ class Instrumenter {
 
   #body(node: AnyNode, ofFunction: boolean): void {
     if (node.type === 'BlockStatement') {
-      this.#insert(node.start + 1, `${STEP};${ofFunction ? TRACED[0] : ''}`);
+      const [before, after] = !ofFunction ? ['', ''] : redeclaresFunction(node) ? UNTRACED : TRACED;
+      this.#insert(node.start + 1, `${STEP};${before}`);
       this.#children(node);
-      if (ofFunction) this.#insert(node.end - 1, TRACED[1]);
+      this.#insert(node.end - 1, after);
     } else if (node.type.endsWith('Statement') || node.type === 'VariableDeclaration') {
       this.#insert(node.start, `{${STEP};`);
       this.#visit(node);
@@ -249,6 +253,23 @@ function steppedPart(node: AnyNode): Node | null {
     default:
       return null;
   }
+}
+
+/** Whether a function's body declares a function whose name it declares again, which a block may not. */
+function redeclaresFunction(body: BlockStatement): boolean {
+  const functions = body.body.flatMap((one) => (one.type === 'FunctionDeclaration' ? one.id.name : []));
+  if (functions.length === 0) return false;
+  const names = new Set(functions);
+  return names.size < functions.length || declaresVar(body, names, false);
+}
+
+/** @param isTarget `node` is part of what a `var` declares */
+function declaresVar(node: AnyNode, names: ReadonlySet<string>, isTarget: boolean): boolean {
+  if (node.type === 'Identifier') return isTarget && names.has(node.name);
+  if (node.type === 'VariableDeclaration')
+    return node.kind === 'var' && node.declarations.some(({ id }) => declaresVar(id, names, true));
+  if ('params' in node || node.type.endsWith('Expression')) return false;
+  return childrenOf(node).some((child) => declaresVar(child as AnyNode, names, isTarget));
 }
 
 /** Whether `child` is part of a statement list. */

@@ -92,6 +92,7 @@ export interface Realm {
 export function realm(library: string, hostApi: HostApi, words: string, maxParts: number): Realm {
   const { apply } = Reflect;
   const { isArray } = Array;
+  const { isView } = ArrayBuffer;
   const { isSafeInteger } = Number;
   const { keys: keysOf, getPrototypeOf, freeze } = Object;
   const { fromCharCode } = String;
@@ -438,7 +439,11 @@ export function realm(library: string, hostApi: HostApi, words: string, maxParts
       for (let i = 0; i < bytes.length; i++) array[i] = bytes.charCodeAt(i);
       return array;
     },
-    decode: (bytes: Uint8Array) => host.textOf(join(bytes)),
+    decode(bytes: unknown): string {
+      if (!isView(bytes) || !('length' in bytes))
+        throw new TypeError(`server.decode takes a Uint8Array, not ${kindOf(bytes)}`);
+      return host.textOf(join(bytes as Uint8Array));
+    },
   });
 
   /** Bundled packages expect a console. */
@@ -519,7 +524,8 @@ export function realm(library: string, hostApi: HostApi, words: string, maxParts
 
   // The real global object is slow in a Node vm context, and libraries do not need it.
   globalBindings.globalThis = globalBindings;
-  const names = keysOf(globalBindings);
+  // The names that it inherits are bound too. As getters they would reveal it, and behind it an object of the server.
+  const names = [...keysOf(globalBindings), ...Object.getOwnPropertyNames(objects)];
   const values = names.map((name) => globalBindings[name]);
 
   function load(wrapper: (...values: unknown[]) => Program): string | null {

@@ -240,6 +240,24 @@ describe('errors', () => {
   });
 });
 
+it('decodes only bytes', () => {
+  expect(run('return server.decode(new ArrayBuffer(2))')).toEqual({
+    err: 'ERR TypeError: server.decode takes a Uint8Array, not an object of class ArrayBuffer (mylib:2)',
+  });
+});
+
+it.each(['valueOf', 'constructor', '__proto__'])(
+  'does not reveal the real global object through %s',
+  (name) => {
+    const body = `let seen = false;
+    const spy = { __proto__: null, get() { seen = true } };
+    for (let o = __proto__; o !== null; o = Object.getPrototypeOf(o)) Reflect.defineProperty(o, '${name}', spy);
+    ${name};
+    return [seen, toString.call([])]`;
+    expect(run(body)).toEqual([false, '[object Array]']);
+  },
+);
+
 it('has a registry of symbols', () => {
   const body = `const a = Symbol.for('a');
     return [a === Symbol.for('a'), a === Symbol.for('b'), Symbol.keyFor(a), Symbol.keyFor(Symbol('a'))]`;
@@ -250,6 +268,11 @@ describe('instrumentation', () => {
   it.each<[body: string, result: ReplyValue]>([
     ['let b = 1; const less = 0 <!--b; /*\n return typeof kvasir$tick // */\n return [less, b]', [true, 0]],
     ['return [...([1], [2])]', [2]],
+    ['function g() { return 1 } function g() { return 2 } return g()', 2],
+    [
+      'const first = g(); if (first) for (var { g } of [{ g: 2 }]); function g() { return 1 } return [first, g]',
+      [1, 2],
+    ],
     ['for (let i = 0; i < 3; i++) var last = i; return last', 2],
     ["class A { a = () => () => {}\n ['b'] = 1 } return Object.keys(new A())", ['a', 'b']],
     ["class A { a = async () => {}\n ['b'] = 1 } return Object.keys(new A())", ['a', 'b']],
