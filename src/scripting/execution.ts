@@ -10,21 +10,21 @@ import type { Log } from '../base/log.js';
 import type { Config } from '../config/config.js';
 import type { NativeServer } from '../native/addon.js';
 import type { ProgramKind, ProgramReply, ScriptSupervisor } from '../native/scripts.js';
+import { ArrayLimit } from './array-limit.js';
 import type { HasRoom } from './copies.js';
 import { HeapLimit } from './heap-limit.js';
 import { releaseRunningLibrary } from './js/engine.js';
 import { recoverFromTermination } from './lua/state.js';
 import { ScriptStopped } from './lua/value.js';
-import { LibraryError, type NamedProgram } from './program.js';
+import { LibraryError, loadLimitMs, type NamedProgram } from './program.js';
 import type { RetainedMemory } from './retained-memory.js';
 
 /** How often other clients are answered while a script is busy. */
 const INTERVAL_MS = 5;
 /** An interrupt answers other clients only if tick() is overdue by this many ms. */
 const OVERDUE_MS = 100;
-const LOAD_LIMIT_MS = 500;
 /**
- * The time beyond LOAD_LIMIT_MS that a library gets while it is still compiling, or is inside a single
+ * The time beyond loadLimitMs() that a library gets while it is still compiling, or is inside a single
  * built-in call.
  */
 const LOAD_GRACE_MS = 2000;
@@ -43,10 +43,11 @@ export class Execution implements ScriptSupervisor {
   #nextAnswer = 0;
   #busy = false;
   /** Null unless compile() is running. */
-  #compileDeadline: number | null = null;
+  #compiling: { readonly deadline: number; readonly isReplayed: boolean } | null = null;
   #stop: string | null = null;
   /** Created by the first memory check, which most runs never get. */
   #heap: HeapLimit | null = null;
+  #arrays: ArrayLimit | null = null;
   /** Set while the script is calling this object, so that an interrupt does not re-enter it. */
   #entered = false;
 
@@ -71,7 +72,9 @@ export class Execution implements ScriptSupervisor {
 
   end(): void {
     this.#running = null;
-    this.#compileDeadline = null;
+    this.#compiling = null;
+    this.#arrays?.end();
+    this.#arrays = null;
     this.#heap?.end();
     this.#heap = null;
     if (!this.#busy) return;
@@ -79,17 +82,21 @@ export class Execution implements ScriptSupervisor {
     this.#busy = false;
   }
 
-  /** Compiles a script, or loads a library, within the limits. Throws a LibraryError beyond them. */
-  compile<T extends object>(kind: ProgramKind, work: () => T): T {
+  /**
+   * Compiles a script, or loads a library, within the limits. Throws a LibraryError beyond them.
+   * @param isReplayed the library comes from a file or from our primary
+   */
+  compile<T extends object>(kind: ProgramKind, work: () => T, isReplayed = false): T {
     if (this.#running !== null) return work();
     this.#stop = null;
     try {
       return this.watch(() => {
-        this.#compileDeadline = kind === 'function' ? performance.now() + LOAD_LIMIT_MS : Infinity;
+        const deadline = kind === 'function' ? performance.now() + loadLimitMs(isReplayed) : Infinity;
+        this.#compiling = { deadline, isReplayed };
         try {
           return work();
         } finally {
-          this.#compileDeadline = null;
+          this.#compiling = null;
         }
       });
     } finally {
@@ -120,7 +127,7 @@ export class Execution implements ScriptSupervisor {
   #recover(): string {
     const reason = this.#stop!;
     this.#stop = null;
-    this.#compileDeadline = null;
+    this.#compiling = null;
     this.#entered = false;
     recoverFromTermination();
     releaseRunningLibrary();
@@ -130,7 +137,7 @@ export class Execution implements ScriptSupervisor {
   /** To be called by scripts every ten thousand steps or so. Throws ScriptStopped if the script has to end. */
   readonly tick = (): void => {
     const now = performance.now();
-    if (now > (this.#compileDeadline ?? Infinity)) throw new ScriptStopped(LOAD_TIMEOUT);
+    if (now > (this.#compiling?.deadline ?? Infinity)) throw new ScriptStopped(LOAD_TIMEOUT);
     if (this.#running === null) return;
     this.#entered = true;
     try {
@@ -148,7 +155,7 @@ export class Execution implements ScriptSupervisor {
     // line.
     if (this.#stop !== null && now < this.#nextAnswer + OVERDUE_MS) return false;
     this.#stop ??= this.#memoryRefusal(0);
-    if (now > (this.#compileDeadline ?? Infinity) + LOAD_GRACE_MS) this.#stop ??= LOAD_TIMEOUT;
+    if (now > (this.#compiling?.deadline ?? Infinity) + LOAD_GRACE_MS) this.#stop ??= LOAD_TIMEOUT;
     if (this.#stop === null && this.#running !== null) this.#answerClients(now, OVERDUE_MS);
     return this.#stop !== null;
   }
@@ -165,7 +172,7 @@ export class Execution implements ScriptSupervisor {
   };
 
   get #isActive(): boolean {
-    return this.#running !== null || this.#compileDeadline !== null;
+    return this.#running !== null || this.#compiling !== null;
   }
 
   #memoryRefusal(bytes: number, outside = 0): string | null {
@@ -174,16 +181,24 @@ export class Execution implements ScriptSupervisor {
     // writes half done.
     const mustFinish =
       this.#running !== null && (native.scripts.state().written || native.scripts.isReplaying());
-    const limit = mustFinish ? Infinity : config.int('script-memory-limit') || Infinity;
+    const isExempt = mustFinish || this.#compiling?.isReplayed;
+    const limit = isExempt ? Infinity : config.int('script-memory-limit') || Infinity;
     this.retained.sample();
     this.#heap ??= new HeapLimit();
-    const refusal = this.#heap.refusal(bytes, limit, outside);
+    const refusal = this.#arrayRefusal() ?? this.#heap.refusal(bytes, limit, outside);
     if (refusal !== null && mustFinish) {
       this.deps.log.warning(
         `Script ${this.#running!.name} ran out of memory after writing. Its writes are not rolled back.`,
       );
     }
     return refusal;
+  }
+
+  #arrayRefusal(): string | null {
+    // Lua's tables have their own limit.
+    if (this.#running !== null && !this.#running.isText) return null;
+    this.#arrays ??= new ArrayLimit();
+    return this.#arrays.isReached() ? 'not enough memory: an array is too long' : null;
   }
 
   /** Answers other clients if an answer is overdue by at least `delay` ms. */

@@ -41,6 +41,15 @@ function withoutFunctions(name: string, engine: FunctionEngine, source: string):
   return { name, engine, source, functions: [], size: { source: 2 * source.length, compiled: 0 } };
 }
 
+function lastOfEachName(libraries: readonly Library[]): Library[] {
+  const byName = new Map<string, Library>();
+  for (const library of libraries) {
+    byName.delete(library.name);
+    byName.set(library.name, library);
+  }
+  return [...byName.values()];
+}
+
 interface Entry {
   /** The function's index in the ProgramTable. */
   readonly number: number;
@@ -97,11 +106,18 @@ export class Functions {
   /** Throws a LibraryError, and changes nothing, if any library fails to load. */
   restore(sources: readonly string[], policy: RestorePolicy): void {
     const added = this.#admit(sources, policy === 'flush');
+    const names = new Set<string>();
+    for (const { name } of added) {
+      // A replayed payload was accepted by an earlier release. As after loading a file, its later library wins.
+      if (names.has(name) && !this.native.scripts.isReplaying())
+        throw new LibraryError(`Library '${name}' already exists`);
+      names.add(name);
+    }
     const present = added.map(({ name }) => this.#libraries.get(name)).filter((one) => one !== undefined);
     if (policy === 'append' && present.length > 0) {
       throw new LibraryError(`Library ${present[0]!.name} already exists`);
     }
-    this.#exchange(policy === 'flush' ? this.libraries : present, added);
+    this.#exchange(policy === 'flush' ? this.libraries : present, lastOfEachName(added));
   }
 
   /** Returns why libraries from a file do not compile, or null. Changes nothing. */
@@ -124,12 +140,7 @@ export class Functions {
     }
     try {
       // Merging a file into the existing data may leave two libraries with the same name. The later one wins.
-      const byName = new Map<string, Library>();
-      for (const library of sources.map((source) => this.#compile(source, true))) {
-        byName.delete(library.name);
-        byName.set(library.name, library);
-      }
-      this.#exchange(present, [...byName.values()], true);
+      this.#exchange(present, lastOfEachName(sources.map((source) => this.#compile(source, true))), true);
       return null;
     } catch (error) {
       if (!(error instanceof LibraryError)) throw error;
@@ -258,7 +269,11 @@ export class Functions {
     const load = () => engine.loadLibrary(shebang.body, name, isReplayed);
     let compiled: CompiledLibrary;
     try {
-      compiled = isReplayed ? this.execution.watch(load) : this.execution.compile('function', load);
+      // A library that always loads the same way has met the limits before.
+      compiled =
+        isReplayed && !engine.mayLoadDifferently
+          ? this.execution.watch(load)
+          : this.execution.compile('function', load, isReplayed);
     } catch (error) {
       if (!(error instanceof LibraryError && isReplayed && engine.mayLoadDifferently)) throw error;
       // A refusal would make the keys of its file unreadable, or drop it from a replica.

@@ -60,6 +60,9 @@ export interface CompiledLibrary {
   readonly errorInValkey?: string | null;
 }
 
+/** The time for a library's top-level code. A replayed one has met the shorter limit, perhaps on a faster machine. */
+export const loadLimitMs = (isReplayed: boolean): number => (isReplayed ? 10_000 : 500);
+
 export const RESULT_TOO_LARGE: ProgramReply = {
   encoded: '-ERR not enough memory for the result of the script\r\n',
 };

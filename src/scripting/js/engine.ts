@@ -10,6 +10,7 @@ import type { CommandArgument, ReplyValue } from '../../native/scripts.js';
 import { CHECKED_LENGTH, type HasRoom, hasRoomForText } from '../copies.js';
 import { programFlags } from '../flags.js';
 import { ScriptStopped } from '../lua/value.js';
+import { loadLimitMs } from '../program.js';
 import { isRangeError } from '../range-error.js';
 import { BoundaryError, exportToLibrary, importFromLibrary, type Primitive } from './boundary.js';
 import { escapeForbiddenKeywords, instrument, RESERVED } from './instrument.js';
@@ -18,9 +19,6 @@ import { ReplyCursor, ResultBuilder } from './values.js';
 
 /** Steps before a call's first clock check. realm.ts schedules the later ones. */
 const FIRST_STEPS = 8;
-const LOAD_LIMIT_MS = 500;
-/** For a library that has met LOAD_LIMIT_MS before, perhaps on a faster or less busy machine. */
-const RELOAD_LIMIT_MS = 10_000;
 /**
  * The longest string that a library may split into an array. A V8 array holds at most 2^27 elements. The
  * limit allows for up to three elements per two characters, and for an array that grows by doubling.
@@ -78,7 +76,7 @@ export class JsEngine {
     setFlagsFromString('--enable-experimental-regexp-engine-on-excessive-backtracks');
     const { textOf, bytesOf } = openAddon();
     try {
-      const limitMs = isReplayed ? RELOAD_LIMIT_MS : LOAD_LIMIT_MS;
+      const limitMs = loadLimitMs(isReplayed);
       return new Library(name, textOf(source), host, this.tick, this.hasRoom, limitMs).functions;
     } catch (error) {
       throw new Error(bytesOf((error as Error).message));
@@ -117,7 +115,7 @@ class Library {
     private readonly host: JsHost,
     tick: () => void,
     private readonly hasRoom: HasRoom,
-    loadLimitMs: number,
+    limitMs: number,
   ) {
     const program = instrument(name, source);
     const context = createContext(Object.create(null), {
@@ -136,7 +134,7 @@ class Library {
     this.#api = importFromLibrary(link(compile(wrapped) as () => Program));
     const begun = performance.now();
     this.#tick = () => {
-      if (performance.now() - begun > loadLimitMs) {
+      if (performance.now() - begun > limitMs) {
         throw new Error('Error registering functions: FUNCTION LOAD timeout');
       }
     };

@@ -5,6 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { encodeRequest } from '../../../src/client/connection.js';
 import { startKvasir } from '../../support/kvasir.js';
 import { startTool } from '../../support/moving.js';
+import { dumpPayload, string } from '../../support/rdb-bytes.js';
 import { temporaryDirectory } from '../../support/tool-process.js';
 
 const js = (topLevel = '') =>
@@ -19,16 +20,19 @@ async function start(...options: string[]) {
   return { server, client: await server.connect() };
 }
 
-/** Starts a server from an AOF with a key and these libraries. */
-function startFromAof(libraries: string[], ...options: string[]) {
+/** Returns a directory whose AOF has a key and these libraries. */
+function aofDirectory(libraries: string[]): string {
   const directory = temporaryDirectory();
   const aof = join(directory, 'appendonlydir');
   const commands = [['SET', 'k', 'v'], ...libraries.map((source) => ['FUNCTION', 'LOAD', source])];
   mkdirSync(aof);
   writeFileSync(join(aof, 'appendonly.aof.manifest'), 'file appendonly.aof.1.incr.aof seq 1 type i\n');
   writeFileSync(join(aof, 'appendonly.aof.1.incr.aof'), Buffer.concat(commands.map(encodeRequest)));
-  return start('--dir', directory, '--appendonly', 'yes', ...options);
+  return directory;
 }
+
+const startFromAof = (libraries: string[], ...options: string[]) =>
+  start('--dir', aofDirectory(libraries), '--appendonly', 'yes', ...options);
 
 /** Returns servers that have got the libraries from the AOF, from an RDB file and from a primary. */
 async function everyArrival(...libraries: string[]) {
@@ -68,6 +72,33 @@ test('a library may take longer than FUNCTION LOAD allows', async () => {
     expect(await client.send('FCALL_RO', 'f', 0)).toBe(1);
 });
 
+test('a library that hangs inside a built-in is kept without functions', async () => {
+  const { server, client } = await startFromAof([js("/^([a-z]+)+\\1$/.test('a'.repeat(60) + '!')")]);
+  await server.logged(/Function library 'js' failed to load: FUNCTION LOAD timeout/);
+  expect(await client.send('GET', 'k')).toBe('v');
+});
+
+test('a library may pass script-memory-limit, but not fill the heap', async () => {
+  const filling = (count: number) => js(`const all = Array.from({ length: ${count} }, () => new Array(1e6))`);
+  const load = async (count: number) => {
+    const options = [
+      '--dir',
+      aofDirectory([filling(count)]),
+      '--appendonly',
+      'yes',
+      '--script-memory-limit',
+      '1mb',
+    ];
+    const server = await startKvasir(options, { nodeFlags: ['--max-old-space-size=128'] });
+    onTestFinished(() => server.kill());
+    return { server, client: await server.connect() };
+  };
+  expect(await (await load(8)).client.send('FCALL', 'f', 0)).toBe(1);
+  const { server, client } = await load(60);
+  await server.logged(/Function library 'js' failed to load: not enough memory/);
+  expect(await client.send('GET', 'k')).toBe('v');
+});
+
 test('a Lua library keeps the function name that it took while JavaScript was disabled', async () => {
   const servers = await everyArrival(js(), LUA);
   for (const { client } of servers) expect(await client.send('FCALL_RO', 'f', 0)).toBe(2);
@@ -77,6 +108,16 @@ test('a Lua library keeps the function name that it took while JavaScript was di
   expect(await client.send('FUNCTION', 'LOAD', js())).toMatchObject({
     message: 'ERR Function f already exists',
   });
+});
+
+test('FUNCTION RESTORE refuses a payload with two libraries of one name', async () => {
+  const { client } = await start();
+  const record = (name: string) =>
+    `\xf5${string(`#!js name=js\nserver.registerFunction('${name}', () => 1)`)}`;
+  expect(await client.send('FUNCTION', 'RESTORE', dumpPayload(11, record('f') + record('g')))).toMatchObject({
+    message: "ERR Library 'js' already exists",
+  });
+  expect(await client.send('FUNCTION', 'LIST')).toEqual([]);
 });
 
 test('import asks whether the target can load JavaScript, not whether it has any', async () => {

@@ -59,6 +59,16 @@ describe('the memory of a running script', () => {
     expect(await send('FCALL', 'f', 0)).toBe('undefined');
   });
 
+  test("JavaScript gets an error before an array reaches V8's limit, also after a write", async () => {
+    const { send } = await start([], []);
+    await send('FUNCTION', 'LOAD', js("server.call('SET', 'k', 1); for (const a = []; ; ) a.push(1)"));
+    expect(await send('FCALL', 'f', 0)).toBe('ERR not enough memory: an array is too long');
+    // As much memory in several arrays is allowed.
+    const several = 'return Array.from({ length: 100 }, () => new Array(1e6)).length';
+    await send('FUNCTION', 'LOAD', 'REPLACE', js(several));
+    expect(await send('FCALL', 'f', 0)).toBe(100);
+  });
+
   test('a large reply is converted if it fits, and is an error otherwise', async () => {
     const { send } = await start();
     const fill =
