@@ -1,44 +1,65 @@
 #include "base/sha1.h"
 
 #include <bit>
+#include <cstring>
+#include <utility>
 
 #include "base/sha_block.h"
 
 namespace kvasir {
 
-void Sha1::block(const uint8_t* p) {
-  std::array<uint32_t, 80> w;
-  for (size_t t = 0; t < 16; t++) w[t] = sha_detail::load_be32(p + 4 * t);
-  for (size_t t = 16; t < 80; t++) w[t] = std::rotl(w[t - 3] ^ w[t - 8] ^ w[t - 14] ^ w[t - 16], 1);
-  auto [a, b, c, d, e] = state_;
-  for (size_t t = 0; t < 80; t++) {
-    uint32_t f;
-    uint32_t k;
-    if (t < 20) {
-      f = (b & c) | (~b & d);
-      k = 0x5a827999;
-    } else if (t < 40) {
-      f = b ^ c ^ d;
-      k = 0x6ed9eba1;
-    } else if (t < 60) {
-      f = (b & c) | (b & d) | (c & d);
-      k = 0x8f1bbcdc;
+namespace {
+
+// The rounds are expanded at compile time, so that every branch and index is a constant. A loop is a third as
+// fast.
+struct Sha1Rounds {
+  uint32_t a, b, c, d, e;
+  // The last 16 words of the message schedule.
+  uint32_t w[16];
+
+  template <size_t kT>
+  [[gnu::always_inline]] void round() {
+    uint32_t& word = w[kT % 16];
+    if constexpr (kT < 16) {
+      word = __builtin_bswap32(word);
     } else {
-      f = b ^ c ^ d;
-      k = 0xca62c1d6;
+      word = std::rotl(w[(kT - 3) % 16] ^ w[(kT - 8) % 16] ^ w[(kT - 14) % 16] ^ word, 1);
     }
-    const uint32_t next = std::rotl(a, 5) + f + e + k + w[t];
+    uint32_t next = std::rotl(a, 5) + e + word;
+    if constexpr (kT < 20) {
+      next += ((b & c) | (~b & d)) + 0x5a827999;
+    } else if constexpr (kT < 40) {
+      next += (b ^ c ^ d) + 0x6ed9eba1;
+    } else if constexpr (kT < 60) {
+      next += ((b & c) | (b & d) | (c & d)) + 0x8f1bbcdc;
+    } else {
+      next += (b ^ c ^ d) + 0xca62c1d6;
+    }
     e = d;
     d = c;
     c = std::rotl(b, 30);
     b = a;
     a = next;
   }
-  state_[0] += a;
-  state_[1] += b;
-  state_[2] += c;
-  state_[3] += d;
-  state_[4] += e;
+
+  template <size_t... kT>
+  [[gnu::always_inline]] void run(std::index_sequence<kT...>) {
+    (round<kT>(), ...);
+  }
+};
+
+}  // namespace
+
+void Sha1::block(const uint8_t* p) {
+  static_assert(std::endian::native == std::endian::little, "the rounds swap the bytes of each word");
+  Sha1Rounds rounds{state_[0], state_[1], state_[2], state_[3], state_[4], {}};
+  memcpy(rounds.w, p, sizeof(rounds.w));
+  rounds.run(std::make_index_sequence<80>());
+  state_[0] += rounds.a;
+  state_[1] += rounds.b;
+  state_[2] += rounds.c;
+  state_[3] += rounds.d;
+  state_[4] += rounds.e;
 }
 
 void Sha1::update(const Slice& bytes) {
