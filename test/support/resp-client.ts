@@ -267,14 +267,28 @@ export class RespClient {
   }
 }
 
+/** Arguments up to this size are joined as text, which costs less than a Buffer for each. */
+const JOINED_BYTES = 256;
+
 /** A command as an array of bulk strings; strings are latin1. */
 export function encodeCommand(args: readonly RespArgument[]): Buffer {
-  const parts: Buffer[] = [Buffer.from(`*${args.length}\r\n`)];
+  const parts: Buffer[] = [];
+  let text = `*${args.length}\r\n`;
   for (const arg of args) {
-    const bytes = Buffer.isBuffer(arg) ? arg : Buffer.from(String(arg), 'latin1');
-    parts.push(Buffer.from(`$${bytes.length}\r\n`), bytes, Buffer.from('\r\n'));
+    const value = Buffer.isBuffer(arg) ? arg : String(arg);
+    text += `$${value.length}\r\n`;
+    if (typeof value === 'string' && value.length <= JOINED_BYTES) {
+      text += `${value}\r\n`;
+    } else {
+      parts.push(
+        Buffer.from(text, 'latin1'),
+        typeof value === 'string' ? Buffer.from(value, 'latin1') : value,
+      );
+      text = '\r\n';
+    }
   }
-  return Buffer.concat(parts);
+  const rest = Buffer.from(text, 'latin1');
+  return parts.length === 0 ? rest : Buffer.concat([...parts, rest]);
 }
 
 /** Parses the bytes of exactly one reply; throws if there is anything else. */

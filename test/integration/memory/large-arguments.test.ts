@@ -89,7 +89,8 @@ describe('TypeScript handlers', () => {
   useServer('--cluster-enabled', 'yes', '--enable-debug-command', 'yes');
 
   const table = new CommandTable();
-  const handlers = table.all.filter(({ id }) => bindHandlers(table)[id] !== undefined);
+  const bound = bindHandlers(table);
+  const handlers = table.all.filter(({ id }) => bound[id] !== undefined);
   const bulk = (text: string) => Buffer.from(`$${text.length}\r\n${text}\r\n`, 'latin1');
 
   /** Sends the words and then `count` copies of an encoded argument. */
