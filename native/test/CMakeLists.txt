@@ -14,29 +14,21 @@ if(KVASIR_TESTS AND KVASIR_DEV)
     target_precompile_headers(${name} REUSE_FROM kvasir_core)
   endforeach()
 elseif(KVASIR_TESTS)
-  # With sanitizers most tests take longer to compile than to run, so they are compiled without optimisation, on a precompiled header.
+  # With sanitizers most tests take longer to compile than to run, so they share a precompiled header.
   if(KVASIR_SANITIZE AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
     include(${PROJECT_SOURCE_DIR}/cmake/precompile.cmake)
     file(CONFIGURE OUTPUT empty.cc CONTENT "")
     add_library(test_headers OBJECT ${CMAKE_CURRENT_BINARY_DIR}/empty.cc)
     target_link_libraries(test_headers PRIVATE kvasir_core)
-    target_compile_options(test_headers PRIVATE -O0)
     precompile(test_headers iostream state/core.h)
   endif()
-  # These run long, and stay optimised. They get a program of their own, because the linker keeps one copy of an inline function.
-  set(LONG_TESTS alloc btree collection_walk deadline_index defrag dict eviction expire_cycle file_writer glob hash_type io_threads
-    json.* keyspace list listpack parser search.* set set_algebra simd snapshot string_pin vector.* zset)
-  list(JOIN LONG_TESTS "|" LONG_TESTS)
 
   foreach(src ${TESTS})
     get_filename_component(name ${src} NAME_WE)
     add_library(${name}_code OBJECT ${src})
     target_link_libraries(${name}_code PUBLIC kvasir_core)
     set(program core_test)
-    if(name MATCHES "^(${LONG_TESTS})_test$")
-      set(program core_long_test)
-    elseif(TARGET test_headers)
-      target_compile_options(${name}_code PRIVATE -O0)
+    if(TARGET test_headers)
       target_precompile_headers(${name}_code REUSE_FROM test_headers)
     endif()
     # A main() or a C function, such as a sanitizer's hook, would apply to all tests of a shared program.
