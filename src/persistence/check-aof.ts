@@ -129,6 +129,8 @@ export class AofCheck {
   #line = 1;
   /** The file that is being checked does not begin with a command, so it may be no AOF at all. */
   #isForeign = false;
+  /** The end of the offset annotations with which that file begins. */
+  #logStart = 0;
 
   constructor(io: CheckAofIo, options: CheckAofOptions) {
     this.#io = io;
@@ -241,6 +243,7 @@ export class AofCheck {
     let whole = reader.offset;
     let commands = whole === 0 ? 0 : 1;
     let first: number;
+    this.#logStart = 0;
     for (;;) {
       if (open.multi === 0) whole = reader.offset;
       first = reader.peek();
@@ -316,12 +319,14 @@ export class AofCheck {
     const line = reader.line(ANNOTATION_MAX - 1)!;
     // The server does not load a torn line. Other annotations get the verdict of valkey-check-aof.
     if (line.startsWith('#O') && reader.atEnd) this.#fail('Reached EOF in an offset annotation');
+    if (line.startsWith('#O') && at === this.#logStart) this.#logStart = reader.offset;
     if (truncateTo === null || !line.startsWith('#TS:')) return true;
     const [, digits = '', rest = ''] = /^#TS:([ \t]*[+-]?\d*)(.?)/s.exec(line)!;
     if (rest !== '\r') this.#stop('Invalid timestamp annotation\n');
     if (Number(digits) <= truncateTo) return true;
     const file = fromUtf8(path);
-    if (at === 0) this.#stop(`AOF ${file} has nothing before timestamp ${truncateTo}, aborting...\n`);
+    if (at === this.#logStart)
+      this.#stop(`AOF ${file} has nothing before timestamp ${truncateTo}, aborting...\n`);
     if (!last) {
       this.#stop(
         `Failed to truncate AOF ${file} to timestamp ${truncateTo} to offset ${at} because it is not the last file.\n` +
@@ -356,6 +361,8 @@ export class AofCheck {
     out(`This will shrink the AOF ${name} from ${size} bytes, with ${diff} bytes, to ${whole} bytes\n`);
     out('Continue? [y/N]: ');
     if (!/^y/i.test(ask())) this.#stop('Aborting...\n');
+    if (fstatSync(fd).size !== size)
+      this.#stop(`Not truncating ${name}: it has changed during the check. Stop the server first.\n`);
     try {
       ftruncateSync(fd, whole);
       fsyncSync(fd);
@@ -370,6 +377,8 @@ export class AofCheck {
     try {
       const head = Buffer.alloc(bytes);
       return { head: head.subarray(0, readSync(fd, head, 0, bytes, 0)), size: fstatSync(fd).size };
+    } catch (error) {
+      return this.#stop(`Cannot read file ${fromUtf8(path)}: ${strerror(error)}\n`);
     } finally {
       closeSync(fd);
     }

@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
@@ -52,4 +52,37 @@ test('--fix cuts a torn offset annotation, and keeps a whole one', () => {
     expect(new AofCheck(io, { fix: true, truncateTo: null }).run(path)).toBe(0);
     expect(readFileSync(path, 'latin1')).toBe(left);
   }
+});
+
+test.each(['', '#OFFSET:9\r\n'])('a timestamp before the whole log truncates nothing, after %j', (start) => {
+  const path = join(temporaryDirectory(), 'appendonly.aof');
+  const first = `${start}#TS:10\r\n${WHOLE}#OFFSET:30\r\n`;
+  const text = `${first}#TS:20\r\n${WHOLE}`;
+  const io = { out: () => {}, ask: () => 'y', checkRdb: () => expect.unreachable() };
+  const truncate = (truncateTo: number) => [
+    new AofCheck(io, { fix: false, truncateTo }).run(path),
+    readFileSync(path, 'latin1'),
+  ];
+  writeFileSync(path, text);
+  expect(truncate(5)).toEqual([1, text]);
+  expect(truncate(15)).toEqual([0, first]);
+});
+
+test('--fix leaves a file alone that a server has written to during the question', () => {
+  const path = join(temporaryDirectory(), 'appendonly.aof');
+  writeFileSync(path, TORN);
+  const ask = () => {
+    appendFileSync(path, 'CR\r\n$1\r\nn\r\n');
+    return 'y';
+  };
+  const io = { out: () => {}, ask, checkRdb: () => expect.unreachable() };
+  expect(new AofCheck(io, { fix: true, truncateTo: null }).run(path)).toBe(1);
+  expect(readFileSync(path, 'latin1')).toBe(WHOLE + WHOLE);
+});
+
+test('a directory gets an error message', () => {
+  const lines: string[] = [];
+  const io = { out: (line: string) => lines.push(line), ask: () => '', checkRdb: () => expect.unreachable() };
+  expect(new AofCheck(io, { fix: false, truncateTo: null }).run(temporaryDirectory())).toBe(1);
+  expect(lines.join()).toContain('Is a directory');
 });
