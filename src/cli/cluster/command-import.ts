@@ -1,5 +1,6 @@
 /** `kvasir cluster import`: a standalone server sends its keys to their primaries with MIGRATE. */
 
+import { parseInfo } from '../../base/info-text.js';
 import { ReplyError } from '../../base/reply-reader.js';
 import type { Address } from '../../client/address.js';
 import type { Requester, Value } from '../../client/connection.js';
@@ -8,7 +9,7 @@ import { isClusterNode, readInfo, requireDataServer } from '../../client/info.js
 import { databases, keysByDatabase } from '../../client/keys.js';
 import { counted } from '../../client/node-state.js';
 import { ReconnectingConnection } from '../../client/reconnecting.js';
-import { ClusterView, type Member } from '../../client/view.js';
+import { ClusterView } from '../../client/view.js';
 import { quote } from '../../config/quoting.js';
 import {
   type AccessOptions,
@@ -21,13 +22,10 @@ import { libraryName } from '../import/library.js';
 import { requireHealthy } from './command-check.js';
 import type { Context } from './context.js';
 import { Headroom } from './import-headroom.js';
-import { credentials } from './key-mover.js';
+import { ImportTarget, isBusyKey, type MigrateOptions } from './import-target.js';
 
-export interface ImportOptions extends AccessOptions {
+export interface ImportOptions extends AccessOptions, MigrateOptions {
   readonly from: Address;
-  readonly copy?: boolean;
-  readonly replace?: boolean;
-  readonly migrateTimeout: number;
 }
 
 export const IMPORT_HELP = `
@@ -84,6 +82,7 @@ async function importKeys(
     if (ask && !(await report.confirm(`Move the keys and delete them from ${source.name}?`))) return false;
   }
   await source.request(NO_TOUCH);
+  const evictedBefore = await evictedKeys(view);
   let imported = 0;
   let skipped = 0;
   for (const [db, total] of counts) {
@@ -101,8 +100,7 @@ async function importKeys(
       for await (const [key, reply] of migrateDatabase(view, source, db, options)) {
         if (reply === 'OK') imported++;
         if (reply instanceof ReplyError) {
-          if (!reply.message.includes('BUSYKEY'))
-            throw new NodeError(source.name, `key ${quote(key)}: ${reply.message}`);
+          if (!isBusyKey(reply)) throw new NodeError(source.name, `key ${quote(key)}: ${reply.message}`);
           progress.line(`${quote(key)} exists in the cluster; --replace overwrites it.`);
           skipped++;
         }
@@ -113,6 +111,11 @@ async function importKeys(
     }
   }
   if (context.dryRun) return true;
+  const evicted = (await evictedKeys(view)) - evictedBefore;
+  if (evicted > 0)
+    report.warning(
+      `The cluster has evicted ${counted(evicted, 'key')} meanwhile, which may include its own. Raise its maxmemory.`,
+    );
   if (skipped === 0) report.ok(`${counted(imported, 'key')} imported.`);
   else report.error(`${counted(imported, 'key')} imported, ${skipped} skipped.`);
   return skipped === 0;
@@ -136,11 +139,10 @@ async function listLibraries(server: Requester): Promise<string[]> {
   return Array.isArray(reply) ? reply.map((fields) => String((fields as Value[]).at(-1))) : [];
 }
 
-/** The address at which clients, such as the source, reach `member`. The operator may have given localhost. */
-function listedAddress({ members }: ClusterView, member: Member): Address {
-  const lines = members.filter(({ id }) => id !== member.id).flatMap((other) => other.lines);
-  const listed = lines.find(({ id, address }) => id === member.id && address !== null)?.address;
-  return listed ?? { host: member.connection.ip, port: member.address.port };
+/** A primary that forbids INFO counts as 0. */
+async function evictedKeys({ primaries }: ClusterView): Promise<number> {
+  const replies = await Promise.all(primaries.map(({ connection }) => connection.request(['INFO', 'stats'])));
+  return replies.reduce<number>((sum, reply) => sum + Number(parseInfo(String(reply)).evicted_keys ?? 0), 0);
 }
 
 /** Yields each key with the reply to its MIGRATE. */
@@ -148,17 +150,15 @@ async function* migrateDatabase(
   view: ClusterView,
   source: Requester,
   db: number,
-  { copy, replace, migrateTimeout }: ImportOptions,
+  options: ImportOptions,
 ): AsyncGenerator<[string, Value]> {
   const node = view.members[0]!.connection;
   const owners = await Promise.all(
     view.primaries.map(async (primary) => ({
-      slots: primary.slots,
-      headroom: copy ? null : await Headroom.of(primary.connection),
-      ...listedAddress(view, primary),
+      target: new ImportTarget(view, primary, source, options),
+      headroom: options.copy ? null : await Headroom.of(primary.connection),
     })),
   );
-  const flags = [...(copy ? ['COPY'] : []), ...(replace ? ['REPLACE'] : []), ...credentials(node.access)];
   await source.ask(['SELECT', db]);
   let cursor = '0';
   do {
@@ -166,12 +166,11 @@ async function* migrateDatabase(
     const keySlots = await node.askAll(keys.map((key) => ['CLUSTER', 'KEYSLOT', key]));
     // One at a time: MIGRATE blocks the source, for the whole timeout if the target is unreachable.
     for (const [i, key] of keys.entries()) {
-      const { host, port, headroom } = owners.find(({ slots }) => slots.has(Number(keySlots[i])))!;
+      const { target, headroom } = owners.find(({ target }) =>
+        target.primary.slots.has(Number(keySlots[i])),
+      )!;
       await headroom?.reserve(source, key);
-      yield [
-        key,
-        await source.request(['MIGRATE', host, port, '', db, migrateTimeout, ...flags, 'KEYS', key], 0),
-      ];
+      yield [key, await target.migrate(db, key)];
     }
     await Promise.all(owners.map(({ headroom }) => headroom?.measure()));
     cursor = next;

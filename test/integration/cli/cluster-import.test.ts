@@ -1,9 +1,10 @@
 /** `kvasir cluster import` deletes keys from its source, and warns about that first. */
 import { expect, onTestFinished, test } from 'vitest';
-import { startCluster } from '../../support/cluster.js';
+import { nodesOf, startCluster } from '../../support/cluster.js';
 import { runCli } from '../../support/cluster-cli.js';
 import { addressOf, run, startRelay, startServer } from '../../support/moving.js';
 import { infoField } from '../../support/replication.js';
+import { createCluster, tool } from '../../support/tool-cluster.js';
 import { KVASIR, ToolProcess } from '../../support/tool-process.js';
 
 const DAY = 86_400;
@@ -29,10 +30,10 @@ test('on a terminal it asks before it deletes', async () => {
   const { source, sizes, args } = await start();
   const answer = async (line: string, ...options: string[]) => {
     const command = [...KVASIR, 'cluster', ...args, ...options].map((word) => `'${word}'`).join(' ');
-    const tool = new ToolProcess(['script', '-qec', command, '/dev/null'], { SHELL: '/bin/sh' });
-    if (line !== '') await tool.printed(`delete them from ${source.address}?`);
-    tool.child.stdin.write(line);
-    return (await tool.exited).code;
+    const terminal = new ToolProcess(['script', '-qec', command, '/dev/null'], { SHELL: '/bin/sh' });
+    if (line !== '') await terminal.printed(`delete them from ${source.address}?`);
+    terminal.child.stdin.write(line);
+    return (await terminal.exited).code;
   };
   expect([await answer('no\r'), await sizes()]).toEqual([1, [1, 0]]);
   expect([await answer('yes\r'), await sizes()]).toEqual([0, [0, 1]]);
@@ -106,3 +107,31 @@ test('it names the function libraries that stay behind', async () => {
   await run(member.client, load);
   expect(await runCli(args, {})).toMatchObject({ code: 0, stdout: expect.not.stringContaining('libraries') });
 });
+
+test('with --copy it says that the cluster has evicted keys', async () => {
+  const { source, member, args } = await start();
+  await run(source.client, ...Array.from({ length: 200 }, (_, i) => `SETRANGE big${i} 40000 x`));
+  const limit = Number(await infoField(member.client, 'used_memory')) + 4 * 2 ** 20;
+  await run(member.client, `CONFIG SET maxmemory ${limit} maxmemory-policy allkeys-lru`);
+  expect((await runCli([...args, '--copy'])).stdout).toMatch(/The cluster has evicted \d+ keys/);
+});
+
+test.each([[[]], [['--replace']]])(
+  'it moves no key to another server at a listed address %j',
+  async (options) => {
+    const [source, other, [seed, peer]] = await Promise.all([
+      startServer('Kvasir'),
+      startServer('Kvasir'),
+      createCluster(2),
+    ]);
+    await run(source.client, 'SET b 1');
+    await run(seed!.client, `CONFIG SET cluster-announce-client-port ${other.port}`);
+    await expect.poll(() => nodesOf(peer!)).toContain(other.address);
+    // The second run finds the copy that the first has left on the other server.
+    for (const _ of [1, 2]) {
+      const output = await tool(1, 'import', addressOf(seed!.server), '--from', source.address, ...options);
+      expect(output).toContain(`it reaches another server at ${other.address}`);
+      expect(await source.client.send('GET', 'b')).toBe('1');
+    }
+  },
+);

@@ -1,0 +1,81 @@
+/**
+ * A primary as the target of `kvasir cluster import`. The source connects to it by itself, and on the source's host the
+ * address may belong to another server, as a loopback address does. So no key is moved until a copy is seen to arrive.
+ */
+import { ReplyError } from '../../base/reply-reader.js';
+import { type Address, formatAddress } from '../../client/address.js';
+import type { Requester, Value } from '../../client/connection.js';
+import { NodeError } from '../../client/errors.js';
+import type { ClusterView, Member } from '../../client/view.js';
+import { quote } from '../../config/quoting.js';
+import { credentials } from './key-mover.js';
+
+export interface MigrateOptions {
+  readonly copy?: boolean;
+  readonly replace?: boolean;
+  readonly migrateTimeout: number;
+}
+
+export const isBusyKey = (reply: Value): boolean =>
+  reply instanceof ReplyError && reply.message.includes('BUSYKEY');
+
+export class ImportTarget {
+  readonly #address: Address;
+  #needsProof = true;
+
+  constructor(
+    view: ClusterView,
+    readonly primary: Member,
+    private readonly source: Requester,
+    private readonly options: MigrateOptions,
+  ) {
+    this.#address = listedAddress(view, primary);
+  }
+
+  /** Returns the reply to MIGRATE. Precondition: the source has selected `db`. @throws NodeError */
+  async migrate(db: number, key: string): Promise<Value> {
+    const { copy = false, replace = false } = this.options;
+    const had = this.#needsProof ? await this.#has(db, key) : null;
+    if (had === null) return this.#send(db, key, copy, replace);
+    const reply = await this.#send(db, key, true, false);
+    if (reply !== 'OK' && !isBusyKey(reply)) return reply;
+    const isPlausible = (reply === 'OK') !== had && (await this.#has(db, key));
+    // A key that has just expired on either side proves nothing.
+    if (!isPlausible && (await this.source.request(['EXISTS', key])) !== 0)
+      throw new NodeError(
+        this.source.name,
+        `it reaches another server at ${formatAddress(this.#address)}, not the primary ${this.primary.name}. ` +
+          `That server may now have a copy of ${quote(key)}. ` +
+          'Make the nodes announce addresses that the source reaches, or use kvasir import.',
+      );
+    if (reply !== 'OK') return replace ? this.#send(db, key, copy, true) : reply;
+    this.#needsProof = !isPlausible;
+    return copy ? reply : this.#send(db, key, false, true);
+  }
+
+  #send(db: number, key: string, copy: boolean, replace: boolean): Promise<Value> {
+    const { host, port } = this.#address;
+    const flags = [...(copy ? ['COPY'] : []), ...(replace ? ['REPLACE'] : [])];
+    const login = credentials(this.primary.connection.access);
+    return this.source.request(
+      ['MIGRATE', host, port, '', db, this.options.migrateTimeout, ...flags, ...login, 'KEYS', key],
+      0,
+    );
+  }
+
+  /** Null if the primary does not say, as to a user who may only write. */
+  async #has(db: number, key: string): Promise<boolean | null> {
+    const { connection } = this.primary;
+    if (db > 0) await connection.ask(['SELECT', db]);
+    const reply = await connection.request(['EXISTS', key]);
+    if (db > 0) await connection.ask(['SELECT', 0]);
+    return reply instanceof ReplyError ? null : reply === 1;
+  }
+}
+
+/** The address at which clients, such as the source, reach `member`. The operator may have given localhost. */
+function listedAddress({ members }: ClusterView, member: Member): Address {
+  const lines = members.filter(({ id }) => id !== member.id).flatMap((other) => other.lines);
+  const listed = lines.find(({ id, address }) => id === member.id && address !== null)?.address;
+  return listed ?? { host: member.connection.ip, port: member.address.port };
+}
