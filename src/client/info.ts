@@ -31,6 +31,11 @@ export async function servesClients(connection: Requester): Promise<boolean> {
   return parseInfo(String(await connection.ask(['CLUSTER', 'INFO']))).cluster_state === 'ok';
 }
 
+/** Whether a cluster node reports `cluster_state:fail`. False if it forbids CLUSTER INFO. */
+export async function reportsFailure(connection: Requester): Promise<boolean> {
+  return parseInfo(String(await connection.request(['CLUSTER', 'INFO']))).cluster_state === 'fail';
+}
+
 /** Undefined if the node lacks the parameter or forbids CONFIG. */
 export async function readSetting(connection: Requester, name: string): Promise<string | undefined> {
   const reply = await connection.request(['CONFIG', 'GET', name]);

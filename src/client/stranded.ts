@@ -1,7 +1,7 @@
 /** Finds replicas that hold the last reachable copy of keys, because their primary is gone and no other has them. */
 import { findings } from './check.js';
 import { NodeError } from './errors.js';
-import { readInfo } from './info.js';
+import { readInfo, reportsFailure } from './info.js';
 import { totalKeys } from './keys.js';
 import type { ClusterView, Member } from './view.js';
 
@@ -49,6 +49,20 @@ export async function strandedReplicas(view: ClusterView): Promise<StrandedRepli
     );
     return [{ ...copy, rivals }];
   });
+}
+
+/**
+ * Whether the replica is ahead of a primary that is not serving. A restarted primary waits like that, and then hands
+ * its shard to such a replica. @throws NodeError
+ */
+export async function isAwaited(view: ClusterView, replica: Member): Promise<boolean> {
+  const primary = view.primaries.find(({ id }) => id === replica.primaryId);
+  if (primary === undefined || !(await reportsFailure(primary.connection))) return false;
+  // The replica is read first, so one that follows a running primary is never ahead.
+  const { slave_repl_offset } = await readInfo(replica.connection, 'replication');
+  const { master_repl_offset } = await readInfo(primary.connection, 'replication');
+  const isAhead = Number(slave_repl_offset) > Math.max(NO_OFFSET, Number(master_repl_offset));
+  return isAhead && (await totalKeys(replica.connection)) > 0;
 }
 
 async function describeCopy(replica: Member): Promise<ReplicaCopy & { intact: boolean; offset: number }> {

@@ -7,6 +7,7 @@ export type RecordKind =
   | 'library'
   | 'script'
   | 'stream-db'
+  | 'slot-import'
   | 'unsupported-key'
   | 'unsupported-data'
   | 'notice'

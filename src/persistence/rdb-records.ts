@@ -1,5 +1,6 @@
 /** Reads an RDB as a sequence of records without loading it. */
-import { createReadStream, type PathLike } from 'node:fs';
+import type { PathLike } from 'node:fs';
+import { type FileHandle, open } from 'node:fs/promises';
 import { openAddon } from '../native/addon.js';
 import type { DataRecord, RdbChunk } from '../native/import.js';
 
@@ -14,6 +15,7 @@ export interface ByteInput {
 }
 
 const END = Buffer.alloc(0);
+const FILE_CHUNK_BYTES = 64 << 10;
 
 /** Without `payloads`, the records of keys have no data. @throws RdbFormatError */
 export async function* readRdb(input: ByteInput, payloads: boolean): AsyncGenerator<DataRecord[]> {
@@ -38,18 +40,28 @@ export async function* readRdb(input: ByteInput, payloads: boolean): AsyncGenera
 
 /** As readRdb(), for a file that holds nothing else. */
 export async function* readRdbFile(path: PathLike, payloads: boolean): AsyncGenerator<DataRecord[]> {
-  const stream = createReadStream(path);
-  const chunks = stream[Symbol.asyncIterator]();
-  const read = async (): Promise<Buffer | null> => (await chunks.next()).value ?? null;
+  const file = await open(path);
+  try {
+    yield* readOpenRdbFile(file, payloads);
+  } finally {
+    await file.close();
+  }
+}
+
+/** As readRdbFile(), from the start of a file that stays open. */
+export async function* readOpenRdbFile(file: FileHandle, payloads: boolean): AsyncGenerator<DataRecord[]> {
+  let position = 0;
+  const read = async (): Promise<Buffer | null> => {
+    const chunk = Buffer.allocUnsafe(FILE_CHUNK_BYTES);
+    const { bytesRead } = await file.read(chunk, 0, chunk.length, position);
+    position += bytesRead;
+    return bytesRead === 0 ? null : chunk.subarray(0, bytesRead);
+  };
   const unread = (): never => {
     throw new RdbFormatError(
       'More data follows the RDB. If this is an append-only file, start a server on it.',
     );
   };
-  try {
-    yield* readRdb({ read, unread }, payloads);
-    if ((await read()) !== null) unread();
-  } finally {
-    stream.destroy();
-  }
+  yield* readRdb({ read, unread }, payloads);
+  if ((await read()) !== null) unread();
 }

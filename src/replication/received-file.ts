@@ -51,8 +51,6 @@ export async function findRefusal(
   } catch (error) {
     // The first two lines hold the offset and the reason; later ones name the key.
     const reason = (error as Error).message.split('\n', 2).join(' ');
-    // The reader stops at a slot import, which the loader takes over. The rest of such a file goes unchecked.
-    if (reason.includes('The RDB holds an unfinished slot migration')) return null;
     // A value of an unknown type ends the check. Its refusal has the form that withoutKeyName() expects.
     return /Key '.*' in database .*/.exec(reason)?.[0] ?? reason;
   }

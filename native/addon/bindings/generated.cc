@@ -1364,6 +1364,7 @@ Napi::Value to_js(Napi::Env env, const RdbRecord::Kind& value) {
     case RdbRecord::Kind::kLibrary: return latin1(env, "library");
     case RdbRecord::Kind::kScript: return latin1(env, "script");
     case RdbRecord::Kind::kStreamDb: return latin1(env, "stream-db");
+    case RdbRecord::Kind::kSlotImport: return latin1(env, "slot-import");
     case RdbRecord::Kind::kUnsupportedKey: return latin1(env, "unsupported-key");
     case RdbRecord::Kind::kUnsupportedData: return latin1(env, "unsupported-data");
     case RdbRecord::Kind::kNotice: return latin1(env, "notice");

@@ -217,8 +217,7 @@ RdbCheck::Step RdbCheck::read_slot_import() {
   for (; ranges > 0; ranges--) {
     if (!source_.length(&first) || !source_.length(&last)) return Step::kShort;
   }
-  if (records_ != nullptr)
-    return failed("The RDB holds an unfinished slot migration. Save it again afterwards.");
+  record(RdbRecord::Kind::kSlotImport, "");
   return Step::kNext;
 }
 

@@ -24,6 +24,7 @@ struct RdbRecord {
     kLibrary,          // data: its source
     kScript,           // data: the source of a cached EVAL script
     kStreamDb,         // data: the database in which the replication log continues
+    kSlotImport,       // no data: the file also has the hidden keys of an unfinished slot migration
     kUnsupportedKey,   // data: the message
     kUnsupportedData,  // data: the message, for data that is not part of a key
     kNotice,           // data: a message about something that is left out, and can be made again

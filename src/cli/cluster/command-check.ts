@@ -2,9 +2,10 @@
 
 import { productOf } from '../../base/product.js';
 import type { Address } from '../../client/address.js';
+import { runningMigrations } from '../../client/atomic.js';
 import { type Findings, findings } from '../../client/check.js';
 import { ToolError } from '../../client/errors.js';
-import { readInfo } from '../../client/info.js';
+import { readInfo, reportsFailure } from '../../client/info.js';
 import { countKeys, totalKeys } from '../../client/keys.js';
 import { counted, formatSlots, shortId } from '../../client/node-state.js';
 import { compareSettings } from '../../client/settings.js';
@@ -24,6 +25,10 @@ export function runCheck(context: Context, seed: Address, options: CheckOptions)
   return ClusterView.use(seed, context.access, async (view) => {
     await showNodes(context, view);
     const { errors } = showFindings(context, view);
+    for (const { name, slots, connection } of errors.length === 0 ? view.primaries : []) {
+      if (slots.count > 0 && (await reportsFailure(connection)))
+        context.report.warning(`${name} reports cluster_state:fail, as it does for a while after a restart.`);
+    }
     const strays = options.searchMultipleOwners ? await showStraySlots(context, view) : [];
     const settingsMatch = await showSettings(context, view.members);
     const durabilityProblems = await showDurable(context, view);
@@ -101,8 +106,13 @@ export function showFindings({ report }: Context, view: ClusterView): Findings {
 /** Reports and returns the slots that have keys on a primary that does not own them. */
 export async function showStraySlots({ report }: Context, view: ClusterView): Promise<number[]> {
   const found: number[] = [];
+  // The target of an atomic migration has hidden copies of its keys.
+  const moving = (await runningMigrations(view.primaries)).flatMap(({ slotRanges }) =>
+    slotRanges.split(' ').map((range) => range.split('-').map(Number)),
+  );
+  const isMoving = (slot: number): boolean => moving.some(([first, last]) => first! <= slot && slot <= last!);
   for (const { name, slots, connection } of view.primaries) {
-    const foreign = [...Array(SLOTS).keys()].filter((slot) => !slots.has(slot));
+    const foreign = [...Array(SLOTS).keys()].filter((slot) => !slots.has(slot) && !isMoving(slot));
     const counts = await countKeys(connection, foreign);
     const strays = foreign.filter((_, i) => counts[i]! > 0);
     if (strays.length > 0)

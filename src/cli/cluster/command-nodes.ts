@@ -11,7 +11,7 @@ import { totalKeys } from '../../client/keys.js';
 import { isLeaderless, leaderlessAdvice, readShards } from '../../client/leaderless.js';
 import { counted, type NodeState } from '../../client/node-state.js';
 import { peerAddress } from '../../client/peer-address.js';
-import { strandedReplicas } from '../../client/stranded.js';
+import { isAwaited, strandedReplicas } from '../../client/stranded.js';
 import { type AbsentNode, ClusterView, type Member, openMember } from '../../client/view.js';
 import { requireEqualSettings, requireHealthy } from './command-check.js';
 import { meet, openEmpty, requireJoined } from './command-create.js';
@@ -198,6 +198,11 @@ async function requireNoStrandedCopy(view: ClusterView, { id, name }: NodeState)
     [copy, ...copy.rivals].some(({ replica }) => [replica.id, replica.primaryId].includes(id)),
   );
   if (stranded.length > 0) throw new ToolError(`${name} was not removed. ${promotionAdvice(stranded)}`);
+  const member = view.members.find((one) => one.id === id);
+  if (member !== undefined && (await isAwaited(view, member)))
+    throw new ToolError(
+      `${name} was not removed. It has newer data than its primary, which may have restarted. Try again when that shard serves.`,
+    );
 }
 
 /** Refuses to remove a node that has slots, or keys that no other reachable node has. @throws ToolError */

@@ -2,7 +2,7 @@
 import { Config } from '../../config/config.js';
 import { openAddon } from '../../native/addon.js';
 import type { DataRecord } from '../../native/import.js';
-import type { Deployment, KeyName, Shard } from './deployment.js';
+import { Deployment, type KeyName, type Shard } from './deployment.js';
 import { hasExpired, NO_DEADLINE } from './key-state.js';
 import type { Source } from './source.js';
 
@@ -70,7 +70,7 @@ export class Capacity {
     const budget = this.budgets.get(shard);
     if (budget === undefined || hasExpired(record.deadline, target.now())) return;
     let bytes = record.data.length > 0 ? openAddon().payloadMemory(record.data, record.key) : undefined;
-    if (bytes === undefined && typeof source !== 'string') {
+    if (bytes === undefined && source instanceof Deployment) {
       this.#rough = true;
       bytes = await memoryUsage(source.shardOf(record.key), record);
     }

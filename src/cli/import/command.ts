@@ -9,6 +9,7 @@ import { checkConfigFile } from './config-check.js';
 import { Deployment } from './deployment.js';
 import { parseEndpoint, passwordVariable } from './endpoint.js';
 import { preflight } from './preflight.js';
+import { isAofPart, RdbFile } from './rdb-file.js';
 import type { Source } from './source.js';
 import { Transfer, type TransferOptions } from './transfer.js';
 
@@ -25,8 +26,6 @@ Examples:
   kvasir import 10.0.0.1:7000 10.0.1.1:7000
 `;
 
-/** Matches the files of an AOF. A base file is a valid RDB, but lacks every write since the last rewrite. */
-const AOF_PART = /\.\d+\.(base|incr)\.(rdb|aof)$|\.manifest$/;
 const AOF_REMEDY = 'To import an AOF, start a server on its directory and import from that server.';
 
 const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
@@ -87,6 +86,7 @@ async function runImport(
   const endpoint = await parseEndpoint('target', to, options);
   await useSource(from, options, (source) =>
     Deployment.use(endpoint, async (target) => {
+      await target.addPrimariesWithoutSlots();
       const keys = await preflight(source, target, options, report);
       if (!options.check) await new Transfer(source, target, keys, options, report).run(stopSignal());
     }),
@@ -103,8 +103,9 @@ async function useSource<T>(
 ): Promise<T> {
   if (existsSync(name)) {
     if (!statSync(name).isFile()) throw new ToolError(`${name} is not a regular file. ${AOF_REMEDY}`);
-    if (AOF_PART.test(name)) throw new ToolError(`${name} is only one part of an AOF. ${AOF_REMEDY}`);
-    return work(name);
+    if (isAofPart(name)) throw new ToolError(`${name} is only one part of an AOF. ${AOF_REMEDY}`);
+    const file = await RdbFile.open(name);
+    return work(file).finally(() => file.close());
   }
   if (!name.includes(':')) throw new ToolError(`There is no file ${name}. For a server, give host:port.`);
   return Deployment.use(await parseEndpoint('source', name, options), work);

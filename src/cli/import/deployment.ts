@@ -4,6 +4,7 @@ import { BUFFER_REPLIES, type CommandReply, ReplyError } from '../../base/reply-
 import { type Address, formatAddress } from '../../client/address.js';
 import { type Access, type Argument, Connection } from '../../client/connection.js';
 import { NodeError, ToolError } from '../../client/errors.js';
+import { isReachable, isReplica, parseNodes } from '../../client/nodes-text.js';
 import { openAddon } from '../../native/addon.js';
 import type { Endpoint } from '../access.js';
 
@@ -192,6 +193,32 @@ export class Deployment {
     }
   }
 
+  /**
+   * A target needs its libraries on these too, because a slot migration does not bring them. One that does not answer
+   * or accept writes is left out, since no key goes there.
+   */
+  async addPrimariesWithoutSlots(): Promise<void> {
+    const reply = this.clustered ? await this.shards[0]!.request(['CLUSTER', 'NODES']) : null;
+    for (const line of Buffer.isBuffer(reply) ? parseNodes(text(reply)) : []) {
+      const { address, slots, flags } = line;
+      if (address === null || slots.count > 0 || isReplica(line) || !isReachable(line)) continue;
+      if (flags.has('handshake') || this.shards.some(({ name }) => name === formatAddress(address))) continue;
+      let shard: Shard | undefined;
+      try {
+        shard = await Shard.open(address, this.endpoint.access);
+        const isListedNode = text(await shard.ask(['CLUSTER', 'MYID'])) === line.id;
+        const { role, min_slaves_good_slaves = Infinity } = await shard.info('replication');
+        const hasReplicas =
+          Number(min_slaves_good_slaves) >= Number((await shard.setting('min-replicas-to-write')) ?? 1);
+        if (isListedNode && role === 'master' && hasReplicas) this.shards.push(shard);
+        else shard.connection.close();
+      } catch (error) {
+        shard?.connection.close();
+        if (!(error instanceof NodeError)) throw error;
+      }
+    }
+  }
+
   /** The server's Unix time in milliseconds. Deadlines are compared with this, because this machine's clock may be wrong. */
   now(): number {
     return Date.now() + this.clockOffsetMs;
@@ -212,6 +239,10 @@ export class Deployment {
 
   hasSameSlots(other: Deployment): boolean {
     return this.#owners?.every((owner, slot) => owner?.name === other.#owners?.[slot]?.name) ?? true;
+  }
+
+  owns(shard: Shard, key: string): boolean {
+    return this.#owners === null || this.#owners[openAddon().keySlot(key)] === shard;
   }
 
   shardOf(key: string): Shard {

@@ -1,4 +1,5 @@
 /** Finds what would not carry over, without writing anything. */
+
 import type { Fields } from '../../base/info-text.js';
 import { ReplyError } from '../../base/reply-reader.js';
 import { NodeError, ToolError } from '../../client/errors.js';
@@ -12,9 +13,16 @@ import { CLOCK_TOLERANCE_MS, Deployment, infoFields, type Reply, text } from './
 import { Findings } from './findings.js';
 import { describeKey, hasExpired } from './key-state.js';
 import { libraryConflict, libraryName } from './library.js';
-import { readRecords, requireNoOpenSlots, type Source, sourceReplication } from './source.js';
+import { RdbFile } from './rdb-file.js';
+import {
+  readRecords,
+  requireNoOpenSlots,
+  requireServedKeys,
+  type Source,
+  sourceReplication,
+} from './source.js';
 import { TargetTypes } from './target-types.js';
-import { beyondDatabaseZero, missingDatabase, type WritePolicy } from './writer.js';
+import { beyondDatabaseZero, missingDatabase, UNFINISHED_MIGRATION, type WritePolicy } from './writer.js';
 
 export interface PreflightOptions extends WritePolicy {
   readonly check?: boolean;
@@ -37,9 +45,10 @@ export async function preflight(
   for (const side of [source, target])
     if (side instanceof Deployment)
       await side.each(async (shard) => requireDataServer(shard.name, await shard.info('default')));
-  const replication = typeof source === 'string' ? [] : await source.each(sourceReplication);
+  const replication = source instanceof RdbFile ? [] : await source.each(sourceReplication);
   if (target !== null) await checkTarget(replication, target);
-  if (typeof source !== 'string') {
+  if (source instanceof Deployment) {
+    await requireServedKeys(source);
     if (!(await requireNoOpenSlots(source)))
       report.warning('The source refuses CLUSTER NODES. Make sure that none of its slots is being migrated.');
     for await (const warning of serverWarnings(source, target)) report.warning(warning);
@@ -69,6 +78,7 @@ export async function preflight(
     for (const record of records) {
       const { kind, db, data } = record;
       if (kind === 'unsupported-key' || kind === 'unsupported-data') unsupported.add(data.toString('latin1'));
+      if (kind === 'slot-import') obstacles.push(UNFINISHED_MIGRATION);
       if (kind === 'notice') {
         const notice = data.toString('latin1');
         if (!notices.has(notice)) report.warning(notice);
@@ -94,6 +104,12 @@ export async function preflight(
   }
   for (const db of databases)
     if (target !== null && !(await target.hasDatabase(db))) obstacles.push(missingDatabase(target, db));
+  if (source instanceof RdbFile && target !== null && options.flush && !options.onlyDatabaseZero) {
+    if ((await target.each((shard) => source.isReplacedByFlush(shard))).includes(true))
+      obstacles.push(
+        `${source.path} is the target's own file, which --flush would empty. Import a copy of it.`,
+      );
+  }
   if (options.onlyDatabaseZero) {
     const flushed = target !== null && options.flush ? await target.each((shard) => shard.databases()) : [];
     const used = { source: [...databases], target: flushed.flat().map(([db]) => db) };
@@ -120,7 +136,7 @@ export async function preflight(
  */
 async function needsPayloads(source: Source, target: Deployment | null, forSizes: boolean): Promise<boolean> {
   if (target === null) return false;
-  if (typeof source === 'string') return true;
+  if (source instanceof RdbFile) return true;
   return !source.readsTouchKeys && (forSizes || (await target.lacksCommand('HSETEX')));
 }
 

@@ -1,18 +1,18 @@
 /** The records of a source: from an RDB file, or from a server by SCAN and DUMP. */
-import { errorCode, strerror } from '../../base/errno.js';
+
 import type { Fields } from '../../base/info-text.js';
 import { isKeyType } from '../../base/key-types.js';
 import { ReplyError } from '../../base/reply-reader.js';
-import { NodeError, ToolError } from '../../client/errors.js';
+import { NodeError } from '../../client/errors.js';
 import { parseNodes } from '../../client/nodes-text.js';
+import { SLOTS } from '../../cluster/wire/wire.js';
 import { openAddon } from '../../native/addon.js';
 import type { DataRecord } from '../../native/import.js';
-import { RdbFormatError, readRdbFile } from '../../persistence/rdb-records.js';
-import { type Deployment, type KeyName, type Shard, text } from './deployment.js';
+import { type Deployment, infoFields, type KeyName, type Shard, text } from './deployment.js';
 import { describeKey, NO_DEADLINE, readKey } from './key-state.js';
+import { RdbFile } from './rdb-file.js';
 
-/** The path of an RDB file, or a server. */
-export type Source = string | Deployment;
+export type Source = RdbFile | Deployment;
 
 /** Types whose support on the target can be checked without reading the value. */
 const PLAIN_TYPES = new Set(['string', 'list', 'set', 'zset', 'hash']);
@@ -20,7 +20,7 @@ const NO_DATA = Buffer.alloc(0);
 
 /** Without `payloads`, the records of keys may lack data and deadline, and no key counts as accessed. */
 export function readRecords(source: Source, payloads: boolean): AsyncGenerator<DataRecord[]> {
-  return typeof source === 'string' ? fileRecords(source, payloads) : scanRecords(source, payloads);
+  return source instanceof RdbFile ? source.records(payloads) : scanRecords(source, payloads);
 }
 
 /** INFO replication of a source shard. @throws NodeError for a replica whose data may be incomplete */
@@ -60,13 +60,24 @@ export async function requireNoOpenSlots(source: Deployment): Promise<boolean> {
   return checked.every(Boolean);
 }
 
-async function* fileRecords(path: string, payloads: boolean): AsyncGenerator<DataRecord[]> {
-  try {
-    yield* readRdbFile(path, payloads);
-  } catch (error) {
-    if (error instanceof RdbFormatError) throw new ToolError(`Cannot import ${path}:\n${error.message}`);
-    throw errorCode(error) ? new ToolError(`Cannot read ${path}: ${strerror(error)}`) : error;
-  }
+/**
+ * A primary that has restarted without its data refuses reads until a replica has taken over. It has no key for a copy to
+ * fail on, so it would pass for an empty shard. @throws NodeError
+ */
+export async function requireServedKeys(source: Deployment): Promise<void> {
+  await source.each(async (shard) => {
+    let key = 0;
+    while (!source.owns(shard, `${key}`)) key++;
+    const reply = await shard.request(['TYPE', key], 0);
+    const refuses = reply instanceof ReplyError && /^(CLUSTERDOWN|MASTERDOWN|LOADING)$/.test(reply.code);
+    // With cluster-allow-reads-when-down only the state tells. A cluster that has given up slots is down for good.
+    const info = source.clustered ? infoFields(await shard.request(['CLUSTER', 'INFO'])) : {};
+    if (refuses || (info.cluster_state === 'fail' && Number(info.cluster_slots_assigned) === SLOTS))
+      throw new NodeError(
+        shard.name,
+        `it may lack some keys, because it reports ${refuses ? reply.message : 'cluster_state:fail'}`,
+      );
+  });
 }
 
 async function* scanRecords(source: Deployment, payloads: boolean): AsyncGenerator<DataRecord[]> {

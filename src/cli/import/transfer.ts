@@ -1,4 +1,5 @@
 /** The steps of an import after the preflight: copy, verify, follow changes, finish. */
+
 import { once } from 'node:events';
 import { monotonicMs } from '../../base/clock.js';
 import { NodeError, ToolError } from '../../client/errors.js';
@@ -12,6 +13,7 @@ import { ImportMode, requireNoOtherImport } from './import-mode.js';
 import { libraryName } from './library.js';
 import type { PreflightOptions } from './preflight.js';
 import { SyncRefusedError } from './psync-link.js';
+import { RdbFile } from './rdb-file.js';
 import { SLOTS_MOVED } from './replayer.js';
 import { readRecords, requireNoOpenSlots, type Source, sourceOffset } from './source.js';
 import { SourceGuard } from './source-guard.js';
@@ -55,7 +57,7 @@ export class Transfer {
     const stopped = once(stop, 'abort');
     try {
       this.#targetWasEmpty = options.flush === true || (await target.keyCounts()).keys === 0;
-      const writer = typeof source === 'string' ? null : await this.#attach(source, stopped);
+      const writer = source instanceof RdbFile ? null : await this.#attach(source, stopped);
       await target.each(requireNoOtherImport);
       if (stop.aborted) interrupted();
       this.#written = true;
@@ -66,7 +68,7 @@ export class Transfer {
       else await this.#replicate(source as Deployment, writer, stopped);
       // No change may be applied after the last check.
       this.#detach();
-      if (typeof source !== 'string' && source.clustered) await requireUnmovedSlots(source);
+      if (source instanceof Deployment && source.clustered) await requireUnmovedSlots(source);
     } catch (error) {
       if (!(error instanceof ToolError)) throw error;
       if (!this.#written) throw new ToolError(`${error.message}\nNothing was written.`);

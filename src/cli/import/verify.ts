@@ -1,4 +1,5 @@
 /** Compares the target with the source: each key, the function libraries, and the keys that only the target has. */
+
 import { ReplyError } from '../../base/reply-reader.js';
 import { NodeError } from '../../client/errors.js';
 import type { DataRecord } from '../../native/import.js';
@@ -19,7 +20,8 @@ import {
   toKeyState,
 } from './key-state.js';
 import { libraryName } from './library.js';
-import { readRecords, type Source, sourceOffset } from './source.js';
+import { RdbFile } from './rdb-file.js';
+import { type Source, sourceOffset } from './source.js';
 import type { Writer } from './writer.js';
 
 /** What a verification has covered, as phrases for the user. */
@@ -54,24 +56,24 @@ export class Verifier {
     const { source, writer } = this;
     this.#targetWasEmpty = targetWasEmpty;
     const libraries =
-      typeof source === 'string' ? await this.#compareFile(source) : await this.#compareServer(source);
+      source instanceof RdbFile ? await this.#compareFile(source) : await this.#compareServer(source);
     const within = this.#deadlineErrorMs > 0 ? ` (to within ${this.#deadlineErrorMs} ms)` : '';
     const compared = ['values', `deadlines${within}`, 'field deadlines', 'stream groups'];
     const notCompared: string[] = [];
     if (libraries !== null && (await this.#compareLibraries(libraries))) compared.push('function libraries');
     else notCompared.push('function libraries, because FUNCTION LIST was refused');
-    if (targetWasEmpty) compared.push(typeof source === 'string' ? 'the number of keys' : 'the set of keys');
+    if (targetWasEmpty) compared.push(source instanceof RdbFile ? 'the number of keys' : 'the set of keys');
     else notCompared.push('keys that only the target has, because it was not empty');
     if (writer.skipped.count > 0) notCompared.push('skipped items');
     return { compared, notCompared: [...notCompared, ...NEVER_COMPARED] };
   }
 
   /** Returns the file's libraries. A file cannot be asked for one key, so surplus keys are found by counting. */
-  async #compareFile(path: string): Promise<Set<string>> {
+  async #compareFile(file: RdbFile): Promise<Set<string>> {
     const { target, copied } = this.writer;
     const libraries = new Set<string>();
     let permanent = 0;
-    for await (const records of readRecords(path, true)) {
+    for await (const records of file.records(true)) {
       for (const { kind, data, deadline } of records) {
         if (kind === 'library') libraries.add(data.toString('latin1'));
         if (kind === 'key' && deadline === NO_DEADLINE) permanent++;
@@ -154,7 +156,7 @@ export class Verifier {
     if (!(await target.listsLibraries())) return false;
     const found = await target.each((shard) => shard.libraries());
     // A library that the source has replaced or deleted meanwhile is no difference.
-    const current = typeof source === 'string' ? expected : await source.libraries();
+    const current = source instanceof RdbFile ? expected : await source.libraries();
     for (const [i, { name }] of target.shards.entries()) {
       for (const library of expected) {
         if (current.has(library) && !found[i]!.includes(library))
@@ -170,7 +172,7 @@ export class Verifier {
     const actual = await readKey(this.writer.target, name);
     const tolerance = this.#tolerance;
     // The source's clock decides, so a key that the target has expired too early is a difference.
-    const now = (typeof this.source === 'string' ? this.writer.target : this.source).now();
+    const now = (this.source instanceof RdbFile ? this.writer.target : this.source).now();
     const difference = compareStates(expected, actual, now, tolerance);
     if (tolerance !== EXACT && difference === null && expected.data !== null && actual.data !== null) {
       const error = Math.abs(Number(actual.deadline) - Number(expected.deadline));
@@ -185,7 +187,7 @@ export class Verifier {
    */
   get #tolerance(): DeadlineTolerance {
     const { source, followers } = this;
-    if (typeof source === 'string' || !hasRelativeTtls(source)) return EXACT;
+    if (source instanceof RdbFile || !hasRelativeTtls(source)) return EXACT;
     const earlyMs = CLOCK_TOLERANCE_MS + source.longestReadMs;
     return { earlyMs, lateMs: earlyMs + Math.max(0, ...followers.map(({ ageMs }) => ageMs)) };
   }

@@ -27,6 +27,9 @@ export interface WritePolicy {
 const MAX_RESTORE_BYTES = 32 << 20;
 const COMMAND_BATCH_BYTES = 256 << 10;
 
+export const UNFINISHED_MIGRATION =
+  'The snapshot holds an unfinished slot migration. Take another when that has ended.';
+
 export const missingDatabase = (target: Deployment, db: number): string =>
   `The target has no database ${db}. Restart it with a higher '${target.clustered ? 'cluster-databases' : 'databases'}'.`;
 
@@ -74,6 +77,7 @@ export class Writer {
   async write(records: readonly DataRecord[]): Promise<number> {
     for (const record of records) {
       const { kind, data } = record;
+      if (kind === 'slot-import') throw new ToolError(UNFINISHED_MIGRATION);
       if (kind === 'library') await this.#writeLibrary(data);
       else if (kind === 'index') await this.#indexes.copy(record.db, data);
       else if (kind === 'unsupported-key') this.skip(data.toString('latin1'), record);

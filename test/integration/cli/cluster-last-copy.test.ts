@@ -4,6 +4,8 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { memberOptions, nodesOf } from '../../support/cluster.js';
 import { startKvasir } from '../../support/kvasir.js';
+import { runImport, startServer } from '../../support/moving.js';
+import { jobReaches, startMigration } from '../../support/slot-migration.js';
 import { addressOf, createCluster, route, slotCount, startNode, tool } from '../../support/tool-cluster.js';
 import { temporaryDirectory } from '../../support/tool-process.js';
 
@@ -98,4 +100,49 @@ test('a backup stays restorable after one with errors, and after one of another 
   writeFileSync(index, `\ufeff${readFileSync(index, 'utf8')}`);
   await tool(0, 'restore', target, directory);
   expect(await Promise.all(['a', 'b'].map((key) => fresh!.client.send('GET', key)))).toEqual(['1', '2']);
+});
+
+test('a restarted primary that waits for its replicas does not pass for an empty shard', async () => {
+  const [primary, replica, down] = await createCluster(1, 2, '--cluster-node-timeout', '600000');
+  const target = await startServer('Kvasir');
+  const seed = addressOf(primary!);
+  await target.client.send('SET', 'own', 1);
+  await primary!.client.pipeline([
+    ['SET', 'b', 2],
+    ['CLUSTER', 'SAVECONFIG'],
+  ]);
+  await expect.poll(() => replica!.client.send('DBSIZE')).toBe(1);
+  await down!.server.kill();
+  await primary!.server.restart({ crash: true });
+  await primary!.server.logged(/Not serving until the replicas/);
+  expect(await tool(1, 'del-node', seed, replica!.id)).toContain('newer data than its primary');
+  expect(await tool(0, 'check', seed)).toContain(`${seed} reports cluster_state:fail`);
+  for (const allowReads of ['no', 'yes']) {
+    await tool(1, 'call', seed, 'CONFIG', 'SET', 'cluster-allow-reads-when-down', allowReads);
+    expect(await runImport(1, '--flush', '--no-follow', seed, target.address)).toContain('may lack some');
+  }
+  expect([await replica!.client.send('DBSIZE'), await target.client.send('DBSIZE')]).toEqual([1, 1]);
+});
+
+test('during an atomic migration, a backup is restorable and the hidden copies are no strays', async () => {
+  const [nodes, [fresh]] = await Promise.all([createCluster(2), createCluster(1)]);
+  const [source, target] = nodes;
+  const directory = temporaryDirectory();
+  await route(nodes, WRITES);
+  await source!.client.send('DEBUG', 'SLOTMIGRATION', 'PREVENT-PAUSE', 1);
+  await startMigration(source!, target!);
+  await jobReaches(source!, /^waiting-to-pause/);
+  await expect.poll(() => target!.client.send('CLUSTER', 'COUNTKEYSINSLOT', 3300)).toBe(1);
+  await tool(0, 'backup', addressOf(source!), directory);
+  expect(await tool(0, 'restore', addressOf(fresh!), directory)).toContain('2 keys');
+  expect(
+    await route(
+      [fresh!],
+      [
+        ['GET', 'a'],
+        ['GET', 'b'],
+      ],
+    ),
+  ).toEqual(['1', '2']);
+  expect(await tool(0, 'fix', addressOf(source!), '--search-multiple-owners')).toContain('nothing to fix');
 });

@@ -7,7 +7,7 @@ import { SLOTS } from '../../../cluster/wire/wire.js';
 import { openAddon } from '../../../native/addon.js';
 import type { DataRecord } from '../../../native/import.js';
 import type { KeyName } from '../../import/deployment.js';
-import { readRecords } from '../../import/source.js';
+import { RdbFile } from '../../import/rdb-file.js';
 import { readText } from '../../read-text.js';
 
 /** An entry of nodes.json. */
@@ -23,7 +23,7 @@ interface SavedNode {
 }
 
 interface Snapshot {
-  readonly file: string;
+  readonly file: RdbFile;
   readonly node: SavedNode;
 }
 
@@ -48,8 +48,20 @@ export class Backup {
   /** The keys that are restored from an importing node's file, because the slot owner's file lacks them. */
   readonly #imported = new Map<string, Snapshot>();
 
-  /** @throws ToolError */
-  constructor(directory: string) {
+  private constructor() {}
+
+  /** The files stay open while `work` runs, so a new backup in the directory does not change them. @throws ToolError */
+  static async use<T>(directory: string, work: (backup: Backup) => Promise<T>): Promise<T> {
+    const backup = new Backup();
+    try {
+      await backup.#open(directory);
+      return await work(backup);
+    } finally {
+      await Promise.all(backup.files.map((file) => file.close()));
+    }
+  }
+
+  async #open(directory: string): Promise<void> {
     const nodes = readNodes(join(directory, 'nodes.json'));
     // The directory may also hold the files of earlier backups, so only nodes.json says which ones belong to this one.
     for (const node of nodes
@@ -63,7 +75,7 @@ export class Backup {
         this.gaps.push(`${files[0]} is missing.`);
         continue;
       }
-      const snapshot = { file, node };
+      const snapshot = { file: await RdbFile.open(file), node };
       this.#snapshots.push(snapshot);
       for (const [first, last] of node.slots) this.#owners.fill(snapshot, first, last + 1);
     }
@@ -73,7 +85,7 @@ export class Backup {
       this.gaps.push('The cluster had errors when it was saved.');
   }
 
-  get files(): string[] {
+  get files(): RdbFile[] {
     return this.#snapshots.map(({ file }) => file);
   }
 
@@ -113,7 +125,7 @@ export class Backup {
         record.kind !== 'key' ||
         this.#ownerOf(record.key) === snapshot ||
         this.#imported.get(idOf(record)) === snapshot;
-      for await (const records of readRecords(snapshot.file, true)) yield records.filter(counts);
+      for await (const records of snapshot.file.records(true)) yield records.filter(counts);
     }
   }
 
@@ -126,7 +138,7 @@ const isImporting = ({ node }: Snapshot, key: string): boolean =>
   node.importing?.[openAddon().keySlot(key)] !== undefined;
 
 async function* keysIn({ file }: Snapshot): AsyncGenerator<KeyName> {
-  for await (const records of readRecords(file, false)) yield* records.filter(({ kind }) => kind === 'key');
+  for await (const records of file.records(false)) yield* records.filter(({ kind }) => kind === 'key');
 }
 
 function readNodes(file: string): SavedNode[] {

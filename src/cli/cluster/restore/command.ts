@@ -23,8 +23,11 @@ export function runRestore(
   directory: string,
   options: RestoreOptions,
 ): Promise<boolean> {
+  return Backup.use(directory, (backup) => restore(context, seed, backup, options));
+}
+
+function restore(context: Context, seed: Address, backup: Backup, options: RestoreOptions): Promise<boolean> {
   const { report, access } = context;
-  const backup = new Backup(directory);
   return ClusterView.use(seed, access, async (view) => {
     requireHealthy(context, view);
     const [absent] = view.absentPrimaries;
