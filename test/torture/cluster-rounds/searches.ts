@@ -6,6 +6,7 @@ import { CLUSTER_INDEX, checkIndex, SCHEMA } from '../indexes.js';
 import { keysOf, type State } from '../state.js';
 import { Finding } from '../walk/process.js';
 import type { Cluster, Node } from './cluster.js';
+import { isDurable } from './plan.js';
 
 const PAUSE_MS = 200;
 const QUERY = ['FT.SEARCH', CLUSTER_INDEX, '*', 'NOCONTENT', 'LIMIT', 0, 10_000, 'TIMEOUT', 1000];
@@ -22,16 +23,24 @@ export class Searches {
 
   /** Only a durable cluster must keep the index. */
   async create({ process }: Node): Promise<void> {
-    if (this.#isCreated && this.cluster.settings.mode === 'durable') return;
-    await process.call('SELECT', this.database);
-    await process.call('FT._CREATEIFNX', CLUSTER_INDEX, 'PREFIX', 1, '{', ...SCHEMA);
+    if (this.#isCreated && isDurable(this.cluster.settings.mode)) return;
+    // Not on the control connection, because a group's demoted primary closes those that have written.
+    const client = await process.connect();
+    const replies = await client
+      .pipeline([
+        ['SELECT', this.database],
+        ['FT._CREATEIFNX', CLUSTER_INDEX, 'PREFIX', 1, '{', ...SCHEMA],
+      ])
+      .finally(() => client.close());
+    const error = replies.find((reply) => reply instanceof RespError);
+    if (error) throw new Error(`the index is not created: ${error.message}`);
     this.#isCreated = true;
   }
 
   /** @throws unless every node's answers agree with the keys */
   async check(state: State, isWanted: (key: string) => boolean): Promise<void> {
     const scan = keysOf(state, this.database);
-    for (const { process } of this.cluster.nodes) {
+    for (const { process } of this.cluster.nodes.filter(({ isWitness }) => !isWitness)) {
       await process.call('SELECT', this.database);
       await checkIndex((...args) => process.call(...args), CLUSTER_INDEX, scan, isWanted);
     }
@@ -51,7 +60,7 @@ export class Searches {
       const [total, ...keys] = reply;
       if (new Set(keys).size !== total) throw new Finding(`${node.name} counts a key twice: ${reply}`);
       const missed = this.#documents.find((key) => !keys.includes(key));
-      if (missed !== undefined && this.cluster.settings.mode === 'durable')
+      if (missed !== undefined && isDurable(this.cluster.settings.mode))
         throw new Finding(`a search on ${node.name} misses ${missed}`);
     }
   }
