@@ -156,3 +156,18 @@ test('a voter that accepts no more connections is replaced', () => {
   simulation.until('the replacement', () => !isVoter(voter) && simulation.state!.voters.length === 3);
   expect(simulation.state!.nodes.get(voter.id)!.health).toBe('up');
 });
+
+test('a leader that is deposed ignores the messages for the leader that follow in the same turn', () => {
+  const { simulation, leader, first } = threeVoters();
+  simulation.run(5000);
+  const { peers, store } = first.node;
+  const body = { type: 'appended', ok: false, index: 0 } as const;
+  const raft = { from: store.raft.key, to: leader.node.store.raft.key, term: store.raft.term + 1, body };
+  const connection = { inbound: true, peerIp: first.ip, localIp: leader.ip };
+  leader.server.deliver(() => {
+    leader.node.received(connection, peers.envelope('', { type: 'raft', raft, image: null }));
+    leader.node.received(connection, peers.envelope('', { type: 'cut-off', leader: leader.id }));
+  });
+  simulation.verify();
+  expect(simulation.leader!.node.store.raft.term).toBeGreaterThan(raft.term);
+});

@@ -8,8 +8,7 @@ import type { Store } from './store.js';
 import type { Connection, ControllerWorld } from './world.js';
 
 export class Consensus {
-  /** Null unless this node leads the log. */
-  leader: Leader | null = null;
+  #leader: Leader | null = null;
   /** The connections on which other voters have last asked, by voter. */
   readonly #askers = new Map<string, Connection>();
   readonly #startedAt: number;
@@ -21,6 +20,12 @@ export class Consensus {
     private readonly peers: Peers,
   ) {
     this.#startedAt = world.now();
+  }
+
+  /** Null unless this node leads the log. Any message may end that, before advance() notices. */
+  get leader(): Leader | null {
+    const { raft } = this.store;
+    return raft.isLeader && this.#leader?.term === raft.term ? this.#leader : null;
   }
 
   get mayCampaign(): boolean {
@@ -55,8 +60,8 @@ export class Consensus {
   }
 
   resign(): void {
-    this.leader?.resign();
-    this.leader = null;
+    this.#leader?.resign();
+    this.#leader = null;
   }
 
   /** Saves the log, and only then sends its messages and applies what is committed. */
@@ -75,11 +80,11 @@ export class Consensus {
       else peers.send(nodeOfVoter(message.to), { type: 'raft', raft: message, image });
     }
     if (isSaved && raft.commitIndex > store.state.index) store.apply(raft.committedAfter(store.state.index)!);
-    if (!raft.isLeader || this.leader?.term !== raft.term) this.resign();
+    if (this.leader === null) this.resign();
     if (raft.isLeader && this.leader === null) {
       if (store.state.nodes.size > 1) world.log('notice', `Leading the controller in term ${raft.term}.`);
       const silentSince = Math.max(raft.leaderHeardAt, this.session.heardAt, this.#startedAt);
-      this.leader = new Leader(world, store, peers, raft.term, silentSince);
+      this.#leader = new Leader(world, store, peers, raft.term, silentSince);
     }
   }
 
