@@ -1,6 +1,7 @@
 // VADD, VREM, VSETATTR, VLOAD.
 #include <cstring>
 
+#include "commands/memory_room.h"
 #include "datatypes/vector_set/vector_set_command.h"
 
 namespace kvasir::vec {
@@ -80,7 +81,12 @@ bool check_shape(const Call& call, const SetShape& asked, const SetShape& shape)
 const SetFormat* format_for(const Call& call, const KeyWriter& key, const SetShape& shape, Slice matrix,
                             std::optional<SetFormat>* fresh) {
   if (!check_type(call, key, kVectorSet)) return nullptr;
-  if (!key.exists()) return &fresh->emplace(shape, matrix);
+  if (!key.exists()) {
+    // The set gets a copy of the projection's matrix.
+    const size_t bytes = 2 * shape.input_dimensions * shape.dimensions * sizeof(float);
+    const bool fits = bytes <= memory_room(call, matrix.size) || refuse(call, kNoMemoryRoom);
+    return fits ? &fresh->emplace(shape, matrix) : nullptr;
+  }
   const VectorSet& set = VectorSet::of(key.view());
   const bool has_room =
       set.size() < kMaxSetSize || refuse(call, "ERR the vector set has reached its maximum size");
