@@ -99,6 +99,8 @@ def measure(folder, library, settings):
         rounds = [timed(lambda: search(queries, effort)) for _ in range(settings['rounds'])]
         hits = sum(len(set(found.tolist()) & set(true.tolist())) for found, true in zip(rounds[0][0], truth))
         points.append({'recall': hits / truth.size, 'rate': QUERIES / float(np.median([seconds for _, seconds in rounds]))})
+        if points[-1]['recall'] >= settings['lastRecall']:
+            break
     return {'name': f'{library} {release}', 'buildSeconds': build_seconds, 'points': points}
 
 

@@ -45,7 +45,7 @@ Compares Kvasir with Valkey: the server on one core, the load on another, altern
   --redis            measure the loading of a Redis 8.8 file beside Redis instead
   --json             measure JSON documents beside valkey-json instead
   --json-module PATH the library of valkey-json, which Valkey loads for --json
-  --search           measure vector search beside Redis, hnswlib and faiss instead, on up to --keys vectors
+  --search           measure search instead, on up to --keys vectors or documents; --only fashion-mnist,generated,documents
   --stalls           measure how long heavy commands make other clients wait instead
   --costs            measure INFO, cluster commands, the bus and Lua instead
   --sweep            measure the time inside each command instead

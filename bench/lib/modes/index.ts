@@ -69,12 +69,8 @@ export const MODES: Readonly<Record<ModeName, Mode>> = {
     seconds: (s) => 5 + s.rounds * 8 * (s.seconds + s.warmup),
   },
   search: {
-    run(settings, flags) {
-      const redis = secondPeer(flags['redis-server']);
-      if (redis === null) throw new Error('--search needs a Redis server');
-      return searchBench(settings, redis);
-    },
-    seconds: (s) => s.rounds * 80 + 0.007 * (s.keys + Math.min(s.keys, 60_000)),
+    run: (s, flags) => searchBench(s, () => secondPeer(flags['redis-server'])),
+    seconds: (s) => s.rounds * 30 + 0.008 * (s.keys + Math.min(s.keys, 60_000)),
   },
   stalls: { run: stallsBench, seconds: (s) => 20 + s.rounds * 25 },
   costs: { run: costsBench, seconds: (s) => 60 + (3 + s.rounds) * 40 * s.seconds },

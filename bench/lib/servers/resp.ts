@@ -66,13 +66,8 @@ export class RespClient {
     return this.exchange(commands.map(encode).join(''), commands.length);
   }
 
-  binaryPipeline(commands: readonly (readonly (string | Buffer)[])[]): Promise<string[]> {
-    const bulk = (arg: string | Buffer) => `$${arg.length}\r\n${arg.toString('latin1')}\r\n`;
-    const text = commands.map((args) => `*${args.length}\r\n${args.map(bulk).join('')}`).join('');
-    return this.exchange(Buffer.from(text, 'latin1'), commands.length);
-  }
-
-  private exchange(requests: string | Buffer, count: number): Promise<string[]> {
+  /** Sends `count` commands that are encoded already. */
+  exchange(requests: string | Buffer, count: number): Promise<string[]> {
     const replies = Array.from(
       { length: count },
       () => new Promise<string>((resolve, reject) => this.waiting.push({ resolve, reject })),

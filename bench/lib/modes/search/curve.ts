@@ -28,7 +28,7 @@ export function rateAt({ points }: Pick<Curve, 'points'>, recall: number): numbe
 }
 
 const [WIDTH, HEIGHT, LEFT, RIGHT, TOP, BOTTOM] = [900, 460, 70, 700, 50, 410];
-const COLOURS = ['#1f6feb', '#54aeff', '#cf222e', '#ff8182', '#1a7f37', '#9a6700'];
+const COLOURS = ['#1f6feb', '#54aeff', '#8250df', '#cf222e', '#ff8182', '#1a7f37', '#9a6700'];
 const LEAST_RECALL = 0.8;
 
 /** Rates are on a logarithmic axis. Points below a recall of 0.8 are left out. */

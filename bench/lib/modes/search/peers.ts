@@ -20,6 +20,8 @@ export interface GraphSettings {
   readonly links: number;
   readonly buildEffort: number;
   readonly efforts: readonly number[];
+  /** A curve ends at this recall. */
+  readonly lastRecall: number;
   readonly rounds: number;
 }
 

@@ -1,0 +1,138 @@
+/** Compares vector sets and indexes with Redis's vector sets, and with hnswlib and faiss in process: queries a second at a given recall. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { ModeSettings } from '../../options.js';
+import {
+  alignedTable,
+  markdownTable,
+  provenance,
+  publish,
+  significant,
+  versions,
+} from '../../report/format.js';
+import type { ServerProgram } from '../../servers/server.js';
+import { type Curve, plot, rateAt } from './curve.js';
+import { type Dataset, PythonPeers } from './peers.js';
+import { measureVectorStore, searchIndex, type VectorStore, vectorSet } from './vector-stores.js';
+
+export const DATASETS: Readonly<Record<string, string>> = {
+  'fashion-mnist': 'Fashion-MNIST',
+  generated: 'Generated vectors',
+};
+const GRAPH = {
+  links: 16,
+  buildEffort: 200,
+  efforts: [10, 15, 20, 30, 45, 70, 100, 150, 250, 400, 700],
+  lastRecall: 0.998,
+};
+const RECALLS = [0.95, 0.99];
+const LIBRARIES = ['hnswlib', 'faiss'] as const;
+
+interface Results {
+  /** Each of Kvasir's curves, and the one of Redis that it is compared with. */
+  readonly servers: readonly (readonly [Curve, Curve])[];
+  readonly libraries: readonly Curve[];
+}
+
+function figures(data: Dataset, curve: Curve) {
+  return {
+    '': curve.name,
+    ...Object.fromEntries(
+      RECALLS.map((recall) => [`queries/s at ${recall}`, significant(rateAt(curve, recall))]),
+    ),
+    'inserts/s': significant(data.count / curve.buildSeconds),
+    'B/vector': significant(curve.bytesPerVector ?? null),
+    'restart, s': significant(curve.restartSeconds ?? null),
+  };
+}
+
+function targets(data: Dataset, { servers, libraries }: Results) {
+  const over = (a: number | null, b: number | null) => (a && b ? a / b : null);
+  const cell = (ratio: number | null, met: (ratio: number) => boolean) =>
+    ratio === null ? 'recall not reached' : `${ratio.toFixed(2)} ${met(ratio) ? 'met' : 'missed'}`;
+  const row = (
+    title: string,
+    ratio: (ours: Curve, redis: Curve) => number | null,
+    met: (ratio: number) => boolean,
+  ) => ({
+    Target: title,
+    ...Object.fromEntries(servers.map(([ours, redis]) => [ours.name, cell(ratio(ours, redis), met)])),
+  });
+  const fastestLibrary = (recall: number) =>
+    Math.max(...libraries.map((curve) => rateAt(curve, recall) ?? 0));
+  return [
+    ...RECALLS.flatMap((recall) => [
+      row(
+        `Queries at ${recall}: 2 × Redis`,
+        (ours, redis) => over(rateAt(ours, recall), rateAt(redis, recall)),
+        (r) => r >= 2,
+      ),
+      row(
+        `Queries at ${recall}: 1 × the faster library`,
+        (ours) => over(rateAt(ours, recall), fastestLibrary(recall)),
+        (r) => r >= 1,
+      ),
+    ]),
+    row(
+      'Inserts: 2 × Redis',
+      (ours, redis) => redis.buildSeconds / ours.buildSeconds,
+      (r) => r >= 2,
+    ),
+    row(
+      'Memory: 1.5 × the 32-bit vector',
+      (ours) => ours.bytesPerVector! / (4 * data.dimensions),
+      (r) => r <= 1.5,
+    ),
+    row(
+      'Restart: 0.1 × the build',
+      (ours) => ours.restartSeconds! / ours.buildSeconds,
+      (r) => r <= 0.1,
+    ),
+  ];
+}
+
+export async function vectorsBench(
+  settings: ModeSettings,
+  options: string,
+  name: string,
+  redis: ServerProgram | null,
+): Promise<void> {
+  if (redis === null) throw new Error('--search needs a Redis server');
+  const { cores, folder, rounds } = settings;
+  const peers = new PythonPeers(settings.root, cores[0]);
+  const [kvasir, graph] = [settings.programs[0]!, { ...GRAPH, rounds }];
+  const files = mkdtempSync(join(tmpdir(), 'kvasir-vectors-'));
+  try {
+    const data = peers.prepare(files, name, settings.keys);
+    const measure = async (program: ServerProgram, store: VectorStore) =>
+      announce(await measureVectorStore(program, cores[0], store, data, graph));
+    const announce = (curve: Curve) => {
+      process.stderr.write(`${alignedTable([figures(data, curve)])}\n`);
+      return curve;
+    };
+    const servers: [Curve, Curve][] = [];
+    for (const quantization of ['NOQUANT', 'Q8'] as const) {
+      const store = vectorSet(quantization, data, graph);
+      servers.push([await measure(kvasir, store), await measure(redis, store)]);
+    }
+    const theirs = servers.map(([, curve]) => curve);
+    servers.push([await measure(kvasir, searchIndex(data, graph)), theirs[0]!]);
+    const libraries = LIBRARIES.map((library) => announce(peers.measure(data, library, graph)));
+    const curves = [...servers.map(([ours]) => ours), ...theirs, ...libraries];
+    const heading = `${DATASETS[name]}, ${data.count.toLocaleString('en-US')} × ${data.dimensions}`;
+    publish(folder, `search-${name}.md`, [
+      `# Vector search: ${heading}`,
+      `${provenance(options)}; ${versions([kvasir, redis])}. The 10 nearest by cosine, with M ${GRAPH.links} and a build EF of ${GRAPH.buildEffort}, on one core. ` +
+        `Servers answer pipelines over a socket; libraries search 32-bit vectors in process. Query rates are medians of ${rounds} rounds, interpolated between values of EF. ` +
+        "NOQUANT and Q8 are vector sets. The index has a hash with a FLOAT32 field for each vector, and is compared with Redis's NOQUANT. " +
+        'A restart lasts from the start of the process until the graph is whole.',
+      `![Queries a second by recall](search-${name}.svg)`,
+      markdownTable(curves.map((curve) => figures(data, curve))),
+      markdownTable(targets(data, { servers, libraries })),
+    ]);
+    writeFileSync(join(folder, `search-${name}.svg`), plot(heading, curves));
+  } finally {
+    rmSync(files, { recursive: true, force: true });
+  }
+}
