@@ -19,6 +19,8 @@ struct DistanceKernels {
   };
   Pair<float> float32, float16, bfloat16;
   Pair<int64_t> int8, uint8;
+  // Like int8.dot, for components that are never -128.
+  int64_t (*scaled_dot)(const uint8_t* a, const uint8_t* b, size_t n);
   // The number of bits that differ in n words of 64 bits.
   uint64_t (*hamming)(const uint8_t* a, const uint8_t* b, size_t n);
 };

@@ -97,6 +97,7 @@ constexpr DistanceKernels kDistances = {
     .bfloat16 = {sum_floats<load_bfloat16, 2, false>, sum_floats<load_bfloat16, 2, true>},
     .int8 = {sum_bytes<int8_t, false>, sum_bytes<int8_t, true>},
     .uint8 = {sum_bytes<uint8_t, false>, sum_bytes<uint8_t, true>},
+    .scaled_dot = sum_bytes<int8_t, false>,
     .hamming = hamming,
 };
 

@@ -8,6 +8,7 @@
 #include "base/time_slice.h"
 #include "types/vector/linker.h"
 #include "types/vector/searcher.h"
+#include "types/vector/sketch.h"
 
 namespace kvasir::vec {
 
@@ -28,7 +29,10 @@ unsigned layers_for(Id id, size_t degree) {
 }  // namespace
 
 Graph::Graph(const Space& space, size_t degree)
-    : space_(space), degree_(degree), tail_offset_((space.stored_bytes() + 7) / 8 * 8) {
+    : space_(space),
+      degree_(degree),
+      tail_offset_((space.stored_bytes() + 7) / 8 * 8),
+      sketch_bytes_(degree == 0 ? 0 : sketch_bytes(space)) {
   CHECK(degree != 1 && degree <= kMaxDegree);
 }
 
@@ -36,6 +40,7 @@ Graph::Graph(const Graph& other)
     : space_(other.space_),
       degree_(other.degree_),
       tail_offset_(other.tail_offset_),
+      sketch_bytes_(other.sketch_bytes_),
       pending_(other.pending_),
       entry_(other.entry_) {
   YieldPoints points;
@@ -55,10 +60,19 @@ Graph::~Graph() {
 
 size_t Graph::bytes() const { return node_bytes_ + nodes_.bytes() + pending_.bytes() + spare_marks_.bytes(); }
 
+float Graph::walking_distance(const uint8_t* target, const uint8_t* target_sketch, Id id) const {
+  if (target_sketch != nullptr) {
+    const float estimate = estimate_distance(space_, target_sketch, sketch(id));
+    if (estimate != kNoEstimate) return estimate;
+  }
+  return space_.distance(target, vector(id));
+}
+
 void Graph::add_node(Id id, const uint8_t* vector) {
-  auto* const node = static_cast<uint8_t*>(mem_alloc(tail_offset_ + sizeof(Tail)));
+  auto* const node = static_cast<uint8_t*>(mem_alloc(tail_offset_ + sizeof(Tail) + sketch_bytes_));
   node_bytes_ += mem_usable(node);
   memcpy(node, vector, space_.stored_bytes());
+  if (sketch_bytes_ != 0) write_sketch(space_, vector, node + tail_offset_ + sizeof(Tail));
   nodes_.insert(id, node);
   tail(id) = {};
 }

@@ -137,7 +137,7 @@ class Graph {
   friend class Linker;
   friend class Searcher;
 
-  // Follows the vector in a node's allocation.
+  // A node's allocation has the vector, this, and the vector's sketch if the graph has sketches.
   struct Tail {
     // The number of layers, the number of links in each, and then the links, layer by layer. A pending node
     // has 0 and its position in pending_. Null if the degree is 0.
@@ -146,6 +146,9 @@ class Graph {
   };
 
   [[nodiscard]] Tail& tail(Id id) const { return *reinterpret_cast<Tail*>(nodes_.at(id) + tail_offset_); }
+  [[nodiscard]] const uint8_t* sketch(Id id) const { return nodes_.at(id) + tail_offset_ + sizeof(Tail); }
+  // An estimate if there is one, and otherwise exact. `target_sketch` is null for an exact distance.
+  [[nodiscard]] float walking_distance(const uint8_t* target, const uint8_t* target_sketch, Id id) const;
 
   void add_node(Id id, const uint8_t* vector);
   void free_node(Id id);
@@ -167,6 +170,7 @@ class Graph {
   Space space_;
   size_t degree_;
   size_t tail_offset_;
+  size_t sketch_bytes_;  // 0: no sketches
   NodeTable nodes_;
   FlatArray<Id> pending_;
   Id entry_ = kNoId;

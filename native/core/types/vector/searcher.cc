@@ -1,8 +1,11 @@
 #include "types/vector/searcher.h"
 
 #include <algorithm>
+#include <cmath>
+#include <utility>
 
 #include "base/prefetch.h"
+#include "types/vector/sketch.h"
 
 namespace kvasir::vec {
 
@@ -103,9 +106,13 @@ std::optional<std::vector<Neighbor>> walk_for(const Graph& graph, const Query& q
   Searcher searcher(graph, query.vector, query.filter != nullptr ? SIZE_MAX : query.count,
                     Searcher::Pausing::kAtYieldPoints);
   std::vector<Neighbor> found = searcher.descend(0, effort);
-  for (; effort <= most_effort; effort *= 2) {
+  while (effort <= most_effort) {
     if (!searcher.walk(0, effort, &found, query.filter, budget) || found.size() < effort) break;
-    if (effort >= query.count || found[effort / 2].distance > query.radius) return found;
+    if (effort < query.count && found[effort / 2].distance <= query.radius) {
+      effort *= 2;
+    } else if (searcher.confirm(query.count, &found)) {
+      return found;
+    }
   }
   return std::nullopt;
 }
@@ -113,7 +120,12 @@ std::optional<std::vector<Neighbor>> walk_for(const Graph& graph, const Query& q
 }  // namespace
 
 Searcher::Searcher(const Graph& graph, const uint8_t* target, size_t most_copies, Pausing pausing)
-    : graph_(graph), target_(target), most_copies_(most_copies), pausing_(pausing) {
+    : graph_(graph),
+      target_(target),
+      sketch_(graph.sketch_bytes_),
+      most_copies_(most_copies),
+      pausing_(pausing) {
+  if (!sketch_.empty()) write_sketch(graph.space(), target, sketch_.data());
   marks_.swap(graph.spare_marks_);
   marks_.resize(graph.nodes_.limit() / 64);
 }
@@ -131,19 +143,57 @@ bool Searcher::mark(Id id) {
 template <class F>
 void Searcher::measure(std::span<const Id> ids, const F& visit) const {
   constexpr size_t kAhead = 2;
-  const size_t bytes = graph_.space().stored_bytes();
-  for (const Id id : ids) prefetch(graph_.vector(id));
-  for (size_t i = 0; i < std::min(kAhead, ids.size()); i++) prefetch_vector(graph_.vector(ids[i]), bytes);
+  const size_t bytes = sketch_.empty() ? graph_.space().stored_bytes() : sketch_.size();
+  const auto read_at = [&](Id id) { return sketch_.empty() ? graph_.vector(id) : graph_.sketch(id); };
+  for (const Id id : ids) prefetch(read_at(id));
+  for (size_t i = 0; i < std::min(kAhead, ids.size()); i++) prefetch_vector(read_at(ids[i]), bytes);
   for (size_t i = 0; i < ids.size(); i++) {
-    if (i + kAhead < ids.size()) prefetch_vector(graph_.vector(ids[i + kAhead]), bytes);
-    visit(Neighbor{graph_.space().distance(target_, graph_.vector(ids[i])), ids[i]});
+    if (i + kAhead < ids.size()) prefetch_vector(read_at(ids[i + kAhead]), bytes);
+    visit(Neighbor{distance(ids[i]), ids[i]});
   }
+}
+
+float Searcher::correct(std::span<Neighbor> neighbors) const {
+  const Space& space = graph_.space();
+  float largest = 0;
+  YieldPoints points;
+  for (size_t i = 0; i < neighbors.size(); i++) {
+    if (i + 1 < neighbors.size()) {
+      prefetch(graph_.vector(neighbors[i + 1].id));
+      prefetch_vector(graph_.vector(neighbors[i + 1].id), space.stored_bytes());
+    }
+    const float exact = space.distance(target_, graph_.vector(neighbors[i].id));
+    largest = std::max(largest, std::fabs(std::exchange(neighbors[i].distance, exact) - exact));
+    if (pausing_ == Pausing::kAtYieldPoints) points.pass();
+  }
+  return largest;
+}
+
+// The errors of the first estimates tell how large those of the others may be.
+bool Searcher::confirm(size_t count, std::vector<Neighbor>* found) {
+  if (sketch_.empty()) return true;
+  constexpr size_t kLeastSample = 8;
+  constexpr float kMarginInErrors = 3;
+  const std::span<Neighbor> all = *found;
+  const float last_wanted = all[std::min(count, all.size()) - 1].distance;
+  const float spread = all.back().distance - all[(all.size() - 1) / 2].distance;
+  const size_t sample = std::min(std::max(count, kLeastSample), all.size());
+  const float error = correct(all.first(sample));
+  if (!(error < spread)) {
+    correct(all.subspan(sample));
+    sketch_.clear();
+    return false;
+  }
+  size_t end = sample;
+  while (end < all.size() && all[end].distance <= last_wanted + kMarginInErrors * error) end++;
+  correct(all.subspan(sample, end - sample));
+  found->resize(end);
+  return true;
 }
 
 // A greedy descent, with one node, often ends in the wrong one of several distant clusters.
 std::vector<Neighbor> Searcher::descend(unsigned layer, size_t effort) {
-  std::vector<Neighbor> found = {
-      {graph_.space().distance(target_, graph_.vector(graph_.entry_)), graph_.entry_}};
+  std::vector<Neighbor> found = {{distance(graph_.entry_), graph_.entry_}};
   for (unsigned above = graph_.height() - 1; above > layer; above--)
     walk(above, std::max<size_t>(effort / 8, 1), &found);
   return found;

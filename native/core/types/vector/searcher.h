@@ -26,16 +26,26 @@ class Searcher {
   // nearest first. Returns false, with `found` unspecified, if that would visit more than `budget` nodes.
   bool walk(unsigned layer, size_t effort, std::vector<Neighbor>* found, Filter* filter = nullptr,
             size_t budget = SIZE_MAX);
+  // Walks may use estimates. This leaves in their result those that may be among the nearest `count`, with
+  // exact distances and in no order. False: the estimates were too coarse, so the last walk must be repeated
+  // from `found`. All walks are exact from then on.
+  bool confirm(size_t count, std::vector<Neighbor>* found);
 
  private:
   // Returns false if the node was marked already.
   bool mark(Id id);
+  [[nodiscard]] float distance(Id id) const {
+    return graph_.walking_distance(target_, sketch_.empty() ? nullptr : sketch_.data(), id);
+  }
+  // Makes the distances exact, and returns the largest change.
+  float correct(std::span<Neighbor> neighbors) const;
   // Calls visit(neighbor) for each id, and fetches the vectors ahead of their use.
   template <class F>
   void measure(std::span<const Id> ids, const F& visit) const;
 
   const Graph& graph_;
   const uint8_t* const target_;
+  std::vector<uint8_t> sketch_;  // of the target; empty: distances are exact
   const size_t most_copies_;
   const Pausing pausing_;
   FlatArray<uint64_t> marks_;  // a bit for each id

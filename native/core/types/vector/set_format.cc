@@ -29,6 +29,12 @@ float length_in_floats(std::span<const float> values) {
   return std::isnormal(sum) ? std::sqrt(sum) : static_cast<float>(euclidean_length(values));
 }
 
+// Like lround(), but a loop of these needs no calls.
+uint8_t round_to_byte(float value) {
+  const auto whole = static_cast<int32_t>(value);
+  return static_cast<uint8_t>(whole + static_cast<int32_t>(2 * (value - static_cast<float>(whole))));
+}
+
 }  // namespace
 
 bool SetShape::valid() const {
@@ -96,8 +102,10 @@ std::optional<SetVector> SetFormat::encode(std::vector<float> values, Input inpu
   if (shape_.quantization == Quantization::kQ8) {
     for (const float value : values) vector.range = std::max(vector.range, std::fabs(value));
     const float scale = kQ8Steps / vector.range;
-    for (size_t i = 0; i < values.size(); i++)
-      vector.stored[i] = static_cast<uint8_t>(std::lround(values[i] * scale));
+    std::ranges::transform(values, vector.stored.begin(),
+                           [scale](float value) { return round_to_byte(value * scale); });
+  } else if (shape_.quantization == Quantization::kNone) {
+    memcpy(vector.stored.data(), values.data(), space_.component_bytes());
   } else {
     CHECK(space_.from_floats(values, vector.stored.data()));
   }
@@ -115,7 +123,8 @@ std::optional<SetVector> SetFormat::restore(Slice components, float length, floa
   SetVector vector{std::vector<uint8_t>(space_.stored_bytes())};
   bool finite = std::isfinite(length) && std::isfinite(range);
   if (shape_.quantization == Quantization::kQ8) {
-    memcpy(vector.stored.data(), components.data, components.size);
+    // Only a damaged file has a component of -128.
+    std::ranges::replace_copy(components.view(), vector.stored.begin(), '\x80', '\x81');
     vector.range = range;
   } else {
     finite &= space_.from_bytes(components, vector.stored.data());

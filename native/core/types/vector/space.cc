@@ -207,7 +207,7 @@ float Space::distance(const uint8_t* a, const uint8_t* b) const {
       sum = run(kernels.uint8);
       break;
     case Component::kScaledInt8:
-      sum = static_cast<double>(kernels.int8.dot(a, b, dimensions_));
+      sum = static_cast<double>(kernels.scaled_dot(a, b, dimensions_));
       break;
     case Component::kBit: {
       const auto differing = static_cast<int64_t>(kernels.hamming(a, b, component_bytes_ / 8));

@@ -20,7 +20,7 @@ enum class Component : uint8_t {
   kBfloat16,
   kInt8,
   kUint8,
-  kScaledInt8,  // floats, rounded to 8 bits after scaling the largest one to 127
+  kScaledInt8,  // floats, rounded to 8 bits after scaling the largest one to 127; never -128
   kBit,         // signs, which count as 1 and -1; in 64-bit words, lowest bit first
 };
 
