@@ -5,6 +5,7 @@ import { Deployment } from '../../src/cli/import/deployment.js';
 import { parseEndpoint } from '../../src/cli/import/endpoint.js';
 import { Findings } from '../../src/cli/import/findings.js';
 import { compareStates } from '../../src/cli/import/key-state.js';
+import { RdbFile } from '../../src/cli/import/rdb-file.js';
 import { Verifier } from '../../src/cli/import/verify.js';
 import { Writer } from '../../src/cli/import/writer.js';
 import { startCluster } from '../support/cluster.js';
@@ -79,10 +80,10 @@ async function verify(from: string, to: string, copied: number) {
     const writer = new Writer(target, {}, false, new Findings(() => {}));
     writer.copied = copied;
     const differences = new Findings((line) => lines.push(line), Infinity);
-    const compare = (source: string | Deployment) =>
+    const compare = (source: RdbFile | Deployment) =>
       new Verifier(source, writer, [], differences, () => {}).run(true);
     await (from.endsWith('.rdb')
-      ? compare(from)
+      ? RdbFile.open(from).then((file) => compare(file).finally(() => file.close()))
       : Deployment.use(await parseEndpoint('source', from, { timeout: WAIT_MS }), compare));
   });
   return lines;

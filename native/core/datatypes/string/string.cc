@@ -138,8 +138,9 @@ void set_generic(Call& call, int value_arg, const SetOptions& options, int64_t d
   key.finish();
   if (!get) reply_set(call, kind, true);
   if (!call.propagating()) return;
-  if (options.has(kOptAnyComparison)) {
-    // Older replicas lack these conditions, so the result is propagated as a plain SET.
+  if (options.has(kOptIfne | kOptIfdeq | kOptIfdne) ||
+      (options.has(kOptAnyComparison) && call.core.replication.recording())) {
+    // Valkey 9.1 has only IFEQ, and older replicas lack that too, so the result is propagated as a plain SET.
     propagate_string(call, k.key, call.arg(value_arg), deadline_ms);
   } else if (expires) {
     if (!options.has(kOptPxat)) propagate_set_with_deadline(call, value_arg, deadline_ms);
