@@ -37,7 +37,10 @@ test('different data form no group', () => {
   for (const host of hosts) host.start();
   simulation.run(5000);
   for (const host of hosts)
-    expect(obstacleOf(host)).toMatchObject({ isError: true, reason: /different data/ });
+    expect(obstacleOf(host)).toMatchObject({
+      isError: true,
+      reason: expect.stringMatching(/different data/),
+    });
 });
 
 test('a backer keeps its word while the claimant is silent, although a better founder appears', () => {
