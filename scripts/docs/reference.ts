@@ -120,7 +120,8 @@ export function configurationPage(): string {
 [\`createServer\`](embedding.md), which has a few defaults of its own. Files also take \`include\`, \`user\`, \`role\` and \`rename-command\` lines.
 
 Sizes are bytes, or have a unit: \`kb\`, \`mb\`, \`gb\` (powers of 1024) or \`k\`, \`m\`, \`g\` (powers of 1000). \`CONFIG SET\` changes a *protected*
-parameter only with \`enable-protected-configs\`. \`CONFIG GET\` finds a *hidden* one only by its full name.`,
+parameter only with \`enable-protected-configs\`. \`CONFIG GET\` finds a *hidden* one only by its full name, or by a pattern
+that starts with \`bf\`, \`durable\`, \`failover\`, \`http\` or \`json\`.`,
     [
       ...sections,
       [

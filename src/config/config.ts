@@ -79,6 +79,12 @@ const known: ReadonlyMap<string, ParameterEntry> = new Map(
 /** The names and aliases that patterns match, in the order of CONFIG GET. */
 const listed = [...known.values()].filter(({ parameter }) => (parameter.flags & HIDDEN) === 0).sort(byName);
 
+/**
+ * A pattern that starts like this also matches hidden parameters. Valkey has no name that it could match, so every
+ * reply that Valkey would give, such as the one to `CONFIG GET *`, stays the same.
+ */
+const OWN_FAMILY = /^(bf|durable|failover|http|json)/i;
+
 function byName(a: ParameterEntry, b: ParameterEntry): number {
   return a.name < b.name ? -1 : 1;
 }
@@ -86,8 +92,10 @@ function byName(a: ParameterEntry, b: ParameterEntry): number {
 function matching(bytes: string): readonly ParameterEntry[] {
   const pattern = cString(bytes);
   if (pattern === '*') return listed;
-  if (hasWildcard(pattern))
-    return listed.filter(({ name }) => globMatch(pattern, name, { ignoreCase: true }));
+  if (hasWildcard(pattern)) {
+    const candidates = OWN_FAMILY.test(pattern) ? [...known.values()].sort(byName) : listed;
+    return candidates.filter(({ name }) => globMatch(pattern, name, { ignoreCase: true }));
+  }
   const parameter = findParameter(bytes);
   return parameter === null ? [] : [{ name: pattern, parameter }];
 }
@@ -217,7 +225,7 @@ export class Config implements ValidationContext {
 
   /**
    * Names and values for CONFIG GET, sorted. A plain name is returned as it was spelled in the request; a pattern matches names
-   * and aliases, but no hidden parameters.
+   * and aliases, but no hidden parameters outside OWN_FAMILY.
    */
   get(patterns: readonly string[]): Map<string, string> {
     const found = patterns.length === 1 ? matching(patterns[0]!) : matchParameters(patterns);
