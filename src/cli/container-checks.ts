@@ -1,5 +1,5 @@
 /** Configurations and volumes with which `kvasir container` refuses to start. Each check throws ConfigError. */
-import { readFileSync, statSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { ruleContext } from '../acl/acl.js';
 import { parseAclFile } from '../acl/file.js';
 import { DEFAULT_USER, User } from '../acl/user.js';
@@ -9,12 +9,9 @@ import { readTextFile } from '../base/text-file.js';
 import type { Config } from '../config/config.js';
 import { joinPath } from '../config/directory.js';
 import { ConfigError } from '../config/file.js';
-import { openAddon } from '../native/addon.js';
 import { Manifest } from '../persistence/aof-manifest.js';
+import { hasData, sizeOf } from '../persistence/file-contents.js';
 import type { ServerSetup } from '../server/configure.js';
-
-/** An RDB file without keys and functions is far smaller. */
-const MAX_EMPTY_RDB_BYTES = 4096;
 
 export function requireAccess(setup: ServerSetup): void {
   const { config } = setup;
@@ -107,20 +104,4 @@ function isUnusedAof(directory: string, name: string): boolean {
     increments.every((file) => sizeOf(joinPath(directory, file.name)) === 0) &&
     !hasData(joinPath(directory, base.name))
   );
-}
-
-/** False for a missing or empty file, and for an RDB file without keys and functions. */
-function hasData(path: string): boolean {
-  const size = sizeOf(path) ?? 0;
-  if (size === 0 || size > MAX_EMPTY_RDB_BYTES) return size > 0;
-  const found = openAddon().checkRdb(path, false);
-  return found?.verdict !== 'sound' || found.keys + found.functions > 0;
-}
-
-function sizeOf(path: string): number | undefined {
-  try {
-    return statSync(toPath(path)).size;
-  } catch {
-    return undefined;
-  }
 }

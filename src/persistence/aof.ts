@@ -10,6 +10,7 @@ import type { Log } from '../base/log.js';
 import { ServerError } from '../base/server-error.js';
 import { sleep } from '../base/timers.js';
 import type { Config } from '../config/config.js';
+import { joinPath } from '../config/directory.js';
 import type { ShutdownFlags } from '../config/shutdown-flags.js';
 import type { NativeServer } from '../native/addon.js';
 import { AofFatal, AofInaccessible } from './aof-files.js';
@@ -22,6 +23,7 @@ import {
 } from './aof-load.js';
 import { AofStore, type BaseFormat } from './aof-store.js';
 import { error, monotonicSeconds, type ReplyEffect, replyOf, status } from './effects.js';
+import { hasData } from './file-contents.js';
 import {
   INITIAL,
   type RewriteEffect,
@@ -172,11 +174,24 @@ export class AppendOnlyFile {
     if (this.foundAtStart) {
       const seconds = ((performance.now() - began) / 1000).toFixed(3);
       log.notice(`DB loaded from append only file: ${seconds} seconds`);
+    } else {
+      this.#warnOfIgnoredRdb();
     }
     const format = this.#baseFormat();
     store.openAtStart(format, (path) => rewriteNow(path, format));
     this.#state = { ...this.#state, mode: 'on' };
     store.deleteHistory();
+  }
+
+  #warnOfIgnoredRdb(): void {
+    const { config, log } = this.#deps;
+    const rdb = config.str('dbfilename');
+    if (!hasData(joinPath(config.directory.path, rdb))) return;
+    log.warning(
+      `WARNING: ${rdb} is not loaded, because appendonly is yes and there is no append-only file yet. The server starts EMPTY, ` +
+        `and its next save overwrites ${rdb}. To keep that data, stop with SHUTDOWN NOSAVE, remove ${config.str('appenddirname')}, ` +
+        `and rename ${rdb} to ${config.str('appendfilename')}.`,
+    );
   }
 
   /** DEBUG LOADAOF. Returns false if it failed. */

@@ -5,6 +5,7 @@ import {
   mkdtempSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   statSync,
   writeFileSync,
@@ -71,6 +72,34 @@ async function field(client: RespClient, name: string): Promise<string> {
   const info = String(await client.send('INFO', 'persistence'));
   return new RegExp(`^${name}:(.*?)\r?$`, 'm').exec(info)?.[1] ?? '';
 }
+
+describe('a first AOF beside an RDB file', () => {
+  async function startBeside(...write: string[]) {
+    const directory = newDirectory();
+    const saver = await start(directory, '--appendonly', 'no');
+    const client = await saver.connect();
+    await client.send(...write);
+    await client.send('SAVE');
+    await saver.kill();
+    return { directory, server: await start(directory) };
+  }
+
+  test('warns that its keys are not loaded, and the remedy loads them', async () => {
+    const { directory, server } = await startBeside('SET', 'k', 'v');
+    expect(server.log).toContain('WARNING: dump.rdb is not loaded');
+    await server.kill();
+    rmSync(join(directory, 'appendonlydir'), { recursive: true });
+    renameSync(join(directory, 'dump.rdb'), join(directory, 'appendonly.aof'));
+    const repaired = await start(directory);
+    expect(await (await repaired.connect()).send('GET', 'k')).toBe('v');
+    expect(repaired.log).not.toContain('is not loaded');
+  });
+
+  test('does not warn if it has no keys', async () => {
+    const { server } = await startBeside('PING');
+    expect(server.log).not.toContain('is not loaded');
+  });
+});
 
 // The checks that Valkey's integration/aof-multi-part makes on the files left by a killed child (test/valkey-suite.skip).
 test('file sequence numbers across rewrites', async () => {

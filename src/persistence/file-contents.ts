@@ -1,0 +1,23 @@
+/** Tells whether a data file holds anything, without loading it. */
+import { statSync } from 'node:fs';
+import { toPath } from '../base/bytes.js';
+import { openAddon } from '../native/addon.js';
+
+/** An RDB file without keys and functions is far smaller. */
+const MAX_EMPTY_RDB_BYTES = 4096;
+
+/** False for a missing or empty file, and for an RDB file without keys and functions. */
+export function hasData(path: string): boolean {
+  const size = sizeOf(path) ?? 0;
+  if (size === 0 || size > MAX_EMPTY_RDB_BYTES) return size > 0;
+  const found = openAddon().checkRdb(path, false);
+  return found?.verdict !== 'sound' || found.keys + found.functions > 0;
+}
+
+export function sizeOf(path: string): number | undefined {
+  try {
+    return statSync(toPath(path)).size;
+  } catch {
+    return undefined;
+  }
+}
