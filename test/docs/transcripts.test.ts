@@ -3,7 +3,7 @@
  *
  *   > GET k                       goes to a server with default settings
  *   7000> GET k                   goes to the section's `kvasir-server --port 7000 ...` or `valkey-server --port 7000 ...`
- *   > GET k    # repeat until     is sent until the reply matches
+ *   ```valkey retry=INFO,ROLE     in this section, these commands are sent until the reply matches
  *
  * In a reply, `…` matches anything, and `<some-name>` captures a word for later commands. Ports are replaced by free ones.
  */
@@ -24,7 +24,7 @@ function formatReply(reply: RespValue): string {
   if (reply instanceof SimpleString) return reply.text;
   if (reply instanceof RespError) return `(error) ${reply.message}`;
   if (typeof reply === 'string')
-    return reply.includes('\n') ? reply.replaceAll('\r', '').trim() : `"${reply}"`;
+    return reply.includes('\n') ? reply.replaceAll('\r', '').trim() : `"${reply.replace(/["\\]/g, '\\$&')}"`;
   if (!Array.isArray(reply)) return `(integer) ${reply}`;
   return (
     reply.map((item, i) => `${i + 1}) ${formatReply(item).replaceAll('\n', '\n   ')}`).join('\n') ||
@@ -54,10 +54,8 @@ class Session {
     this.#clients.set(prompt, client);
   }
 
-  async replay(exchange: string) {
-    const [, prompt, command, repeat, expected] = /^(\d*)> (.*?)( +# repeat until)?\n([\s\S]*)/.exec(
-      exchange,
-    )!;
+  async replay(exchange: string, retried: string[]) {
+    const [, prompt, command, expected] = /^(\d*)> (.*)\n([\s\S]*)/.exec(exchange)!;
     if (prompt === '' && !this.#clients.has('')) await this.startServer('kvasir', '', '');
     const wanted = this.#substitute(expected!.trim());
     const pattern = replyPattern(wanted);
@@ -66,7 +64,8 @@ class Session {
       reply = formatReply(await this.#clients.get(prompt!)!.send(...splitWords(this.#substitute(command!))!));
       return reply;
     };
-    if (repeat) await expect.poll(send, { message: command! }).toMatch(pattern);
+    if (retried.includes(command!.split(' ')[0]!))
+      await expect.poll(send, { message: command! }).toMatch(pattern);
     else expect(await send(), command).toMatch(pattern);
     for (const [i, name] of (wanted.match(PLACEHOLDER) ?? []).entries())
       this.#values.set(name, pattern.exec(reply)![i + 1]!);
@@ -82,11 +81,12 @@ for (const page of PAGES) {
     const transcript = codeBlocks(section, 'valkey').join('');
     if (transcript === '') continue;
     const servers = [...section.matchAll(/^(kvasir|valkey)-server --port (\d+)(.*)/gm)];
+    const retried = (section.match(/(?<=^```valkey retry=).*/gm) ?? []).flatMap((list) => list.split(','));
     const lacksPeer = valkey === undefined && servers.some(([, program]) => program === 'valkey');
     test.skipIf(lacksPeer)(`${page}: ${section.split('\n', 1)[0]}`, async () => {
       const session = new Session();
       for (const [, program, port, options] of servers) await session.startServer(program!, port!, options!);
-      for (const exchange of transcript.split(/^(?=\d*> )/m)) await session.replay(exchange);
+      for (const exchange of transcript.split(/^(?=\d*> )/m)) await session.replay(exchange, retried);
     });
   }
 }

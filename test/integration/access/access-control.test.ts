@@ -129,7 +129,7 @@ test('a refused ACL DELUSER deletes no user', async () => {
   expect(await client.send('ACL', 'USERS')).toEqual(['app', 'default']);
 });
 
-test.each(['docs/operating.md', 'deploy/kvasir.conf'])(
+test.each(['docs/security.md', 'deploy/kvasir.conf'])(
   'the example user of %s cannot load code',
   async (path) => {
     const [rules] = /shop on .*/.exec(readFileSync(path, 'utf8'))!;
