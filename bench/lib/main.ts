@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { isExecutable } from '../../scripts/peers.js';
 import { words } from './filter.js';
-import { findOrBuildOwnLoad, GENERATORS, killAllLoads, OwnLoad } from './load/generator.js';
+import { GENERATORS, killAllLoads, OwnLoad } from './load/generator.js';
 import { MODES } from './modes/index.js';
 import { type Flags, type ModeSettings, parseOptions, type Settings, USAGE } from './options.js';
 import { svgChart } from './report/chart.js';
@@ -14,6 +14,7 @@ import { CHART_ROWS, headlineName } from './scenarios/headlines.js';
 import { expectedSeconds, measure } from './scenarios/measure.js';
 import { headlineOf, type Scenario } from './scenarios/types.js';
 import { allowedCores, hasAvx512, hostInfo } from './servers/host.js';
+import { findOrBuildFloor, findOrBuildOwnLoad } from './servers/own-programs.js';
 import { findBenchmark, findOrInstallValkey, requireBenchmark, secondPeer } from './servers/programs.js';
 import { describeProgram, killAllServers } from './servers/server.js';
 
@@ -107,6 +108,7 @@ async function runScenarios(
       ...prepared,
       benchmark,
       redis,
+      floor: findOrBuildFloor(root),
       progress: (text) => {
         process.stderr.write(`${((Date.now() - started) / 1000).toFixed(0).padStart(5)} s  ${text}\n`);
       },

@@ -2,6 +2,7 @@
 add_library(kvasir_load STATIC driver.cc options.cc request.cc)
 add_executable(kvasir-load main.cc)
 target_link_libraries(kvasir-load PRIVATE kvasir_load)
+add_executable(kvasir-floor floor/main.cc)
 if(KVASIR_TESTS)
   add_executable(load_test load_test.cc)
   target_include_directories(load_test PRIVATE ../test)

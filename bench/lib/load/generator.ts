@@ -1,6 +1,4 @@
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, readdirSync, renameSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { EMPTY_SAMPLE, type Sample } from '../report/results.js';
 import type { BenchServer } from '../servers/server.js';
 import type { FillStep, Work } from './dataset.js';
@@ -169,25 +167,4 @@ export class OwnLoad implements LoadGenerator {
     if (report.errors > 0) throw new Error(`${report.errors} error replies, the first: ${report.firstError}`);
     return report;
   }
-}
-
-/** The path of kvasir-load: built by cmake, or compiled into .cache/bench when missing or older than its sources. */
-export function findOrBuildOwnLoad(root: string): string {
-  const sources = join(root, 'native', 'bench');
-  const files = readdirSync(sources).filter((f) => /\.(cc|h)$/.test(f) && !f.endsWith('_test.cc'));
-  const newest = Math.max(...files.map((f) => statSync(join(sources, f)).mtimeMs));
-  const target = join(root, '.cache', 'bench', 'kvasir-load');
-  for (const built of [target, join(root, 'build', 'native', 'bench', 'kvasir-load')]) {
-    if (existsSync(built) && statSync(built).mtimeMs >= newest) return built;
-  }
-  mkdirSync(join(root, '.cache', 'bench'), { recursive: true });
-  const compiler = process.env.CXX ?? 'c++';
-  const units = files.filter((f) => f.endsWith('.cc')).map((f) => join(sources, f));
-  const fresh = `${target}.${process.pid}`;
-  const out = spawnSync(compiler, ['-std=c++20', '-O2', '-o', fresh, ...units], { encoding: 'utf8' });
-  if (out.error || out.status !== 0) {
-    throw new Error(`compiling kvasir-load with ${compiler}: ${out.error?.message ?? out.stderr}`);
-  }
-  renameSync(fresh, target);
-  return target;
 }

@@ -11,8 +11,8 @@ const LABEL = 140;
 const FIGURES = 200;
 const BAR = 17;
 const TOP = 76;
-const SERVERS = ['kvasir', 'valkey', 'redis'] as const;
-const COLOUR = { kvasir: '#1f6feb', valkey: '#8c959f', redis: '#d0d7de' };
+const SERVERS = ['kvasir', 'valkey', 'redis', 'floor'] as const;
+const COLOUR = { kvasir: '#1f6feb', valkey: '#8c959f', redis: '#d0d7de', floor: '#f2e2b6' };
 
 function text(x: number, y: number, content: string, size = 13): string {
   const escaped = content.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');
@@ -20,9 +20,8 @@ function text(x: number, y: number, content: string, size = 13): string {
 }
 
 function bars(result: ScenarioResult, x: number, top: number, scale: number): string[] {
-  return SERVERS.flatMap((id, i) => {
-    const sample = result[id]?.median;
-    if (!sample) return [];
+  return SERVERS.filter((id) => result[id]).flatMap((id, i) => {
+    const sample = result[id]!.median;
     const [y, width] = [top + i * BAR, sample.throughput! * scale];
     const label = `${serverName(id)} ${significant(sample.throughput! / 1000)} k, p99 ${(sample.p99Us! / 1000).toFixed(2)} ms`;
     return [
@@ -40,7 +39,7 @@ export function svgChart({ scenarios, servers, host, date }: BenchResults): stri
   const [rows] = panels;
   if (!rows) return null;
   const panelWidth = (WIDTH - LABEL) / panels.length;
-  const rowHeight = BAR * (rows[0]!.redis ? 4 : 3);
+  const rowHeight = BAR * (SERVERS.filter((id) => rows[0]![id]).length + 1);
   const title = 'Requests a second on one core, 50 clients';
   const height = TOP + rows.length * rowHeight + 24;
   return [
@@ -61,7 +60,7 @@ export function svgChart({ scenarios, servers, host, date }: BenchResults): stri
     text(
       20,
       height - 14,
-      `Each row has its own scale. ${versions(servers)}; ${host.cpu}, ${host.cores} cores; ${date}`,
+      `Each row has its own scale. The floor only answers. ${versions(servers)}; ${host.cpu}, ${host.cores} cores; ${date}`,
       11,
     ),
     '</svg>',

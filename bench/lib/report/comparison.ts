@@ -19,7 +19,7 @@ export const METRIC_LABEL: Record<Metric, string> = {
 };
 
 export const LEGEND =
-  'K, V, R: Kvasir, Valkey, Redis. Ratios are Kvasir ÷ peer, of medians: higher is better for req/s, lower for the rest. ' +
+  'K, V, R: Kvasir, Valkey, Redis. The floor is a server that only answers, and shows what the kernel and the load generator allow. Ratios are Kvasir ÷ peer, of medians: higher is better for req/s, lower for the rest. ' +
   '▼: Kvasir loses. busy: CPU time of the server over elapsed time; well below 100%, the load generator or the round trip is the limit. ' +
   'rounds and target refer to the metric, or without one to req/s K ÷ V; rounds is the range over single rounds. ~: noisy samples.';
 
@@ -35,7 +35,7 @@ export function ratioCell(metric: Metric, ratio: number | null, target = 1): str
   return `${meets(metric, ratio, target) ? '' : '▼ '}${ratio.toFixed(2)}`;
 }
 
-function ratioTo(peer: 'valkey' | 'redis', r: ScenarioResult, metric: Metric): number | null {
+function ratioTo(peer: 'valkey' | 'redis' | 'floor', r: ScenarioResult, metric: Metric): number | null {
   const [ours, theirs] = [r.kvasir.median[metric], r[peer]?.median[metric]];
   return ours === null || !theirs ? null : ours / theirs;
 }
@@ -43,6 +43,7 @@ function ratioTo(peer: 'valkey' | 'redis', r: ScenarioResult, metric: Metric): n
 function cells(r: ScenarioResult): Record<string, string> {
   const medians = [r.kvasir, r.valkey, r.redis].flatMap((side) => side?.median ?? []);
   const sides = r.redis ? 'K / V / R' : 'K / V';
+  const floor = r.floor?.median;
   const figures = (field: keyof Sample, scale = 1): string => joinFigures(medians, field, scale);
   const byRate = r.metric === 'throughput';
   return {
@@ -51,6 +52,10 @@ function cells(r: ScenarioResult): Record<string, string> {
     'p99 K ÷ V': ratioCell('p99Us', ratioTo('valkey', r, 'p99Us')),
     'req/s K ÷ R': ratioCell('throughput', ratioTo('redis', r, 'throughput')),
     'p99 K ÷ R': ratioCell('p99Us', ratioTo('redis', r, 'p99Us')),
+    'req/s K ÷ floor': ratioTo('floor', r, 'throughput')?.toFixed(2) ?? '',
+    'floor: k req/s, CPU µs/req': floor
+      ? `${significant(floor.throughput! / 1000)}, ${significant(floor.cpuUs)}`
+      : '',
     [`k req/s ${sides}`]: figures('throughput', 1e-3),
     [`p99 µs ${sides}`]: r.metric === 'p99Us' ? '' : figures('p99Us'),
     'CPU µs/req': figures('cpuUs'),

@@ -88,6 +88,8 @@ export interface ScenarioResult {
   /** The slower builds, if several were measured. */
   others: Record<string, SideResult>;
   redis: SideResult | null;
+  /** A server that only answers. */
+  floor: SideResult | null;
   /** The ratio of Kvasir's median to Valkey's, and the lowest and highest ratio of a single round. */
   ratio: number;
   ratioMin: number;

@@ -51,6 +51,8 @@ export function compare(
   sides.delete('kvasir');
   const redis = sides.get('redis') ?? null;
   sides.delete('redis');
+  const floor = sides.get('floor') ?? null;
+  sides.delete('floor');
   const ranked = [...sides].sort((a, b) => required(a[1].median, metric) - required(b[1].median, metric));
   if (metric === 'throughput') ranked.reverse();
   const best = ranked[0];
@@ -65,6 +67,7 @@ export function compare(
     valkey,
     valkeyId,
     redis,
+    floor,
     others: Object.fromEntries(ranked.slice(1)),
     ratio: required(kvasir.median, metric) / required(valkey.median, metric),
     ratioMin: Math.min(...perRound),

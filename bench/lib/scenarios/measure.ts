@@ -44,6 +44,8 @@ export interface MeasureSettings extends TimeSettings {
   benchmark: LoadGenerator | null;
   /** Redis, measured in addition to `programs`, but only in the headline scenarios (headlines.ts). */
   redis: ServerProgram | null;
+  /** The server that only answers, in the headline scenarios with GET and SET. */
+  floor: ServerProgram;
   progress(text: string): void;
 }
 
@@ -95,6 +97,10 @@ function roundsOf(s: Scenario, rounds: number): number {
   return rounds;
 }
 
+function hasFloor(s: Scenario): s is LoadScenario {
+  return s.kind === 'load' && s.headline !== undefined && typeof s.work.send === 'string';
+}
+
 /** Scenarios with the same key share a server process or a whole measurement. */
 function groupKey(s: Scenario): string {
   if (s.kind === 'memory' || s.kind === 'fragmentation') return s.name;
@@ -133,7 +139,8 @@ export function expectedSeconds(
       if (s.kind === 'load' || s.kind === 'latency' || s.kind === 'command')
         side += secondsOf(s, settings) + (s.kind === 'command' ? 0.1 : settings.warmup + 0.1);
     }
-    sum += side * (sides + (withRedis && headlineOf(first) ? 1 : 0)) * roundsOf(first, settings.rounds);
+    const more = Number(withRedis && headlineOf(first) !== undefined) + Number(hasFloor(first));
+    sum += side * (sides + more) * roundsOf(first, settings.rounds);
   }
   return sum;
 }
@@ -200,18 +207,18 @@ class Measurement {
    * compared server, then runs each scenario on each server in turn, with the other servers paused.
    */
   private async round(scenarios: readonly Timed[], round: number): Promise<void> {
-    const { programs, redis, serverCore, own, progress } = this.settings;
+    const { programs, redis, floor, serverCore, own, progress } = this.settings;
     const first = scenarios[0]!;
     const servers: BenchServer[] = [];
+    const more = [...(redis && headlineOf(first) ? [redis] : []), ...(hasFloor(first) ? [floor] : [])];
     try {
-      for (const program of inRoundOrder(
-        redis && headlineOf(first) ? [...programs, redis] : programs,
-        round,
-      )) {
+      for (const program of inRoundOrder([...programs, ...more], round)) {
         progress(`round ${round + 1}: ${program.id}: ${first.dataset.name}`);
-        const server = await BenchServer.start(program, serverCore, first.serverArgs);
+        const isFloor = program === floor && hasFloor(first);
+        const args = isFloor ? ['--value-size', `${first.work.valueSize}`] : first.serverArgs;
+        const server = await BenchServer.start(program, serverCore, args);
         servers.push(server);
-        await fill(server, first.dataset, own);
+        if (!isFloor) await fill(server, first.dataset, own);
         server.pause();
       }
       for (const scenario of scenarios) {

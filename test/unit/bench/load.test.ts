@@ -3,7 +3,8 @@ import { createServer, type Server, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { findOrBuildOwnLoad, type OwnReport } from '../../../bench/lib/load/generator.js';
+import type { OwnReport } from '../../../bench/lib/load/generator.js';
+import { findOrBuildOwnLoad } from '../../../bench/lib/servers/own-programs.js';
 import { findValkeyServer } from '../../../scripts/peers.js';
 
 const execute = promisify(execFile);

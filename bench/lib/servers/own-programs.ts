@@ -1,0 +1,35 @@
+/** The benchmark's own C++ programs (native/bench). */
+import { spawnSync } from 'node:child_process';
+import { existsSync, mkdirSync, readdirSync, renameSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import type { ServerProgram } from './server.js';
+
+/** Returns the program's path: built by cmake, or compiled into .cache/bench when missing or older than its sources. */
+function findOrBuild(root: string, name: string, folder: string): string {
+  const sources = join(root, 'native', 'bench', folder);
+  const files = readdirSync(sources).filter((f) => /\.(cc|h)$/.test(f) && !f.endsWith('_test.cc'));
+  const newest = Math.max(...files.map((f) => statSync(join(sources, f)).mtimeMs));
+  const target = join(root, '.cache', 'bench', name);
+  for (const built of [target, join(root, 'build', 'native', 'bench', name)]) {
+    if (existsSync(built) && statSync(built).mtimeMs >= newest) return built;
+  }
+  mkdirSync(join(root, '.cache', 'bench'), { recursive: true });
+  const compiler = process.env.CXX ?? 'c++';
+  const units = files.filter((f) => f.endsWith('.cc')).map((f) => join(sources, f));
+  const fresh = `${target}.${process.pid}`;
+  const out = spawnSync(compiler, ['-std=c++20', '-O2', '-o', fresh, ...units], { encoding: 'utf8' });
+  if (out.error || out.status !== 0) {
+    throw new Error(`compiling ${name} with ${compiler}: ${out.error?.message ?? out.stderr}`);
+  }
+  renameSync(fresh, target);
+  return target;
+}
+
+export function findOrBuildOwnLoad(root: string): string {
+  return findOrBuild(root, 'kvasir-load', '');
+}
+
+/** A server that only answers GET and SET. */
+export function findOrBuildFloor(root: string): ServerProgram {
+  return { id: 'floor', path: findOrBuild(root, 'kvasir-floor', 'floor'), version: '' };
+}
