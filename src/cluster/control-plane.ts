@@ -268,9 +268,11 @@ export class ControlPlane implements BusLinks {
       this.#promisedImage = message.image;
       return;
     }
+    // A node that was forgotten while it was down must not continue from its old state.
+    const isKnown = this.topology.commands.find(envelope.from) !== undefined;
     const answer: Message = isPromised
       ? { type: 'want-state' }
-      : { type: 'gossip', ended: this.#vars.get(ENDED) ?? null };
+      : { type: 'gossip', ended: isKnown ? (this.#vars.get(ENDED) ?? null) : null };
     const sender = { cluster: '', generation: { number: 0, id: '' }, from: id, process: this.#process };
     const { ip, busPort } = this.#settings;
     this.#world.send(link, encodeFrame({ ...sender, to: '', ip, busPort, message: answer }));

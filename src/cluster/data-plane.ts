@@ -71,9 +71,10 @@ export function replicationPlane(
     },
     link: () => {
       if (replicaSide.phase === 'connect' || replicaSide.phase === 'none') return 'down';
-      if (replicaSide.phase !== 'connected') return 'syncing';
-      return !config.bool('appendonly') || aof.hasBase ? 'synced' : 'received';
+      const isOnDisk = !config.bool('appendonly') || aof.hasBase;
+      return replicaSide.phase === 'connected' && isOnDisk ? 'synced' : 'syncing';
     },
+    fullSyncs: () => replicaSide.fullSyncs,
     reconnect: () => replicaSide.reconnect(),
     present: (copyId) => native.durable.setCopyId(copyId),
     pauseWrites,

@@ -41,6 +41,7 @@ const NO_DATA: DataPlane = {
   follow: nothing,
   detach: nothing,
   link: () => 'down',
+  fullSyncs: () => 0,
   reconnect: nothing,
   present: nothing,
   pauseWrites: nothing,

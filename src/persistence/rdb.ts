@@ -179,6 +179,9 @@ export class Rdb {
     const points = config.value('save') as readonly SavePoint[];
     if (changes === null || (points.length === 0 && !this.#state.scheduled)) return;
     const lastSave = this.#lastSave.monotonic;
+    // A durable node that cannot save gets no more writes, so no save point would become due.
+    if (this.stopsWrites && config.bool('durable-replication'))
+      this.#state = { ...this.#state, scheduled: true };
     this.#step({ type: 'tick', now: monotonicSeconds(), rewriting: rewriting(), changes, lastSave, points });
   }
 

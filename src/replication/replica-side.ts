@@ -76,6 +76,8 @@ export class ReplicaSide implements ReplicaEnvironment {
   /** The database that the primary had selected when its link was opened or closed. */
   #db = 0;
   #discarded = false;
+  /** The number of full syncs that have been loaded. */
+  fullSyncs = 0;
 
   constructor(deps: ReplicaDependencies) {
     this.#deps = deps;
@@ -333,6 +335,7 @@ export class ReplicaSide implements ReplicaEnvironment {
         break;
       case 'adopt':
         this.#discarded = false;
+        this.fullSyncs++;
         native.replication.clearFailures();
         history.adopt(
           effect.position?.id ?? randomBytes(20).toString('hex'),

@@ -44,6 +44,8 @@ size_t Eviction::not_counted() const {
   for (const Client* replica : r.replicas()) bytes += replica->out.block_memory();
   // The memory of unauthenticated clients is exempt, or they could cause keys to be evicted.
   if (engine_.core.settings.auth_required) bytes += engine_.core.client_memory.unauthenticated_bytes();
+  // Replies that wait for a stalled replica are sent as soon as it resumes or is replaced.
+  bytes += engine_.held.bytes();
   return bytes + engine_.exports.output_memory() + engine_.core.keyspace.snapshot_memory().exempt();
 }
 

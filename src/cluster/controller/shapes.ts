@@ -124,6 +124,7 @@ const header = record<Header>({
   used: isBoolean,
   epoch: count,
   forgotten: ids,
+  stranded: list(shard),
   successor: nullable(either(oneOf('gossip'), contact)),
 });
 

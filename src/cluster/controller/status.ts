@@ -3,10 +3,11 @@ import type { ClusterStatus } from '../../replication/durable-replication.js';
 import { nodeOfVoter } from './metadata/state.js';
 import type { ControllerNode } from './node/controller-node.js';
 
-function awaited({ meeting, role, session, store }: ControllerNode): string | null {
+function awaited({ isLeaving, isStopping, meeting, role, session, store }: ControllerNode): string | null {
   const { stance } = role;
   if (stance.kind === 'apart') return stance.reason;
   if (meeting.isMerging) return 'joining another cluster';
+  if (isLeaving && !isStopping) return 'this node cannot write its files';
   if (stance.kind !== 'waiting') return null;
   if (!session.isConnected) return 'waiting for a majority of voters';
   if (!store.isRegistered) return "waiting until this node's previous process is known to have ended";

@@ -1,4 +1,6 @@
 /** Failovers and restarts of a cluster with `durable-replication`. */
+import { mkdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { type Member, meet, nodesOf, startCluster, startMember } from '../../support/cluster.js';
 import { infoField } from '../../support/replication.js';
@@ -152,6 +154,19 @@ describe('a cluster with durable-replication', () => {
     signal(primary, 'SIGKILL');
     expect(await replica.client.send('CLUSTER', 'FAILOVER', 'TAKEOVER')).toBe('OK');
     await holds(replica, ['a']);
+  });
+
+  test('brings a replica back in sync after a save has failed once', async () => {
+    const [primary, replica] = await start(1, ...DURABLE, '--save', '3600 1');
+    const [, directory] = (await replica.client.send('CONFIG', 'GET', 'dir')) as string[];
+    const obstacle = join(directory!, 'dump.rdb');
+    rmSync(obstacle, { force: true });
+    mkdirSync(obstacle);
+    await poll(() => replica.client.send('BGSAVE')).toMatch(/started/);
+    await shows(replica, 'durable_reason', 'this node cannot write its files');
+    await shows(primary, 'durable_in_sync_replicas', 0);
+    rmSync(obstacle, { recursive: true });
+    await inSync(primary);
   });
 
   test('answers on a new node that has fewer replicas than min-replicas-to-write', async () => {

@@ -167,6 +167,24 @@ describe('durable-replication outside a cluster', () => {
     expect(await read).toEqual(['value', null]);
   });
 
+  test('evicts no key for replies that are held', async () => {
+    const { server, admin, stall } = await shard(1, '--maxmemory-policy', 'allkeys-lru');
+    await admin.send('RPUSH', 'list', ...Array.from({ length: 500 }, () => 'x'.repeat(1000)));
+    const readers = await Promise.all(Array.from({ length: 40 }, () => server.connect()));
+    await admin.send(
+      'CONFIG',
+      'SET',
+      'maxmemory',
+      Number(await infoField(admin, 'used_memory')) + 10_000_000,
+    );
+    stall();
+    void (await server.connect()).send('RPUSH', 'list', 'held').catch(() => {});
+    await shows(admin, 'durable_held_clients', 1);
+    for (const reader of readers) void reader.send('LRANGE', 'list', 0, -1).catch(() => {});
+    await shows(admin, 'durable_held_clients', 41);
+    expect(await infoField(admin, 'evicted_keys')).toBe('0');
+  });
+
   test('answers reads of committed data with too few copies, also if keys are due to expire or be evicted', async () => {
     const { admin } = await shard(1, '--maxmemory-policy', 'allkeys-lru', '--enable-debug-command', 'yes');
     await admin.send('DEBUG', 'SET-ACTIVE-EXPIRE', 0);

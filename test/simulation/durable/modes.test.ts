@@ -60,3 +60,15 @@ test('all nodes can be reset at once', () => {
   expect(outcomes.map((outcome) => simulation.outcomeOf(outcome))).toEqual(hosts.map(() => null));
   expect(hosts.map(({ node }) => node.store.state.nodes.size)).toEqual(hosts.map(() => 1));
 });
+
+test('a node that was forgotten while it was down does not continue with gossip', () => {
+  const { simulation, primary, replica } = cluster(3, 1);
+  replica.crash();
+  simulation.outcomeOf(primary.order((commands) => commands.forget(replica.id, 'test')));
+  const others = simulation.hosts.filter((host) => host !== replica);
+  for (const host of others) host.configure({ wantsController: false });
+  simulation.until('gossip', () => others.every(runsGossip));
+  replica.start();
+  simulation.run(5000);
+  expect([runsGossip(replica), replica.stance]).toEqual([false, 'waiting']);
+});

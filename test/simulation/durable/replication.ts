@@ -53,6 +53,7 @@ export class SimReplication {
   offset = 0;
   copyId = 0;
   discarded = false;
+  fullSyncs = 0;
   committed = -1;
   lastWrite = 0;
   /** Null while commits are suspended. */
@@ -322,6 +323,7 @@ export class SimReplication {
         server.migrations.resynchronised();
         break;
       case 'adopt':
+        this.fullSyncs++;
         this.discarded = false;
         this.#second = { id: '', offset: -1 };
         this.id = effect.position!.id;

@@ -71,3 +71,33 @@ test('the only complete copy is not forgotten beside a replica that has lost its
   simulation.run(3 * simulation.settings.nodeTimeout);
   expect(simulation.outcomeOf(forget(groups[1]![0]!, primary))).toMatch(/^Only this node/);
 });
+
+test('of two forgotten primaries of a shard, only the later one returns', () => {
+  const { simulation, append, groups, primary, replica } = cluster(3, 1);
+  const other = groups[1]![0]!;
+  primary.crash();
+  simulation.until('the failover', () => replica.server.serves(SLOT));
+  append(replica);
+  simulation.outcomeOf(forget(other, primary));
+  replica.crash();
+  simulation.outcomeOf(forget(other, replica));
+  // The first one catches up by an image, and never sees the entry that deposed it.
+  for (const { process } of simulation.hosts)
+    process?.plane.controller?.node.store.raft.compact(simulation.state!.index);
+  primary.start();
+  simulation.run(3000);
+  replica.start();
+  simulation.until('the return', () => replica.server.serves(SLOT));
+  expect([primary.stance, replica.server.lists.get(SLOT)!.length]).toEqual(['apart', 2]);
+});
+
+test('a new replica keeps its first sync through a takeover, although it has never acknowledged', () => {
+  const { simulation, groups, primary } = cluster(3, 0);
+  const replica = join(simulation, groups[1]![0]!);
+  depose(simulation, primary);
+  simulation.outcomeOf(replica.order((commands) => commands.replicate(primary.id)));
+  while (replica.server.replication.fullSyncs === 0) simulation.run(0.5);
+  primary.crash();
+  expect(simulation.outcomeOf(failOver(replica, 'takeover'))).toBeNull();
+  expect(replica.server.lists.get(SLOT)).toHaveLength(1);
+});

@@ -97,8 +97,9 @@ function dataPlane(server: SimServer): DataPlane {
       const { phase } = replication.state;
       if (phase === 'connected') server.loadedOffset = null;
       if (phase === 'connect' || phase === 'none') return 'down';
-      return phase !== 'connected' ? 'syncing' : server.isAofCurrent ? 'synced' : 'received';
+      return phase === 'connected' && server.isAofCurrent ? 'synced' : 'syncing';
     },
+    fullSyncs: () => replication.fullSyncs,
     reconnect: () => replication.step({ type: 'reconnect' }),
     present: (copyId) => {
       replication.copyId = copyId;

@@ -6,7 +6,7 @@ import { Draft } from './draft.js';
 import { removeNode } from './node-rules.js';
 import { beginTerm, newShard, without } from './shard-rules.js';
 import { type Slots, subtract, union } from './slot-ranges.js';
-import { acquire, assignedSlots, release } from './slot-rules.js';
+import { acquire, assignedSlots, release, unstrand } from './slot-rules.js';
 import {
   type Description,
   type Generation,
@@ -43,7 +43,16 @@ export function found(
   return {
     index: 1,
     voters: [voterKey(voter.id, voter.description.file)],
-    header: { cluster, createdAt, generation, used: false, epoch, forgotten: [], successor: null },
+    header: {
+      cluster,
+      createdAt,
+      generation,
+      used: false,
+      epoch,
+      forgotten: [],
+      stranded: [],
+      successor: null,
+    },
     nodes: shards.flatMap(({ id, nodes }) =>
       nodes.map((node): NodeRecord => ({ ...node, ...initial, shard: id, health: 'up' })),
     ),
@@ -130,6 +139,7 @@ export function absorb(draft: Draft, { image }: ChangeOf<'absorb'>): Refusal {
   for (const shard of image.shards) {
     const epoch = epochs.has(shard.epoch) ? draft.nextEpoch() : shard.epoch;
     draft.shards.put({ ...shard, epoch, slots: subtract(shard.slots, assigned) });
+    unstrand(draft, shard.slots);
   }
   return null;
 }

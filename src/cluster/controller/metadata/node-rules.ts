@@ -4,7 +4,7 @@ import type { Draft } from './draft.js';
 import { beginTerm, endTerm, newShard, without } from './shard-rules.js';
 import { holdersOf, type NodeRecord } from './state.js';
 
-const MAX_FORGOTTEN = 64;
+export const MAX_FORGOTTEN = 64;
 const LAST_COPY =
   'Only this node may have all acknowledged writes of its shard. Wait until another one is in sync, or give up those writes with ' +
   'CLUSTER FAILOVER TAKEOVER on a replica first.';
@@ -72,7 +72,9 @@ export function forget(draft: Draft, sender: NodeRecord, { node: id }: CommandOf
   if (id !== sender.id && isHolder && shard.nodes.length > 1 && !hasOtherCopy) return LAST_COPY;
   removeNode(draft, node);
   const forgotten = [...without(draft.header.forgotten, id), id].slice(-MAX_FORGOTTEN);
-  draft.header = { ...draft.header, forgotten };
+  const isStranded = id !== sender.id && shard.slots.length > 0 && shard.nodes.length === 1;
+  const stranded = [...draft.header.stranded, ...(isStranded ? [shard] : [])].slice(-MAX_FORGOTTEN);
+  draft.header = { ...draft.header, forgotten, stranded };
   return null;
 }
 

@@ -23,8 +23,18 @@ export function release(draft: Draft, slots: Slots, cede: boolean): void {
   draft.closeMoves((move) => overlaps(move.slots, slots));
 }
 
+/** The slots get an owner, so the keys that a removed node has in them become outdated. */
+export function unstrand(draft: Draft, slots: Slots): void {
+  if (!draft.header.stranded.some((shard) => overlaps(shard.slots, slots))) return;
+  const stranded = draft.header.stranded
+    .map((shard) => ({ ...shard, slots: subtract(shard.slots, slots) }))
+    .filter((shard) => shard.slots.length > 0);
+  draft.header = { ...draft.header, stranded };
+}
+
 /** The slots must be unassigned. */
 export function acquire(draft: Draft, id: string, slots: Slots): void {
+  unstrand(draft, slots);
   const shard = draft.shards.get(id)!;
   draft.updateShard(id, { slots: union(shard.slots, slots), ceded: subtract(shard.ceded, slots) });
 }

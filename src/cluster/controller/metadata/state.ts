@@ -98,6 +98,8 @@ export interface Header {
   readonly epoch: number;
   /** The most recently removed nodes. */
   readonly forgotten: readonly string[];
+  /** The last records of shards that were removed with their only node, with the slots that have stayed unassigned since. */
+  readonly stranded: readonly ShardRecord[];
   /** Set by the last entry of the log: gossip continues, or the cluster of this node. */
   readonly successor: 'gossip' | Contact | null;
 }

@@ -2,8 +2,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isLoopback } from '../../view/node.js';
 import { Draft } from '../metadata/draft.js';
-import { prospectOf } from '../metadata/return-rules.js';
-import type { Description, ShardRecord } from '../metadata/state.js';
+import { lastRecordOf, prospectOf } from '../metadata/return-rules.js';
+import type { Description } from '../metadata/state.js';
 import type { Session } from './session.js';
 import type { Store } from './store.js';
 import type { Connection, ControllerWorld } from './world.js';
@@ -77,7 +77,7 @@ export class Registration {
     const { myself, myShard, local } = store;
     const description = this.describe(leaving);
     if (myself === undefined || myShard === undefined) {
-      if (local.inherited !== null && session.isConnected) this.#return(description, local.inherited);
+      if (session.isConnected) this.#return(description);
       return;
     }
     const isUnconfirmed = myShard.unconfirmed.length > 0;
@@ -99,13 +99,15 @@ export class Registration {
     }
   }
 
-  /** The decision is final, so that a removed node does not take a slot that is unassigned for a moment much later. */
-  #return(description: Description, shard: ShardRecord): void {
+  #return(description: Description): void {
     const { session, store, world } = this;
-    const isUnwanted = store.state.header.forgotten.includes(store.id) && !world.data.hasKeys();
-    const prospect = isUnwanted ? 'never' : prospectOf(new Draft(store.state), store.id, shard);
+    const { header } = store.state;
+    const shard = lastRecordOf(header, store.id, store.local.inherited);
+    if (shard === null || (header.forgotten.includes(store.id) && !world.data.hasKeys())) return;
+    const prospect = prospectOf(new Draft(store.state), store.id, shard);
     if (prospect === 'now') session.ask({ type: 'return', description, shard });
-    else if (prospect === 'never') store.update({ inherited: null });
+    // Otherwise the node could take a slot that is unassigned for a moment much later.
+    else if (prospect === 'never' && store.local.inherited !== null) store.update({ inherited: null });
   }
 
   #warnOfTwin({ ip, tcpPort, tlsPort }: Description): void {

@@ -56,8 +56,6 @@ export class Replica {
       if (link !== 'down') data.detach();
       return;
     }
-    if (link === 'received' && store.local.copy.shard !== shard.id)
-      store.update({ copy: { shard: shard.id, term: shard.term, complete: false } });
     if (link === 'synced') {
       this.#retryDelay = FIRST_RETRY;
       if (!this.#hasPresented) this.#present(incarnation, shard);

@@ -35,6 +35,8 @@ export class Role {
   #isStranded = false;
   /** The incarnation in which we have asked to be promoted. */
   #candidacy = 0;
+  /** While we have another shard's data: the number of full syncs after which they are this shard's. */
+  #firstSync: { readonly shard: string; readonly term: number; readonly count: number } | null = null;
 
   constructor(
     private readonly world: ControllerWorld,
@@ -56,6 +58,7 @@ export class Role {
     const { store } = this;
     const { myself, myShard: shard } = store;
     const { cluster, generation, successor } = store.state.header;
+    this.#noteFirstSync();
     if (myself === undefined || shard === undefined) {
       this.#stayApart(REMOVED);
     } else if (!store.isRegistered) {
@@ -151,6 +154,7 @@ export class Role {
     this.hasBegun = true;
     if (shard.primary !== store.id) {
       world.log('notice', `Following ${shard.primary} in term ${shard.term} of shard ${shard.id}.`);
+      this.#expectFirstSync(shard);
       world.data.detach();
       this.stance = { kind: 'replica', replica: new Replica(world, store, session, shard.primary) };
       return;
@@ -161,12 +165,30 @@ export class Role {
         'warning',
         'No copy with all acknowledged writes has survived. The shard continues from the data of this node.',
       );
+    this.#firstSync = null;
     const isForeign = store.local.copy.shard !== shard.id;
     if (isForeign) world.data.abandonReplies();
     world.data.lead({ flush: isForeign, hasReplicas: shard.nodes.length > 1 });
     store.update({ copy: { shard: shard.id, term: shard.term, complete: true } });
     store.save();
     this.stance = { kind: 'primary', primary: new Primary(world, store, session) };
+  }
+
+  #expectFirstSync({ id, term }: ShardRecord): void {
+    const { data } = this.world;
+    if (this.#firstSync?.shard === id) return;
+    // A load from the previous shard's primary may still finish.
+    const count = data.fullSyncs() + (this.stance.kind === 'replica' && data.link() === 'syncing' ? 2 : 1);
+    this.#firstSync = this.store.local.copy.shard === id ? null : { shard: id, term, count };
+  }
+
+  /** The primary may be gone before we can acknowledge. The data are then incomplete, but may be all that is left. */
+  #noteFirstSync(): void {
+    const first = this.#firstSync;
+    if (first === null || this.world.data.fullSyncs() < first.count) return;
+    this.#firstSync = null;
+    if (this.store.local.copy.shard !== first.shard)
+      this.store.update({ copy: { shard: first.shard, term: first.term, complete: false } });
   }
 
   #warnIfStranded(shard: ShardRecord): void {

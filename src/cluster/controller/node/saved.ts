@@ -19,7 +19,7 @@ export interface Local {
   /** The processes that have run on this file and that the log may name. Another one means that the file is an old copy. */
   readonly processes: readonly string[];
   readonly copy: Copy;
-  /** Our last record of our shard in an earlier generation or before our removal, until the state is known to continue it. */
+  /** Our last record of our shard in an earlier generation, until the current one is known to continue it. */
   readonly inherited: ShardRecord | null;
 }
 

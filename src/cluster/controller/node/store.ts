@@ -86,9 +86,7 @@ export class Store {
     )
       return false;
     for (const entry of fresh) {
-      const { myShard } = this;
       if (!this.state.apply(entry)) return false;
-      this.#keepIfRemoved(myShard);
       this.#applied.push(entry);
       this.world.stateChanged(entry.data ?? { header: null, nodes: [], shards: [], moves: [] });
     }
@@ -156,16 +154,9 @@ export class Store {
   }
 
   #replace(image: Image): void {
-    const { myShard } = this;
     this.state = new Metadata(image);
-    this.#keepIfRemoved(myShard);
     this.#needsRewrite = true;
     this.world.stateChanged(null);
-  }
-
-  #keepIfRemoved(shard: ShardRecord | undefined): void {
-    if (shard !== undefined && this.myself === undefined)
-      this.update({ inherited: this.#local.inherited ?? shard });
   }
 
   #newRaft(log: SavedLog<Patch>): Raft<Patch> {

@@ -50,8 +50,10 @@ export interface ReplicationPlane {
   follow(primary: { readonly host: string; readonly port: number }, unrelated: boolean): void;
   /** Closes the link to the primary, or suspends commits. */
   detach(): void;
-  /** `received`: the link is up. `synced`: and a restart would load the data that came over it. */
-  link(): 'down' | 'syncing' | 'received' | 'synced';
+  /** `synced`: the link is up, and a restart would load the data that came over it. */
+  link(): 'down' | 'syncing' | 'synced';
+  /** The number of full syncs that this process has loaded. */
+  fullSyncs(): number;
   reconnect(): void;
   /** Puts this ID into our acknowledgements. */
   present(copyId: number): void;
