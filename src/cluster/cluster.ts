@@ -319,6 +319,7 @@ export class Cluster {
   readonly departure = {
     begin: (): void => this.#setStopping(true),
     isDone: (): boolean => this.#plane.controller?.node.hasLeft ?? true,
+    isNeeded: (): boolean => this.#plane.controller?.node.holdsOnlyVote ?? false,
     cancel: (): void => this.#setStopping(false),
   };
 

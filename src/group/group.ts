@@ -194,6 +194,7 @@ export class Group {
   readonly departure = {
     begin: (): void => this.#setStopping(true),
     isDone: (): boolean => this.plane.member?.node.hasLeft ?? true,
+    isNeeded: (): boolean => this.plane.member?.node.holdsOnlyVote ?? false,
     cancel: (): void => this.#setStopping(false),
   };
 

@@ -197,7 +197,13 @@ export class DurableReplication {
   }
 
   infoFields(status: DurableStatus | null): InfoField[] {
-    if (status === null) return [['durable_replication', 'off']];
+    if (status === null) {
+      const reason: InfoField = [
+        'durable_reason',
+        'the controller runs until all nodes are up and have the mode off',
+      ];
+      return [['durable_replication', 'off'], ...(this.#deps.clusterStatus()?.controller ? [reason] : [])];
+    }
     const stats = this.#deps.native.durable.stats();
     const fields: InfoField[] = [['durable_replication', status.mode]];
     if (status.reason !== null) fields.push(['durable_reason', status.reason]);

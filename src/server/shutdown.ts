@@ -19,6 +19,8 @@ export type ShutdownStep = (flags: ShutdownFlags, report: (status: string) => vo
 export interface Departure {
   begin(): void;
   isDone(): boolean;
+  /** The other node cannot decide anything until this one is done. The wait then lasts up to `shutdown-timeout`. */
+  isNeeded(): boolean;
   /** Undoes `begin`: the shutdown does not happen. */
   cancel(): void;
 }
@@ -83,7 +85,9 @@ export class Shutdown implements ShutdownControl {
   tick(): void {
     const { now, drain } = this.#hooks;
     if (this.#isDeparting) {
-      if (now() >= this.#deadline! || this.#hooks.departure?.()?.isDone()) this.#drain();
+      const departure = this.#hooks.departure?.();
+      const deadline = this.#deadline! + (departure?.isNeeded() ? this.#hooks.timeoutMs() : 0);
+      if (now() >= deadline || departure?.isDone()) this.#drain();
     } else if (this.#deadline !== null) {
       if (now() >= this.#deadline || drain.inSync()) this.#finish();
     } else if (this.#scheduled !== null) {

@@ -304,3 +304,22 @@ describe('supervision', () => {
     expect([supervisor.active, sent, events]).toEqual(['none', [], []]);
   });
 });
+
+test.each([
+  [false, 1000],
+  [true, 11_000],
+])('a departure that another node needs (%s) lasts up to %d ms', (isNeeded, longest) => {
+  const departure = { begin: () => {}, isDone: () => false, isNeeded: () => isNeeded, cancel: () => {} };
+  let hasExited = false;
+  const commit = () => {
+    hasExited = true;
+  };
+  const stopping = shutdown({ departure: () => departure, timeoutMs: () => 10_000, commit });
+  stopping.request(flags(), null);
+  const exitsAfter = (ms: number) => {
+    now += ms;
+    stopping.tick();
+    return hasExited;
+  };
+  expect([exitsAfter(longest - 1), exitsAfter(1)]).toEqual([false, true]);
+});

@@ -7,7 +7,7 @@ import { holdersOf, type NodeRecord } from './state.js';
 export const MAX_FORGOTTEN = 64;
 const LAST_COPY =
   'Only this node may have all acknowledged writes of its shard. Wait until another one is in sync, or give up those writes with ' +
-  'CLUSTER FAILOVER TAKEOVER on a replica first.';
+  'CLUSTER FAILOVER TAKEOVER on a replica first. If all its nodes are lost, use kvasir cluster fix --with-unreachable-primaries.';
 
 /** The new process may have lost writes, so the node leaves the in-sync set and the primary role. */
 export function start(draft: Draft, node: NodeRecord, process: string, change: ChangeOf<'start'>): Refusal {

@@ -123,6 +123,12 @@ export class ControllerNode {
     return stance.kind !== 'replica' || !isFit(myShard!.primary) || !state.voters.includes(raft.key);
   }
 
+  /** Of two nodes, the other one is the primary, and has no majority without us yet. */
+  get holdsOnlyVote(): boolean {
+    const { raft, state } = this.store;
+    return state.nodes.size === 2 && this.role.stance.kind === 'replica' && state.voters.includes(raft.key);
+  }
+
   /** Whether requests may be served or redirected from our state. */
   get isServing(): boolean {
     const { stance } = this.role;
