@@ -9,7 +9,7 @@ delete process.env.NODE_EXTRA_CA_CERTS;
 export default defineConfig({
   test: {
     include: ['test/**/*.test.{ts,mjs}'],
-    exclude: [...defaultExclude, 'test/upgrade/**'],
+    exclude: [...defaultExclude, 'test/upgrade/**', 'test/shipped/**'],
     // Keeps the plans of interrupted reshards out of the home directory.
     env: { XDG_STATE_HOME: join(tmpdir(), 'kvasir-test-state') },
     reporters: ['default', './test/support/skip-reporter.ts'],

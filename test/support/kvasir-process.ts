@@ -27,6 +27,8 @@ export interface ProcessSettings {
   config?: string;
   /** A Unix socket to listen on as well. */
   path?: string;
+  /** The command that starts Node. Default: the Node of this process. */
+  node?: readonly string[] | undefined;
   /** Flags for Node itself, such as --expose-gc. */
   nodeFlags?: readonly string[];
   env?: NodeJS.ProcessEnv;
@@ -51,9 +53,9 @@ export class KvasirProcess {
     readonly port: number,
     private readonly settings: ProcessSettings,
   ) {
-    const { config, path = '', nodeFlags = [], env, wrapper = [] } = settings;
+    const { config, path = '', nodeFlags = [], env, wrapper = [], node = [process.execPath] } = settings;
     const [program, ...args] = [
-      ...[...wrapper, process.execPath, ...nodeFlags, settings.program ?? KVASIR_SERVER],
+      ...[...wrapper, ...node, ...nodeFlags, settings.program ?? KVASIR_SERVER],
       ...(config === undefined ? [] : [config]),
       ...['--port', `${port}`, '--bind', '127.0.0.1', '--dir', directory, '--save', ''],
       ...(path === '' ? [] : ['--unixsocket', path]),
@@ -132,9 +134,9 @@ export class KvasirProcess {
   }
 
   /** Waits for the "ready" log line of each kind of listener. */
-  async ready(): Promise<void> {
+  async ready(timeoutMs = WAIT_MS): Promise<void> {
     const kinds = Number(this.port !== 0) + Number((this.settings.path ?? '') !== '');
-    await this.logged(new RegExp(`(?:${READY}[^]*?){${kinds}}`));
+    await this.logged(new RegExp(`(?:${READY}[^]*?){${kinds}}`), 0, timeoutMs);
   }
 
   async kill(signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {

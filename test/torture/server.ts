@@ -48,18 +48,19 @@ export class Server {
     private readonly program: string,
     readonly directory: string,
     private readonly options: readonly string[],
+    private readonly node?: readonly string[],
   ) {
     this.name = basename(directory);
     mkdirSync(directory);
   }
 
   /** Starts the process on the files in its directory, and waits until it has loaded them. */
-  async start(): Promise<this> {
+  async start(timeoutMs?: number): Promise<this> {
     this.port ||= await freePort();
-    const { port, program } = this;
-    this.#process = await KvasirProcess.launch(this.directory, this.options, { port, program });
+    const { port, program, node } = this;
+    this.#process = await KvasirProcess.launch(this.directory, this.options, { port, program, node });
     running.add(this.#process);
-    await this.#process.ready();
+    await this.#process.ready(timeoutMs);
     this.control = await this.connect();
     this.data = await this.connect();
     return this;
