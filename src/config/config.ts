@@ -289,6 +289,11 @@ export class Config implements ValidationContext {
     this.#derived.set(name, this.text(name));
   }
 
+  /** Makes a derived value an ordinary one, which CONFIG REWRITE writes. */
+  retain(name: ParameterName): void {
+    this.#derived.delete(name);
+  }
+
   isDerived(parameter: Parameter): boolean {
     return this.#derived.get(parameter.name) === formatValue(parameter, this.raw(parameter));
   }

@@ -4,6 +4,9 @@ import type { Config } from './config.js';
 
 const GROUP_ONLY = ['failover-peers', 'failover-witness', 'failover-port', 'failover-tls-port'] as const;
 
+/** A former primary would go on acknowledging its clients' writes, and a replica with other data could be promoted. */
+export const NO_WRITABLE_REPLICAS = 'failover-group cannot be combined with replica-read-only no';
+
 /** Returns why a server cannot start with these parameters, or null. */
 export function checkGroup(config: Config): string | null {
   if (config.str('failover-group') === '') {
@@ -13,6 +16,7 @@ export function checkGroup(config: Config): string | null {
   if (config.bool('cluster-enabled')) return 'failover-group cannot be combined with cluster-enabled';
   if (config.wasLoaded('durable-replication') && !config.bool('durable-replication'))
     return 'failover-group cannot be combined with durable-replication no';
+  if (!config.bool('replica-read-only')) return NO_WRITABLE_REPLICAS;
   if (config.bool('failover-witness') && config.value('replicaof') !== null)
     return 'failover-witness cannot be combined with replicaof, because a witness holds no data';
   if (config.int('failover-tls-port') !== 0 && config.int('tls-port') === 0)

@@ -20,6 +20,7 @@ const NO_REPLICA = 'No suitable replica to promote';
 
 export interface CommandHost {
   readonly plane: GroupPlane;
+  readonly isStalled: boolean;
   settleSoon(): void;
   release(): void;
 }
@@ -41,7 +42,8 @@ export class GroupCommands {
   sentinel(args: readonly string[], client: Transport): Reply {
     const { member, id } = this.host.plane;
     const subcommand = asciiLower(args[1]!);
-    const replies = member && new SentinelReplies(this.config, member, client);
+    const primary = this.host.isStalled ? null : (member?.primary ?? null);
+    const replies = member && new SentinelReplies(this.config, member, primary, client);
     if (subcommand === 'myid') return id;
     if (subcommand === 'masters' || subcommand === 'primaries')
       return replies === null ? [] : [replies.primary()];

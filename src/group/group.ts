@@ -16,6 +16,7 @@ import { NodesFileError } from '../cluster/nodes-file.js';
 import { busPortOf, HIGHEST_PORT } from '../cluster/settings.js';
 import { SLOTS } from '../cluster/wire/wire.js';
 import { findParameter } from '../config/config.js';
+import { NO_WRITABLE_REPLICAS } from '../config/group.js';
 import type { ClusterStatus } from '../replication/durable-replication.js';
 import type { PrimaryNode } from '../replication/replica-types.js';
 import type { Standby } from '../replication/replication.js';
@@ -55,6 +56,8 @@ export class Group {
   readonly #sockets: BusSockets;
   readonly #announcer: Announcer;
   readonly #ports: PrimaryPort[] = [];
+  /** The directory was a member's at the start. */
+  readonly #wasMember: boolean;
   #settings: GroupSettings;
   #busPort = 0;
   #isLoaded = false;
@@ -82,7 +85,9 @@ export class Group {
       view: { myself: { isReplica: this.isReplica } },
       commands: { saveConfig: () => this.#saveSoon() },
     });
-    const isControlled = () => this.isControlled;
+    this.#wasMember = identity !== null;
+    // A member that has lost the controller's file still reports the offset of its data.
+    const isControlled = () => this.isControlled || this.#wasMember;
     this.dataFiles = new DataFiles(
       { ...deps, topology, isControlled, isRestored: () => this.#isLoaded },
       durability,
@@ -105,6 +110,9 @@ export class Group {
     config.onApply('dir', () => this.#moveFiles());
     config.onApply('durable-replication', () =>
       this.isControlled && !config.bool('durable-replication') ? 'a group is always durable' : undefined,
+    );
+    config.onApply('replica-read-only', () =>
+      this.hasLeft || config.bool('replica-read-only') ? undefined : NO_WRITABLE_REPLICAS,
     );
     config.onChange((names) => {
       if (this.hasLeft) return;
@@ -145,8 +153,8 @@ export class Group {
   configure(): void {
     const { config, replication } = this.#deps;
     const store = this.plane.member?.node.store;
-    if (store !== undefined) {
-      const primary = this.isReplica ? store.state.nodes.get(store.myShard!.primary)!.description : null;
+    if (store !== undefined || this.#wasMember) {
+      const primary = this.isReplica ? store!.state.nodes.get(store!.myShard!.primary)!.description : null;
       const port = config.bool('tls-replication') ? primary?.tlsPort : primary?.tcpPort;
       config.assign('replicaof', ...(primary?.ip ? [primary.ip, String(port)] : ['no', 'one']));
     }
@@ -227,6 +235,8 @@ export class Group {
     this.#writeMap();
     this.#files.controller.remove();
     this.#save();
+    // An ordinary server does not derive it at the next start.
+    config.retain('primaryauth');
     config.assign('failover-group', '');
     config.assign('failover-peers');
     config.assign('failover-witness', 'no');
@@ -295,6 +305,11 @@ export class Group {
     const { isWitness, name } = this.#settings;
     if (isWitness) return { kind: 'witness', group: name };
     return this.isPrimary ? null : { kind: 'waiting' };
+  }
+
+  /** A script keeps the control plane from running, so the group may have another primary by now. */
+  get isStalled(): boolean {
+    return this.#deps.native.scripts.calledBy() !== undefined;
   }
 
   get isSwitching(): boolean {

@@ -95,8 +95,9 @@ export class Member {
             ...world.data,
             ...NO_SLOTS,
             pauseWrites,
+            // No flush: a group has one shard, so data that have not been replaced yet are a copy of its own.
             // Replicas are about to join, and an election among them compares offsets.
-            lead: ({ flush }) => world.data.lead({ flush, hasReplicas: true }),
+            lead: () => world.data.lead({ flush: false, hasReplicas: true }),
           },
       connect: (address, port) => links.connect(address, port),
       send: (link, envelope) => links.send(link as Link, encodeFrame(envelope)),

@@ -30,13 +30,13 @@ export class Newcomer {
   #obstacleSince = 0;
   #logged = '';
 
-  /** `former`: our data are a copy of that log's. */
+  /** `former`: our data are a copy of that log's. Its `node` is '' if the operator has given them up. */
   constructor(
     private readonly world: GroupWorld,
     private readonly discovery: Discovery,
     private readonly former: Identity | null,
   ) {
-    this.id = former?.node ?? randomId(world);
+    this.id = former?.node || randomId(world);
   }
 
   /** Another newcomer has data, so ours may have to be compared with them. */
@@ -98,8 +98,10 @@ export class Newcomer {
   #admitted(image: Image, myself: Founder, { follows }: Holdings): Saved {
     const saved = firstSaved(image, myself, false);
     if (this.world.settings.isWitness) return saved;
-    // A replica may continue with a partial sync. Other data count as another shard's until they are replaced.
-    const shard = follows === null ? this.id : saved.local.copy.shard;
+    // A replica may continue with a partial sync, and a member that has lost the controller's file may have the newest
+    // copy. Other data count as another shard's until they are replaced.
+    const wasMember = this.id === this.former?.node && image.header.cluster === this.former.cluster;
+    const shard = follows !== null || wasMember ? saved.local.copy.shard : this.id;
     return { ...saved, local: { ...saved.local, copy: { shard, term: 0, complete: false } } };
   }
 

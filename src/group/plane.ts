@@ -35,6 +35,7 @@ export class GroupPlane {
   #file: string;
   #loaded: LoadedFiles | null = null;
   #rival = '';
+  #listsOnlyItself = false;
   /** The last value of #settings, with what it was derived from. */
   #derived: { from: GroupSettings; host: string; localIp: string; settings: ControllerSettings } | null =
     null;
@@ -86,6 +87,7 @@ export class GroupPlane {
     const { member } = this;
     member?.settle();
     if (member?.node.ending) this.#leave(member);
+    else if (member !== null) this.#reviewPeers(member);
     discovery.update(this.#isSearching, () => this.#standing(false));
     this.links.abortIdle();
   }
@@ -108,11 +110,25 @@ export class GroupPlane {
     member.node.loaded(this.#loaded!);
   }
 
+  #reviewPeers({ node }: Member): void {
+    const { answers } = this.discovery;
+    const listsOnlyItself =
+      node.store.state.nodes.size > 1 &&
+      this.world.settings.peers.length === 1 &&
+      answers[0]?.standing.node.process === this.#process;
+    if (listsOnlyItself && !this.#listsOnlyItself)
+      this.world.log(
+        'warning',
+        'failover-peers lists only this node. Add the others, or an empty replacement would found a second group.',
+      );
+    this.#listsOnlyItself = listsOnlyItself;
+  }
+
   #leave(member: Member): void {
     const { cluster } = member.node.store.state.header;
     member.end();
     this.#file = randomId(this.world);
-    this.phase = new Newcomer(this.world, this.discovery, { node: randomId(this.world), cluster });
+    this.phase = new Newcomer(this.world, this.discovery, { node: '', cluster });
     this.links.abortAll();
     this.world.left();
   }

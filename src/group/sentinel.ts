@@ -12,9 +12,11 @@ const mapOf = (fields: Fields): Reply =>
   new Map(Object.entries(fields).map(([name, value]) => [name, `${value}`]));
 
 export class SentinelReplies {
+  /** `serving`: the primary to which clients are sent, if any. */
   constructor(
     private readonly config: Config,
     private readonly member: Member,
+    private readonly serving: NodeRecord | null,
     private readonly client: Transport,
   ) {}
 
@@ -29,16 +31,15 @@ export class SentinelReplies {
 
   /** Null makes a client ask the next node. */
   address(): Reply {
-    const { primary } = this.member;
-    if (primary === null) return NULL_ARRAY;
-    const { host, port } = clientAddress(this.config, primary, this.client);
+    if (this.serving === null) return NULL_ARRAY;
+    const { host, port } = clientAddress(this.config, this.serving, this.client);
     return [host, `${port}`];
   }
 
   primary(): Reply {
     const { nodes, voters } = this.#state;
     const shard = dataShard(this.#state)!;
-    const flags = this.member.primary === null ? 'master,s_down,o_down' : 'master';
+    const flags = this.serving === null ? 'master,s_down,o_down' : 'master';
     return mapOf({
       ...this.#instance(this.#recorded, flags),
       name: this.config.str('failover-group'),

@@ -22,7 +22,8 @@ export function obstacleOf({ phase }: GroupPlane): string | null {
 export function groupFields(plane: GroupPlane, config: Config): InfoField[] {
   const { phase } = plane;
   const obstacle = obstacleOf(plane);
-  const trouble = phase instanceof Member ? 'down' : phase.obstacle.isError ? 'error' : 'forming';
+  const isError = phase instanceof Member ? phase.node.role.stance.kind === 'apart' : phase.obstacle.isError;
+  const trouble = isError ? 'error' : phase instanceof Member ? 'down' : 'forming';
   const fields: InfoField[] = [
     ['group_name', config.str('failover-group')],
     ['group_node_id', plane.id],

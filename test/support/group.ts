@@ -14,6 +14,8 @@ export class GroupNode {
   process: KvasirProcess | null = null;
   password: string | null = null;
   options: readonly string[] = [];
+  /** The configuration file. */
+  config: string | undefined;
   #log = '';
 
   private constructor(
@@ -48,7 +50,10 @@ export class GroupNode {
   async start(options = this.options): Promise<void> {
     this.options = options;
     const all = ['--cluster-port', `${this.busPort}`, ...options];
-    this.process = await KvasirProcess.launch(this.directory, all, { port: this.port });
+    this.process = await KvasirProcess.launch(this.directory, all, {
+      port: this.port,
+      ...(this.config && { config: this.config }),
+    });
     await this.process.ready();
   }
 

@@ -125,6 +125,18 @@ test('a demoted primary closes its writers, and redirects the clients that asked
   expect(await target.send('MGET', 'a', 'b')).toEqual(['1', '1']);
 });
 
+test('a primary that is stuck in a script does not send clients to itself', async () => {
+  const [primary] = (await startGroup(1, '--busy-reply-threshold', '10')) as [GroupNode];
+  const [stuck, client] = await Promise.all([primary.connect(), primary.connect()]);
+  const address = () => client.send('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', NAME);
+  stuck.write('EVAL "while true do end" 0\r\n');
+  await expect.poll(async () => errorOf(await client.send('GET', 'a'))).toMatch(/^BUSY/);
+  expect(await address()).toBeNull();
+  expect(fieldsOf(await client.send('SENTINEL', 'MASTER', NAME)).flags).toContain('s_down');
+  await client.send('SCRIPT', 'KILL');
+  await expect.poll(address).toEqual(['127.0.0.1', `${primary.port}`]);
+});
+
 test('a primary that reaches no other node stops serving', async () => {
   const [primary, ...others] = (await startGroup(3, '--cluster-node-timeout', '1000')) as Three;
   const writer = await primary.connect();

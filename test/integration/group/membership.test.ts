@@ -1,5 +1,5 @@
 /** Groups of real processes: formation, failover, and changes of the members. */
-import { rmSync } from 'node:fs';
+import { copyFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import {
@@ -45,6 +45,9 @@ test('three nodes with the same line form a standalone server that survives cras
   for (const node of nodes)
     expect(errorOf(await node.send('REPLICAOF', 'NO', 'ONE'))).toMatch(/Use FAILOVER/);
   expect(errorOf(await primary.send('CONFIG', 'SET', 'durable-replication', 'no'))).toMatch(/always durable/);
+  expect(errorOf(await primary.send('CONFIG', 'SET', 'replica-read-only', 'no'))).toMatch(
+    /cannot be combined/,
+  );
 
   await primary.kill();
   expect(await (await primaryAmong(others)).send('INCR', 'a')).toBe(2);
@@ -114,6 +117,53 @@ test('two nodes say that failover is manual, and TAKEOVER does it', async () => 
   expect(await primary.send('GET', 'a')).toBe('2');
 });
 
+test('TAKEOVER keeps the data of a node that has not synchronized since it joined', async () => {
+  const [primary] = (await startGroup(1)) as [GroupNode];
+  const replica = await GroupNode.create();
+  await primary.send('SET', 'a', 1);
+  await primary.send('SAVE');
+  copyFileSync(join(primary.directory, 'dump.rdb'), join(replica.directory, 'dump.rdb'));
+  await primary.send('ACL', 'SETUSER', 'default', '-psync', '-sync');
+  await replica.start(groupOptions([primary]));
+  await replica.process!.logged(/Joined group/);
+  await primary.kill();
+  expect(await replica.send('GROUP', 'FAILOVER', 'TAKEOVER')).toBe('OK');
+  await primaryAmong([replica]);
+  expect(await replica.send('GET', 'a')).toBe('1');
+});
+
+test.each(['yes', 'no'])(
+  "the newest copy wins although its controller's file is lost, with appendonly %s",
+  async (appendonly) => {
+    const nodes = await groupNodes(3);
+    const options = groupOptions(nodes, '--appendonly', appendonly, '--save', '3600 1');
+    await Promise.all(
+      nodes.map((node, i) => node.start([...options, '--failover-witness', i === 2 ? 'yes' : 'no'])),
+    );
+    const [primary, replica] = (await settled(nodes)) as [GroupNode, GroupNode];
+    await primary.send('SET', 'a', 1);
+    await replica.kill('SIGTERM');
+    expect(await primary.send('SET', 'a', 2)).toBe('OK');
+    await primary.kill('SIGTERM');
+    rmSync(join(primary.directory, 'group.conf.controller'));
+    await replica.start();
+    // CONFIG REWRITE leaves such a line from a time as a replica.
+    await primary.start([...options, '--replicaof', '127.0.0.1', `${replica.port}`]);
+    await settled(nodes);
+    for (const node of [primary, replica]) expect(await node.send('GET', 'a')).toBe('2');
+  },
+);
+
+test('a group that has grown from one node warns that its list is too short', async () => {
+  const [first] = (await startGroup(1)) as [GroupNode];
+  expect(first.log).not.toMatch(/lists only this node/);
+  const second = await GroupNode.create();
+  await second.start(groupOptions([first]));
+  await first.process!.logged(/failover-peers lists only this node/);
+  await settled([first, second]);
+  expect(second.log).not.toMatch(/lists only this node/);
+});
+
 test('nodes are added, removed and replaced', async () => {
   const nodes = await startGroup();
   const [primary, second, third] = nodes as [GroupNode, GroupNode, GroupNode];
@@ -129,6 +179,7 @@ test('nodes are added, removed and replaced', async () => {
   await expect
     .poll(async () => (await third.info()).group_reason)
     .toMatch(/was removed from the group; GROUP RESET/);
+  expect((await third.info()).group_state).toBe('error');
   expect(errorOf(await third.send('GET', 'a'))).toMatch(/^MASTERDOWN/);
 
   await primary.kill();
@@ -163,6 +214,7 @@ test.each([
   [['--failover-group', 'a', '--failover-peers', 'a'], "'a' is not HOST:PORT"],
   [['--failover-group', 'a', '--failover-peers', 'a:1', 'a:1'], 'listed twice'],
   [['--failover-group', 'a', '--cluster-enabled', 'yes'], 'cannot be combined with cluster-enabled'],
+  [['--failover-group', 'a', '--replica-read-only', 'no'], 'cannot be combined with replica-read-only no'],
   [['--failover-group', 'a', '--failover-tls-port', '1'], 'needs tls-port'],
 ])('%j is refused', async (args, error) => {
   expect(await runKvasir(args)).toMatchObject({ code: 1, stderr: expect.stringContaining(error) });

@@ -1,5 +1,5 @@
 /** The ways into a group and out of it. */
-import { copyFileSync, existsSync } from 'node:fs';
+import { copyFileSync, existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import {
@@ -59,6 +59,21 @@ test('a running primary with replicas becomes a group with one switchover, and a
   for (const node of replicas) await expect.poll(() => node.send('GET', 'a')).toBe('6');
   expect(await replicas[0].send('REPLICAOF', 'NO', 'ONE')).toBe('OK');
   expect(await replicas[0].send('INCR', 'a')).toBe(7);
+});
+
+test('a replica that has left logs in to its primary after CONFIG REWRITE and a restart', async () => {
+  const [primary] = (await startGroup(1, '--requirepass', 'secret')) as [GroupNode];
+  const replica = await GroupNode.create();
+  replica.password = 'secret';
+  replica.config = join(replica.directory, 'kvasir.conf');
+  writeFileSync(replica.config, '');
+  await replica.start(groupOptions([primary], '--requirepass', 'secret'));
+  await settled([primary, replica]);
+  expect(await replica.send('GROUP', 'LEAVE')).toBe('OK');
+  expect(await replica.send('CONFIG', 'REWRITE')).toBe('OK');
+  await replica.kill();
+  await replica.start([]);
+  await linked(replica);
 });
 
 test('empty nodes wait for the one with data, and equal copies are no conflict', async () => {
