@@ -6,6 +6,7 @@
 #include <limits>
 #include <random>
 
+#include "base/extended_float.h"
 #include "check.h"
 
 using namespace kvasir;
@@ -126,6 +127,24 @@ TEST(parse_long_double_forms) {
   CHECK(parse_long_double("0x1p3", &v) && v == 8);
   CHECK(parse_long_double("+3.25", &v) && v == 3.25L);
   CHECK(parse_long_double("-inf", &v) && std::isinf(v) && v < 0);
+}
+
+TEST(long_doubles_have_64_bits_on_every_machine) {
+  const auto number = [](const char* text) {
+    long double v = 0;
+    CHECK(parse_long_double(text, &v));
+    return v;
+  };
+  const auto sum = [&](const char* a, const char* b) { return human(add_extended(number(a), number(b))); };
+  CHECK_EQ(sum("1000.1", "0.2"), "1000.29999999999999999");
+  // 2^64 + 1 is a tie. The others differ from it only beyond 113 bits.
+  CHECK_EQ(human(number("18446744073709551617")), "18446744073709551616");
+  CHECK_EQ(human(number("18446744073709551617.00000000000000000000001")), "18446744073709551618");
+  CHECK_EQ(human(number("-18446744073709551618.99999999999999999999999")), "-18446744073709551618");
+  CHECK_EQ(sum("0x1p64", "1"), "18446744073709551616");
+  CHECK_EQ(sum("0x1p64", "0x1.0000000000000002p0"), "18446744073709551618");
+  long double v = 0;
+  CHECK(parse_long_double("0x1p-16445", &v) && !parse_long_double("0x1p-16447", &v));
 }
 
 TEST(parse_memory_sizes) {

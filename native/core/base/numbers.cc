@@ -7,11 +7,14 @@
 #include <array>
 #include <bit>
 #include <cerrno>
+#include <cfenv>
 #include <cmath>
 #include <cstdio>
 #include <cstring>
 #include <limits>
 #include <string>
+
+#include "base/extended_float.h"
 
 namespace kvasir {
 namespace {
@@ -221,14 +224,27 @@ bool parse_long_double(const Slice& s, long double* out) {
   memcpy(buffer, s.data, s.size);
   buffer[s.size] = 0;
   char* end = nullptr;
-  errno = 0;
+  const auto read = [&] {
 #if defined(__GLIBC__)
-  const long double v = strtold_l(buffer, &end, c_locale());
+    return strtold_l(buffer, &end, c_locale());
 #else
-  const long double v = strtold(buffer, &end);  // musl's decimal point is always '.'
+    return strtold(buffer, &end);  // musl's decimal point is always '.'
 #endif
-  if (end != buffer + s.size || std::isnan(v)) return false;
-  if (errno == ERANGE && (std::isinf(v) || v == 0)) return false;
+  };
+  errno = 0;
+  const long double nearest = read();
+  if (end != buffer + s.size || std::isnan(nearest)) return false;
+  if (errno == ERANGE && (std::isinf(nearest) || nearest == 0)) return false;
+  const long double v = round_to_extended(nearest, [&] {
+    long double error = 0;
+    for (const int direction : {FE_DOWNWARD, FE_UPWARD}) {
+      std::fesetround(direction);
+      error += read() - nearest;
+    }
+    std::fesetround(FE_TONEAREST);
+    return error;
+  });
+  if (v != nearest && (std::isinf(v) || v == 0)) return false;
   *out = v;
   return true;
 }

@@ -4,6 +4,7 @@
 #include <cmath>
 #include <compare>
 
+#include "base/portable_math.h"
 #include "search/functions.h"
 #include "search/text.h"
 #include "search/work.h"
@@ -228,11 +229,11 @@ Value Expression::calculate(const Value& a, const Value& b) const {
       return Value::computed(x * y);
     case Op::kDivide:
       return Value::computed(x / y);
-    // These use long double, because the functions then have the same symbol version in every glibc.
+    // Uses long double, because fmodl, unlike fmod, has the same symbol version in every glibc.
     case Op::kRemainder:
       return Value::computed(static_cast<double>(fmodl(x, y)));
     default:
-      return Value::computed(static_cast<double>(powl(x, y)));
+      return Value::computed(portable_pow(x, y));
   }
 }
 

@@ -3,6 +3,7 @@
 #include <cmath>
 #include <ctime>
 
+#include "base/portable_math.h"
 #include "search/field_values.h"
 #include "search/text.h"
 #include "search/work.h"
@@ -20,11 +21,10 @@ Slice require_text(const Value& value, Arena& arena) {
 
 Value count_value(size_t n) { return Value::computed(static_cast<double>(n)); }
 
-// Uses long double, because these functions then have the same symbol version in every glibc.
-template <long double (*F)(long double)>
+template <double (*F)(double)>
 Value math_function(Args args, Arena& /*arena*/) {
   double x = 0;
-  return Value::computed(args[0].to_number(&x) ? static_cast<double>(F(x)) : NAN);
+  return Value::computed(args[0].to_number(&x) ? F(x) : NAN);
 }
 
 // --- strings ---
@@ -177,13 +177,13 @@ Value geo_distance_function(Args args, Arena& /*arena*/) {
 
 constexpr Function kFunctions[] = {
     {"exists", 1, 1, [](Args args, Arena&) { return Value::boolean(args[0].exists()); }, true},
-    {"abs", 1, 1, math_function<fabsl>},
-    {"ceil", 1, 1, math_function<ceill>},
-    {"floor", 1, 1, math_function<floorl>},
-    {"exp", 1, 1, math_function<expl>},
-    {"log", 1, 1, math_function<logl>},
-    {"log2", 1, 1, math_function<log2l>},
-    {"sqrt", 1, 1, math_function<sqrtl>},
+    {"abs", 1, 1, math_function<fabs>},
+    {"ceil", 1, 1, math_function<ceil>},
+    {"floor", 1, 1, math_function<floor>},
+    {"exp", 1, 1, math_function<portable_exp>},
+    {"log", 1, 1, math_function<portable_log>},
+    {"log2", 1, 1, math_function<portable_log2>},
+    {"sqrt", 1, 1, math_function<sqrt>},
     {"upper", 1, 1, upper_function},
     {"lower", 1, 1, lower_function},
     {"startswith", 2, 2, starts_with_function},

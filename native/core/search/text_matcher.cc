@@ -2,6 +2,7 @@
 
 #include <cmath>
 
+#include "base/portable_math.h"
 #include "search/stemmer.h"
 
 namespace kvasir::search {
@@ -19,8 +20,7 @@ class Bm25 {
 
   [[nodiscard]] double rarity(size_t containing) const {
     const double n = std::min(static_cast<double>(containing), documents_);
-    // Uses long double, because logl, unlike log, has the same symbol version in every glibc.
-    return static_cast<double>(std::log(static_cast<long double>(1 + (documents_ - n + 0.5) / (n + 0.5))));
+    return portable_log(1 + (documents_ - n + 0.5) / (n + 0.5));
   }
   [[nodiscard]] double saturate(double frequency, const Document& document) const {
     if (frequency == 0) return 0;

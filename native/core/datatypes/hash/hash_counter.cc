@@ -1,6 +1,7 @@
 // HINCRBY and HINCRBYFLOAT.
 #include <cmath>
 
+#include "base/extended_float.h"
 #include "base/numbers.h"
 #include "datatypes/hash/descriptor.h"
 #include "datatypes/hash/hash_value.h"
@@ -69,7 +70,7 @@ void hincrbyfloat_command(Call& call) {
       return call.reply().error("ERR hash value is not a float");
     }
   }
-  sum += delta;
+  sum = add_extended(sum, delta);
   if (std::isnan(sum) || std::isinf(sum)) {
     return call.reply().error("ERR increment would produce NaN or Infinity");
   }

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/numbers.h"
+#include "base/portable_math.h"
 #include "datatypes/json/descriptor.h"
 #include "datatypes/json/json_query.h"
 #include "types/json/builder.h"
@@ -37,8 +38,7 @@ bool calculate_exactly(Arithmetic op, X x, Y y, Result* out) {
 }
 
 double calculate_roughly(Arithmetic op, double x, double y) {
-  // Uses long double, because powl, unlike pow, has the same symbol version in every glibc.
-  if (op == Arithmetic::kPower) return static_cast<double>(std::pow(static_cast<long double>(x), y));
+  if (op == Arithmetic::kPower) return portable_pow(x, y);
   return op == Arithmetic::kAdd ? x + y : x * y;
 }
 

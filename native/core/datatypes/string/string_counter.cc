@@ -2,6 +2,7 @@
 #include <cmath>
 #include <limits>
 
+#include "base/extended_float.h"
 #include "base/numbers.h"
 #include "commands/found_value.h"
 #include "datatypes/string/descriptor.h"
@@ -70,7 +71,7 @@ void incrbyfloat_command(Call& call) {
     call.reply().error("ERR value is not a valid float");
     return;
   }
-  value += delta;
+  value = add_extended(value, delta);
   if (std::isnan(value) || std::isinf(value)) {
     call.reply().error("ERR increment would produce NaN or Infinity");
     return;

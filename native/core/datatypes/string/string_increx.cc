@@ -4,6 +4,7 @@
 #include <cmath>
 #include <limits>
 
+#include "base/extended_float.h"
 #include "base/numbers.h"
 #include "commands/expire_args.h"
 #include "datatypes/string/descriptor.h"
@@ -131,10 +132,10 @@ void increx_command(Call& call) {
     if (std::isinf(old)) return call.reply().error("ERR value cannot be Infinity");
   }
   if (key.exists() ? a.only_new : a.only_existing) return reply_counter(call, a.by_float, old, 0);
-  const CounterValue sum = old + a.increment;
+  const CounterValue sum = add_extended(old, a.increment);
   const CounterValue value = std::clamp(sum, a.lower, a.upper);
   if ((value != sum || std::isinf(sum)) && !a.saturate) return reply_counter(call, a.by_float, old, 0);
-  const CounterValue applied = value - old;
+  const CounterValue applied = add_extended(value, -old);
   if (applied < a.type_min() || applied > a.type_max()) {
     return call.reply().errorf("ERR applied increment would %s", a.by_float ? "be Infinity" : "overflow");
   }
