@@ -547,7 +547,7 @@ export class Cluster {
       // Do not claim a slot because of the keys of an unfinished import. The import job deletes them.
       slotsWithKeys: (slots) =>
         native.cluster.slotsWithKeys(slots.flat()).filter((slot) => !this.migrations.isImporting(slot)),
-      hasKeys: () => native.cluster.hasKeys(),
+      hasKeys: () => native.cluster.hasKeys() || (this.isControlled && this.migrations.hasImportedKeys),
       saveNodes: (fsync) => this.#save(fsync),
       slotsChanged: changed,
       stateChanged: changed,

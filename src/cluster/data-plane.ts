@@ -101,6 +101,7 @@ export function dataPlane(deps: DataPlaneDependencies): DataPlane {
     ...replicationPlane(deps, (paused) =>
       paused ? world.pauseWrites(Number.POSITIVE_INFINITY) : world.resumeWrites(),
     ),
+    hasKeys: () => world.hasKeys(),
     deleteKeys: (slots) => {
       const withKeys = world.slotsWithKeys(slots).filter((slot) => !importing().has(slot));
       if (withKeys.length > 0)

@@ -61,6 +61,12 @@ export class Migrations {
     return this.#jobs.some((job) => job instanceof ImportJob && !job.ended);
   }
 
+  /** These keys are hidden, but become the only copy if the controller completes the move. */
+  get hasImportedKeys(): boolean {
+    const hasKeys = (slot: number) => this.#world.countKeys(slot) > 0;
+    return this.#jobs.some((job) => job instanceof ImportJob && job.inProgress && job.slots.some(hasKeys));
+  }
+
   isImporting(slot: number): boolean {
     return this.#jobs.some((job) => job instanceof ImportJob && !job.ended && job.has(slot));
   }

@@ -174,6 +174,21 @@ describe('a cluster with durable-replication', () => {
     expect(await members[0]!.client.send('FUNCTION', 'LIST')).toEqual([]);
   });
 
+  test('refuses to reset a new target that has only imported keys', async () => {
+    const [source] = await start(1, ...DURABLE);
+    const target = await startMember(...DURABLE);
+    members.push(target);
+    await meet(target, source);
+    await append(source, 'a');
+    const slot = Number(await source.client.send('CLUSTER', 'KEYSLOT', KEY));
+    await target.client.send('DEBUG', 'SLOTMIGRATION', 'PREVENT-FAILOVER', 1);
+    await poll(() =>
+      source.client.send('CLUSTER', 'MIGRATESLOTS', 'SLOTSRANGE', slot, slot, 'NODE', target.id),
+    ).toBe('OK');
+    await poll(() => target.client.send('CLUSTER', 'COUNTKEYSINSLOT', slot)).toBe(1);
+    expect(((await target.client.send('CLUSTER', 'RESET')) as RespError).message).toMatch(/containing keys/);
+  });
+
   test('refuses a flush on the target while the controller decides a handover', async () => {
     members.push(...(await startCluster(3, 0, [...DURABLE, '--cluster-node-timeout', '10000'])));
     await poll(() => infoField(members[0]!.client, 'durable_voters')).toMatch(/^\w+,\w+,\w+$/);
