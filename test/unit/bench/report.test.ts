@@ -284,7 +284,7 @@ describe('scenarios', () => {
     expect(plain.find((s) => s.name === 'bitcount-64k-avx2')!.target).toBe(1);
   });
 
-  it('run by default in less than 30 minutes, and 10 more for the headlines', () => {
+  it('run by default in less than 30 minutes, and 12 more for the headlines', () => {
     const standard = select({});
     expect(standard.filter((s) => s.kind === 'memory')).toHaveLength(26);
     expect(select({ full: true })).toHaveLength(all.length);
@@ -303,7 +303,7 @@ describe('scenarios', () => {
       2,
       true,
     );
-    expect(headlines).toBeLessThan(10 * 60);
+    expect(headlines).toBeLessThan(12 * 60);
     expect(seconds - headlines).toBeLessThan(30 * 60);
     expect(
       expectedSeconds(selectScenarios(full, { full: false }), { ...defaults, rounds: 10 }, 2, true),

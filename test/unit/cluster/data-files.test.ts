@@ -172,10 +172,12 @@ describe('nodes.conf', () => {
   });
 
   test("marks another shard's files until they are replaced, also at a shutdown", () => {
+    const stopped = server().files;
+    stopped.shardChanged();
+    stopped.shutDown();
+    expect(stopped.durability).toBe(OTHER_SHARD);
     const { state, files, synchronize } = server();
     files.shardChanged();
-    files.shutDown();
-    expect(files.durability).toBe(OTHER_SHARD);
     state.rdb.predatesSync = true;
     state.aof.hasBase = false;
     synchronize(10);
