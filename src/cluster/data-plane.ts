@@ -53,7 +53,8 @@ export function replicationPlane(
       dataFiles.distrustOldFile();
       replicaSide.unfollow();
       // Without a backlog, writes do not advance the offset by which copies are compared.
-      if (hasReplicas && !native.replication.state().recording) native.replication.recordFrom(history.offset);
+      if (hasReplicas && !native.replication.state().recording)
+        native.replication.recordFrom(Math.max(history.offset, Number(native.cluster.hasKeys())));
       if (flush) flushData(deps);
       native.durable.suspend();
     },

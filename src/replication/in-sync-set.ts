@@ -81,10 +81,9 @@ export class InSyncSet {
       .map(({ client }) => client);
   }
 
-  /** The number of connected replicas that are members or joining, and so would get a copy of a new write. */
+  /** The number of connected replicas that are waited for, and so would get a copy of a new write. */
   get copies(): number {
-    const counts = ({ state, client }: Entry) =>
-      (state === 'joining' || state === 'member') && client !== NO_CLIENT;
+    const counts = ({ state, client }: Entry) => state !== 'catching-up' && client !== NO_CLIENT;
     return [...this.#entries.values()].filter(counts).length;
   }
 

@@ -176,7 +176,9 @@ export class PrimarySide {
     const { native, history, log } = this.#deps;
     if (native.replication.state().recording) return;
     history.renew();
-    native.replication.recordFrom(history.offset);
+    // Writes have not advanced the offset so far, and in an election a copy at 0 would tie with an empty one.
+    const least = Number(this.#deps.config.bool('durable-replication') && native.cluster.hasKeys());
+    native.replication.recordFrom(Math.max(least, history.offset));
     log.notice(
       `Replication backlog created, my new replication IDs are '${history.id}' and '${history.secondId}'`,
     );

@@ -8,7 +8,12 @@ export function controllerMigration(node: ControllerNode, view: Projection, turn
   const { table, myself } = view;
   return {
     ownerOf: (slot) => table.owner(slot)?.id ?? null,
-    refusal: () => (node.isLeaving ? 'This node is stopping, or cannot write its files.' : null),
+    refusal: () => {
+      if (node.isLeaving) return 'This node is stopping, or cannot write its files.';
+      // The migration's entries in the log could not commit, and would hold all reads.
+      const isBelowMinimum = role.stance.kind === 'primary' && role.stance.primary.isBelowMinimum;
+      return isBelowMinimum ? 'This node has fewer replicas in sync than min-replicas-to-write.' : null;
+    },
     sameShard: (a, b) => table.find(a) !== undefined && table.find(a)?.shardId === table.find(b)?.shardId,
     isCommitted: (offset) => role.stance.kind === 'primary' && role.stance.primary.isCommitted(offset),
     myReplicas: () =>

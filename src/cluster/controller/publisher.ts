@@ -29,6 +29,9 @@ interface Outlet {
   address: string;
   usedAt: number;
   notBefore: number;
+  /** The unsent bytes at the last tick, and when they were last none or fewer than before. */
+  buffered: number;
+  drainedAt: number;
 }
 
 const addressOf = ({ ip, busPort }: ClusterNode): string => `${ip} ${busPort}`;
@@ -99,11 +102,16 @@ export class Publisher {
     return true;
   }
 
-  /** `limit`: cluster-link-sendbuf-limit */
-  tick(limit: number): void {
+  /** `limit`: cluster-link-sendbuf-limit. Without a majority no node is marked as failed, so a stalled link ends by itself. */
+  tick(limit: number, nodeTimeout: number): void {
     const { world } = this;
-    for (const [node, { link, usedAt, address }] of this.#outlets) {
-      const isOverLimit = link !== null && limit !== 0 && world.buffered(link) > limit;
+    for (const [node, outlet] of this.#outlets) {
+      const { link, usedAt, address } = outlet;
+      const buffered = link === null ? 0 : world.buffered(link);
+      if (outlet.buffered === 0 || buffered < outlet.buffered) outlet.drainedAt = world.now();
+      outlet.buffered = buffered;
+      const isStalled = world.now() - outlet.drainedAt > nodeTimeout;
+      const isOverLimit = limit !== 0 && buffered > limit;
       if (isOverLimit) {
         world.log(
           'warning',
@@ -112,7 +120,7 @@ export class Publisher {
         this.stats.linksOverLimit++;
       }
       const isGone = node.failed || node.position < 0 || address !== addressOf(node);
-      if (!isOverLimit && !isGone && world.now() - usedAt < IDLE) continue;
+      if (!isOverLimit && !isStalled && !isGone && world.now() - usedAt < IDLE) continue;
       this.#outlets.delete(node);
       if (link === null) continue;
       link.closed = true;
@@ -125,7 +133,7 @@ export class Publisher {
     const now = world.now();
     let outlet = this.#outlets.get(node);
     if (outlet === undefined) {
-      outlet = { link: null, address: '', usedAt: now, notBefore: 0 };
+      outlet = { link: null, address: '', usedAt: now, notBefore: 0, buffered: 0, drainedAt: now };
       this.#outlets.set(node, outlet);
     }
     outlet.usedAt = now;

@@ -181,7 +181,7 @@ export class ControllerTopology implements Topology {
 
   tick(): void {
     this.#tickedAt = this.world.now();
-    this.links.publisher.tick(this.#settings.sendBufferLimit);
+    this.links.publisher.tick(this.#settings.sendBufferLimit, this.#settings.nodeTimeout);
   }
 
   saveNow(): void {

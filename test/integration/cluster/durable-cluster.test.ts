@@ -169,6 +169,17 @@ describe('a cluster with durable-replication', () => {
     await inSync(primary);
   });
 
+  test('gives a first copy of keys a higher offset than an empty node has', async () => {
+    members.push(...(await startCluster(1, 0, DURABLE)), await startMember(...DURABLE));
+    const [primary, replica] = members as [Member, Member];
+    await primary.client.send('CONFIG', 'SET', 'repl-ping-replica-period', 3600);
+    await append(primary, 'a');
+    await meet(replica, primary);
+    await poll(() => replica.client.send('CLUSTER', 'REPLICATE', primary.id)).toBe('OK');
+    await inSync(primary);
+    expect(Number(await infoField(primary.client, 'repl_backlog_first_byte_offset'))).toBeGreaterThan(1);
+  });
+
   test('answers on a new node that has fewer replicas than min-replicas-to-write', async () => {
     members.push(await startMember(...DURABLE, '--min-replicas-to-write', '1'));
     expect(await members[0]!.client.send('FUNCTION', 'LIST')).toEqual([]);

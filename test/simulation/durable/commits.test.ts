@@ -154,3 +154,22 @@ describe('a planned failover', () => {
     },
   );
 });
+
+test('a replica that catches up without a majority does not stop the shard when it dies', () => {
+  const { simulation, groups, primary, replica } = cluster(3, 1);
+  replica.server.freeze();
+  expect(commits(simulation, primary, 3 * simulation.settings.nodeTimeout)).toBe(true);
+  for (const host of groups.slice(1).flat()) host.losePower();
+  simulation.run(3 * simulation.settings.nodeTimeout);
+  replica.server.thaw();
+  simulation.run(2000);
+  replica.crash();
+  expect(commits(simulation, primary, 3 * simulation.settings.nodeTimeout)).toBe(true);
+});
+
+test('no migration begins below min-replicas-to-write', () => {
+  const { simulation, primary, replica } = cluster(3, 1, { minReplicas: 1 });
+  replica.crash();
+  simulation.run(2 * simulation.settings.nodeTimeout);
+  expect(primary.server.plane.topology.migration.refusal()).toMatch(/min-replicas-to-write/);
+});

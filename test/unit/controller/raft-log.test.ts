@@ -44,6 +44,15 @@ describe('log matching', () => {
     expect(group.server('b').commitIndex).toBe(201);
   });
 
+  test('a server that is not a voter yet forgets a silent leader', () => {
+    const group = new RaftGroup('abc');
+    group.start('d');
+    group.ask('a', 'd', 1, append(0, 0, []));
+    expect(group.server('d').leader).toBe('a');
+    group.timeOut('d');
+    expect(group.server('d').leader).toBeNull();
+  });
+
   test('a delayed append does not shorten the log', () => {
     const group = follower(1, 1, 1);
     expect(group.ask('a', 'b', 1, append(0, 0, [1]))).toEqual([appended(true, 1)]);

@@ -49,7 +49,7 @@ describe('every member has all committed writes', () => {
       [],
       [],
       [1],
-      0,
+      1,
     ]);
     expect([inSync.confirm([]), inSync.required]).toEqual([['replica'], []]);
   });

@@ -54,6 +54,7 @@ export function takeBack(draft: Draft, id: string, process: string, change: Chan
   draft.shards.put({
     ...newShard(last.id, id, draft.nextEpoch()),
     term: term + 1,
+    ceded: last.ceded,
     inherited: { term, version },
   });
   acquire(draft, last.id, subtract(last.slots, assignedSlots(draft)));

@@ -57,6 +57,10 @@ export class Primary {
     return this.#recorded.filter((id) => this.#links.has(id));
   }
 
+  get isBelowMinimum(): boolean {
+    return this.#recorded.length < this.world.settings.minReplicas;
+  }
+
   get isSwitching(): boolean {
     return this.#switch !== null;
   }
@@ -202,7 +206,8 @@ export class Primary {
         if (link !== undefined) return node.health === 'failed' && link.silentMs >= SHORTEST_LEASE;
         return node.health !== 'up' || connections.some(({ nodeId, online }) => nodeId === id && !online);
       },
-      mayJoin: () => true,
+      // Without a majority, a new member could not be removed again.
+      mayJoin: () => this.session.isConnected,
     };
   }
 

@@ -177,8 +177,7 @@ export class Role {
   #expectFirstSync({ id, term }: ShardRecord): void {
     const { data } = this.world;
     if (this.#firstSync?.shard === id) return;
-    // A load from the previous shard's primary may still finish.
-    const count = data.fullSyncs() + (this.stance.kind === 'replica' && data.link() === 'syncing' ? 2 : 1);
+    const count = data.fullSyncs() + 1;
     this.#firstSync = this.store.local.copy.shard === id ? null : { shard: id, term, count };
   }
 

@@ -207,6 +207,9 @@ export class Raft<Data> {
     } else if (this.voters.includes(this.key) && (now >= this.#campaignAt || this.voters.length === 1)) {
       if (this.host.mayCampaign()) this.#campaign('pre');
       else this.#follow(this.term, null);
+    } else if (this.leader !== null && now >= this.#campaignAt) {
+      // A server that is not a voter yet would name a dead leader for ever.
+      this.#follow(this.term, null);
     }
   }
 
