@@ -59,10 +59,20 @@ class Party {
     return this.sent[0]?.type;
   }
 
-  /** Returns the proposal, if any. */
-  propose(): Step {
+  /** Returns the trial proposal, if any. */
+  trial(): Step {
     this.change.update();
     this.harness.now += 300;
+    this.change.update();
+    return this.sent.at(-1)!;
+  }
+
+  /** Returns the proposal that follows a successful trial, if any. */
+  propose(): Step {
+    const trial = this.trial();
+    if (trial === undefined) return trial;
+    for (const name of 'bc') this.receive(name, promise(name, trial));
+    this.harness.now++;
     this.change.update();
     return this.sent.at(-1)!;
   }
@@ -105,6 +115,16 @@ describe('the proposer', () => {
     event(a, proposal);
     expect([a.change.update(), a.frozen]).toEqual([null, false]);
     expect(a.receive('b', { ...proposal, type: 'ask' })).toBe('withdraw');
+  });
+
+  test('freezes no node with its trial', () => {
+    const [a, b] = [new Party('a'), new Party('b')];
+    expect([b.receive('a', a.trial()), a.frozen, b.frozen, b.vars.size]).toEqual([
+      'promise',
+      false,
+      false,
+      0,
+    ]);
   });
 
   test('promises nothing during its own round', () => {
