@@ -114,6 +114,10 @@ async function loseZone(fleet: Fleet, writers: Writers): Promise<Figures> {
   };
 }
 
+async function seesPrimary(viewer: Member, { id }: Member): Promise<boolean> {
+  return new RegExp(`^${id} \\S+ master `, 'm').test(await cluster(viewer, 'NODES'));
+}
+
 /** Moves the slot with the written list from some shards to as many others. */
 async function migrate(shards: readonly FleetShard[], keys: readonly ShardKey[]): Promise<void> {
   const primaryOf = ({ primary, replica }: FleetShard) => (primary.zone === 'a' ? replica : primary);
@@ -122,6 +126,11 @@ async function migrate(shards: readonly FleetShard[], keys: readonly ShardKey[])
     sources.map(async (shard, i) => {
       const [source, target] = [primaryOf(shard), primaryOf(shards.at(-1 - i)!)];
       const { slot } = keys[i]!;
+      // In a large cluster, the target hears of the source's promotion with its next heartbeat.
+      await wait(
+        'source and target know each other',
+        async () => (await seesPrimary(target, source)) && seesPrimary(source, target),
+      );
       await cluster(source, 'MIGRATESLOTS', 'SLOTSRANGE', slot, slot, 'NODE', target.id);
       await wait('a migration ends', async () => {
         const job = await cluster(source, 'GETSLOTMIGRATIONS');

@@ -5,6 +5,7 @@ import type { MessageOf } from './messages.js';
 import type { Peers } from './peers.js';
 import type { Session } from './session.js';
 import type { Store } from './store.js';
+import { answerTimeout, isLarge } from './timing.js';
 import type { Connection, ControllerWorld } from './world.js';
 
 export class Consensus {
@@ -12,6 +13,7 @@ export class Consensus {
   /** The connections on which other voters have last asked, by voter. */
   readonly #askers = new Map<string, Connection>();
   readonly #startedAt: number;
+  #linksAt = 0;
 
   constructor(
     private readonly world: ControllerWorld,
@@ -51,6 +53,19 @@ export class Consensus {
   closed(connection: Connection): void {
     this.leader?.closed(connection);
     for (const [voter, asked] of this.#askers) if (asked === connection) this.#askers.delete(voter);
+  }
+
+  /**
+   * When the leader dies, all nodes connect to the voters. In a large cluster the voters' own connections would wait behind
+   * those, so they are kept open.
+   */
+  keepLinks(): void {
+    const { id, raft, state } = this.store;
+    const now = this.world.now();
+    if (!isLarge(state) || raft.isLeader || !raft.voters.includes(raft.key) || now < this.#linksAt) return;
+    this.#linksAt = now + answerTimeout(this.world.settings.nodeTimeout);
+    for (const node of raft.voters.map(nodeOfVoter))
+      if (node !== id) this.peers.send(node, { type: 'present' });
   }
 
   /** The node is dead, or says that it does not lead. */

@@ -200,6 +200,7 @@ export class ControllerNode {
       this.#housekeepingAt = now + WATCHFUL / 2;
       for (const connection of peers.expired()) this.#router.close(connection);
       this.#replicaMigration.helpOrphans();
+      this.#consensus.keepLinks();
     }
     store.raft.tick();
     for (let round = 0; this.ending === null; round++) {

@@ -15,6 +15,7 @@ const OUTBOUND_IDLE = 4;
 const INBOUND_IDLE = 60_000;
 const UNANSWERED: readonly Message['type'][] = [
   'request',
+  'present',
   'join',
   'cut-off',
   'switch-to-me',
