@@ -8,6 +8,13 @@ test('entries reach the shards that they concern at once, and the others with th
   const isVoter = ({ node }: (typeof groups)[0][0]) => simulation.state!.voters.includes(node.store.raft.key);
   const [primary, replica] = groups.find((hosts) => !hosts.some(isVoter))!;
   simulation.run(3000);
+  // An election must not wait for new connections.
+  const voters = simulation.hosts.filter(isVoter);
+  simulation.until('links between all voters', () =>
+    voters.every((a) =>
+      voters.every((b) => a === b || [...a.server.sockets].some(({ peerIp }) => peerIp === b.ip)),
+    ),
+  );
   primary!.crash();
   expect(simulation.until('the failover', () => replica!.stance === 'primary')).toBeLessThan(500);
   const informed = () =>
