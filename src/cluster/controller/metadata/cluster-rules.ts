@@ -32,6 +32,10 @@ export interface FoundingShard {
   readonly slots: Slots;
 }
 
+export function newNode(founder: Founder, shard: string, origin: string): NodeRecord {
+  return { ...founder, shard, origin, health: 'up', incarnation: 1, merges: 0, command: 0, refusal: null };
+}
+
 /** The first state of a cluster. Its only voter is `voter`, and each in-sync set is the primary alone. */
 export function found(
   { cluster, createdAt, epoch }: Pick<Header, 'cluster' | 'createdAt' | 'epoch'>,
@@ -39,7 +43,6 @@ export function found(
   shards: readonly FoundingShard[],
 ): Image {
   const generation = { number: 0, id: cluster };
-  const initial = { incarnation: 1, origin: cluster, merges: 0, command: 0, refusal: null };
   return {
     index: 1,
     voters: [voterKey(voter.id, voter.description.file)],
@@ -53,9 +56,7 @@ export function found(
       stranded: [],
       successor: null,
     },
-    nodes: shards.flatMap(({ id, nodes }) =>
-      nodes.map((node): NodeRecord => ({ ...node, ...initial, shard: id, health: 'up' })),
-    ),
+    nodes: shards.flatMap(({ id, nodes }) => nodes.map((node) => newNode(node, id, cluster))),
     shards: shards.map(({ id, nodes, epoch, slots }) => ({
       ...newShard(id, nodes[0]!.id, epoch),
       nodes: nodes.map((node) => node.id),
@@ -115,8 +116,7 @@ export function admit(draft: Draft, { id, process, description, shard }: ChangeO
   if (draft.header.forgotten.includes(id) || existing?.unconfirmed.length) return STALE;
   if (draft.nodes.all.length === 1)
     draft.header = { ...draft.header, generation: next(draft.header.generation) };
-  const initial = { incarnation: 1, origin: draft.header.cluster, merges: 0, command: 0, refusal: null };
-  draft.nodes.put({ id, process, description, shard, health: 'up', ...initial });
+  draft.nodes.put(newNode({ id, process, description }, shard, draft.header.cluster));
   if (existing === undefined) draft.shards.put(newShard(shard, id, draft.nextEpoch()));
   else draft.updateShard(shard, { nodes: [...existing.nodes, id] });
   return null;

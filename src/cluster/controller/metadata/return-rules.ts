@@ -3,6 +3,7 @@
  * It may have the only copy of its slots, so it returns with those that no other shard has got meanwhile.
  */
 import { type ChangeOf, type Refusal, STALE } from './changes.js';
+import { newNode } from './cluster-rules.js';
 import type { Draft } from './draft.js';
 import { MAX_FORGOTTEN } from './node-rules.js';
 import { newShard, without } from './shard-rules.js';
@@ -42,9 +43,8 @@ export function takeBack(draft: Draft, id: string, process: string, change: Chan
   if (last === null || draft.nodes.get(id) !== undefined || prospectOf(draft, id, last) !== 'now')
     return STALE;
   const { cluster, forgotten } = draft.header;
-  const initial = { incarnation: 1, origin: cluster, merges: 0, command: 0, refusal: null };
   draft.header = { ...draft.header, forgotten: without(forgotten, id) };
-  draft.nodes.put({ id, process, description, shard: last.id, health: 'up', ...initial });
+  draft.nodes.put(newNode({ id, process, description }, last.id, cluster));
   const existing = draft.shards.get(last.id);
   if (existing !== undefined) {
     draft.updateShard(last.id, { nodes: [...existing.nodes, id] });
