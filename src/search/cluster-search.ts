@@ -11,12 +11,14 @@ import { Attempts } from './attempts.js';
 import { Definitions } from './definitions.js';
 import { type LinkDependencies, Links } from './links.js';
 import { decodeStrings, encodeString } from './records.js';
-import { DefinitionsDiffer, Shards } from './shards.js';
+import { DefinitionsDiffer, Shards, type Share } from './shards.js';
 
 /** A command is checked at most this often against newer definitions. */
 const MAX_CHECKS = 100;
 /** kTimeoutError in native/core/search/work.h */
 const TIMEOUT = new ErrorReply('Timeout limit was reached');
+/** kIndexChanged in native/core/search/definition_commands.cc */
+const INDEX_CHANGED = 'The index was changed or replaced while its documents were being deleted';
 const REDIRECTIONS = ['MOVED', 'ASK', 'TRYAGAIN'];
 
 export interface SearchDependencies extends LinkDependencies {
@@ -106,10 +108,13 @@ export class ClusterSearch {
         await this.#definitions(db).synchronize();
         return null;
       }
-      if (operation === 'delete' && digest !== '') await this.#deleteDocuments(db, digest, command[1]!);
+      const deletes = operation === 'delete' && digest !== '';
+      if (deletes) await this.#deleteDocuments(db, digest, command[1]!);
       const change = this.#lastChange.then(() => this.#definitions(db).change(command, isUnchanged));
       this.#lastChange = change.catch(() => {});
-      return (await change) ? OK : null;
+      if (await change) return OK;
+      if (deletes) throw new ReplyError(INDEX_CHANGED);
+      return null;
     } catch (error) {
       if (!(error instanceof DefinitionsDiffer)) throw error;
       await this.#definitions(db).synchronize(error.node);
@@ -117,14 +122,26 @@ export class ClusterSearch {
     }
   }
 
-  /** Deletes as a client would, so that each deletion follows its slot's migration. */
+  /**
+   * Deletes as a client would, so that each deletion follows its slot's migration. Once it has begun, the command must not be
+   * checked and run again: by then its name may stand for another index.
+   */
   async #deleteDocuments(db: number, digest: string, index: string): Promise<void> {
     const links = this.#links;
     const verb = this.#deps.config.bool('lazyfree-lazy-user-del') ? 'UNLINK' : 'DEL';
     let attempts = new Attempts(links.patienceMs);
-    for (;;) {
-      // A part has a byte that tells whether the shard has more documents, and then some keys.
-      const shares = await this.#shards(db).parts(digest, ['ft.dropindex', index]);
+    for (let hasBegun = false; ; hasBegun = true) {
+      let shares: Share[];
+      try {
+        // A part has a byte that tells whether the shard has more documents, and then some keys.
+        shares = await this.#shards(db).parts(digest, ['ft.dropindex', index]);
+      } catch (error) {
+        if (!hasBegun || !(error instanceof DefinitionsDiffer)) throw error;
+        await this.#definitions(db).synchronize(error.node);
+        if (this.#deps.native.cluster.indexDigest(db, index) !== digest) throw new ReplyError(INDEX_CHANGED);
+        await attempts.failed('The index definitions keep changing');
+        continue;
+      }
       const redirected = await Promise.all(
         shares.map(async ({ node, content }) => {
           const requests = decodeStrings(content.slice(1)).flatMap((key) => [['ASKING'], [verb, key]]);

@@ -1,5 +1,5 @@
 /** Search while a cluster's definitions, slots and nodes change. */
-import { afterEach, describe, expect, test } from 'vitest';
+import { afterEach, describe, expect, onTestFinished, test } from 'vitest';
 import { type Member, up } from '../../support/cluster.js';
 import { infoField, linked } from '../../support/replication.js';
 import { type RespClient, RespError } from '../../support/resp-client.js';
@@ -215,6 +215,34 @@ test('FT.DROPINDEX DD deletes the documents of all shards', async () => {
   await must(first.client, 'FT.DROPINDEX i DD');
   const left = await Promise.all(clients().map((client) => must(client, 'KEYS *', 'FT._LIST')));
   expect(left.flat(2)).toEqual(['other']);
+});
+
+test('FT.DROPINDEX DD does not follow its alias to another index', async () => {
+  const [first, second] = await start(2);
+  await must(first.client, 'FT.CREATE next PREFIX 1 next SCHEMA g TAG', 'FT.ALIASADD live i');
+  await writeEverywhere(clients(), [['HSET', 'next', 'g', 'x']]);
+  const [dropper, pauser] = [await first.server.connect(), await second.server.connect()];
+  onTestFinished(() => {
+    dropper.close();
+    pauser.close();
+  });
+  // The deletions wait on the second shard, and the first one decides the change of the alias.
+  await must(pauser, 'CLIENT PAUSE 60000 WRITE');
+  const dropped = dropper.send(...words('FT.DROPINDEX live DD'));
+  await poll(() => first.client.send('EXISTS', KEYS[0]!)).toBe(0);
+  const version = async () => ((await pauser.send('FT._SHARDREAD', 'DEFINITIONS')) as string[])[0]!;
+  await must(first.client, [
+    'FT._SHARDWRITE',
+    'DECIDE',
+    await version(),
+    2 ** 50,
+    'ft.aliasupdate',
+    'live',
+    'next',
+  ]);
+  await must(pauser, 'CLIENT UNPAUSE');
+  expect(await dropped).toMatchObject(failsWith('changed or replaced'));
+  expect(await must(second.client, 'FT.SEARCH live * NOCONTENT')).toEqual([[1, 'next']]);
 });
 
 test('TIMEOUT ends the wait for a shard', async () => {
