@@ -244,7 +244,13 @@ const reset = handler((cluster, call, args) => {
   if (args.length > 3) return unknownSubcommand(args[1]!);
   const word = asciiLower(args[2] ?? 'soft');
   if (word !== 'soft' && word !== 'hard') return SYNTAX_ERROR;
-  return administer(cluster, call, (commands) => commands.reset(word === 'hard', describeRequester(call)));
+  const run = (commands: TopologyCommands) => commands.reset(word === 'hard', describeRequester(call));
+  const forgetIndexes = (reply: Reply): Reply | Promise<Reply> => {
+    const forgotten = reply === OK ? call.server.search!.forgetDefinitions() : null;
+    return forgotten !== null && call.client.mayBlock ? forgotten.then(() => reply) : reply;
+  };
+  const reply = administer(cluster, call, run);
+  return reply instanceof Promise ? reply.then(forgetIndexes) : forgetIndexes(reply);
 });
 
 const setConfigEpoch = handler((cluster, call, args) => {

@@ -8,7 +8,7 @@ import { ReplyError } from '../base/reply-reader.js';
 import { NodeError } from '../client/errors.js';
 import type { ClusterNode } from '../cluster/view/node.js';
 import { Attempts } from './attempts.js';
-import { Definitions } from './definitions.js';
+import { Definitions, NO_VERSION } from './definitions.js';
 import { type LinkDependencies, Links } from './links.js';
 import { decodeStrings, encodeString } from './records.js';
 import { DefinitionsDiffer, Shards, type Share } from './shards.js';
@@ -61,7 +61,7 @@ export class ClusterSearch {
     const { boundary, config, log, native } = this.#deps;
     for (let db = 0; db < config.int('cluster-databases'); db++) {
       const key = `${node.id} ${db}`;
-      if (/^0+$/.test(native.cluster.indexVersion(db)) || this.#offers.has(key)) continue;
+      if (native.cluster.indexVersion(db) === NO_VERSION || this.#offers.has(key)) continue;
       this.#offers.add(key);
       const offer = this.#definitions(db)
         .offer(node)
@@ -77,6 +77,28 @@ export class ClusterSearch {
         offer.finally(() => this.#offers.delete(key)),
       );
     }
+  }
+
+  /**
+   * The node has left its cluster. In another one its definitions could be the newest, and would replace all others. Null if it
+   * has none.
+   */
+  forgetDefinitions(): Promise<unknown> | null {
+    const { boundary, config, log, native } = this.#deps;
+    const databases = Array.from({ length: config.int('cluster-databases') }, (_, db) => db).filter(
+      (db) => native.cluster.indexVersion(db) !== NO_VERSION,
+    );
+    const forget = (db: number) =>
+      this.#definitions(db)
+        .forget()
+        .catch((error: unknown) => {
+          if (!(error instanceof ReplyError || error instanceof NodeError)) throw error;
+          log.warning(`Cannot drop the search indexes of database ${db}: ${error.message}`);
+        });
+    if (databases.length === 0) return null;
+    const forgotten = Promise.all(databases.map(forget));
+    boundary.watch('dropping search indexes', 'continue', forgotten);
+    return forgotten;
   }
 
   close(): void {

@@ -12,6 +12,8 @@ import type { Links } from './links.js';
 import { Shards } from './shards.js';
 
 const COUNTER_DIGITS = 16;
+/** The version of a database that has had no definitions since it was flushed. */
+export const NO_VERSION = '0'.repeat(2 * COUNTER_DIGITS);
 
 interface Agreement {
   readonly version: string;
@@ -84,6 +86,11 @@ export class Definitions {
   async offer(node: ClusterNode): Promise<void> {
     const definitions = this.native.cluster.indexDefinitions(this.db);
     await this.links.ask(node, this.db, ['FT._SHARDWRITE', 'INSTALL', this.#localVersion, definitions]);
+  }
+
+  /** Drops this node's definitions, unless it has slots. */
+  async forget(): Promise<void> {
+    await this.links.ask(this.view().myself, this.db, ['FT._SHARDWRITE', 'INSTALL', NO_VERSION, '']);
   }
 
   async #decide(decider: ClusterNode, change: readonly (string | number)[]): Promise<boolean> {

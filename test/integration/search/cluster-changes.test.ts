@@ -208,6 +208,19 @@ test('each database has its indexes, which go when all shards are flushed', asyn
   await allSeeAllOnce();
 });
 
+test.each(['no', 'yes'])('CLUSTER RESET drops the indexes, with durable-replication %s', async (durable) => {
+  const options = ['--appendonly', 'yes', ...(durable === 'yes' ? ['--durable-replication', 'yes'] : [])];
+  const [first] = await start(1, ...options);
+  expect(await first.client.send('CLUSTER', 'RESET')).toMatchObject(failsWith('containing keys'));
+  expect(await localIndexes(first)).toBe(1);
+  await must(first.client, ...KEYS.map((key) => `DEL ${key}`), 'CLUSTER RESET HARD');
+  expect(await must(first.client, 'FT._SHARDREAD DEFINITIONS')).toEqual([['0'.repeat(32), '']]);
+  await first.server.restart({ crash: true });
+  const client = await first.server.connect();
+  onTestFinished(() => client.close());
+  expect(await infoField(client, 'search_number_of_indexes', 'search')).toBe('0');
+});
+
 test('FT.DROPINDEX DD deletes the documents of all shards', async () => {
   const [first] = await start(2);
   const more = Array.from({ length: 2500 }, (_, i) => ['HSET', `kk${i}`, 'n', i]);
