@@ -104,6 +104,7 @@ LiveIndex& Catalog::create(int db, std::span<const Slice> argv,
   Schema schema{Arguments(argv.subspan(2))};
   if (approve) approve(schema);
   const auto index = std::make_shared<LiveIndex>(&core_.keyspace, db, argv[1].str(), std::move(schema));
+  index->serial = ++created_;
   index->definition.push_back(std::move(words));
   DatabaseIndexes& database = databases_[db];
   database.by_name.emplace(index->name, index);
@@ -280,6 +281,7 @@ void Catalog::cron() {
     const auto client = core_.clients.find(kept.first);
     return client == core_.clients.end() || !client->second->sliced.queued;
   });
+  std::erase_if(begun_drops, [&](const auto& drop) { return !core_.clients.contains(drop.first); });
 }
 
 bool Catalog::defrag(Relocator& relocator, uint64_t until_us) {

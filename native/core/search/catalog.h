@@ -93,6 +93,12 @@ class Catalog final : private KeyObserver {
     uint64_t reply_bytes;  // of the client so far; with more, that command has been refused
   };
   std::map<uint64_t, KeptAnswer> kept_answers;
+  // By client: the index of an FT.DROPINDEX DD that waits for its next step.
+  struct BegunDrop {
+    uint64_t index_serial;
+    uint64_t commands;  // that the client had completed; with more, that command has ended
+  };
+  std::map<uint64_t, BegunDrop> begun_drops;
 
  private:
   struct DatabaseIndexes {
@@ -118,6 +124,7 @@ class Catalog final : private KeyObserver {
   Core& core_;
   std::map<int, DatabaseIndexes> databases_;  // only those with an index
   size_t size_ = 0;
+  uint64_t created_ = 0;
   std::map<int, uint64_t> counters_;
   std::deque<LiveIndex*> scheduled_;
   std::vector<Waiter> waiters_;

@@ -9,6 +9,8 @@ namespace {
 
 // Clients compare with this text.
 constexpr const char* kUnknownIndex = "Unknown index name";
+constexpr const char* kIndexChanged =
+    "The index was changed or replaced while its documents were being deleted";
 constexpr uint64_t kDefinitionSliceUs = 1000;
 
 void reply_defined(const Call& call) {
@@ -66,10 +68,19 @@ bool drops_documents(const Call& call) {
 }
 
 void drop_command(Call& call) {
+  auto& begun_drops = call.core.search->begun_drops;
+  const auto begun = begun_drops.extract(call.client.id);
   LiveIndex& index = open_index(call, 1, kUnknownIndex);
   if (drops_documents(call)) {
     require_access(call, index.schema(), KeyPermission::kRead | KeyPermission::kWrite);
-    if (!delete_documents(call, index)) return;
+    // Between two steps, SWAPDB or a change of definitions can give the name to another index.
+    if (begun && begun.mapped().commands == call.client.commands &&
+        begun.mapped().index_serial != index.serial)
+      fail(kIndexChanged);
+    if (!delete_documents(call, index)) {
+      begun_drops[call.client.id] = {index.serial, call.client.commands};
+      return;
+    }
     call.propagation().also({"FT.DROPINDEX", index.name});
   }
   call.core.search->drop(index);

@@ -63,6 +63,7 @@ class LiveIndex : public Counted {
   // FT.CREATE and each FT.ALTER, as they were given.
   std::vector<CommandWords> definition;
   std::set<std::string, std::less<>> aliases;
+  uint64_t serial = 0;     // differs between any two indexes of a server
   bool scheduled = false;  // for Catalog
   uint64_t uses = 0;
   bool used_dialect[2] = {};

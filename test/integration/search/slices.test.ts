@@ -109,3 +109,20 @@ test('DD deletes the documents, and no other key', async () => {
   );
   expect(replies.slice(3)).toEqual(['OK', 2, []]);
 });
+
+test.each([
+  ['live', ['FT.CREATE next PREFIX 1 next SCHEMA g TAG', 'FT.ALIASUPDATE live next']],
+  ['i', ['FT.DROPINDEX i', 'FT.CREATE i PREFIX 1 next SCHEMA g TAG']],
+  ['i', ['SWAPDB 0 1', 'FT.CREATE i PREFIX 1 next SCHEMA g TAG']],
+])('FT.DROPINDEX %s DD does not go on with another index after %j', async (name, change) => {
+  await fill();
+  await must(s.client, CREATE, 'FT.ALIASADD live i', 'FT.SEARCH i *');
+  const dropper = await connect();
+  // The script changes the name in the first turn that finds the deletion under way.
+  const script = `if redis.call('DBSIZE') == ${COUNT} then return 0 end
+    ${[...change, 'HSET next g x'].map((one) => `redis.call('${words(one).join("', '")}')`).join(' ')} return 1`;
+  const dropped = dropper.send('FT.DROPINDEX', name, 'DD');
+  while ((await must(s.client, ['EVAL', script, 0]))[0] === 0);
+  expect(await dropped).toMatchObject(failsWith('changed or replaced'));
+  expect(await must(s.client, `FT.SEARCH ${name} * NOCONTENT`)).toEqual([[1, 'next']]);
+});
