@@ -1,5 +1,8 @@
 #include "search/saved_graph.h"
 
+#include <algorithm>
+#include <utility>
+
 #include "base/xxh3.h"
 #include "persist/search_record.h"
 
@@ -55,16 +58,56 @@ Id save_graph_piece(const Index& index, size_t field, Id from, std::string* out)
   return id == vec::kNoId ? kNoId : id;
 }
 
-bool GraphRestorer::step(Index& index) {
-  vec::Graph& graph = *index.graph(field_);
-  if (matched_ < pieces_.size()) {
-    match_nodes(index, pieces_[matched_++]);
-  } else if (restored_ < pieces_.size()) {
-    restore_links(graph, std::exchange(pieces_[restored_++], {}));
-  } else {
-    return !graph.finish_restore(kNodesPerPiece);
+template <class F>
+void GraphRestorer::for_each_match(Slice piece, const F& visit) const {
+  const auto translate = [&](Id saved) {
+    const auto found = new_ids_->find(saved);
+    return found ? found.value() : vec::kNoId;
+  };
+  RecordReader in(piece);
+  for (SavedNode node; node.read(in);) {
+    const Id id = translate(node.id);
+    if (id == vec::kNoId) continue;
+    for (std::vector<Id>& links : node.layers) {
+      for (Id& link : links) link = translate(link);
+    }
+    visit(id, node.layers);
   }
+}
+
+bool GraphRestorer::step(Index& index) {
+  using Layers = std::vector<std::vector<Id>>;
+  vec::Graph& graph = *index.graph(field_);
+  if (pass_ == Pass::kFinish) return !graph.finish_restore(kNodesPerPiece);
+  std::string& piece = pieces_[next_piece_++];
+  if (pass_ == Pass::kMatch) {
+    match_nodes(index, piece);
+  } else if (pass_ == Pass::kChoose) {
+    for_each_match(piece, [&](Id id, const Layers& layers) {
+      if (4 * std::ranges::count(layers[0], vec::kNoId) <= std::ssize(layers[0])) chosen_->add(id);
+    });
+  } else if (pass_ == Pass::kConnect) {
+    for_each_match(piece, [&](Id id, const Layers& layers) {
+      for (const Id link : layers[0]) chosen_->join(id, link);
+    });
+  } else {
+    for_each_match(std::exchange(piece, {}), [&](Id id, const Layers& layers) {
+      // A key that was deleted and written again during the save may have been saved twice.
+      if (graph.layers(id) == 0 && (!chosen_ || chosen_->is_in_largest(id))) graph.restore_links(id, layers);
+    });
+  }
+  if (next_piece_ == pieces_.size()) begin_next_pass(graph);
   return true;
+}
+
+void GraphRestorer::begin_next_pass(const vec::Graph& graph) {
+  next_piece_ = 0;
+  if (pass_ == Pass::kMatch && unmatched_ == 0 && new_ids_->size() == graph.size()) {
+    pass_ = Pass::kRestore;
+    return;
+  }
+  pass_ = static_cast<Pass>(static_cast<uint8_t>(pass_) + 1);
+  if (pass_ == Pass::kChoose) chosen_.emplace(graph.id_limit());
 }
 
 void GraphRestorer::match_nodes(const Index& index, Slice piece) {
@@ -73,25 +116,11 @@ void GraphRestorer::match_nodes(const Index& index, Slice piece) {
   for (SavedNode node; node.read(in);) {
     const Document* document = index.find(node.key);
     if (document != nullptr && document->has(field_) &&
-        hash_of_vector(graph, document->id) == node.vector_hash)
+        hash_of_vector(graph, document->id) == node.vector_hash) {
       new_ids_->insert(node.id, document->id);
-  }
-}
-
-void GraphRestorer::restore_links(vec::Graph& graph, Slice piece) {
-  const auto translate = [&](Id saved) {
-    const auto found = new_ids_->find(saved);
-    return found ? found.value() : vec::kNoId;
-  };
-  RecordReader in(piece);
-  for (SavedNode node; node.read(in);) {
-    const Id id = translate(node.id);
-    // A key that was deleted and written again during the save may have been saved twice.
-    if (id == vec::kNoId || graph.layers(id) > 0) continue;
-    for (std::vector<Id>& links : node.layers) {
-      for (Id& link : links) link = translate(link);
+    } else {
+      unmatched_++;
     }
-    graph.restore_links(id, node.layers);
   }
 }
 

@@ -2,16 +2,19 @@
 //
 // They are only a hint, and need not be from one point in time. Each node is saved with its key and a hash of
 // its vector. A node is restored only if the loaded key has that vector, and the graph drops the links that
-// are not mutual. All other vectors are linked anew.
+// are not mutual. Nothing repairs the gaps, so a node must also keep 3/4 of its neighbors, and be connected
+// with the largest part of what is left. All other vectors are linked anew.
 //
 //   node   id, key (a length and its bytes), XXH3 of the vector, layers, and for each a count and the ids
 //
 // Numbers are those of persist/search_record.h.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "search/connected_parts.h"
 #include "search/index.h"
 
 namespace kvasir::search {
@@ -35,12 +38,22 @@ class GraphRestorer {
     using Value = Id;
   };
 
+  // Each but the last reads all pieces.
+  enum class Pass : uint8_t { kMatch, kChoose, kConnect, kRestore, kFinish };
+
   void match_nodes(const Index& index, Slice piece);
-  void restore_links(vec::Graph& graph, Slice piece);
+  void begin_next_pass(const vec::Graph& graph);
+  // Calls visit(Id, layers) with new ids for each node that has one. A link to any other node is kNoId.
+  template <class F>
+  void for_each_match(Slice piece, const F& visit) const;
 
   size_t field_;
   std::vector<std::string> pieces_;
-  size_t matched_ = 0, restored_ = 0;                                           // pieces
+  Pass pass_ = Pass::kMatch;
+  size_t next_piece_ = 0;
+  size_t unmatched_ = 0;  // nodes
+  // The nodes that keep enough neighbors. Absent if the vectors are those that were saved.
+  std::optional<ConnectedParts> chosen_;
   std::unique_ptr<BTree<NewIds>> new_ids_ = std::make_unique<BTree<NewIds>>();  // by saved id
 };
 

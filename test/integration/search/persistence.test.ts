@@ -4,6 +4,7 @@ import { startKvasir } from '../../support/kvasir.js';
 import { infoField, linked } from '../../support/replication.js';
 import type { RespClient } from '../../support/resp-client.js';
 import { floats, found, must, randomNumbers, words } from '../../support/search.js';
+import { WAIT_MS } from '../../support/timeouts.js';
 
 async function start(...options: string[]) {
   const server = await startKvasir([
@@ -122,3 +123,34 @@ test.each(['SAVE', 'BGSAVE'])('the graph is restored after %s, not built again',
   );
   expect(reloaded).toEqual(['OK', answer, expect.stringContaining('search_unlinked_vectors:0\r\n')]);
 });
+
+test.each([10, 3])(
+  'every vector is found after a restart with one in %i of the saved keys',
+  async (share) => {
+    const { server, client, connect } = await start('--appendonly', 'yes');
+    const random = randomNumbers(7);
+    const vectors = Array.from({ length: 4000 }, () => floats(random(), random(), random(), random()));
+    const isLinked = (by: RespClient) =>
+      expect.poll(() => infoField(by, 'search_unlinked_vectors', 'search'), { timeout: WAIT_MS }).toBe('0');
+    await must(
+      client,
+      'FT.CREATE i SCHEMA v VECTOR HNSW 10 TYPE FLOAT32 DIM 4 DISTANCE_METRIC L2 EF_CONSTRUCTION 30 EF_RUNTIME 30',
+      ...vectors.map((vector, i) => ['HSET', i, 'v', vector]),
+    );
+    await isLinked(client);
+    await must(client, 'BGREWRITEAOF');
+    await expect
+      .poll(() => client.send('INFO', 'persistence'), { timeout: WAIT_MS })
+      .toMatch(/aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0/);
+    const ids = [...vectors.keys()];
+    await must(client, ['DEL', ...ids.filter((i) => i % share !== 0)]);
+    await server.restart({ crash: true });
+    const restarted = await connect();
+    await must(restarted, 'FT.SEARCH i *');
+    await isLinked(restarted);
+    const left = ids.filter((i) => i % share === 0);
+    const nearest = words('FT.SEARCH i').concat('*=>[KNN 1 @v $q]', words('NOCONTENT DIALECT 2 PARAMS 2 q'));
+    const answers = await must(restarted, ...left.map((i) => [...nearest, vectors[i]!]));
+    expect(left.filter((i, at) => (answers[at] as string[])[1] !== String(i))).toEqual([]);
+  },
+);
