@@ -1,4 +1,5 @@
 // FT.AGGREGATE and FT.CURSOR.
+#include "keyspace/memory.h"
 #include "search/aggregation.h"
 #include "search/coordinator.h"
 
@@ -130,6 +131,17 @@ Page take_page(Cursors& cursors, Cursors::iterator it) {
   return page;
 }
 
+// Cursors count in used_memory, so what they hold beyond the free memory evicts keys or refuses writes. A
+// cache is always full, and gives them a small share. `held` is allocated already.
+size_t room_for_cursors(const Core& core, size_t held) {
+  constexpr size_t kShareOfFullServer = 16;
+  const auto maxmemory = static_cast<size_t>(core.settings.maxmemory);
+  if (maxmemory == 0) return Work::room();
+  const size_t ceiling = maxmemory + core.executor->memory_not_counted() + held;
+  const size_t unused = ceiling - std::min(ceiling, used_memory());
+  return std::min(Work::room(), std::max({unused, maxmemory / kShareOfFullServer, kMinQueryMemory}));
+}
+
 Page open_cursor(Core& core, Cursor cursor) {
   Cursors& cursors = core.search->cursors;
   const auto same_index = [&](const auto& other) { return other.second.index == cursor.index; };
@@ -138,8 +150,8 @@ Page open_cursor(Core& core, Cursor cursor) {
       fail("Too many cursors allocated for index");
     size_t held = cursor.table->arena.bytes();
     for (const auto& [id, other] : cursors) held += other.table->arena.bytes();
-    if (held > Work::room())
-      fail("Open cursors would hold more than " + std::to_string(Work::room() >> 20) + " MB of memory");
+    if (const size_t room = room_for_cursors(core, held); held > room)
+      fail("Open cursors would hold more than " + std::to_string(room >> 20) + " MB of memory");
   }
   int64_t id = 0;
   while (id == 0 || cursors.contains(id)) id = static_cast<int64_t>(core.rng.below(INT32_MAX));

@@ -1,5 +1,6 @@
 /** FT.AGGREGATE and its cursors. */
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
+import { infoField } from '../../support/replication.js';
 import type { RespArgument, RespValue } from '../../support/resp-client.js';
 import { failsWith, indexInfo, must, pairs, searchServer, utf8, words } from '../../support/search.js';
 
@@ -120,4 +121,22 @@ test('an index has at most 128 cursors', async () => {
   expect(await s.client.send(...words('FT.AGGREGATE i * WITHCURSOR COUNT 1'))).toMatchObject(
     failsWith('Too many cursors'),
   );
+});
+
+test.each(['allkeys-lru', 'noeviction'])('cursors take only free memory, with %s', async (policy) => {
+  onTestFinished(
+    async () => void (await must(s.client, 'CONFIG SET maxmemory 0 maxmemory-policy noeviction')),
+  );
+  await must(s.client, [
+    'EVAL',
+    'for i = 1, 1000 do redis.call("HSET", i, "body", ARGV[1]) end',
+    0,
+    'x'.repeat(20_000),
+  ]);
+  const used = Number(await infoField(s.client, 'used_memory', 'memory'));
+  await must(s.client, `CONFIG SET maxmemory ${used + 30_000_000} maxmemory-policy ${policy}`);
+  const open = 'FT.AGGREGATE i * LOAD 1 body WITHCURSOR COUNT 1';
+  await must(s.client, open);
+  expect(await s.client.send(...words(open))).toMatchObject(failsWith('Open cursors would hold more'));
+  expect(await must(s.client, 'SET written x', 'DBSIZE')).toEqual(['OK', 1005]);
 });
