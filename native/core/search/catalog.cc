@@ -225,10 +225,10 @@ void Catalog::schedule(LiveIndex& index) {
 }
 
 // To the rest of the server, the client looks like one whose long command is queued.
-void Catalog::wait(Client& client, LiveIndex& index, uint64_t deadline_us) {
+void Catalog::wait(Client& client, LiveIndex& index, uint64_t deadline_us, Wait purpose) {
   client.blocked = Blocked::kSlices;
   client.sliced.queued = true;
-  waiters_.push_back({client.id, &index, command_began_us(), deadline_us});
+  waiters_.push_back({client.id, &index, command_began_us(), deadline_us, purpose});
 }
 
 uint64_t Catalog::command_began_us() const { return resumed_began_us_ != 0 ? resumed_began_us_ : mono_us(); }
@@ -256,8 +256,8 @@ bool Catalog::run_slice() {
 void Catalog::wake_waiters() {
   const uint64_t now_us = mono_us();
   const auto is_due = [&](const Waiter& w) {
-    return w.index == nullptr || w.index->is_current() || now_us >= w.deadline_us ||
-           !core_.clients.contains(w.client_id);
+    if (w.index == nullptr || now_us >= w.deadline_us || !core_.clients.contains(w.client_id)) return true;
+    return w.index->is_current() && (w.purpose == Wait::kToRead || !w.index->needs_time_to_link());
   };
   // A command that runs again may drop an index or wait again, so the due waiters are removed first.
   const auto first_due = std::stable_partition(waiters_.begin(), waiters_.end(), std::not_fn(is_due));

@@ -40,6 +40,9 @@ class Catalog final : private KeyObserver {
     uint64_t failures = 0;
   };
 
+  // kToPin: also until the index has had its time for linking vectors.
+  enum class Wait : uint8_t { kToRead, kToPin };
+
   explicit Catalog(Core* core);
   virtual ~Catalog();
 
@@ -74,7 +77,7 @@ class Catalog final : private KeyObserver {
   void schedule(LiveIndex& index);
   // Blocks the client, whose handler returns without a reply. Its command runs again, through admission, once
   // the index is current or gone, or at `deadline_us`.
-  void wait(Client& client, LiveIndex& index, uint64_t deadline_us);
+  void wait(Client& client, LiveIndex& index, uint64_t deadline_us, Wait purpose = Wait::kToRead);
   // The mono_us() time at which the running command first ran.
   [[nodiscard]] uint64_t command_began_us() const;
 
@@ -111,6 +114,7 @@ class Catalog final : private KeyObserver {
     uint64_t client_id;
     LiveIndex* index;  // nullptr: it has been dropped
     uint64_t began_us, deadline_us;
+    Wait purpose;
   };
 
   void on_changed(const Database& db, Slice key, bool by_client) override;

@@ -23,7 +23,7 @@ constexpr uint64_t kStepsPerElement = 16;
 
 void run_in_slices(const Call& call, LiveIndex& index, uint64_t deadline_us, const QueryBody& body) {
   const auto view = std::make_shared<KeyView>(&call.ks(), index);
-  index.set_pinned(true);
+  index.pin();
   auto job = [view, body, deadline_us, &index, &core = call.core](Reply& reply) {
     Work::limit_memory(core.settings.maxmemory);
     try {
@@ -32,7 +32,7 @@ void run_in_slices(const Call& call, LiveIndex& index, uint64_t deadline_us, con
     } catch (const Error& error) {
       reply.error(error.reply);
     }
-    index.set_pinned(false);
+    index.unpin();
     core.search->schedule(index);
   };
   call.core.executor->start_slices(call, {{.reader = view.get()}, std::move(job)});
@@ -161,6 +161,11 @@ bool run_query(const Call& call, LiveIndex& index, size_t timeout_ms, const Quer
     } catch (const OverBudget&) {
       how = call.core.executor->request_slices(call);
     }
+  }
+  if (how == Slicing::kSliced && index.needs_time_to_link()) {
+    if (mono_us() >= deadline_us) fail(kTimeoutError);
+    call.core.search->wait(call.client, index, deadline_us, Catalog::Wait::kToPin);
+    return false;
   }
   if (how == Slicing::kSliced) {
     run_in_slices(call, index, deadline_us, body);

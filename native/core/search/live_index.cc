@@ -151,6 +151,19 @@ double LiveIndex::progress() const {
   return (1 + share(vectors - index_.unlinked_vectors(), vectors)) / 2;
 }
 
+void LiveIndex::pin() {
+  pinned_ = true;
+  pinned_at_us_ = mono_us();
+}
+
+void LiveIndex::unpin() {
+  pinned_ = false;
+  const uint64_t now_us = mono_us();
+  linking_until_us_ = now_us + (now_us - pinned_at_us_);
+}
+
+bool LiveIndex::needs_time_to_link() const { return mono_us() < linking_until_us_ && is_indexing(); }
+
 bool LiveIndex::defrag(Relocator& relocator) {
   if (pinned_ || restoring_) return false;
   if (const Id id = index_.documents().next(defrag_document_); id != kNoId) {

@@ -50,8 +50,12 @@ class LiveIndex : public Counted {
   [[nodiscard]] double progress() const;
 
   // While pinned, the index does not change.
-  void set_pinned(bool pinned) { pinned_ = pinned; }
+  void pin();
+  void unpin();
   [[nodiscard]] bool pinned() const { return pinned_; }
+  // Unlinked vectors make queries long, and long queries keep them from being linked. So while there are
+  // many, the index should stay unpinned for as long as it was last pinned.
+  [[nodiscard]] bool needs_time_to_link() const;
   // Whether the graphs may be read.
   [[nodiscard]] bool has_valid_graphs() const { return !restoring_; }
 
@@ -81,6 +85,7 @@ class LiveIndex : public Counted {
   Keyspace& keyspace_;
   Index index_;
   bool pinned_ = false;
+  uint64_t pinned_at_us_ = 0, linking_until_us_ = 0;
   bool scanning_ = true;
   int scan_slot_ = 0;
   uint64_t scan_cursor_ = 0, scanned_keys_ = 0;

@@ -1,6 +1,15 @@
 /** Backfills, queries and drops that take many turns. */
 import { expect, onTestFinished, test } from 'vitest';
-import { failsWith, indexInfo, must, searchServer, words } from '../../support/search.js';
+import {
+  failsWith,
+  floats,
+  indexInfo,
+  must,
+  pairs,
+  randomNumbers,
+  searchServer,
+  words,
+} from '../../support/search.js';
 
 const s = searchServer(['--command-slice-threshold', '1']);
 const COUNT = 20_000;
@@ -125,4 +134,16 @@ test.each([
   while ((await must(s.client, ['EVAL', script, 0]))[0] === 0);
   expect(await dropped).toMatchObject(failsWith('changed or replaced'));
   expect(await must(s.client, `FT.SEARCH ${name} * NOCONTENT`)).toEqual([[1, 'next']]);
+});
+
+test('vectors are linked although long queries follow each other', async () => {
+  await fill();
+  const random = randomNumbers(3);
+  await must(
+    s.client,
+    ...Array.from({ length: 2000 }, (_, i) => ['HSET', `d:${i + 1}`, 'e', floats(random(), random())]),
+  );
+  const create = `${CREATE} e VECTOR HNSW 8 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2 EF_CONSTRUCTION 40`;
+  const replies = await must(s.client, create, SLOW_SUM, SLOW_SUM, SLOW_SUM, 'FT.INFO i');
+  expect(pairs(replies.at(-1))).toMatchObject({ indexing: 0 });
 });
