@@ -32,7 +32,8 @@ bool can_run_js(Napi::Env env) {
     return true;
   }
   // The string is a rope, whose bytes V8 allocates only when they are read.
-  if (!reply.charge(size)) return true;
+  // A muted client is not charged for what it is never sent.
+  if (reply.muted ? reply.first_error == nullptr : !reply.charge(size)) return true;
   const std::unique_ptr<char[]> bytes(new char[size + 1]);
   check_status(env, napi_get_value_string_latin1(env, value, bytes.get(), size + 1, &size));
   write_reply(reply, {bytes.get(), size});

@@ -199,6 +199,9 @@ std::optional<ProgramCall> Scripts::begin(const Call& call) {
 void Scripts::end() {
   CHECK(running());
   std::exchange(execution_, nullptr)->targets = kToAll;
+  // The last reply would count against maxmemory until another script calls a command.
+  runner_->client.out.clear();
+  runner_->replies.reset();
 }
 
 std::string Scripts::redirect_error(const Pending& p) {

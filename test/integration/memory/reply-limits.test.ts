@@ -140,3 +140,20 @@ test('SORT stores no list that is larger than maxmemory', async () => {
   expect(await client.send('GET', 'result')).toBe('kept');
   expect(await sort(100)).toBe(100);
 });
+
+test("the reply of a script's last command is freed when the script ends", async () => {
+  const { client } = await start();
+  await client.send('RPUSH', 'list', ...times(2000, PAGE));
+  const used = async () => Number(await infoField(client, 'used_memory', 'memory'));
+  await client.send('EVAL', 'return 1', 0);
+  const before = await used();
+  expect(await client.send('EVAL', "return #redis.call('LRANGE', 'list', 0, -1)", 0)).toBe(2000);
+  await expect.poll(used).toBeLessThan(before + 8 * MB);
+});
+
+test('a reply that CLIENT REPLY OFF discards is not charged', async () => {
+  const { client } = await start('--client-output-buffer-limit', 'normal 64kb 0 0');
+  write(client, ['CLIENT', 'REPLY', 'OFF'], ['COMMAND', 'DOCS'], ['SET', 'later', 1]);
+  expect(await client.send('CLIENT', 'REPLY', 'ON')).toBe('OK');
+  expect(await client.send('GET', 'later')).toBe('1');
+});
