@@ -21,8 +21,10 @@ inline size_t memory_room(const Call& call, size_t request_bytes) {
   const auto maxmemory = static_cast<size_t>(settings.maxmemory);
   const size_t ceiling =
       maxmemory + (evicts ? maxmemory / 4 : 0) + (size_t{1} << 20) + call.core.executor->memory_not_counted();
-  // Like any other admitted write, it may always store about what it was sent.
-  return std::max(ceiling - std::min(ceiling, mem_used()), 3 * request_bytes + 1024);
+  // Like any other admitted write, it may always store about what it was sent. A script that has written must
+  // not be aborted halfway, so it may build the largest value that its argument can describe.
+  const size_t factor = call.client.flags.fake && call.execution.changed ? 32 : 3;
+  return std::max(ceiling - std::min(ceiling, mem_used()), factor * request_bytes + 1024);
 }
 
 }  // namespace kvasir

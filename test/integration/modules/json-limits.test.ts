@@ -97,6 +97,16 @@ describe.each(['valkey', 'redis'])('in the dialect %s', (dialect) => {
     expect(await usedMemory(client)).toBeLessThan(maxmemory + 3 * MB);
   });
 
+  test('a script that has written can store a document over maxmemory', async () => {
+    const { client } = await start();
+    const document = JSON.stringify(Object.fromEntries(Array.from({ length: 500 }, (_, i) => [`u${i}`, i])));
+    await run(client, 'JSON.SET k $ 1', ['SET', 'large', 'x'.repeat(8 * MB)]);
+    await run(client, ['CONFIG', 'SET', 'maxmemory', (await usedMemory(client)) - 4 * MB]);
+    const replace = "server.call('DEL', 'k') return server.call('JSON.SET', 'k', '$', ARGV[1])";
+    expect(await client.send('EVAL', replace, 0, document)).toBe('OK');
+    expect(await client.send('JSON.GET', 'k')).toBe(document);
+  });
+
   test('the keys of JSON.MGET share one limit on work', async () => {
     const { client } = await start();
     await run(client, ['JSON.SET', 'large', '$', list(5000, '{"a":1}')], 'JSON.SET small $ {"a":1}');
