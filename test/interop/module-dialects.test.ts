@@ -60,6 +60,21 @@ test('a write keeps its dialect in the AOF and on a replica when the parameter c
   }
 });
 
+test("a filter that does not scale is replayed exactly in Redis's dialect", async () => {
+  const { client } = await startServer('Kvasir', '--appendonly', 'yes', '--module-dialect', 'redis');
+  await run(
+    client,
+    'BF.RESERVE a 0.01 10 EXPANSION 0',
+    'BF.INSERT b EXPANSION 0 ITEMS x',
+    'BF.INSERT c NONSCALING EXPANSION 4 ITEMS x',
+    'CONFIG SET bf.bloom-expansion 3',
+    'BF.RESERVE d 0.01 10 NONSCALING',
+  );
+  const digests = 'DEBUG DIGEST-VALUE a b c d';
+  const [before, , after] = await run(client, digests, 'DEBUG LOADAOF', digests);
+  expect(after).toEqual(before);
+});
+
 test('a file with empty search records loads', async () => {
   const { client } = await startServer('Kvasir');
   const record = (moduleId: string) => `f781${moduleId}0201020000`;

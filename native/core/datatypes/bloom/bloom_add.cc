@@ -143,8 +143,9 @@ Recipe recipe_for(const Call& call, const AddOptions& options) {
   // Only Valkey's scheme has a seed and a ratio.
   if (!options.seed && (is_replayed(call) || (chooses_redis(call) && !options.tightens))) {
     const uint32_t scaling = options.scales() ? 0 : uint32_t{kNoScaling};
-    return {
-        .scheme = Scheme::kRedis, .expansion = wanted.expansion, .options = kExactSize | kHash64 | scaling};
+    // The expansion is stored even if it is unused, and NONSCALING is propagated without one.
+    const uint32_t expansion = options.nonscaling && !call.is_replay() ? Settings().expansion : wanted.expansion;
+    return {.scheme = Scheme::kRedis, .expansion = expansion, .options = kExactSize | kHash64 | scaling};
   }
   Recipe recipe{.expansion = options.scales() ? wanted.expansion : 0,
                 .error = wanted.error,
@@ -209,7 +210,7 @@ void propagate_creation(const Call& call, const Chain& chain, const AddOptions& 
   } else if (options.wanted.capacity > kRedisMaxCapacity || recipe.expansion > kRedisMaxExpansion) {
     note_inapplicable(call, ReplicaKind::kRedis);
   }
-  if (recipe.scales()) {
+  if (recipe.scales() || (recipe.scheme == Scheme::kRedis && recipe.expansion == 0)) {
     option("EXPANSION", {expansion, format_u64(expansion, recipe.expansion)});
   } else {
     argv.emplace_back("NONSCALING");
