@@ -2,7 +2,8 @@
  * Valkey and Redis acknowledge a write that they have refused. These replicas are the real servers, without
  * modules, so their own statistics tell whether they did.
  */
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { startKvasir } from '../support/kvasir.js';
 import { forwarded, run, type ServerKind, startServer } from '../support/moving.js';
 import { findRedisServer } from '../support/redis.js';
 import { infoField, linked } from '../support/replication.js';
@@ -96,5 +97,47 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
     expect(await infoField(next.client, 'sync_partial_ok', 'stats')).toBe('1');
     expect(await next.client.send('WAIT', 1, 100)).toBe(0);
     expect(await run(next.client, 'CONFIG SET replica-features vector-sets', 'WAIT 1 0')).toEqual(['OK', 1]);
+  });
+
+  test.each(['JSON.SET j $ 1', 'BF.ADD f a', VECTOR])(
+    'that has refused %s does not count after a restart of the primary',
+    async (write) => {
+      const primary = await startKvasir(['--repl-diskless-sync-delay', '0', '--save', '3600 1']);
+      onTestFinished(() => primary.kill());
+      const valkey = await replicaOf(primary.port, 'Valkey');
+      const before = await primary.connect();
+      await run(before, write);
+      await forwarded(before, valkey.client, 'marker');
+      await primary.restart();
+      const client = await primary.connect();
+      await forwarded(client, valkey.client, 'marker');
+      expect(await infoField(client, 'sync_partial_ok', 'stats')).toBe('1');
+      expect(await client.send('WAIT', 1, 300)).toBe(0);
+      expect(await client.send('FAILOVER')).toHaveProperty(
+        'message',
+        expect.stringContaining('would lose writes'),
+      );
+    },
+  );
+
+  test.each([
+    ['before', ['BF.ADD f a', 'DEL f']],
+    ['before', ['JSON.SET k $ {"a":"text"}', 'JSON.CLEAR k $.a', 'JSON.MERGE k $.a null']],
+    ['after', ['JSON.SET k $ [1,2]', 'JSON.DEL k $[?(abs(@)==2)]']],
+  ])('of the other dialect does not count for a write %s a promotion: %s', async (when, writes) => {
+    const options = ['--module-dialect', 'redis', '--replica-features', 'json', 'bloom'];
+    const primary = await startServer('Kvasir', ...options);
+    const next = await startServer('Kvasir', '--replicaof', `127.0.0.1 ${primary.port}`, ...options);
+    await linked(next.client);
+    const valkey = await replicaOf(primary.port, 'Valkey');
+    if (when === 'before') await run(primary.client, ...writes);
+    await forwarded(primary.client, valkey.client, 'marker');
+    await run(primary.client, 'CONFIG SET repl-ping-replica-period 3600');
+    await forwarded(primary.client, next.client, 'marker');
+    await run(next.client, 'REPLICAOF NO ONE', ...(when === 'after' ? writes : []));
+    await run(valkey.client, `REPLICAOF 127.0.0.1 ${next.port}`);
+    await forwarded(next.client, valkey.client, 'marker');
+    expect(await infoField(next.client, 'sync_partial_ok', 'stats')).toBe('1');
+    expect(await next.client.send('WAIT', 1, 300)).toBe(0);
   });
 });

@@ -18,5 +18,7 @@ inline void note_inapplicable(const Call& call, ReplicaKind kind) {
 
 // What a replica needs to hold a value of this type.
 ReplicaFeatures needs_of_type(Type type);
+// The same for all types in the data set.
+ReplicaFeatures needs_of_data(Keyspace& keyspace);
 
 }  // namespace kvasir

@@ -47,8 +47,9 @@ struct ReplicaLink {
   int64_t initial_offset = 0;                      // the offset of its snapshot
   int64_t ack_offset = 0, aof_offset = -1;         // applied; durable in its AOF, or -1
   bool took_snapshot = false;                      // its sync is a full one
-  int64_t snapshot_offset = 0;  // of its last full sync, maybe on an earlier connection; 0 if not known
-  // What it lacks for the writes since then. Unless this is 0, its acknowledged offsets stand still.
+  int64_t snapshot_offset = 0;     // of its last full sync, maybe on an earlier connection; 0 if not known
+  ReplicaFeatures data_needs = 0;  // of the types in the data set, at its first ACK
+  // What it lacks for the writes since its full sync. Unless this is 0, its acknowledged offsets stand still.
   ReplicaFeatures missed = 0;
   int64_t received_offset = 0;  // from its last ACK, even if it has missed a write
   int64_t ack_s = 0;            // time of its last ACK

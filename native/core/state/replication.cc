@@ -103,7 +103,9 @@ void Replication::note_needs(ReplicaFeatures features) {
 
 ReplicaFeatures Replication::missed_by(const ReplicaLink& link) const {
   if (link.kind() == ReplicaKind::kKvasir || link.observer) return 0;
-  ReplicaFeatures needed = 0;
+  // If its full sync is not known, it may have refused writes from before this server's start or own sync.
+  // Only the data tells of those.
+  ReplicaFeatures needed = link.snapshot_offset == 0 && !link.took_snapshot ? link.data_needs : 0;
   for (size_t i = 0; i < kReplicaFeatureCount; i++) {
     if (last_needed_[i] >= link.snapshot_offset) needed |= 1 << i;
   }

@@ -5,6 +5,7 @@
 #include "commands/block_timeout.h"
 #include "commands/handlers.h"
 #include "commands/integer_args.h"
+#include "commands/replica_needs.h"
 #include "state/core.h"
 #include "state/events.h"
 
@@ -126,6 +127,7 @@ void note_ack(const Call& call, int at) {
   const bool has_fack = call.argc() > at + 3 && equals_nocase(call.arg(at + 2), "fack");
   if (has_fack && !parse_i64(call.arg(at + 3), &synced)) return;
   const ReplicaFeatures missed_before = c.replica->missed;
+  if (c.replica->ack_offset < 0) c.replica->data_needs = needs_of_data(call.ks());
   // The durable fields tell what the replica runs, and their event reads the new offset.
   const bool copy_changed = note_durable_fields(call, at + (has_fack ? 4 : 2));
   call.core.replication.acknowledged(c, offset, synced, call.core.mono_s);

@@ -191,8 +191,10 @@ bool create_filter(const Call& call, KeyWriter& key, const AddOptions& options) 
 void propagate_creation(const Call& call, const Chain& chain, const AddOptions& options,
                         std::span<const Slice> items) {
   const Recipe& recipe = chain.recipe();
-  if (!call.propagating()) return;
   note_scheme(call, chain);
+  if (options.wanted.capacity > kRedisMaxCapacity || recipe.expansion > kRedisMaxExpansion)
+    note_inapplicable(call, ReplicaKind::kRedis);
+  if (!call.propagating()) return;
   char capacity[kInt64Chars], expansion[kInt64Chars], error[kDoubleChars], ratio[kDoubleChars];
   std::vector<Slice> argv = {"BF.INSERT", call.arg(1)};
   const auto option = [&](Slice name, Slice value) { argv.insert(argv.end(), {name, value}); };
@@ -207,8 +209,6 @@ void propagate_creation(const Call& call, const Chain& chain, const AddOptions& 
   if (recipe.scheme == Scheme::kValkey) {
     option("TIGHTENING", {ratio, format_double(ratio, recipe.ratio)});
     option("SEED", {recipe.seed.data(), recipe.seed.size()});
-  } else if (options.wanted.capacity > kRedisMaxCapacity || recipe.expansion > kRedisMaxExpansion) {
-    note_inapplicable(call, ReplicaKind::kRedis);
   }
   if (recipe.scales() || (recipe.scheme == Scheme::kRedis && recipe.expansion == 0)) {
     option("EXPANSION", {expansion, format_u64(expansion, recipe.expansion)});
@@ -256,11 +256,11 @@ void add_items(const Call& call, KeyWriter& key, const AddOptions& options, int 
   if (creates) {
     key.changed(kNotifyGeneric, "bloom.reserve");
     propagate_creation(call, chain, options, items.first(added.size()));
-  } else if (changes > 0 && call.propagating()) {
+  } else if (changes > 0) {
     // Redis knows none of these options, which mean nothing for a filter that exists.
     if (options.seed || options.tightens || options.scale_to != 0)
       note_inapplicable(call, ReplicaKind::kRedis);
-    if (status != Status::kOk)
+    if (status != Status::kOk && call.propagating())
       call.propagation().rewrite(call.argv.first(static_cast<size_t>(first) + added.size()));
   }
 }

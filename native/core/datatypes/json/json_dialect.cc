@@ -14,6 +14,10 @@ Slice markable_name(const Call& call) {
   return can_be_marked(call.arg(0)) ? call.arg(0) : Slice(call.command.fullname);
 }
 
+ReplicaKind other_dialect(Syntax syntax) {
+  return is_redis(syntax) ? ReplicaKind::kValkey : ReplicaKind::kRedis;
+}
+
 // Redis refuses a path or a value that is not UTF-8.
 bool has_text_arguments(const Call& call) {
   const int key_step = call.command.single_key() ? call.argc() : call.command.key_step;
@@ -41,6 +45,10 @@ Syntax replayed_syntax(const Call& call) {
   return syntax_of_source(dialects.chosen);
 }
 
+bool compares_dialects(const Call& call) {
+  return call.propagating() && call.core.replication.has_served(other_dialect(syntax_of(call)));
+}
+
 void declare(const Call& call, KeyWriter& key, const char* event, size_t edits, Portability portability,
              std::span<const Slice> argv) {
   const Syntax syntax = syntax_of(call);
@@ -48,14 +56,15 @@ void declare(const Call& call, KeyWriter& key, const char* event, size_t edits, 
   key.changed(redis ? kNotifyModule : uint32_t{kNotifyGeneric}, event, edits > 0 ? 1 : 0);
   // A path of JSON.MSET that matches nothing here may match on a replica that reads it differently.
   const bool misread = portability.extends_valkey || portability.differs_in_other_dialect;
-  if (!call.propagating() || (edits == 0 && (call.command.single_key() || !misread))) return;
-  const ReplicaKind other = redis ? ReplicaKind::kValkey : ReplicaKind::kRedis;
-  if (portability.differs_in_other_dialect) note_inapplicable(call, other);
+  if (edits == 0 && (call.command.single_key() || !misread)) return;
+  // A replica can get a write that was not compared by a partial sync, after a promotion.
+  const ReplicaKind other = other_dialect(syntax);
+  if (portability.differs_in_other_dialect || !compares_dialects(call)) note_inapplicable(call, other);
   if (portability.extends_valkey) note_inapplicable(call, ReplicaKind::kValkey);
   // JSON.MSET declares each of its keys.
-  if (call.propagation().rewritten()) return;
+  if (!call.propagating() || call.propagation().rewritten()) return;
   const bool is_last_key = call.command.single_key() || key.name().data == call.arg(call.argc() - 3).data;
-  if (!redis && is_last_key && call.core.replication.has_served(other) && !has_text_arguments(call))
+  if (!redis && is_last_key && compares_dialects(call) && !has_text_arguments(call))
     note_inapplicable(call, other);
   const bool marks = redis || portability.extends_valkey || mark_of(call.arg(0)) ||
                      (call.core.dialects.marks_every_write && can_be_marked(call.arg(0)));

@@ -24,6 +24,10 @@ struct Portability {
   bool extends_valkey = false;  // valkey-json would refuse or misread it
 };
 
+// Whether the write is checked against the other dialect. If not, that dialect's replicas count as lacking
+// it.
+bool compares_dialects(const Call& call);
+
 // Declares the edits to the key, and prepares the write's propagation. `argv` replaces its arguments.
 void declare(const Call& call, KeyWriter& key, const char* event, size_t edits, Portability portability = {},
              std::span<const Slice> argv = {});

@@ -165,8 +165,7 @@ bool Query::select(Selection::Purpose purpose) {
   if (!check_budget()) return false;
   if (may_repeat()) link_occurrences();
   portability_.extends_valkey |= path_.extends_valkey();
-  const ReplicaKind other = in_redis() ? ReplicaKind::kValkey : ReplicaKind::kRedis;
-  if (call_.propagating() && call_.core.replication.has_served(other))
+  if (compares_dialects(call_))
     portability_.differs_in_other_dialect |= !selects_alike_in_other_dialect(purpose);
   return true;
 }
