@@ -75,6 +75,22 @@ test("a filter that does not scale is replayed exactly in Redis's dialect", asyn
   expect(after).toEqual(before);
 });
 
+test('a renamed write keeps its dialect in the AOF and on a replica, and its name for clients', async () => {
+  const renamed = ['--rename-command', 'JSON.CLEAR', 'WIPE'];
+  const primary = await startServer('Kvasir', '--appendonly', 'yes', '--module-dialect', 'redis', ...renamed);
+  const replica = await replicaOf(primary, 'Kvasir', ...renamed);
+  const writes = (key: string) => writesTo(key).map((line) => line.replace('JSON.CLEAR', 'WIPE'));
+  await run(primary.client, ...writes('a'), 'MULTI', ...writes('b'), 'EXEC');
+  await forwarded(primary.client, replica.client, 'last');
+  await run(primary.client, 'DEBUG LOADAOF');
+  for (const { client } of [primary, replica])
+    expect([await stateOf(client, 'a'), await stateOf(client, 'b')]).toEqual([AS_REDIS, AS_REDIS]);
+  expect(await primary.client.send('jSON.CLEAR', 'a')).toHaveProperty(
+    'message',
+    expect.stringContaining('unknown command'),
+  );
+});
+
 test('a file with empty search records loads', async () => {
   const { client } = await startServer('Kvasir');
   const record = (moduleId: string) => `f781${moduleId}0201020000`;

@@ -11,6 +11,7 @@
 #include <string>
 
 #include "base/slice.h"
+#include "state/command.h"
 #include "state/module_dialects.h"
 #include "types/json/path.h"
 
@@ -35,6 +36,18 @@ inline std::string marked(Slice name, Syntax syntax) {
 inline bool can_be_marked(Slice name) {
   const Slice family = "json.";
   return name.size >= family.size && equals_nocase({name.data, family.size}, family);
+}
+
+// Finds the command of a logged write. A marked one has its declared name even if rename-command has changed
+// that, so this must not be used for a client's request.
+inline Command* find_logged(const CommandTable& table, Slice name) {
+  Command* const found = table.find(name);
+  if (found != nullptr || !mark_of(name)) return found;
+  for (const auto& command : table.all()) {
+    if (command->parent == nullptr && !command->name.empty() && equals_nocase(name, command->fullname))
+      return command.get();
+  }
+  return nullptr;
 }
 
 inline Syntax syntax_of_source(ModuleDialect dialect) {

@@ -109,6 +109,7 @@ AofLoader::Status AofLoader::run(uint64_t us) {
       item.pending.request.argv = argv_.data() + item.argv;
       item.pending.request.argc = static_cast<uint32_t>(item.argc);
       engine_->dispatcher.prepare(&item.pending, nullptr);
+      engine_->dispatcher.prepare_logged(&item.pending);
     }
     for (const Item& item : batch_) engine_->prefetch.bucket(item.pending, client_.db);
     for (const Item& item : batch_) engine_->prefetch.entry(item.pending, client_.db);

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/numbers.h"
+#include "commands/json_marks.h"
 #include "engine/command_stats_inl.h"
 #include "engine/engine.h"
 #include "engine/redirect.h"
@@ -146,7 +147,14 @@ Executed Dispatcher::execute(Client& c, Pending& p) {
   return how;
 }
 
+void Dispatcher::prepare_logged(Pending* p) const {
+  if (p->command != nullptr || p->request.argc == 0) return;
+  p->command = json::find_logged(core_.table, p->request.argv[0]);
+  p->hash_first_key(core_.keyspace.clustered());
+}
+
 Executed Dispatcher::execute_replicated(Client& c, Pending& p) {
+  prepare_logged(&p);
   const Origin origin = origin_of(c);
   if (origin == Origin::kPrimary && !engine_.primary_stream.admit(c, p)) return Executed::kDone;
   const int db_before = c.db;

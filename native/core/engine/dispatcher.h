@@ -25,6 +25,8 @@ class Dispatcher {
     p->look_up(core_.table, hint);
     p->hash_first_key(core_.keyspace.clustered());
   }
+  // Follows prepare() for a request from a file or another server; see json::find_logged().
+  void prepare_logged(Pending* p) const;
   Executed execute(Client& c, Pending& p);
   // Call when the client's blocked request has been answered without running again.
   static void wait_ended(Client& c);

@@ -1,5 +1,6 @@
 #include "engine/redirect.h"
 
+#include "commands/json_marks.h"
 #include "engine/engine.h"
 #include "state/command_keys.h"
 
@@ -103,7 +104,7 @@ constexpr const char* kUnstable = "TRYAGAIN Multiple keys request during rehashi
 }  // namespace
 
 int slot_of_command(const CommandTable& table, std::span<const Slice> argv) {
-  const Command* command = table.find(argv[0]);
+  const Command* command = json::find_logged(table, argv[0]);
   if (command != nullptr && command->is_container && argv.size() > 1) {
     command = CommandTable::find_sub(command, argv[1]);
   }

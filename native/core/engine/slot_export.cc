@@ -5,6 +5,7 @@
 #include <cstring>
 
 #include "base/clock.h"
+#include "commands/json_marks.h"
 #include "engine/engine.h"
 #include "engine/export_snapshot.h"
 #include "persist/aof_object.h"
@@ -29,7 +30,7 @@ uint64_t headroom(uint64_t limit, uint64_t used) { return limit - std::min(limit
 // Makes the running snapshots serialize a command's keys now, because the target must have those keys before
 // it runs the command.
 void deliver_command_keys(Core& core, int db, std::span<const Slice> argv) {
-  const Command* command = core.table.find(argv[0]);
+  const Command* command = json::find_logged(core.table, argv[0]);
   if (command == nullptr || command->single_key()) return;
   std::vector<KeyAccess> keys;
   find_keys(*command, argv, &keys);

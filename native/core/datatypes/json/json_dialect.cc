@@ -69,6 +69,8 @@ void declare(const Call& call, KeyWriter& key, const char* event, size_t edits, 
   const bool marks = redis || portability.extends_valkey || mark_of(call.arg(0)) ||
                      (call.core.dialects.marks_every_write && can_be_marked(call.arg(0)));
   if (!marks && argv.empty()) return;
+  // Only Kvasir finds a renamed command by its declared name.
+  if (marks && !can_be_marked(call.arg(0))) note_needs(call, kFeatureRedis | kFeatureValkey);
   if (argv.empty()) argv = call.argv;
   std::vector<Slice> logged(argv.begin(), argv.end());
   const std::string name = marks ? marked(markable_name(call), syntax) : call.arg(0).str();
