@@ -10,6 +10,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { Deployment } from '../../src/cli/import/deployment.js';
 import { parseEndpoint } from '../../src/cli/import/endpoint.js';
 import { Findings } from '../../src/cli/import/findings.js';
+import { ImportMode } from '../../src/cli/import/import-mode.js';
 import { Replayer } from '../../src/cli/import/replayer.js';
 import { Writer } from '../../src/cli/import/writer.js';
 import { CommandTable } from '../../src/commands/registry.js';
@@ -53,6 +54,7 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
           source,
           writer,
           commands: new CommandTable(),
+          importMode: new ImportMode(() => {}),
           targetWasEmpty: true,
           protectLibraries: false,
           targetHasOtherLibraries: false,

@@ -25,6 +25,8 @@ export interface WatchRequest extends Endpoint {
 
 export class ImportMode {
   readonly #shards: Shard[] = [];
+  /** The Kvasir shards that have refused the mode. They apply every JSON write in their own dialect. */
+  readonly #dialects = new Map<Shard, string>();
   #watchdog: ChildProcess | null = null;
 
   constructor(private readonly warn: (line: string) => void) {}
@@ -40,11 +42,24 @@ export class ImportMode {
         this.warn(
           `${shard.name} refuses import-mode, so a key can expire there just before the source extends its deadline.`,
         );
+        if ((await shard.info('server')).kvasir_version !== undefined)
+          this.#dialects.set(shard, (await shard.setting('module-dialect')) ?? 'valkey');
         return;
       }
     }
     this.#shards.push(shard);
     await shard.ask(['CLIENT', 'IMPORT-SOURCE', 'ON']);
+  }
+
+  /** @throws NodeError if a shard would apply a JSON write of this dialect in the other one */
+  requireDialect(dialect: 'redis' | 'valkey'): void {
+    for (const [shard, own] of this.#dialects) {
+      if (own !== dialect)
+        throw new NodeError(
+          shard.name,
+          "a JSON write keeps the source's dialect only in import-mode. Allow the user to run CONFIG SET",
+        );
+    }
   }
 
   /** @throws NodeError if another client has ended the mode */

@@ -9,10 +9,12 @@ import type { CommandTable } from '../../commands/registry.js';
 import { KEY_FLAG } from '../../commands/spec.js';
 import { openAddon } from '../../native/addon.js';
 import { type Deployment, type KeyName, type Shard, text } from './deployment.js';
+import type { ImportMode } from './import-mode.js';
 import { describeKey } from './key-state.js';
 import { copyLibrary } from './library.js';
 import {
   destinationOf,
+  dialectOf,
   keepsDeadline,
   sortPatterns,
   splitByKey,
@@ -27,6 +29,7 @@ export interface ReplayContext {
   readonly source: Deployment;
   readonly writer: Writer;
   readonly commands: CommandTable;
+  readonly importMode: ImportMode;
   /** The target had no keys of its own, so whole databases may be flushed or swapped. */
   readonly targetWasEmpty: boolean;
   /** The target has function libraries of its own, and --replace is not set. */
@@ -167,6 +170,7 @@ export class Replayer {
     }
     const parts = writer.target.clustered && !source.clustered ? splitByKey(name, args, keys) : null;
     const fromRedis = source.info.valkey_version === undefined;
+    if (name.startsWith('json.')) this.context.importMode.requireDialect(dialectOf(words[0]!, fromRedis));
     for (const part of parts ?? [toClientSyntax(name, words, args)]) {
       const key = parts === null ? first : (part[1] as Buffer).toString('latin1');
       this.#send(key, withDialect(part, words[0]!, fromRedis));

@@ -87,6 +87,13 @@ export function toClientSyntax(name: string, words: readonly string[], args: Buf
   }
 }
 
+const DIALECT_MARK = /^(jSON|JsON|JSoN)\./;
+
+/** The dialect in which a logged JSON write has run. */
+export function dialectOf(loggedName: string, fromRedis: boolean): 'redis' | 'valkey' {
+  return (DIALECT_MARK.test(loggedName) ? loggedName.startsWith('j') : fromRedis) ? 'redis' : 'valkey';
+}
+
 /**
  * Marks a JSON write with its source's dialect, unless it has a mark. The marks are those of
  * native/core/commands/json_marks.h.
@@ -97,7 +104,7 @@ export function withDialect(
   fromRedis: boolean,
 ): readonly Argument[] {
   if (!/^json\./i.test(loggedName)) return args;
-  if (/^(jSON|JsON|JSoN)\./.test(loggedName)) return args.with(0, loggedName);
+  if (DIALECT_MARK.test(loggedName)) return args.with(0, loggedName);
   return args.with(0, (fromRedis ? 'jSON' : 'JSoN') + loggedName.slice(4));
 }
 

@@ -118,6 +118,7 @@ export class Transfer {
       protectLibraries: !options.replace && ownLibraries.length > 0,
       targetHasOtherLibraries: ownLibraries.some((library) => !names.has(libraryName(library))),
       commands: new CommandTable(),
+      importMode: this.#importMode,
       targetWasEmpty: this.#targetWasEmpty,
     };
     const cancel = Promise.race([this.#sourceAtRisk, stopped.then(interrupted)]);
