@@ -159,21 +159,24 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
       ['Redis', 'valkey', null],
       ['Valkey', 'valkey', AS_VALKEY],
       ['Valkey', 'redis', null],
-    ] as const)('an import without import-mode from %s into the dialect %s', async (kind, dialect, expected) => {
-      const [source, target] = await Promise.all([
-        startServer(kind),
-        startServer('Kvasir', '--module-dialect', dialect),
-      ]);
-      await run(target.client, 'ACL SETUSER default -config|set');
-      const tool = await startFollowing(source.address, target.address);
-      await send(source.client, 'k');
-      if (expected === null) {
-        expect(await tool.ended).toEqual({ code: 1, output: expect.stringContaining('run CONFIG SET') });
-      } else {
-        await forwarded(source.client, target.client, 'last');
-      }
-      expect(await stateOf(target.client, 'k')).toEqual(expected ?? [null, -2]);
-    });
+    ] as const)(
+      'an import without import-mode from %s into the dialect %s',
+      async (kind, dialect, expected) => {
+        const [source, target] = await Promise.all([
+          startServer(kind),
+          startServer('Kvasir', '--module-dialect', dialect),
+        ]);
+        await run(target.client, 'ACL SETUSER default -config|set');
+        const tool = await startFollowing(source.address, target.address);
+        await send(source.client, 'k');
+        if (expected === null) {
+          expect(await tool.ended).toEqual({ code: 1, output: expect.stringContaining('run CONFIG SET') });
+        } else {
+          await forwarded(source.client, target.client, 'last');
+        }
+        expect(await stateOf(target.client, 'k')).toEqual(expected ?? [null, -2]);
+      },
+    );
 
     test.each([
       ['Redis', 'valkey', 'BF.ADD f a'],

@@ -144,7 +144,8 @@ Recipe recipe_for(const Call& call, const AddOptions& options) {
   if (!options.seed && (is_replayed(call) || (chooses_redis(call) && !options.tightens))) {
     const uint32_t scaling = options.scales() ? 0 : uint32_t{kNoScaling};
     // The expansion is stored even if it is unused, and NONSCALING is propagated without one.
-    const uint32_t expansion = options.nonscaling && !call.is_replay() ? Settings().expansion : wanted.expansion;
+    const uint32_t expansion =
+        options.nonscaling && !call.is_replay() ? Settings().expansion : wanted.expansion;
     return {.scheme = Scheme::kRedis, .expansion = expansion, .options = kExactSize | kHash64 | scaling};
   }
   Recipe recipe{.expansion = options.scales() ? wanted.expansion : 0,
