@@ -59,16 +59,6 @@ TEST(siphash_against_an_independent_one) {
     CHECK_EQ(hash_bytes(s, seed), siphash(1, 2, key, s));
     set_hash_seed(seed);
     CHECK_EQ(hash_bytes(s), siphash(1, 2, key, s));
-    std::string lower = s;
-    for (char& c : lower) c = ascii_lower(c);
-    CHECK_EQ(hash_nocase(s), siphash(1, 2, key, lower));
-  }
-}
-
-TEST(hash_nocase_of_every_byte) {
-  for (int b = 0; b < 256; b++) {
-    const std::string s(9, static_cast<char>(b));
-    CHECK_EQ(hash_nocase(s), hash_bytes(std::string(9, ascii_lower(static_cast<char>(b)))));
   }
 }
 

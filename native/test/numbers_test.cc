@@ -147,18 +147,6 @@ TEST(long_doubles_have_64_bits_on_every_machine) {
   CHECK(parse_long_double("0x1p-16445", &v) && !parse_long_double("0x1p-16447", &v));
 }
 
-TEST(parse_memory_sizes) {
-  uint64_t v = 0;
-  CHECK(parse_memory_size("10mb", &v) && v == 10u << 20);
-  CHECK(parse_memory_size("10M", &v) && v == 10000000);
-  CHECK(parse_memory_size("1Gb", &v) && v == 1u << 30);
-  CHECK(parse_memory_size("7", &v) && v == 7);
-  CHECK(parse_memory_size("7B", &v) && v == 7);
-  CHECK(parse_memory_size("kb", &v) && v == 0);
-  for (const char* bad : {"-1", "1 mb", "1tb", "1.5mb", "18446744073709551616"})
-    CHECK(!parse_memory_size(bad, &v));
-}
-
 TEST(format_double_layout) {
   CHECK_EQ(text(3.0), "3");
   CHECK_EQ(text(-0.0), "-0");

@@ -97,7 +97,6 @@ TEST(both_protocols) {
   CHECK_EQ(both([](Reply& r) { r.push(1); }), "*1\r\n|>1\r\n");
   CHECK_EQ(both([](Reply& r) { r.real(1.5); }), "$3\r\n1.5\r\n|,1.5\r\n");
   CHECK_EQ(both([](Reply& r) { r.real(INFINITY); }), "$3\r\ninf\r\n|,inf\r\n");
-  CHECK_EQ(both([](Reply& r) { r.big_number("123"); }), "$3\r\n123\r\n|(123\r\n");
   CHECK_EQ(both([](Reply& r) { r.verbatim("abc", "txt"); }), "$3\r\nabc\r\n|=7\r\ntxt:abc\r\n");
   CHECK_EQ(both([](Reply& r) {
              const auto m = r.begin_aggregate();

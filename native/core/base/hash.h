@@ -42,16 +42,6 @@ inline uint64_t load_tail(const char* p, size_t n) {
   return at(0) | (at(n / 2) << (n / 2 * 8)) | (at(n - 1) << ((n - 1) * 8));
 }
 
-// ASCII letters of eight bytes to lower case; bytes above 127 stay.
-inline uint64_t lower8(uint64_t x) {
-  constexpr uint64_t kOnes = 0x0101010101010101u;
-  const uint64_t low7 = x & (0x7f * kOnes);
-  const uint64_t from_a = low7 + (0x80 - 'A') * kOnes;
-  const uint64_t beyond_z = low7 + (0x7f - 'Z') * kOnes;
-  const uint64_t upper = (from_a ^ beyond_z) & ~x & (0x80 * kOnes);
-  return x | (upper >> 2);
-}
-
 struct SipState {
   uint64_t v0, v1, v2, v3;
 
@@ -86,13 +76,11 @@ struct SipState {
   }
 };
 
-template <bool kLower>
 inline uint64_t sip12(const char* p, size_t n, const HashSeed& s) {
   SipState st(s);
   const uint64_t length = static_cast<uint64_t>(n) << 56;
-  for (; n >= 8; p += 8, n -= 8) st.block(kLower ? lower8(load64(p)) : load64(p));
-  const uint64_t tail = load_tail(p, n);
-  st.block((kLower ? lower8(tail) : tail) | length);
+  for (; n >= 8; p += 8, n -= 8) st.block(load64(p));
+  st.block(load_tail(p, n) | length);
   return st.finish();
 }
 
@@ -105,21 +93,17 @@ inline constexpr size_t kHashInlineMax = 32;
 // The seed is random from the start of the process; a configured one has to be set before the first table
 // exists.
 void set_hash_seed(const HashSeed& seed);
-HashSeed hash_seed();
 
 inline uint64_t hash_bytes(const Slice& s) {
   if (s.size > kHashInlineMax) [[unlikely]]
     return hash_detail::sip12_long(s.data, s.size);
-  return hash_detail::sip12<false>(s.data, s.size, hash_detail::seed);
+  return hash_detail::sip12(s.data, s.size, hash_detail::seed);
 }
 inline uint64_t hash_bytes(const Slice& s, const HashSeed& seed) {
-  return hash_detail::sip12<false>(s.data, s.size, seed);
+  return hash_detail::sip12(s.data, s.size, seed);
 }
 
 // Returns `known` if it is nonzero, and otherwise computes the hash.
 inline uint64_t hash_bytes(const Slice& s, uint64_t known) { return known != 0 ? known : hash_bytes(s); }
-
-// The hash of the lower-cased bytes, so strings for which equals_nocase() holds have the same hash.
-uint64_t hash_nocase(const Slice& s);
 
 }  // namespace kvasir

@@ -249,39 +249,6 @@ bool parse_long_double(const Slice& s, long double* out) {
   return true;
 }
 
-bool parse_memory_size(const Slice& s, uint64_t* out) {
-  size_t digits = 0;
-  while (digits < s.size && is_digit(s[digits])) digits++;
-  const Slice unit(s.data + digits, s.size - digits);
-  uint64_t factor;
-  if (unit.empty() || equals_nocase(unit, "b")) {
-    factor = 1;
-  } else if (equals_nocase(unit, "k")) {
-    factor = 1000;
-  } else if (equals_nocase(unit, "kb")) {
-    factor = 1024;
-  } else if (equals_nocase(unit, "m")) {
-    factor = 1000 * 1000;
-  } else if (equals_nocase(unit, "mb")) {
-    factor = 1024 * 1024;
-  } else if (equals_nocase(unit, "g")) {
-    factor = uint64_t{1000} * 1000 * 1000;
-  } else if (equals_nocase(unit, "gb")) {
-    factor = uint64_t{1024} * 1024 * 1024;
-  } else {
-    return false;
-  }
-  if (digits >= 128) return false;
-  uint64_t v = 0;
-  for (size_t i = 0; i < digits; i++) {
-    if (__builtin_mul_overflow(v, uint64_t{10}, &v) ||
-        __builtin_add_overflow(v, static_cast<uint64_t>(s[i] - '0'), &v))
-      return false;
-  }
-  *out = v * factor;
-  return true;
-}
-
 unsigned decimal_digits(uint64_t v) {
   // 1233/4096 is just above log10(2): the estimate is right or one too small.
   const auto bits = static_cast<unsigned>(64 - std::countl_zero(v | 1));

@@ -32,10 +32,6 @@ bool parse_double(const Slice& s, double* out);
 // As strtold reads it, hexadecimal included; no spaces in front, no NaN, nothing beyond kLongDoubleChars.
 bool parse_long_double(const Slice& s, long double* out);
 
-// "10mb": digits and a unit b, k, kb, m, mb, g or gb in any case (k is 1000, kb 1024). As in Valkey, no
-// digits mean 0 and a product beyond 64 bits wraps.
-bool parse_memory_size(const Slice& s, uint64_t* out);
-
 namespace detail {
 inline constexpr std::array<char, 200> kTwoDigits = [] {
   std::array<char, 200> t{};

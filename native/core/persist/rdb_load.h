@@ -72,7 +72,6 @@ class RdbLoader final : private RdbSource::Pacer {
   };
 
   bool pause(bool starving) override;
-  void wait_until(uint64_t us);
   void between_keys();
   void log(LogLevel level, const char* format, ...) __attribute__((format(printf, 3, 4)));
 

@@ -105,8 +105,6 @@ void Reply::human_real(long double v) {
   resp == 2 ? bulk(text) : line(',', text);
 }
 
-void Reply::big_number(Slice digits) { resp == 2 ? bulk(digits) : line('(', digits); }
-
 void Reply::verbatim(Slice text, const char format[3]) {
   if (resp == 2) {
     bulk(text);

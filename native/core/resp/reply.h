@@ -96,7 +96,6 @@ class Reply {
   }
   void real(double v);             // RESP3 double, RESP2 bulk
   void human_real(long double v);  // real() with the digits that INCRBYFLOAT prints
-  void big_number(Slice digits);
   void verbatim(Slice text, const char format[3]);
 
   void array(int64_t n) { header('*', n); }
