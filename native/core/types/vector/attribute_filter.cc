@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "base/numbers.h"
+#include "base/portable_math.h"
 #include "types/json/parser.h"
 
 namespace kvasir::vec {
@@ -265,7 +266,7 @@ class AttributeFilter::Evaluation {
       case Op::kRemainder:
         return std::fmod(to_number(a), to_number(b));
       case Op::kPower:
-        return std::pow(to_number(a), to_number(b));
+        return portable_pow(to_number(a), to_number(b));
       default:
         fatal("Not an infix operator of a filter");
     }
