@@ -8,6 +8,7 @@
  * A Manifest is immutable: each step of a rewrite creates a new one, which is written to disk before it takes effect. Names and
  * lines are latin1 bytes. Format and limits: docs/internals/formats.md.
  */
+import { check } from '../base/check.js';
 import { quote, splitWords } from '../config/quoting.js';
 
 /** `b` base, `h` history, `i` increment. */
@@ -109,6 +110,12 @@ export class Manifest {
   });
 
   constructor(parts: Parts) {
+    const { base, increments, baseSeq, incrementSeq } = parts;
+    check(base === null || base.seq === baseSeq, 'the base has the latest sequence number');
+    check(
+      increments.every(({ seq }, i) => seq <= (increments[i + 1]?.seq ?? incrementSeq)),
+      'increments are in order, and the next one follows them',
+    );
     this.base = parts.base;
     this.history = parts.history;
     this.increments = parts.increments;

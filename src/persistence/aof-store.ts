@@ -5,6 +5,7 @@
  * power loss at any step, the manifest on disk names files that hold every durable write. Failures are logged.
  */
 import { basename } from 'node:path';
+import { check } from '../base/check.js';
 import type { Log } from '../base/log.js';
 import type { Config } from '../config/config.js';
 import { tempTagFor } from '../config/directory.js';
@@ -266,6 +267,7 @@ export class AofStore {
 
   /** Replaces the base and all increments except the current one with the synced file `temporary`. */
   installBase(temporary: string, format: BaseFormat, mode: AofMode): boolean {
+    check(this.#root !== null, 'the AOF is locked until its rewrite ends');
     const { files } = this;
     let manifest = this.#manifest.withBase(this.#name, format);
     const base = manifest.base!.name;

@@ -6,6 +6,7 @@
  * native/core/persist/aof_writer.h writes the increments.
  */
 
+import { check } from '../base/check.js';
 import type { Log } from '../base/log.js';
 import { ServerError } from '../base/server-error.js';
 import { sleep } from '../base/timers.js';
@@ -356,6 +357,7 @@ export class AppendOnlyFile {
   tick(): void {
     const { config, native, saving, isDatasetInconsistent } = this.#deps;
     const { mode, scheduled, rewriting } = this.#state;
+    check(mode !== 'waiting' || rewriting || scheduled, 'an AOF without a base has a rewrite under way');
     if (rewriting || (mode === 'off' && !scheduled) || isDatasetInconsistent()) return;
     this.#step({
       type: 'tick',
@@ -408,6 +410,7 @@ export class AppendOnlyFile {
 
   /** Starts the increment that will follow the new base. The snapshot must begin before the next write. */
   #prepareRewrite(): boolean {
+    check(this.#running === null, 'one AOF rewrite runs at a time');
     if (!this.#claim()) return false;
     const { mode } = this.#state;
     if (mode !== 'off' && !this.#store.startIncrement(mode)) return false;
@@ -453,6 +456,7 @@ export class AppendOnlyFile {
 
   /** Installs the new base if it was written. Returns whether the rewrite has succeeded. */
   #finishRewrite(written: boolean): boolean {
+    check(this.#state.rewriting, 'a cancelled rewrite installs no base');
     const ok = written && this.#store.installBase(this.#temporaryBase, this.#format, this.#state.mode);
     this.#cleanUpRewrite();
     this.#step({ type: ok ? 'rewritten' : 'failed' });

@@ -7,6 +7,7 @@
  */
 
 import { toPath } from '../base/bytes.js';
+import { check } from '../base/check.js';
 import { strerror } from '../base/errno.js';
 import { syncDirectory } from '../base/sync-directory.js';
 import { parseCpuList } from '../config/cpu-list.js';
@@ -338,6 +339,7 @@ export class Rdb {
 
   /** Makes `job` the running save until it ends. */
   #track(job: SnapshotJob, target: SaveTarget): void {
+    check(this.#running === null, 'one background save runs at a time');
     this.#running = { job, target };
     this.#step({ type: 'started', now: monotonicSeconds(), target });
     job.onEnd((outcome) => {

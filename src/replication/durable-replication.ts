@@ -1,4 +1,5 @@
 /** Switches `durable-replication`, reports it in INFO, and keeps the in-sync set of a server that no controller runs. */
+import { check } from '../base/check.js';
 import { monotonicMs } from '../base/clock.js';
 import type { ErrorBoundary } from '../base/error-boundary.js';
 import type { InfoField } from '../base/info-field.js';
@@ -153,7 +154,9 @@ export class DurableReplication {
       ? Math.min(timeout, GOSSIP_RECONNECT_TIMEOUT)
       : timeout;
     const policy = { timeout, reconnectTimeout, isGone: () => false, mayJoin: () => true };
-    inSync.update(now, native.durable.stats(), links, policy);
+    const progress = native.durable.stats();
+    check(progress.committed <= native.replication.offset(), 'a primary commits nothing beyond its log');
+    inSync.update(now, progress, links, policy);
     for (const key of inSync.confirm([])) log.warning(`Replica ${key} is no longer in sync.`);
     for (const key of inSync.members) if (!before.includes(key)) log.notice(`Replica ${key} is in sync.`);
     native.durable.require(inSync.required, inSync.copies);

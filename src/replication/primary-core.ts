@@ -5,6 +5,7 @@
  * A save goes to disk, or directly to the sockets if all its replicas understand EOF marks. It serves only replicas
  * with the same requirements. Each of them holds the replication log from the save's offset.
  */
+import { check } from '../base/check.js';
 import { type SnapshotOutcome, unknownOutcome } from '../persistence/snapshot-jobs.js';
 
 export type Stage = 'wait-save' | 'saving' | 'sending' | 'online' | 'transmitted';
@@ -102,6 +103,10 @@ export function primaryStep(
 ): PrimaryStep {
   const step = new Step(state, settings);
   step.run(event);
+  check(
+    step.save !== null || [...step.replicas.values()].every(({ stage }) => stage !== 'saving'),
+    'no replica waits for a save that has ended',
+  );
   return { state: { replicas: step.replicas, save: step.save }, effects: step.effects };
 }
 
@@ -191,6 +196,7 @@ class Step {
   }
 
   #planSave(clients: number[]): void {
+    check(this.save === null, 'one save for replicas runs at a time');
     const all = clients.map((id) => this.replicas.get(id)!);
     const [{ rdbVersion, withoutData, withoutFunctions, rdbChannel }] = all as [Replica];
     const special = withoutData || withoutFunctions || rdbChannel || rdbVersion !== this.#settings.rdbVersion;

@@ -11,6 +11,7 @@
  * `cached`: the data has a replication position from which a partial sync is possible. That holds after a lost link,
  * a restart or a demotion, until other data is loaded.
  */
+import { check } from '../base/check.js';
 import { command } from './command.js';
 import { authCommand, openRdbChannel } from './dual-channel.js';
 import { FullSyncStep, REPLICATION_ID } from './replica-full-sync.js';
@@ -60,7 +61,21 @@ export function replicaStep(
 ): ReplicaStep {
   const step = new Step(state, now, env);
   step.run(event);
+  checkInvariants(step.state);
   return { state: step.state, effects: step.effects };
+}
+
+function checkInvariants({ primary, phase, cached, aofStopped, data }: ReplicaState): void {
+  check((primary === null) === (phase === 'none'), 'only a replica has a link to a primary');
+  check(
+    data === null || phase === 'handshake' || phase === 'transfer',
+    'the RDB channel is open only during a sync',
+  );
+  check(phase !== 'connected' || !cached, 'a connected replica has no cached position');
+  check(
+    !aofStopped || (phase !== 'connected' && phase !== 'none'),
+    'the AOF restarts when a sync ends or the replica is promoted',
+  );
 }
 
 class Step extends FullSyncStep {

@@ -41,7 +41,7 @@ function server(isOn = true) {
     },
     log: { notice: () => {}, warning: () => {} },
     native: {
-      replication: { replicas: () => state.replicas, state: () => state },
+      replication: { replicas: () => state.replicas, state: () => state, offset: () => state.offset },
       parameters: { 'replica-ignore-disk-write-errors': () => {} },
       links: { primary: () => 1 },
       durable: {
