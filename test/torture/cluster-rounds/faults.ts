@@ -6,6 +6,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '../../interop/differential/random.js';
+import { Finding } from '../walk/process.js';
 import { BARRIER_KEYS, type Cluster, type Node, SHARDS } from './cluster.js';
 import { isPromotion } from './excuses.js';
 import { visitGroup } from './group-guest.js';
@@ -260,9 +261,20 @@ export class Faults {
     this.#claim([node], `full disk for ${duration} ms`);
     node.hasHadFullDisk = true;
     const fault = node.disk!.fill(this.random.pick([0, this.random.int(1, 2000)]));
+    // With appendfsync always, a server exits if it cannot log a write. It may be doing so as the fault ends.
+    const mayExit = this.cluster.plan.persistence === 'always';
+    node.exitExpected = mayExit;
     await sleep(duration);
     fault.end();
-    node.busy = false;
+    if (!mayExit) {
+      node.busy = false;
+      return;
+    }
+    const { process } = node;
+    if (!process.alive && !process.lastWarnings.includes("Can't recover from AOF write error"))
+      throw new Finding(`${node.name} ended with ${process.ending}: ${process.lastWarnings}`);
+    await this.cluster.kill(node);
+    await this.#startLater(node, false);
   }
 
   /** Starts a second server from a copy of a node's files, on another host. */

@@ -153,7 +153,10 @@ export class ClusterRound {
       view.primaries.map(({ host }) => host),
     );
     const judge = (slot: number, losses: Loss[]): void => {
-      const shards = new Set([view.ownerOf(slot)!.shard, ...(migrations.get(slot) ?? [])]);
+      const shards = new Set(migrations.get(slot));
+      // Undefined if the owner's shard has left the cluster since.
+      const owner = view.ownerOf(slot);
+      if (owner !== undefined) shards.add(owner.shard);
       this.#judge(losses, (witness) => excuses.find(witness, shards));
     };
     for (const [i, { slot, history }] of this.#workloads.entries())
