@@ -104,6 +104,9 @@ export class Scenario {
       ?.shards.find(({ nodes }) => nodes.includes(host.id));
     return hosts.some((other) => {
       if (other === host || shard === undefined || !holdersOf(shard).includes(other.id)) return false;
+      // On a full disk, the file of a node that has restarted without its data still says that they are complete.
+      if (other.process?.isLoaded && other.process.plane.controller?.node.store.local.copy.complete === false)
+        return false;
       return saved(other)?.local.copy.complete && (other.process?.isLoaded || other.directory.isIntact);
     });
   }
