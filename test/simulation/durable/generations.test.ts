@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Host } from './host.js';
 import { cluster, commits, depose, failOver, hold, SLOT } from './script.js';
-import type { Simulation } from './simulation.js';
+import { Simulation } from './simulation.js';
 
 const generationOf = ({ node }: Host) => node.store.state.header.generation.number;
 const takeOver = (simulation: Simulation, host: Host) =>
@@ -118,6 +118,41 @@ describe('a meeting', () => {
     simulation.run(2000);
     expect(host.server.plane.controller).not.toBeNull();
     expect(simulation.lines.join('\n')).toContain('it does not follow the controller');
+  });
+
+  /** Lone nodes, the youngest first. */
+  function strangers(count: number) {
+    const simulation = new Simulation(1);
+    return { simulation, hosts: Array.from({ length: count }, () => start(simulation, true)).reverse() };
+  }
+
+  test('of many older nodes goes straight to the oldest that has answered', () => {
+    const { simulation, hosts } = strangers(6);
+    const [youngest, ...others] = hosts as [Host, ...Host[]];
+    const join = hold(simulation, ({ message }) => message.type === 'join');
+    simulation.meet(youngest, others[0]!);
+    join.arrival();
+    for (const other of others.slice(1).reverse()) {
+      simulation.meet(youngest, other);
+      simulation.run(10);
+    }
+    join.release();
+    simulation.until('the meetings', () => hosts.every(({ node }) => node.store.state.nodes.size === 6));
+    expect(hosts.map(({ node }) => node.store.myself!.merges)).toEqual([2, 1, 1, 1, 1, 0]);
+  });
+
+  test('does not count towards the timeout of a command', () => {
+    const { simulation, hosts } = strangers(3);
+    const [youngest, middle, oldest] = hosts as [Host, Host, Host];
+    simulation.filter = (_, { message }, deliver) => {
+      if (message.type !== 'join') return 'pass';
+      simulation.clock.after(3000, deliver);
+      return 'taken';
+    };
+    simulation.meet(youngest, middle);
+    simulation.run(100);
+    simulation.meet(youngest, oldest);
+    expect(simulation.outcomeOf(youngest.order((commands) => commands.addSlots([SLOT])))).toBeNull();
   });
 
   test('stops the cluster that has ended from taking writes, whose slots may go to the other one', () => {

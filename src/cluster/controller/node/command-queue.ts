@@ -21,6 +21,7 @@ export class CommandQueue {
   #queue: Queued[] = [];
   #number = 0;
   #progressAt = 0;
+  #cluster = '';
 
   constructor(
     private readonly world: ControllerWorld,
@@ -44,6 +45,9 @@ export class CommandQueue {
 
   update(): void {
     const { store, world } = this;
+    // A log that is ending decides no command, but the merge shows that it had a majority.
+    if (this.#cluster !== store.state.header.cluster) this.#progressAt = world.now();
+    this.#cluster = store.state.header.cluster;
     for (let first = this.#queue[0]; first !== undefined; first = this.#queue[0]) {
       const outcome = this.#outcomeOf(first);
       if (outcome === undefined) {

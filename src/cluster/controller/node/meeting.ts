@@ -23,8 +23,8 @@ const nameOf = ({ ip, busPort }: BusAddress): string => `${ip}:${busPort}`;
 
 export class Meeting {
   readonly #invitations = new Map<string, Invitation>();
-  /** The node whose cluster ours should join. `cluster` is ours at that time. */
-  #wish: { readonly into: Contact; readonly cluster: string; readonly until: number } | null = null;
+  /** The node whose cluster ours should join: the highest in rank, or each of many MEETs would move all nodes once more. */
+  #wish: { readonly into: Contact; readonly rank: Rank; readonly until: number } | null = null;
   /** The clusters that have asked us to be absorbed. */
   readonly #guests = new Map<Connection, Image>();
   #joinAt = 0;
@@ -101,7 +101,9 @@ export class Meeting {
           'and send it CLUSTER RESET first.',
       );
     } else if (yieldsTo(ours, theirs)) {
-      this.#wish = { into: contact, cluster: ours.cluster, until: this.#deadline };
+      const { rank = theirs } = this.#wish ?? {};
+      if (rank.cluster === theirs.cluster || !yieldsTo(theirs, rank))
+        this.#wish = { into: contact, rank: theirs, until: this.#deadline };
     }
   }
 
@@ -139,6 +141,7 @@ export class Meeting {
     const { header, nodes } = store.state;
     const now = world.now();
     if (header.successor !== null && header.successor !== 'gossip') {
+      this.#sendInvitations(now);
       if (now < this.#joinAt) return;
       this.#joinAt = now + RETRY;
       peers.sendTo(header.successor, header.successor.id, { type: 'join', image: store.state.image });
@@ -156,7 +159,7 @@ export class Meeting {
       return;
     }
     const wish = this.#wish;
-    if (wish?.cluster === header.cluster && now < wish.until && !header.used && !nodes.has(wish.into.id))
+    if (wish !== null && now < wish.until && yieldsTo(header, wish.rank) && !nodes.has(wish.into.id))
       session.ask({ type: 'dissolve', into: wish.into });
     else this.#wish = null;
     this.#absorbGuests();
