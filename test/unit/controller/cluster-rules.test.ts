@@ -191,6 +191,25 @@ describe('the voters', () => {
     expect(steps(Topology.of('ab', 'cd', 'ef'), 'a')).toEqual(['ac', 'ace', 'aceb', 'acebd']);
   });
 
+  test.each([
+    ['xxxxyz', 3],
+    ['xxxyyz', 5],
+    ['xxxxxxyyzz', 5],
+  ])('in the zones %s survive the loss of any zone', (zones, count) => {
+    const ids = [...'abcdefghij'.slice(0, zones.length)];
+    const topology = Topology.of(...ids);
+    for (const [i, id] of ids.entries()) {
+      const { announced } = topology.node(id).description;
+      topology.describe(id, { announced: { ...announced, availabilityZone: zones[i]! } });
+    }
+    for (const first of ['a', 'abcde']) {
+      const voters = [...steps(topology, first).at(-1)!];
+      expect(voters).toHaveLength(count);
+      for (const zone of 'xyz')
+        expect(voters.filter((id) => zones[ids.indexOf(id)] === zone).length).toBeLessThan(count / 2);
+    }
+  });
+
   test('do not take a node that is silent or leaving', () => {
     const topology = Topology.of('a', 'b', 'c', 'd', 'e');
     topology.describe('c', { leaving: true });

@@ -72,7 +72,7 @@ function wantedVoters(
   const available = Math.min(MOST_VOTERS, current.length + spare.length);
   if (available < 3) return soleVoter(state, [...current, ...spare]);
 
-  const size = available === MOST_VOTERS ? MOST_VOTERS : 3;
+  const size = available === MOST_VOTERS && !crowdOneZone([...current, ...spare]) ? MOST_VOTERS : 3;
   const cost = (node: NodeRecord, chosen: readonly NodeRecord[]): number =>
     chosen.reduce((sum, other) => sum + (other === node ? 0 : closeness(node, other)), 0) +
     (isLost(node) ? MOST_VOTERS * 2 * SAME_ZONE : 0);
@@ -96,6 +96,16 @@ function wantedVoters(
     if (cost(better, others) < cost(node, others)) return [...others, better];
   }
   return chosen;
+}
+
+/** Whether any five of the nodes have their majority in one zone, although three need not. */
+function crowdOneZone(nodes: readonly NodeRecord[]): boolean {
+  const counts = new Map<string, number>();
+  for (const { description } of nodes) {
+    const zone = description.announced.availabilityZone;
+    counts.set(zone, Math.min(2, (counts.get(zone) ?? 0) + 1));
+  }
+  return counts.size >= 3 && [...counts.values()].reduce((a, b) => a + b) < MOST_VOTERS;
 }
 
 /** A majority of two would need both, so a primary votes alone, preferably one with slots. */
