@@ -1,5 +1,9 @@
 #include "script_watchdog.h"
 
+#include <dlfcn.h>
+
+#include <algorithm>
+#include <array>
 #include <chrono>
 #include <tuple>
 #include <vector>
@@ -18,9 +22,38 @@ constexpr int kIdleIntervals = 20;
 constexpr size_t kShallowStack = 384 << 10;
 // Stack for the server's JavaScript. V8 needs 40 KB just to compile a function on its first call.
 constexpr size_t kServerStack = 128 << 10;
+// The supervisor cannot run at the end of the stack. A script that stays there for this many interrupts is
+// terminated, because nothing else could stop it.
+constexpr int kMaxFailedInterrupts = 50;
 
 // An interrupt cannot be withdrawn and may arrive after its watchdog is gone, so it carries no pointer.
 thread_local ScriptWatchdog* active_watchdog = nullptr;
+// The consecutive interrupts of the running script in which the supervisor threw.
+thread_local int failed_interrupts = 0;
+
+// Up to Node 23, all regular expressions of an isolate write their match offsets to one buffer. A global
+// replace or match collects several matches there, and can be interrupted between them. Any expression that
+// the interrupt runs would overwrite them, so this class restores the buffer. Later versions give a nested
+// expression a buffer of its own, and lack the symbol.
+class SavedRegExpMatches {
+ public:
+  explicit SavedRegExpMatches(void* isolate) {
+    static const auto buffer_of = reinterpret_cast<int32_t* (*)(void*)>(dlsym(
+        RTLD_DEFAULT, "_ZN2v88internal17ExternalReference32address_of_static_offsets_vectorEPNS0_7IsolateE"));
+    if (buffer_of == nullptr) return;
+    buffer_ = buffer_of(isolate);
+    std::copy_n(buffer_, saved_.size(), saved_.begin());
+  }
+  ~SavedRegExpMatches() {
+    if (buffer_ != nullptr) std::ranges::copy(saved_, buffer_);
+  }
+  SavedRegExpMatches(const SavedRegExpMatches&) = delete;
+  SavedRegExpMatches& operator=(const SavedRegExpMatches&) = delete;
+
+ private:
+  int32_t* buffer_ = nullptr;
+  std::array<int32_t, 128> saved_{};  // V8's kJSRegexpStaticOffsetsVectorSize
+};
 
 uintptr_t stack_address() { return reinterpret_cast<uintptr_t>(__builtin_frame_address(0)); }
 
@@ -52,6 +85,7 @@ std::optional<napi_value> ScriptWatchdog::watch(napi_value function, std::span<c
   ScriptWatchdog* const outer = std::exchange(active_watchdog, this);
   const uintptr_t outer_base = std::exchange(stack_base_, stack_address());
   const bool was_in_script = std::exchange(in_script_, true);
+  failed_interrupts = 0;
   napi_value result = nullptr;
   const napi_status status =
       napi_call_function(env_, env_.Undefined(), function, args.size(), args.data(), &result);
@@ -80,14 +114,17 @@ bool ScriptWatchdog::ServerCall::may_proceed() const {
                             nullptr) == napi_ok;
 }
 
-void ScriptWatchdog::on_interrupt(void* /*isolate*/, void* /*data*/) {
+void ScriptWatchdog::on_interrupt(void* isolate, void* /*data*/) {
   ScriptWatchdog* const self = active_watchdog;
   // Interrupt requests accumulate during a slow command. Only one of them needs handling.
   if (self == nullptr || !self->in_script_ || self->terminating_ || !self->interrupt_due_.exchange(false))
     return;
   const Napi::HandleScope handles(self->env_);
   const ServerCall call(self);
-  self->terminating_ = self->is_true(self->ask_supervisor("interrupt", 0));
+  const SavedRegExpMatches matches(isolate);
+  const napi_value must_stop = self->ask_supervisor("interrupt", 0);
+  failed_interrupts = must_stop == nullptr ? failed_interrupts + 1 : 0;
+  self->terminating_ = self->is_true(must_stop) || failed_interrupts >= kMaxFailedInterrupts;
   if (self->terminating_) self->isolate_.terminate_execution();
 }
 

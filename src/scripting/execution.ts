@@ -125,7 +125,8 @@ export class Execution implements ScriptSupervisor {
    * termination.
    */
   #recover(): string {
-    const reason = this.#stop!;
+    // The watchdog terminates a script on its own if interrupt() keeps failing for lack of stack.
+    const reason = this.#stop ?? 'stack overflow';
     this.#stop = null;
     this.#compiling = null;
     this.#entered = false;

@@ -207,6 +207,38 @@ test('find and gsub take a long literal whose start also occurs earlier', async 
   expect(await send('EVAL', source, 0)).toEqual([[11, 311], [], ['aaaaaaaaaa!', 1]]);
 });
 
+describe('a global replacement that is interrupted keeps its matches', () => {
+  // Each line makes the expression backtrack, where V8 takes interrupts. The memory checks of a run that has
+  // allocated this much use regular expressions themselves.
+  const words = 'word '.repeat(40);
+
+  test('in Lua', async () => {
+    const { send } = await start();
+    const source = `local kept = {}
+      for i = 1, 5 do
+        kept[i] = (('x'):rep(8e6) .. i):upper()
+        local finish = os.clock() + 0.015
+        while os.clock() < finish do end
+      end
+      local subject, wanted, wrong = (ARGV[1] .. 'id=1;'):rep(4000), (ARGV[1] .. 'X'):rep(4000), 0
+      for i = 1, 8 do
+        if subject:gsub('%a+=%d+;', 'X') ~= wanted then wrong = wrong + 1 end
+      end
+      return {wrong, #kept}`;
+    expect(await send('EVAL', source, 0, words)).toEqual([0, 5]);
+  });
+
+  test('in JavaScript', async () => {
+    const { send } = await start();
+    const body = `const kept = [];
+      while (kept.push(new Uint8Array(8e6)) < 5) for (const end = Date.now() + 15; Date.now() < end; );
+      const result = (args[0] + 'id=1;').repeat(20000).replace(/[a-z]+=(\\d+);/g, '<$1>');
+      return [result === (args[0] + '<1>').repeat(20000), kept.length]`;
+    await send('FUNCTION', 'LOAD', js(body));
+    expect(await send('FCALL', 'f', 0, words)).toEqual([1, 5]);
+  });
+});
+
 describe('KILL', () => {
   const text = `${'a'.repeat(60)}!`;
 
@@ -254,6 +286,17 @@ describe('KILL', () => {
     await expect.poll(() => admin('FUNCTION', 'KILL')).toMatch(/^UNKILLABLE/);
     await Promise.allSettled([call, admin('SHUTDOWN', 'NOSAVE')]);
     expect(await server.exit()).toEqual([0, null]);
+  });
+
+  test('is not needed for a regular expression that hangs at the end of the stack', async () => {
+    const { send } = await start(['--busy-reply-threshold', '20']);
+    const body = `const pattern = /^([a-z]+)+\\1$/;
+      pattern.test('aa'), pattern.test('aa');
+      const descend = () => { try { descend() } catch { pattern.test(args[0]) } };
+      descend()`;
+    await send('FUNCTION', 'LOAD', js(body));
+    expect(await send('FCALL', 'f', 0, text)).toBe('ERR stack overflow');
+    expect(await send('FCALL', 'f', 0, 'aa')).toBe(null);
   });
 
   test('is not needed for a library that hangs while it loads', async () => {
