@@ -171,6 +171,12 @@ export class CommandTable {
     return this.byFullName.get(fullName.toLowerCase());
   }
 
+  /** The name by which clients call a top-level command. Undefined if rename-command has removed it. */
+  currentName(declaredName: string): string | undefined {
+    const wanted = this.declared(declaredName);
+    return [...this.byName].find(([, command]) => command === wanted)?.[0];
+  }
+
   /**
    * The command that an argument vector calls: in a container the subcommand that the second argument names, and the
    * container itself only if there is no second argument.

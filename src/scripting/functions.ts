@@ -1,6 +1,7 @@
 /** Function libraries (FUNCTION LOAD, FCALL). The core keeps their sources and writes them to RDB and AOF files. */
 import { oneLine } from '../base/bytes.js';
 import type { Log } from '../base/log.js';
+import type { CommandTable } from '../commands/registry.js';
 import type { NativeServer } from '../native/addon.js';
 import type { Execution } from './execution.js';
 import { programFlags, TEXT } from './flags.js';
@@ -30,8 +31,6 @@ export interface Library {
 export type RestorePolicy = 'flush' | 'append' | 'replace';
 
 const NAME = /^\w+$/;
-/** A user who may run this for any name is an administrator, who can grant every other permission anyway. */
-const ADMINISTRATION = ['ACL', 'SETUSER', 'default'];
 
 const bytesOf = (libraries: readonly Library[]): number =>
   libraries.reduce((sum, { size }) => sum + size.source + size.compiled, 0);
@@ -64,6 +63,7 @@ export class Functions {
   constructor(
     private readonly native: NativeServer,
     private readonly log: Log,
+    private readonly commands: CommandTable,
     private readonly table: ProgramTable,
     private readonly execution: Execution,
     private readonly retained: RetainedMemory,
@@ -237,6 +237,12 @@ export class Functions {
     });
   }
 
+  /** Whether the caller may run ACL SETUSER, and so can grant itself every other permission anyway. */
+  #isAdministrator(): boolean {
+    const acl = this.commands.currentName('acl');
+    return acl !== undefined && this.native.scripts.mayRun([acl, 'SETUSER', 'default']) === true;
+  }
+
   /** isReplayed: the library comes from a file or from our primary, so no limit may refuse it. */
   #compile(source: string, isReplayed: boolean): Library {
     const shebang = readShebang(source);
@@ -262,7 +268,7 @@ export class Functions {
       if (!isReplayed) throw new LibraryError(engine.disabled);
       return withoutFunctions(name, engine, source);
     }
-    if (engine.needsAdministrator && !isReplayed && !this.native.scripts.mayRun(ADMINISTRATION))
+    if (engine.needsAdministrator && !isReplayed && !this.#isAdministrator())
       throw new LibraryError(
         'only users who may run ACL SETUSER can load JavaScript libraries (js-functions-enabled is admin)',
       );

@@ -87,7 +87,10 @@ export class Programs {
       this.execution.hasRoom,
       deps.config.choice('js-functions-enabled'),
     );
-    this.functions = new Functions(native, log, this.#table, this.execution, this.retained, [lua, js]);
+    this.functions = new Functions(native, log, deps.commands, this.#table, this.execution, this.retained, [
+      lua,
+      js,
+    ]);
   }
 
   /** Called from the server's cron. */

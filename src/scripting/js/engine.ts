@@ -126,7 +126,12 @@ class Library {
     });
     const compile = (text: string): unknown => scriptOf(name, text).runInContext(context);
     const create = compile(`'use strict';(${realm})`) as typeof realm;
-    const { names, link } = create(name, exportToLibrary(this.#hostApi()), host.words.join(), MAX_PARTS);
+    const { names, link } = create(
+      name,
+      exportToLibrary(this.#hostApi()),
+      JSON.stringify(host.words),
+      MAX_PARTS,
+    );
     const wrapped = surrounding(program, names);
     const escaped = escapeForbiddenKeywords(wrapped);
     // Compiled for its syntax errors only.

@@ -86,7 +86,7 @@ export interface Realm {
 }
 
 /**
- * @param words comma-separated command names; see JsHost in engine.ts
+ * @param words command names as a JSON array; see JsHost in engine.ts
  * @param maxParts the longest string that may be split into an array. V8 aborts the process if an array gets too long.
  */
 export function realm(library: string, hostApi: HostApi, words: string, maxParts: number): Realm {
@@ -123,7 +123,7 @@ export function realm(library: string, hostApi: HostApi, words: string, maxParts
 
   /** Maps a command name to its index in `words`. */
   const places: Record<string, number> = { __proto__: null } as never;
-  for (const [i, word] of words.split(',').entries()) if (word !== '') places[word] = i;
+  for (const [i, word] of (JSON.parse(words) as string[]).entries()) if (word !== '') places[word] = i;
 
   /** The current call's first key and argument, which most commands use. */
   let firstKey: string | undefined;

@@ -56,6 +56,22 @@ test('with js-functions-enabled admin, only administrators load JavaScript', asy
   expect(await (await server.connect()).send('FCALL', 'f', 0)).toBe(1);
 });
 
+test('an administrator is recognized when rename-command has renamed ACL', async () => {
+  const { client } = await start(['--js-functions-enabled', 'admin', '--rename-command', 'ACL', 'users']);
+  expect(await client.send('FUNCTION', 'LOAD', JS)).toBe('js');
+  await client.send('USERS', 'SETUSER', 'default', '-@admin');
+  expect(await client.send('FUNCTION', 'LOAD', 'REPLACE', JS)).toMatchObject({
+    message: expect.stringContaining('js-functions-enabled is admin'),
+  });
+});
+
+test('a function runs the command that it names, whatever rename-command has named another', async () => {
+  const { client } = await start(['--rename-command', 'APPEND', 'x,y']);
+  const body = "[server.call('SET', 'k', 'a'), server.call('x,y', 'k', 'b'), server.call('GET', 'k')]";
+  await client.send('FUNCTION', 'LOAD', `#!js name=js\nserver.registerFunction('f', () => ${body})`);
+  expect(await client.send('FCALL', 'f', 0)).toEqual(['OK', 2, 'ab']);
+});
+
 test('the shipped configurations admit only administrators', () => {
   for (const file of ['deploy/kvasir.conf', 'deploy/kubernetes/cluster/kvasir.conf'])
     expect(readFileSync(join(packageRoot, file), 'utf8')).toMatch(/^js-functions-enabled admin$/m);
