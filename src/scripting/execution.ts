@@ -10,7 +10,6 @@ import type { Log } from '../base/log.js';
 import type { Config } from '../config/config.js';
 import type { NativeServer } from '../native/addon.js';
 import type { ProgramKind, ProgramReply, ScriptSupervisor } from '../native/scripts.js';
-import { ArrayLimit } from './array-limit.js';
 import type { HasRoom } from './copies.js';
 import { HeapLimit } from './heap-limit.js';
 import { releaseRunningLibrary } from './js/engine.js';
@@ -47,7 +46,6 @@ export class Execution implements ScriptSupervisor {
   #stop: string | null = null;
   /** Created by the first memory check, which most runs never get. */
   #heap: HeapLimit | null = null;
-  #arrays: ArrayLimit | null = null;
   /** Set while the script is calling this object, so that an interrupt does not re-enter it. */
   #entered = false;
 
@@ -73,8 +71,6 @@ export class Execution implements ScriptSupervisor {
   end(): void {
     this.#running = null;
     this.#compiling = null;
-    this.#arrays?.end();
-    this.#arrays = null;
     this.#heap?.end();
     this.#heap = null;
     if (!this.#busy) return;
@@ -184,9 +180,10 @@ export class Execution implements ScriptSupervisor {
       this.#running !== null && (native.scripts.state().written || native.scripts.isReplaying());
     const isExempt = mustFinish || this.#compiling?.isReplayed;
     const limit = isExempt ? Infinity : config.int('script-memory-limit') || Infinity;
+    const arrayRefusal = this.#arrayRefusal();
     this.retained.sample();
     this.#heap ??= new HeapLimit();
-    const refusal = this.#arrayRefusal() ?? this.#heap.refusal(bytes, limit, outside);
+    const refusal = arrayRefusal ?? this.#heap.refusal(bytes, limit, outside);
     if (refusal !== null && mustFinish) {
       this.deps.log.warning(
         `Script ${this.#running!.name} ran out of memory after writing. Its writes are not rolled back.`,
@@ -198,8 +195,7 @@ export class Execution implements ScriptSupervisor {
   #arrayRefusal(): string | null {
     // Lua's tables have their own limit.
     if (this.#running !== null && !this.#running.isText) return null;
-    this.#arrays ??= new ArrayLimit();
-    return this.#arrays.isReached() ? 'not enough memory: an array is too long' : null;
+    return this.retained.arrays.isReached() ? 'not enough memory: an array is too long' : null;
   }
 
   /** Answers other clients if an answer is overdue by at least `delay` ms. */

@@ -21,7 +21,7 @@ import { digestOf, Scripts } from './scripts.js';
 const LEVELS: readonly LogLevel[] = ['debug', 'verbose', 'notice', 'warning'];
 const MAX_LOG_BYTES = 64 * 1024;
 const HEAP_FULL =
-  '-OOM the JavaScript heap is full. FUNCTION DELETE or FUNCTION FLUSH frees the variables of libraries.\r\n';
+  '-OOM the JavaScript heap is full, or an array is too long. FUNCTION DELETE or FUNCTION FLUSH frees the variables of libraries.\r\n';
 
 const MIN_EVAL_MEMORY = 128 * 1024;
 
@@ -96,7 +96,11 @@ export class Programs {
   /** Called from the server's cron. */
   tick(): void {
     this.scripts.trim();
-    this.retained.tick();
+    this.retained.tick(this.functions.libraries.some(({ engine }) => engine.isText));
+  }
+
+  close(): void {
+    this.retained.arrays.pause();
   }
 
   /** For NativeCallbacks.program. */

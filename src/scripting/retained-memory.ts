@@ -7,6 +7,7 @@
  */
 import type { NativeServer } from '../native/addon.js';
 import type { ProgramKind } from '../native/scripts.js';
+import { ArrayLimit } from './array-limit.js';
 import { collectGarbage, heapCapacity, heapInUse, heapResident, heapUsed, MB, ownsHeap } from './heap.js';
 
 /** The server's own code and tables stay below this, and are not counted. */
@@ -34,6 +35,7 @@ export class RetainedMemory {
     script: { source: 0, compiled: 0 },
     function: { source: 0, compiled: 0 },
   };
+  readonly arrays = new ArrayLimit();
   #measured = 0;
   #lastInUse = 0;
   #grownSince = Infinity;
@@ -83,21 +85,29 @@ export class RetainedMemory {
 
   /** To be called now and then while functions run, so that isHeapFull() costs nothing in the usual case. */
   sample(): void {
-    this.#mayBeFull ||= isOverCapacity();
+    this.#mayBeFull ||= this.#looksFull();
   }
 
+  /** Whether functions must not run: the heap is over its capacity, or holds an array that cannot grow. */
   isHeapFull(): boolean {
     if (!this.#mayBeFull) return false;
     // If the heap looks full, collect garbage and look again. Skip that only if it was also full after a
     // recent collection.
-    if (isOverCapacity() && (!this.#wasFull || performance.now() >= this.#nextCollection)) this.#measure();
-    this.#wasFull = isOverCapacity();
+    if (this.#looksFull() && (!this.#wasFull || performance.now() >= this.#nextCollection)) this.#measure();
+    this.#wasFull = this.#looksFull();
     this.#mayBeFull = this.#wasFull;
     return this.#wasFull;
   }
 
+  #looksFull(): boolean {
+    return this.arrays.mayBeKept() || isOverCapacity();
+  }
+
   /** Called from the server's cron. */
-  tick(): void {
+  tick(hasJavaScript: boolean): void {
+    // A short call may have ended before its first memory check.
+    if (!hasJavaScript) this.arrays.pause();
+    else if (this.arrays.isReached()) this.sample();
     if (!ownsHeap()) return;
     const now = performance.now();
     const hasGrown = heapInUse() > Math.max(this.#lastInUse, SERVER_HEAP) + MEASURED_GROWTH.bytes;

@@ -281,6 +281,7 @@ export class Server implements ServerContext {
     release(() => this.replication.replicaSide.close());
     release(() => this.rdb.close());
     release(() => this.aof.close());
+    release(() => this.programs.close());
     release(() => this.#loop.stop());
     this.boundary.close();
     // libuv frees closed handles at the end of this iteration.
