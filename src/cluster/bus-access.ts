@@ -49,7 +49,7 @@ export class BusAccess {
     const closed = (): void => {
       this.#channels.delete(socket);
       const wasRefused = channel === null ? socket.bytesRead === 0 : !channel.isEstablished;
-      if (!hasConnected || !wasRefused || own.keys.length === 0) return;
+      if (!hasConnected || !wasRefused || (channel === null && own.keys.length === 0)) return;
       if (this.#withoutPassword.size >= MAX_DESTINATIONS) this.#withoutPassword.clear();
       if (allowsNone && channel !== null) this.#withoutPassword.add(peer);
       else this.#withoutPassword.delete(peer);

@@ -1,8 +1,8 @@
 /**
- * The password of the bus (docs/internals/group.md). The two ends of a link prove that they share a password
- * without sending it, and then sign all that they send. Nothing is encrypted; that takes `tls-cluster`.
+ * The password of the bus (docs/internals/group.md). The two ends of a link prove that they share a password, or that
+ * each has one that the other accepts, and then sign all that they send. Messages are not encrypted; that takes `tls-cluster`.
  */
-import { createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
+import { createCipheriv, createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import type { Config } from '../config/config.js';
 
 /** In `cluster-bus-password`: also accept nodes without a password. */
@@ -15,16 +15,40 @@ const MAX_PROOFS = 255;
 const LENGTH = 4;
 const MAX_RECORD = 64 * 1024;
 
+/** Each end knows only the hash of the other's password, so they must show each other the passwords. */
+export interface Exchange {
+  readonly password: string;
+  readonly expectedHash: string;
+}
+
 export interface BusKeys {
-  /** See keyOf(). */
+  /** In order of preference. */
   readonly keys: readonly string[];
+  /** By key, for the keys that are made of hashes and so prove nothing by themselves. */
+  readonly exchanges?: ReadonlyMap<string, Exchange>;
   /** Links without a password are allowed. */
   readonly allowsNone: boolean;
 }
 
 /** The hash by which ACL stores a password. */
-export function keyOf(password: string): string {
+export function hashOf(password: string): string {
   return createHash('sha256').update(password, 'latin1').digest('hex');
+}
+
+/** Cannot be computed from hashOf(), which ACL LIST shows. As an HMAC's key, a long password would be replaced by that hash. */
+function keyOf(password: string): string {
+  return createHmac('sha256', MAGIC).update(password, 'latin1').digest('hex');
+}
+
+/** The keys of a node that knows these passwords, and also accepts those with these hashes. It may show the first password. */
+export function keysOf(passwords: readonly string[], hashes: readonly string[]): Omit<BusKeys, 'allowsNone'> {
+  const known = passwords.map(hashOf);
+  const exchanges = new Map<string, Exchange>();
+  const [password] = passwords;
+  if (password !== undefined)
+    for (const expectedHash of hashes.filter((hash) => !known.includes(hash)))
+      exchanges.set(hashOf([known[0], expectedHash].sort().join()), { password, expectedHash });
+  return { keys: [...new Set(passwords.map(keyOf)), ...exchanges.keys()], exchanges };
 }
 
 export function configuredKeys(config: Config): BusKeys {
@@ -46,7 +70,7 @@ export interface ChannelEnds {
   established(): void;
 }
 
-type Stage = 'greeting' | 'proof' | 'signed' | 'plain';
+type Stage = 'greeting' | 'proof' | 'exchange' | 'signed' | 'plain';
 
 /** One link. The end that connects proves first, so that a stranger who connects learns nothing. */
 export class PasswordChannel {
@@ -104,6 +128,7 @@ export class PasswordChannel {
         return this.#readGreeting(input);
       case 'proof':
         return this.#readProofs(input);
+      case 'exchange':
       case 'signed':
         return this.#readRecord(input);
       case 'plain':
@@ -145,8 +170,35 @@ export class PasswordChannel {
     if (this.isInbound) this.#sendProofs([key]);
     this.key = key;
     this.#session = sign(key, 'session', this.#nonces);
-    this.#establish('signed');
+    if (this.#exchange === undefined) {
+      this.#establish('signed');
+    } else {
+      this.#stage = 'exchange';
+      if (!this.isInbound) this.#showPassword();
+    }
     return length;
+  }
+
+  get #exchange(): Exchange | undefined {
+    return this.own.exchanges?.get(this.key!);
+  }
+
+  /** Encrypts or decrypts the password of one end. Each cipher key is used once. */
+  #mask(isInbound: boolean, bytes: Buffer): Buffer {
+    const key = sign(this.#session, `password ${isInbound}`);
+    return createCipheriv('aes-128-ctr', key, Buffer.alloc(16)).update(bytes);
+  }
+
+  #showPassword(): void {
+    this.#sendRecord(this.#mask(this.isInbound, Buffer.from(this.#exchange!.password, 'latin1')));
+  }
+
+  #checkPassword(masked: Buffer): boolean {
+    const password = this.#mask(!this.isInbound, masked).toString('latin1');
+    if (hashOf(password) !== this.#exchange!.expectedHash) return false;
+    if (this.isInbound) this.#showPassword();
+    this.#establish('signed');
+    return true;
   }
 
   #establish(stage: Stage): void {
@@ -171,6 +223,7 @@ export class PasswordChannel {
     const payload = input.subarray(LENGTH, end);
     const expected = sign(this.#session, `${!this.isInbound} ${this.#received++} `, payload);
     if (!timingSafeEqual(expected, input.subarray(end, end + TAG))) return null;
+    if (this.#stage === 'exchange') return this.#checkPassword(payload) ? end + TAG : null;
     return this.ends.deliver(payload) ? end + TAG : 0;
   }
 }

@@ -21,8 +21,10 @@ export class Announcer {
     const name = this.config.str('failover-group');
     const { state } = node.store;
     const { nodes, inSync } = dataShard(state)!;
+    // A message has one port for all subscribers. As with Sentinel, it is the one on which the nodes replicate.
+    const transport = { ...PLAIN, tls: this.config.bool('tls-replication') };
     const addressOf = (one: NodeRecord) => {
-      const { host, port } = clientAddress(this.config, one, PLAIN);
+      const { host, port } = clientAddress(this.config, one, transport);
       return `${host} ${port}`;
     };
     const [before, now] = [this.#primary, addressOf(primary)];

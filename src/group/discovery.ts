@@ -1,6 +1,6 @@
 /** Asks the addresses in `failover-peers` for their standing. One of them may be this node. */
 import { answerTimeout, RETRY } from '../cluster/controller/node/timing.js';
-import type { Link } from '../cluster/view/node.js';
+import { isLoopback, type Link } from '../cluster/view/node.js';
 import { formatPeer, type Peer } from '../config/peers.js';
 import type { Answer } from './formation.js';
 import type { GroupLinks } from './links.js';
@@ -19,13 +19,14 @@ interface Contact {
   askedAt: number | null;
 }
 
-const isLoopback = (ip: string): boolean => ip.startsWith('127.') || ip === '::1';
-
 export class Discovery {
   /** The entry at which this process has answered. */
   myself: Peer | null = null;
-  /** Our address on a connection with another peer; '' until there was one. */
+  /** Our best address on a link with another node; '' until there was one. */
   localIp = '';
+  /** Our address on the link with ourselves; '' until there was one. */
+  ownIp = '';
+  #localIpMerit = 0;
   #contacts: Contact[] = [];
   #askedAt = Number.NEGATIVE_INFINITY;
 
@@ -82,13 +83,17 @@ export class Discovery {
     if (contact === undefined) return undefined;
     contact.standing = standing;
     contact.askedAt = null;
-    const isMyself = standing.node.process === this.process;
-    if (isMyself) this.myself = contact.peer;
-    // A host's own name may resolve to a loopback address, which other hosts cannot use.
-    const isBetter = this.localIp === '' || (isLoopback(this.localIp) && !isLoopback(link.localIp));
-    if (isBetter && link.localIp !== '' && (!isMyself || this.#contacts.length === 1))
-      this.localIp = link.localIp;
+    if (standing.node.process === this.process) [this.myself, this.ownIp] = [contact.peer, link.localIp];
     return contact.peer;
+  }
+
+  /**
+   * Another node of the group is on this link. Other hosts cannot use a loopback address. We listen at the address of an
+   * inbound link, but perhaps not at the source address of an outbound one.
+   */
+  learnAddress({ inbound, localIp }: Link): void {
+    const merit = localIp === '' ? 0 : (isLoopback(localIp) ? 1 : 3) + Number(inbound);
+    if (merit > this.#localIpMerit) [this.localIp, this.#localIpMerit] = [localIp, merit];
   }
 
   /** Returns false if the link is not ours. */

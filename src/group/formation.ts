@@ -99,17 +99,24 @@ export function chooseFounder(answers: readonly Answer[]): Answer | Obstacle {
   return founder;
 }
 
+/** Whether our offset is one in the history of this node, which is in sync. Following a node does not make it so. */
+export function isCopyOf(ours: Holdings, member: Answer): boolean {
+  const theirs = holdingsOf(member);
+  // We may have received more since it answered.
+  return isIncluded(ours, theirs) || (ours.position !== null && ours.position.id === theirs.position?.id);
+}
+
 /** Why the group's data must not replace ours, or null. */
 export function refuseJoining(name: string, ours: Holdings, members: readonly Answer[]): Obstacle | null {
   if (!ours.hasData) return null;
   const { follows, isServing } = ours;
   const copies = members.filter(({ standing }) => !standing.isWitness);
-  const isCopy = copies.some((member) =>
+  const mayReplace = copies.some((member) =>
     follows === null
       ? !isServing && isIncluded(ours, holdingsOf(member))
       : isAt(follows, member) || sharesHistory(ours, holdingsOf(member)),
   );
-  if (isCopy) return null;
+  if (mayReplace) return null;
   if (copies.length === 0) return { reason: 'waiting for a data node of the group', isError: false };
   const primary = copies.find((member) => holdingsOf(member).follows === null) ?? copies[0]!;
   return differentData(name, nameOf(primary));

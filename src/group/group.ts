@@ -5,7 +5,6 @@
 import { monotonicMs } from '../base/clock.js';
 import type { InfoField } from '../base/info-field.js';
 import { ServerError } from '../base/server-error.js';
-import { type BusKeys, configuredKeys, keyOf } from '../cluster/bus-password.js';
 import { BusSockets } from '../cluster/bus-sockets.js';
 import type { ClusterDependencies } from '../cluster/cluster.js';
 import { durableStatus } from '../cluster/controller/status.js';
@@ -22,6 +21,7 @@ import type { PrimaryNode } from '../replication/replica-types.js';
 import type { Standby } from '../replication/replication.js';
 import { clientAddress } from './addresses.js';
 import { Announcer } from './announcer.js';
+import { busKeys, explainRefusal, type PasswordsOf } from './bus-keys.js';
 import { GroupCommands } from './commands.js';
 import { GroupFiles } from './files.js';
 import { digestOf, holdingsOf } from './holdings.js';
@@ -41,8 +41,7 @@ const NO_OWNERS = new Int16Array(SLOTS).fill(-1);
 const TRANSPORTS = [false, true].flatMap((tls) => [false, true].map((ipv6) => ({ tls, ipv6 })));
 
 export interface GroupDependencies extends Omit<ClusterDependencies, 'port' | 'fatal' | 'slotsLeaving'> {
-  /** The hashes of an ACL user's passwords; null if it needs none. */
-  passwordsOf: (user: string) => readonly string[] | null;
+  passwordsOf: PasswordsOf;
 }
 
 export class Group {
@@ -93,10 +92,11 @@ export class Group {
       durability,
     );
     this.plane = new GroupPlane(this.#world(), saved, identity);
+    const keys = () => busKeys(config, deps.passwordsOf);
     this.#sockets = new BusSockets(this.plane.links, () => this.settleSoon(), deps.tls, boundary, {
-      keys: () => this.#busKeys,
+      keys,
       isProtected: () => this.#isProtected,
-      warn: (text) => log.warning(text),
+      warn: (text) => log.warning(explainRefusal(keys(), text)),
     });
     this.commands = new GroupCommands(this, config, log);
     this.#announcer = new Announcer(config, (channel, message) => {
@@ -117,6 +117,7 @@ export class Group {
     config.onChange((names) => {
       if (this.hasLeft) return;
       if (names.includes('requirepass')) this.#followPassword();
+      if (names.includes('bind')) for (const port of this.#ports) port.rebind();
       this.#settings = groupSettings(config, this.#busPort);
       // The core commits by the new minimum from the end of this turn on, so it needs the replicas to wait for now.
       if (names.includes('min-replicas-to-write') && this.#isLoaded) this.#decide();
@@ -334,17 +335,6 @@ export class Group {
     return this.#deps.config.bool('protected-mode') && this.#deps.passwordsOf('default') === null;
   }
 
-  /** Whoever may log in as a replica may use the bus, unless the bus has passwords of its own. */
-  get #busKeys(): BusKeys {
-    const { config, passwordsOf } = this.#deps;
-    if (config.value('cluster-bus-password').length > 0) return configuredKeys(config);
-    const accepted = passwordsOf(config.str('primaryuser') || 'default');
-    const own = config.str('primaryauth') === '' ? [] : [keyOf(config.str('primaryauth'))];
-    const keys = [...new Set([...own, ...(accepted ?? [])])];
-    // Replicas may log in by their certificates alone, which the bus checks too.
-    return { keys, allowsNone: accepted === null || (keys.length === 0 && config.bool('tls-cluster')) };
-  }
-
   /** All nodes have the same line, so replicas log in with `requirepass` unless they are told otherwise. */
   #followPassword(): void {
     const { config } = this.#deps;
@@ -493,7 +483,8 @@ export class Group {
       holdings: (withDigest) => {
         if (replication.failingOver || native.rdb.loading().active) return null;
         const holdings = holdingsOf(native, replication, this.#isHolding);
-        if (withDigest && this.#isHolding && holdings.hasData) this.#digest ||= digestOf(native);
+        if (withDigest && this.#isHolding && holdings.hasData)
+          this.#digest ||= digestOf(native, config.int('databases'));
         return { ...holdings, isServing: !this.isControlled && this.isPrimary, digest: this.#digest };
       },
       connect: (link, host, port) => this.#sockets.connect(link, host, port, config.str('bind-source-addr')),

@@ -4,8 +4,15 @@ import type { NativeServer } from '../native/addon.js';
 import type { Replication } from '../replication/replication.js';
 import type { Holdings } from './standing.js';
 
-export function digestOf(native: NativeServer): string {
-  const parts = [native.debug.digest(), ...native.scripts.libraries().sort()];
+/** An index version begins with a count of changes, which equal definitions need not share. */
+const COUNTER_DIGITS = 16;
+
+/** Covers all that a full sync replaces: keys, function libraries and index definitions. So does `hasData`. */
+export function digestOf(native: NativeServer, databases: number): string {
+  const indexes = Array.from({ length: native.info.hasSearchIndexes() ? databases : 0 }, (_, db) =>
+    native.cluster.indexVersion(db).slice(COUNTER_DIGITS),
+  );
+  const parts = [native.debug.digest(), native.scripts.libraries().sort(), indexes];
   return createHash('sha256').update(JSON.stringify(parts)).digest('hex');
 }
 
@@ -24,7 +31,8 @@ export function holdingsOf(
   // A primary that has loaded a file starts a new history, in which it has only deleted the keys that had expired.
   const position = !isTrusted ? null : isAsLoaded && follows === null ? earlier : current;
   return {
-    hasData: native.cluster.hasKeys() || native.scripts.libraries().length > 0,
+    hasData:
+      native.cluster.hasKeys() || native.scripts.libraries().length > 0 || native.info.hasSearchIndexes(),
     position,
     includes: isTrusted ? [current, ...(earlier === null ? [] : [earlier])] : [],
     follows,

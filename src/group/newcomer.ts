@@ -10,7 +10,14 @@ import { randomId } from '../cluster/view/node.js';
 import { SLOTS } from '../cluster/wire/wire.js';
 import { formatPeer } from '../config/peers.js';
 import type { Discovery } from './discovery.js';
-import { type Answer, chooseFounder, type Obstacle, refuseJoining, witnessWithData } from './formation.js';
+import {
+  type Answer,
+  chooseFounder,
+  isCopyOf,
+  type Obstacle,
+  refuseJoining,
+  witnessWithData,
+} from './formation.js';
 import type { Holdings } from './standing.js';
 import type { GroupWorld, Identity } from './world.js';
 
@@ -90,18 +97,22 @@ export class Newcomer {
     const images = members.flatMap(({ standing }) => standing.image ?? []);
     if (images.some(({ header }) => header.forgotten.includes(this.id))) this.id = randomId(this.world);
     const image = images.find(({ nodes }) => nodes.some(({ id }) => id === this.id));
-    if (image !== undefined) return this.#admitted(image, myself, holdings);
+    if (image !== undefined) return this.#admitted(image, myself, holdings, members);
     this.joins = cluster;
     return waiting('waiting to be admitted by a majority of the voters');
   }
 
-  #admitted(image: Image, myself: Founder, { follows }: Holdings): Saved {
+  #admitted(image: Image, myself: Founder, holdings: Holdings, members: readonly Answer[]): Saved {
     const saved = firstSaved(image, myself, false);
     if (this.world.settings.isWitness) return saved;
-    // A replica may continue with a partial sync, and a member that has lost the controller's file may have the newest
-    // copy. Other data count as another shard's until they are replaced.
+    // A replica of the group's data may continue with a partial sync, and a member that has lost the controller's file may
+    // have the newest copy. Other data count as another shard's until they are replaced.
+    const { inSync } = image.shards.find(({ id }) => id === saved.local.copy.shard)!;
+    const isReplica =
+      holdings.follows !== null &&
+      members.some((member) => inSync.includes(member.standing.node.id) && isCopyOf(holdings, member));
     const wasMember = this.id === this.former?.node && image.header.cluster === this.former.cluster;
-    const shard = follows !== null || wasMember ? saved.local.copy.shard : this.id;
+    const shard = isReplica || wasMember ? saved.local.copy.shard : this.id;
     return { ...saved, local: { ...saved.local, copy: { shard, term: 0, complete: false } } };
   }
 

@@ -6,7 +6,7 @@ import type { LoadedFiles } from '../cluster/controller/node/registration.js';
 import type { Saved } from '../cluster/controller/node/saved.js';
 import type { ControllerSettings } from '../cluster/controller/node/world.js';
 import { acceptable } from '../cluster/view/announced-text.js';
-import { type Link, randomId } from '../cluster/view/node.js';
+import { isLoopback, type Link, randomId } from '../cluster/view/node.js';
 import { formatPeer } from '../config/peers.js';
 import { Discovery } from './discovery.js';
 import { GroupLinks } from './links.js';
@@ -140,14 +140,18 @@ export class GroupPlane {
   /** The configured description, completed by what the peers call this node. */
   get #settings(): ControllerSettings {
     const { settings } = this.world;
-    const { myself, localIp } = this.discovery;
+    const { myself, ownIp } = this.discovery;
+    // A host's own name may resolve to a loopback address, so that one is the last resort.
+    const isAlone = settings.peers.length === 1 && (this.member?.node.store.state.nodes.size ?? 1) === 1;
+    const localIp = this.discovery.localIp || (isAlone ? ownIp : '');
     const { announced, ip } = settings.description;
     const host = myself?.host ?? this.member?.node.store.myself?.description.announced.hostname ?? '';
     const last = this.#derived;
     if (last?.from === settings && last.host === host && last.localIp === localIp) return last.settings;
+    const isHostUsable = isIP(host) !== 0 && (!isLoopback(host) || localIp === '' || isLoopback(localIp));
     const description = {
       ...settings.description,
-      ip: ip || (isIP(host) !== 0 ? host : localIp),
+      ip: ip || (isHostUsable ? host : localIp),
       announced: acceptable({ ...announced, hostname: announced.hostname || (isIP(host) === 0 ? host : '') }),
     };
     const derived = { ...settings, description, allowReplicaMigration: false, migrationBarrier: 0 };
@@ -204,6 +208,7 @@ export class GroupPlane {
     const { member } = this;
     const peer = this.discovery.answered(link, theirs);
     const isOurGroup = theirs.group === this.world.settings.name;
+    if (isOurGroup && theirs.node.process !== this.#process) this.discovery.learnAddress(link);
     // A newcomer that has not loaded its data must not look empty.
     if (link.inbound && (member !== null || this.#holdings !== null))
       this.links.send(link, encodeStanding(this.#standing(isOurGroup && theirs.cluster === '')));

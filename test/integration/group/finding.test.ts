@@ -198,6 +198,36 @@ test.skipIf(outsideIp === undefined)('failover-port does not make a remote clien
   expect(errorOf(await (await from(outsideIp!)).send('DEBUG', 'SLEEP', 0))).toMatch(/not allowed/);
 });
 
+test('failover-port follows bind', async () => {
+  const port = await freePort();
+  const [node] = (await startGroup(1, '--failover-port', `${port}`, '--bind', '127.0.0.1', '127.0.0.2')) as [
+    GroupNode,
+  ];
+  const ping = async (host: string) => (await RespClient.connect({ host, port })).send('PING');
+  expect(await ping('127.0.0.2')).toBe('PONG');
+  expect(await node.send('CONFIG', 'SET', 'bind', '127.0.0.1 127.0.0.3')).toBe('OK');
+  await expect.poll(() => ping('127.0.0.3')).toBe('PONG');
+  await expect(ping('127.0.0.2')).rejects.toThrow(/ECONNREFUSED/);
+});
+
+test.skipIf(outsideIp === undefined).for(['localhost', '127.0.0.1'])(
+  'a node that knows itself as %s announces the address at which others reach it',
+  async (name) => {
+    const [first, second] = (await groupNodes(2)) as [GroupNode, GroupNode];
+    const start = (node: GroupNode, host: string) => {
+      node.password = 'secret';
+      const peers = ['--failover-peers', `${host}:${first.port}@${first.busPort}`];
+      return node.start(['--failover-group', NAME, ...peers, '--bind', '0.0.0.0', '--requirepass', 'secret']);
+    };
+    await start(first, name);
+    await settled([first]);
+    await start(second, outsideIp!);
+    await expect
+      .poll(() => second.send('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', NAME))
+      .toEqual([outsideIp, `${first.port}`]);
+  },
+);
+
 test('a group runs over TLS, and failover-tls-port leaves the certificate check to the primary', async () => {
   const certificates = new Certificates();
   onTestFinished(() => certificates.remove());
@@ -227,4 +257,9 @@ test('a group runs over TLS, and failover-tls-port leaves the certificate check 
   expect(await set('client')).toBe('OK');
   await expect(set(null)).rejects.toThrow();
   await expect(set('stranger')).rejects.toThrow();
+
+  await secure.send('SUBSCRIBE', '+switch-master');
+  await primary.send('FAILOVER', 'TO', '127.0.0.1', replica.port);
+  const [from, to] = [primary, replica].map((node) => `127.0.0.1 ${tlsPorts.get(node)}`);
+  expect(await secure.readReply()).toEqual(['message', '+switch-master', `${NAME} ${from} ${to}`]);
 });

@@ -109,3 +109,46 @@ test("a group does not overwrite a new node's data", async () => {
   expect((await other.info()).db0).toMatch(/^keys=1,/);
   await settled(nodes);
 });
+
+test('index definitions are data, also without keys', async () => {
+  const nodes = (await groupNodes(3)) as Three;
+  const [empty, ...indexed] = nodes;
+  for (const [i, node] of indexed.entries()) {
+    await node.start([]);
+    const client = await node.connect();
+    await client.send('SELECT', 3);
+    await client.send('FT.CREATE', `index${i}`, 'SCHEMA', 'n', 'NUMERIC');
+    await client.send('SAVE');
+    await node.kill();
+  }
+  for (const node of nodes)
+    await node.start(groupOptions(nodes, '--replica-priority', node === empty ? '1' : '100'));
+  await expect.poll(async () => (await empty.info()).group_reason).toMatch(/have different data/);
+  await nodes[2].send('REPLICAOF', '127.0.0.1', nodes[1].port);
+  for (const node of await settled(nodes)) {
+    const client = await node.connect();
+    await client.send('SELECT', 3);
+    expect(await client.send('FT._LIST')).toEqual(['index0']);
+  }
+});
+
+test('data that were given up win no election before the sync that replaces them', async () => {
+  const [primary] = (await startGroup(1, '--cluster-node-timeout', '2000')) as [GroupNode];
+  await primary.send('SET', 'a', 'kept');
+  await primary.send('SAVE');
+  const [other, follower] = (await groupNodes(2)) as [GroupNode, GroupNode];
+  await other.start(['--repl-diskless-sync-delay', '0']);
+  await follower.start(following(other));
+  await linked(follower);
+  await other.send('SET', 'a', 'a higher offset'.repeat(1000));
+  await other.send('SAVE');
+  await Promise.all([other.kill(), follower.kill()]);
+
+  await primary.send('CONFIG', 'SET', 'repl-diskless-sync-delay', 1000);
+  await other.start(groupOptions([primary], '--cluster-node-timeout', '2000'));
+  await other.send('REPLICAOF', '127.0.0.1', primary.port);
+  await other.process!.logged(/Following [0-9a-f]{40} in term/);
+  await primary.kill();
+  await primary.start();
+  for (const node of await settled([primary, other])) expect(await node.send('GET', 'a')).toBe('kept');
+});

@@ -1,4 +1,5 @@
 /** The password of the bus, in groups and in durable clusters. */
+import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { parseInfo } from '../../../src/base/info-text.js';
 import {
@@ -44,6 +45,55 @@ test('a node without the password cannot join, and the password changes node by 
   await stranger.start(groupOptions(nodes, '--requirepass', 'new'));
   await settled([...nodes, stranger]);
   expect(await stranger.send('GET', 'a')).toBe('1');
+});
+
+test('a group gets its first password node by node', async () => {
+  const nodes = await startGroup(3);
+  for (const parameter of ['primaryauth', 'requirepass']) {
+    for (const node of nodes) {
+      expect(await node.send('CONFIG', 'SET', parameter, 'secret')).toBe('OK');
+      if (parameter === 'requirepass') node.password = 'secret';
+      const [primary] = await settled(nodes);
+      expect(await primary!.send('SET', 'a', 1)).toBe('OK');
+    }
+  }
+  const [primary, ...others] = await settled(nodes);
+  await primary!.kill();
+  expect(await (await primaryAmong(others)).send('GET', 'a')).toBe('1');
+});
+
+test('the hash that ACL LIST shows is not enough to join', async () => {
+  const nodes = await startGroup(1, '--requirepass', 'secret');
+  const stranger = await GroupNode.create();
+  const hash = `#${createHash('sha256').update('secret').digest('hex')}`;
+  expect(`${await nodes[0]!.send('ACL', 'LIST')}`).toContain(hash);
+  await stranger.start(groupOptions(nodes, '--failover-witness', 'yes'));
+  await stranger.send('ACL', 'SETUSER', 'default', '>own', hash);
+  stranger.password = 'own';
+  await stranger.process!.logged(/has no password with which to use the bus/);
+  await stranger.kill();
+
+  await stranger.start([...stranger.options, '--requirepass', 'own']);
+  await stranger.send('ACL', 'SETUSER', 'default', hash);
+  await stranger.process!.logged(/does not accept our password/);
+  await settled(nodes);
+  await stranger.send('CONFIG', 'SET', 'primaryauth', 'secret');
+  await expect.poll(async () => (await nodes[0]!.info()).group_nodes).toBe('2');
+});
+
+test("the password of primaryuser changes by restarts, while no node knows the other's", async () => {
+  const nodes = await groupNodes(3);
+  const user = ['--user', 'copier', 'on', '>old', '>new', '+@all', '--primaryuser', 'copier'];
+  const options = (password: string) => groupOptions(nodes, ...user, '--primaryauth', password);
+  await Promise.all(nodes.map((node) => node.start(options('old'))));
+  await settled(nodes);
+  for (const node of nodes) {
+    await node.kill('SIGTERM');
+    await node.start(options('new'));
+    await settled(nodes);
+  }
+  for (const node of nodes) await node.send('ACL', 'SETUSER', 'copier', '<old');
+  await settled(nodes);
 });
 
 test('a durable cluster gets a password node by node, and then refuses a node without it', async () => {

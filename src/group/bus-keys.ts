@@ -1,0 +1,23 @@
+/** Whoever may log in as a replica may use a group's bus, unless the bus has passwords of its own. */
+import { type BusKeys, configuredKeys, hashOf, keysOf } from '../cluster/bus-password.js';
+import type { Config } from '../config/config.js';
+
+/** The hashes of an ACL user's passwords; null if it needs none. */
+export type PasswordsOf = (user: string) => readonly string[] | null;
+
+export function busKeys(config: Config, passwordsOf: PasswordsOf): BusKeys {
+  if (config.value('cluster-bus-password').length > 0) return configuredKeys(config);
+  const accepted = passwordsOf(config.str('primaryuser') || 'default');
+  const [own, required] = [config.str('primaryauth'), config.str('requirepass')];
+  const passwords = [own, accepted?.includes(hashOf(required)) ? required : ''].filter((one) => one !== '');
+  // Replicas may log in by their certificates alone, which the bus checks too.
+  const usesCertificates = accepted?.length === 0 && own === '' && config.bool('tls-cluster');
+  return { ...keysOf(passwords, accepted ?? []), allowsNone: accepted === null || usesCertificates };
+}
+
+/** `warning` blames the other node. */
+export function explainRefusal({ keys, allowsNone }: BusKeys, warning: string): string {
+  return keys.length > 0 || allowsNone
+    ? warning
+    : 'This node has no password with which to use the bus. Set primaryauth or cluster-bus-password.';
+}
