@@ -136,6 +136,8 @@ export function realm(library: string, hostApi: HostApi, words: string, maxParts
   /** The arguments that HostApi.call() takes itself. */
   const ARGUMENTS_IN_PLACE = 5;
   const MAX_DEPTH = 100;
+  /** V8 sorts all properties of an object again for each one beyond these, which takes seconds. */
+  const MAX_PROPERTIES = 2 ** 23 - 1;
   const LEVELS = ['debug', 'verbose', 'notice', 'warning'];
   const FLAGS = ['no-writes', 'allow-oom', 'allow-stale', 'no-cluster', 'allow-cross-slot-keys'];
   const NAME = /^[A-Za-z0-9_]+$/;
@@ -255,6 +257,8 @@ export function realm(library: string, hostApi: HostApi, words: string, maxParts
     const shape = host.shape();
     if (typeof shape === 'string') return new ReplyError(shape);
     if (shape < 0) {
+      if (-1 - shape > MAX_PROPERTIES)
+        throw new RangeErrorClass(`a map of more than ${MAX_PROPERTIES} entries cannot become an object`);
       const object: Record<string, unknown> = { __proto__: null } as never;
       for (let i = -1; i > shape; i--) object[`${toValue(host.next())}`] = toValue(host.next());
       return object;

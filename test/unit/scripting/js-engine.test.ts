@@ -139,6 +139,13 @@ describe('values', () => {
     expect(run(body)).toEqual(['OK', { double: 0.5 }, 'Ada', 1, 'a', 'bigint', 'text', [null, false]]);
   });
 
+  it('from commands exclude a map with more entries than an object can take', () => {
+    host.replies.set('HGETALL', () => ({ map: new Array(2 * 2 ** 23) }));
+    expect(run(`server.call('HGETALL')`)).toEqual({
+      err: 'ERR RangeError: a map of more than 8388607 entries cannot become an object (mylib:2)',
+    });
+  });
+
   it('go to commands as strings, numbers or bytes', () => {
     run(`server.call('SET', 'é', new Uint8Array([255, 0])); server.call('SET', 1.5, 2n)`);
     expect([...host.strings]).toEqual([
