@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import { renameSync, rmSync } from 'node:fs';
 import { lstat, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
@@ -13,7 +14,9 @@ export type FileContent = readonly [path: string, content: string | AsyncIterabl
  * has succeeded.
  */
 export async function writeFiles(files: readonly FileContent[], verify?: () => Promise<void>): Promise<void> {
-  const temporary = (path: string): string => `${path}.${process.pid}.tmp`;
+  // Not the process ID, which is the same in every container that shares the directory.
+  const suffix = randomBytes(6).toString('hex');
+  const temporary = (path: string): string => `${path}.${suffix}.tmp`;
   for (const [path] of files) {
     const existing = await lstat(path).catch(() => null);
     if (existing?.isFile() === false) throw new ToolError(`${path} is not a regular file.`);
@@ -31,7 +34,7 @@ export async function writeFiles(files: readonly FileContent[], verify?: () => P
   for (const signal of STOP_SIGNALS) process.on(signal, onSignal);
   try {
     const writes = files.map(([path, content]) =>
-      writeFile(temporary(path), content, { mode: 0o600, flush: true }),
+      writeFile(temporary(path), content, { flag: 'wx', mode: 0o600, flush: true }),
     );
     // Let every write end before a failure removes the files.
     await Promise.allSettled(writes);

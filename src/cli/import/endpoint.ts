@@ -1,4 +1,5 @@
 /** The address and credentials of the source or the target. Neither side ever gets the other's password. */
+import { ToolError } from '../../client/errors.js';
 import {
   type AccessOptions,
   type Endpoint,
@@ -18,8 +19,15 @@ export const passwordVariable = (side: Side): string => `KVASIR_${side.toUpperCa
  * to both sides.
  * @throws ToolError, which does not repeat `text` because it may hold a password
  */
-export async function parseEndpoint(side: Side, text: string, options: AccessOptions): Promise<Endpoint> {
+export async function parseEndpoint(
+  side: Side,
+  text: string,
+  options: AccessOptions & { readonly flush?: boolean; readonly replace?: boolean },
+): Promise<Endpoint> {
   const { password, tls, ...server } = parseServer(text);
+  // A script's redis://$HOST looks like this if the variable is not set.
+  if (side === 'target' && server.host === undefined && (options.flush || options.replace))
+    throw new ToolError('With --flush or --replace, the URL of the target must name its host.');
   const own = await withAskedPassword(
     { ...server, ...(password && { password }), ...(tls && { tls }), ...optionsOfSide(options, side) },
     `Password of the ${side}: `,
