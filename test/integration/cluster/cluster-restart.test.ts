@@ -51,6 +51,40 @@ test('a primary without a replica needs --allow-downtime and persistence', async
   expect(await (await node.server.connect()).send('GET', 'a')).toBe('1');
 });
 
+/** Two primaries with one key each, and only save points. */
+async function savingCluster(): Promise<[Member, Member]> {
+  const nodes = (await createCluster(2, 0, '--save', '3600 1', '--enable-protected-configs', 'yes')) as [
+    Member,
+    Member,
+  ];
+  await nodes[0].client.send('SET', 'b', 1);
+  await nodes[1].client.send('SET', 'a', 1);
+  return nodes;
+}
+
+test('a primary with only save points keeps its writes if the command kills it', async () => {
+  const [node] = await savingCluster();
+  const restart = ['restart', addressOf(node), '--nodes', node.id, '--yes', '--allow-downtime', '--command'];
+  expect(await tool(1, ...restart, 'exit 3')).toContain('exit code 3');
+  expect(await infoField(node.client, 'paused_actions')).toBe('none');
+  await node.client.send('SET', 'b', 2);
+  const restarted = node.server.exit().then(() => node.server.restart({ crash: true }));
+  await tool(0, ...restart, 'kill -9 {pid}');
+  await restarted;
+  expect(await (await node.server.connect()).send('GET', 'b')).toBe('2');
+});
+
+test('no further node is restarted after one has come back without its keys', async () => {
+  const [first, second] = await savingCluster();
+  // As with a container without a volume, the next start does not find the file.
+  await first.client.send('CONFIG', 'SET', 'dbfilename', 'elsewhere.rdb');
+  const restarted = first.server.exit().then(() => first.server.restart({ crash: true }));
+  const options = ['--yes', '--allow-downtime', '--command', 'kill {pid}'];
+  expect(await tool(1, 'restart', addressOf(first), ...options)).toContain('had 1 key, and came back with 0');
+  await restarted;
+  expect(await second.client.send('DBSIZE')).toBe(1);
+});
+
 test('what a node reports cannot change the shell command', () => {
   const facts = { host: '::1', port: '1', id: 'a', pid: '2' };
   expect(expandCommand('ssh {host} kill {pid} {other}', facts)).toBe('ssh ::1 kill 2 {other}');

@@ -5,7 +5,6 @@ import { hasModeOn, mixedModeProblem, readDurableNodes } from '../../../client/d
 import { ToolError } from '../../../client/errors.js';
 import { HealthCheck } from '../../../client/health.js';
 import { readInfo, readSetting } from '../../../client/info.js';
-import { totalKeys } from '../../../client/keys.js';
 import { counted } from '../../../client/node-state.js';
 import { peerAddress } from '../../../client/peer-address.js';
 import { compareSettings } from '../../../client/settings.js';
@@ -13,6 +12,7 @@ import { ClusterView, type Member } from '../../../client/view.js';
 import type { Context } from '../context.js';
 import { attemptFailover, FAILOVER_ATTEMPTS } from './failover.js';
 import { expandCommand, type NodeFacts, runNodeCommand } from './node-command.js';
+import { requireDowntimeAllowed, restartOnlyCopy } from './only-copy.js';
 import { ClusterWatcher } from './watcher.js';
 
 export interface RestartOptions {
@@ -84,7 +84,7 @@ async function showPlan(
     const replicas = view.replicasOf(node.id).length;
     let role = node.replica ? 'replica' : 'primary without slots';
     if (ownsSlots(node) && replicas === 0) {
-      await requireDowntimeAllowed(node, options);
+      await requireDowntimeAllowed(node, options.allowDowntime);
       role = 'primary without a replica; its slots are down meanwhile';
     } else if (ownsSlots(node)) {
       role = `primary; fails over first${options.failback ? ', and back afterwards' : ''}`;
@@ -102,20 +102,6 @@ async function showPlan(
   for (const text of [...errors, ...warnings]) report.warning(text);
   const mixed = mixedModeProblem(await readDurableNodes(view.members));
   if (mixed !== null) report.warning(mixed);
-}
-
-async function requireDowntimeAllowed(
-  { name, connection }: Member,
-  { allowDowntime }: RestartOptions,
-): Promise<void> {
-  if (!allowDowntime)
-    throw new ToolError(`${name} has no replica to take over its slots. Add one, or use --allow-downtime.`);
-  const persists =
-    (await readSetting(connection, 'appendonly')) === 'yes' || (await readSetting(connection, 'save'));
-  if (!persists && (await totalKeys(connection)) > 0)
-    throw new ToolError(
-      `${name} would lose its keys: it has no replica, and neither an AOF nor save points.`,
-    );
 }
 
 async function describe(
@@ -163,22 +149,25 @@ class RollingRestart {
     const { id, name } = planned;
     await watcher.untilHealthy(noMigration);
     // Roles may have changed since the plan was made.
-    if (ownsSlots(watcher.view.member(id))) {
-      const replicas = watcher.view.replicasOf(id);
-      const successor = replicas.find((replica) => this.#restarted.has(replica.id)) ?? replicas[0];
-      if (successor === undefined) await requireDowntimeAllowed(watcher.view.member(id), options);
-      else await this.#promote(successor.id);
-    }
+    const replicas = watcher.view.replicasOf(id);
+    const successor = replicas.find((replica) => this.#restarted.has(replica.id)) ?? replicas[0];
+    const isOnlyCopy = ownsSlots(watcher.view.member(id)) && successor === undefined;
+    if (isOnlyCopy) await requireDowntimeAllowed(watcher.view.member(id), options.allowDowntime);
+    else if (ownsSlots(watcher.view.member(id))) await this.#promote(successor!.id);
     const { facts, runId } = await describe(watcher.view, id);
     const wasDurable = await this.#isDurable();
-    report.line(`  running: ${expandCommand(options.command, facts)}`);
-    await runNodeCommand(options.command, facts, waitMs);
-    await watcher.untilHealthy(async (view) =>
-      (await describe(view, id)).runId === runId ? `${name} is still the same process` : null,
-    );
-    // Check again: the new process may have appeared in the middle of the previous health check.
-    await watcher.untilHealthy();
-    this.#restarted.add(id);
+    const restart = async (): Promise<Member> => {
+      report.line(`  running: ${expandCommand(options.command, facts)}`);
+      await runNodeCommand(options.command, facts, waitMs);
+      await watcher.untilHealthy(async (view) =>
+        (await describe(view, id)).runId === runId ? `${name} is still the same process` : null,
+      );
+      // Check again: the new process may have appeared in the middle of the previous health check.
+      await watcher.untilHealthy();
+      this.#restarted.add(id);
+      return watcher.view.member(id);
+    };
+    await (isOnlyCopy ? restartOnlyCopy(this.context, watcher.view.member(id), restart) : restart());
     if (wasDurable && !(await this.#isDurable()))
       throw new ToolError(
         `${name} came back with durable-replication off. Set it in the configuration of every node.`,
