@@ -88,6 +88,8 @@ export class Cluster {
   #mapChanged = false;
   /** A change of the slot map waits for the next tick. */
   #mapUpdateDeferred = false;
+  /** Whether the core was last told to refuse reads in spite of cluster-allow-reads-when-down. */
+  #withholdsReads = false;
   #settling = false;
   #urgentTimer: NodeJS.Timeout | undefined;
   #closed = false;
@@ -151,6 +153,7 @@ export class Cluster {
         this.dataFiles.update();
         this.#settleSoon();
       }
+      if (names.includes('cluster-allow-reads-when-down')) this.#pushReadsWhenDown();
       if (names.includes('cluster-bus-password')) this.#sockets.enforcePassword();
       if (!names.some(isTopologyParameter)) return;
       this.#plane.configured(this.#settings());
@@ -415,6 +418,7 @@ export class Cluster {
 
   #applyChanges(): void {
     this.#plane.settle();
+    if (this.#withholdsReads !== this.#mayLackKeys) this.#pushReadsWhenDown();
     this.replies.invalidate(this.topology.slotsVersion);
     if (this.#mapChanged) {
       this.#mapChanged = false;
@@ -423,6 +427,18 @@ export class Cluster {
       this.#notifyMigrations();
     }
     this.migrations.topologySettled();
+  }
+
+  get #mayLackKeys(): boolean {
+    return this.topology.recovering && this.topology.view.myself.isPrimary;
+  }
+
+  /** A restarted primary would not return stale values, but report keys as missing that its replica has. */
+  #pushReadsWhenDown(): void {
+    const { config, native } = this.#deps;
+    const name = 'cluster-allow-reads-when-down';
+    this.#withholdsReads = this.#mayLackKeys;
+    native.parameters[name](config.bool(name) && !this.#withholdsReads);
   }
 
   #writeMap(): void {
