@@ -1,5 +1,6 @@
 /** Queries with INFO and CONFIG GET. */
 import { type Fields, parseInfo } from '../base/info-text.js';
+import { SLOTS } from '../cluster/wire/wire.js';
 import type { Requester } from './connection.js';
 import { NodeError } from './errors.js';
 
@@ -34,6 +35,20 @@ export async function servesClients(connection: Requester): Promise<boolean> {
 /** Whether a cluster node reports `cluster_state:fail`. False if it forbids CLUSTER INFO. */
 export async function reportsFailure(connection: Requester): Promise<boolean> {
   return parseInfo(String(await connection.request(['CLUSTER', 'INFO']))).cluster_state === 'fail';
+}
+
+/**
+ * Refuses a primary that is down although every slot has an owner. It may have restarted and be waiting for a replica
+ * to take over: then it lacks keys, and what it accepts without a key is undone. A cluster that has given up slots is down for good.
+ * @param info the reply to CLUSTER INFO
+ * @throws NodeError
+ */
+export function requireServing(name: string, info: Fields): void {
+  if (info.cluster_state === 'fail' && Number(info.cluster_slots_assigned) === SLOTS)
+    throw new NodeError(
+      name,
+      'it reports cluster_state:fail, so it may lack some keys or be replaced. Try again when it serves.',
+    );
 }
 
 /** Undefined if the node lacks the parameter or forbids CONFIG. */

@@ -3,7 +3,7 @@ import { findings } from './check.js';
 import { NodeError } from './errors.js';
 import { readInfo, reportsFailure } from './info.js';
 import { totalKeys } from './keys.js';
-import type { ClusterView, Member } from './view.js';
+import type { AbsentNode, ClusterView, Member } from './view.js';
 
 /** What a replica reports if it does not know its offset, as after a start from an AOF. */
 const NO_OFFSET = 1;
@@ -52,12 +52,16 @@ export async function strandedReplicas(view: ClusterView): Promise<StrandedRepli
 }
 
 /**
- * Whether the replica is ahead of a primary that is not serving. A restarted primary waits like that, and then hands
+ * Whether the replica may be ahead of a primary that is not serving. A restarted primary waits like that, and then hands
  * its shard to such a replica. @throws NodeError
  */
-export async function isAwaited(view: ClusterView, replica: Member): Promise<boolean> {
+export async function isAwaited(view: ClusterView, replica: Member | AbsentNode): Promise<boolean> {
+  if (!replica.replica) return false;
   const primary = view.primaries.find(({ id }) => id === replica.primaryId);
-  if (primary === undefined || !(await reportsFailure(primary.connection))) return false;
+  if (primary !== undefined && !(await reportsFailure(primary.connection))) return false;
+  // It cannot be compared, but it can be elected as long as the other nodes reach it.
+  if (!('connection' in replica)) return view.memberReaching(replica.id) !== undefined;
+  if (primary === undefined) return false;
   // The replica is read first, so one that follows a running primary is never ahead.
   const { slave_repl_offset } = await readInfo(replica.connection, 'replication');
   const { master_repl_offset } = await readInfo(primary.connection, 'replication');

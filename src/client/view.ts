@@ -1,10 +1,13 @@
-/** The cluster as its nodes see it. Every reachable node is queried directly. */
+/**
+ * The cluster as its nodes see it. Every reachable node is queried directly. Any one node may have missed a change, so
+ * the view has every node that some member lists, and an unreachable one has every slot that some member gives it.
+ */
 import { parseInfo } from '../base/info-text.js';
 import { type Address, formatAddress, parseAddress } from './address.js';
 import type { Access, Connection, Requester } from './connection.js';
 import { NodeError, ToolError } from './errors.js';
-import { type NodeState, shortId, stateOf } from './node-state.js';
-import { type NodeLine, parseNodes } from './nodes-text.js';
+import { type NodeState, shortId, slotSet, stateOf } from './node-state.js';
+import { isReachable, isReplica, type NodeLine, parseNodes } from './nodes-text.js';
 import { ReconnectingConnection } from './reconnecting.js';
 
 /** A reachable node. */
@@ -23,6 +26,8 @@ export interface AbsentNode extends NodeState {
   readonly reason: string;
 }
 
+const NOT_A_PEER = 'it may belong to another cluster';
+
 export class ClusterView {
   private constructor(
     /** The seed node comes first. */
@@ -33,13 +38,35 @@ export class ClusterView {
   /** @throws NodeError if the seed node cannot be queried */
   static async load(seed: Address, access: Access): Promise<ClusterView> {
     const first = await openMember(seed, access);
-    const others = first.lines.filter(({ id, flags }) => id !== first.id && !flags.has('handshake'));
     const byHostname = ownLine(first).hostname === seed.host;
-    const opened = await Promise.all(others.map((line) => connectMember(line, access, byHostname)));
-    return new ClusterView(
-      [first, ...opened.filter((one): one is Member => 'connection' in one)],
-      opened.filter((one): one is AbsentNode => 'reason' in one),
+    const members = [first];
+    const reasons = new Map<string, string>();
+    const unknownTo = (sources: readonly Member[]): NodeLine[] =>
+      listedBy(sources).filter(({ id }) => !members.some((member) => member.id === id));
+    // A removed node keeps its ID, and may have joined another cluster. So the search goes on only through nodes that
+    // know one of ours, and only those that the seed lists are members without that.
+    const peers = new Set([first.id]);
+    for (let sources = [first]; sources.length > 0; ) {
+      const lines = unknownTo(sources).filter(({ id }) => !reasons.has(id));
+      const opened = await Promise.all(lines.map((line) => connectMember(line, access, byHostname)));
+      const isSeedList = sources[0] === first;
+      sources = [];
+      for (const [i, node] of opened.entries()) {
+        if (typeof node === 'string') {
+          reasons.set(lines[i]!.id, node);
+          continue;
+        }
+        const isPeer = node.lines.some(({ id }) => peers.has(id));
+        if (isPeer) sources.push(node);
+        if (isPeer || isSeedList) members.push(node);
+        else node.connection.close();
+      }
+      for (const { id } of sources) peers.add(id);
+    }
+    const absent = unknownTo(members).map((line) =>
+      asListedBy(members, { ...stateOf(line), reason: reasons.get(line.id) ?? NOT_A_PEER }),
     );
+    return new ClusterView(members, absent);
   }
 
   static of(members: readonly Member[]): ClusterView {
@@ -59,11 +86,9 @@ export class ClusterView {
   /** Queries all members again, over the same connections. */
   async refresh(): Promise<ClusterView> {
     const members = await Promise.all(this.members.map(({ connection }) => readMember(connection)));
-    const slotsOf = ({ id, slots }: AbsentNode) =>
-      members[0]!.lines.find((line) => line.id === id)?.slots ?? slots;
     return new ClusterView(
       members,
-      this.absent.map((node) => ({ ...node, slots: slotsOf(node) })),
+      this.absent.map((node) => asListedBy(members, node)),
     );
   }
 
@@ -81,6 +106,11 @@ export class ClusterView {
 
   replicasOf(id: string): Member[] {
     return this.members.filter(({ replica, primaryId }) => replica && primaryId === id);
+  }
+
+  /** A member whose bus link to the node works. */
+  memberReaching(id: string): Member | undefined {
+    return this.members.find(({ lines }) => lines.some((line) => line.id === id && isReachable(line)));
   }
 
   member(id: string): Member {
@@ -131,21 +161,48 @@ export class ClusterView {
   }
 }
 
-/** @throws NodeError */
+/** The first line that `members` have for each node. */
+function listedBy(members: readonly Member[]): NodeLine[] {
+  const byId = new Map<string, NodeLine>();
+  for (const line of members.flatMap(({ lines }) => lines))
+    if (!line.flags.has('handshake') && !byId.has(line.id)) byId.set(line.id, line);
+  return [...byId.values()];
+}
+
+/** Where the members disagree, the role in which the node has the most to lose counts. */
+function asListedBy(members: readonly Member[], node: AbsentNode): AbsentNode {
+  const lines = members.flatMap((member) => member.lines.filter(({ id }) => id === node.id));
+  const line = lines.find(({ slots }) => slots.count > 0) ?? lines.find(isReplica) ?? lines[0];
+  if (line === undefined) return node;
+  return { ...node, ...stateOf(line, node.name), slots: slotSet(lines.flatMap(({ slots }) => [...slots])) };
+}
+
+/**
+ * The connection is to one process. After a restart the node may have less data, so no step that was planned before
+ * may reach it. @throws NodeError
+ */
 export async function openMember(address: Address, access: Access): Promise<Member> {
   const connection = await ReconnectingConnection.open(address, access);
   try {
     const member = await readMember(connection);
+    const runId = await readRunId(connection);
     connection.verify = async (reopened) => {
       const { id } = await readMember(reopened);
       if (id !== member.id)
         throw new NodeError(member.name, `another node answers there now: ${shortId(id)}`);
+      if ((await readRunId(reopened)) !== runId)
+        throw new NodeError(member.name, 'it has restarted meanwhile. Run this command again.');
     };
     return member;
   } catch (error) {
     connection.close();
     throw error;
   }
+}
+
+/** Undefined if the node forbids INFO. */
+async function readRunId(connection: Requester): Promise<string | undefined> {
+  return parseInfo(String(await connection.request(['INFO', 'server']))).run_id;
 }
 
 /** Reads a node's current state and its view of the cluster. @throws NodeError */
@@ -212,12 +269,11 @@ export async function reopen<T>(
   throw new NodeError(member.name, 'another node answers there now');
 }
 
-/** @param byHostname the operator has named the seed by its announced hostname, so such names may reach further */
-async function connectMember(
-  line: NodeLine,
-  access: Access,
-  byHostname: boolean,
-): Promise<Member | AbsentNode> {
+/**
+ * Returns the reason if the node does not answer.
+ * @param byHostname the operator has named the seed by its announced hostname, so such names may reach further
+ */
+async function connectMember(line: NodeLine, access: Access, byHostname: boolean): Promise<Member | string> {
   const { id, address, hostname, port } = line;
   const named = byHostname && hostname !== '' && port !== 0 ? { host: hostname, port } : undefined;
   const other = access.addresses?.get(id) ?? named;
@@ -227,7 +283,7 @@ async function connectMember(
     const retried = await connectAt(other, id, access);
     if (typeof retried !== 'string') return retried;
   }
-  return { ...stateOf(line), reason: opened };
+  return opened;
 }
 
 /** Returns the reason if the node `id` does not answer at `address`. */

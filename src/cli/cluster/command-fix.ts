@@ -16,7 +16,6 @@ import { describeStep, runStep } from './fix-steps.js';
 import {
   absentHolders,
   confirmLoss,
-  requireKnownOwners,
   requireNoAbsentHolder,
   requireUnchanged,
   waitUntilLost,
@@ -141,7 +140,6 @@ async function fixSlots(
   options: FixOptions,
 ): Promise<boolean> {
   const { report } = context;
-  requireKnownOwners(view);
   if (!options.withUnreachable) requireNoAbsentHolder(view);
   for (const { name, replica } of absentHolders(view))
     report.warning(

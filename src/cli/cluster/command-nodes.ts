@@ -193,15 +193,15 @@ async function requireLedShard(view: ClusterView, { id, name }: NodeState): Prom
 }
 
 /** @throws ToolError */
-async function requireNoStrandedCopy(view: ClusterView, { id, name }: NodeState): Promise<void> {
+async function requireNoStrandedCopy(view: ClusterView, node: Member | AbsentNode): Promise<void> {
+  const { id, name } = node;
   const stranded = (await strandedReplicas(view)).filter((copy) =>
     [copy, ...copy.rivals].some(({ replica }) => [replica.id, replica.primaryId].includes(id)),
   );
   if (stranded.length > 0) throw new ToolError(`${name} was not removed. ${promotionAdvice(stranded)}`);
-  const member = view.members.find((one) => one.id === id);
-  if (member !== undefined && (await isAwaited(view, member)))
+  if (await isAwaited(view, node))
     throw new ToolError(
-      `${name} was not removed. It has newer data than its primary, which may have restarted. Try again when that shard serves.`,
+      `${name} was not removed. It may have newer data than its primary, which is down or has restarted. Try again when that shard serves.`,
     );
 }
 
@@ -215,14 +215,17 @@ async function requireDispensable(view: ClusterView, node: Member | AbsentNode):
         : 'Start it, or run "kvasir cluster fix".';
     throw new ToolError(`${name} has ${counted(slots.count, 'slot')}. ${remedy}`);
   }
-  if (node.replica || !('connection' in node)) return;
-  if (
-    node.importing.size > 0 ||
-    (await runningMigrations(view.primaries)).some(({ target }) => target === id)
-  )
+  if (node.replica) return;
+  // Nodes close a slot when they forget the target of its move, which has the only copy of the moved keys.
+  const targets = [
+    ...view.members.flatMap(({ migrating }) => [...migrating.values()]),
+    ...(await runningMigrations(view.primaries)).map(({ target }) => target),
+  ];
+  if (node.importing.size > 0 || targets.includes(id))
     throw new ToolError(
       `${name} is importing slots. Wait for the move, or finish it with "kvasir cluster fix".`,
     );
+  if (!('connection' in node)) return;
   // CLUSTER RESET would refuse, but only after the other nodes have forgotten this one.
   const keys = await totalKeys(node.connection);
   if (keys > 0)

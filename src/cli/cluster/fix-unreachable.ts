@@ -2,8 +2,6 @@
 import { findings } from '../../client/check.js';
 import { ToolError } from '../../client/errors.js';
 import { readSetting } from '../../client/info.js';
-import { stateOf } from '../../client/node-state.js';
-import { isReachable } from '../../client/nodes-text.js';
 import { type AbsentNode, ClusterView } from '../../client/view.js';
 import type { Context } from './context.js';
 import { until } from './waiting.js';
@@ -22,11 +20,8 @@ export function absentHolders({ members, absent }: ClusterView): AbsentNode[] {
   const { uncovered } = findings(members, absent);
   const lines = members.flatMap((member) => member.lines);
   const targets = new Set(members.flatMap(({ migrating }) => [...migrating.values()]));
-  // The seed node may have missed a change, so the view of every member counts.
-  const ownsUncovered = (id: string): boolean =>
-    lines.some((line) => line.id === id && [...line.slots].some((slot) => uncovered.has(slot)));
   const primaries = absent.filter(
-    ({ id, replica, slots }) => slots.count > 0 || ownsUncovered(id) || (!replica && targets.has(id)),
+    ({ id, replica, slots }) => slots.count > 0 || (!replica && targets.has(id)),
   );
   const replicas = absent.filter(
     ({ replica, primaryId }) =>
@@ -35,20 +30,6 @@ export function absentHolders({ members, absent }: ClusterView): AbsentNode[] {
         (uncovered.count > 0 && !lines.some(({ id }) => id === primaryId))),
   );
   return [...new Set([...primaries, ...replicas])];
-}
-
-/** The view has only the nodes that the seed knows, so the slots of any other node look unassigned. @throws ToolError */
-export function requireKnownOwners({ members, absent }: ClusterView): void {
-  const { uncovered } = findings(members, absent);
-  const known = new Set([...members, ...absent].map(({ id }) => id));
-  for (const { name, lines } of members) {
-    const owner = lines.find(({ id, slots }) => !known.has(id) && [...slots].some((s) => uncovered.has(s)));
-    if (owner !== undefined)
-      throw new ToolError(
-        `${members[0]!.name} does not know ${stateOf(owner).name}, which owns slots. ` +
-          `Nothing was changed. Run this command on ${name}.`,
-      );
-  }
 }
 
 /** For a run without --with-unreachable-primaries. @throws ToolError */
@@ -85,7 +66,7 @@ export async function waitUntilLost(context: Context, view: ClusterView): Promis
 
 function runningHolder(view: ClusterView): string | null {
   for (const { id, name, reason } of absentHolders(view)) {
-    const peer = view.members.find(({ lines }) => lines.some((line) => line.id === id && isReachable(line)));
+    const peer = view.memberReaching(id);
     if (peer !== undefined) return `${name} does not answer (${reason}), but ${peer.name} still reaches it`;
   }
   return null;
@@ -110,14 +91,17 @@ export async function confirmLoss(
 }
 
 /**
- * The operator may have taken long to confirm. A node that has returned or taken over meanwhile may have newer data.
+ * The operator may have taken long to confirm. A node that has returned or taken over meanwhile may have newer data,
+ * and one that has restarted may have less.
  * @param hasChanged a further test of the present state
  * @throws ToolError
  */
-export function requireUnchanged(
+export async function requireUnchanged(
   view: ClusterView,
   hasChanged: (now: ClusterView) => Promise<boolean> = async () => false,
 ): Promise<void> {
+  // This fails for a member that has restarted.
+  await view.refresh();
   const { address, connection } = view.members[0]!;
   const { uncovered } = findings(view.members, view.absent);
   return ClusterView.use(address, connection.access, async (now) => {

@@ -1,9 +1,10 @@
 /** `kvasir functions …`: libraries of functions on a server, or on all primaries of a cluster. */
 
 import type { Command } from 'commander';
+import { parseInfo } from '../../base/info-text.js';
 import { Connection, type Requester } from '../../client/connection.js';
 import { NodeError, ToolError } from '../../client/errors.js';
-import { isClusterNode } from '../../client/info.js';
+import { isClusterNode, requireServing } from '../../client/info.js';
 import { ClusterView } from '../../client/view.js';
 import {
   addAccessOptions,
@@ -61,9 +62,13 @@ export function addFunctionsCommand(program: Command, screen: Screen = processSc
 
   add('list', 'list libraries and their functions').action((options: ServerOptions) =>
     runTool(screen.err, () =>
-      eachPrimary(options, async (server) => {
-        for (const library of await librariesOf(server)) screen.out(libraryLine(server, library));
-      }),
+      eachPrimary(
+        options,
+        async (server) => {
+          for (const library of await librariesOf(server)) screen.out(libraryLine(server, library));
+        },
+        false,
+      ),
     ),
   );
 
@@ -101,6 +106,7 @@ const libraryLine = ({ name }: Requester, library: Library) => `${name}: ${descr
 async function eachPrimary(
   options: ServerOptions,
   work: (server: Requester) => Promise<void>,
+  changes = true,
 ): Promise<void> {
   const { address, access } = endpointOf(await withAskedPassword(expandUrl(options)));
   const server = await Connection.open(address, access);
@@ -112,6 +118,8 @@ async function eachPrimary(
   await ClusterView.use(address, access, async ({ primaries, absentPrimaries }) => {
     if (absentPrimaries.length > 0)
       throw new ToolError('Some primaries of the cluster are unreachable. Nothing was changed.');
+    for (const { name, connection } of changes ? primaries : [])
+      requireServing(name, parseInfo(String(await connection.request(['CLUSTER', 'INFO']))));
     for (const { connection } of primaries) await work(connection);
   });
 }

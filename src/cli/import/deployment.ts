@@ -4,6 +4,7 @@ import { BUFFER_REPLIES, type CommandReply, ReplyError } from '../../base/reply-
 import { type Address, formatAddress } from '../../client/address.js';
 import { type Access, type Argument, Connection } from '../../client/connection.js';
 import { NodeError, ToolError } from '../../client/errors.js';
+import { requireServing } from '../../client/info.js';
 import { isReachable, isReplica, parseNodes } from '../../client/nodes-text.js';
 import { openAddon } from '../../native/addon.js';
 import type { Endpoint } from '../access.js';
@@ -29,6 +30,13 @@ const SCAN_BATCH_BYTES = 1 << 20;
 
 export const text = (reply: Reply | undefined): string =>
   Buffer.isBuffer(reply) ? reply.toString('latin1') : String(reply);
+
+/** The owners in a reply to CLUSTER SLOTS, as a text for comparison. Nodes may know each other by different addresses. */
+const ownersText = (ranges: readonly SlotsEntry[]): string =>
+  ranges
+    .map(([first, last, [, , id]]) => `${first}-${last} ${text(id)}`)
+    .sort()
+    .join();
 
 export const explain = ({ code, message }: ReplyError): string =>
   code === 'MOVED' || code === 'ASK' ? `${message} (slots must not move during an import)` : message;
@@ -150,6 +158,7 @@ export class Deployment {
   longestReadMs = 0;
   /** The shard that owns each slot; null for a standalone server. */
   #owners: (Shard | undefined)[] | null = null;
+  #ownersText = '';
   readonly #databases = new Map<number, boolean>([[0, true]]);
 
   private constructor(readonly endpoint: Endpoint) {}
@@ -177,6 +186,7 @@ export class Deployment {
     this.#owners = new Array(16384).fill(undefined);
     const ranges = (await seed.ask(['CLUSTER', 'SLOTS'])) as SlotsEntry[];
     if (ranges.length === 0) throw new NodeError(seed.name, 'the cluster has no slots assigned');
+    this.#ownersText = ownersText(ranges);
     for (const [first, last, [host, port, , metadata = []]] of ranges) {
       const hostname = metadata.find((_, i) => i % 2 === 1 && text(metadata[i - 1]) === 'hostname');
       const address = {
@@ -191,6 +201,26 @@ export class Deployment {
       }
       this.#owners.fill(shard, first, last + 1);
     }
+  }
+
+  /**
+   * The slot map comes from one node. If that has missed a migration, the former owner has no key for a copy to
+   * fail on, and the new one is not read at all. @throws NodeError
+   */
+  async requireAgreement(): Promise<void> {
+    for (const shard of new Set(this.#owners)) {
+      if (shard && ownersText((await shard.ask(['CLUSTER', 'SLOTS'])) as SlotsEntry[]) !== this.#ownersText)
+        throw new NodeError(
+          shard.name,
+          `it disagrees with ${formatAddress(this.endpoint.address)} on slot ownership. Try again, or run "kvasir cluster check".`,
+        );
+    }
+  }
+
+  /** @throws NodeError */
+  async requireServing(): Promise<void> {
+    for (const shard of new Set(this.#owners))
+      if (shard) requireServing(shard.name, infoFields(await shard.request(['CLUSTER', 'INFO'])));
   }
 
   /**

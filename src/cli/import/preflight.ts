@@ -42,9 +42,12 @@ export async function preflight(
   report: Report,
 ): Promise<number> {
   report.step('Checking the source');
-  for (const side of [source, target])
-    if (side instanceof Deployment)
-      await side.each(async (shard) => requireDataServer(shard.name, await shard.info('default')));
+  for (const side of [source, target]) {
+    if (!(side instanceof Deployment)) continue;
+    await side.each(async (shard) => requireDataServer(shard.name, await shard.info('default')));
+    await side.requireAgreement();
+    await side.requireServing();
+  }
   const replication = source instanceof RdbFile ? [] : await source.each(sourceReplication);
   if (target !== null) await checkTarget(replication, target);
   if (source instanceof Deployment) {

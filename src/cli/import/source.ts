@@ -5,10 +5,9 @@ import { isKeyType } from '../../base/key-types.js';
 import { ReplyError } from '../../base/reply-reader.js';
 import { NodeError } from '../../client/errors.js';
 import { parseNodes } from '../../client/nodes-text.js';
-import { SLOTS } from '../../cluster/wire/wire.js';
 import { openAddon } from '../../native/addon.js';
 import type { DataRecord } from '../../native/import.js';
-import { type Deployment, infoFields, type KeyName, type Shard, text } from './deployment.js';
+import { type Deployment, type KeyName, type Shard, text } from './deployment.js';
 import { describeKey, NO_DEADLINE, readKey } from './key-state.js';
 import { RdbFile } from './rdb-file.js';
 
@@ -69,14 +68,8 @@ export async function requireServedKeys(source: Deployment): Promise<void> {
     let key = 0;
     while (!source.owns(shard, `${key}`)) key++;
     const reply = await shard.request(['TYPE', key], 0);
-    const refuses = reply instanceof ReplyError && /^(CLUSTERDOWN|MASTERDOWN|LOADING)$/.test(reply.code);
-    // With cluster-allow-reads-when-down only the state tells. A cluster that has given up slots is down for good.
-    const info = source.clustered ? infoFields(await shard.request(['CLUSTER', 'INFO'])) : {};
-    if (refuses || (info.cluster_state === 'fail' && Number(info.cluster_slots_assigned) === SLOTS))
-      throw new NodeError(
-        shard.name,
-        `it may lack some keys, because it reports ${refuses ? reply.message : 'cluster_state:fail'}`,
-      );
+    if (reply instanceof ReplyError && /^(CLUSTERDOWN|MASTERDOWN|LOADING)$/.test(reply.code))
+      throw new NodeError(shard.name, `it may lack some keys, because it reports ${reply.message}`);
   });
 }
 

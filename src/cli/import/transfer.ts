@@ -295,6 +295,7 @@ export class Transfer {
 function requireUnmovedSlots(source: Deployment): Promise<void> {
   return Deployment.use(source.endpoint, async (current) => {
     if (!current.hasSameSlots(source)) throw new ToolError(SLOTS_MOVED);
+    await current.requireAgreement();
     await requireNoOpenSlots(current);
   });
 }

@@ -55,18 +55,6 @@ test('a stopped replica of a forgotten primary is passed over only on request', 
   expect(await slotCount(other)).toBe(16_384);
 });
 
-test('a seed that has not heard of a new primary does not give its slots away', async () => {
-  const [owner, deaf] = (await createCluster(2)) as [Member, Member];
-  await deaf.client.send('DEBUG', 'DROP-CLUSTER-PACKET-FILTER', -2);
-  const added = await startNode();
-  await added.client.send('CLUSTER', 'MEET', '127.0.0.1', owner.server.port, owner.bus);
-  await expect.poll(() => nodesOf(added)).toContain('0-8191');
-  await expect.poll(() => nodesOf(owner)).toContain(added.id);
-  for (const { client } of [added, owner]) await client.send('CLUSTER', 'SETSLOT', SLOT, 'NODE', added.id);
-  expect(await tool(1, 'fix', addressOf(deaf), ...FORCE)).toContain(`does not know ${addressOf(added)}`);
-  expect([await slotCount(owner), await slotCount(added)]).toEqual([8191, 1]);
-});
-
 test('the keys that have moved to a lost primary without slots are kept from its replica', async () => {
   const [source] = (await createCluster(2)) as [Member];
   const target = await addNode(source, null);
@@ -95,6 +83,7 @@ test('a slot stays open while the target of its move is down', async () => {
   await source.client.send('CLUSTER', 'SETSLOT', SLOT, 'MIGRATING', target.id);
   await target.server.kill();
   expect(await tool(1, 'fix', addressOf(source), '--yes')).toContain(`these slots: ${addressOf(target)}`);
+  expect(await tool(1, 'del-node', addressOf(source), target.id)).toContain('is importing slots');
   expect(await nodesOf(source)).toContain(`[${SLOT}->-`);
 });
 
@@ -138,6 +127,20 @@ test.each([0, 1])(
     expect(await slotCount(returned)).toBe(8192);
   },
 );
+
+test('a replica that restarts without its keys during the question is not promoted', async () => {
+  const [lost, other] = (await createCluster(2)) as [Member, Member];
+  const replica = await addNode(other, lost);
+  await lost.client.send('SET', 'b', 1);
+  await hasKeys(replica, 1);
+  await lost.server.kill();
+  const finished = await runHere(['fix', addressOf(other), '--with-unreachable-primaries'], async () => {
+    await replica.server.restart({ crash: true });
+    return 'yes';
+  });
+  expect(finished).toMatchObject({ code: 1, stderr: expect.stringContaining('has restarted meanwhile') });
+  expect(await (await replica.server.connect()).send('CLUSTER', 'NODES')).toContain('myself,slave');
+});
 
 test.each(['no', 'yes'])(
   '--yes does not pass over a stalled replica (durable-replication %s)',

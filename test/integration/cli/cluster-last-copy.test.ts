@@ -7,7 +7,7 @@ import { startKvasir } from '../../support/kvasir.js';
 import { runImport, startServer } from '../../support/moving.js';
 import { jobReaches, startMigration } from '../../support/slot-migration.js';
 import { addressOf, createCluster, route, slotCount, startNode, tool } from '../../support/tool-cluster.js';
-import { temporaryDirectory } from '../../support/tool-process.js';
+import { KVASIR, ToolProcess, temporaryDirectory } from '../../support/tool-process.js';
 
 /** `b` is in the first half of the slots, and `a` in the second. */
 const WRITES = [
@@ -120,8 +120,32 @@ test('a restarted primary that waits for its replicas does not pass for an empty
   for (const allowReads of ['no', 'yes']) {
     await tool(1, 'call', seed, 'CONFIG', 'SET', 'cluster-allow-reads-when-down', allowReads);
     expect(await runImport(1, '--flush', '--no-follow', seed, target.address)).toContain('may lack some');
+    expect(await tool(1, 'call', seed, '--only-primaries', 'GET', 'b')).toContain('CLUSTERDOWN');
   }
+  expect(await runImport(1, '--flush', '--no-follow', target.address, seed)).toContain('may lack some');
+  const deletion = new ToolProcess([...KVASIR, 'functions', 'delete', 'any', '-u', `valkey://${seed}`]);
+  expect((await deletion.finish()).stderr).toContain('or be replaced');
+  await replica!.client.send('CONFIG', 'SET', 'requirepass', 'rotated');
+  expect(await tool(1, 'del-node', seed, replica!.id)).toContain('newer data than its primary');
   expect([await replica!.client.send('DBSIZE'), await target.client.send('DBSIZE')]).toEqual([1, 1]);
+});
+
+test('cluster-allow-reads-when-down applies only once a restarted primary has heard its replicas', async () => {
+  const options = ['--cluster-node-timeout', '600000', '--cluster-allow-reads-when-down', 'yes'];
+  const [primary, replica] = await createCluster(1, 1, ...options);
+  // Without slot 0 the cluster stays down.
+  await primary!.client.pipeline([
+    ['CLUSTER', 'DELSLOTS', 0],
+    ['CLUSTER', 'SAVECONFIG'],
+  ]);
+  await replica!.server.kill();
+  await primary!.server.restart({ crash: true });
+  await primary!.server.logged(/Not serving until the replicas/);
+  const client = await primary!.server.connect();
+  expect(await client.pipeline([['GET', 'b']])).toEqual([{ message: 'CLUSTERDOWN The cluster is down' }]);
+  await client.send('CLUSTER', 'FORGET', replica!.id);
+  await expect.poll(() => client.pipeline([['GET', 'b']])).toEqual([null]);
+  expect(await client.send('CLUSTER', 'INFO')).toContain('cluster_state:fail');
 });
 
 test('during an atomic migration, a backup is restorable and the hidden copies are no strays', async () => {
