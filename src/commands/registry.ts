@@ -1,5 +1,5 @@
 /**
- * The command table: the declarations of all groups, compiled once at start-up for lookups, introspection, ACL and the native
+ * The command table: the declarations of all groups, compiled once per thread for lookups, introspection, ACL and the native
  * dispatcher.
  *
  * Invariants: an unimplemented command (no handler, and no implemented subcommand other than HELP) is not in the table at all, so
@@ -119,27 +119,51 @@ export interface CommandTableOptions {
   readonly includeUnbuilt?: boolean;
 }
 
+/** Immutable, so all tables of the same groups share it. */
+interface CompiledGroups {
+  readonly all: readonly Command[];
+  readonly byName: ReadonlyMap<string, Command>;
+  readonly byFullName: ReadonlyMap<string, Command>;
+  /** By id, with the declared names. Filled on first use. */
+  readonly native: NativeCommand[];
+}
+
+const compiledGroups = new WeakMap<readonly CommandGroupSpec[], CompiledGroups>();
+
+function compileGroups(groups: readonly CommandGroupSpec[], includeUnbuilt: boolean): CompiledGroups {
+  const all: Command[] = [];
+  const byName = new Map<string, Command>();
+  for (const { group, commands } of groups) {
+    for (const spec of commands) {
+      if (!includeUnbuilt && !isBuilt(spec)) continue;
+      if (byName.has(spec.name)) throw new Error(`command '${spec.name}' is declared twice`);
+      byName.set(spec.name, compile(all, group, spec, undefined, includeUnbuilt));
+    }
+  }
+  const byFullName = new Map<string, Command>();
+  for (const command of all) byFullName.set(command.fullName, command);
+  return { all, byName, byFullName, native: [] };
+}
+
+function compileOnce(groups: readonly CommandGroupSpec[]): CompiledGroups {
+  const compiled = compiledGroups.get(groups) ?? compileGroups(groups, false);
+  compiledGroups.set(groups, compiled);
+  return compiled;
+}
+
 export class CommandTable {
   /** Every command and subcommand, indexed by id. */
   all: readonly Command[];
   /** Counts the changes to the table. */
   revision = 0;
-  private readonly byName = new Map<string, Command>();
-  private readonly byFullName: Map<string, Command>;
+  private readonly compiled: CompiledGroups;
+  private readonly byName: Map<string, Command>;
   private byCategory: (readonly Command[])[] = [];
 
   constructor(groups: readonly CommandGroupSpec[] = ALL_GROUPS, options: CommandTableOptions = {}) {
-    const all: Command[] = [];
-    const includeUnbuilt = options.includeUnbuilt ?? false;
-    for (const { group, commands } of groups) {
-      for (const spec of commands) {
-        if (!includeUnbuilt && !isBuilt(spec)) continue;
-        if (this.byName.has(spec.name)) throw new Error(`command '${spec.name}' is declared twice`);
-        this.byName.set(spec.name, compile(all, group, spec, undefined, includeUnbuilt));
-      }
-    }
-    this.all = all;
-    this.byFullName = new Map(all.map((command) => [command.fullName, command]));
+    this.compiled = options.includeUnbuilt ? compileGroups(groups, true) : compileOnce(groups);
+    this.all = this.compiled.all;
+    this.byName = new Map(this.compiled.byName);
   }
 
   /** Number of commands, not counting subcommands. */
@@ -168,7 +192,8 @@ export class CommandTable {
 
   /** As lookup(), by the declared name, ignoring rename-command. */
   declared(fullName: string): Command | undefined {
-    return this.byFullName.get(fullName.toLowerCase());
+    const command = this.compiled.byFullName.get(fullName.toLowerCase());
+    return command && this.all[command.id];
   }
 
   /** The name by which clients call a top-level command. Undefined if rename-command has removed it. */
@@ -206,38 +231,50 @@ export class CommandTable {
   /** Removes the commands of the last group. No id changes. */
   dropLast({ commands }: CommandGroupSpec): void {
     const count = this.all.findIndex(({ spec }) => spec === commands[0]);
-    const isKept = ({ id }: Command) => id < count;
     this.revision++;
     this.all = this.all.slice(0, count);
     this.byCategory = [];
-    for (const names of [this.byName, this.byFullName])
-      for (const [name, command] of names) if (!isKept(command)) names.delete(name);
+    this.byName.forEach(({ id }, name) => {
+      if (id >= count) this.byName.delete(name);
+    });
   }
 
   /** The table for the native dispatcher, ordered by id, with the commands' current names. */
   compileForNative(): NativeCommand[] {
-    const currentNames = new Map<Command, string>();
-    for (const [name, command] of this.byName) currentNames.set(command, name);
+    const { native } = this.compiled;
+    const currentNames: string[] = [];
+    this.byName.forEach(({ id }, name) => {
+      currentNames[id] = name;
+    });
     return this.all.map((command) => {
-      const { spec, parent } = command;
-      return {
-        id: command.id,
-        name: parent === undefined ? (currentNames.get(command) ?? '') : command.name,
-        fullName: command.fullName,
-        parentId: parent?.id ?? -1,
-        arity: spec.arity,
-        flags: command.flags,
-        categories: command.categories,
-        symbol: typeof spec.handler === 'object' ? spec.handler.native : '',
-        ...command.legacyKeys,
-        element: COLLECTIONS.has(command.group) ? elementOf(spec) : -1,
-        keySpecs: command.keySpecs.flatMap(encodeKeySpec),
-        replicaNeeds: mask(REPLICA_FEATURE, replicaNeedsOf(command)),
-        keyRule: GET_KEYS_NAMES.indexOf(spec.getKeys ?? 'none'),
-        dbArgs: DB_ARGS_NAMES.indexOf(spec.dbArgs ?? 'none'),
-      };
+      const { id } = command;
+      native[id] ??= toNative(command);
+      const name = command.parent === undefined ? (currentNames[id] ?? '') : command.name;
+      return name === command.name ? native[id] : { ...native[id], name };
     });
   }
+}
+
+function toNative(command: Command): NativeCommand {
+  const { spec, legacyKeys } = command;
+  return {
+    id: command.id,
+    name: command.name,
+    fullName: command.fullName,
+    parentId: command.parent?.id ?? -1,
+    arity: spec.arity,
+    flags: command.flags,
+    categories: command.categories,
+    symbol: typeof spec.handler === 'object' ? spec.handler.native : '',
+    firstKey: legacyKeys.firstKey,
+    lastKey: legacyKeys.lastKey,
+    keyStep: legacyKeys.keyStep,
+    element: COLLECTIONS.has(command.group) ? elementOf(spec) : -1,
+    keySpecs: ([] as number[]).concat(...command.keySpecs.map(encodeKeySpec)),
+    replicaNeeds: mask(REPLICA_FEATURE, replicaNeedsOf(command)),
+    keyRule: GET_KEYS_NAMES.indexOf(spec.getKeys ?? 'none'),
+    dbArgs: DB_ARGS_NAMES.indexOf(spec.dbArgs ?? 'none'),
+  };
 }
 
 const COLLECTIONS: ReadonlySet<CommandGroup> = new Set([
@@ -300,6 +337,8 @@ function isBuilt(spec: CommandSpec): boolean {
   return spec.subcommands?.some((sub) => sub.name !== 'help' && isBuilt(sub)) ?? false;
 }
 
+const NO_SUBCOMMANDS = new Map<string, Command>();
+
 function compile(
   all: Command[],
   group: CommandGroup,
@@ -311,7 +350,7 @@ function compile(
   const { range, movable } = legacyKeyRange(keySpecs);
   const flags = mask(COMMAND_FLAG, spec.flags ?? []) | (movable ? COMMAND_FLAG.movablekeys : 0);
   const categories = mask(ACL_CATEGORY, spec.categories ?? []);
-  const subcommands = new Map<string, Command>();
+  const subcommands = spec.subcommands === undefined ? NO_SUBCOMMANDS : new Map<string, Command>();
   const command: Command = {
     id: all.length,
     name: spec.name,

@@ -9,6 +9,9 @@ import type { WorkingDirectory } from '../config/directory.js';
 import type { Directives } from '../config/file.js';
 import { openAddon } from '../native/addon.js';
 
+/** ACL rules and rename-command may name a group's commands before `failover-group` is read. */
+const CONFIGURABLE_GROUPS = [...ALL_GROUPS, failoverGroupCommands];
+
 /** Everything a Server is built from. It serves one Server only. */
 export interface ServerSetup {
   readonly config: Config;
@@ -27,8 +30,7 @@ export function configure(
   read: (config: Config, directives: Directives) => void,
 ): ServerSetup {
   const log = new Log({}, { datagram: (path, data) => openAddon().unixDatagramSend(path, data) });
-  // ACL rules and rename-command may name a group's commands before `failover-group` is read.
-  const commands = new CommandTable([...ALL_GROUPS, failoverGroupCommands]);
+  const commands = new CommandTable(CONFIGURABLE_GROUPS);
   const config = new Config({
     directory,
     log: (level, message) => log.write(level, Buffer.from(message, 'latin1')),

@@ -28,11 +28,13 @@ const LEVELS: readonly LogLevel[] = ['debug', 'verbose', 'notice', 'warning'];
 const IDLE_HZ = 2;
 /** TypeScript counts as idle after this long without a command or event to handle. */
 const IDLE_AFTER_MS = 1000;
-/**
- * The argument limit of a script or a TypeScript command. #offsets has this size, but the system commits only
- * the part that has been used.
- */
+/** The argument limit of a script or a TypeScript command. */
 const MAX_ARGUMENTS = 1024 * 1024;
+/**
+ * See NativeCallbacks.offsets. The system commits only the part that has been used, but V8 counts all of it
+ * towards its next full collection. Servers can share it, because none runs a command inside another's.
+ */
+const offsets = new Int32Array(MAX_ARGUMENTS);
 /** Smaller replies are sent without checking the free heap. */
 const LARGE_REPLY = 4 * 1024 * 1024;
 const REPLY_TOO_LARGE = new ErrorReply('ERR not enough memory for the reply in the JavaScript heap');
@@ -62,7 +64,6 @@ export class Loop {
   readonly #handlers: readonly (TsHandler | undefined)[];
   /** By Command.id. */
   readonly #isRoutineQuery: readonly boolean[];
-  readonly #offsets = new Int32Array(MAX_ARGUMENTS);
   #timer: NodeJS.Timeout | undefined;
   #hz = 10;
   /** The timer's current rate, in rounds per second. */
@@ -86,11 +87,11 @@ export class Loop {
           this.#upcall(
             commandId,
             { id: clientId, resp, db, local, mayBlock, tls, ipv6 },
-            cutDetached(joined, this.#offsets, 0, argc),
+            cutDetached(joined, offsets, 0, argc),
           ),
         program: (number, clientId, resp, keys, count, joined) => {
           this.markActive();
-          return options.context().programs.run(number, clientId, resp, keys, count, joined, this.#offsets);
+          return options.context().programs.run(number, clientId, resp, keys, count, joined, offsets);
         },
         task: (clientId, taskId) => this.#replyLater(clientId, taskId),
         log: (level, message) => options.log.write(LEVELS[level]!, Buffer.from(message, 'latin1')),
@@ -98,7 +99,7 @@ export class Loop {
           this.markActive();
           options.onEvent(event);
         },
-        offsets: this.#offsets,
+        offsets,
       },
     );
     const problems = this.native.commands.load(options.commands.compileForNative());

@@ -109,7 +109,8 @@ export class LuaEngine implements FunctionEngine {
   /** The `server` table that the functions of all libraries share. */
   readonly #functionApi: LuaTable;
   readonly #scripts: LuaState;
-  readonly #functions: LuaState;
+  readonly #tick: () => void;
+  #functionState: LuaState | undefined;
   readonly #loadScript: (source: string) => LoadedChunk;
   readonly #keys;
   readonly #argv;
@@ -122,7 +123,7 @@ export class LuaEngine implements FunctionEngine {
     this.#api = new ServerApi(calls);
     this.#functionApi = this.#api.functions();
     this.#functionApi.isReadonly = true;
-    const tick = () => {
+    this.#tick = () => {
       try {
         onTick();
       } catch (error) {
@@ -130,8 +131,7 @@ export class LuaEngine implements FunctionEngine {
         throw new ScriptStopped(error.message, currentPosition());
       }
     };
-    this.#scripts = new LuaState({ onTick: tick });
-    this.#functions = new LuaState({ onTick: tick });
+    this.#scripts = new LuaState({ onTick: this.#tick });
     this.#loadScript = this.#scripts.templateLoader(SCRIPT_NAME);
     const { globals } = this.#scripts;
     const server = this.#api.scripts(debugging);
@@ -142,6 +142,11 @@ export class LuaEngine implements FunctionEngine {
     this.#keys = globals.slot('KEYS');
     this.#argv = globals.slot('ARGV');
     protect(globals);
+  }
+
+  get #functions(): LuaState {
+    this.#functionState ??= new LuaState({ onTick: this.#tick });
+    return this.#functionState;
   }
 
   /** lua-enable-insecure-api: exposes getfenv, setfenv and newproxy. */

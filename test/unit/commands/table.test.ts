@@ -178,6 +178,17 @@ describe('rename', () => {
     expect(compiled.find((entry) => entry.fullName === 'client|id')?.name).toBe('id');
   });
 
+  test('leaves other tables of the same groups alone', () => {
+    const before = structuredClone(new CommandTable().compileForNative());
+    const changed = new CommandTable();
+    changed.rename('get', 'fetch');
+    changed.dropLast(ALL_GROUPS.at(-1)!);
+    changed.compileForNative();
+    expect(changed.declared('multi')).toBeUndefined();
+    expect(new CommandTable().declared('multi')?.name).toBe('multi');
+    expect(new CommandTable().compileForNative()).toEqual(before);
+  });
+
   test('refuses unknown commands and names that are taken', () => {
     const table = new CommandTable();
     expect(table.rename('nosuch', 'x')).toBe(false);
