@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { compileCached } from './code-cache.js';
 import { exitOnEarlySignals } from './init-signals.js';
 import { disableMemoryReducer } from './memory-reducer.js';
+import { holdYoungGeneration } from './young-generation.js';
 
 /** An export of a bundle. It calls `started` once, when the code that such a run typically needs has run. */
 export type Main = (started: () => void) => Promise<void>;
@@ -20,6 +21,7 @@ function launch(bundle: string, entry: string, use: string, onStarted?: () => vo
   const file = join(__dirname, bundle);
   for (const name of COMMON_MODULES) require(name);
   disableMemoryReducer();
+  const allowGrowth = bundle === 'kvasir-server.js' ? holdYoungGeneration() : undefined;
   const { script, saveCache } = compileCached(file, use);
   const main: Main = script.runInThisContext()(createRequire(file), file)[entry];
 
@@ -29,6 +31,7 @@ function launch(bundle: string, entry: string, use: string, onStarted?: () => vo
   process.once('beforeExit', reportUnfinished);
   void main(() => {
     saveCache();
+    allowGrowth?.();
     onStarted?.();
   }).then(() => process.off('beforeExit', reportUnfinished));
 }
