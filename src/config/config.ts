@@ -149,6 +149,7 @@ export class Config implements ValidationContext {
   file: string | null = null;
 
   readonly #values = new Map<string, Value>();
+  #revision = 0;
   readonly #loadedNames = new Set<string>();
   /** The parameters for which the entry point has its own default. CONFIG REWRITE writes them whatever their value. */
   readonly presets = new Set<string>();
@@ -163,7 +164,7 @@ export class Config implements ValidationContext {
   constructor(options: ConfigOptions = {}) {
     this.directory = options.directory ?? new ProcessDirectory();
     this.log = options.log ?? (() => {});
-    for (const parameter of parameters) this.#values.set(parameter.name, defaultValue(parameter));
+    for (const parameter of parameters) this.#put(parameter.name, defaultValue(parameter));
     for (const parameter of parameters as readonly Parameter[]) {
       if (parameter.type !== 'int' || parameter.clamp === null) continue;
       this.onApply(parameter.name as IntName, () => {
@@ -173,6 +174,16 @@ export class Config implements ValidationContext {
     }
     this.onApply('rdma-port', () => 'No RDMA building support.');
     this.onApply('rdma-bind', () => 'No RDMA building support.');
+  }
+
+  /** Grows whenever a value is stored. */
+  get revision(): number {
+    return this.#revision;
+  }
+
+  #put(name: string, value: Value): void {
+    this.#values.set(name, value);
+    this.#revision++;
   }
 
   bool(name: BoolName): boolean {
@@ -388,8 +399,8 @@ export class Config implements ValidationContext {
   #clamp({ name, clamp }: IntParameter): void {
     if (clamp === null) return;
     const value = this.#values.get(name) as bigint;
-    if (value < clamp.min) this.#values.set(name, clamp.min);
-    else if (value > clamp.max) this.#values.set(name, clamp.max);
+    if (value < clamp.min) this.#put(name, clamp.min);
+    else if (value > clamp.max) this.#put(name, clamp.max);
   }
 
   #value(name: string): Value {
@@ -419,14 +430,14 @@ export class Config implements ValidationContext {
         : parameter.type === 'flags'
           ? String(this.#values.get(name)) === String(parsed.value)
           : this.#values.get(name) === parsed.value;
-    this.#values.set(name, parsed.value);
+    this.#put(name, parsed.value);
     return !same || (parameter.flags & VOLATILE) !== 0;
   }
 
   #restore(targets: readonly ParameterEntry[], values: readonly Value[]): void {
     for (const [i, { name, parameter }] of targets.entries()) {
       const value = values[i];
-      this.#values.set(parameter.name, value);
+      this.#put(parameter.name, value);
       if (parameter.name !== 'dir') continue;
       const error = this.directory.change(value as string);
       if (error !== null)

@@ -7,15 +7,24 @@
  */
 
 import { arch, machine, release, totalmem, type } from 'node:os';
-import { escapeControls, escapeListValue } from '../base/bytes.js';
+import { escapeListValue } from '../base/bytes.js';
 import type { InfoField } from '../base/info-field.js';
 import { BUILD, KVASIR_VERSION, REDIS_VERSION, RELEASE_STAGE, VALKEY_VERSION } from '../base/version.js';
 import { BUILT_IN_MODULES } from '../commands/modules.js';
 import { formatDouble } from '../config/numbers.js';
 import { openAddon } from '../native/addon.js';
+import { detach } from '../native/joined.js';
 import type { LoadStats } from '../native/rdb.js';
 import type { NativeStats } from '../native/stats.js';
-import { cached, formatFields, humanBytes, ratio, twoDecimals } from './format.js';
+import {
+  cached,
+  fieldFormatter,
+  formatFields,
+  humanBytes,
+  ratio,
+  remembered,
+  twoDecimals,
+} from './format.js';
 import type { ObservedServer } from './source.js';
 
 export interface InfoSection {
@@ -80,48 +89,75 @@ const MODULE_FIELDS = BUILT_IN_MODULES.map(
 ).join('');
 const OS = `${type()} ${release()} ${machine()}`;
 const SYSTEM_MEMORY = totalmem();
-const SYSTEM_MEMORY_HUMAN = humanBytes(SYSTEM_MEMORY);
 const ARCH_BITS = /64|s390x/.test(arch()) ? 64 : 32;
-let platform: { clock: string; compiler: string } | undefined;
+
+/** The lines of the server section that change only with the configuration. */
+interface ConfiguredLines {
+  readonly revision: number;
+  readonly beforeTime: string;
+  readonly rates: string;
+  readonly files: string;
+  readonly zone: string;
+  readonly listeners: string;
+}
+
+const configuredLines = new WeakMap<ObservedServer, ConfiguredLines>();
 
 function serverFields(server: ObservedServer, stats: NativeStats): string {
-  const { config } = server;
-  platform ??= { clock: openAddon().clockName(), compiler: openAddon().compilerVersion() };
+  let lines = configuredLines.get(server);
+  if (lines?.revision !== server.config.revision) {
+    lines = formatConfigured(server);
+    configuredLines.set(server, lines);
+  }
   const uptime = Math.floor(server.uptimeMs / 1000);
+  const { shutdownRemainingMs } = server;
+  return `\
+${lines.beforeTime}server_time_usec:${stats.server_time_usec}\r
+uptime_in_seconds:${uptime}\r
+uptime_in_days:${Math.floor(uptime / 86400)}\r
+${lines.rates}lru_clock:${stats.lru_clock}\r
+${lines.files}io_threads_active:${stats.io_threads_active}\r
+${lines.zone}${shutdownRemainingMs === null ? '' : `shutdown_in_milliseconds:${shutdownRemainingMs}\r\n`}\
+${lines.listeners}`;
+}
+
+function formatConfigured(server: ObservedServer): ConfiguredLines {
+  const { config } = server;
   const hz = config.int('hz');
   const modeField = config.bool('extended-redis-compatibility') ? 'redis_mode' : 'server_mode';
-  let fields = cached`\
+  const beforeTime = `\
 ${VERSION_FIELDS}${modeField}:${server.cluster === null ? 'standalone' : 'cluster'}\r
 os:${OS}\r
 arch_bits:${ARCH_BITS}\r
-monotonic_clock:${platform.clock}\r
+monotonic_clock:${openAddon().clockName()}\r
 multiplexing_api:epoll\r
-gcc_version:${platform.compiler}\r
+gcc_version:${openAddon().compilerVersion()}\r
 process_id:${process.pid}\r
 process_supervised:${server.supervised}\r
 run_id:${server.runId}\r
 tcp_port:${server.port !== 0 ? server.port : config.int('tls-port')}\r
 `;
-  fields += `server_time_usec:${stats.server_time_usec}\r\n`;
-  fields += cached`\
-uptime_in_seconds:${uptime}\r
-uptime_in_days:${Math.floor(uptime / 86400)}\r
-hz:${hz}\r
-configured_hz:${hz}\r
-clients_hz:${hz}\r
-lru_clock:${stats.lru_clock}\r
-executable:${escapeControls(server.executable)}\r
-config_file:${escapeControls(config.file ?? '')}\r
-io_threads_active:${stats.io_threads_active}\r
-availability_zone:${escapeControls(config.str('availability-zone'))}\r
-`;
-  if (server.shutdownRemainingMs !== null)
-    fields += `shutdown_in_milliseconds:${server.shutdownRemainingMs}\r\n`;
+  const files = formatFields([
+    ['executable', server.executable],
+    ['config_file', config.file ?? ''],
+  ]);
+  return {
+    revision: config.revision,
+    beforeTime: detach(beforeTime),
+    rates: detach(`hz:${hz}\r\nconfigured_hz:${hz}\r\nclients_hz:${hz}\r\n`),
+    files: detach(files),
+    zone: detach(formatFields([['availability_zone', config.str('availability-zone')]])),
+    listeners: detach(listenerFields(server)),
+  };
+}
+
+function listenerFields({ config, port }: ObservedServer): string {
+  let fields = '';
   const addresses = config
     .value('bind')
     .map((address) => `,bind=${escapeListValue(address)}`)
     .join('');
-  if (server.port !== 0) fields += `listener0:name=tcp${addresses},port=${server.port}\r\n`;
+  if (port !== 0) fields += `listener0:name=tcp${addresses},port=${port}\r\n`;
   const path = config.str('unixsocket');
   if (path !== '') fields += `listener1:name=unix,bind=${escapeListValue(path)}\r\n`;
   const tlsPort = config.int('tls-port');
@@ -149,36 +185,56 @@ function clientFields({ native, cluster }: ObservedServer): string {
   return native.info.clients(cluster?.linkCount ?? 0, cluster?.migrations.pauseLeft ?? undefined);
 }
 
-function memoryFields(server: ObservedServer): string {
-  const { config, native, replication, cluster } = server;
-  const maxmemory = config.int('maxmemory');
-  const { scripts, functions, retained } = server.programs;
-  const { code } = retained;
-  const variables = functions.count > 0 ? retained.measured : 0;
-  const vm = { scripts: code.script.compiled, functions: code.function.compiled + variables };
-  const lines = cached`\
-total_system_memory:${SYSTEM_MEMORY}\r
-total_system_memory_human:${SYSTEM_MEMORY_HUMAN}\r
-used_memory_lua:${vm.scripts}\r
-used_memory_vm_eval:${vm.scripts}\r
-used_memory_lua_human:${humanBytes(vm.scripts)}\r
-used_memory_scripts_eval:${code.script.source}\r
-number_of_cached_scripts:${scripts.size}\r
-number_of_functions:${functions.count}\r
-number_of_libraries:${functions.libraries.length}\r
-used_memory_vm_functions:${vm.functions}\r
-used_memory_vm_total:${vm.scripts + vm.functions}\r
-used_memory_vm_total_human:${humanBytes(vm.scripts + vm.functions)}\r
-used_memory_functions:${code.function.source}\r
-used_memory_scripts:${code.script.source + code.function.source}\r
-used_memory_scripts_human:${humanBytes(code.script.source + code.function.source)}\r
-maxmemory:${maxmemory}\r
-maxmemory_human:${humanBytes(maxmemory)}\r
-maxmemory_policy:${config.choice('maxmemory-policy')}\r
-`;
+function memoryFields({ config, native, replication, cluster, programs }: ObservedServer): string {
+  const { scripts, functions, retained } = programs;
+  const { script, function: library } = retained.code;
+  const lines = scriptAndLimitLines(
+    script.source,
+    script.compiled,
+    library.source,
+    library.compiled + (functions.count > 0 ? retained.measured : 0),
+    scripts.size,
+    functions.count,
+    functions.libraries.length,
+    config.int('maxmemory'),
+    config.choice('maxmemory-policy'),
+  );
   const fields = native.info.memory(replication.replicaSide.buffered, cluster?.linkMemory ?? 0, lines);
   return `${fields}mem_js_heap:${retained.residentHeap}\r\n`;
 }
+
+const scriptAndLimitLines = remembered(
+  (
+    scriptSource: number,
+    scriptVm: number,
+    functionSource: number,
+    functionVm: number,
+    scripts: number,
+    functions: number,
+    libraries: number,
+    maxmemory: number,
+    policy: string,
+  ) => `\
+total_system_memory:${SYSTEM_MEMORY}\r
+total_system_memory_human:${humanBytes(SYSTEM_MEMORY)}\r
+used_memory_lua:${scriptVm}\r
+used_memory_vm_eval:${scriptVm}\r
+used_memory_lua_human:${humanBytes(scriptVm)}\r
+used_memory_scripts_eval:${scriptSource}\r
+number_of_cached_scripts:${scripts}\r
+number_of_functions:${functions}\r
+number_of_libraries:${libraries}\r
+used_memory_vm_functions:${functionVm}\r
+used_memory_vm_total:${scriptVm + functionVm}\r
+used_memory_vm_total_human:${humanBytes(scriptVm + functionVm)}\r
+used_memory_functions:${functionSource}\r
+used_memory_scripts:${scriptSource + functionSource}\r
+used_memory_scripts_human:${humanBytes(scriptSource + functionSource)}\r
+maxmemory:${maxmemory}\r
+maxmemory_human:${humanBytes(maxmemory)}\r
+maxmemory_policy:${policy}\r
+`,
+);
 
 function persistenceFields(
   { aof, cluster, config, native, rdb }: ObservedServer,
@@ -268,8 +324,10 @@ function statsFields({ native, rdb, replication, programs }: ObservedServer): st
   return native.info.stats(full, partialOk, partialFailed, programs.scripts.evicted, lastStartUs, walks);
 }
 
+const formatReplication = fieldFormatter();
+
 function replicationFields({ replication }: ObservedServer): string {
-  return formatFields(replication.infoFields());
+  return formatReplication(replication.infoFields());
 }
 
 function latencyFields({ config, native }: ObservedServer): string {

@@ -1,6 +1,6 @@
 /** INFO: which sections are asked for, and their text. The fields are in info-fields.ts. */
 import { asciiLower, cString } from '../base/bytes.js';
-import { type InfoSection, infoSections } from './info-fields.js';
+import { infoSections } from './info-fields.js';
 import type { ObservedServer } from './source.js';
 
 const DEFAULT_SECTIONS: ReadonlySet<string> = new Set([
@@ -19,22 +19,35 @@ const DEFAULT_SECTIONS: ReadonlySet<string> = new Set([
   'keyspace',
 ]);
 
+/** All have the same properties, so that V8 reads them quickly. */
+const SECTIONS = infoSections.map(({ names, title, hidden, inUse, fields }) => ({
+  names,
+  heading: `\r\n# ${title}\r\n`,
+  hidden,
+  inUse,
+  fields,
+}));
+
 const defaultSections = selectSections(['default']);
 
 /** The text of INFO with these arguments. A section that does not exist is left out. */
 export function infoText(server: ObservedServer, asked: readonly string[]): string {
   const stats = server.native.stats.counters();
   let text = '';
-  for (const { names, title, inUse, fields } of asked.length === 0
+  for (const { names, heading, inUse, fields } of asked.length === 0
     ? defaultSections
     : selectSections(asked)) {
-    if (inUse?.(server) === false && !asked.some((word) => names.includes(asciiLower(word)))) continue;
-    text += `${text === '' ? '# ' : '\r\n# '}${title}\r\n${fields(server, stats)}`;
+    if (inUse?.(server) === false && !isNamed(names, asked)) continue;
+    text += (text === '' ? heading.trimStart() : heading) + fields(server, stats);
   }
   return text;
 }
 
-function selectSections(asked: readonly string[]): InfoSection[] {
+function isNamed(names: readonly string[], asked: readonly string[]): boolean {
+  return asked.some((word) => names.includes(asciiLower(word)));
+}
+
+function selectSections(asked: readonly string[]): typeof SECTIONS {
   const wanted = new Set<string>();
   let all = false;
   for (const bytes of asked) {
@@ -43,7 +56,7 @@ function selectSections(asked: readonly string[]): InfoSection[] {
     else if (word === 'default') for (const name of DEFAULT_SECTIONS) wanted.add(name);
     else wanted.add(word);
   }
-  return infoSections.filter(
+  return SECTIONS.filter(
     (section) => (all && section.hidden !== true) || section.names.some((name) => wanted.has(name)),
   );
 }

@@ -1,9 +1,16 @@
 import { describe, expect, test } from 'vitest';
+import type { InfoField } from '../../src/base/info-field.js';
 import { Config, findParameter } from '../../src/config/config.js';
 import type { LatencyRow } from '../../src/native/latency.js';
 import type { MemoryStats } from '../../src/native/memory.js';
 import { drawDrips } from '../../src/observability/art.js';
-import { cached, humanBytes } from '../../src/observability/format.js';
+import {
+  cached,
+  fieldFormatter,
+  formatFields,
+  humanBytes,
+  remembered,
+} from '../../src/observability/format.js';
 import { latencyGraph, latencyReport } from '../../src/observability/latency.js';
 import { memoryReport } from '../../src/observability/memory.js';
 import { sparkline } from '../../src/observability/sparkline.js';
@@ -16,6 +23,18 @@ test('a cached template follows each of its values', () => {
     '11:y.',
     '22:y.',
   ]);
+});
+
+test('a remembered text follows each of its arguments', () => {
+  const text = remembered((a: number, b: string) => `${a}${b}`);
+  expect([text(1, 'x'), text(1, 'x'), text(1, 'y'), text(2, 'y')]).toEqual(['1x', '1x', '1y', '2y']);
+});
+
+test('a field formatter follows the names, values and number of the fields', () => {
+  const format = fieldFormatter();
+  const a: InfoField = ['a', 1];
+  const calls: InfoField[][] = [[a], [a], [a, ['b', 'x\n']], [a, ['c', 'x\n']], [a, ['c', 2]], [a], []];
+  expect(calls.map(format)).toEqual(calls.map(formatFields));
 });
 
 test('human-readable sizes', () => {
