@@ -4,7 +4,8 @@
  * same tokens has another value in its place. A list of literals counts as one literal, so its length may
  * vary too.
  */
-import { type SourceLiteral, scanShape } from './source-shape.js';
+import { KnownShapes } from './known-shapes.js';
+import type { SourceLiteral } from './source-shape.js';
 import type { Literal, LiteralMapper, Vararg } from './syntax.js';
 
 const MAX_SOURCE_BYTES = 16 * 1024;
@@ -23,6 +24,7 @@ interface Template<Code> {
 
 export class Templates<Code> {
   readonly #byShape = new Map<string, Template<Code>>();
+  readonly #shapes = new KnownShapes();
   #bytes = 0;
 
   /** The result of `compile` may depend only on the source's tokens and their lines. */
@@ -30,7 +32,7 @@ export class Templates<Code> {
 
   /** Returns the code for a source, and the `literals` that it has to be given. */
   get(source: string): { code: Code; literals: LiteralValues } {
-    const scanned = source.length > MAX_SOURCE_BYTES ? undefined : scanShape(source);
+    const scanned = source.length > MAX_SOURCE_BYTES ? undefined : this.#shapes.scan(source);
     if (scanned === undefined) return { code: this.compile(source), literals: [] };
     const { shape, literals } = scanned;
     const known = this.#byShape.get(shape);
