@@ -42,6 +42,8 @@ const BUS_CLOCK_START = 2 ** 40;
 const SAVE_ERROR_PERIOD = 30_000;
 /** Log lines written per event loop iteration. Each takes 25 µs. */
 const LINES_PER_BATCH = 32;
+/** How long such lines wait, in ms, so that the writers that a migration has paused are redirected first. */
+const LINES_DELAY = 20;
 /** Replicas of earlier versions do not know CLUSTER FAILOVER … REPLICAID. */
 const FIRST_VERSION_TO_HAND_OVER = 0x090000;
 
@@ -581,7 +583,7 @@ export class Cluster {
       flush: () => flushData(this.#deps),
       deleteKeys: (slots, line) => {
         native.cluster.sweep(slots);
-        if (log.enabled('notice')) this.#logInBatches(slots, line);
+        if (log.enabled('notice')) this.#logSlots(slots, line);
       },
       pauseWrites: () => {
         native.replication.pause('failover');
@@ -636,6 +638,13 @@ export class Cluster {
     if (unrelated || primary?.host !== host || primary.port !== port)
       replicaSide.follow(host, port, { unrelated });
     this.#mapChanged = true;
+  }
+
+  #logSlots(slots: readonly number[], line: (slot: number) => string): void {
+    this.#logInBatches(slots.slice(0, 1), line);
+    const logRest = () => this.#logInBatches(slots.slice(1), line);
+    if (slots.length > 1)
+      setTimeout(this.#deps.boundary.wrap('the log', 'continue', logRest), LINES_DELAY).unref();
   }
 
   /** Logs in batches, because a thousand lines would block the event loop for too long. */

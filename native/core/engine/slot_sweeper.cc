@@ -13,11 +13,12 @@ constexpr uint64_t kSweepSliceUs = 1000;
 }  // namespace
 
 void SlotSweeper::sweep(int slot) {
+  // A queued slot is hidden. So are the slots of a failed import, and their job reveals them.
+  const bool hidden = core_->keyspace.db(0).hidden(slot);
   const auto same = [&](const SlotDeletion& d) { return d.slot() == slot; };
-  if (std::any_of(slots_.begin(), slots_.end(), same)) return;
+  if (hidden && std::any_of(slots_.begin(), slots_.end(), same)) return;
   slots_.emplace_back(slot);
-  // The slots of a failed import are hidden already, and their job reveals them.
-  if (!core_->keyspace.db(0).hidden(slot)) set_moved(slot, true);
+  if (!hidden) set_moved(slot, true);
 }
 
 void SlotSweeper::set_moved(int slot, bool moved) {

@@ -54,6 +54,10 @@ function scenarios(tries: number, rounds: number): Scenario[] {
       ...{ name: 'collections', title: '1 GB of small keys and collections, 20,000 writes a second' },
       ...{ perTag: 4200, valueBytes: 100, collections: 315, rate: 20_000, tries: rounds },
     },
+    {
+      ...{ name: 'pause', title: '1 M strings of 64 B, 10,000 writes a second' },
+      ...{ perTag: 1000, valueBytes: 64, collections: 0, rate: 10_000, tries },
+    },
     { ...small, name: 'rate-30k', title: '2 M strings of 200 B, 30,000 writes a second', rate: 30_000 },
     { ...small, name: 'rate-60k', title: '2 M strings of 200 B, 60,000 writes a second', rate: 60_000 },
     { ...small, name: 'rate-most', title: '2 M strings of 200 B, unthrottled writes', rate: 0 },
