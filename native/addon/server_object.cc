@@ -1,6 +1,7 @@
 #include "server_object.h"
 
 #include "addon_values.h"
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/text.h"
 #include "crash_report.h"
@@ -70,6 +71,8 @@ ServerObject::ServerObject(const Napi::CallbackInfo& info)
   Napi::Int32Array offsets = callbacks.Get("offsets").As<Napi::Int32Array>();
   offsets_ = Napi::Persistent(offsets);
   ends_ = {offsets.Data(), offsets.ElementLength()};
+  // An idle server leaves its I/O buffers mostly untouched, but huge pages would make them resident.
+  const SmallPageScope small_pages;
   engine_ = std::make_unique<Engine>(options.Get("databases").ToNumber().Int32Value(),
                                      options.Get("clustered").ToBoolean().Value(), this);
   uv_loop_t* loop = nullptr;

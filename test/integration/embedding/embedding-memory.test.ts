@@ -47,3 +47,10 @@ test.each([false, true])("one server's data does not count in another (worker: %
   await big.close();
   await expectSmallUnchanged();
 });
+
+test('a further server takes no large array buffer', async () => {
+  await start();
+  const before = process.memoryUsage().arrayBuffers;
+  for (let i = 0; i < 4; i++) await start();
+  expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(2 * MB);
+});
