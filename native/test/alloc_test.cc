@@ -7,7 +7,9 @@
 #include <atomic>
 #include <chrono>
 #include <cstring>
+#include <fstream>
 #include <random>
+#include <string>
 #include <thread>
 #include <vector>
 
@@ -174,7 +176,34 @@ bool makes_huge_pages() {
   munmap(area, 2 * kPage);
   return made;
 }
+
+// Whether the mapping that holds p has MADV_HUGEPAGE.
+bool asks_for_huge_pages(const void* p) {
+  std::ifstream maps("/proc/self/smaps");
+  const auto at = reinterpret_cast<uintptr_t>(p);
+  bool holds = false;
+  for (std::string line; std::getline(maps, line);) {
+    uintptr_t from = 0, to = 0;
+    if (sscanf(line.c_str(), "%zx-%zx", &from, &to) == 2) holds = from <= at && at < to;
+    if (holds && line.starts_with("VmFlags:")) return line.find(" hg") != std::string::npos;
+  }
+  return false;
+}
 }  // namespace
+
+// Before any test that grows the heap beyond 40 MB.
+TEST(alloc_dense_heap_grows_in_huge_pages_without_upkeep) {
+  if (!makes_huge_pages()) return;
+  const HeapScope scope;
+  constexpr size_t kEach = 256;
+  std::vector<void*> all((size_t{40} << 20) / kEach);
+  for (void*& p : all) p = memset(mem_alloc(kEach), 1, kEach);
+  CHECK(asks_for_huge_pages(all.back()));
+  const size_t full = resident();
+  for (void* p : all) mem_free(p);
+  mem_purge();
+  CHECK(resident() < full - (size_t{36} << 20));
+}
 
 TEST(alloc_large_objects_get_huge_pages_where_the_heap_is_full) {
   if (!makes_huge_pages()) return;

@@ -24,6 +24,8 @@ constexpr size_t kIdleSlabs = 8;   // upkeep() releases pages only above this ma
 // Chunks that start with small pages. A small heap touches its chunks sparsely, so huge pages would double
 // its resident size. Full chunks are collapsed later.
 constexpr uint32_t kSmallPageChunks = 32;
+// The same for a heap that fills its chunks. It would be collapsed anyway, but under load that takes minutes.
+constexpr uint32_t kSmallPageChunksIfDense = 8;
 #ifdef KVASIR_TSAN
 constexpr size_t kReserveMax = size_t{16} << 30;  // the sanitizer shadows the whole reservation
 constexpr size_t kReserveMin = size_t{1} << 30;
@@ -55,6 +57,12 @@ void set_bit(std::vector<uint64_t>& bits, size_t i, bool on) {
 
 bool wants_huge(uint32_t chunk) {
   return SlabArena::huge_pages() && (chunk >= kSmallPageChunks || !can_collapse());
+}
+
+// Looks two chunks back, because the latest slabs are still being filled.
+bool follows_dense_chunks(uint32_t chunk) {
+  return SlabArena::huge_pages() && chunk >= kSmallPageChunksIfDense &&
+         resident(SlabArena::start((chunk - 2) * kSlabsPerChunk));
 }
 
 void allow_huge(SlabArena::Chunk& c, char* start, bool on) {
@@ -107,7 +115,7 @@ uint32_t SlabArena::chunk_with_free() {
   if (count == limit_) return kNone;
   char* const at = start(count * kSlabsPerChunk);
   if (mprotect(at, kChunkSize, PROT_READ | PROT_WRITE) != 0) return kNone;
-  const bool huge = wants_huge(count);
+  const bool huge = wants_huge(count) || follows_dense_chunks(count);
   madvise(at, kChunkSize, huge ? MADV_HUGEPAGE : MADV_NOHUGEPAGE);
   chunks_[count] = {kAllSlabs, 0, huge};
   set_bit(with_free_, count, true);
