@@ -1,7 +1,7 @@
 /** What a primary waits for before it commits a write, and before it hands its role over. */
 import { describe, expect, test } from 'vitest';
 import { copyIdOf } from '../../../src/cluster/controller/node/primary.js';
-import { asks, cluster, commits, depose, failOver, hold, join, restart, SLOT } from './script.js';
+import { asks, cluster, commits, depose, failOver, hold, join, restart, SLOT, stepUntil } from './script.js';
 import type { SimSettings } from './simulation.js';
 
 /** The first shard's requests to change its in-sync set are held from the call of `holdChanges` on. */
@@ -13,10 +13,11 @@ function shard(settings: Partial<SimSettings> = {}) {
 }
 
 describe('a primary commits nothing', () => {
-  test('without a member whose removal is not committed', () => {
+  test.each(['silent', 'dead'])('without a %s member whose removal is not committed', (fault) => {
     const { simulation, primary, replica, holdChanges } = shard();
     const changes = holdChanges();
-    simulation.separate([primary], [replica]);
+    if (fault === 'dead') replica.crash();
+    else simulation.separate([primary], [replica]);
     expect(commits(simulation, primary, 5000)).toBe(false);
     changes.release();
     expect(commits(simulation, primary)).toBe(true);
@@ -82,6 +83,18 @@ describe('a primary commits nothing', () => {
   });
 });
 
+test('a primary stops waiting for a replica although its request to add it was lost', () => {
+  const { simulation, primary, holdChanges } = shard();
+  const changes = holdChanges();
+  const added = join(simulation, primary);
+  added.order((commands) => commands.replicate(primary.id));
+  changes.arrival();
+  simulation.separate([primary], [added]);
+  expect(commits(simulation, primary, 5000)).toBe(false);
+  simulation.filter = null;
+  expect(commits(simulation, primary, 3000)).toBe(true);
+});
+
 test('a member that was removed below min-replicas-to-write can still be elected', () => {
   const { simulation, primary, replica } = shard({ minReplicas: 1 });
   simulation.separate([primary], [replica]);
@@ -110,14 +123,21 @@ test('a new replica counts only once a restart would load its data', () => {
 });
 
 test('a replica does not acknowledge in a term that its file lacks', () => {
-  const { simulation, groups, primary, replica } = cluster(2, 2);
+  const { simulation, groups, replica } = cluster(2, 2);
   const other = groups[0]![2]!;
   depose(simulation, other);
-  other.isDiskFull = true;
   failOver(replica, 'default');
-  simulation.until('the switch', () => primary.stance === 'replica');
-  simulation.run(500);
-  expect(other.server.replication.copyId).toBe(0);
+  const { replication } = other.server;
+  // A node whose disk is full opens no link, so it fills up during the handshake.
+  stepUntil(
+    simulation,
+    'the handshake',
+    () => replication.state.primary?.host === replica.ip && replication.state.phase === 'handshake',
+  );
+  other.isDiskFull = true;
+  simulation.until('the link', () => replication.state.phase === 'connected');
+  simulation.run(10);
+  expect(replication.copyId).toBe(0);
 });
 
 describe('a planned failover', () => {

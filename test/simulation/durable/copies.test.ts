@@ -1,9 +1,10 @@
 /** When a node may discard its data, and what it reports about them after a restart. */
 import { describe, expect, test } from 'vitest';
+import { decodeSaved } from '../../../src/cluster/controller/file-format.js';
 import { STALE } from '../../../src/cluster/controller/metadata/changes.js';
 import { copyOf, emptyDirectory } from './data.js';
 import type { Host } from './host.js';
-import { asks, cluster, commits, depose, failOver, hold, restart, SLOT } from './script.js';
+import { asks, cluster, commits, depose, failOver, hold, join, restart, SLOT, stepUntil } from './script.js';
 import type { Simulation } from './simulation.js';
 
 const lengthOf = ({ server }: Host) => server.lists.get(SLOT)?.length ?? 0;
@@ -131,6 +132,30 @@ test.each(['primary', 'replica'])('a %s of a later term beats a longer log of an
   for (const host of groups[0]!) host.start();
   simulation.run(100);
   simulation.verify();
+});
+
+test('a new primary has its term on disk before it takes a write', () => {
+  const { simulation, replica } = cluster(1, 1);
+  failOver(replica, 'default');
+  simulation.until('the switch', () => replica.stance === 'primary');
+  const { controller, controllerSynced } = replica.directory;
+  const { local } = decodeSaved(Buffer.concat(controller!.slice(0, controllerSynced)))!.saved;
+  expect(local.copy.term).toBe(replica.node.store.myShard!.term);
+});
+
+test('a replica keeps the first sync after a second CLUSTER REPLICATE through a takeover', () => {
+  const { simulation, groups, primary } = cluster(3, 0);
+  const firstChoice = groups[1]![0]!;
+  const replica = join(simulation, firstChoice);
+  depose(simulation, primary, firstChoice);
+  simulation.separate([replica], [firstChoice]);
+  simulation.outcomeOf(replica.order((commands) => commands.replicate(firstChoice.id)));
+  expect(replica.server.replication.state.phase).toBe('connecting');
+  simulation.outcomeOf(replica.order((commands) => commands.replicate(primary.id)));
+  simulation.network.heal();
+  stepUntil(simulation, 'the sync', () => replica.server.replication.fullSyncs > 0);
+  primary.crash();
+  expect([simulation.outcomeOf(failOver(replica, 'takeover')), lengthOf(replica)]).toEqual([null, 1]);
 });
 
 test('a member that has diverged is not elected', () => {

@@ -64,6 +64,7 @@ describe('a takeover', () => {
       'replica',
       'primary',
     ]);
+    expect(otherReplica.node.store.myShard).toMatchObject({ primary: otherPrimary.id, led: true });
   });
 
   test('does not undo a failover that the majority has made meanwhile in another shard', () => {

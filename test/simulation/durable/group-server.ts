@@ -13,6 +13,8 @@ const NO_MIGRATIONS = {
   isIdle: true,
   jobs: [],
   imports: () => [],
+  isImporting: () => false,
+  hasImportedKeys: false,
   ...Object.fromEntries(
     'tick promoted ownershipChanged topologySettled failoverRequested restored replaced adopt resynchronised'
       .split(' ')

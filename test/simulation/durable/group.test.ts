@@ -1,10 +1,13 @@
 /** The rules of groups (docs/internals/group.md) in the simulator, and a few random runs. */
 import { expect, test } from 'vitest';
+import { encodeFrame } from '../../../src/cluster/controller/frames.js';
 import type { Newcomer } from '../../../src/group/newcomer.js';
 import { emptyDirectory } from './data.js';
 import { addNode, GroupScenario, listPeers, planeOf, seed } from './group-scenario.js';
 import type { Host } from './host.js';
 import { SLOTS_IN_USE } from './ledger.js';
+import { restart, stepUntil } from './script.js';
+import { BUS_PORT } from './server.js';
 import { Simulation } from './simulation.js';
 
 const SLOT = SLOTS_IN_USE[0]!;
@@ -103,6 +106,60 @@ test('a delayed request does not admit a removed node again', () => {
   server.deliver(() => node.session.ask({ type: 'admit', id, process, description, shard }));
   simulation.run(2000);
   expect(node.store.state.nodes.has(id)).toBe(false);
+});
+
+test('a node that has joined with a copy keeps it when it is promoted before its first sync', () => {
+  const { simulation, hosts, primary } = three();
+  for (const host of hosts) seed(host, [7]);
+  for (const host of hosts) host.start();
+  simulation.until('the founder', primary);
+  const founder = primary();
+  const joined = hosts.find((host) => host !== founder)!;
+  stepUntil(simulation, 'the admission', () => joined.stance === 'replica');
+  expect(joined.server.replication.fullSyncs).toBe(0);
+  for (const host of hosts) if (host !== joined) host.crash();
+  joined.server.deliver(() => joined.node.operations.takeOver(() => {}));
+  simulation.until('the takeover', () => joined.stance === 'primary');
+  expect(joined.server.lists.get(SLOT)).toEqual([7]);
+});
+
+test('a node that is still loading does not pass for an empty one', () => {
+  const { simulation, hosts, primary } = three();
+  seed(hosts[2], [7]);
+  hosts[2].loadMs = 1_000_000;
+  for (const host of hosts) host.start();
+  simulation.run(5000);
+  expect([hosts[2].server.isLoaded, primary()]).toEqual([false, undefined]);
+  expect(obstacleOf(hosts[0]).reason).toContain(`waiting for ${hosts[2].ip}`);
+});
+
+test('a member that waits for its start entry feeds no replica', () => {
+  const { simulation, hosts, primary } = three();
+  for (const host of hosts) host.start();
+  simulation.untilSettled();
+  const restarted = primary();
+  simulation.separate([restarted]);
+  restart(restarted);
+  simulation.until('the load', () => restarted.server.isLoaded);
+  expect([restarted.server.refusesSyncs, planeOf(restarted).member!.isServing]).toEqual([true, false]);
+});
+
+test('a member ignores a cluster that asks to be absorbed', () => {
+  const { simulation, hosts, primary } = three();
+  for (const host of hosts) host.start();
+  simulation.untilSettled();
+  const other = new Simulation(2).form(1, 0)[0]![0]!;
+  const { server, node } = primary();
+  const { image } = other.node.store.state;
+  const successor = { id: node.store.id, ip: server.ip, busPort: BUS_PORT };
+  const request = other.node.peers.envelope('', {
+    type: 'join',
+    image: { ...image, header: { ...image.header, successor } },
+  });
+  const link = server.plane.accepted('10.9.9.9', server.ip, { send: () => {}, close: () => {} });
+  server.deliver(() => server.plane.received(link, encodeFrame(request)));
+  simulation.run(200);
+  expect(node.store.state.nodes.size).toBe(3);
 });
 
 test.each([1, 2, 3, 4])('random run %i', (number) => {

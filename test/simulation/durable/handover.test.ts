@@ -1,7 +1,9 @@
 /** A slot is served and deleted only as the controller's entries say. */
 import { describe, expect, test } from 'vitest';
+import type { ExportJob } from '../../../src/cluster/migration/export.js';
+import type { ImportJob } from '../../../src/cluster/migration/import.js';
 import type { Host } from './host.js';
-import { asks, cluster, commits, depose, hold, migrate, SLOT } from './script.js';
+import { asks, cluster, commits, depose, hold, migrate, SLOT, stepUntil } from './script.js';
 
 function shards() {
   const parts = cluster(3, 1);
@@ -34,6 +36,63 @@ describe('a source that has asked to complete the move takes no write until it h
     simulation.verify();
     expect([target.server.serves(SLOT), source.server.lists.has(SLOT)]).toEqual([true, false]);
   });
+});
+
+describe('a target that has asked for the slots keeps its import until the move has closed', () => {
+  test.each<[string, (target: Host) => unknown]>([
+    [
+      'after a grant, which only gossip has',
+      ({ server }) => {
+        const job = server.migrations.jobs[0] as ImportJob;
+        job.granted();
+        job.lost();
+      },
+    ],
+    [
+      'after a reload of its data',
+      ({ server }) => {
+        server.load(server.snapshot());
+        server.migrations.restored();
+      },
+    ],
+  ])('%s', (_, event) => {
+    const { simulation, source, target } = shards();
+    const requests = hold(
+      simulation,
+      (envelope) => asks(envelope, 'complete-move') || asks(envelope, 'close-move'),
+    );
+    migrate(source, target);
+    requests.arrival();
+    target.server.deliver(() => event(target));
+    simulation.run(300);
+    requests.release();
+    simulation.verify();
+    expect([target.server.serves(SLOT), target.server.lists.has(SLOT)]).toEqual([true, true]);
+  });
+});
+
+test('a target refuses flushes from its request for the slots on', () => {
+  const { simulation, source, target } = shards();
+  const completion = hold(simulation, (envelope) => asks(envelope, 'complete-move'));
+  migrate(source, target);
+  completion.arrival();
+  expect(target.server.unflushable).toEqual([SLOT]);
+});
+
+test('a source does not ask to complete a move that has closed meanwhile', () => {
+  const { simulation, source, target } = shards();
+  migrate(source, target);
+  const job = source.server.migrations.jobs[0]!;
+  stepUntil(simulation, 'the pause', () => job.state === 'failover-paused');
+  hold(simulation, ({ message }) => message.type === 'abort-migration');
+  simulation.network.cut(target.ip, source.ip);
+  source.server.deliver(() => source.node.session.ask({ type: 'close-move', id: job.name }));
+  simulation.until('the closing', () => source.node.store.state.moves.size === 0);
+  source.server.deliver(() => (job as ExportJob).failoverRequested());
+  expect(job.state).toBe('failover-paused');
+  simulation.network.heal();
+  simulation.verify();
+  expect(source.server.serves(SLOT)).toBe(true);
 });
 
 test('a source does not pause writes for a move that it has not seen open', () => {

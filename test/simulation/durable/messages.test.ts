@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { encodeFrame } from '../../../src/cluster/controller/frames.js';
 import type { Image, Metadata, Patch } from '../../../src/cluster/controller/metadata/state.js';
 import type { Envelope, Message } from '../../../src/cluster/controller/node/messages.js';
-import { cluster } from './script.js';
+import { cluster, hold } from './script.js';
 import { runSenselessMessages } from './senseless-messages.js';
 
 const STRANGER = 'f'.repeat(40);
@@ -64,7 +64,7 @@ test('a state that is older, of an older generation, or of a cluster that has no
   const { image } = state;
   const later = { ...image, index: image.index + 9 };
   const images: Image[] = [
-    { ...image, index: image.index - 1 },
+    { ...image, index: image.index - 1, header: { ...image.header, epoch: image.header.epoch + 1 } },
     { ...later, header: { ...image.header, generation: { number: 0, id: '' } } },
     { ...later, header: { ...image.header, cluster: STRANGER } },
     {
@@ -81,6 +81,29 @@ test("the news that another cluster's log has ended", () => {
   const { send, state } = receiver();
   expect(send({ type: 'gossip', ended: STRANGER })).toBe(false);
   expect(send({ type: 'gossip', ended: state.header.cluster })).toBe(true);
+});
+
+test('the news that the log has ended, once the node has been removed', () => {
+  const { simulation, send, state, primary, sender } = receiver();
+  simulation.outcomeOf(sender.order((commands) => commands.forget(primary.id, 'test')));
+  simulation.until('the removal', () => primary.stance === 'apart');
+  simulation.run(1000);
+  expect(send({ type: 'gossip', ended: state.header.cluster })).toBe(false);
+});
+
+test('what a removed node publishes, although it has not heard of its removal', () => {
+  const { simulation, primary, replica } = cluster(1, 1);
+  const publish = (text: string) => {
+    const { server } = replica;
+    server.deliver(() => server.plane.topology.publish(Buffer.from('channel'), Buffer.from(text), false));
+    simulation.run(300);
+  };
+  publish('before');
+  hold(simulation, (_, to) => to === replica);
+  simulation.outcomeOf(primary.order((commands) => commands.forget(replica.id, 'test')));
+  simulation.run(100);
+  for (const text of ['after', 'on a new link']) publish(text);
+  expect(primary.published).toEqual(['before']);
 });
 
 test.each([1, 2, 3, 4, 5, 6])('senseless messages with seed %i crash no node', (seed) => {

@@ -173,7 +173,9 @@ export class SimMigration {
       selectDatabaseZero: () => {},
       markImport: () => {},
       hide: (slots, hidden) => hidden && server.finishSweeps(slots),
-      refuseFlushes: () => {},
+      refuseFlushes: (slots) => {
+        server.unflushable = slots;
+      },
       countKeys: (slot) => (server.lists.has(slot) ? 1 : 0),
       deleteKeys: (slots) => server.sweep(slots),
       finishSweeps: () => server.finishSweeps(),

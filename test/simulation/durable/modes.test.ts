@@ -1,5 +1,6 @@
 /** Switching between gossip and the controller while nodes are away. */
 import { expect, test } from 'vitest';
+import { decodeSaved } from '../../../src/cluster/controller/file-format.js';
 import type { Host } from './host.js';
 import { asks, cluster, depose, hold, migrate, SLOT } from './script.js';
 import { Simulation } from './simulation.js';
@@ -22,6 +23,29 @@ test('the log does not end before the target of a migration has heard of its com
   target.start();
   simulation.until('gossip', () => simulation.hosts.every(runsGossip) && target.server.serves(SLOT));
   expect(target.server.lists.get(SLOT)).toHaveLength(1);
+});
+
+test('with the mode off, a node syncs the entries that it applies, because the log may end', () => {
+  const { simulation, primary, replica } = cluster(1, 1);
+  replica.configure({ wantsController: false });
+  simulation.run(2000);
+  simulation.outcomeOf(primary.order((commands) => commands.delSlots([0])));
+  simulation.run(100);
+  const { controller, controllerSynced } = replica.directory;
+  const { image } = decodeSaved(Buffer.concat(controller!.slice(0, controllerSynced)))!.saved;
+  expect(image.index).toBe(simulation.state!.index);
+});
+
+test('the log does not end before a node that is up has applied all of it', () => {
+  const { simulation, primary, replica } = cluster(1, 1);
+  replica.configure({ wantsController: false });
+  simulation.run(2000);
+  const updates = hold(simulation, ({ message }, to) => to === replica && message.type === 'update');
+  primary.configure({ wantsController: false });
+  simulation.run(300);
+  expect(runsGossip(primary)).toBe(false);
+  updates.release();
+  simulation.until('gossip', () => simulation.hosts.every(runsGossip));
 });
 
 test('no node promises to follow the controller while another one stalls', () => {

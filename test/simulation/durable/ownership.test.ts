@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import type { Envelope } from '../../../src/cluster/controller/node/messages.js';
 import type { Host } from './host.js';
+import { hold } from './script.js';
 import { Simulation } from './simulation.js';
 
 const SLOT = 100;
@@ -40,14 +41,17 @@ test('a target keeps its import when an abort arrives together with the entry th
   const argv = ['CLUSTER', 'MIGRATESLOTS', 'SLOTSRANGE', `${SLOT}`, `${SLOT}`, 'NODE', target.id];
   source.server.deliver(() => source.server.migrations.migrate(argv, 'test'));
   simulation.until('the request', () => completions.length > 0);
-  target.server.freeze();
+  const entries = hold(simulation, (envelope, to) => to === target || asks(envelope, 'close-move'));
   completions[0]!();
   simulation.until('the handover', () => source.node.store.state.moves.size === 0);
   simulation.run(100);
   const { name } = target.server.migrations.jobs[0]!;
-  target.server.deliver(() => target.server.migrations.peerAborted(source.id, name, 'cancelled'));
+  const abort = source.node.peers.envelope(target.id, { type: 'abort-migration', name, reason: 'cancelled' });
+  const connection = { inbound: true, peerIp: source.ip, localIp: target.ip };
+  target.server.freeze();
+  entries.release();
+  target.server.deliver(() => target.node.received(connection, abort));
   target.server.thaw('together');
-  simulation.filter = null;
   simulation.verify();
   expect(target.server.lists.get(SLOT)).toHaveLength(1);
 });

@@ -1,7 +1,7 @@
 /** Nodes that the state lacks, because they were forgotten or a new generation has never known them. */
 import { expect, test } from 'vitest';
 import type { Host } from './host.js';
-import { cluster, depose, failOver, join, migrate, SLOT } from './script.js';
+import { asks, cluster, depose, failOver, hold, join, migrate, SLOT } from './script.js';
 
 const forget = (by: Host, host: Host) => by.order((commands) => commands.forget(host.id, 'test'));
 
@@ -37,6 +37,51 @@ test('a forgotten node without keys, and a forgotten replica, stay out', () => {
   for (const host of removed) expect(simulation.outcomeOf(forget(groups[1]![0]!, host))).toBeNull();
   simulation.run(3000);
   expect(removed.map(({ stance }) => stance)).toEqual(['apart', 'apart', 'apart']);
+});
+
+test.each(['source', 'target'] as const)(
+  'the %s of a move, which crashed as it completed and was forgotten, returns with just the keys of its slots',
+  (side) => {
+    const { simulation, groups, primary: source } = cluster(3, 0);
+    const target = join(simulation, source);
+    const lost = { source, target }[side];
+    // The source needs other keys to return at all.
+    simulation.ledger.send(source, 2900, 'append');
+    simulation.untilSettled();
+    depose(simulation, source, target);
+    const completion = hold(simulation, (envelope) => asks(envelope, 'complete-move'));
+    migrate(source, target);
+    completion.arrival();
+    lost.crash();
+    completion.release();
+    simulation.until('the handover', () => simulation.shardOf(target)!.slots.length > 0);
+    expect(simulation.outcomeOf(forget(groups[1]![0]!, lost))).toBeNull();
+    lost.start();
+    simulation.verify();
+    expect([source, target].map(({ server }) => [...server.lists.keys()])).toEqual([[2900], [SLOT]]);
+  },
+);
+
+test('a shard that a generation has missed does not return later, once others have had its slots', () => {
+  const { simulation, groups, primary } = cluster(2, 1);
+  const founder = groups[1]![1]!;
+  depose(simulation, founder);
+  founder.crash();
+  const added = join(simulation, primary);
+  const last = 16383;
+  simulation.outcomeOf(
+    added.order((commands) => commands.setSlot(last, { action: 'node', id: added.id }, false)),
+  );
+  simulation.separate([founder]);
+  founder.start();
+  simulation.run(100);
+  expect(simulation.outcomeOf(failOver(founder, 'takeover'))).toBeNull();
+  simulation.network.heal();
+  simulation.until('the new generation', () => added.stance === 'apart');
+  simulation.run(3000);
+  expect(simulation.outcomeOf(founder.order((commands) => commands.delSlots([last])))).toBeNull();
+  simulation.run(5000);
+  expect(added.stance).toBe('apart');
 });
 
 test('a shard that the founder of a generation has missed keeps its slots and its replica', () => {

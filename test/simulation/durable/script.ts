@@ -78,3 +78,12 @@ export function join(simulation: Simulation, other: Host): Host {
   simulation.until('the meeting', () => host.node.store.state.nodes.has(other.id));
   return host;
 }
+
+/** Like Simulation.until(), in steps short enough to stop between two messages. */
+export function stepUntil(simulation: Simulation, goal: string, holds: () => boolean): void {
+  const deadline = simulation.clock.now + 10_000;
+  while (!holds()) {
+    if (simulation.clock.now > deadline) throw new Error(`timed out waiting for ${goal}`);
+    simulation.run(0.05);
+  }
+}

@@ -39,6 +39,8 @@ export class SimServer implements Endpoint {
   /** As a replica, it has failed to apply a write. */
   hasDiverged = false;
   isMapStale = true;
+  /** The slots of the last import that has refused flushes. */
+  unflushable: readonly number[] = [];
   /** The offset of the loaded data, until this process has led or synchronized. */
   loadedOffset: number | null = null;
   /** False from the start of a full sync until the AOF has its data. */

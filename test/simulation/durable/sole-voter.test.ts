@@ -17,7 +17,8 @@ test('a copy of its directory does not lead while the original does', () => {
   const twin = simulation.addHost();
   twin.directory = copyOf(primary.directory);
   twin.start();
-  simulation.run(5 * simulation.settings.nodeTimeout);
+  // Long enough for the copy's search for a leader to reach its longest interval.
+  simulation.run(70_000);
   expect([twin.node.store.raft.isLeader, twin.stance, primary.stance]).toEqual([false, 'waiting', 'primary']);
 });
 

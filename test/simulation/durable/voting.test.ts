@@ -3,7 +3,8 @@ import { expect, test } from 'vitest';
 import { decodeSaved } from '../../../src/cluster/controller/file-format.js';
 import { copyOf } from './data.js';
 import type { Host } from './host.js';
-import { cluster, hold, restart } from './script.js';
+import { asks, cluster, hold, restart } from './script.js';
+import type { Simulation } from './simulation.js';
 
 const LAST_SLOT = 16383;
 const unassign = (host: Host) => host.order((commands) => commands.delSlots([LAST_SLOT]));
@@ -40,12 +41,22 @@ test('each vote and acknowledgement is in the synced part of the file', () => {
 
 test('a voter that cannot save an entry does not acknowledge it', () => {
   const { simulation, leader, first, second } = threeVoters();
+  simulation.run(2000);
   const { index } = simulation.state!;
   simulation.separate([first]);
   second.isDiskFull = true;
   unassign(leader);
   simulation.run(500);
-  expect(simulation.state!.index).toBe(index);
+  expect([second.node.store.raft.lastIndex, simulation.state!.index]).toEqual([index + 1, index]);
+});
+
+test('a leader that cannot save an entry steps down at once', () => {
+  const { simulation, leader } = threeVoters();
+  simulation.run(2000);
+  leader.isDiskFull = true;
+  unassign(leader);
+  simulation.until('the failed save', () => leader.node.store.isFailing);
+  expect(leader.node.store.raft.isLeader).toBe(false);
 });
 
 test('a sole voter that cannot save an entry neither applies nor sends it', () => {
@@ -56,6 +67,58 @@ test('a sole voter that cannot save an entry neither applies nor sends it', () =
   unassign(primary);
   simulation.run(500);
   expect(simulation.state!.index).toBe(index);
+});
+
+test('a sole voter does not learn an unsaved entry from the answer to its own heartbeat', () => {
+  const { simulation, primary, replica } = cluster(1, 1);
+  simulation.run(2000);
+  const { index } = simulation.state!;
+  const request = hold(simulation, (envelope) => asks(envelope, 'command'));
+  unassign(replica);
+  request.arrival();
+  primary.isDiskFull = true;
+  primary.server.freeze();
+  request.release();
+  primary.server.deliver(() => primary.node.session.hurry());
+  primary.server.thaw('together');
+  const { raft, state } = primary.node.store;
+  expect([raft.lastIndex, state.index]).toEqual([index + 1, index]);
+});
+
+/** Counts the host's requests for votes. With `drops`, all of Raft's messages are lost. */
+function countCampaigns(simulation: Simulation, { node }: Host, drops: boolean) {
+  const seen = { requests: 0 };
+  simulation.filter = (_, { message, process }) => {
+    if (message.type !== 'raft') return 'pass';
+    if (process === node.store.process && message.raft.body.type === 'vote') seen.requests++;
+    return drops ? 'taken' : 'pass';
+  };
+  return seen;
+}
+
+test('a voter whose log is behind its state does not campaign', () => {
+  const { simulation, leader, first } = threeVoters();
+  simulation.run(2000);
+  hold(simulation, ({ message }, to) => to === first && message.type === 'raft');
+  simulation.outcomeOf(unassign(leader));
+  const { store } = first.node;
+  simulation.until('the update', () => store.state.index > store.raft.lastIndex);
+  const seen = countCampaigns(simulation, first, true);
+  simulation.run(3 * simulation.settings.nodeTimeout);
+  expect(seen.requests).toBe(0);
+});
+
+test('a copy of a voter does not campaign while a leader answers', () => {
+  const { simulation, first } = threeVoters();
+  simulation.run(2000);
+  const twin = simulation.addHost();
+  twin.directory = copyOf(first.directory);
+  twin.start();
+  simulation.until('the leader', () => twin.node.session.isConnected);
+  const seen = countCampaigns(simulation, twin, false);
+  simulation.run(3 * simulation.settings.nodeTimeout);
+  const { raft, state } = twin.node.store;
+  expect([seen.requests, raft.lastIndex]).toEqual([0, state.index]);
 });
 
 test('the leader decides nothing while an entry is not committed', () => {

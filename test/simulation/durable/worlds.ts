@@ -79,7 +79,10 @@ function dataPlane(server: SimServer): DataPlane {
   const { replication } = server;
   return {
     offset: () => (replication.discarded ? 0 : (server.loadedOffset ?? offsetOf(server))),
-    hasKeys: () => server.lists.size > 0,
+    // The core does not count the hidden keys of an import.
+    hasKeys: () =>
+      [...server.lists.keys()].some((slot) => !server.migrations.isImporting(slot)) ||
+      server.migrations.hasImportedKeys,
     hasDiverged: () => server.hasDiverged,
     canWriteFiles: () => server.canWriteAof,
     lead: ({ flush }) => {

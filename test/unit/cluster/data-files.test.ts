@@ -209,5 +209,8 @@ describe('nodes.conf', () => {
     before(one);
     one.files.shutDown();
     expect(one.files.durability).toBe(durability);
+    // A timer may fire before the process ends.
+    one.files.update();
+    expect(one.files.durability).toBe(durability);
   });
 });

@@ -87,7 +87,7 @@ const withdraw = ({ cluster }: Step): Step => ({ type: 'withdraw', cluster });
 
 describe('the proposer', () => {
   test('is only the node with the lowest ID', () => {
-    expect([new Party('a').propose().type, new Party('b').propose()]).toEqual(['propose', undefined]);
+    expect([new Party('a').trial().type, new Party('b').trial()]).toEqual(['propose', undefined]);
   });
 
   test('freezes, and starts the log only with the promise of every node', () => {

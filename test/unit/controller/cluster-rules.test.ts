@@ -17,6 +17,8 @@ const absorb = ({ state }: Topology): Change => ({
   image: state.image,
 });
 
+const admit = (id: string, shard: string): Change => ({ type: 'admit', ...founder(id), shard });
+
 function openMove(topology: Topology, source: string, target: string, slot: number) {
   const { version } = topology.shardOf(target);
   return topology.ask(target, { type: 'open-move', id: 'move', source, slots: [[slot, slot]], version });
@@ -79,6 +81,29 @@ describe('a merge', () => {
   });
 });
 
+describe('an admission', () => {
+  test('adds a node outside the in-sync set, once', () => {
+    const topology = Topology.of('ab');
+    topology.ask('a', admit('x', 'A'));
+    topology.restart('x');
+    topology.ask('a', admit('x', 'A'));
+    expect([topology.roles('x'), topology.node('x').incarnation]).toEqual(['a [ab] ()', 2]);
+  });
+
+  test('does not bring a removed node back', () => {
+    const topology = Topology.of('ab');
+    topology.order('a', { type: 'forget', node: 'b' });
+    expect(topology.ask('a', admit('b', 'A'))).toBe(STALE);
+  });
+
+  test('ranks the group above the log of its founder alone', () => {
+    const topology = Topology.of('a');
+    const { generation } = topology.state.header;
+    topology.ask('a', admit('x', 'A'));
+    expect(topology.state.header.generation.id).not.toBe(generation.id);
+  });
+});
+
 describe('a new generation', () => {
   /** `b` has taken over. `old` is the log that went on without it. */
   function split(before: (topology: Topology) => unknown = () => {}) {
@@ -128,6 +153,21 @@ describe('a new generation', () => {
     expect(topology.roles('c')).toBe('c [ce] ()');
   });
 
+  test('lets a restarted node start and take over in one entry, once and only for a dead process', () => {
+    const { topology } = split();
+    const { description } = founder('d');
+    const start = () => topology.ask('d', { type: 'start', description, replaces: 1, takesOver: true }, 'd2');
+    expect([start(), topology.roles('c')]).toEqual([expect.stringMatching(/is running/), 'c [cde] ()']);
+    topology.setHealth('d', 'gone');
+    expect([start(), topology.roles('c')]).toEqual([null, 'd [d] ()']);
+    topology.order('e', { type: 'take-over', incarnation: 1 });
+    expect([start(), topology.roles('c')]).toEqual([null, 'e [e] ()']);
+  });
+
+  test('admits no node to a shard that has not reported', () => {
+    expect(split().topology.ask('b', admit('x', 'C'))).toBe(STALE);
+  });
+
   test('ignores a report for a shard that is confirmed', () => {
     const { old, topology, confirm } = split();
     old.ask('a', old.setInSync('a'));
@@ -160,6 +200,13 @@ test.each<[string, (topology: Topology) => unknown, boolean]>([
   [
     'a shard has not reported',
     (topology) => topology.edit((draft) => draft.updateShard('A', { unconfirmed: ['a'] })),
+    false,
+  ],
+  [
+    'no node is left',
+    (topology) => {
+      for (const node of 'bca') topology.order(node, { type: 'forget', node });
+    },
     false,
   ],
   ['a move is open', (topology) => openMove(topology, 'a', 'c', 0), false],

@@ -128,7 +128,7 @@ describe('after all have restarted', () => {
   test('a newer copy that may not lead holds up an older one until the timeout', () => {
     const topology = restarted('ab');
     topology.describe('b', { noFailover: true });
-    expect(outcome(topology, { a: 5, b: 6 })).toBe('- [] (ab)');
+    for (const b of [6, incomplete(6)]) expect(outcome(topology, { a: 5, b })).toBe('- [] (ab)');
     expect(outcome(topology, { a: 5, b: 6 }, 'timeout')).toBe('a [a] (b)');
   });
 
@@ -147,4 +147,10 @@ test('without a complete copy, a later term beats the longer log of a deposed pr
   const topology = restarted();
   outcome(topology, { a: incomplete(9), b: { ...incomplete(7), term: 2 }, c: { ...incomplete(0), term: 3 } });
   expect(topology.shardOf('a').primary).toBe('b');
+});
+
+test('without a complete copy, offsets decide if a copy does not know its term', () => {
+  const topology = restarted();
+  outcome(topology, { a: { ...incomplete(9), term: 0 }, b: { ...incomplete(7), term: 2 }, c: incomplete(0) });
+  expect(topology.shardOf('a').primary).toBe('a');
 });

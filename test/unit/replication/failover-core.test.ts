@@ -56,6 +56,16 @@ describe('FAILOVER', () => {
     expect(m.tick(2, 90)).toEqual([{ type: 'follow', target: { host: B.host, port: B.port } }]);
   });
 
+  test('does not promote a replica that may have refused a write', () => {
+    const m = new Machine();
+    const lacking = { ...A, missedWrites: true };
+    expect(m.request({ replicas: [lacking] })).toEqual(
+      refusal('FAILOVER would lose writes that the replica may have refused. See replica-features.'),
+    );
+    m.request({ replicas: [lacking, B] });
+    expect([m.state.phase, m.tick(1, 100, [lacking, B])]).toEqual(['waiting', []]);
+  });
+
   test('aborts at its timeout, or proceeds with FORCE', () => {
     const m = new Machine();
     m.request({ timeout: 500 });
