@@ -53,7 +53,8 @@ export class AckWaits {
     const acked = this.#native.replication
       .replicas()
       .filter(({ observer }) => !observer)
-      .map(({ ackOffset }) => ackOffset);
+      // A replica that lacks an earlier write, such as a JSON document, has still applied the command.
+      .map(({ receivedOffset }) => receivedOffset);
     for (const { offset, replicas, done } of this.#waits) {
       if (acked.filter((at) => at >= offset).length >= replicas) done(true);
     }

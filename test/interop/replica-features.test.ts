@@ -4,6 +4,7 @@
  */
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { startKvasir } from '../support/kvasir.js';
+import { freePort } from '../support/kvasir-process.js';
 import { forwarded, run, type ServerKind, startServer } from '../support/moving.js';
 import { findRedisServer } from '../support/redis.js';
 import { infoField, linked } from '../support/replication.js';
@@ -74,6 +75,21 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
       }
     },
   );
+
+  test('that lacks a write does not block CLUSTER SETSLOT', async () => {
+    const start = async (kind: ServerKind) => {
+      const bus = await freePort();
+      return { bus, ...(await startServer(kind, '--cluster-enabled', 'yes', '--cluster-port', `${bus}`)) };
+    };
+    const [primary, valkey] = [await start('Kvasir'), await start('Valkey')];
+    const [, id] = await run(primary.client, 'CLUSTER ADDSLOTSRANGE 0 16383', 'CLUSTER MYID');
+    await run(valkey.client, `CLUSTER MEET 127.0.0.1 ${primary.port} ${primary.bus}`);
+    await expect.poll(() => valkey.client.send('CLUSTER', 'REPLICATE', id as string)).toBe('OK');
+    await linked(valkey.client);
+    await expect.poll(() => primary.client.send('SET', 'k', 'v')).toBe('OK');
+    expect(await run(primary.client, 'WAIT 1 0', 'JSON.SET j $ 1', 'WAIT 1 100')).toEqual([1, 'OK', 0]);
+    expect(await primary.client.send('CLUSTER', 'SETSLOT', 1, 'STABLE', 'TIMEOUT', 10_000)).toBe('OK');
+  });
 
   test('that lacks a write does not count after a partial sync or a promotion, and is not promoted', async () => {
     const primary = await startServer('Kvasir');
