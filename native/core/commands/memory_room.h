@@ -16,15 +16,23 @@ inline size_t memory_room(const Call& call, size_t request_bytes) {
   const Settings& settings = call.core.settings;
   if (settings.maxmemory == 0 || call.is_replay() || (call.core.replica && settings.replica_ignore_maxmemory))
     return SIZE_MAX;
-  // A cache is always full, and evicts only after the command.
-  const bool evicts = settings.eviction.order != EvictionOrder::kNone && !settings.import_mode;
-  const auto maxmemory = static_cast<size_t>(settings.maxmemory);
-  const size_t ceiling =
-      maxmemory + (evicts ? maxmemory / 4 : 0) + (size_t{1} << 20) + call.core.executor->memory_not_counted();
-  // Like any other admitted write, it may always store about what it was sent. A script that has written must
-  // not be aborted halfway, so it may build the largest value that its argument can describe.
-  const size_t factor = call.client.flags.fake && call.execution.changed ? 32 : 3;
-  return std::max(ceiling - std::min(ceiling, mem_used()), factor * request_bytes + 1024);
+  Execution& execution = call.execution;
+  const size_t not_counted = call.core.executor->memory_not_counted();
+  const size_t used = mem_used() - std::min(mem_used(), not_counted);
+  if (execution.memory_ceiling == 0) {
+    // A cache is always full, and evicts only after the request.
+    const bool evicts = settings.eviction.order != EvictionOrder::kNone && !settings.import_mode;
+    const auto maxmemory = static_cast<size_t>(settings.maxmemory);
+    // A request that may run over maxmemory, such as a script with allow-oom, has the same margin as any
+    // other.
+    execution.memory_ceiling = std::max(maxmemory + (evicts ? maxmemory / 4 : 0), used) + (size_t{1} << 20);
+  }
+  // Like any other admitted write, it may always store about what it was sent. A refusal would break a
+  // transaction or script in two, so there it may store any ordinary document. A script that has written may
+  // build the largest value that its argument can describe.
+  const size_t factor = execution.depth == 0 ? 3 : call.client.flags.fake && execution.changed ? 32 : 10;
+  return std::max(execution.memory_ceiling - std::min(execution.memory_ceiling, used),
+                  factor * request_bytes + 1024);
 }
 
 }  // namespace kvasir

@@ -107,6 +107,32 @@ describe.each(['valkey', 'redis'])('in the dialect %s', (dialect) => {
     expect(await client.send('JSON.GET', 'k')).toBe(document);
   });
 
+  test('a transaction near maxmemory can replace an ordinary document', async () => {
+    const { client } = await start();
+    const document = JSON.stringify(
+      Object.fromEntries(Array.from({ length: 100_000 }, (_, i) => [`u${i}`, i % 10])),
+    );
+    await run(client, 'JSON.SET k $ 1');
+    await run(client, ['CONFIG', 'SET', 'maxmemory', (await usedMemory(client)) + 3 * MB]);
+    expect(await outcome(client, 'JSON.SET', 'k', '$', document)).toMatch(/^OOM/);
+    const replies = await run(client, 'MULTI', 'DEL k', ['JSON.SET', 'k', '$', document], 'EXEC');
+    expect(replies.at(-1)).toEqual([1, 'OK']);
+  });
+
+  test('a request that may run over maxmemory has the usual margin', async () => {
+    const { client } = await start();
+    const document = JSON.stringify(Object.fromEntries(Array.from({ length: 500 }, (_, i) => [`u${i}`, i])));
+    await run(client, ['JSON.SET', 'k', '$', `[${document}]`], ['SET', 'large', 'x'.repeat(8 * MB)]);
+    await run(client, ['CONFIG', 'SET', 'maxmemory', (await usedMemory(client)) - 4 * MB]);
+    expect(await client.send('JSON.ARRINDEX', 'k', '$', document)).toEqual([0]);
+    const script = '#!lua flags=allow-oom\nreturn server.call(unpack(ARGV))';
+    expect(await client.send('EVAL', script, 0, 'JSON.SET', 'j', '$', document)).toBe('OK');
+    expect(await client.send('EVAL', script, 0, 'BF.RESERVE', 'f', 0.01, 10_000)).toBe('OK');
+    expect(await outcome(client, 'EVAL', script, 0, 'BF.RESERVE', 'g', 0.01, 50_000_000)).toMatch(/^OOM/);
+    const replace = "server.call('DEL', 'f') return server.call('BF.RESERVE', 'f', 0.01, 10000)";
+    expect(await client.send('EVAL', replace, 0)).toBe('OK');
+  });
+
   test('the keys of JSON.MGET share one limit on work', async () => {
     const { client } = await start();
     await run(client, ['JSON.SET', 'large', '$', list(5000, '{"a":1}')], 'JSON.SET small $ {"a":1}');
