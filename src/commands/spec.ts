@@ -234,6 +234,7 @@ export const REPLICA_FEATURE = {
   valkey: 1 << 8,
   'valkey-9': 1 << 9,
   'valkey-9.2': 1 << 10,
+  'redis-json': 1 << 11,
 } as const;
 export type ReplicaFeature = keyof typeof REPLICA_FEATURE;
 

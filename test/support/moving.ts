@@ -3,6 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { join } from 'node:path';
+import { Transform, type TransformOptions } from 'node:stream';
 import { expect, onTestFinished } from 'vitest';
 import { openAddon } from '../../src/native/addon.js';
 import { startKvasir } from './kvasir.js';
@@ -30,11 +31,17 @@ export async function startServer(kind: ServerKind, ...options: string[]) {
 }
 
 /** A relay that passes each chunk of a reply, as latin1, through `change`. Returns its address. */
-export async function startRelay(port: number, change: (chunk: string) => string | Promise<string>) {
+export async function startRelay(
+  port: number,
+  change: (chunk: string) => string | Promise<string>,
+  changeRequest = (chunk: string) => chunk,
+) {
   const relay = createServer({ noDelay: true }, async (socket) => {
     const onward = connect({ port, host: '127.0.0.1', noDelay: true });
     socket.on('error', () => {}).on('close', () => onward.destroy());
-    socket.pipe(onward);
+    const transform: TransformOptions['transform'] = (chunk, _, done) =>
+      done(null, Buffer.from(changeRequest(chunk.toString('latin1')), 'latin1'));
+    socket.pipe(new Transform({ transform })).pipe(onward);
     try {
       for await (const chunk of onward) socket.write(await change(chunk.toString('latin1')), 'latin1');
     } catch {

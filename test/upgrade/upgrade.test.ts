@@ -128,6 +128,24 @@ describe('a durable cluster stopped as a whole', () => {
   });
 });
 
+test('a replica that runs the release counts for WAIT after the writes that it has', async () => {
+  const cluster = await ReleaseCluster.start(1, [], []);
+  const [release, current] = cluster.shards[0] as [Node, Node];
+  await restart(cluster, current);
+  await handOver(cluster, release);
+  for (const write of [
+    ['JSON.SET', 'j', '$', '[{"a":{"b":1}},{"l":[1,2]},{"l":[1,2,3]}]'],
+    ['JSON.DEL', 'j', '$[?(@.a.b==1)]'],
+    ['JSON.ARRTRIM', 'j', '$[*].l', 0, -2],
+    ['BF.ADD', 'f', 'a'],
+    ['FUNCTION', 'LOAD', "#!js name=lib\nserver.registerFunction('f', () => 1);"],
+  ]) {
+    expect(await current.send(...write)).not.toBeInstanceOf(Error);
+    expect(await current.send('WAIT', 1, 10_000), write.join(' ')).toBe(1);
+  }
+  await cluster.verify();
+});
+
 test.each([
   ['gossip', []],
   ['durable', DURABLE],

@@ -22,12 +22,14 @@ enum ReplicaFeature : uint16_t {
   kFeatureValkey = 1 << 8,
   kFeatureValkey9 = 1 << 9,
   kFeatureValkey92 = 1 << 10,
+  // The JSON rules that Redis and Kvasir share, but not valkey-json and Kvasir 0.2.
+  kFeatureRedisJson = 1 << 11,
 };
 using ReplicaFeatures = uint16_t;
 
 inline constexpr const char* kReplicaFeatureNames[] = {
     "json",   "bloom", "search", "vector-sets", "javascript", "field-expiry",
-    "msetex", "redis", "valkey", "valkey-9",    "valkey-9.2"};
+    "msetex", "redis", "valkey", "valkey-9",    "valkey-9.2", "redis-json"};
 inline constexpr size_t kReplicaFeatureCount = sizeof kReplicaFeatureNames / sizeof *kReplicaFeatureNames;
 inline constexpr ReplicaFeatures kDeclarableFeatures = kFeatureRedis - 1;
 

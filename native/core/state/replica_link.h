@@ -24,6 +24,12 @@ enum class ReplicaStage : uint8_t {
 // What a replica runs, as far as its handshake tells. Kvasir 0.2 counts as Valkey.
 enum class ReplicaKind : uint8_t { kValkey, kRedis, kKvasir };
 
+// Kvasir 0.2 and Valkey 9.2.0 send the same handshake, but answer REPLCONF GETACK differently. Valkey answers
+// each at once, with the offset at which it begins. Kvasir answers once, after all that it has read. So such
+// a replica is sent two in a row, and it is Kvasir if it passes the offset between them without acknowledging
+// it. An unlucky split of the two can make Kvasir look like Valkey, but never the reverse.
+enum class ReleaseProbe : uint8_t { kUnneeded, kDue, kSent, kFoundValkey, kFoundKvasir };
+
 struct ReplicaLink {
   ReplicaStage stage = ReplicaStage::kNone;
   // --- from REPLCONF ---
@@ -49,8 +55,11 @@ struct ReplicaLink {
   bool took_snapshot = false;                      // its sync is a full one
   int64_t snapshot_offset = 0;     // of its last full sync, maybe on an earlier connection; 0 if not known
   ReplicaFeatures data_needs = 0;  // of the types in the data set, at its first ACK
-  // What it lacks for the writes since its full sync. Unless this is 0, its acknowledged offsets stand still.
+  // What it lacks for the writes since its full sync, once `probe` has ended. Unless this is 0, its
+  // acknowledged offsets stand still.
   ReplicaFeatures missed = 0;
+  ReleaseProbe probe = ReleaseProbe::kUnneeded;
+  int64_t probe_offset = 0;     // between the two requests, once they are sent
   int64_t received_offset = 0;  // from its last ACK, even if it has missed a write
   int64_t ack_s = 0;            // time of its last ACK
   int64_t input_s = 0;          // time of its last input, which may be a newline while it loads
@@ -71,7 +80,7 @@ struct ReplicaLink {
   [[nodiscard]] ReplicaKind kind() const {
     return capa_dialects ? ReplicaKind::kKvasir : version == 0 ? ReplicaKind::kRedis : ReplicaKind::kValkey;
   }
-  // The features that its handshake proves.
+  // The features that its handshake and its acknowledgements prove.
   [[nodiscard]] ReplicaFeatures features() const;
   // Whether the log may be sent now.
   [[nodiscard]] bool streams() const {

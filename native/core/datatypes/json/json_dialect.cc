@@ -58,14 +58,16 @@ void declare(const Call& call, KeyWriter& key, const char* event, size_t edits, 
   const bool misread = portability.extends_valkey || portability.differs_in_other_dialect;
   if (edits == 0 && (call.command.single_key() || !misread)) return;
   // A replica can get a write that was not compared by a partial sync, after a promotion.
-  const ReplicaKind other = other_dialect(syntax);
-  if (portability.differs_in_other_dialect || !compares_dialects(call)) note_inapplicable(call, other);
+  const ReplicaFeatures own_rules = redis ? kFeatureRedisJson : kFeatureValkey;
+  if (portability.differs_in_other_dialect || !compares_dialects(call)) note_needs(call, own_rules);
+  if (redis ? portability.extends_valkey : portability.has_corrected_path)
+    note_needs(call, kFeatureRedisJson);
   if (portability.extends_valkey) note_inapplicable(call, ReplicaKind::kValkey);
   // JSON.MSET declares each of its keys.
   if (!call.propagating() || call.propagation().rewritten()) return;
   const bool is_last_key = call.command.single_key() || key.name().data == call.arg(call.argc() - 3).data;
   if (!redis && is_last_key && compares_dialects(call) && !has_text_arguments(call))
-    note_inapplicable(call, other);
+    note_needs(call, own_rules);
   const bool marks = redis || portability.extends_valkey || mark_of(call.arg(0)) ||
                      (call.core.dialects.marks_every_write && can_be_marked(call.arg(0)));
   if (!marks && argv.empty()) return;

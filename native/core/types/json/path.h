@@ -185,7 +185,9 @@ class Path {
   // Whether a string in a path in Redis's syntax begins with a space, which Redis itself would drop.
   [[nodiscard]] bool has_leading_space() const { return has_leading_space_; }
   // Whether a path in Syntax::kValkey uses syntax that valkey-json rejects or reads differently.
-  [[nodiscard]] bool extends_valkey() const { return extends_valkey_; }
+  [[nodiscard]] bool extends_valkey() const { return has_long_operand_ || is_corrected_; }
+  // Whether Syntax::kPlainValkey, which is that of Kvasir 0.2, may read it differently too.
+  [[nodiscard]] bool is_corrected() const { return is_corrected_; }
 
  private:
   class Parser;
@@ -196,7 +198,7 @@ class Path {
 
   Syntax syntax_;
   bool legacy_;
-  bool has_filter_ = false, extends_valkey_ = false, has_leading_space_ = false;
+  bool has_filter_ = false, has_long_operand_ = false, is_corrected_ = false, has_leading_space_ = false;
   std::unique_ptr<Expression> projection_;
   std::vector<Segment> segments_;
   std::forward_list<std::string> unescaped_;
