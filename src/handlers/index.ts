@@ -161,7 +161,8 @@ export const HANDLERS: Readonly<Record<string, TsHandler>> = {
 };
 
 /** In a cluster, the native handlers of FT.* call this, with arguments of their own. */
-const searchAllShards: TsHandler = ({ server, client }, args) => server.search!.run(client.db, args);
+const searchAllShards: TsHandler = ({ server, client }, args) =>
+  server.search!.run(client.id, client.db, args);
 
 /**
  * Returns the handlers by Command.id; undefined for containers, and for native commands that need none.

@@ -1,6 +1,6 @@
 /** The slot map and the keys of slots. */
 import type { SlotImportRecord } from './rdb.js';
-import type { Int, Utf8 } from './types.js';
+import type { ClientId, Int, Utf8 } from './types.js';
 
 /** native/core/state/cluster_map.h. Nodes are indices. Each has four endpoints: plain and TLS, over IPv4 and IPv6. */
 export interface ClusterMapState {
@@ -54,6 +54,8 @@ export interface ClusterBinding {
   indexDigest(db: Int, name: string): string;
   indexVersion(db: Int): string;
   indexDefinitions(db: Int): string;
+  /** From native/core/search/abandonment.h. */
+  isQueryAbandoned(clientId: ClientId, ageMs: number): boolean;
   /** Locks a file until the server stops. Returns '', 'busy' or the text of errno. */
   lockFile(path: string): string;
 }

@@ -2,6 +2,7 @@
  * Runs the FT.* commands that a cluster node receives on all shards. The native handler checks a command, calls run(), and
  * runs again with the answer: see native/core/search/coordinator.cc and docs/internals/search.md.
  */
+import { monotonicMs } from '../base/clock.js';
 import type { Log } from '../base/log.js';
 import { ErrorReply, OK, Raw, type Reply } from '../base/reply.js';
 import { ReplyError } from '../base/reply-reader.js';
@@ -9,7 +10,7 @@ import { NodeError } from '../client/errors.js';
 import type { ClusterNode } from '../cluster/view/node.js';
 import { Attempts } from './attempts.js';
 import { Definitions, NO_VERSION } from './definitions.js';
-import { type LinkDependencies, Links } from './links.js';
+import { type IsWanted, type LinkDependencies, Links } from './links.js';
 import { decodeStrings, encodeString } from './records.js';
 import { DefinitionsDiffer, Shards, type Share } from './shards.js';
 
@@ -42,17 +43,24 @@ export class ClusterSearch {
   }
 
   /** `request` is the operation, the number of earlier checks, the timeout in ms or 0, and the command. */
-  async run(db: number, request: readonly string[]): Promise<Reply> {
+  async run(clientId: number, db: number, request: readonly string[]): Promise<Reply> {
     const [operation, checks, timeoutMs, ...command] = request;
     if (Number(checks) >= MAX_CHECKS) return new ErrorReply('TRYAGAIN The index definitions keep changing');
+    const { native } = this.#deps;
+    const beganAt = monotonicMs();
+    let isAnswered = false;
+    const isWanted = () =>
+      !isAnswered && !native.cluster.isQueryAbandoned(clientId, Math.floor(monotonicMs() - beganAt));
     try {
-      const outcome = await withTimeout(this.#perform(operation!, db, command), Number(timeoutMs));
+      const outcome = await withTimeout(this.#perform(operation!, db, command, isWanted), Number(timeoutMs));
       return outcome ?? new Raw(`S${Number(checks) + 1}`);
     } catch (error) {
       if (error instanceof ReplyError) return new ErrorReply(error.message);
       if (error instanceof NodeError)
         return new ErrorReply(`CLUSTERDOWN A shard does not answer: ${error.message}`);
       throw error;
+    } finally {
+      isAnswered = true;
     }
   }
 
@@ -109,11 +117,16 @@ export class ClusterSearch {
     return new Definitions(this.#links, this.#deps.view, this.#deps.native, db);
   }
 
-  #shards(db: number): Shards {
-    return new Shards(this.#links, this.#deps.view, db);
+  #shards(db: number, query?: IsWanted): Shards {
+    return new Shards(this.#links, this.#deps.view, db, query);
   }
 
-  async #perform(operation: string, db: number, command: readonly string[]): Promise<Outcome> {
+  async #perform(
+    operation: string,
+    db: number,
+    command: readonly string[],
+    isWanted: IsWanted,
+  ): Promise<Outcome> {
     const digests = () => command.slice(1, 3).map((name) => this.#deps.native.cluster.indexDigest(db, name));
     // The native handler has checked the client's permissions for these indexes.
     const checked = digests();
@@ -121,7 +134,7 @@ export class ClusterSearch {
     const [digest = ''] = checked;
     try {
       if (operation === 'query') {
-        const shares = await this.#shards(db).parts(digest, command);
+        const shares = await this.#shards(db, isWanted).parts(digest, command);
         return new Raw(
           shares.reduce((all, { content }) => all + encodeString(content), `P${encodeString(digest)}`),
         );

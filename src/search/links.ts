@@ -26,6 +26,14 @@ const IDLE_MS = 30_000;
 const CHECK_MS = 250;
 const LEAST_PATIENCE_MS = 5000;
 const ACCESS_ERRORS = ['NOAUTH', 'NOPERM', 'WRONGPASS', 'DENIED'];
+/** kAbandonedError in native/core/search/abandonment.h */
+const ABANDONED = 'The query was cancelled because its connection was closed';
+
+/** Whether the answer to a query is still of use. Once it is not, its link is closed, which ends the query on the shard. */
+export type IsWanted = () => boolean;
+
+/** The link was closed to end the query at its head. */
+class LinkCancelled extends Error {}
 
 export interface LinkDependencies {
   readonly config: Config;
@@ -41,9 +49,12 @@ interface Link {
   pending: number;
   /** When it was last seen to work. */
   activeAt: number;
+  /** Those that are pending, oldest first. */
+  readonly queries: IsWanted[];
+  isCancelled: boolean;
 }
 
-/** The links to one database of one node. */
+/** The links to one database of one node, either for queries or for all other requests, which must not be cancelled. */
 interface Pool {
   readonly node: ClusterNode;
   readonly links: Set<Link>;
@@ -69,19 +80,29 @@ export class Links {
   }
 
   /** For a request that may run twice. @throws ReplyError, or NodeError if the node does not answer. */
-  async ask(node: ClusterNode, db: number, request: readonly Argument[]): Promise<Value> {
-    try {
-      return await this.askOnce(node, db, request);
-    } catch (error) {
-      // The node may have closed an idle connection.
-      if (!(error instanceof ConnectionLostError)) throw error;
-      return this.askOnce(node, db, request);
+  async ask(node: ClusterNode, db: number, request: readonly Argument[], query?: IsWanted): Promise<Value> {
+    for (let hasLostLink = false; ; ) {
+      try {
+        return await this.askOnce(node, db, request, query);
+      } catch (error) {
+        if (!(error instanceof LinkCancelled)) {
+          // The node may have closed an idle connection.
+          if (!(error instanceof ConnectionLostError) || hasLostLink) throw error;
+          hasLostLink = true;
+        }
+        if (query?.() === false) throw new ReplyError(ABANDONED);
+      }
     }
   }
 
   /** @throws ReplyError, or NodeError if the node does not answer. */
-  async askOnce(node: ClusterNode, db: number, request: readonly Argument[]): Promise<Value> {
-    const [reply = null] = await this.pipeline(node, db, [request]);
+  async askOnce(
+    node: ClusterNode,
+    db: number,
+    request: readonly Argument[],
+    query?: IsWanted,
+  ): Promise<Value> {
+    const [reply = null] = await this.pipeline(node, db, [request], query);
     if (reply instanceof ReplyError) throw this.explain(node, reply);
     return reply;
   }
@@ -91,8 +112,10 @@ export class Links {
     node: ClusterNode,
     db: number,
     requests: readonly (readonly Argument[])[],
+    query?: IsWanted,
   ): Promise<Value[]> {
-    const link = this.#choose(node, db);
+    const link = this.#choose(node, db, query === undefined ? 'other' : 'queries');
+    if (query !== undefined) link.queries.push(query);
     if (link.pending++ === 0) link.activeAt = monotonicMs();
     try {
       const connection = await link.connection;
@@ -101,7 +124,10 @@ export class Links {
       if (replies.some((reply) => reply instanceof ReplyError && ACCESS_ERRORS.includes(reply.code)))
         connection.close();
       return replies;
+    } catch (error) {
+      throw link.isCancelled ? new LinkCancelled() : error;
     } finally {
+      link.queries.shift();
       link.pending--;
       link.activeAt = monotonicMs();
     }
@@ -125,8 +151,8 @@ export class Links {
     for (const pool of this.#pools.values()) closeAll(pool);
   }
 
-  #choose(node: ClusterNode, db: number): Link {
-    const key = `${node.id} ${db} ${formatAddress(this.#addressOf(node))}`;
+  #choose(node: ClusterNode, db: number, use: 'queries' | 'other'): Link {
+    const key = `${node.id} ${db} ${use} ${formatAddress(this.#addressOf(node))}`;
     const pool = this.#pools.get(key) ?? { node, links: new Set<Link>(), isProbing: false };
     let best: Link | undefined;
     for (const link of pool.links) if (best === undefined || link.pending < best.pending) best = link;
@@ -135,7 +161,13 @@ export class Links {
       throw new ReplyError(`TRYAGAIN Too many search requests wait for node ${node.id}`);
     if (best !== undefined && (best.pending === 0 || !mayGrow)) return best;
 
-    const link: Link = { connection: this.#open(node, db), pending: 0, activeAt: 0 };
+    const link: Link = {
+      connection: this.#open(node, db),
+      pending: 0,
+      activeAt: 0,
+      queries: [],
+      isCancelled: false,
+    };
     const remove = (): void => {
       if (!pool.links.delete(link)) return;
       this.#count--;
@@ -217,6 +249,8 @@ export class Links {
     for (const pool of this.#pools.values()) {
       if (pool.node.failed && pool.node !== myself) closeAll(pool);
       for (const link of pool.links) {
+        link.isCancelled ||= link.queries[0]?.() === false;
+        if (link.isCancelled) closeLink(link);
         if (link.pending === 0 && now - link.activeAt > IDLE_MS) closeLink(link);
         if (link.pending > 0 && now - link.activeAt > this.patienceMs && pool.node !== myself)
           this.#deps.boundary.watch('the links for search', 'continue', this.#probe(pool));

@@ -11,7 +11,7 @@ import { ranges, type SlotRange } from '../cluster/view/slot-set.js';
 import { redirectAddress } from '../cluster/view/views.js';
 import { SLOTS } from '../cluster/wire/wire.js';
 import { Attempts } from './attempts.js';
-import type { Links } from './links.js';
+import type { IsWanted, Links } from './links.js';
 import { encodeNumber } from './records.js';
 
 export const ALL_SLOTS: readonly SlotRange[] = [[0, SLOTS - 1]];
@@ -49,6 +49,7 @@ export class Shards {
     private readonly links: Links,
     private readonly view: () => ClusterView,
     private readonly db: number,
+    private readonly query?: IsWanted,
   ) {}
 
   /** The content of each share is the version of its node's definitions. */
@@ -144,7 +145,12 @@ export class Shards {
     rest: readonly Argument[],
   ): Promise<Share> {
     const encoded = slots.flat().map(encodeNumber).join('');
-    const reply = await this.links.ask(node, this.db, ['FT._SHARDREAD', operation, encoded, ...rest]);
+    const reply = await this.links.ask(
+      node,
+      this.db,
+      ['FT._SHARDREAD', operation, encoded, ...rest],
+      this.query,
+    );
     if (reply === null) throw new DefinitionsDiffer(node);
     const share = parseShare(node, reply);
     this.#bytes += share.content.length;

@@ -6,6 +6,7 @@
 #include "engine/group.h"
 #include "engine/redirect.h"
 #include "generated.h"
+#include "search/abandonment.h"
 #include "search/definitions.h"
 
 namespace kvasir::js {
@@ -57,6 +58,10 @@ std::string ClusterBinding::index_digest(int db, const std::string& name) {
 std::string ClusterBinding::index_version(int db) { return search::version_of(*core.search, db); }
 
 std::string ClusterBinding::index_definitions(int db) { return search::encode_definitions(*core.search, db); }
+
+bool ClusterBinding::is_query_abandoned(uint64_t client_id, int64_t age_ms) {
+  return search::is_abandoned(core, client_id, static_cast<uint64_t>(age_ms) * 1000);
+}
 
 Number ClusterBinding::count_keys(int slot) { return core.keyspace.keys_in_slot(slot); }
 

@@ -1472,6 +1472,7 @@ constexpr Method<BindingContext> kClusterBinding[] = {
   {"indexDigest", invoke_method<&ClusterBinding::index_digest>},
   {"indexVersion", invoke_method<&ClusterBinding::index_version>},
   {"indexDefinitions", invoke_method<&ClusterBinding::index_definitions>},
+  {"isQueryAbandoned", invoke_method<&ClusterBinding::is_query_abandoned>},
   {"lockFile", invoke_method<&ClusterBinding::lock_file>},
 };
 

@@ -121,6 +121,7 @@ struct ClusterBinding : BindingContext {
   std::string index_digest(int db, const std::string& name);
   std::string index_version(int db);
   std::string index_definitions(int db);
+  bool is_query_abandoned(uint64_t client_id, int64_t age_ms);
   std::string lock_file(const std::string& path);
 };
 

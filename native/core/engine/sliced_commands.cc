@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/time_slice.h"
 #include "engine/engine.h"
+#include "search/command.h"
 
 namespace kvasir {
 
@@ -27,6 +28,9 @@ uint64_t command_slice_us(uint64_t clients_us, uint64_t threshold) {
   if (threshold >= kFullSliceThreshold) return share;
   return std::max(std::min(share, threshold / kElementsPerUs), share * threshold / kFullSliceThreshold);
 }
+
+// The view of the query that is running, if any. There is no other kind of KeyReader.
+search::KeyView* query_view(const KeyHold& hold) { return static_cast<search::KeyView*>(hold.reader); }
 
 }  // namespace
 
@@ -93,11 +97,15 @@ bool SlicedCommands::conflicts(const Command& command, std::span<const Slice> ar
   const KeyHold& hold = core_.keyspace.hold();
   const bool writes = (command.flags & kCmdWrite) != 0 || command.program != Program::kNone;
   if (!writes && hold.target == nullptr) return false;
+  search::KeyView* const view = query_view(hold);
   // A write without keys (FLUSHALL, FLUSHDB, SWAPDB) may affect any held key.
-  if (!has_keys(command)) return writes;
+  if (!has_keys(command))
+    return writes && (view == nullptr || search::may_disturb_query(*core_.search, command.fullname, argv));
   // Compares only key names, not databases. At worst a request is postponed unnecessarily.
   const auto held = [&](int at) {
     const Slice name = argv[static_cast<size_t>(at)];
+    // A query holds a source only until it has a copy, so the view decides.
+    if (view != nullptr) return view->delays_write(name);
     return (hold.target != nullptr && hold.target->key() == name) ||
            (writes && hold.source != nullptr && hold.source->key() == name);
   };
@@ -141,6 +149,12 @@ bool SlicedCommands::run(uint64_t clients_us) {
     }
   }
   if (job_ != nullptr && job_->fiber.done()) end_job();
+  search::KeyView* const view = query_view(core_.keyspace.hold());
+  if (view != nullptr && view->has_released_writes() && gate_ == Gate::kPostponing) gate_ = Gate::kReleased;
+  while (Client* const overdue = core_.search->first_overdue()) {
+    std::erase(queue_, overdue);
+    core_.search->rerun_queued(*overdue);
+  }
   return true;
 }
 
@@ -215,9 +229,7 @@ void SlicedCommands::run_next_queued() {
   Client& c = *queue_.front();
   queue_.pop_front();
   granted_ = &c;
-  c.sliced.queued = false;
-  c.blocked = Blocked::kNo;
-  c.rerun();
+  core_.search->rerun_queued(c);
   granted_ = nullptr;
 }
 

@@ -4,6 +4,7 @@
 
 #include "base/background.h"
 #include "base/memory_account.h"
+#include "keyspace/memory.h"
 #include "search/limits.h"
 #include "search/live_index.h"
 #include "state/core.h"
@@ -105,6 +106,7 @@ LiveIndex& Catalog::create(int db, std::span<const Slice> argv,
   if (approve) approve(schema);
   const auto index = std::make_shared<LiveIndex>(&core_.keyspace, db, argv[1].str(), std::move(schema));
   index->serial = ++created_;
+  index->room = [this] { return room_for_indexing(); };
   index->definition.push_back(std::move(words));
   DatabaseIndexes& database = databases_[db];
   database.by_name.emplace(index->name, index);
@@ -213,11 +215,40 @@ void Catalog::after_swap(int a, int b) {
   }
 }
 
-void Catalog::complete(LiveIndex& index) {
-  while (!index.catch_up(UINT64_MAX)) core_.keyspace.hold().holder->complete();
+bool Catalog::is_pinned(Slice name) const {
+  return std::ranges::any_of(databases_, [&](const auto& database) {
+    const LiveIndex* const index = find(database.first, name);
+    return index != nullptr && index->pinned();
+  });
+}
+
+bool Catalog::is_over_maxmemory() const {
+  return used_memory() > static_cast<size_t>(core_.settings.maxmemory) + core_.executor->memory_not_counted();
+}
+
+// A full server must still index the writes that it has admitted, and rebuild its indexes after a restart. So
+// indexing may go somewhat beyond maxmemory.
+size_t Catalog::room_for_indexing() const {
+  const auto maxmemory = static_cast<size_t>(core_.settings.maxmemory);
+  if (maxmemory == 0 || (core_.replica && core_.settings.replica_ignore_maxmemory) ||
+      (core_.execution != nullptr && core_.execution->is_replay())) {
+    return SIZE_MAX;
+  }
+  const size_t ceiling =
+      maxmemory + std::max(maxmemory / 4, kMinIndexingExcess) + core_.executor->memory_not_counted();
+  return ceiling - std::min(ceiling, used_memory());
+}
+
+bool Catalog::complete(LiveIndex& index) {
+  while (!index.catch_up(UINT64_MAX)) {
+    if (index.refused_key()) return false;
+    core_.keyspace.hold().holder->complete();
+  }
+  return true;
 }
 
 void Catalog::schedule(LiveIndex& index) {
+  if (index.refused_key()) has_paused_indexes_ = true;
   if (!index.scheduled && index.has_work()) {
     index.scheduled = true;
     scheduled_.push_back(&index);
@@ -229,6 +260,31 @@ void Catalog::wait(Client& client, LiveIndex& index, uint64_t deadline_us, Wait 
   client.blocked = Blocked::kSlices;
   client.sliced.queued = true;
   waiters_.push_back({client.id, &index, command_began_us(), deadline_us, purpose});
+}
+
+void Catalog::note_queued(const Client& client, uint64_t deadline_us) {
+  queued_[client.id] = {command_began_us(), deadline_us};
+}
+
+Client* Catalog::first_overdue() const {
+  for (const auto& [id, query] : queued_) {
+    if (query.deadline_us > core_.mono_us) continue;
+    if (const auto client = core_.clients.find(id); client != core_.clients.end()) return client->second;
+  }
+  return nullptr;
+}
+
+void Catalog::rerun_queued(Client& client) {
+  const auto query = queued_.extract(client.id);
+  rerun(client, query ? query.mapped().began_us : 0);
+}
+
+void Catalog::rerun(Client& client, uint64_t began_us) {
+  client.sliced.queued = false;
+  client.blocked = Blocked::kNo;
+  resumed_began_us_ = began_us;
+  client.rerun();
+  resumed_began_us_ = 0;
 }
 
 uint64_t Catalog::command_began_us() const { return resumed_began_us_ != 0 ? resumed_began_us_ : mono_us(); }
@@ -257,6 +313,7 @@ void Catalog::wake_waiters() {
   const uint64_t now_us = mono_us();
   const auto is_due = [&](const Waiter& w) {
     if (w.index == nullptr || now_us >= w.deadline_us || !core_.clients.contains(w.client_id)) return true;
+    if (w.index->refused_key()) return true;
     return w.index->is_current() && (w.purpose == Wait::kToRead || !w.index->needs_time_to_link());
   };
   // A command that runs again may drop an index or wait again, so the due waiters are removed first.
@@ -266,12 +323,7 @@ void Catalog::wake_waiters() {
   for (const Waiter& waiter : due) {
     const auto it = core_.clients.find(waiter.client_id);
     if (it == core_.clients.end() || it->second->blocked != Blocked::kSlices) continue;
-    Client& client = *it->second;
-    client.sliced.queued = false;
-    client.blocked = Blocked::kNo;
-    resumed_began_us_ = waiter.began_us;
-    client.rerun();
-    resumed_began_us_ = 0;
+    rerun(*it->second, waiter.began_us);
   }
 }
 
@@ -282,6 +334,14 @@ void Catalog::cron() {
     return client == core_.clients.end() || !client->second->sliced.queued;
   });
   std::erase_if(begun_drops, [&](const auto& drop) { return !core_.clients.contains(drop.first); });
+  std::erase_if(queued_, [&](const auto& query) { return !core_.clients.contains(query.first); });
+  if (!std::exchange(has_paused_indexes_, false)) return;
+  for (const auto& index : all()) {
+    if (index->refused_key() && !index->scheduled) {
+      index->scheduled = true;
+      scheduled_.push_back(index.get());
+    }
+  }
 }
 
 bool Catalog::defrag(Relocator& relocator, uint64_t until_us) {

@@ -71,13 +71,19 @@ class Catalog final : private KeyObserver {
   [[nodiscard]] const std::map<int, uint64_t>& counters() const { return counters_; }
   void set_counter(int db, uint64_t counter);
 
-  // Makes the index current now, however long that takes.
-  void complete(LiveIndex& index);
+  // Whether an index of any database that has this name or alias is pinned.
+  [[nodiscard]] bool is_pinned(Slice name) const;
+  [[nodiscard]] bool is_over_maxmemory() const;
+
+  // Makes the index current now, however long that takes. False: memory is short.
+  bool complete(LiveIndex& index);
   // Gives background work to the index until it has none.
   void schedule(LiveIndex& index);
   // Blocks the client, whose handler returns without a reply. Its command runs again, through admission, once
-  // the index is current or gone, or at `deadline_us`.
+  // the index is current, gone or short of memory, or at `deadline_us`.
   void wait(Client& client, LiveIndex& index, uint64_t deadline_us, Wait purpose = Wait::kToRead);
+  // The client's query has joined the queue of long commands.
+  void note_queued(const Client& client, uint64_t deadline_us);
   // The mono_us() time at which the running command first ran.
   [[nodiscard]] uint64_t command_began_us() const;
 
@@ -86,6 +92,10 @@ class Catalog final : private KeyObserver {
   bool run() { return !is_idle() && run_slice(); }
   [[nodiscard]] bool is_idle() const { return scheduled_.empty() && waiters_.empty(); }
   void cron();
+  // A client whose query has timed out in the queue of long commands, or nullptr.
+  [[nodiscard]] Client* first_overdue() const;
+  // Runs the command of a client that has left that queue, whether or not it is a query.
+  void rerun_queued(Client& client);
   // Returns false at the end of a pass over all indexes.
   bool defrag(Relocator& relocator, uint64_t until_us);
 
@@ -116,6 +126,9 @@ class Catalog final : private KeyObserver {
     uint64_t began_us, deadline_us;
     Wait purpose;
   };
+  struct QueuedQuery {
+    uint64_t began_us, deadline_us;
+  };
 
   void on_changed(const Database& db, Slice key, bool by_client) override;
   void before_flush(int db) override;
@@ -123,6 +136,8 @@ class Catalog final : private KeyObserver {
 
   bool run_slice();
   void wake_waiters();
+  void rerun(Client& client, uint64_t began_us);
+  [[nodiscard]] size_t room_for_indexing() const;
   void unpin(const LiveIndex& index);
 
   Core& core_;
@@ -132,7 +147,9 @@ class Catalog final : private KeyObserver {
   std::map<int, uint64_t> counters_;
   std::deque<LiveIndex*> scheduled_;
   std::vector<Waiter> waiters_;
-  uint64_t resumed_began_us_ = 0;  // 0: no waiter's command is running
+  std::map<uint64_t, QueuedQuery> queued_;  // by client
+  bool has_paused_indexes_ = false;         // for lack of memory
+  uint64_t resumed_began_us_ = 0;           // 0: no waiter's command is running
   std::vector<LiveIndex*> defrag_queue_;
 };
 

@@ -1,6 +1,7 @@
 #include "search/command.h"
 
 #include "commands/handlers.h"
+#include "search/abandonment.h"
 
 namespace kvasir {
 
@@ -20,14 +21,35 @@ namespace {
 constexpr uint64_t kCatchUpUs = 500;
 // Converts command-slice-threshold to steps of Work.
 constexpr uint64_t kStepsPerElement = 16;
+// How often a sliced query looks whether its client has gone.
+constexpr uint64_t kClientCheckUs = 10'000;
+
+// Fails if the index lacks memory that eviction is not going to free.
+void require_indexing_room(const Call& call, const LiveIndex& index) {
+  if (!index.refused_key()) return;
+  const bool evicts = !call.execution.out_of_memory && call.core.search->is_over_maxmemory();
+  if (evicts && may_wait(call)) return;
+  fail("OOM The index is incomplete: 'maxmemory' leaves no room to index the key '" +
+       excerpt(*index.refused_key()) + "'");
+}
 
 void run_in_slices(const Call& call, LiveIndex& index, uint64_t deadline_us, const QueryBody& body) {
   const auto view = std::make_shared<KeyView>(&call.ks(), index);
   index.pin();
-  auto job = [view, body, deadline_us, &index, &core = call.core](Reply& reply) {
+  auto job = [view, body, deadline_us, &index, &core = call.core, client_id = call.client.id,
+              began_us = call.core.search->command_began_us()](Reply& reply) {
     Work::limit_memory(core.settings.maxmemory);
+    uint64_t checked_us = began_us;
+    const auto supervise = [&] {
+      if (reply.muted) fail(kAbandonedError);
+      if (const uint64_t now_us = mono_us(); now_us - checked_us >= kClientCheckUs) {
+        checked_us = now_us;
+        if (is_abandoned(core, client_id, now_us - began_us)) fail(kAbandonedError);
+      }
+      view->copy_awaited_keys();
+    };
     try {
-      Work work(Work::kUnlimited, deadline_us, &reply.muted);
+      Work work(Work::kUnlimited, deadline_us, supervise);
       body(*view, work, reply);
     } catch (const Error& error) {
       reply.error(error.reply);
@@ -99,14 +121,13 @@ bool may_wait(const Call& call) {
 bool make_current(const Call& call, LiveIndex& index, uint64_t deadline_us) {
   Catalog& catalog = *call.core.search;
   if (index.is_current()) return true;
-  if (!may_wait(call)) {
-    catalog.complete(index);
-  } else if (!index.catch_up(mono_us() + kCatchUpUs)) {
-    if (mono_us() >= deadline_us) fail(kTimeoutError);
-    catalog.wait(call.client, index, deadline_us);
-  }
+  const bool is_current = may_wait(call) ? index.catch_up(mono_us() + kCatchUpUs) : catalog.complete(index);
   catalog.schedule(index);
-  return index.is_current();
+  if (is_current) return true;
+  require_indexing_room(call, index);
+  if (mono_us() >= deadline_us) fail(kTimeoutError);
+  catalog.wait(call.client, index, deadline_us);
+  return false;
 }
 
 bool SharedOptions::accept(Arguments& args) {
@@ -159,17 +180,19 @@ bool run_query(const Call& call, LiveIndex& index, size_t timeout_ms, const Quer
       body(view, work, call.reply());
       return true;
     } catch (const OverBudget&) {
+      if (mono_us() >= deadline_us) fail(kTimeoutError);
       how = call.core.executor->request_slices(call);
     }
   }
   if (how == Slicing::kSliced && index.needs_time_to_link()) {
-    if (mono_us() >= deadline_us) fail(kTimeoutError);
     call.core.search->wait(call.client, index, deadline_us, Catalog::Wait::kToPin);
     return false;
   }
   if (how == Slicing::kSliced) {
     run_in_slices(call, index, deadline_us, body);
-  } else if (how == Slicing::kWhole) {
+  } else if (how == Slicing::kQueued) {
+    call.core.search->note_queued(call.client, deadline_us);
+  } else {
     Work work(Work::kUnlimited, deadline_us);
     body(view, work, call.reply());
   }

@@ -153,11 +153,17 @@ constexpr DefinitionCommand kDefinitionCommands[] = {
     {"ft.dropindex", Change::kDrop, drop_command},
 };
 
-const DefinitionCommand& definition_named(Slice name) {
+const DefinitionCommand* find_definition(Slice name) {
   for (const DefinitionCommand& command : kDefinitionCommands) {
-    if (name == command.name) return command;
+    if (name == command.name) return &command;
   }
-  fail("ERR Unknown definition command");
+  return nullptr;
+}
+
+const DefinitionCommand& definition_named(Slice name) {
+  const DefinitionCommand* const command = find_definition(name);
+  if (command == nullptr) fail("ERR Unknown definition command");
+  return *command;
 }
 
 // The shards run the command as another user, so this makes the checks of its handler beforehand.
@@ -193,6 +199,18 @@ Handler definition_handler(std::span<const Slice> argv) {
                                                : argv.size() == (change == Change::kSetAlias ? 3U : 2U);
   if (!fits) fail("ERR wrong number of arguments for '" + argv.front().str() + "' command");
   return command.handler;
+}
+
+bool may_disturb_query(const Catalog& catalog, Slice name, std::span<const Slice> argv) {
+  // FT._SHARDWRITE DECIDE | APPLY version counter command ...
+  if (name == "ft._shardwrite" && argv.size() > 5) {
+    argv = argv.subspan(4);
+    name = argv.front();
+  }
+  const DefinitionCommand* const command = find_definition(name);
+  if (command == nullptr) return true;
+  if (command->change != Change::kAlter && command->change != Change::kDrop) return false;
+  return catalog.is_pinned(argv[1]);
 }
 
 void register_definition_commands(HandlerMap& map) {

@@ -37,6 +37,19 @@ NumberKey deadline_key(const Document& document) {
   return {static_cast<double>(document.deadline), document.id};
 }
 
+// About what the values add to an index. Each field has its own copy, even of the same source.
+size_t estimated_bytes(const Field& field, const FieldValues& values) {
+  constexpr size_t kBytesPerEntry = 32, kBytesPerTag = 96;
+  size_t bytes = values.vector.size() + (values.numbers.size() + values.texts.size()) * kBytesPerEntry;
+  if (!field.indexed) return bytes;
+  for (const Slice text : values.texts) {
+    bytes += field.type == FieldType::kText ? 2 * text.size : text.size + kBytesPerTag;
+    if (!field.separator.empty())
+      bytes += kBytesPerTag * static_cast<size_t>(std::ranges::count(text.view(), field.separator.front()));
+  }
+  return bytes;
+}
+
 }  // namespace
 
 Index::Index(Schema schema) : schema_(schema) { extend(std::move(schema)); }
@@ -77,14 +90,23 @@ IndexBytes Index::bytes() const {
   return n;
 }
 
-void Index::update(Slice key, const Entry* e, int64_t now_ms) {
+bool Index::update(Slice key, const Entry* e, int64_t now_ms, size_t room) {
+  // A server that is over its limit still accepts writes that remove part of a value.
+  constexpr size_t kLeastRoomForEdit = 1 << 20;
   Document* document = by_key_.find(key, hash_bytes(key));
   const FieldClock clock{.hidden_before = now_ms};
   int64_t deadline = kNoExpiry;
-  if (e == nullptr || e->type() != schema_.key_type || !is_visible(*e, clock, &deadline) ||
-      !read_values(key, *e, clock)) {
+  if (document != nullptr && document->field_count == fields_.size())
+    room = std::max(room, kLeastRoomForEdit);
+  const bool exists = e != nullptr && e->type() == schema_.key_type && is_visible(*e, clock, &deadline);
+  const Reading reading = exists ? read_values(*e, document, clock, room) : Reading::kInvalid;
+  if (reading == Reading::kTooLarge) {
+    values_ = std::vector<FieldValues>(fields_.size());
+    return false;
+  }
+  if (reading == Reading::kInvalid) {
     if (document != nullptr) replace(document, nullptr);
-    return;
+    return true;
   }
   for (size_t field = 0; field < fields_.size(); field++) {
     if (!differs(document, field)) continue;
@@ -94,17 +116,23 @@ void Index::update(Slice key, const Entry* e, int64_t now_ms) {
   }
   document->score = read_score(*e, schema_, clock);
   set_deadline(document, deadline);
+  return true;
 }
 
-bool Index::read_values(Slice key, const Entry& e, const FieldClock& clock) {
+Index::Reading Index::read_values(const Entry& e, const Document* old, const FieldClock& clock, size_t room) {
+  size_t bytes = 0;
   for (size_t field = 0; field < fields_.size(); field++) {
     const std::string error = read_field(e, schema_.fields[field], clock, &values_[field]);
-    if (error.empty()) continue;
-    for (IndexingErrors* errors : {&errors_, &fields_[field]->errors})
-      *errors = {errors->count + 1, error, excerpt(key)};
-    return false;
+    if (!error.empty()) {
+      for (IndexingErrors* errors : {&errors_, &fields_[field]->errors})
+        *errors = {errors->count + 1, error, excerpt(e.key())};
+      return Reading::kInvalid;
+    }
+    if (room == SIZE_MAX || !differs(old, field)) continue;
+    bytes += sizeof(Document::Cell) + estimated_bytes(schema_.fields[field], values_[field]);
+    if (bytes > room) return Reading::kTooLarge;
   }
-  return true;
+  return Reading::kValid;
 }
 
 bool Index::differs(const Document* old, size_t field) const {

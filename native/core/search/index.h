@@ -60,8 +60,9 @@ class Index {
   // Replaces the schema by one that has more fields. Every key must then be updated.
   void extend(Schema schema);
   // Makes the index agree with a key as it is at `now_ms`. `e` is nullptr if the key does not exist. A key
-  // with an invalid value is left out.
-  void update(Slice key, const Entry* e, int64_t now_ms);
+  // with an invalid value is left out. Returns false, and changes nothing, if that would take more than about
+  // `room` bytes.
+  bool update(Slice key, const Entry* e, int64_t now_ms, size_t room);
   // A document that must be updated because something in it has expired, or nullptr.
   [[nodiscard]] const Document* first_expired(int64_t now_ms) const;
 
@@ -80,7 +81,9 @@ class Index {
     static uint64_t hash(Slice key) { return hash_bytes(key); }
   };
 
-  bool read_values(Slice key, const Entry& e, const FieldClock& clock);
+  enum class Reading : uint8_t { kValid, kInvalid, kTooLarge };
+
+  Reading read_values(const Entry& e, const Document* old, const FieldClock& clock, size_t room);
   [[nodiscard]] bool differs(const Document* old, size_t field) const;
   Document* build(Slice key, const Document* old);
   void append_words(size_t field, std::vector<Id>* out);

@@ -1,5 +1,7 @@
 #include "search/key_view.h"
 
+#include <optional>
+
 #include "keyspace/value.h"
 #include "types/json/document.h"
 #include "types/json/writer.h"
@@ -8,8 +10,33 @@ namespace kvasir::search {
 
 namespace {
 
-// Beyond this, the query is completed at once instead.
+// Beyond this, a write waits for the end of the query, or else completes it at once.
 constexpr size_t kMaxCopiedBytes = 256 << 20;
+constexpr size_t kSizeSamples = 5;
+
+bool is_large_hash(const Entry& e) {
+  constexpr size_t kFieldsInOnePiece = 4096;
+  return e.type() == Type::kHash && hash_size(e.collection()) > kFieldsInOnePiece;
+}
+
+// Holds a key, so that a sliced query may yield while it reads the value. Does nothing off the fiber.
+class HeldSource {
+ public:
+  HeldSource(Keyspace& keyspace, const Entry& e) : keyspace_(keyspace) { set(&e); }
+  ~HeldSource() { set(nullptr); }
+  HeldSource(const HeldSource&) = delete;
+  HeldSource& operator=(const HeldSource&) = delete;
+
+ private:
+  void set(const Entry* e) {
+    if (TimeSlice::current() == nullptr) return;
+    KeyHold hold = keyspace_.hold();
+    hold.source = e;
+    keyspace_.set_hold(hold);
+  }
+
+  Keyspace& keyspace_;
+};
 
 Value json_as_text(json::Value v, Arena& arena) {
   json::Writer writer({}, Work::room());
@@ -37,13 +64,41 @@ KeyView::~KeyView() {
 }
 
 bool KeyView::before_change(const Database& db, const Entry& e) {
-  if (&db != &db_ || index_.find(e.key()) == nullptr) return true;
-  const uint64_t hash = hash_bytes(e.key());
-  if (copies_.find(e.key(), hash) != nullptr) return true;
-  copied_bytes_ += value_bytes(e, 5);
-  if (copied_bytes_ > kMaxCopiedBytes) return false;
-  copies_.insert_new(value_duplicate(e, e.key(), kNoExpiry), hash);
+  if (&db != &db_ || !needs_copy(e)) return true;
+  if (copied_bytes_ + value_bytes(e, kSizeSamples) > kMaxCopiedBytes) return false;
+  copy(e);
   return true;
+}
+
+bool KeyView::needs_copy(const Entry& e) const {
+  return index_.find(e.key()) != nullptr && copies_.find(e.key(), hash_bytes(e.key())) == nullptr;
+}
+
+void KeyView::copy(const Entry& e) {
+  copied_bytes_ += value_bytes(e, kSizeSamples);
+  Entry* const duplicate = value_duplicate(e, e.key(), kNoExpiry);
+  copies_.insert_new(duplicate, hash_bytes(e.key()));
+}
+
+bool KeyView::delays_write(Slice key) {
+  const Entry* const e = db_.find(keyspace_.ref(key));
+  if (e == nullptr || !needs_copy(*e)) return false;
+  if (!is_large_hash(*e)) return copied_bytes_ + value_bytes(*e, kSizeSamples) > kMaxCopiedBytes;
+  if (std::ranges::find(awaited_keys_, key.view()) == awaited_keys_.end()) awaited_keys_.push_back(key.str());
+  return true;
+}
+
+void KeyView::copy_awaited_keys() {
+  while (!awaited_keys_.empty() && keyspace_.hold().source == nullptr) {
+    const Entry* const e = db_.find(keyspace_.ref(awaited_keys_.front()));
+    awaited_keys_.erase(awaited_keys_.begin());
+    if (e != nullptr && needs_copy(*e)) {
+      if (copied_bytes_ + value_bytes(*e, kSizeSamples) > kMaxCopiedBytes) continue;
+      const HeldSource held(keyspace_, *e);
+      copy(*e);
+    }
+    has_released_writes_ = true;
+  }
 }
 
 const Entry& KeyView::entry_of(const Document& document) const {
@@ -87,17 +142,23 @@ Value KeyView::read_sort_key(const Document& document, size_t field, Arena& aren
 Value KeyView::read_all(const Document& document, Arena& arena, Work& work) const {
   const Entry& e = entry_of(document);
   const bool is_json = index_.schema().is_json();
-  auto* const items = arena.make<Value>(is_json ? 2 : 2 * hash_size(e.collection()));
+  const size_t most = is_json ? 2 : 2 * hash_size(e.collection());
+  Work::require_room(arena.bytes() + most * sizeof(Value));
+  auto* const items = static_cast<Value*>(arena.take(most * sizeof(Value)));
   size_t n = 0;
+  const auto add = [&](Value value) { new (items + n++) Value(value); };
   if (is_json) {
-    items[n++] = Value::text("$");
-    items[n++] = json_as_text(json::root_of(e.collection()), arena);
+    add(Value::text("$"));
+    add(json_as_text(json::root_of(e.collection()), arena));
   } else {
+    std::optional<HeldSource> held;
+    if (is_large_hash(e)) held.emplace(keyspace_, e);
     hash_for_each(e.collection(), clock_, [&](Slice name, const HashValue& value) {
       char digits[kInt64Chars + 1];
       Work::require_room(arena.bytes());
-      items[n++] = Value::text(arena.copy(name));
-      items[n++] = Value::text(arena.copy(value.str(digits)));
+      add(Value::text(arena.copy(name)));
+      add(Value::text(arena.copy(value.str(digits))));
+      if (held) work.spend(Work::kLookupSteps);
     });
   }
   return charged(Value::list({items, n}), arena, work);

@@ -1,8 +1,12 @@
 // The keys of an index as they were when a query began.
 //
 // While a query runs in slices its index is pinned, but clients go on writing. The keyspace shows the view
-// each key just before it changes, and the view keeps a copy if the key is in the index.
+// each key just before it changes, and the view keeps a copy if the key is in the index. A hash with many
+// fields is copied by the query itself, in slices, while its writer waits.
 #pragma once
+
+#include <string>
+#include <vector>
 
 #include "keyspace/keyspace.h"
 #include "search/live_index.h"
@@ -35,6 +39,12 @@ class KeyView final : public KeyReader {
   Value read_all(const Document& document, Arena& arena, Work& work) const;
 
   bool before_change(const Database& db, const Entry& e) override;
+  // Whether a write to the key should wait. If so, the key is noted for copy_awaited_keys().
+  bool delays_write(Slice key);
+  // Called by the query. May yield.
+  void copy_awaited_keys();
+  // True once after writes that were told to wait may go on.
+  bool has_released_writes() { return std::exchange(has_released_writes_, false); }
 
  private:
   struct Copies {
@@ -44,6 +54,8 @@ class KeyView final : public KeyReader {
   };
 
   [[nodiscard]] const Entry& entry_of(const Document& document) const;
+  [[nodiscard]] bool needs_copy(const Entry& e) const;
+  void copy(const Entry& e);
 
   Keyspace& keyspace_;
   const Database& db_;
@@ -51,6 +63,8 @@ class KeyView final : public KeyReader {
   const FieldClock clock_;
   Dict<Copies> copies_;
   size_t copied_bytes_ = 0;
+  std::vector<std::string> awaited_keys_;
+  bool has_released_writes_ = false;
 };
 
 }  // namespace kvasir::search

@@ -11,6 +11,8 @@ inline constexpr size_t kMaxFields = 1024;
 inline constexpr size_t kMaxPrefixes = 1024;
 inline constexpr size_t kMaxStopWords = 1024;
 inline constexpr size_t kMaxDefinitionBytes = 1 << 20;  // of one command
+// Indexing may exceed maxmemory by a quarter, or by this if it is more.
+inline constexpr size_t kMinIndexingExcess = size_t{16} << 20;
 
 inline constexpr size_t kMaxQueryBytes = 512 * 1024;  // with the parameters that stand for text
 inline constexpr size_t kMaxQueryClauses = 8192;

@@ -37,7 +37,9 @@ void LiveIndex::update(Slice key, const Entry* e) {
       expired_until_ms_ = std::max(expired_until_ms_, now_ms - 1);
     }
   }
-  index_.update(key, e, now_ms);
+  if (index_.update(key, e, now_ms, room())) return;
+  stale_keys_.emplace(key.data, key.size);
+  refused_key_ = key.str();
 }
 
 void LiveIndex::rescan() {
@@ -66,8 +68,9 @@ bool LiveIndex::is_current() const {
 }
 
 bool LiveIndex::catch_up(uint64_t until_us) {
+  refused_key_.reset();
   while (!is_current()) {
-    if (pinned_ || !step()) return false;
+    if (pinned_ || !step() || refused_key_) return false;
     if (mono_us() >= until_us) return is_current();
   }
   return true;
@@ -80,9 +83,10 @@ bool LiveIndex::step() {
     expired_until_ms_ = INT64_MIN;
     rescan();
   }
-  if (scanning_ && !restoring_) {
+  // Stale keys come first, so that a scan does not go on while memory is short.
+  if (scanning_ && !restoring_ && stale_keys_.empty()) {
     scan_step();
-  } else if (!restorers_.empty()) {
+  } else if (restoring_ || (!restorers_.empty() && stale_keys_.empty())) {
     restoring_ = restorers_.back().step(index_);
     if (!restoring_) restorers_.pop_back();
   } else {
@@ -115,7 +119,7 @@ void LiveIndex::scan_step() {
 }
 
 bool LiveIndex::has_work() const {
-  return !pinned_ &&
+  return !pinned_ && !refused_key_ &&
          (scanning_ || !restorers_.empty() || !stale_keys_.empty() || index_.unlinked_vectors() > 0);
 }
 
@@ -126,7 +130,7 @@ void LiveIndex::run_background(uint64_t until_us) {
 }
 
 bool LiveIndex::is_indexing() const {
-  if (scanning_ || !restorers_.empty()) return true;
+  if (scanning_ || !restorers_.empty() || refused_key_) return true;
   for (size_t i = 0; i < schema().fields.size(); i++) {
     const vec::Graph* graph = index_.field(i).graph.get();
     if (graph != nullptr && graph->pending() > kMaxUnlinkedVectors) return true;

@@ -1,11 +1,14 @@
 // An index that follows the keys of a database. See docs/internals/search.md.
 //
-// A write updates the index at once, unless the index is pinned by a sliced query or the key's value is still
-// being written. Such keys are noted as stale. Expiry changes no key, so it is applied before each query. A
-// query runs only after catch_up() has returned true, and therefore sees every earlier write.
+// A write updates the index at once, unless the index is pinned by a sliced query, the key's value is still
+// being written, or memory is short. Such keys are noted as stale. Expiry changes no key, so it is applied
+// before each query. A query runs only after catch_up() has returned true, and therefore sees every earlier
+// write.
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -39,8 +42,10 @@ class LiveIndex : public Counted {
   // Whether the index agrees with the keyspace.
   [[nodiscard]] bool is_current() const;
   // Works towards that until mono_us() reaches `until_us`, and returns is_current(). Even without a time
-  // limit it fails if the index is pinned, or if a long command is writing a stale key.
+  // limit it fails if the index is pinned, if a long command is writing a stale key, or if memory is short.
   bool catch_up(uint64_t until_us);
+  // A key for which there was no room. Background work then pauses until the next catch_up().
+  [[nodiscard]] const std::optional<std::string>& refused_key() const { return refused_key_; }
   // Whether run_background() has work, other than expiry.
   [[nodiscard]] bool has_work() const;
   void run_background(uint64_t until_us);
@@ -67,6 +72,8 @@ class LiveIndex : public Counted {
   // FT.CREATE and each FT.ALTER, as they were given.
   std::vector<CommandWords> definition;
   std::set<std::string, std::less<>> aliases;
+  // The bytes that indexing a key may take now.
+  std::function<size_t()> room = [] { return SIZE_MAX; };
   uint64_t serial = 0;     // differs between any two indexes of a server
   bool scheduled = false;  // for Catalog
   uint64_t uses = 0;
@@ -92,6 +99,7 @@ class LiveIndex : public Counted {
   std::vector<GraphRestorer> restorers_;
   bool restoring_ = false;  // restorers_.back() has begun
   std::set<String, std::less<>, Allocator<String>> stale_keys_;
+  std::optional<std::string> refused_key_;  // one of the stale keys
   // The latest deadline that has hidden something from the index.
   int64_t expired_until_ms_ = INT64_MIN;
   size_t defrag_document_ = 0, defrag_field_ = 0, defrag_cursor_ = 0;

@@ -3,6 +3,8 @@
 #include <cmath>
 #include <cstdio>
 
+#include "base/time_slice.h"
+
 namespace kvasir::search {
 
 bool Value::to_number(double* out) const {
@@ -31,8 +33,9 @@ bool Value::is_true() const { return is_number() ? number_ != 0 : exists() && si
 
 Value Value::copy_to(Arena& arena) const {
   if (!is_list()) return is_text() ? text(arena.copy(bytes())) : *this;
-  auto* const copies = arena.make<Value>(size_);
-  for (size_t i = 0; i < size_; i++) copies[i] = items()[i].copy_to(arena);
+  auto* const copies = static_cast<Value*>(arena.take(size_ * sizeof(Value)));
+  YieldPoints points;
+  for (size_t i = 0; i < size_; i++, points.pass()) new (copies + i) Value(items()[i].copy_to(arena));
   return list({copies, size_});
 }
 

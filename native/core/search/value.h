@@ -56,6 +56,7 @@ class Value {
   [[nodiscard]] Slice to_text(Arena& arena) const;
   [[nodiscard]] bool is_true() const;
 
+  // May yield.
   [[nodiscard]] Value copy_to(Arena& arena) const;
   // The bytes of its text and items.
   [[nodiscard]] size_t weight() const;

@@ -4,7 +4,9 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <string>
+#include <utility>
 
 #include "base/time_slice.h"
 #include "search/error.h"
@@ -25,12 +27,12 @@ class Work {
   // The steps for following a pointer that may miss the cache.
   static constexpr size_t kLookupSteps = 8;
 
-  // `deadline_us` is a mono_us() time. The query fails once *abandoned is true.
+  // `deadline_us` is a mono_us() time. `supervise` is called now and then, and may yield or throw Error.
   explicit Work(uint64_t budget = kUnlimited, uint64_t deadline_us = kUnlimited,
-                const bool* abandoned = nullptr)
+                std::function<void()> supervise = {})
       : budget_(budget),
         deadline_us_(deadline_us),
-        abandoned_(abandoned),
+        supervise_(std::move(supervise)),
         next_check_(std::min(budget, kStepsPerCheck)) {}
 
   // May yield, so the caller must hold no pointer into the keyspace.
@@ -57,9 +59,9 @@ class Work {
     if (spent_ > budget_) throw OverBudget{};
     next_check_ = std::min(budget_, spent_ + kStepsPerCheck);
     if (deadline_us_ != kUnlimited && mono_us() > deadline_us_) fail(kTimeoutError);
-    if (abandoned_ != nullptr && *abandoned_) fail("The client has gone");
     // While this query yields, one of another server may run on the thread.
     const size_t own_room = room_;
+    if (supervise_) supervise_();
     points_.check();
     room_ = own_room;
   }
@@ -67,7 +69,7 @@ class Work {
   static inline thread_local size_t room_ = kMaxQueryMemory;
 
   const uint64_t budget_, deadline_us_;
-  const bool* const abandoned_;
+  const std::function<void()> supervise_;
   uint64_t spent_ = 0, next_check_;
   YieldPoints points_;
 };

@@ -98,6 +98,11 @@ const EXPRESSIONS: string[][][] = [
       ),
     ],
   ],
+  ...['TAG', 'TEXT'].map((type) => [
+    ['FT.CREATE', 'new', 'SCHEMA', ...times(1000, (i) => ['1', 'AS', `f${i}`, type])],
+    ['HSET', 'words', '1', 'x,'.repeat(LARGE.length / 2)],
+    ['FT.SEARCH', 'new', '*', 'NOCONTENT'],
+  ]),
   [['EVAL', `local t = {} for i = 1, ${REPEATS} do t[i] = ARGV[1] end return t`, '0', LARGE]],
 ];
 

@@ -1,0 +1,161 @@
+/** A query that does not end by itself, and the clients and replicas beside it. */
+import { expect, onTestFinished, test } from 'vitest';
+import { type RunningKvasir, startKvasir } from '../../support/kvasir.js';
+import { infoField, linked } from '../../support/replication.js';
+import type { RespClient } from '../../support/resp-client.js';
+import { failsWith, must, searchServer, words } from '../../support/search.js';
+import { poll, startShards, writeEverywhere } from '../../support/search-cluster.js';
+
+const s = searchServer(['--command-slice-threshold', '1', '--repl-diskless-sync-delay', '0']);
+const CREATE = 'FT.CREATE i PREFIX 1 d SCHEMA g TAG';
+const COLUMNS = [...'abcdefhijk'];
+/** One document gives 20^10 combinations, all of one group. */
+const ENDLESS = [
+  ...words('FT.AGGREGATE i *'),
+  ...COLUMNS.flatMap((name) => ['APPLY', `split("${Array(20).fill(1)}")`, 'AS', name]),
+  ...['GROUPBY', COLUMNS.length, ...COLUMNS.map((name) => `@${name}`)],
+];
+const LARGE_HASH = 100_000;
+
+async function connect(server: RunningKvasir) {
+  const client = await server.connect();
+  onTestFinished(() => client.close());
+  return client;
+}
+
+const untilBlocked = (client: RespClient, count: number) =>
+  poll(() => infoField(client, 'blocked_clients', 'clients')).toBe(`${count}`);
+
+async function startEndless(server = s.server) {
+  const reader = await connect(server);
+  const id = await reader.send('CLIENT', 'ID');
+  const reply = reader.send(...ENDLESS).catch((error: unknown) => error);
+  return { reader, id: Number(id), reply };
+}
+
+async function fillAndStartEndless(...writes: (string | (string | number)[])[]) {
+  await must(s.client, 'HSET d g x', ...writes, CREATE, 'FT.SEARCH i * NOCONTENT');
+  const query = await startEndless();
+  await untilBlocked(s.client, 1);
+  return query;
+}
+
+const FILL_LARGE_HASH = ['EVAL', `for i = 1, ${LARGE_HASH} do redis.call('HSET', 'd', i, i) end`, 0];
+
+test('running and queued queries end when their connections are closed', async () => {
+  const queries = [await fillAndStartEndless(), await startEndless(), await startEndless()];
+  await untilBlocked(s.client, 3);
+  for (const { reader } of queries) reader.socket.destroy();
+  await must(s.client, 'FLUSHALL');
+  await untilBlocked(s.client, 0);
+});
+
+test('a client that has only ended its input is told', async () => {
+  const { reader, reply } = await fillAndStartEndless();
+  reader.socket.end();
+  expect(await reply).toMatchObject(failsWith('cancelled because its connection was closed'));
+});
+
+test('a query times out in the queue of long commands', async () => {
+  await fillAndStartEndless();
+  expect(await s.client.send(...ENDLESS, 'TIMEOUT', 50)).toMatchObject(
+    failsWith('Timeout limit was reached'),
+  );
+  await untilBlocked(s.client, 1);
+});
+
+const UNRELATED_CHANGES = [
+  'FT.CREATE other SCHEMA g TAG',
+  'FT.ALTER other SCHEMA ADD n NUMERIC',
+  'FT.ALIASADD alias i',
+  'FT.ALIASDEL alias',
+  'FT.DROPINDEX other',
+];
+
+test('only a change of its own index waits for a query', async () => {
+  const { id } = await fillAndStartEndless();
+  await must(s.client, ...UNRELATED_CHANGES, 'FT.ALIASADD alias i');
+  const dropped = (await connect(s.server)).send('FT.DROPINDEX', 'alias');
+  await untilBlocked(s.client, 2);
+  await must(s.client, `CLIENT KILL ID ${id}`);
+  expect(await dropped).toBe('OK');
+});
+
+test('a replica follows changes of definitions during a query', async () => {
+  await must(s.client, 'HSET d g x', CREATE);
+  const replica = await startKvasir(['--replicaof', '127.0.0.1', `${s.server.port}`]);
+  onTestFinished(() => replica.kill());
+  const client = await connect(replica);
+  await linked(client);
+  await startEndless(replica);
+  await untilBlocked(client, 1);
+  await must(s.client, ...UNRELATED_CHANGES, 'SET after 1');
+  await poll(() => client.send('GET', 'after')).toBe('1');
+});
+
+test('other clients run while a write waits for the copy of a large hash', async () => {
+  await fillAndStartEndless(FILL_LARGE_HASH);
+  // The pause makes both requests run in one turn, in this order.
+  await must(s.client, 'CLIENT PAUSE 600000 WRITE');
+  const written = (await connect(s.server)).send(...words('HSET d g y'));
+  await untilBlocked(s.client, 2);
+  const seen = must(await connect(s.server), 'MULTI', 'SET other 1', 'HGET d g', 'EXEC');
+  await untilBlocked(s.client, 3);
+  await must(s.client, 'CLIENT UNPAUSE');
+  expect((await seen).at(-1)).toEqual(['OK', 'x']);
+  expect(await written).toBe(0);
+  await untilBlocked(s.client, 1);
+});
+
+test('a large hash is read in slices', async () => {
+  await must(s.client, FILL_LARGE_HASH, CREATE, 'FT.SEARCH i * NOCONTENT');
+  const reader = await connect(s.server);
+  // Each round trip takes at least one turn of the server.
+  const roundTripsDuringQuery = async () => {
+    let isDone = false;
+    const done = must(reader, 'FT.AGGREGATE i * LOAD * GROUPBY 0 REDUCE COUNT 0').finally(() => {
+      isDone = true;
+    });
+    let count = 0;
+    for (; !isDone; count++) await s.client.send('PING');
+    await done;
+    return count;
+  };
+  await poll(roundTripsDuringQuery).toBeGreaterThan(20);
+});
+
+test.each([
+  ['a command', 'DEL d'],
+  ['a script that does not declare it', 'EVAL return(redis.call("DEL","d")) 0'],
+])('a large hash is returned whole although %s deletes it', async (_, deletion) => {
+  await must(s.client, FILL_LARGE_HASH, CREATE, 'FT.SEARCH i * NOCONTENT');
+  const reply = (await connect(s.server)).send(...words('FT.SEARCH i *'));
+  await poll(async () => `${await s.client.send('CLIENT', 'LIST')}`).toContain('cmd=ft.search');
+  await must(s.client, deletion);
+  expect(((await reply) as string[][])[2]).toHaveLength(2 * LARGE_HASH);
+});
+
+test('in a cluster, the shards end a query whose client has gone', async () => {
+  const members = await startShards(2);
+  onTestFinished(async () => {
+    for (const { server } of members) await server.kill();
+  });
+  const clients = members.map(({ client }) => client);
+  const { server, client } = members[0]!;
+  await must(client, CREATE);
+  await writeEverywhere(clients, [words('HSET d{a} g x'), words('HSET d{b} g x')]);
+  for (const how of ['close', 'kill']) {
+    // They are more than the links to a shard, so the short query shares one with them.
+    const queries = [];
+    for (let i = 0; i < 9; i++) queries.push(await startEndless(server));
+    await untilBlocked(clients[1]!, 8);
+    const short = (await connect(server)).send(...words('FT.SEARCH i * LIMIT 0 0'));
+    await must(client, ...UNRELATED_CHANGES.filter((change) => change.includes('other')));
+    for (const { reader, id } of queries) {
+      if (how === 'close') reader.socket.destroy();
+      else await must(client, `CLIENT KILL ID ${id}`);
+    }
+    expect(await short).toEqual([2]);
+    for (const one of clients) await untilBlocked(one, 0);
+  }
+});
