@@ -38,8 +38,8 @@ std::vector<uint8_t> shaped_point(const Space& space, uint64_t seed, const Disto
 std::optional<float> estimate_for(const Space& space, const std::vector<uint8_t>& a,
                                   const std::vector<uint8_t>& b) {
   std::vector<uint8_t> x(sketch_bytes(space)), y(x.size());
-  write_sketch(space, a.data(), x.data());
-  write_sketch(space, b.data(), y.data());
+  write_sketch(space, space.view(a.data()), x.data());
+  write_sketch(space, space.view(b.data()), y.data());
   const float estimate = estimate_distance(space, x.data(), y.data());
   CHECK(estimate == estimate_distance(space, y.data(), x.data()));
   return estimate == kNoEstimate ? std::nullopt : std::optional(estimate);

@@ -99,6 +99,7 @@ std::string read_field(const Entry& e, const Field& field, const FieldClock& clo
   out->texts.clear();
   out->numbers.clear();
   out->vector.clear();
+  out->buffer = nullptr;
   if (const json::Path* path = field.location.path()) {
     std::vector<json::Value> found;
     if (!select_json(e, *path, &found)) return "The path takes too long on this document";
@@ -110,6 +111,7 @@ std::string read_field(const Entry& e, const Field& field, const FieldClock& clo
   } else {
     HashValue value;
     if (!hash_get(e.collection(), field.location.text(), clock, &value)) return "";
+    out->buffer = value.buffer;
     if (std::string error = add_text_value(value.str(out->digits), field, out); !error.empty()) return error;
   }
   out->fingerprint = fingerprint_of(*out);

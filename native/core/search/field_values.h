@@ -16,9 +16,10 @@ namespace kvasir::search {
 struct FieldValues {
   // Changes whenever the values do. 0: the key lacks the field.
   uint64_t fingerprint = 0;
-  std::vector<Slice> texts;     // TEXT and TAG; valid until the key changes or this object is reused
-  std::vector<double> numbers;  // NUMERIC; GEO has a longitude and a latitude for each point
-  std::vector<uint8_t> vector;  // in the stored form of vec::Space
+  std::vector<Slice> texts;        // TEXT and TAG; valid until the key changes or this object is reused
+  std::vector<double> numbers;     // NUMERIC; GEO has a longitude and a latitude for each point
+  std::vector<uint8_t> vector;     // in the stored form of vec::Space
+  const StrBuf* buffer = nullptr;  // of a long value in a hash; valid like `texts`
   char digits[kInt64Chars + 1] = {};
 };
 

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "types/hash/shared_value.h"
+
 namespace kvasir::search {
 
 namespace {
@@ -65,8 +67,11 @@ void Index::extend(Schema schema) {
     const Field& field = schema_.fields[fields_.size()];
     FieldIndex& added = *fields_.emplace_back(std::make_unique<FieldIndex>());
     if (field.type != FieldType::kVector) continue;
-    added.graph =
-        std::make_unique<vec::Graph>(field.vector.space(), field.vector.hnsw ? field.vector.degree : 0);
+    const vec::Space space = field.vector.space();
+    const bool can_share = !schema_.is_json() && space.component_bytes() > HashField::kMaxEmbedded;
+    added.graph = std::make_unique<vec::Graph>(
+        space, field.vector.hnsw ? field.vector.degree : 0,
+        can_share ? vec::Graph::Storage::kShared : vec::Graph::Storage::kInNodes);
   }
 }
 
@@ -114,6 +119,7 @@ bool Index::update(Slice key, const Entry* e, int64_t now_ms, size_t room) {
     replace(std::exchange(document, fresh), fresh);
     break;
   }
+  share_vectors(document->id);
   document->score = read_score(*e, schema_, clock);
   set_deadline(document, deadline);
   return true;
@@ -133,6 +139,17 @@ Index::Reading Index::read_values(const Entry& e, const Document* old, const Fie
     if (bytes > room) return Reading::kTooLarge;
   }
   return Reading::kValid;
+}
+
+// A key that is written again with the same vector has it in a new buffer.
+void Index::share_vectors(Id id) {
+  for (size_t i = 0; i < fields_.size(); i++) {
+    const StrBuf* const buffer = values_[i].buffer;
+    if (buffer == nullptr || graph(i) == nullptr || !graph(i)->is_shared() || !graph(i)->contains(id))
+      continue;
+    if (const StrBuf*& held = graph(i)->buffer(id); held != buffer)
+      std::exchange(held, buffer->retain())->release();
+  }
 }
 
 bool Index::differs(const Document* old, size_t field) const {
@@ -251,7 +268,8 @@ void Index::replace_field(size_t i, Id id, const Document* old, const Document* 
       break;
     case FieldType::kVector:
       if (old != nullptr && old->has(i)) index.graph->remove(id);
-      if (fresh != nullptr && fresh->has(i)) index.graph->add(id, values_[i].vector.data());
+      if (fresh != nullptr && fresh->has(i))
+        index.graph->add(id, values_[i].vector.data(), values_[i].buffer);
   }
 }
 
@@ -295,7 +313,7 @@ bool Index::link_vectors(size_t allowed) {
   return linked;
 }
 
-void Index::defrag(Id id, Relocator& relocator) {
+void Index::defrag(Id id, const Entry* e, Relocator& relocator) {
   Document*& document = documents_[id];
   if (relocator.should_move(document)) {
     auto slot = by_key_.find_slot(document->key(), hash_bytes(document->key()));
@@ -311,6 +329,10 @@ void Index::defrag(Id id, Relocator& relocator) {
       for (const Id tag : document->words(i)) index.tags.defrag(tag, id, relocator);
     } else if (type == FieldType::kNumeric || type == FieldType::kGeo) {
       for_each_number(document, i, type, [&](NumberKey key) { index.numbers.defrag_leaf(key, relocator); });
+    } else if (type == FieldType::kVector && index.graph->is_shared() && index.graph->contains(id) &&
+               e != nullptr && e->type() == Type::kHash) {
+      defrag_shared_value(e->collection(), schema_.fields[i].location.text(), &index.graph->buffer(id),
+                          relocator);
     }
   }
 }

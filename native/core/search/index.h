@@ -71,8 +71,8 @@ class Index {
   // Links a vector in each graph that has more than `allowed` unlinked ones. False if there was none.
   bool link_vectors(size_t allowed);
 
-  // Relocates the document and its entries.
-  void defrag(Id id, Relocator& relocator);
+  // Relocates the document and its entries. `e` is its key, if that exists.
+  void defrag(Id id, const Entry* e, Relocator& relocator);
 
  private:
   struct ByKey {
@@ -85,6 +85,7 @@ class Index {
 
   Reading read_values(const Entry& e, const Document* old, const FieldClock& clock, size_t room);
   [[nodiscard]] bool differs(const Document* old, size_t field) const;
+  void share_vectors(Id id);
   Document* build(Slice key, const Document* old);
   void append_words(size_t field, std::vector<Id>* out);
   void append_tags(size_t field, std::vector<Id>* out);

@@ -171,7 +171,7 @@ bool LiveIndex::needs_time_to_link() const { return mono_us() < linking_until_us
 bool LiveIndex::defrag(Relocator& relocator) {
   if (pinned_ || restoring_) return false;
   if (const Id id = index_.documents().next(defrag_document_); id != kNoId) {
-    index_.defrag(id, relocator);
+    index_.defrag(id, find(index_.document(id).key()), relocator);
     defrag_document_ = size_t{id} + 1;
     return true;
   }

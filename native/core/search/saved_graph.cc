@@ -34,7 +34,8 @@ struct SavedNode {
 };
 
 uint64_t hash_of_vector(const vec::Graph& graph, Id id) {
-  return xxh3::hash({reinterpret_cast<const char*>(graph.vector(id)), graph.space().component_bytes()});
+  return xxh3::hash(
+      {reinterpret_cast<const char*>(graph.view(id).components), graph.space().component_bytes()});
 }
 
 }  // namespace

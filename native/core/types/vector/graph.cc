@@ -28,10 +28,11 @@ unsigned layers_for(Id id, size_t degree) {
 
 }  // namespace
 
-Graph::Graph(const Space& space, size_t degree)
+Graph::Graph(const Space& space, size_t degree, Storage storage)
     : space_(space),
       degree_(degree),
-      tail_offset_((space.stored_bytes() + 7) / 8 * 8),
+      storage_(storage),
+      tail_offset_(is_shared() ? sizeof(SharedVector) : (space.stored_bytes() + 7) / 8 * 8),
       sketch_bytes_(degree == 0 ? 0 : sketch_bytes(space)) {
   CHECK(degree != 1 && degree <= kMaxDegree);
 }
@@ -43,9 +44,10 @@ Graph::Graph(const Graph& other)
       sketch_bytes_(other.sketch_bytes_),
       pending_(other.pending_),
       entry_(other.entry_) {
+  CHECK(!other.is_shared());
   YieldPoints points;
   for (Id id = other.next(0); id != kNoId; id = other.next(id + 1), points.pass()) {
-    add_node(id, other.vector(id));
+    add_node(id, other.vector(id), nullptr);
     const auto [words, owner] = other.tail(id);
     set_owner(id, owner);
     if (words == nullptr) continue;
@@ -60,24 +62,32 @@ Graph::~Graph() {
 
 size_t Graph::bytes() const { return node_bytes_ + nodes_.bytes() + pending_.bytes() + spare_marks_.bytes(); }
 
-float Graph::walking_distance(const uint8_t* target, const uint8_t* target_sketch, Id id) const {
+float Graph::walking_distance(Space::View target, const uint8_t* target_sketch, Id id) const {
   if (target_sketch != nullptr) {
     const float estimate = estimate_distance(space_, target_sketch, sketch(id));
     if (estimate != kNoEstimate) return estimate;
   }
-  return space_.distance(target, vector(id));
+  return space_.distance(target, view(id));
 }
 
-void Graph::add_node(Id id, const uint8_t* vector) {
+void Graph::add_node(Id id, const uint8_t* vector, const StrBuf* components) {
   auto* const node = static_cast<uint8_t*>(mem_alloc(tail_offset_ + sizeof(Tail) + sketch_bytes_));
   node_bytes_ += mem_usable(node);
-  memcpy(node, vector, space_.stored_bytes());
-  if (sketch_bytes_ != 0) write_sketch(space_, vector, node + tail_offset_ + sizeof(Tail));
+  if (is_shared()) {
+    const Slice bytes = {reinterpret_cast<const char*>(vector), space_.component_bytes()};
+    DCHECK(components == nullptr || components->slice().view() == bytes.view());
+    new (node) SharedVector{components != nullptr ? components->retain() : StrBuf::copy_of(bytes),
+                            space_.trailer(vector)};
+  } else {
+    memcpy(node, vector, space_.stored_bytes());
+  }
+  if (sketch_bytes_ != 0) write_sketch(space_, space_.view(vector), node + tail_offset_ + sizeof(Tail));
   nodes_.insert(id, node);
   tail(id) = {};
 }
 
 void Graph::free_node(Id id) {
+  if (is_shared()) buffer(id)->release();
   if (tail(id).links != nullptr) {
     node_bytes_ -= mem_usable(tail(id).links);
     mem_free(tail(id).links);
@@ -126,7 +136,7 @@ void Graph::erase_link(Id from, unsigned layer, Id to) {
 }
 
 bool Graph::same_vector(Id a, Id b) const {
-  return memcmp(vector(a), vector(b), space_.component_bytes()) == 0;
+  return memcmp(view(a).components, view(b).components, space_.component_bytes()) == 0;
 }
 
 bool Graph::linked(Id from, unsigned layer, Id to) const {
@@ -152,8 +162,8 @@ void Graph::give_layers(Id id, unsigned count) {
   std::fill_n(tail(id).links + 1, count, 0);
 }
 
-void Graph::add(Id id, const uint8_t* vector) {
-  add_node(id, vector);
+void Graph::add(Id id, const uint8_t* vector, const StrBuf* components) {
+  add_node(id, vector, components);
   if (degree_ != 0) make_pending(id);
 }
 
@@ -165,7 +175,7 @@ bool Graph::link_next(size_t effort) {
   give_layers(id, own);
   if (shared > 0) {
     effort = std::max(effort, degree_);
-    Searcher searcher(*this, vector(id), effort / 4, Searcher::Pausing::kNever);
+    Searcher searcher(*this, view(id), effort / 4, Searcher::Pausing::kNever);
     std::vector<Neighbor> found = searcher.descend(shared - 1, effort);
     for (unsigned layer = shared; layer-- > 0;) {
       searcher.walk(layer, effort, &found);

@@ -13,6 +13,7 @@
 #include <span>
 #include <vector>
 
+#include "base/strbuf.h"
 #include "types/vector/node_table.h"
 #include "types/vector/space.h"
 
@@ -57,9 +58,13 @@ class Graph {
     virtual void before_links_change(Id id) = 0;
   };
 
+  // kShared keeps the components of each vector in a StrBuf, to which a key may refer too.
+  enum class Storage : uint8_t { kInNodes, kShared };
+
   // A node has about `degree` links (M, from 2 to kMaxDegree) in each layer, and twice that in layer 0. With
   // a degree of 0 nothing is ever linked or counted as pending, and every search is exact.
-  Graph(const Space& space, size_t degree);
+  Graph(const Space& space, size_t degree, Storage storage = Storage::kInNodes);
+  // Not with kShared.
   Graph(const Graph& other);
   Graph& operator=(const Graph&) = delete;
   // May run on any thread. Frees about two allocations for each vector.
@@ -71,7 +76,7 @@ class Graph {
   [[nodiscard]] size_t capacity(unsigned layer) const { return layer == 0 ? 2 * degree_ : degree_; }
   [[nodiscard]] size_t size() const { return nodes_.size(); }
   [[nodiscard]] size_t pending() const { return pending_.size(); }
-  // Allocated bytes, all of which count in used_memory. O(1).
+  // Allocated bytes without the shared buffers, all of which count in used_memory. O(1).
   [[nodiscard]] size_t bytes() const;
   void set_observer(Observer* observer) { observer_ = observer; }
 
@@ -82,15 +87,28 @@ class Graph {
   [[nodiscard]] size_t id_limit() const { return nodes_.end(); }
   // The lowest id that is not in the graph.
   [[nodiscard]] Id unused_id() const { return nodes_.first_unused(); }
-  // The stored form. Valid until the id is removed or defrag() runs.
-  [[nodiscard]] const uint8_t* vector(Id id) const { return nodes_.at(id); }
+  // Valid until the id is removed or defrag() runs.
+  [[nodiscard]] Space::View view(Id id) const {
+    if (!is_shared()) return space_.view(nodes_.at(id));
+    const SharedVector& vector = shared(id);
+    return {reinterpret_cast<const uint8_t*>(vector.components->data()),
+            reinterpret_cast<const uint8_t*>(&vector.trailer)};
+  }
+  // The same in stored form; not with kShared.
+  [[nodiscard]] const uint8_t* vector(Id id) const {
+    DCHECK(!is_shared());
+    return nodes_.at(id);
+  }
+  [[nodiscard]] bool is_shared() const { return storage_ == Storage::kShared; }
+  // With kShared: the graph's reference, which the caller may exchange for one to equal bytes.
+  [[nodiscard]] const StrBuf*& buffer(Id id) { return shared(id).components; }
   // A word for the caller's use; null at first.
   [[nodiscard]] void* owner(Id id) const { return tail(id).owner; }
   void set_owner(Id id, void* owner) { tail(id).owner = owner; }
 
   // Copies a vector in stored form under an id that is not in the graph. Ids should be small: the graph takes
-  // 2 bits for every id below the highest.
-  void add(Id id, const uint8_t* vector);
+  // 2 bits for every id below the highest. With kShared, `components` may be a buffer that has them already.
+  void add(Id id, const uint8_t* vector, const StrBuf* components = nullptr);
   // Links one pending vector, keeping `effort` candidates (EF_CONSTRUCTION). False if none was pending.
   bool link_next(size_t effort);
   void remove(Id id);
@@ -137,7 +155,13 @@ class Graph {
   friend class Linker;
   friend class Searcher;
 
-  // A node's allocation has the vector, this, and the vector's sketch if the graph has sketches.
+  struct SharedVector {
+    const StrBuf* components;
+    Space::Trailer trailer;
+  };
+
+  // A node's allocation has the vector or a SharedVector, this, and the vector's sketch if the graph has
+  // sketches.
   struct Tail {
     // The number of layers, the number of links in each, and then the links, layer by layer. A pending node
     // has 0 and its position in pending_. Null if the degree is 0.
@@ -145,12 +169,13 @@ class Graph {
     void* owner;
   };
 
+  [[nodiscard]] SharedVector& shared(Id id) const { return *reinterpret_cast<SharedVector*>(nodes_.at(id)); }
   [[nodiscard]] Tail& tail(Id id) const { return *reinterpret_cast<Tail*>(nodes_.at(id) + tail_offset_); }
   [[nodiscard]] const uint8_t* sketch(Id id) const { return nodes_.at(id) + tail_offset_ + sizeof(Tail); }
   // An estimate if there is one, and otherwise exact. `target_sketch` is null for an exact distance.
-  [[nodiscard]] float walking_distance(const uint8_t* target, const uint8_t* target_sketch, Id id) const;
+  [[nodiscard]] float walking_distance(Space::View target, const uint8_t* target_sketch, Id id) const;
 
-  void add_node(Id id, const uint8_t* vector);
+  void add_node(Id id, const uint8_t* vector, const StrBuf* components);
   void free_node(Id id);
   void resize_links(Id id, size_t words);
   // These change one end of a link, and tell the observer.
@@ -169,6 +194,7 @@ class Graph {
 
   Space space_;
   size_t degree_;
+  Storage storage_ = Storage::kInNodes;
   size_t tail_offset_;
   size_t sketch_bytes_;  // 0: no sketches
   NodeTable nodes_;

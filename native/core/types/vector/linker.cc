@@ -38,7 +38,8 @@ bool Linker::covered(Neighbor far, std::span<const Neighbor> nearer) const {
 // The result may be the newcomer.
 Linker::Drop Linker::link_to_drop(Id full, Neighbor newcomer, Insist insist) const {
   const std::span<const Id> ids = graph_.links(full, layer_);
-  for (const Id id : ids) prefetch(graph_.sketch_bytes_ != 0 ? graph_.sketch(id) : graph_.vector(id));
+  for (const Id id : ids)
+    prefetch(graph_.sketch_bytes_ != 0 ? graph_.sketch(id) : graph_.view(id).components);
   std::vector<Neighbor> links = {newcomer};
   links.reserve(ids.size() + 1);
   for (const Id id : ids) links.push_back({distance(full, id), id});

@@ -20,6 +20,12 @@ void prefetch_vector(const uint8_t* vector, size_t bytes) {
   prefetch(vector + bytes - 1);
 }
 
+void prefetch_components(const Graph& graph, Id id) {
+  const uint8_t* const components = graph.view(id).components;
+  prefetch(components);
+  prefetch_vector(components, graph.space().component_bytes());
+}
+
 // The nearest of the neighbors that it is offered, as a heap with the farthest on top.
 class Nearest {
  public:
@@ -65,8 +71,7 @@ class ExactScan {
   void consider(Id id) {
     points_.pass();
     if (query_.filter != nullptr && !query_.filter->accepts(id)) return;
-    prefetch(graph_.vector(id));
-    prefetch_vector(graph_.vector(id), graph_.space().stored_bytes());
+    prefetch_components(graph_, id);
     measure_held();
     held_ = id;
   }
@@ -77,7 +82,8 @@ class ExactScan {
 
  private:
   void measure_held() {
-    if (held_ != kNoId) offer({graph_.space().distance(query_.vector, graph_.vector(held_)), held_});
+    const Space& space = graph_.space();
+    if (held_ != kNoId) offer({space.distance(space.view(query_.vector), graph_.view(held_)), held_});
   }
 
   const Graph& graph_;
@@ -103,7 +109,7 @@ std::optional<std::vector<Neighbor>> walk_for(const Graph& graph, const Query& q
   // Within a radius, the effort grows until half of the kept nodes are outside it or not needed.
   size_t effort = std::max({query.effort, bounded ? 0 : query.count, size_t{2}});
   if (effort > most_effort) return std::nullopt;
-  Searcher searcher(graph, query.vector, query.filter != nullptr ? SIZE_MAX : query.count,
+  Searcher searcher(graph, graph.space().view(query.vector), query.filter != nullptr ? SIZE_MAX : query.count,
                     Searcher::Pausing::kAtYieldPoints);
   std::vector<Neighbor> found = searcher.descend(0, effort);
   while (effort <= most_effort) {
@@ -119,7 +125,7 @@ std::optional<std::vector<Neighbor>> walk_for(const Graph& graph, const Query& q
 
 }  // namespace
 
-Searcher::Searcher(const Graph& graph, const uint8_t* target, size_t most_copies, Pausing pausing)
+Searcher::Searcher(const Graph& graph, Space::View target, size_t most_copies, Pausing pausing)
     : graph_(graph),
       target_(target),
       sketch_(graph.sketch_bytes_),
@@ -144,7 +150,9 @@ template <class F>
 void Searcher::measure(std::span<const Id> ids, const F& visit) const {
   constexpr size_t kAhead = 2;
   const size_t bytes = sketch_.empty() ? graph_.space().stored_bytes() : sketch_.size();
-  const auto read_at = [&](Id id) { return sketch_.empty() ? graph_.vector(id) : graph_.sketch(id); };
+  const auto read_at = [&](Id id) {
+    return sketch_.empty() ? graph_.view(id).components : graph_.sketch(id);
+  };
   for (const Id id : ids) prefetch(read_at(id));
   for (size_t i = 0; i < std::min(kAhead, ids.size()); i++) prefetch_vector(read_at(ids[i]), bytes);
   for (size_t i = 0; i < ids.size(); i++) {
@@ -158,11 +166,8 @@ float Searcher::correct(std::span<Neighbor> neighbors) const {
   float largest = 0;
   YieldPoints points;
   for (size_t i = 0; i < neighbors.size(); i++) {
-    if (i + 1 < neighbors.size()) {
-      prefetch(graph_.vector(neighbors[i + 1].id));
-      prefetch_vector(graph_.vector(neighbors[i + 1].id), space.stored_bytes());
-    }
-    const float exact = space.distance(target_, graph_.vector(neighbors[i].id));
+    if (i + 1 < neighbors.size()) prefetch_components(graph_, neighbors[i + 1].id);
+    const float exact = space.distance(target_, graph_.view(neighbors[i].id));
     largest = std::max(largest, std::fabs(std::exchange(neighbors[i].distance, exact) - exact));
     if (pausing_ == Pausing::kAtYieldPoints) points.pass();
   }

@@ -15,7 +15,7 @@ class Searcher {
 
   // A walk steps from a vector to a copy of it at most `most_copies` times, so that many copies do not crowd
   // out all other nodes.
-  Searcher(const Graph& graph, const uint8_t* target, size_t most_copies, Pausing pausing);
+  Searcher(const Graph& graph, Space::View target, size_t most_copies, Pausing pausing);
   ~Searcher();
   Searcher(const Searcher&) = delete;
   Searcher& operator=(const Searcher&) = delete;
@@ -44,7 +44,7 @@ class Searcher {
   void measure(std::span<const Id> ids, const F& visit) const;
 
   const Graph& graph_;
-  const uint8_t* const target_;
+  const Space::View target_;
   std::vector<uint8_t> sketch_;  // of the target; empty: distances are exact
   const size_t most_copies_;
   const Pausing pausing_;

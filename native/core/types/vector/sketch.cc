@@ -69,9 +69,10 @@ size_t sketch_bytes(const Space& space) {
   return is_useful ? space.dimensions() + sizeof(SketchTrailer) : 0;
 }
 
-void write_sketch(const Space& space, const uint8_t* stored, uint8_t* out) {
-  const SketchTrailer trailer =
-      round_components(stored, space.dimensions(), space.trailer(stored).scale, out);
+void write_sketch(const Space& space, Space::View vector, uint8_t* out) {
+  Space::Trailer stored;
+  memcpy(&stored, vector.trailer, sizeof stored);
+  const SketchTrailer trailer = round_components(vector.components, space.dimensions(), stored.scale, out);
   memcpy(out + space.dimensions(), &trailer, sizeof trailer);
 }
 

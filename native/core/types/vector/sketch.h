@@ -12,8 +12,7 @@ inline constexpr float kNoEstimate = -1;
 
 // 0 if the space has no use for sketches.
 size_t sketch_bytes(const Space& space);
-// From a vector in stored form.
-void write_sketch(const Space& space, const uint8_t* stored, uint8_t* out);
+void write_sketch(const Space& space, Space::View vector, uint8_t* out);
 // Symmetric and not negative; kNoEstimate if the vectors are too close to each other for what the rounding
 // has lost.
 float estimate_distance(const Space& space, const uint8_t* a, const uint8_t* b);

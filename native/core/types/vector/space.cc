@@ -162,7 +162,6 @@ void Space::to_floats(const uint8_t* stored, float* out) const {
   const auto get = [&](auto convert) {
     for (size_t i = 0; i < dimensions_; i++) out[i] = static_cast<float>(convert(i));
   };
-  const float scale = trailer(stored).scale;
   switch (component_) {
     case Component::kFloat32:
       memcpy(out, stored, component_bytes_);
@@ -176,14 +175,17 @@ void Space::to_floats(const uint8_t* stored, float* out) const {
       return get([&](size_t i) { return static_cast<int8_t>(stored[i]); });
     case Component::kUint8:
       return get([&](size_t i) { return stored[i]; });
-    case Component::kScaledInt8:
+    case Component::kScaledInt8: {
+      const float scale = trailer(stored).scale;
       return get([&](size_t i) { return static_cast<float>(static_cast<int8_t>(stored[i])) * scale; });
+    }
     case Component::kBit:
       return get([&](size_t i) { return (stored[i / 8] >> i % 8 & 1) != 0 ? 1 : -1; });
   }
 }
 
-float Space::distance(const uint8_t* a, const uint8_t* b) const {
+float Space::distance(View first, View second) const {
+  const uint8_t *const a = first.components, *const b = second.components;
   const simd::DistanceKernels& kernels = *simd::kernels().distances;
   const bool l2 = metric_ == Metric::kL2;
   const auto run = [&](const auto& pair) {
@@ -219,7 +221,7 @@ float Space::distance(const uint8_t* a, const uint8_t* b) const {
   const bool scaled = component_ == Component::kScaledInt8;
   if (l2 && !scaled) return static_cast<float>(sum);
 
-  const Trailer x = trailer(a), y = trailer(b);
+  const auto x = component_at<Trailer>(first.trailer, 0), y = component_at<Trailer>(second.trailer, 0);
   const double scale = double{x.scale} * y.scale;
   if (!scaled && (!std::isfinite(sum) || scale > 0x1p80)) [[unlikely]]
     sum = wide_dot(*this, a, b);

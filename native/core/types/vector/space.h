@@ -39,6 +39,12 @@ class Space {
     float length;  // the Euclidean length; only kScaledInt8 with kL2 depends on it
   };
 
+  // A vector whose components may be stored apart from its trailer.
+  struct View {
+    const uint8_t* components;
+    const uint8_t* trailer;
+  };
+
   // `dimensions` is from 1 to kMaxDimensions.
   Space(Component component, Metric metric, size_t dimensions);
 
@@ -54,14 +60,19 @@ class Space {
   [[nodiscard]] bool from_bytes(Slice components, uint8_t* out) const;
   // From numbers, which are rounded to the component type. Also false if one is outside its range.
   [[nodiscard]] bool from_floats(std::span<const float> values, uint8_t* out) const;
-  // Writes dimensions() numbers. With kScaledInt8 and kCosine, they are those of the unit vector.
+  // Writes dimensions() numbers. With kScaledInt8 and kCosine, they are those of the unit vector. Only
+  // that type needs the trailer.
   void to_floats(const uint8_t* stored, float* out) const;
 
   [[nodiscard]] Trailer trailer(const uint8_t* stored) const;
   void set_trailer(uint8_t* stored, Trailer trailer) const;
 
   // Symmetric, and never NaN.
-  [[nodiscard]] float distance(const uint8_t* a, const uint8_t* b) const;
+  [[nodiscard]] float distance(View a, View b) const;
+  [[nodiscard]] float distance(const uint8_t* a, const uint8_t* b) const {
+    return distance(view(a), view(b));
+  }
+  [[nodiscard]] View view(const uint8_t* stored) const { return {stored, stored + component_bytes_}; }
 
  private:
   Component component_;
