@@ -123,11 +123,16 @@ export class Execution implements ScriptSupervisor {
   #recover(): string {
     // The watchdog terminates a script on its own if interrupt() keeps failing for lack of stack.
     const reason = this.#stop ?? 'stack overflow';
-    this.#stop = null;
     this.#compiling = null;
     this.#entered = false;
     recoverFromTermination();
-    releaseRunningLibrary();
+    releaseRunningLibrary((spin) => {
+      // The function still counts as running, so the next interrupt terminates `spin`.
+      this.#stop = reason;
+      this.#nextAnswer = -Infinity;
+      this.deps.native.scripts.watch(spin);
+    });
+    this.#stop = null;
     return reason;
   }
 

@@ -91,13 +91,24 @@ interface Stop {
 /** The library whose function is running. */
 let running: Library | null = null;
 
-/** Frees what a function held when the watchdog terminated it, such as the beginning of its result. */
-export function releaseRunningLibrary(): void {
-  running?.release();
+/**
+ * Frees what a function held when the watchdog terminated it, such as the beginning of its result.
+ *
+ * V8 lists the arrays that a context is joining, and takes one on that list for a cycle, which joins to ''. A termination
+ * clears the list of the current context only. If that was the server's, below an element's toString(), the library's arrays
+ * would stay listed. So a second termination follows in the library's context.
+ * @param terminate calls a function and has the watchdog terminate it
+ */
+export function releaseRunningLibrary(terminate: (spin: () => never) => void): void {
+  if (running === null) return;
+  const { spin } = running;
+  running.release();
+  terminate(spin);
 }
 
 class Library {
   readonly functions: JsFunction[] = [];
+  readonly spin: () => never;
   readonly #api: LibraryApi;
   readonly #replies = new ReplyCursor();
   readonly #result = new ResultBuilder((text) => this.#bytesOf(text));
@@ -126,12 +137,13 @@ class Library {
     });
     const compile = (text: string): unknown => scriptOf(name, text).runInContext(context);
     const create = compile(`'use strict';(${realm})`) as typeof realm;
-    const { names, link } = create(
+    const { names, link, spin } = create(
       name,
       exportToLibrary(this.#hostApi()),
       JSON.stringify(host.words),
       MAX_PARTS,
     );
+    this.spin = spin;
     const wrapped = surrounding(program, names);
     const escaped = escapeForbiddenKeywords(wrapped);
     // Compiled for its syntax errors only.

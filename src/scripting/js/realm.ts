@@ -83,6 +83,8 @@ export interface Realm {
   readonly names: string;
   /** @param wrapper compiled in this context */
   link(wrapper: (...values: unknown[]) => Program): LibraryApi;
+  /** Runs in this context until the watchdog terminates it. It touches no value, and a library cannot reach it. */
+  readonly spin: () => never;
 }
 
 /**
@@ -583,5 +585,9 @@ export function realm(library: string, hostApi: HostApi, words: string, maxParts
     return undefined;
   }
 
-  return { names: names.join(','), link: (wrapper) => ({ load: () => load(wrapper), invoke }) };
+  function spin(): never {
+    for (;;);
+  }
+
+  return { names: names.join(','), link: (wrapper) => ({ load: () => load(wrapper), invoke }), spin };
 }

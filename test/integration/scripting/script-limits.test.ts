@@ -69,6 +69,19 @@ describe('the memory of a running script', () => {
     expect(await send('FCALL', 'f', 0)).toBe(100);
   });
 
+  test('an array can be joined again after a function was stopped while joining it', async () => {
+    const { send } = await start(['--script-memory-limit', '8mb']);
+    await send('SET', 'v', 'x'.repeat(200_000));
+    const rows = "Array.from({ length: 2000 }, () => ({ toString: () => server.call('GET', 'v') }))";
+    const library = `${js('rows.length = args[0]; return rows.join().length')}; const rows = ${rows}`;
+    // Until V8 has optimized them, a stop most often falls in the server's functions that return the reply.
+    for (let i = 0; i < 3; i++) {
+      await send('FUNCTION', 'LOAD', 'REPLACE', library);
+      expect(await send('FCALL', 'f', 0, 2000)).toContain('script-memory-limit');
+      expect(await send('FCALL', 'f', 0, 2)).toBe(400_001);
+    }
+  });
+
   test('a large reply is converted if it fits, and is an error otherwise', async () => {
     const { send } = await start();
     const fill =
