@@ -3,7 +3,7 @@
  * (boundary.ts), and is instrumented so that its functions can be stopped (instrument.ts).
  */
 import { setFlagsFromString } from 'node:v8';
-import { createContext, Script } from 'node:vm';
+import { type Context, compileFunction, createContext } from 'node:vm';
 import { openAddon } from '../../native/addon.js';
 import { ARGUMENTS_IN_PLACE, apply } from '../../native/joined.js';
 import type { CommandArgument, ReplyValue } from '../../native/scripts.js';
@@ -135,8 +135,8 @@ class Library {
       // A separate queue that is never drained: if a library does get hold of a promise, its jobs never run.
       microtaskMode: 'afterEvaluate',
     });
-    const compile = (text: string): unknown => scriptOf(name, text).runInContext(context);
-    const create = compile(`'use strict';(${realm})`) as typeof realm;
+    const compile = (text: string): unknown => evaluator(name, text, context)();
+    const create = compile(`(${realm})`) as typeof realm;
     const { names, link, spin } = create(
       name,
       exportToLibrary(this.#hostApi()),
@@ -145,9 +145,8 @@ class Library {
     );
     this.spin = spin;
     const wrapped = surrounding(program, names);
-    const escaped = escapeForbiddenKeywords(wrapped);
-    // Compiled for its syntax errors only.
-    if (escaped !== wrapped) scriptOf(name, escaped);
+    // Compiled for its syntax errors only. In the library's context they would have no line.
+    evaluator(name, escapeForbiddenKeywords(wrapped));
     this.#api = importFromLibrary(link(compile(wrapped) as () => Program));
     const begun = performance.now();
     this.#tick = () => {
@@ -290,10 +289,14 @@ function isAscii(text: string): boolean {
   return true;
 }
 
-/** V8 may reject source that instrument.ts's parser accepted. The error includes the line. */
-function scriptOf(library: string, text: string): Script {
+/**
+ * Compiles an expression in strict mode. Not with vm.Script, whose source V8 would keep in its cache after the library is gone.
+ * V8 may reject source that instrument.ts's parser accepted. The error includes the line.
+ */
+function evaluator(library: string, expression: string, parsingContext?: Context): () => unknown {
   try {
-    return new Script(text, { filename: library });
+    const options = { filename: library, ...(parsingContext && { parsingContext }) };
+    return compileFunction(`'use strict';return ${expression}`, [], options) as () => unknown;
   } catch (error) {
     const { message, stack = library } = error as Error;
     throw new Error(`SyntaxError: ${message} (${stack.split('\n', 1)[0]})`);

@@ -3,6 +3,7 @@ import { Script } from 'node:vm';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { openAddon } from '../../../src/native/addon.js';
 import type { ReplyValue } from '../../../src/native/scripts.js';
+import { collectGarbage, heapInUse, MB } from '../../../src/scripting/heap.js';
 import type { JsFunction } from '../../../src/scripting/js/engine.js';
 import { escapeForbiddenKeywords } from '../../../src/scripting/js/instrument.js';
 import { FakeHost } from './script-host.js';
@@ -356,6 +357,14 @@ describe('a long-running function', () => {
   it('cannot be built from a backtracking regular expression', () => {
     expect(run(`return /^(a+)+$/.test('a'.repeat(50) + 'b')`)).toBe(false);
   });
+});
+
+it('the source of a library is freed with it', () => {
+  collectGarbage();
+  const before = heapInUse();
+  for (let i = 0; i < 20; i++) run(`return ${i} /* import ${'x'.repeat(MB)} */`);
+  collectGarbage();
+  expect(heapInUse() - before).toBeLessThan(10 * MB);
 });
 
 describe('server', () => {
