@@ -24,6 +24,11 @@ const FIRST_STEPS = 8;
  * limit allows for up to three elements per two characters, and for an array that grows by doubling.
  */
 const MAX_PARTS = 2 ** 25;
+/**
+ * After this many backtracks V8 switches to its linear-time engine, if that supports the expression. That engine is many times
+ * slower, and differs for a quantified group that can match ''. V8's default of 50,000 is reached by one pass over a long text.
+ */
+const MAX_BACKTRACKS = 2 ** 24;
 /** Up to this length, scanning a string for non-ASCII characters is cheaper than a call into Node. */
 const SHORT = 48;
 const MAX_LOG_LENGTH = 64 * 1024;
@@ -72,7 +77,7 @@ export class JsEngine {
    * @throws an Error that says why the library cannot be loaded; its message is bytes, too
    */
   loadLibrary(name: string, source: string, host: JsHost, isReplayed = false): JsFunction[] {
-    // After 50,000 backtracks V8 switches to its linear-time engine, if that supports the expression.
+    setFlagsFromString(`--regexp-backtracks-before-fallback=${MAX_BACKTRACKS}`);
     setFlagsFromString('--enable-experimental-regexp-engine-on-excessive-backtracks');
     const { textOf, bytesOf } = openAddon();
     try {

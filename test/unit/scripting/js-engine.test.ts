@@ -359,6 +359,11 @@ describe('a long-running function', () => {
   });
 });
 
+it('a regular expression matches a long text as it does a short one', () => {
+  const digits = (count: number) => run(`return /id=(\\d*)?;/.exec('id=x'.repeat(${count}) + 'id=;')[1] ?? 'none'`);
+  expect([digits(10), digits(1e6)]).toEqual(['none', 'none']);
+});
+
 it('the source of a library is freed with it', () => {
   collectGarbage();
   const before = heapInUse();
