@@ -452,14 +452,23 @@ export function realm(library: string, hostApi: HostApi, words: string, maxParts
     },
   });
 
+  /** No value makes this throw, because logging must not end a function between its writes. */
+  function printed(value: unknown): string {
+    try {
+      if (value instanceof ErrorClass) return `${value.name}: ${value.message}`;
+      if (typeof value === 'function' || typeof value === 'object')
+        return JSON.stringify(value, (_, one) => (typeof one === 'bigint' ? `${one}` : one)) ?? kindOf(value);
+      return String(value);
+    } catch {
+      return '[an object that cannot be printed]';
+    }
+  }
+
   /** Bundled packages expect a console. */
   const print =
     (level: string) =>
     (...values: unknown[]) => {
-      log(
-        level,
-        values.map((value) => (typeof value === 'string' ? value : JSON.stringify(value))).join(' '),
-      );
+      log(level, values.map(printed).join(' '));
     };
   const console = {
     debug: print('debug'),

@@ -360,7 +360,8 @@ describe('a long-running function', () => {
 });
 
 it('a regular expression matches a long text as it does a short one', () => {
-  const digits = (count: number) => run(`return /id=(\\d*)?;/.exec('id=x'.repeat(${count}) + 'id=;')[1] ?? 'none'`);
+  const digits = (count: number) =>
+    run(`return /id=(\\d*)?;/.exec('id=x'.repeat(${count}) + 'id=;')[1] ?? 'none'`);
   expect([digits(10), digits(1e6)]).toEqual(['none', 'none']);
 });
 
@@ -383,6 +384,12 @@ describe('server', () => {
     expect(run(`server.log('loud', 'x')`)).toMatchObject({
       err: expect.stringContaining('the log level must be one of'),
     });
+  });
+
+  it('logs any value through console', () => {
+    const body = `const ring = {}; ring.next = ring; console.log(1n, [2n], new TypeError('bad'), undefined, ring); return 1`;
+    expect(run(body)).toBe(1);
+    expect(host.logged).toEqual([[2, '1 ["2"] TypeError: bad undefined [an object that cannot be printed]']]);
   });
 
   it('hashes the bytes of a text', () => {
