@@ -1,5 +1,6 @@
 /** The server's side of passing nested values as a sequence of primitives (boundary.ts). realm.ts has the library's side. */
 import type { ReplyValue } from '../../native/scripts.js';
+import { replaceCharacters } from '../lua/long-text.js';
 import { BoundaryError, type Primitive } from './boundary.js';
 import type { ResultPart, Shape } from './realm.js';
 
@@ -88,7 +89,7 @@ export class ResultBuilder {
   }
 
   #line(value: Primitive): string {
-    return this.bytesOf(`${value}`).replace(/[\r\n]+/g, ' ');
+    return replaceCharacters(this.bytesOf(`${value}`), /[\r\n]+/g, () => ' ');
   }
 
   #scalar(value: Primitive): ReplyValue {

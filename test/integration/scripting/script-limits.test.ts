@@ -82,6 +82,12 @@ describe('the memory of a running script', () => {
     }
   });
 
+  test('an error with many line breaks needs memory only for its text', async () => {
+    const { send } = await start(['--script-memory-limit', '64mb']);
+    await send('FUNCTION', 'LOAD', js("throw new Error('a\\n'.repeat(3e6))"));
+    expect(`${await send('FCALL', 'f', 0)}`.slice(0, 10)).toBe('ERR a a a ');
+  });
+
   test('a large reply is converted if it fits, and is an error otherwise', async () => {
     const { send } = await start();
     const fill =
