@@ -113,7 +113,7 @@ export class Functions {
         throw new LibraryError(`Library '${name}' already exists`);
       names.add(name);
     }
-    const present = added.map(({ name }) => this.#libraries.get(name)).filter((one) => one !== undefined);
+    const present = [...names].map((name) => this.#libraries.get(name)).filter((one) => one !== undefined);
     if (policy === 'append' && present.length > 0) {
       throw new LibraryError(`Library ${present[0]!.name} already exists`);
     }

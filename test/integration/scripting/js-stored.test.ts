@@ -20,11 +20,11 @@ async function start(...options: string[]) {
   return { server, client: await server.connect() };
 }
 
-/** Returns a directory whose AOF has a key and these libraries. */
-function aofDirectory(libraries: string[]): string {
+/** Returns a directory whose AOF has a key, these libraries, and `more` commands. */
+function aofDirectory(libraries: string[], ...more: (string | Buffer)[][]): string {
   const directory = temporaryDirectory();
   const aof = join(directory, 'appendonlydir');
-  const commands = [['SET', 'k', 'v'], ...libraries.map((source) => ['FUNCTION', 'LOAD', source])];
+  const commands = [['SET', 'k', 'v'], ...libraries.map((source) => ['FUNCTION', 'LOAD', source]), ...more];
   mkdirSync(aof);
   writeFileSync(join(aof, 'appendonly.aof.manifest'), 'file appendonly.aof.1.incr.aof seq 1 type i\n');
   writeFileSync(join(aof, 'appendonly.aof.1.incr.aof'), Buffer.concat(commands.map(encodeRequest)));
@@ -118,6 +118,21 @@ test('FUNCTION RESTORE refuses a payload with two libraries of one name', async 
     message: "ERR Library 'js' already exists",
   });
   expect(await client.send('FUNCTION', 'LIST')).toEqual([]);
+});
+
+test('a replayed payload with two libraries of one name leaves the other libraries stored', async () => {
+  const library = (name: string) => `#!js name=twice\nserver.registerFunction('${name}', () => 1)`;
+  const payload = dumpPayload(11, `\xf5${string(library('g'))}\xf5${string(library('h'))}`);
+  const directory = aofDirectory([js(), library('g')], ['FUNCTION', 'RESTORE', payload, 'REPLACE']);
+  const { client } = await start('--dir', directory, '--appendonly', 'yes');
+  expect(await client.send('FCALL', 'h', 0)).toBe(1);
+  await client.send(
+    'FUNCTION',
+    'RESTORE',
+    Buffer.from(`${await client.send('FUNCTION', 'DUMP')}`, 'latin1'),
+    'FLUSH',
+  );
+  expect(await client.send('FUNCTION', 'LIST')).toHaveLength(2);
 });
 
 test('import asks whether the target can load JavaScript, not whether it has any', async () => {
