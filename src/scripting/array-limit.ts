@@ -10,8 +10,7 @@ import { GCProfiler, type GCProfilerResult, getHeapSpaceStatistics } from 'node:
 import { collectGarbage, heapUsed } from './heap.js';
 
 const GROWTH = 1.5;
-/** The size in bytes from which an array cannot grow again. */
-const LAST_SIZE = (8 * (2 ** 27 - 64)) / GROWTH;
+const MAX_LENGTH = 2 ** 27 - 64;
 const SPACE = 'new_large_object_space';
 
 const spaceNow = (): number =>
@@ -26,20 +25,26 @@ const spaceAt = ({ heapSpaceStatistics }: GCProfilerResult['statistics'][number]
   heapSpaceStatistics.find((one) => one.spaceName === SPACE)!.spaceUsedSize;
 
 export class ArrayLimit {
-  /** Records the collections between two checks. Null while no array can be one growth from LAST_SIZE. */
+  /** The size in bytes from which an array cannot grow again. */
+  readonly #lastSize: number;
+  /** Records the collections between two checks. Null while no array can be one growth from #lastSize. */
   #profiler: GCProfiler | null = null;
   #lastSpace = 0;
   /** While large objects take more bytes than this, the array that reached the limit may still exist. */
   #freedAt = Infinity;
 
-  /** Whether an object of LAST_SIZE has been allocated since the last check, and is still in use. */
+  constructor(maxLength = MAX_LENGTH) {
+    this.#lastSize = (8 * maxLength) / GROWTH;
+  }
+
+  /** Whether an object of #lastSize has been allocated since the last check, and is still in use. */
   isReached(): boolean {
-    const hasJumped = this.#largestJump() >= LAST_SIZE;
+    const hasJumped = this.#largestJump() >= this.#lastSize;
     if (hasJumped) {
       collectGarbage();
-      this.#freedAt = Math.max(largeObjects() - LAST_SIZE, LAST_SIZE);
+      this.#freedAt = Math.max(largeObjects() - this.#lastSize, this.#lastSize);
     }
-    if (heapUsed() >= LAST_SIZE / GROWTH) {
+    if (heapUsed() >= this.#lastSize / GROWTH) {
       this.#profiler = new GCProfiler();
       this.#profiler.start();
       this.#lastSpace = spaceNow();

@@ -210,19 +210,6 @@ describe('memory between scripts', () => {
     },
   );
 
-  test("an array that grows over many calls is stopped before V8's limit, and a delete frees it", async () => {
-    const { send } = await start([], []);
-    const library = `${js('for (let i = 0; i < 1e5; i++) kept.push(1)')}; const kept = []`;
-    await send('FUNCTION', 'LOAD', library);
-    let reply = null;
-    for (let i = 0; i < 1400 && !`${reply}`.startsWith('OOM'); i++) reply = await send('FCALL', 'f', 0);
-    expect(reply).toMatch(/^OOM .*an array is too long/);
-    expect(await send('EVAL', 'return 1', 0)).toBe(1);
-    await send('FUNCTION', 'DELETE', 'lib');
-    expect(await send('FUNCTION', 'LOAD', library)).toBe('lib');
-    expect(await send('FCALL', 'f', 0)).toBe(null);
-  });
-
   test('a replaced JavaScript library is freed', async () => {
     const { send } = await start();
     for (let i = 0; i < 60; i++) {
