@@ -297,6 +297,11 @@ export class Config implements ValidationContext {
   /** As assign(), for a value that the entry point computes at every start. CONFIG REWRITE omits it until it is changed. */
   derive(name: ParameterName, ...words: string[]): void {
     this.assign(name, ...words);
+    this.markDerived(name);
+  }
+
+  /** As derive(), for the present value. */
+  markDerived(name: ParameterName): void {
     this.#derived.set(name, this.text(name));
   }
 

@@ -7,6 +7,11 @@ const GROUP_ONLY = ['failover-peers', 'failover-witness', 'failover-port', 'fail
 /** A former primary would go on acknowledging its clients' writes, and a replica with other data could be promoted. */
 export const NO_WRITABLE_REPLICAS = 'failover-group cannot be combined with replica-read-only no';
 
+/** The file that is a node's lock and identity. The controller's file has its name, with `.controller`. */
+export function groupFileName(config: Config): string {
+  return config.wasLoaded('cluster-config-file') ? config.str('cluster-config-file') : 'group.conf';
+}
+
 /** Returns why a server cannot start with these parameters, or null. */
 export function checkGroup(config: Config): string | null {
   if (config.str('failover-group') === '') {

@@ -15,6 +15,15 @@ export function busKeys(config: Config, passwordsOf: PasswordsOf): BusKeys {
   return { ...keysOf(passwords, accepted ?? []), allowsNone: accepted === null || usesCertificates };
 }
 
+/** Null unless this node logs in with a password that it would refuse itself. */
+export function stalePasswordWarning(config: Config, passwordsOf: PasswordsOf): string | null {
+  const [user, own] = [config.str('primaryuser') || 'default', config.str('primaryauth')];
+  const accepted = passwordsOf(user);
+  if (own === '' || accepted === null || accepted.includes(hashOf(own))) return null;
+  const bus = config.value('cluster-bus-password').length > 0 ? '' : ', and the bus still accepts it';
+  return `primaryauth is not a password of the user ${user} here. Replicas may be refused after a failover${bus}. Update primaryauth.`;
+}
+
 /** `warning` blames the other node. */
 export function explainRefusal({ keys, allowsNone }: BusKeys, warning: string): string {
   return keys.length > 0 || allowsNone

@@ -5,10 +5,9 @@ import type { Saved } from '../cluster/controller/node/saved.js';
 import { ControllerFile } from '../cluster/controller-file.js';
 import { NodesFile, NodesFileError } from '../cluster/nodes-file.js';
 import type { Config } from '../config/config.js';
+import { groupFileName } from '../config/group.js';
 import type { NativeServer } from '../native/addon.js';
 import type { Identity } from './world.js';
-
-const NAME = 'group.conf';
 
 export interface Found {
   readonly saved: Saved | null;
@@ -37,8 +36,7 @@ export class GroupFiles {
   /** Makes a server that keeps no files write these from now on. */
   keep(): void {
     const { config, log, native } = this;
-    const name = config.wasLoaded('cluster-config-file') ? config.str('cluster-config-file') : NAME;
-    this.#file ??= new NodesFile(config.directory.path, name, {
+    this.#file ??= new NodesFile(config.directory.path, groupFileName(config), {
       lock: (path) => native.cluster.lockFile(path),
       warn: (text) => log.warning(text),
     });

@@ -21,7 +21,7 @@ import type { PrimaryNode } from '../replication/replica-types.js';
 import type { Standby } from '../replication/replication.js';
 import { clientAddress } from './addresses.js';
 import { Announcer } from './announcer.js';
-import { busKeys, explainRefusal, type PasswordsOf } from './bus-keys.js';
+import { busKeys, explainRefusal, type PasswordsOf, stalePasswordWarning } from './bus-keys.js';
 import { GroupCommands } from './commands.js';
 import { GroupFiles } from './files.js';
 import { digestOf, holdingsOf } from './holdings.js';
@@ -71,6 +71,7 @@ export class Group {
   #isOrdinary = false;
   #isHolding = false;
   #digest = '';
+  #passwordWarning: string | null = null;
 
   /** @throws ServerError */
   constructor(deps: GroupDependencies) {
@@ -106,7 +107,7 @@ export class Group {
     });
     this.#checkKind();
     if (!config.wasLoaded('repl-diskless-sync-delay')) config.derive('repl-diskless-sync-delay', '0');
-    this.#followPassword();
+    this.#followPassword(false);
     config.onApply('dir', () => this.#moveFiles());
     config.onApply('durable-replication', () =>
       this.isControlled && !config.bool('durable-replication') ? 'a group is always durable' : undefined,
@@ -116,7 +117,8 @@ export class Group {
     );
     config.onChange((names) => {
       if (this.hasLeft) return;
-      if (names.includes('requirepass')) this.#followPassword();
+      if (names.includes('requirepass')) this.#followPassword(true);
+      if (names.includes('replicaof')) this.#deriveReplicaOf();
       if (names.includes('bind')) for (const port of this.#ports) port.rebind();
       this.#settings = groupSettings(config, this.#busPort);
       // The core commits by the new minimum from the end of this turn on, so it needs the replicas to wait for now.
@@ -159,6 +161,7 @@ export class Group {
       const port = config.bool('tls-replication') ? primary?.tlsPort : primary?.tcpPort;
       config.assign('replicaof', ...(primary?.ip ? [primary.ip, String(port)] : ['no', 'one']));
     }
+    this.#deriveReplicaOf();
     this.#isOrdinary = config.value('replicaof') !== null;
     this.#writeMap();
     if (store !== undefined) config.derive('durable-replication', 'yes');
@@ -236,8 +239,9 @@ export class Group {
     this.#writeMap();
     this.#files.controller.remove();
     this.#save();
-    // An ordinary server does not derive it at the next start.
+    // An ordinary server does not derive these at the next start.
     config.retain('primaryauth');
+    config.retain('replicaof');
     config.assign('failover-group', '');
     config.assign('failover-peers');
     config.assign('failover-witness', 'no');
@@ -258,6 +262,11 @@ export class Group {
   /** This node is a member. */
   get isControlled(): boolean {
     return this.plane.member !== null;
+  }
+
+  /** The directory has nothing of a member. */
+  get startsAsNewcomer(): boolean {
+    return !this.isControlled && !this.#wasMember;
   }
 
   /** The state makes this node a replica. */
@@ -335,11 +344,30 @@ export class Group {
     return this.#deps.config.bool('protected-mode') && this.#deps.passwordsOf('default') === null;
   }
 
-  /** All nodes have the same line, so replicas log in with `requirepass` unless they are told otherwise. */
-  #followPassword(): void {
+  /**
+   * All nodes have the same line, so replicas log in with `requirepass` unless they are told otherwise. The end of a rotation
+   * restores that, or the password in `primaryauth` would outlive the next change.
+   */
+  #followPassword(hasChanged: boolean): void {
     const { config } = this.#deps;
-    const isUnset = config.str('primaryauth') === '' || config.isDerived(findParameter('primaryauth')!);
-    if (isUnset && config.str('primaryuser') === '') config.derive('primaryauth', config.str('requirepass'));
+    const [own, required] = [config.str('primaryauth'), config.str('requirepass')];
+    const isUnset =
+      own === '' || config.isDerived(findParameter('primaryauth')!) || (hasChanged && own === required);
+    if (isUnset && ['', 'default'].includes(config.str('primaryuser')))
+      config.derive('primaryauth', required);
+  }
+
+  /** Nothing else shows it until the next failover. */
+  #warnOfStalePassword(): void {
+    const { config, log, passwordsOf } = this.#deps;
+    const warning = stalePasswordWarning(config, passwordsOf);
+    if (warning !== null && warning !== this.#passwordWarning) log.warning(warning);
+    this.#passwordWarning = warning;
+  }
+
+  /** Keeps a member's primary from CONFIG REWRITE. In an emptied directory, an old `replicaof` would give up a backup's data. */
+  #deriveReplicaOf(): void {
+    if (this.isControlled) this.#deps.config.markDerived('replicaof');
   }
 
   // ------------------------------------------------------------------ pending work
@@ -360,6 +388,7 @@ export class Group {
     clearTimeout(this.#timer);
     if (this.#isClosed) return;
     this.#sockets.enforcePassword();
+    this.#warnOfStalePassword();
     this.#sockets.flush();
     const settle = this.#deps.boundary.wrap(TASK, 'continue', () => this.settleSoon());
     this.#timer = setTimeout(settle, this.plane.wakeIn).unref();
@@ -496,6 +525,7 @@ export class Group {
         this.#hold();
         this.#save();
         this.#writeMap();
+        this.#deriveReplicaOf();
         config.derive('durable-replication', 'yes');
         replication.durable.configure();
       },

@@ -57,6 +57,7 @@ export function inGroupTerms(text: string): string {
     .replace(/CLUSTER (REPLICATE|RESET)/g, 'GROUP RESET')
     .replaceAll('CLUSTER FAILOVER', 'GROUP FAILOVER')
     .replace('the cluster configuration file', 'group.conf and group.conf.controller')
+    .replace(/ If all its nodes are lost, use kvasir cluster .*/, '')
     .replace(/\b(cluster|shard(?: [0-9a-f]{40})?)\b/g, (word) => (word.length > 7 ? 'the group' : 'group'));
 }
 

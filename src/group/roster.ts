@@ -33,16 +33,25 @@ export function whyFailoverIsManual(state: Metadata): string | null {
 export function replacedNode(state: Metadata): NodeRecord | undefined {
   const nodes = [...state.nodes.values()];
   const holders = holdersOf(dataShard(state)!);
-  const isSamePlace = ({ description: a }: NodeRecord, { description: b }: NodeRecord) => {
-    if (a.busPort !== b.busPort) return false;
-    // Addresses pass between the pods of a StatefulSet, but names do not.
-    const [name, otherName] = [a.announced.hostname, b.announced.hostname];
-    return name !== '' && otherName !== '' ? name === otherName : a.ip === b.ip;
-  };
+  const running = nodes.filter(({ health }) => health === 'up');
   return nodes.find(
     (node) =>
       node.health !== 'up' &&
       !holders.includes(node.id) &&
-      nodes.some((other) => other.health === 'up' && isSamePlace(node, other)),
+      // A name that several running nodes announce identifies none.
+      running.filter((other) => isSamePlace(node, other)).length === 1,
+  );
+}
+
+function isSamePlace({ description: a }: NodeRecord, { description: b }: NodeRecord): boolean {
+  if (a.busPort !== b.busPort) return false;
+  const [ours, theirs] = [a.announced, b.announced];
+  // Addresses pass between the pods of a StatefulSet, but names do not.
+  if (ours.hostname === '' || theirs.hostname === '') return a.ip === b.ip;
+  // Behind a NAT, all nodes announce one name with different ports.
+  return (
+    ours.hostname === theirs.hostname &&
+    ours.clientPort === theirs.clientPort &&
+    ours.clientTlsPort === theirs.clientTlsPort
   );
 }

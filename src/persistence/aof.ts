@@ -146,10 +146,11 @@ export class AppendOnlyFile {
   // ------------------------------------------------------------------ loading
 
   /**
-   * With `appendonly yes`, locks and loads the files and opens the last one for writing.
+   * With `appendonly yes`, locks and loads the files and opens the last one for writing. If there are none but the RDB file
+   * has data, `loadRdb` loads those, and they become the first base.
    * @throws ServerError, after logging why.
    */
-  async start(): Promise<void> {
+  async start(loadRdb: (() => Promise<void>) | null = null): Promise<void> {
     const { config, log, rewriteNow } = this.#deps;
     const store = this.#store;
     const enabled = config.bool('appendonly');
@@ -175,8 +176,10 @@ export class AppendOnlyFile {
     if (this.foundAtStart) {
       const seconds = ((performance.now() - began) / 1000).toFixed(3);
       log.notice(`DB loaded from append only file: ${seconds} seconds`);
-    } else {
-      this.#warnOfIgnoredRdb();
+    } else if (hasData(joinPath(config.directory.path, config.str('dbfilename')))) {
+      if (loadRdb === null) this.#warnOfIgnoredRdb();
+      else await loadRdb();
+      if (this.#closed) return;
     }
     const format = this.#baseFormat();
     store.openAtStart(format, (path) => rewriteNow(path, format));
@@ -187,7 +190,6 @@ export class AppendOnlyFile {
   #warnOfIgnoredRdb(): void {
     const { config, log } = this.#deps;
     const rdb = config.str('dbfilename');
-    if (!hasData(joinPath(config.directory.path, rdb))) return;
     log.warning(
       `WARNING: ${rdb} is not loaded, because appendonly is yes and there is no append-only file yet. The server starts EMPTY, ` +
         `and its next save overwrites ${rdb}. To keep that data, stop with SHUTDOWN NOSAVE, remove ${config.str('appenddirname')}, ` +

@@ -30,6 +30,7 @@ import { Replication } from '../replication/replication.js';
 import { Programs } from '../scripting/programs.js';
 import { ClusterSearch } from '../search/cluster-search.js';
 import type { ServerSetup } from './configure.js';
+import { endMembership } from './former-member.js';
 import { seedHashes } from './hash-seed.js';
 import type { ServerHost } from './host.js';
 import { endAbandonedImportMode } from './import-mode.js';
@@ -219,6 +220,7 @@ export class Server implements ServerContext {
     if (this.ended) return;
     config.logNotApplicable();
     log.notice('Server initialized');
+    if (bus === null) endMembership(config, this.native, log);
     if (!skipLoad) await this.#load();
     if (this.ended) return;
     bus?.loaded();
@@ -236,13 +238,15 @@ export class Server implements ServerContext {
   }
 
   async #load(): Promise<void> {
-    if (!this.config.bool('appendonly')) {
+    const loadRdb = async () => {
       this.cluster?.configureReplica();
       this.replication.restoring();
       await this.rdb.loader.restore();
       this.replication.restored();
-    }
-    await this.aof.start();
+    };
+    if (!this.config.bool('appendonly')) await loadRdb();
+    // A node that ignored its RDB file would count as empty, and the group's first sync would overwrite the file.
+    await this.aof.start(this.group?.startsAsNewcomer ? loadRdb : null);
   }
 
   /** Ends the server as a crash would: nothing is saved, and no pending reply or cluster vote is sent. */

@@ -1,5 +1,5 @@
 /** The ways into a group and out of it. */
-import { copyFileSync, existsSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import {
@@ -69,6 +69,9 @@ test('a replica that has left logs in to its primary after CONFIG REWRITE and a 
   writeFileSync(replica.config, '');
   await replica.start(groupOptions([primary], '--requirepass', 'secret'));
   await settled([primary, replica]);
+  // A member's primary is in its files. The line would outlast them.
+  expect(await replica.send('CONFIG', 'REWRITE')).toBe('OK');
+  expect(readFileSync(replica.config, 'utf8')).not.toContain('replicaof');
   expect(await replica.send('GROUP', 'LEAVE')).toBe('OK');
   expect(await replica.send('CONFIG', 'REWRITE')).toBe('OK');
   await replica.kill();
@@ -151,4 +154,59 @@ test('data that were given up win no election before the sync that replaces them
   await primary.kill();
   await primary.start();
   for (const node of await settled([primary, other])) expect(await node.send('GET', 'a')).toBe('kept');
+});
+
+test('a node with appendonly yes and only an RDB file is not empty, and its data reach the AOF', async () => {
+  const nodes = (await groupNodes(2)) as [GroupNode, GroupNode];
+  const [empty, owner] = nodes;
+  await owner.start([]);
+  await owner.send('SET', 'a', 1);
+  await owner.send('SET', 'expired', 1, 'PX', 100);
+  await owner.send('SAVE');
+  await owner.kill();
+  const options = groupOptions(nodes, '--appendonly', 'yes');
+  await Promise.all([empty.start([...options, '--replica-priority', '1']), owner.start(options)]);
+  expect((await settled(nodes))[0]).toBe(owner);
+  expect(await owner.send('INCR', 'a')).toBe(2);
+  await Promise.all(nodes.map((node) => node.kill()));
+  await Promise.all(nodes.map((node) => node.start()));
+  for (const node of await settled(nodes)) {
+    expect(await node.send('KEYS', '*')).toEqual(['a']);
+    expect(await node.send('GET', 'a')).toBe('2');
+  }
+});
+
+test("a member's directory that has served outside the group does not pass for a copy of its data", async () => {
+  const nodes = await startGroup(2, '--appendonly', 'yes');
+  const [primary, replica] = nodes as [GroupNode, GroupNode];
+  const { options } = replica;
+  await primary.send('SET', 'a', 'inside');
+  const startOutside = async () => {
+    await replica.kill('SIGTERM');
+    await replica.start(['--appendonly', 'yes']);
+    expect(await replica.send('GET', 'a')).toBe('inside');
+  };
+
+  await startOutside();
+  expect(replica.log).toMatch(/rename them back/);
+  await replica.kill();
+  for (const name of ['group.conf', 'group.conf.controller'])
+    renameSync(join(replica.directory, `${name}.left`), join(replica.directory, name));
+  await replica.start(options);
+  await settled(nodes);
+
+  await startOutside();
+  await replica.send('SET', 'b', 'outside');
+  await replica.kill();
+  await replica.start(options);
+  await expect.poll(async () => (await replica.info()).group_reason).toMatch(/have different data/);
+  expect((await replica.info()).db0).toMatch(/^keys=2,/);
+});
+
+test("an ordinary server leaves a running member's files alone", async () => {
+  const [member] = (await startGroup(1)) as [GroupNode];
+  const other = await GroupNode.create();
+  await other.start(['--dir', member.directory, '--dbfilename', 'other.rdb']);
+  expect(await other.send('CONFIG', 'GET', 'dir')).toEqual(await member.send('CONFIG', 'GET', 'dir'));
+  expect(existsSync(join(member.directory, 'group.conf.controller'))).toBe(true);
 });

@@ -49,17 +49,36 @@ test('a node without the password cannot join, and the password changes node by 
 
 test('a group gets its first password node by node', async () => {
   const nodes = await startGroup(3);
-  for (const parameter of ['primaryauth', 'requirepass']) {
+  const steps = { primaryuser: 'default', primaryauth: 'secret', requirepass: 'secret' };
+  for (const [parameter, value] of Object.entries(steps)) {
     for (const node of nodes) {
-      expect(await node.send('CONFIG', 'SET', parameter, 'secret')).toBe('OK');
+      expect(await node.send('CONFIG', 'SET', parameter, value)).toBe('OK');
       if (parameter === 'requirepass') node.password = 'secret';
       const [primary] = await settled(nodes);
       expect(await primary!.send('SET', 'a', 1)).toBe('OK');
     }
+    // The replicas log in again.
+    const [primary, ...others] = await settled(nodes);
+    await expect.poll(() => primary!.send('FAILOVER')).toBe('OK');
+    await primaryAmong(others);
+    await settled(nodes);
   }
   const [primary, ...others] = await settled(nodes);
   await primary!.kill();
   expect(await (await primaryAmong(others)).send('GET', 'a')).toBe('1');
+});
+
+test('a rotation leaves no password behind, and one that only ACL has dropped is reported', async () => {
+  const [node] = (await startGroup(1, '--requirepass', 'first')) as [GroupNode];
+  const client = await node.connect();
+  await client.send('ACL', 'SETUSER', 'default', '>second');
+  await client.send('CONFIG', 'SET', 'primaryauth', 'second');
+  await client.send('CONFIG', 'SET', 'requirepass', 'second');
+  await client.send('CONFIG', 'SET', 'requirepass', 'third');
+  expect(await client.send('CONFIG', 'GET', 'primaryauth')).toEqual(['primaryauth', 'third']);
+  expect(node.log).not.toMatch(/primaryauth is not a password/);
+  await client.send('ACL', 'SETUSER', 'default', '>fourth', '<third');
+  await node.process!.logged(/primaryauth is not a password of the user default/);
 });
 
 test('the hash that ACL LIST shows is not enough to join', async () => {

@@ -162,6 +162,27 @@ test('a member ignores a cluster that asks to be absorbed', () => {
   expect(node.store.state.nodes.size).toBe(3);
 });
 
+test.each([
+  ['a port each', 2, (i: number) => 7000 + i],
+  ['one port', 3, () => 0],
+])('a node that is down is not replaced by others that announce its name with %s', (_, count, portOf) => {
+  const simulation = new Simulation(1);
+  const hosts = Array.from({ length: count }, () => addNode(simulation));
+  listPeers(simulation);
+  for (const [i, host] of hosts.entries()) {
+    const announced = { ...host.settings.announced, hostname: 'nat.example', clientPort: portOf(i) };
+    host.settings = { ...host.settings, announced };
+    host.start();
+  }
+  simulation.untilSettled();
+  const primary = hosts.find(({ process }) => process?.serves(SLOT))!;
+  hosts.find((host) => host !== primary)!.crash();
+  const { store } = primary.node;
+  simulation.until('a smaller in-sync set', () => store.myShard!.inSync.length < count);
+  simulation.run(1000);
+  expect(store.state.nodes.size).toBe(count);
+});
+
 test.each([1, 2, 3, 4])('random run %i', (number) => {
   expect(new GroupScenario(number).run().acknowledged).toBeGreaterThan(0);
 });
