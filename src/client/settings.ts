@@ -1,4 +1,5 @@
 /** Compares the settings that the nodes of a cluster should share. */
+import type { Requester } from './connection.js';
 import { readSetting } from './info.js';
 import type { Member } from './view.js';
 
@@ -34,6 +35,20 @@ export async function compareSettings(members: readonly Member[]): Promise<Setti
       `Settings not compared: CONFIG GET is refused by ${unreadable.map(({ name }) => name).join(' ')}`,
     );
   return { errors: await differences(MUST_MATCH), warnings };
+}
+
+/** Slots may move to a shard with more databases, but not to one with fewer. Null if `shard` can take those of `from`. */
+export async function databaseProblem(
+  from: Member,
+  shard: readonly Pick<Member, 'name' | 'connection'>[],
+): Promise<string | null> {
+  const count = async (connection: Requester) =>
+    Number((await readSetting(connection, 'cluster-databases')) ?? 1);
+  const needed = await count(from.connection);
+  for (const { name, connection } of shard)
+    if ((await count(connection)) < needed)
+      return `${name} needs cluster-databases ${needed} to take slots of ${from.name}`;
+  return null;
 }
 
 /** The value on a server that predates the parameter, or was built without it. */

@@ -6,9 +6,8 @@ import { errorCode } from '../../base/errno.js';
 import type { Address } from '../../client/address.js';
 import { runningMigrations } from '../../client/atomic.js';
 import { ToolError } from '../../client/errors.js';
-import { readSetting } from '../../client/info.js';
 import { counted, type Move } from '../../client/node-state.js';
-import { compareSettings } from '../../client/settings.js';
+import { compareSettings, databaseProblem } from '../../client/settings.js';
 import { ClusterView } from '../../client/view.js';
 import { requireHealthy } from './command-check.js';
 import type { Context, MoveOptions } from './context.js';
@@ -156,17 +155,12 @@ async function approve(
   return context.dryRun || !confirm || context.yes || report.confirm('Move these slots?');
 }
 
-/** Slots may move to a shard with more databases, but not to one with fewer. */
 async function requireDatabases(view: ClusterView, { from, to }: Move): Promise<void> {
-  const count = async (id: string) =>
-    Number((await readSetting(view.member(id).connection, 'cluster-databases')) ?? 1);
-  const needed = await count(from.id);
-  for (const { id, name } of [to, ...view.replicasOf(to.id)]) {
-    if ((await count(id)) < needed)
-      throw new ToolError(
-        `Nothing was moved: ${name} needs cluster-databases ${needed} to take slots of ${from.name}.`,
-      );
-  }
+  const problem = await databaseProblem(view.member(from.id), [
+    view.member(to.id),
+    ...view.replicasOf(to.id),
+  ]);
+  if (problem !== null) throw new ToolError(`Nothing was moved: ${problem}.`);
 }
 
 async function complete(plan: SavedPlan | null, move: () => Promise<void>): Promise<boolean> {

@@ -3,8 +3,9 @@ import { migratesAtomically, mixesUpDatabases } from '../../client/atomic.js';
 import { findings } from '../../client/check.js';
 import type { Argument } from '../../client/connection.js';
 import { type Move, slotSet } from '../../client/node-state.js';
-import { isReplica } from '../../client/nodes-text.js';
+import { isReachable, isReplica } from '../../client/nodes-text.js';
 import { rebalancePlan } from '../../client/plan-moves.js';
+import { databaseProblem } from '../../client/settings.js';
 import { type Member, readMember } from '../../client/view.js';
 import { ranges, SlotSet } from '../../cluster/view/slot-set.js';
 import { HttpError, toHttpError } from '../errors.js';
@@ -52,9 +53,20 @@ export const planRebalance: Endpoint<'plan-rebalance'> = async (session, input) 
   return rebalancePlan(primaries, { weights, useEmpty: true, threshold: 0 }).moves.map(describeMove);
 };
 
-async function checkMove(from: Member, to: Member, slots: SlotSet): Promise<void> {
+/** The replicas of `primary` that answer. */
+async function replicasOf(session: Session, primary: Member): Promise<Pick<Member, 'name' | 'connection'>[]> {
+  const lines = primary.lines.filter((line) => line.primaryId === primary.id && isReachable(line));
+  const results = await Promise.allSettled(lines.map(({ id }) => session.connect(id)));
+  return results.flatMap((result) =>
+    result.status === 'fulfilled' ? [{ name: result.value.name, connection: result.value }] : [],
+  );
+}
+
+async function checkMove(session: Session, from: Member, to: Member, slots: SlotSet): Promise<void> {
   if (![...slots].every((slot) => from.slots.has(slot)))
     throw new HttpError(409, `${from.name} no longer owns all of these slots. Preview the move again.`);
+  const problem = await databaseProblem(from, [to, ...(await replicasOf(session, to))]);
+  if (problem !== null) throw new HttpError(409, `Nothing was moved: ${problem}.`);
   if (
     (await migratesAtomically(from)) &&
     (await migratesAtomically(to)) &&
@@ -75,7 +87,7 @@ export const migrate: Endpoint<'migrate'> = async (session, input) => {
     const from = findPrimary(primaries, move.bytes('from'));
     const to = findPrimary(primaries, move.bytes('to'));
     const slots = move.slots('slots', taken);
-    await checkMove(from, to, slots);
+    await checkMove(session, from, to, slots);
     argsBySource.set(from, [
       ...(argsBySource.get(from) ?? []),
       'SLOTSRANGE',
