@@ -37,6 +37,10 @@ export async function reportsFailure(connection: Requester): Promise<boolean> {
   return parseInfo(String(await connection.request(['CLUSTER', 'INFO']))).cluster_state === 'fail';
 }
 
+/** @param info the reply to CLUSTER INFO */
+export const isDownWithAllSlots = (info: Fields): boolean =>
+  info.cluster_state === 'fail' && Number(info.cluster_slots_assigned) === SLOTS;
+
 /**
  * Refuses a primary that is down although every slot has an owner. It may have restarted and be waiting for a replica
  * to take over: then it lacks keys, and what it accepts without a key is undone. A cluster that has given up slots is down for good.
@@ -44,7 +48,7 @@ export async function reportsFailure(connection: Requester): Promise<boolean> {
  * @throws NodeError
  */
 export function requireServing(name: string, info: Fields): void {
-  if (info.cluster_state === 'fail' && Number(info.cluster_slots_assigned) === SLOTS)
+  if (isDownWithAllSlots(info))
     throw new NodeError(
       name,
       'it reports cluster_state:fail, so it may lack some keys or be replaced. Try again when it serves.',

@@ -1,10 +1,12 @@
 /** `kvasir functions …`: libraries of functions on a server, or on all primaries of a cluster. */
 
 import type { Command } from 'commander';
+import { monotonicMs } from '../../base/clock.js';
 import { parseInfo } from '../../base/info-text.js';
+import { sleep } from '../../base/timers.js';
 import { Connection, type Requester } from '../../client/connection.js';
 import { NodeError, ToolError } from '../../client/errors.js';
-import { isClusterNode, requireServing } from '../../client/info.js';
+import { isClusterNode, isDownWithAllSlots, requireServing } from '../../client/info.js';
 import { ClusterView } from '../../client/view.js';
 import {
   addAccessOptions,
@@ -26,6 +28,8 @@ Examples:
   kvasir functions deploy src/users.ts --host 10.0.0.1 --port 7000 --name users --replace
   kvasir functions list
 `;
+
+const POLL_MS = 100;
 
 interface DeployOptions extends ServerOptions {
   readonly name?: string;
@@ -97,6 +101,15 @@ async function deleteLibrary(screen: Screen, library: string, options: ServerOpt
   if (!deleted && notFound !== undefined) throw notFound;
 }
 
+/** A node that has just started or joined is down for a few seconds. @throws NodeError */
+async function waitUntilServing(primary: Requester, deadline: number): Promise<void> {
+  for (; ; await sleep(POLL_MS)) {
+    const info = parseInfo(String(await primary.request(['CLUSTER', 'INFO'])));
+    if (!isDownWithAllSlots(info)) return;
+    if (monotonicMs() > deadline) requireServing(primary.name, info);
+  }
+}
+
 const libraryLine = ({ name }: Requester, library: Library) => `${name}: ${describeLibrary(library)}\n`;
 
 /**
@@ -115,11 +128,13 @@ async function eachPrimary(
   } finally {
     server.close();
   }
-  await ClusterView.use(address, access, async ({ primaries, absentPrimaries }) => {
+  await ClusterView.use(address, access, async (view) => {
+    const { primaries, absentPrimaries } = view;
     if (absentPrimaries.length > 0)
       throw new ToolError('Some primaries of the cluster are unreachable. Nothing was changed.');
-    for (const { name, connection } of changes ? primaries : [])
-      requireServing(name, parseInfo(String(await connection.request(['CLUSTER', 'INFO']))));
-    for (const { connection } of primaries) await work(connection);
+    const deadline = monotonicMs() + access.timeoutMs;
+    for (const { connection } of changes ? primaries : []) await waitUntilServing(connection, deadline);
+    // A primary that was down may have been replaced by its replica.
+    for (const { connection } of (await view.refresh()).primaries) await work(connection);
   });
 }
