@@ -18,7 +18,12 @@ const PROBE_AFTER_MS = 500;
 const REPEATABLE =
   /^(PING|INFO|SELECT|ASKING|DUMP|SCAN|CLIENT INFO|CONFIG GET|MEMORY USAGE|FUNCTION (LIST|DUMP)|CLUSTER (NODES|INFO|KEYSLOT|COUNTKEYSINSLOT|GETKEYSINSLOT|GETSLOTMIGRATIONS|SLOT-STATS))( |$)/;
 
+/** Matches the requests that ask about the node and its cluster, and not about its data. */
+const STATUS = /^(PING|INFO|CONFIG GET|CLUSTER (NODES|INFO|GETSLOTMIGRATIONS))( |$)/;
+
 type Request = readonly Argument[];
+
+const matches = (pattern: RegExp, args: Request): boolean => pattern.test(args.slice(0, 2).join(' '));
 
 /**
  * A reconnection restores only the login and the database. Send other connection state, such as MULTI, within
@@ -31,6 +36,8 @@ export class ReconnectingConnection implements Requester {
   readonly access: Access;
   /** Runs on each new connection before it is used. Throws a NodeError to refuse the server. */
   verify: (connection: Connection) => Promise<void> = async () => {};
+  /** Once this is set, only the server's status can be read. Any other request fails with this reason. */
+  restriction: string | null = null;
   #connection: Connection;
   /** Requests wait for this in call order. It stays rejected after a failed reconnection. */
   #ready: Promise<void> = Promise.resolve();
@@ -75,9 +82,11 @@ export class ReconnectingConnection implements Requester {
   }
 
   async #send(requests: readonly Request[], timeoutMs?: number, mayRepeat = true): Promise<Value[]> {
-    const unsafe = requests.findLast((args) => !REPEATABLE.test(args.slice(0, 2).join(' ')));
+    const unsafe = requests.findLast((args) => !matches(REPEATABLE, args));
     this.#ready = this.#ready.then(() => this.#prepare(unsafe !== undefined));
     await this.#ready;
+    if (this.restriction !== null && !requests.every((args) => matches(STATUS, args)))
+      throw new NodeError(this.name, this.restriction);
     try {
       const replies = await Promise.all(requests.map((args) => this.#connection.request(args, timeoutMs)));
       this.#lastReplyAt = monotonicMs();

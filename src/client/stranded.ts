@@ -3,7 +3,7 @@ import { findings } from './check.js';
 import { NodeError } from './errors.js';
 import { readInfo, reportsFailure } from './info.js';
 import { totalKeys } from './keys.js';
-import type { AbsentNode, ClusterView, Member } from './view.js';
+import { type AbsentNode, type ClusterView, type Member, NOT_A_PEER } from './view.js';
 
 /** What a replica reports if it does not know its offset, as after a start from an AOF. */
 const NO_OFFSET = 1;
@@ -56,7 +56,7 @@ export async function strandedReplicas(view: ClusterView): Promise<StrandedRepli
  * its shard to such a replica. @throws NodeError
  */
 export async function isAwaited(view: ClusterView, replica: Member | AbsentNode): Promise<boolean> {
-  if (!replica.replica) return false;
+  if (!replica.replica || ('reason' in replica && replica.reason === NOT_A_PEER)) return false;
   const primary = view.primaries.find(({ id }) => id === replica.primaryId);
   if (primary !== undefined && !(await reportsFailure(primary.connection))) return false;
   // It cannot be compared, but it can be elected as long as the other nodes reach it.

@@ -19,6 +19,8 @@ export interface Member extends NodeState {
   readonly lines: readonly NodeLine[];
   /** `cluster_slots_in_doubt`; missing if the node does not report it. */
   readonly slotsInDoubt?: number;
+  /** Identifies the process that the tool first connected to. Missing if the node forbids INFO. */
+  readonly runId?: string | undefined;
 }
 
 /** A node that other nodes list, but that does not answer. */
@@ -26,7 +28,9 @@ export interface AbsentNode extends NodeState {
   readonly reason: string;
 }
 
-const NOT_A_PEER = 'it may belong to another cluster';
+/** The reason of an absent node that answers, but is no longer one of ours. */
+export const NOT_A_PEER = 'it may belong to another cluster';
+export const RESTARTED = 'it has restarted meanwhile. Run this command again.';
 
 export class ClusterView {
   private constructor(
@@ -44,7 +48,7 @@ export class ClusterView {
     const unknownTo = (sources: readonly Member[]): NodeLine[] =>
       listedBy(sources).filter(({ id }) => !members.some((member) => member.id === id));
     // A removed node keeps its ID, and may have joined another cluster. So the search goes on only through nodes that
-    // know one of ours, and only those that the seed lists are members without that.
+    // know one of ours. Without that, a node is a member only if the seed lists it and it has no other cluster's slot map.
     const peers = new Set([first.id]);
     for (let sources = [first]; sources.length > 0; ) {
       const lines = unknownTo(sources).filter(({ id }) => !reasons.has(id));
@@ -58,7 +62,7 @@ export class ClusterView {
         }
         const isPeer = node.lines.some(({ id }) => peers.has(id));
         if (isPeer) sources.push(node);
-        if (isPeer || isSeedList) members.push(node);
+        if (isPeer || (isSeedList && !hasOtherOwners(node, first))) members.push(node);
         else node.connection.close();
       }
       for (const { id } of sources) peers.add(id);
@@ -85,7 +89,9 @@ export class ClusterView {
 
   /** Queries all members again, over the same connections. */
   async refresh(): Promise<ClusterView> {
-    const members = await Promise.all(this.members.map(({ connection }) => readMember(connection)));
+    const members = await Promise.all(
+      this.members.map(async ({ connection, runId }) => ({ ...(await readMember(connection)), runId })),
+    );
     return new ClusterView(
       members,
       this.absent.map((node) => asListedBy(members, node)),
@@ -169,6 +175,14 @@ function listedBy(members: readonly Member[]): NodeLine[] {
   return [...byId.values()];
 }
 
+/** Whether `node` knows owners of slots, and `seed` gives slots to none of them. */
+function hasOtherOwners(node: Member, seed: Member): boolean {
+  const owners = ({ lines }: Member): string[] =>
+    lines.filter(({ slots }) => slots.count > 0).map(({ id }) => id);
+  const [theirs, ours] = [owners(node), owners(seed)];
+  return theirs.length > 0 && !theirs.some((id) => ours.includes(id));
+}
+
 /** Where the members disagree, the role in which the node has the most to lose counts. */
 function asListedBy(members: readonly Member[], node: AbsentNode): AbsentNode {
   const lines = members.flatMap((member) => member.lines.filter(({ id }) => id === node.id));
@@ -178,8 +192,8 @@ function asListedBy(members: readonly Member[], node: AbsentNode): AbsentNode {
 }
 
 /**
- * The connection is to one process. After a restart the node may have less data, so no step that was planned before
- * may reach it. @throws NodeError
+ * After a restart the node may have less data, so no step that was planned before may reach it. Its status can still be
+ * read, so the restart of a node that no step involves stops nothing. @throws NodeError
  */
 export async function openMember(address: Address, access: Access): Promise<Member> {
   const connection = await ReconnectingConnection.open(address, access);
@@ -187,13 +201,14 @@ export async function openMember(address: Address, access: Access): Promise<Memb
     const member = await readMember(connection);
     const runId = await readRunId(connection);
     connection.verify = async (reopened) => {
+      const isSameRun = (await readRunId(reopened)) === runId;
+      if (isSameRun && runId !== undefined) return;
       const { id } = await readMember(reopened);
       if (id !== member.id)
         throw new NodeError(member.name, `another node answers there now: ${shortId(id)}`);
-      if ((await readRunId(reopened)) !== runId)
-        throw new NodeError(member.name, 'it has restarted meanwhile. Run this command again.');
+      if (!isSameRun) connection.restriction = RESTARTED;
     };
-    return member;
+    return { ...member, runId };
   } catch (error) {
     connection.close();
     throw error;

@@ -9,6 +9,7 @@ import { peerAddress } from '../../client/peer-address.js';
 import { ClusterView, type Member, openMember } from '../../client/view.js';
 import { requireEqualSettings, showFindings } from './command-check.js';
 import type { Context } from './context.js';
+import { withUnusedId } from './node-id.js';
 import { readSites } from './placement.js';
 import { type CreatePlan, createPlan, primaryCount } from './plan-create.js';
 import { waitForJoin, waitForReplicas, waitForService, waitForVoters } from './waiting.js';
@@ -64,10 +65,12 @@ async function create(context: Context, nodes: readonly Member[], replicas: numb
 /** Resolves when the empty nodes serve as a cluster. @throws ToolError */
 export async function applyPlan(
   context: Context,
-  nodes: readonly Member[],
+  planned: readonly Member[],
   plan: CreatePlan<Member>,
 ): Promise<void> {
   const { report } = context;
+  const nodes = await Promise.all(planned.map((node) => withUnusedId(context, node, planned)));
+  const idOf = (node: Member): string => nodes[planned.indexOf(node)]!.id;
   report.step('Assigning slots');
   // Distinct epochs avoid collisions when the nodes meet. Errors are ignored, because a node may already have an epoch.
   await Promise.all(
@@ -87,11 +90,11 @@ export async function applyPlan(
   await requireJoined(context, view, { ...address, port: first.busPort });
   if (plan.replicas.length > 0) report.step('Configuring the replicas');
   for (const { node, primary } of plan.replicas) {
-    await node.connection.ask(['CLUSTER', 'REPLICATE', primary.id]);
+    await node.connection.ask(['CLUSTER', 'REPLICATE', idOf(primary)]);
   }
   const pairs = plan.replicas.map(({ node, primary }) => ({
-    replica: node.id,
-    primary: primary.id,
+    replica: idOf(node),
+    primary: idOf(primary),
   }));
   if (!(await waitForReplicas(context, view, pairs))) {
     throw new ToolError('The replica assignment has not reached every node. Run "kvasir cluster check".');

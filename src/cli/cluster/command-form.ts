@@ -39,10 +39,8 @@ export async function runForm(
   replicas: number,
 ): Promise<boolean> {
   requireEnoughNodes(addresses.length, replicas);
-  const deadline = monotonicMs() + context.waitMs;
-  const nodes: Member[] = [];
+  const nodes = await waitForNodes(context, addresses);
   try {
-    for (const address of addresses) nodes.push(await waitForNode(context, address, deadline));
     requireDistinct(nodes);
     await requireEqualSettings(context, nodes);
     const plan = await planCluster(nodes, replicas);
@@ -62,18 +60,26 @@ export async function runForm(
 }
 
 /**
- * Waits until the node's name resolves, and the node listens and has loaded its data. A refused login fails
- * at once.
+ * Waits until every name resolves, and every node listens and has loaded its data. Each attempt reads all nodes again,
+ * because one may restart while another is awaited. A refused login fails at once.
  */
-async function waitForNode({ access, report }: Context, address: Address, deadline: number): Promise<Member> {
+async function waitForNodes(
+  { access, report, waitMs }: Context,
+  addresses: readonly Address[],
+): Promise<Member[]> {
+  const deadline = monotonicMs() + waitMs;
   for (let printed = ''; ; await sleep(RETRY_MS)) {
-    let member: Member | undefined;
+    const nodes: Member[] = [];
     try {
-      member = await openMember(address, access);
-      if ((await readInfo(member.connection, 'persistence')).loading !== '1') return member;
-      throw new NodeError(member.name, 'the node is loading its data');
+      for (const address of addresses) {
+        const node = await openMember(address, access);
+        nodes.push(node);
+        if ((await readInfo(node.connection, 'persistence')).loading === '1')
+          throw new NodeError(node.name, 'the node is loading its data');
+      }
+      return nodes;
     } catch (error) {
-      member?.connection.close();
+      ClusterView.of(nodes).close();
       if (!(error instanceof NodeError) || /^(NOAUTH|WRONGPASS|NOPERM|DENIED|ERR) /.test(error.detail))
         throw error;
       if (monotonicMs() > deadline) throw new ToolError(`Timed out waiting for ${error.message}`);
@@ -102,7 +108,7 @@ async function completeCluster(given: Context, listed: readonly Member[], replic
       continue;
     }
     await runAddNode(context, address, seed.address, { replica: false, replicaOf: null });
-    // A node that was removed a moment ago has joined under a new ID.
+    // A node that was in a cluster before has joined under a new ID.
     nodes = (await ClusterView.of(nodes).refresh()).members;
     context = { ...given, access: withAddresses(given.access, nodes) };
   }

@@ -7,16 +7,18 @@ import type { Value } from '../../client/connection.js';
 import { readController } from '../../client/controller.js';
 import { mixedModeProblem, readDurableNodes } from '../../client/durable.js';
 import { NodeError, ToolError } from '../../client/errors.js';
+import { reportsFailure } from '../../client/info.js';
 import { totalKeys } from '../../client/keys.js';
 import { isLeaderless, leaderlessAdvice, readShards } from '../../client/leaderless.js';
 import { counted, type NodeState } from '../../client/node-state.js';
 import { peerAddress } from '../../client/peer-address.js';
 import { isAwaited, strandedReplicas } from '../../client/stranded.js';
-import { type AbsentNode, ClusterView, type Member, openMember } from '../../client/view.js';
+import { type AbsentNode, ClusterView, type Member } from '../../client/view.js';
 import { requireEqualSettings, requireHealthy } from './command-check.js';
 import { meet, openEmpty, requireJoined } from './command-create.js';
 import type { Context } from './context.js';
 import { promotionAdvice } from './fix-promotions.js';
+import { withUnusedId } from './node-id.js';
 import { requireMajority, requireSameMode } from './require-durable.js';
 import { until, waitForReplicas, waitForService, waitForVoters } from './waiting.js';
 
@@ -49,8 +51,9 @@ export function runAddNode(
       report.step(`${member.name} becomes ${role} in the cluster of ${formatAddress(seed)}`);
       if (context.dryRun) return true;
       // A replica gets the function libraries from its primary.
-      if (primary === null) await copyFunctions(context, view.members[0]!, member);
-      if (!isControlled && (await wasRemoved(view, member))) member = await renew(context, member);
+      if (primary === null) await copyFunctions(context, await servingPrimary(context, view), member);
+      const isBanned = async () => !isControlled && wasRemoved(view, member);
+      member = await withUnusedId(context, member, view.members, isBanned);
       const first = view.members[0]!;
       const peer = await peerAddress(first, view.members);
       await meet(member, peer, first.busPort);
@@ -81,22 +84,29 @@ export async function follow(
 
 /**
  * Whether some member still ignores gossip about the node, as it does for `cluster-blacklist-ttl` after a
- * removal. For an unknown node, CLUSTER FORGET changes nothing, and answers OK only in that case.
+ * removal. Precondition: no member lists the node. CLUSTER FORGET then changes nothing, and answers OK only in that case.
  */
 async function wasRemoved({ members }: ClusterView, { id }: Member): Promise<boolean> {
-  if (members.some(({ lines }) => lines.some((line) => line.id === id))) return false;
   const replies = await Promise.all(
     members.map(({ connection }) => connection.request(['CLUSTER', 'FORGET', id])),
   );
   return replies.includes('OK');
 }
 
-/** Gives an empty node a new ID. */
-async function renew({ report, access }: Context, { name, address, connection }: Member): Promise<Member> {
-  report.line(`${name} gets a new ID, because the cluster has just removed its present one.`);
-  await connection.ask(['CLUSTER', 'RESET', 'HARD']);
-  connection.close();
-  return openMember(address, access);
+/**
+ * A primary that serves its slots. A replica may not have synchronized yet, and a restarted primary may be waiting for one.
+ * @throws ToolError
+ */
+async function servingPrimary(context: Context, view: ClusterView): Promise<Member> {
+  let serving: Member | undefined;
+  await until(context, view, async ({ primaries }) => {
+    const owners = primaries.filter(({ slots }) => slots.count > 0);
+    const failures = await Promise.all(owners.map(({ connection }) => reportsFailure(connection)));
+    serving = owners[failures.indexOf(false)];
+    return serving !== undefined;
+  });
+  if (serving === undefined) throw new ToolError('No primary reports cluster_state:ok. Nothing was changed.');
+  return serving;
 }
 
 /** Copies the function libraries to a new primary, because all primaries must have the same ones. */

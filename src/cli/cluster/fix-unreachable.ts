@@ -1,8 +1,8 @@
 /** Keeps `kvasir cluster fix` from passing over a node that does not answer and may have the newest keys. */
 import { findings } from '../../client/check.js';
-import { ToolError } from '../../client/errors.js';
+import { NodeError, ToolError } from '../../client/errors.js';
 import { readSetting } from '../../client/info.js';
-import { type AbsentNode, ClusterView } from '../../client/view.js';
+import { type AbsentNode, ClusterView, RESTARTED } from '../../client/view.js';
 import type { Context } from './context.js';
 import { until } from './waiting.js';
 
@@ -100,11 +100,15 @@ export async function requireUnchanged(
   view: ClusterView,
   hasChanged: (now: ClusterView) => Promise<boolean> = async () => false,
 ): Promise<void> {
-  // This fails for a member that has restarted.
+  // This fails for a member that has stopped.
   await view.refresh();
   const { address, connection } = view.members[0]!;
   const { uncovered } = findings(view.members, view.absent);
   return ClusterView.use(address, connection.access, async (now) => {
+    const restarted = view.members.find(({ id, runId }) =>
+      now.members.some((one) => one.id === id && one.runId !== runId),
+    );
+    if (restarted !== undefined) throw new NodeError(restarted.name, RESTARTED);
     const isOutdated = now.members.some(
       ({ id, replica, slots }) =>
         !view.members.some((before) => before.id === id && (replica || !before.replica)) ||

@@ -123,7 +123,16 @@ test('a restarted primary that waits for its replicas does not pass for an empty
     expect(await tool(1, 'call', seed, '--only-primaries', 'GET', 'b')).toContain('CLUSTERDOWN');
   }
   expect(await runImport(1, '--flush', '--no-follow', target.address, seed)).toContain('may lack some');
-  const deletion = new ToolProcess([...KVASIR, 'functions', 'delete', 'any', '-u', `valkey://${seed}`]);
+  const deletion = new ToolProcess([
+    ...KVASIR,
+    'functions',
+    'delete',
+    'any',
+    '-u',
+    `valkey://${seed}`,
+    '--timeout',
+    '3000',
+  ]);
   expect((await deletion.finish()).stderr).toContain('or be replaced');
   await replica!.client.send('CONFIG', 'SET', 'requirepass', 'rotated');
   expect(await tool(1, 'del-node', seed, replica!.id)).toContain('newer data than its primary');

@@ -64,7 +64,8 @@ test('a node that has left for another cluster does not bring that cluster into 
   await deafen(seed!);
   await seed!.client.send('DEBUG', 'CLUSTERLINK', 'KILL', 'ALL', 'ALL');
   await moved.client.send('CLUSTER', 'RESET', 'SOFT');
-  await tool(0, 'add-node', addressOf(moved), addressOf(foreign!));
+  await moved.client.send('CLUSTER', 'MEET', '127.0.0.1', foreign!.server.port, foreign!.bus);
+  await expect.poll(() => nodesOf(moved)).toContain('0-16383');
   await foreign!.client.send('SET', 'b', 1);
   expect(await tool(1, 'call', addressOf(seed!), 'FLUSHALL')).toContain('may belong to another cluster');
   expect(await foreign!.client.send('DBSIZE')).toBe(1);
