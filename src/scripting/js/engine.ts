@@ -295,16 +295,20 @@ function isAscii(text: string): boolean {
 }
 
 /**
- * Compiles an expression in strict mode. Not with vm.Script, whose source V8 would keep in its cache after the library is gone.
+ * Compiles an expression in strict mode, past V8's cache, which would keep the source after the library is gone.
  * V8 may reject source that instrument.ts's parser accepted. The error includes the line.
  */
 function evaluator(library: string, expression: string, parsingContext?: Context): () => unknown {
+  // Node 20 caches only a vm.Script. Node 24 caches functions too.
+  setFlagsFromString('--no-compilation-cache');
   try {
     const options = { filename: library, ...(parsingContext && { parsingContext }) };
     return compileFunction(`'use strict';return ${expression}`, [], options) as () => unknown;
   } catch (error) {
     const { message, stack = library } = error as Error;
     throw new Error(`SyntaxError: ${message} (${stack.split('\n', 1)[0]})`);
+  } finally {
+    setFlagsFromString('--compilation-cache');
   }
 }
 
