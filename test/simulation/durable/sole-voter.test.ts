@@ -1,6 +1,7 @@
 /** A sole voter needs no vote, so it must not lead from a directory that is out of date. */
 import { expect, test } from 'vitest';
 import { copyOf } from './data.js';
+import { join } from './script.js';
 import { Simulation } from './simulation.js';
 
 function pair() {
@@ -21,6 +22,28 @@ test('a copy of its directory does not lead while the original does', () => {
   simulation.run(70_000);
   expect([twin.node.store.raft.isLeader, twin.stance, primary.stance]).toEqual([false, 'waiting', 'primary']);
 });
+
+test.each(['reachable', 'cut off'])(
+  'a copy of its directory does not lead beside a leader that joined later and is %s',
+  (leaderIs) => {
+    const { simulation, primary, replica } = pair();
+    const backup = copyOf(primary.directory);
+    const third = join(simulation, primary);
+    simulation.untilSettled();
+    primary.server.deliver(() => primary.node.store.raft.transferTo(third.node.store.raft.key));
+    simulation.until('the new leader', () => replica.node.session.leader === third.id);
+    const twin = simulation.addHost();
+    twin.directory = backup;
+    if (leaderIs === 'cut off') {
+      simulation.separate([twin], [third]);
+      simulation.filter = (to, { message }) => (to === twin && message.type === 'state' ? 'taken' : 'pass');
+    }
+    twin.start();
+    simulation.run(10_000);
+    expect([twin.node.store.raft.isLeader, twin.stance]).toEqual([false, 'waiting']);
+    if (leaderIs === 'reachable') expect(twin.node.session.leader).toBe(third.id);
+  },
+);
 
 test('after a rollback it continues from the state of the other node, and loses no write', () => {
   const { simulation, primary, replica } = pair();

@@ -42,7 +42,8 @@ export class Session {
   /** The other nodes have no leader, or have not named one for long enough. */
   get knowsNoLeader(): boolean {
     const { store, world } = this;
-    if (this.isConnected) return false;
+    // While we wait for a leader that was named to us, we ask no other node.
+    if (this.isConnected || (this.leader ?? store.id) !== store.id) return false;
     if (world.now() - this.#leaderNamedAt > electionTimeout(world.settings.nodeTimeout)) return true;
     for (const id of store.state.nodes.keys()) if (id !== store.id && !this.#leaderless.has(id)) return false;
     return true;
@@ -102,6 +103,7 @@ export class Session {
     const { nodeTimeout } = world.settings;
     if (this.#isOverdue(answerTimeout(nodeTimeout))) {
       this.#unreachable = this.leader;
+      this.#leaderNamedAt = now;
       this.follow(null);
     }
     if (store.raft.leader !== null) this.follow(nodeOfVoter(store.raft.leader));
@@ -144,6 +146,8 @@ export class Session {
     // We may be a copy of the sole voter, and must keep asking often enough to know that it still leads.
     if (leader === this.store.id) this.#attempts = 0;
     if (leader !== null && leader === this.#unreachable) this.peers.send(from, { type: 'cut-off', leader });
+    // Our state is older than the leader's membership, so it has no address for it.
+    if (leader !== null && !this.store.state.nodes.has(leader)) this.peers.send(from, { type: 'want-state' });
     // Two nodes that name each other must not be asked in a tight loop.
     if (leader !== null && this.leader === null && leader !== this.store.id) {
       const pause = this.#heartbeatAt;
