@@ -298,7 +298,7 @@ const FEATURE_OF_GROUP: Partial<Record<CommandGroup, ReplicaFeature>> = {
   pathhash: 'valkey-9.2',
 };
 
-function replicaNeedsOf({ group, spec }: Command): ReplicaFeature[] {
+export function replicaNeedsOf({ group, spec }: Command): ReplicaFeature[] {
   const shared = FEATURE_OF_GROUP[group];
   return [...(shared === undefined ? [] : [shared]), ...(spec.replicaNeeds ?? [])];
 }

@@ -3,6 +3,7 @@
  * modules, so their own statistics tell whether they did.
  */
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { CommandTable, replicaNeedsOf } from '../../src/commands/registry.js';
 import { startKvasir } from '../support/kvasir.js';
 import { freePort } from '../support/kvasir-process.js';
 import { forwarded, run, type ServerKind, startRelay, startServer } from '../support/moving.js';
@@ -85,6 +86,33 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
       }
     },
   );
+
+  test('is sent no command that is newer than 7.0, unless that has a feature', async () => {
+    const table = new CommandTable();
+    const newer = table.all
+      .filter(({ spec }) => spec.flags?.includes('write') && Number.parseFloat(spec.since ?? '0') > 7)
+      .filter((command) => replicaNeedsOf(command).length === 0)
+      .map(({ fullName }) => fullName);
+    const writes = [
+      'HGETDEL h FIELDS 1 a',
+      'DELEX a',
+      'DELIFEQ b 1',
+      'INCREX n EX 1000',
+      'LMOVEM l m LEFT LEFT COUNT 2 OBO',
+      'BLMOVEM m l LEFT LEFT 0 COUNT 2 OBO',
+      'XACKDEL x g IDS 1 1-1',
+      'XDELEX x IDS 1 1-2',
+    ];
+    expect(writes.map((line) => line.split(' ')[0]!.toLowerCase()).sort()).toEqual(newer.sort());
+
+    const { client, port } = await startServer('Kvasir');
+    const replica = await replicaOf(port, 'Valkey');
+    await run(client, 'HSET h a 1 b 2', 'MSET a 1 b 1', 'RPUSH l a b c', 'XADD x 1-1 f v', 'XADD x 1-2 f v');
+    await run(client, 'XGROUP CREATE x g 0', 'XREADGROUP GROUP g c STREAMS x >', ...writes, 'WAIT 1 0');
+    const [statistics] = await run(replica.client, 'INFO commandstats');
+    expect(newer.filter((name) => String(statistics).includes(`cmdstat_${name}:`))).toEqual([]);
+    expect(await replica.client.send('DEBUG', 'DIGEST')).toBe(await client.send('DEBUG', 'DIGEST'));
+  });
 
   test('with the handshake of Kvasir 0.2 counts for its writes, unless it is Valkey', async () => {
     const primary = await startServer('Kvasir');
