@@ -22,6 +22,7 @@ const writesTo = (key: string) => [
 const WITH_MODULES = ['--replica-features', 'json', 'bloom'];
 const AS_REDIS = ['{"a":"text","b":0}', DEADLINE];
 const AS_VALKEY = ['{"a":"","b":0}', -1];
+const nested = (depth: number) => '['.repeat(depth) + ']'.repeat(depth);
 const stateOf = (client: RespClient, key: string) => run(client, `JSON.GET ${key}`, `PEXPIRETIME ${key}`);
 const directoryOf = async (client: RespClient) =>
   ((await client.send('CONFIG', 'GET', 'dir')) as string[])[1]!;
@@ -203,6 +204,42 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
       await run(other.client, 'REPLICAOF NO ONE', 'DEBUG CHANGE-REPL-ID', `REPLICAOF 127.0.0.1 ${port}`);
       expect((await run(client, 'SET after full-sync', 'WAIT 2 0')).at(-1)).toBe(2);
     });
+
+    test.each([
+      [
+        'Redis',
+        'valkey',
+        [
+          ['JSON.SET', 'k', '$', nested(128)],
+          ['JSON.SET', 'k', '$.s', nested(127)],
+          ['JSON.SET', 'k', '$', Buffer.from('\ufeff{}')],
+          ['JSON.MSET', 'k', '$', '1', 'j', '$', Buffer.from('"\xff"', 'latin1')],
+        ],
+      ],
+      [
+        'Valkey',
+        'redis',
+        ['JSON.DEL k $.s $.b', 'JSON.DEL k $ $', 'JSON.STRAPPEND k $.s "a" "b"', 'JSON.TOGGLE k $.b $.b'],
+      ],
+    ] as [ServerKind, string, Parameters<typeof run>[1][]][])(
+      'a %s replica of the dialect %s does not count after arguments that it refuses',
+      async (kind, dialect, writes) => {
+        // Without the preamble, every write is logged under a marked name.
+        const options = ['--module-dialect', dialect, '--aof-use-rdb-preamble', 'no', ...WITH_MODULES];
+        const { client, port } = await startServer('Kvasir', ...options);
+        const other = await startServer(kind);
+        for (const write of writes) {
+          await run(client, 'FLUSHALL');
+          await run(other.client, 'REPLICAOF NO ONE', 'DEBUG CHANGE-REPL-ID', `REPLICAOF 127.0.0.1 ${port}`);
+          await linked(other.client);
+          const portable = `JSON.SET k $ {"s":"x","b":true,"deep":${nested(126)}}`;
+          expect(await run(client, portable, 'WAIT 1 0')).toEqual(['OK', 1]);
+          await run(client, write);
+          await forwarded(client, other.client, 'marker');
+          expect.soft(await client.send('WAIT', 1, 100), String(write).slice(0, 30)).toBe(0);
+        }
+      },
+    );
 
     test("a Redis replica counts for Redis's dialect, and is sent what it knows", async () => {
       const { client, port } = await startServer(

@@ -18,11 +18,12 @@ ReplicaKind other_dialect(Syntax syntax) {
   return is_redis(syntax) ? ReplicaKind::kValkey : ReplicaKind::kRedis;
 }
 
-// Redis refuses a path or a value that is not UTF-8.
+// Redis refuses a path or a value that is not UTF-8 or has a byte order mark.
 bool has_text_arguments(const Call& call) {
   const int key_step = call.command.single_key() ? call.argc() : call.command.key_step;
   for (int i = 2; i < call.argc(); i++) {
-    if ((i - 1) % key_step != 0 && !is_utf8(call.arg(i))) return false;
+    if ((i - 1) % key_step == 0) continue;
+    if (!is_utf8(call.arg(i)) || call.arg(i).view().starts_with("\xef\xbb\xbf")) return false;
   }
   return true;
 }
@@ -63,11 +64,12 @@ void declare(const Call& call, KeyWriter& key, const char* event, size_t edits, 
   if (redis ? portability.extends_valkey : portability.has_corrected_path)
     note_needs(call, kFeatureRedisJson);
   if (portability.extends_valkey) note_inapplicable(call, ReplicaKind::kValkey);
+  if (!call.propagating()) return;
   // JSON.MSET declares each of its keys.
-  if (!call.propagating() || call.propagation().rewritten()) return;
   const bool is_last_key = call.command.single_key() || key.name().data == call.arg(call.argc() - 3).data;
   if (!redis && is_last_key && compares_dialects(call) && !has_text_arguments(call))
     note_needs(call, own_rules);
+  if (call.propagation().rewritten()) return;
   const bool marks = redis || portability.extends_valkey || mark_of(call.arg(0)) ||
                      (call.core.dialects.marks_every_write && can_be_marked(call.arg(0)));
   if (!marks && argv.empty()) return;

@@ -25,6 +25,12 @@ size_t max_depth(const Call& call) {
 
 const char* too_deep(const Call& call) { return follows_redis(call) ? kRedisTooDeep : kTooDeep; }
 
+// Valkey's dialect allows deeper nesting than a Redis replica does.
+void note_depth(const Call& call, size_t depth) {
+  if (depth > kRedisMaxDepth && (call.command.flags & kCmdWrite) != 0 && !follows_redis(call))
+    note_inapplicable(call, ReplicaKind::kRedis);
+}
+
 bool report_parse_error(const Call& call, const Parsed& parsed) {
   const char* error = follows_redis(call) ? "ERR expected valid JSON"
                                           : "SYNTAXERR Failed to parse JSON string due to syntax error";
@@ -95,7 +101,9 @@ bool value_arg(const Call& call, int arg, Parsed* out, std::optional<FloatWidth>
   if (out->status == Parsed::Status::kInvalid && replayed && out->offset < text.size &&
       (redis || text[out->offset] == '\0'))
     *out = parse_text({text.data, out->offset}, max_depth(call), options);
-  return report_parse_error(call, *out);
+  if (!report_parse_error(call, *out)) return false;
+  note_depth(call, out->depth);
+  return true;
 }
 
 bool check_document(const Call& call, const Entry* entry) {
@@ -116,7 +124,9 @@ Value read_document(const Call& call, int key_arg) {
 }
 
 bool check_depth(const Call& call, size_t depth) {
-  return depth <= max_depth(call) || fail(call, too_deep(call));
+  if (depth > max_depth(call)) return fail(call, too_deep(call));
+  note_depth(call, depth);
+  return true;
 }
 
 bool check_growth(const Call& call, Value root, int64_t growth) {

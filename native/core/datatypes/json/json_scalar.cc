@@ -230,6 +230,7 @@ void strappend_command(Call& call) {
   const size_t edits = query.edit(key.edit(), kToStrings, [&](Editor& editor, Location location, size_t) {
     editor.append_string(location, suffix);
   });
+  query.portability().extends_valkey |= call.argc() > 4;
   query.declare(key, "json.strappend", edits);
 }
 
@@ -259,6 +260,7 @@ void toggle_command(Call& call) {
     editor.replace(location, Owned(Value(&packed)));
   });
   query.portability().differs_in_other_dialect |= call.argc() == 2;
+  query.portability().extends_valkey |= call.argc() > 3;
   query.declare(key, "json.toggle", edits);
 }
 

@@ -330,12 +330,15 @@ void del_command(Call& call) {
   KeyWriter key = write_key(call, 1);
   if (!check_document(call, key.entry())) return;
   if (!key.exists()) return call.reply().integer(0);
+  const bool has_surplus = call.argc() > 3;
   if (is_root(call, path_arg(call, 2))) {
     key.remove(call.core.settings.lazyfree_lazy_user_del);
-    declare(call, key, "json.del", 1, {.differs_in_other_dialect = path_arg(call, 2).empty()});
+    declare(call, key, "json.del", 1,
+            {.differs_in_other_dialect = path_arg(call, 2).empty(), .extends_valkey = has_surplus});
     return call.reply().integer(1);
   }
   Query query(call, root_of(key.view()), call.arg(2));
+  query.portability().extends_valkey |= has_surplus;
   if (!query.select(Selection::Purpose::kUpdate)) return;
   if (!query.has_legacy_wildcard_on_scalar() && !query.check_mismatch()) return;
   call.reply().integer(static_cast<int64_t>(delete_matches(call, key, query)));
