@@ -141,6 +141,18 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
       expect([await stateOf(client, 'r'), await stateOf(client, 'v')]).toEqual([AS_REDIS, AS_VALKEY]);
     });
 
+    test("the AOF of a Kvasir 0.2 replica, which begins with Redis's snapshot", async () => {
+      const redis = await startServer('Redis');
+      await run(redis.client, 'SAVE');
+      const { client } = await startServer('Kvasir', '--appendonly', 'yes', '--module-dialect', 'redis');
+      const to = join(await directoryOf(client), 'appendonlydir');
+      cpSync(join(await directoryOf(redis.client), 'dump.rdb'), join(to, 'appendonly.aof.1.base.rdb'));
+      const writes = writesTo('v').map((line) => encodeCommand(line.split(' ')));
+      appendFileSync(join(to, 'appendonly.aof.1.incr.aof'), Buffer.concat(writes));
+      await run(client, 'DEBUG LOADAOF', ...writesTo('r'), 'DEBUG LOADAOF');
+      expect([await stateOf(client, 'r'), await stateOf(client, 'v')]).toEqual([AS_REDIS, AS_VALKEY]);
+    });
+
     test.each([
       ['Redis', 'valkey', AS_REDIS],
       ['Valkey', 'redis', AS_VALKEY],

@@ -420,10 +420,14 @@ bool RdbLoader::note_field(Slice name, const std::string& value) {
     log(LogLevel::kNotice, "RDB memory usage when created %.2f Mb",
         static_cast<double>(number()) / (1024 * 1024));
     progress_.used_memory = static_cast<uint64_t>(number());
-  } else if (is("aof-preamble")) {
-    if (number() != 0) log(LogLevel::kNotice, "RDB has an AOF tail");
-  } else if (is("aof-base")) {
-    if (number() != 0) log(LogLevel::kNotice, "RDB is base AOF");
+  } else if (is("aof-preamble") || is("aof-base")) {
+    if (number() != 0) {
+      log(LogLevel::kNotice, "RDB %s", is("aof-base") ? "is base AOF" : "has an AOF tail");
+    } else if (!options_.from_primary) {
+      // If writes follow this snapshot, a replica has kept it as its AOF's base and logged them. Kvasir 0.2
+      // did that without marks, after applying them in Valkey's dialect.
+      progress_.by_redis = false;
+    }
   } else if (is("slot-info")) {
     int slot = 0;
     uint64_t keys = 0, expires = 0;
