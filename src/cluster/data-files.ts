@@ -97,8 +97,10 @@ export class DataFiles {
     const loadedFile = aof.foundAtStart || rdb.loader.foundAtStart;
     // An empty file may be the only copy that has the last deletions.
     const found = (isControlled() && loadedFile) || native.cluster.hasKeys();
-    const complete = isComplete(this.#durability, config, loadedFile, found);
-    const fromAof = config.bool('appendonly');
+    // A node of a group that has no AOF loads its RDB file instead, for which the record of an AOF does not vouch.
+    const isSubstitute = config.bool('appendonly') && rdb.loader.foundAtStart;
+    const complete = !isSubstitute && isComplete(this.#durability, config, loadedFile, found);
+    const fromAof = config.bool('appendonly') && !isSubstitute;
     const intact = complete && found;
     if (isControlled()) {
       const recorded = fromAof ? native.aof.loadedOffset() : -1;

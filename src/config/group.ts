@@ -12,6 +12,13 @@ export function groupFileName(config: Config): string {
   return config.wasLoaded('cluster-config-file') ? config.str('cluster-config-file') : 'group.conf';
 }
 
+/** Without a plain port, replicas could not connect, and a plain bus would admit nodes that have no certificate. */
+export function deriveGroupTls(config: Config): void {
+  if (config.int('port') !== 0 || config.int('tls-port') === 0) return;
+  for (const name of ['tls-cluster', 'tls-replication'] as const)
+    if (!config.wasLoaded(name)) config.derive(name, 'yes');
+}
+
 /** Returns why a server cannot start with these parameters, or null. */
 export function checkGroup(config: Config): string | null {
   if (config.str('failover-group') === '') {

@@ -1,4 +1,7 @@
-/** Decides whose data a new group starts from, and whether a node may join a group. Both rules are pure, and lose no data. */
+/**
+ * Decides whose data a new group starts from, and whether a node may join a group. Both rules are pure, and replace data only
+ * if they are a proven copy, if replication is replacing them anyway, or if an operator has given them up.
+ */
 import { formatPeer, type Peer } from '../config/peers.js';
 import type { Address } from '../replication/replica-types.js';
 import type { Holdings, Standing } from './standing.js';
@@ -12,6 +15,8 @@ export interface Answer {
 export interface Obstacle {
   readonly reason: string;
   readonly isError: boolean;
+  /** Digests may show that the data are equal after all. */
+  readonly needsDigests?: true;
 }
 
 const nameOf = ({ peer }: Answer): string => formatPeer(peer);
@@ -35,14 +40,59 @@ function isIncluded({ position, digest }: Holdings, other: Holdings): boolean {
   return other.includes.some(({ id, offset }) => id === position?.id && offset >= position.offset);
 }
 
-function sharesHistory({ position }: Holdings, other: Holdings): boolean {
-  return other.includes.some(({ id }) => id === position?.id);
+/** `source` takes writes, or replicates them, so its replica may have received more since it answered. */
+function isCopyOf(ours: Holdings, source: Holdings): boolean {
+  const { follows, isServing, position } = ours;
+  if (isServing) return false;
+  return (
+    isIncluded(ours, source) || (follows !== null && position !== null && position.id === source.position?.id)
+  );
 }
 
 function isAt({ host, port }: Address, { peer, standing }: Answer): boolean {
   const { ip, tcpPort, tlsPort, announced } = standing.node.description;
   const hosts = [peer.host, ip, announced.hostname, ...(ip.startsWith('127.') ? ['localhost'] : [])];
   return hosts.includes(host) && [peer.port, tcpPort, tlsPort].includes(port);
+}
+
+/** The peer that a node replicates, the one that this peer replicates, and so on. */
+function sourcesOf(node: Answer, peers: readonly Answer[]): Holdings[] {
+  const chain = [node];
+  for (const link of chain) {
+    const { follows } = holdingsOf(link);
+    const source = follows && peers.find((peer) => isAt(follows, peer));
+    if (source && !chain.includes(source)) chain.push(source);
+  }
+  return chain.slice(1).map(holdingsOf);
+}
+
+/** A `replicaof` alone gives nothing up: the primary may have restarted with old data, or with none. */
+function mustKeep(node: Answer, peers: readonly Answer[]): boolean {
+  const { hasData, isGivenUp, isServing } = holdingsOf(node);
+  const replacesThem = (source: Holdings) =>
+    source.isServing || (isGivenUp && source.hasData && !source.isGivenUp);
+  return isServing || (hasData && !sourcesOf(node, peers).some(replacesThem));
+}
+
+/** A server that is not a peer may take writes that the group would lack, unless a peer has succeeded it. */
+function outsideSource(nodes: readonly Answer[], peers: readonly Answer[]): Obstacle | null {
+  const serving = nodes.find((node) => holdingsOf(node).isServing);
+  for (const node of nodes) {
+    const { follows, isLinked } = holdingsOf(node);
+    if (follows === null || peers.some((peer) => isAt(follows, peer))) continue;
+    if (serving !== undefined && isCopyOf(holdingsOf(node), holdingsOf(serving))) continue;
+    const remedy =
+      serving !== undefined
+        ? `To discard what ${nameOf(serving)} lacks, send it REPLICAOF with that address`
+        : isLinked
+          ? 'Fail over to one of the peers'
+          : 'If that server is gone, send the peer with the highest offset REPLICAOF NO ONE';
+    return {
+      reason: `${nameOf(node)} replicates ${follows.host}:${follows.port}, which is not a peer. ${remedy}`,
+      isError: false,
+    };
+  }
+  return null;
 }
 
 /** The newcomer that founds the group. `answers` has every peer, and none is a member. */
@@ -53,7 +103,6 @@ export function chooseFounder(answers: readonly Answer[]): Answer | Obstacle {
     Number(holdings.isServing),
     Number(holdings.hasData),
     holdings.hasData ? (holdings.position?.offset ?? 0) : 0,
-    Number(holdings.follows === null),
   ];
   const rank = ({ standing: { node } }: Answer) =>
     node.description.noFailover ? Number.MAX_SAFE_INTEGER : node.description.priority;
@@ -67,57 +116,43 @@ export function chooseFounder(answers: readonly Answer[]): Answer | Obstacle {
       );
     });
   if (nodes.length === 0) return { reason: 'every peer is a witness', isError: true };
+  const obstacle = outsideSource(nodes, answers);
+  if (obstacle !== null) return obstacle;
 
-  // A replica's data are a copy, which counts only if it is further along than the original, or the original is gone.
-  const owners = nodes.filter((node) => {
-    const { follows, hasData, isServing } = holdingsOf(node);
-    return follows === null && (hasData || isServing);
-  });
-  const kept = owners.length > 0 ? owners : nodes.filter((node) => holdingsOf(node).hasData);
-  const covers = (node: Answer, other: Answer) =>
-    node === other || (!holdingsOf(other).isServing && isIncluded(holdingsOf(other), holdingsOf(node)));
-  const founder = nodes.find((node) => kept.every((other) => covers(node, other)));
-  if (founder === undefined) {
-    const other = kept.find((node) => !covers(kept[0]!, node))!;
-    return differentData(nameOf(kept[0]!), nameOf(other));
-  }
-
-  for (const node of nodes) {
-    const { follows, isLinked } = holdingsOf(node);
-    if (follows === null || answers.some((other) => isAt(follows, other))) continue;
-    const isBehindFounder =
-      holdingsOf(founder).isServing && sharesHistory(holdingsOf(node), holdingsOf(founder));
-    if (isBehindFounder) continue;
-    const remedy = isLinked
-      ? 'Fail over to one of the peers'
-      : 'If that server is gone, send a peer REPLICAOF NO ONE';
-    return {
-      reason: `${nameOf(node)} replicates ${follows.host}:${follows.port}, which is not a peer. ${remedy}`,
-      isError: false,
-    };
-  }
-  return founder;
+  const kept = nodes.filter((node) => mustKeep(node, nodes));
+  const covers = (node: Answer, other: Answer) => {
+    const [source, copy] = [holdingsOf(node), holdingsOf(other)];
+    return (
+      node === other ||
+      (source.isServing ? isCopyOf(copy, source) : !copy.isServing && isIncluded(copy, source))
+    );
+  };
+  const fit = nodes.filter((node) => kept.every((other) => covers(node, other)));
+  const founder = fit.find((node) => holdingsOf(node).follows === null) ?? fit[0];
+  if (founder !== undefined) return founder;
+  const other = kept.find((node) => !covers(kept[0]!, node))!;
+  return { ...differentData(nameOf(kept[0]!), nameOf(other)), needsDigests: true };
 }
 
-/** Whether our offset is one in the history of this node, which is in sync. Following a node does not make it so. */
-export function isCopyOf(ours: Holdings, member: Answer): boolean {
-  const theirs = holdingsOf(member);
-  // We may have received more since it answered.
-  return isIncluded(ours, theirs) || (ours.position !== null && ours.position.id === theirs.position?.id);
+/** Any other member may have data that are not the group's. */
+function isInSync({ standing: { image, isWitness, node } }: Answer): boolean {
+  return !isWitness && image !== null && image.shards.some(({ inSync }) => inSync.includes(node.id));
+}
+
+/** Whether our offset is one in the group's history. Following a member does not make it so. */
+export function isCopyOfGroup(ours: Holdings, members: readonly Answer[]): boolean {
+  return members.some((member) => isInSync(member) && isCopyOf(ours, holdingsOf(member)));
 }
 
 /** Why the group's data must not replace ours, or null. */
 export function refuseJoining(name: string, ours: Holdings, members: readonly Answer[]): Obstacle | null {
-  if (!ours.hasData) return null;
-  const { follows, isServing } = ours;
-  const copies = members.filter(({ standing }) => !standing.isWitness);
-  const mayReplace = copies.some((member) =>
-    follows === null
-      ? !isServing && isIncluded(ours, holdingsOf(member))
-      : isAt(follows, member) || sharesHistory(ours, holdingsOf(member)),
-  );
-  if (mayReplace) return null;
-  if (copies.length === 0) return { reason: 'waiting for a data node of the group', isError: false };
+  const { follows, hasData } = ours;
+  const isReplica =
+    follows !== null && members.some((member) => !member.standing.isWitness && isAt(follows, member));
+  if (!hasData || isReplica || isCopyOfGroup(ours, members)) return null;
+  const copies = members.filter(isInSync);
+  if (copies.length === 0)
+    return { reason: 'waiting for a data node of the group that is in sync', isError: false };
   const primary = copies.find((member) => holdingsOf(member).follows === null) ?? copies[0]!;
   return differentData(name, nameOf(primary));
 }

@@ -24,12 +24,13 @@ import { Announcer } from './announcer.js';
 import { busKeys, explainRefusal, type PasswordsOf, stalePasswordWarning } from './bus-keys.js';
 import { GroupCommands } from './commands.js';
 import { GroupFiles } from './files.js';
-import { digestOf, holdingsOf } from './holdings.js';
+import { digestOf, holdingsOf, versionOf } from './holdings.js';
 import { inGroupTerms } from './member.js';
 import { GroupPlane } from './plane.js';
 import { PrimaryPort } from './primary-port.js';
 import { isWitness } from './roster.js';
 import { groupSettings } from './settings.js';
+import type { Holdings } from './standing.js';
 import { groupFields, obstacleOf } from './status.js';
 import type { GroupSettings, GroupWorld } from './world.js';
 
@@ -70,7 +71,9 @@ export class Group {
   /** A newcomer that has been a replica, or was sent REPLICAOF NO ONE, works as an ordinary server. Any other holds its data. */
   #isOrdinary = false;
   #isHolding = false;
-  #digest = '';
+  #digest: { readonly version: string; readonly value: string } | null = null;
+  /** The version of the data that an operator has given up. */
+  #givenUp: string | null = null;
   #passwordWarning: string | null = null;
 
   /** @throws ServerError */
@@ -240,8 +243,7 @@ export class Group {
     this.#files.controller.remove();
     this.#save();
     // An ordinary server does not derive these at the next start.
-    config.retain('primaryauth');
-    config.retain('replicaof');
+    for (const name of ['primaryauth', 'replicaof', 'tls-replication'] as const) config.retain(name);
     config.assign('failover-group', '');
     config.assign('failover-peers');
     config.assign('failover-witness', 'no');
@@ -252,7 +254,10 @@ export class Group {
 
   /** A newcomer has obeyed REPLICAOF. */
   roleChosen(): void {
+    const { replication } = this.#deps;
     this.#isOrdinary = true;
+    this.#givenUp = replication.following ? versionOf(replication) : null;
+    this.#digest = null;
     this.#hold();
     this.#writeMap();
   }
@@ -262,11 +267,6 @@ export class Group {
   /** This node is a member. */
   get isControlled(): boolean {
     return this.plane.member !== null;
-  }
-
-  /** The directory has nothing of a member. */
-  get startsAsNewcomer(): boolean {
-    return !this.isControlled && !this.#wasMember;
   }
 
   /** The state makes this node a replica. */
@@ -365,7 +365,7 @@ export class Group {
     this.#passwordWarning = warning;
   }
 
-  /** Keeps a member's primary from CONFIG REWRITE. In an emptied directory, an old `replicaof` would give up a backup's data. */
+  /** Keeps a member's primary from CONFIG REWRITE. In an emptied directory, an old `replicaof` would count again. */
   #deriveReplicaOf(): void {
     if (this.isControlled) this.#deps.config.markDerived('replicaof');
   }
@@ -419,7 +419,7 @@ export class Group {
     const isHolding = !this.isControlled && !this.#isOrdinary;
     if (isHolding === this.#isHolding) return;
     this.#isHolding = isHolding;
-    this.#digest = '';
+    this.#digest = null;
     this.#pauseWrites(isHolding);
   }
 
@@ -493,8 +493,25 @@ export class Group {
 
   // ------------------------------------------------------------------ the control plane's world
 
+  #holdings(withDigest: boolean): Holdings | null {
+    const { config, native, replication } = this.#deps;
+    if (replication.failingOver || native.rdb.loading().active) return null;
+    const holdings = holdingsOf(native, replication, this.#isHolding);
+    const version = versionOf(replication);
+    const standsStill = holdings.follows === null ? this.#isHolding : !holdings.isLinked;
+    if (!withDigest || !standsStill || !holdings.hasData) this.#digest = null;
+    else if (this.#digest?.version !== version)
+      this.#digest = { version, value: digestOf(native, config.int('databases')) };
+    return {
+      ...holdings,
+      isServing: !this.isControlled && this.isPrimary,
+      isGivenUp: this.#givenUp === version,
+      digest: this.#digest?.value ?? '',
+    };
+  }
+
   #world(): GroupWorld {
-    const { config, log, native, replication } = this.#deps;
+    const { config, log, replication } = this.#deps;
     const { controller } = this.#files;
     const data = replicationPlane({ ...this.#deps, dataFiles: this.dataFiles }, (paused) =>
       this.#pauseWrites(paused),
@@ -509,13 +526,7 @@ export class Group {
         return settings();
       },
       data: { ...data, canWriteFiles: () => !this.#isSaveFailing && data.canWriteFiles() },
-      holdings: (withDigest) => {
-        if (replication.failingOver || native.rdb.loading().active) return null;
-        const holdings = holdingsOf(native, replication, this.#isHolding);
-        if (withDigest && this.#isHolding && holdings.hasData)
-          this.#digest ||= digestOf(native, config.int('databases'));
-        return { ...holdings, isServing: !this.isControlled && this.isPrimary, digest: this.#digest };
-      },
+      holdings: (withDigest) => this.#holdings(withDigest),
       connect: (link, host, port) => this.#sockets.connect(link, host, port, config.str('bind-source-addr')),
       send: (link, bytes) => this.#sockets.send(link, bytes),
       close: (link) => this.#sockets.close(link),

@@ -16,12 +16,17 @@ export function digestOf(native: NativeServer, databases: number): string {
   return createHash('sha256').update(JSON.stringify(parts)).digest('hex');
 }
 
+/** Changes whenever replication changes the data. */
+export function versionOf({ history, replicaSide }: Replication): string {
+  return `${replicaSide.fullSyncs} ${history.id} ${history.offset}`;
+}
+
 /** `isAsLoaded`: no client has written since the start. */
 export function holdingsOf(
   native: NativeServer,
   { history, replicaSide }: Replication,
   isAsLoaded: boolean,
-): Omit<Holdings, 'isServing' | 'digest'> {
+): Omit<Holdings, 'isServing' | 'isGivenUp' | 'digest'> {
   const follows = replicaSide.primary;
   const isLinked = replicaSide.phase === 'connected';
   const current = { id: history.id, offset: history.offset };

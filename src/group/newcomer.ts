@@ -13,7 +13,7 @@ import type { Discovery } from './discovery.js';
 import {
   type Answer,
   chooseFounder,
-  isCopyOf,
+  isCopyOfGroup,
   type Obstacle,
   refuseJoining,
   witnessWithData,
@@ -32,6 +32,8 @@ export class Newcomer {
   backs = '';
   joins = '';
   obstacle = waiting('loading');
+  /** The peers' replication histories have not settled whose data to keep. A digest takes a pass over all data. */
+  needsDigest = false;
   /** The peer whose claim we back. */
   #backed = '';
   #obstacleSince = 0;
@@ -44,14 +46,6 @@ export class Newcomer {
     private readonly former: Identity | null,
   ) {
     this.id = former?.node || randomId(world);
-  }
-
-  /** Another newcomer has data, so ours may have to be compared with them. */
-  get hasRival(): boolean {
-    return this.discovery.answers.some(
-      ({ standing: { cluster, node, holdings } }) =>
-        cluster === '' && node.id !== this.id && holdings.hasData && holdings.follows === null,
-    );
   }
 
   /** Returns the first contents of the controller's file once this node is a member. */
@@ -107,10 +101,7 @@ export class Newcomer {
     if (this.world.settings.isWitness) return saved;
     // A replica of the group's data may continue with a partial sync, and a member that has lost the controller's file may
     // have the newest copy. Other data count as another shard's until they are replaced.
-    const { inSync } = image.shards.find(({ id }) => id === saved.local.copy.shard)!;
-    const isReplica =
-      holdings.follows !== null &&
-      members.some((member) => inSync.includes(member.standing.node.id) && isCopyOf(holdings, member));
+    const isReplica = holdings.follows !== null && isCopyOfGroup(holdings, members);
     const wasMember = this.id === this.former?.node && image.header.cluster === this.former.cluster;
     const shard = isReplica || wasMember ? saved.local.copy.shard : this.id;
     return { ...saved, local: { ...saved.local, copy: { shard, term: 0, complete: false } } };
@@ -126,7 +117,10 @@ export class Newcomer {
     const founder = this.#checkPeers(answers) ?? chooseFounder(answers);
     const isFounder = 'peer' in founder && founder.standing.node.process === myself.process;
     this.claims = isFounder && this.backs === '' ? this.claims || randomId(world) : '';
-    if (!('peer' in founder)) return founder;
+    if (!('peer' in founder)) {
+      this.needsDigest ||= founder.needsDigests === true;
+      return founder;
+    }
     if (!isFounder && this.backs === '' && founder.standing.claims !== '') {
       this.backs = founder.standing.claims;
       this.#backed = formatPeer(founder.peer);

@@ -22,6 +22,7 @@ const NOTHING: Holdings = {
   follows: null,
   isLinked: false,
   isServing: false,
+  isGivenUp: false,
   digest: '',
 };
 
@@ -167,7 +168,7 @@ export class GroupPlane {
   /** Null while they are not known. */
   get #holdings(): Holdings | null {
     const { phase } = this;
-    return this.#loaded && this.world.holdings(phase instanceof Newcomer && phase.hasRival);
+    return this.#loaded && this.world.holdings(phase instanceof Newcomer && phase.needsDigest);
   }
 
   #standing(withImage: boolean): Standing {

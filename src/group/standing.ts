@@ -29,6 +29,8 @@ export interface Holdings {
   readonly isLinked: boolean;
   /** A newcomer that an operator has made a primary. It accepts writes. */
   readonly isServing: boolean;
+  /** An operator has sent REPLICAOF to replace these very data. */
+  readonly isGivenUp: boolean;
   /** '' until it is needed to compare data sets. */
   readonly digest: string;
 }
@@ -65,6 +67,7 @@ const isStanding = record<Standing>({
     follows: nullable(record<Address>({ host: text(), port: integer() })),
     isLinked: isBoolean,
     isServing: isBoolean,
+    isGivenUp: isBoolean,
     digest: text(),
   }),
   cluster: idOrNone,

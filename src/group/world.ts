@@ -20,7 +20,7 @@ export interface GroupWorld extends Pick<ControllerWorld, 'now' | 'random' | 'lo
   unixNow(): number;
   readonly settings: GroupSettings;
   readonly data: ReplicationPlane;
-  /** `withDigest`: another newcomer has data too. Null during a FAILOVER between newcomers. */
+  /** `withDigest`: histories do not show whose data to keep. Null during a FAILOVER between newcomers. */
   holdings(withDigest: boolean): Holdings | null;
 
   /** As in BusWorld. */

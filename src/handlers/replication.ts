@@ -37,6 +37,7 @@ export function replicaOf({ server, client }: CommandCall, args: string[]): Repl
       'REPLICAOF would result into synchronization with the primary we are already connected with. No operation ' +
         'performed.',
     );
+    server.group?.roleChosen();
     return new Status('OK Already connected to specified master');
   }
   replicaSide.follow(host, port);

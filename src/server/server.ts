@@ -17,6 +17,7 @@ import { nextIteration, sleep } from '../base/timers.js';
 import { Cluster } from '../cluster/cluster.js';
 import type { CommandTable } from '../commands/registry.js';
 import type { Config } from '../config/config.js';
+import { deriveGroupTls } from '../config/group.js';
 import type { ShutdownFlags } from '../config/shutdown-flags.js';
 import type { Group } from '../group/group.js';
 import type { ServerContext } from '../handlers/context.js';
@@ -200,7 +201,7 @@ export class Server implements ServerContext {
 
   async #listenAndLoad({ ephemeralPort = false, skipLoad = false }: StartOptions): Promise<void> {
     const { config, log } = this;
-    if (config.str('failover-group') !== '') await this.#createGroup();
+    if (config.str('failover-group') !== '') await this.#createGroup(ephemeralPort);
     // Starts before the client listeners, because there must be no await between opening those and starting the load.
     if (!this.ended && config.int('http-port') !== 0) {
       this.#http = import('./http.js').then(({ startHttp }) => startHttp(this));
@@ -246,7 +247,7 @@ export class Server implements ServerContext {
     };
     if (!this.config.bool('appendonly')) await loadRdb();
     // A node that ignored its RDB file would count as empty, and the group's first sync would overwrite the file.
-    await this.aof.start(this.group?.startsAsNewcomer ? loadRdb : null);
+    await this.aof.start(this.group === null ? null : loadRdb);
   }
 
   /** Ends the server as a crash would: nothing is saved, and no pending reply or cluster vote is sent. */
@@ -487,10 +488,11 @@ export class Server implements ServerContext {
     });
   }
 
-  async #createGroup(): Promise<void> {
+  async #createGroup(ephemeralPort: boolean): Promise<void> {
     const { Group } = await import('../group/group.js');
     if (this.ended) return;
     const { acl, boundary, config, log, native, aof, rdb, replication } = this;
+    if (!ephemeralPort) deriveGroupTls(config);
     const passwordsOf = (name: string) => {
       const user = acl.get(name);
       return user?.flags.includes('nopass') && user.enabled ? null : user?.enabled ? user.passwords : [];

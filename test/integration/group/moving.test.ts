@@ -176,6 +176,40 @@ test('a node with appendonly yes and only an RDB file is not empty, and its data
   }
 });
 
+test('members that all turn on appendonly at once keep their data', async () => {
+  const nodes = await startGroup(2, '--save', '3600 1');
+  await nodes[0]!.send('SET', 'a', 1);
+  for (const node of [...nodes].reverse()) await node.kill('SIGTERM');
+  await Promise.all(nodes.map((node) => node.start([...node.options, '--appendonly', 'yes'])));
+  expect(await (await settled(nodes))[0]!.send('INCR', 'a')).toBe(2);
+  await Promise.all(nodes.map((node) => node.kill()));
+  await Promise.all(nodes.map((node) => node.start()));
+  for (const node of await settled(nodes)) expect(await node.send('GET', 'a')).toBe('2');
+});
+
+test.each(['equal', 'newer'])('a primary restarts beside a replica whose AOF has %s data', async (kind) => {
+  const nodes = (await groupNodes(2)) as [GroupNode, GroupNode];
+  const [primary, replica] = nodes;
+  const asReplica = ['--appendonly', 'yes', ...following(primary)];
+  await primary.start(['--repl-diskless-sync-delay', '0']);
+  await replica.start(asReplica);
+  await linked(replica);
+  const client = await primary.connect();
+  await client.send('SET', 'a', 'equal');
+  await client.send('SAVE');
+  await client.send('SET', 'a', kind);
+  expect(await client.send('WAITAOF', 0, 1, 0)).toEqual([0, 1]);
+  await Promise.all(nodes.map((node) => node.kill()));
+  await Promise.all([primary.start(groupOptions(nodes)), replica.start(groupOptions(nodes, ...asReplica))]);
+  if (kind === 'newer') {
+    await primary.process!.logged(/# Not in group main yet: .* have different data/);
+    expect(await replica.send('GET', 'a')).toBe('newer');
+    await replica.send('REPLICAOF', '127.0.0.1', primary.port);
+  }
+  expect((await settled(nodes))[0]).toBe(primary);
+  expect(await replica.send('GET', 'a')).toBe('equal');
+});
+
 test("a member's directory that has served outside the group does not pass for a copy of its data", async () => {
   const nodes = await startGroup(2, '--appendonly', 'yes');
   const [primary, replica] = nodes as [GroupNode, GroupNode];

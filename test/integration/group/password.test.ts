@@ -1,7 +1,10 @@
 /** The password of the bus, in groups and in durable clusters. */
 import { createHash } from 'node:crypto';
-import { expect, test } from 'vitest';
+import { once } from 'node:events';
+import { connect } from 'node:tls';
+import { expect, onTestFinished, test } from 'vitest';
 import { parseInfo } from '../../../src/base/info-text.js';
+import { Certificates } from '../../support/certificates.js';
 import {
   GroupNode,
   groupNodes,
@@ -11,6 +14,7 @@ import {
   settled,
   startGroup,
 } from '../../support/group.js';
+import { KvasirProcess } from '../../support/kvasir-process.js';
 
 test('a node without the password cannot join, and the password changes node by node', async () => {
   const nodes = await startGroup(3, '--requirepass', 'old');
@@ -144,4 +148,20 @@ test('a durable cluster gets a password node by node, and then refuses a node wi
   await stranger.send('CONFIG', 'SET', 'cluster-bus-password', 'two');
   await stranger.send('CLUSTER', 'MEET', '127.0.0.1', first.port, first.busPort);
   await expect.poll(() => known(first)).toBe('3');
+});
+
+test('without a plain port, the bus and replication use TLS, so a node needs a certificate to join', async () => {
+  const certificates = new Certificates();
+  onTestFinished(() => certificates.remove());
+  const nodes = await groupNodes(2);
+  for (const node of nodes)
+    node.process = await KvasirProcess.launch(node.directory, [
+      ...groupOptions(nodes, '--cluster-port', `${node.busPort}`, '--port', '0'),
+      ...certificates.serverOptions(node.port),
+    ]);
+  await expect.poll(() => nodes.map(({ log }) => log).join()).toMatch(/Replica \w+ is in sync/);
+  const bus = connect({ host: '127.0.0.1', port: nodes[0]!.busPort, ...certificates.client() });
+  onTestFinished(() => void bus.destroy());
+  await once(bus, 'secureConnect');
+  expect(bus.authorized).toBe(true);
 });

@@ -51,6 +51,7 @@ function groupWorld(server: SimServer): GroupWorld {
       follows: replication.state.primary,
       isLinked: replication.state.phase === 'connected',
       isServing: false,
+      isGivenUp: false,
       digest: withDigest ? JSON.stringify([...server.lists]) : '',
     }),
     joined: saveIdentity,

@@ -80,6 +80,15 @@ describe('under the controller', () => {
     expect(files.assessLoad().intact).toBe(false);
   });
 
+  test('an RDB file that stands in for a missing AOF has its own offset, and is not complete', () => {
+    const { state, files } = server();
+    state.aof.foundAtStart = false;
+    state.rdb.loader.foundAtStart = true;
+    state.replication.clusterOffset = 30;
+    expect(files.assessLoad()).toMatchObject({ intact: false, fromAof: false });
+    expect(files.copyOffset).toBe(30);
+  });
+
   test('a clean shutdown without keys does not vouch for files that are gone', () => {
     const { state, files } = server('clean-shutdown-aof-empty');
     state.hasKeys = state.aof.foundAtStart = false;

@@ -3,9 +3,11 @@ import { describe, expect, test } from 'vitest';
 import { type Answer, chooseFounder, refuseJoining } from '../../../src/group/formation.js';
 import { digestOf, holdingsOf } from '../../../src/group/holdings.js';
 import type { Holdings } from '../../../src/group/standing.js';
+import { Topology } from '../controller/topology.js';
 import { answer, data, EMPTY, follows } from './standings.js';
 
 const SERVING = { isServing: true };
+const GIVEN_UP = { isGivenUp: true };
 const WITNESS = { isWitness: true };
 const DIFFERENT = /different data/;
 
@@ -25,9 +27,62 @@ describe('the founder', () => {
     ['does not replace an empty node that takes writes', data('h', 5), { ...EMPTY, ...SERVING }, DIFFERENT],
     ['is a replica that is ahead of its primary', data('h', 5), data('h', 6, follows('a')), /^b$/],
     ['is none of two different replicas', data('h', 5, follows('b')), data('i', 6, follows('a')), DIFFERENT],
+    [
+      'is not a primary that may lack writes of its replica',
+      data('h', 5),
+      data('i', 6, follows('a')),
+      DIFFERENT,
+    ],
+    [
+      'is a primary whose replica was given up',
+      data('h', 5),
+      data('i', 6, { ...follows('a'), ...GIVEN_UP }),
+      /^a$/,
+    ],
+    [
+      'is a primary that replaces the data of its replica',
+      data('h', 5, SERVING),
+      data('i', 6, follows('a')),
+      /^a$/,
+    ],
+    [
+      'is a primary whose replica has equal data',
+      data('h', 0, { digest: 'd' }),
+      data('i', 6, { ...follows('a'), digest: 'd' }),
+      /^a$/,
+    ],
+    ['is not empty, whatever was given up', EMPTY, data('h', 5, { ...follows('a'), ...GIVEN_UP }), /^b$/],
+    [
+      'is none of two that were given up for each other',
+      data('h', 5, { ...follows('b'), ...GIVEN_UP }),
+      data('i', 6, { ...follows('a'), ...GIVEN_UP }),
+      DIFFERENT,
+    ],
+    [
+      'has succeeded the server that a peer replicates',
+      data('h', 5, SERVING),
+      data('h', 6, follows('x')),
+      /^a$/,
+    ],
+    [
+      'has not succeeded it at an earlier offset',
+      data('i', 9, { ...SERVING, includes: [{ id: 'h', offset: 5 }] }),
+      data('h', 6, follows('x')),
+      /not a peer/,
+    ],
     ['waits while a peer replicates another server', EMPTY, data('h', 5, follows('x')), /not a peer/],
   ])('%s', (_, a, b, expected) => {
     expect(outcome([answer('a', a), answer('b', b)])).toMatch(expected);
+  });
+
+  test("does not replace the only copy of an emptied primary's data", () => {
+    const replica = answer('b', data('h', 5, follows('a')));
+    expect(outcome([answer('a'), replica, answer('c', data('i', 1))])).toMatch(DIFFERENT);
+  });
+
+  test('takes writes at the head of a chain of replicas', () => {
+    const replicas = [answer('b', data('i', 9, follows('a'))), answer('c', data('j', 9, follows('b')))];
+    expect(outcome([answer('a', data('h', 5, SERVING)), ...replicas])).toBe('a');
   });
 
   test('is the same in any order of the peers', () => {
@@ -45,11 +100,25 @@ test.each<[string, Holdings, boolean]>([
   ["an earlier part of the group's history", data('h', 4), true],
   ["a replica's copy of that history", data('h', 4, follows('x')), true],
   ['a later part', data('h', 6), false],
+  ["a replica's copy that went on after the group's branched off", data('g', 4, follows('x')), false],
+  ['data that a member is about to replace', data('i', 4, follows('a')), true],
   ['another history', data('i', 4), false],
   ["a replica's copy of another history", data('i', 4, follows('x')), false],
   ['data that it still takes writes for', data('h', 4, SERVING), false],
 ])('whether a node joins with %s', (_, ours, joins) => {
-  expect(refuseJoining('b', ours, [answer('a', data('h', 5))]) === null).toBe(joins);
+  const includes = [
+    { id: 'h', offset: 5 },
+    { id: 'g', offset: 3 },
+  ];
+  const member = answer('a', data('h', 5, { includes }), { image: Topology.of('a').state.image });
+  expect(refuseJoining('b', ours, [member]) === null).toBe(joins);
+});
+
+test('a node with data does not join on the word of a member that is not in sync', () => {
+  const topology = Topology.of('ca');
+  topology.ask('c', topology.setInSync('c'));
+  const member = answer('a', data('h', 5), { image: topology.state.image });
+  expect(refuseJoining('b', data('h', 4), [member])?.reason).toMatch(/waiting for a data node/);
 });
 
 test('a node with data does not join on the word of a witness', () => {

@@ -10,6 +10,7 @@ export const EMPTY: Holdings = {
   follows: null,
   isLinked: false,
   isServing: false,
+  isGivenUp: false,
   digest: '',
 };
 
