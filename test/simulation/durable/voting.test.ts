@@ -234,3 +234,22 @@ test('a leader that is deposed ignores the messages for the leader that follow i
   simulation.verify();
   expect(simulation.leader!.node.store.raft.term).toBeGreaterThan(raft.term);
 });
+
+test('former voters do not elect an old copy of the leader', () => {
+  const { simulation } = cluster(4, 1);
+  simulation.run(3000);
+  const leader = simulation.leader!;
+  const isVoter = ({ id }: Host) => simulation.state!.voters.some((key) => key.startsWith(id));
+  const former = simulation.hosts.filter((host) => host !== leader && isVoter(host)).slice(0, 2);
+  const backup = copyOf(leader.directory);
+  for (const host of former) host.crash();
+  simulation.until('their replacement', () => !former.some(isVoter) && simulation.state!.voters.length === 5);
+  for (const host of former) host.start();
+  simulation.untilSettled();
+  expect([simulation.leader, former.some(isVoter)]).toEqual([leader, false]);
+  const twin = simulation.addHost();
+  twin.directory = backup;
+  twin.start();
+  simulation.run(10_000);
+  expect([twin.node.store.raft.term, twin.stance]).toEqual([leader.node.store.raft.term, 'waiting']);
+});
