@@ -15,7 +15,9 @@ import { NodesFileError } from '../cluster/nodes-file.js';
 import { busPortOf, HIGHEST_PORT } from '../cluster/settings.js';
 import { SLOTS } from '../cluster/wire/wire.js';
 import { findParameter } from '../config/config.js';
+import { joinPath } from '../config/directory.js';
 import { NO_WRITABLE_REPLICAS } from '../config/group.js';
+import { hasData } from '../persistence/file-contents.js';
 import type { ClusterStatus } from '../replication/durable-replication.js';
 import type { PrimaryNode } from '../replication/replica-types.js';
 import type { Standby } from '../replication/replication.js';
@@ -24,7 +26,7 @@ import { Announcer } from './announcer.js';
 import { busKeys, explainRefusal, type PasswordsOf, stalePasswordWarning } from './bus-keys.js';
 import { GroupCommands } from './commands.js';
 import { GroupFiles } from './files.js';
-import { digestOf, holdingsOf, versionOf } from './holdings.js';
+import { digestOf, holdingsOf, holdsData, versionOf } from './holdings.js';
 import { inGroupTerms } from './member.js';
 import { GroupPlane } from './plane.js';
 import { PrimaryPort } from './primary-port.js';
@@ -197,12 +199,25 @@ export class Group {
     this.#settle();
   }
 
-  /** Called once the data have been loaded at start-up. */
+  /** Called once the data have been loaded at start-up. @throws ServerError */
   loaded(): void {
+    if (!this.isControlled && !this.#wasMember) this.#checkEmptiness();
     this.#isLoaded = true;
     this.dataFiles.limitToLoadedOffset();
     this.plane.loaded(this.dataFiles.assessLoad());
     this.#settle();
+  }
+
+  /** An empty newcomer takes any group's data, and the sync removes its RDB file. */
+  #checkEmptiness(): void {
+    const { aof, config, log, native } = this.#deps;
+    const rdb = config.str('dbfilename');
+    if (!aof.foundAtStart || holdsData(native) || !hasData(joinPath(config.directory.path, rdb))) return;
+    const problem = `The append-only file is empty, but ${rdb} has data.`;
+    log.warning(
+      `${problem} To start from them, remove ${config.str('appenddirname')}; otherwise remove ${rdb}.`,
+    );
+    throw new ServerError('ERR_KVASIR_LOAD', problem);
   }
 
   /** The hooks with which a shutdown lets a member give up its duties first. */

@@ -7,13 +7,17 @@ import type { Holdings } from './standing.js';
 /** An index version begins with a count of changes, which equal definitions need not share. */
 const COUNTER_DIGITS = 16;
 
-/** Covers all that a full sync replaces: keys, function libraries and index definitions. So does `hasData`. */
+/** Covers all that a full sync replaces: keys, function libraries and index definitions. So does holdsData(). */
 export function digestOf(native: NativeServer, databases: number): string {
   const indexes = Array.from({ length: native.info.hasSearchIndexes() ? databases : 0 }, (_, db) =>
     native.cluster.indexVersion(db).slice(COUNTER_DIGITS),
   );
   const parts = [native.debug.digest(), native.scripts.libraries().sort(), indexes];
   return createHash('sha256').update(JSON.stringify(parts)).digest('hex');
+}
+
+export function holdsData(native: NativeServer): boolean {
+  return native.cluster.hasKeys() || native.scripts.libraries().length > 0 || native.info.hasSearchIndexes();
 }
 
 /** Changes whenever replication changes the data. */
@@ -36,8 +40,7 @@ export function holdingsOf(
   // A primary that has loaded a file starts a new history, in which it has only deleted the keys that had expired.
   const position = !isTrusted ? null : isAsLoaded && follows === null ? earlier : current;
   return {
-    hasData:
-      native.cluster.hasKeys() || native.scripts.libraries().length > 0 || native.info.hasSearchIndexes(),
+    hasData: holdsData(native),
     position,
     includes: isTrusted ? [current, ...(earlier === null ? [] : [earlier])] : [],
     follows,

@@ -24,7 +24,7 @@ import {
 } from './aof-load.js';
 import { AofStore, type BaseFormat } from './aof-store.js';
 import { error, monotonicSeconds, type ReplyEffect, replyOf, status } from './effects.js';
-import { hasData } from './file-contents.js';
+import { hasData, sizeOf } from './file-contents.js';
 import {
   INITIAL,
   type RewriteEffect,
@@ -146,8 +146,8 @@ export class AppendOnlyFile {
   // ------------------------------------------------------------------ loading
 
   /**
-   * With `appendonly yes`, locks and loads the files and opens the last one for writing. If there are none but the RDB file
-   * has data, `loadRdb` loads those, and they become the first base.
+   * With `appendonly yes`, locks and loads the files and opens the last one for writing. If there are none, `loadRdb` loads
+   * the RDB file, whose data become the first base.
    * @throws ServerError, after logging why.
    */
   async start(loadRdb: (() => Promise<void>) | null = null): Promise<void> {
@@ -173,13 +173,15 @@ export class AppendOnlyFile {
     if (loaded.outcome === 'failed') throw new AofFatal();
     store.baseSize = loaded.baseSize;
     this.foundAtStart = loaded.outcome !== 'missing';
+    const rdb = joinPath(config.directory.path, config.str('dbfilename'));
     if (this.foundAtStart) {
       const seconds = ((performance.now() - began) / 1000).toFixed(3);
       log.notice(`DB loaded from append only file: ${seconds} seconds`);
-    } else if (hasData(joinPath(config.directory.path, config.str('dbfilename')))) {
-      if (loadRdb === null) this.#warnOfIgnoredRdb();
-      else await loadRdb();
+    } else if (loadRdb !== null && sizeOf(rdb)) {
+      await loadRdb();
       if (this.#closed) return;
+    } else if (hasData(rdb)) {
+      this.#warnOfIgnoredRdb();
     }
     const format = this.#baseFormat();
     store.openAtStart(format, (path) => rewriteNow(path, format));

@@ -1,5 +1,5 @@
 /** The ways into a group and out of it. */
-import { copyFileSync, existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import {
@@ -125,7 +125,9 @@ test('index definitions are data, also without keys', async () => {
     await node.kill();
   }
   for (const node of nodes)
-    await node.start(groupOptions(nodes, '--replica-priority', node === empty ? '1' : '100'));
+    await node.start(
+      groupOptions(nodes, '--appendonly', 'yes', '--replica-priority', node === empty ? '1' : '100'),
+    );
   await expect.poll(async () => (await empty.info()).group_reason).toMatch(/have different data/);
   await nodes[2].send('REPLICAOF', '127.0.0.1', nodes[1].port);
   for (const node of await settled(nodes)) {
@@ -176,6 +178,19 @@ test('a node with appendonly yes and only an RDB file is not empty, and its data
   }
 });
 
+test('an RDB file beside an empty AOF stops a new node, and counts once the AOF is gone', async () => {
+  const [node] = (await groupNodes(1)) as [GroupNode];
+  await node.start(['--appendonly', 'yes']);
+  await node.kill();
+  await seed(node, 'backup');
+  await expect(node.start(groupOptions([node], '--appendonly', 'yes'))).rejects.toThrow();
+  expect(node.log).toMatch(/append-only file is empty, but dump.rdb has data/);
+  rmSync(join(node.directory, 'appendonlydir'), { recursive: true });
+  await node.start();
+  await settled([node]);
+  expect(await node.send('GET', 'a')).toBe('backup');
+});
+
 test('members that all turn on appendonly at once keep their data', async () => {
   const nodes = await startGroup(2, '--save', '3600 1');
   await nodes[0]!.send('SET', 'a', 1);
@@ -187,7 +202,11 @@ test('members that all turn on appendonly at once keep their data', async () => 
   for (const node of await settled(nodes)) expect(await node.send('GET', 'a')).toBe('2');
 });
 
-test.each(['equal', 'newer'])('a primary restarts beside a replica whose AOF has %s data', async (kind) => {
+test.each([
+  ['equal', 'primary'],
+  ['newer', 'primary'],
+  ['newer', 'replica'],
+])("a primary restarts beside a replica whose AOF has %s data, and the %s's are kept", async (kind, kept) => {
   const nodes = (await groupNodes(2)) as [GroupNode, GroupNode];
   const [primary, replica] = nodes;
   const asReplica = ['--appendonly', 'yes', ...following(primary)];
@@ -201,13 +220,14 @@ test.each(['equal', 'newer'])('a primary restarts beside a replica whose AOF has
   expect(await client.send('WAITAOF', 0, 1, 0)).toEqual([0, 1]);
   await Promise.all(nodes.map((node) => node.kill()));
   await Promise.all([primary.start(groupOptions(nodes)), replica.start(groupOptions(nodes, ...asReplica))]);
+  const [winner, loser] = kept === 'primary' ? [primary, replica] : [replica, primary];
   if (kind === 'newer') {
     await primary.process!.logged(/# Not in group main yet: .* have different data/);
     expect(await replica.send('GET', 'a')).toBe('newer');
-    await replica.send('REPLICAOF', '127.0.0.1', primary.port);
+    await loser.send('REPLICAOF', '127.0.0.1', winner.port);
   }
-  expect((await settled(nodes))[0]).toBe(primary);
-  expect(await replica.send('GET', 'a')).toBe('equal');
+  expect((await settled(nodes))[0]).toBe(winner);
+  expect(await loser.send('GET', 'a')).toBe(winner === primary ? 'equal' : 'newer');
 });
 
 test("a member's directory that has served outside the group does not pass for a copy of its data", async () => {
