@@ -216,8 +216,10 @@ export class Member {
 
   #forgetReplacedNode(): void {
     const { commands, session, store } = this.node;
-    const replaced =
-      this.leading !== null && session.isConnected && commands.isEmpty && replacedNode(store.state);
+    // An election without a complete copy waits for every node, so it cannot be left to a primary.
+    const isOurDuty =
+      this.leading !== null || (store.raft.isLeader && store.isRegistered && !dataShard(store.state)?.led);
+    const replaced = isOurDuty && session.isConnected && commands.isEmpty && replacedNode(store.state);
     if (!replaced) return;
     commands.add(
       () => ({ type: 'forget', node: replaced.id }),

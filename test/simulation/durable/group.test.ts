@@ -186,3 +186,23 @@ test.each([
 test.each([1, 2, 3, 4])('random run %i', (number) => {
   expect(new GroupScenario(number).run().acknowledged).toBeGreaterThan(0);
 });
+
+test('an election without a complete copy does not wait for a node that was replaced', () => {
+  const simulation = new Simulation(1);
+  const hosts = [false, false, true].map((isWitness) => addNode(simulation, isWitness, 'none'));
+  listPeers(simulation);
+  for (const host of hosts) host.start();
+  simulation.untilSettled();
+  const primary = hosts.find(({ process }) => process?.serves(SLOT))!;
+  const replica = hosts.slice(0, 2).find((host) => host !== primary)!;
+  const formerId = replica.id;
+  replica.crash();
+  simulation.until('its removal from the set', () => simulation.shardOf(primary)!.inSync.length === 1);
+  simulation.run(100);
+  restart(primary);
+  simulation.until('a term without a primary', () => !simulation.state!.shardOf(formerId)!.led);
+  replica.directory = emptyDirectory();
+  replica.start();
+  simulation.untilSettled();
+  expect(simulation.state!.nodes.has(formerId)).toBe(false);
+});
