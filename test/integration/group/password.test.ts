@@ -39,7 +39,7 @@ test('a node without the password cannot join, and the password changes node by 
       expect(await node.send(...step)).toBe('OK');
       node.password = 'new';
       const [primary] = await settled(nodes);
-      await primary!.send('SENTINEL', 'FAILOVER', NAME);
+      await expect.poll(() => primary!.send('SENTINEL', 'FAILOVER', NAME)).toBe('OK');
       await primaryAmong(nodes.filter((one) => one !== primary));
     }
   }
