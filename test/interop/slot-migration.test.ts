@@ -187,6 +187,26 @@ describe.skipIf(binary === undefined)('slots between Valkey and Kvasir', { timeo
     expect(await to.client.send('CLUSTER', 'COUNTKEYSINSLOT', SLOT)).toBe(5000 + counts.size);
   });
 
+  test('a source without replicas sends HGETDEL as HDEL, which Valkey 9.0 knows', async () => {
+    const [from, to] = [await kvasir(), await valkey()];
+    await join(from, to);
+    await from.client.pipeline(
+      Array.from({ length: 5000 }, (_, i) => ['SET', `${TAG}filler:${i}`, 'x'.repeat(200)]),
+    );
+    const client = await from.connect();
+    const writer = async () => {
+      const writes = [
+        ['HSET', TAG, 'a', 1],
+        ['HGETDEL', TAG, 'FIELDS', 1, 'a'],
+      ];
+      while (!((await client.pipeline(writes))[1] instanceof RespError));
+    };
+    await Promise.all([writer(), move(from, to)]);
+    const statistics = await to.client.send('INFO', 'commandstats');
+    expect(statistics).toContain('cmdstat_hdel:');
+    expect(statistics).not.toContain('cmdstat_hgetdel:');
+  });
+
   test.each(['valkey', 'kvasir'])('a replica of the other kind takes over from %s', async (kind) => {
     const primary = kind === 'valkey' ? await valkey() : await kvasir();
     const other = kind === 'valkey' ? await valkey() : await kvasir();

@@ -231,8 +231,9 @@ void hgetdel_command(Call& call) {
   HashWriter hash(call);
   if (!check_type(call, hash, Type::kHash)) return;
   call.reply().array(call.argc() - list.first);
-  // Replicas before Valkey 9.1 and Redis 8 lack this command, so they are sent HDEL.
-  ChangedFields deleted(call, hash.had_deadlines() || call.core.replication.recording());
+  // Servers before Valkey 9.1 and Redis 8 lack this command, so replicas and migration targets are sent HDEL.
+  ChangedFields deleted(call,
+                        hash.had_deadlines() || call.core.replication.recording() || call.ks().clustered());
   for (int i = list.first; i < call.argc(); i++) {
     reply_field(call, hash.view_or_none(), call.arg(i), hash.clock());
     if (hash.remove_field(call.arg(i))) deleted.add(call.arg(i));
