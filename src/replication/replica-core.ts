@@ -36,6 +36,7 @@ export const NOT_A_REPLICA: ReplicaState = {
   cached: false,
   pendingReplies: [],
   knowsVersion: true,
+  identified: false,
   stage: 'header',
   mode: 'file',
   start: null,
@@ -154,6 +155,7 @@ class Step extends FullSyncStep {
     const wasPrimary = this.state.primary === null;
     this.#leavePrimary();
     this.state.primary = primary;
+    this.state.identified = false;
     this.state.backoff = 0;
     if (unrelated) {
       this.discardCached();
@@ -265,8 +267,10 @@ class Step extends FullSyncStep {
       this.retryLater();
       return;
     }
-    if (pending === 'version')
-      this.state.knowsVersion = !text.startsWith('-ERR Unrecognized REPLCONF option');
+    if (pending === 'version') {
+      const refused = /^-(NOPERM|ERR unknown command)/.test(text);
+      this.state.knowsVersion = refused ? null : !text.startsWith('-ERR Unrecognized REPLCONF option');
+    }
     if (text.startsWith('-')) {
       this.log(`(Non critical) Primary does not understand REPLCONF ${OPTION_NAMES[pending]}: ${text}`);
     }
@@ -329,6 +333,9 @@ class Step extends FullSyncStep {
 
   #sendPsync(): void {
     const { id, offset } = this.env.position;
+    // Then only a snapshot tells whether the primary's JSON writes are in Redis's dialect.
+    if (this.state.knowsVersion === null && !this.state.identified && !this.env.failingOver)
+      this.discardCached();
     if (this.state.cached) {
       this.log(`Trying a partial resynchronization (request ${id}:${offset + 1}).`);
     } else {

@@ -406,7 +406,9 @@ export class ReplicaSide implements ReplicaEnvironment {
   #startStreaming(db: 'file' | 'kept'): void {
     this.#receiver.finish();
     if (db === 'file') this.#db = Math.max(0, this.#deps.native.rdb.loading().streamDb);
-    this.#deps.native.replication.identifyPrimary(this.#state.knowsVersion, db === 'file');
+    const { knowsVersion } = this.#state;
+    if (knowsVersion !== null || db === 'file')
+      this.#deps.native.replication.identifyPrimary(knowsVersion ?? true, db === 'file');
     if (!this.#links.convertToPrimary(this.#db)) this.#event({ type: 'gone', broken: false });
   }
 

@@ -78,6 +78,7 @@ export class LinkStep {
 
   protected goOnline(db: 'file' | 'kept'): void {
     this.state.phase = 'connected';
+    this.state.identified = true;
     this.state.downSince = 0;
     this.state.backoff = 0;
     this.emit({ type: 'start-streaming', db });

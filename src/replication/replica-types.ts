@@ -31,8 +31,10 @@ export interface ReplicaState {
   readonly phase: ReplicaPhase;
   readonly cached: boolean;
   readonly pendingReplies: readonly PendingReply[];
-  /** The primary has REPLCONF VERSION, so it is not Redis. */
-  readonly knowsVersion: boolean;
+  /** The primary has REPLCONF VERSION, so it is not Redis. Null: it refuses REPLCONF altogether. */
+  readonly knowsVersion: boolean | null;
+  /** A sync with this primary has succeeded, so its dialect is known. */
+  readonly identified: boolean;
   /** The progress of a full sync. `header`: the payload's header has not arrived. */
   readonly stage: 'header' | 'receiving' | 'installing' | 'loading';
   readonly mode: LoadMode;
