@@ -275,6 +275,8 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
     'json.max-path-limit': 'Deepest nesting of a JSON document.',
     'module-dialect':
       "Whether JSON and Bloom commands follow Valkey's or Redis's [dialect](json.md#dialects).",
+    'aof-json-dialect':
+      'The dialect of JSON writes in an AOF that [does not name it](reference/differences.md#replayed-writes).',
     'replica-features':
       'The [features](moving.md#writes-that-a-replica-lacks) that all Valkey or Redis replicas have.',
     'bf.bloom-capacity': 'Capacity of a new [Bloom filter](bloom.md).',

@@ -88,6 +88,7 @@ const endpointTypes = ['ip', 'hostname', 'unknown-endpoint'] as const;
 const nodesConfSaves = ['sync', 'best-effort'] as const;
 const propagationErrors = ['ignore', 'panic', 'panic-on-replicas'] as const;
 const moduleDialects = ['valkey', 'redis'] as const;
+const aofJsonDialects = ['auto', ...moduleDialects] as const;
 const replicaFeatures = [
   'none',
   'json',
@@ -122,6 +123,7 @@ export const parameters = [
   int('json.max-document-size', 0, INT64_MAX, 0, HIDDEN, { unit: 'memory' }),
   int('json.max-path-limit', 0, 1000, 128, HIDDEN),
   choice('module-dialect', moduleDialects, 'valkey', HIDDEN),
+  choice('aof-json-dialect', aofJsonDialects, 'auto', HIDDEN),
   flagSet('replica-features', replicaFeatures, HIDDEN),
   int('bf.bloom-capacity', 1, Number.MAX_SAFE_INTEGER, 100, HIDDEN, { alias: 'bf-initial-size' }),
   int('bf.bloom-expansion', 0, UINT_MAX, 2, HIDDEN, { alias: 'bf-expansion-factor' }),

@@ -1,4 +1,5 @@
 /** The append-only file: native/core/persist/aof_writer.h and native/core/engine/aof_loader.h. */
+import type { ModuleDialect } from './settings.js';
 import type { Int, Setter, Uint64 } from './types.js';
 
 export interface AofWriterState {
@@ -29,6 +30,12 @@ export interface AofLoadStep {
   /** The file ends within MULTI. */
   inTransaction: boolean;
   error: string;
+  /** A command of this step has returned an error. */
+  commandFailed: boolean;
+  /** The SELECTs in the file so far. */
+  selects: number;
+  /** How many of them precede the last JSON write that has no mark and was given Redis's dialect; -1: none was. */
+  selectsBeforeGuess: number;
 }
 
 /** @cpp AofLock::Result */
@@ -70,6 +77,10 @@ export interface AofBinding {
   /** While loading, clients get -LOADING and nothing expires. */
   setLoading(loading: boolean, totalBytes: Uint64): void;
   state(): AofWriterState;
+  /** Sets the dialect of unmarked JSON writes for this load, unless the base implies Valkey's. */
+  assumeDialect(dialect: ModuleDialect): void;
+  /** Covers the exact text and expiry time of every JSON document. DEBUG DIGEST is the same for many that differ. */
+  digestDocuments(): string;
   /** Takes over a descriptor that is positioned at `offset`. */
   beginLoad(fd: Int, offset: Uint64): void;
   continueLoad(budgetUs: Uint64): AofLoadStep;

@@ -4,7 +4,7 @@ import type { Int, Setter, Uint64 } from './types.js';
 /** @cpp FsyncPolicy */
 type FsyncPolicy = 'always' | 'everysec' | 'no';
 /** @cpp ModuleDialect */
-type ModuleDialect = 'valkey' | 'redis';
+export type ModuleDialect = 'valkey' | 'redis';
 type CommandAccess = 'yes' | 'no' | 'local';
 type VersionCheck = 'strict' | 'relaxed';
 type PropagationErrorBehavior = 'ignore' | 'panic' | 'panic-on-replicas';

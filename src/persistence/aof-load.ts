@@ -9,6 +9,8 @@ import type { Log } from '../base/log.js';
 import type { NativeServer } from '../native/addon.js';
 import type { AofLoadStep } from '../native/aof.js';
 import { closeUnused } from '../native/descriptors.js';
+import type { ModuleDialect } from '../native/settings.js';
+import { DIALECT_GUESSED, DIALECT_UNKNOWN, DialectEvidence } from './aof-dialect.js';
 import type { AofFiles } from './aof-files.js';
 import type { AofFile, Manifest } from './aof-manifest.js';
 
@@ -25,6 +27,10 @@ export interface AofLoadDependencies {
   readonly appendfilename: string;
   /** aof-load-truncated */
   readonly loadTruncated: () => boolean;
+  /** aof-json-dialect */
+  readonly jsonDialect: ModuleDialect | 'auto';
+  /** Deletes everything that the files restore. */
+  readonly clear: () => void;
   /** Loads the RDB at the start of a file. `now`: block the event loop until it is loaded. */
   readonly loadRdb: (path: Buffer, now: boolean) => RdbPart | Promise<RdbPart>;
 }
@@ -35,6 +41,14 @@ const SLICE_US = 2000;
 /** A loading step waits for the next event loop iteration (undefined), or for the RDB part. */
 type Wait = undefined | Promise<RdbPart>;
 type Steps<T> = Generator<Wait, T, RdbPart | undefined>;
+
+/** One reading of the files. */
+interface Pass {
+  /** Blocks the event loop. */
+  readonly now: boolean;
+  readonly dialect: ModuleDialect | 'auto';
+  readonly evidence: DialectEvidence;
+}
 
 export interface AofLoadResult {
   readonly outcome: AofLoaded;
@@ -81,32 +95,56 @@ function* loadAll(manifest: Manifest, deps: AofLoadDependencies, now: boolean): 
   if (size === 0) return nothing('empty');
   const baseSize = manifest.base === null ? 0 : sizes[0]!;
   const lastWithContents = sizes.findLastIndex((bytes) => bytes > 0);
+  const read = (pass: Pass) => loadFiles(list, lastWithContents, deps, pass);
   native.aof.setLoading(true, size);
-  let outcome: AofLoaded = 'ok';
   try {
-    for (const [i, file] of list.entries()) {
-      // Only the last file with contents may be truncated. It need not be the last in the manifest: a rewrite
-      // lists a new increment early, and leaves that file empty until the previous increment is complete on
-      // disk. A base that has increments after it is always complete.
-      const last = file.type === 'b' ? list.length === 1 : i >= lastWithContents;
-      const began = performance.now();
-      outcome = yield* loadFile(file, deps, now, last);
-      if (outcome === 'ok' || outcome === 'truncated') {
-        const kind = file.type === 'b' ? 'base' : 'incr';
-        log.notice(`DB loaded from ${kind} file ${file.name}: ${seconds(began)} seconds`);
-      }
-      // An empty file is no error, because other files have contents.
-      if (outcome === 'empty') outcome = 'ok';
-      if (outcome === 'missing') outcome = 'failed';
-      if (outcome === 'failed') break;
+    const evidence = new DialectEvidence();
+    const outcome = yield* read({ now, dialect: deps.jsonDialect, evidence });
+    if (outcome === 'failed' || deps.jsonDialect !== 'auto' || !evidence.guessed)
+      return { outcome, size, baseSize };
+    if (!evidence.suggestsAnotherWriter) {
+      log.warning(DIALECT_GUESSED);
+      return { outcome, size, baseSize };
     }
+    log.notice("Loading the AOF again, to check that its JSON writes mean the same in Valkey's dialect");
+    const digest = native.aof.digestDocuments();
+    deps.clear();
+    native.aof.setLoading(true, size);
+    if ((yield* read({ now, dialect: 'valkey', evidence })) === 'failed') return nothing('failed');
+    if (native.aof.digestDocuments() === digest) return { outcome, size, baseSize };
+    log.warning(DIALECT_UNKNOWN);
+    return nothing('failed');
   } finally {
     native.aof.setLoading(false, 0);
   }
-  return { outcome, size, baseSize };
 }
 
-function* loadFile(file: AofFile, deps: AofLoadDependencies, now: boolean, last: boolean): Steps<AofLoaded> {
+function* loadFiles(
+  list: readonly AofFile[],
+  lastWithContents: number,
+  deps: AofLoadDependencies,
+  pass: Pass,
+): Steps<AofLoaded> {
+  let outcome: AofLoaded = 'ok';
+  for (const [i, file] of list.entries()) {
+    // Only the last file with contents may be truncated. It need not be the last in the manifest: a rewrite
+    // lists a new increment early, and leaves that file empty until the previous increment is complete on
+    // disk. A base that has increments after it is always complete.
+    const last = file.type === 'b' ? list.length === 1 : i >= lastWithContents;
+    const began = performance.now();
+    outcome = yield* loadFile(file, deps, pass, last);
+    if (outcome === 'ok' || outcome === 'truncated') {
+      const kind = file.type === 'b' ? 'base' : 'incr';
+      deps.log.notice(`DB loaded from ${kind} file ${file.name}: ${seconds(began)} seconds`);
+    }
+    // An empty file is no error, because other files have contents.
+    if (outcome === 'empty') outcome = 'ok';
+    if (outcome === 'missing' || outcome === 'failed') return 'failed';
+  }
+  return outcome;
+}
+
+function* loadFile(file: AofFile, deps: AofLoadDependencies, pass: Pass, last: boolean): Steps<AofLoaded> {
   const { files, log, native } = deps;
   const probe = files.openForReading(file.name);
   if (typeof probe === 'string') return probe;
@@ -127,7 +165,7 @@ function* loadFile(file: AofFile, deps: AofLoadDependencies, now: boolean, last:
   if (magic === 'VALKEY' || magic === 'REDIS0' || magic.startsWith('VCS')) {
     const old = file.name === deps.appendfilename;
     log.notice(old ? 'Reading RDB preamble from AOF file...' : 'Reading RDB base file on AOF loading...');
-    const part = deps.loadRdb(files.absolute(files.inside(file.name)), now);
+    const part = deps.loadRdb(files.absolute(files.inside(file.name)), pass.now);
     const end = part instanceof Promise ? yield part : part;
     if (end === null || end === undefined) {
       log.warning(
@@ -142,10 +180,12 @@ function* loadFile(file: AofFile, deps: AofLoadDependencies, now: boolean, last:
   }
   const fd = files.openForReading(file.name);
   if (typeof fd === 'string') return fd;
+  if (pass.dialect !== 'auto') native.aof.assumeDialect(pass.dialect);
   native.aof.beginLoad(fd, offset);
   let step: AofLoadStep;
   for (;;) {
     step = native.aof.continueLoad(SLICE_US);
+    pass.evidence.note(step);
     if (step.status !== 'more') break;
     yield;
   }

@@ -253,7 +253,7 @@ export class AppendOnlyFile {
   }
 
   #loadDependencies(mayTruncate: boolean): AofLoadDependencies {
-    const { config, log, native, loadRdb } = this.#deps;
+    const { config, emptied, log, native, loadRdb, slots } = this.#deps;
     return {
       files: this.#store.files,
       log,
@@ -261,6 +261,12 @@ export class AppendOnlyFile {
       loadRdb,
       appendfilename: config.str('appendfilename'),
       loadTruncated: () => mayTruncate && config.bool('aof-load-truncated'),
+      jsonDialect: config.choice('aof-json-dialect'),
+      clear: () => {
+        slots.loadBegins();
+        native.aof.clearKeyspace();
+        emptied();
+      },
     };
   }
 

@@ -291,6 +291,7 @@ const unknownToValkey = [
   'json.max-document-size',
   'json.max-path-limit',
   'module-dialect',
+  'aof-json-dialect',
   'replica-features',
   'bf.bloom-capacity',
   'bf.bloom-expansion',

@@ -5,6 +5,7 @@
 import { appendFileSync, cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import type { RunningKvasir } from '../support/kvasir.js';
 import { forwarded, run, type ServerKind, startFollowing, startServer } from '../support/moving.js';
 import { findRedisServer } from '../support/redis.js';
 import { linked } from '../support/replication.js';
@@ -127,6 +128,33 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
       }
     });
 
+    test.each([
+      ['Redis', AS_REDIS],
+      ['Valkey', AS_VALKEY],
+    ] as const)(
+      'a %s primary that refuses REPLCONF, after a lost link and a restart',
+      async (kind, expected) => {
+        const primary = await startServer(kind);
+        await run(primary.client, 'ACL SETUSER default -replconf');
+        // Without acknowledgements, a diskless sync would never be followed by the stream.
+        await run(primary.client, 'CONFIG SET repl-diskless-sync no');
+        const replica = await replicaOf(primary, 'Kvasir');
+        await run(primary.client, 'CLIENT KILL TYPE replica');
+        await send(primary.client, 'k');
+        await forwarded(primary.client, replica.client, 'last');
+        expect(await stateOf(replica.client, 'k')).toEqual(expected);
+        expect(await primary.client.send('INFO', 'stats')).toContain('sync_full:1');
+
+        await run(replica.client, 'SAVE');
+        if ('restart' in replica.server) await replica.server.restart();
+        const restarted = await replica.server.connect();
+        await linked(restarted);
+        await send(primary.client, 'j');
+        await forwarded(primary.client, restarted, 'last');
+        expect(await stateOf(restarted, 'j')).toEqual(expected);
+      },
+    );
+
     test("Redis's AOF, and the writes that follow it in the same file", async () => {
       const redis = await startServer('Redis', '--appendonly', 'yes');
       const { client } = await startServer('Kvasir', '--appendonly', 'yes');
@@ -139,6 +167,69 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
       await run(client, 'DEBUG LOADAOF', ...writesTo('v'), 'DEBUG LOADAOF');
       expect(readFileSync(increment, 'latin1').match(/json\.clear/gi)).toHaveLength(2);
       expect([await stateOf(client, 'r'), await stateOf(client, 'v')]).toEqual([AS_REDIS, AS_VALKEY]);
+    });
+
+    describe("an AOF that Kvasir 0.2 may have continued after Redis's base", () => {
+      const BY_REDIS = ['SELECT 0', 'SET a 1'];
+
+      /** Returns a running server whose AOF has been replaced, but not loaded. */
+      async function withIncrement(...lines: string[]) {
+        const [redis, kvasir] = await Promise.all([
+          startServer('Redis', '--appendonly', 'yes'),
+          startServer('Kvasir', '--appendonly', 'yes', '--module-dialect', 'redis'),
+        ]);
+        const fileOf = async ({ client }: typeof redis, name: string) =>
+          join(await directoryOf(client), `appendonlydir/appendonly.aof.1.${name}`);
+        cpSync(await fileOf(redis, 'base.rdb'), await fileOf(kvasir, 'base.rdb'));
+        const commands = lines.map((line) => encodeCommand(line.split(' ')));
+        appendFileSync(await fileOf(kvasir, 'incr.aof'), Buffer.concat(commands));
+        return { client: kvasir.client, server: kvasir.server as RunningKvasir };
+      }
+
+      test.each([
+        ['a TTL', [...BY_REDIS, 'SELECT 0', ...writesTo('k').slice(0, 3)]],
+        ['two equal strings', [...BY_REDIS, 'SELECT 1', 'JSON.SET k $ ["a","a"]', 'JSON.CLEAR k $.*']],
+        ['a write that fails', ['SELECT 0', 'JSON.SET k $ {"a":1}', 'JSON.DEL k $.a', 'JSON.SET k $.b 2']],
+      ])('stops the start if the dialects disagree about %s', async (_what, lines) => {
+        const { server } = await withIncrement(...lines);
+        await expect(server.restart({ crash: true })).rejects.toThrow();
+        expect(await server.exit()).toEqual([1, null]);
+        expect(server.log).toContain("Start with 'aof-json-dialect valkey' if");
+      });
+
+      test.each([
+        ['valkey', AS_VALKEY],
+        ['redis', AS_REDIS],
+      ])('loads with aof-json-dialect %s, which later writes ignore', async (dialect, expected) => {
+        const { client } = await withIncrement(...BY_REDIS, 'SELECT 0', ...writesTo('k'));
+        await run(client, `CONFIG SET aof-json-dialect ${dialect}`, 'DEBUG LOADAOF', ...writesTo('r'));
+        await run(client, 'CONFIG SET module-dialect valkey', ...writesTo('v'), 'DEBUG LOADAOF');
+        const states = await Promise.all(['k', 'r', 'v'].map((key) => stateOf(client, key)));
+        expect(states).toEqual([expected, AS_REDIS, AS_VALKEY]);
+      });
+
+      test('loads if the dialects agree in the end', async () => {
+        const library = "#!lua\tname=l\nredis.register_function('f',function()return(1)end)";
+        const writes = [...writesTo('k').slice(0, 3), `PEXPIREAT k ${DEADLINE}`, 'INCR a'];
+        const { server } = await withIncrement(
+          ...BY_REDIS,
+          `FUNCTION LOAD ${library}`,
+          'SELECT 0',
+          ...writes,
+        );
+        await server.restart({ crash: true });
+        const client = await server.connect();
+        expect(await stateOf(client, 'k')).toEqual(['{"a":"text","b":1}', DEADLINE]);
+        expect(await run(client, 'GET a', 'FCALL f 0')).toEqual(['2', 1]);
+        expect(server.log).not.toMatch(/CRITICAL|aof-json-dialect/);
+      });
+
+      test("loads in Redis's dialect, with a warning, if one process has written all of it", async () => {
+        const { server } = await withIncrement(...BY_REDIS, ...writesTo('k'));
+        await server.restart({ crash: true });
+        expect(await stateOf(await server.connect(), 'k')).toEqual(AS_REDIS);
+        await server.logged(/restart now with 'aof-json-dialect valkey'/);
+      });
     });
 
     test("the AOF of a Kvasir 0.2 replica, which begins with Redis's snapshot", async () => {

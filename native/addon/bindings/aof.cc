@@ -5,12 +5,24 @@
 #include "base/clock.h"
 #include "generated.h"
 #include "keyspace/keyspace_loader.h"
+#include "types/json/document.h"
+#include "types/json/writer.h"
 
 namespace kvasir::js {
 
 namespace {
 
 uint64_t now_ms() { return mono_us() / 1000; }
+
+Sha1::Digest digest_document(int db, const Entry& e) {
+  json::Writer writer;
+  writer.value(json::root_of(e.collection()));
+  Sha1::Digest digest{};
+  digest_mix(&digest, std::to_string(db) + ' ' + std::to_string(e.expire_ms()));
+  digest_mix(&digest, e.key());
+  digest_mix(&digest, writer.text());
+  return digest;
+}
 
 }  // namespace
 
@@ -61,6 +73,29 @@ AofWriterState AofBinding::state() {
           .nested = engine.dispatcher.nested()};
 }
 
+void AofBinding::assume_dialect(const ModuleDialect& dialect) {
+  if (core.dialects.of_file == ModuleDialect::kValkey) return;
+  core.dialects.of_file = dialect;
+  core.dialects.marks_every_write = true;
+}
+
+std::string AofBinding::digest_documents() {
+  Sha1::Digest all{};
+  for (int i = 0; i < core.keyspace.databases(); i++) {
+    Database& db = core.keyspace.db(i);
+    if (db.size() == 0) continue;
+    for (int s = db.next_slot(KeyIndex::kAll, 0); s >= 0; s = db.next_slot(KeyIndex::kAll, s + 1)) {
+      EntryDict::ConstIterator it(db.slot(s)->keys);
+      while (const Entry* e = it.next()) {
+        if (e->type() != kJson) continue;
+        const Sha1::Digest one = digest_document(i, *e);
+        digest_xor(&all, {reinterpret_cast<const char*>(one.data()), one.size()});
+      }
+    }
+  }
+  return {all.begin(), all.end()};
+}
+
 void AofBinding::begin_load(int fd, uint64_t offset) {
   kept.aof_loader.reset();
   kept.aof_loader = std::make_unique<AofLoader>(&engine, fd, offset);
@@ -69,13 +104,17 @@ void AofBinding::begin_load(int fd, uint64_t offset) {
 AofLoadStep AofBinding::continue_load(uint64_t budget_us) {
   if (kept.aof_loader == nullptr) throw Napi::Error::New(env, "no AOF is being loaded");
   AofLoader& loader = *kept.aof_loader;
+  const uint64_t errors = core.counters.unexpected_errors;
   const AofLoader::Status status = loader.run(budget_us);
   engine.loading.note(loader.offset());
   AofLoadStep step{.status = status,
                    .offset = loader.offset(),
                    .valid_up_to = loader.valid_up_to(),
                    .in_transaction = loader.in_transaction(),
-                   .error = loader.error()};
+                   .error = loader.error(),
+                   .command_failed = core.counters.unexpected_errors != errors,
+                   .selects = loader.selects(),
+                   .selects_before_guess = loader.selects_before_guess()};
   if (loader.replication_offset() >= 0 && !engine.aof.active())
     kept.aof_loaded_offset = loader.replication_offset();
   if (status != AofLoader::Status::kMore) kept.aof_loader.reset();

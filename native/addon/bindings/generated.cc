@@ -435,6 +435,14 @@ Napi::Value to_js(Napi::Env env, const AofWriterState& value) {
 }
 
 template <>
+ModuleDialect from_js(const Napi::Value& value) {
+  const std::string name = latin1_bytes(value);
+  if (name == "valkey") return ModuleDialect::kValkey;
+  if (name == "redis") return ModuleDialect::kRedis;
+  throw Napi::TypeError::New(value.Env(), "invalid ModuleDialect: " + name);
+}
+
+template <>
 Napi::Value to_js(Napi::Env env, const AofLoader::Status& value) {
   switch (value) {
     case AofLoader::Status::kMore: return latin1(env, "more");
@@ -455,18 +463,27 @@ Napi::Value to_js(Napi::Env env, const AofLoadStep& value) {
     "_valid_up_to,"
     "_in_transaction,"
     "_error,"
+    "_command_failed,"
+    "_selects,"
+    "_selects_before_guess,"
   ") => ({"
     "'status': _status,"
     "'offset': _offset,"
     "'validUpTo': _valid_up_to,"
     "'inTransaction': _in_transaction,"
     "'error': _error,"
+    "'commandFailed': _command_failed,"
+    "'selects': _selects,"
+    "'selectsBeforeGuess': _selects_before_guess,"
   "})", {
     field_to_js(env, value.status),
     field_to_js(env, value.offset),
     field_to_js(env, value.valid_up_to),
     field_to_js(env, value.in_transaction),
     field_to_js(env, value.error),
+    field_to_js(env, value.command_failed),
+    field_to_js(env, value.selects),
+    field_to_js(env, value.selects_before_guess),
   });
 }
 
@@ -755,14 +772,6 @@ Napi::Value to_js(Napi::Env env, const DatabaseOverhead& value) {
     field_to_js(env, value.key_table),
     field_to_js(env, value.expire_table),
   });
-}
-
-template <>
-ModuleDialect from_js(const Napi::Value& value) {
-  const std::string name = latin1_bytes(value);
-  if (name == "valkey") return ModuleDialect::kValkey;
-  if (name == "redis") return ModuleDialect::kRedis;
-  throw Napi::TypeError::New(value.Env(), "invalid ModuleDialect: " + name);
 }
 
 template <>
@@ -1448,6 +1457,8 @@ constexpr Method<BindingContext> kAofBinding[] = {
   {"setFlushSleepUs", invoke_method<&AofBinding::set_flush_sleep_us>},
   {"setLoading", invoke_method<&AofBinding::set_loading>},
   {"state", invoke_method<&AofBinding::state>},
+  {"assumeDialect", invoke_method<&AofBinding::assume_dialect>},
+  {"digestDocuments", invoke_method<&AofBinding::digest_documents>},
   {"beginLoad", invoke_method<&AofBinding::begin_load>},
   {"continueLoad", invoke_method<&AofBinding::continue_load>},
   {"loadedOffset", invoke_method<&AofBinding::loaded_offset>},

@@ -59,6 +59,9 @@ struct AofLoadStep {
   Number valid_up_to;
   bool in_transaction;
   std::string error;
+  bool command_failed;
+  Number selects;
+  Number selects_before_guess;
 };
 
 struct AofBinding : BindingContext {
@@ -77,6 +80,8 @@ struct AofBinding : BindingContext {
   void set_flush_sleep_us(int64_t value) { assign(engine.aof.flush_sleep_us, value); }
   void set_loading(bool loading, uint64_t total_bytes);
   AofWriterState state();
+  void assume_dialect(const ModuleDialect& dialect);
+  std::string digest_documents();
   void begin_load(int fd, uint64_t offset);
   AofLoadStep continue_load(uint64_t budget_us);
   Number loaded_offset();

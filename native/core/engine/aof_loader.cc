@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/numbers.h"
+#include "commands/json_marks.h"
 
 namespace kvasir {
 
@@ -93,6 +94,17 @@ bool AofLoader::check(const Item& item) {
   return false;
 }
 
+void AofLoader::note_dialect_guess(const Pending& p) {
+  const ModuleDialects& dialects = engine_->core.dialects;
+  if (p.command->db_args == DbArgs::kSelect) {
+    selects_++;
+  } else if (dialects.of_file.value_or(dialects.chosen) == ModuleDialect::kRedis &&
+             (p.command->flags & kCmdWrite) != 0 && json::can_be_marked(p.command->fullname) &&
+             !json::mark_of(p.args()[0])) {
+    selects_before_guess_ = static_cast<int64_t>(selects_);
+  }
+}
+
 void AofLoader::apply(AofReader::OffsetAnnotation annotation) {
   if (annotation.end <= valid_up_to_ || in_transaction()) return;
   replication_offset_ = annotation.replication_offset;
@@ -116,6 +128,7 @@ AofLoader::Status AofLoader::run(uint64_t us) {
     for (Item& item : batch_) {
       apply(item.annotation);
       if (!check(item)) return Status::kBadCommand;
+      note_dialect_guess(item.pending);
       const bool had_transaction = client_.transaction != nullptr;
       engine_->dispatcher.replay(client_, item.pending);
       if (!had_transaction && client_.transaction != nullptr) before_multi_ = valid_up_to_;

@@ -41,6 +41,10 @@ class AofLoader {
   [[nodiscard]] int64_t replication_offset() const { return replication_offset_; }
   [[nodiscard]] const std::string& error() const { return error_; }
 
+  [[nodiscard]] uint64_t selects() const { return selects_; }
+  // The number of SELECTs before the last JSON write that has no mark and was given Redis's dialect, or -1.
+  [[nodiscard]] int64_t selects_before_guess() const { return selects_before_guess_; }
+
   static constexpr uint64_t kClientId = UINT64_MAX;
 
  private:
@@ -53,6 +57,7 @@ class AofLoader {
   };
   Status read_batch();
   bool check(const Item& item);
+  void note_dialect_guess(const Pending& p);
   // Precondition: every command before the annotation has been replayed, and none after it.
   void apply(AofReader::OffsetAnnotation annotation);
 
@@ -64,6 +69,8 @@ class AofLoader {
   std::vector<Item> batch_;
   uint64_t valid_up_to_, before_multi_;
   int64_t replication_offset_ = -1;
+  uint64_t selects_ = 0;
+  int64_t selects_before_guess_ = -1;
   std::string error_;
 };
 
