@@ -115,7 +115,8 @@ TEST(vectors_that_differ_from_the_saved_graph_are_linked_anew) {
   CHECK(loaded.live.catch_up(UINT64_MAX));
   const vec::Graph& graph = *loaded.live.index().field(0).graph;
   CHECK_EQ(graph.layers(loaded.live.index().find("p7")->id), 0U);
-  CHECK(graph.pending() < 5);
+  // So are the nodes that have lost over a quarter of their neighbors, but most links are kept.
+  CHECK(graph.pending() < graph.size() / 20);
   CHECK_EQ(loaded.current().unlinked_vectors(), 0U);
   graph.verify();
 }
