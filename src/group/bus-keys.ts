@@ -1,4 +1,4 @@
-/** Whoever may log in as a replica may use a group's bus, unless the bus has passwords of its own. */
+/** The keys of a group's bus come from `cluster-bus-password`, or else from the replication user's passwords. */
 import { type BusKeys, configuredKeys, hashOf, keysOf } from '../cluster/bus-password.js';
 import type { Config } from '../config/config.js';
 

@@ -1,14 +1,13 @@
 /** Describes a server's data for the rules in formation.ts. */
 import { createHash } from 'node:crypto';
 import type { NativeServer } from '../native/addon.js';
+import { COUNTER_DIGITS } from '../native/index-version.js';
 import type { Replication } from '../replication/replication.js';
 import type { Holdings } from './standing.js';
 
-/** An index version begins with a count of changes, which equal definitions need not share. */
-const COUNTER_DIGITS = 16;
-
 /** Covers all that a full sync replaces: keys, function libraries and index definitions. So does holdsData(). */
 export function digestOf(native: NativeServer, databases: number): string {
+  // Equal definitions need not share their count of changes.
   const indexes = Array.from({ length: native.info.hasSearchIndexes() ? databases : 0 }, (_, db) =>
     native.cluster.indexVersion(db).slice(COUNTER_DIGITS),
   );

@@ -7,11 +7,11 @@ import { NodeError } from '../client/errors.js';
 import type { ClusterView } from '../cluster/view/cluster-view.js';
 import type { ClusterNode } from '../cluster/view/node.js';
 import type { NativeServer } from '../native/addon.js';
+import { COUNTER_DIGITS } from '../native/index-version.js';
 import { Attempts } from './attempts.js';
 import type { Links } from './links.js';
 import { Shards } from './shards.js';
 
-const COUNTER_DIGITS = 16;
 /** The version of a database that has had no definitions since it was flushed. */
 export const NO_VERSION = '0'.repeat(2 * COUNTER_DIGITS);
 
