@@ -22,13 +22,13 @@ constexpr int kIdleIntervals = 20;
 constexpr size_t kShallowStack = 384 << 10;
 // Stack for the server's JavaScript. V8 needs 40 KB just to compile a function on its first call.
 constexpr size_t kServerStack = 128 << 10;
-// The supervisor cannot run at the end of the stack. A script that stays there for this many interrupts is
-// terminated, because nothing else could stop it.
+// The supervisor does not run with less than kServerStack left. A script that stays there for this many
+// interrupts is terminated, because nothing else could stop it.
 constexpr int kMaxFailedInterrupts = 50;
 
 // An interrupt cannot be withdrawn and may arrive after its watchdog is gone, so it carries no pointer.
 thread_local ScriptWatchdog* active_watchdog = nullptr;
-// The consecutive interrupts of the running script in which the supervisor threw.
+// The consecutive interrupts of the running script in which the supervisor could not run.
 thread_local int failed_interrupts = 0;
 
 // Up to Node 23, all regular expressions of an isolate write their match offsets to one buffer. A global
@@ -122,7 +122,8 @@ void ScriptWatchdog::on_interrupt(void* isolate, void* /*data*/) {
   const Napi::HandleScope handles(self->env_);
   const ServerCall call(self);
   const SavedRegExpMatches matches(isolate);
-  const napi_value must_stop = self->ask_supervisor("interrupt", 0);
+  const napi_value must_stop = call.may_proceed() ? self->ask_supervisor("interrupt", 0) : nullptr;
+  discard_exception(self->env_);
   failed_interrupts = must_stop == nullptr ? failed_interrupts + 1 : 0;
   self->terminating_ = self->is_true(must_stop) || failed_interrupts >= kMaxFailedInterrupts;
   if (self->terminating_) self->isolate_.terminate_execution();

@@ -311,11 +311,15 @@ describe('KILL', () => {
     const { send } = await start(['--busy-reply-threshold', '20']);
     const body = `const pattern = /^([a-z]+)+\\1$/;
       pattern.test('aa'), pattern.test('aa');
-      const descend = () => { try { descend() } catch { pattern.test(args[0]) } };
+      let framesLeft = Number(args[1]);
+      const descend = () => {
+        try { descend() } catch (error) { if (framesLeft-- > 0) throw error; pattern.test(args[0]) }
+      };
       descend()`;
     await send('FUNCTION', 'LOAD', js(body));
-    expect(await send('FCALL', 'f', 0, text)).toBe('ERR stack overflow');
-    expect(await send('FCALL', 'f', 0, 'aa')).toBe(null);
+    for (const framesLeft of [0, 300, 600])
+      expect(await send('FCALL', 'f', 0, text, framesLeft)).toBe('ERR stack overflow');
+    expect(await send('FCALL', 'f', 0, 'aa', 0)).toBe(null);
   });
 
   test('is not needed for a library that hangs while it loads', async () => {
