@@ -460,7 +460,7 @@ export class Group {
     };
     const text = JSON.stringify(map);
     if (text !== this.#map)
-      native.cluster.setMap({ ...map, owners: NO_OWNERS, migrating: [], importing: [] });
+      native.cluster.setMap({ ...map, owners: NO_OWNERS, migrating: [], importing: [], keptNodes: 0 });
     this.#map = text;
   }
 

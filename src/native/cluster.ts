@@ -13,6 +13,8 @@ export interface ClusterMapState {
   /** Flattened pairs of slot and node. */
   migrating: readonly Int[];
   importing: readonly Int[];
+  /** So many nodes keep their endpoints from the previous map. `endpoints` are those of the later ones. */
+  keptNodes: Int;
   endpoints: readonly Utf8[];
 }
 

@@ -1,6 +1,7 @@
 // Implements src/native/cluster.ts.
 #include <algorithm>
 #include <unordered_map>
+#include <utility>
 
 #include "base/clock.h"
 #include "engine/group.h"
@@ -23,7 +24,12 @@ std::unordered_map<int, int> nodes_by_slot(const std::vector<int>& pairs) {
 
 void ClusterBinding::set_map(const ClusterMapState& map) {
   if (map.owners.ElementLength() != kSlotCount) throw Napi::Error::New(env, "owners must cover all slots");
+  const std::vector<NodeEndpoints>& previous = core.cluster.state().nodes;
+  if (map.kept_nodes < 0 || std::cmp_greater(map.kept_nodes, previous.size()))
+    throw Napi::Error::New(env, "the previous map has fewer nodes");
   ClusterMap::State state;
+  state.nodes.reserve(static_cast<size_t>(map.kept_nodes) + (map.endpoints.size() / 4));
+  state.nodes.assign(previous.begin(), previous.begin() + map.kept_nodes);
   const std::vector<Utf8>& endpoints = map.endpoints;
   for (size_t i = 0; i + 3 < endpoints.size(); i += 4) {
     state.nodes.push_back(

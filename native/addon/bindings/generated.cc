@@ -496,6 +496,7 @@ ClusterMapState from_js(const Napi::Value& value) {
     get_property<Napi::Int16Array>(value, "owners"),
     get_property<std::vector<int>>(value, "migrating"),
     get_property<std::vector<int>>(value, "importing"),
+    get_property<int>(value, "keptNodes"),
     get_property<std::vector<Utf8>>(value, "endpoints"),
   };
 }

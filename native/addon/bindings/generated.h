@@ -94,6 +94,7 @@ struct ClusterMapState {
   Napi::Int16Array owners;
   std::vector<int> migrating;
   std::vector<int> importing;
+  int kept_nodes;
   std::vector<Utf8> endpoints;
 };
 

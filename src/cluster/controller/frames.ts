@@ -1,12 +1,10 @@
 /** The controller's messages on the bus: JSON in MODULE messages with the light header. Other servers close a link that begins with one. */
-import { lightHeader, moduleBody } from '../wire/codec.js';
+import { lightHeader, MODULE_HEADER, writeModuleHeader } from '../wire/codec.js';
 import { Field, KVASIR_MODULE, KvasirEvent, LIGHT, LIGHT_HEADER, MessageType } from '../wire/wire.js';
 import { parseAs } from './guards.js';
 import type { Envelope } from './node/messages.js';
 import { isEnvelope } from './shapes.js';
 
-/** The module ID, the payload's length and the event. */
-const MODULE_HEADER = 13;
 const PAYLOAD_AT = LIGHT_HEADER + MODULE_HEADER;
 const COMMA = Buffer.from(',');
 
@@ -32,30 +30,34 @@ function sharedJson(value: object): Buffer {
   return json;
 }
 
-function jsonOf(envelope: Envelope): Buffer {
+function jsonOf(envelope: Envelope): Buffer[] {
   const { message, ...sender } = envelope;
-  if (message.type !== 'update' && message.type !== 'state') return Buffer.from(JSON.stringify(envelope));
+  if (message.type !== 'update' && message.type !== 'state') return [Buffer.from(JSON.stringify(envelope))];
   const { image, entries, ...rest } = { entries: [], ...message };
   const head = JSON.stringify({ ...sender, message: rest }).slice(0, -'}}'.length);
-  return Buffer.concat([
+  return [
     Buffer.from(`${head},"image":`),
     image === null ? Buffer.from('null') : sharedJson(image),
     Buffer.from(',"entries":['),
     ...entries.flatMap((entry, i) => (i === 0 ? [sharedJson(entry)] : [COMMA, sharedJson(entry)])),
     Buffer.from(']}}'),
-  ]);
+  ];
+}
+
+/** Copies the payload only once, because it may be the whole state. */
+function moduleMessage(event: number, payload: readonly Buffer[]): Buffer {
+  const bytes = Buffer.concat([Buffer.allocUnsafe(PAYLOAD_AT), ...payload]);
+  lightHeader(bytes, MessageType.module, bytes.length);
+  writeModuleHeader(bytes.subarray(LIGHT_HEADER), KVASIR_MODULE, event);
+  return bytes;
 }
 
 export function encodeFrame(envelope: Envelope, kind: FrameKind = 'controller'): Buffer {
-  const payload = jsonOf(envelope);
-  return lightMessage(MessageType.module, moduleBody(KVASIR_MODULE, KvasirEvent[kind], payload));
+  return moduleMessage(KvasirEvent[kind], jsonOf(envelope));
 }
 
 export function frameOf(event: number, value: object): Buffer {
-  return lightMessage(
-    MessageType.module,
-    moduleBody(KVASIR_MODULE, event, Buffer.from(JSON.stringify(value))),
-  );
+  return moduleMessage(event, [Buffer.from(JSON.stringify(value))]);
 }
 
 function eventOf(bytes: Buffer): number | null {

@@ -3,6 +3,7 @@ import type { BusWorld } from '../gossip/world.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import { ClusterNode, type Link } from '../view/node.js';
 import type { NodeTable } from '../view/node-table.js';
+import { countOf } from '../view/slot-set.js';
 import { Flag, SLOTS } from '../wire/wire.js';
 import { type Slots, subtract } from './metadata/slot-ranges.js';
 import { idOf, type Metadata, type NodeRecord, type Patch, type ShardRecord } from './metadata/state.js';
@@ -12,10 +13,11 @@ const HEALTH_FLAGS = { up: 0, gone: Flag.pfail, failed: Flag.fail } as const;
 
 export class Projection implements ClusterView {
   up = false;
-  size = 0;
   /** The IDs of the moves that were open when the table was last refreshed. */
   moves: ReadonlySet<string> = new Set();
-  #isCovered = false;
+  /** Of each shard with slots: how many of them are served. */
+  readonly #served = new Map<string, number>();
+  #servedInAll = 0;
   /** The patches since the last refresh; null: the whole state is new. */
   #patches: Patch[] | null = null;
   #ownShard: Pick<ShardRecord, 'id' | 'slots'> | undefined;
@@ -31,6 +33,10 @@ export class Projection implements ClusterView {
 
   get #state(): Metadata {
     return this.node().store.state;
+  }
+
+  get size(): number {
+    return this.#served.size;
   }
 
   get currentEpoch(): number {
@@ -57,6 +63,11 @@ export class Projection implements ClusterView {
     return this.world.buffered(link);
   }
 
+  /** Complete, because #writeNode() calls setAddress() with any change of a node. */
+  takeChangedSlots(): Slots {
+    return this.table.takeChangedSlots();
+  }
+
   stateChanged(patch: Patch | null): void {
     if (patch === null) this.#patches = null;
     else this.#patches?.push(patch);
@@ -76,7 +87,9 @@ export class Projection implements ClusterView {
       ...table.nodes.map(idOf),
       ...nodes.keys(),
     ];
-    const shardIds = new Set(patches?.flatMap((patch) => patch.shards.map(idOf)) ?? shards.keys());
+    const shardIds = new Set(
+      patches?.flatMap((patch) => patch.shards.map(idOf)) ?? [...this.#served.keys(), ...shards.keys()],
+    );
     const isChanged = nodeIds.length + shardIds.size > 0;
     if (isChanged) {
       for (const id of nodeIds) {
@@ -86,11 +99,11 @@ export class Projection implements ClusterView {
       for (const id of shardIds) if (shards.has(id)) this.#writeShard(shards.get(id)!);
       this.#followOpenSlots();
       for (const id of nodeIds) if (!nodes.has(id)) this.#removeNode(id);
-      this.#count();
+      for (const id of shardIds) this.#count(id);
     }
     if (patches?.length !== 0) this.moves = new Set(this.#state.moves.keys());
     const isHeldChanged = this.#hold(this.node().moves.heldSlots, isChanged);
-    this.up = this.node().isServing && this.size > 0 && (this.#isCovered || !requireFullCoverage);
+    this.up = this.node().isServing && this.size > 0 && (this.#servedInAll === SLOTS || !requireFullCoverage);
     return isChanged || isHeldChanged;
   }
 
@@ -154,14 +167,16 @@ export class Projection implements ClusterView {
     close(migrating, subtract(before?.slots ?? [], now?.slots ?? []));
   }
 
-  #count(): void {
-    let served = 0;
-    this.size = 0;
-    for (const node of this.table.nodes) {
-      if (node.votes) this.size++;
-      if (!node.failed) served += node.slots.count;
+  #count(id: string): void {
+    const shard = this.#state.shards.get(id);
+    this.#servedInAll -= this.#served.get(id) ?? 0;
+    if (shard === undefined || shard.slots.length === 0) {
+      this.#served.delete(id);
+      return;
     }
-    this.#isCovered = served === SLOTS;
+    const served = this.table.find(shard.primary)!.failed ? 0 : countOf(shard.slots);
+    this.#served.set(id, served);
+    this.#servedInAll += served;
   }
 
   #hold(slots: Slots, isChanged: boolean): boolean {

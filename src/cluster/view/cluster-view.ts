@@ -1,6 +1,7 @@
 import { SLOTS } from '../wire/wire.js';
 import type { ClusterNode, Link } from './node.js';
 import type { NodeTable } from './node-table.js';
+import type { SlotRange } from './slot-set.js';
 
 /** The cluster as this node knows it. The CLUSTER replies, nodes.conf and the slot map derive from it. */
 export interface ClusterView {
@@ -12,6 +13,8 @@ export interface ClusterView {
   readonly isServing: boolean;
   /** The number of primaries that own slots. */
   readonly size: number;
+  /** The slots whose owners, or their addresses, may have changed since the last call. Absent if the view cannot tell. */
+  takeChangedSlots?(): readonly SlotRange[];
   readonly currentEpoch: number;
   /** Our current replication offset, or the one that another node last reported. */
   offsetOf(node: ClusterNode): number;

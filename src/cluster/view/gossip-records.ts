@@ -93,12 +93,8 @@ export class GossipRecords {
 
   /** `nodes` lists all nodes, including the new one. */
   added(node: ClusterNode, nodes: readonly ClusterNode[]): void {
-    if (2 * nodes.length <= this.#hashes.length) {
-      this.#enter(node);
-      return;
-    }
-    this.#hashes = new Int32Array(2 * this.#hashes.length);
-    this.changed(nodes);
+    if (2 * nodes.length <= this.#hashes.length) this.#enter(node);
+    else this.changed(nodes);
   }
 
   /** `nodes` lists the remaining nodes. */
@@ -109,6 +105,7 @@ export class GossipRecords {
 
   /** Rebuilds the hash table after node IDs have changed. */
   changed(nodes: readonly ClusterNode[]): void {
+    while (2 * nodes.length > this.#hashes.length) this.#hashes = new Int32Array(2 * this.#hashes.length);
     this.#hashes.fill(0);
     for (const node of nodes) this.#enter(node);
   }

@@ -22,9 +22,12 @@ export class NodeTable {
   readonly #owners = new Uint16Array(SLOTS);
   /** Slots that their owner has stopped claiming, and that no other node claims yet. */
   readonly #unclaimed = new SlotSet();
+  /** Slots that setOwners() or setAddress() has touched; null until they are first taken. */
+  #changed: SlotSet | null = null;
   readonly #shards = new Map<string, ClusterNode[]>();
   readonly #blacklist = new Map<string, number>();
-  readonly #records = new GossipRecords();
+  /** Null until gossip needs them, which it never does under the controller. */
+  #records: GossipRecords | null = null;
   /** By position: the time in ms until which ticks skip the node; 0: not skipped. */
   #skipUntil = new Float64Array(16);
 
@@ -58,7 +61,7 @@ export class NodeTable {
 
   /** Finds the node whose ID is at byte `at` of a message, a multiple of four. */
   findAt(message: WordBuffer, at: number): ClusterNode | undefined {
-    const index = this.#records.find(message, at);
+    const index = this.#gossip.find(message, at);
     return index < 0 ? undefined : this.#byIndex[index]!;
   }
 
@@ -70,7 +73,7 @@ export class NodeTable {
     this.#byId.set(node.id, node);
     if (node.is(Flag.pfail)) this.pfail.add(node);
     this.#record(node);
-    this.#records.added(node, this.#list);
+    this.#records?.added(node, this.#list);
     this.wake(node);
   }
 
@@ -80,7 +83,7 @@ export class NodeTable {
     node.id = id;
     this.#byId.set(id, node);
     this.#record(node);
-    this.#records.changed(this.#list);
+    this.#records?.changed(this.#list);
   }
 
   /** Also unassigns its slots, detaches its replicas, and drops its failure reports. */
@@ -104,7 +107,7 @@ export class NodeTable {
     node.position = -1;
     this.#byIndex[node.index] = null;
     this.#free.push(node.index);
-    this.#records.removed(node, this.#list);
+    this.#records?.removed(node, this.#list);
   }
 
   setAddress(node: ClusterNode, ip: string, tcpPort: number, tlsPort: number, busPort: number): void {
@@ -113,6 +116,7 @@ export class NodeTable {
     node.tlsPort = tlsPort;
     node.busPort = busPort;
     if (node.index >= 0) this.#record(node);
+    for (const [first, last] of node.slots.cachedRanges()) this.#changed?.addRange(first, last);
   }
 
   /** The TLS client port if the bus uses TLS, otherwise the plain one. */
@@ -141,11 +145,19 @@ export class NodeTable {
 
   /** Writes the node's gossip entry at byte `at` of a message, a multiple of four. */
   writeGossip(target: WordBuffer, at: number, node: ClusterNode, wallOffset: number): void {
-    this.#records.write(target, at, node, wallOffset);
+    this.#gossip.write(target, at, node, wallOffset);
+  }
+
+  get #gossip(): GossipRecords {
+    if (this.#records !== null) return this.#records;
+    this.#records = new GossipRecords();
+    for (const node of this.#list) this.#record(node);
+    this.#records.changed(this.#list);
+    return this.#records;
   }
 
   #record(node: ClusterNode): void {
-    this.#records.set(node, this.port(node), this.tls ? node.tcpPort : node.tlsPort);
+    this.#records?.set(node, this.port(node), this.tls ? node.tcpPort : node.tlsPort);
   }
 
   // ------------------------------------------------------------------ skipping idle nodes
@@ -285,11 +297,19 @@ export class NodeTable {
       from = to + 1;
     }
     this.#unclaimed.deleteRange(first, last);
+    this.#changed?.addRange(first, last);
     this.#owners.fill(node === null ? 0 : node.index + 1, first, last + 1);
     if (node === null) return;
     // A primary that gets its first slots becomes a target for replica migration, if other primaries have replicas.
     if (node.slots.count === 0 && this.#anyReplicas()) node.flags |= Flag.migrateTo;
     node.slots.addRange(first, last);
+  }
+
+  /** The slots that have got another owner, or whose owner has had its address set, since the last call. */
+  takeChangedSlots(): SlotRange[] {
+    const changed: SlotRange[] = this.#changed?.ranges() ?? [[0, SLOTS - 1]];
+    this.#changed = new SlotSet();
+    return changed;
   }
 
   #anyReplicas(): boolean {

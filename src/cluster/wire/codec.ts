@@ -299,12 +299,20 @@ export function publishBody(channel: Uint8Array, message: Uint8Array): Buffer {
   return bytes;
 }
 
+/** The module ID, the payload's length and the event. */
+export const MODULE_HEADER = 13;
+
+/** `body` has room for the header, followed by the payload. */
+export function writeModuleHeader(body: Buffer, module: bigint, event: number): void {
+  body.writeBigUInt64LE(module, 0);
+  body.writeUInt32BE(body.length - MODULE_HEADER, 8);
+  body[12] = event;
+}
+
 export function moduleBody(module: bigint, event: number, payload: Uint8Array): Buffer {
-  const bytes = Buffer.allocUnsafe(13 + payload.length);
-  bytes.writeBigUInt64LE(module, 0);
-  bytes.writeUInt32BE(payload.length, 8);
-  bytes[12] = event;
-  bytes.set(payload, 13);
+  const bytes = Buffer.allocUnsafe(MODULE_HEADER + payload.length);
+  writeModuleHeader(bytes, module, event);
+  bytes.set(payload, MODULE_HEADER);
   return bytes;
 }
 

@@ -33,7 +33,12 @@ export function intersect(some: Slots, others: Slots): SlotRange[] {
 }
 
 export function overlaps(some: Slots, others: Slots): boolean {
-  return intersect(some, others).length > 0;
+  for (let i = 0, j = 0; i < some.length && j < others.length; ) {
+    if (some[i]![1] < others[j]![0]) i++;
+    else if (others[j]![1] < some[i]![0]) j++;
+    else return true;
+  }
+  return false;
 }
 
 export function contains(all: Slots, part: Slots): boolean {

@@ -1,7 +1,7 @@
 /** The topology of a durable cluster: the result of the committed entries (docs/internals/controller.md). Records are immutable. */
 import type { Announced } from '../../wire/extensions.js';
 import type { Entry } from '../raft/types.js';
-import type { Slots } from './slot-ranges.js';
+import { type Slots, subtract, union } from './slot-ranges.js';
 
 export interface BusAddress {
   readonly ip: string;
@@ -133,6 +133,8 @@ export class Metadata {
   readonly nodes = new Map<string, NodeRecord>();
   readonly shards = new Map<string, ShardRecord>();
   readonly moves = new Map<string, Move>();
+  /** The slots of all shards. */
+  assigned: Slots = [];
   #image: Image | null = null;
 
   constructor(image: Image) {
@@ -170,7 +172,10 @@ export class Metadata {
     this.#image = null;
     this.header = header ?? this.header;
     writeRecords(this.nodes, nodes);
+    const reassigned = shards.filter((write) => changes(write, 'slots')).map(idOf);
+    const before = slotsOfShards(this.shards, reassigned);
     writeRecords(this.shards, shards);
+    this.assigned = union(subtract(this.assigned, before), slotsOfShards(this.shards, reassigned));
     writeRecords(this.moves, moves);
   }
 
@@ -181,6 +186,24 @@ export class Metadata {
 
 export function idOf(write: Write<{ readonly id: string }>): string {
   return typeof write === 'string' ? write : 'id' in write ? write.id : write[0];
+}
+
+/** Whether the write may change the field. */
+export function changes<Record extends { readonly id: string }>(
+  write: Write<Record>,
+  field: keyof Record,
+): boolean {
+  return typeof write === 'string' || 'id' in write || field in write[1];
+}
+
+export function slotsOfShards(
+  shards: { get(id: string): ShardRecord | undefined },
+  ids: readonly string[],
+): Slots {
+  return union(
+    ids.flatMap((id) => shards.get(id)?.slots ?? []),
+    [],
+  );
 }
 
 function writeRecords<Record extends { readonly id: string }>(

@@ -2,7 +2,7 @@
 import { countOf } from '../../view/slot-set.js';
 import { Draft } from './draft.js';
 import { contains, overlaps, subtract, union } from './slot-ranges.js';
-import { holdersOf, type Image, idOf, type Metadata, type Patch } from './state.js';
+import { changes, holdersOf, type Image, idOf, type Metadata, type Patch, slotsOfShards } from './state.js';
 
 /** Returns the first invariant that does not hold, or null. */
 export function findInconsistency({
@@ -35,7 +35,12 @@ export function findInconsistency({
 }
 
 /** Whether the invariants hold after the patches, given that they do before. It reads only the shards that they concern. */
-export function fits(state: Metadata, patches: readonly Patch[]): boolean {
+export function fits(state: Metadata, all: readonly Patch[]): boolean {
+  // The other fields of a node are in no invariant.
+  const patches = all.map((patch) => ({
+    ...patch,
+    nodes: patch.nodes.filter((write) => changes(write, 'shard')),
+  }));
   const draft = new Draft(state);
   for (const patch of patches) draft.write(patch);
   const moves = draft.moves.all;
@@ -51,14 +56,10 @@ export function fits(state: Metadata, patches: readonly Patch[]): boolean {
   for (const shard of [...shards, ...[...shardIds].flatMap((id) => state.shards.get(id) ?? [])])
     for (const id of shard.nodes) nodeIds.add(id);
   const nodes = [...nodeIds].flatMap((id) => draft.nodes.get(id) ?? []);
-  const gained = union(
-    shards.flatMap(({ id, slots }) => subtract(slots, state.shards.get(id)?.slots ?? [])),
-    [],
+  const gained = subtract(
+    slotsOfShards(draft.shards, [...shardIds]),
+    slotsOfShards(state.shards, [...shardIds]),
   );
-  if (
-    gained.length > 0 &&
-    draft.shards.all.some(({ id, slots }) => !shardIds.has(id) && overlaps(slots, gained))
-  )
-    return false;
+  if (overlaps(state.assigned, gained)) return false;
   return findInconsistency({ nodes, shards, moves }) === null;
 }

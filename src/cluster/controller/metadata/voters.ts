@@ -73,11 +73,14 @@ function wantedVoters(
   if (available < 3) return soleVoter(state, [...current, ...spare]);
 
   const size = available === MOST_VOTERS && !crowdOneZone([...current, ...spare]) ? MOST_VOTERS : 3;
+  const lost = current.filter(isLost);
   const cost = (node: NodeRecord, chosen: readonly NodeRecord[]): number =>
     chosen.reduce((sum, other) => sum + (other === node ? 0 : closeness(node, other)), 0) +
-    (isLost(node) ? MOST_VOTERS * 2 * SAME_ZONE : 0);
-  const cheapest = (choices: readonly NodeRecord[], chosen: readonly NodeRecord[]) =>
-    choices.reduce((a, b) => (cost(b, chosen) < cost(a, chosen) ? b : a));
+    (lost.includes(node) ? MOST_VOTERS * 2 * SAME_ZONE : 0);
+  const cheapest = (choices: readonly NodeRecord[], chosen: readonly NodeRecord[]) => {
+    const costs = choices.map((node) => cost(node, chosen));
+    return choices[costs.indexOf(costs.reduce((a, b) => Math.min(a, b)))]!;
+  };
 
   let chosen = current;
   const replaceable = () => chosen.filter((node) => keyOf(node) !== leader);

@@ -10,6 +10,12 @@ import type { Connection, ControllerWorld, Ending } from './world.js';
 
 /** The first repeats come quickly, because the other cluster may be in a merge of its own. In ms. */
 const FIRST_RETRY = 20;
+/** Later repeats are ever rarer, up to this interval, because the other cluster may be admitting many nodes at once. */
+const LAST_RETRY = 1000;
+const RETRY_GROWTH = 1.25;
+
+const nextDelay = (delay: number): number =>
+  delay < RETRY ? Math.min(2 * delay, RETRY) : Math.min(Math.floor(RETRY_GROWTH * delay), LAST_RETRY);
 
 interface Invitation {
   readonly address: BusAddress;
@@ -28,6 +34,7 @@ export class Meeting {
   /** The clusters that have asked us to be absorbed. */
   readonly #guests = new Map<Connection, Image>();
   #joinAt = 0;
+  #joinDelay = RETRY;
 
   constructor(
     private readonly world: ControllerWorld,
@@ -143,11 +150,13 @@ export class Meeting {
     if (header.successor !== null && header.successor !== 'gossip') {
       this.#sendInvitations(now);
       if (now < this.#joinAt) return;
-      this.#joinAt = now + RETRY;
+      this.#joinAt = now + this.#joinDelay;
+      this.#joinDelay = nextDelay(this.#joinDelay);
       peers.sendTo(header.successor, header.successor.id, { type: 'join', image: store.state.image });
       return;
     }
     this.#joinAt = 0;
+    this.#joinDelay = RETRY;
     // A node that cannot register may need the MEET to find its cluster.
     if (!store.isRegistered) {
       this.#sendInvitations(now);
@@ -185,7 +194,7 @@ export class Meeting {
         this.world.log('warning', `Clusterbus handshake timeout ${name}`);
       } else if (now >= invitation.sendAt) {
         invitation.sendAt = now + invitation.delay;
-        invitation.delay = Math.min(2 * invitation.delay, RETRY);
+        invitation.delay = nextDelay(invitation.delay);
         this.peers.sendTo(invitation.address, '', { type: 'meet', rank: this.#rank });
       }
     }

@@ -85,6 +85,12 @@ export class Peers {
     this.reply(connection, { type: 'state', image: store.state.image });
   }
 
+  /** For a node that is getting the state elsewhere. In a large cluster we send it only if the node keeps asking. */
+  replyStateLater(connection: Connection): void {
+    if (!this.#stateSentAt.has(connection)) this.#stateSentAt.set(connection, this.world.now());
+    this.replyState(connection);
+  }
+
   takeLoopback(): Envelope[] {
     const envelopes = this.#loopback;
     this.#loopback = [];

@@ -72,8 +72,9 @@ export class Router {
     const lead = envelope.cluster === cluster ? compareGenerations(envelope.generation, generation) : null;
     if (lead === 0) this.#receiveFromOurLog(connection, envelope);
     else if (lead !== null && lead > 0) peers.reply(connection, { type: 'want-state' });
-    else if (lead === null && !store.state.nodes.has(from)) peers.reply(connection, { type: 'present' });
-    else peers.replyState(connection);
+    else if (lead !== null) peers.replyState(connection);
+    else if (store.state.nodes.has(from)) peers.replyStateLater(connection);
+    else peers.reply(connection, { type: 'present' });
   }
 
   /** Returns false for the messages that only make sense within one log. */

@@ -4,7 +4,7 @@ import { keyOf, nextVoterStep } from '../metadata/voters.js';
 import type { Liveness } from './liveness.js';
 import type { Peers } from './peers.js';
 import type { Store } from './store.js';
-import { answerTimeout, electionTimeout, failureTimeout } from './timing.js';
+import { answerTimeout, electionTimeout, failureTimeout, isLarge } from './timing.js';
 import type { ControllerWorld } from './world.js';
 
 const INTERVAL = 1000;
@@ -23,8 +23,9 @@ export class VoterReview {
     private readonly liveness: Liveness,
   ) {}
 
+  /** A review visits every node, so in a large cluster it keeps to its interval. */
   hurry(): void {
-    this.#dueAt = 0;
+    if (!isLarge(this.store.state)) this.#dueAt = 0;
   }
 
   answered(node: string): void {
@@ -64,6 +65,7 @@ export class VoterReview {
     const { nodeTimeout } = this.world.settings;
     const probedAt = this.#probedAt.get(node.id);
     if (probedAt !== undefined) return this.world.now() - probedAt > answerTimeout(nodeTimeout);
+    if (!this.store.raft.voters.some((key) => key.startsWith(node.id))) return false;
     const limit = Math.max(failureTimeout(nodeTimeout), 2 * electionTimeout(nodeTimeout));
     return this.store.raft.silenceOf(keyOf(node)) > limit;
   }
