@@ -42,7 +42,7 @@ export const MODES: Readonly<Record<ModeName, Mode>> = {
     seconds: (s) => 50 + s.rounds * 34 * wholeSeconds(s.seconds),
   },
   peers: { run: peersBench, seconds: (s) => s.rounds * 15 },
-  scale: { run: durableScaleBench, seconds: (s) => 90 + 0.2 * s.nodes },
+  scale: { run: durableScaleBench, seconds: (s) => 120 + 0.35 * s.nodes },
   processes: { run: processesBench, seconds: (s) => s.rounds * (110 + 0.9 * s.nodes) },
   durable: { run: durableBench, seconds: (s) => 20 + s.rounds * 6 * (s.seconds + s.warmup) },
   group: { run: groupBench, seconds: (s) => 20 + s.rounds * (80 + 6 * (s.seconds + s.warmup)) },

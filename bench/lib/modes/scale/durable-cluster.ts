@@ -7,16 +7,35 @@ import { markdownTable, provenance, publish, significant, versions } from '../..
 import { until } from '../../servers/nodes.js';
 import { infoField } from '../../servers/resp.js';
 import type { Figures } from './figures.js';
-import { cpuMs, Fleet, type FleetShard, type Member, NODE_TIMEOUT_MS, victimCount } from './fleet.js';
+import {
+  cpuMs,
+  Fleet,
+  type FleetShard,
+  HZ,
+  type Member,
+  MOST_SERVERS_PER_PROCESS,
+  MOST_WITH_DEFAULT_TIMEOUTS,
+  nodeTimeoutMs,
+  SEPARATE_PER_ZONE,
+  victimCount,
+} from './fleet.js';
 import { findKeys, type ShardKey, Writers } from './writers.js';
 
 const SMALLER_SIZES = [100, 500];
-const SHARDS_JOINING_AT_ONCE = 25;
+/** The shards join in about so many waves, of at least so many shards. */
+const WAVES = 10;
+const MIN_JOINING = 25;
+/** A node gives up a MEET after this long. */
+const MEET_MS = 15_000;
+const POLLED_AT_ONCE = 100;
+/** These have the servers with a process of their own. They join first, and so provide the voters. */
+const VOTING_SHARDS = 2 * SEPARATE_PER_ZONE;
 const MOST_MIGRATIONS = 100;
+const ENDED = ['success', 'failed', 'cancelled'];
 const SETTLE_SECONDS = 5;
 const IDLE_SECONDS = 15;
-const WAIT_SECONDS = 600;
-const POLL_MS = 100;
+const WAIT_SECONDS = 300;
+const POLL_MS = 250;
 
 const cluster = ({ client }: Member, ...args: (string | number)[]): Promise<string> =>
   client.command('CLUSTER', ...args.map(String));
@@ -39,29 +58,40 @@ async function inTurns<T>(
   await Promise.all(Array.from({ length: atOnce }, work));
 }
 
+const waitForAll = <T>(what: string, items: readonly T[], holds: (item: T) => Promise<boolean>) =>
+  inTurns(items, POLLED_AT_ONCE, (item) => wait(what, () => holds(item)));
+
 async function meet(member: Member, other: Member, nodes: number): Promise<void> {
-  await cluster(member, 'MEET', '127.0.0.1', other.port, other.bus);
-  await wait('a node joins', async () => Number(await clusterInfo(member, 'cluster_known_nodes')) > nodes);
+  let metAt = Number.NEGATIVE_INFINITY;
+  await wait('a node joins', async () => {
+    if (performance.now() - metAt > MEET_MS) {
+      metAt = performance.now();
+      await cluster(member, 'MEET', '127.0.0.1', other.port, other.bus);
+    }
+    return Number(await clusterInfo(member, 'cluster_known_nodes')) > nodes;
+  });
 }
 
 /** Each shard forms by itself and then joins as a whole, so that the other nodes learn of it in one entry. */
 async function form({ shards, members }: Fleet): Promise<void> {
-  await inTurns(shards, SHARDS_JOINING_AT_ONCE, async ({ primary, replica, firstSlot, lastSlot }) => {
+  const isInSync = async ({ replica }: FleetShard) => (await replication(replica, 'durable_in_sync')) === '1';
+  const atOnce = Math.max(MIN_JOINING, Math.ceil(shards.length / WAVES));
+  await inTurns(shards, atOnce, async (shard) => {
+    const { primary, replica, firstSlot, lastSlot } = shard;
     await cluster(primary, 'ADDSLOTSRANGE', firstSlot, lastSlot);
     await meet(replica, primary, 1);
     await cluster(replica, 'REPLICATE', primary.id);
-    await wait('a replica is in sync', async () => (await replication(replica, 'durable_in_sync')) === '1');
+    await wait('a replica is in sync', () => isInSync(shard));
   });
-  await inTurns(shards.slice(1), SHARDS_JOINING_AT_ONCE, ({ primary }) =>
-    meet(primary, shards[0]!.primary, 2),
+  const join = ({ primary }: FleetShard) => meet(primary, shards[0]!.primary, 2);
+  await inTurns(shards.slice(1, VOTING_SHARDS), 1, join);
+  await inTurns(shards.slice(VOTING_SHARDS), atOnce, join);
+  await waitForAll(
+    'every node serves',
+    members,
+    async (member) => (await clusterInfo(member, 'cluster_state')) === 'ok',
   );
-  for (const member of members)
-    await wait('every node serves', async () => (await clusterInfo(member, 'cluster_state')) === 'ok');
-  for (const { replica } of shards)
-    await wait(
-      'every replica is in sync',
-      async () => (await replication(replica, 'durable_in_sync')) === '1',
-    );
+  await waitForAll('every replica is in sync', shards, isInSync);
 }
 
 async function traffic(member: Member): Promise<number> {
@@ -104,8 +134,11 @@ async function loseZone(fleet: Fleet, writers: Writers): Promise<Figures> {
   const killedAt = performance.now();
   const seconds = () => (performance.now() - killedAt) / 1000;
   fleet.kill('a');
-  for (const { replica } of shards.slice(0, victimCount(shards.length)))
-    await wait('a replica is promoted', async () => (await replication(replica, 'role')) === 'master');
+  await waitForAll(
+    'a replica is promoted',
+    shards.slice(0, victimCount(shards.length)),
+    async ({ replica }) => (await replication(replica, 'role')) === 'master',
+  );
   const promoted = seconds();
   await wait('every shard takes a write', () => writers.haveWrittenSince(killedAt));
   return {
@@ -114,38 +147,44 @@ async function loseZone(fleet: Fleet, writers: Writers): Promise<Figures> {
   };
 }
 
-async function seesPrimary(viewer: Member, { id }: Member): Promise<boolean> {
-  return new RegExp(`^${id} \\S+ master `, 'm').test(await cluster(viewer, 'NODES'));
+async function primaryOf({ primary, replica }: FleetShard): Promise<Member> {
+  return primary.zone !== 'a' && (await replication(primary, 'role')) === 'master' ? primary : replica;
 }
 
-/** Moves the slot with the written list from some shards to as many others. */
-async function migrate(shards: readonly FleetShard[], keys: readonly ShardKey[]): Promise<void> {
-  const primaryOf = ({ primary, replica }: FleetShard) => (primary.zone === 'a' ? replica : primary);
-  const sources = shards.slice(0, migrationCount(shards.length));
-  await Promise.all(
-    sources.map(async (shard, i) => {
-      const [source, target] = [primaryOf(shard), primaryOf(shards.at(-1 - i)!)];
-      const { slot } = keys[i]!;
-      // In a large cluster, the target hears of the source's promotion with its next heartbeat.
-      await wait(
-        'source and target know each other',
-        async () => (await seesPrimary(target, source)) && seesPrimary(source, target),
-      );
-      await cluster(source, 'MIGRATESLOTS', 'SLOTSRANGE', slot, slot, 'NODE', target.id);
-      await wait('a migration ends', async () => {
-        const job = await cluster(source, 'GETSLOTMIGRATIONS');
-        if (/^(failed|cancelled)$/m.test(job))
-          throw new Error(`a migration has failed: ${job.replaceAll('\n', ' ')}`);
-        return /^success$/m.test(job);
-      });
-    }),
+const succeeds = (command: Promise<unknown>): Promise<boolean> =>
+  command.then(
+    () => true,
+    () => false,
   );
+
+/** Moves the slot with the written list from some shards to as many others. Returns the number of failed migrations. */
+async function migrate(shards: readonly FleetShard[], keys: readonly ShardKey[]): Promise<number> {
+  const count = migrationCount(shards.length);
+  let started = 0;
+  const move = async ({ key, slot }: ShardKey, i: number): Promise<void> => {
+    let source: Member | null = null;
+    await wait('a slot moves', async () => {
+      if (source !== null) {
+        const states = (await cluster(source, 'GETSLOTMIGRATIONS')).matchAll(/^state\n(.*)$/gm);
+        if ([...states].some(([, state]) => !ENDED.includes(state!))) return false;
+      }
+      const [from, to] = await Promise.all([primaryOf(shards[i]!), primaryOf(shards.at(-1 - i)!)]);
+      if (await succeeds(to.client.command('EXISTS', key))) return true;
+      const isStarted = await succeeds(
+        cluster(from, 'MIGRATESLOTS', 'SLOTSRANGE', slot, slot, 'NODE', to.id),
+      );
+      source = isStarted ? from : null;
+      started += Number(isStarted);
+      return false;
+    });
+  };
+  await Promise.all(keys.slice(0, count).map(move));
+  return started - count;
 }
 
 const migrationCount = (shards: number): number => Math.min(MOST_MIGRATIONS, shards >> 1);
 
-async function measure(root: string, nodes: number): Promise<Figures> {
-  const fleet = new Fleet(root);
+async function measure(fleet: Fleet, nodes: number): Promise<Figures> {
   let writers: Writers | undefined;
   const step = async <T>(name: string, run: () => Promise<T>): Promise<[result: T, seconds: number]> => {
     const began = performance.now();
@@ -174,15 +213,17 @@ async function measure(root: string, nodes: number): Promise<Figures> {
     load.start();
     await step('writing', () => wait('every shard takes a write', () => load.haveWrittenSince(0)));
     const [recovery] = await step('recovering', () => loseZone(fleet, load));
-    const [, migrated] = await step('migrating', () => migrate(fleet.shards, keys));
+    const [repeated, migrated] = await step('migrating', () => migrate(fleet.shards, keys));
     const lost = await load.countLost();
     return {
+      'Node timeout, s': nodeTimeoutMs(nodes) / 1000,
       ...forming,
       ...idling,
       'Primaries killed': victimCount(nodes / 2),
       ...recovery,
       'Slot migrations at once': migrationCount(nodes / 2),
-      'Time until all have ended, s': migrated,
+      'Time until all slots have moved, s': migrated,
+      'Migrations that failed and were repeated': repeated,
       'Acknowledged writes': load.acknowledged,
       'Of those, lost': lost,
     };
@@ -198,6 +239,7 @@ export async function durableScaleBench({
   programs,
   folder,
   root,
+  cores,
 }: ModeSettings): Promise<void> {
   const all = [...SMALLER_SIZES.filter((size) => size < nodes), nodes].map((size) => ({
     name: `${size}`,
@@ -205,7 +247,7 @@ export async function durableScaleBench({
   }));
   const sizes = named(all, only).map(({ size }) => size);
   const columns: Figures[] = [];
-  for (const size of sizes) columns.push(await measure(root, size));
+  for (const size of sizes) columns.push(await measure(new Fleet(root, cores), size));
   const format = (value: number) => (Number.isInteger(value) ? `${value}` : significant(value));
   const rows = Object.keys(columns[0]!).map((title) => ({
     Measure: title,
@@ -214,8 +256,10 @@ export async function durableScaleBench({
   publish(folder, 'scale.md', [
     `# Durable clusters of up to ${nodes} servers`,
     `${provenance(`--scale --nodes ${nodes}`)}; ${versions(programs.slice(0, 1))}. One run of each size.`,
-    'Each primary has one replica. The servers are embedded, up to 100 to a process, and keep no files. They talk over TCP on the loopback ' +
-      `interface, and share the cores with each other and with the client. The node timeout is ${NODE_TIMEOUT_MS / 1000} s.`,
+    `Each primary has one replica. The servers are embedded, keep no files and have \`hz ${HZ}\`. The first ${SEPARATE_PER_ZONE} of each zone, which provide the voters, have a process ` +
+      `each. The others run at a lower priority, up to ${MOST_SERVERS_PER_PROCESS} to a process. All talk over TCP on the loopback ` +
+      `interface, and share the cores with each other and with the client. ` +
+      `A cluster of more than ${MOST_WITH_DEFAULT_TIMEOUTS} nodes has longer timeouts: every node applies every change, so the shared cores keep a process waiting for longer than the default.`,
     markdownTable(rows),
     'Forming lasts from the first command to lone servers until every node serves and every replica is in sync. One ioredis cluster client then ' +
       "appends to a list in every shard. SIGKILL ends the processes of one zone in three, which has the controller's leader and just under half " +

@@ -7,8 +7,19 @@ import { RespClient } from '../../servers/resp.js';
 import { freePort } from '../../servers/server.js';
 import type { HostRequest } from './host-process.js';
 
-export const NODE_TIMEOUT_MS = 15_000;
-const MOST_SERVERS_PER_PROCESS = 100;
+export const MOST_WITH_DEFAULT_TIMEOUTS = 500;
+export const nodeTimeoutMs = (nodes: number): number =>
+  nodes > MOST_WITH_DEFAULT_TIMEOUTS ? 240_000 : 15_000;
+export const MOST_SERVERS_PER_PROCESS = 200;
+/**
+ * The voters are chosen from the first nodes of each zone, and these get a process each. Node accepts one connection per
+ * iteration of its loop, so a leader that shared its loop with hundreds of servers would take minutes to be found.
+ */
+export const SEPARATE_PER_ZONE = 3;
+/** With the default of 10, the crons of 2,000 busy servers alone would need more than two cores. */
+export const HZ = 1;
+/** The processes with many servers yield to the voters, which would have hosts of their own. */
+const CROWDED_NICENESS = 10;
 const ZONES = ['a', 'b', 'c'] as const;
 type Zone = (typeof ZONES)[number];
 
@@ -40,8 +51,12 @@ export function cpuMs(pid: number): number {
 export class Fleet {
   readonly shards: FleetShard[] = [];
   readonly #processes = new Map<ChildProcess, Zone>();
+  #timeoutMs = 0;
 
-  constructor(private readonly root: string) {}
+  constructor(
+    private readonly root: string,
+    private readonly cores: readonly number[],
+  ) {}
 
   get members(): Member[] {
     return this.shards.flatMap(({ primary, replica }) => [primary, replica]);
@@ -51,21 +66,27 @@ export class Fleet {
     return [...this.#processes.keys()].map(({ pid }) => pid!);
   }
 
-  /** The first primary starts first, so it will lead the controller. It has a process of its own, whose CPU time is the leader's. */
+  /** The first primary starts first, so it will lead the controller. */
   async start(shards: number): Promise<void> {
+    this.#timeoutMs = nodeTimeoutMs(2 * shards);
     const victims = victimCount(shards);
     const zones = Array.from({ length: shards }, (_, i): [Zone, Zone] => {
       const [other, third] = i % 2 === 0 ? (['b', 'c'] as const) : (['c', 'b'] as const);
       return [i < victims ? 'a' : third, other];
     });
     const free = { a: await this.#host('a', 1), b: [] as Member[], c: [] as Member[] };
-    for (const zone of ZONES) {
+    const fill = async (zone: Zone): Promise<void> => {
       const count = zones.flat().filter((one) => one === zone).length;
-      while (free[zone].length < count)
-        free[zone].push(
-          ...(await this.#host(zone, Math.min(MOST_SERVERS_PER_PROCESS, count - free[zone].length))),
-        );
-    }
+      const started = free[zone];
+      while (started.length < Math.min(count, SEPARATE_PER_ZONE))
+        started.push(...(await this.#host(zone, 1)));
+      const crowds: Member[][] = [];
+      for (let left = count - started.length; left > 0; left -= crowds.at(-1)!.length)
+        crowds.push(await this.#host(zone, Math.ceil(left / Math.ceil(left / MOST_SERVERS_PER_PROCESS))));
+      // Shards that join at the same time are spread over the processes.
+      for (let i = 0; started.length < count; i++) started.push(...crowds.flatMap((crowd) => crowd[i] ?? []));
+    };
+    await Promise.all(ZONES.map(fill));
     const firstSlot = (shard: number) => Math.floor((shard * SLOTS) / shards);
     for (const [i, pair] of zones.entries()) {
       const [primary, replica] = pair.map((zone) => free[zone].shift()!) as [Member, Member];
@@ -86,16 +107,29 @@ export class Fleet {
   async #host(zone: Zone, count: number): Promise<Member[]> {
     const ports: { port: number; bus: number }[] = [];
     while (ports.length < count) ports.push({ port: await freePort(), bus: await freePort() });
-    const child = fork(new URL('./host-process.js', import.meta.url), { execArgv: [] });
+    const child = fork(new URL('./host-process.js', import.meta.url), {
+      execPath: 'taskset',
+      execArgv: [
+        '-c',
+        this.cores.join(),
+        'nice',
+        '-n',
+        `${count > 1 ? CROWDED_NICENESS : 0}`,
+        process.execPath,
+      ],
+    });
     this.#processes.set(child, zone);
     const servers = ports.map(({ port, bus }) => ({
       port,
       'cluster-port': bus,
       'cluster-enabled': true,
       'durable-replication': true,
-      'cluster-node-timeout': NODE_TIMEOUT_MS,
+      'cluster-node-timeout': this.#timeoutMs,
+      'cluster-manual-failover-timeout': this.#timeoutMs / 3,
+      'repl-timeout': (4 * this.#timeoutMs) / 1000,
       'availability-zone': zone,
       'repl-diskless-sync-delay': 0,
+      hz: HZ,
       loglevel: 'nothing' as const,
     }));
     child.send({ root: this.root, servers } satisfies HostRequest);
