@@ -1,6 +1,6 @@
 /**
- * A server outside a group may change the data in a member's directory. Back in the group they would pass for a copy of its
- * own, and one side's writes would be overwritten. So such a start ends the membership, and the node returns as a newcomer.
+ * A standalone server may change the data in the directory of a group's member or a durable cluster's node. On the node's
+ * return they would pass for its copy of the shard, and could overwrite the real one. Such a start prevents that.
  */
 import { existsSync, readFileSync, renameSync } from 'node:fs';
 import { dirname } from 'node:path';
@@ -8,6 +8,7 @@ import { toPath } from '../base/bytes.js';
 import { strerror } from '../base/errno.js';
 import type { Log } from '../base/log.js';
 import { syncDirectory } from '../base/sync-directory.js';
+import { readTextFile, replaceTextFile } from '../base/text-file.js';
 import type { Config } from '../config/config.js';
 import { joinPath } from '../config/directory.js';
 import { groupFileName } from '../config/group.js';
@@ -15,8 +16,35 @@ import type { NativeServer } from '../native/addon.js';
 
 const SUFFIX = '.left';
 
-export function endMembership(config: Config, native: NativeServer, log: Log): void {
+export function disownData(config: Config, native: NativeServer, log: Log): void {
   if (config.directory.scratch !== null) return;
+  endMembership(config, native, log);
+  markIncomplete(config, native, log);
+}
+
+/** Removes the variable of nodes.conf that says that the files have every write (cluster/durability.ts). */
+function markIncomplete(config: Config, native: NativeServer, log: Log): void {
+  const name = config.str('cluster-config-file');
+  const path = joinPath(config.directory.path, name);
+  if (!existsSync(toPath(`${path}.controller`)) || !existsSync(toPath(path))) return;
+  const advice = `Remove "durability" and its value from ${name} before this node returns to its cluster.`;
+  try {
+    const text = readTextFile(path);
+    const marked = text.replace(/^(vars .*) durability (?!other-shard)\S+/m, '$1');
+    if (marked === text || native.cluster.lockFile(path) === 'busy') return;
+    const failure = replaceTextFile(path, marked, { temporary: `${path}.tmp` });
+    log.warning(
+      failure === null
+        ? "This directory is that of a durable cluster's node, but cluster-enabled is not set. The cluster will prefer any other complete copy to its data."
+        : `Could not ${failure.step} ${name}: ${failure.reason}. ${advice}`,
+    );
+  } catch (error) {
+    log.warning(`Could not read ${name}: ${strerror(error)}. ${advice}`);
+  }
+}
+
+/** The node returns to its group as a newcomer. */
+function endMembership(config: Config, native: NativeServer, log: Log): void {
   const name = groupFileName(config);
   const path = joinPath(config.directory.path, name);
   if (!existsSync(toPath(path))) return;

@@ -31,7 +31,7 @@ import { Replication } from '../replication/replication.js';
 import { Programs } from '../scripting/programs.js';
 import { ClusterSearch } from '../search/cluster-search.js';
 import type { ServerSetup } from './configure.js';
-import { endMembership } from './former-member.js';
+import { disownData } from './former-member.js';
 import { seedHashes } from './hash-seed.js';
 import type { ServerHost } from './host.js';
 import { endAbandonedImportMode } from './import-mode.js';
@@ -221,7 +221,7 @@ export class Server implements ServerContext {
     if (this.ended) return;
     config.logNotApplicable();
     log.notice('Server initialized');
-    if (bus === null) endMembership(config, this.native, log);
+    if (bus === null) disownData(config, this.native, log);
     if (!skipLoad) await this.#load();
     if (this.ended) return;
     bus?.loaded();

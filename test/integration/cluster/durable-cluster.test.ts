@@ -1,8 +1,9 @@
 /** Failovers and restarts of a cluster with `durable-replication`. */
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, describe, expect, test } from 'vitest';
+import { afterEach, describe, expect, onTestFinished, test } from 'vitest';
 import { type Member, meet, nodesOf, startCluster, startMember } from '../../support/cluster.js';
+import { startKvasir } from '../../support/kvasir.js';
 import { infoField } from '../../support/replication.js';
 import type { RespError } from '../../support/resp-client.js';
 import { WAIT_MS } from '../../support/timeouts.js';
@@ -132,6 +133,24 @@ describe('a cluster with durable-replication', () => {
     await crash(primary);
     await holds(primary, ['a', 'b']);
     await inSync(primary);
+  });
+
+  test('does not trust the files of a node that has run outside the cluster', async () => {
+    const options = ['--appendonly', 'yes', '--appendfsync', 'always'];
+    const [primary, replica] = await start(1, ...DURABLE, ...options);
+    await append(primary, 'a');
+    signal(replica, 'SIGSTOP');
+    signal(primary, 'SIGKILL');
+    signal(replica, 'SIGKILL');
+    await primary.server.exit();
+    const outside = await startKvasir(['--dir', primary.server.directory, ...options]);
+    onTestFinished(() => outside.kill());
+    expect(await (await outside.connect()).send('LSET', KEY, 0, 'changed outside')).toBe('OK');
+    await outside.kill();
+    await crash(primary);
+    await crash(replica);
+    await holds(replica, ['a']);
+    await inSync(replica);
   });
 
   test('keeps the data of a new replica that takes over before its first AOF is written', async () => {
