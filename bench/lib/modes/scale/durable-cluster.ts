@@ -17,9 +17,10 @@ import {
   MOST_WITH_DEFAULT_TIMEOUTS,
   nodeTimeoutMs,
   SEPARATE_PER_ZONE,
-  victimCount,
 } from './fleet.js';
+import { storm } from './storm.js';
 import { findKeys, type ShardKey, Writers } from './writers.js';
+import { victimCount } from './zones.js';
 
 const SMALLER_SIZES = [100, 500];
 /** The shards join in about so many waves, of at least so many shards. */
@@ -207,6 +208,7 @@ async function measure(fleet: Fleet, nodes: number): Promise<Figures> {
       'Forming: bus traffic of the leader, MB': (await traffic(leader)) / 2 ** 20,
     };
     const [idling] = await step('idling', () => idle(fleet));
+    const [storms] = await step('storming', () => storm(fleet));
     const keys = await findKeys(fleet.shards);
     const load = new Writers(fleet.shards, keys);
     writers = load;
@@ -219,6 +221,7 @@ async function measure(fleet: Fleet, nodes: number): Promise<Figures> {
       'Node timeout, s': nodeTimeoutMs(nodes) / 1000,
       ...forming,
       ...idling,
+      ...storms,
       'Primaries killed': victimCount(nodes / 2),
       ...recovery,
       'Slot migrations at once': migrationCount(nodes / 2),

@@ -6,6 +6,7 @@ import { SLOTS } from '../../../../src/cluster/wire/wire.js';
 import { RespClient } from '../../servers/resp.js';
 import { freePort } from '../../servers/server.js';
 import type { HostRequest } from './host-process.js';
+import { ZONES, type Zone, zonesOf } from './zones.js';
 
 export const MOST_WITH_DEFAULT_TIMEOUTS = 500;
 export const nodeTimeoutMs = (nodes: number): number =>
@@ -20,8 +21,6 @@ export const SEPARATE_PER_ZONE = 3;
 export const HZ = 1;
 /** The processes with many servers yield to the voters, which would have hosts of their own. */
 const CROWDED_NICENESS = 10;
-const ZONES = ['a', 'b', 'c'] as const;
-type Zone = (typeof ZONES)[number];
 
 export interface Member {
   readonly id: string;
@@ -38,9 +37,6 @@ export interface FleetShard {
   readonly firstSlot: number;
   readonly lastSlot: number;
 }
-
-/** Just under half of the primaries. They make up zone a. */
-export const victimCount = (shards: number): number => Math.ceil(shards / 2) - 1;
 
 export function cpuMs(pid: number): number {
   const ranNs = (task: string) =>
@@ -69,11 +65,7 @@ export class Fleet {
   /** The first primary starts first, so it will lead the controller. */
   async start(shards: number): Promise<void> {
     this.#timeoutMs = nodeTimeoutMs(2 * shards);
-    const victims = victimCount(shards);
-    const zones = Array.from({ length: shards }, (_, i): [Zone, Zone] => {
-      const [other, third] = i % 2 === 0 ? (['b', 'c'] as const) : (['c', 'b'] as const);
-      return [i < victims ? 'a' : third, other];
-    });
+    const zones = Array.from({ length: shards }, (_, i) => zonesOf(i, shards));
     const free = { a: await this.#host('a', 1), b: [] as Member[], c: [] as Member[] };
     const fill = async (zone: Zone): Promise<void> => {
       const count = zones.flat().filter((one) => one === zone).length;

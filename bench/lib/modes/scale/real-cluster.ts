@@ -10,6 +10,7 @@ import { type BenchNode, until } from '../../servers/nodes.js';
 import { infoField } from '../../servers/resp.js';
 import { BenchServer, freePort, killAllServers, type ServerProgram } from '../../servers/server.js';
 import { type Figures, figuresTable } from './figures.js';
+import { victimCount, zonesOf } from './zones.js';
 
 const NODE_TIMEOUT_MS = 15_000;
 const SETTLE_SECONDS = 5;
@@ -31,7 +32,6 @@ interface Shard {
 
 const nodesOf = (shards: readonly Shard[]): BenchNode[] =>
   shards.flatMap(({ primary, replica }) => [primary, replica]);
-const victimCount = (shards: number): number => Math.ceil(shards / 2) - 1;
 const cluster = ({ server }: BenchNode, ...args: (string | number)[]): Promise<string> =>
   server.client.command('CLUSTER', ...args.map(String));
 const replication = async ({ server }: BenchNode, field: string): Promise<string | undefined> =>
@@ -55,10 +55,11 @@ async function secondsOf(run: () => Promise<void>): Promise<number> {
 }
 
 async function startShards(program: Side, cores: string, count: number): Promise<Shard[]> {
-  const start = async (epoch: number): Promise<BenchNode> => {
+  const start = async (epoch: number, zone: string): Promise<BenchNode> => {
     const bus = await freePort();
     const server = await BenchServer.start(program, cores, [
       ...['--cluster-enabled', 'yes', '--cluster-port', `${bus}`],
+      ...['--availability-zone', zone],
       ...program.args,
       ...['--cluster-node-timeout', `${NODE_TIMEOUT_MS}`, '--repl-diskless-sync-delay', '0'],
     ]);
@@ -67,7 +68,8 @@ async function startShards(program: Side, cores: string, count: number): Promise
   };
   const firstSlot = (shard: number) => Math.floor((shard * SLOTS) / count);
   const startShard = async (i: number): Promise<Shard> => {
-    const [primary, replica] = await Promise.all([start(i + 1), start(count + i + 1)]);
+    const zones = zonesOf(i, count);
+    const [primary, replica] = await Promise.all([start(i + 1, zones[0]), start(count + i + 1, zones[1])]);
     await cluster(primary, 'ADDSLOTSRANGE', firstSlot(i), firstSlot(i + 1) - 1);
     return { primary, replica };
   };
@@ -170,6 +172,6 @@ export async function processesBench(settings: ModeSettings): Promise<void> {
     `${shards} primaries with a replica each and no keys share two cores, one disk and the loopback interface. The node timeout is ${NODE_TIMEOUT_MS / 1000} s. "Durable" is Kvasir with \`durable-replication yes\`.`,
     figuresTable(programs, figures),
     'Forming lasts from the first `CLUSTER MEET` until every replica is in sync and every node knows all slots and replicas. Recovery lasts from ' +
-      `the SIGKILL of ${victimCount(shards)} primaries until every other node is up and knows their successors. With gossip it includes the node timeout.`,
+      `the SIGKILL of ${victimCount(shards)} primaries, which make up one zone in three, until every other node is up and knows their successors. With gossip it includes the node timeout.`,
   ]);
 }
