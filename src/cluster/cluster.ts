@@ -17,6 +17,7 @@ import { configuredKeys } from './bus-password.js';
 import type { PeerTls } from './bus-sockets.js';
 import { BusSockets } from './bus-sockets.js';
 import { ControlPlane, type PlaneHost, type TopologyWorld } from './control-plane.js';
+import type { Primary } from './controller/node/primary.js';
 import { ControllerFile } from './controller-file.js';
 import { DataFiles } from './data-files.js';
 import { dataPlane, flushData } from './data-plane.js';
@@ -322,11 +323,27 @@ export class Cluster {
 
   /** The hooks with which a shutdown lets a node of a durable cluster give up its duties first. */
   readonly departure = {
-    begin: (): void => this.#setStopping(true),
-    isDone: (): boolean => this.#plane.controller?.node.hasLeft ?? true,
+    begin: (failover: boolean): void => {
+      if (failover) this.#switchToAnyMember();
+      this.#setStopping(true);
+    },
+    isDone: (): boolean => !this.#primary?.isSwitching && (this.#plane.controller?.node.hasLeft ?? true),
     isNeeded: (): boolean => this.#plane.controller?.node.holdsOnlyVote ?? false,
     cancel: (): void => this.#setStopping(false),
   };
+
+  /** Null unless the controller has made this node a primary. */
+  get #primary(): Primary | null {
+    const stance = this.#plane.controller?.node.role.stance;
+    return stance?.kind === 'primary' ? stance.primary : null;
+  }
+
+  /** cluster-replica-no-failover rules out only a failover that nobody has asked for. */
+  #switchToAnyMember(): void {
+    const primary = this.#primary;
+    const [member] = primary?.inSyncReplicas ?? [];
+    if (member !== undefined && primary!.successor === undefined) primary!.switchTo(member);
+  }
 
   #setStopping(isStopping: boolean): void {
     const { controller } = this.#plane;

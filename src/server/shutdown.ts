@@ -17,7 +17,8 @@ export type ShutdownStep = (flags: ShutdownFlags, report: (status: string) => vo
 
 /** Lets a node of a durable cluster hand its duties to other nodes. */
 export interface Departure {
-  begin(): void;
+  /** `failover`: SHUTDOWN FAILOVER. */
+  begin(failover: boolean): void;
   isDone(): boolean;
   /** The other node cannot decide anything until this one is done. The wait then lasts up to `shutdown-timeout`. */
   isNeeded(): boolean;
@@ -110,7 +111,7 @@ export class Shutdown implements ShutdownControl {
     );
     onRequested();
     const departure = flags.has('now') ? null : this.#hooks.departure?.();
-    departure?.begin();
+    departure?.begin(flags.has('failover'));
     if (departure?.isDone() !== false) return this.#drain();
     this.#isDeparting = true;
     this.#deadline = now() + LONGEST_DEPARTURE_MS;

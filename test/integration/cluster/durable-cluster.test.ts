@@ -135,6 +135,16 @@ describe('a cluster with durable-replication', () => {
     await inSync(primary);
   });
 
+  test('hands over to a replica with cluster-replica-no-failover at SHUTDOWN FAILOVER', async () => {
+    const [primary, replica] = await start(3, ...DURABLE);
+    await replica.client.send('CONFIG', 'SET', 'cluster-replica-no-failover', 'yes');
+    await poll(() => nodesOf(primary)).toContain('nofailover');
+    await append(primary, 'a');
+    await Promise.allSettled([primary.client.send('SHUTDOWN', 'NOSAVE', 'FAILOVER')]);
+    await shows(replica, 'role', 'master');
+    await holds(replica, ['a']);
+  });
+
   test('does not trust the files of a node that has run outside the cluster', async () => {
     const options = ['--appendonly', 'yes', '--appendfsync', 'always'];
     const [primary, replica] = await start(1, ...DURABLE, ...options);
