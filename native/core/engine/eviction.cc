@@ -167,9 +167,12 @@ int64_t Eviction::evict_key(const EvictionSampler::Pick& pick) {
   // Unlike an expired key, an evicted one would come back from the RDB file.
   ks.count_unsaved(1);
   key.add_event(kNotifyEvicted, "evicted");
+  // A search index lets go of the key only now, and may have the last reference to its vectors.
+  const int64_t with_indexes = counted();
   key.finish();
+  const int64_t freed_in_indexes = std::max<int64_t>(with_indexes - counted(), 0);
   engine_.propagator.record_delete(pick.db->id(), pick.key, lazy);
-  return freed;
+  return freed + freed_in_indexes;
 }
 
 }  // namespace kvasir

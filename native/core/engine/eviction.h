@@ -45,7 +45,7 @@ class Eviction {
   EvictResult evict(size_t bytes);
   // Waits briefly for the lazyfree thread. True if memory is now within the limit.
   bool wait_for_lazyfree(uint64_t began_us, uint64_t limit_us);
-  // Returns the bytes freed in the keyspace.
+  // Returns the bytes freed in the keyspace and in search indexes.
   int64_t evict_key(const EvictionSampler::Pick& pick);
   EvictResult note(EvictResult result);
 

@@ -41,6 +41,31 @@ test.each(['HNSW', 'FLAT'])('%s stores no second copy, also after a key is writt
   await expect.poll(used).toBeLessThan(withKeys - 0.9 * VECTOR_BYTES);
 });
 
+test('eviction counts the vectors that it frees', async () => {
+  onTestFinished(async () => {
+    await must(
+      s.client,
+      'CONFIG SET maxmemory 0 maxmemory-policy noeviction',
+      'CONFIG SET lazyfree-lazy-eviction yes maxmemory-eviction-tenacity 10',
+    );
+  });
+  await write(draw());
+  await create('FLAT');
+  await must(
+    s.client,
+    'CONFIG SET maxmemory-policy allkeys-random lazyfree-lazy-eviction no maxmemory-eviction-tenacity 100',
+  );
+  await must(s.client, [
+    'CONFIG',
+    'SET',
+    'maxmemory',
+    (await stat('used_memory', 'memory')) - VECTOR_BYTES / 5,
+  ]);
+  const left = await s.client.send('DBSIZE');
+  expect(left).toBeLessThan(COUNT);
+  expect(left).toBeGreaterThan(COUNT / 2);
+});
+
 test('vectors in listpacks are copied', async () => {
   await must(s.client, 'CONFIG SET hash-max-listpack-value 10000');
   onTestFinished(async () => void (await must(s.client, 'CONFIG SET hash-max-listpack-value 64')));
