@@ -12,6 +12,7 @@
 #include "keyspace/key_writer.h"
 #include "keyspace/lazyfree.h"
 #include "keyspace/memory.h"
+#include "search/catalog.h"
 
 namespace kvasir {
 
@@ -99,6 +100,13 @@ EvictResult Eviction::run() {
   if (ks.hold().reader != nullptr) {
     ks.hold().holder->complete();
     return run();
+  }
+  // Nor would an index that is restoring a graph, so the time for evicting goes to that first.
+  if (search::Catalog& indexes = *engine_.search; indexes.is_restoring()) {
+    indexes.continue_restoring(time_limit_us(core.settings.maxmemory_eviction_tenacity));
+    if (!indexes.is_restoring()) return run();
+    running_ = true;
+    return note(EvictResult::kRunning);
   }
   return note(evict(over));
 }

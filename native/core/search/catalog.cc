@@ -295,7 +295,9 @@ bool Catalog::run_slice() {
   if (!core_.loading) {
     const uint64_t until_us = mono_us() + kIndexingSliceUs;
     for (const Waiter& waiter : waiters_) {
-      if (waiter.index != nullptr && mono_us() < until_us) waiter.index->catch_up(until_us);
+      if (waiter.index == nullptr || mono_us() >= until_us) continue;
+      waiter.index->catch_up(until_us);
+      schedule(*waiter.index);
     }
     for (size_t n = scheduled_.size(); n > 0 && mono_us() < until_us; n--) {
       LiveIndex& index = *scheduled_.front();
@@ -307,6 +309,20 @@ bool Catalog::run_slice() {
   }
   wake_waiters();
   return !core_.loading && !is_idle();
+}
+
+bool Catalog::is_restoring() const {
+  return std::ranges::any_of(scheduled_, [](const LiveIndex* index) { return !index->has_valid_graphs(); });
+}
+
+void Catalog::continue_restoring(uint64_t limit_us) {
+  const uint64_t began_us = mono_us();
+  for (LiveIndex* const index : scheduled_) {
+    while (!index->has_valid_graphs()) {
+      index->restore_step();
+      if (mono_us() - began_us >= limit_us) return;
+    }
+  }
 }
 
 void Catalog::wake_waiters() {

@@ -92,6 +92,10 @@ class Catalog final : private KeyObserver {
   bool run() { return !is_idle() && run_slice(); }
   [[nodiscard]] bool is_idle() const { return scheduled_.empty() && waiters_.empty(); }
   void cron();
+  // Whether an index is restoring a saved graph. Until that ends, it keeps the memory of deleted keys.
+  [[nodiscard]] bool is_restoring() const;
+  // Does at least one step of that, and stops after `limit_us`.
+  void continue_restoring(uint64_t limit_us);
   // A client whose query has timed out in the queue of long commands, or nullptr.
   [[nodiscard]] Client* first_overdue() const;
   // Runs the command of a client that has left that queue, whether or not it is a query.

@@ -87,8 +87,7 @@ bool LiveIndex::step() {
   if (scanning_ && !restoring_ && stale_keys_.empty()) {
     scan_step();
   } else if (restoring_ || (!restorers_.empty() && stale_keys_.empty())) {
-    restoring_ = restorers_.back().step(index_);
-    if (!restoring_) restorers_.pop_back();
+    restore_step();
   } else {
     const auto stale = stale_keys_.begin();
     const bool expired = stale == stale_keys_.end();
@@ -100,6 +99,11 @@ bool LiveIndex::step() {
     update(key, e);
   }
   return true;
+}
+
+void LiveIndex::restore_step() {
+  restoring_ = restorers_.back().step(index_);
+  if (!restoring_) restorers_.pop_back();
 }
 
 // Unlike Database::scan(), it includes hidden slots: see search/scope.h.

@@ -63,6 +63,8 @@ class LiveIndex : public Counted {
   [[nodiscard]] bool needs_time_to_link() const;
   // Whether the graphs may be read.
   [[nodiscard]] bool has_valid_graphs() const { return !restoring_; }
+  // While they may not: does a small part of restoring them. Reads no key.
+  void restore_step();
 
   // Relocates a few allocations. Returns false after the last, and starts anew at the next call.
   bool defrag(Relocator& relocator);

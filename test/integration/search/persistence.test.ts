@@ -124,6 +124,31 @@ test.each(['SAVE', 'BGSAVE'])('the graph is restored after %s, not built again',
   expect(reloaded).toEqual(['OK', answer, expect.stringContaining('search_unlinked_vectors:0\r\n')]);
 });
 
+test('a full cache does not lose its keys while its graph is restored', async () => {
+  const { client } = await start();
+  const [count, dimensions] = [8000, 260];
+  const random = randomNumbers(3);
+  const vector = () => Buffer.alloc(4 * dimensions, floats(random(), random(), random(), random()));
+  await must(
+    client,
+    `FT.CREATE i SCHEMA v VECTOR HNSW 8 TYPE FLOAT32 DIM ${dimensions} DISTANCE_METRIC L2 EF_CONSTRUCTION 16`,
+    ...Array.from({ length: count }, (_, i) => ['HSET', i, 'v', vector()]),
+  );
+  const unlinked = () => infoField(client, 'search_unlinked_vectors', 'search');
+  await expect.poll(unlinked, { timeout: WAIT_MS }).toBe('0');
+  const used = Number(await infoField(client, 'used_memory', 'memory'));
+  await must(
+    client,
+    'MULTI',
+    'DEBUG RELOAD',
+    `CONFIG SET maxmemory ${Math.round(0.9 * used)} maxmemory-policy allkeys-random`,
+    'EXEC',
+  );
+  // Every command may evict, so these follow each other without a pause.
+  while ((await infoField(client, 'search_indexes_building', 'search')) !== '0');
+  expect(await client.send('DBSIZE')).toBeGreaterThan(0.75 * count);
+});
+
 test.each([10, 3])(
   'every vector is found after a restart with one in %i of the saved keys',
   async (share) => {
