@@ -289,12 +289,13 @@ bool may_access_prefixes(const Core& core, const User* user, const Command& comm
   if (user == nullptr || !user->restricted) return true;
   const auto covers = [&](const KeyPermission& p, const std::string& prefix) {
     // A pattern that ends with a star matches whatever starts with something that it matches. The star must
-    // not be escaped, or inside a class.
+    // not be escaped, or inside a class. A bracket after a dash may end a range instead of its class.
     const std::string& text = p.pattern.text();
     const size_t bracket = text.find_last_of("[]");
     const bool open_ended =
         text.ends_with('*') && !text.ends_with("\\*") &&
-        (bracket == std::string::npos || (text[bracket] == ']' && text.find('\\') == std::string::npos));
+        (bracket == std::string::npos || (text[bracket] == ']' && text.find('\\') == std::string::npos &&
+                                          (bracket == 0 || text[bracket - 1] != '-')));
     return (p.access & access) == access && (text == "*" || (open_ended && p.pattern.matches(prefix)));
   };
   Check check(core, command, argv, db);

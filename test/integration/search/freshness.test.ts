@@ -135,7 +135,7 @@ describe('an index', () => {
       'FT.DROPINDEX i',
       'FT.CREATE j SCHEMA g TAG',
     ];
-    for (const rules of ['~x:*', '~d:1*', '~d:', '%W~d:*', '~d:[*', '~x:* (~d:* +get)']) {
+    for (const rules of ['~x:*', '~d:1*', '~d:', '%W~d:*', '~d:[*', '~d[:-]*', '~x:* (~d:* +get)']) {
       await as(rules);
       for (const command of commands)
         expect(await client.send(...words(command))).toMatchObject(failsWith('NOPERM'));
