@@ -10,7 +10,7 @@ import { NodeError } from '../client/errors.js';
 import type { ClusterNode } from '../cluster/view/node.js';
 import { Attempts } from './attempts.js';
 import { Definitions, NO_VERSION } from './definitions.js';
-import { type IsWanted, type LinkDependencies, Links } from './links.js';
+import { ABANDONED, type IsWanted, type LinkDependencies, Links } from './links.js';
 import { decodeStrings, encodeString } from './records.js';
 import { DefinitionsDiffer, Shards, type Share } from './shards.js';
 
@@ -51,8 +51,11 @@ export class ClusterSearch {
     let isAnswered = false;
     const isWanted = () =>
       !isAnswered && !native.cluster.isQueryAbandoned(clientId, Math.floor(monotonicMs() - beganAt));
+    // At the age of 0, a client that has only shut down its sending side still counts.
+    const isConnected = () => !native.cluster.isQueryAbandoned(clientId, 0);
     try {
-      const outcome = await withTimeout(this.#perform(operation!, db, command, isWanted), Number(timeoutMs));
+      const work = this.#perform(operation!, db, command, operation === 'delete' ? isConnected : isWanted);
+      const outcome = await withTimeout(work, Number(timeoutMs));
       return outcome ?? new Raw(`S${Number(checks) + 1}`);
     } catch (error) {
       if (error instanceof ReplyError) return new ErrorReply(error.message);
@@ -144,7 +147,7 @@ export class ClusterSearch {
         return null;
       }
       const deletes = operation === 'delete' && digest !== '';
-      if (deletes) await this.#deleteDocuments(db, digest, command[1]!);
+      if (deletes) await this.#deleteDocuments(db, digest, command[1]!, isWanted);
       const change = this.#lastChange.then(() => this.#definitions(db).change(command, isUnchanged));
       this.#lastChange = change.catch(() => {});
       if (await change) return OK;
@@ -161,7 +164,7 @@ export class ClusterSearch {
    * Deletes as a client would, so that each deletion follows its slot's migration. Once it has begun, the command must not be
    * checked and run again: by then its name may stand for another index.
    */
-  async #deleteDocuments(db: number, digest: string, index: string): Promise<void> {
+  async #deleteDocuments(db: number, digest: string, index: string, isWanted: IsWanted): Promise<void> {
     const links = this.#links;
     const verb = this.#deps.config.bool('lazyfree-lazy-user-del') ? 'UNLINK' : 'DEL';
     let attempts = new Attempts(links.patienceMs);
@@ -177,6 +180,7 @@ export class ClusterSearch {
         await attempts.failed('The index definitions keep changing');
         continue;
       }
+      if (!isWanted()) throw new ReplyError(ABANDONED);
       const redirected = await Promise.all(
         shares.map(async ({ node, content }) => {
           const requests = decodeStrings(content.slice(1)).flatMap((key) => [['ASKING'], [verb, key]]);

@@ -27,7 +27,7 @@ const CHECK_MS = 250;
 const LEAST_PATIENCE_MS = 5000;
 const ACCESS_ERRORS = ['NOAUTH', 'NOPERM', 'WRONGPASS', 'DENIED'];
 /** kAbandonedError in native/core/search/abandonment.h */
-const ABANDONED = 'The query was cancelled because its connection was closed';
+export const ABANDONED = 'The query was cancelled because its connection was closed';
 
 /** Whether the answer to a query is still of use. Once it is not, its link is closed, which ends the query on the shard. */
 export type IsWanted = () => boolean;

@@ -258,6 +258,30 @@ test('FT.DROPINDEX DD does not follow its alias to another index', async () => {
   expect(await must(second.client, 'FT.SEARCH live * NOCONTENT')).toEqual([[1, 'next']]);
 });
 
+test('FT.DROPINDEX DD stops when its client is killed', async () => {
+  const [first, second] = await start(2);
+  await writeEverywhere(
+    clients(),
+    Array.from({ length: 2500 }, (_, i) => ['HSET', `kk${i}`, 'n', i]),
+  );
+  const sizes = async () => (await Promise.all(clients().map((client) => client.send('DBSIZE')))) as number[];
+  const afterOneStep = (await sizes()).map((size) => size - 1000);
+  const dropper = await first.server.connect();
+  onTestFinished(() => dropper.close());
+  const id = (await dropper.send('CLIENT', 'ID')) as number;
+  await must(second.client, 'CLIENT PAUSE 60000 WRITE');
+  const dropped = dropper.send(...words('FT.DROPINDEX i DD')).catch(() => 'closed');
+  await poll(() => first.client.send('DBSIZE')).toBe(afterOneStep[0]);
+  await must(first.client, `CLIENT KILL ID ${id}`);
+  expect(await dropped).toBe('closed');
+  await must(second.client, 'CLIENT UNPAUSE');
+  await poll(() => second.client.send('DBSIZE')).toBeLessThanOrEqual(afterOneStep[1]!);
+  // Each of these takes as many round trips as a step of the deletion.
+  await must(first.client, ...Array<string>(10).fill('FT._LIST'));
+  expect(await sizes()).toEqual(afterOneStep);
+  expect(await first.client.send('FT._LIST')).toEqual(['i']);
+});
+
 test('TIMEOUT ends the wait for a shard', async () => {
   const [first, second] = await start(2);
   process.kill(second.server.pid, 'SIGSTOP');
