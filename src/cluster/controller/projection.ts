@@ -6,14 +6,23 @@ import type { NodeTable } from '../view/node-table.js';
 import { countOf } from '../view/slot-set.js';
 import { Flag, SLOTS } from '../wire/wire.js';
 import { type Slots, subtract } from './metadata/slot-ranges.js';
-import { idOf, type Metadata, type NodeRecord, type Patch, type ShardRecord } from './metadata/state.js';
+import {
+  type Description,
+  idOf,
+  type Metadata,
+  type NodeRecord,
+  type Patch,
+  type ShardRecord,
+} from './metadata/state.js';
 import type { ControllerNode } from './node/controller-node.js';
 
 const HEALTH_FLAGS = { up: 0, gone: Flag.pfail, failed: Flag.fail } as const;
 
+type OwnAddresses = Pick<Description, 'tcpPort' | 'tlsPort' | 'busPort' | 'announced'>;
+
 export class Projection implements ClusterView {
   up = false;
-  /** The IDs of the moves that were open when the table was last refreshed. */
+  /** The IDs of the moves of our shard that were open when the table was last refreshed. */
   moves: ReadonlySet<string> = new Set();
   /** Of each shard with slots: how many of them are served. */
   readonly #served = new Map<string, number>();
@@ -22,6 +31,7 @@ export class Projection implements ClusterView {
   #patches: Patch[] | null = null;
   #ownShard: Pick<ShardRecord, 'id' | 'slots'> | undefined;
   #held = '';
+  #own: OwnAddresses | null = null;
 
   /** `table` has the open slots of key-by-key migrations, which the controller does not know of. */
   constructor(
@@ -63,9 +73,17 @@ export class Projection implements ClusterView {
     return this.world.buffered(link);
   }
 
-  /** Complete, because #writeNode() calls setAddress() with any change of a node. */
+  /** Complete, because every change of a node here calls setAddress(). */
   takeChangedSlots(): Slots {
     return this.table.takeChangedSlots();
+  }
+
+  /** Our own line follows the configuration at once, without waiting for an entry. */
+  configured({ tcpPort, tlsPort, busPort, announced }: OwnAddresses): void {
+    const { myself, table } = this;
+    this.#own = { tcpPort, tlsPort, busPort, announced };
+    table.setAddress(myself, myself.ip, tcpPort, tlsPort, busPort);
+    myself.announced = announced;
   }
 
   stateChanged(patch: Patch | null): void {
@@ -101,14 +119,21 @@ export class Projection implements ClusterView {
       for (const id of nodeIds) if (!nodes.has(id)) this.#removeNode(id);
       for (const id of shardIds) this.#count(id);
     }
-    if (patches?.length !== 0) this.moves = new Set(this.#state.moves.keys());
+    if (patches?.length !== 0) this.moves = this.#ownMoves;
     const isHeldChanged = this.#hold(this.node().moves.heldSlots, isChanged);
     this.up = this.node().isServing && this.size > 0 && (this.#servedInAll === SLOTS || !requireFullCoverage);
     return isChanged || isHeldChanged;
   }
 
-  #writeNode({ id, shard, health, description }: NodeRecord): ClusterNode {
+  get #ownMoves(): Set<string> {
+    const own = this.node().store.myself?.shard;
+    const moves = [...this.#state.moves.values()];
+    return new Set(moves.filter(({ source, target }) => source === own || target === own).map(idOf));
+  }
+
+  #writeNode({ id, shard, health, description: recorded }: NodeRecord): ClusterNode {
     const { table, world } = this;
+    const description = id === this.myself.id ? { ...recorded, ...this.#own } : recorded;
     let node = table.find(id);
     if (node === undefined) {
       node = new ClusterNode(id, shard, 0, world.now());

@@ -172,6 +172,7 @@ export class ControllerTopology implements Topology {
     this.#settings = settings;
     this.#controllerSettings = controllerSettings(settings);
     this.view.table.setTls(settings.tls);
+    this.view.configured(this.#controllerSettings.description);
     this.#isMapStale = true;
   }
 

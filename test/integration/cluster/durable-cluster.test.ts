@@ -135,6 +135,25 @@ describe('a cluster with durable-replication', () => {
     await inSync(primary);
   });
 
+  test('shows its own new port at once, also without a majority', async () => {
+    const [primary, replica] = await start(1, ...DURABLE);
+    signal(primary, 'SIGSTOP');
+    await replica.client.send('CONFIG', 'SET', 'cluster-announce-port', 4321);
+    expect(await nodesOf(replica)).toContain(`:4321@${replica.bus} myself`);
+  });
+
+  test('drops an import when it leaves the shard of the target', async () => {
+    const [target, replica] = await start(2, ...DURABLE);
+    const source = members[1]!;
+    await poll(() => source.client.send('SET', '{a}key', 'value')).toBe('OK');
+    await source.client.send('DEBUG', 'SLOTMIGRATION', 'PREVENT-PAUSE', 1);
+    await source.client.send('CLUSTER', 'MIGRATESLOTS', 'SLOTSRANGE', 15495, 15495, 'NODE', target.id);
+    const jobs = async ({ client }: Member) => String(await client.send('CLUSTER', 'GETSLOTMIGRATIONS'));
+    await poll(() => jobs(source)).toContain('waiting-to-pause');
+    expect(await replica.client.send('CLUSTER', 'REPLICATE', 'NO', 'ONE')).toBe('OK');
+    await poll(() => jobs(replica)).toContain('state,failed');
+  });
+
   test('hands over to a replica with cluster-replica-no-failover at SHUTDOWN FAILOVER', async () => {
     const [primary, replica] = await start(3, ...DURABLE);
     await replica.client.send('CONFIG', 'SET', 'cluster-replica-no-failover', 'yes');
