@@ -13,6 +13,7 @@
 #include "keyspace/lazyfree.h"
 #include "keyspace/memory.h"
 #include "search/catalog.h"
+#include "types/vector/vector_set.h"
 
 namespace kvasir {
 
@@ -167,7 +168,9 @@ int64_t Eviction::evict_key(const EvictionSampler::Pick& pick) {
   };
   const int64_t before = counted();
   KeyWriter key(ks, *pick.db, pick.ref(), Lookup::kRaw);
-  key.remove(lazy);
+  // Until the background thread has freed a value, more keys are evicted in its place. Even a vector set of a
+  // few elements would go to that thread, so as in Redis none does.
+  key.remove(lazy && key.entry()->type() != kVectorSet);
   const int64_t freed = before - counted();
   if (timed) engine_.latency_sample("eviction-del", static_cast<int64_t>(mono_us() - began_us));
   ks.stats.evicted++;
