@@ -104,7 +104,7 @@ export class Newcomer {
     const isReplica = holdings.follows !== null && isCopyOfGroup(holdings, members);
     const wasMember = this.id === this.former?.node && image.header.cluster === this.former.cluster;
     const shard = isReplica || wasMember ? saved.local.copy.shard : this.id;
-    return { ...saved, local: { ...saved.local, copy: { shard, term: 0, complete: false } } };
+    return { ...saved, local: { ...saved.local, copy: { shard, term: 0, since: 0, complete: false } } };
   }
 
   #form(myself: Founder, holdings: Holdings): Saved | Obstacle {

@@ -44,7 +44,7 @@ export function imageOfView({
 /** What a node saves when it begins to follow a log whose state has it. `file`: see Description. */
 export function firstSaved(image: Image, { id, process, description }: Founder, isFounder: boolean): Saved {
   const { shard } = image.nodes.find((node) => node.id === id)!;
-  const copy = { shard, term: 0, complete: true };
+  const copy = { shard, term: 0, since: 0, complete: true };
   const local: Local = { node: id, file: description.file, processes: [process], copy, inherited: null };
   return savedFrom(local, image, isFounder);
 }

@@ -246,7 +246,7 @@ const local = record<Local>({
   node: isId,
   file: isId,
   processes: ids,
-  copy: record<Copy>({ shard: isId, term: count, complete: isBoolean }),
+  copy: record<Copy>({ shard: isId, term: count, since: count, complete: isBoolean }),
   inherited: nullable(shard),
 });
 

@@ -134,6 +134,63 @@ test.each(['primary', 'replica'])('a %s of a later term beats a longer log of an
   simulation.verify();
 });
 
+describe('when no copy is complete', () => {
+  /** Restarts the nodes with incomplete files, and returns the one that is elected. */
+  function electedAmong(simulation: Simulation, hosts: Host[]): Host {
+    for (const host of hosts) host.crash();
+    for (const host of hosts) host.directory.isIntact = false;
+    simulation.network.heal();
+    for (const host of hosts) host.start();
+    simulation.until('the election', () => hosts.some(({ stance }) => stance === 'primary'));
+    return hosts.find(({ stance }) => stance === 'primary')!;
+  }
+
+  /** The old primary has all three writes. Both replicas have entered a later term since. */
+  function afterFailover() {
+    const { simulation, append, groups, primary } = cluster(3, 2);
+    append(primary);
+    append(primary);
+    primary.crash();
+    const others = groups[0]!.slice(1);
+    simulation.until('the failover', () => others.some(({ stance }) => stance === 'primary'));
+    simulation.run(4000);
+    return { simulation, append, primary, others };
+  }
+
+  const keepFirstWrite = ({ directory }: Host) => {
+    const { changes } = directory.aof!;
+    changes.length = changes.findIndex(({ change }) => change.kind === 'append') + 1;
+  };
+
+  test.each(['primary', 'replica'])("a %s's AOF that ends before its term loses to a longer one", (role) => {
+    const { simulation, primary, others } = afterFailover();
+    const cut = others.find(({ stance }) => stance === role)!;
+    const lost = others.find((host) => host !== cut)!;
+    for (const host of others) host.crash();
+    keepFirstWrite(cut);
+    lost.directory.aof = null;
+    expect(electedAmong(simulation, [primary, ...others]).name).toBe(primary.name);
+    simulation.verify();
+  });
+
+  test("such an AOF does not let a deposed primary's longer log beat a later term", () => {
+    const { simulation, append, groups, primary } = cluster(3, 2);
+    append(primary);
+    const others = groups[0]!.slice(1);
+    simulation.separate([primary]);
+    writeMany(simulation, primary);
+    simulation.until('the failover', () => others.some(({ stance }) => stance === 'primary'));
+    simulation.run(4000);
+    const successor = others.find(({ stance }) => stance === 'primary')!;
+    const cut = others.find((host) => host !== successor)!;
+    append(successor);
+    cut.crash();
+    keepFirstWrite(cut);
+    expect(electedAmong(simulation, groups[0]!).name).toBe(successor.name);
+    simulation.verify();
+  });
+});
+
 test('a new primary has its term on disk before it takes a write', () => {
   const { simulation, replica } = cluster(1, 1);
   failOver(replica, 'default');

@@ -6,7 +6,7 @@ import { holdersOf, type NodeRecord, type ShardRecord } from './state.js';
 export interface Report {
   /** The term without a primary for which the node has stopped replicating; 0: none. */
   readonly stoppedIn: number;
-  /** The last term in which the node has led, or acknowledged. */
+  /** The last term in which the node has led or acknowledged; 0 if its data may be from an earlier one. */
   readonly term: number;
   /** The replication offset of its data; 0 if they belong to no history of this shard. */
   readonly offset: number;
@@ -37,11 +37,10 @@ export function needsFailover(draft: Draft, shard: ShardRecord, reportOf: Report
   });
 }
 
-/** `copies` are in order of their offsets. A deposed primary's may be the highest, so the term comes first if all know theirs. */
+/** `copies` are in order of their offsets. A deposed primary's may be the highest, so a later term comes first. */
 function newestOf(copies: readonly Copy[]): Copy[] {
-  const terms = copies.filter(({ offset }) => offset > 0).map(({ term }) => term);
-  const least = terms.includes(0) ? 0 : Math.max(0, ...terms);
-  const latest = copies.filter(({ term }) => term >= least);
+  const lastTerm = Math.max(0, ...copies.filter(({ offset }) => offset > 0).map(({ term }) => term));
+  const latest = copies.filter(({ term }) => term === 0 || term >= lastTerm);
   return latest.filter(({ offset }) => offset === latest[0]!.offset);
 }
 

@@ -74,10 +74,12 @@ export class Replica {
   /** An election compares the terms of copies, so ours is on disk before it counts in this term. */
   #present(incarnation: number, { id, term }: ShardRecord): void {
     const { store } = this;
+    const { data } = this.world;
     const { copy } = store.local;
-    if (copy.shard !== id || copy.term !== term) store.update({ copy: { ...copy, shard: id, term } });
+    if (copy.shard !== id || copy.term !== term)
+      store.update({ copy: { ...copy, shard: id, term, since: data.offset() } });
     if (!store.save()) return;
     this.#hasPresented = true;
-    this.world.data.present(copyIdOf(incarnation, term));
+    data.present(copyIdOf(incarnation, term));
   }
 }

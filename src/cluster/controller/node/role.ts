@@ -50,7 +50,9 @@ export class Role {
     const stoppedIn = this.stance.kind === 'waiting' ? this.stance.term : 0;
     if (copy.shard !== this.store.myself?.shard || data.hasDiverged())
       return { stoppedIn, term: 0, offset: 0, complete: false };
-    return { stoppedIn, term: copy.term, offset: data.offset(), complete: copy.complete };
+    const { complete } = copy;
+    const offset = data.offset();
+    return { stoppedIn, term: complete || offset >= copy.since ? copy.term : 0, offset, complete };
   }
 
   /** Called once the data are loaded. */
@@ -169,7 +171,7 @@ export class Role {
     const isForeign = store.local.copy.shard !== shard.id;
     if (isForeign) world.data.abandonReplies();
     world.data.lead({ flush: isForeign, hasReplicas: shard.nodes.length > 1 });
-    store.update({ copy: { shard: shard.id, term: shard.term, complete: true } });
+    store.update({ copy: { shard: shard.id, term: shard.term, since: world.data.offset(), complete: true } });
     store.save();
     this.stance = { kind: 'primary', primary: new Primary(world, store, session) };
   }
@@ -184,10 +186,12 @@ export class Role {
   /** The primary may be gone before we can acknowledge. The data are then incomplete, but may be all that is left. */
   #noteFirstSync(): void {
     const first = this.#firstSync;
-    if (first === null || this.world.data.fullSyncs() < first.count) return;
+    const { data } = this.world;
+    if (first === null || data.fullSyncs() < first.count) return;
     this.#firstSync = null;
-    if (this.store.local.copy.shard !== first.shard)
-      this.store.update({ copy: { shard: first.shard, term: first.term, complete: false } });
+    const { shard, term } = first;
+    if (this.store.local.copy.shard !== shard)
+      this.store.update({ copy: { shard, term, since: data.offset(), complete: false } });
   }
 
   #warnIfStranded(shard: ShardRecord): void {

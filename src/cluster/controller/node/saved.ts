@@ -7,6 +7,8 @@ export interface Copy {
   readonly shard: string;
   /** See Report. */
   readonly term: number;
+  /** The offset that the data had when `term` was recorded. Data that end before it are from an earlier term. */
+  readonly since: number;
   /** False from a start with incomplete files until the node is in sync again. */
   readonly complete: boolean;
 }
