@@ -19,12 +19,13 @@ export class Ticker {
     this.#schedule(0, 0);
   }
 
-  /** If work has come up while ticks are being skipped, makes the timer fire at the next period. */
+  /** If work has come up while ticks are being skipped, makes the timer fire in time for it. */
   wakeIfBusy(): void {
-    if (this.#skipped === 0 || this.idleTicks() >= this.#skipped) return;
+    const idle = this.#skipped === 0 ? 0 : this.idleTicks();
+    if (idle >= this.#skipped) return;
     const elapsed = monotonicMs() - this.#lastTickAt;
     const passed = Math.floor(elapsed / this.periodMs);
-    if (passed < this.#skipped) this.#schedule(passed, elapsed);
+    if (passed < this.#skipped) this.#schedule(Math.max(passed, idle), elapsed);
   }
 
   stop(): void {

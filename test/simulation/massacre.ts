@@ -60,7 +60,6 @@ export function massacre(settings: MassacreSettings): Massacre | null {
     verbosity: 'warning',
     startWithin: 0,
     warm: true,
-    messageRing: nodes > 500 ? 2 ** 32 - 1 : nodes > 100 ? 2 ** 30 : 0,
     longestOverlap: 3 * nodeTimeout,
     checkEvery: 1000,
     keys: null,

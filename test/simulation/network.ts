@@ -7,9 +7,9 @@
 import type { Link } from '../../src/cluster/view/node.js';
 import type { Clock } from './clock.js';
 import { messageCost } from './costs.js';
+import type { MessagePool } from './message-pool.js';
 import type { SimNode } from './node.js';
 import type { Random } from './random.js';
-import type { Ring } from './ring.js';
 
 export interface NetworkSettings {
   /** ms */
@@ -76,7 +76,7 @@ export class Network {
     private readonly random: Random,
     private readonly settings: NetworkSettings,
     private readonly hosts: ReadonlyMap<string, SimNode>,
-    private readonly ring: Ring | null,
+    private readonly pool: MessagePool | null,
   ) {}
 
   // ------------------------------------------------------------------ connections
@@ -180,20 +180,23 @@ export class Network {
     return accepted;
   }
 
+  /** Releases the message in the pool once it is received, copied or lost. */
   send(link: Link, bytes: Buffer): void {
     const end = link.handle as End;
-    if (end.closed) return;
-    this.bytes += bytes.length;
-    this.messages++;
-    if (!this.#waits(end)) {
-      this.#transmit(end, bytes);
-      return;
+    if (!end.closed) {
+      this.bytes += bytes.length;
+      this.messages++;
+      if (!this.#waits(end)) {
+        this.#transmit(end, bytes);
+        return;
+      }
+      // With half of a large cluster down, queueing for connections that will be refused would copy gigabytes.
+      if (end.peer !== null || end.target === undefined || !refuses(end.target)) {
+        this.#keep(end, this.pool === null ? bytes : Buffer.from(bytes));
+        end.waitingBytes += bytes.length;
+      }
     }
-    // Drop the message, because the connection will be refused. With half of a large cluster down, queueing
-    // such messages would copy gigabytes.
-    if (end.peer === null && end.target !== undefined && refuses(end.target)) return;
-    this.#keep(end, this.ring === null ? bytes : Buffer.from(bytes));
-    end.waitingBytes += bytes.length;
+    this.pool?.release(bytes);
   }
 
   /** Sends on a non-bus connection. */
@@ -216,29 +219,27 @@ export class Network {
 
   #transmit(end: End, what: unknown): void {
     end.arrives = Math.max(end.arrives, end.node.freeAt + this.#delay(end.node, end.peer!.node));
-    const mark = this.ring?.mark ?? 0;
-    this.clock.at(end.arrives, () => this.#arrive(end, what, mark));
+    this.clock.at(end.arrives, () => this.#arrive(end, what));
   }
 
-  #arrive(end: End, what: unknown, mark: number): void {
-    this.ring?.check(mark);
+  #arrive(end: End, what: unknown): void {
     const peer = end.peer!;
-    if (peer.closed) return;
-    if (!this.#alive(peer)) {
+    const { holder } = peer;
+    if (peer.closed || !this.#alive(peer)) {
       // A restarted host does not know the connection, and resets it.
-      if (peer.node.powered) this.#reset(end);
+      if (!peer.closed && peer.node.powered) this.#reset(end);
+      if (!isHolder(holder)) this.pool?.release(what as Buffer);
       return;
     }
-    const { holder } = peer;
-    const kept = this.ring !== null && peer.node.frozen ? Buffer.from(what as Buffer) : what;
     peer.node.deliver((bus) => {
       if (isHolder(holder)) {
-        if (!peer.shut) holder.received(kept);
+        if (!peer.shut) holder.received(what);
         return;
       }
-      if (kept === what) this.ring?.check(mark);
-      peer.node.charge(messageCost((kept as Buffer).length));
-      bus.received(holder, kept as Buffer);
+      const bytes = what as Buffer;
+      peer.node.charge(messageCost(bytes.length));
+      bus.received(holder, bytes);
+      this.pool?.release(bytes);
     });
   }
 

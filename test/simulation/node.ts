@@ -276,7 +276,7 @@ export class SimNode {
         this.log.push(text);
         simulation.trace?.(this, level, text);
       },
-      allocate: (bytes) => simulation.ring?.allocate(bytes) ?? Buffer.allocUnsafe(bytes),
+      allocate: (bytes) => simulation.pool?.allocate(bytes) ?? Buffer.allocUnsafe(bytes),
       connect: (link, host, port) => network.connect(this, link, host, port),
       resolve: (id, hostname) => {
         const { incarnation } = this;
@@ -286,6 +286,7 @@ export class SimNode {
         });
       },
       send: (link, bytes) => {
+        simulation.pool?.hold(bytes);
         this.#sends.push({ link, bytes });
         if (this.#openTurns === 0 && this.diskDelay === 0) this.#flush();
       },

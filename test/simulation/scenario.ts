@@ -28,7 +28,6 @@ export function realisticSettings(random: Random, ...slower: readonly Delay[]) {
     verbosity: 'warning',
     startWithin: 0,
     warm: false,
-    messageRing: 0,
     checkEvery: 50,
   } as const;
 }
@@ -50,10 +49,7 @@ export function settingsOf(seed: number, nodes: number): SimulationSettings {
     replicas,
     bus: { nodeTimeout, allowReplicaMigration: random.chance(0.5) },
     ...realisticSettings(random, [20, 300]),
-    // Large clusters use a ring buffer (ring.ts). With a buffer for each message, garbage collection would
-    // take half of the time.
-    messageRing: nodes < LARGE ? 0 : 3 * 2 ** 30,
-    // If all nodes started at once, the messages in flight would overflow the ring.
+    // If all nodes started at once, the messages in flight would take gigabytes.
     startWithin: nodes < LARGE ? 0 : 5000,
     longestOverlap: 3 * nodeTimeout + 2000,
     keys: null,

@@ -6,10 +6,10 @@ import { NOTHING_ANNOUNCED } from '../../src/cluster/wire/extensions.js';
 import { BITMAP_BYTES, Flag } from '../../src/cluster/wire/wire.js';
 import { Clock } from './clock.js';
 import type { Ledger } from './ledger.js';
+import { MessagePool } from './message-pool.js';
 import { Network } from './network.js';
 import { BUS_PORT, SimNode } from './node.js';
 import { Random } from './random.js';
-import { Ring } from './ring.js';
 import { Violation } from './violation.js';
 
 /** The initial simulation time. It must not be 0, which means "never". */
@@ -17,6 +17,7 @@ const START = 1_000_000;
 const SLOTS = 16384;
 /** In a larger cluster, verifying a node's table would take far longer than the turn itself. */
 const MAX_VERIFIED_NODES = 200;
+const MAX_UNPOOLED_NODES = 100;
 
 export interface SimulationSettings {
   readonly seed: number;
@@ -36,8 +37,6 @@ export interface SimulationSettings {
   readonly startWithin: number;
   /** Start in a steady state, with all nodes connected. Incompatible with startWithin. */
   readonly warm: boolean;
-  /** The size of the message ring in bytes (ring.ts); 0: each message gets its own buffer. */
-  readonly messageRing: number;
   /** How long two nodes may serve the same slot before one of them must have yielded, in ms. */
   readonly longestOverlap: number;
   /** The interval between invariant checks, in ms. */
@@ -67,7 +66,7 @@ export class Simulation {
   readonly clock = new Clock(START);
   readonly random: Random;
   readonly network: Network;
-  readonly ring: Ring | null;
+  readonly pool: MessagePool | null;
   /** Whether bus work takes simulated time (costs.ts). */
   chargesCosts = true;
   readonly nodes: SimNode[] = [];
@@ -87,8 +86,8 @@ export class Simulation {
   constructor(readonly settings: SimulationSettings) {
     this.random = new Random(settings.seed);
     const [minDelay, maxDelay] = settings.delay;
-    this.ring = settings.messageRing === 0 ? null : new Ring(settings.messageRing);
-    this.network = new Network(this.clock, this.random, { minDelay, maxDelay }, this.hosts, this.ring);
+    this.pool = settings.shards * (settings.replicas + 1) > MAX_UNPOOLED_NODES ? new MessagePool() : null;
+    this.network = new Network(this.clock, this.random, { minDelay, maxDelay }, this.hosts, this.pool);
     const saved = this.#formed();
     for (const [number, { id }] of saved.nodes.entries()) {
       const node = new SimNode(this, number, { ...saved, myself: id });

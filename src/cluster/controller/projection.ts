@@ -3,9 +3,9 @@ import type { BusWorld } from '../gossip/world.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import { ClusterNode, type Link } from '../view/node.js';
 import type { NodeTable } from '../view/node-table.js';
+import { type Slots, subtract } from '../view/slot-ranges.js';
 import { countOf } from '../view/slot-set.js';
 import { Flag, SLOTS } from '../wire/wire.js';
-import { type Slots, subtract } from './metadata/slot-ranges.js';
 import {
   type Description,
   idOf,

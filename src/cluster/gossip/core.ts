@@ -25,7 +25,7 @@ import { Roles } from './failover/roles.js';
 import { Votes } from './failover/votes.js';
 import { WriteLease } from './failover/write-lease.js';
 import { verify } from './invariants.js';
-import { Failures } from './membership/failures.js';
+import { Failures, TICK_MS } from './membership/failures.js';
 import { GossipReader } from './membership/gossip.js';
 import { Links } from './membership/links.js';
 import { Rediscovery } from './membership/rediscovery.js';
@@ -41,9 +41,8 @@ import { type ExtraVars, varsLine } from './vars-line.js';
 import type { BusSettings, BusWorld } from './world.js';
 
 const TICKS_PER_SECOND = 10;
-const NODES_SAVED_PER_TICK = 200;
 /**
- * A cluster with more nodes than this saves nodes.conf at most once per tick, apart from saves with fsync.
+ * A cluster with more nodes than this saves nodes.conf at most once a second, apart from saves with fsync.
  * While a cluster forms, most messages change the file.
  */
 const MAX_NODES_SAVED_AT_ONCE = 32;
@@ -72,6 +71,7 @@ export class ClusterBus {
   readonly #shardChanges: ShardChanges;
   readonly #nodesConf: NodesConfWriter;
   #ticks = 0;
+  #tickedAt = 0;
   #savedAtTick = 0;
 
   /** `saved` is null for a new node, which gets a random ID. nodes.conf is written at the first settle(). */
@@ -206,7 +206,7 @@ export class ClusterBus {
   // ------------------------------------------------------------------ time
 
   /**
-   * The number of upcoming ticks that would do nothing. Any other call on the bus may lower it. It must take
+   * The number of ticks after the last one that would do nothing. Any other call on the bus may lower it. It must take
    * all work of tick() into account.
    */
   get idleTicks(): number {
@@ -214,9 +214,10 @@ export class ClusterBus {
     if (!up || pendingWork.saveLater || manual.pending || !this.#doubtful.isIdle) return 0;
     if (!this.#rediscovery.isIdle || this.#lease.isDue(now + 1000)) return 0;
     if (myself.isReplica && (myself.primary?.failed || !world.replicates())) return 0;
-    return this.#failures.isIdleUntil(now + 1000)
-      ? TICKS_PER_SECOND - 1 - (this.#ticks % TICKS_PER_SECOND)
-      : 0;
+    const until = this.#failures.idleUntil(now + 1000);
+    if (until <= now) return 0;
+    const beforeNextSecond = TICKS_PER_SECOND - 1 - (this.#ticks % TICKS_PER_SECOND);
+    return Math.min(beforeNextSecond, Math.floor((until - this.#tickedAt) / TICK_MS));
   }
 
   /**
@@ -226,9 +227,9 @@ export class ClusterBus {
     this.#ticks += skipped;
     const context = this.#context;
     const { myself, world } = context;
+    this.#tickedAt = context.now;
     const everySecond = ++this.#ticks % TICKS_PER_SECOND === 0;
-    if (context.pendingWork.saveLater && this.#ticks - this.#savedAtTick >= this.#ticksBetweenSaves)
-      context.pendingWork.save = true;
+    if (context.pendingWork.saveLater && this.#isSaveDue) context.pendingWork.save = true;
     if (everySecond) this.#failures.pingOneAtRandom();
     this.#failures.checkNodes();
     this.#rediscovery.tick();
@@ -250,9 +251,8 @@ export class ClusterBus {
     if (!context.up) context.pendingWork.state = true;
   }
 
-  /** The interval of delayed saves (saveLater). It grows with the size of nodes.conf, up to a second. */
-  get #ticksBetweenSaves(): number {
-    return Math.min(Math.ceil(this.table.count / NODES_SAVED_PER_TICK), TICKS_PER_SECOND);
+  get #isSaveDue(): boolean {
+    return this.table.count <= MAX_NODES_SAVED_AT_ONCE || this.#ticks - this.#savedAtTick >= TICKS_PER_SECOND;
   }
 
   /** Ends a turn and runs the pending work. */
@@ -278,12 +278,7 @@ export class ClusterBus {
       pendingWork.slots = false;
       world.slotsChanged();
     }
-    if (
-      pendingWork.save &&
-      !pendingWork.fsync &&
-      this.#savedAtTick === this.#ticks &&
-      this.table.count > MAX_NODES_SAVED_AT_ONCE
-    ) {
+    if (pendingWork.save && !pendingWork.fsync && !this.#isSaveDue) {
       pendingWork.save = false;
       pendingWork.saveLater = true;
     }

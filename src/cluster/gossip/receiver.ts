@@ -186,7 +186,7 @@ export class Receiver {
   #senderOf(link: Link, id: string): ClusterNode | null {
     if (link.node !== null && !link.node.is(Flag.handshake)) return link.node;
     const sender = this.context.table.find(id) ?? null;
-    if (sender === null) link.senderId = id;
+    if (sender === null) this.parts.links.awaitSender(link, id);
     else if (link.node === null) this.parts.links.bind(link, sender);
     return sender;
   }
@@ -238,6 +238,8 @@ export class Receiver {
       }
     }
     if (!link.inbound && message.type === MessageType.pong) this.#ponged(link.node!);
+    // This answer has ended a handshake. Only the next one counts for the node's role, slots and gossip.
+    if (sender === null && !link.inbound) parts.sender.ping(link, MessageType.ping);
     if (sender === null) return;
     if (message.type === MessageType.ping) parts.manual.checkStillPaused(sender, header);
     sender.withholds = (header.messageFlags & MessageFlag.withholds) !== 0;

@@ -5,8 +5,9 @@
  * hold. So a change of these is synced to nodes.conf before any message of its turn leaves, whichever code has made it.
  */
 import type { ClusterNode } from '../view/node.js';
+import { subtract } from '../view/slot-ranges.js';
 import { ranges, type SlotRange } from '../view/slot-set.js';
-import { Flag, SLOTS } from '../wire/wire.js';
+import { Flag } from '../wire/wire.js';
 import type { BusContext } from './context.js';
 
 /** The lists hold values that compare by identity. */
@@ -65,9 +66,10 @@ export class ShardChanges {
     // If a power loss undid an open slot, a target would delete the imported keys, and a source would treat
     // the migrated keys as missing.
     if (!isSame(state.synced, last.synced) || opened(last, state).length > 0) return true;
-    const closed = opened(state, last);
     const { unsyncedSlots } = this.context;
-    return [...differingSlots(state.slots, last.slots), ...closed].some((slot) => !unsyncedSlots.has(slot));
+    for (const [first, end] of differingSlots(state.slots, last.slots))
+      for (let slot = first; slot <= end; slot++) if (!unsyncedSlots.has(slot)) return true;
+    return opened(state, last).some((slot) => !unsyncedSlots.has(slot));
   }
 }
 
@@ -106,13 +108,8 @@ function isSame(a: readonly unknown[], b: readonly unknown[]): boolean {
 }
 
 /** The slots that are in only one of the two lists. */
-function differingSlots(a: readonly SlotRange[], b: readonly SlotRange[]): number[] {
-  if (a === b) return [];
-  const inOne = new Uint8Array(SLOTS);
-  for (const [first, last] of [...a, ...b]) for (let slot = first; slot <= last; slot++) inOne[slot]! ^= 1;
-  const found: number[] = [];
-  for (let slot = inOne.indexOf(1); slot >= 0; slot = inOne.indexOf(1, slot + 1)) found.push(slot);
-  return found;
+function differingSlots(a: readonly SlotRange[], b: readonly SlotRange[]): SlotRange[] {
+  return a === b ? [] : [...subtract(a, b), ...subtract(b, a)];
 }
 
 /** The slots that are open in `after`, and were closed or open towards another node in `before`. */

@@ -14,7 +14,7 @@ const CLUSTER = [
 
 test.each<[string, string, (harness: Harness) => void]>([
   ['a lost link', 'a', ({ bus, links }) => bus.linkDown(links.get('b')!.out)],
-  ['a due ping', 'a', (harness) => (harness.now += 7000)],
+  ['a due ping', 'a', (harness) => (harness.now += 7500)],
   ['a slot in doubt', 'a', ({ bus }) => bus.doubt([1])],
   ['a manual failover', 'a', (harness) => harness.receiveInbound('r', MessageType.mfstart)],
   ['an unsaved epoch', 'a', (harness) => harness.receive('b', MessageType.pong, { configEpoch: 9 })],
@@ -31,6 +31,20 @@ test.each<[string, string, (harness: Harness) => void]>([
   expect(harness.bus.idleTicks).toBe(9);
   change(harness);
   expect(harness.bus.idleTicks).toBe(0);
+});
+
+test('the ticks before the next ping are idle, and its tick is not', () => {
+  const harness = Harness.up('a', CLUSTER, { nodeTimeout: 15_000 });
+  const { bus } = harness;
+  bus.debug.noRandomPing = true;
+  bus.tick(bus.idleTicks);
+  const node = harness.node('b');
+  node.pongReceived = harness.now + 350 - 7500 * node.pingFactor;
+  bus.table.wake(node);
+  expect(bus.idleTicks).toBe(3);
+  harness.now += 400;
+  bus.tick(3);
+  expect(node.pingSent).toBe(harness.now);
 });
 
 test('the ticker sleeps through idle ticks, wakes for work and stops from within a tick', () => {

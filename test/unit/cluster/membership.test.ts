@@ -52,6 +52,7 @@ describe('meeting', () => {
     const node = harness.node('b');
     expect(node.ip).toBe('10.0.0.7');
     expect(node.flags & (Flag.handshake | Flag.primary)).toBe(Flag.primary);
+    expect(harness.sent.at(-1)!.message.body.kind).toBe('ping');
     // The PONG completed the handshake. The next message clears the MEET flag, and its claims are accepted.
     harness.links.set('b', { out: again, in: again });
     harness.receive('b', MessageType.pong, { slots: slotRange(1, 2), configEpoch: 4 });
@@ -93,6 +94,15 @@ describe('meeting', () => {
     // A second MEET on the same link has no effect.
     harness.bus.received(link, harness.bytes('b', MessageType.meet));
     expect(harness.bus.table.nodes.filter((node) => node.is(Flag.handshake))).toHaveLength(1);
+  });
+
+  test('the link of an unknown node is bound once gossip introduces the node', () => {
+    const harness = Harness.up('a', HALVES);
+    const link = harness.bus.accepted('10.0.0.3', '10.0.0.1', null);
+    harness.bus.received(link, harness.bytes('c', MessageType.ping));
+    harness.receive('b', MessageType.pong, { gossip: [{ id: id('c') }] });
+    harness.bus.tick();
+    expect(harness.node('c').inbound).toBe(link);
   });
 
   test('a PING from an unknown node is answered, but changes nothing', () => {

@@ -1,5 +1,5 @@
 /** What a node can ask the controller for. rules.ts decides each. */
-import type { Slots } from './slot-ranges.js';
+import type { Slots } from '../../view/slot-ranges.js';
 import type { Contact, Description, Image, ShardRecord } from './state.js';
 
 /** Why a change was refused, as the reply to a command without its `ERR ` prefix; null if it was accepted. */

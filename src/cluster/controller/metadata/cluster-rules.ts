@@ -1,11 +1,12 @@
 /** The rules for beginning and ending a log: founding, merging, new generations and the return to gossip. */
+
+import { type Slots, subtract, union } from '../../view/slot-ranges.js';
 import { countOf } from '../../view/slot-set.js';
 import { SLOTS } from '../../wire/wire.js';
 import { type ChangeOf, type Refusal, STALE } from './changes.js';
 import { Draft } from './draft.js';
 import { removeNode } from './node-rules.js';
 import { beginTerm, newShard, without } from './shard-rules.js';
-import { type Slots, subtract, union } from './slot-ranges.js';
 import { acquire, assignedSlots, release, unstrand } from './slot-rules.js';
 import {
   type Description,

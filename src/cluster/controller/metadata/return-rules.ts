@@ -2,12 +2,13 @@
  * The rules for a node that the state lacks, because CLUSTER FORGET has removed it or a new generation has never known it.
  * It may have the only copy of its slots, so it returns with those that no other shard has got meanwhile.
  */
+
+import { overlaps, subtract } from '../../view/slot-ranges.js';
 import { type ChangeOf, type Refusal, STALE } from './changes.js';
 import { newNode } from './cluster-rules.js';
 import type { Draft } from './draft.js';
 import { MAX_FORGOTTEN } from './node-rules.js';
 import { newShard, without } from './shard-rules.js';
-import { overlaps, subtract } from './slot-ranges.js';
 import { acquire, assignedSlots } from './slot-rules.js';
 import { type Header, isLedBy, type ShardRecord } from './state.js';
 

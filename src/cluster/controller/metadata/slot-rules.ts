@@ -1,8 +1,8 @@
 /** The rules for slot ownership, and for the config epochs that clients see. */
 import { MAX_ASSIGNED_EPOCH } from '../../view/node.js';
+import { contains, intersect, overlaps, type Slots, subtract, union } from '../../view/slot-ranges.js';
 import { type ChangeOf, type CommandOf, type Refusal, STALE } from './changes.js';
 import type { Draft } from './draft.js';
-import { contains, intersect, overlaps, type Slots, subtract, union } from './slot-ranges.js';
 import { isLedBy, type NodeRecord } from './state.js';
 
 export function assignedSlots(draft: Draft): Slots {

@@ -1,7 +1,8 @@
 /** The topology of a durable cluster: the result of the committed entries (docs/internals/controller.md). Records are immutable. */
+
+import { type Slots, subtract, union } from '../../view/slot-ranges.js';
 import type { Announced } from '../../wire/extensions.js';
 import type { Entry } from '../raft/types.js';
-import { type Slots, subtract, union } from './slot-ranges.js';
 
 export interface BusAddress {
   readonly ip: string;

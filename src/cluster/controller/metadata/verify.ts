@@ -1,7 +1,8 @@
 /** The invariants of the state. The rules keep them, and a state or entry from a peer or a file is refused without them. */
+
+import { contains, overlaps, subtract, union } from '../../view/slot-ranges.js';
 import { countOf } from '../../view/slot-set.js';
 import { Draft } from './draft.js';
-import { contains, overlaps, subtract, union } from './slot-ranges.js';
 import { changes, holdersOf, type Image, idOf, type Metadata, type Patch, slotsOfShards } from './state.js';
 
 /** Returns the first invariant that does not hold, or null. */

@@ -1,6 +1,6 @@
 /** A primary's part in the handover of an atomic slot migration. A move has its migration's name. */
 import { check } from '../../../base/check.js';
-import { type Slots, union } from '../metadata/slot-ranges.js';
+import { type Slots, union } from '../../view/slot-ranges.js';
 import type { Session } from './session.js';
 import type { Store } from './store.js';
 import type { ControllerWorld } from './world.js';

@@ -1,8 +1,8 @@
 /** A primary during one term: it keeps the shard's in-sync set, tells the core which replicas to wait for, and hands the role over. */
 import { check } from '../../../base/check.js';
 import { type InSyncPolicy, InSyncSet, NO_CLIENT } from '../../../replication/in-sync-set.js';
+import { contains, type Slots } from '../../view/slot-ranges.js';
 import type { Member } from '../metadata/changes.js';
-import { contains, type Slots } from '../metadata/slot-ranges.js';
 import type { NodeRecord, ShardRecord } from '../metadata/state.js';
 import type { Session } from './session.js';
 import type { Store } from './store.js';

@@ -1,5 +1,5 @@
 /** cluster-allow-replica-migration: moves this node to another shard that it should replicate instead. */
-import { overlaps, type Slots } from '../metadata/slot-ranges.js';
+import { overlaps, type Slots } from '../../view/slot-ranges.js';
 import { isLedBy, type Metadata, type ShardRecord } from '../metadata/state.js';
 import type { CommandQueue } from './command-queue.js';
 import type { Role } from './role.js';

@@ -1,6 +1,6 @@
 /** What a node of a durable cluster needs from its host. No method re-enters the node: results come later, through `ControllerNode`. */
 import type { CommitProgress } from '../../../replication/in-sync-set.js';
-import type { Slots } from '../metadata/slot-ranges.js';
+import type { Slots } from '../../view/slot-ranges.js';
 import type { BusAddress, Description, Patch } from '../metadata/state.js';
 import type { Envelope } from './messages.js';
 import type { Saved, SavedChange } from './saved.js';

@@ -16,7 +16,7 @@ const RANDOM_PING_SAMPLES = 5;
 
 const PING_FACTOR_STEPS = 1024;
 const PING_SPREAD_DIVISOR = 800;
-const TICK_MS = 100;
+export const TICK_MS = 100;
 
 export class Failures {
   /** The table position that #notifyPrimaries() has reached. */
@@ -65,17 +65,20 @@ export class Failures {
     if (table.pfail.size > 0 && context.myself.votes) this.#notifyPrimaries();
   }
 
-  /** Whether checkNodes() has nothing to do up to `time`, unless something else happens. */
-  isIdleUntil(time: number): boolean {
+  /** The time up to which checkNodes() has nothing to do, unless something else happens; at most `limit`. */
+  idleUntil(limit: number): number {
     const { table, myself, settings } = this.context;
     const { nodes } = table;
-    for (let at = table.lastAwake(nodes.length, time); at >= 0; at = table.lastAwake(at, time)) {
+    if (table.pfail.size > 0) return 0;
+    let until = limit;
+    for (let at = table.lastAwake(nodes.length, until); at >= 0; at = table.lastAwake(at, until)) {
       const node = nodes[at]!;
       if (node === myself) continue;
+      if (this.#linksNeedMaintenance(node)) return 0;
       const due = node.pingSent === 0 ? this.#pingDue(node) : node.pingSent + settings.nodeTimeout / 2;
-      if (due <= time || this.#linksNeedMaintenance(node)) return false;
+      until = Math.min(until, due);
     }
-    return table.pfail.size === 0;
+    return until;
   }
 
   /**

@@ -9,10 +9,16 @@ import type { Sender } from '../sender.js';
 
 /** Connection attempts per half node timeout to an unreachable node. */
 const TRIES_PER_TIMEOUT = 10;
+/** A large cluster makes fewer, so that the loss of hundreds of nodes does not cause thousands of attempts a second. */
+const TRIES_IN_CLUSTER = 2000;
+const FEWEST_TRIES = 2;
 /** The time limit for establishing a TLS connection, in node timeouts. */
 const SECURED_WITHIN = 4;
 
 export class Links {
+  /** Inbound links whose sender was unknown at its last message, by the sender's ID. */
+  readonly #unbound = new Map<string, Link>();
+
   constructor(
     private readonly context: BusContext,
     private readonly sender: Sender,
@@ -69,8 +75,22 @@ export class Links {
     this.context.log('debug', `Connecting with Node ${node.id} at ${node.ip}:${node.busPort}`);
   }
 
+  /** Remembers an unknown sender. Its link is bound once we learn of it, because it may not ping us again for long. */
+  awaitSender(link: Link, id: string): void {
+    if (link.node !== null) return;
+    this.#dropUnbound(link);
+    link.senderId = id;
+    this.#unbound.set(id, link);
+  }
+
+  #dropUnbound(link: Link): void {
+    const { senderId } = link;
+    if (senderId !== undefined && this.#unbound.get(senderId) === link) this.#unbound.delete(senderId);
+  }
+
   /** Associates an inbound link with its sender. */
   bind(link: Link, node: ClusterNode): void {
+    this.#dropUnbound(link);
     // The older link is more likely to be a dead connection that we have not noticed.
     if (node.inbound !== null) this.close(node.inbound);
     node.inbound = link;
@@ -92,6 +112,7 @@ export class Links {
   lost(link: Link): void {
     if (link.closed) return;
     link.closed = true;
+    this.#dropUnbound(link);
     const { node } = link;
     if (node === null) return;
     if (node.link === link) node.link = null;
@@ -213,16 +234,24 @@ export class Links {
       this.delete(node);
       return;
     }
+    const unbound = node.inbound === null && this.#unbound.size > 0 && this.#unbound.get(node.id);
+    if (unbound) this.bind(unbound, node);
     if (node.link !== null) {
       if (node.inbound === null) this.#resendMeet(node, node.link);
       return;
     }
-    const backingOff = now - node.connectAttempt < settings.nodeTimeout / 2 / TRIES_PER_TIMEOUT;
+    const backingOff = now - node.connectAttempt < settings.nodeTimeout / 2 / this.#tries(node);
     // An inbound link shows that the node is up, so the backoff does not apply.
     if (node.inbound === null && backingOff) return;
     node.connectAttempt = now;
     node.link = this.#link(node, 'outbound', node.ip, '', null);
     context.world.connect(node.link, node.ip, node.busPort);
+  }
+
+  /** Failure detection counts from the first ping, which needs an attempt. */
+  #tries(node: ClusterNode): number {
+    if (node.pingSent === 0) return TRIES_PER_TIMEOUT;
+    return Math.max(FEWEST_TRIES, Math.min(TRIES_PER_TIMEOUT, TRIES_IN_CLUSTER / this.context.table.count));
   }
 
   #limit(link: Link | null): void {

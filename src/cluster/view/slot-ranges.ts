@@ -1,5 +1,5 @@
 /** Sets of slots as ascending, disjoint, inclusive ranges. */
-import type { SlotRange } from '../../view/slot-set.js';
+import type { SlotRange } from './slot-set.js';
 
 export type Slots = readonly SlotRange[];
 
