@@ -1,5 +1,6 @@
 /** Iterators for the generic `for`. Tables are traversed without a call or a look-up per key. */
 
+import { keepHiddenClasses } from './hidden-classes.js';
 import { callable } from './operations.js';
 import { operationsFromHere } from './positions.js';
 import { LuaTable } from './table.js';
@@ -124,3 +125,10 @@ class CallIteration implements Iteration {
 }
 
 endOfOperations();
+
+const empty = new LuaTable([]);
+keepHiddenClasses(
+  new TableIteration(empty),
+  new ArrayIteration(empty),
+  new CallIteration(() => undefined, undefined, undefined),
+);

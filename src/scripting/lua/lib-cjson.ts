@@ -2,6 +2,7 @@
 
 // biome-ignore-all lint/complexity/noArguments: messages tell how many arguments there were, and rest parameters cost an array.
 
+import { keepHiddenClasses } from './hidden-classes.js';
 import { JsonDecoder } from './json-decoder.js';
 import { JsonEncoder } from './json-encoder.js';
 import type { JsonSettings } from './json-settings.js';
@@ -14,19 +15,23 @@ const MAX_INT = 0x7fffffff;
 type Numbers = 'encodeMaxDepth' | 'decodeMaxDepth' | 'precision' | 'sparseRatio' | 'sparseSafe';
 type Words = 'encodeInvalidNumbers' | 'decodeInvalidNumbers' | 'sparseConvert' | 'keepBuffer';
 
+const DEFAULTS: Readonly<JsonSettings> = {
+  encodeMaxDepth: 1000,
+  decodeMaxDepth: 1000,
+  precision: 14,
+  encodeInvalidNumbers: 'off',
+  decodeInvalidNumbers: 'on',
+  sparseConvert: 'off',
+  sparseRatio: 2,
+  sparseSafe: 10,
+  keepBuffer: 'on',
+};
+
+keepHiddenClasses(new JsonDecoder('', DEFAULTS));
+
 /** Creates a cjson table with its own settings, which last as long as the table. */
 export function cjsonLibrary(): LuaTable {
-  const settings: JsonSettings = {
-    encodeMaxDepth: 1000,
-    decodeMaxDepth: 1000,
-    precision: 14,
-    encodeInvalidNumbers: 'off',
-    decodeInvalidNumbers: 'on',
-    sparseConvert: 'off',
-    sparseRatio: 2,
-    sparseSafe: 10,
-    keepBuffer: 'on',
-  };
+  const settings: JsonSettings = { ...DEFAULTS };
   const encoder = new JsonEncoder(settings);
 
   /** Stores a numeric setting if a value is given, and returns the current one. */

@@ -2,6 +2,7 @@
 
 // biome-ignore-all lint/complexity/noArguments: messages tell how many arguments there were, and rest parameters cost an array.
 
+import { keepHiddenClasses } from './hidden-classes.js';
 import {
   argumentError,
   checkInteger,
@@ -190,3 +191,5 @@ export function cmsgpackLibrary(): LuaTable {
     unpack_one: unpackOne,
   });
 }
+
+keepHiddenClasses(new Decoder('', 0));

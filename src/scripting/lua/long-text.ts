@@ -2,8 +2,10 @@
  * Helpers for very long strings. V8 keeps a list of the matches of one replace() call, and aborts the process beyond about 100
  * million entries.
  */
+
 import { detach } from '../../native/joined.js';
 import { checked } from './allocation.js';
+import { keepHiddenClasses } from './hidden-classes.js';
 
 /** The maximum number of characters for one replace() call. */
 export const AT_ONCE = 1 << 20;
@@ -46,3 +48,5 @@ export class LongText {
     return checked(this.#done + this.#block);
   }
 }
+
+keepHiddenClasses(new LongText());

@@ -3,6 +3,7 @@
 import { oneLine } from '../../base/bytes.js';
 import { formatDouble, type RespVersion } from '../../base/reply.js';
 import type { ProgramReply, ReplyValue } from '../../native/scripts.js';
+import { keepHiddenClasses } from './hidden-classes.js';
 import { HUGE_STRING_ERROR, HugeString } from './huge-string.js';
 import { TableIteration } from './iteration.js';
 import { toInteger } from './library.js';
@@ -184,3 +185,5 @@ export class ResultWriter {
     for (; i <= count; i++) this.#append(out, table.get(i), depth + 1);
   }
 }
+
+keepHiddenClasses(new ResultWriter(2, 2));

@@ -5,6 +5,7 @@
  * these sizes. The sizing rule is that of "The Implementation of Lua 5.0" (Ierusalimschy, de Figueiredo, Celes), section 4.
  */
 
+import { keepHiddenClasses } from './hidden-classes.js';
 import type { LuaValue } from './value.js';
 
 /** The most elements in an array part, as in Lua. V8 aborts when an array grows to twice as many. */
@@ -42,3 +43,5 @@ export class IndexHistogram {
     return best;
   }
 }
+
+keepHiddenClasses(new IndexHistogram());
