@@ -45,7 +45,8 @@ function shareTypedArrays(): void {
 export function massacre(settings: MassacreSettings): Massacre | null {
   const { seed, shards, replicas, nodeTimeout, settle, steady, say } = settings;
   const began = Date.now();
-  const wall = () => `${((Date.now() - began) / 1000).toFixed(0)} s`;
+  const wall = () =>
+    `${((Date.now() - began) / 1000).toFixed(0)} s, with ${Math.round(process.memoryUsage.rss() / 2 ** 20)} MB`;
   const nodes = shards * (replicas + 1);
   if (nodes > 1000) shareTypedArrays();
   const simulation = new Simulation({
@@ -64,9 +65,7 @@ export function massacre(settings: MassacreSettings): Massacre | null {
     checkEvery: 1000,
     keys: null,
   });
-  say(
-    `${nodes} nodes, ${shards} shards, made after ${wall()}, ${Math.round(process.memoryUsage().rss / 2 ** 20)} MB`,
-  );
+  say(`${nodes} nodes, ${shards} shards, made after ${wall()}`);
   // At the start every primary pings every node. If reading those pings took simulated time, the queued pings
   // would not fit in memory.
   simulation.chargesCosts = false;

@@ -520,9 +520,7 @@ export class Receiver {
       return;
     }
     const node = context.table.find(about);
-    if (node === undefined || node.is(Flag.fail | Flag.myself)) return;
-    context.notice(`FAIL message received from ${context.name(sender)} about ${context.name(node)}`);
-    this.parts.failures.fail(node);
+    if (node !== undefined) this.parts.failures.announced(node, sender);
   }
 
   #update(sender: ClusterNode, about: string, epoch: number, slots: Uint8Array): void {

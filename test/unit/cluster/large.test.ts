@@ -5,7 +5,7 @@ import { ClusterNode } from '../../../src/cluster/view/node.js';
 import { NOTHING_ANNOUNCED } from '../../../src/cluster/wire/extensions.js';
 import { Flag, GOSSIP_ENTRY, MessageType } from '../../../src/cluster/wire/wire.js';
 import type { NativeServer } from '../../../src/native/addon.js';
-import { Harness, id, type Member, slotRange } from './harness.js';
+import { Harness, id, type Member, slotRange, TIMEOUT } from './harness.js';
 
 const CLUSTER: Member[] = [
   { name: 'a', slots: [0, 5000], epoch: 1 },
@@ -105,6 +105,22 @@ test('a large cluster tries an unreachable node less often than a small one', ()
   };
   expect(attempts(Harness.up('a', CLUSTER))).toBe(10);
   expect(attempts(large())).toBeLessThanOrEqual(4);
+});
+
+test('a large cluster spreads out its FAIL messages, and omits those that another node has sent', () => {
+  const harness = large();
+  const { table } = harness.bus;
+  const lost = table.nodes.filter((node) => node.is(Flag.noaddr)).slice(0, 6);
+  for (const node of lost) node.pingSent = node.dataReceived = harness.now - 2 * TIMEOUT;
+  const sent = () => harness.sentTo('b').filter((kind) => kind === 'fail').length;
+  harness.pass(100);
+  expect(lost.every((node) => node.failed)).toBe(true);
+  const { about } = harness.lastTo('b', 'fail').body as { about: string };
+  expect(sent()).toBe(1);
+  for (const node of lost.filter((node) => node.id !== about).slice(0, 2))
+    harness.receiveInbound('c', MessageType.fail, { body: Buffer.from(node.id) });
+  harness.pass(2000);
+  expect(sent()).toBe(3);
 });
 
 describe('the slot map', () => {

@@ -4,6 +4,7 @@ import type { ClusterNode } from '../../view/node.js';
 import { Flag, MessageType } from '../../wire/wire.js';
 import type { BusContext } from '../context.js';
 import type { Sender } from '../sender.js';
+import { FailAnnouncer } from './fail-announcer.js';
 import type { Links } from './links.js';
 import type { Rediscovery } from './rediscovery.js';
 
@@ -21,13 +22,16 @@ export const TICK_MS = 100;
 export class Failures {
   /** The table position that #notifyPrimaries() has reached. */
   #told = 0;
+  readonly #announcer: FailAnnouncer;
 
   constructor(
     private readonly context: BusContext,
     private readonly sender: Sender,
     private readonly links: Links,
     private readonly rediscovery: Rediscovery,
-  ) {}
+  ) {
+    this.#announcer = new FailAnnouncer(context, sender);
+  }
 
   // ------------------------------------------------------------------ periodic work
 
@@ -63,13 +67,14 @@ export class Failures {
       if (this.#canSkip(node)) table.rest(node, this.#pingDue(node));
     }
     if (table.pfail.size > 0 && context.myself.votes) this.#notifyPrimaries();
+    this.#announcer.sendDue();
   }
 
   /** The time up to which checkNodes() has nothing to do, unless something else happens; at most `limit`. */
   idleUntil(limit: number): number {
     const { table, myself, settings } = this.context;
     const { nodes } = table;
-    if (table.pfail.size > 0) return 0;
+    if (table.pfail.size > 0 || !this.#announcer.isIdle) return 0;
     let until = limit;
     for (let at = table.lastAwake(nodes.length, until); at >= 0; at = table.lastAwake(at, until)) {
       const node = nodes[at]!;
@@ -203,11 +208,20 @@ export class Failures {
   }
 
   #declareFailed(node: ClusterNode): void {
-    this.fail(node);
-    this.sender.fail(node.id);
+    this.#fail(node);
+    this.#announcer.announce(node);
   }
 
-  fail(node: ClusterNode): void {
+  /** Handles a FAIL message. */
+  announced(node: ClusterNode, by: ClusterNode): void {
+    const { context } = this;
+    this.#announcer.announcedByOther(node);
+    if (node.is(Flag.fail | Flag.myself)) return;
+    context.notice(`FAIL message received from ${context.name(by)} about ${context.name(node)}`);
+    this.#fail(node);
+  }
+
+  #fail(node: ClusterNode): void {
     const { context } = this;
     const { myself } = context;
     node.flags |= Flag.fail;
