@@ -5,8 +5,8 @@
  *
  * One line per native command, parents before their subcommands, with tab-separated fields: name, full name,
  * the container's full name or '', handler ('' for a container), arity, flags, first key, last key, key step,
- * the space-separated argument keywords, and the position of the argument that names a member or field of the
- * key's collection (0 if there is none, -1 outside the collection command groups). Reads dist/.
+ * the space-separated argument keywords, the position of the argument that names a member or field of the
+ * key's collection (0 if there is none, -1 outside the collection command groups), and traits. Reads dist/.
  */
 import { CommandTable } from '../dist/commands/registry.js';
 
@@ -29,6 +29,7 @@ for (const native of table.compileForNative()) {
     ...[native.arity, native.flags, native.firstKey, native.lastKey, native.keyStep],
     [...words(command.spec.arguments)].filter((word) => /^\S+$/.test(word)).join(' '),
     native.element,
+    native.traits,
   ];
   process.stdout.write(`${fields.join('\t')}\n`);
 }

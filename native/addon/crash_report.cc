@@ -126,13 +126,13 @@ void write_client(const Report& report, const Core& core) {
 void write_info(const Report& report, Core& core) {
   const size_t replicas = core.replication.replicas().size();
   report.raw("\n------ INFO OUTPUT ------\n");
-  report.raw(core.replica ? "role:slave\n" : "role:master\n");
+  report.raw(core.is_replica() ? "role:slave\n" : "role:master\n");
   report.field("connected_slaves", replicas);
   report.field("connected_clients", core.clients.size() - replicas);
   report.field("blocked_clients", core.blocked_clients);
   report.field("used_memory", used_memory());
   report.field("maxmemory", core.settings.maxmemory);
-  report.field("loading", core.loading ? 1 : 0);
+  report.field("loading", core.is_loading() ? 1 : 0);
   report.field("total_connections_received", core.counters.connections_received);
   report.field("total_commands_processed", core.counters.commands_processed);
   report.field("total_error_replies", core.counters.total_error_replies);

@@ -68,7 +68,7 @@ class Server {
     unlink(name);
     CHECK_EQ(write(fd, text.data(), text.size()), static_cast<ssize_t>(text.size()));
     lseek(fd, 0, SEEK_SET);
-    engine.core.loading = engine.core.keyspace.loading = true;
+    engine.core.keyspace.mode.load = ServerMode::Load::kBlocking;
     AofLoader loader(&engine, fd, 0);
     AofLoader::Status status;
     do {
@@ -77,7 +77,7 @@ class Server {
     replication_offset = loader.replication_offset();
     if (valid != nullptr) *valid = loader.valid_up_to();
     if (error != nullptr) *error = loader.error();
-    engine.core.loading = engine.core.keyspace.loading = false;
+    engine.core.keyspace.mode.load = ServerMode::Load::kNone;
     return status;
   }
 

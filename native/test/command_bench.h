@@ -83,7 +83,7 @@ class CommandBench {
     auto own = bufs;
     const AccessContext access = core.keyspace.access();
     {
-      Execution execution(&core, client.get(), core.loading ? Origin::kFile : origin_of(*client), false);
+      Execution execution(&core, client.get(), core.is_loading() ? Origin::kFile : origin_of(*client), false);
       Call call{core, execution, *client, command, argv, own.data(), 0, 0, propagating};
       execution.call = &call;
       handlers.at(name)(call);

@@ -215,7 +215,7 @@ TEST(the_last_keys_of_a_slot_do_not_wait_for_the_upkeep_of_all_slots) {
 
 TEST(keys_of_a_writable_replica) {
   Fixture f;
-  f.ks.is_replica = true;
+  f.ks.mode.replica = true;
   f.ks.replica_read_only = false;
   f.fill(0, 10, 1, "own");
   f.add(0, "own-later", 100000);

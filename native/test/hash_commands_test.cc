@@ -248,7 +248,7 @@ TEST(many_fields_go_in_steps) {
 
 TEST(replicas_hide_and_keep) {
   Bench b;
-  b.ks().is_replica = true;
+  b.ks().mode.replica = true;
   b.run("HSETEX h EXAT 1 FIELDS 1 a 1");
   CHECK_EQ(b.run("HLEN h"), ":1");
   CHECK_EQ(b.run("HGET h a"), "$-1");

@@ -127,7 +127,7 @@ TEST(set_in_place_on_a_writable_replica_registers_the_ttl) {
   CommandBench b;
   b.run("SET k a EX 100");
   Keyspace& ks = b.core.keyspace;
-  ks.is_replica = true;
+  ks.mode.replica = true;
   ks.replica_read_only = false;
   b.run("SET k b EX 1");
   CHECK_EQ(ks.replica_keys.size(), 1U);
@@ -137,7 +137,7 @@ TEST(pfcount_on_a_replica_caches_temporarily) {
   CommandBench b;
   b.run("PFADD p a b");
   const std::string original = b.run("GET p");
-  b.core.keyspace.is_replica = true;
+  b.core.keyspace.mode.replica = true;
   CHECK_EQ(b.run("PFCOUNT p"), ":2");
   CHECK_EQ(b.changes, 0U);
   CHECK(b.run("GET p") != original);

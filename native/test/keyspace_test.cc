@@ -62,7 +62,7 @@ TEST(who_deletes_a_due_key) {
   }
   {
     Fixture f;
-    f.ks.is_replica = true;
+    f.ks.mode.replica = true;
     f.add("k", 999);
     CHECK(!f.reads("k"));
     CHECK(!f.writes("k"));
@@ -97,7 +97,7 @@ TEST(who_deletes_a_due_key) {
   }
   {
     Fixture f;
-    f.ks.loading = true;
+    f.ks.mode.load = ServerMode::Load::kBlocking;
     f.add("k", 999);
     CHECK(f.reads("k"));
     CHECK(!f.ks.deadline_passed(1));
@@ -108,10 +108,10 @@ TEST(random_entry_gives_up_where_nothing_may_be_deleted) {
   Fixture f;
   Rng rng(1);
   CHECK(f.ks.random_entry(f.db, rng) == nullptr);
-  f.ks.is_replica = true;
+  f.ks.mode.replica = true;
   f.add("a", 5);
   CHECK(f.ks.random_entry(f.db, rng) != nullptr);
-  f.ks.is_replica = false;
+  f.ks.mode.replica = false;
   CHECK(f.ks.random_entry(f.db, rng) == nullptr);
   CHECK_EQ(f.db.size(), 0U);
 }

@@ -18,7 +18,7 @@ namespace {
 
 std::unique_ptr<EngineFixture::Peer> primary_of(EngineFixture& f) {
   auto p = f.connect();
-  f.engine.core.replica = f.engine.core.keyspace.is_replica = true;
+  f.engine.core.keyspace.mode.replica = true;
   f.engine.core.replication.record_from(1000);
   f.engine.core.replication.primary = p.get();
   p->flags.primary = true;

@@ -118,7 +118,8 @@ TEST(a_program_that_would_write_is_not_begun_where_it_must_not) {
   const auto body = [&](Scripts&) { ran = true; };
   CHECK_EQ(f.run("eval_ro", "#!lua\n", body),
            "-ERR Can not execute a script with write flag using *_ro command.\r\n");
-  f.engine.core.replica = f.engine.core.primary_alive = f.engine.core.keyspace.replica_read_only = true;
+  f.engine.core.keyspace.mode.replica = f.engine.core.primary_alive =
+      f.engine.core.keyspace.replica_read_only = true;
   CHECK_EQ(f.run("eval", "#!lua\n", body), "-READONLY You can't write against a read only replica.\r\n");
   CHECK(!ran);
   CHECK_EQ(f.run("eval", "#!lua flags=no-writes\n", body), "+OK\r\n");

@@ -70,7 +70,7 @@ TEST(past_deadline_deletes) {
   }
   CHECK_EQ(b.core.keyspace.stats.expired, 4U);
   // A replica stores it as its primary did.
-  b.core.keyspace.is_replica = true;
+  b.core.keyspace.mode.replica = true;
   CHECK_EQ(b.run("SET k w PXAT 1"), "+OK");
   CHECK_EQ(b.entry("k")->expire_ms(), 1);
 }
@@ -280,7 +280,7 @@ TEST(size_limit) {
   CHECK_EQ(b.run("APPEND k ''"), ":1048576");
   CHECK_EQ(b.run("SETRANGE k 9223372036854775807 ''"), ":1048576");
   CHECK_EQ(b.run("SETRANGE k -1 x"), "-ERR offset is out of range");
-  b.core.loading = true;
+  b.core.keyspace.mode.load = ServerMode::Load::kBlocking;
   CHECK_EQ(b.run("APPEND k x"), ":1048577");
 }
 

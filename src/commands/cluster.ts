@@ -22,6 +22,7 @@ export const clusterCommands = group('cluster', [
     complexity: 'O(1)',
     arity: 1,
     flags: ['fast'],
+    traits: ['setsAsking'],
     categories: ['connection'],
     handler: native('asking'),
   }),
@@ -89,6 +90,7 @@ export const clusterCommands = group('cluster', [
         complexity: 'O(1)',
         arity: 3,
         flags: ['stale'],
+        traits: ['exposesData'],
         arguments: [integer('slot')],
         handler: native('cluster|countkeysinslot'),
       }),
@@ -99,6 +101,7 @@ export const clusterCommands = group('cluster', [
         complexity: 'O(N) for N slots',
         arity: -3,
         flags: ['admin', 'stale', 'no_async_loading'],
+        traits: ['needsSettledData'],
         arguments: [multiple(integer('slot'))],
         handler: 'typescript',
       }),
@@ -109,6 +112,7 @@ export const clusterCommands = group('cluster', [
         complexity: 'O(N) for N slots',
         arity: -4,
         flags: ['admin', 'stale', 'no_async_loading'],
+        traits: ['needsSettledData'],
         arguments: [multiple(block('range', [integer('start-slot'), integer('end-slot')]))],
         handler: 'typescript',
       }),
@@ -161,6 +165,7 @@ export const clusterCommands = group('cluster', [
         complexity: 'O(N) for N keys listed',
         arity: 4,
         flags: ['stale'],
+        traits: ['exposesData'],
         tips: ['nondeterministic_output'],
         arguments: [integer('slot'), integer('count')],
         handler: native('cluster|getkeysinslot'),
@@ -172,6 +177,7 @@ export const clusterCommands = group('cluster', [
         complexity: 'O(N) for N migrations',
         arity: 2,
         flags: ['admin', 'stale', 'no_async_loading'],
+        traits: ['monitoring'],
         handler: 'typescript',
       }),
 
@@ -190,6 +196,7 @@ export const clusterCommands = group('cluster', [
         complexity: 'O(N) for N nodes',
         arity: 2,
         flags: ['loading', 'stale'],
+        traits: ['monitoring'],
         tips: ['nondeterministic_output'],
         handler: 'typescript',
       }),
@@ -232,6 +239,7 @@ export const clusterCommands = group('cluster', [
         complexity: 'O(N) for N slots; the keys move in the background',
         arity: -4,
         flags: ['admin', 'stale', 'no_async_loading', 'all_dbs'],
+        traits: ['needsSettledData'],
         arguments: [
           multiple(
             block('migration-group', [
@@ -271,6 +279,7 @@ export const clusterCommands = group('cluster', [
         complexity: 'O(N + S) for N nodes and S slots',
         arity: 2,
         flags: ['loading', 'stale'],
+        traits: ['monitoring'],
         tips: ['nondeterministic_output'],
         handler: 'typescript',
       }),
@@ -292,6 +301,7 @@ export const clusterCommands = group('cluster', [
         complexity: 'O(1)',
         arity: -3,
         flags: ['admin', 'stale', 'no_async_loading'],
+        traits: ['needsSettledData'],
         history: [['9.0.0', 'New option `NO ONE`.']],
         arguments: [
           oneof('args', [
@@ -309,6 +319,7 @@ export const clusterCommands = group('cluster', [
         complexity: 'O(N) for N nodes; a replica also deletes its keys',
         arity: -2,
         flags: ['admin', 'noscript', 'stale'],
+        traits: ['needsSettledData'],
         arguments: [optional(oneof('reset-type', [token('HARD'), token('SOFT')]))],
         handler: 'typescript',
       }),
@@ -338,6 +349,7 @@ export const clusterCommands = group('cluster', [
         complexity: 'O(1)',
         arity: -4,
         flags: ['admin', 'stale', 'no_async_loading', 'may_replicate'],
+        traits: ['needsSettledData'],
         history: [['8.0.0', 'New option `TIMEOUT`.']],
         arguments: [
           integer('slot'),
@@ -383,6 +395,7 @@ export const clusterCommands = group('cluster', [
         complexity: 'O(N) for N slots; O(N log N) with ORDERBY',
         arity: -4,
         flags: ['loading', 'stale'],
+        traits: ['exposesData', 'monitoring'],
         tips: ['nondeterministic_output', 'request_policy:all_shards'],
         arguments: [
           oneof('filter', [

@@ -19,6 +19,7 @@ export const connectionClientCommands = group('connection', [
     since: '2.4.0',
     complexity: 'That of the subcommand',
     arity: -2,
+    traits: ['keepsCaching'],
     subcommands: [
       command('caching', {
         summary: 'Opts the next command into or out of key tracking.',
@@ -199,6 +200,7 @@ export const connectionClientCommands = group('connection', [
         complexity: 'O(N) for N clients',
         arity: -2,
         flags: ['admin', 'noscript', 'loading', 'stale'],
+        traits: ['monitoring'],
         categories: ['connection'],
         tips: ['nondeterministic_output'],
         history: [
@@ -286,6 +288,7 @@ export const connectionClientCommands = group('connection', [
         complexity: 'O(1)',
         arity: -3,
         flags: ['admin', 'noscript', 'loading', 'stale'],
+        traits: ['needsSettledData'],
         categories: ['connection'],
         history: [['6.2.0', 'New options `WRITE` and `ALL`.']],
         arguments: [
@@ -312,6 +315,7 @@ export const connectionClientCommands = group('connection', [
         complexity: 'O(1)',
         arity: 4,
         flags: ['noscript', 'loading', 'stale', 'allow_busy'],
+        traits: ['namesLibrary'],
         categories: ['connection'],
         tips: ['request_policy:all_nodes', 'response_policy:all_succeeded'],
         arguments: [

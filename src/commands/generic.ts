@@ -145,6 +145,7 @@ export const genericCommands = group('generic', [
     complexity: 'O(N) for N bytes sent, plus a network round trip',
     arity: -6,
     flags: ['write'],
+    traits: ['movesKeys'],
     categories: ['dangerous', 'keyspace'],
     tips: ['nondeterministic_output'],
     keys: [
@@ -196,6 +197,7 @@ export const genericCommands = group('generic', [
     since: '2.2.3',
     complexity: 'That of the subcommand',
     arity: -2,
+    traits: ['inspectsKey'],
     subcommands: [
       command('encoding', {
         summary: "Names a value's storage format, such as `listpack` or `hashtable`.",
@@ -216,6 +218,7 @@ export const genericCommands = group('generic', [
         complexity: 'O(1)',
         arity: 3,
         flags: ['readonly'],
+        traits: ['monitoring'],
         categories: ['keyspace'],
         tips: ['nondeterministic_output'],
         keys: [keyAt(2, ['RO'])],
@@ -239,6 +242,7 @@ export const genericCommands = group('generic', [
         complexity: 'O(1)',
         arity: 3,
         flags: ['readonly'],
+        traits: ['monitoring'],
         categories: ['keyspace'],
         tips: ['nondeterministic_output'],
         keys: [keyAt(2, ['RO'])],
@@ -339,6 +343,7 @@ export const genericCommands = group('generic', [
     complexity: 'O(1)',
     arity: 1,
     flags: ['readonly', 'touches_arbitrary_keys'],
+    traits: ['monitoring'],
     categories: ['keyspace'],
     tips: ['request_policy:all_shards', 'response_policy:special', 'nondeterministic_output'],
     handler: native('randomkey'),
@@ -401,6 +406,7 @@ export const genericCommands = group('generic', [
     complexity: 'O(COUNT) per call',
     arity: -2,
     flags: ['readonly', 'touches_arbitrary_keys'],
+    traits: ['monitoring'],
     categories: ['keyspace'],
     tips: ['nondeterministic_output', 'request_policy:special', 'response_policy:special'],
     history: [['6.0.0', 'New option `TYPE`.']],

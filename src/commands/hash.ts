@@ -73,6 +73,7 @@ export const hashCommands = group('hash', [
     complexity: 'O(1) per field',
     arity: -5,
     flags: ['write', 'fast'],
+    traits: ['consumesData'],
     categories: ['hash'],
     keys: [keyAt(1, ['RW', 'access', 'delete'])],
     arguments: [

@@ -49,6 +49,7 @@ import {
 import { streamCommands } from './stream.js';
 import { streamGroupsCommands } from './stream-groups.js';
 import { stringCommands } from './string.js';
+import { COMMAND_TRAIT } from './traits.js';
 import { transactionsCommands } from './transactions.js';
 import { vectorSetCommands } from './vector-set.js';
 
@@ -272,6 +273,7 @@ function toNative(command: Command): NativeCommand {
     element: COLLECTIONS.has(command.group) ? elementOf(spec) : -1,
     keySpecs: ([] as number[]).concat(...command.keySpecs.map(encodeKeySpec)),
     replicaNeeds: mask(REPLICA_FEATURE, replicaNeedsOf(command)),
+    traits: mask(COMMAND_TRAIT, spec.traits ?? []),
     keyRule: GET_KEYS_NAMES.indexOf(spec.getKeys ?? 'none'),
     dbArgs: DB_ARGS_NAMES.indexOf(spec.dbArgs ?? 'none'),
   };

@@ -15,6 +15,7 @@ export const serverHotkeysCommands = group('server', [
         complexity: 'O(K log K) for K tracked keys',
         arity: 2,
         flags: ['admin', 'loading', 'stale'],
+        traits: ['monitoring'],
         handler: native('hotkeys|get'),
       }),
 

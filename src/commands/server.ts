@@ -49,6 +49,7 @@ export const serverCommands = group('server', [
     complexity: 'O(1)',
     arity: 1,
     flags: ['readonly', 'fast'],
+    traits: ['monitoring'],
     categories: ['keyspace'],
     tips: ['request_policy:all_shards', 'response_policy:agg_sum'],
     handler: native('dbsize'),
@@ -60,6 +61,7 @@ export const serverCommands = group('server', [
     complexity: 'That of the subcommand',
     arity: -2,
     flags: ['admin', 'noscript', 'loading', 'stale', 'protected'],
+    traits: ['needsSettledData'],
     docFlags: ['syscmd'],
     handler: 'typescript',
   }),
@@ -70,6 +72,7 @@ export const serverCommands = group('server', [
     complexity: 'O(1)',
     arity: -1,
     flags: ['admin', 'noscript', 'stale'],
+    traits: ['needsSettledData'],
     arguments: [
       optional(block('target', [string('host'), integer('port'), optional(token('FORCE'))], { token: 'TO' })),
       optional(token('ABORT')),
@@ -120,6 +123,7 @@ export const serverCommands = group('server', [
     complexity: 'Varies with the sections; grows with clients and databases',
     arity: -1,
     flags: ['loading', 'stale'],
+    traits: ['monitoring'],
     categories: ['dangerous'],
     tips: ['nondeterministic_output', 'request_policy:all_shards', 'response_policy:special'],
     history: [['7.0.0', 'Takes several sections.']],
@@ -181,6 +185,7 @@ export const serverCommands = group('server', [
     complexity: 'O(1)',
     arity: 3,
     flags: ['admin', 'noscript', 'stale', 'no_async_loading'],
+    traits: ['needsSettledData'],
     arguments: [
       oneof('args', [
         block('host-port', [string('host'), integer('port')]),
@@ -241,6 +246,7 @@ export const serverCommands = group('server', [
     complexity: 'That of SAVE if it saves',
     arity: -1,
     flags: ['admin', 'noscript', 'loading', 'stale', 'no_multi', 'allow_busy'],
+    traits: ['shutsDown'],
     history: [
       ['7.0.0', 'New options `NOW`, `FORCE` and `ABORT`.'],
       ['9.0.0', 'New options `SAFE` and `FAILOVER`.'],
@@ -268,6 +274,7 @@ export const serverCommands = group('server', [
     complexity: 'O(1)',
     arity: 3,
     flags: ['admin', 'noscript', 'stale', 'no_async_loading'],
+    traits: ['needsSettledData'],
     docFlags: ['deprecated'],
     deprecatedSince: '5.0.0',
     replacedBy: '`REPLICAOF`',

@@ -181,6 +181,7 @@ export const setCommands = group('set', [
     complexity: 'O(N) for N members taken',
     arity: -2,
     flags: ['write', 'fast'],
+    traits: ['consumesData'],
     categories: ['set'],
     tips: ['nondeterministic_output'],
     keys: [keyAt(1, ['RW', 'access', 'delete'])],

@@ -4,6 +4,7 @@
  *
  * Names of flags, categories and types are those that COMMAND INFO, COMMAND DOCS and ACL CAT show to clients.
  */
+import type { CommandTrait } from './traits.js';
 
 /**
  * The bits of command flags. They are Valkey's, and native/core/state/command.h has the same. The gaps are flags of
@@ -252,6 +253,7 @@ export interface CommandSpec {
   /** Number of arguments including the name; negative: at least that many. */
   readonly arity: number;
   readonly flags?: readonly CommandFlag[];
+  readonly traits?: readonly CommandTrait[];
   /** Categories beside those that follow from the flags (see impliedCategories in registry.ts). */
   readonly categories?: readonly AclCategory[];
   readonly tips?: readonly string[];

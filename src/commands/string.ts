@@ -133,6 +133,7 @@ export const stringCommands = group('string', [
     complexity: 'O(1)',
     arity: 2,
     flags: ['write', 'fast'],
+    traits: ['consumesData'],
     categories: ['string'],
     keys: [keyAt(1, ['RW', 'access', 'delete'])],
     arguments: [key('key', { spec: 0 })],

@@ -32,6 +32,7 @@ export const transactionsCommands = group('transactions', [
     complexity: 'The sum of the queued commands',
     arity: -1,
     flags: ['noscript', 'loading', 'stale', 'skip_commandlog', 'no_mandatory_keys'],
+    traits: ['runsTransaction', 'exposesData'],
     categories: ['transaction'],
     keys: [keysUnknown(['RO', 'access'], 'Each condition names one key.')],
     getKeys: 'exec',

@@ -32,6 +32,8 @@ export interface NativeCommand {
   readonly keySpecs: readonly number[];
   /** REPLICA_FEATURE bits. */
   readonly replicaNeeds: number;
+  /** COMMAND_TRAIT bits. */
+  readonly traits: number;
   /** An index into GET_KEYS_NAMES, for commands whose key specs are incomplete. */
   readonly keyRule: number;
   /** An index into DB_ARGS_NAMES. */

@@ -42,9 +42,9 @@ void ClusterBinding::set_map(const ClusterMapState& map) {
   state.primary = map.primary;
   state.up = map.up;
   if (core.keyspace.clustered())
-    apply_cluster_state(engine, std::move(state));
+    apply_cluster_state(core, engine.waits, engine.sweeper, std::move(state));
   else
-    apply_group_state(engine, std::move(state));
+    apply_group_state(core, std::move(state));
 }
 
 Number ClusterBinding::clock_ms() { return mono_ms(); }

@@ -35,13 +35,13 @@ void DurableBinding::abandon_replies() {
 void DurableBinding::set_copy_id(uint64_t id) {
   if (id == engine.committer.copy_id) return;
   engine.committer.copy_id = id;
-  core.replication.ack_due = core.replica;
+  core.replication.ack_due = core.is_replica();
   reactor.poller().wake();
 }
 
 void DurableBinding::set_primary_announces(bool announces) {
   if (announces == core.commits.primary_announces) return;
-  if (!announces && core.replica) engine.held.abandon_all("the primary has changed");
+  if (!announces && core.is_replica()) engine.held.abandon_all("the primary has changed");
   core.commits.primary_announces = announces;
   reactor.poller().wake();
 }

@@ -546,6 +546,7 @@ NativeCommand from_js(const Napi::Value& value) {
     get_property<int64_t>(value, "element"),
     get_property<std::vector<int64_t>>(value, "keySpecs"),
     get_property<int64_t>(value, "replicaNeeds"),
+    get_property<int64_t>(value, "traits"),
     get_property<int64_t>(value, "keyRule"),
     get_property<int64_t>(value, "dbArgs"),
   };

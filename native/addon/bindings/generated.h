@@ -153,6 +153,7 @@ struct NativeCommand {
   int64_t element;
   std::vector<int64_t> key_specs;
   int64_t replica_needs;
+  int64_t traits;
   int64_t key_rule;
   int64_t db_args;
 };

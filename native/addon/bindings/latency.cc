@@ -22,7 +22,7 @@ Number LatencyBinding::reset(const std::optional<std::string>& event) {
 }
 
 void LatencyBinding::add(const std::string& event, int64_t ms) {
-  engine.latency_sample(event.c_str(), ms * 1000);
+  engine.latency.sample(event.c_str(), ms * 1000);
 }
 
 }  // namespace kvasir::js

@@ -48,13 +48,9 @@ void MigrationBinding::close_gate(uint64_t client) {
   Client* c = open_client(core, client);
   if (c == nullptr) return;
   engine.exports.close_gate(c);
-  engine.handovers.push_back(client);
 }
 
-void MigrationBinding::end_export(uint64_t client) {
-  engine.exports.end(client);
-  std::erase(engine.handovers, client);
-}
+void MigrationBinding::end_export(uint64_t client) { engine.exports.end(client); }
 
 Number MigrationBinding::remaining_bytes(uint64_t client) {
   const Client* c = open_client(core, client);

@@ -169,7 +169,7 @@ std::optional<std::variant<RdbLoadResult, OpenFailure>> RdbBinding::load(const s
   options.empty_first = how.empty;
   options.empty_lazily = how.empty_lazily;
   options.replace_duplicates = how.merge;
-  options.drop_expired = !core.keyspace.is_replica && !how.aof_base;
+  options.drop_expired = !core.keyspace.mode.replica && !how.aof_base;
   options.propagate_expired = how.propagate;
   options.from_primary = how.from_primary;
   const int error = engine.loading.begin(path, options);
@@ -213,7 +213,7 @@ std::variant<Napi::Buffer<char>, SaveFailure> RdbBinding::save_to_memory() {
 }
 
 bool RdbBinding::stage_from_memory(const Napi::Buffer<char>& rdb) {
-  if (engine.loading.active() || core.loading) return false;
+  if (engine.loading.active() || core.is_loading()) return false;
   Loading::Pushed how;
   how.options.drop_expired = false;
   how.options.from_file = false;
@@ -231,14 +231,14 @@ bool RdbBinding::stage_from_memory(const Napi::Buffer<char>& rdb) {
 LoadStats RdbBinding::loading() {
   const LoadProgress& p = engine.loading.progress();
   const RdbReplication& r = engine.loading.replication();
-  return {.active = core.loading,
+  return {.active = core.is_loading(),
           .start_time = engine.loading.began_s(),
           .total_bytes = p.total_bytes,
           .loaded_bytes = p.loaded_bytes,
           .used_memory = p.used_memory,
           .keys_loaded = p.keys_loaded,
           .keys_expired = p.keys_expired,
-          .aside = core.async_loading,
+          .aside = core.is_loading_aside(),
           .replication_id = r.id,
           .replication_offset = r.offset,
           .stream_db = r.stream_db,

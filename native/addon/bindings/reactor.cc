@@ -40,7 +40,7 @@ void ReactorBinding::cron(int64_t hz) { reactor.cron(hz); }
 
 std::optional<std::variant<Number, std::monostate>> ReactorBinding::changes() {
   if (core.debug.cron_paused) return std::nullopt;
-  if (core.loading || core.async_loading) return std::monostate();
+  if (core.is_loading() || core.is_loading_aside()) return std::monostate();
   return Number(core.keyspace.dirty());
 }
 

@@ -80,15 +80,15 @@ std::optional<ReplicaInfo> ReplicationBinding::describe(uint64_t client) {
 
 void ReplicationBinding::record_from(int64_t offset) {
   // A primary without a backlog has not recorded the offsets of its clients' latest writes.
-  if (!core.replica) core.replication.replaced_at = 0;
+  if (!core.is_replica()) core.replication.replaced_at = 0;
   const bool jumps = offset != core.replication.offset();
   core.replication.record_from(offset);
-  if (core.replica && jumps) engine.committer.data_replaced();
+  if (core.is_replica() && jumps) engine.committer.data_replaced();
 }
 
 void ReplicationBinding::stop_recording() {
   // A replica drops its backlog only for a full sync.
-  if (core.replica) {
+  if (core.is_replica()) {
     core.replication.replaced_at = engine.stream.offset();
     core.replication.discarded = true;
     engine.committer.data_replaced();

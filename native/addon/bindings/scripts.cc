@@ -49,7 +49,7 @@ void ScriptsBinding::grow_heap() { V8Isolate().begin_heap_growth(); }
 void ScriptsBinding::set_retained_bytes(uint64_t bytes) { server.account_->control_plane_bytes = bytes; }
 
 bool ScriptsBinding::is_replaying() {
-  return core.loading || (core.execution != nullptr && core.execution->is_replay());
+  return core.is_loading() || (core.execution != nullptr && core.execution->is_replay());
 }
 
 void ScriptsBinding::declare(const ProgramKind& kind, const std::string& name, int id, int64_t flags) {

@@ -14,7 +14,8 @@ inline constexpr const char* kNoMemoryRoom = "OOM command not allowed when used 
 // there is no limit.
 inline size_t memory_room(const Call& call, size_t request_bytes) {
   const Settings& settings = call.core.settings;
-  if (settings.maxmemory == 0 || call.is_replay() || (call.core.replica && settings.replica_ignore_maxmemory))
+  if (settings.maxmemory == 0 || call.is_replay() ||
+      (call.core.is_replica() && settings.replica_ignore_maxmemory))
     return SIZE_MAX;
   Execution& execution = call.execution;
   const size_t not_counted = call.core.executor->memory_not_counted();

@@ -4,10 +4,19 @@
 #include <cstring>
 
 #include "commands/module_dialect.h"
-#include "engine/engine.h"
+#include "engine/client_limits.h"
+#include "engine/command_stats.h"
+#include "engine/eviction.h"
 #include "engine/group.h"
 #include "engine/key_migration.h"
+#include "engine/propagator.h"
 #include "engine/redirect.h"
+#include "engine/replication_throttle.h"
+#include "engine/scripts.h"
+#include "engine/sliced_commands.h"
+#include "engine/slot_export.h"
+#include "persist/aof_writer.h"
+#include "state/core.h"
 #include "state/events.h"
 
 namespace kvasir {
@@ -15,7 +24,7 @@ namespace kvasir {
 namespace {
 
 bool is_exec(const Client& c, const Command& command) {
-  return c.transaction != nullptr && command.fullname == "exec";
+  return c.transaction != nullptr && command.has(Trait::kRunsTransaction);
 }
 
 // Whether the request has `flag`, a flag that permits it in some server state. For EXEC, all queued commands
@@ -43,7 +52,8 @@ bool is_exempt_from_throttle(const Client& c, const Pending& p) {
   // CLUSTER SETSLOT, and the CLUSTER SYNCSLOTS that opens an import. Their senders time out.
   if ((command.flags & (kCmdAdmin | kCmdWrite)) == kCmdAdmin) return true;
   // Sentinel publishes and pings on the same connection, and fails over if the PING is answered late.
-  return command.fullname == "publish" && equals_nocase(p.request.argv[1], "__sentinel__:hello");
+  return command.channel_args == ChannelArgs::kFirst && command.first_key == 0 &&
+         equals_nocase(p.request.argv[1], "__sentinel__:hello");
 }
 
 constexpr const char* kNoAuth = "NOAUTH Authentication required.";
@@ -52,7 +62,7 @@ constexpr const char* kLoadingError = "LOADING Valkey is loading the dataset in 
 
 // Whether writes are paused until the controller decides, which has no time limit.
 bool awaits_controller(const Core& core) {
-  return core.commits.enabled && core.keyspace.clustered() && (core.replica || !core.cluster.up()) &&
+  return core.commits.enabled && core.keyspace.clustered() && (core.is_replica() || !core.cluster.up()) &&
          core.pauses.scope_of(PauseReason::kClient) == PauseScope::kNone;
 }
 
@@ -89,7 +99,7 @@ std::string malformed_request_error(const Request& r, const Command* command) {
   return text;
 }
 
-Admission::Admission(Engine* engine) : engine_(*engine), core_(engine->core) {}
+Admission::Admission(Core* core, const Parts& parts) : core_(*core), parts_(parts) {}
 
 [[gnu::always_inline]] inline bool Admission::refuse_invalid(Client& c, const Pending& p) {
   const Command& cmd = *p.command;
@@ -114,14 +124,14 @@ Admission::Admission(Engine* engine) : engine_(*engine), core_(engine->core) {}
         "ERR Can't execute '" + cmd.fullname +
             "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context");
   }
-  if (core_.loading && !is_permitted(c, cmd, flags, kCmdLoading)) return reject(c, p, kLoadingError);
-  if (core_.async_loading && (flags & kCmdNoAsyncLoading) != 0) return reject(c, p, kLoadingError);
+  if (core_.is_loading() && !is_permitted(c, cmd, flags, kCmdLoading)) return reject(c, p, kLoadingError);
+  if (core_.is_loading_aside() && (flags & kCmdNoAsyncLoading) != 0) return reject(c, p, kLoadingError);
   if (core_.busy != nullptr && (flags & kCmdAllowBusy) == 0) return reject(c, p, core_.busy);
   if ((c.flags.monitor || c.flags.replica) && (flags & (kCmdWrite | kCmdReadonly | kCmdMayReplicate)) != 0)
       [[unlikely]] {
     const char* error = "ERR Replica can't interact with the keyspace";
     reject(c, p, error);
-    if (!c.flags.monitor) engine_.stats.report_unexpected_error(c, error);
+    if (!c.flags.monitor) parts_.stats.report_unexpected_error(c, error);
     return true;
   }
   return false;
@@ -148,9 +158,9 @@ Verdict Admission::check(Client& c, const Pending& p, Origin origin) {
   // A script has the flags that it declares, and EXEC the union of its queued commands' flags.
   uint64_t flags = cmd.flags;
   if (cmd.program != Program::kNone) [[unlikely]]
-    flags = engine_.scripts.command_flags(cmd, p.args());
+    flags = parts_.scripts.command_flags(cmd, p.args());
   if (is_exec(c, cmd)) {
-    flags |= transaction_flags(engine_.scripts, *c.transaction);
+    flags |= transaction_flags(parts_.scripts, *c.transaction);
     // An EXEC with conditions (IFEQ, NX, ...) reads keys, so it counts as a read command.
     if (p.request.argc > 1) flags = (flags | kCmdReadonly) & ~(kCmdLoading | kCmdStale);
   }
@@ -170,23 +180,23 @@ Verdict Admission::check(Client& c, const Pending& p, Origin origin) {
         reject(c, p, kNotServing);
         return Verdict::kRefused;
     }
-  } else if (core_.replica && c.flags.capa_redirect && from_client && !core_.keyspace.clustered())
+  } else if (core_.is_replica() && c.flags.capa_redirect && from_client && !core_.keyspace.clustered())
       [[unlikely]] {
     if (writes || ((flags & kCmdReadonly) != 0 && !c.flags.readonly)) {
       // During FAILOVER it is not yet known which of the two servers will be the primary.
-      if (engine_.propagator.failing_over()) return postpone_for_pause();
+      if (parts_.propagator.failing_over()) return postpone_for_pause();
       redirect(c, p, "REDIRECT " + core_.primary_address);
       return Verdict::kRefused;
     }
   }
   // Clients are evicted before keys are. The requesting client may be among them.
   if (core_.settings.maxmemory_clients != 0) [[unlikely]] {
-    engine_.client_limits.evict_clients();
+    parts_.client_limits.evict_clients();
     if (c.flags.close_asap) return Verdict::kRefused;
   }
   // No key is evicted in the middle of a busy script.
   const bool out_of_memory =
-      core_.settings.maxmemory != 0 && core_.busy == nullptr && engine_.eviction.run() == EvictResult::kFail;
+      core_.settings.maxmemory != 0 && core_.busy == nullptr && parts_.eviction.run() == EvictResult::kFail;
   if (out_of_memory && (flags & kCmdDenyoom) != 0 && origin != Origin::kPrimary) {
     reject(c, p, "OOM command not allowed when used memory > 'maxmemory'.");
     return Verdict::kRefused;
@@ -197,20 +207,20 @@ Verdict Admission::check(Client& c, const Pending& p, Origin origin) {
     reject(c, p, "NOREPLICAS Not enough good replicas to write.");
     return Verdict::kRefused;
   }
-  if (core_.replica && from_client && refuse_on_replica(c, p, flags)) [[unlikely]]
+  if (core_.is_replica() && from_client && refuse_on_replica(c, p, flags)) [[unlikely]]
     return Verdict::kRefused;
   if (refuse_in_current_state(c, p, flags)) return Verdict::kRefused;
   if (core_.pauses.scope() != PauseScope::kNone && is_paused(c, flags)) [[unlikely]] {
     if (!awaits_controller(core_)) return postpone_for_pause();
     // A cluster does not log messages, and a replica's clients cannot change its log.
-    if (!core_.replica && (cmd.flags & kCmdPubsub) == 0) {
+    if (!core_.is_replica() && (cmd.flags & kCmdPubsub) == 0) {
       reject(c, p, "CLUSTERDOWN The cluster is down");
       return Verdict::kRefused;
     }
   }
   if (gates_writes_ && from_client && waits_at_gate(c, p, flags)) [[unlikely]]
     return Verdict::kPostponed;
-  if (core_.keyspace.hold().holder != nullptr && engine_.sliced.postpones(c, p)) [[unlikely]]
+  if (core_.keyspace.hold().holder != nullptr && parts_.sliced.postpones(c, p)) [[unlikely]]
     return Verdict::kPostponed;
   return out_of_memory ? Verdict::kAdmittedOutOfMemory : Verdict::kAdmitted;
 }
@@ -254,23 +264,23 @@ bool Admission::refuse_by_acl(Client& c, const Pending& p) {
   const int db = queueing && !is_exec(c, *p.command) ? c.transaction->db : c.db;
   const AclVerdict verdict = check_acl(core_, c.user, *p.command, p.args(), db);
   if (verdict.allowed()) return false;
-  if (p.command->fullname == "client|setinfo") note_client_library(c, p.args());
+  if (p.command->has(Trait::kNamesLibrary)) note_client_library(c, p.args());
   const AclContext context = queueing ? AclContext::kMulti : AclContext::kToplevel;
   return reject(c, p, "NOPERM " + acl_denied(core_, c, *p.command, p.args(), verdict, context));
 }
 
 bool Admission::refuse_other_slot(Client& c, const Pending& p) {
-  const std::string error = redirect_error(engine_, c, p);
+  const std::string error = redirect_error(core_, parts_.scripts, c, p);
   if (error.empty()) return false;
   redirect(c, p, error);
   return true;
 }
 
 bool Admission::refuse_on_disk_error(Client& c, const Pending& p, uint64_t flags) {
-  const bool ping = p.command->fullname == "ping";
+  const bool ping = p.command->has(Trait::kChecksHealth);
   if ((flags & kCmdWrite) == 0 && !ping) return false;
   // A replica still serves reads, so its clients' PING succeeds.
-  if (!c.flags.primary) return !(core_.replica && ping) && reject(c, p, disk_error());
+  if (!c.flags.primary) return !(core_.is_replica() && ping) && reject(c, p, disk_error());
   // A write from the primary is fatal here, but its PING is not: a PING has nothing to persist, and the disk
   // may still recover before the next write.
   if (!ping && !core_.settings.replica_ignore_disk_write_errors) {
@@ -285,7 +295,7 @@ bool Admission::refuse_on_replica(Client& c, const Pending& p, uint64_t flags) {
     return reject(c, p, "READONLY You can't write against a read only replica.");
   }
   if (core_.primary_alive) return false;
-  if (core_.holds_replies() && !core_.loading && (flags & kCmdReadonly) != 0 &&
+  if (core_.holds_replies() && !core_.is_loading() && (flags & kCmdReadonly) != 0 &&
       core_.has_uncommitted_writes())
     return reject(c, p, "MASTERDOWN Link with MASTER is down and the last writes may not be committed.");
   if (core_.settings.replica_serve_stale_data || is_permitted(c, *p.command, flags, kCmdStale)) return false;
@@ -301,17 +311,17 @@ bool Admission::is_paused(const Client& c, uint64_t flags) const {
 
 bool Admission::waits_at_gate(const Client& c, const Pending& p, uint64_t flags) {
   if ((flags & (kCmdWrite | kCmdMayReplicate)) == 0 || c.flags.fake) return false;
-  if (engine_.exports.any() && waits_for_export(c, p, flags)) return true;
-  return !is_exempt_from_throttle(c, p) && engine_.throttle.holds_write();
+  if (parts_.exports.any() && waits_for_export(c, p, flags)) return true;
+  return !is_exempt_from_throttle(c, p) && parts_.throttle.holds_write();
 }
 
 bool Admission::waits_for_export(const Client& c, const Pending& p, uint64_t flags) const {
   const int slot = slot_of_request(c, p);
-  if (engine_.exports.gated(slot)) return true;
-  if (engine_.handovers.empty()) return false;
+  if (parts_.exports.gated(slot)) return true;
+  if (!parts_.exports.any_handover()) return false;
   // FLUSHALL and scripts, also inside a transaction, can write to slots that the request does not name.
   return (slot < 0 && (flags & kCmdWrite) != 0) || p.command->program != Program::kNone ||
-         p.command->fullname == "exec";
+         p.command->has(Trait::kRunsTransaction);
 }
 
 bool Admission::reject(Client& c, const Pending& p, Slice error) {
@@ -320,7 +330,7 @@ bool Admission::reject(Client& c, const Pending& p, Slice error) {
     c.transaction->refused = true;
     c.transaction->drop_queue();
   }
-  if (p.command != nullptr && p.command->fullname == "exec") {
+  if (p.command != nullptr && p.command->has(Trait::kRunsTransaction)) {
     core_.watched.unwatch(&c);
     c.transaction.reset();
     const std::string text = error.str();
@@ -331,7 +341,7 @@ bool Admission::reject(Client& c, const Pending& p, Slice error) {
   } else {
     c.reply.error(error);
   }
-  engine_.stats.count_errors(c, nullptr);
+  parts_.stats.count_errors(c, nullptr);
   return true;
 }
 
@@ -344,16 +354,16 @@ void Admission::redirect(Client& c, const Pending& p, const std::string& error) 
   c.transaction.reset();
   p.command->rejected++;
   c.reply.error(error);
-  engine_.stats.count_errors(c, nullptr);
+  parts_.stats.count_errors(c, nullptr);
 }
 
 bool Admission::disk_failed() const {
-  return core_.settings.saves_failed || (engine_.aof.active() && engine_.aof.write_error() != 0);
+  return core_.settings.saves_failed || (parts_.aof.active() && parts_.aof.write_error() != 0);
 }
 
 std::string Admission::disk_error() const {
   if (!core_.settings.saves_failed) {
-    return std::string("MISCONF Errors writing to the AOF file: ") + strerror(engine_.aof.write_error());
+    return std::string("MISCONF Errors writing to the AOF file: ") + strerror(parts_.aof.write_error());
   }
   return "MISCONF Valkey is configured to save RDB snapshots, but it's currently unable to persist to disk. "
          "Commands that may modify the data set are disabled, because this instance is configured to report "
@@ -372,10 +382,10 @@ bool Admission::refresh_pauses() {
   core_.update_pauses();
   const PauseScope before = pause_scope_;
   pause_scope_ = core_.pauses.scope();
-  const bool opened = engine_.exports.opened();
-  const bool released = engine_.sliced.released();
-  const bool unthrottled = engine_.throttle.update();
-  gates_writes_ = engine_.exports.any() || engine_.throttle.active();
+  const bool opened = parts_.exports.opened();
+  const bool released = parts_.sliced.released();
+  const bool unthrottled = parts_.throttle.update();
+  gates_writes_ = parts_.exports.any() || parts_.throttle.active();
   return pause_scope_ < before || opened || released || unthrottled;
 }
 

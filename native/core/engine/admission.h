@@ -9,7 +9,15 @@
 
 namespace kvasir {
 
-class Engine;
+class AofWriter;
+class ClientLimits;
+class CommandStats;
+class Eviction;
+class Propagator;
+class ReplicationThrottle;
+class Scripts;
+class SlicedCommands;
+class SlotExports;
 
 enum class Verdict : uint8_t {
   kAdmitted,
@@ -23,7 +31,19 @@ std::string malformed_request_error(const Request& r, const Command* command);
 
 class Admission {
  public:
-  explicit Admission(Engine* engine);
+  struct Parts {
+    AofWriter& aof;
+    ClientLimits& client_limits;
+    Eviction& eviction;
+    SlotExports& exports;
+    Propagator& propagator;
+    Scripts& scripts;
+    SlicedCommands& sliced;
+    CommandStats& stats;
+    ReplicationThrottle& throttle;
+  };
+
+  Admission(Core* core, const Parts& parts);
 
   // May evict keys and clients, to get below the memory limits.
   Verdict check(Client& c, const Pending& p, Origin origin);
@@ -58,8 +78,8 @@ class Admission {
   // As reject(), but EXEC gets the redirection itself and not EXECABORT.
   [[gnu::cold]] void redirect(Client& c, const Pending& p, const std::string& error);
 
-  Engine& engine_;
   Core& core_;
+  const Parts parts_;
   PauseScope pause_scope_ = PauseScope::kNone;  // the strictest seen since the last refresh_pauses()
   bool gates_writes_ = false;                   // a slot export or the replication throttle may be active
 };

@@ -4,8 +4,17 @@
 
 #include "base/check.h"
 #include "base/clock.h"
-#include "engine/engine.h"
+#include "engine/background_save.h"
+#include "engine/commandlog.h"
+#include "engine/defrag.h"
+#include "engine/eviction.h"
+#include "engine/loading.h"
+#include "engine/sliced_commands.h"
+#include "engine/slot_export.h"
+#include "engine/slot_sweeper.h"
+#include "engine/waits.h"
 #include "search/catalog.h"
+#include "state/core.h"
 #include "state/events.h"
 
 namespace kvasir {
@@ -14,9 +23,9 @@ namespace {
 constexpr uint64_t kFieldExpirySliceUs = 2000;
 }  // namespace
 
-Background::Background(Engine* engine)
-    : engine_(*engine),
-      core_(engine->core),
+Background::Background(Core* core, const Parts& parts)
+    : core_(*core),
+      parts_(parts),
       expire_cycle_(&core_.keyspace, mono_us),
       replica_keys_(&core_.keyspace),
       snapshot_upkeep_(&core_),
@@ -27,21 +36,21 @@ void Background::cron(int64_t hz) {
   Keyspace& ks = core_.keyspace;
   if (expires_actively()) {
     expire_cycle_.effort = static_cast<int>(core_.settings.active_expire_effort);
-    engine_.latency_sample("expire-cycle", static_cast<int64_t>(expire_cycle_.begin(hz)));
+    parts_.latency.sample("expire-cycle", static_cast<int64_t>(expire_cycle_.begin(hz)));
   }
   if (core_.debug.active_expire) {
-    if (ks.is_replica) {
+    if (ks.mode.replica) {
       replica_keys_.run();
     } else {
       ks.replica_keys.clear();
     }
   }
   snapshot_upkeep_.cron();
-  engine_.search->cron();
+  core_.search->cron();
   core_.hot_keys.rotate_if_due(core_.mono_us);
   // Skipped during a load, which has presized the tables for keys that are not loaded yet.
-  if (!core_.loading) dicts_.run(core_.settings.activerehashing, hz);
-  if (!core_.loading) engine_.defrag.cron(core_.mono_us);
+  if (!core_.is_loading()) dicts_.run(core_.settings.activerehashing, hz);
+  if (!core_.is_loading()) parts_.defrag.cron(core_.mono_us);
 }
 
 void Background::expire_all_due() {
@@ -73,7 +82,7 @@ bool Background::run_long_command(uint64_t clients_us) {
   const Entry* const read = ks.hold().source;
   const bool has_deadlines =
       read != nullptr && read->type() == Type::kHash && hash_has_deadlines(read->collection());
-  const bool more = engine_.sliced.run(clients_us);
+  const bool more = parts_.sliced.run(clients_us);
   if (!has_deadlines || ks.hold().holder != nullptr || !expires_actively()) return more;
   const uint64_t until_us = mono_us() + kFieldExpirySliceUs;
   for (int db = 0; db < ks.databases(); db++) {
@@ -89,30 +98,30 @@ bool Background::between_turns() {
   // The length of a slice depends on clients_us, the CPU time used since the previous slices ended. Counting
   // those slices, or time in which the thread was preempted, would lengthen slices on an idle server too.
   const uint64_t clients_us = slices_ended_cpu_us_ == 0 ? 0 : thread_cpu_us() - slices_ended_cpu_us_;
-  bool more = engine_.loading.run();
+  bool more = parts_.loading.run();
   if (run_long_command(clients_us)) more = true;
   // Before the next long command starts, so that the queries that waited for the last one get their turn.
-  if (engine_.search->run()) more = true;
-  if (engine_.saves.run()) more = true;
+  if (core_.search->run()) more = true;
+  if (parts_.saves.run()) more = true;
   // A failover waits for the replica to reach the primary's offset, so the slot sweeper must not advance that
   // offset by deleting keys.
   const bool failing_over = core_.pauses.scope_of(PauseReason::kFailover) != PauseScope::kNone;
-  if (!failing_over && engine_.sweeper.run()) more = true;
-  if (engine_.exports.run()) more = true;
+  if (!failing_over && parts_.sweeper.run()) more = true;
+  if (parts_.exports.run()) more = true;
   if (snapshot_upkeep_.run(clients_us)) more = true;
-  slices_ended_cpu_us_ = snapshot_upkeep_.unfinished() || !engine_.sliced.is_idle() ? thread_cpu_us() : 0;
-  if (engine_.defrag.is_due(core_.mono_us)) {
-    if (core_.loading) {
-      engine_.defrag.stop();
+  slices_ended_cpu_us_ = snapshot_upkeep_.unfinished() || !parts_.sliced.is_idle() ? thread_cpu_us() : 0;
+  if (parts_.defrag.is_due(core_.mono_us)) {
+    if (core_.is_loading()) {
+      parts_.defrag.stop();
     } else if (core_.keyspace.hold().holder == nullptr) {
-      engine_.latency_sample("active-defrag-cycle", static_cast<int64_t>(engine_.defrag.run_slice()));
+      parts_.latency.sample("active-defrag-cycle", static_cast<int64_t>(parts_.defrag.run_slice()));
     }
   }
-  engine_.sliced.start_queued();
-  if (engine_.eviction.running() && engine_.eviction.run() == EvictResult::kRunning) more = true;
-  if (core_.waiting.any_ready() && !core_.loading) {
+  parts_.sliced.start_queued();
+  if (parts_.eviction.running() && parts_.eviction.run() == EvictResult::kRunning) more = true;
+  if (core_.waiting.any_ready() && !core_.is_loading()) {
     // Eviction and expiry can unblock a client, which resumes in the next turn.
-    engine_.waits.serve_ready();
+    parts_.waits.serve_ready();
     more = true;
   }
   if (!expire_cycle_.wants_time()) return more;
@@ -120,15 +129,15 @@ bool Background::between_turns() {
     expire_cycle_.cancel();
     return more;
   }
-  engine_.latency_sample("expire-cycle", static_cast<int64_t>(expire_cycle_.between_turns()));
+  parts_.latency.sample("expire-cycle", static_cast<int64_t>(expire_cycle_.between_turns()));
   return expire_cycle_.unfinished() || more;
 }
 
 bool Background::is_idle() const {
-  return !flushed_ && engine_.loading.is_idle() && !engine_.saves.any() && !snapshot_upkeep_.unfinished() &&
-         !engine_.sweeper.any() && !engine_.exports.any() && !engine_.eviction.running() &&
-         !core_.waiting.any_ready() && !expire_cycle_.wants_time() && !engine_.defrag.is_due(core_.mono_us) &&
-         !engine_.wants_turn() && engine_.sliced.is_idle() && engine_.search->is_idle();
+  return !flushed_ && parts_.loading.is_idle() && !parts_.saves.any() && !snapshot_upkeep_.unfinished() &&
+         !parts_.sweeper.any() && !parts_.exports.any() && !parts_.eviction.running() &&
+         !core_.waiting.any_ready() && !expire_cycle_.wants_time() && !parts_.defrag.is_due(core_.mono_us) &&
+         !core_.tracking.to_broadcast() && parts_.sliced.is_idle() && core_.search->is_idle();
 }
 
 }  // namespace kvasir

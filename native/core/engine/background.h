@@ -10,11 +10,31 @@
 
 namespace kvasir {
 
-class Engine;
+class BackgroundSaves;
+class Defragmenter;
+class Eviction;
+class LatencyMonitor;
+class Loading;
+class SlicedCommands;
+class SlotExports;
+class SlotSweeper;
+class Waits;
 
 class Background {
  public:
-  explicit Background(Engine* engine);
+  struct Parts {
+    Defragmenter& defrag;
+    Eviction& eviction;
+    SlotExports& exports;
+    LatencyMonitor& latency;
+    Loading& loading;
+    BackgroundSaves& saves;
+    SlicedCommands& sliced;
+    SlotSweeper& sweeper;
+    Waits& waits;
+  };
+
+  Background(Core* core, const Parts& parts);
 
   // Periodic work on the data, hz times a second: expiry, table sizes, defragmentation.
   void cron(int64_t hz);
@@ -34,11 +54,12 @@ class Background {
   // Whether this server deletes expired keys at the moment.
   [[nodiscard]] bool expires_actively() const {
     const Keyspace& ks = core_.keyspace;
-    return core_.debug.active_expire && !ks.is_replica && !ks.import_mode && !ks.expire_paused && !ks.loading;
+    return core_.debug.active_expire && !ks.mode.replica && !ks.import_mode && !ks.expire_paused &&
+           !ks.is_loading();
   }
 
-  Engine& engine_;
   Core& core_;
+  const Parts parts_;
   ExpireCycle expire_cycle_;
   ReplicaKeyExpiry replica_keys_;
   SnapshotUpkeep snapshot_upkeep_;

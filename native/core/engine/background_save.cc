@@ -10,9 +10,10 @@
 
 #include "base/background.h"
 #include "base/clock.h"
-#include "engine/engine.h"
 #include "persist/aof_save.h"
+#include "persist/aof_writer.h"
 #include "search/saved_indexes.h"
+#include "state/core.h"
 #include "state/events.h"
 
 namespace kvasir {
@@ -46,7 +47,7 @@ struct BackgroundSaves::Job {
   size_t peak_memory = 0;
 };
 
-BackgroundSaves::BackgroundSaves(Engine* engine) : engine_(*engine) {}
+BackgroundSaves::BackgroundSaves(Core* core, const Parts& parts) : core_(*core), parts_(parts) {}
 BackgroundSaves::~BackgroundSaves() = default;
 
 int BackgroundSaves::begin(const std::string& path, const Options& options, int* id) {
@@ -58,9 +59,9 @@ int BackgroundSaves::begin(const std::string& path, const Options& options, int*
 }
 
 int BackgroundSaves::begin(int fd, const Options& options, int* id) {
-  const int64_t annotation = engine_.aof.timestamps ? engine_.core.wall_s : 0;
-  auto job = std::make_unique<Job>(next_id_, fd, &engine_.core, options, annotation);
-  job->walk = engine_.core.keyspace.start_walk(job->target.get(), [&](int) { return !options.without_data; });
+  const int64_t annotation = parts_.aof.timestamps ? core_.wall_s : 0;
+  auto job = std::make_unique<Job>(next_id_, fd, &core_, options, annotation);
+  job->walk = core_.keyspace.start_walk(job->target.get(), [&](int) { return !options.without_data; });
   if (job->walk == nullptr) return EAGAIN;
   *id = next_id_++;
   if (jobs_.empty()) slice_end_us_ = mono_us();
@@ -105,7 +106,7 @@ bool BackgroundSaves::run() {
     Job& job = *jobs_[i];
     const uint64_t began = mono_us();
     if (began >= job.due_us && run_slice(job, began, began + slice)) more = true;
-    job.peak_memory = std::max(job.peak_memory, engine_.core.keyspace.snapshot_memory().peak());
+    job.peak_memory = std::max(job.peak_memory, core_.keyspace.snapshot_memory().peak());
     if (job.walk != nullptr || !job.writer->done()) {
       i++;
       continue;
@@ -150,7 +151,7 @@ bool BackgroundSaves::step(Job& job, uint64_t now_us, uint64_t until_us) {
 
 void BackgroundSaves::report(Job& job) {
   (job.for_aof ? last_peak_memory_.aof : last_peak_memory_.rdb) = job.peak_memory;
-  Hooks& hooks = *engine_.core.hooks;
+  Hooks& hooks = *core_.hooks;
   const FileWriter::Error error = job.writer->error();
   if (job.rdb != nullptr && job.rdb->unstorable()) {
     const std::string key = std::to_string(job.rdb->unstorable_db()) + " " + *job.rdb->unstorable();

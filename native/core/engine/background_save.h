@@ -16,7 +16,8 @@
 
 namespace kvasir {
 
-class Engine;
+class AofWriter;
+class Core;
 
 class BackgroundSaves {
  public:
@@ -38,7 +39,11 @@ class BackgroundSaves {
     int64_t key_delay_us = 0;
   };
 
-  explicit BackgroundSaves(Engine* engine);
+  struct Parts {
+    AofWriter& aof;
+  };
+
+  BackgroundSaves(Core* core, const Parts& parts);
   ~BackgroundSaves();
   BackgroundSaves(const BackgroundSaves&) = delete;
   BackgroundSaves& operator=(const BackgroundSaves&) = delete;
@@ -73,7 +78,8 @@ class BackgroundSaves {
   bool step(Job& job, uint64_t now_us, uint64_t until_us);
   void report(Job& job);
 
-  Engine& engine_;
+  Core& core_;
+  const Parts parts_;
   std::vector<std::unique_ptr<Job>> jobs_;
   int next_id_ = 1;
   PeakMemory last_peak_memory_;

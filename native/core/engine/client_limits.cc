@@ -2,8 +2,11 @@
 
 #include <algorithm>
 
-#include "engine/engine.h"
+#include "engine/replication_throttle.h"
+#include "engine/slot_export.h"
 #include "state/client_info.h"
+#include "state/client_registry.h"
+#include "state/core.h"
 
 namespace kvasir {
 
@@ -17,7 +20,7 @@ constexpr size_t kSocketBufferBytes = size_t{8} << 20;
 bool reads_log(const Client& c) { return c.flags.replica && c.replica != nullptr; }
 }  // namespace
 
-ClientLimits::ClientLimits(Engine* engine) : engine_(*engine), core_(engine->core) {}
+ClientLimits::ClientLimits(Core* core, const Parts& parts) : core_(*core), parts_(parts) {}
 
 OutputLimit ClientLimits::limit_of(const Client& c) const {
   OutputLimit limit = core_.settings.output_limits[static_cast<size_t>(c.client_class()) % 3];
@@ -25,7 +28,7 @@ OutputLimit ClientLimits::limit_of(const Client& c) const {
   if (reads_log(c) && limit.hard_bytes != 0) {
     limit.hard_bytes = std::max(limit.hard_bytes, core_.replication.backlog_size);
     // Throttling gives the replica time to catch up, as long as the hard limit bounds the memory.
-    if (engine_.throttle.active() && c.replica->streams()) limit.soft_bytes = 0;
+    if (parts_.throttle.active() && c.replica->streams()) limit.soft_bytes = 0;
   }
   return limit;
 }
@@ -49,7 +52,7 @@ bool ClientLimits::admit_output(Client& c, size_t bytes) {
 
 bool ClientLimits::is_over_output_limit(Client& c) {
   const size_t used = reads_log(c)          ? c.replica->behind()
-                      : c.flags.slot_export ? engine_.exports.remaining(c)
+                      : c.flags.slot_export ? parts_.exports.remaining(c)
                                             : c.limited_output(core_.settings.enforce_reply_list);
   if (used == 0) {
     c.soft_limit_since_s = 0;
@@ -78,7 +81,7 @@ bool ClientLimits::enforce_output_limit(Client& c) {
             "Client %s scheduled to be closed ASAP for overcoming of output buffer limits.",
             client_info(core_, c, core_.settings.hide_user_data_from_log).c_str());
   core_.counters.output_buffer_limit_disconnections++;
-  engine_.report_close_reason(c, "Output buffer limit reached (client-output-buffer-limit)");
+  report_close_reason(core_, c, "Output buffer limit reached (client-output-buffer-limit)");
   core_.hooks->close(c);
   return true;
 }
@@ -87,7 +90,7 @@ void ClientLimits::evict(Client& c) {
   core_.log(LogLevel::kNotice, "Evicting client: %s",
             client_info(core_, c, core_.settings.hide_user_data_from_log).c_str());
   core_.counters.evicted_clients++;
-  engine_.report_close_reason(c, "Client memory limit reached (maxmemory-clients)");
+  report_close_reason(core_, c, "Client memory limit reached (maxmemory-clients)");
   core_.hooks->close(c);
   // The client is freed only at the end of the turn. Until then its output would cause key evictions.
   c.out.clear();

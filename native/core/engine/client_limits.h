@@ -9,11 +9,17 @@
 
 namespace kvasir {
 
-class Engine;
+class ReplicationThrottle;
+class SlotExports;
 
 class ClientLimits {
  public:
-  explicit ClientLimits(Engine* engine);
+  struct Parts {
+    SlotExports& exports;
+    ReplicationThrottle& throttle;
+  };
+
+  ClientLimits(Core* core, const Parts& parts);
 
   // The Reply::Limit of a connection. It neither closes the client nor enters JavaScript.
   bool admit_output(Client& c, size_t bytes);
@@ -33,8 +39,8 @@ class ClientLimits {
   bool is_over_output_limit(Client& c);
   void evict(Client& c);
 
-  Engine& engine_;
   Core& core_;
+  const Parts parts_;
 };
 
 }  // namespace kvasir

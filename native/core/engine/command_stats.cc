@@ -5,32 +5,16 @@
 #include <string>
 #include <string_view>
 
-#include "engine/engine.h"
+#include "engine/commandlog.h"
+#include "engine/load_samples.h"
 #include "persist/aof_object.h"
+#include "replog/replication_log.h"
+#include "state/core.h"
 #include "state/events.h"
 
 namespace kvasir {
 
-namespace {
-
-// The commands that the web console and /metrics send for monitoring; src/http/api/server.ts has the same
-// list. They are left out of the command log. A client that may reset that log can pose as the console by
-// using its connection name, so the list must have no command that affects other clients.
-bool is_monitoring_command(const Command& command) {
-  constexpr auto kPolling = std::to_array<std::string_view>(
-      {"reset", "hello", "info", "config|get", "client|list", "latency|histogram", "latency|latest",
-       "slowlog|get", "slowlog|len", "commandlog|get", "commandlog|len", "cluster|info", "cluster|nodes",
-       "cluster|slot-stats", "cluster|getslotmigrations"});
-  constexpr auto kSampling =
-      std::to_array<std::string_view>({"select", "dbsize", "scan", "randomkey", "memory|usage", "object|freq",
-                                       "object|idletime", "hotkeys|get"});
-  const auto matches = [&](std::string_view name) { return name == command.fullname; };
-  return std::ranges::any_of(kPolling, matches) || std::ranges::any_of(kSampling, matches);
-}
-
-}  // namespace
-
-CommandStats::CommandStats(Engine* engine) : engine_(*engine), core_(engine->core) {}
+CommandStats::CommandStats(Core* core, const Parts& parts) : core_(*core), parts_(parts) {}
 
 void CommandStats::count_ended_wait(Client& c, uint64_t run_ns) {
   if (auto* cmd = const_cast<Command*>(c.last_command)) {
@@ -59,7 +43,7 @@ void CommandStats::log_command(const Client& c, const Command& command, std::spa
   // An open web console would otherwise push the application's entries out of the log. Its connection has no
   // name after RESET, and a different name for a command that the user has typed.
   const bool polls = c.flags.http_service && (c.name.empty() || c.name == "kvasir-http");
-  if (polls && is_monitoring_command(command)) return;
+  if (polls && command.has(Trait::kMonitoring)) return;
   const Settings& s = core_.settings;
   const int64_t values[3] = {static_cast<int64_t>(cost.ns / 1000), static_cast<int64_t>(cost.request_bytes),
                              static_cast<int64_t>(cost.reply_bytes)};
@@ -69,8 +53,8 @@ void CommandStats::log_command(const Client& c, const Command& command, std::spa
                               s.commandlog_large_reply_max_len};
   for (size_t i = 0; i < 3; i++) {
     if (limits[i] < 0 || lengths[i] == 0 || values[i] < limits[i]) continue;
-    engine_.commandlog.push(static_cast<CommandLogType>(i), argv, redacted_args, values[i], core_.wall_s,
-                            c.peer_address(), c.name, static_cast<size_t>(lengths[i]));
+    parts_.commandlog.push(static_cast<CommandLogType>(i), argv, redacted_args, values[i], core_.wall_s,
+                           c.peer_address(), c.name, static_cast<size_t>(lengths[i]));
   }
 }
 
@@ -99,16 +83,16 @@ void CommandStats::report_unexpected_error(Client& c, Slice error) {
 void CommandStats::count_slot_request(const Command& command, uint64_t wire_bytes) {
   // Includes the bytes of MULTI, whose slot was unknown when it arrived.
   constexpr uint64_t kMulti = sizeof "*1\r\n$5\r\nmulti\r\n" - 1;
-  const uint64_t multi = command.fullname == "exec" ? kMulti : 0;
+  const uint64_t multi = command.has(Trait::kRunsTransaction) ? kMulti : 0;
   core_.slot_stats.add(core_.slot_stats.slot, {.bytes_in = wire_bytes + multi});
 }
 
 void CommandStats::count_slot_replication(uint64_t bytes, int db) {
-  if (engine_.stream.database() != db) {
+  if (parts_.stream.database() != db) {
     // The log has a SELECT before the command. It belongs to no slot, so its bytes are subtracted.
     std::string select;
     AofCommands commands(&select);
-    aof_write_select(commands, engine_.stream.database());
+    aof_write_select(commands, parts_.stream.database());
     bytes -= std::min<uint64_t>(bytes, select.size());
   }
   core_.slot_stats.add(core_.slot_stats.slot, {.bytes_out = bytes * core_.replication.replicas().size()});

@@ -9,7 +9,10 @@
 
 namespace kvasir {
 
-class Engine;
+class CommandLog;
+class LatencyMonitor;
+class LoadSamples;
+class ReplicationLog;
 
 struct CommandCost {
   uint64_t ns;
@@ -19,7 +22,14 @@ struct CommandCost {
 
 class CommandStats {
  public:
-  explicit CommandStats(Engine* engine);
+  struct Parts {
+    CommandLog& commandlog;
+    LatencyMonitor& latency;
+    LoadSamples& load;
+    ReplicationLog& stream;
+  };
+
+  CommandStats(Core* core, const Parts& parts);
 
   // Counts a command after its handler has returned. A command that has blocked is counted when its wait
   // ends. Defined in command_stats_inl.h.
@@ -42,8 +52,8 @@ class CommandStats {
   void count_slot_replication(uint64_t bytes, int db);
 
  private:
-  Engine& engine_;
   Core& core_;
+  const Parts parts_;
 };
 
 }  // namespace kvasir

@@ -1,7 +1,10 @@
 // The part of CommandStats that runs for every command, to be inlined in the dispatcher.
 #pragma once
 
-#include "engine/engine.h"
+#include "engine/command_stats.h"
+#include "engine/commandlog.h"
+#include "engine/load_samples.h"
+#include "state/core.h"
 
 namespace kvasir {
 
@@ -32,7 +35,7 @@ inline void CommandStats::count_call(const Call& call, CommandCost cost) {
     count_errors(c, &cmd);
   c.commands++;
   core_.counters.commands_processed++;
-  engine_.load.after_command(core_.counters.commands_processed, cost.ns);
+  parts_.load.after_command(core_.counters.commands_processed, cost.ns);
   // Compared as unsigned numbers, so that a limit of -1 is never reached.
   if (us >= static_cast<uint64_t>(s.commandlog_execution_slower_than_us) ||
       cost.request_bytes >= static_cast<uint64_t>(s.commandlog_request_larger_than) ||
@@ -41,8 +44,7 @@ inline void CommandStats::count_call(const Call& call, CommandCost cost) {
     log_command(call.execution.client, cmd, call.argv, call.redacted_args, cost);
   }
   if (s.latency_monitor_threshold_ms > 0) {
-    engine_.latency_sample((cmd.flags & kCmdFast) != 0 ? "fast-command" : "command",
-                           static_cast<int64_t>(us));
+    parts_.latency.sample((cmd.flags & kCmdFast) != 0 ? "fast-command" : "command", static_cast<int64_t>(us));
   }
 }
 

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/slice.h"
+#include "state/core.h"
 
 namespace kvasir {
 
@@ -55,7 +56,13 @@ class LatencyMonitor {
     uint32_t count = 0;
     std::array<Sample, kSamples> samples{};
   };
-  void add(const char* event, int64_t ms, int64_t now_s);
+  explicit LatencyMonitor(const Core* core) : core_(*core) {}
+
+  // Adds a sample if the monitor is on and the time is long enough.
+  void sample(const char* event, int64_t us) {
+    const int64_t ms = us / 1000, threshold = core_.settings.latency_monitor_threshold_ms;
+    if (threshold > 0 && ms >= threshold) add(event, ms, core_.wall_s);
+  }
   [[nodiscard]] const std::map<std::string, Series>& all() const { return events_; }
   size_t reset(const std::string& event) { return events_.erase(event); }
   size_t reset_all() {
@@ -65,6 +72,9 @@ class LatencyMonitor {
   }
 
  private:
+  void add(const char* event, int64_t ms, int64_t now_s);
+
+  const Core& core_;
   std::map<std::string, Series> events_;
 };
 

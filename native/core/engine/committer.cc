@@ -4,8 +4,12 @@
 #include <utility>
 
 #include "base/numbers.h"
-#include "engine/engine.h"
 #include "engine/group.h"
+#include "engine/held_replies.h"
+#include "engine/primary_stream.h"
+#include "engine/propagator.h"
+#include "persist/aof_writer.h"
+#include "state/core.h"
 
 namespace kvasir {
 
@@ -20,18 +24,18 @@ bool is_new_node(const Core& core) {
 
 }  // namespace
 
-Committer::Committer(Engine* engine) : engine_(*engine), core_(engine->core) {}
+Committer::Committer(Core* core, const Parts& parts) : core_(*core), parts_(parts) {}
 
 void Committer::set_enabled(bool enabled) {
   if (enabled == core_.commits.enabled) return;
   core_.commits.enabled = enabled;
   core_.commits.primary_announces = false;
   core_.commits.announcement_requested = !enabled;
-  core_.replication.ack_due = core_.replica;
+  core_.replication.ack_due = core_.is_replica();
   core_.commits.restart(core_.replication.offset());
   suspend();
-  engine_.aof.note_offset();
-  engine_.held.release();
+  parts_.aof.note_offset();
+  parts_.held.release();
 }
 
 void Committer::suspend() {
@@ -50,7 +54,7 @@ void Committer::require(std::vector<uint64_t> replicas, int64_t copies) {
   required_ = std::move(replicas);
   core_.in_sync_replicas = copies;
   if (requires_too_few())
-    engine_.held.abandon_writers("fewer replicas than min-replicas-to-write are in sync");
+    parts_.held.abandon_writers("fewer replicas than min-replicas-to-write are in sync");
 }
 
 bool Committer::requires_too_few() const {
@@ -58,16 +62,16 @@ bool Committer::requires_too_few() const {
 }
 
 void Committer::data_replaced() {
-  engine_.held.abandon_all("a full sync replaces the data");
+  parts_.held.abandon_all("a full sync replaces the data");
   if (!has_topology(core_)) core_.commits.primary_announces = false;
   core_.commits.restart(core_.replication.offset());
   suspend();
 }
 
 void Committer::role_changing(bool to_replica) {
-  if (!core_.commits.enabled || to_replica == core_.replica) return;
+  if (!core_.commits.enabled || to_replica == core_.is_replica()) return;
   if (!to_replica) return suspend();
-  engine_.held.abandon_all("this server has become a replica");
+  parts_.held.abandon_all("this server has become a replica");
   suspended_ = true;
   required_.clear();
   core_.commits.primary_announces = has_topology(core_);
@@ -75,16 +79,16 @@ void Committer::role_changing(bool to_replica) {
 
 int64_t Committer::acknowledgeable() const {
   const int64_t offset = core_.replication.offset();
-  return core_.commits.enabled && engine_.aof.waiting() > 0 ? std::min(offset, logged_) : offset;
+  return core_.commits.enabled && parts_.aof.waiting() > 0 ? std::min(offset, logged_) : offset;
 }
 
 void Committer::run() {
-  if (engine_.aof.waiting() == 0) logged_ = core_.replication.offset();
-  if (!core_.replica && !suspended_) commit_acknowledged();
-  engine_.held.release();
-  if (core_.replica) {
+  if (parts_.aof.waiting() == 0) logged_ = core_.replication.offset();
+  if (!core_.is_replica() && !suspended_) commit_acknowledged();
+  parts_.held.release();
+  if (core_.is_replica()) {
     request_announcement();
-    if (core_.replication.ack_due) engine_.primary_stream.acknowledge();
+    if (core_.replication.ack_due) parts_.primary_stream.acknowledge();
   } else if (core_.commits.announcement_requested) {
     announce_commit();
   }
@@ -107,13 +111,13 @@ void Committer::commit_acknowledged() {
     must_poll |= !link.acks_every_write && link.ack_offset < last_write;
   }
   core_.commits.commit(offset);
-  if (must_poll && std::exchange(polled_, last_write) != last_write) engine_.propagator.request_acks();
+  if (must_poll && std::exchange(polled_, last_write) != last_write) parts_.propagator.request_acks();
 }
 
 // Sends the announcement as the argument of REPLCONF GETACK. Valkey and Redis replicas ignore that argument.
 void Committer::announce(Slice value) {
   const Slice argv[] = {{"REPLCONF", 8}, {"GETACK", 6}, value};
-  engine_.propagator.send_to_replicas(argv);
+  parts_.propagator.send_to_replicas(argv);
 }
 
 void Committer::announce_commit() {
@@ -121,7 +125,7 @@ void Committer::announce_commit() {
   // An announcement advances the replication offset, so none is sent while a failover or a shutdown waits for
   // the replicas to reach a fixed offset.
   const bool frozen =
-      engine_.propagator.failing_over() || core_.pauses.scope_of(PauseReason::kShutdown) != PauseScope::kNone;
+      parts_.propagator.failing_over() || core_.pauses.scope_of(PauseReason::kShutdown) != PauseScope::kNone;
   if (frozen || suspended_) return;
   int64_t awaited = -1;
   bool is_news = false;
@@ -141,13 +145,13 @@ void Committer::announce_commit() {
 
 void Committer::announce_off() {
   core_.commits.announcement_requested = false;
-  if (!core_.replica && !engine_.propagator.failing_over()) announce({"off", 3});
+  if (!core_.is_replica() && !parts_.propagator.failing_over()) announce({"off", 3});
 }
 
 bool Committer::has_unrequested_wait() const {
   CommitOffsets& commits = core_.commits;
-  if (!core_.replica || !commits.enabled) return false;
-  if (!commits.announcement_requested && engine_.held.clients() == 0) return false;
+  if (!core_.is_replica() || !commits.enabled) return false;
+  if (!commits.announcement_requested && parts_.held.clients() == 0) return false;
   return commits.last_write(core_.replication.offset()) > std::max(commits.committed(), commits.awaited);
 }
 
@@ -160,8 +164,8 @@ void Committer::request_announcement() {
 }
 
 void Committer::cron() {
-  engine_.held.abandon_older_than(max_hold_ms * 1000);
-  if (core_.replica) return;
+  parts_.held.abandon_older_than(max_hold_ms * 1000);
+  if (core_.is_replica()) return;
   // Announces the commit offset even to replicas that have not asked, so that they can keep serving reads if
   // this primary fails while idle.
   const int64_t last_write = core_.commits.last_write(core_.replication.offset());

@@ -11,11 +11,21 @@
 
 namespace kvasir {
 
-class Engine;
+class AofWriter;
+class HeldReplies;
+class PrimaryStream;
+class Propagator;
 
 class Committer {
  public:
-  explicit Committer(Engine* engine);
+  struct Parts {
+    AofWriter& aof;
+    HeldReplies& held;
+    PrimaryStream& primary_stream;
+    Propagator& propagator;
+  };
+
+  Committer(Core* core, const Parts& parts);
 
   void set_enabled(bool enabled);
   // Commits nothing until require(), and then only after the required replicas have acknowledged the log.
@@ -50,8 +60,8 @@ class Committer {
   void announce_commit();
   void request_announcement();
 
-  Engine& engine_;
   Core& core_;
+  const Parts parts_;
   bool suspended_ = true;
   std::vector<uint64_t> required_;
   int64_t logged_ = -1;  // with the AOF on, the offset up to which it has been written

@@ -9,9 +9,16 @@
 #include "base/clock.h"
 #include "base/numbers.h"
 #include "commands/json_marks.h"
+#include "engine/admission.h"
+#include "engine/client_limits.h"
+#include "engine/command_stats.h"
 #include "engine/command_stats_inl.h"
-#include "engine/engine.h"
+#include "engine/primary_stream.h"
+#include "engine/propagator.h"
 #include "engine/redirect.h"
+#include "engine/scripts.h"
+#include "engine/waits.h"
+#include "state/core.h"
 #include "state/events.h"
 
 namespace kvasir {
@@ -25,20 +32,20 @@ constexpr uint64_t kLongExecutionNs = 500'000;
   if (c.tracking != nullptr) [[unlikely]]
     Tracking::command_done(c, command);
   if (c.flags.asking && c.transaction == nullptr) [[unlikely]]
-    c.flags.asking = command != nullptr && command->fullname == "asking";
+    c.flags.asking = command != nullptr && command->has(Trait::kSetsAsking);
 }
 }  // namespace
 
-Dispatcher::Dispatcher(Engine* engine) : engine_(*engine), core_(engine->core) {}
+Dispatcher::Dispatcher(Core* core, const Parts& parts) : core_(*core), parts_(parts) {}
 
 [[gnu::always_inline]] inline uint64_t Dispatcher::run_call(Execution& execution, Client& c, Pending& p) {
   Command& cmd = *p.command;
   Keyspace& ks = core_.keyspace;
   ks.no_touch = c.flags.no_touch;
   ks.ignore_expiry = execution.origin == Origin::kPrimary || execution.origin == Origin::kSlotImport ||
-                     (c.flags.import_source && ks.import_mode && !ks.is_replica);
+                     (c.flags.import_source && ks.import_mode && !ks.mode.replica);
   const bool has_readers =
-      engine_.propagator.has_readers() && !execution.is_replay() && execution.targets != kToNobody;
+      parts_.propagator.has_readers() && !execution.is_replay() && execution.targets != kToNobody;
   Call call{core_, execution, c, cmd, p.args(), p.request.bufs, p.hash, p.element_hash, has_readers};
   Call* const outer = std::exchange(execution.call, &call);
   // Not copied from `call`: one wide load after two narrow stores would cause a store-forwarding stall.
@@ -58,11 +65,11 @@ Dispatcher::Dispatcher(Engine* engine) : engine_(*engine), core_(engine->core) {
 
   execution.changed |= changed || (call.effects.forced() && !call.effects.replicas_only());
   if (has_readers && (changed || call.effects.forced() || !call.effects.empty()))
-    engine_.propagator.propagate(call, changed && (!c.waiting() || c.blocked == Blocked::kSlices));
+    parts_.propagator.propagate(call, changed && (!c.waiting() || c.blocked == Blocked::kSlices));
   const uint64_t ns = ticks_to_ns(core_.last_ticks - start);
   if (core_.call_observers.any()) [[unlikely]] {
     if (core_.call_observers.has(CallObservers::kMonitors) && c.resumed == nullptr && !c.sliced.queued &&
-        !core_.loading && (cmd.flags & (kCmdSkipMonitor | kCmdAdmin)) == 0) {
+        !core_.is_loading() && (cmd.flags & (kCmdSkipMonitor | kCmdAdmin)) == 0) {
       core_.monitors.feed(c, call.argv, call.redacted_args);
     }
     if (core_.call_observers.has(CallObservers::kHotKeys)) core_.hot_keys.observe(call);
@@ -72,7 +79,7 @@ Dispatcher::Dispatcher(Engine* engine) : engine_(*engine), core_(engine->core) {
       [[unlikely]] {
     core_.tracking.remember(execution.client, cmd, call.argv);
   }
-  engine_.stats.count_call(
+  parts_.stats.count_call(
       call, {.ns = ns, .request_bytes = p.request.wire_bytes, .reply_bytes = c.reply.written() - written});
   return ns;
 }
@@ -86,7 +93,7 @@ Dispatcher::Dispatcher(Engine* engine) : engine_(*engine), core_(engine->core) {
     const bool owns_pushes = origin != Origin::kFile || core_.pushes.current() == nullptr;
     if (owns_pushes) core_.pushes.begin(&c);
     ns = run_call(execution, c, p);
-    if (execution.group != nullptr) engine_.propagator.commit(execution);
+    if (execution.group != nullptr) parts_.propagator.commit(execution);
     if (owns_pushes) {
       if (core_.pushes.unfinished) [[unlikely]]
         finish_pushes();
@@ -105,7 +112,7 @@ Dispatcher::Dispatcher(Engine* engine) : engine_(*engine), core_(engine->core) {
   c.reply.muted = c.flags.reply_off || c.flags.reply_skip || origin != Origin::kClient;
   // A command that is rerun with its task's answer has already done its work, so it skips admission.
   const bool answered = c.resumed != nullptr && c.task != nullptr;
-  const Verdict verdict = answered ? Verdict::kAdmitted : engine_.admission.check(c, p, origin);
+  const Verdict verdict = answered ? Verdict::kAdmitted : parts_.admission.check(c, p, origin);
   if (verdict == Verdict::kRefused) return {Executed::kDone, false};
   if (verdict == Verdict::kPostponed) {
     c.blocked = Blocked::kPostponed;
@@ -125,7 +132,7 @@ Dispatcher::Dispatcher(Engine* engine) : engine_(*engine), core_(engine->core) {
     if (c.waiting()) return {Executed::kBlocked, changed};
   }
   if (core_.slot_stats.on()) [[unlikely]]
-    engine_.stats.count_slot_request(*p.command, p.request.wire_bytes);
+    parts_.stats.count_slot_request(*p.command, p.request.wire_bytes);
   return {Executed::kDone, changed};
 }
 
@@ -143,7 +150,7 @@ Executed Dispatcher::execute(Client& c, Pending& p) {
   if (how != Executed::kDone) return how;
   end_one_shot_modes(c, p.command);
   if (core_.waiting.any_ready()) [[unlikely]]
-    engine_.waits.serve_ready();
+    parts_.waits.serve_ready();
   return how;
 }
 
@@ -156,9 +163,9 @@ void Dispatcher::prepare_logged(Pending* p) const {
 Executed Dispatcher::execute_replicated(Client& c, Pending& p) {
   prepare_logged(&p);
   const Origin origin = origin_of(c);
-  if (origin == Origin::kPrimary && !engine_.primary_stream.admit(c, p)) return Executed::kDone;
+  if (origin == Origin::kPrimary && !parts_.primary_stream.admit(c, p)) return Executed::kDone;
   const int db_before = c.db;
-  if (core_.local_edits.any() && (p.command == nullptr || p.command->fullname != "ping"))
+  if (core_.local_edits.any() && (p.command == nullptr || !p.command->has(Trait::kChecksHealth)))
     core_.local_edits.undo();
   std::string error;
   c.reply.first_error = &error;
@@ -166,10 +173,10 @@ Executed Dispatcher::execute_replicated(Client& c, Pending& p) {
   c.reply.first_error = nullptr;
   if (origin == Origin::kPrimary) {
     if (!error.empty()) {
-      engine_.primary_stream.failed(p);
-      engine_.stats.report_unexpected_error(c, error);
+      parts_.primary_stream.failed(p);
+      parts_.stats.report_unexpected_error(c, error);
     }
-    if (result.how != Executed::kPostponed) engine_.primary_stream.applied(c, p, db_before, result.changed);
+    if (result.how != Executed::kPostponed) parts_.primary_stream.applied(c, p, db_before, result.changed);
   } else if (!error.empty()) {
     const char* name = c.last_command == nullptr ? "<unknown>" : c.last_command->fullname.c_str();
     core_.log(
@@ -189,7 +196,7 @@ void Dispatcher::replay(Client& c, Pending& p) {
   c.last_command = p.command;
   run(c, p, Origin::kFile, false);
   c.reply.first_error = nullptr;
-  if (!error.empty()) engine_.stats.report_unexpected_error(c, error);
+  if (!error.empty()) parts_.stats.report_unexpected_error(c, error);
 }
 
 void Dispatcher::run_nested(Client& c, Pending& p) {
@@ -216,7 +223,7 @@ void Dispatcher::queue(Client& c, Pending& p) {
     t.bytes += t.queue.back().request.bytes() + t.queue.back().request.argc() * sizeof(void*);
     const uint64_t flags = p.command->program == Program::kNone
                                ? p.command->flags
-                               : engine_.scripts.command_flags(*p.command, p.args());
+                               : parts_.scripts.command_flags(*p.command, p.args());
     t.command_flags |= flags;
     t.common_flags &= flags;
   }
@@ -228,7 +235,7 @@ void Dispatcher::finish_pushes() {
   if (core_.busy == nullptr) core_.tracking.send_pending();
   std::vector<Client*> lagging;
   core_.pushes.end(&lagging);
-  for (Client* c : lagging) engine_.client_limits.enforce_output_limit(*c);
+  for (Client* c : lagging) parts_.client_limits.enforce_output_limit(*c);
 }
 
 }  // namespace kvasir

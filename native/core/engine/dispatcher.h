@@ -8,7 +8,13 @@
 
 namespace kvasir {
 
-class Engine;
+class Admission;
+class ClientLimits;
+class CommandStats;
+class PrimaryStream;
+class Propagator;
+class Scripts;
+class Waits;
 
 enum class Executed : uint8_t {
   kDone,       // a reply was written, or none is due
@@ -18,7 +24,17 @@ enum class Executed : uint8_t {
 
 class Dispatcher {
  public:
-  explicit Dispatcher(Engine* engine);
+  struct Parts {
+    Admission& admission;
+    ClientLimits& client_limits;
+    PrimaryStream& primary_stream;
+    Propagator& propagator;
+    Scripts& scripts;
+    CommandStats& stats;
+    Waits& waits;
+  };
+
+  Dispatcher(Core* core, const Parts& parts);
 
   // Looks the command up and hashes its first key.
   [[gnu::always_inline]] void prepare(Pending* p, const Command* hint) const {
@@ -55,8 +71,8 @@ class Dispatcher {
   // limits of the other receivers.
   void finish_pushes();
 
-  Engine& engine_;
   Core& core_;
+  const Parts parts_;
 };
 
 }  // namespace kvasir

@@ -8,15 +8,7 @@
 namespace kvasir {
 
 Engine::Engine(int databases, bool clustered, Hooks* hooks)
-    : core(databases, clustered, &signals, hooks, &stream),
-      search(std::make_unique<search::Catalog>(&core)),
-      aof(&stream, this),
-      loading(this),
-      saves(this),
-      eviction(this),
-      sweeper(&core, &signals),
-      exports(this),
-      scripts(this) {
+    : core(databases, clustered, &signals, hooks, &stream), search(std::make_unique<search::Catalog>(&core)) {
   core.executor = this;
   core.search = search.get();
   core.update_clock();
@@ -35,7 +27,8 @@ void Engine::forget(Client& c) {
     // The control plane decides from the event's fields whether a partial resynchronization is possible.
     core.hooks->emit(PrimaryGoneEvent{core.replication.missing_db.value_or(c.db), c.flags.protocol_error});
   }
-  if (c.flags.protocol_error) report_close_reason(c, "Protocol error, or a value above proto-max-bulk-len");
+  if (c.flags.protocol_error)
+    report_close_reason(core, c, "Protocol error, or a value above proto-max-bulk-len");
   if (c.flags.slot_export) exports.forget(&c);
   if (c.flags.slot_export || c.flags.slot_import) {
     core.hooks->emit(SlotClientGoneEvent{c.id});
@@ -46,21 +39,16 @@ void Engine::forget(Client& c) {
   }
 }
 
-void Engine::report_close_reason(const Client& c, const char* reason) const {
-  if (!c.flags.slot_export && !c.flags.slot_import) return;
-  core.hooks->emit(SlotClientClosingEvent{c.id, reason});
-}
-
 void Engine::aof_log(bool warning, const std::string& text) {
   core.log(warning ? LogLevel::kWarning : LogLevel::kNotice, "%s", text.c_str());
 }
 
-void Engine::aof_latency(const char* event, uint64_t us) { latency_sample(event, static_cast<int64_t>(us)); }
+void Engine::aof_latency(const char* event, uint64_t us) { latency.sample(event, static_cast<int64_t>(us)); }
 
 std::optional<int64_t> Engine::aof_replication_offset() const {
   if (!core.commits.enabled || !has_topology(core)) return std::nullopt;
   const Replication& replication = core.replication;
-  if (!core.replica) return replication.offset();
+  if (!core.is_replica()) return replication.offset();
   return replication.discarded ? 0 : replication.confirmable(replication.offset());
 }
 

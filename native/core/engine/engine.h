@@ -4,12 +4,14 @@
 //                   ├────────► handler, in an Execution
 //                   ├────────► Propagator ──► replication log, AOF, slot exports
 //                   └────────► Waits (serves the blocked clients)
+//
+// Each part names the others that it calls in its `Parts`, and must not call them while it is constructed.
+// Only what drives the parts holds the Engine: the reactor, the AOF loader and the bindings.
 #pragma once
 
 #include <cstdint>
 #include <memory>
 #include <string>
-#include <vector>
 
 #include "engine/admission.h"
 #include "engine/background.h"
@@ -45,36 +47,35 @@ class Engine final : public Executor, private AofListener {
   Engine(int databases, bool clustered, Hooks* hooks);
   ~Engine() override;
 
-  KeyspaceSignals signals{this};
+  KeyspaceSignals signals{&core, {background, latency, propagator}};
   ReplicationLog stream;
   Core core;
   const std::unique_ptr<search::Catalog> search;
   CommandLog commandlog;
-  LatencyMonitor latency;
-  AofWriter aof;
+  LatencyMonitor latency{&core};
+  AofWriter aof{&stream, this};
   LoadSamples load;
-  Loading loading;
-  BackgroundSaves saves;
-  Eviction eviction;
-  SlotSweeper sweeper;
-  SlotExports exports;
+  Loading loading{&core, {load}};
+  BackgroundSaves saves{&core, {aof}};
+  Eviction eviction{&core, {exports, held, latency, propagator, sliced, stream}};
+  SlotSweeper sweeper{&core, &signals};
+  SlotExports exports{&core, {admission}};
   Defragmenter defrag{&core.keyspace, search.get()};
-  // The client ids of the exports whose slots are paused for the handover.
-  std::vector<uint64_t> handovers;
-  Scripts scripts;
+  Scripts scripts{&core, {admission, dispatcher, stats}};
   RequestPrefetch prefetch{&core.keyspace};
-  Admission admission{this};
-  Dispatcher dispatcher{this};
-  CommandStats stats{this};
-  Propagator propagator{this};
-  PrimaryStream primary_stream{this};
-  Waits waits{this};
+  Admission admission{&core,
+                      {aof, client_limits, eviction, exports, propagator, scripts, sliced, stats, throttle}};
+  Dispatcher dispatcher{&core, {admission, client_limits, primary_stream, propagator, scripts, stats, waits}};
+  CommandStats stats{&core, {commandlog, latency, load, stream}};
+  Propagator propagator{&core, {aof, committer, dispatcher, exports, stats, stream, sweeper}};
+  PrimaryStream primary_stream{&core, {aof, committer, propagator, stream}};
+  Waits waits{&core, {propagator, stats}};
   HeldReplies held{&core};
-  Committer committer{this};
-  ClientLimits client_limits{this};
-  Background background{this};
-  SlicedCommands sliced{this};
-  ReplicationThrottle throttle{this};
+  Committer committer{&core, {aof, held, primary_stream, propagator}};
+  ClientLimits client_limits{&core, {exports, throttle}};
+  Background background{&core, {defrag, eviction, exports, latency, loading, saves, sliced, sweeper, waits}};
+  SlicedCommands sliced{&core, {client_limits, stats}};
+  ReplicationThrottle throttle{&core, {stream}};
 
   // All commands of a turn have run: adds the messages that are sent once a turn.
   void commands_done() {
@@ -91,15 +92,6 @@ class Engine final : public Executor, private AofListener {
   [[nodiscard]] bool wants_turn() const { return core.tracking.to_broadcast(); }
   // Removes a client that is being closed from everything that refers to it.
   void forget(Client& c);
-  // Tells the slot migration that uses the client, if any, why the client is about to be closed.
-  void report_close_reason(const Client& c, const char* reason) const;
-  // Adds a latency sample if the monitor is on and the time is long enough.
-  void latency_sample(const char* event, int64_t us) {
-    const int64_t ms = us / 1000;
-    if (core.settings.latency_monitor_threshold_ms > 0 && ms >= core.settings.latency_monitor_threshold_ms) {
-      latency.add(event, ms, core.wall_s);
-    }
-  }
 
  private:
   // Executor

@@ -8,11 +8,17 @@
 
 #include "base/alloc.h"
 #include "base/clock.h"
-#include "engine/engine.h"
+#include "engine/commandlog.h"
+#include "engine/held_replies.h"
+#include "engine/propagator.h"
+#include "engine/sliced_commands.h"
+#include "engine/slot_export.h"
 #include "keyspace/key_writer.h"
 #include "keyspace/lazyfree.h"
 #include "keyspace/memory.h"
+#include "replog/replication_log.h"
 #include "search/catalog.h"
+#include "state/core.h"
 #include "types/vector/vector_set.h"
 
 namespace kvasir {
@@ -34,25 +40,25 @@ uint64_t time_limit_us(int64_t tenacity) {
 
 }  // namespace
 
-Eviction::Eviction(Engine* engine) : engine_(*engine), sampler_(&engine->core.keyspace) {}
+Eviction::Eviction(Core* core, const Parts& parts) : core_(*core), parts_(parts), sampler_(&core->keyspace) {}
 
 // The replication log counts up to the configured backlog size. The excess is kept only for slow readers and
 // is exempt.
 size_t Eviction::not_counted() const {
-  const size_t held = engine_.stream.held_bytes();
-  const Replication& r = engine_.core.replication;
+  const size_t held = parts_.stream.held_bytes();
+  const Replication& r = core_.replication;
   size_t bytes = r.recording() ? held - std::min<size_t>(held, r.backlog_size) : held;
   // A diskless sync and a slot export pass their snapshots through the connections' output buffers.
   for (const Client* replica : r.replicas()) bytes += replica->out.block_memory();
   // The memory of unauthenticated clients is exempt, or they could cause keys to be evicted.
-  if (engine_.core.settings.auth_required) bytes += engine_.core.client_memory.unauthenticated_bytes();
+  if (core_.settings.auth_required) bytes += core_.client_memory.unauthenticated_bytes();
   // Replies that wait for a stalled replica are sent as soon as it resumes or is replaced.
-  bytes += engine_.held.bytes();
-  return bytes + engine_.exports.output_memory() + engine_.core.keyspace.snapshot_memory().exempt();
+  bytes += parts_.held.bytes();
+  return bytes + parts_.exports.output_memory() + core_.keyspace.snapshot_memory().exempt();
 }
 
 size_t Eviction::excess() const {
-  const auto limit = static_cast<size_t>(engine_.core.settings.maxmemory);
+  const auto limit = static_cast<size_t>(core_.settings.maxmemory);
   if (limit == 0) return 0;
   if (used_memory() <= limit) return 0;
   // The exempt bytes are read first, because the background thread frees memory before it stops counting that
@@ -78,22 +84,21 @@ EvictResult Eviction::note(EvictResult result) {
 }
 
 EvictResult Eviction::run() {
-  const Core& core = engine_.core;
-  const Keyspace& ks = core.keyspace;
+  const Keyspace& ks = core_.keyspace;
   // Ignore the limit: the primary decides what to evict, or the data must not change now.
-  if (core.loading || (core.replica && core.settings.replica_ignore_maxmemory) ||
-      core.pauses.scope() != PauseScope::kNone || core.cannot_commit()) {
+  if (core_.is_loading() || (core_.is_replica() && core_.settings.replica_ignore_maxmemory) ||
+      core_.pauses.scope() != PauseScope::kNone || core_.cannot_commit()) {
     running_ = false;
     return EvictResult::kOk;
   }
   size_t over = excess();
-  while (over > 0 && engine_.core.keyspace.snapshots().measure_retained()) over = excess();
-  while (over > 0 && engine_.sliced.continue_deletion()) over = excess();
+  while (over > 0 && core_.keyspace.snapshots().measure_retained()) over = excess();
+  while (over > 0 && parts_.sliced.continue_deletion()) over = excess();
   if (over == 0) {
     running_ = false;
     return note(EvictResult::kOk);
   }
-  if (core.settings.eviction.order == EvictionOrder::kNone || (ks.import_mode && !core.replica)) {
+  if (core_.settings.eviction.order == EvictionOrder::kNone || (ks.import_mode && !core_.is_replica())) {
     running_ = false;
     return note(EvictResult::kFail);
   }
@@ -103,8 +108,8 @@ EvictResult Eviction::run() {
     return run();
   }
   // Nor would an index that is restoring a graph, so the time for evicting goes to that first.
-  if (search::Catalog& indexes = *engine_.search; indexes.is_restoring()) {
-    indexes.continue_restoring(time_limit_us(core.settings.maxmemory_eviction_tenacity));
+  if (search::Catalog& indexes = *core_.search; indexes.is_restoring()) {
+    indexes.continue_restoring(time_limit_us(core_.settings.maxmemory_eviction_tenacity));
     if (!indexes.is_restoring()) return run();
     running_ = true;
     return note(EvictResult::kRunning);
@@ -113,7 +118,7 @@ EvictResult Eviction::run() {
 }
 
 EvictResult Eviction::evict(size_t bytes) {
-  const Settings& settings = engine_.core.settings;
+  const Settings& settings = core_.settings;
   const uint64_t limit_us = time_limit_us(settings.maxmemory_eviction_tenacity);
   const uint64_t began_us = mono_us();
   // Counts only memory freed in the keyspace. Propagation and invalidations may allocate more than a deletion
@@ -140,7 +145,7 @@ EvictResult Eviction::evict(size_t bytes) {
     }
   }
   if (result == EvictResult::kFail && wait_for_lazyfree(began_us, limit_us)) result = EvictResult::kOk;
-  engine_.latency_sample("eviction-cycle", static_cast<int64_t>(mono_us() - began_us));
+  parts_.latency.sample("eviction-cycle", static_cast<int64_t>(mono_us() - began_us));
   return result;
 }
 
@@ -152,13 +157,13 @@ bool Eviction::wait_for_lazyfree(uint64_t began_us, uint64_t limit_us) {
     mem_collect();
     enough = excess() == 0;
   }
-  engine_.latency_sample("eviction-lazyfree", static_cast<int64_t>(mono_us() - wait_began_us));
+  parts_.latency.sample("eviction-lazyfree", static_cast<int64_t>(mono_us() - wait_began_us));
   return enough;
 }
 
 int64_t Eviction::evict_key(const EvictionSampler::Pick& pick) {
-  Keyspace& ks = engine_.core.keyspace;
-  const Settings& settings = engine_.core.settings;
+  Keyspace& ks = core_.keyspace;
+  const Settings& settings = core_.settings;
   const bool lazy = settings.lazyfree_lazy_eviction;
   const bool timed = settings.latency_monitor_threshold_ms > 0;
   const uint64_t began_us = timed ? mono_us() : 0;
@@ -172,7 +177,7 @@ int64_t Eviction::evict_key(const EvictionSampler::Pick& pick) {
   // few elements would go to that thread, so as in Redis none does.
   key.remove(lazy && key.entry()->type() != kVectorSet);
   const int64_t freed = before - counted();
-  if (timed) engine_.latency_sample("eviction-del", static_cast<int64_t>(mono_us() - began_us));
+  if (timed) parts_.latency.sample("eviction-del", static_cast<int64_t>(mono_us() - began_us));
   ks.stats.evicted++;
   key.changed_uncounted();
   // Unlike an expired key, an evicted one would come back from the RDB file.
@@ -182,7 +187,7 @@ int64_t Eviction::evict_key(const EvictionSampler::Pick& pick) {
   const int64_t with_indexes = counted();
   key.finish();
   const int64_t freed_in_indexes = std::max<int64_t>(with_indexes - counted(), 0);
-  engine_.propagator.record_delete(pick.db->id(), pick.key, lazy);
+  parts_.propagator.record_delete(pick.db->id(), pick.key, lazy);
   return freed + freed_in_indexes;
 }
 

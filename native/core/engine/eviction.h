@@ -12,7 +12,13 @@
 
 namespace kvasir {
 
-class Engine;
+class Core;
+class HeldReplies;
+class LatencyMonitor;
+class Propagator;
+class ReplicationLog;
+class SlicedCommands;
+class SlotExports;
 
 enum class EvictResult : uint8_t {
   kOk,       // within the limit, or eviction is suspended
@@ -22,7 +28,16 @@ enum class EvictResult : uint8_t {
 
 class Eviction {
  public:
-  explicit Eviction(Engine* engine);
+  struct Parts {
+    SlotExports& exports;
+    HeldReplies& held;
+    LatencyMonitor& latency;
+    Propagator& propagator;
+    SlicedCommands& sliced;
+    ReplicationLog& stream;
+  };
+
+  Eviction(Core* core, const Parts& parts);
 
   // Evicts keys if memory is over the limit. Must not be called while a command runs.
   EvictResult run();
@@ -49,7 +64,8 @@ class Eviction {
   int64_t evict_key(const EvictionSampler::Pick& pick);
   EvictResult note(EvictResult result);
 
-  Engine& engine_;
+  Core& core_;
+  const Parts parts_;
   EvictionSampler sampler_;
   EvictionSampler::Pick pick_;
   bool running_ = false;

@@ -3,7 +3,7 @@
 #include <utility>
 #include <vector>
 
-#include "engine/engine.h"
+#include "state/core.h"
 
 namespace kvasir {
 
@@ -57,8 +57,7 @@ std::string group_redirect(const Core& core, const Client& c) {
   return "REDIRECT " + primary.of(c.over_tls(), c.over_ipv6());
 }
 
-void apply_group_state(Engine& engine, ClusterMap::State state) {
-  Core& core = engine.core;
+void apply_group_state(Core& core, ClusterMap::State state) {
   const bool led = leads_group(core);
   core.cluster.set(std::move(state));
   if (led == leads_group(core) || !is_in_group(core)) return;

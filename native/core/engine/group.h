@@ -8,7 +8,7 @@
 
 namespace kvasir {
 
-class Engine;
+class Core;
 
 inline bool is_in_group(const Core& core) {
   return core.cluster.state().myself != ClusterMap::kNobody && !core.keyspace.clustered();
@@ -25,6 +25,6 @@ enum class GroupRoute : uint8_t { kHere, kRedirect, kDisconnect, kUnavailable };
 GroupRoute route_in_group(const Core& core, const Client& c, uint64_t flags);
 std::string group_redirect(const Core& core, const Client& c);
 // Installs a new view of the group. A node that stops being the serving primary closes its writers.
-void apply_group_state(Engine& engine, ClusterMap::State state);
+void apply_group_state(Core& core, ClusterMap::State state);
 
 }  // namespace kvasir

@@ -26,13 +26,10 @@ uint64_t output_end(const Client& c) { return c.net_out + c.out.bytes(); }
 
 bool HeldReplies::exposes_data(const Command& command) {
   if ((command.flags & (kCmdWrite | kCmdReadonly)) != 0) return true;
-  const std::string& name = command.fullname;
   // The replies of PUBLISH and SPUBLISH are not held: Sentinel publishes and pings on the same connection,
   // and would treat a held reply as a failure.
-  if ((command.flags & kCmdMayReplicate) != 0) return name != "publish" && name != "spublish";
-  return command.program != Program::kNone || name == "exec" || name == "function|list" ||
-         name == "function|dump" || name == "cluster|countkeysinslot" || name == "cluster|getkeysinslot" ||
-         name == "cluster|slot-stats";
+  if ((command.flags & kCmdMayReplicate) != 0) return command.channel_args != ChannelArgs::kFirst;
+  return command.program != Program::kNone || command.has(Trait::kExposesData);
 }
 
 size_t HeldReplies::sendable(Client& c) {
@@ -102,7 +99,7 @@ bool HeldReplies::has_uncommitted_write(const Client& c) const {
 
 bool HeldReplies::has_uncommitted(const Client& c) const {
   // Checks the client's last write too, because a client with CLIENT REPLY OFF has no replies to hold.
-  return !replicates(c) && (!c.held.parts.empty() || (!core_.replica && has_uncommitted_write(c)));
+  return !replicates(c) && (!c.held.parts.empty() || (!core_.is_replica() && has_uncommitted_write(c)));
 }
 
 template <class Predicate>

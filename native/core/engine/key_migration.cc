@@ -3,27 +3,19 @@
 #include <algorithm>
 
 #include "commands/generic/migrate_keys.h"
-#include "engine/engine.h"
+#include "engine/propagator.h"
+#include "engine/slot_export.h"
+#include "engine/waits.h"
+#include "replog/replication_log.h"
+#include "state/core.h"
 #include "state/key_access.h"
 
 namespace kvasir {
 
 namespace {
 
-// Commands that freeze or reload the data set, or change which server owns it.
 bool needs_settled_data(const Command& command, std::span<const Slice> argv) {
-  static const std::unordered_set<std::string_view> kCommands{"client|pause",
-                                                              "cluster|delslots",
-                                                              "cluster|delslotsrange",
-                                                              "cluster|migrateslots",
-                                                              "cluster|replicate",
-                                                              "cluster|reset",
-                                                              "cluster|setslot",
-                                                              "debug",
-                                                              "failover",
-                                                              "replicaof",
-                                                              "slaveof"};
-  if (command.fullname != "shutdown") return kCommands.contains(command.fullname);
+  if (!command.has(Trait::kShutsDown)) return command.has(Trait::kNeedsSettledData);
   return std::none_of(argv.begin(), argv.end(),
                       [](Slice arg) { return equals_nocase(arg, "now") || equals_nocase(arg, "nosave"); });
 }
@@ -57,7 +49,8 @@ bool conflicts_with_migration(const Core& core, const Command& command, const Re
 
 // False after a failover, a load or the loss of the slot: the keys are no longer ours to delete.
 bool owns_migrating_keys(const Core& core, int slot) {
-  if (core.replica != core.migration->on_replica || core.loading || core.async_loading) return false;
+  if (core.is_replica() != core.migration->on_replica || core.is_loading() || core.is_loading_aside())
+    return false;
   const ClusterMap& map = core.cluster;
   return !core.keyspace.clustered() || map.owner(slot) == map.state().myself || map.importing(slot);
 }
@@ -67,7 +60,7 @@ bool owns_migrating_keys(const Core& core, int slot) {
 bool waits_for_migration(const Core& core, const Client& c, const Pending& p) {
   bool in_source_db = c.db == core.migration->source_db;
   if (c.transaction == nullptr) return conflicts_with_migration(core, *p.command, p.request, in_source_db);
-  if (p.command->fullname != "exec") return false;
+  if (!p.command->has(Trait::kRunsTransaction)) return false;
   if (conflicts_with_migration(core, *p.command, p.request, in_source_db)) return true;
   for (const Transaction::Queued& queued : c.transaction->queue) {
     in_source_db |= queued.command->db_args == DbArgs::kSelect;
@@ -76,8 +69,8 @@ bool waits_for_migration(const Core& core, const Client& c, const Pending& p) {
   return false;
 }
 
-bool finish_migration(Engine& engine) {
-  Core& core = engine.core;
+bool finish_migration(Core& core, const SlotExports& exports, const ReplicationLog& stream,
+                      Propagator& propagator, Waits& waits) {
   CHECK(core.migration != nullptr);
   KeyMigration& migration = *core.migration;
   const int slot = core.keyspace.ref(migration.keys.front()).slot;
@@ -86,20 +79,20 @@ bool finish_migration(Engine& engine) {
     migration.accepted.clear();
     migration.error = "ERR MIGRATE aborted: the role, slots or data set of this server changed";
   } else if (!migration.done || core.pauses.scope() != PauseScope::kNone ||
-             (engine.exports.any() && engine.exports.gated(slot))) {
+             (exports.any() && exports.gated(slot))) {
     // During a failover or slot handover the DEL might not reach the slot's new owner, so the keys stay
     // locked.
     return false;
   }
   const std::vector<Slice> del = delete_migrated_keys(core.keyspace, migration);
-  if (!del.empty()) engine.propagator.record(migration.source_db, del);
+  if (!del.empty()) propagator.record(migration.source_db, del);
   if (const auto it = core.clients.find(migration.client_id); it != core.clients.end()) {
     Client& c = *it->second;
-    if (!del.empty()) c.write_offset = engine.stream.offset();
-    engine.waits.answer(c.id, c.task->id, std::move(migration.error));
+    if (!del.empty()) c.write_offset = stream.offset();
+    waits.answer(c.id, c.task->id, std::move(migration.error));
   }
   core.migration.reset();
-  if (core.waiting.any_ready()) engine.waits.serve_ready();
+  if (core.waiting.any_ready()) waits.serve_ready();
   return true;
 }
 

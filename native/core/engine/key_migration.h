@@ -8,12 +8,17 @@
 
 namespace kvasir {
 
-class Engine;
+class Core;
+class Propagator;
+class ReplicationLog;
+class SlotExports;
+class Waits;
 
 // Both functions require a MIGRATE in flight. This one returns whether the request could touch the migrating
 // keys.
 bool waits_for_migration(const Core& core, const Client& c, const Pending& p);
 // Commits or aborts the MIGRATE when it is ready to end. True: postponed requests may run.
-bool finish_migration(Engine& engine);
+bool finish_migration(Core& core, const SlotExports& exports, const ReplicationLog& stream,
+                      Propagator& propagator, Waits& waits);
 
 }  // namespace kvasir

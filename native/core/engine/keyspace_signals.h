@@ -8,11 +8,20 @@
 
 namespace kvasir {
 
-class Engine;
+class Background;
+class Core;
+class LatencyMonitor;
+class Propagator;
 
 class KeyspaceSignals final : public Signals {
  public:
-  explicit KeyspaceSignals(Engine* engine) : engine_(*engine) {}
+  struct Parts {
+    Background& background;
+    LatencyMonitor& latency;
+    Propagator& propagator;
+  };
+
+  KeyspaceSignals(Core* core, const Parts& parts) : core_(*core), parts_(parts) {}
 
   void notify(uint32_t klass, const char* event, Slice key, int db) override;
   void propagate_delete(Database& db, Slice key, bool lazy) override;
@@ -22,7 +31,8 @@ class KeyspaceSignals final : public Signals {
   void flushed(int db) override;
 
  private:
-  Engine& engine_;
+  Core& core_;
+  const Parts parts_;
   std::string channel_;  // buffer for a notification's channel name
 };
 

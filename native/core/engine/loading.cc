@@ -7,10 +7,11 @@
 #include <limits>
 
 #include "base/file_size.h"
-#include "engine/engine.h"
+#include "engine/load_samples.h"
 #include "keyspace/keyspace_loader.h"
 #include "persist/rdb_load.h"
 #include "search/saved_indexes.h"
+#include "state/core.h"
 #include "state/events.h"
 
 namespace kvasir {
@@ -29,7 +30,7 @@ Signals muted_signals;
 
 }  // namespace
 
-Loading::Loading(Engine* engine) : engine_(*engine) {}
+Loading::Loading(Core* core, const Parts& parts) : core_(*core), parts_(parts) {}
 
 Loading::~Loading() {
   loader_.reset();
@@ -42,8 +43,7 @@ int Loading::begin(const std::string& path, RdbLoadOptions options) {
   if (fd_ < 0) return errno;
   const std::optional<uint64_t> size = regular_file_size(fd_);
   if (size) posix_fadvise(fd_, 0, 0, POSIX_FADV_SEQUENTIAL);
-  Core& core = engine_.core;
-  loader_ = std::make_unique<RdbLoader>(&core.keyspace, &core.settings.encodings, &core.libraries,
+  loader_ = std::make_unique<RdbLoader>(&core_.keyspace, &core_.settings.encodings, &core_.libraries,
                                         with_settings(options));
   loader_->read(fd_, size.value_or(RdbSource::kUnknown));
   due_us_ = 0;
@@ -52,28 +52,26 @@ int Loading::begin(const std::string& path, RdbLoadOptions options) {
 }
 
 RdbLoadOptions Loading::with_settings(RdbLoadOptions options) const {
-  const Core& core = engine_.core;
-  options.strict_version = core.settings.rdb_version_check_strict;
-  options.verify_checksum = core.settings.rdb_checksum && !core.debug.skip_checksum_validation;
-  options.hide_user_data = core.settings.hide_user_data_from_log;
+  options.strict_version = core_.settings.rdb_version_check_strict;
+  options.verify_checksum = core_.settings.rdb_checksum && !core_.debug.skip_checksum_validation;
+  options.hide_user_data = core_.settings.hide_user_data_from_log;
   const int64_t system_ms = wall_ms();
-  options.clock_offset_ms = core.clock.unix_us(system_ms * 1000) / 1000 - system_ms;
-  options.pace = &core.settings.load_pace;
+  options.clock_offset_ms = core_.clock.unix_us(system_ms * 1000) / 1000 - system_ms;
+  options.pace = &core_.settings.load_pace;
   return options;
 }
 
 void Loading::begin_progress(uint64_t bytes) {
-  Core& core = engine_.core;
-  began_s_ = core.wall_s;
+  began_s_ = core_.wall_s;
   progress_ = {};
   progress_.total_bytes = bytes;
   before_ = 0;
-  core.loading = core.keyspace.loading = true;
+  core_.keyspace.mode.load = ServerMode::Load::kBlocking;
 }
 
 void Loading::announce(uint64_t bytes) {
   announced_ = true;
-  engine_.core.dialects.of_file.reset();
+  core_.dialects.of_file.reset();
   begin_progress(bytes);
 }
 
@@ -85,23 +83,22 @@ void Loading::note(uint64_t bytes) {
 }
 
 void Loading::end() {
-  ModuleDialects& dialects = engine_.core.dialects;
+  ModuleDialects& dialects = core_.dialects;
   if (announced_ && !dialects.of_file) dialects.marks_every_write = true;
   announced_ = false;
-  if (aside_ == nullptr) engine_.core.watched.loaded();
-  engine_.core.loading = engine_.core.keyspace.loading = engine_.core.async_loading = false;
+  if (aside_ == nullptr) core_.watched.loaded();
+  core_.keyspace.mode.load = ServerMode::Load::kNone;
 }
 
 // ------------------------------------------------------------------ pushed
 
 void Loading::begin_pushed(const Pushed& how) {
-  Core& core = engine_.core;
-  Keyspace* into = &core.keyspace;
-  std::vector<std::string>* libraries = &core.libraries;
+  Keyspace* into = &core_.keyspace;
+  std::vector<std::string>* libraries = &core_.libraries;
   if (how.aside) {
     aside_ = std::make_unique<Keyspace>(into->databases(), into->clustered(), &muted_signals);
     // Copies the state from which new entries are initialized.
-    aside_->loading = aside_->is_replica = true;
+    aside_->mode = {.load = ServerMode::Load::kBlocking, .replica = true};
     aside_->now_ms = into->now_ms;
     aside_->lru_clock = into->lru_clock;
     aside_->lfu_clock = into->lfu_clock;
@@ -111,15 +108,12 @@ void Loading::begin_pushed(const Pushed& how) {
     libraries = &staged_libraries_;
   }
   loader_ =
-      std::make_unique<RdbLoader>(into, &core.settings.encodings, libraries, with_settings(how.options));
+      std::make_unique<RdbLoader>(into, &core_.settings.encodings, libraries, with_settings(how.options));
   loader_->expect_pushes();
   due_us_ = 0;
   begin_progress(how.total);
   pushed_ = expects_pushes_ = starving_ = true;
-  if (how.serving) {
-    core.loading = core.keyspace.loading = false;
-    core.async_loading = true;
-  }
+  if (how.serving) core_.keyspace.mode.load = ServerMode::Load::kAside;
 }
 
 // A loader that has run out of input needs the rest of an element, however large, so it gets no backpressure.
@@ -151,7 +145,7 @@ void Loading::push_end(bool complete) {
 
 // The RDB data and the transfer that frames it did not end at the same byte.
 void Loading::note_broken_end() {
-  engine_.core.log(LogLevel::kWarning, "Replication stream EOF marker is broken");
+  core_.log(LogLevel::kWarning, "Replication stream EOF marker is broken");
   result_ = RdbLoadResult::kFailed;
 }
 
@@ -165,12 +159,11 @@ void Loading::cancel() {
 }
 
 void Loading::swap_in_staged() {
-  Core& core = engine_.core;
-  KeyspaceLoader(core.keyspace).exchange(*aside_);
-  KeyspaceLoader(core.keyspace).mark_unsaved();
-  core.watched.loaded();
-  core.libraries.swap(staged_libraries_);
-  search::adopt_loaded_indexes(core, std::exchange(staged_search_fields_, {}));
+  KeyspaceLoader(core_.keyspace).exchange(*aside_);
+  KeyspaceLoader(core_.keyspace).mark_unsaved();
+  core_.watched.loaded();
+  core_.libraries.swap(staged_libraries_);
+  search::adopt_loaded_indexes(core_, std::exchange(staged_search_fields_, {}));
   discard_staged();
 }
 
@@ -191,19 +184,18 @@ bool Loading::step(uint64_t until_us) {
   if (announced_) progress_.total_bytes = total;
   due_us_ = loader_->resume_at_us();
   starving_ = more && loader_->starving();
-  engine_.load.note_used();
-  Core& core = engine_.core;
-  for (const RdbLoader::Line& line : loader_->take_lines()) core.log(line.level, "%s", line.text.c_str());
+  parts_.load.note_used();
+  for (const RdbLoader::Line& line : loader_->take_lines()) core_.log(line.level, "%s", line.text.c_str());
   if (more) return true;
   result_ = loader_->result();
-  core.dialects.of_file = progress_.by_redis ? ModuleDialect::kRedis : ModuleDialect::kValkey;
-  core.dialects.marks_every_write |= progress_.by_redis;
+  core_.dialects.of_file = progress_.by_redis ? ModuleDialect::kRedis : ModuleDialect::kValkey;
+  core_.dialects.marks_every_write |= progress_.by_redis;
   replication_ = loader_->replication();
   slots_ = loader_->slots();
   if (aside_ != nullptr) {
     staged_search_fields_ = loader_->take_search_fields();
   } else {
-    search::adopt_loaded_indexes(core, loader_->take_search_fields());
+    search::adopt_loaded_indexes(core_, loader_->take_search_fields());
   }
   const bool surplus = pushed_ && loader_->source().buffered() > 0;
   loader_.reset();
@@ -222,7 +214,7 @@ bool Loading::run() {
   if (loader_ != nullptr) {
     const uint64_t now = mono_us();
     if (now < due_us() || starving_) return false;
-    if (step(now + (engine_.core.async_loading ? kServingSliceUs : kSliceUs))) {
+    if (step(now + (core_.is_loading_aside() ? kServingSliceUs : kSliceUs))) {
       return due_us() == 0 && !starving_;
     }
   }
@@ -235,12 +227,11 @@ bool Loading::run() {
 void Loading::finish() {
   expects_pushes_ = false;
   if (pushed_) {
-    if (result_ == RdbLoadResult::kOk && aside_ == nullptr)
-      KeyspaceLoader(engine_.core.keyspace).mark_unsaved();
+    if (result_ == RdbLoadResult::kOk && aside_ == nullptr) KeyspaceLoader(core_.keyspace).mark_unsaved();
     end();
   }
   pushed_ = false;
-  engine_.core.hooks->emit(LoadedEvent{result_});
+  core_.hooks->emit(LoadedEvent{result_});
 }
 
 bool Loading::run_first() { return !step(mono_us() + kSliceUs); }

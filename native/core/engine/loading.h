@@ -15,13 +15,18 @@
 
 namespace kvasir {
 
-class Engine;
+class Core;
+class LoadSamples;
 class Keyspace;
 class RdbLoader;
 
 class Loading {
  public:
-  explicit Loading(Engine* engine);
+  struct Parts {
+    LoadSamples& load;
+  };
+
+  Loading(Core* core, const Parts& parts);
   ~Loading();
   Loading(const Loading&) = delete;
   Loading& operator=(const Loading&) = delete;
@@ -87,7 +92,8 @@ class Loading {
   void finish();
   void note_broken_end();
 
-  Engine& engine_;
+  Core& core_;
+  const Parts parts_;
   int fd_ = -1;
   std::unique_ptr<RdbLoader> loader_;
   LoadProgress progress_;

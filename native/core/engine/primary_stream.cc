@@ -4,8 +4,12 @@
 
 #include "base/numbers.h"
 #include "commands/json_marks.h"
-#include "engine/engine.h"
+#include "engine/committer.h"
+#include "engine/propagator.h"
 #include "persist/aof_object.h"
+#include "persist/aof_writer.h"
+#include "replog/replication_log.h"
+#include "state/core.h"
 
 namespace kvasir {
 
@@ -14,7 +18,7 @@ namespace {
 constexpr size_t kKeptTransactionBytes = 64 * 1024;
 }  // namespace
 
-PrimaryStream::PrimaryStream(Engine* engine) : engine_(*engine), core_(engine->core) {}
+PrimaryStream::PrimaryStream(Core* core, const Parts& parts) : core_(*core), parts_(parts) {}
 
 void PrimaryStream::applied(const Client& primary, const Pending& p, int db_before, bool changed) {
   if (p.command != nullptr && p.command->replica_needs != 0) [[unlikely]]
@@ -34,12 +38,12 @@ void PrimaryStream::applied(const Client& primary, const Pending& p, int db_befo
     for (const Slice& arg : argv) commands.arg(arg);
     if (primary.transaction != nullptr) return;
   }
-  ReplicationLog& stream = engine_.stream;
+  ReplicationLog& stream = parts_.stream;
   const uint64_t begin = stream.offset();
-  if (changed) engine_.propagator.note_time();
+  if (changed) parts_.propagator.note_time();
   if (!in_transaction) stream.append(-1, argv);
   stream.append_raw(transaction_, primary.db);
-  if (changed && engine_.aof.active()) engine_.aof.append_replicated(begin, db_before, primary.db);
+  if (changed && parts_.aof.active()) parts_.aof.append_replicated(begin, db_before, primary.db);
   if (core_.commits.enabled) {
     const Replication& replication = core_.replication;
     if (!changed) core_.commits.skip(replication.offset_of(begin), replication.offset());
@@ -94,20 +98,20 @@ void PrimaryStream::acknowledge() {
   if (primary == nullptr || primary->flags.close_asap) return;
   std::string text;
   AofCommands out(&text);
-  const std::optional<AofWriter::Position> durable = engine_.aof.durable();
+  const std::optional<AofWriter::Position> durable = parts_.aof.durable();
   const CommitOffsets& commits = core_.commits;
   const bool awaits = commits.enabled && commits.awaited > commits.committed();
   out.begin(3 + (durable ? 2 : 0) + (commits.enabled ? 2 : 0) + (awaits ? 2 : 0));
   out.arg(Slice("REPLCONF"));
   out.arg(Slice("ACK"));
-  out.arg(core_.replication.confirmable(engine_.committer.acknowledgeable()));
+  out.arg(core_.replication.confirmable(parts_.committer.acknowledgeable()));
   if (durable) {
     out.arg(Slice("FACK"));
     out.arg(core_.replication.confirmable(core_.replication.offset_of(durable->offset)));
   }
   if (commits.enabled) {
     out.arg(Slice("COPY"));
-    out.arg(static_cast<int64_t>(engine_.committer.copy_id));
+    out.arg(static_cast<int64_t>(parts_.committer.copy_id));
   }
   if (awaits) {
     out.arg(Slice("AWAIT"));

@@ -10,11 +10,21 @@
 
 namespace kvasir {
 
-class Engine;
+class AofWriter;
+class Committer;
+class Propagator;
+class ReplicationLog;
 
 class PrimaryStream {
  public:
-  explicit PrimaryStream(Engine* engine);
+  struct Parts {
+    AofWriter& aof;
+    Committer& committer;
+    Propagator& propagator;
+    ReplicationLog& stream;
+  };
+
+  PrimaryStream(Core* core, const Parts& parts);
 
   // Called before each command of the primary. Returns false for a write to a database that this server
   // lacks. The link is then closed, and only a full sync can restore it.
@@ -35,8 +45,8 @@ class PrimaryStream {
   }
 
  private:
-  Engine& engine_;
   Core& core_;
+  const Parts parts_;
   std::string transaction_;  // encoded, from MULTI on
 };
 

@@ -5,8 +5,15 @@
 
 #include "base/check.h"
 #include "commands/replica_needs.h"
-#include "engine/engine.h"
+#include "engine/command_stats.h"
+#include "engine/committer.h"
+#include "engine/dispatcher.h"
 #include "engine/redirect.h"
+#include "engine/slot_export.h"
+#include "engine/slot_sweeper.h"
+#include "persist/aof_writer.h"
+#include "replog/replication_log.h"
+#include "state/core.h"
 
 namespace kvasir {
 
@@ -30,13 +37,13 @@ std::vector<Slice> arguments_of(const Propagation::Item& item) {
 
 }  // namespace
 
-Propagator::Propagator(Engine* engine) : engine_(*engine), core_(engine->core) {}
+Propagator::Propagator(Core* core, const Parts& parts) : core_(*core), parts_(parts) {}
 
-bool Propagator::has_readers() const { return engine_.stream.active() || engine_.exports.any(); }
+bool Propagator::has_readers() const { return parts_.stream.active() || parts_.exports.any(); }
 
 template <class Append>
 void Propagator::append_for(Execution& execution, const Append& append_effects) {
-  const ReplicationLog& stream = engine_.stream;
+  const ReplicationLog& stream = parts_.stream;
   const uint64_t before = stream.offset();
   const int stream_db = stream.database();
   note_time();
@@ -44,14 +51,14 @@ void Propagator::append_for(Execution& execution, const Append& append_effects) 
   if (stream.offset() == before) return;
   execution.client.write_offset = stream.offset();
   if (core_.slot_stats.on()) [[unlikely]]
-    engine_.stats.count_slot_replication(stream.offset() - before, stream_db);
+    parts_.stats.count_slot_replication(stream.offset() - before, stream_db);
 }
 
 void Propagator::propagate(const Call& call, bool changed) {
   const Propagation& p = call.effects;
   Execution& execution = call.execution;
-  const ReplicationLog& stream = engine_.stream;
-  const bool unread = p.replicas_only() && stream.readers() == (engine_.aof.active() ? 1U : 0U);
+  const ReplicationLog& stream = parts_.stream;
+  const bool unread = p.replicas_only() && stream.readers() == (parts_.aof.active() ? 1U : 0U);
   const bool itself = (changed || (p.forced() && !unread)) && !p.suppressed() && !p.rewritten();
   const size_t count = p.items_before().size() + p.items().size() + (itself ? 1 : 0);
   if (count == 0) return;
@@ -96,18 +103,18 @@ void Propagator::commit(Execution& execution) {
 }
 
 void Propagator::set_role(bool replica) {
-  if (!replica || core_.replica || !engine_.dispatcher.nested()) return apply_role(replica);
+  if (!replica || core_.is_replica() || !parts_.dispatcher.nested()) return apply_role(replica);
   demoted_by_ = core_.execution;
   // Creates the group, because commit() is called only for an execution that has one.
   group_of(*core_.execution);
 }
 
 void Propagator::apply_role(bool replica) {
-  engine_.committer.role_changing(replica);
+  parts_.committer.role_changing(replica);
   demoted_by_ = nullptr;
-  core_.replica = core_.keyspace.is_replica = replica;
+  core_.keyspace.mode.replica = replica;
   if (replica) {
-    engine_.sweeper.forget();
+    parts_.sweeper.forget();
   } else {
     core_.primary_alive = false;
   }
@@ -156,16 +163,16 @@ void Propagator::record_control(std::span<const Slice> argv) {
 }
 
 void Propagator::append(int db, std::span<const Slice> argv, uint8_t targets) {
-  AofWriter& aof = engine_.aof;
-  ReplicationLog& stream = engine_.stream;
+  AofWriter& aof = parts_.aof;
+  ReplicationLog& stream = parts_.stream;
   if (targets == kToNobody) return;
-  if (core_.replica) [[unlikely]] {
+  if (core_.is_replica()) [[unlikely]] {
     // A replica's own writes and evictions are local: its replicas get the primary's log unchanged.
     if (aof.active() && (targets & kToAof) != 0) aof.insert(db, argv);
     return;
   }
-  if (engine_.exports.any() && targets != kToReplicas && db >= 0) [[unlikely]]
-    engine_.exports.changed(db, slot_of_command(core_.table, argv), argv);
+  if (parts_.exports.any() && targets != kToReplicas && db >= 0) [[unlikely]]
+    parts_.exports.changed(db, slot_of_command(core_.table, argv), argv);
   if (!stream.active()) return;
   if (targets == kToAof) [[unlikely]] {
     if (aof.active()) aof.insert(db, argv);
@@ -194,7 +201,7 @@ void Propagator::ping_replicas() {
 
 void Propagator::request_acks() {
   core_.replication.wants_acks = false;
-  if (core_.replication.replicas().empty() || core_.replica || failing_over()) return;
+  if (core_.replication.replicas().empty() || core_.is_replica() || failing_over()) return;
   static const Slice kGetAck[] = {{"REPLCONF", 8}, {"GETACK", 6}, {"*", 1}};
   send_to_replicas(kGetAck);
   bool probes = false;
@@ -209,16 +216,16 @@ void Propagator::request_acks() {
 }
 
 void Propagator::note_time() {
-  if (engine_.aof.timestamps && engine_.aof.active()) engine_.aof.note_time(core_.wall_s);
+  if (parts_.aof.timestamps && parts_.aof.active()) parts_.aof.note_time(core_.wall_s);
 }
 
 bool Propagator::persist() {
   // With durable-replication the AOF write is forced, because replies would have to wait for a postponed one.
-  return !engine_.aof.active() || engine_.aof.flush(core_.mono_us / 1000, core_.commits.enabled);
+  return !parts_.aof.active() || parts_.aof.flush(core_.mono_us / 1000, core_.commits.enabled);
 }
 
 bool Propagator::is_durable(const WaitsForReplicas& what) const {
-  return engine_.aof.is_durable({what.offset, what.aof_inserts});
+  return parts_.aof.is_durable({what.offset, what.aof_inserts});
 }
 
 }  // namespace kvasir

@@ -13,11 +13,27 @@
 
 namespace kvasir {
 
-class Engine;
+class AofWriter;
+class CommandStats;
+class Committer;
+class Dispatcher;
+class ReplicationLog;
+class SlotExports;
+class SlotSweeper;
 
 class Propagator {
  public:
-  explicit Propagator(Engine* engine);
+  struct Parts {
+    AofWriter& aof;
+    Committer& committer;
+    Dispatcher& dispatcher;
+    SlotExports& exports;
+    CommandStats& stats;
+    ReplicationLog& stream;
+    SlotSweeper& sweeper;
+  };
+
+  Propagator(Core* core, const Parts& parts);
 
   // Whether the replication log has a reader or a slot export is running. If not, no effect needs to be
   // encoded.
@@ -65,8 +81,8 @@ class Propagator {
   template <class Append>
   void append_for(Execution& execution, const Append& append_effects);
 
-  Engine& engine_;
   Core& core_;
+  const Parts parts_;
   std::unique_ptr<EffectGroup> spare_group_;  // reused by the next transaction, to avoid allocations
   const Execution* demoted_by_ = nullptr;     // the transaction whose commit makes this server a replica
 };

@@ -1,8 +1,11 @@
 #include "engine/redirect.h"
 
 #include "commands/json_marks.h"
-#include "engine/engine.h"
+#include "engine/scripts.h"
+#include "engine/slot_sweeper.h"
+#include "engine/waits.h"
 #include "state/command_keys.h"
+#include "state/core.h"
 
 namespace kvasir {
 
@@ -47,12 +50,12 @@ class MovingKeysOf {
   MovingKeysOf(Core& core, int db, bool look_up) : core_(core), db_(db), look_up_(look_up) {}
 
   void add(const Command& command, std::span<const Slice> argv) {
-    if (command.fullname == "select") {
+    if (command.db_args == DbArgs::kSelect) {
       int64_t id;
       if (parse_i64(argv[1], &id) && id >= 0 && id < core_.keyspace.databases()) db_ = static_cast<int>(id);
     }
     each_key(command, argv, [&](int i) { add_key(argv[static_cast<size_t>(i)]); });
-    if (command.fullname == "move" || (command.fullname == "copy" && leaves_database(argv))) {
+    if (command.db_args == DbArgs::kMove || (command.db_args == DbArgs::kCopy && leaves_database(argv))) {
       found_.unstable = true;
     }
   }
@@ -113,16 +116,15 @@ int slot_of_command(const CommandTable& table, std::span<const Slice> argv) {
 
 int slot_of_request(const Client& c, const Pending& p) {
   const Command& cmd = *p.command;
-  if (cmd.fullname == "exec")
+  if (cmd.has(Trait::kRunsTransaction))
     return c.transaction == nullptr ? kNoSlot : slot_of(*c.transaction, slot_of(cmd, arguments(p.request)));
   return p.hash != 0 && cmd.single_key() ? p.slot : slot_of(cmd, arguments(p.request));
 }
 
-std::string redirect_error(Engine& engine, const Client& c, const Pending& p) {
-  Core& core = engine.core;
+std::string redirect_error(Core& core, const Scripts& scripts, const Client& c, const Pending& p) {
   const Command& cmd = *p.command;
   const ClusterMap& map = core.cluster;
-  const Transaction* run = cmd.fullname == "exec" ? c.transaction.get() : nullptr;
+  const Transaction* run = cmd.has(Trait::kRunsTransaction) ? c.transaction.get() : nullptr;
   const int slot = slot_of_request(c, p);
   if (slot == kCrossSlot) return "CROSSSLOT Keys in request don't hash to the same slot";
   if (slot == kNoSlot || map.served(slot)) return {};
@@ -130,7 +132,7 @@ std::string redirect_error(Engine& engine, const Client& c, const Pending& p) {
   if (owner == ClusterMap::kNobody) return kUnbound;
 
   const uint64_t own =
-      cmd.program == Program::kNone ? cmd.flags : engine.scripts.command_flags(cmd, arguments(p.request));
+      cmd.program == Program::kNone ? cmd.flags : scripts.command_flags(cmd, arguments(p.request));
   const uint64_t flags = own | (run != nullptr ? run->command_flags : 0);
   const bool writes = (flags & kCmdWrite) != 0;
   const bool sharded = (flags & kCmdPubsub) != 0;  // other pub/sub has no keys
@@ -153,7 +155,7 @@ std::string redirect_error(Engine& engine, const Client& c, const Pending& p) {
     if (!sharded && writes) return "CLUSTERDOWN The cluster is down and only accepts read commands";
   }
   // MIGRATE always runs locally while the slot is migrating or importing.
-  if ((migrating || importing) && cmd.fullname == "migrate" && map.primary()) return {};
+  if ((migrating || importing) && cmd.has(Trait::kMovesKeys) && map.primary()) return {};
   if (migrating && keys.missing) {
     if (keys.present) return kUnstable;
     return to_node("ASK", slot, map.endpoints(map.target(slot)), c);
@@ -166,8 +168,7 @@ std::string redirect_error(Engine& engine, const Client& c, const Pending& p) {
   return to_node("MOVED", slot, map.endpoints(owner), c);
 }
 
-void apply_cluster_state(Engine& engine, ClusterMap::State state) {
-  Core& core = engine.core;
+void apply_cluster_state(Core& core, Waits& waits, SlotSweeper& sweeper, ClusterMap::State state) {
   if (core.slot_stats.on()) {
     // Compares owners by endpoint, because node indexes differ between states.
     const auto owner = [](const ClusterMap::State& s, size_t slot) {
@@ -201,12 +202,11 @@ void apply_cluster_state(Engine& engine, ClusterMap::State state) {
     redirected.emplace_back(
         c, owner == ClusterMap::kNobody ? kUnbound : to_node("MOVED", slot, map.endpoints(owner), *c));
   }
-  for (const auto& [c, error] : redirected) engine.waits.reject(*c, error);
+  for (const auto& [c, error] : redirected) waits.reject(*c, error);
   core.pubsub.leave_shard_channels(
       [&](Slice channel) { return !map.in_shard(static_cast<int>(key_slot(channel))); });
   // Finishes sweeping the slots that are ours again, or the sweep would delete their new keys too.
-  engine.sweeper.finish(
-      [&](int slot) { return map.owner(slot) == map.state().myself || map.importing(slot); });
+  sweeper.finish([&](int slot) { return map.owner(slot) == map.state().myself || map.importing(slot); });
 }
 
 }  // namespace kvasir

@@ -4,18 +4,18 @@
 #include <utility>
 
 #include "base/clock.h"
-#include "engine/engine.h"
+#include "replog/replication_log.h"
+#include "state/core.h"
 
 namespace kvasir {
 
 uint64_t ReplicationThrottle::excessive_lag() const {
-  const Core& core = engine_.core;
-  const OutputLimit& limits = core.settings.output_limits[static_cast<size_t>(ClientClass::kReplica)];
+  const OutputLimit& limits = core_.settings.output_limits[static_cast<size_t>(ClientClass::kReplica)];
   uint64_t limit = limits.hard_bytes;
   if (limits.soft_bytes != 0 && (limit == 0 || limits.soft_bytes < limit)) limit = limits.soft_bytes;
-  if (!enabled || core.replica || limit == 0) return 0;
+  if (!enabled || core_.is_replica() || limit == 0) return 0;
   uint64_t lag = 0;
-  for (const Client* client : core.replication.replicas()) {
+  for (const Client* client : core_.replication.replicas()) {
     const ReplicaLink& link = *client->replica;
     if (link.stage == ReplicaStage::kOnline && link.streams()) lag = std::max(lag, link.behind());
   }
@@ -29,7 +29,7 @@ bool ReplicationThrottle::adjust() {
   const bool was_active = std::exchange(active_, lag > 0);
   if (!active_) return std::exchange(waiting_, false);
   const uint64_t now = mono_us();
-  const auto end = static_cast<int64_t>(engine_.stream.offset());
+  const auto end = static_cast<int64_t>(parts_.stream.offset());
   const int64_t sent = end - static_cast<int64_t>(lag);
   if (was_active) {
     // Rounds each timestamp rather than their difference, so that short turns do not round to zero.
@@ -48,7 +48,7 @@ bool ReplicationThrottle::adjust() {
 }
 
 bool ReplicationThrottle::holds_write() {
-  if (!active_ || static_cast<int64_t>(engine_.stream.offset()) < allowed_) return false;
+  if (!active_ || static_cast<int64_t>(parts_.stream.offset()) < allowed_) return false;
   waiting_ = true;
   return true;
 }

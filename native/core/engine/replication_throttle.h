@@ -10,13 +10,18 @@
 
 namespace kvasir {
 
-class Engine;
+class Core;
+class ReplicationLog;
 
 class ReplicationThrottle {
  public:
   static constexpr uint64_t kMinBytesPerSecond = 256 * 1024;
 
-  explicit ReplicationThrottle(Engine* engine) : engine_(*engine) {}
+  struct Parts {
+    ReplicationLog& stream;
+  };
+
+  ReplicationThrottle(Core* core, const Parts& parts) : core_(*core), parts_(parts) {}
 
   // Called between turns. True if postponed writes should be tried again.
   bool update() { return (enabled || active_) && adjust(); }
@@ -36,7 +41,8 @@ class ReplicationThrottle {
   // The slowest replica's lag if it exceeds the throttling threshold, otherwise 0.
   [[nodiscard]] uint64_t excessive_lag() const;
 
-  Engine& engine_;
+  Core& core_;
+  const Parts parts_;
   bool active_ = false;
   bool waiting_ = false;  // a write has been postponed
   uint64_t updated_us_ = 0;

@@ -2,9 +2,12 @@
 
 #include <algorithm>
 
-#include "engine/engine.h"
+#include "engine/admission.h"
+#include "engine/command_stats.h"
+#include "engine/dispatcher.h"
 #include "engine/redirect.h"
 #include "state/acl.h"
+#include "state/core.h"
 
 namespace kvasir {
 
@@ -74,7 +77,7 @@ Scripts::Runner::Runner(const Reply::Limit* has_room) : client(kClientId, &repli
   client.flags.no_blocking = true;
 }
 
-Scripts::Scripts(Engine* engine) : engine_(*engine) {}
+Scripts::Scripts(Core* core, const Parts& parts) : core_(*core), parts_(parts) {}
 
 void ProgramNames::declare(Slice name, DeclaredProgram program) {
   last_ = nullptr;
@@ -124,13 +127,12 @@ uint64_t Scripts::command_flags(const Command& command, std::span<const Slice> a
 // client requests, through command_flags(). These checks matter for scripts with declared flags and inside
 // transactions.
 std::string Scripts::state_error(const Execution& execution) const {
-  const Core& core = engine_.core;
   const bool silent = (flags_ & kProgramSilent) != 0;
   const bool replaying = execution.is_replay();
-  if (!silent && (flags_ & kProgramNoCluster) != 0 && core.keyspace.clustered()) {
+  if (!silent && (flags_ & kProgramNoCluster) != 0 && core_.keyspace.clustered()) {
     return "ERR Can not run script on cluster, 'no-cluster' flag is set.";
   }
-  if (core.replica && !core.primary_alive && !core.settings.replica_serve_stale_data && !replaying &&
+  if (core_.is_replica() && !core_.primary_alive && !core_.settings.replica_serve_stale_data && !replaying &&
       (flags_ & kProgramAllowStale) == 0) {
     return silent ? "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'."
                   : "MASTERDOWN Link with MASTER is down, replica-serve-stale-data is set to 'no' and "
@@ -139,7 +141,7 @@ std::string Scripts::state_error(const Execution& execution) const {
   if (silent) return {};
   if ((flags_ & kProgramNoWrites) == 0) {
     if (read_only_) return "ERR Can not execute a script with write flag using *_ro command.";
-    if (core.replica && core.keyspace.replica_read_only && !replaying) {
+    if (core_.is_replica() && core_.keyspace.replica_read_only && !replaying) {
       return "READONLY Can not run script with write flag on readonly replica";
     }
   }
@@ -150,9 +152,9 @@ std::string Scripts::state_error(const Execution& execution) const {
 }
 
 std::optional<ProgramCall> Scripts::begin(const Call& call) {
-  Core& core = engine_.core;
   // Monitors see the call before the commands that the script runs.
-  if (core.monitors.any() && !core.loading) core.monitors.feed(call.client, call.argv, call.redacted_args);
+  if (core_.monitors.any() && !core_.is_loading())
+    core_.monitors.feed(call.client, call.argv, call.redacted_args);
   const bool by_name = call.command.program != Program::kSource;
   const DeclaredProgram* program = by_name ? find(call.command, call.argv[1]) : nullptr;
   const bool is_function = call.command.program == Program::kFunction;
@@ -191,7 +193,7 @@ std::optional<ProgramCall> Scripts::begin(const Call& call) {
   c.flags.asking = call.client.flags.asking;
   c.flags.no_touch = call.client.flags.no_touch;
   c.flags.import_source = call.client.flags.import_source;
-  slot_ = core.keyspace.clustered() ? slot_of_command(core.table, call.argv) : -1;
+  slot_ = core_.keyspace.clustered() ? slot_of_command(core_.table, call.argv) : -1;
   return ProgramCall{
       .number = by_name ? program->number : -1, .keys = static_cast<uint32_t>(keys), .text = text};
 }
@@ -205,23 +207,21 @@ void Scripts::end() {
 }
 
 std::string Scripts::redirect_error(const Pending& p) {
-  const Core& core = engine_.core;
-  if (!core.keyspace.clustered() || execution_->is_replay()) return {};
-  if (!kvasir::redirect_error(engine_, runner_->client, p).empty()) return kNonLocal;
+  if (!core_.keyspace.clustered() || execution_->is_replay()) return {};
+  if (!kvasir::redirect_error(core_, *this, runner_->client, p).empty()) return kNonLocal;
   const int slot = slot_of_request(runner_->client, p);
   if (slot < 0) return {};
   if ((flags_ & (kProgramSilent | kProgramAllowCrossSlot)) == 0 && slot_ >= 0 && slot_ != slot)
     return kOtherSlot;
   // Slot statistics charge the script to the slot of its keys, or to no slot if it uses several.
-  if (core.slot_stats.on() && slot_ != slot) {
-    engine_.core.slot_stats.slot = slot_ < 0 ? slot : SlotStats::kNoSlot;
+  if (core_.slot_stats.on() && slot_ != slot) {
+    core_.slot_stats.slot = slot_ < 0 ? slot : SlotStats::kNoSlot;
   }
   slot_ = slot;
   return {};
 }
 
 std::string Scripts::refusal(const Pending& p, std::span<const Slice> argv) {
-  const Core& core = engine_.core;
   const Command* cmd = p.command;
   if (cmd == nullptr || (cmd->is_container && argv.size() > 1)) {
     return "ERR Unknown command called from script";
@@ -233,25 +233,25 @@ std::string Scripts::refusal(const Pending& p, std::span<const Slice> argv) {
     return "ERR This Valkey command is not allowed from script";
   }
   const bool replaying = execution_->is_replay();
-  if (core.replica && !core.primary_alive && !core.settings.replica_serve_stale_data && !replaying &&
+  if (core_.is_replica() && !core_.primary_alive && !core_.settings.replica_serve_stale_data && !replaying &&
       (cmd->flags & kCmdStale) == 0) {
     return "ERR Can not execute the command on a stale replica";
   }
   if (!replaying && execution_->client.user != nullptr && execution_->client.user->restricted) [[unlikely]] {
-    Core& mutable_core = engine_.core;
-    const AclVerdict verdict = check_acl(core, execution_->client.user, *cmd, argv, runner_->client.db);
+    Core& mutable_core = core_;
+    const AclVerdict verdict = check_acl(core_, execution_->client.user, *cmd, argv, runner_->client.db);
     if (!verdict.allowed()) {
       return kDenied + acl_denied(mutable_core, execution_->client, *cmd, argv, verdict, AclContext::kScript);
     }
   }
   if (read_only_ && (cmd->flags & (kCmdWrite | kCmdMayReplicate)) != 0) return kReadOnly;
   if ((cmd->flags & kCmdWrite) != 0 && !replaying) {
-    if (core.replica && core.keyspace.replica_read_only) {
+    if (core_.is_replica() && core_.keyspace.replica_read_only) {
       return "READONLY You can't write against a read only replica.";
     }
     // A script that has already written is allowed to finish.
-    if (!written_ && engine_.admission.disk_failed()) return engine_.admission.disk_error();
-    if (!written_ && !core.enough_good_replicas()) return "NOREPLICAS Not enough good replicas to write.";
+    if (!written_ && parts_.admission.disk_failed()) return parts_.admission.disk_error();
+    if (!written_ && !core_.enough_good_replicas()) return "NOREPLICAS Not enough good replicas to write.";
   }
   // A script that has already written may exceed maxmemory, so that it is not aborted halfway.
   if (execution_->out_of_memory && !written_ && !replaying && (cmd->flags & kCmdDenyoom) != 0 &&
@@ -262,17 +262,17 @@ std::string Scripts::refusal(const Pending& p, std::span<const Slice> argv) {
 }
 
 std::optional<bool> Scripts::may_run(std::span<const Slice> argv) const {
-  const Command* cmd = engine_.core.table.find(argv[0]);
+  const Command* cmd = core_.table.find(argv[0]);
   if (cmd != nullptr && cmd->is_container && argv.size() > 1) cmd = CommandTable::find_sub(cmd, argv[1]);
   if (cmd == nullptr) return {};
-  const Execution* const execution = running() ? execution_ : engine_.core.execution;
+  const Execution* const execution = running() ? execution_ : core_.execution;
   if (execution == nullptr) return false;
   const int db = running() ? runner_->client.db : execution->client.db;
-  return check_acl(engine_.core, execution->client.user, *cmd, argv, db).allowed();
+  return check_acl(core_, execution->client.user, *cmd, argv, db).allowed();
 }
 
 Slice Scripts::call(std::span<const Slice> argv) {
-  CHECK(running() && engine_.core.execution == execution_);
+  CHECK(running() && core_.execution == execution_);
   Client& c = runner_->client;
   c.out.clear();
   c.reply.muted = c.flags.output_dropped = false;
@@ -280,7 +280,7 @@ Slice Scripts::call(std::span<const Slice> argv) {
   Pending p;
   p.request.argv = const_cast<Slice*>(argv.data());
   p.request.argc = static_cast<uint32_t>(argv.size());
-  engine_.dispatcher.prepare(&p, nullptr);
+  parts_.dispatcher.prepare(&p, nullptr);
   const std::string error = refusal(p, argv);
   if (!error.empty()) {
     if (p.command != nullptr) p.command->rejected++;
@@ -292,14 +292,14 @@ Slice Scripts::call(std::span<const Slice> argv) {
     } else {
       c.reply.error(error);
     }
-    engine_.stats.count_errors(c, nullptr);
+    parts_.stats.count_errors(c, nullptr);
   } else {
     if ((p.command->flags & kCmdWrite) != 0) written_ = true;
     // WAIT applies to the caller's writes.
     c.write_offset = execution_->client.write_offset;
     // The time that the script has run since its previous command must not be charged to this one.
-    engine_.core.last_ticks = ticks();
-    engine_.dispatcher.run_nested(c, p);
+    core_.last_ticks = ticks();
+    parts_.dispatcher.run_nested(c, p);
     execution_->client.commands++;
   }
   if (c.flags.output_dropped) {

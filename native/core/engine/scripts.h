@@ -19,7 +19,9 @@
 
 namespace kvasir {
 
-class Engine;
+class Admission;
+class CommandStats;
+class Dispatcher;
 
 // Flags from a script's shebang line ("#!lua flags=no-writes"). The values must match src/scripting/flags.ts.
 enum ProgramFlag : uint32_t {
@@ -64,7 +66,13 @@ struct ProgramCall {
 
 class Scripts {
  public:
-  explicit Scripts(Engine* engine);
+  struct Parts {
+    Admission& admission;
+    Dispatcher& dispatcher;
+    CommandStats& stats;
+  };
+
+  Scripts(Core* core, const Parts& parts);
 
   ProgramNames by_digest, functions;
   // The request's effective command flags: derived from the script's declared flags if it has any, otherwise
@@ -114,7 +122,8 @@ class Scripts {
     Client client;
   };
 
-  Engine& engine_;
+  Core& core_;
+  const Parts parts_;
   std::unique_ptr<Runner> runner_;
   Execution* execution_ = nullptr;  // of the running script
   std::span<const Slice> argv_;

@@ -8,8 +8,10 @@
 #include "base/alloc.h"
 #include "base/check.h"
 #include "base/time_slice.h"
-#include "engine/engine.h"
+#include "engine/client_limits.h"
+#include "engine/command_stats.h"
 #include "search/command.h"
+#include "state/core.h"
 
 namespace kvasir {
 
@@ -47,7 +49,7 @@ struct SlicedCommands::Job {
   uint64_t run_ns = 0;
 };
 
-SlicedCommands::SlicedCommands(Engine* engine) : engine_(*engine), core_(engine->core) {}
+SlicedCommands::SlicedCommands(Core* core, const Parts& parts) : core_(*core), parts_(parts) {}
 
 SlicedCommands::~SlicedCommands() {
   if (job_ == nullptr || job_->fiber.done()) return;
@@ -122,11 +124,11 @@ bool SlicedCommands::postpones(const Client& c, const Pending& p) {
   const auto queued_conflicts = [&](const Transaction::Queued& queued) {
     return conflicts(*queued.command, queued.request.args());
   };
-  const bool waits =
-      c.transaction == nullptr
-          ? conflicts(*p.command, p.args())
-          : p.command->fullname == "exec" && (conflicts(*p.command, p.args()) ||
-                                              std::ranges::any_of(c.transaction->queue, queued_conflicts));
+  const bool waits = c.transaction == nullptr
+                         ? conflicts(*p.command, p.args())
+                         : p.command->has(Trait::kRunsTransaction) &&
+                               (conflicts(*p.command, p.args()) ||
+                                std::ranges::any_of(c.transaction->queue, queued_conflicts));
   if (waits) gate_ = Gate::kPostponing;
   return waits;
 }
@@ -144,8 +146,8 @@ bool SlicedCommands::run(uint64_t clients_us) {
     run_slice(mono_us() +
               command_slice_us(clients_us, static_cast<uint64_t>(core_.settings.slice_threshold)));
     if (Client* const c = job_->client) {
-      engine_.client_limits.client_changed(*c);
-      engine_.client_limits.enforce_output_limit(*c);
+      parts_.client_limits.client_changed(*c);
+      parts_.client_limits.enforce_output_limit(*c);
     }
   }
   if (job_ != nullptr && job_->fiber.done()) end_job();
@@ -219,8 +221,8 @@ void SlicedCommands::end_job() {
         c.sliced.slot,
         {.cpu_us = cost.ns / 1000, .bytes_in = cost.request_bytes, .bytes_out = cost.reply_bytes});
   }
-  engine_.stats.log_command(c, *c.last_command, request.args(), 0, cost);
-  engine_.stats.count_ended_wait(c, cost.ns);
+  parts_.stats.log_command(c, *c.last_command, request.args(), 0, cost);
+  parts_.stats.count_ended_wait(c, cost.ns);
   c.unblocked();
 }
 

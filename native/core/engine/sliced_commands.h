@@ -15,11 +15,17 @@
 
 namespace kvasir {
 
-class Engine;
+class ClientLimits;
+class CommandStats;
 
 class SlicedCommands final : private KeyHolder {
  public:
-  explicit SlicedCommands(Engine* engine);
+  struct Parts {
+    ClientLimits& client_limits;
+    CommandStats& stats;
+  };
+
+  SlicedCommands(Core* core, const Parts& parts);
   ~SlicedCommands();
   SlicedCommands(const SlicedCommands&) = delete;
   SlicedCommands& operator=(const SlicedCommands&) = delete;
@@ -56,8 +62,8 @@ class SlicedCommands final : private KeyHolder {
   void run_next_queued();
   [[nodiscard]] bool conflicts(const Command& command, std::span<const Slice> argv) const;
 
-  Engine& engine_;
   Core& core_;
+  const Parts parts_;
   std::unique_ptr<Job> job_;
   std::deque<Client*> queue_;  // clients whose long commands have not started, oldest first
   const Client* granted_ = nullptr;

@@ -6,9 +6,11 @@
 
 #include "base/clock.h"
 #include "commands/json_marks.h"
-#include "engine/engine.h"
+#include "engine/admission.h"
 #include "engine/export_snapshot.h"
 #include "persist/aof_object.h"
+#include "state/client_registry.h"
+#include "state/core.h"
 #include "state/events.h"
 #include "state/key_access.h"
 
@@ -165,7 +167,7 @@ struct SlotExports::Job {
   [[nodiscard]] uint64_t backlog() const { return sent + queued - progress(); }
 };
 
-SlotExports::SlotExports(Engine* engine) : engine_(*engine) {}
+SlotExports::SlotExports(Core* core, const Parts& parts) : core_(*core), parts_(parts) {}
 SlotExports::~SlotExports() = default;
 
 SlotExports::Job* SlotExports::find(const Client* client) const {
@@ -180,16 +182,16 @@ int SlotExports::begin(Client* client, const std::vector<int>& slots, std::strin
   job->mark = std::move(mark);
   for (const int slot : slots) {
     job->slots.set(static_cast<size_t>(slot));
-    job->keys += engine_.core.keyspace.keys_in_slot(slot);
+    job->keys += core_.keyspace.keys_in_slot(slot);
   }
   job->began_us = mono_us();
-  job->snapshot = std::make_unique<ExportSnapshot>(&engine_.core.keyspace.snapshot_memory());
-  job->walk = engine_.core.keyspace.start_walk(
-      job->snapshot.get(), [&](int slot) { return job->slots.test(static_cast<size_t>(slot)); });
+  job->snapshot = std::make_unique<ExportSnapshot>(&core_.keyspace.snapshot_memory());
+  job->walk = core_.keyspace.start_walk(job->snapshot.get(),
+                                        [&](int slot) { return job->slots.test(static_cast<size_t>(slot)); });
   if (job->walk == nullptr) return EAGAIN;
   slots_ |= job->slots;
   jobs_.push_back(std::move(job));
-  engine_.admission.export_begun();
+  parts_.admission.export_begun();
   return 0;
 }
 
@@ -226,6 +228,10 @@ void SlotExports::close_gate(Client* client) {
   if (job == nullptr) return;
   job->closed = true;
   set_gate(*job, true);
+}
+
+bool SlotExports::any_handover() const {
+  return std::ranges::any_of(jobs_, [](const auto& job) { return job->closed; });
 }
 
 void SlotExports::forget(Client* client) {
@@ -273,7 +279,7 @@ void SlotExports::changed(int db, int slot, std::span<const Slice> argv) {
   for (const auto& job : jobs_) {
     if (job->client == nullptr || !job->slots.test(static_cast<size_t>(slot))) continue;
     // The walk has already delivered the keys that the command changed, but maybe not those it only read.
-    if (job->walk != nullptr) deliver_command_keys(engine_.core, db, argv);
+    if (job->walk != nullptr) deliver_command_keys(core_, db, argv);
     std::string& bytes = job->piece();
     const size_t before = bytes.size();
     AofCommands out(&bytes);
@@ -296,7 +302,7 @@ void SlotExports::hold(Job& job, uint64_t now_us, uint64_t us) {
 
 uint64_t SlotExports::ceiling() const {
   const auto replica = static_cast<size_t>(ClientClass::kReplica);
-  const uint64_t hard = engine_.core.settings.output_limits[replica].hard_bytes;
+  const uint64_t hard = core_.settings.output_limits[replica].hard_bytes;
   return hard == 0 ? kCeiling : std::min<uint64_t>(kCeiling, hard / 4 * 3);
 }
 
@@ -324,7 +330,7 @@ void SlotExports::set_gate(Job& job, bool closed) {
 }
 
 bool SlotExports::abort_unreadable(Job& job, int error) {
-  engine_.core.log(LogLevel::kWarning, "Slot export cannot read its spill file: %s", strerror(error));
+  core_.log(LogLevel::kWarning, "Slot export cannot read its spill file: %s", strerror(error));
   job.unreadable = true;
   return false;
 }
@@ -356,7 +362,7 @@ bool SlotExports::step_snapshot(Job& job, uint64_t until_us) {
   } else if (!job.exhausted) {
     job.exhausted = !job.walk->step(until_us);
     snapshot.flush();
-    const uint64_t delay_us = job.walk->take_delay_us(engine_.core.settings.rdb_key_save_delay_us);
+    const uint64_t delay_us = job.walk->take_delay_us(core_.settings.rdb_key_save_delay_us);
     job.walk_due_us = delay_us == 0 ? 0 : mono_us() + delay_us;
   } else {
     job.end_snapshot();
@@ -364,7 +370,7 @@ bool SlotExports::step_snapshot(Job& job, uint64_t until_us) {
     // So by the time of that request, we know whether the target answers probes.
     job.send_probe();
     job.emit_bytes(job.mark);
-    engine_.core.hooks->emit(ExportSnapshotDoneEvent{job.id});
+    core_.hooks->emit(ExportSnapshotDoneEvent{job.id});
   }
   return true;
 }
@@ -395,7 +401,7 @@ void SlotExports::update_gate(Job& job, uint64_t now_us) {
     const uint64_t limit = job.limit < 0 ? UINT64_MAX : static_cast<uint64_t>(job.limit);
     if (unsent <= limit && backlog <= std::max(limit, kCloseEnough)) {
       job.awaiting_drain = false;
-      engine_.core.hooks->emit(ExportDrainedEvent{job.client->id, static_cast<uint64_t>(unsent)});
+      core_.hooks->emit(ExportDrainedEvent{job.client->id, static_cast<uint64_t>(unsent)});
       return;
     }
     if (catching_up && backlog <= kCloseEnough) {
@@ -445,8 +451,8 @@ bool SlotExports::run() {
     if (job->unreadable) failed.push_back(job->client);
   }
   for (Client* client : failed) {
-    engine_.report_close_reason(*client, "Cannot read the snapshot's spill file");
-    engine_.core.hooks->close(*client);
+    report_close_reason(core_, *client, "Cannot read the snapshot's spill file");
+    core_.hooks->close(*client);
   }
   return more;
 }

@@ -38,7 +38,8 @@
 
 namespace kvasir {
 
-class Engine;
+class Admission;
+class Core;
 struct Client;
 
 class SlotExports {
@@ -61,7 +62,11 @@ class SlotExports {
   // handover. Each attempt that fails to drain the backlog lengthens the next.
   static constexpr uint64_t kShortestCloseUs = 10000;
 
-  explicit SlotExports(Engine* engine);
+  struct Parts {
+    Admission& admission;
+  };
+
+  SlotExports(Core* core, const Parts& parts);
   ~SlotExports();
   SlotExports(const SlotExports&) = delete;
   SlotExports& operator=(const SlotExports&) = delete;
@@ -96,6 +101,8 @@ class SlotExports {
   [[nodiscard]] bool gated(int slot) const {
     return slot >= 0 && gates_ > 0 && gate_.test(static_cast<size_t>(slot));
   }
+  // Whether close_gate() has paused the slots of an export.
+  [[nodiscard]] bool any_handover() const;
   // Whether a gate has opened since the last call.
   [[nodiscard]] bool opened() { return std::exchange(opened_, false); }
   // Queues a write command for the target if its slot is being exported.
@@ -122,7 +129,8 @@ class SlotExports {
   void set_gate(Job& job, bool closed);
   void remove(Job* job);
 
-  Engine& engine_;
+  Core& core_;
+  const Parts parts_;
   std::vector<std::unique_ptr<Job>> jobs_;
   std::bitset<kSlotCount> slots_;  // slots being exported
   std::bitset<kSlotCount> gate_;

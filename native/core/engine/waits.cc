@@ -4,7 +4,9 @@
 #include <utility>
 
 #include "base/check.h"
-#include "engine/engine.h"
+#include "engine/command_stats.h"
+#include "engine/propagator.h"
+#include "state/core.h"
 
 namespace kvasir {
 
@@ -21,11 +23,11 @@ void rerun_blocked_command(Client& c, const ResumedWait& wait) {
 
 }  // namespace
 
-Waits::Waits(Engine* engine) : engine_(*engine), core_(engine->core) {}
+Waits::Waits(Core* core, const Parts& parts) : core_(*core), parts_(parts) {}
 
 void Waits::serve_ready() {
   // A command that runs again may make more keys ready. They come after those that were ready before.
-  if (serving_ || core_.busy != nullptr || core_.loading || core_.execution != nullptr) return;
+  if (serving_ || core_.busy != nullptr || core_.is_loading() || core_.execution != nullptr) return;
   serving_ = true;
   while (core_.waiting.any_ready()) {
     for (const DbKey& key : core_.waiting.take_ready()) serve(key);
@@ -77,11 +79,11 @@ bool Waits::end(Client& c, WaitEnd how) {
   if (auto* cmd = const_cast<Command*>(c.last_command)) {
     if (how == WaitEnd::kError) cmd->rejected++;
     if (request != nullptr) {
-      engine_.stats.log_command(c, *cmd, request->args(), 0,
-                                {what->run_ns, request->wire_bytes(), c.reply.written() - written});
+      parts_.stats.log_command(c, *cmd, request->args(), 0,
+                               {what->run_ns, request->wire_bytes(), c.reply.written() - written});
     }
   }
-  engine_.stats.count_ended_wait(c, what->run_ns);
+  parts_.stats.count_ended_wait(c, what->run_ns);
   c.unblocked();
   return true;
 }
@@ -96,7 +98,7 @@ void Waits::reject(Client& c, const std::string& error) {
   c.blocked = Blocked::kNo;
   c.reply.muted = c.flags.reply_off || c.flags.reply_skip;
   c.reply.error(error);
-  engine_.stats.count_errors(c, nullptr);
+  parts_.stats.count_errors(c, nullptr);
   if (auto* cmd = const_cast<Command*>(c.last_command)) {
     cmd->calls++;
     cmd->rejected++;
@@ -129,7 +131,7 @@ void Waits::reject_for_demotion() {
 
 bool Waits::reached(const WaitsForReplicas& what, int64_t* replicas, bool* synced) const {
   *replicas = core_.replication.count_reached(what.offset, what.aof);
-  *synced = what.aof && engine_.propagator.is_durable(what);
+  *synced = what.aof && parts_.propagator.is_durable(what);
   return *replicas >= what.replicas && (*synced || !what.local);
 }
 
@@ -164,7 +166,7 @@ void Waits::end_replica_wait(Client& c, const char* error) {
   } else {
     c.reply.integer(replicas);
   }
-  engine_.stats.count_ended_wait(c, what->run_ns);
+  parts_.stats.count_ended_wait(c, what->run_ns);
   c.unblocked();
 }
 

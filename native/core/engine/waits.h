@@ -10,11 +10,17 @@
 
 namespace kvasir {
 
-class Engine;
+class CommandStats;
+class Propagator;
 
 class Waits {
  public:
-  explicit Waits(Engine* engine);
+  struct Parts {
+    Propagator& propagator;
+    CommandStats& stats;
+  };
+
+  Waits(Core* core, const Parts& parts);
 
   // Reruns the commands that are blocked on keys which have become ready. Does nothing during a load or a
   // busy script.
@@ -40,8 +46,8 @@ class Waits {
   // Ends WAIT or WAITAOF. Replies with `error`, or with the current counts if that is nullptr.
   void end_replica_wait(Client& c, const char* error);
 
-  Engine& engine_;
   Core& core_;
+  const Parts parts_;
   std::vector<uint64_t> answered_;  // client ids
   bool serving_ = false;            // serve_ready() is on the stack
 };

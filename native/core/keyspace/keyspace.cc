@@ -28,7 +28,7 @@ Expiry Keyspace::expire_if_due(Database& db, const KeyRef& k, const Entry& e) {
   if (!expired(e)) return Expiry::kValid;
   // A replica waits for its primary's DEL, and an importing server for its source's. A paused server may be
   // about to fail over, and the new primary will then decide whether the key has expired.
-  if (is_replica || import_mode || expire_paused) return Expiry::kHidden;
+  if (mode.replica || import_mode || expire_paused) return Expiry::kHidden;
   delete_expired(db, k);
   return Expiry::kDeleted;
 }
@@ -36,7 +36,7 @@ Expiry Keyspace::expire_if_due(Database& db, const KeyRef& k, const Entry& e) {
 // A write must not see the expired entry, so even a paused server deletes it here. A paused server runs a
 // write only in a transaction that has itself paused the server.
 void Keyspace::expire_for_write(Database& db, const KeyRef& k) {
-  if (!is_replica || !replica_read_only) delete_expired(db, k);
+  if (!mode.replica || !replica_read_only) delete_expired(db, k);
 }
 
 void Keyspace::delete_expired(Database& db, const KeyRef& k) {
@@ -60,7 +60,7 @@ void Keyspace::add(Database& db, const KeyRef& k, const EntryInsertPoint& room, 
     snapshots_.added(db.mutable_slot(k.slot), k.slot, *e);
   if (e->has_expiry_slot() && e->expire_ms() != kNoExpiry) {
     db.insert_expiring(k, e);
-    if (is_replica) remember_replica_key(db, *e);
+    if (mode.replica) remember_replica_key(db, *e);
   }
   if (may_be_indexed(*e)) file(db, k.slot, e);
   if (e->type() != Type::kString) {
@@ -92,7 +92,7 @@ void Keyspace::replace(Database& db, const KeyRef& k, EntrySlot slot, Entry* e) 
   slot.set(e);
   if (may_be_indexed(*old)) unindex_hash(db, k.slot, old);
   if (may_be_indexed(*e)) file(db, k.slot, e);
-  if (has && is_replica) remember_replica_key(db, *e);
+  if (has && mode.replica) remember_replica_key(db, *e);
   if (had && has) {
     db.find_slot(k, KeyIndex::kExpiring).set(e);
   } else if (had) {
@@ -137,7 +137,7 @@ Entry* Keyspace::set_expire(Database& db, const KeyRef& k, EntrySlot slot, int64
     e->set_expire_ms(kNoExpiry);
     return e;
   }
-  if (is_replica) remember_replica_key(db, *e);
+  if (mode.replica) remember_replica_key(db, *e);
   if (e->has_expiry_slot()) {
     e->set_expire_ms(expire_ms);
     if (!had) {

@@ -81,6 +81,16 @@ enum class Expiry : uint8_t {
 
 class KeyWriter;
 
+struct ServerMode {
+  enum class Load : uint8_t {
+    kNone,
+    kBlocking,  // into this keyspace, in which nothing expires meanwhile
+    kAside,     // into a separate keyspace, while clients use this one
+  };
+  Load load = Load::kNone;
+  bool replica = false;  // the primary enforces deadlines
+};
+
 class Keyspace : public AccessContext {
  public:
   Keyspace(int databases, bool clustered, Signals* signals);
@@ -115,21 +125,21 @@ class Keyspace : public AccessContext {
   }
   // Whether the running command sees the key as expired. A key is still valid at its exact deadline.
   [[nodiscard]] bool expired(const Entry& e) const {
-    return e.has_expiry_slot() && e.expire_ms() != kNoExpiry && now_ms > e.expire_ms() && !loading &&
+    return e.has_expiry_slot() && e.expire_ms() != kNoExpiry && now_ms > e.expire_ms() && !is_loading() &&
            !ignore_expiry;
   }
   // Whether a key that is given this deadline must be deleted at once. Always false while loading, on a
   // replica, in import mode and for replicated commands: the key is then stored, and the source of the data
   // sends its deletion.
   [[nodiscard]] bool deadline_passed(int64_t expire_ms) const {
-    return expire_ms <= now_ms && !loading && !is_replica && !import_mode && !ignore_expiry;
+    return expire_ms <= now_ms && !is_loading() && !mode.replica && !import_mode && !ignore_expiry;
   }
   // The equivalent of expired() and deadline_passed() for hash fields.
   [[nodiscard]] FieldClock field_clock() const {
     FieldClock clock;
-    if (loading || ignore_expiry) return clock;
+    if (is_loading() || ignore_expiry) return clock;
     clock.hidden_before = now_ms;
-    if (!is_replica && !import_mode) clock.past_until = now_ms;
+    if (!mode.replica && !import_mode) clock.past_until = now_ms;
     return clock;
   }
   // Deletes the key if it has expired and the server's state allows that.
@@ -243,8 +253,8 @@ class Keyspace : public AccessContext {
   bool lfu = false;        // maxmemory-policy is an LFU one
   uint32_t lfu_log_factor = 10;
   uint32_t lfu_decay_minutes = 1;
-  bool loading = false;     // nothing expires while a file is loaded
-  bool is_replica = false;  // the primary enforces deadlines
+  ServerMode mode;
+  [[nodiscard]] bool is_loading() const { return mode.load == ServerMode::Load::kBlocking; }
   bool replica_read_only = true;
   bool expire_paused = false;  // CLIENT PAUSE, failover
   bool import_mode = false;    // import-mode: the import source enforces deadlines

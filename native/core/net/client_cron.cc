@@ -18,7 +18,7 @@ void adjust_buffers(Core& core, Connection& c) {
 }  // namespace
 
 void ClientCron::run(int64_t hz) {
-  Core& core = engine_->core;
+  Core& core = parts_.core;
   size_t n = std::max<size_t>(5, core.clients.size() / static_cast<size_t>(hz));
   n = std::min(n, core.clients.size());
   for (; n > 0 && !core.clients.empty(); n--) {
@@ -33,12 +33,12 @@ void ClientCron::run(int64_t hz) {
     if (core.mono_s - c.last_interaction_s > 1 || c.query_free() > kMaxLentQueryRoom) io_threads_.recall(c);
     adjust_buffers(core, c);
     core.client_memory.update(c);
-    engine_->client_limits.enforce_output_limit(c);
+    parts_.client_limits.enforce_output_limit(c);
   }
 }
 
 bool ClientCron::close_if_timed_out(Connection& c) {
-  Core& core = engine_->core;
+  Core& core = parts_.core;
   const int64_t idle_s = core.mono_s - c.last_interaction_s;
   if (c.handshaking && idle_s > kHandshakeTimeoutSeconds) {
     core.log(LogLevel::kVerbose, "Closing client that did not finish its TLS handshake");

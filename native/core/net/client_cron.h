@@ -3,22 +3,29 @@
 
 #include <cstdint>
 
+#include "engine/client_limits.h"
 #include "net/connection_table.h"
 #include "net/io_threads.h"
+#include "state/core.h"
 
 namespace kvasir {
 
 class ClientCron {
  public:
-  ClientCron(Engine* engine, ConnectionTable* connections, IoThreads* io_threads)
-      : engine_(engine), connections_(*connections), io_threads_(*io_threads) {}
+  struct Parts {
+    ClientLimits& client_limits;
+    Core& core;
+  };
+
+  ClientCron(const Parts& parts, ConnectionTable* connections, IoThreads* io_threads)
+      : parts_(parts), connections_(*connections), io_threads_(*io_threads) {}
   // Called `hz` times a second; visits each client about once a second.
   void run(int64_t hz);
 
  private:
   bool close_if_timed_out(Connection& c);
 
-  Engine* engine_;
+  const Parts parts_;
   ConnectionTable& connections_;
   IoThreads& io_threads_;
   uint64_t cursor_ = 0;  // id of the client visited last

@@ -130,7 +130,9 @@ void Reactor::resume_waiting_clients() {
   if (engine_->admission.refresh_pauses()) runner_.resume_postponed();
   if (engine_->core.migration != nullptr && !turn_.halted) {
     if (migrate_links_.run()) poller_->wake();
-    if (finish_migration(*engine_)) runner_.resume_postponed();
+    if (finish_migration(engine_->core, engine_->exports, engine_->stream, engine_->propagator,
+                         engine_->waits))
+      runner_.resume_postponed();
   }
   engine_->waits.end_overdue();
   if (engine_->waits.has_answers()) engine_->waits.run_answered();

@@ -95,13 +95,35 @@ class Reactor final : private ConnectionHandler {
   Listeners listeners_{&engine_->core, poller_, &connections_};
   OutboundLinks links_{&engine_->core, poller_, &connections_};
   MigrateLinks migrate_links_{poller_};
-  ReplicaFeed replica_feed_{engine_, poller_, &connections_, &writer_};
-  ReplyWriter writer_{engine_, poller_, &turn_, &events_, &io_threads_, &connections_, &replica_feed_};
-  ReadAhead read_ahead_{engine_, &stats_, &events_, &connections_};
-  RequestReader reader_{engine_, &turn_, &stats_, &events_, &io_threads_, &connections_, &read_ahead_};
-  RequestRunner runner_{engine_,       poller_,  &turn_,       &events_, &io_threads_,
-                        &connections_, &reader_, &read_ahead_, &writer_, &replica_feed_};
-  ClientCron client_cron_{engine_, &connections_, &io_threads_};
+  ReplicaFeed replica_feed_{
+      {engine_->client_limits, engine_->core, engine_->stream}, poller_, &connections_, &writer_};
+  ReplyWriter writer_{{engine_->client_limits, engine_->core, engine_->held, engine_->stream},
+                      poller_,
+                      &turn_,
+                      &events_,
+                      &io_threads_,
+                      &connections_,
+                      &replica_feed_};
+  ReadAhead read_ahead_{&engine_->core, &stats_, &events_, &connections_};
+  RequestReader reader_{{engine_->core, engine_->dispatcher, engine_->held},
+                        &turn_,
+                        &stats_,
+                        &events_,
+                        &io_threads_,
+                        &connections_,
+                        &read_ahead_};
+  RequestRunner runner_{
+      {engine_->client_limits, engine_->core, engine_->dispatcher, engine_->prefetch, engine_->stats},
+      poller_,
+      &turn_,
+      &events_,
+      &io_threads_,
+      &connections_,
+      &reader_,
+      &read_ahead_,
+      &writer_,
+      &replica_feed_};
+  ClientCron client_cron_{{engine_->client_limits, engine_->core}, &connections_, &io_threads_};
   PrimaryShare primary_share_;
   FsyncGroup fsync_group_;
 

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstdint>
-#include <string_view>
-#include <unordered_set>
 
 #include "base/check.h"
 
@@ -26,11 +24,8 @@ bool waits_for_keys_or_replicas(const Connection& c) {
 }  // namespace
 
 bool consumes_data(const Command& command) {
-  static const std::unordered_set<std::string_view> kNonBlocking{
-      "getdel",    "hgetdel", "lmove",      "lmovem", "lmpop", "lpop",    "rpop",
-      "rpoplpush", "spop",    "xautoclaim", "xclaim", "zmpop", "zpopmax", "zpopmin"};
-  if ((command.flags & kCmdWrite) == 0) return false;
-  return (command.flags & kCmdBlocking) != 0 || kNonBlocking.contains(command.fullname);
+  constexpr uint64_t kBlockingWrite = kCmdWrite | kCmdBlocking;
+  return command.has(Trait::kConsumesData) || (command.flags & kBlockingWrite) == kBlockingWrite;
 }
 
 size_t ReadAhead::buffer_limit(const Connection& c) const {

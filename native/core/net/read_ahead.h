@@ -19,8 +19,8 @@ namespace kvasir {
 
 class ReadAhead {
  public:
-  ReadAhead(Engine* engine, TurnStats* stats, SocketEvents* events, ConnectionTable* connections)
-      : core_(engine->core), stats_(*stats), events_(*events), connections_(*connections) {}
+  ReadAhead(Core* core, TurnStats* stats, SocketEvents* events, ConnectionTable* connections)
+      : core_(*core), stats_(*stats), events_(*events), connections_(*connections) {}
 
   // Buffers the input that has arrived. May close the connection or end its wait.
   void read(Connection& c);

@@ -29,9 +29,9 @@ uint64_t flush_budget(const ReplicaLink& link) {
 
 void ReplicaFeed::queue_flushes() {
   const bool urgent = flush_due();
-  flushed_offset_ = engine_->stream.offset();
+  flushed_offset_ = parts_.stream.offset();
   if (urgent && dataset_ != nullptr) dataset_->pump();
-  const std::vector<Client*>& replicas = engine_->core.replication.replicas();
+  const std::vector<Client*>& replicas = parts_.core.replication.replicas();
   // Iterates backwards, because a replica over its output limit is removed from the list.
   for (size_t i = replicas.size(); i-- > 0;) {
     Client& client = *replicas[i];
@@ -43,7 +43,7 @@ void ReplicaFeed::queue_flushes() {
     if (c.replica->streams()) {
       writer_->queue_flush(c);
     } else {
-      engine_->client_limits.enforce_output_limit(c);
+      parts_.client_limits.enforce_output_limit(c);
     }
   }
 }
@@ -52,9 +52,9 @@ void ReplicaFeed::close_if_replied(Connection& c) {
   if (c.closing || c.replica == nullptr || c.out.turn_bytes() == 0) return;
   if (c.replica->stage == ReplicaStage::kNone) return;
   const Slice name = c.last_command == nullptr ? Slice("<unknown>") : Slice(c.last_command->fullname);
-  engine_->core.log(LogLevel::kWarning, "Replica generated a reply to command '%.*s', disconnecting it: %s",
-                    static_cast<int>(name.size), name.data,
-                    client_info(engine_->core, c, engine_->core.settings.hide_user_data_from_log).c_str());
+  parts_.core.log(LogLevel::kWarning, "Replica generated a reply to command '%.*s', disconnecting it: %s",
+                  static_cast<int>(name.size), name.data,
+                  client_info(parts_.core, c, parts_.core.settings.hide_user_data_from_log).c_str());
   connections_.close(c);
 }
 
@@ -62,7 +62,7 @@ bool ReplicaFeed::send(Connection& c, bool* more) {
   ReplicaLink& link = *c.replica;
   if (link.stage == ReplicaStage::kSending) return send_file(c, more);
   if (!link.streams()) return true;
-  Core& core = engine_->core;
+  Core& core = parts_.core;
   const uint64_t budget = flush_budget(link);
   for (size_t sent = 0; link.behind() > 0 && sent < budget;) {
     iovec iov[kReplicaIovecs];
@@ -83,7 +83,7 @@ bool ReplicaFeed::send(Connection& c, bool* more) {
 }
 
 void ReplicaFeed::count_sent(Connection& c, uint64_t n) {
-  Core& core = engine_->core;
+  Core& core = parts_.core;
   c.last_interaction_s = core.mono_s;
   c.net_out += n;
   core.counters.net_repl_output += n;
@@ -109,13 +109,13 @@ bool ReplicaFeed::send_file(Connection& c, bool* more) {
   for (size_t sent = 0; link.file_at < link.file_size && sent < budget;) {
     const ssize_t n = send_file_range(c.socket, link.file, link.file_at,
                                       std::min<uint64_t>(link.file_size - link.file_at, budget - sent));
-    engine_->core.counters.total_writes++;
+    parts_.core.counters.total_writes++;
     if (n < 0 && (errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR)) break;
     if (n <= 0) {
-      engine_->core.log(LogLevel::kWarning,
-                        n == 0 ? "Read error sending DB to replica: premature EOF"
-                               : "Write error sending DB to replica: %s",
-                        c.socket.error().c_str());
+      parts_.core.log(LogLevel::kWarning,
+                      n == 0 ? "Read error sending DB to replica: premature EOF"
+                             : "Write error sending DB to replica: %s",
+                      c.socket.error().c_str());
       connections_.close(c);
       return false;
     }
@@ -127,15 +127,14 @@ bool ReplicaFeed::send_file(Connection& c, bool* more) {
   if (!*more) {
     ::close(std::exchange(link.file, -1));
     // The control plane sets the replica's next stage during this call.
-    engine_->core.hooks->emit(ReplicaFileSentEvent{c.id});
+    parts_.core.hooks->emit(ReplicaFileSentEvent{c.id});
     *more = !c.closing && link.streams() && link.behind() > 0;
   }
   return !c.closing;
 }
 
 int ReplicaFeed::open_dataset_pipe(std::vector<uint64_t> clients) {
-  dataset_ =
-      std::make_unique<DatasetPipe>(&engine_->core, poller_, &connections_, writer_, std::move(clients));
+  dataset_ = std::make_unique<DatasetPipe>(&parts_.core, poller_, &connections_, writer_, std::move(clients));
   const int fd = dataset_->open();
   if (fd < 0) dataset_.reset();
   return fd;

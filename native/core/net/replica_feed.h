@@ -5,8 +5,11 @@
 #include <memory>
 #include <vector>
 
+#include "engine/client_limits.h"
 #include "net/connection_table.h"
 #include "net/dataset_pipe.h"
+#include "replog/replication_log.h"
+#include "state/core.h"
 
 namespace kvasir {
 
@@ -14,15 +17,21 @@ class ReplyWriter;
 
 class ReplicaFeed {
  public:
-  ReplicaFeed(Engine* engine, Poller* poller, ConnectionTable* connections, ReplyWriter* writer)
-      : engine_(engine), poller_(poller), connections_(*connections), writer_(writer) {}
+  struct Parts {
+    ClientLimits& client_limits;
+    Core& core;
+    ReplicationLog& stream;
+  };
+
+  ReplicaFeed(const Parts& parts, Poller* poller, ConnectionTable* connections, ReplyWriter* writer)
+      : parts_(parts), poller_(poller), connections_(*connections), writer_(writer) {}
 
   // Replicas are also flushed inside a turn whenever this much has been logged. Otherwise a turn could log
   // more than a socket buffer holds, and no replica could keep up.
   static constexpr uint64_t kFlushEveryBytes = 1 << 20;
   [[nodiscard]] bool flush_due() const {
-    return !engine_->core.replication.replicas().empty() &&
-           engine_->stream.offset() - flushed_offset_ >= kFlushEveryBytes;
+    return !parts_.core.replication.replicas().empty() &&
+           parts_.stream.offset() - flushed_offset_ >= kFlushEveryBytes;
   }
   // Queues a flush for each online replica that is behind, and checks the output limit of the others.
   void queue_flushes();
@@ -43,7 +52,7 @@ class ReplicaFeed {
   bool send_file(Connection& c, bool* more);
   ssize_t send_file_range(Socket& socket, int file, uint64_t at, size_t max_bytes);
 
-  Engine* engine_;
+  const Parts parts_;
   Poller* poller_;
   ConnectionTable& connections_;
   ReplyWriter* writer_;

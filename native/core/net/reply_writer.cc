@@ -30,22 +30,22 @@ int truncate_iovecs(iovec* iov, int count, size_t bytes) {
 // Once the write lease (state/write_lease.h) has expired, a replica may have replaced this node and may lack
 // the unanswered writes. Closing the connection tells the client that their outcome is unknown.
 void ReplyWriter::close_writers_if_lease_expired(const Connection* busy) {
-  const uint64_t offset = engine_->stream.offset();
+  const uint64_t offset = parts_.stream.offset();
   const uint64_t replied = std::exchange(replied_offset_, offset);
   // The replies of the client that runs a long command are not sent yet, so its writes are checked later.
   if (busy != nullptr && busy->write_offset > replied) replied_offset_ = busy->write_offset - 1;
-  const int64_t until_ms = engine_->core.write_lease.replies_until_ms;
+  const int64_t until_ms = parts_.core.write_lease.replies_until_ms;
   if (offset == replied || until_ms == WriteLease::kUnlimited || mono_ms() <= until_ms) return;
   connections_.for_each([&](Connection& c) {
     if (&c == busy || c.closing || c.write_offset <= replied || c.flags.slot_import) return;
-    engine_->core.log(LogLevel::kNotice, "Closing a client whose write outlasted cluster-node-timeout.");
+    parts_.core.log(LogLevel::kNotice, "Closing a client whose write outlasted cluster-node-timeout.");
     connections_.close(c);
     c.out.clear();
   });
 }
 
 void ReplyWriter::send_queued(const Connection* busy) {
-  if (engine_->core.keyspace.clustered()) close_writers_if_lease_expired(busy);
+  if (parts_.core.keyspace.clustered()) close_writers_if_lease_expired(busy);
   // Closing a connection may append others to the queue.
   for (size_t i = 0; i < queue_.size(); i++) {
     Connection* const c = queue_[i].get();
@@ -73,12 +73,12 @@ void ReplyWriter::flush_and_settle(Connection& c) {
   }
   if (c.closing) return;
   c.out.settle();
-  engine_->client_limits.enforce_output_limit(c);
+  parts_.client_limits.enforce_output_limit(c);
 }
 
 // `n` is the result of sendmsg(). Returns false if the socket takes no more for now.
 bool ReplyWriter::handle_write_result(Connection& c, ssize_t n) {
-  Core& core = engine_->core;
+  Core& core = parts_.core;
   core.counters.total_writes++;
   if (n < 0) {
     if (errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR) return false;
@@ -151,7 +151,7 @@ bool ReplyWriter::flush(Connection& c) {
 
 void ReplyWriter::on_writable(Connection& c) {
   // During a long command, output may be incomplete or may acknowledge writes that are not yet durable.
-  if (engine_->core.busy != nullptr) {
+  if (parts_.core.busy != nullptr) {
     c.retry_write = true;
     queue_flush(c);
     return;

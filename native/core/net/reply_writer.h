@@ -3,17 +3,28 @@
 
 #include <vector>
 
+#include "engine/client_limits.h"
+#include "engine/held_replies.h"
 #include "net/connection_table.h"
 #include "net/io_threads.h"
 #include "net/replica_feed.h"
+#include "replog/replication_log.h"
+#include "state/core.h"
 
 namespace kvasir {
 
 class ReplyWriter {
  public:
-  ReplyWriter(Engine* engine, Poller* poller, const TurnState* turn, SocketEvents* events,
+  struct Parts {
+    ClientLimits& client_limits;
+    Core& core;
+    HeldReplies& held;
+    ReplicationLog& stream;
+  };
+
+  ReplyWriter(const Parts& parts, Poller* poller, const TurnState* turn, SocketEvents* events,
               IoThreads* io_threads, ConnectionTable* connections, ReplicaFeed* replica_feed)
-      : engine_(engine),
+      : parts_(parts),
         poller_(poller),
         turn_(*turn),
         events_(*events),
@@ -44,14 +55,14 @@ class ReplyWriter {
 
  private:
   size_t sendable_bytes(Connection& c) {
-    return engine_->held.in_use() ? engine_->held.sendable(c) : c.out.bytes();
+    return parts_.held.in_use() ? parts_.held.sendable(c) : c.out.bytes();
   }
   bool handle_write_result(Connection& c, ssize_t n);
   bool drop_unsendable(Connection& c, size_t bytes);
   void flush_and_settle(Connection& c);
   void close_writers_if_lease_expired(const Connection* busy);
 
-  Engine* engine_;
+  const Parts parts_;
   Poller* poller_;
   const TurnState& turn_;
   SocketEvents& events_;

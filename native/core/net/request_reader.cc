@@ -68,7 +68,7 @@ void RequestReader::read(Connection& c) {
   if (c.handshaking) [[unlikely]]
     return connections_.handshakes().advance(c);
   // One read per turn, even if the socket is reported twice: parsed arguments must not move.
-  if (c.read_turn == turn_.number || (engine_->core.busy != nullptr && waits_while_busy(c))) {
+  if (c.read_turn == turn_.number || (parts_.core.busy != nullptr && waits_while_busy(c))) {
     events_.mark_unread(c);
     return;
   }
@@ -76,7 +76,7 @@ void RequestReader::read(Connection& c) {
     read_ahead_.read(c);
     return;
   }
-  if (engine_->held.throttles(c)) [[unlikely]]
+  if (parts_.held.throttles(c)) [[unlikely]]
     return events_.throttle(c);
   if (c.transaction != nullptr && enforce_input_limit(c)) [[unlikely]]
     return;
@@ -97,7 +97,7 @@ void RequestReader::read(Connection& c) {
   char* p = input_.reserve(kReadSize);
   // The first read is short if a big argument is expected. It is also short for an unauthenticated client, so
   // that such clients cannot fill the arena.
-  const bool probed = c.expects_big || c.needs_authentication(engine_->core.settings.auth_required);
+  const bool probed = c.expects_big || c.needs_authentication(parts_.core.settings.auth_required);
   const size_t asked = probed ? kProbeSize : kReadSize;
   const ssize_t n = c.socket.receive(p, asked);
   if (!handle_read_result(c, n, asked)) return;
@@ -176,7 +176,7 @@ void RequestReader::read_pending(Connection& c) {
 
 // `n` is the result of reading `asked` bytes. Returns false if there is nothing to parse.
 bool RequestReader::handle_read_result(Connection& c, ssize_t n, size_t asked) {
-  Core& core = engine_->core;
+  Core& core = parts_.core;
   stats_.count_read();
   if (c.socket.unsent()) [[unlikely]]
     events_.watch_unsent(c);
@@ -208,7 +208,7 @@ bool RequestReader::handle_read_result(Connection& c, ssize_t n, size_t asked) {
 // Precondition: all requests of the connection have run. A client that has only closed its sending half still
 // gets the replies.
 void RequestReader::handle_eof(Connection& c) {
-  Core& core = engine_->core;
+  Core& core = parts_.core;
   if (core.logs(LogLevel::kVerbose)) {
     core.log(LogLevel::kVerbose, "Client closed connection %s",
              client_info(core, c, core.settings.hide_user_data_from_log).c_str());
@@ -232,7 +232,7 @@ void RequestReader::record_shape(Connection& c, const Request& r) {
 // last argument directly into the buffer that will store it. A short request (a GET between SETs) needs no
 // extra copy.
 void RequestReader::read_shaped(Connection& c) {
-  Core& core = engine_->core;
+  Core& core = parts_.core;
   const Shape shape = c.shape;
   StrRef value(StrBuf::try_create(0, shape.bulk + 2));
   if (!value) {
@@ -260,7 +260,7 @@ void RequestReader::read_shaped(Connection& c) {
   switch (c.parser.adopt(p, shape, value.get(), got, limits, &args_, &item.pending.request)) {
     case RequestParser::Adopted::kRequest:
       static_cast<void>(value.take());
-      engine_->dispatcher.prepare(&item.pending, c.last_command);
+      parts_.dispatcher.prepare(&item.pending, c.last_command);
       queue_.push_back(item);
       c.turn_requests++;
       if (more > 0) {
@@ -302,7 +302,7 @@ void RequestReader::read_big(Connection& c) {
 }
 
 void RequestReader::parse(Connection& c, const char* p, const char* end) {
-  Core& core = engine_->core;
+  Core& core = parts_.core;
   const RequestParser::Limits limits = limits_of(core, c);
   const char* const begin = p;
   while (p < end) {
@@ -322,7 +322,7 @@ void RequestReader::parse(Connection& c, const char* p, const char* end) {
       if (r == ParseResult::kMore) break;
       continue;
     }
-    engine_->dispatcher.prepare(&item.pending, c.last_parsed);
+    parts_.dispatcher.prepare(&item.pending, c.last_parsed);
     c.last_parsed = item.pending.command;
     c.turn_requests++;
     // Shapes are not predicted for pipelines (see read_shaped()).
@@ -344,7 +344,7 @@ void RequestReader::parse(Connection& c, const char* p, const char* end) {
 }
 
 void RequestReader::parse_rest(Connection& c) {
-  Core& core = engine_->core;
+  Core& core = parts_.core;
   const RequestParser::Limits limits = limits_of(core, c);
   const Command* hint = c.last_command;
   c.has_unparsed = false;
@@ -361,7 +361,7 @@ void RequestReader::parse_rest(Connection& c) {
       if (r == ParseResult::kMore) break;
       continue;
     }
-    engine_->dispatcher.prepare(&item.pending, hint);
+    parts_.dispatcher.prepare(&item.pending, hint);
     hint = item.pending.command;
     c.turn_requests++;
     if (c.parser.pending().size == 0 && c.turn_requests == 1 && item.pending.request.bufs != nullptr) {
@@ -381,7 +381,7 @@ Pending RequestReader::take_saved(Connection& c) {
   SavedRequest saved = std::move(c.saved.front());
   c.saved.pop_front();
   p.request = saved.restore(&args_);
-  engine_->dispatcher.prepare(&p, nullptr);
+  parts_.dispatcher.prepare(&p, nullptr);
   return p;
 }
 

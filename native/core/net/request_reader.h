@@ -5,11 +5,14 @@
 
 #include <vector>
 
+#include "engine/dispatcher.h"
+#include "engine/held_replies.h"
 #include "net/connection_table.h"
 #include "net/input_arena.h"
 #include "net/io_threads.h"
 #include "net/read_ahead.h"
 #include "net/turn_stats.h"
+#include "state/core.h"
 
 namespace kvasir {
 
@@ -26,9 +29,15 @@ struct QueuedRequest {
 
 class RequestReader {
  public:
-  RequestReader(Engine* engine, const TurnState* turn, TurnStats* stats, SocketEvents* events,
+  struct Parts {
+    Core& core;
+    Dispatcher& dispatcher;
+    HeldReplies& held;
+  };
+
+  RequestReader(const Parts& parts, const TurnState* turn, TurnStats* stats, SocketEvents* events,
                 IoThreads* io_threads, ConnectionTable* connections, ReadAhead* read_ahead)
-      : engine_(engine),
+      : parts_(parts),
         turn_(*turn),
         stats_(*stats),
         events_(*events),
@@ -79,7 +88,7 @@ class RequestReader {
   void handle_eof(Connection& c);
   bool enforce_input_limit(Connection& c) { return connections_.enforce_input_limit(c); }
 
-  Engine* engine_;
+  const Parts parts_;
   const TurnState& turn_;
   TurnStats& stats_;
   SocketEvents& events_;

@@ -49,9 +49,9 @@ void advance_reply_skip(Connection& c) {
 bool request_consumes_data(const Connection& c, const Pending& p) {
   if (p.command == nullptr) return false;
   if (c.transaction == nullptr) return consumes_data(*p.command);
-  return p.command->fullname == "exec" && std::ranges::any_of(c.transaction->queue, [](const auto& queued) {
-           return consumes_data(*queued.command);
-         });
+  return p.command->has(Trait::kRunsTransaction) &&
+         std::ranges::any_of(c.transaction->queue,
+                             [](const auto& queued) { return consumes_data(*queued.command); });
 }
 
 }  // namespace
@@ -69,7 +69,7 @@ void RequestRunner::run_queued(const ReplyArena& replies, const std::function<vo
 // SELECT in between only wastes a prefetch.
 void RequestRunner::run_batches(const ReplyArena& replies, const std::function<void()>& deliver) {
   const auto max_batch =
-      static_cast<size_t>(std::max<int64_t>(1, engine_->core.settings.prefetch_batch_max_size));
+      static_cast<size_t>(std::max<int64_t>(1, parts_.core.settings.prefetch_batch_max_size));
   const bool prefetching = max_batch > 1 && running_.size() > 1;
   const size_t batch = prefetching ? max_batch : kBatchWithoutPrefetch;
   if (prefetching) {
@@ -79,11 +79,11 @@ void RequestRunner::run_batches(const ReplyArena& replies, const std::function<v
   for (size_t i = 0; i < running_.size(); i += batch) {
     const size_t end = std::min(i + batch, running_.size());
     if (prefetching) {
-      engine_->core.counters.prefetch_batches++;
+      parts_.core.counters.prefetch_batches++;
       for (size_t j = i; j < end; j++) {
-        engine_->prefetch.add_value(&running_[j].pending, running_[j].db);
+        parts_.prefetch.add_value(&running_[j].pending, running_[j].db);
       }
-      engine_->prefetch.run_values();
+      parts_.prefetch.run_values();
     }
     for (size_t j = i; j < end; j++) {
       if (prefetching && (j - i) % kPrefetchGroup == 0) {
@@ -104,7 +104,7 @@ void RequestRunner::prefetch_buckets(size_t from, size_t end) {
   end = std::min(end, running_.size());
   for (; from < end; from++) {
     const QueuedRequest& item = running_[from];
-    engine_->prefetch.bucket(item.pending, item.db);
+    parts_.prefetch.bucket(item.pending, item.db);
     if (item.from_io_thread)
       prefetch_range(item.pending.request.argv, item.pending.request.argc * sizeof(Slice));
   }
@@ -116,9 +116,9 @@ void RequestRunner::prefetch_entries(size_t from, size_t end) {
   for (; from < end; from++) {
     const Pending& p = running_[from].pending;
     entries += p.hash != 0 ? 1 : 0;
-    engine_->prefetch.entry(p, running_[from].db);
+    parts_.prefetch.entry(p, running_[from].db);
   }
-  engine_->core.counters.prefetch_entries += entries;
+  parts_.core.counters.prefetch_entries += entries;
 }
 
 // Prefetches the arguments, and the part of a string value that prefetch_entries() does not cover.
@@ -126,7 +126,7 @@ void RequestRunner::prefetch_bytes(const QueuedRequest& item) {
   const Pending& p = item.pending;
   if (item.from_io_thread) prefetch_range(p.request.argv[0].data, p.request.wire_bytes);
   if (p.hash == 0) return;
-  const Entry* entry = engine_->core.keyspace.db(item.db).guess(KeyRef({}, p.hash, p.slot));
+  const Entry* entry = parts_.core.keyspace.db(item.db).guess(KeyRef({}, p.hash, p.slot));
   if (entry != nullptr) prefetch_string(*entry);
 }
 
@@ -184,7 +184,7 @@ bool RequestRunner::begin_request(Connection& c, Pending& p) {
   DCHECK(!c.closing);
   connections_.touch(c);
   // Set again, because the cached clock was stale when the request was read.
-  c.last_interaction_s = engine_->core.mono_s;
+  c.last_interaction_s = parts_.core.mono_s;
   if (!turn_.halted && !c.flags.close_after_reply) return true;
   p.request.release_buffers();
   return false;
@@ -200,7 +200,7 @@ void RequestRunner::execute(Connection& c, Pending& p) {
     }
     if (reject_if_half_closed(c, p)) return;
   }
-  const Executed how = engine_->dispatcher.execute(c, p);
+  const Executed how = parts_.dispatcher.execute(c, p);
   if (how != Executed::kDone) [[unlikely]] {
     suspend(c, p, how);
     return;
@@ -222,7 +222,7 @@ bool RequestRunner::reject_if_half_closed(Connection& c, Pending& p) {
   c.reply.error(
       "ERR Command not executed: it takes data, and the client closed its connection while waiting");
   p.command->rejected++;
-  engine_->stats.count_errors(c, nullptr);
+  parts_.stats.count_errors(c, nullptr);
   finish_request(c, p);
   return true;
 }
@@ -231,22 +231,22 @@ bool RequestRunner::reject_if_half_closed(Connection& c, Pending& p) {
   p.request.release_buffers();
   advance_reply_skip(c);
   if (c.flags.replica || c.flags.output_dropped) [[unlikely]] {
-    if (c.flags.output_dropped) engine_->client_limits.enforce_output_limit(c);
+    if (c.flags.output_dropped) parts_.client_limits.enforce_output_limit(c);
     if (c.flags.replica && !c.flags.monitor && !c.out.empty()) replica_feed_.close_if_replied(c);
   }
   if (!c.out.empty() || c.flags.close_after_reply) writer_.queue_flush(c);
-  engine_->client_limits.client_changed(c);
+  parts_.client_limits.client_changed(c);
   // Checked now, so that a pipeline cannot pile up replies beyond the output limit before the turn ends.
-  if (c.out.bytes() > Client::kExemptOutput || engine_->core.settings.enforce_reply_list) {
-    engine_->client_limits.enforce_output_limit(c);
+  if (c.out.bytes() > Client::kExemptOutput || parts_.core.settings.enforce_reply_list) {
+    parts_.client_limits.enforce_output_limit(c);
   }
 }
 
 void RequestRunner::report_protocol_error(Connection& c) {
-  Core& core = engine_->core;
+  Core& core = parts_.core;
   c.reply.muted = c.flags.reply_off || c.flags.reply_skip || c.is_replication_source();
   c.reply.error(parse_error_reply(c.parser.error(), c.parser.got()));
-  engine_->stats.count_errors(c, nullptr);
+  parts_.stats.count_errors(c, nullptr);
   const LogLevel level = c.flags.primary ? LogLevel::kWarning : LogLevel::kVerbose;
   if (!core.logs(level)) {
     // The message would not be logged, so it is not formatted.
@@ -280,13 +280,13 @@ void RequestRunner::suspend(Connection& c, Pending& p, Executed how) {
   }
   if (!c.suspended) {
     c.suspended = true;
-    engine_->core.blocked_clients++;
+    parts_.core.blocked_clients++;
     io_threads_.recall(c);
   }
   c.saved.emplace_front(p.request);
   if (how == Executed::kPostponed) {
     // Drops dead handles, which would otherwise accumulate during a long pause.
-    if (postponed_.size() > 2 * engine_->core.blocked_clients) {
+    if (postponed_.size() > 2 * parts_.core.blocked_clients) {
       std::erase_if(postponed_, [](const ConnectionHandle handle) { return !handle.alive(); });
     }
     postponed_.push_back(c.handle);
@@ -308,7 +308,7 @@ void RequestRunner::run_saved(Connection& c) {
     return;
   }
   if (begin_request(c, p) && !reject_if_half_closed(c, p)) {
-    const Executed how = engine_->dispatcher.execute(c, p);
+    const Executed how = parts_.dispatcher.execute(c, p);
     if (how != Executed::kDone) {
       suspend(c, p, how);
       return;
@@ -335,7 +335,7 @@ void RequestRunner::rerun(Connection& c) {
 }
 
 void RequestRunner::unblocked(Connection& c) {
-  if (c.flags.output_dropped) engine_->client_limits.enforce_output_limit(c);
+  if (c.flags.output_dropped) parts_.client_limits.enforce_output_limit(c);
   if (c.closing) return;
   CHECK(c.suspended && !c.saved.empty());
   c.saved.pop_front();
@@ -362,7 +362,7 @@ void RequestRunner::resume(Connection& c) {
 void RequestRunner::end_suspension(Connection& c) {
   CHECK(c.suspended);
   c.suspended = false;
-  engine_->core.blocked_clients--;
+  parts_.core.blocked_clients--;
   if (std::exchange(c.input_deferred, false) || !c.buffered.empty()) events_.mark_unread(c);
 }
 

@@ -5,17 +5,30 @@
 #include <functional>
 #include <vector>
 
+#include "engine/client_limits.h"
+#include "engine/command_stats.h"
+#include "engine/dispatcher.h"
+#include "engine/request_prefetch.h"
 #include "net/reply_writer.h"
 #include "net/request_reader.h"
+#include "state/core.h"
 
 namespace kvasir {
 
 class RequestRunner {
  public:
-  RequestRunner(Engine* engine, Poller* poller, const TurnState* turn, SocketEvents* events,
+  struct Parts {
+    ClientLimits& client_limits;
+    Core& core;
+    Dispatcher& dispatcher;
+    RequestPrefetch& prefetch;
+    CommandStats& stats;
+  };
+
+  RequestRunner(const Parts& parts, Poller* poller, const TurnState* turn, SocketEvents* events,
                 IoThreads* io_threads, ConnectionTable* connections, RequestReader* reader,
                 ReadAhead* read_ahead, ReplyWriter* writer, ReplicaFeed* replica_feed)
-      : engine_(engine),
+      : parts_(parts),
         poller_(poller),
         turn_(*turn),
         events_(*events),
@@ -57,7 +70,7 @@ class RequestRunner {
   void end_suspension(Connection& c);
   void resume(Connection& c);
 
-  Engine* engine_;
+  const Parts parts_;
   Poller* poller_;
   const TurnState& turn_;
   SocketEvents& events_;

@@ -230,7 +230,7 @@ bool Catalog::is_over_maxmemory() const {
 // indexing may go somewhat beyond maxmemory.
 size_t Catalog::room_for_indexing() const {
   const auto maxmemory = static_cast<size_t>(core_.settings.maxmemory);
-  if (maxmemory == 0 || (core_.replica && core_.settings.replica_ignore_maxmemory) ||
+  if (maxmemory == 0 || (core_.is_replica() && core_.settings.replica_ignore_maxmemory) ||
       (core_.execution != nullptr && core_.execution->is_replay())) {
     return SIZE_MAX;
   }
@@ -292,7 +292,7 @@ uint64_t Catalog::command_began_us() const { return resumed_began_us_ != 0 ? res
 bool Catalog::run_slice() {
   // While the script debugger runs, the keys have changes that will be undone.
   if (core_.keyspace.observers.muted()) return false;
-  if (!core_.loading) {
+  if (!core_.is_loading()) {
     const uint64_t until_us = mono_us() + kIndexingSliceUs;
     for (const Waiter& waiter : waiters_) {
       if (waiter.index == nullptr || mono_us() >= until_us) continue;
@@ -308,7 +308,7 @@ bool Catalog::run_slice() {
     }
   }
   wake_waiters();
-  return !core_.loading && !is_idle();
+  return !core_.is_loading() && !is_idle();
 }
 
 bool Catalog::is_restoring() const {

@@ -20,7 +20,7 @@ void reply_defined(const Call& call) {
 
 // A small database is indexed before the reply.
 void start_indexing(const Call& call, LiveIndex& index) {
-  if (!call.core.loading) index.catch_up(mono_us() + kDefinitionSliceUs);
+  if (!call.core.is_loading()) index.catch_up(mono_us() + kDefinitionSliceUs);
 }
 
 void create_command(Call& call) {

@@ -46,7 +46,7 @@ Coverage cover(const Call& call, Slice ranges, SlotClaim claim) {
   const ClusterMap& map = call.core.cluster;
   if (!map.up() && !call.core.settings.cluster_allow_reads_when_down) fail("CLUSTERDOWN The cluster is down");
   Coverage coverage;
-  if (!map.primary() || call.core.replica) return coverage;
+  if (!map.primary() || call.core.is_replica()) return coverage;
   const Database& db = call.db();
   int slot = 0;
   for (RecordReader in(ranges); !in.done();) {
@@ -225,7 +225,8 @@ void install(const Call& call, Slice version, Slice encoded) {
 void shard_write_command(Call& call) {
   require_cluster(call);
   require_access_to_all_keys(call, KeyPermission::kRead | KeyPermission::kWrite);
-  if (call.core.replica && !call.is_replay()) fail("READONLY You can't write against a read only replica.");
+  if (call.core.is_replica() && !call.is_replay())
+    fail("READONLY You can't write against a read only replica.");
   const Slice operation = call.arg(1);
   if (equals_nocase(operation, "DECIDE") && call.argc() > 4) return apply_change(call, true);
   if (equals_nocase(operation, "APPLY") && call.argc() > 4) return apply_change(call, false);

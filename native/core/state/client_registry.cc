@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "state/core.h"
+#include "state/events.h"
 
 namespace kvasir {
 
@@ -39,6 +40,10 @@ void verify_clients(const Core& core) {
   for (const Client* c : core.replication.waiting()) CHECK(open.contains(c));
   CHECK(core.replication.primary == nullptr || open.contains(core.replication.primary));
   core.client_memory.verify(core.clients);
+}
+
+void report_close_reason(Core& core, const Client& c, const char* reason) {
+  if (c.flags.slot_export || c.flags.slot_import) core.hooks->emit(SlotClientClosingEvent{c.id, reason});
 }
 
 }  // namespace kvasir

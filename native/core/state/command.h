@@ -51,6 +51,22 @@ enum CommandFlag : uint64_t {
   kCmdAllDbs = 1ULL << 29,
 };
 
+// Bits of Command::traits, which src/commands/traits.ts describes.
+enum class Trait : uint16_t {
+  kRunsTransaction = 1 << 0,
+  kSetsAsking = 1 << 1,
+  kChecksHealth = 1 << 2,
+  kMovesKeys = 1 << 3,
+  kNamesLibrary = 1 << 4,
+  kShutsDown = 1 << 5,
+  kNeedsSettledData = 1 << 6,
+  kConsumesData = 1 << 7,
+  kExposesData = 1 << 8,
+  kMonitoring = 1 << 9,
+  kInspectsKey = 1 << 10,
+  kKeepsCaching = 1 << 11,
+};
+
 // Whether a command runs a script (engine/scripts.h) and, if so, whether its first argument is source code, a
 // SHA-1 digest or a function name.
 enum class Program : uint8_t { kNone, kSource, kDigest, kFunction };
@@ -93,6 +109,7 @@ struct alignas(64) Command {
   // KeyFlag bits (key_access.h) if the command always has exactly one key, at first_key; otherwise 0.
   uint32_t lone_key_flags = 0;
   ReplicaFeatures replica_needs = 0;  // to repeat its writes
+  uint16_t traits = 0;
   KeyRule key_rule = KeyRule::kSpecs;
   Program program = Program::kNone;
   DbArgs db_args = DbArgs::kNone;
@@ -115,6 +132,7 @@ struct alignas(64) Command {
   Command* parent = nullptr;
   std::unordered_map<std::string, Command*> subcommands;  // by lower-case name
 
+  [[nodiscard]] bool has(Trait trait) const { return (traits & static_cast<uint16_t>(trait)) != 0; }
   // Whether it takes this many arguments, its name included.
   [[nodiscard]] bool accepts(size_t argc) const {
     return arity > 0 ? argc == static_cast<size_t>(arity) : argc >= static_cast<size_t>(-arity);

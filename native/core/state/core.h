@@ -333,16 +333,16 @@ class Core {
   std::unique_ptr<KeyMigration> migration;  // the MIGRATE in flight
   MigrateTransport* migrate_transport = nullptr;
 
-  bool loading = false;
-  bool async_loading = false;  // loading into a separate keyspace while clients use the old one
+  [[nodiscard]] bool is_loading() const { return keyspace.is_loading(); }
+  [[nodiscard]] bool is_loading_aside() const { return keyspace.mode.load == ServerMode::Load::kAside; }
   Replication replication;
-  bool replica = false;         // this server is a replica
-  bool primary_alive = false;   // it is connected to its primary and in sync
+  [[nodiscard]] bool is_replica() const { return keyspace.mode.replica; }
+  bool primary_alive = false;   // a replica is connected to its primary and in sync
   std::string primary_address;  // "host:port" of the primary
   int64_t good_replicas = 0;    // online replicas heard from within min_replicas_max_lag_s
   // Whether min-replicas-to-write permits writes.
   [[nodiscard]] bool enough_good_replicas() const {
-    if (settings.min_replicas_to_write == 0 || replica) return true;
+    if (settings.min_replicas_to_write == 0 || is_replica()) return true;
     if (commits.enabled) return in_sync_replicas >= settings.min_replicas_to_write;
     return good_replicas >= settings.min_replicas_to_write || settings.min_replicas_max_lag_s == 0;
   }
@@ -351,7 +351,7 @@ class Core {
   CommitOffsets commits;
   int64_t in_sync_replicas = 0;  // with durable-replication
   [[nodiscard]] bool holds_replies() const {
-    return commits.enabled && (!replica || commits.primary_announces);
+    return commits.enabled && (!is_replica() || commits.primary_announces);
   }
   bool has_uncommitted_writes() { return commits.last_write(replication.offset()) > commits.committed(); }
   // The BUSY error that clients get while a script runs too long; otherwise nullptr.

@@ -15,8 +15,7 @@ namespace {
 // A script is not counted itself: the commands that it calls are. OBJECT and MEMORY only inspect a key.
 bool is_key_access(const Command& command) {
   if ((command.flags & (kCmdReadonly | kCmdWrite)) == 0 || command.program != Program::kNone) return false;
-  return command.parent == nullptr ||
-         !(command.fullname.starts_with("object|") || command.fullname.starts_with("memory|"));
+  return command.parent == nullptr || !command.parent->has(Trait::kInspectsKey);
 }
 
 }  // namespace

@@ -181,7 +181,7 @@ void Tracking::remember(Client& tracker, const Command& command, std::span<const
 void Tracking::command_done(Client& c, const Command* command) {
   // CLIENT CACHING applies to the next command or whole transaction.
   if (c.transaction != nullptr) return;
-  if (command != nullptr && command->parent != nullptr && command->parent->fullname == "client") return;
+  if (command != nullptr && command->parent != nullptr && command->parent->has(Trait::kKeepsCaching)) return;
   c.tracking->caching = false;
 }
 

@@ -11,10 +11,7 @@ const MAX_LOG_ENTRIES = 128;
 /** More entries are read than shown, because the console's own entries are left out. */
 const READ_LOG_ENTRIES = 512;
 
-/**
- * These commands and MONITORING_COMMAND are the ones that native/core/engine/command_stats.cc keeps out of
- * Kvasir's command log.
- */
+/** These commands and MONITORING_COMMAND have the trait `monitoring`, which keeps them out of the command log. */
 const SAMPLING_COMMAND =
   /^(select|dbsize|scan|randomkey|memory\|usage|object\|(freq|idletime)|hotkeys\|get)$/;
 

@@ -90,7 +90,7 @@ void hello_reply(Call& call) {
   reply.bulk("mode");
   reply.bulk(call.ks().clustered() ? "cluster" : "standalone");
   reply.bulk("role");
-  reply.bulk(call.core.replica ? "replica" : "master");
+  reply.bulk(call.core.is_replica() ? "replica" : "master");
   reply.bulk("modules");
   // Valkey 9.1 lists its Lua engine as a built-in module.
   reply.array(1);

@@ -118,7 +118,7 @@ void migrate_command(Call& call) {
   if (!migration->done && call.may_block()) {
     migration->locked.insert(migration->keys.begin(), migration->keys.end());
     migration->client_id = call.client.id;
-    migration->on_replica = core.replica;
+    migration->on_replica = core.is_replica();
     core.migration = std::move(migration);
     return call.start_task();
   }

@@ -247,7 +247,7 @@ bool refuse_replaced_write(const Call& call, bool aof) {
 
 // WAIT numreplicas timeout
 void wait_command(Call& call) {
-  if (call.core.replica) {
+  if (call.core.is_replica()) {
     call.reply().error(
         "ERR WAIT cannot be used with replica instances. Please also note that if a replica is configured to "
         "be writable (which is not the default) writes to replicas are just local and are not propagated.");
@@ -273,7 +273,7 @@ void waitaof_command(Call& call) {
     return;
   }
   what->local = local != 0;
-  if (call.core.replica) {
+  if (call.core.is_replica()) {
     call.reply().error(
         "ERR WAITAOF cannot be used with replica instances. Please also note that writes to replicas are "
         "just "

@@ -36,7 +36,7 @@ bool flush(Call& call, int db) {
 void flushdb_command(Call& call) { flush(call, call.db().id()); }
 void flushall_command(Call& call) {
   // The control plane cancels a running save and, with save points, writes an empty RDB file.
-  if (flush(call, -1) && !call.core.loading) call.core.hooks->emit(FlushallEvent{});
+  if (flush(call, -1) && !call.core.is_loading()) call.core.hooks->emit(FlushallEvent{});
 }
 
 void swapdb_command(Call& call) {

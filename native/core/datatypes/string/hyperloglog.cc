@@ -109,10 +109,10 @@ void pfcount_command(Call& call) {
   uint64_t cardinality;
   const bool cached = hll::cached_cardinality(e->string_value(nullptr), &cardinality);
   // Storing the count is a write, and one that cannot commit would hold all reads.
-  if ((ks.is_replica || call.core.cannot_commit()) && !call.is_replay()) {
+  if ((ks.mode.replica || call.core.cannot_commit()) && !call.is_replay()) {
     if (!cached) {
       if (!hll::cardinality(e->string_value(nullptr), &cardinality)) return corrupt_hll(call);
-      if (ks.is_replica && ks.replica_read_only) cache_on_replica(call, k, cardinality);
+      if (ks.mode.replica && ks.replica_read_only) cache_on_replica(call, k, cardinality);
     }
   } else if (!cached || e->encoding() != Encoding::kRaw) {
     // As in Valkey, the encoding becomes raw even if the cached cardinality is valid.

@@ -1,0 +1,29 @@
+/** What the core needs to know of a command beyond its flags, with the bits of `Trait` in native/core/state/command.h. */
+export const COMMAND_TRAIT = {
+  /** It runs the queued commands. */
+  runsTransaction: 1 << 0,
+  /** The next command may use a slot that is being imported. */
+  setsAsking: 1 << 1,
+  /** It only shows that the sender is alive, or that the server can serve. */
+  checksHealth: 1 << 2,
+  /** It runs on this node while its slot is migrating or importing. */
+  movesKeys: 1 << 3,
+  /** It tells the client library's name. */
+  namesLibrary: 1 << 4,
+  /** It saves, unless its arguments say otherwise. */
+  shutsDown: 1 << 5,
+  /** It freezes or reloads the data set, or changes its owner, so it waits for a MIGRATE in flight. */
+  needsSettledData: 1 << 6,
+  /** What it takes would be lost if nobody read the reply. Blocking writes need no mark. */
+  consumesData: 1 << 7,
+  /** Its reply shows data, although it is flagged neither `write` nor `readonly`. */
+  exposesData: 1 << 8,
+  /** The console and /metrics send it, and the command log omits theirs. It must not affect other clients. */
+  monitoring: 1 << 9,
+  /** For a container: its subcommands do not count as an access to their key. */
+  inspectsKey: 1 << 10,
+  /** For a container: its subcommands do not end the effect of CLIENT CACHING. */
+  keepsCaching: 1 << 11,
+} as const;
+
+export type CommandTrait = keyof typeof COMMAND_TRAIT;
