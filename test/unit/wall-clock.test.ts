@@ -27,7 +27,7 @@ const ALLOWED: Record<string, string> = {
   'command_stats.cc': 'command log timestamp',
   'propagator.cc': 'AOF timestamp',
   'emergency_log.cc': 'log timestamp',
-  'engine.h': 'latency timestamps',
+  'commandlog.h': 'latency timestamps',
   'loading.cc': 'loading_start_time',
   'rdb_check.cc': 'key expiry',
   'rdb_load.cc': 'key expiry',

@@ -306,6 +306,7 @@ describe('compileForNative', () => {
       keyRule: 1,
       dbArgs: 0,
       replicaNeeds: 0,
+      traits: 0,
     });
     const element = (name: string) => compiled.find((entry) => entry.fullName === name)?.element;
     expect(['sadd', 'zadd', 'hgetall', 'sort'].map(element)).toEqual([2, 3, 0, -1]);
