@@ -48,6 +48,7 @@ class Server {
       c->first_key = c->last_key = key;
       c->key_step = key > 0 ? 1 : 0;
       c->ends_transaction = ends;
+      if (c->fullname == "exec") c->traits = static_cast<uint16_t>(Trait::kRunsTransaction);
       c->parent = parent;
       return engine.core.table.add(std::move(c));
     };
