@@ -13,6 +13,7 @@
 #include "engine/client_limits.h"
 #include "engine/command_stats.h"
 #include "engine/command_stats_inl.h"
+#include "engine/held_replies.h"
 #include "engine/primary_stream.h"
 #include "engine/propagator.h"
 #include "engine/redirect.h"
