@@ -1,9 +1,7 @@
 #include "engine/command_stats.h"
 
 #include <algorithm>
-#include <array>
 #include <string>
-#include <string_view>
 
 #include "engine/commandlog.h"
 #include "engine/load_samples.h"

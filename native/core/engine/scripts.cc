@@ -238,10 +238,9 @@ std::string Scripts::refusal(const Pending& p, std::span<const Slice> argv) {
     return "ERR Can not execute the command on a stale replica";
   }
   if (!replaying && execution_->client.user != nullptr && execution_->client.user->restricted) [[unlikely]] {
-    Core& mutable_core = core_;
     const AclVerdict verdict = check_acl(core_, execution_->client.user, *cmd, argv, runner_->client.db);
     if (!verdict.allowed()) {
-      return kDenied + acl_denied(mutable_core, execution_->client, *cmd, argv, verdict, AclContext::kScript);
+      return kDenied + acl_denied(core_, execution_->client, *cmd, argv, verdict, AclContext::kScript);
     }
   }
   if (read_only_ && (cmd->flags & (kCmdWrite | kCmdMayReplicate)) != 0) return kReadOnly;
