@@ -13,6 +13,14 @@ const WAIT_TIMES_MS = [20, 200, 1200];
 const replicasOf = (walk: Walk): Node[] => walk.nodes.filter((node) => node !== walk.primary);
 
 /**
+ * Whether the primary gives its next write a replication offset. Valkey does not before it has a backlog, and
+ * then counts every replica that is online for that write, even one that has no AOF or is still loading.
+ */
+async function tracksWrites(primary: Node): Promise<boolean> {
+  return primary.kind === 'kvasir' || ((await primary.observe()) && primary.info.repl_backlog_active === '1');
+}
+
+/**
  * Sends WAITAOF and checks its reply against the disk. The writer stays paused, so that no later fsync hides
  * a false confirmation.
  */
@@ -24,11 +32,13 @@ export async function waitForAof(
 ): Promise<boolean> {
   const { primary, writer } = walk;
   await writer.pause();
+  const countsReplicas = await tracksWrites(primary);
   const confirmed = await writer.confirm('WAITAOF', local, replicas, timeoutMs);
   walk.traceReply(primary, ['WAITAOF', local, replicas, timeoutMs], confirmed?.reply);
   if (confirmed === undefined) return false;
   const { entry } = confirmed;
-  const [onPrimary, onReplicas] = confirmed.reply as [number, number];
+  const [onPrimary, counted] = confirmed.reply as [number, number];
+  const onReplicas = countsReplicas ? counted : 0;
   if (onPrimary === 1) primary.guarantees.aofAfterCrash = primary.guarantees.aofAfterPowerLoss = entry;
   const images = (onReplicas > 0 ? replicasOf(walk) : []).map((node) =>
     node.kind === 'kvasir' ? imageAfterPowerLoss(walk, node) : undefined,
@@ -80,6 +90,7 @@ export const PROBES: readonly Action[] = [
     needs: (plan) => needsReplica(plan) && plan.memory !== 'tight',
     async run(walk, primary, random) {
       await walk.writer.pause();
+      if (!(await tracksWrites(primary))) return;
       const confirmed = await walk.writer.confirm(
         'WAIT',
         random.int(1, walk.nodes.length - 1),
