@@ -42,7 +42,9 @@ class Fixture {
     exists = core.table.add(command({"exists", 3}, kReadCategory, kKeyReads, 1, -1));
     ping = core.table.add(command({"ping", 70}, 0, 0));
     publish = core.table.add(command({"publish", 71}, 0, 0));
+    publish->traits = static_cast<uint32_t>(Trait::kPublishes);
     psubscribe = core.table.add(command({"psubscribe", 72}, 0, 0));
+    psubscribe->traits = static_cast<uint32_t>(Trait::kTakesPatterns);
     auto c = command({"copy", 73}, kKeyspace, kKeyReads | kKeyAccess);
     c->db_args = DbArgs::kCopy;
     copy = core.table.add(std::move(c));

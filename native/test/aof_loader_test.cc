@@ -47,8 +47,8 @@ class Server {
       c->flags = kCmdWrite;
       c->first_key = c->last_key = key;
       c->key_step = key > 0 ? 1 : 0;
-      c->ends_transaction = ends;
-      if (c->fullname == "exec") c->traits = static_cast<uint16_t>(Trait::kRunsTransaction);
+      if (ends) c->traits = static_cast<uint32_t>(Trait::kSkipsQueue);
+      if (c->fullname == "exec") c->traits |= static_cast<uint32_t>(Trait::kRunsTransaction);
       c->parent = parent;
       return engine.core.table.add(std::move(c));
     };

@@ -17,7 +17,8 @@ class EngineFixture {
  public:
   EngineFixture() : engine(4, false, &hooks_) {
     HandlerMap handlers = all_handlers();
-    const auto add = [&](const char* name, int arity, uint64_t flags, int first_key, Trait traits = {}) {
+    const auto add = [&](const char* name, int arity, uint64_t flags, int first_key,
+                         std::initializer_list<Trait> traits = {}) {
       auto c = std::make_unique<Command>();
       c->name = c->fullname = name;
       c->handler = handlers.at(name);
@@ -25,15 +26,15 @@ class EngineFixture {
       c->flags = flags;
       c->first_key = c->last_key = first_key;
       c->key_step = first_key;
-      c->traits = static_cast<uint16_t>(traits);
+      for (const Trait trait : traits) c->traits |= static_cast<uint32_t>(trait);
       engine.core.table.add(std::move(c));
     };
     add("set", -3, kCmdWrite, 1);
     add("get", 2, kCmdReadonly, 1);
     add("select", 2, 0, 0);
-    add("ping", -1, 0, 0, Trait::kChecksHealth);
-    add("multi", 1, 0, 0);
-    add("exec", 1, 0, 0, Trait::kRunsTransaction);
+    add("ping", -1, 0, 0, {Trait::kChecksHealth, Trait::kServesSubscriber});
+    add("multi", 1, 0, 0, {Trait::kSkipsQueue});
+    add("exec", 1, 0, 0, {Trait::kRunsTransaction, Trait::kSkipsQueue});
     add("wait", 3, kCmdBlocking, 0);
     add("replconf", -1, 0, 0);
     engine.core.update_clock();

@@ -75,7 +75,7 @@ std::vector<Declared> load_table(CommandTable* table) {
     c->last_key = std::stoi(f[7]);
     c->key_step = std::stoi(f[8]);
     c->element = std::stoi(f[10]);
-    c->traits = static_cast<uint16_t>(std::stoi(f[11]));
+    c->traits = static_cast<uint32_t>(std::stoi(f[11]));
     if (c->handler != nullptr && !left_out(f[3])) {
       Declared d;
       d.call = split(f[1], '|');

@@ -24,6 +24,16 @@ export const COMMAND_TRAIT = {
   inspectsKey: 1 << 10,
   /** For a container: its subcommands do not end the effect of CLIENT CACHING. */
   keepsCaching: 1 << 11,
+  /** Between MULTI and EXEC it runs at once. */
+  skipsQueue: 1 << 12,
+  /** A RESP2 subscriber may send it. */
+  servesSubscriber: 1 << 13,
+  /** Its first argument is a channel that the user needs a permission for. */
+  publishes: 1 << 14,
+  /** All of its arguments are such channels. */
+  takesChannels: 1 << 15,
+  /** All of its arguments are channel patterns that the user needs a permission for. */
+  takesPatterns: 1 << 16,
 } as const;
 
 export type CommandTrait = keyof typeof COMMAND_TRAIT;

@@ -30,7 +30,7 @@ std::unique_ptr<Command> to_command(const NativeCommand& declared) {
   c->fullname = declared.full_name;
   c->arity = declared.arity;
   c->flags = declared.flags;
-  c->traits = static_cast<uint16_t>(declared.traits);
+  c->traits = static_cast<uint32_t>(declared.traits);
   c->acl_categories = declared.categories;
   c->first_key = declared.first_key;
   c->last_key = declared.last_key;

@@ -52,7 +52,7 @@ bool is_exempt_from_throttle(const Client& c, const Pending& p) {
   // CLUSTER SETSLOT, and the CLUSTER SYNCSLOTS that opens an import. Their senders time out.
   if ((command.flags & (kCmdAdmin | kCmdWrite)) == kCmdAdmin) return true;
   // Sentinel publishes and pings on the same connection, and fails over if the PING is answered late.
-  return command.channel_args == ChannelArgs::kFirst && command.first_key == 0 &&
+  return command.has(Trait::kPublishes) && command.first_key == 0 &&
          equals_nocase(p.request.argv[1], "__sentinel__:hello");
 }
 
@@ -118,7 +118,7 @@ Admission::Admission(Core* core, const Parts& parts) : core_(*core), parts_(part
 [[gnu::always_inline]] inline bool Admission::refuse_in_current_state(Client& c, const Pending& p,
                                                                       uint64_t flags) {
   const Command& cmd = *p.command;
-  if (c.flags.pubsub && c.reply.resp == 2 && !cmd.allowed_while_subscribed) [[unlikely]] {
+  if (c.flags.pubsub && c.reply.resp == 2 && !cmd.has(Trait::kServesSubscriber)) [[unlikely]] {
     return reject(
         c, p,
         "ERR Can't execute '" + cmd.fullname +

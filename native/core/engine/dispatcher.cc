@@ -122,7 +122,7 @@ Dispatcher::Dispatcher(Core* core, const Parts& parts) : core_(*core), parts_(pa
   if (core_.slot_stats.on()) [[unlikely]]
     core_.slot_stats.slot = std::max(slot_of_request(c, p), SlotStats::kNoSlot);
   bool changed = false;
-  if (c.transaction != nullptr && !p.command->ends_transaction) {
+  if (c.transaction != nullptr && !p.command->has(Trait::kSkipsQueue)) {
     queue(c, p);
   } else {
     if (core_.commits.enabled && HeldReplies::exposes_data(*p.command)) [[unlikely]] {
@@ -191,7 +191,7 @@ Executed Dispatcher::execute_replicated(Client& c, Pending& p) {
 }
 
 void Dispatcher::replay(Client& c, Pending& p) {
-  if (c.transaction != nullptr && !p.command->ends_transaction) return queue(c, p);
+  if (c.transaction != nullptr && !p.command->has(Trait::kSkipsQueue)) return queue(c, p);
   std::string error;
   c.reply.first_error = &error;
   c.last_command = p.command;

@@ -28,7 +28,7 @@ bool HeldReplies::exposes_data(const Command& command) {
   if ((command.flags & (kCmdWrite | kCmdReadonly)) != 0) return true;
   // The replies of PUBLISH and SPUBLISH are not held: Sentinel publishes and pings on the same connection,
   // and would treat a held reply as a failure.
-  if ((command.flags & kCmdMayReplicate) != 0) return command.channel_args != ChannelArgs::kFirst;
+  if ((command.flags & kCmdMayReplicate) != 0) return !command.has(Trait::kPublishes);
   return command.program != Program::kNone || command.has(Trait::kExposesData);
 }
 

@@ -81,7 +81,7 @@ bool PrimaryStream::admit(Client& primary, const Pending& p) {
 void PrimaryStream::failed(const Pending& p) {
   // The data has diverged only if the command could have changed it, which CLUSTER SETSLOT, for example,
   // cannot.
-  if (p.command == nullptr || (p.command->flags & kCmdWrite) != 0 || p.command->ends_transaction ||
+  if (p.command == nullptr || (p.command->flags & kCmdWrite) != 0 || p.command->has(Trait::kSkipsQueue) ||
       p.command->program != Program::kNone) {
     core_.replication.mark_diverged();
   }

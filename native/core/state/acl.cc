@@ -147,9 +147,9 @@ class Check {
   }
 
   [[nodiscard]] AclVerdict check_channels(const Selector& s) const {
-    if (command_.channel_args == ChannelArgs::kNone) return {};
-    const bool patterns = command_.channel_args == ChannelArgs::kPatterns;
-    const int end = command_.channel_args == ChannelArgs::kFirst ? 2 : argc();
+    if (!command_.names_channels()) return {};
+    const bool patterns = command_.has(Trait::kTakesPatterns);
+    const int end = command_.has(Trait::kPublishes) ? 2 : argc();
     for (int i = 1; i < end; i++) {
       if (!may_subscribe(s.channels, arg(i), patterns)) return {Denied::kChannel, i};
     }

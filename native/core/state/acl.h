@@ -82,7 +82,7 @@ struct Selector {
     const auto at = static_cast<size_t>(command.first_key);
     return command.lone_key_flags != 0 && at < argv.size() && all_databases &&
            (all_commands || has_bit(command)) && (all_keys || may_access(argv[at], command.lone_key_flags)) &&
-           command.channel_args == ChannelArgs::kNone && command.db_args == DbArgs::kNone;
+           !command.names_channels() && command.db_args == DbArgs::kNone;
   }
 };
 

@@ -1,9 +1,5 @@
 #include "state/command.h"
 
-#include <algorithm>
-#include <array>
-#include <string_view>
-
 #include "base/check.h"
 #include "state/command_keys.h"
 #include "state/key_access.h"
@@ -11,18 +7,6 @@
 namespace kvasir {
 
 namespace {
-constexpr std::array<std::string_view, 6> kNotQueued = {"exec", "discard", "multi", "watch", "quit", "reset"};
-// The commands allowed for a RESP2 subscriber.
-constexpr std::array<std::string_view, 9> kSubscriber = {"subscribe",    "unsubscribe", "psubscribe",
-                                                         "punsubscribe", "ssubscribe",  "sunsubscribe",
-                                                         "ping",         "quit",        "reset"};
-
-ChannelArgs channel_args(std::string_view name) {
-  if (name == "publish" || name == "spublish") return ChannelArgs::kFirst;
-  if (name == "subscribe" || name == "ssubscribe") return ChannelArgs::kAll;
-  return name == "psubscribe" ? ChannelArgs::kPatterns : ChannelArgs::kNone;
-}
-
 uint32_t lone_key_flags(const Command& c) {
   if (c.key_specs.size() != KeySpecView::kInts || c.first_key == 0 || c.last_key != c.first_key) return 0;
   const auto flags = static_cast<uint32_t>(c.key_specs[0]);
@@ -40,10 +24,6 @@ void CommandTable::insert(Command* c) {
 
 Command* CommandTable::add(std::unique_ptr<Command> c) {
   Command* p = c.get();
-  p->ends_transaction = std::find(kNotQueued.begin(), kNotQueued.end(), p->fullname) != kNotQueued.end();
-  p->allowed_while_subscribed =
-      std::find(kSubscriber.begin(), kSubscriber.end(), p->fullname) != kSubscriber.end();
-  p->channel_args = channel_args(p->fullname);
   p->lone_key_flags = lone_key_flags(*p);
   for (size_t s = 0; s < p->key_specs.size(); s += KeySpecView::kInts) {
     CHECK(KeySpecView{&p->key_specs[s]}.begin() != KeySpecView::kKeyword || has_option_keys(*p));

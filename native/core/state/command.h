@@ -52,7 +52,7 @@ enum CommandFlag : uint64_t {
 };
 
 // Bits of Command::traits, which src/commands/traits.ts describes.
-enum class Trait : uint16_t {
+enum class Trait : uint32_t {
   kRunsTransaction = 1 << 0,
   kSetsAsking = 1 << 1,
   kChecksHealth = 1 << 2,
@@ -65,6 +65,11 @@ enum class Trait : uint16_t {
   kMonitoring = 1 << 9,
   kInspectsKey = 1 << 10,
   kKeepsCaching = 1 << 11,
+  kSkipsQueue = 1 << 12,
+  kServesSubscriber = 1 << 13,
+  kPublishes = 1 << 14,
+  kTakesChannels = 1 << 15,
+  kTakesPatterns = 1 << 16,
 };
 
 // Whether a command runs a script (engine/scripts.h) and, if so, whether its first argument is source code, a
@@ -92,9 +97,6 @@ enum class KeyRule : uint8_t {
 // Which arguments are database numbers. The values match DB_ARGS_NAMES in src/commands/spec.ts.
 enum class DbArgs : uint8_t { kNone, kSelect, kSwapdb, kMove, kCopy };
 
-// Which arguments are channels that a user needs a permission for.
-enum class ChannelArgs : uint8_t { kNone, kFirst, kAll, kPatterns };
-
 struct alignas(64) Command {
   // The fields that every request reads come first, on one cache line.
   Handler handler = nullptr;
@@ -109,16 +111,11 @@ struct alignas(64) Command {
   // KeyFlag bits (key_access.h) if the command always has exactly one key, at first_key; otherwise 0.
   uint32_t lone_key_flags = 0;
   ReplicaFeatures replica_needs = 0;  // to repeat its writes
-  uint16_t traits = 0;
+  uint32_t traits = 0;
   KeyRule key_rule = KeyRule::kSpecs;
   Program program = Program::kNone;
   DbArgs db_args = DbArgs::kNone;
-  ChannelArgs channel_args = ChannelArgs::kNone;
   bool is_container = false;
-  // Runs at once between MULTI and EXEC instead of being queued (EXEC, DISCARD, MULTI, WATCH, QUIT, RESET).
-  bool ends_transaction = false;
-  // Allowed for a RESP2 subscriber (the subscribe and unsubscribe commands, PING, QUIT, RESET).
-  bool allowed_while_subscribed = false;
 
   // INFO commandstats, latencystats
   alignas(64) uint64_t calls = 0, nsec = 0, rejected = 0, failed = 0;
@@ -132,7 +129,10 @@ struct alignas(64) Command {
   Command* parent = nullptr;
   std::unordered_map<std::string, Command*> subcommands;  // by lower-case name
 
-  [[nodiscard]] bool has(Trait trait) const { return (traits & static_cast<uint16_t>(trait)) != 0; }
+  [[nodiscard]] bool has(Trait trait) const { return (traits & static_cast<uint32_t>(trait)) != 0; }
+  [[nodiscard]] bool names_channels() const {
+    return has(Trait::kPublishes) || has(Trait::kTakesChannels) || has(Trait::kTakesPatterns);
+  }
   // Whether it takes this many arguments, its name included.
   [[nodiscard]] bool accepts(size_t argc) const {
     return arity > 0 ? argc == static_cast<size_t>(arity) : argc >= static_cast<size_t>(-arity);

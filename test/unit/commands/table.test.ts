@@ -25,6 +25,7 @@ import {
   keysUnknown,
   native,
 } from '../../../src/commands/spec.js';
+import { COMMAND_TRAIT } from '../../../src/commands/traits.js';
 import { bindHandlers, HANDLERS } from '../../../src/handlers/index.js';
 
 const built = new CommandTable();
@@ -211,6 +212,16 @@ describe('derived flags and categories', () => {
     for (const [name, bit] of Object.entries(COMMAND_FLAG)) {
       expect(native.get(name.replaceAll('_', '')), name).toBe(bit);
     }
+  });
+
+  test('the bits of traits are those of the native dispatcher', () => {
+    const header = readFileSync(new URL('../../../native/core/state/command.h', import.meta.url), 'utf8');
+    const members = /enum class Trait [^}]*/.exec(header)![0].matchAll(/\bk(\w)(\w+) = 1 << (\d+)/g);
+    const native = [...members].map(([, first, rest, bit]) => [
+      first!.toLowerCase() + rest,
+      2 ** Number(bit),
+    ]);
+    expect(Object.fromEntries(native)).toEqual(COMMAND_TRAIT);
   });
 
   test('the bits of categories and of key access are distinct', () => {
