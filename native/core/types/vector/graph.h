@@ -26,7 +26,9 @@ struct Neighbor {
   float distance;
   Id id;
   friend bool operator<(Neighbor a, Neighbor b) {
-    return a.distance < b.distance || (a.distance == b.distance && a.id < b.id);
+    if (a.distance == b.distance) [[unlikely]]
+      return a.id < b.id;
+    return a.distance < b.distance;
   }
 };
 

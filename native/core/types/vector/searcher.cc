@@ -36,13 +36,12 @@ class Nearest {
   // A tie does not count, so that a walk among equal vectors ends.
   [[nodiscard]] bool improved_by(float distance) const { return !full() || distance < farthest().distance; }
   void offer(Neighbor neighbor) {
-    if (full()) {
-      if (!(neighbor < farthest())) return;
-      std::pop_heap(heap_.begin(), heap_.end());
-      heap_.pop_back();
+    if (!full()) {
+      heap_.push_back(neighbor);
+      std::push_heap(heap_.begin(), heap_.end());
+    } else if (neighbor < farthest()) {
+      replace_farthest(neighbor);
     }
-    heap_.push_back(neighbor);
-    std::push_heap(heap_.begin(), heap_.end());
   }
   std::vector<Neighbor> take_sorted() {
     YieldPoints points;
@@ -55,6 +54,17 @@ class Nearest {
   }
 
  private:
+  void replace_farthest(Neighbor neighbor) {
+    size_t at = 0;
+    for (size_t child = 1; child < limit_; child = 2 * at + 1) {
+      if (child + 1 < limit_) child += heap_[child] < heap_[child + 1] ? 1 : 0;
+      if (!(neighbor < heap_[child])) break;
+      heap_[at] = heap_[child];
+      at = child;
+    }
+    heap_[at] = neighbor;
+  }
+
   size_t limit_;
   std::vector<Neighbor> heap_;
 };
@@ -149,9 +159,11 @@ bool Searcher::mark(Id id) {
 template <class F>
 void Searcher::measure(std::span<const Id> ids, const F& visit) const {
   constexpr size_t kAhead = 2;
-  const size_t bytes = sketch_.empty() ? graph_.space().stored_bytes() : sketch_.size();
+  // The tail, which a kept node's visit reads, follows a vector and precedes a sketch.
+  const size_t bytes = sketch_.empty() ? graph_.space().stored_bytes() + sizeof(Graph::Tail)
+                                       : sizeof(Graph::Tail) + sketch_.size();
   const auto read_at = [&](Id id) {
-    return sketch_.empty() ? graph_.view(id).components : graph_.sketch(id);
+    return sketch_.empty() ? graph_.view(id).components : graph_.sketch(id) - sizeof(Graph::Tail);
   };
   for (const Id id : ids) prefetch(read_at(id));
   for (size_t i = 0; i < std::min(kAhead, ids.size()); i++) prefetch_vector(read_at(ids[i]), bytes);
@@ -211,7 +223,9 @@ bool Searcher::walk(unsigned layer, size_t effort, std::vector<Neighbor>* found,
   std::vector<Neighbor> frontier;  // a heap with the nearest on top
   const auto visit = [&](Neighbor n) {
     if (!nearest.improved_by(n.distance)) return;
-    prefetch(graph_.tail(n.id).links);
+    const uint32_t* const links = graph_.tail(n.id).links;
+    prefetch(links);
+    prefetch(links + kCacheLine / sizeof(Id));
     frontier.push_back(n);
     std::push_heap(frontier.begin(), frontier.end(), farther);
     if (filter == nullptr || filter->accepts(n.id)) nearest.offer(n);
@@ -230,6 +244,7 @@ bool Searcher::walk(unsigned layer, size_t effort, std::vector<Neighbor>* found,
     frontier.pop_back();
 
     const std::span<const Id> links = graph_.links(from.id, layer);
+    for (const Id id : links) prefetch(graph_.nodes_.slot(id));
     const size_t first = marked_.size();
     size_t end = first;
     marked_.resize(first + links.size());

@@ -59,6 +59,18 @@ T component_at(const uint8_t* components, size_t i) {
 
 float to_finite_float(double value) { return static_cast<float>(std::min<double>(value, FLT_MAX)); }
 
+// Infinite or NaN if a value is. Integers compare in the same order, and their loop is vectorized.
+float largest_magnitude(std::span<const float> values) {
+  int32_t largest = 0;
+  for (const float value : values) largest = std::max(largest, std::bit_cast<int32_t>(value) & INT32_MAX);
+  return std::bit_cast<float>(largest);
+}
+
+// Equals std::round() without calling it. Adding a full 0.5 would round the number just below that up.
+int32_t round_to_int(double value) {
+  return static_cast<int32_t>(value + std::copysign(0x1.fffffffffffffp-2, value));
+}
+
 // Derives the trailer from the components. False if one of them is not finite.
 bool finish_stored(const Space& space, uint8_t* stored) {
   space.set_trailer(stored, {1, 0});
@@ -116,14 +128,17 @@ bool Space::from_bytes(Slice components, uint8_t* out) const {
 }
 
 bool Space::from_floats(std::span<const float> values, uint8_t* out) const {
-  if (values.size() != dimensions_ || !std::isfinite(euclidean_length(values))) return false;
-  const auto put = [&](auto convert) {
-    for (size_t i = 0; i < dimensions_; i++) {
+  const float largest = largest_magnitude(values);
+  if (values.size() != dimensions_ || !std::isfinite(largest)) return false;
+  const auto put = [out, values](auto convert) {
+    for (size_t i = 0; i < values.size(); i++) {
       const auto component = convert(values[i]);
       memcpy(out + i * sizeof component, &component, sizeof component);
     }
   };
-  const auto [least, most] = std::ranges::minmax(values);
+  const auto all_within = [values](float least, float most) {
+    return std::ranges::all_of(values, [=](float v) { return least <= v && v <= most; });
+  };
   switch (component_) {
     case Component::kFloat32:
       memcpy(out, values.data(), component_bytes_);
@@ -135,11 +150,11 @@ bool Space::from_floats(std::span<const float> values, uint8_t* out) const {
       put([](float v) { return static_cast<uint16_t>(shift_rounding(std::bit_cast<uint32_t>(v), 16)); });
       break;
     case Component::kInt8:
-      if (least < INT8_MIN || most > INT8_MAX) return false;
+      if (!all_within(INT8_MIN, INT8_MAX)) return false;
       put([](float v) { return static_cast<int8_t>(std::round(v)); });
       break;
     case Component::kUint8:
-      if (least < 0 || most > UINT8_MAX) return false;
+      if (!all_within(0, UINT8_MAX)) return false;
       put([](float v) { return static_cast<uint8_t>(std::round(v)); });
       break;
     case Component::kBit:
@@ -147,8 +162,10 @@ bool Space::from_floats(std::span<const float> values, uint8_t* out) const {
       for (size_t i = 0; i < dimensions_; i++) out[i / 8] |= (values[i] > 0 ? 1u : 0u) << i % 8;
       break;
     case Component::kScaledInt8: {
-      const double step = std::max(-least, most) / 127.0;
-      put([&](float v) { return static_cast<int8_t>(step == 0 ? 0 : std::round(v / step)); });
+      const double step = largest / 127.0;
+      put([divisor = step == 0 ? 1 : step](float v) {
+        return static_cast<int8_t>(round_to_int(v / divisor));
+      });
       const double length = std::sqrt(simd::kernels().distances->int8.dot(out, out, dimensions_));
       const double scale = metric_ == Metric::kCosine && length != 0 ? 1 / length : step;
       set_trailer(out, {to_finite_float(scale), to_finite_float(length * step)});
