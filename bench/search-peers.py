@@ -1,9 +1,10 @@
 """The part of `npm run bench -- --search` that needs Python: the data sets, and the libraries that run in process.
 
 usage: search-peers.py FOLDER prepare fashion-mnist|generated COUNT
-       search-peers.py FOLDER hnswlib|faiss SETTINGS_AS_JSON
+       search-peers.py FOLDER hnswlib|faiss M EF_CONSTRUCTION
 
-`prepare` writes base.f32, queries.f32 and truth.i32 to the folder. Both forms print JSON.
+`prepare` writes base.f32, queries.f32 and truth.i32 to the folder. A library prints its name, and then answers the
+input lines `add FIRST COUNT` and `search EF`. All output is lines of JSON.
 """
 import gzip
 import json
@@ -51,58 +52,61 @@ def prepare(folder, name, count):
     return {'count': len(base), 'dimensions': base.shape[1], 'queries': QUERIES, 'neighbors': NEIGHBORS}
 
 
-def build_hnswlib(base, settings):
+def open_hnswlib(shape, links, build_effort):
     import hnswlib
 
-    index = hnswlib.Index('ip', base.shape[1])
-    index.init_index(len(base), M=settings['links'], ef_construction=settings['buildEffort'])
+    index = hnswlib.Index('ip', shape[1])
+    index.init_index(shape[0], M=links, ef_construction=build_effort)
     index.set_num_threads(1)
-    index.add_items(base)
 
     def search(queries, effort):
         index.set_ef(effort)
         return index.knn_query(queries, NEIGHBORS)[0]
 
-    return version('hnswlib'), search
+    return version('hnswlib'), index.add_items, search
 
 
-def build_faiss(base, settings):
+def open_faiss(shape, links, build_effort):
     import faiss
 
     faiss.omp_set_num_threads(1)
-    index = faiss.IndexHNSWFlat(base.shape[1], settings['links'], faiss.METRIC_INNER_PRODUCT)
-    index.hnsw.efConstruction = settings['buildEffort']
-    index.add(base)
+    index = faiss.IndexHNSWFlat(shape[1], links, faiss.METRIC_INNER_PRODUCT)
+    index.hnsw.efConstruction = build_effort
 
     def search(queries, effort):
         index.hnsw.efSearch = effort
         return index.search(queries, NEIGHBORS)[1]
 
-    return faiss.__version__, search
+    return faiss.__version__, index.add, search
 
 
-def timed(action):
+def timed(action, *arguments):
     start = time.perf_counter()
-    return action(), time.perf_counter() - start
+    return action(*arguments), time.perf_counter() - start
 
 
-def measure(folder, library, settings):
-    settings = json.loads(settings)
+def answer(value):
+    print(json.dumps(value), flush=True)
+
+
+def serve(folder, library, links, build_effort):
     queries = np.fromfile(folder / 'queries.f32', 'f4').reshape(QUERIES, -1)
-    base = np.fromfile(folder / 'base.f32', 'f4').reshape(-1, queries.shape[1])
-    truth = np.fromfile(folder / 'truth.i32', 'i4').reshape(QUERIES, NEIGHBORS)
-    build = {'hnswlib': build_hnswlib, 'faiss': build_faiss}[library]
-    __import__(library)  # before the clock starts
-    (release, search), build_seconds = timed(lambda: build(base, settings))
-    points = []
-    for effort in settings['efforts']:
-        rounds = [timed(lambda: search(queries, effort)) for _ in range(settings['rounds'])]
-        hits = sum(len(set(found.tolist()) & set(true.tolist())) for found, true in zip(rounds[0][0], truth))
-        points.append({'recall': hits / truth.size, 'rate': QUERIES / float(np.median([seconds for _, seconds in rounds]))})
-        if points[-1]['recall'] >= settings['lastRecall']:
-            break
-    return {'name': f'{library} {release}', 'buildSeconds': build_seconds, 'points': points}
+    base = np.memmap(folder / 'base.f32', 'f4', 'r').reshape(-1, queries.shape[1])
+    open_library = {'hnswlib': open_hnswlib, 'faiss': open_faiss}[library]
+    release, add, search = open_library(base.shape, int(links), int(build_effort))
+    answer(f'{library} {release}')
+    for line in sys.stdin:
+        command, *numbers = line.split()
+        if command == 'add':
+            first, count = map(int, numbers)
+            answer({'seconds': timed(add, np.array(base[first:first + count]))[1]})
+        else:
+            found, seconds = timed(search, queries, int(numbers[0]))
+            answer({'seconds': seconds, 'found': found.tolist()})
 
 
 folder, action, *arguments = sys.argv[1:]
-print(json.dumps(prepare(Path(folder), *arguments) if action == 'prepare' else measure(Path(folder), action, *arguments)))
+if action == 'prepare':
+    answer(prepare(Path(folder), *arguments))
+else:
+    serve(Path(folder), action, *arguments)

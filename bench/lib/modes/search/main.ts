@@ -14,7 +14,7 @@ export async function searchBench(settings: ModeSettings, redis: () => ServerPro
   const least = parts.includes('documents') ? LEAST_DOCUMENTS : LEAST_VECTORS;
   if (settings.keys < least) throw new Error(`--search needs --keys of at least ${least}`);
   for (const part of parts) {
-    const options = `--search --only ${part} --keys ${settings.keys}`;
+    const options = `--search --only ${part} --keys ${settings.keys} --rounds ${settings.rounds}`;
     if (part === 'documents') await documentsBench(settings, options);
     else await vectorsBench(settings, options, part, redis());
   }

@@ -1,29 +1,10 @@
-/** Runs bench/search-peers.py, which writes the data sets and measures hnswlib and faiss. */
-import { execFileSync } from 'node:child_process';
+/** Runs bench/search-peers.py, which writes the data sets and drives hnswlib and faiss. */
+import { execFileSync, spawn } from 'node:child_process';
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { createInterface } from 'node:readline';
 import { isExecutable } from '../../../../scripts/peers.js';
-import type { Curve } from './curve.js';
-
-export interface Dataset {
-  /** Holds base.f32, queries.f32 and truth.i32. */
-  readonly folder: string;
-  readonly count: number;
-  readonly dimensions: number;
-  readonly queries: number;
-  /** The true nearest vectors that truth.i32 has for each query. */
-  readonly neighbors: number;
-}
-
-/** What every server and library is measured with. */
-export interface GraphSettings {
-  readonly links: number;
-  readonly buildEffort: number;
-  readonly efforts: readonly number[];
-  /** A curve ends at this recall. */
-  readonly lastRecall: number;
-  readonly rounds: number;
-}
+import type { Contender, Dataset, GraphSettings } from './contest.js';
 
 export class PythonPeers {
   readonly #command: string[];
@@ -41,15 +22,30 @@ export class PythonPeers {
 
   /** Writes up to `count` vectors to the folder. */
   prepare(folder: string, name: string, count: number): Dataset {
-    return { folder, ...this.#run<Omit<Dataset, 'folder'>>(folder, 'prepare', name, `${count}`) };
+    const args = [...this.#command, folder, 'prepare', name, `${count}`];
+    const output = execFileSync('taskset', args, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] });
+    return { folder, ...JSON.parse(output) };
   }
 
-  measure({ folder }: Dataset, library: 'hnswlib' | 'faiss', settings: GraphSettings): Curve {
-    return this.#run(folder, library, JSON.stringify(settings));
-  }
-
-  #run<T>(...args: string[]): T {
-    const stdio = ['ignore', 'pipe', 'inherit'] as ['ignore', 'pipe', 'inherit'];
-    return JSON.parse(execFileSync('taskset', [...this.#command, ...args], { encoding: 'utf8', stdio }));
+  async start({ folder }: Dataset, library: 'hnswlib' | 'faiss', graph: GraphSettings): Promise<Contender> {
+    const args = [...this.#command, folder, library, `${graph.links}`, `${graph.buildEffort}`];
+    const child = spawn('taskset', args, { stdio: ['pipe', 'pipe', 'inherit'] });
+    const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
+    const reply = async () => {
+      const line = await lines.next();
+      if (line.done) throw new Error(`${library} has ended`);
+      return JSON.parse(line.value);
+    };
+    const call = (...words: (string | number)[]) => {
+      child.stdin.write(`${words.join(' ')}\n`);
+      return reply();
+    };
+    return {
+      name: await reply(),
+      add: async (first, count) => (await call('add', first, count)).seconds,
+      search: (effort) => call('search', effort),
+      finish: async () => ({}),
+      close: () => void child.kill(),
+    };
   }
 }

@@ -1,12 +1,11 @@
-/** Measures a server's vector set or search index. */
-import { readFileSync } from 'node:fs';
+/** A server's vector set or search index, as a contender. */
+import { closeSync, openSync, readSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { serverName } from '../../report/format.js';
-import { median } from '../../report/stats.js';
+import { infoField } from '../../servers/resp.js';
 import { BenchServer, type ServerProgram } from '../../servers/server.js';
-import type { Curve, Point } from './curve.js';
-import type { Dataset, GraphSettings } from './peers.js';
+import type { Contender, Dataset, GraphSettings } from './contest.js';
 import { type Command, pipelines, restart, timePipelines, usedMemory } from './pipelines.js';
 
 /** The commands of one way to keep vectors, which are named by their numbers. */
@@ -48,70 +47,59 @@ export function searchIndex(data: Dataset, graph: GraphSettings): VectorStore {
     ],
     headLines: 1,
     async settledCount({ client }) {
-      for (; ; await sleep(10)) {
+      for (; ; await sleep(1)) {
         const lines = (await client.command('FT.INFO', 'index')).split('\n');
         const value = (name: string) => Number(lines[lines.indexOf(name) + 1]);
-        if (value('indexing') === 0) return value('num_docs');
+        const unlinked = Number(infoField(await client.command('INFO', 'search'), 'search_unlinked_vectors'));
+        if (value('indexing') === 0 && unlinked === 0) return value('num_docs');
       }
     },
   };
 }
 
-function vectorsOf({ folder, dimensions }: Dataset, file: string): (i: number) => Buffer {
-  const bytes = readFileSync(join(folder, file));
-  return (i) => bytes.subarray(4 * dimensions * i, 4 * dimensions * (i + 1));
+function readVectors({ folder, dimensions }: Dataset, name: string, first: number, count: number): Buffer[] {
+  const size = 4 * dimensions;
+  const bytes = Buffer.allocUnsafe(size * count);
+  const file = openSync(join(folder, name), 'r');
+  readSync(file, bytes, 0, bytes.length, size * first);
+  closeSync(file);
+  return Array.from({ length: count }, (_, i) => bytes.subarray(size * i, size * (i + 1)));
 }
 
-async function measureQueries(
-  server: BenchServer,
-  store: VectorStore,
-  data: Dataset,
-  settings: GraphSettings,
-): Promise<Point[]> {
-  const query = vectorsOf(data, 'queries.f32');
-  const truth = new Int32Array(new Uint8Array(readFileSync(join(data.folder, 'truth.i32'))).buffer);
-  const hitsOf = (reply: string, i: number) => {
-    const nearest = truth.subarray(i * data.neighbors, (i + 1) * data.neighbors);
-    const names = reply.split('\n').slice(store.headLines);
-    return names.filter((name) => nearest.includes(Number(name))).length;
-  };
-  const points = [];
-  for (const effort of settings.efforts) {
-    const encoded = [...pipelines(data.queries, (i) => store.query(query(i), effort))];
-    const rounds = [];
-    while (rounds.length < settings.rounds) rounds.push(await timePipelines(server, encoded.values()));
-    const recall = rounds[0]!.replies.reduce((sum, reply, i) => sum + hitsOf(reply, i), 0) / truth.length;
-    points.push({ recall, rate: data.queries / median(rounds.map(({ seconds }) => seconds)) });
-    if (recall >= settings.lastRecall) break;
-  }
-  return points;
-}
-
-export async function measureVectorStore(
+export async function startVectorStore(
   program: ServerProgram,
   core: number,
   store: VectorStore,
   data: Dataset,
-  settings: GraphSettings,
-): Promise<Curve> {
+): Promise<Contender> {
   const name = `${serverName(program.id)} ${store.name}`;
-  const untilComplete = async (server: BenchServer) => {
+  const untilItHas = async (server: BenchServer, expected: number) => {
     const count = await store.settledCount(server);
-    if (count !== data.count) throw new Error(`${name} has ${count} of ${data.count} vectors`);
+    if (count !== expected) throw new Error(`${name} has ${count} of ${expected} vectors`);
   };
+  const queries = readVectors(data, 'queries.f32', 0, data.queries);
   const server = await BenchServer.start(program, core, []);
-  try {
-    const empty = await usedMemory(server);
-    const vector = vectorsOf(data, 'base.f32');
-    const adds = pipelines(data.count, (i) => store.add(`${i}`, vector(i)));
-    for (const command of store.setUp) await server.client.command(...command);
-    const build = await timePipelines(server, adds);
-    await untilComplete(server);
-    const bytesPerVector = ((await usedMemory(server)) - empty) / data.count;
-    const points = await measureQueries(server, store, data, settings);
-    const restartSeconds = await restart(server, core, untilComplete);
-    return { name, buildSeconds: build.seconds, points, bytesPerVector, restartSeconds };
-  } finally {
-    server.kill();
-  }
+  const empty = await usedMemory(server);
+  for (const command of store.setUp) await server.client.command(...command);
+  return {
+    name,
+    async add(first, count) {
+      const vectors = readVectors(data, 'base.f32', first, count);
+      const encoded = [...pipelines(count, (i) => store.add(`${first + i}`, vectors[i]!))];
+      const start = performance.now();
+      await timePipelines(server, encoded.values());
+      await untilItHas(server, first + count);
+      return (performance.now() - start) / 1000;
+    },
+    async search(effort) {
+      const encoded = [...pipelines(data.queries, (i) => store.query(queries[i]!, effort))];
+      const { seconds, replies } = await timePipelines(server, encoded.values());
+      return { seconds, found: replies.map((reply) => reply.split('\n').slice(store.headLines).map(Number)) };
+    },
+    finish: async () => ({
+      bytesPerVector: ((await usedMemory(server)) - empty) / data.count,
+      restartSeconds: await restart(server, core, (restarted) => untilItHas(restarted, data.count)),
+    }),
+    close: () => server.kill(),
+  };
 }

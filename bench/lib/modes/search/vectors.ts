@@ -3,18 +3,12 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ModeSettings } from '../../options.js';
-import {
-  alignedTable,
-  markdownTable,
-  provenance,
-  publish,
-  significant,
-  versions,
-} from '../../report/format.js';
+import { markdownTable, provenance, publish, significant, versions } from '../../report/format.js';
 import type { ServerProgram } from '../../servers/server.js';
+import { type Contender, type Dataset, measureInTurns } from './contest.js';
 import { type Curve, plot, rateAt } from './curve.js';
-import { type Dataset, PythonPeers } from './peers.js';
-import { measureVectorStore, searchIndex, type VectorStore, vectorSet } from './vector-stores.js';
+import { PythonPeers } from './peers.js';
+import { searchIndex, startVectorStore, vectorSet } from './vector-stores.js';
 
 export const DATASETS: Readonly<Record<string, string>> = {
   'fashion-mnist': 'Fashion-MNIST',
@@ -103,28 +97,26 @@ export async function vectorsBench(
   const peers = new PythonPeers(settings.root, cores[0]);
   const [kvasir, graph] = [settings.programs[0]!, { ...GRAPH, rounds }];
   const files = mkdtempSync(join(tmpdir(), 'kvasir-vectors-'));
+  const contenders: Contender[] = [];
   try {
     const data = peers.prepare(files, name, settings.keys);
-    const measure = async (program: ServerProgram, store: VectorStore) =>
-      announce(await measureVectorStore(program, cores[0], store, data, graph));
-    const announce = (curve: Curve) => {
-      process.stderr.write(`${alignedTable([figures(data, curve)])}\n`);
-      return curve;
-    };
-    const servers: [Curve, Curve][] = [];
-    for (const quantization of ['NOQUANT', 'Q8'] as const) {
-      const store = vectorSet(quantization, data, graph);
-      servers.push([await measure(kvasir, store), await measure(redis, store)]);
-    }
-    const theirs = servers.map(([, curve]) => curve);
-    servers.push([await measure(kvasir, searchIndex(data, graph)), theirs[0]!]);
-    const libraries = LIBRARIES.map((library) => announce(peers.measure(data, library, graph)));
-    const curves = [...servers.map(([ours]) => ours), ...theirs, ...libraries];
+    const sets = [vectorSet('NOQUANT', data, graph), vectorSet('Q8', data, graph)];
+    for (const store of [...sets, searchIndex(data, graph)])
+      contenders.push(await startVectorStore(kvasir, cores[0], store, data));
+    for (const store of sets) contenders.push(await startVectorStore(redis, cores[0], store, data));
+    for (const library of LIBRARIES) contenders.push(await peers.start(data, library, graph));
+    const curves = await measureInTurns(contenders, data, graph);
+    const [noquant, q8, index, redisNoquant, redisQ8, ...libraries] = curves;
+    const servers = [
+      [noquant!, redisNoquant!],
+      [q8!, redisQ8!],
+      [index!, redisNoquant!],
+    ] as const;
     const heading = `${DATASETS[name]}, ${data.count.toLocaleString('en-US')} × ${data.dimensions}`;
     publish(folder, `search-${name}.md`, [
       `# Vector search: ${heading}`,
       `${provenance(options)}; ${versions([kvasir, redis])}. The 10 nearest by cosine, with M ${GRAPH.links} and a build EF of ${GRAPH.buildEffort}, on one core. ` +
-        `Servers answer pipelines over a socket; libraries search 32-bit vectors in process. Query rates are medians of ${rounds} rounds, interpolated between values of EF. ` +
+        `Servers answer pipelines over a socket; libraries search 32-bit vectors in process. All take turns, in inserts and in queries. Query rates are medians of ${rounds} rounds, interpolated between values of EF. ` +
         "NOQUANT and Q8 are vector sets. The index has a hash with a FLOAT32 field for each vector, and is compared with Redis's NOQUANT. " +
         'A restart lasts from the start of the process until the graph is whole.',
       `![Queries a second by recall](search-${name}.svg)`,
@@ -133,6 +125,7 @@ export async function vectorsBench(
     ]);
     writeFileSync(join(folder, `search-${name}.svg`), plot(heading, curves));
   } finally {
+    for (const contender of contenders) contender.close();
     rmSync(files, { recursive: true, force: true });
   }
 }
