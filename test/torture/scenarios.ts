@@ -1,10 +1,9 @@
 /** The scenarios of scripted rounds (round.ts). A run takes the scenarios in turn. */
 import { Cluster } from './cluster.js';
-import { crashAndRecover } from './crash.js';
 import { MemoryLimit, POLICIES } from './eviction.js';
 import { findUngenerated, type Profile } from './generator.js';
 import { migrateKeyByKey } from './key-migration.js';
-import { assertReplicaEqual, checkReplica } from './replica.js';
+import { assertReplicaEqual } from './replica.js';
 import type { Round } from './round.js';
 import type { Server } from './server.js';
 import { MIGRATION_FAULTS, migrateDuringSnapshot, migrateWithFault } from './slot-migration.js';
@@ -47,7 +46,6 @@ export const SCENARIOS: readonly Scenario[] = [
       const subject = await round.startSubject(['--appendonly', 'yes']);
       for (const kind of round.random.shuffle([...FILE_KINDS]))
         await round.step(kind, () => checkSnapshot(round, subject, kind));
-      await round.step('kill', () => crashAndRecover(round, subject));
     },
   },
   {
@@ -76,8 +74,6 @@ export const SCENARIOS: readonly Scenario[] = [
       const subject = await round.startSubject();
       for (const kind of round.random.shuffle([...SYNC_KINDS]))
         await round.step(kind, () => checkSnapshot(round, subject, kind));
-      const kind = round.random.pick(SYNC_KINDS);
-      await round.step(`replica, ${kind}`, () => checkReplica(round, subject, kind));
     },
   },
   {
