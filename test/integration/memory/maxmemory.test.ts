@@ -159,6 +159,22 @@ test('the largest clients are disconnected, but not those that are protected', a
   await expect.poll(() => server.log).toContain('Evicting client: id=');
 });
 
+test('a protected client may exceed maxmemory-clients, and its memory counts until it has gone', async () => {
+  await client.send('CLIENT', 'NO-EVICT', 'ON');
+  await client.send('CONFIG', 'SET', 'maxmemory-clients', '3000000');
+  const large = await server.connect();
+  await large.send('CLIENT', 'NO-EVICT', 'ON');
+  large.write(`*1\r\n$3000001\r\n${'v'.repeat(3_000_001)}`);
+  await expect.poll(() => client.send('CLIENT', 'LIST')).toContain('qbuf=3000001 ');
+  expect(await info('evicted_clients')).toBe(0);
+  await server.connect();
+  await expect.poll(() => info('evicted_clients')).toBe(1);
+  large.close();
+  await expect.poll(() => client.send('CLIENT', 'LIST')).not.toContain('qbuf=3000001 ');
+  expect(await (await server.connect()).send('PING')).toBe('PONG');
+  expect(await info('evicted_clients')).toBe(1);
+});
+
 test('oversized clients are evicted before keys, also within one loop iteration', async () => {
   const value = 100_000;
   await client.send('CONFIG', 'SET', 'min-string-size-avoid-copy-reply', '0');
