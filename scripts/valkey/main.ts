@@ -7,7 +7,7 @@ import { VALKEY_PEER } from '../peers.js';
 import { Harness, type HarnessOptions, installHarnessTools, linkPrograms, MAX_JOBS } from './harness.js';
 import { installPeer } from './peer.js';
 import type { UnitResult } from './results.js';
-import { selectUnits, type Unit } from './units.js';
+import { runsAlone, selectUnits, type Unit } from './units.js';
 
 const SKIP_LIST = resolve('test/valkey-suite.skip');
 
@@ -31,9 +31,7 @@ function integerUpTo(max: number): (text: string) => number {
 
 async function runUnits(units: readonly Unit[], jobs: number, options: HarnessOptions): Promise<UnitResult> {
   const total: UnitResult = { passed: 0, failures: [], excluded: [] };
-  const queue = units.values();
-  const runJob = async (job: number): Promise<void> => {
-    const harness = new Harness(job, options);
+  const runJob = async (harness: Harness, queue: Iterable<Unit>): Promise<void> => {
     for (const unit of queue) {
       const started = performance.now();
       const { passed, failures, excluded } = await harness.run(unit);
@@ -47,7 +45,10 @@ async function runUnits(units: readonly Unit[], jobs: number, options: HarnessOp
       total.excluded.push(...excluded);
     }
   };
-  await Promise.all(Array.from({ length: jobs }, (_, job) => runJob(job)));
+  const harnesses = Array.from({ length: jobs }, (_, job) => new Harness(job, options));
+  const shared = units.filter((unit) => !runsAlone(unit)).values();
+  await Promise.all(harnesses.map((harness) => runJob(harness, shared)));
+  await runJob(harnesses[0]!, units.filter(runsAlone));
   return total;
 }
 

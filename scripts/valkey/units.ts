@@ -25,6 +25,15 @@ const TLS_UNITS = [
   'unit/cluster/slot-migration-response',
 ];
 
+/** The suite marks these `run_solo`. Their large clusters need the whole machine. */
+const SOLO_UNITS = [
+  'unit/cluster/failover2',
+  'unit/cluster/replica-migration-slow',
+  'unit/cluster/resharding',
+];
+
+export const runsAlone = ({ name }: Unit): boolean => SOLO_UNITS.includes(name);
+
 /** The subset that .ci/run uses: the units with the most cases relative to their running time. */
 const QUICK_UNITS = [
   'integration/aof',
