@@ -4,6 +4,7 @@
 #include <cstring>
 #include <numeric>
 
+#include "base/prefetch.h"
 #include "base/rng.h"
 #include "base/time_slice.h"
 #include "types/vector/linker.h"
@@ -230,6 +231,13 @@ bool Graph::finish_restore(size_t budget) {
     restore_cursor_ = id;
     if (budget-- == 0) return false;
     if (layers(id) == 0) continue;
+    // The neighbors' links are two dependent loads away.
+    for (const Id to : links(id, 0)) {
+      if (contains(to)) prefetch(&tail(to));
+    }
+    for (const Id to : links(id, 0)) {
+      if (contains(to)) prefetch(tail(to).links);
+    }
     size_t kept = 0;
     for (unsigned layer = 0; layer < layers(id); layer++) {
       for (size_t i = 0; i < links(id, layer).size();) {
