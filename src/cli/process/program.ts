@@ -72,6 +72,7 @@ export async function serve(start: ServerStart): Promise<void> {
     pidFile.create();
     applyCpuLists(addon, config.str('server-cpulist'), config.str('bio-cpulist'));
     announce(start, setup);
+    warnOfUnusedPassword(server, log);
     if (!(await server.start())) return;
   } catch (error) {
     if (!(error instanceof ServerError)) throw error;
@@ -82,6 +83,16 @@ export async function serve(start: ServerStart): Promise<void> {
   }
   supervisor.ready(false);
   daemon?.ready();
+}
+
+/** The variable may be meant for the tools alone, so a server that took its password from it would lock clients out. */
+function warnOfUnusedPassword({ acl }: Server, log: Log): void {
+  const user = acl.get('default');
+  if (!process.env.KVASIR_PASSWORD || !user?.enabled || !user.flags.includes('nopass')) return;
+  log.warning(
+    'WARNING The default user has no password. KVASIR_PASSWORD is set, but only containers and the tools read it. ' +
+      'Set requirepass in the configuration file.',
+  );
 }
 
 function readConfiguration(start: ServerStart): ServerSetup {

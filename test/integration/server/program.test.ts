@@ -364,3 +364,11 @@ describe.skipIf(!python)('supervised by systemd', () => {
     }
   });
 });
+
+test.each([
+  [[], true],
+  [['--requirepass', 'secret'], false],
+])('with KVASIR_PASSWORD and the options %j, a warning that it has no effect: %s', async (options, warns) => {
+  server = await startKvasir(options, { env: { KVASIR_PASSWORD: 'secret' } });
+  expect(server.log.includes('only containers and the tools read it')).toBe(warns);
+});
