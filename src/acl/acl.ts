@@ -91,9 +91,8 @@ export class Acl {
       this.#put(this.#withRequirepass(user.clone()));
       return;
     }
-    const open = user.enabled && user.flags.includes('nopass');
     log.warning(
-      `WARNING: requirepass has no effect, because a 'user default' line overrides it.${open ? ' Clients need no password.' : ''}`,
+      `WARNING: requirepass has no effect, because a 'user default' line overrides it.${user.isOpen ? ' Clients need no password.' : ''}`,
     );
   }
 

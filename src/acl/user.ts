@@ -111,6 +111,11 @@ export class User {
     return this.#enabled;
   }
 
+  /** Whether anyone can log in as this user. */
+  get isOpen(): boolean {
+    return this.#enabled && this.#nopass;
+  }
+
   get flags(): string[] {
     return [this.#enabled ? 'on' : 'off', ...(this.#nopass ? ['nopass'] : [])];
   }

@@ -495,7 +495,7 @@ export class Server implements ServerContext {
     if (!ephemeralPort) deriveGroupTls(config);
     const passwordsOf = (name: string) => {
       const user = acl.get(name);
-      return user?.flags.includes('nopass') && user.enabled ? null : user?.enabled ? user.passwords : [];
+      return user?.isOpen ? null : user?.enabled ? user.passwords : [];
     };
     const tls = () => this.tls.peer;
     this.#group = new Group({ boundary, config, log, native, aof, rdb, replication, tls, passwordsOf });

@@ -2,6 +2,7 @@
  * The standalone server: a Server plus daemonizing, process limits, the pid file, signals and the exit code.
  */
 import { resolve } from 'node:path';
+import { DEFAULT_USER } from '../../acl/user.js';
 import { fromUtf8 } from '../../base/bytes.js';
 import { monotonicMs } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
@@ -87,8 +88,7 @@ export async function serve(start: ServerStart): Promise<void> {
 
 /** The variable may be meant for the tools alone, so a server that took its password from it would lock clients out. */
 function warnOfUnusedPassword({ acl }: Server, log: Log): void {
-  const user = acl.get('default');
-  if (!process.env.KVASIR_PASSWORD || !user?.enabled || !user.flags.includes('nopass')) return;
+  if (!process.env.KVASIR_PASSWORD || !acl.get(DEFAULT_USER)?.isOpen) return;
   log.warning(
     'WARNING The default user has no password. KVASIR_PASSWORD is set, but only containers and the tools read it. ' +
       'Set requirepass in the configuration file.',
