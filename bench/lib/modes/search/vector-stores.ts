@@ -48,10 +48,10 @@ export function searchIndex(data: Dataset, graph: GraphSettings): VectorStore {
     headLines: 1,
     async settledCount({ client }) {
       for (; ; await sleep(1)) {
-        const lines = (await client.command('FT.INFO', 'index')).split('\n');
-        const value = (name: string) => Number(lines[lines.indexOf(name) + 1]);
-        const unlinked = Number(infoField(await client.command('INFO', 'search'), 'search_unlinked_vectors'));
-        if (value('indexing') === 0 && unlinked === 0) return value('num_docs');
+        const info = await client.command('INFO', 'search');
+        const value = (name: string) => Number(infoField(info, `search_${name}`));
+        if (value('indexes_building') === 0 && value('unlinked_vectors') === 0)
+          return value('total_indexed_documents');
       }
     },
   };
