@@ -43,43 +43,70 @@ const KINDS: readonly [title: string, matches: number, query: (n: number) => str
   ['Phrase with a word that all have', MANY, (n) => `"item common${n}"`],
 ];
 
-async function measure({ programs, cores, rounds }: ModeSettings, count: number) {
-  const untilComplete = async ({ client }: BenchServer) => {
-    const total = await client.command('FT.SEARCH', 'index', '*', 'LIMIT', '0', '0');
-    if (Number(total) !== count) throw new Error(`the index has ${total} of ${count} documents`);
+interface Collection {
+  readonly server: BenchServer;
+  readonly count: number;
+}
+
+async function untilComplete({ server, count }: Collection): Promise<void> {
+  const total = await server.client.command('FT.SEARCH', 'index', '*', 'LIMIT', '0', '0');
+  if (Number(total) !== count) throw new Error(`the index has ${total} of ${count} documents`);
+}
+
+async function fill({ server, count }: Collection) {
+  const empty = await usedMemory(server);
+  await server.client.command(...CREATE.split(' '));
+  const writes = pipelines(count, (i) => document(i, count));
+  const build = await timePipelines(server, writes);
+  await untilComplete({ server, count });
+  return {
+    Documents: count.toLocaleString('en-US'),
+    'inserts/s': significant(count / build.seconds),
+    'B/document, with its key': significant(((await usedMemory(server)) - empty) / count),
   };
-  const server = await BenchServer.start(programs[0]!, cores[0], []);
+}
+
+/** The server's CPU time for one query, in µs. */
+async function timeQueries({ server, count }: Collection, kind: (typeof KINDS)[number], round: number) {
+  const [title, matches, query, options] = kind;
+  const words = `DIALECT 2 ${options ?? ''}`.trim().split(' ');
+  const group = (i: number) => ((round * QUERIES + i) * 7919) % (count / matches);
+  const queries = [...pipelines(QUERIES, (i) => ['FT.SEARCH', 'index', query(group(i)), ...words])];
+  const before = server.usage().cpuUs;
+  const { replies } = await timePipelines(server, queries.values());
+  const us = (server.usage().cpuUs - before) / QUERIES;
+  const wrong = replies.map((reply) => Number.parseInt(reply, 10)).find((total) => total !== matches);
+  if (wrong !== undefined) throw new Error(`${title}: ${wrong} matches instead of ${matches}`);
+  return us;
+}
+
+/** The rounds alternate between the sizes, so that a change in the machine's speed affects them alike. */
+async function measure({ programs, cores, rounds }: ModeSettings, counts: readonly number[]) {
+  const collections: Collection[] = [];
   try {
-    const empty = await usedMemory(server);
-    await server.client.command(...CREATE.split(' '));
-    const writes = pipelines(count, (i) => document(i, count));
-    const build = await timePipelines(server, writes);
-    await untilComplete(server);
-    const bytes = (await usedMemory(server)) - empty;
-    const queryUs: number[] = [];
-    for (const [title, matches, query, options] of KINDS) {
-      const words = `DIALECT 2 ${options ?? ''}`.trim().split(' ');
-      const samples = [];
-      for (let round = 0; round < rounds; round++) {
-        const group = (i: number) => ((round * QUERIES + i) * 7919) % (count / matches);
-        const queries = [...pipelines(QUERIES, (i) => ['FT.SEARCH', 'index', query(group(i)), ...words])];
-        const before = server.usage().cpuUs;
-        const { replies } = await timePipelines(server, queries.values());
-        samples.push((server.usage().cpuUs - before) / QUERIES);
-        const wrong = replies.map((reply) => Number.parseInt(reply, 10)).find((total) => total !== matches);
-        if (wrong !== undefined) throw new Error(`${title}: ${wrong} matches instead of ${matches}`);
-      }
-      queryUs.push(median(samples));
+    for (const count of counts)
+      collections.push({ count, server: await BenchServer.start(programs[0]!, cores[0], []) });
+    const runs = [];
+    for (const collection of collections)
+      runs.push({ collection, figures: await fill(collection), samples: KINDS.map((): number[] => []) });
+    for (const [i, kind] of KINDS.entries()) {
+      for (let round = 0; round < rounds; round++)
+        for (const { collection, samples } of runs)
+          samples[i]!.push(await timeQueries(collection, kind, round));
     }
-    const figures = {
-      Documents: count.toLocaleString('en-US'),
-      'inserts/s': significant(count / build.seconds),
-      'B/document, with its key': significant(bytes / count),
-      'restart, s': significant(await restart(server, cores[0], untilComplete)),
-    };
-    return { figures, queryUs };
+    const results = [];
+    for (const { collection, figures, samples } of runs) {
+      const seconds = await restart(collection.server, cores[0], (server) =>
+        untilComplete({ ...collection, server }),
+      );
+      results.push({
+        figures: { ...figures, 'restart, s': significant(seconds) },
+        queryUs: samples.map(median),
+      });
+    }
+    return results;
   } finally {
-    server.kill();
+    for (const { server } of collections) server.kill();
   }
 }
 
@@ -87,11 +114,12 @@ export const LEAST_DOCUMENTS = GROWTH * MANY;
 
 export async function documentsBench(settings: ModeSettings, options: string): Promise<void> {
   const count = Math.floor(settings.keys / LEAST_DOCUMENTS) * MANY;
-  const [small, large] = [await measure(settings, count), await measure(settings, GROWTH * count)];
+  const results = await measure(settings, [count, GROWTH * count]);
+  const [small, large] = [results[0]!, results[1]!];
   publish(settings.folder, 'search-documents.md', [
     '# Tag, range and text queries',
     `${provenance(options)}; ${versions(settings.programs.slice(0, 1))}. Generated hashes with three tags, a number and ${FILLER_WORDS + 4} words. ` +
-      `Each query counts its matches and returns the first 10 documents. Times are the server's CPU time for a pipelined query, as medians of ${settings.rounds} rounds.`,
+      `Each query counts its matches and returns the first 10 documents. Times are the server's CPU time for a pipelined query, as medians of ${settings.rounds} rounds that alternate between the sizes.`,
     markdownTable(
       KINDS.map(([title, matches], i) => ({
         Query: title,
