@@ -27,6 +27,7 @@ export interface GraphSettings {
 /** A running server or library. Vectors are named by their positions in base.f32. */
 export interface Contender {
   readonly name: string;
+  moveTo(core: number): void;
   /** Returns the seconds until these vectors were in the graph. */
   add(first: number, count: number): Promise<number>;
   /** Runs all queries. */
@@ -38,15 +39,29 @@ export interface Contender {
 
 const BUILD_TURNS = 50;
 
-async function build(contenders: readonly Contender[], { count }: Dataset): Promise<number[]> {
-  const seconds = contenders.map(() => 0);
+/** Each core takes one contender at a time, the slowest first. All end on the first core. */
+async function build(
+  contenders: readonly Contender[],
+  { count }: Dataset,
+  cores: readonly number[],
+): Promise<number[]> {
+  const builds = contenders.map((contender) => ({ contender, seconds: 0 }));
   const batch = Math.ceil(count / BUILD_TURNS);
   for (let first = 0; first < count; first += batch) {
     const end = Math.min(first + batch, count);
-    for (const [i, contender] of contenders.entries()) seconds[i]! += await contender.add(first, end - first);
-    process.stderr.write(`${end} of ${count} vectors: ${seconds.map(Math.round).join(', ')} s\n`);
+    const waiting = [...builds].sort((a, b) => b.seconds - a.seconds).values();
+    const work = async (core: number) => {
+      for (const next of waiting) {
+        next.contender.moveTo(core);
+        next.seconds += await next.contender.add(first, end - first);
+      }
+    };
+    await Promise.all(cores.map(work));
+    const times = builds.map(({ seconds }) => Math.round(seconds));
+    process.stderr.write(`${end} of ${count} vectors: ${times.join(', ')} s\n`);
   }
-  return seconds;
+  for (const contender of contenders) contender.moveTo(cores[0]!);
+  return builds.map(({ seconds }) => seconds);
 }
 
 async function query(
@@ -80,8 +95,9 @@ export async function measureInTurns(
   contenders: readonly Contender[],
   data: Dataset,
   graph: GraphSettings,
+  buildCores: readonly number[],
 ): Promise<Curve[]> {
-  const buildSeconds = await build(contenders, data);
+  const buildSeconds = await build(contenders, data, buildCores);
   const points = await query(contenders, data, graph);
   const curves: Curve[] = [];
   for (const [i, contender] of contenders.entries()) {

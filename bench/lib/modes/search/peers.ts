@@ -42,6 +42,7 @@ export class PythonPeers {
     };
     return {
       name: await reply(),
+      moveTo: (core) => void execFileSync('taskset', ['-a', '-cp', `${core}`, `${child.pid}`]),
       add: async (first, count) => (await call('add', first, count)).seconds,
       search: (effort) => call('search', effort),
       finish: async () => ({}),

@@ -83,6 +83,7 @@ export async function startVectorStore(
   for (const command of store.setUp) await server.client.command(...command);
   return {
     name,
+    moveTo: (other) => server.pinThreads(other, other),
     async add(first, count) {
       const vectors = readVectors(data, 'base.f32', first, count);
       const encoded = [...pipelines(count, (i) => store.add(`${first + i}`, vectors[i]!))];
