@@ -70,7 +70,7 @@ export const MODES: Readonly<Record<ModeName, Mode>> = {
   },
   search: {
     run: (s, flags) => searchBench(s, () => secondPeer(flags['redis-server'])),
-    seconds: (s) => s.rounds * 30 + 0.008 * (s.keys + Math.min(s.keys, 60_000)),
+    seconds: (s) => s.rounds * 30 + 0.005 * s.keys + 0.008 * Math.min(s.keys, 60_000),
   },
   stalls: { run: stallsBench, seconds: (s) => 20 + s.rounds * 25 },
   costs: { run: costsBench, seconds: (s) => 60 + (3 + s.rounds) * 40 * s.seconds },
