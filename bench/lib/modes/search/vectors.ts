@@ -20,8 +20,8 @@ const GRAPH = {
   efforts: [10, 15, 20, 30, 45, 70, 100, 150, 250, 400, 700],
   lastRecall: 0.998,
 };
-/** Larger data sets take hours to build on one core, so two contenders build at a time. */
-const MAX_VECTORS_BUILT_ALONE = 100_000;
+/** Seven graphs of a larger data set take many hours, so they are built two at a time and with a lower EF. */
+const LARGE = { minCount: 100_001, buildEffort: 100 };
 const RECALLS = [0.95, 0.99];
 const LIBRARIES = ['hnswlib', 'faiss'] as const;
 
@@ -97,18 +97,19 @@ export async function vectorsBench(
   if (redis === null) throw new Error('--search needs a Redis server');
   const { cores, folder, rounds } = settings;
   const peers = new PythonPeers(settings.root, cores[0]);
-  const [kvasir, graph] = [settings.programs[0]!, { ...GRAPH, rounds }];
+  const kvasir = settings.programs[0]!;
   const files = mkdtempSync(join(tmpdir(), 'kvasir-vectors-'));
   const contenders: Contender[] = [];
   try {
     const data = peers.prepare(files, name, settings.keys);
+    const isLarge = data.count >= LARGE.minCount;
+    const graph = { ...GRAPH, rounds, buildEffort: (isLarge ? LARGE : GRAPH).buildEffort };
     const sets = [vectorSet('NOQUANT', data, graph), vectorSet('Q8', data, graph)];
     for (const store of [...sets, searchIndex(data, graph)])
       contenders.push(await startVectorStore(kvasir, cores[0], store, data));
     for (const store of sets) contenders.push(await startVectorStore(redis, cores[0], store, data));
     for (const library of LIBRARIES) contenders.push(await peers.start(data, library, graph));
-    const buildsAlone = data.count <= MAX_VECTORS_BUILT_ALONE;
-    const curves = await measureInTurns(contenders, data, graph, buildsAlone ? [cores[0]] : cores);
+    const curves = await measureInTurns(contenders, data, graph, isLarge ? cores : [cores[0]]);
     const [noquant, q8, index, redisNoquant, redisQ8, ...libraries] = curves;
     const servers = [
       [noquant!, redisNoquant!],
@@ -118,9 +119,9 @@ export async function vectorsBench(
     const heading = `${DATASETS[name]}, ${data.count.toLocaleString('en-US')} × ${data.dimensions}`;
     publish(folder, `search-${name}.md`, [
       `# Vector search: ${heading}`,
-      `${provenance(options)}; ${versions([kvasir, redis])}. The 10 nearest by cosine, with M ${GRAPH.links} and a build EF of ${GRAPH.buildEffort}, on one core. ` +
+      `${provenance(options)}; ${versions([kvasir, redis])}. The 10 nearest by cosine, with M ${GRAPH.links} and a build EF of ${graph.buildEffort}, on one core. ` +
         `Servers answer pipelines over a socket; libraries search 32-bit vectors in process. All take turns, in inserts and in queries. ` +
-        (buildsAlone ? '' : 'Two insert at a time, each on its own core; queries and restarts run alone. ') +
+        (isLarge ? 'Two insert at a time, each on its own core; queries and restarts run alone. ' : '') +
         `Query rates are medians of ${rounds} rounds, interpolated between values of EF. ` +
         "NOQUANT and Q8 are vector sets. The index has a hash with a FLOAT32 field for each vector, and is compared with Redis's NOQUANT. " +
         'A restart lasts from the start of the process until the graph is whole.',
