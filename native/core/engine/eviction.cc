@@ -16,10 +16,10 @@
 #include "keyspace/key_writer.h"
 #include "keyspace/lazyfree.h"
 #include "keyspace/memory.h"
+#include "keyspace/value.h"
 #include "replog/replication_log.h"
 #include "search/catalog.h"
 #include "state/core.h"
-#include "types/vector/vector_set.h"
 
 namespace kvasir {
 
@@ -27,6 +27,9 @@ namespace {
 
 // Keys evicted between clock checks.
 constexpr unsigned kKeysPerCheck = 16;
+// Freeing up to this many allocations is quicker than waiting for the background thread to do it.
+constexpr size_t kLazyEvictionEffort = 1024;
+constexpr useconds_t kLazyfreePollUs = 20;
 
 // The time budget of one run: up to 0.5 ms for tenacity 10, then 15 % more for each step, about two minutes
 // at 99, and unlimited at 100.
@@ -125,40 +128,35 @@ EvictResult Eviction::evict(size_t bytes) {
   // frees, but that memory is temporary.
   int64_t freed = 0;
   EvictResult result = EvictResult::kOk;
-  running_ = false;
   for (unsigned keys = 0; freed < static_cast<int64_t>(bytes);) {
+    // No key is evicted in place of memory that the background thread is about to free.
+    const bool settled = wait_for_lazyfree(began_us, limit_us);
+    if (excess() == 0) break;
     if (!sampler_.pick(settings.eviction, static_cast<size_t>(settings.maxmemory_samples), &pick_)) {
       result = EvictResult::kFail;
       break;
     }
-    freed += evict_key(pick_);
-    if (++keys % kKeysPerCheck != 0) continue;
-    if (settings.lazyfree_lazy_eviction) {
-      // The lazyfree thread frees memory concurrently, so check the total again.
-      mem_collect();
-      if (excess() == 0) break;
-    }
-    if (mono_us() - began_us > limit_us) {
-      running_ = true;
+    if (settled) freed += evict_key(pick_);
+    if (!settled || (++keys % kKeysPerCheck == 0 && mono_us() - began_us > limit_us)) {
       result = EvictResult::kRunning;
       break;
     }
   }
-  if (result == EvictResult::kFail && wait_for_lazyfree(began_us, limit_us)) result = EvictResult::kOk;
+  running_ = result == EvictResult::kRunning;
   parts_.latency.sample("eviction-cycle", static_cast<int64_t>(mono_us() - began_us));
   return result;
 }
 
 bool Eviction::wait_for_lazyfree(uint64_t began_us, uint64_t limit_us) {
+  if (lazyfree_stats().pending == 0) return true;
   const uint64_t wait_began_us = mono_us();
-  bool enough = false;
-  while (!enough && lazyfree_stats().pending > 0 && mono_us() - began_us < limit_us) {
-    usleep(static_cast<useconds_t>(std::min<uint64_t>(limit_us, 1000)));
+  // Waits at least once, so that writers cannot outrun the thread even without a time budget.
+  do {
+    usleep(kLazyfreePollUs);
     mem_collect();
-    enough = excess() == 0;
-  }
+  } while (lazyfree_stats().pending > 0 && excess() > 0 && mono_us() - began_us < limit_us);
   parts_.latency.sample("eviction-lazyfree", static_cast<int64_t>(mono_us() - wait_began_us));
-  return enough;
+  return lazyfree_stats().pending == 0;
 }
 
 int64_t Eviction::evict_key(const EvictionSampler::Pick& pick) {
@@ -173,9 +171,7 @@ int64_t Eviction::evict_key(const EvictionSampler::Pick& pick) {
   };
   const int64_t before = counted();
   KeyWriter key(ks, *pick.db, pick.ref(), Lookup::kRaw);
-  // Until the background thread has freed a value, more keys are evicted in its place. Even a vector set of a
-  // few elements would go to that thread, so as in Redis none does.
-  key.remove(lazy && key.entry()->type() != kVectorSet);
+  key.remove(lazy && value_free_effort(*key.entry()) > kLazyEvictionEffort);
   const int64_t freed = before - counted();
   if (timed) parts_.latency.sample("eviction-del", static_cast<int64_t>(mono_us() - began_us));
   ks.stats.evicted++;

@@ -58,7 +58,7 @@ class Eviction {
   // Bytes above the limit.
   [[nodiscard]] size_t excess() const;
   EvictResult evict(size_t bytes);
-  // Waits briefly for the lazyfree thread. True if memory is now within the limit.
+  // Waits for the lazyfree thread while memory is over the limit and time is left. True if it has finished.
   bool wait_for_lazyfree(uint64_t began_us, uint64_t limit_us);
   // Returns the bytes freed in the keyspace and in search indexes.
   int64_t evict_key(const EvictionSampler::Pick& pick);

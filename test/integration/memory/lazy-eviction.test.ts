@@ -1,0 +1,68 @@
+/** Eviction takes no keys in place of memory that the background thread is about to free. */
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
+import { type RunningKvasir, startKvasir } from '../../support/kvasir.js';
+import { infoField } from '../../support/replication.js';
+import type { RespClient } from '../../support/resp-client.js';
+
+let server: RunningKvasir;
+let client: RespClient;
+
+beforeAll(async () => {
+  server = await startKvasir(['--save', '', '--maxmemory-policy', 'allkeys-random']);
+  client = await server.connect();
+});
+afterAll(() => server.stop());
+beforeEach(async () => {
+  await client.send('CONFIG', 'SET', 'maxmemory', 0);
+  await client.send('FLUSHALL', 'SYNC');
+  await client.send('CONFIG', 'RESETSTAT');
+});
+
+const memory = async (field: string) => Number(await infoField(client, field, 'memory'));
+
+/** Writes the sets `set:0` and so on, and returns the bytes that each takes. */
+async function writeSets(count: number, members: number): Promise<number> {
+  await client.send('SADD', 'set:0', ...Array.from({ length: members }, (_, i) => `${i}`.padEnd(200, 'x')));
+  for (let i = 1; i < count; i++) await client.send('COPY', 'set:0', `set:${i}`);
+  return Number(await client.send('MEMORY', 'USAGE', 'set:0'));
+}
+
+async function expectWithin(limit: number): Promise<void> {
+  await expect.poll(() => memory('used_memory')).toBeLessThan(limit);
+  await expect.poll(() => memory('lazyfree_pending_objects')).toBe(0);
+}
+
+test.each([
+  { members: 1000, tenacity: 10, inBackground: 0 },
+  { members: 10_000, tenacity: 0, inBackground: 3 },
+  { members: 10_000, tenacity: 10, inBackground: 3 },
+  { members: 10_000, tenacity: 100, inBackground: 3 },
+])(
+  'sets of $members are evicted one by one at tenacity $tenacity',
+  async ({ members, tenacity, inBackground }) => {
+    const each = await writeSets(20, members);
+    const limit = Math.round((await memory('used_memory')) - 2.5 * each);
+    await client.send('CONFIG', 'SET', 'maxmemory-eviction-tenacity', tenacity, 'maxmemory', limit);
+    await expectWithin(limit);
+    expect(await client.send('DBSIZE')).toBe(17);
+    expect(await memory('lazyfreed_objects')).toBe(inBackground);
+  },
+);
+
+test.each([
+  ['UNLINK', 'set:0', 'set:1', 'set:2', 'set:3'],
+  ['FLUSHDB', 'ASYNC'],
+])('the memory that %s frees spares the other keys', async (...deletion) => {
+  const each = await writeSets(4, 50_000);
+  const limit = Math.round((await memory('used_memory')) - 3 * each);
+  for (const command of [
+    ['MULTI'],
+    ['CONFIG', 'SET', 'maxmemory-eviction-tenacity', 10, 'maxmemory', limit],
+    deletion,
+    ['MSET', 'a', 1, 'b', 2],
+    ['EXEC'],
+  ])
+    await client.send(...command);
+  await expectWithin(limit);
+  expect(await client.send('MGET', 'a', 'b')).toEqual(['1', '2']);
+});
