@@ -2,6 +2,7 @@
  * The one place that loads the addon. `node-gyp-build` looks, from the package's root, for `build/Release`
  * (a local build) and then for `prebuilds/<platform>-<arch>`.
  */
+import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { packageRoot } from '../base/package-root.js';
 import { IS_RELOCATED } from '../base/version.js';
@@ -26,6 +27,29 @@ function explain(root: string, found: string | null, cause: unknown): AddonError
     `${text}\nCompile it with this command, which takes a C++20 compiler (in a checkout: "npm run build"):\n  node ${JSON.stringify(`${root}/scripts/install.mjs`)}`,
     { cause },
   );
+}
+
+/** Begins a 64-bit little-endian ELF file. */
+const ELF_MAGIC = '\x7fELF\x02\x01';
+const ELF_PROGRAM_HEADER_BYTES = 56;
+
+/** The dynamic linker checks the headers, but a segment beyond the file's end kills the process with SIGBUS. */
+function checkComplete(file: string): void {
+  const fd = openSync(file, 'r');
+  try {
+    const { size } = fstatSync(fd);
+    const header = Buffer.alloc(64);
+    readSync(fd, header);
+    if (!header.toString('latin1').startsWith(ELF_MAGIC)) return;
+    const segments = Buffer.alloc(header.readUInt16LE(56) * ELF_PROGRAM_HEADER_BYTES); // e_phnum
+    readSync(fd, segments, { position: header.readBigUInt64LE(32) }); // e_phoff
+    for (let at = 0; at < segments.length; at += ELF_PROGRAM_HEADER_BYTES) {
+      const end = segments.readBigUInt64LE(at + 8) + segments.readBigUInt64LE(at + 32); // p_offset + p_filesz
+      if (end > size) throw new Error(`the file is truncated after ${size} bytes`);
+    }
+  } finally {
+    closeSync(fd);
+  }
 }
 
 /** Bun and Deno load the addon, but lack libuv functions that it calls, and such a call ends the process. */
@@ -54,6 +78,7 @@ export function loadAddon(root = packageRoot): unknown {
   let found: string | null = null;
   try {
     found = load.resolve(root);
+    checkComplete(found);
     return load(root);
   } catch (cause) {
     throw explain(root, found, cause);

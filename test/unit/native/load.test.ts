@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
@@ -26,4 +26,11 @@ test('a damaged addon is reported with its name and the reason', () => {
   writeFileSync(file, 'not a library');
   expect(() => loadAddon(dir)).toThrow(`Tried: ${file}\nReason: `);
   expect(() => loadAddon(dir)).toThrow(`node "${dir}/scripts/install.mjs"`);
+});
+
+test.each([200, 4000, 1_000_000])('an addon that ends after %i bytes is reported, not loaded', (size) => {
+  const file = 'build/Release/kvasir.node';
+  mkdirSync(join(dir, 'build/Release'), { recursive: true });
+  writeFileSync(join(dir, file), readFileSync(join(packageRoot, file)).subarray(0, size));
+  expect(() => loadAddon(dir)).toThrow(`Reason: the file is truncated after ${size} bytes`);
 });
