@@ -265,8 +265,8 @@ describe('KILL', () => {
     const { connect, send } = await start(['--busy-reply-threshold', '20']);
     const admin = await connect();
     for (const source of [
-      'local function f() if not pcall(f) then f() end error("x") end f()',
-      'local function f() pcall(f) while true do pcall(redis.call, "info") end end f()',
+      'local function f(n) if n > 0 and not pcall(f, n - 1) then f(n - 1) end error("x") end f(500)',
+      'local function f(n) if n > 0 then pcall(f, n - 1) end while true do pcall(redis.call, "info") end end f(500)',
       'local f, g f = function() return g() end g = function() return f() end f()',
       "ARGV[1]:find(('a*'):rep(30) .. '%f[b]')",
       "ARGV[1]:find(('a*'):rep(30) .. '()b')",
@@ -275,6 +275,21 @@ describe('KILL', () => {
       const reply = send('EVAL', source, 0, text);
       await expect.poll(() => admin('SCRIPT', 'KILL')).toBe('OK');
       expect(await reply, source).toContain('Script killed by user');
+    }
+  });
+
+  // Whichever comes first: a tick that has room to read the KILL, or the watchdog's limit for a full stack.
+  test('or the watchdog stops Lua at the end of the stack', async () => {
+    const { connect, send } = await start(['--busy-reply-threshold', '20']);
+    const admin = await connect();
+    for (const source of [
+      'local function f() if not pcall(f) then f() end error("x") end f()',
+      'local function f() pcall(f) while true do pcall(redis.call, "info") end end f()',
+    ]) {
+      const reply = send('EVAL', source, 0);
+      await expect.poll(() => Promise.race([reply, admin('SCRIPT', 'KILL')])).toMatch(/^(OK|ERR .*)$/);
+      expect(await reply, source).toMatch(/^ERR stack overflow$|Script killed by user/);
+      expect(await send('EVAL', 'return 1', 0)).toBe(1);
     }
   });
 
