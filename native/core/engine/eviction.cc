@@ -30,11 +30,14 @@ constexpr unsigned kKeysPerCheck = 16;
 // Freeing up to this many allocations is quicker than waiting for the background thread to do it.
 constexpr size_t kLazyEvictionEffort = 1024;
 constexpr useconds_t kLazyfreePollUs = 20;
+// While eviction waits, memory may grow by this share of maxmemory, or by the minimum.
+constexpr size_t kMarginShare = 64, kMinMargin = size_t{1} << 20;
+constexpr uint64_t kNoTimeLimit = std::numeric_limits<uint64_t>::max();
 
 // The time budget of one run: up to 0.5 ms for tenacity 10, then 15 % more for each step, about two minutes
 // at 99, and unlimited at 100.
 uint64_t time_limit_us(int64_t tenacity) {
-  if (tenacity >= 100) return std::numeric_limits<uint64_t>::max();
+  if (tenacity >= 100) return kNoTimeLimit;
   if (tenacity <= 10) return static_cast<uint64_t>(std::max<int64_t>(0, tenacity)) * 50;
   // Uses long double, because powl, unlike pow, has the same symbol version in every glibc.
   const auto factor = static_cast<double>(std::pow(static_cast<long double>(1.15), tenacity - 10));
@@ -77,6 +80,7 @@ uint64_t Eviction::present_exceeded_us() const {
 }
 
 EvictResult Eviction::note(EvictResult result) {
+  if (result == EvictResult::kOk) tolerated_excess_ = SIZE_MAX;
   if (result != EvictResult::kOk) {
     if (exceeded_since_us_ == 0) exceeded_since_us_ = mono_us();
   } else if (exceeded_since_us_ != 0) {
@@ -128,16 +132,22 @@ EvictResult Eviction::evict(size_t bytes) {
   // frees, but that memory is temporary.
   int64_t freed = 0;
   EvictResult result = EvictResult::kOk;
+  const bool may_wait = update_tolerance(bytes);
   for (unsigned keys = 0; freed < static_cast<int64_t>(bytes);) {
-    // No key is evicted in place of memory that the background thread is about to free.
-    const bool settled = wait_for_lazyfree(began_us, limit_us);
+    if (limit_us == kNoTimeLimit) wait_for_lazyfree();
+    // Read before the excess, which is final only once nothing is pending.
+    const bool pending = lazyfree_stats().pending > 0;
     if (excess() == 0) break;
+    if (pending && may_wait) {
+      result = EvictResult::kRunning;
+      break;
+    }
     if (!sampler_.pick(settings.eviction, static_cast<size_t>(settings.maxmemory_samples), &pick_)) {
       result = EvictResult::kFail;
       break;
     }
-    if (settled) freed += evict_key(pick_);
-    if (!settled || (++keys % kKeysPerCheck == 0 && mono_us() - began_us > limit_us)) {
+    freed += evict_key(pick_, may_wait);
+    if (++keys % kKeysPerCheck == 0 && mono_us() - began_us > limit_us) {
       result = EvictResult::kRunning;
       break;
     }
@@ -147,19 +157,23 @@ EvictResult Eviction::evict(size_t bytes) {
   return result;
 }
 
-bool Eviction::wait_for_lazyfree(uint64_t began_us, uint64_t limit_us) {
-  if (lazyfree_stats().pending == 0) return true;
-  const uint64_t wait_began_us = mono_us();
-  // Waits at least once, so that writers cannot outrun the thread even without a time budget.
-  do {
-    usleep(kLazyfreePollUs);
-    mem_collect();
-  } while (lazyfree_stats().pending > 0 && excess() > 0 && mono_us() - began_us < limit_us);
-  parts_.latency.sample("eviction-lazyfree", static_cast<int64_t>(mono_us() - wait_began_us));
-  return lazyfree_stats().pending == 0;
+bool Eviction::update_tolerance(size_t over) {
+  const size_t margin = std::max(static_cast<size_t>(core_.settings.maxmemory) / kMarginShare, kMinMargin);
+  tolerated_excess_ = over > tolerated_excess_ ? 0 : std::min(tolerated_excess_, over + margin);
+  return tolerated_excess_ > 0;
 }
 
-int64_t Eviction::evict_key(const EvictionSampler::Pick& pick) {
+void Eviction::wait_for_lazyfree() {
+  if (lazyfree_stats().pending == 0) return;
+  const uint64_t began_us = mono_us();
+  while (lazyfree_stats().pending > 0 && excess() > 0) {
+    usleep(kLazyfreePollUs);
+    mem_collect();
+  }
+  parts_.latency.sample("eviction-lazyfree", static_cast<int64_t>(mono_us() - began_us));
+}
+
+int64_t Eviction::evict_key(const EvictionSampler::Pick& pick, bool may_wait) {
   Keyspace& ks = core_.keyspace;
   const Settings& settings = core_.settings;
   const bool lazy = settings.lazyfree_lazy_eviction;
@@ -171,7 +185,7 @@ int64_t Eviction::evict_key(const EvictionSampler::Pick& pick) {
   };
   const int64_t before = counted();
   KeyWriter key(ks, *pick.db, pick.ref(), Lookup::kRaw);
-  key.remove(lazy && value_free_effort(*key.entry()) > kLazyEvictionEffort);
+  key.remove(lazy && may_wait && value_free_effort(*key.entry()) > kLazyEvictionEffort);
   const int64_t freed = before - counted();
   if (timed) parts_.latency.sample("eviction-del", static_cast<int64_t>(mono_us() - began_us));
   ks.stats.evicted++;

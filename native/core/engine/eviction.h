@@ -3,6 +3,10 @@
 // A run evicts until memory is within the limit or its time budget (maxmemory-eviction-tenacity) is used up.
 // It then continues between turns, while commands are served. The limit applies to used_memory minus unsent
 // replication data and memory held only by snapshots, because evicting keys would make both of those grow.
+//
+// No key is evicted in place of memory that the background thread is about to free: a run ends while values
+// are pending there. If writes outrun that thread, eviction stops waiting and frees values itself until
+// memory is within the limit.
 #pragma once
 
 #include <cstddef>
@@ -42,7 +46,10 @@ class Eviction {
   // Evicts keys if memory is over the limit. Must not be called while a command runs.
   EvictResult run();
   // The limit was lowered: start evicting at the end of this turn, even if no command arrives.
-  void begin() { running_ = true; }
+  void begin() {
+    running_ = true;
+    tolerated_excess_ = SIZE_MAX;
+  }
   // Whether run() should be called at the end of the turn.
   [[nodiscard]] bool running() const { return running_; }
 
@@ -58,10 +65,12 @@ class Eviction {
   // Bytes above the limit.
   [[nodiscard]] size_t excess() const;
   EvictResult evict(size_t bytes);
-  // Waits for the lazyfree thread while memory is over the limit and time is left. True if it has finished.
-  bool wait_for_lazyfree(uint64_t began_us, uint64_t limit_us);
+  // Takes the current excess, and returns whether eviction may still wait for the background thread.
+  bool update_tolerance(size_t over);
+  // Blocks while memory is over the limit and values are pending.
+  void wait_for_lazyfree();
   // Returns the bytes freed in the keyspace and in search indexes.
-  int64_t evict_key(const EvictionSampler::Pick& pick);
+  int64_t evict_key(const EvictionSampler::Pick& pick, bool may_wait);
   EvictResult note(EvictResult result);
 
   Core& core_;
@@ -69,6 +78,8 @@ class Eviction {
   EvictionSampler sampler_;
   EvictionSampler::Pick pick_;
   bool running_ = false;
+  // The least excess since memory went over the limit, plus a margin. 0 once the excess has passed that.
+  size_t tolerated_excess_ = SIZE_MAX;
   uint64_t exceeded_us_ = 0;
   uint64_t exceeded_since_us_ = 0;  // 0: within the limit
 };

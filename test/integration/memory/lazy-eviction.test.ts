@@ -8,12 +8,12 @@ let server: RunningKvasir;
 let client: RespClient;
 
 beforeAll(async () => {
-  server = await startKvasir(['--save', '', '--maxmemory-policy', 'allkeys-random']);
+  server = await startKvasir();
   client = await server.connect();
 });
 afterAll(() => server.stop());
 beforeEach(async () => {
-  await client.send('CONFIG', 'SET', 'maxmemory', 0);
+  await client.send('CONFIG', 'SET', 'maxmemory', 0, 'maxmemory-policy', 'allkeys-random');
   await client.send('FLUSHALL', 'SYNC');
   await client.send('CONFIG', 'RESETSTAT');
 });
@@ -65,4 +65,20 @@ test.each([
     await client.send(...command);
   await expectWithin(limit);
   expect(await client.send('MGET', 'a', 'b')).toEqual(['1', '2']);
+});
+
+test('writes of many large sets do not outrun eviction', async () => {
+  const each = await writeSets(1, 20_000);
+  const limit = (await memory('used_memory')) + 10 * each;
+  await client.send('CONFIG', 'SET', 'maxmemory-policy', 'volatile-random', 'maxmemory', limit);
+  await client.send('CONFIG', 'SET', 'maxmemory-eviction-tenacity', 0);
+  const copyEight = `
+    for i = 1, 8 do
+      server.call('COPY', 'set:0', ARGV[1] .. i)
+      server.call('EXPIRE', ARGV[1] .. i, 1000)
+    end
+    return server.call('DBSIZE')`;
+  const sizes = await client.pipeline(Array.from({ length: 20 }, (_, i) => ['EVAL', copyEight, 0, `${i}:`]));
+  expect(Math.max(...(sizes as number[]))).toBeLessThan(11 + 3 * 8);
+  expect(sizes.at(-1)).toBeGreaterThan(10);
 });
