@@ -18,15 +18,3 @@ set(CMAKE_CXX_ARCHIVE_APPEND "<CMAKE_AR> qT <TARGET> <OBJECTS>")
 set(CMAKE_CXX_ARCHIVE_FINISH "")
 
 include(${CMAKE_CURRENT_LIST_DIR}/precompile.cmake)
-
-# Moves the layers below state/ out of the list `sources` into kvasir_lower, so that a change in state/ does not compile them again.
-function(split_lower_layers sources)
-  set(pattern "^native/core/(base|simd|dict|resp|replog|types|keyspace|persist)/")
-  set(lower ${${sources}})
-  list(FILTER lower INCLUDE REGEX ${pattern})
-  list(FILTER ${sources} EXCLUDE REGEX ${pattern})
-  add_library(kvasir_lower OBJECT ${lower})
-  target_include_directories(kvasir_lower PRIVATE native/core)
-  precompile(kvasir_lower dict/dict.h types/listpack.h types/type.h)
-  set(${sources} ${${sources}} $<TARGET_OBJECTS:kvasir_lower> PARENT_SCOPE)
-endfunction()
