@@ -24,6 +24,7 @@
 import { connect, type Socket } from 'node:net';
 import { type ConnectionOptions, connect as tlsConnect } from 'node:tls';
 import { ReplyReader } from '../../src/base/reply-reader.js';
+import { FrameQueue } from './frame-queue.js';
 import { WAIT_MS } from './timeouts.js';
 
 export type RespValue =
@@ -73,55 +74,9 @@ export interface RespClientOptions {
   statuses?: boolean;
 }
 
-interface Waiter {
-  resolve(frame: Buffer): void;
-  reject(error: Error): void;
-  timer: NodeJS.Timeout;
-}
-
-/** A queue of frames, or of waiters for a frame. At any time, one of the two is empty. */
-class FrameQueue {
-  private readonly frames: Buffer[] = [];
-  private readonly waiters: Waiter[] = [];
-  private failure: Error | undefined;
-
-  push(frame: Buffer): void {
-    const waiter = this.waiters.shift();
-    if (waiter === undefined) {
-      this.frames.push(frame);
-    } else {
-      clearTimeout(waiter.timer);
-      waiter.resolve(frame);
-    }
-  }
-
-  /** Rejects all current and future waits for frames that have not arrived. */
-  fail(error: Error): void {
-    this.failure ??= error;
-    for (const waiter of this.waiters.splice(0)) {
-      clearTimeout(waiter.timer);
-      waiter.reject(this.failure);
-    }
-  }
-
-  shift(timeoutMs: number, onTimeout: () => void): Promise<Buffer> {
-    const frame = this.frames.shift();
-    if (frame !== undefined) return Promise.resolve(frame);
-    if (this.failure !== undefined) return Promise.reject(this.failure);
-    return new Promise((resolve, reject) => {
-      const timer = setTimeout(onTimeout, timeoutMs);
-      this.waiters.push({ resolve, reject, timer });
-    });
-  }
-
-  get length(): number {
-    return this.frames.length;
-  }
-}
-
 export class RespClient {
-  private readonly replies = new FrameQueue();
-  private readonly pushes = new FrameQueue();
+  private readonly replies: FrameQueue;
+  private readonly pushes: FrameQueue;
   private readonly splitter = new FrameSplitter((frame) =>
     (frame[0] === 0x3e ? this.pushes : this.replies).push(frame),
   );
@@ -136,6 +91,8 @@ export class RespClient {
   ) {
     this.timeoutMs = options.timeoutMs ?? WAIT_MS;
     this.statuses = options.statuses ?? false;
+    this.replies = this.createQueue('reply');
+    this.pushes = this.createQueue('push');
     socket.setNoDelay(true);
     socket.on('data', (chunk) => this.receive(chunk));
     socket.on('error', (error) => this.fail(error));
@@ -200,12 +157,12 @@ export class RespClient {
 
   /** The bytes of the next reply that no earlier call waits for. */
   readRaw(): Promise<Buffer> {
-    return this.take(this.replies, 'reply');
+    return this.replies.shift();
   }
 
   /** The next RESP3 push, as the array of its items. */
   async readPush(): Promise<RespValue[]> {
-    return this.parse(await this.take(this.pushes, 'push')) as RespValue[];
+    return this.parse(await this.pushes.shift()) as RespValue[];
   }
 
   /** The number of unread pushes. */
@@ -236,12 +193,9 @@ export class RespClient {
     this.socket.destroy();
   }
 
-  /**
-   * Waits for the next frame. A timeout closes the connection, because a late reply would be mistaken for the
-   * next one.
-   */
-  private take(queue: FrameQueue, what: string): Promise<Buffer> {
-    return queue.shift(this.timeoutMs, () => {
+  /** A timeout closes the connection, because a late reply would be mistaken for the next one. */
+  private createQueue(what: string): FrameQueue {
+    return new FrameQueue(this.timeoutMs, () => {
       const error = new Error(`no ${what} in ${this.timeoutMs} ms`);
       this.fail(error);
       this.socket.destroy();
@@ -358,13 +312,14 @@ class FrameSplitter {
   }
 
   private deliver(): void {
-    let rest = Buffer.concat(this.chunks);
+    const bytes = this.chunks.length === 1 ? this.chunks[0]! : Buffer.concat(this.chunks);
+    let at = 0;
     for (const end of this.ends.splice(0)) {
-      this.onFrame(rest.subarray(0, end - this.start));
-      rest = rest.subarray(end - this.start);
-      this.start = end;
+      this.onFrame(bytes.subarray(at, end - this.start));
+      at = end - this.start;
     }
-    this.chunks = [rest];
+    this.start += at;
+    this.chunks = at === bytes.length ? [] : [bytes.subarray(at)];
   }
 }
 
