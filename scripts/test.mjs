@@ -15,6 +15,9 @@ await main(async () => {
   const child = spawn(process.execPath, [vitest, 'run', ...args], {
     cwd: root,
     stdio: 'inherit',
+    env: args.length === 0 ? { ...process.env, KVASIR_SHORT_TESTS: '1' } : process.env,
   });
   process.exitCode = await new Promise((done) => child.on('exit', (code) => done(code ?? 1)));
+  if (args.length === 0)
+    console.log("The long tests were left out. 'npm test -- test/' and .ci/run include them.");
 });

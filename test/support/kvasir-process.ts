@@ -17,7 +17,7 @@ export const KVASIR_SERVER = join(root, 'bin/kvasir-server');
 
 const READY = 'Ready to accept connections';
 /** The port range of each test worker. All lie below the ephemeral ports of any usual system. */
-const PORTS = { first: 24_000, workers: 4, each: 2_100 };
+const PORTS = { first: 24_000, workers: 6, each: 1_400 };
 const WORKER = Number(process.env.VITEST_POOL_ID ?? 0);
 
 export interface ProcessSettings {
