@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "base/alloc.h"
+#include "keyspace/memory.h"
 #include "state/core.h"
 
 namespace kvasir {
@@ -19,7 +19,8 @@ inline size_t memory_room(const Call& call, size_t request_bytes) {
     return SIZE_MAX;
   Execution& execution = call.execution;
   const size_t not_counted = call.core.executor->memory_not_counted();
-  const size_t used = mem_used() - std::min(mem_used(), not_counted);
+  size_t used = used_memory();
+  used -= std::min(used, not_counted);
   if (execution.memory_ceiling == 0) {
     // A cache is always full, and evicts only after the request.
     const bool evicts = settings.eviction.order != EvictionOrder::kNone && !settings.import_mode;
