@@ -134,6 +134,7 @@ void ProcessBinding::raise_stack_limit() {
 std::string ProcessBinding::set_thread_cpus(const ThreadKind& thread, const std::vector<int>& cpus) {
   if (thread == ThreadKind::kMain) return run_thread_on(cpus) == 0 ? "" : strerror(errno);
   run_in_background([cpus] { run_thread_on(cpus); });
+  run_on_disk_thread([cpus] { run_thread_on(cpus); });
   return "";
 }
 

@@ -17,12 +17,13 @@ namespace {
 
 class Worker {
  public:
+  explicit Worker(const char* name) : name_(name) {}
   void push(std::function<void()> job) {
     const std::lock_guard<std::mutex> lock(mutex_);
     jobs_.push_back(std::move(job));
     if (!thread_.joinable()) {
       thread_ = std::thread([this] { run(); });
-      pthread_setname_np(thread_.native_handle(), "kvasir-bg");
+      pthread_setname_np(thread_.native_handle(), name_);
     }
     wake_.notify_one();
   }
@@ -58,6 +59,7 @@ class Worker {
     }
   }
 
+  const char* name_;
   std::mutex mutex_;
   std::condition_variable wake_, idle_;
   std::deque<std::function<void()>> jobs_;
@@ -65,23 +67,35 @@ class Worker {
   std::thread thread_;
 };
 
-Worker& worker() {
-  static Worker w;
+Worker& memory_worker() {
+  static Worker w("kvasir-bg");
   return w;
 }
 
-}  // namespace
+Worker& disk_worker() {
+  static Worker w("kvasir-disk");
+  return w;
+}
 
-void run_in_background(std::function<void()> job) {
+void submit(Worker& worker, std::function<void()> job) {
   auto owner = MemoryAccount::current().weak_from_this().lock();
   CHECK(owner != nullptr);
-  worker().push([job = std::move(job), account = std::move(owner)]() mutable {
+  worker.push([job = std::move(job), account = std::move(owner)]() mutable {
     const AccountScope scope(*account, AccountScope::Thread::kOther);
     // Destroys the job within the scope, since its captures may free memory.
     std::exchange(job, nullptr)();
   });
 }
 
-void background_drain() { worker().drain(); }
+}  // namespace
+
+void run_in_background(std::function<void()> job) { submit(memory_worker(), std::move(job)); }
+
+void run_on_disk_thread(std::function<void()> job) { submit(disk_worker(), std::move(job)); }
+
+void background_drain() {
+  disk_worker().drain();
+  memory_worker().drain();
+}
 
 }  // namespace kvasir

@@ -55,7 +55,7 @@ class SpillFile {
   SpillFile(int fd, SnapshotMemory* memory) : fd_(fd), size_(memory, SnapshotMemory::Account::kSpilled) {}
   // Closing frees the file's blocks and cached pages, which is too slow for the event loop.
   ~SpillFile() {
-    run_in_background([fd = fd_] { ::close(fd); });
+    run_on_disk_thread([fd = fd_] { ::close(fd); });
   }
   SpillFile(const SpillFile&) = delete;
   SpillFile& operator=(const SpillFile&) = delete;

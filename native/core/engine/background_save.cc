@@ -76,7 +76,7 @@ void BackgroundSaves::cancel(int id) {
   std::shared_ptr<FileWriter> writer = std::move((*at)->writer);
   writer->abandon();
   jobs_.erase(at);
-  run_in_background([last = std::move(writer)] {});
+  run_on_disk_thread([last = std::move(writer)] {});
 }
 
 BackgroundSaves::Progress BackgroundSaves::progress() const {
