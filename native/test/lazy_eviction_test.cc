@@ -1,4 +1,6 @@
 // Eviction while the background thread is held up, with a flushed database in its queue.
+#include <algorithm>
+#include <chrono>
 #include <future>
 #include <string>
 
@@ -15,13 +17,14 @@ constexpr size_t kValueBytes = 100'000, kMb = size_t{1} << 20;
 
 class FullCache : public test::EngineFixture {
  public:
-  FullCache() {
-    write(5);
-    run_in_background([resumed = resume_.get_future().share()] { resumed.wait(); });
+  explicit FullCache(std::chrono::milliseconds delay = std::chrono::hours(1)) {
+    write(40);
+    const size_t limit = used_memory() + 50 * kValueBytes;
+    run_in_background([resumed = resume_.get_future().share(), delay] { resumed.wait_for(delay); });
     engine.core.keyspace.flush(0, true);
     write(50);
     engine.core.settings.eviction.order = EvictionOrder::kLru;
-    engine.core.settings.maxmemory = static_cast<int64_t>(used_memory());
+    engine.core.settings.maxmemory = static_cast<int64_t>(std::max(limit, used_memory()));
   }
 
   void write(int keys) {
@@ -53,14 +56,15 @@ TEST(commands_neither_wait_nor_evict_for_a_small_excess) {
   CHECK_EQ(cache.engine.core.keyspace.stats.evicted, 0u);
 }
 
-TEST(writes_do_not_outrun_eviction) {
-  FullCache cache;
-  const size_t bound = used_memory() + kMb + 3 * kValueBytes;
+TEST(writes_beyond_the_margin_wait_instead_of_evicting) {
+  FullCache cache(std::chrono::milliseconds(300));
+  const size_t bound = static_cast<size_t>(cache.engine.core.settings.maxmemory) + kMb + 3 * kValueBytes;
   for (int i = 0; i < 200; i++) {
     cache.write(1);
     CHECK(used_memory() < bound);
+    if (i < 25) CHECK_EQ(cache.engine.core.keyspace.stats.evicted, 0u);
   }
-  CHECK(cache.engine.core.keyspace.db(0).size() >= 48);
+  CHECK(cache.engine.core.keyspace.db(0).size() >= 75);
   cache.finish_freeing();
 }
 

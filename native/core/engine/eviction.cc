@@ -132,13 +132,15 @@ EvictResult Eviction::evict(size_t bytes) {
   // frees, but that memory is temporary.
   int64_t freed = 0;
   EvictResult result = EvictResult::kOk;
-  const bool may_wait = update_tolerance(bytes);
+  const size_t margin = std::max(static_cast<size_t>(settings.maxmemory) / kMarginShare, kMinMargin);
+  tolerated_excess_ = std::min(tolerated_excess_, bytes + margin);
   for (unsigned keys = 0; freed < static_cast<int64_t>(bytes);) {
-    if (limit_us == kNoTimeLimit) wait_for_lazyfree();
+    wait_for_lazyfree(limit_us == kNoTimeLimit ? 0 : tolerated_excess_);
     // Read before the excess, which is final only once nothing is pending.
     const bool pending = lazyfree_stats().pending > 0;
-    if (excess() == 0) break;
-    if (pending && may_wait) {
+    const size_t over = excess();
+    if (over == 0) break;
+    if (pending) {
       result = EvictResult::kRunning;
       break;
     }
@@ -146,7 +148,7 @@ EvictResult Eviction::evict(size_t bytes) {
       result = EvictResult::kFail;
       break;
     }
-    freed += evict_key(pick_, may_wait);
+    freed += evict_key(pick_, over <= tolerated_excess_);
     if (++keys % kKeysPerCheck == 0 && mono_us() - began_us > limit_us) {
       result = EvictResult::kRunning;
       break;
@@ -157,23 +159,18 @@ EvictResult Eviction::evict(size_t bytes) {
   return result;
 }
 
-bool Eviction::update_tolerance(size_t over) {
-  const size_t margin = std::max(static_cast<size_t>(core_.settings.maxmemory) / kMarginShare, kMinMargin);
-  tolerated_excess_ = over > tolerated_excess_ ? 0 : std::min(tolerated_excess_, over + margin);
-  return tolerated_excess_ > 0;
-}
-
-void Eviction::wait_for_lazyfree() {
-  if (lazyfree_stats().pending == 0) return;
+void Eviction::wait_for_lazyfree(size_t tolerated) {
+  const auto must_wait = [&] { return lazyfree_stats().pending > 0 && excess() > tolerated; };
+  if (!must_wait()) return;
   const uint64_t began_us = mono_us();
-  while (lazyfree_stats().pending > 0 && excess() > 0) {
+  while (must_wait()) {
     usleep(kLazyfreePollUs);
     mem_collect();
   }
   parts_.latency.sample("eviction-lazyfree", static_cast<int64_t>(mono_us() - began_us));
 }
 
-int64_t Eviction::evict_key(const EvictionSampler::Pick& pick, bool may_wait) {
+int64_t Eviction::evict_key(const EvictionSampler::Pick& pick, bool may_defer) {
   Keyspace& ks = core_.keyspace;
   const Settings& settings = core_.settings;
   const bool lazy = settings.lazyfree_lazy_eviction;
@@ -185,7 +182,7 @@ int64_t Eviction::evict_key(const EvictionSampler::Pick& pick, bool may_wait) {
   };
   const int64_t before = counted();
   KeyWriter key(ks, *pick.db, pick.ref(), Lookup::kRaw);
-  key.remove(lazy && may_wait && value_free_effort(*key.entry()) > kLazyEvictionEffort);
+  key.remove(lazy && may_defer && value_free_effort(*key.entry()) > kLazyEvictionEffort);
   const int64_t freed = before - counted();
   if (timed) parts_.latency.sample("eviction-del", static_cast<int64_t>(mono_us() - began_us));
   ks.stats.evicted++;

@@ -5,8 +5,8 @@
 // replication data and memory held only by snapshots, because evicting keys would make both of those grow.
 //
 // No key is evicted in place of memory that the background thread is about to free: a run ends while values
-// are pending there. If writes outrun that thread, eviction stops waiting and frees values itself until
-// memory is within the limit.
+// are pending there. If writes outrun that thread by a margin, a run blocks until it has freed as much as
+// they added.
 #pragma once
 
 #include <cstddef>
@@ -65,12 +65,10 @@ class Eviction {
   // Bytes above the limit.
   [[nodiscard]] size_t excess() const;
   EvictResult evict(size_t bytes);
-  // Takes the current excess, and returns whether eviction may still wait for the background thread.
-  bool update_tolerance(size_t over);
-  // Blocks while memory is over the limit and values are pending.
-  void wait_for_lazyfree();
+  // Blocks while the excess is above `tolerated` and values are pending.
+  void wait_for_lazyfree(size_t tolerated);
   // Returns the bytes freed in the keyspace and in search indexes.
-  int64_t evict_key(const EvictionSampler::Pick& pick, bool may_wait);
+  int64_t evict_key(const EvictionSampler::Pick& pick, bool may_defer);
   EvictResult note(EvictResult result);
 
   Core& core_;
@@ -78,7 +76,7 @@ class Eviction {
   EvictionSampler sampler_;
   EvictionSampler::Pick pick_;
   bool running_ = false;
-  // The least excess since memory went over the limit, plus a margin. 0 once the excess has passed that.
+  // The least excess since memory went over the limit, plus a margin.
   size_t tolerated_excess_ = SIZE_MAX;
   uint64_t exceeded_us_ = 0;
   uint64_t exceeded_since_us_ = 0;  // 0: within the limit

@@ -1,5 +1,8 @@
 /** Eviction takes no keys in place of memory that the background thread is about to free. */
-import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
+import { execFileSync } from 'node:child_process';
+import { closeSync, constants, openSync, readSync, watch } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { type RunningKvasir, startKvasir } from '../../support/kvasir.js';
 import { infoField } from '../../support/replication.js';
 import type { RespClient } from '../../support/resp-client.js';
@@ -81,4 +84,50 @@ test('writes of many large sets do not outrun eviction', async () => {
   const sizes = await client.pipeline(Array.from({ length: 20 }, (_, i) => ['EVAL', copyEight, 0, `${i}:`]));
   expect(Math.max(...(sizes as number[]))).toBeLessThan(11 + 3 * 8);
   expect(sizes.at(-1)).toBeGreaterThan(10);
+});
+
+test('a write beyond the margin evicts nothing for a large value that is being freed', async () => {
+  await writeSets(1, 100_000);
+  await client.send('SET', 'cached', 1, 'EX', 1000);
+  const limit = (await memory('used_memory')) + 8e6;
+  await client.send('CONFIG', 'SET', 'maxmemory-policy', 'volatile-lru', 'maxmemory', limit);
+  await client.send('CONFIG', 'SET', 'maxmemory-eviction-tenacity', 10);
+  const copies = ['a', 'b', 'c', 'd', 'e', 'f'];
+  await client.pipeline([
+    ['MULTI'],
+    ...copies.map((key) => ['COPY', 'set:0', key]),
+    ['UNLINK', ...copies],
+    ['EXEC'],
+    ['SETRANGE', 'new', 3e6, 'x'],
+    ['PING'],
+  ]);
+  await expectWithin(limit);
+  expect(await client.send('EXISTS', 'cached', 'new')).toBe(2);
+});
+
+/** Starts a save whose temporary file is a FIFO, and returns once it writes more than the FIFO can hold. */
+async function startStalledSave(): Promise<void> {
+  let temporary = '';
+  const watcher = watch(server.directory, (_event, name) => {
+    if (/^temp-.*rdb$/.test(`${name}`)) temporary = join(server.directory, `${name}`);
+  });
+  onTestFinished(() => watcher.close());
+  await client.send('CONFIG', 'SET', 'rdbcompression', 'no');
+  await client.send('BGSAVE');
+  await expect.poll(() => infoField(client, 'rdb_bgsave_in_progress', 'persistence')).toBe('0');
+  await expect.poll(() => temporary).not.toBe('');
+  execFileSync('mkfifo', [temporary]);
+  const fifo = openSync(temporary, constants.O_RDONLY | constants.O_NONBLOCK);
+  onTestFinished(() => closeSync(fifo));
+  await client.send('BGSAVE');
+  await expect.poll(() => readSync(fifo, Buffer.alloc(1))).toBe(1);
+}
+
+test('values are freed while a cancelled save waits for the disk', async () => {
+  await writeSets(1, 20_000);
+  await startStalledSave();
+  expect(await client.send('BGSAVE', 'CANCEL')).toBe('Background saving cancelled');
+  await expect.poll(() => infoField(client, 'rdb_bgsave_in_progress', 'persistence')).toBe('0');
+  await client.send('UNLINK', 'set:0');
+  await expect.poll(() => memory('lazyfreed_objects')).toBe(1);
 });
