@@ -84,7 +84,9 @@ test('a replica confirms no offset after a script of its primary that failed', a
       },
       { scalar: (_type, text) => `${text}`, aggregate: (_type, items) => items as string[] },
     );
-    socket.on('error', () => {}).on('data', (bytes) => reader.push(bytes));
+    socket.on('error', () => {});
+    // While it loads, a replica sends bare newlines to keep the link alive.
+    socket.on('data', (bytes) => reader.push(Buffer.from(`${bytes}`.replace(/(?<!\r)\n/g, ''))));
   }).listen(0, '127.0.0.1');
   onTestFinished(() => void primary.close());
   await once(primary, 'listening');
