@@ -5,6 +5,7 @@
 #include <string>
 
 #include "base/background.h"
+#include "base/clock.h"
 #include "check.h"
 #include "engine_fixture.h"
 #include "keyspace/memory.h"
@@ -65,6 +66,17 @@ TEST(writes_beyond_the_margin_wait_instead_of_evicting) {
     if (i < 25) CHECK_EQ(cache.engine.core.keyspace.stats.evicted, 0u);
   }
   CHECK(cache.engine.core.keyspace.db(0).size() >= 75);
+  cache.finish_freeing();
+}
+
+TEST(the_next_command_has_the_time_after_the_wait) {
+  const int64_t began_ms = wall_us() / 1000;
+  FullCache cache(std::chrono::milliseconds(300));
+  cache.write(3);
+  cache.engine.core.settings.maxmemory_eviction_tenacity = 100;
+  cache.engine.core.update_clock();
+  CHECK(cache.engine.eviction.run() == EvictResult::kOk);
+  CHECK(cache.engine.core.keyspace.now_ms >= began_ms + 250);
   cache.finish_freeing();
 }
 

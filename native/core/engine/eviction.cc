@@ -80,7 +80,7 @@ uint64_t Eviction::present_exceeded_us() const {
 }
 
 EvictResult Eviction::note(EvictResult result) {
-  if (result == EvictResult::kOk) tolerated_excess_ = SIZE_MAX;
+  if (result != EvictResult::kRunning) tolerated_excess_ = SIZE_MAX;
   if (result != EvictResult::kOk) {
     if (exceeded_since_us_ == 0) exceeded_since_us_ = mono_us();
   } else if (exceeded_since_us_ != 0) {
@@ -91,14 +91,22 @@ EvictResult Eviction::note(EvictResult result) {
 }
 
 EvictResult Eviction::run() {
-  const Keyspace& ks = core_.keyspace;
   // Ignore the limit: the primary decides what to evict, or the data must not change now.
   if (core_.is_loading() || (core_.is_replica() && core_.settings.replica_ignore_maxmemory) ||
       core_.pauses.scope() != PauseScope::kNone || core_.cannot_commit()) {
     running_ = false;
+    tolerated_excess_ = SIZE_MAX;
     return EvictResult::kOk;
   }
-  size_t over = excess();
+  const size_t over = excess();
+  const EvictResult result = reduce(over);
+  // That may have taken long. The next command's TTLs, timeout and duration count from now.
+  if (over > 0) core_.update_clock();
+  return result;
+}
+
+EvictResult Eviction::reduce(size_t over) {
+  const Keyspace& ks = core_.keyspace;
   while (over > 0 && core_.keyspace.snapshots().measure_retained()) over = excess();
   while (over > 0 && parts_.sliced.continue_deletion()) over = excess();
   if (over == 0) {
@@ -138,8 +146,7 @@ EvictResult Eviction::evict(size_t bytes) {
     wait_for_lazyfree(limit_us == kNoTimeLimit ? 0 : tolerated_excess_);
     // Read before the excess, which is final only once nothing is pending.
     const bool pending = lazyfree_stats().pending > 0;
-    const size_t over = excess();
-    if (over == 0) break;
+    if (excess() == 0) break;
     if (pending) {
       result = EvictResult::kRunning;
       break;
@@ -148,7 +155,7 @@ EvictResult Eviction::evict(size_t bytes) {
       result = EvictResult::kFail;
       break;
     }
-    freed += evict_key(pick_, over <= tolerated_excess_);
+    freed += evict_key(pick_);
     if (++keys % kKeysPerCheck == 0 && mono_us() - began_us > limit_us) {
       result = EvictResult::kRunning;
       break;
@@ -164,13 +171,15 @@ void Eviction::wait_for_lazyfree(size_t tolerated) {
   if (!must_wait()) return;
   const uint64_t began_us = mono_us();
   while (must_wait()) {
+    // Otherwise the server looks idle, and the background thread goes on collapsing huge pages.
+    mem_note_work(mono_us());
     usleep(kLazyfreePollUs);
     mem_collect();
   }
   parts_.latency.sample("eviction-lazyfree", static_cast<int64_t>(mono_us() - began_us));
 }
 
-int64_t Eviction::evict_key(const EvictionSampler::Pick& pick, bool may_defer) {
+int64_t Eviction::evict_key(const EvictionSampler::Pick& pick) {
   Keyspace& ks = core_.keyspace;
   const Settings& settings = core_.settings;
   const bool lazy = settings.lazyfree_lazy_eviction;
@@ -182,7 +191,7 @@ int64_t Eviction::evict_key(const EvictionSampler::Pick& pick, bool may_defer) {
   };
   const int64_t before = counted();
   KeyWriter key(ks, *pick.db, pick.ref(), Lookup::kRaw);
-  key.remove(lazy && may_defer && value_free_effort(*key.entry()) > kLazyEvictionEffort);
+  key.remove(lazy && value_free_effort(*key.entry()) > kLazyEvictionEffort);
   const int64_t freed = before - counted();
   if (timed) parts_.latency.sample("eviction-del", static_cast<int64_t>(mono_us() - began_us));
   ks.stats.evicted++;

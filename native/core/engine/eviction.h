@@ -64,11 +64,13 @@ class Eviction {
  private:
   // Bytes above the limit.
   [[nodiscard]] size_t excess() const;
+  // Takes the current excess, and evicts keys for what other means cannot free.
+  EvictResult reduce(size_t over);
   EvictResult evict(size_t bytes);
   // Blocks while the excess is above `tolerated` and values are pending.
   void wait_for_lazyfree(size_t tolerated);
   // Returns the bytes freed in the keyspace and in search indexes.
-  int64_t evict_key(const EvictionSampler::Pick& pick, bool may_defer);
+  int64_t evict_key(const EvictionSampler::Pick& pick);
   EvictResult note(EvictResult result);
 
   Core& core_;

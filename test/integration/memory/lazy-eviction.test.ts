@@ -84,6 +84,9 @@ test('writes of many large sets do not outrun eviction', async () => {
   const sizes = await client.pipeline(Array.from({ length: 20 }, (_, i) => ['EVAL', copyEight, 0, `${i}:`]));
   expect(Math.max(...(sizes as number[]))).toBeLessThan(11 + 3 * 8);
   expect(sizes.at(-1)).toBeGreaterThan(10);
+  const freedInForeground = async () =>
+    Number(await infoField(client, 'evicted_keys', 'stats')) - (await memory('lazyfreed_objects'));
+  await expect.poll(freedInForeground).toBe(0);
 });
 
 test('a write beyond the margin evicts nothing for a large value that is being freed', async () => {
