@@ -69,10 +69,11 @@ export async function startCluster(
 ): Promise<Member[]> {
   const members: Member[] = [];
   for (let i = 0; i < primaries * (1 + replicas); i++) members.push(await startMember(...options));
-  for (const member of members.slice(1)) await meet(members[0]!, member);
+  // A node refuses this once it knows another.
   for (const [i, member] of members.slice(0, primaries).entries()) {
     await member.client.send('CLUSTER', 'SET-CONFIG-EPOCH', i + 1);
   }
+  for (const member of members.slice(1)) await meet(members[0]!, member);
   await waitUntilAllKnown(members);
   const first = (i: number) => Math.floor((i * 16384) / primaries);
   for (const [i, member] of members.slice(0, primaries).entries()) {

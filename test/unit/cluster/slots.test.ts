@@ -376,6 +376,20 @@ describe('key-by-key slot migration', () => {
     expect(harness.lastTo('c', 'pong').header!.configEpoch).toBe(4);
   });
 
+  test.each([
+    ['b', 4, 'b'],
+    ['b', 3, 'a'],
+    ['c', 4, 'a'],
+  ])('to b, at our epoch 4: a claim of %s with epoch %i leaves the slot with %s', (name, epoch, owner) => {
+    const harness = Harness.up('a', CLUSTER);
+    const { commands, table } = harness.bus;
+    commands.setSlot(1, nodeB, false);
+    commands.bumpEpoch();
+    expect(harness.myself.configEpoch).toBe(4);
+    harness.receive(name, MessageType.pong, { slots: slotRange(1, 2), configEpoch: epoch });
+    expect([table.owner(1)!.id, table.owner(2)!.id]).toEqual([id(owner), id('a')]);
+  });
+
   test('of the last slot makes us a replica, or an empty primary', () => {
     for (const allowReplicaMigration of [true, false]) {
       const harness = Harness.up('a', CLUSTER, { allowReplicaMigration });

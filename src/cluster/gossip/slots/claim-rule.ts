@@ -16,7 +16,7 @@ export type Standing =
   | 'ceded';
 
 export interface ClaimFacts {
-  /** The claim's epoch is greater than the owner's. */
+  /** The claim's epoch is greater than the owner's, or equal while the slot migrates to the claimer. */
   readonly isNewer: boolean;
   readonly fromOurShard: boolean;
   /** The claimer's shard has a primary with a greater epoch. */

@@ -147,7 +147,7 @@ class Claim {
     const { table } = context;
     const owner = table.owner(first);
     const wins = claimWins(this.#standing(first, last), {
-      isNewer: owner === null || this.epoch > owner.configEpoch,
+      isNewer: owner === null || this.#isNewer(first, owner),
       fromOurShard: this.#sameShard,
       fromReplacedPrimary: this.#isReplaced,
       redeemsGrant: this.#redeemsGrant(first),
@@ -161,6 +161,12 @@ class Claim {
     if (owner === this.#ours && table.migrating.get(first) === claimer) context.unsyncedSlots.add(first);
     this.#endMoves(first);
     context.setOwners(first, last, claimer);
+  }
+
+  /** A migration's target wins a tie. Otherwise the collision could return the slot, and the target would delete its keys. */
+  #isNewer(slot: number, owner: ClusterNode): boolean {
+    if (this.epoch !== owner.configEpoch) return this.epoch > owner.configEpoch;
+    return this.context.table.migrating.get(slot) === this.claimer;
   }
 
   /** The standing of a run of slots (see #endOfRun). */
