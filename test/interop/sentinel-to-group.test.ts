@@ -1,11 +1,12 @@
 /** Valkey with a Sentinel becomes a group by the steps in docs/group.md, while a client in Sentinel mode writes. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Redis } from 'ioredis';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { type GroupNode, groupNodes, groupOptions, NAME, primaryAmong, settled } from '../support/group.js';
 import { freePort } from '../support/kvasir.js';
 import { RespClient } from '../support/resp-client.js';
+import { detectingClient } from '../support/sentinel-client.js';
 import { ToolProcess, temporaryDirectory } from '../support/tool-process.js';
 import { findValkeyServer, startValkey } from '../support/valkey.js';
 
@@ -15,27 +16,26 @@ const following = ({ port }: GroupNode) => ['--replicaof', '127.0.0.1', `${port}
 
 /** Adds numbers to a set. stop() returns those that were acknowledged. */
 function startWriter(key: string, ports: readonly number[]) {
-  const sentinels = ports.map((port) => ({ host: '127.0.0.1', port }));
-  const client = new Redis({ name: NAME, sentinels, failoverDetector: true }).on('error', () => {});
+  const { client, close } = detectingClient(ports);
   const acknowledged: string[] = [];
   let isRunning = true;
   const ended = (async () => {
     for (let i = 0; isRunning; i++)
       await client.sadd(key, i).then(
         () => acknowledged.push(`${i}`),
-        () => {},
+        // A closed client rejects at once, which would starve the timers.
+        () => sleep(10),
       );
   })();
   onTestFinished(() => {
     isRunning = false;
-    client.disconnect();
   });
   return {
     progress: () => expect.poll(() => acknowledged.length).toBeGreaterThan(acknowledged.length + 10),
     async stop() {
       isRunning = false;
       await ended;
-      client.disconnect();
+      close();
       return acknowledged;
     },
   };

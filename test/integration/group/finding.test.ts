@@ -15,6 +15,7 @@ import {
 import { httpClient } from '../../support/http.js';
 import { freePort } from '../../support/kvasir.js';
 import { RespClient, type RespValue } from '../../support/resp-client.js';
+import { detectingClient } from '../../support/sentinel-client.js';
 
 type Three = [GroupNode, GroupNode, GroupNode];
 
@@ -148,6 +149,19 @@ test('a primary that reaches no other node stops serving', async () => {
   expect(await primary.send('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', NAME)).toBeNull();
   for (const node of others) node.signal('SIGCONT');
   expect(await (await settled([primary, ...others]))[0]!.send('GET', 'a')).toBe('1');
+});
+
+test('ioredis with failoverDetector recovers from +switch-master while it looks for the primary', async () => {
+  const [primary, asked, paused] = (await startGroup(3, '--cluster-node-timeout', '1000')) as Three;
+  const { client } = detectingClient([asked.port], { updateSentinels: false });
+  const event = (name: string) => new Promise((resolve) => client.once(name, resolve));
+  await event('failoverSubscribed');
+  await client.set('a', '1');
+  paused.signal('SIGSTOP');
+  await Promise.all([event('sentinelError'), primary.kill()]);
+  paused.signal('SIGCONT');
+  await expect.poll(() => client.status).toBe('ready');
+  await expect.poll(() => client.get('a')).toBe('1');
 });
 
 test('the HTTP probes tell the role', async () => {
