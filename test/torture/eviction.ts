@@ -7,13 +7,17 @@
 import type { RespClient } from '../support/resp-client.js';
 import { megabytes } from './memory.js';
 import { keyless, type Operation, send } from './operation.js';
-import { MB, parseInfo, type Server } from './server.js';
+import { MB, parseInfo, type Server, waitFor } from './server.js';
 import { type Outcome, type Shadow, withoutRefused } from './shadow.js';
 
 export const POLICIES = [
   ...['allkeys-lru', 'allkeys-lfu', 'allkeys-random'],
   ...['volatile-lru', 'volatile-lfu', 'volatile-random', 'volatile-ttl', 'noeviction'],
 ];
+
+export const LAZY_FREEING = ['eviction', 'expire', 'server-del', 'user-del', 'user-flush'].map(
+  (kind) => `lazyfree-lazy-${kind}`,
+);
 
 /**
  * The tolerance of the memory checks. It covers client buffers, the replication backlog, and the last key
@@ -33,8 +37,13 @@ export class MemoryLimit {
   ) {}
 
   /** Chooses a limit just above the present data set. No snapshot may be running. */
-  static async measure(subject: Server, shadow: Shadow, policy: string): Promise<MemoryLimit> {
+  static async measure(subject: Server, shadow: Shadow, policy: string, lazy: boolean): Promise<MemoryLimit> {
+    await waitFor(
+      'background freeing',
+      async () => (await subject.info('memory')).lazyfree_pending_objects === '0',
+    );
     await subject.configure({
+      ...Object.fromEntries(LAZY_FREEING.map((name) => [name, lazy ? 'yes' : 'no'])),
       'maxmemory-policy': policy,
       'maxmemory-eviction-tenacity': 100,
       'notify-keyspace-events': 'Ee',

@@ -127,8 +127,7 @@ export class Generator {
     }
     const patterns = name.startsWith('sort') && args.some((arg) => /^(by|get)$/i.test(arg));
     if (this.profile.cluster && (positions.size === 0 || patterns)) return [];
-    // Drop the flush's options, such as ASYNC. Memory that is not yet freed counts against maxmemory, so
-    // evictions would depend on timing.
+    // Drop the flush's options, such as ASYNC: the step decides whether freeing is lazy (scenarios.ts).
     if (this.profile.cache && name.startsWith('flush')) args.length = 1;
 
     for (const [i, arg] of args.entries()) {

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { Random } from '../interop/differential/random.js';
 import { buildTemplates, fill, NAMESPACES, type Templates } from './dataset.js';
 import { clockTolerance } from './determinism.js';
-import type { MemoryLimit } from './eviction.js';
+import { LAZY_FREEING, type MemoryLimit } from './eviction.js';
 import { expireSomething } from './expiry.js';
 import { Generator, type Profile } from './generator.js';
 import { MemoryBound, waitForSnapshotMemoryRelease } from './memory.js';
@@ -42,10 +42,7 @@ const COMMON_OPTIONS = [
   ...['--repl-diskless-sync-delay', '0', '--repl-timeout', '600', '--repl-backlog-size', '1mb'],
   ...['--bf.bloom-use-random-seed', 'no'],
 ];
-const SYNCHRONOUS_FREEING = ['eviction', 'expire', 'server-del', 'user-del', 'user-flush'].flatMap((kind) => [
-  `--lazyfree-lazy-${kind}`,
-  'no',
-]);
+const SYNCHRONOUS_FREEING = LAZY_FREEING.flatMap((name) => [`--${name}`, 'no']);
 /**
  * The minimum number of batches before a timeout, so that a few slow batches on a loaded machine are not
  * reported as a hang.

@@ -33,8 +33,10 @@ function stepWithLimit(
   disturb: () => Promise<void>,
 ): Promise<void> {
   const policy = round.random.pick(POLICIES);
-  return round.step(`${name}, ${policy}`, async () => {
-    round.limit = await MemoryLimit.measure(subject, round.shadow, policy);
+  // noeviction does not wait for background freeing, so its OOM errors would depend on the scheduler.
+  const lazy = policy !== 'noeviction' && round.random.chance(0.5);
+  return round.step(`${name}, ${policy}${lazy ? ', lazy freeing' : ''}`, async () => {
+    round.limit = await MemoryLimit.measure(subject, round.shadow, policy, lazy);
     await disturb();
   });
 }
