@@ -411,7 +411,9 @@ export class Cluster {
 
   /** Returns null, or why nodes.conf was not saved. A failure of CLUSTER SAVECONFIG loses no change, so it is not fatal. */
   save(fsync = true): string | null {
-    return this.#file?.save(this.topology.nodesConfBytes(this.dataFiles.durability), fsync) ?? null;
+    const failure = this.#file?.save(this.topology.nodesConfBytes(this.dataFiles.durability), fsync) ?? null;
+    if (failure === null) this.dataFiles.saved();
+    return failure;
   }
 
   settle(): void {

@@ -53,6 +53,7 @@ export class DataFiles {
   /** The offset of the loaded data under the controller, until this node has led or synchronized. */
   #copyOffset: number | null = null;
   #trusted = false;
+  #isSavePending = false;
   /** The final state is recorded. Timers may still fire before the process ends. */
   #isShutDown = false;
   /** The `dir` that holds the current nodes.conf. */
@@ -77,6 +78,15 @@ export class DataFiles {
   get durability(): string | null {
     const left = this.#nodesConfDirectory !== this.#deps.config.value('dir');
     return left && this.#durability !== OTHER_SHARD ? null : this.#durability;
+  }
+
+  /** A restart would find an outdated `durability`. */
+  get isSavePending(): boolean {
+    return this.#isSavePending;
+  }
+
+  saved(): void {
+    this.#isSavePending = false;
   }
 
   nodesConfMoved(): void {
@@ -193,6 +203,7 @@ export class DataFiles {
   #record(durability: string | null): void {
     if (durability === this.#durability || this.#isShutDown) return;
     this.#durability = durability;
+    this.#isSavePending = true;
     this.#deps.topology().commands.saveConfig();
   }
 

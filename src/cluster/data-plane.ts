@@ -77,7 +77,13 @@ export function replicationPlane(
     },
     fullSyncs: () => replicaSide.fullSyncs,
     reconnect: () => replicaSide.reconnect(),
-    present: (copyId) => native.durable.setCopyId(copyId),
+    present: (copyId) => {
+      // After a crash, an outdated record would let an emptier copy win the election.
+      dataFiles.update();
+      if (dataFiles.isSavePending) return false;
+      native.durable.setCopyId(copyId);
+      return true;
+    },
     pauseWrites,
 
     progress: () => native.durable.stats(),

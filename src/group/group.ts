@@ -477,6 +477,7 @@ export class Group {
     // The file that says whether the data are complete may lack that they are not.
     this.#isSaveFailing = !this.#files.save(identity, store?.isFailing ? null : this.dataFiles.durability);
     this.#saveAt = this.#isSaveFailing ? monotonicMs() + RETRY_SAVE : null;
+    if (!this.#isSaveFailing) this.dataFiles.saved();
     return !this.#isSaveFailing;
   }
 

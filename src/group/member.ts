@@ -43,7 +43,7 @@ const NO_DATA: DataPlane = {
   link: () => 'down',
   fullSyncs: () => 0,
   reconnect: nothing,
-  present: nothing,
+  present: () => false,
   pauseWrites: nothing,
   progress: () => ({ committed: 0, lastWrite: 0 }),
   replicas: () => [],

@@ -1,5 +1,5 @@
 /** Failovers and restarts of a cluster with `durable-replication`. */
-import { mkdirSync, rmSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, onTestFinished, test } from 'vitest';
 import { type Member, meet, nodesOf, startCluster, startMember } from '../../support/cluster.js';
@@ -161,6 +161,26 @@ describe('a cluster with durable-replication', () => {
     await append(primary, 'a');
     await Promise.allSettled([primary.client.send('SHUTDOWN', 'NOSAVE', 'FAILOVER')]);
     await shows(replica, 'role', 'master');
+    await holds(replica, ['a']);
+  });
+
+  test('keeps the data of a replica that crashes as it joins the in-sync set, if the primary loses its AOF', async () => {
+    const options = [...DURABLE, '--appendonly', 'yes', '--appendfsync', 'always'];
+    members.push(...(await startCluster(1, 0, options)), await startMember(...options));
+    const [primary, replica] = members as [Member, Member];
+    await append(primary, 'a');
+    await meet(replica, primary);
+    await poll(() => replica.client.send('CLUSTER', 'REPLICATE', primary.id)).toBe('OK');
+    await primary.server.logged(/is in sync/);
+    signal(replica, 'SIGSTOP');
+    signal(primary, 'SIGKILL');
+    signal(replica, 'SIGKILL');
+    await primary.server.exit();
+    const recorded = readFileSync(join(replica.server.directory, 'nodes.conf'), 'latin1');
+    rmSync(join(primary.server.directory, 'appendonlydir'), { recursive: true });
+    await crash(primary);
+    await crash(replica);
+    expect(recorded).toContain('durability aof-synced');
     await holds(replica, ['a']);
   });
 

@@ -106,6 +106,7 @@ function dataPlane(server: SimServer): DataPlane {
     reconnect: () => replication.step({ type: 'reconnect' }),
     present: (copyId) => {
       replication.copyId = copyId;
+      return true;
     },
     pauseWrites: (paused) => pause(server, paused),
     progress: () => ({ committed: replication.committed, lastWrite: replication.lastWrite }),

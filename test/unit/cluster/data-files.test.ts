@@ -1,6 +1,7 @@
 /** What a node says about its files and its offset. After a restart, that decides whose data the shard keeps. */
 import { describe, expect, test } from 'vitest';
 import { DataFiles } from '../../../src/cluster/data-files.js';
+import { replicationPlane } from '../../../src/cluster/data-plane.js';
 import { OTHER_SHARD } from '../../../src/cluster/durability.js';
 
 const SYNCED = 'aof-synced';
@@ -70,6 +71,19 @@ describe('under the controller', () => {
     expect([files.copyOffset, state.replication.history.offset]).toEqual([50, 50]);
     synchronize(70);
     expect(files.copyOffset).toBe(70);
+  });
+
+  test.each([OTHER_SHARD, null])('a copy recorded as %s counts only once its new state is saved', (saved) => {
+    const { state, files } = server(saved);
+    const presented: number[] = [];
+    const native = { durable: { setCopyId: (id: number) => presented.push(id) } };
+    const plane = replicationPlane({ ...state, native, dataFiles: files } as never, () => {});
+    state.replication.replicaSide.dataAge = 0;
+    plane.present(7);
+    expect([presented, files.durability]).toEqual([[], SYNCED]);
+    expect(plane.present(7)).toBe(false);
+    files.saved();
+    expect([plane.present(7), presented]).toEqual([true, [7]]);
   });
 
   test('an empty AOF is a complete copy, and a missing one is not', () => {

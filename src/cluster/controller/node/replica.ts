@@ -79,7 +79,6 @@ export class Replica {
     if (copy.shard !== id || copy.term !== term)
       store.update({ copy: { ...copy, shard: id, term, since: data.offset() } });
     if (!store.save()) return;
-    this.#hasPresented = true;
-    data.present(copyIdOf(incarnation, term));
+    this.#hasPresented = data.present(copyIdOf(incarnation, term));
   }
 }

@@ -55,8 +55,8 @@ export interface ReplicationPlane {
   /** The number of full syncs that this process has loaded. */
   fullSyncs(): number;
   reconnect(): void;
-  /** Puts this ID into our acknowledgements. */
-  present(copyId: number): void;
+  /** Puts this ID into our acknowledgements. False: not yet, because a restart would not recognise the copy. */
+  present(copyId: number): boolean;
   /** Also stops expiry and eviction, so that the offset stands still. */
   pauseWrites(paused: boolean): void;
 
