@@ -13,30 +13,14 @@ const CHANGES_PROCESS = /\bvi\.|process\.chdir/;
 
 /** `npm test` without arguments leaves out the paths that start so: the costliest, and the comparisons with peers. */
 const LONG_TESTS = [
-  'test/integration/cli/cluster-',
-  'test/integration/cluster/cluster-operations.',
-  'test/integration/cluster/cluster-promotion.',
-  'test/integration/cluster/cluster-safety.',
+  'test/interop/',
   'test/integration/deployment/',
-  'test/integration/group/membership.',
-  'test/integration/group/moving.',
   'test/integration/http/console.',
   'test/integration/memory/command-sweep.',
   'test/integration/memory/large-arguments.',
   'test/integration/persistence/snapshot-memory.',
   'test/integration/scripting/script-limits.',
-  'test/integration/search/cluster-changes.',
-  'test/integration/server/call-faults.',
-  'test/integration/server/lifecycle.',
-  'test/integration/slot-migration/slot-migration-state.',
-  'test/integration/slot-migration/slot-migration-target.',
-  'test/integration/slot-migration/slot-migration.',
-  'test/interop/',
-  'test/simulation/durable/durable.',
-  'test/simulation/durable/group.',
   'test/simulation/migrations.',
-  'test/simulation/simulation.',
-  'test/unit/bench/load.',
 ];
 const leftOut = process.env.KVASIR_SHORT_TESTS === '1' ? LONG_TESTS : [];
 
