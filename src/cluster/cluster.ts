@@ -154,6 +154,8 @@ export class Cluster {
     config.onChange((names) => {
       if (this.#restored && names.some((name) => DURABILITY_PARAMETERS.includes(name))) {
         this.dataFiles.update();
+        // The next write may miss the files. A save that fails here is still scheduled.
+        if (this.dataFiles.isSavePending) this.save();
         this.#settleSoon();
       }
       if (names.includes('cluster-allow-reads-when-down')) this.#pushReadsWhenDown();

@@ -9,7 +9,7 @@ import type { AppendOnlyFile } from '../persistence/aof.js';
 import type { Rdb } from '../persistence/rdb.js';
 import { newId } from '../replication/history.js';
 import type { Replication } from '../replication/replication.js';
-import { cleanShutdown, isComplete, OTHER_SHARD, runningDurability } from './durability.js';
+import { cleanShutdown, isComplete, OTHER_SHARD, runningDurability, USED_STANDALONE } from './durability.js';
 import type { LoadedData } from './topology.js';
 
 interface DataFilesDependencies {
@@ -125,7 +125,8 @@ export class DataFiles {
     }
     const least = Number(config.bool('durable-replication') && !isControlled() && found);
     if (intact) this.#leastOffset = least;
-    return { outdatedAt: complete ? null : Math.max(least, this.#loadedOffset), intact, fromAof };
+    const isPrefix = fromAof && this.#durability !== USED_STANDALONE;
+    return { outdatedAt: complete ? null : Math.max(least, this.#loadedOffset), intact, isPrefix };
   }
 
   /** The offset by which the controller compares copies. */

@@ -4,6 +4,8 @@ import type { Config } from '../config/config.js';
 
 /** The files may hold the data and the offset of another history: of a previous shard, or of writes that a failover lost. */
 export const OTHER_SHARD = 'other-shard';
+/** A standalone server has used the files. They may hold changes that their offset does not count. */
+export const USED_STANDALONE = 'used-standalone';
 /** The AOF survives a power loss. */
 const AOF_SYNCED = 'aof-synced';
 

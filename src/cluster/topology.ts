@@ -68,8 +68,11 @@ export interface LoadedData {
   readonly outdatedAt: number | null;
   /** The files are there, and have every write that the last process acknowledged. */
   readonly intact: boolean;
-  /** The data come from an AOF. An RDB file may be older than the last full sync. */
-  readonly fromAof: boolean;
+  /**
+   * The data are a prefix of the node's last history. That holds for an AOF, unless a standalone server has used it. An RDB
+   * file may be older than the last full sync.
+   */
+  readonly isPrefix: boolean;
 }
 
 export interface Topology {

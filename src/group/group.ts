@@ -10,6 +10,7 @@ import type { ClusterDependencies } from '../cluster/cluster.js';
 import { durableStatus } from '../cluster/controller/status.js';
 import { DataFiles } from '../cluster/data-files.js';
 import { replicationPlane } from '../cluster/data-plane.js';
+import { DURABILITY_PARAMETERS } from '../cluster/durability.js';
 import { listenOnAll } from '../cluster/listen.js';
 import { NodesFileError } from '../cluster/nodes-file.js';
 import { busPortOf, HIGHEST_PORT } from '../cluster/settings.js';
@@ -126,6 +127,11 @@ export class Group {
       if (names.includes('replicaof')) this.#deriveReplicaOf();
       if (names.includes('bind')) for (const port of this.#ports) port.rebind();
       this.#settings = groupSettings(config, this.#busPort);
+      if (this.#isLoaded && this.isControlled && names.some((name) => DURABILITY_PARAMETERS.includes(name))) {
+        this.dataFiles.update();
+        // The next write may miss the files.
+        if (this.dataFiles.isSavePending) this.#save();
+      }
       // The core commits by the new minimum from the end of this turn on, so it needs the replicas to wait for now.
       if (names.includes('min-replicas-to-write') && this.#isLoaded) this.#decide();
       this.settleSoon();

@@ -76,7 +76,7 @@ export class GroupPlane {
   }
 
   loaded(files: LoadedFiles): void {
-    this.#loaded = this.world.settings.isWitness ? { intact: true, fromAof: true } : files;
+    this.#loaded = this.world.settings.isWitness ? { intact: true, isPrefix: true } : files;
     this.member?.node.loaded(this.#loaded);
   }
 

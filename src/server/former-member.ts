@@ -9,6 +9,7 @@ import { strerror } from '../base/errno.js';
 import type { Log } from '../base/log.js';
 import { syncDirectory } from '../base/sync-directory.js';
 import { readTextFile, replaceTextFile } from '../base/text-file.js';
+import { OTHER_SHARD, USED_STANDALONE } from '../cluster/durability.js';
 import type { Config } from '../config/config.js';
 import { joinPath } from '../config/directory.js';
 import { groupFileName } from '../config/group.js';
@@ -22,15 +23,19 @@ export function disownData(config: Config, native: NativeServer, log: Log): void
   markIncomplete(config, native, log);
 }
 
-/** Removes the variable of nodes.conf that says that the files have every write (cluster/durability.ts). */
+/** Overwrites the variable of nodes.conf that says that the files have every write (cluster/durability.ts). */
 function markIncomplete(config: Config, native: NativeServer, log: Log): void {
   const name = config.str('cluster-config-file');
   const path = joinPath(config.directory.path, name);
   if (!existsSync(toPath(`${path}.controller`)) || !existsSync(toPath(path))) return;
-  const advice = `Remove "durability" and its value from ${name} before this node returns to its cluster.`;
+  const advice = `Put "durability ${USED_STANDALONE}" at the end of the "vars" line of ${name} before this node returns to its cluster.`;
   try {
     const text = readTextFile(path);
-    const marked = text.replace(/^(vars .*) durability (?!other-shard)\S+/m, '$1');
+    const marked = text.replace(/^vars .*/m, (line) =>
+      line.includes(` durability ${OTHER_SHARD}`)
+        ? line
+        : `${line.replace(/ durability \S+/, '')} durability ${USED_STANDALONE}`,
+    );
     if (marked === text || native.cluster.lockFile(path) === 'busy') return;
     const failure = replaceTextFile(path, marked, { temporary: `${path}.tmp` });
     log.warning(

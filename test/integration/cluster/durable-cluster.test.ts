@@ -184,22 +184,47 @@ describe('a cluster with durable-replication', () => {
     await holds(replica, ['a']);
   });
 
-  test('does not trust the files of a node that has run outside the cluster', async () => {
-    const options = ['--appendonly', 'yes', '--appendfsync', 'always'];
-    const [primary, replica] = await start(1, ...DURABLE, ...options);
-    await append(primary, 'a');
-    signal(replica, 'SIGSTOP');
-    signal(primary, 'SIGKILL');
-    signal(replica, 'SIGKILL');
-    await primary.server.exit();
-    const outside = await startKvasir(['--dir', primary.server.directory, ...options]);
-    onTestFinished(() => outside.kill());
-    expect(await (await outside.connect()).send('LSET', KEY, 0, 'changed outside')).toBe('OK');
-    await outside.kill();
-    await crash(primary);
-    await crash(replica);
-    await holds(replica, ['a']);
-    await inSync(replica);
+  test.each(['level', 'ahead'])(
+    'does not trust files that were used outside the cluster: %s',
+    async (lead) => {
+      const options = ['--appendonly', 'yes', '--appendfsync', 'always'];
+      const [primary, replica] = await start(1, ...DURABLE, ...options);
+      await append(primary, 'a');
+      signal(replica, 'SIGSTOP');
+      if (lead === 'ahead') {
+        const aof = join(primary.server.directory, 'appendonlydir', 'appendonly.aof.1.incr.aof');
+        primary.client.send('RPUSH', KEY, 'unacknowledged').catch(() => {});
+        await expect.poll(() => readFileSync(aof, 'latin1'), { interval: 1 }).toContain('unacknowledged');
+      }
+      signal(primary, 'SIGKILL');
+      signal(replica, 'SIGKILL');
+      await primary.server.exit();
+      const outside = await startKvasir(['--dir', primary.server.directory, ...options]);
+      onTestFinished(() => outside.kill());
+      expect(await (await outside.connect()).send('LSET', KEY, 0, 'changed outside')).toBe('OK');
+      await outside.kill();
+      await crash(primary);
+      await crash(replica);
+      await holds(replica, ['a']);
+      await inSync(replica);
+    },
+  );
+
+  test.each([
+    ['appendonly', 'no'],
+    ['appendfsync', 'no'],
+    ['no-appendfsync-on-rewrite', 'yes'],
+  ])('records CONFIG SET %s %s before the next command', async (name, value) => {
+    members.push(
+      ...(await startCluster(1, 0, [...DURABLE, '--appendonly', 'yes', '--appendfsync', 'always'])),
+    );
+    const [{ client, server }] = members as [Member];
+    const recorded = async () => readFileSync(join(server.directory, 'nodes.conf'), 'latin1');
+    await poll(recorded).toContain('aof-synced');
+    client
+      .pipeline([['MULTI'], ['CONFIG', 'SET', name, value], ['DEBUG', 'SLEEP', 1000], ['EXEC']])
+      .catch(() => {});
+    await poll(recorded).not.toContain('aof-synced');
   });
 
   test('keeps the data of a new replica that takes over before its first AOF is written', async () => {

@@ -1,5 +1,5 @@
 /** Groups of real processes: formation, failover, and changes of the members. */
-import { copyFileSync, rmSync } from 'node:fs';
+import { copyFileSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import {
@@ -227,4 +227,15 @@ test('a server outside a group has neither its commands nor its section of INFO'
   expect(await client.send('ACL', 'CAT', 'connection')).not.toContain('sentinel|masters');
   expect(await client.send('INFO')).not.toContain('# Group');
   await server.stop();
+});
+
+test('records CONFIG SET appendonly no before the next command', async () => {
+  const [primary] = await startGroup(3, '--appendonly', 'yes', '--enable-debug-command', 'yes');
+  const recorded = () => readFileSync(join(primary!.directory, 'group.conf'), 'latin1');
+  await expect.poll(recorded).toContain('durability');
+  const client = await primary!.connect();
+  client
+    .pipeline([['MULTI'], ['CONFIG', 'SET', 'appendonly', 'no'], ['DEBUG', 'SLEEP', 1000], ['EXEC']])
+    .catch(() => {});
+  await expect.poll(recorded).not.toContain('durability');
 });

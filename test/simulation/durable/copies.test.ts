@@ -79,7 +79,7 @@ describe('a restarted primary', () => {
   test('keeps no term for an incomplete RDB file, which may be from any earlier one', () => {
     const { primary } = cluster(1, 1);
     restart(primary);
-    primary.node.loaded({ intact: false, fromAof: false });
+    primary.node.loaded({ intact: false, isPrefix: false });
     expect(primary.node.role.report).toMatchObject({ term: 0, complete: false });
   });
 
@@ -213,6 +213,25 @@ test('a replica keeps the first sync after a second CLUSTER REPLICATE through a 
   stepUntil(simulation, 'the sync', () => replica.server.replication.fullSyncs > 0);
   primary.crash();
   expect([simulation.outcomeOf(failOver(replica, 'takeover')), lengthOf(replica)]).toEqual([null, 1]);
+});
+
+test('a replica that crashes before it learns of its membership replaces a lost primary', () => {
+  const { simulation, append, primary } = cluster(5, 0);
+  const replica = join(simulation, primary);
+  depose(simulation, primary, replica);
+  const request = hold(simulation, (envelope) => asks(envelope, 'set-in-sync'));
+  replica.order((commands) => commands.replicate(primary.id));
+  request.arrival();
+  request.release();
+  hold(simulation, (_, to) => to === replica);
+  stepUntil(simulation, 'the entry', () => primary.node.store.myShard!.inSync.includes(replica.id));
+  append(primary);
+  expect(replica.node.store.myShard!.inSync).toEqual([primary.id]);
+  primary.crash();
+  restart(replica);
+  simulation.filter = null;
+  simulation.until('the failover', () => replica.stance === 'primary');
+  expect(lengthOf(replica)).toBe(2);
 });
 
 test('a member that has diverged is not elected', () => {

@@ -333,7 +333,7 @@ export class SimServer implements Endpoint {
     this.loadedOffset = replication.offset;
     this.isLoaded = true;
     this.migrations.restored();
-    plane.loaded({ outdatedAt: isIntact ? null : replication.offset, intact: isIntact, fromAof: true });
+    plane.loaded({ outdatedAt: isIntact ? null : replication.offset, intact: isIntact, isPrefix: true });
     if (host.persistence === 'none') return;
     if (aof === null) this.#writeBase();
     // The variable `durability` is written to nodes.conf only while the controller's file can be.

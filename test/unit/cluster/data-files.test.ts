@@ -99,7 +99,7 @@ describe('under the controller', () => {
     state.aof.foundAtStart = false;
     state.rdb.loader.foundAtStart = true;
     state.replication.clusterOffset = 30;
-    expect(files.assessLoad()).toMatchObject({ intact: false, fromAof: false });
+    expect(files.assessLoad()).toMatchObject({ intact: false, isPrefix: false });
     expect(files.copyOffset).toBe(30);
   });
 

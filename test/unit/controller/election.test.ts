@@ -154,3 +154,9 @@ test('without a complete copy, offsets decide if a copy does not know its term',
   outcome(topology, { a: { ...incomplete(9), term: 0 }, b: { ...incomplete(7), term: 2 }, c: incomplete(0) });
   expect(topology.shardOf('a').primary).toBe('a');
 });
+
+test('without a complete copy, one that knows its term wins a tie', () => {
+  const topology = restarted();
+  outcome(topology, { a: { ...incomplete(7), term: 0 }, b: incomplete(7), c: incomplete(0) });
+  expect(topology.shardOf('a').primary).toBe('b');
+});

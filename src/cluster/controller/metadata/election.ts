@@ -41,7 +41,8 @@ export function needsFailover(draft: Draft, shard: ShardRecord, reportOf: Report
 function newestOf(copies: readonly Copy[]): Copy[] {
   const lastTerm = Math.max(0, ...copies.filter(({ offset }) => offset > 0).map(({ term }) => term));
   const latest = copies.filter(({ term }) => term === 0 || term >= lastTerm);
-  return latest.filter(({ offset }) => offset === latest[0]!.offset);
+  // At the same offset, a copy without a term may be from another history.
+  return latest.filter(({ offset }) => offset === latest[0]!.offset).sort((a, b) => b.term - a.term);
 }
 
 /** Begins a term if the reports allow it. That loses no write unless no complete copy has survived. */

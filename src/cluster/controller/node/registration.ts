@@ -13,7 +13,7 @@ const MAX_PROCESSES = 64;
 /** See LoadedData in ../../topology.ts. */
 export interface LoadedFiles {
   readonly intact: boolean;
-  readonly fromAof: boolean;
+  readonly isPrefix: boolean;
 }
 
 export class Registration {
@@ -33,13 +33,13 @@ export class Registration {
     private readonly session: Session,
   ) {}
 
-  loaded({ intact, fromAof }: LoadedFiles): void {
+  loaded({ intact, isPrefix }: LoadedFiles): void {
     const { store } = this;
     const { copy, processes } = store.local;
     this.isLoaded = true;
     if (store.isRegistered) return;
     const complete = copy.complete && intact;
-    const term = intact || fromAof ? copy.term : 0;
+    const term = intact || isPrefix ? copy.term : 0;
     store.update({
       processes: [...processes, store.process].slice(-MAX_PROCESSES),
       copy: { ...copy, term, complete },

@@ -72,12 +72,16 @@ export class Replica {
   }
 
   /** An election compares the terms of copies, so ours is on disk before it counts in this term. */
-  #present(incarnation: number, { id, term }: ShardRecord): void {
+  #present(incarnation: number, shard: ShardRecord): void {
     const { store } = this;
+    const { id, term } = shard;
     const { data } = this.world;
     const { copy } = store.local;
     if (copy.shard !== id || copy.term !== term)
       store.update({ copy: { ...copy, shard: id, term, since: data.offset() } });
+    // We can become a holder only by joining with every write, and may crash before we see that entry.
+    if (!copy.complete && !holdersOf(shard).includes(store.id))
+      store.update({ copy: { ...store.local.copy, complete: true } });
     if (!store.save()) return;
     this.#hasPresented = data.present(copyIdOf(incarnation, term));
   }

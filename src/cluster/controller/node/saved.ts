@@ -9,7 +9,7 @@ export interface Copy {
   readonly term: number;
   /** The offset that the data had when `term` was recorded. Data that end before it are from an earlier term. */
   readonly since: number;
-  /** False from a start with incomplete files until the node is in sync again. */
+  /** False from a start with incomplete files until the node is in sync, or replicates without being a candidate. */
   readonly complete: boolean;
 }
 
