@@ -10,6 +10,7 @@ import type { Address } from '../replication/replica-types.js';
 import type { FailoverTarget } from '../replication/replication.js';
 import { clientAddress, type Transport } from './addresses.js';
 import { inGroupTerms, type Member } from './member.js';
+import { Newcomer } from './newcomer.js';
 import type { GroupPlane } from './plane.js';
 import { dataShard } from './roster.js';
 import { SentinelReplies } from './sentinel.js';
@@ -70,11 +71,15 @@ export class GroupCommands {
 
   /** `by` describes the client, for the log. */
   group(args: readonly string[], by: string): Outcome {
-    const { member } = this.host.plane;
+    const { member, phase } = this.host.plane;
     const subcommand = asciiLower(args[1]!);
     this.log.notice(`GROUP ${subcommand.toUpperCase()} requested by '${by}'.`);
     this.host.settleSoon();
-    if (member === null && subcommand === 'leave') {
+    if (phase instanceof Newcomer && subcommand === 'leave') {
+      if (phase.hasAskedToJoin)
+        return refuse(
+          'This node has asked to join. Try again once it is a member, or stop it and use GROUP FORGET.',
+        );
       this.host.release();
       return OK;
     }

@@ -31,6 +31,8 @@ export class Newcomer {
   claims = '';
   backs = '';
   joins = '';
+  /** The group may list this node already. */
+  hasAskedToJoin = false;
   obstacle = waiting('loading');
   /** The peers' replication histories have not settled whose data to keep. A digest takes a pass over all data. */
   needsDigest = false;
@@ -93,6 +95,7 @@ export class Newcomer {
     const image = images.find(({ nodes }) => nodes.some(({ id }) => id === this.id));
     if (image !== undefined) return this.#admitted(image, myself, holdings, members);
     this.joins = cluster;
+    this.hasAskedToJoin = true;
     return waiting('waiting to be admitted by a majority of the voters');
   }
 

@@ -264,3 +264,16 @@ test("an ordinary server leaves a running member's files alone", async () => {
   expect(await other.send('CONFIG', 'GET', 'dir')).toEqual(await member.send('CONFIG', 'GET', 'dir'));
   expect(existsSync(join(member.directory, 'group.conf.controller'))).toBe(true);
 });
+
+test('a node that has asked to join leaves only with the knowledge of the group', async () => {
+  const nodes = (await startGroup(3)) as Three;
+  for (const node of nodes.slice(1)) node.signal('SIGSTOP');
+  const guest = await GroupNode.create();
+  await guest.start(groupOptions(nodes.slice(0, 1)));
+  await expect.poll(async () => (await guest.info()).group_reason).toMatch(/waiting to be admitted/);
+  expect(errorOf(await guest.send('GROUP', 'LEAVE'))).toMatch(/has asked to join/);
+  for (const node of nodes.slice(1)) node.signal('SIGCONT');
+  await settled([...nodes, guest]);
+  await expect.poll(() => guest.send('GROUP', 'LEAVE')).toBe('OK');
+  await settled(nodes);
+});
