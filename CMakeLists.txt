@@ -120,6 +120,10 @@ if(KVASIR_ADDON)
   if(KVASIR_CHECKED)
     # The addon is mostly glue, and optimising it would double its compile time.
     target_compile_options(kvasir PRIVATE -O0)
+    if(CMAKE_CROSSCOMPILING AND NOT KVASIR_SANITIZE)
+      # At -O0 zig enables UndefinedBehaviorSanitizer, whose runtime the addon lacks.
+      target_compile_options(kvasir PRIVATE -fno-sanitize=undefined)
+    endif()
   endif()
 endif()
 
