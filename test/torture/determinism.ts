@@ -80,7 +80,11 @@ export function withMirror(name: string, call: Call): Call[] {
       if (has('ACKED') ? has('~') || has('MAXLEN') : has('DELREF') && has('~')) return [];
       const [approximate, autoId] = [args.indexOf('~'), args.indexOf('*')];
       // `~` and `*` may also be field values, which come after an explicit id and a field name.
-      if (approximate >= 0 && /^(maxlen|minid)$/i.test(args[approximate - 1]!)) {
+      if (
+        approximate >= 0 &&
+        approximate < endOfTrimOptions(args) &&
+        /^(maxlen|minid)$/i.test(args[approximate - 1]!)
+      ) {
         if (autoId >= 0) return [];
         // Approximate trimming depends on node boundaries. The shadow trims to the resulting length instead.
         const keepAll = /^maxlen$/i.test(args[approximate - 1]!) ? '1000000000' : '0';
@@ -95,4 +99,14 @@ export function withMirror(name: string, call: Call): Call[] {
     default:
       return [call];
   }
+}
+
+/** The index of the first argument of XADD or XTRIM after the key and the options. */
+function endOfTrimOptions(args: readonly string[]): number {
+  let at = 2;
+  while (/^[a-z]/i.test(args[at] ?? '')) {
+    if (/^(maxlen|minid|limit)$/i.test(args[at]!)) at += /^[~=]$/.test(args[at + 1] ?? '') ? 2 : 1;
+    at++;
+  }
+  return at;
 }

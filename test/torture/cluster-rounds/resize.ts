@@ -27,7 +27,8 @@ export class Resize {
       node.id = String(await node.process.call('CLUSTER', 'MYID'));
       cluster.note(`${node.name} is ${node.id} at ${node.address}, in the new shard ${shard}`);
       await this.#repeat(`${node.name} does not join`, node, async ({ members }) => {
-        if (members.length > 1) return true;
+        // A node in a handshake is listed under a random ID, and the handshake may time out.
+        if (members.some(({ id }) => cluster.nodes.some((known) => known.id === id))) return true;
         await this.#send(node, 'CLUSTER', 'MEET', this.random.pick(cluster.nodes).address, PORT);
         return false;
       });
