@@ -9,6 +9,7 @@ import { type Member, startCluster } from '../../support/cluster.js';
 import { runCli } from '../../support/cluster-cli.js';
 import { range } from '../../support/dataset.js';
 import { infoField } from '../../support/replication.js';
+import { WAIT_MS } from '../../support/timeouts.js';
 import { findValkeyServer } from '../../support/valkey.js';
 
 /** Hash tags of the slots 0 and 1. Both tools move a node's lowest slots first. */
@@ -33,7 +34,10 @@ const address = ({ server }: Member) => `127.0.0.1:${server.port}`;
 /** A queue with a backlog, a producer and a worker. */
 async function startWorkload(name: string) {
   // While a slot moves key by key, BullMQ's scripts get TRYAGAIN.
-  const connection = new Cluster([address(members[0]!)], { maxRedirections: 1000 });
+  const connection = new Cluster([address(members[0]!)], {
+    maxRedirections: 1000,
+    slotsRefreshTimeout: WAIT_MS,
+  });
   const queue = new Queue(name, { connection });
   const runs: number[] = [];
   const errors: unknown[] = [];

@@ -226,8 +226,12 @@ describe('durable-replication outside a cluster', () => {
   test('keeps a replica from showing a write that another one lacks', async () => {
     const { server, admin, replicas, stall, resume } = await shard(2);
     const other = replicas[1]!;
-    await admin.send('SET', 'key', 'old');
-    const committed = Number(await infoField(admin, 'durable_commit_offset'));
+    // A later offset may include the announcement of this commit, which is not announced in turn.
+    const [, info] = await admin.pipeline([
+      ['SET', 'key', 'old'],
+      ['INFO', 'replication'],
+    ]);
+    const committed = Number(/master_repl_offset:(\d+)/.exec(`${info}`)![1]);
     await expect
       .poll(async () => Number(await infoField(other.admin, 'durable_commit_offset')))
       .toBeGreaterThanOrEqual(committed);
