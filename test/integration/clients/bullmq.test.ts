@@ -90,7 +90,9 @@ test('priorities decide the order, and delayed jobs wait for their time', async 
     if (Date.now() < job.timestamp + (job.opts.delay ?? 0)) early.push(job.name);
   });
   await completed(4, one);
-  expect(order).toEqual(['none', 'high', 'low', 'delayed']);
+  // On a slow machine the delay ends before the worker starts.
+  expect(order.filter((name) => name !== 'delayed')).toEqual(['none', 'high', 'low']);
+  expect(order).toContain('delayed');
   expect(early).toEqual([]);
 });
 

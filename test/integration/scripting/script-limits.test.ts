@@ -332,11 +332,10 @@ describe('KILL', () => {
       };
       descend()`;
     await send('FUNCTION', 'LOAD', js(body));
-    for (const framesLeft of [0, 50])
-      expect(await send('FCALL', 'f', 0, text, framesLeft)).toBe('ERR stack overflow');
+    expect(await send('FCALL', 'f', 0, text, 0)).toBe('ERR stack overflow');
     // A frame's size depends on V8's tier. Where the server has room to run, KILL ends the script instead.
     const admin = await connect();
-    for (const framesLeft of [300, 600, 1200]) {
+    for (const framesLeft of [50, 300, 600, 1200]) {
       const reply = send('FCALL', 'f', 0, text, framesLeft);
       await expect.poll(() => Promise.race([reply, admin('FUNCTION', 'KILL')])).toMatch(/^(OK|ERR .*)$/);
       expect(await reply).toMatch(/^ERR stack overflow$|Script killed by user/);
