@@ -108,6 +108,8 @@ TEST(a_saved_graph_is_restored_link_for_link) {
 
 TEST(vectors_that_differ_from_the_saved_graph_are_linked_anew) {
   test::SearchFixture saved(kGraphSchema), loaded(kGraphSchema);
+  // A backfill would build the graph in the order of the hash seed.
+  saved.current();
   put_points(saved, 400);
   put_points(loaded, 390);
   loaded.put("p7", {{"v", test::float_bytes({9, 9})}});
