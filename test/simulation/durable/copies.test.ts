@@ -234,6 +234,35 @@ test('a replica that crashes before it learns of its membership replaces a lost 
   expect(lengthOf(replica)).toBe(2);
 });
 
+test('an incomplete candidate that joins after a partial sync and crashes replaces a lost primary', () => {
+  const { simulation, append, primary, replica } = cluster(3, 1, { minReplicas: 1 });
+  depose(simulation, primary, replica);
+  const isMember = () => primary.node.store.myShard!.inSync.includes(replica.id);
+  replica.crash();
+  replica.directory.isIntact = false;
+  simulation.until('the removal', () => !isMember());
+  const request = hold(simulation, (envelope) => asks(envelope, 'set-in-sync'));
+  replica.start();
+  stepUntil(simulation, 'the load', () => replica.server.isLoaded);
+  // As after loading an RDB file, which has the replication ID.
+  replica.server.replication.id = primary.server.replication.id;
+  replica.server.deliver(() => replica.server.replication.step({ type: 'restored' }));
+  request.arrival();
+  request.release();
+  hold(simulation, (_, to) => to === replica);
+  stepUntil(simulation, 'the entry', isMember);
+  append(primary);
+  expect([replica.server.replication.fullSyncs, replica.node.store.myShard!.inSync]).toEqual([
+    0,
+    [primary.id],
+  ]);
+  primary.crash();
+  restart(replica);
+  simulation.filter = null;
+  simulation.until('the failover', () => replica.stance === 'primary');
+  expect(lengthOf(replica)).toBe(2);
+});
+
 test('a member that has diverged is not elected', () => {
   const { simulation, primary, replica } = cluster(3, 1);
   replica.server.hasDiverged = true;

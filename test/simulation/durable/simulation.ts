@@ -231,9 +231,8 @@ export class Simulation {
     if (store === undefined) return;
     const { raft, state } = store;
     // Its primary may add it at any moment, and a crash may keep it from learning that.
-    const mayJoin = server.replication.copyId !== 0 && server.replication.fullSyncs > 0;
-    if (mayJoin && !store.local.copy.complete)
-      throw new Error('a replica acknowledges after a full sync with a copy marked incomplete');
+    if (server.replication.copyId !== 0 && !store.local.copy.complete)
+      throw new Error('a replica acknowledges with a copy marked incomplete');
     // A node that is alone shares its log with no other process.
     const log = `${state.header.cluster} ${state.nodes.size === 1 ? store.process : state.header.generation.id}`;
     if (raft.isLeader) {

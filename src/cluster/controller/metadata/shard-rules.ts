@@ -68,7 +68,7 @@ export function setInSync(draft: Draft, sender: NodeRecord, change: ChangeOf<'se
   return null;
 }
 
-/** Lets a replica discard its data. The primary must be up, or this might be the last copy. */
+/** Lets a replica discard its data, or join as a new copy. The primary must be up, or this might be the last copy. */
 export function renew(draft: Draft, sender: NodeRecord, { incarnation, term }: ChangeOf<'renew'>): Refusal {
   const shard = draft.shardOf(sender);
   if (sender.incarnation !== incarnation || shard.term !== term || !shard.led) return STALE;

@@ -13,7 +13,7 @@ const LAST_RETRY = 1000;
 export class Replica {
   #address = '';
   #hasPresented = false;
-  #needsFullSync = false;
+  #needsIncarnation = false;
   #retryDelay = FIRST_RETRY;
   #retryAt = 0;
 
@@ -25,15 +25,15 @@ export class Replica {
   ) {}
 
   get isBusy(): boolean {
-    return !this.#hasPresented || this.#needsFullSync || this.world.data.link() !== 'synced';
+    return !this.#hasPresented || this.#needsIncarnation || this.world.data.link() !== 'synced';
   }
 
   /** `isCandidate`: an entry that promotes us may be on its way. So may one that adds us, once we have acknowledged. */
   permitFullSync(isCandidate: boolean): boolean {
     const { id, myShard } = this.store;
-    this.#needsFullSync =
+    this.#needsIncarnation =
       isCandidate || this.#hasPresented || myShard === undefined || holdersOf(myShard).includes(id);
-    return !this.#needsFullSync;
+    return !this.#needsIncarnation;
   }
 
   update({ incarnation }: NodeRecord, shard: ShardRecord): void {
@@ -49,8 +49,11 @@ export class Replica {
       this.#retryAt = now + FIRST_RETRY;
       data.follow({ host: ip, port }, store.local.copy.shard !== shard.id);
     }
-    if (this.#needsFullSync) this.session.ask({ type: 'renew', incarnation, term: shard.term });
     const link = data.link();
+    // A candidate cannot mark its copy complete before it joins, because it could be elected before it has caught up.
+    this.#needsIncarnation ||=
+      link === 'synced' && !store.local.copy.complete && shard.candidates.includes(store.id);
+    if (this.#needsIncarnation) this.session.ask({ type: 'renew', incarnation, term: shard.term });
     // A replica that cannot log a write of its primary would have to exit.
     if (!data.canWriteFiles()) {
       if (link !== 'down') data.detach();
@@ -58,10 +61,10 @@ export class Replica {
     }
     if (link === 'synced') {
       this.#retryDelay = FIRST_RETRY;
-      if (!this.#hasPresented) this.#present(incarnation, shard);
+      if (!this.#hasPresented && !this.#needsIncarnation) this.#present(incarnation, shard);
     } else if (
       link === 'down' &&
-      !this.#needsFullSync &&
+      !this.#needsIncarnation &&
       now >= this.#retryAt &&
       this.#retryDelay < LAST_RETRY
     ) {
