@@ -21,7 +21,6 @@ import type { Primary } from './controller/node/primary.js';
 import { ControllerFile } from './controller-file.js';
 import { DataFiles } from './data-files.js';
 import { dataPlane, flushData } from './data-plane.js';
-import { DURABILITY_PARAMETERS } from './durability.js';
 import type { Level, PrimaryAddress } from './gossip/world.js';
 import { listenOnAll } from './listen.js';
 import { ClusterMapWriter } from './map.js';
@@ -117,6 +116,7 @@ export class Cluster {
         ...deps,
         topology: () => this.topology,
         isControlled: () => this.isControlled,
+        isStoreFailing: () => this.#plane.controller?.node.store.isFailing === true,
         isRestored: () => this.#restored,
       },
       saved?.durability ?? null,
@@ -152,10 +152,9 @@ export class Cluster {
     this.settle();
     config.onApply('dir', () => this.#moveNodesConf());
     config.onChange((names) => {
-      if (this.#restored && names.some((name) => DURABILITY_PARAMETERS.includes(name))) {
-        this.dataFiles.update();
-        // The next write may miss the files. A save that fails here is still scheduled.
-        if (this.dataFiles.isSavePending) this.save();
+      if (this.dataFiles.configured(names)) {
+        // A save that fails here is still scheduled.
+        this.save();
         this.#settleSoon();
       }
       if (names.includes('cluster-allow-reads-when-down')) this.#pushReadsWhenDown();

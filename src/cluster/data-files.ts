@@ -9,7 +9,14 @@ import type { AppendOnlyFile } from '../persistence/aof.js';
 import type { Rdb } from '../persistence/rdb.js';
 import { newId } from '../replication/history.js';
 import type { Replication } from '../replication/replication.js';
-import { cleanShutdown, isComplete, OTHER_SHARD, runningDurability, USED_STANDALONE } from './durability.js';
+import {
+  cleanShutdown,
+  DURABILITY_PARAMETERS,
+  isComplete,
+  OTHER_SHARD,
+  runningDurability,
+  USED_STANDALONE,
+} from './durability.js';
 import type { LoadedData } from './topology.js';
 
 interface DataFilesDependencies {
@@ -26,6 +33,8 @@ interface DataFilesDependencies {
   };
   /** The controller runs the cluster. */
   isControlled: () => boolean;
+  /** The controller's file cannot be saved. */
+  isStoreFailing: () => boolean;
   /** The load at start-up has ended. */
   isRestored: () => boolean;
 }
@@ -37,6 +46,8 @@ export class DataFiles {
    * run.
    */
   #durability: string | null;
+  /** The last save: its value, and whether the controller's file was failing. */
+  #lastSave: { readonly value: string | null; isProvisional: boolean };
   /**
    * The highest offset that we may report while #unconfirmed: our data match the shard's history only up to
    * here.
@@ -64,6 +75,7 @@ export class DataFiles {
   constructor(deps: DataFilesDependencies, saved: string | null) {
     this.#deps = deps;
     this.#durability = saved;
+    this.#lastSave = { value: saved, isProvisional: false };
     this.#offsetLimit = saved === OTHER_SHARD ? 0 : Infinity;
     this.#nodesConfDirectory = deps.config.value('dir');
     deps.config.onChange((names) => {
@@ -76,8 +88,10 @@ export class DataFiles {
    * are complete.
    */
   get durability(): string | null {
-    const left = this.#nodesConfDirectory !== this.#deps.config.value('dir');
-    return left && this.#durability !== OTHER_SHARD ? null : this.#durability;
+    if (this.#durability === OTHER_SHARD) return OTHER_SHARD;
+    // The controller's file may not say yet that the copy is incomplete, or has lost its term.
+    if (this.#deps.isStoreFailing()) return this.#lastSave.value === USED_STANDALONE ? USED_STANDALONE : null;
+    return this.#nodesConfDirectory === this.#deps.config.value('dir') ? this.#durability : null;
   }
 
   /** A restart would find an outdated `durability`. */
@@ -87,6 +101,14 @@ export class DataFiles {
 
   saved(): void {
     this.#isSavePending = false;
+    this.#lastSave = { value: this.durability, isProvisional: this.#deps.isStoreFailing() };
+  }
+
+  /** Called after CONFIG SET. Returns whether to save nodes.conf at once, because the next write may miss the files. */
+  configured(names: readonly string[]): boolean {
+    if (!this.#deps.isRestored() || !names.some((name) => DURABILITY_PARAMETERS.includes(name))) return false;
+    this.update();
+    return this.#isSavePending;
   }
 
   nodesConfMoved(): void {
@@ -202,7 +224,9 @@ export class DataFiles {
   }
 
   #record(durability: string | null): void {
-    if (durability === this.#durability || this.#isShutDown) return;
+    const hasRecovered = this.#lastSave.isProvisional && !this.#deps.isStoreFailing();
+    if ((durability === this.#durability && !hasRecovered) || this.#isShutDown) return;
+    this.#lastSave.isProvisional = false;
     this.#durability = durability;
     this.#isSavePending = true;
     this.#deps.topology().commands.saveConfig();

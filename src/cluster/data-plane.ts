@@ -78,9 +78,11 @@ export function replicationPlane(
     fullSyncs: () => replicaSide.fullSyncs,
     reconnect: () => replicaSide.reconnect(),
     present: (copyId) => {
-      // After a crash, an outdated record would let an emptier copy win the election.
-      dataFiles.update();
-      if (dataFiles.isSavePending) return false;
+      if (copyId !== 0) {
+        // After a crash, an outdated record would let an emptier copy win the election.
+        dataFiles.update();
+        if (dataFiles.isSavePending) return false;
+      }
       native.durable.setCopyId(copyId);
       return true;
     },

@@ -10,7 +10,6 @@ import type { ClusterDependencies } from '../cluster/cluster.js';
 import { durableStatus } from '../cluster/controller/status.js';
 import { DataFiles } from '../cluster/data-files.js';
 import { replicationPlane } from '../cluster/data-plane.js';
-import { DURABILITY_PARAMETERS } from '../cluster/durability.js';
 import { listenOnAll } from '../cluster/listen.js';
 import { NodesFileError } from '../cluster/nodes-file.js';
 import { busPortOf, HIGHEST_PORT } from '../cluster/settings.js';
@@ -94,8 +93,9 @@ export class Group {
     this.#wasMember = identity !== null;
     // A member that has lost the controller's file still reports the offset of its data.
     const isControlled = () => this.isControlled || this.#wasMember;
+    const isStoreFailing = () => this.plane.member?.node.store.isFailing === true;
     this.dataFiles = new DataFiles(
-      { ...deps, topology, isControlled, isRestored: () => this.#isLoaded },
+      { ...deps, topology, isControlled, isStoreFailing, isRestored: () => this.#isLoaded },
       durability,
     );
     this.plane = new GroupPlane(this.#world(), saved, identity);
@@ -127,11 +127,7 @@ export class Group {
       if (names.includes('replicaof')) this.#deriveReplicaOf();
       if (names.includes('bind')) for (const port of this.#ports) port.rebind();
       this.#settings = groupSettings(config, this.#busPort);
-      if (this.#isLoaded && this.isControlled && names.some((name) => DURABILITY_PARAMETERS.includes(name))) {
-        this.dataFiles.update();
-        // The next write may miss the files.
-        if (this.dataFiles.isSavePending) this.#save();
-      }
+      if (this.isControlled && this.dataFiles.configured(names)) this.#save();
       // The core commits by the new minimum from the end of this turn on, so it needs the replicas to wait for now.
       if (names.includes('min-replicas-to-write') && this.#isLoaded) this.#decide();
       this.settleSoon();
@@ -480,8 +476,7 @@ export class Group {
   #save(): boolean {
     const store = this.plane.member?.node.store;
     const identity = store === undefined ? null : { node: store.id, cluster: store.state.header.cluster };
-    // The file that says whether the data are complete may lack that they are not.
-    this.#isSaveFailing = !this.#files.save(identity, store?.isFailing ? null : this.dataFiles.durability);
+    this.#isSaveFailing = !this.#files.save(identity, this.dataFiles.durability);
     this.#saveAt = this.#isSaveFailing ? monotonicMs() + RETRY_SAVE : null;
     if (!this.#isSaveFailing) this.dataFiles.saved();
     return !this.#isSaveFailing;

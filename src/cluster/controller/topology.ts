@@ -220,10 +220,8 @@ export class ControllerTopology implements Topology {
   }
 
   nodesConfBytes(durability: string | null): Buffer {
-    const { isFailing, state } = this.node.store;
-    // The file that says whether the data are complete may lack that they are not.
-    const recorded = durability === null || isFailing ? '' : ` durability ${durability}`;
-    const { cluster, epoch } = state.header;
+    const recorded = durability === null ? '' : ` durability ${durability}`;
+    const { cluster, epoch } = this.node.store.state.header;
     return this.#nodesConf.write(
       `vars currentEpoch ${epoch} lastVoteEpoch 0${recorded} controller ${cluster}`,
     );

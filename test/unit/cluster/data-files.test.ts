@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { DataFiles } from '../../../src/cluster/data-files.js';
 import { replicationPlane } from '../../../src/cluster/data-plane.js';
-import { OTHER_SHARD } from '../../../src/cluster/durability.js';
+import { OTHER_SHARD, USED_STANDALONE } from '../../../src/cluster/durability.js';
 
 const SYNCED = 'aof-synced';
 
@@ -13,6 +13,7 @@ function server(saved: string | null = SYNCED, settings: Record<string, unknown>
   const read = (name: string) => values[name];
   const state = {
     isControlled: true,
+    isStoreFailing: false,
     hasKeys: true,
     aof: { foundAtStart: true, hasBase: true, stats: { writeOk: true } },
     rdb: { loader: { foundAtStart: false }, predatesSync: false, isCurrent: true },
@@ -49,6 +50,7 @@ function server(saved: string | null = SYNCED, settings: Record<string, unknown>
     ...{ aof, rdb, replication },
     topology: () => state.topology,
     isControlled: () => state.isControlled,
+    isStoreFailing: () => state.isStoreFailing,
     isRestored: () => true,
   };
   const files = new DataFiles(dependencies as never, saved);
@@ -84,6 +86,37 @@ describe('under the controller', () => {
     expect(plane.present(7)).toBe(false);
     files.saved();
     expect([plane.present(7), presented]).toEqual([true, [7]]);
+  });
+
+  test('a copy ID is withdrawn while a save is pending', () => {
+    const { state, files } = server(null);
+    const presented: number[] = [];
+    const native = { durable: { setCopyId: (id: number) => presented.push(id) } };
+    files.update();
+    replicationPlane({ ...state, native, dataFiles: files } as never, () => {}).present(0);
+    expect([files.isSavePending, presented]).toEqual([true, [0]]);
+  });
+
+  test.each([
+    [SYNCED, null],
+    [OTHER_SHARD, OTHER_SHARD],
+    [USED_STANDALONE, USED_STANDALONE],
+  ])("%s is saved as %s until the controller's file can be written", (before, meanwhile) => {
+    const { state, files, synchronize } = server(before);
+    state.isStoreFailing = true;
+    for (let saves = 0; saves < 2; saves++) {
+      files.update();
+      expect(files.durability).toBe(meanwhile);
+      files.saved();
+    }
+    files.update();
+    expect(files.isSavePending).toBe(false);
+    state.isStoreFailing = false;
+    synchronize(70);
+    expect([files.isSavePending, files.durability]).toEqual([true, SYNCED]);
+    files.saved();
+    state.isStoreFailing = true;
+    expect(files.durability).toBeNull();
   });
 
   test('an empty AOF is a complete copy, and a missing one is not', () => {
