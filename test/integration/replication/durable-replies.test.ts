@@ -1,6 +1,7 @@
 /** Which replies wait with `durable-replication`, on a primary and its replicas outside a cluster. */
 import { setImmediate } from 'node:timers/promises';
 import { afterEach, describe, expect, test } from 'vitest';
+import { parseInfo } from '../../../src/base/info-text.js';
 import { type RunningKvasir, startKvasir } from '../../support/kvasir.js';
 import { infoField, linked } from '../../support/replication.js';
 import { type RespClient, RespError } from '../../support/resp-client.js';
@@ -231,7 +232,7 @@ describe('durable-replication outside a cluster', () => {
       ['SET', 'key', 'old'],
       ['INFO', 'replication'],
     ]);
-    const committed = Number(/master_repl_offset:(\d+)/.exec(`${info}`)![1]);
+    const committed = Number(parseInfo(`${info}`).master_repl_offset);
     await expect
       .poll(async () => Number(await infoField(other.admin, 'durable_commit_offset')))
       .toBeGreaterThanOrEqual(committed);
