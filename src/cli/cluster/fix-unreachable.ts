@@ -54,8 +54,12 @@ export async function waitUntilLost(context: Context, view: ClusterView): Promis
   const setting = await readSetting(view.members[0]!.connection, 'cluster-node-timeout');
   const suspectMs = NODE_TIMEOUTS_TO_SUSPECT * Number(setting ?? DEFAULT_NODE_TIMEOUT_MS);
   const waitMs = Math.min(context.waitMs, suspectMs);
-  await until({ ...context, waitMs }, view, (now) => runningHolder(now) === null);
-  const now = await view.refresh();
+  let now = view;
+  // An attempt to reconnect shows as a link for a moment, so wait for two views in a row without one.
+  await until({ ...context, waitMs }, view, async (first) => {
+    now = runningHolder(first) === null ? await view.refresh() : first;
+    return runningHolder(now) === null;
+  });
   const problem = runningHolder(now);
   if (problem === null) return now;
   throw new ToolError(
