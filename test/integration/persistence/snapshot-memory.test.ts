@@ -115,7 +115,7 @@ describe('memory', () => {
     const before = resident();
     await duringStalledSync(async () => {
       await times(1, () => ['LTRIM', 'k', 0, 0]);
-      expect(resident() - before).toBeLessThan(20 * MB);
+      if (!SANITIZED) expect(resident() - before).toBeLessThan(20 * MB);
       await untilInfo('snapshot_spilled_bytes', (bytes) => bytes > 20 * MB);
       await untilInfo('mem_snapshots', (bytes) => bytes < 1.5 * LIMIT);
     });

@@ -3,6 +3,7 @@
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { type RunningKvasir, startKvasir } from '../../support/kvasir.js';
 import { type RespClient, RespError } from '../../support/resp-client.js';
+import { SANITIZED } from '../../support/sanitized.js';
 
 let server: RunningKvasir;
 let a: RespClient;
@@ -107,13 +108,13 @@ test('pcall does not keep a script alive', async () => {
 });
 
 test('a script that has written cannot be killed', async () => {
-  const source =
-    "redis.call('SET', 'k', '1') local t = 0 while redis.call('GET', 'stop') == false and t < 3e6 do t = t + 1 end return t";
+  const calls = SANITIZED ? 300_000 : 3_000_000;
+  const source = `redis.call('SET', 'k', '1') local t = 0 while redis.call('GET', 'stop') == false and t < ${calls} do t = t + 1 end return t`;
   const long = a.send('EVAL', source, '0');
   const refusal = await after(b, 'NOTBUSY', 'SCRIPT', 'KILL');
   expect(textOf(refusal)).toContain('UNKILLABLE Sorry the script already executed write commands');
   expect(await b.send('GET', 'k')).toEqual(BUSY);
-  expect(await long).toBe(3_000_000);
+  expect(await long).toBe(calls);
   expect(await b.send('GET', 'k')).toBe('1');
 });
 
