@@ -16,8 +16,8 @@ export const common: TestUserConfig = {
   expect: { poll: { timeout: WAIT_MS, interval: 20 } },
   // Node loads the built package itself, as it does for an application.
   server: { deps: { external: [/\/dist\/bundle\//] } },
-  // Cluster tests mostly wait. test/support/kvasir-process.ts has ports for six workers.
-  maxWorkers: Math.min(6, 3 * availableParallelism()),
+  // More workers would make healthy nodes miss their timeouts. test/support/kvasir-process.ts has ports for six.
+  maxWorkers: Math.min(6, availableParallelism() + 1),
 };
 
 export default defineConfig({
