@@ -2,15 +2,17 @@
  * Runs gossip or the controller (topology.ts), and changes between them. Like them it has no sockets, files or clocks of its
  * own. The variable `controller` in nodes.conf says which one a start resumes.
  */
-import { decodeFrame, encodeFrame, frameKind } from './controller/frames.js';
-import { firstSaved } from './controller/genesis.js';
-import type { Founder } from './controller/metadata/cluster-rules.js';
-import type { Image } from './controller/metadata/state.js';
-import type { Message } from './controller/node/messages.js';
-import type { Saved } from './controller/node/saved.js';
-import type { Ending } from './controller/node/world.js';
-import { loneSaved, resumeSaved } from './controller/resume.js';
-import { type ControllerHost, ControllerTopology, controllerSettings } from './controller/topology.js';
+
+import { randomId } from '../base/node-id.js';
+import type { Founder } from '../controller/metadata/cluster-rules.js';
+import type { Image } from '../controller/metadata/state.js';
+import type { Message } from '../controller/node/messages.js';
+import type { Saved } from '../controller/node/saved.js';
+import type { Ending } from '../controller/node/world.js';
+import { decodeFrame, encodeFrame, frameKind } from './durable/frames.js';
+import { firstSaved } from './durable/genesis.js';
+import { loneSaved, resumeSaved } from './durable/resume.js';
+import { type ControllerHost, ControllerTopology, controllerSettings } from './durable/topology.js';
 import { ClusterBus } from './gossip/core.js';
 import { decodeAbort } from './gossip/migration.js';
 import { GossipTopology } from './gossip/topology.js';
@@ -18,7 +20,6 @@ import type { BusWorld } from './gossip/world.js';
 import { ModeChange } from './mode-change.js';
 import type { BusLinks, LoadedData, Topology, TopologySettings } from './topology.js';
 import type { Link } from './view/node.js';
-import { randomId } from './view/node.js';
 import { NodeTable } from './view/node-table.js';
 import { parseNodesConf, restoreTable, type SavedCluster } from './view/nodes-conf.js';
 import { KVASIR_MODULE, KvasirEvent } from './wire/wire.js';

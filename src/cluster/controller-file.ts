@@ -3,8 +3,8 @@ import { closeSync, constants, fdatasyncSync, openSync, readFileSync, rmSync, wr
 import { toPath } from '../base/bytes.js';
 import { errorCode, strerror } from '../base/errno.js';
 import { replaceTextFile } from '../base/text-file.js';
-import { encodeChange, encodeSaved } from './controller/file-format.js';
-import type { Saved, SavedChange } from './controller/node/saved.js';
+import { encodeChange, encodeSaved } from '../controller/file-format.js';
+import type { Saved, SavedChange } from '../controller/node/saved.js';
 import { NodesFileError } from './nodes-file.js';
 
 /** The file is rewritten when its changes exceed both this and its first line, in bytes. */

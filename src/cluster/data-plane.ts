@@ -1,11 +1,11 @@
 /** Implements the controller's DataPlane (controller/node/world.ts) on a real server. */
 import type { Config } from '../config/config.js';
+import type { DataPlane, ReplicationPlane } from '../controller/node/world.js';
 import type { NativeServer } from '../native/addon.js';
 import type { AppendOnlyFile } from '../persistence/aof.js';
 import type { Rdb } from '../persistence/rdb.js';
 import type { Replication } from '../replication/replication.js';
 import type { TopologyWorld } from './control-plane.js';
-import type { DataPlane, ReplicationPlane } from './controller/node/world.js';
 import type { DataFiles } from './data-files.js';
 import type { Migrations } from './migration/migrations.js';
 import type { Topology } from './topology.js';

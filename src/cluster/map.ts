@@ -1,9 +1,11 @@
 /** Writes the data plane's slot map: the owner of each slot, and its addresses for clients. */
+
+import { SLOTS } from '../base/slots.js';
 import type { NativeServer } from '../native/addon.js';
 import type { ClusterView } from './view/cluster-view.js';
 import type { ClusterNode } from './view/node.js';
 import { type Endpoint, redirectAddress } from './view/views.js';
-import { Flag, SLOTS } from './wire/wire.js';
+import { Flag } from './wire/wire.js';
 
 const NO_NODE = -1;
 /** With more nodes than this, writing the map is slow enough that only changes are written, or those in other shards are batched. */

@@ -5,16 +5,16 @@
  * promises comes first, so that nodes are frozen only for a moment, and not while another one stalls or refuses.
  */
 import { createHash } from 'node:crypto';
-import { imageOfView } from './controller/genesis.js';
-import { isBoolean, parseAs, tagged, text } from './controller/guards.js';
-import type { Founder } from './controller/metadata/cluster-rules.js';
-import type { Image } from './controller/metadata/state.js';
-import { isFounder, isId } from './controller/shapes.js';
+import { randomId } from '../base/node-id.js';
+import { isBoolean, parseAs, tagged, text } from '../controller/guards.js';
+import type { Founder } from '../controller/metadata/cluster-rules.js';
+import type { Image } from '../controller/metadata/state.js';
+import { isFounder, isId } from '../controller/shapes.js';
+import { imageOfView } from './durable/genesis.js';
 import type { ClusterBus } from './gossip/core.js';
 import { PROMISED } from './gossip/topology.js';
 import type { BusWorld } from './gossip/world.js';
 import type { ClusterNode } from './view/node.js';
-import { randomId } from './view/node.js';
 import { KVASIR_MODULE, KvasirEvent } from './wire/wire.js';
 
 /** How long the proposer's view must stay the same before it is proposed, in ms. A MEET may be on its way. */

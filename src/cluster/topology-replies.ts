@@ -4,8 +4,8 @@
  * which changes affect a reply.
  */
 import { encodeReply, MapReply, Raw, type Reply, type RespVersion } from '../base/reply.js';
+import type { SlotRange } from '../base/slots.js';
 import { detach } from '../native/joined.js';
-import type { SlotRange } from './view/slot-set.js';
 import type { Endpoint, RequestingClient, SlotsNode, SlotsOwner, Views } from './view/views.js';
 
 interface CachedSlots {

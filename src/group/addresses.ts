@@ -1,7 +1,7 @@
 /** The address of a node that a client is told. */
 import { isIP } from 'node:net';
-import type { NodeRecord } from '../cluster/controller/metadata/state.js';
 import type { Config } from '../config/config.js';
+import type { NodeRecord } from '../controller/metadata/state.js';
 import type { Address } from '../replication/replica-types.js';
 
 export interface Transport {

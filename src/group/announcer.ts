@@ -1,6 +1,7 @@
 /** Publishes the events of Sentinel that clients subscribe to. Each node tells only its own subscribers. */
-import type { NodeRecord } from '../cluster/controller/metadata/state.js';
+
 import type { Config } from '../config/config.js';
+import type { NodeRecord } from '../controller/metadata/state.js';
 import { clientAddress, PLAIN } from './addresses.js';
 import type { Member } from './member.js';
 import { dataShard } from './roster.js';

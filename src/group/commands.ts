@@ -2,10 +2,10 @@
 import { asciiLower } from '../base/bytes.js';
 import type { Log } from '../base/log.js';
 import { ErrorReply, NULL_ARRAY, OK, type Reply, SYNTAX_ERROR } from '../base/reply.js';
-import type { Refusal } from '../cluster/controller/metadata/changes.js';
-import { NOT_IN_SYNC } from '../cluster/controller/metadata/shard-rules.js';
-import { holdersOf, type NodeRecord } from '../cluster/controller/metadata/state.js';
 import type { Config } from '../config/config.js';
+import type { Refusal } from '../controller/metadata/changes.js';
+import { NOT_IN_SYNC } from '../controller/metadata/shard-rules.js';
+import { holdersOf, type NodeRecord } from '../controller/metadata/state.js';
 import type { Address } from '../replication/replica-types.js';
 import type { FailoverTarget } from '../replication/replication.js';
 import { clientAddress, type Transport } from './addresses.js';

@@ -1,7 +1,9 @@
 /** Asks the addresses in `failover-peers` for their standing. One of them may be this node. */
-import { answerTimeout, RETRY } from '../cluster/controller/node/timing.js';
-import { isLoopback, type Link } from '../cluster/view/node.js';
+
+import { isLoopback } from '../base/announced.js';
+import type { Link } from '../cluster/view/node.js';
 import { formatPeer, type Peer } from '../config/peers.js';
+import { answerTimeout, RETRY } from '../controller/node/timing.js';
 import type { Answer } from './formation.js';
 import type { GroupLinks } from './links.js';
 import { encodeStanding, type Standing } from './standing.js';

@@ -1,11 +1,11 @@
 /** A node's files. group.conf is the lock, and has what must outlast a damaged controller's file, which lies beside it. */
 import type { Log } from '../base/log.js';
-import { decodeSaved } from '../cluster/controller/file-format.js';
-import type { Saved } from '../cluster/controller/node/saved.js';
 import { ControllerFile } from '../cluster/controller-file.js';
 import { NodesFile, NodesFileError } from '../cluster/nodes-file.js';
 import type { Config } from '../config/config.js';
 import { groupFileName } from '../config/group.js';
+import { decodeSaved } from '../controller/file-format.js';
+import type { Saved } from '../controller/node/saved.js';
 import type { NativeServer } from '../native/addon.js';
 import type { Identity } from './world.js';
 

@@ -1,7 +1,8 @@
 /** The bus links of a node in a group. */
-import type { Closing } from '../cluster/controller/node/router.js';
+
 import type { BusLinks } from '../cluster/topology.js';
 import { type Link, newLink } from '../cluster/view/node.js';
+import type { Closing } from '../controller/node/router.js';
 import type { GroupWorld } from './world.js';
 
 /** An inbound link that has been silent for so long is closed, in ms. */

@@ -1,12 +1,12 @@
 /** A member of a group: a node of the controller, with the duties that only groups have. */
-import { encodeFrame } from '../cluster/controller/frames.js';
-import type { NodeRecord } from '../cluster/controller/metadata/state.js';
-import { ControllerNode } from '../cluster/controller/node/controller-node.js';
-import type { Envelope, Message } from '../cluster/controller/node/messages.js';
-import type { Primary } from '../cluster/controller/node/primary.js';
-import type { Saved } from '../cluster/controller/node/saved.js';
-import type { ControllerSettings, ControllerWorld, DataPlane } from '../cluster/controller/node/world.js';
+import { encodeFrame } from '../cluster/durable/frames.js';
 import type { Link } from '../cluster/view/node.js';
+import type { NodeRecord } from '../controller/metadata/state.js';
+import { ControllerNode } from '../controller/node/controller-node.js';
+import type { Envelope, Message } from '../controller/node/messages.js';
+import type { Primary } from '../controller/node/primary.js';
+import type { Saved } from '../controller/node/saved.js';
+import type { ControllerSettings, ControllerWorld, DataPlane } from '../controller/node/world.js';
 import type { PrimaryNode } from '../replication/replica-types.js';
 import type { GroupLinks } from './links.js';
 import { dataShard, replacedNode, whyFailoverIsManual } from './roster.js';

@@ -2,13 +2,14 @@
  * A node that is not a member yet (docs/internals/group.md). If a peer is a member, it asks to be admitted. Otherwise all
  * peers must back one founder's claim. A backer makes no claim of its own until that one is withdrawn, so only one log begins.
  */
-import { firstSaved } from '../cluster/controller/genesis.js';
-import { type Founder, found } from '../cluster/controller/metadata/cluster-rules.js';
-import type { Image } from '../cluster/controller/metadata/state.js';
-import type { Saved } from '../cluster/controller/node/saved.js';
-import { randomId } from '../cluster/view/node.js';
-import { SLOTS } from '../cluster/wire/wire.js';
+
+import { randomId } from '../base/node-id.js';
+import { SLOTS } from '../base/slots.js';
+import { firstSaved } from '../cluster/durable/genesis.js';
 import { formatPeer } from '../config/peers.js';
+import { type Founder, found } from '../controller/metadata/cluster-rules.js';
+import type { Image } from '../controller/metadata/state.js';
+import type { Saved } from '../controller/node/saved.js';
 import type { Discovery } from './discovery.js';
 import {
   type Answer,

@@ -1,13 +1,14 @@
 /** The control plane of a node in a group: first a newcomer, then a member. It has no sockets, files or clocks of its own (world.ts). */
 import { isIP } from 'node:net';
-import { decodeFrame, encodeFrame, frameKind } from '../cluster/controller/frames.js';
-import type { Founder } from '../cluster/controller/metadata/cluster-rules.js';
-import type { LoadedFiles } from '../cluster/controller/node/registration.js';
-import type { Saved } from '../cluster/controller/node/saved.js';
-import type { ControllerSettings } from '../cluster/controller/node/world.js';
-import { acceptable } from '../cluster/view/announced-text.js';
-import { isLoopback, type Link, randomId } from '../cluster/view/node.js';
+import { acceptable, isLoopback } from '../base/announced.js';
+import { randomId } from '../base/node-id.js';
+import { decodeFrame, encodeFrame, frameKind } from '../cluster/durable/frames.js';
+import type { Link } from '../cluster/view/node.js';
 import { formatPeer } from '../config/peers.js';
+import type { Founder } from '../controller/metadata/cluster-rules.js';
+import type { LoadedFiles } from '../controller/node/registration.js';
+import type { Saved } from '../controller/node/saved.js';
+import type { ControllerSettings } from '../controller/node/world.js';
 import { Discovery } from './discovery.js';
 import { GroupLinks } from './links.js';
 import { Member } from './member.js';

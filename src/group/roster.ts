@@ -5,7 +5,7 @@ import {
   type NodeRecord,
   type ShardRecord,
   voterKey,
-} from '../cluster/controller/metadata/state.js';
+} from '../controller/metadata/state.js';
 
 export function dataShard({ shards }: Metadata): ShardRecord | undefined {
   return [...shards.values()].find(({ slots }) => slots.length > 0);

@@ -1,7 +1,7 @@
 /** The replies to the SENTINEL subcommands that only read. Every node of the group counts as a Sentinel. */
 import { ErrorReply, NULL_ARRAY, type Reply, Status } from '../base/reply.js';
-import type { NodeRecord } from '../cluster/controller/metadata/state.js';
 import type { Config } from '../config/config.js';
+import type { NodeRecord } from '../controller/metadata/state.js';
 import { clientAddress, type Transport } from './addresses.js';
 import type { Member } from './member.js';
 import { dataShard, isVoter, whyFailoverIsManual } from './roster.js';

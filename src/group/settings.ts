@@ -1,6 +1,6 @@
 /** A group's settings, from the configuration. */
 import { isIPv4, isIPv6 } from 'node:net';
-import { controllerSettings } from '../cluster/controller/topology.js';
+import { controllerSettings } from '../cluster/durable/topology.js';
 import { topologySettings } from '../cluster/settings.js';
 import type { Config } from '../config/config.js';
 import type { GroupSettings } from './world.js';

@@ -1,5 +1,6 @@
 /** What the nodes in `failover-peers` tell each other, to form a group or to find it. A question and its answer have the same form. */
-import { frameOf, payloadOf } from '../cluster/controller/frames.js';
+import { frameOf, payloadOf } from '../cluster/durable/frames.js';
+import { KvasirEvent } from '../cluster/wire/wire.js';
 import {
   either,
   integer,
@@ -10,11 +11,10 @@ import {
   parseAs,
   record,
   text,
-} from '../cluster/controller/guards.js';
-import type { Founder } from '../cluster/controller/metadata/cluster-rules.js';
-import type { Image } from '../cluster/controller/metadata/state.js';
-import { image, isFounder, isId } from '../cluster/controller/shapes.js';
-import { KvasirEvent } from '../cluster/wire/wire.js';
+} from '../controller/guards.js';
+import type { Founder } from '../controller/metadata/cluster-rules.js';
+import type { Image } from '../controller/metadata/state.js';
+import { image, isFounder, isId } from '../controller/shapes.js';
 import type { Address, Position } from '../replication/replica-types.js';
 
 /** A node's data. */

@@ -1,8 +1,8 @@
 /** The section Group of INFO. */
 import { escapeListValue } from '../base/bytes.js';
 import type { InfoField } from '../base/info-field.js';
-import { durableStatus } from '../cluster/controller/status.js';
 import type { Config } from '../config/config.js';
+import { durableStatus } from '../controller/status.js';
 import { clientAddress, PLAIN } from './addresses.js';
 import { inGroupTerms, Member } from './member.js';
 import type { GroupPlane } from './plane.js';

@@ -1,11 +1,8 @@
 /** What a node of a group needs from its host: a server (group.ts), or the simulator. */
-import type {
-  ControllerSettings,
-  ControllerWorld,
-  ReplicationPlane,
-} from '../cluster/controller/node/world.js';
+
 import type { Link } from '../cluster/view/node.js';
 import type { Peer } from '../config/peers.js';
+import type { ControllerSettings, ControllerWorld, ReplicationPlane } from '../controller/node/world.js';
 import type { Holdings } from './standing.js';
 
 export interface GroupSettings

@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
-import { NOTHING_ANNOUNCED } from '../../src/cluster/wire/extensions.js';
+import { NOTHING_ANNOUNCED } from '../../src/base/announced.js';
 import { type BusNode, startBusNode } from '../support/bus-node.js';
 import { freePort } from '../support/kvasir.js';
 import { until } from '../support/replication.js';

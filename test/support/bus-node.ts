@@ -1,10 +1,10 @@
 /** A cluster node that holds no data: the cluster bus core on real sockets, without a data plane. */
 
 import { connect, createServer, type Server, type Socket } from 'node:net';
+import { NOTHING_ANNOUNCED } from '../../src/base/announced.js';
 import { ClusterBus } from '../../src/cluster/gossip/core.js';
 import { type BusSettings, type BusWorld, DEFAULT_SETTINGS } from '../../src/cluster/gossip/world.js';
 import type { Link } from '../../src/cluster/view/node.js';
-import { NOTHING_ANNOUNCED } from '../../src/cluster/wire/extensions.js';
 import { Framer } from '../../src/cluster/wire/framer.js';
 
 export interface BusNode {

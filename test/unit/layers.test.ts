@@ -12,6 +12,8 @@ const LAYERS = [
   ['scripting', 'acl'],
   ['persistence'],
   ['replication'],
+  ['shard'],
+  ['controller'],
   ['cluster'],
   ['group'],
   ['observability', 'client'],

@@ -3,7 +3,8 @@
  * returned as the reply text without the `ERR ` prefix.
  */
 import { isIP } from 'node:net';
-import { ClusterNode, MAX_ASSIGNED_EPOCH } from '../view/node.js';
+import { MAX_ASSIGNED_EPOCH } from '../../controller/metadata/state.js';
+import { ClusterNode } from '../view/node.js';
 import { checkOpenSlot, type SetSlot } from '../view/open-slots.js';
 import { Flag } from '../wire/wire.js';
 import type { BusContext } from './context.js';

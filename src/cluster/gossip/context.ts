@@ -3,8 +3,9 @@
  * turn (core.ts).
  */
 
+import { randomId } from '../../base/node-id.js';
 import type { ClusterView } from '../view/cluster-view.js';
-import { ClusterNode, type Link, randomId } from '../view/node.js';
+import { ClusterNode, type Link } from '../view/node.js';
 import { NodeTable } from '../view/node-table.js';
 import { Flag } from '../wire/wire.js';
 import { Election, ManualFailover } from './failover/failover-state.js';

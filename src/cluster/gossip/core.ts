@@ -6,7 +6,7 @@
  * `settle` runs the accumulated work once: it evaluates the cluster state, advances elections, saves nodes.conf, and broadcasts
  * changes. What to sync and to broadcast is derived from what has changed (shard-changes.ts).
  */
-import { acceptable } from '../view/announced-text.js';
+import { acceptable } from '../../base/announced.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import type { ClusterNode, Link } from '../view/node.js';
 import type { NodeTable } from '../view/node-table.js';

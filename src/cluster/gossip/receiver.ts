@@ -1,13 +1,15 @@
 /** Dispatches received messages by type and sender. */
 
-import { type ClusterNode, isLoopback, type Link } from '../view/node.js';
-import { bitmapHas, countOf } from '../view/slot-set.js';
+import { isLoopback } from '../../base/announced.js';
+import { isNodeId } from '../../base/node-id.js';
+import { countOf } from '../../base/slots.js';
+import type { ClusterNode, Link } from '../view/node.js';
+import { bitmapHas } from '../view/slot-set.js';
 import { decode, type Header, type Message, scanLightPublishes } from '../wire/codec.js';
 import { decodeExtensions } from '../wire/extensions.js';
 import {
   BITMAP_BYTES,
   Flag,
-  isNodeId,
   KVASIR_MODULE,
   KvasirEvent,
   MessageFlag,

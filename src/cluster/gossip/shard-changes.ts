@@ -4,9 +4,10 @@
  * Other nodes repeat what we forget about them. They cannot do that for our votes, our epoch, or the slots whose keys we
  * hold. So a change of these is synced to nodes.conf before any message of its turn leaves, whichever code has made it.
  */
+
+import { type SlotRange, subtract } from '../../base/slots.js';
 import type { ClusterNode } from '../view/node.js';
-import { subtract } from '../view/slot-ranges.js';
-import { ranges, type SlotRange } from '../view/slot-set.js';
+import { ranges } from '../view/slot-set.js';
 import { Flag } from '../wire/wire.js';
 import type { BusContext } from './context.js';
 

@@ -1,6 +1,7 @@
 /** Evaluates the cluster state (ok or fail) as this node sees it. */
 
-import { Flag, SLOTS } from '../wire/wire.js';
+import { SLOTS } from '../../base/slots.js';
+import { Flag } from '../wire/wire.js';
 import type { BusContext } from './context.js';
 import type { BusSettings } from './world.js';
 

@@ -1,8 +1,8 @@
 /** The interface between the bus state machine and its host: settings, queries and side effects. */
 
+import type { Announced } from '../../base/announced.js';
+import type { SlotRange } from '../../base/slots.js';
 import type { Link } from '../view/node.js';
-import type { SlotRange } from '../view/slot-set.js';
-import type { Announced } from '../wire/extensions.js';
 
 export type Level = 'debug' | 'verbose' | 'notice' | 'warning';
 

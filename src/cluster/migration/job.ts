@@ -1,5 +1,5 @@
 /** One slot migration on its source, its target or a replica of the target, as listed by CLUSTER GETSLOTMIGRATIONS. */
-import type { SlotRange } from '../view/slot-set.js';
+import type { SlotRange } from '../../base/slots.js';
 import { rangesText, slotsIn } from './ranges.js';
 import type { MigrationWorld } from './world.js';
 

@@ -1,9 +1,9 @@
 /** All slot migrations of a node, newest first. Handles their commands, protocol messages, and server events. */
 
 import { asciiLower, cString } from '../../base/bytes.js';
+import type { SlotRange } from '../../base/slots.js';
 import type { LinkStatus } from '../../native/events.js';
 import type { SlotImportRecord } from '../../native/rdb.js';
-import type { SlotRange } from '../view/slot-set.js';
 import { type Credentials, ExportJob } from './export.js';
 import { FAILOVER, ImportJob } from './import.js';
 import { EPOCH, type Job, LEASE, PROBE, TAKEN } from './job.js';

@@ -1,7 +1,8 @@
 /** Parses and formats the inclusive slot ranges of CLUSTER MIGRATESLOTS and SYNCSLOTS. */
+
+import type { SlotRange } from '../../base/slots.js';
+import { SLOTS } from '../../base/slots.js';
 import { parseInteger } from '../../config/numbers.js';
-import type { SlotRange } from '../view/slot-set.js';
-import { SLOTS } from '../wire/wire.js';
 
 /** "0-5 7-7" */
 export function rangesText(ranges: readonly SlotRange[]): string {

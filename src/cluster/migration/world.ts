@@ -2,8 +2,9 @@
  * The services that the host provides to both sides of a slot migration (job.ts). Methods do not re-enter the caller unless
  * they say so: they report their results later, through `Migrations`.
  */
+
+import type { SlotRange } from '../../base/slots.js';
 import type { Level } from '../gossip/world.js';
-import type { SlotRange } from '../view/slot-set.js';
 import type { OwnerOf } from './ranges.js';
 
 export interface Peer {

@@ -1,7 +1,7 @@
-import { SLOTS } from '../wire/wire.js';
+import type { SlotRange } from '../../base/slots.js';
+import { SLOTS } from '../../base/slots.js';
 import type { ClusterNode, Link } from './node.js';
 import type { NodeTable } from './node-table.js';
-import type { SlotRange } from './slot-set.js';
 
 /** The cluster as this node knows it. The CLUSTER replies, nodes.conf and the slot map derive from it. */
 export interface ClusterView {

@@ -1,8 +1,9 @@
-import { Flag, SLOTS } from '../wire/wire.js';
+import { SLOTS, type SlotRange } from '../../base/slots.js';
+import { Flag } from '../wire/wire.js';
 import { FailureReports } from './failure-reports.js';
 import { GossipRecords, type WordBuffer } from './gossip-records.js';
 import type { ClusterNode } from './node.js';
-import { bitmapHas, type SlotRange, SlotSet } from './slot-set.js';
+import { bitmapHas, SlotSet } from './slot-set.js';
 
 /**
  * This node's view of the cluster: the known nodes, slot owners, open (migrating or importing) slots, and the blacklist.

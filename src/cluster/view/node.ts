@@ -1,4 +1,4 @@
-import { type Announced, NOTHING_ANNOUNCED } from '../wire/extensions.js';
+import { type Announced, NOTHING_ANNOUNCED } from '../../base/announced.js';
 import { Flag } from '../wire/wire.js';
 import type { FailureReports } from './failure-reports.js';
 import { SlotSet } from './slot-set.js';
@@ -35,24 +35,10 @@ export function unixTime(time: number, wallOffset: number): number {
   return time === 0 ? 0 : time + wallOffset;
 }
 
-export function isLoopback(ip: string): boolean {
-  return ip.startsWith('127.') || ip === '::1';
-}
-
-/** Forty hexadecimal digits, as node and shard IDs have. */
-export function randomId(world: { random(below: number): number }): string {
-  let id = '';
-  while (id.length < 40) id += world.random(0x10000).toString(16).padStart(4, '0');
-  return id;
-}
-
 export function newLink(fields: Pick<Link, 'node' | 'inbound' | 'createdAt' | 'peerIp'>): Link {
   const unused = { extensions: false, pings: 0, pongs: 0, localIp: '', closed: false, handle: null };
   return { ...fields, up: fields.inbound, ...unused };
 }
-
-/** Config epochs must stay safe integers, even after later increments. */
-export const MAX_ASSIGNED_EPOCH = 2 ** 52;
 
 const NO_REPLICAS: ClusterNode[] = [];
 

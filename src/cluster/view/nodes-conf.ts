@@ -8,9 +8,16 @@
  * The variables in brackets are Kvasir's. Valkey skips unknown variables.
  */
 
-import { type Announced, NOTHING_ANNOUNCED } from '../wire/extensions.js';
-import { Flag, isNodeId } from '../wire/wire.js';
-import { escapeAux, isAuxText, isIpv6Text, unescapeAux } from './announced-text.js';
+import {
+  type Announced,
+  escapeAux,
+  isAuxText,
+  isIpv6Text,
+  NOTHING_ANNOUNCED,
+  unescapeAux,
+} from '../../base/announced.js';
+import { isNodeId } from '../../base/node-id.js';
+import { Flag } from '../wire/wire.js';
 import type { ClusterView } from './cluster-view.js';
 import { ClusterNode, flagNames, unixTime } from './node.js';
 import type { NodeTable } from './node-table.js';

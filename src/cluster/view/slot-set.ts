@@ -1,12 +1,10 @@
-import { BITMAP_BYTES, SLOTS } from '../wire/wire.js';
+import { countOf, SLOTS, type SlotRange } from '../../base/slots.js';
+import { BITMAP_BYTES } from '../wire/wire.js';
 
 const NOTHING = Buffer.alloc(0);
 const ZEROS = Buffer.alloc(BITMAP_BYTES);
 /** The scratch bitmap of missing() and surplus(). */
 const difference = Buffer.alloc(BITMAP_BYTES);
-
-/** An inclusive range. */
-export type SlotRange = readonly [first: number, last: number];
 
 /**
  * A set of slots. It stores only the bitmap bytes between its first and last slot: with a thousand primaries, each owns sixteen
@@ -181,12 +179,6 @@ export function rangesOf(bitmap: Uint8Array, base = 0): SlotRange[] {
   return found;
 }
 
-export function countOf(ranges: readonly SlotRange[]): number {
-  let count = 0;
-  for (const [first, last] of ranges) count += last - first + 1;
-  return count;
-}
-
 /** Groups ascending slots into ranges. */
 export function ranges(slots: Iterable<number>): SlotRange[] {
   const found: [number, number][] = [];
@@ -218,3 +210,5 @@ export function bitmapHas(bitmap: Uint8Array, slot: number): boolean {
 export function validSlot(slot: number): boolean {
   return Number.isInteger(slot) && slot >= 0 && slot < SLOTS;
 }
+
+export { countOf, type SlotRange };

@@ -1,11 +1,11 @@
 /** The answers to CLUSTER NODES, INFO, SLOTS, SHARDS, LINKS and REPLICAS, as text or plain data. */
 
+import type { SlotRange } from '../../base/slots.js';
 import type { BusStats } from '../wire/stats.js';
 import { Flag, MESSAGE_NAMES } from '../wire/wire.js';
 import type { ClusterView } from './cluster-view.js';
 import type { ClusterNode, Link } from './node.js';
 import { nodeState } from './nodes-conf.js';
-import type { SlotRange } from './slot-set.js';
 
 /** How the requesting client is connected, which selects the addresses and ports in the reply. */
 export interface RequestingClient {

@@ -4,7 +4,7 @@
  * Decoding never throws: invalid input yields the reason, worded as Valkey logs it. Gossip entries are decoded on demand
  * (node-table.ts), because a ping in a large cluster carries hundreds of them.
  */
-import { addressOrNone } from '../view/announced-text.js';
+import { addressOrNone } from '../../base/announced.js';
 import { type ExtensionSpan, scanExtensions, text } from './extensions.js';
 import {
   BITMAP_BYTES,

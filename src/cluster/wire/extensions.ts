@@ -1,28 +1,6 @@
 /** The extensions that follow the gossip in PING, PONG and MEET: names, client addresses, forgotten nodes, the shard ID. */
+import { type Announced, NOTHING_ANNOUNCED } from '../../base/announced.js';
 import { ExtensionType, ID_BYTES, isNodeIdAt } from './wire.js';
-
-/** The names and addresses that a node announces for clients. '' and 0 mean not set. */
-export interface Announced {
-  readonly hostname: string;
-  /** The human-readable node name, used in logs. */
-  readonly nodename: string;
-  readonly clientIpv4: string;
-  readonly clientIpv6: string;
-  readonly clientPort: number;
-  readonly clientTlsPort: number;
-  readonly availabilityZone: string;
-}
-
-/** Shared by all nodes that announce nothing, which is the common case. */
-export const NOTHING_ANNOUNCED: Announced = {
-  hostname: '',
-  nodename: '',
-  clientIpv4: '',
-  clientIpv6: '',
-  clientPort: 0,
-  clientTlsPort: 0,
-  availabilityZone: '',
-};
 
 export interface Extensions {
   readonly announced: Announced;

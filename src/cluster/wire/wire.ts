@@ -3,7 +3,9 @@
  * All integers are big-endian.
  */
 
-export const SLOTS = 16384;
+import { SLOTS } from '../../base/slots.js';
+
+export { SLOTS };
 export const BITMAP_BYTES = SLOTS / 8;
 export const ID_BYTES = 40;
 /** The size of an IP field, which holds text followed by at least one NUL. */
@@ -141,11 +143,6 @@ export const ExtensionType = {
   /** Since Valkey 9.2. Sent only when it is not 0. */
   replicaPriority: 9,
 } as const;
-
-/** Forty characters of [0-9a-z]. */
-export function isNodeId(text: string): boolean {
-  return /^[0-9a-z]{40}$/.test(text);
-}
 
 /** Like isNodeId(), for bytes in a message. The caller checks the bounds. */
 export function isNodeIdAt(bytes: Uint8Array, at: number): boolean {

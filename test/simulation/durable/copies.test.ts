@@ -1,7 +1,7 @@
 /** When a node may discard its data, and what it reports about them after a restart. */
 import { describe, expect, test } from 'vitest';
-import { decodeSaved } from '../../../src/cluster/controller/file-format.js';
-import { STALE } from '../../../src/cluster/controller/metadata/changes.js';
+import { decodeSaved } from '../../../src/controller/file-format.js';
+import { STALE } from '../../../src/controller/metadata/changes.js';
 import { copyOf, emptyDirectory } from './data.js';
 import type { Host } from './host.js';
 import { asks, cluster, commits, depose, failOver, hold, join, restart, SLOT, stepUntil } from './script.js';

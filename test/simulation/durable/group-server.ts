@@ -1,6 +1,7 @@
 /** A simulated node of a group: the real control plane, called as src/group/group.ts calls it. */
-import { decodeSaved } from '../../../src/cluster/controller/file-format.js';
-import { controllerSettings } from '../../../src/cluster/controller/topology.js';
+
+import { controllerSettings } from '../../../src/cluster/durable/topology.js';
+import { decodeSaved } from '../../../src/controller/file-format.js';
 import { GroupPlane } from '../../../src/group/plane.js';
 import type { GroupSettings, GroupWorld } from '../../../src/group/world.js';
 import { SimServer } from './server.js';

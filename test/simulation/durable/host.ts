@@ -1,7 +1,8 @@
 /** A simulated machine with its directory, on which one server runs at a time. */
+
+import { NOTHING_ANNOUNCED } from '../../../src/base/announced.js';
 import { DEFAULT_SETTINGS } from '../../../src/cluster/gossip/world.js';
 import type { Outcome, TopologyCommands, TopologySettings } from '../../../src/cluster/topology.js';
-import { NOTHING_ANNOUNCED } from '../../../src/cluster/wire/extensions.js';
 import type { GroupSettings } from '../../../src/group/world.js';
 import { emptyDirectory, type Persistence } from './data.js';
 import { GroupServer } from './group-server.js';

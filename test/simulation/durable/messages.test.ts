@@ -1,8 +1,8 @@
 /** Which messages a node of a durable cluster must not act on. */
 import { expect, test } from 'vitest';
-import { encodeFrame } from '../../../src/cluster/controller/frames.js';
-import type { Image, Metadata, Patch } from '../../../src/cluster/controller/metadata/state.js';
-import type { Envelope, Message } from '../../../src/cluster/controller/node/messages.js';
+import { encodeFrame } from '../../../src/cluster/durable/frames.js';
+import type { Image, Metadata, Patch } from '../../../src/controller/metadata/state.js';
+import type { Envelope, Message } from '../../../src/controller/node/messages.js';
 import { cluster, hold } from './script.js';
 import { runSenselessMessages } from './senseless-messages.js';
 

@@ -1,6 +1,6 @@
 /** Switching between gossip and the controller while nodes are away. */
 import { expect, test } from 'vitest';
-import { decodeSaved } from '../../../src/cluster/controller/file-format.js';
+import { decodeSaved } from '../../../src/controller/file-format.js';
 import type { Host } from './host.js';
 import { asks, cluster, depose, hold, migrate, SLOT } from './script.js';
 import { Simulation } from './simulation.js';

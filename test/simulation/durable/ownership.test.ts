@@ -1,6 +1,6 @@
 /** Commands and messages that meet an entry about the same slots or nodes. */
 import { expect, test } from 'vitest';
-import type { Envelope } from '../../../src/cluster/controller/node/messages.js';
+import type { Envelope } from '../../../src/controller/node/messages.js';
 import type { Host } from './host.js';
 import { hold } from './script.js';
 import { Simulation } from './simulation.js';

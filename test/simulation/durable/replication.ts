@@ -2,7 +2,7 @@
  * Replication on a simulated server. It runs the real state machines of both sides (replica-core.ts, primary-core.ts), and stands
  * in for the native core: the log, acknowledgements and the commit offset (native/core/engine/committer.cc).
  */
-import type { ReplicaConnection } from '../../../src/cluster/controller/node/world.js';
+import type { ReplicaConnection } from '../../../src/controller/node/world.js';
 import {
   NO_REPLICAS,
   type PrimaryEffect,

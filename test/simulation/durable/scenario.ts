@@ -3,8 +3,8 @@
  * last complete copy of a shard or a majority of the voters' files, and it copies and rolls back directories only while the other
  * nodes are reachable.
  */
-import { decodeSaved } from '../../../src/cluster/controller/file-format.js';
-import { holdersOf } from '../../../src/cluster/controller/metadata/state.js';
+import { decodeSaved } from '../../../src/controller/file-format.js';
+import { holdersOf } from '../../../src/controller/metadata/state.js';
 import { copyOf, type Directory, type Persistence } from './data.js';
 import type { Host } from './host.js';
 import { SLOTS_IN_USE } from './ledger.js';

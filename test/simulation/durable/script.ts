@@ -1,6 +1,6 @@
 /** Building blocks of the scripted scenarios. */
 import { expect } from 'vitest';
-import type { Envelope } from '../../../src/cluster/controller/node/messages.js';
+import type { Envelope } from '../../../src/controller/node/messages.js';
 import type { Host } from './host.js';
 import { type SimSettings, Simulation } from './simulation.js';
 

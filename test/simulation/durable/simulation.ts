@@ -1,16 +1,17 @@
 /** A simulated durable cluster. A seed determines the whole run. After each turn of a node, its invariants are verified. */
-import { decodeFrame, frameKind } from '../../../src/cluster/controller/frames.js';
+
+import { SLOTS } from '../../../src/base/slots.js';
+import { decodeFrame, frameKind } from '../../../src/cluster/durable/frames.js';
+import { Pending } from '../../../src/cluster/pending.js';
+import type { Outcome } from '../../../src/cluster/topology.js';
+import type { Link } from '../../../src/cluster/view/node.js';
 import {
   compareGenerations,
   type Metadata,
   type ShardRecord,
-} from '../../../src/cluster/controller/metadata/state.js';
-import { findInconsistency } from '../../../src/cluster/controller/metadata/verify.js';
-import type { Envelope } from '../../../src/cluster/controller/node/messages.js';
-import { Pending } from '../../../src/cluster/pending.js';
-import type { Outcome } from '../../../src/cluster/topology.js';
-import type { Link } from '../../../src/cluster/view/node.js';
-import { SLOTS } from '../../../src/cluster/wire/wire.js';
+} from '../../../src/controller/metadata/state.js';
+import { findInconsistency } from '../../../src/controller/metadata/verify.js';
+import type { Envelope } from '../../../src/controller/node/messages.js';
 import { Clock } from '../clock.js';
 import { Random } from '../random.js';
 import type { Persistence } from './data.js';

@@ -1,6 +1,6 @@
 /** What a node saves before it votes, acknowledges or applies an entry, and what its leader decides on. */
 import { expect, test } from 'vitest';
-import { decodeSaved } from '../../../src/cluster/controller/file-format.js';
+import { decodeSaved } from '../../../src/controller/file-format.js';
 import { copyOf } from './data.js';
 import type { Host } from './host.js';
 import { asks, cluster, hold, restart } from './script.js';

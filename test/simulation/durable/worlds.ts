@@ -1,8 +1,9 @@
 /** What the control plane needs of a simulated server. The real counterparts are src/cluster/cluster.ts and data-plane.ts. */
+
+import type { SlotRange } from '../../../src/base/slots.js';
 import type { PlaneHost, TopologyWorld } from '../../../src/cluster/control-plane.js';
-import { encodeChange, encodeSaved } from '../../../src/cluster/controller/file-format.js';
-import type { DataPlane } from '../../../src/cluster/controller/node/world.js';
-import type { SlotRange } from '../../../src/cluster/view/slot-set.js';
+import { encodeChange, encodeSaved } from '../../../src/controller/file-format.js';
+import type { DataPlane } from '../../../src/controller/node/world.js';
 import type { SimServer } from './server.js';
 import type { Socket } from './sockets.js';
 

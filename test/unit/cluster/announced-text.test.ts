@@ -1,7 +1,7 @@
 /** nodes.conf and CLUSTER NODES stay well-formed, whatever text a peer or the configuration announces. */
 import { expect, test } from 'vitest';
+import { NOTHING_ANNOUNCED } from '../../../src/base/announced.js';
 import { parseNodesConf } from '../../../src/cluster/view/nodes-conf.js';
-import { NOTHING_ANNOUNCED } from '../../../src/cluster/wire/extensions.js';
 import { MessageType } from '../../../src/cluster/wire/wire.js';
 import { Random } from '../../simulation/random.js';
 import { Harness, id } from './harness.js';

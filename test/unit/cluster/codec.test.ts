@@ -1,5 +1,6 @@
 import { inflateRawSync } from 'node:zlib';
 import { describe, expect, test } from 'vitest';
+import { NOTHING_ANNOUNCED } from '../../../src/base/announced.js';
 import { ranges, SlotSet, slotsOf } from '../../../src/cluster/view/slot-set.js';
 import {
   decode,
@@ -12,11 +13,7 @@ import {
   writeCounts,
   writeHeader,
 } from '../../../src/cluster/wire/codec.js';
-import {
-  decodeExtensions,
-  encodeExtensions,
-  NOTHING_ANNOUNCED,
-} from '../../../src/cluster/wire/extensions.js';
+import { decodeExtensions, encodeExtensions } from '../../../src/cluster/wire/extensions.js';
 import { Framer } from '../../../src/cluster/wire/framer.js';
 import {
   Field,

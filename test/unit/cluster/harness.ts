@@ -1,5 +1,6 @@
 /** A test harness for one bus with a manual clock. The other nodes exist only as the messages that a test sends for them. */
 
+import { NOTHING_ANNOUNCED } from '../../../src/base/announced.js';
 import { ClusterBus } from '../../../src/cluster/gossip/core.js';
 import { type BusSettings, type BusWorld, DEFAULT_SETTINGS } from '../../../src/cluster/gossip/world.js';
 import { slotsIn } from '../../../src/cluster/migration/ranges.js';
@@ -14,11 +15,7 @@ import {
   writeCounts,
   writeHeader,
 } from '../../../src/cluster/wire/codec.js';
-import {
-  type Extensions,
-  encodeExtensions,
-  NOTHING_ANNOUNCED,
-} from '../../../src/cluster/wire/extensions.js';
+import { type Extensions, encodeExtensions } from '../../../src/cluster/wire/extensions.js';
 import {
   Flag,
   FULL_HEADER,

@@ -1,13 +1,13 @@
 /** The controller's rules for merges, new generations, the return to gossip and the choice of voters. */
 import { describe, expect, test } from 'vitest';
-import { type Change, STALE } from '../../../src/cluster/controller/metadata/changes.js';
+import { type Change, STALE } from '../../../src/controller/metadata/changes.js';
 import {
   mayReturnToGossip,
   newGeneration,
   yieldsTo,
-} from '../../../src/cluster/controller/metadata/cluster-rules.js';
-import { nodeOfVoter, voterKey } from '../../../src/cluster/controller/metadata/state.js';
-import { nextVoterStep } from '../../../src/cluster/controller/metadata/voters.js';
+} from '../../../src/controller/metadata/cluster-rules.js';
+import { nodeOfVoter, voterKey } from '../../../src/controller/metadata/state.js';
+import { nextVoterStep } from '../../../src/controller/metadata/voters.js';
 import { founder, Topology } from './topology.js';
 
 const DISSOLVE: Change = { type: 'dissolve', into: { id: 'x', ip: '10.0.0.2', busPort: 16379 } };

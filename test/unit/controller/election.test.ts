@@ -1,13 +1,8 @@
 /** Which node the controller makes a shard's primary. */
 import { describe, expect, test } from 'vitest';
-import {
-  elect,
-  needsFailover,
-  type Report,
-  type Waited,
-} from '../../../src/cluster/controller/metadata/election.js';
-import { endTerm } from '../../../src/cluster/controller/metadata/shard-rules.js';
-import type { NodeRecord } from '../../../src/cluster/controller/metadata/state.js';
+import { elect, needsFailover, type Report, type Waited } from '../../../src/controller/metadata/election.js';
+import { endTerm } from '../../../src/controller/metadata/shard-rules.js';
+import type { NodeRecord } from '../../../src/controller/metadata/state.js';
 import { Topology } from './topology.js';
 
 /** By node. A number is the offset of a complete copy from term 1. */

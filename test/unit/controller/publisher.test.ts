@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Publisher } from '../../../src/cluster/controller/publisher.js';
+import { Publisher } from '../../../src/cluster/durable/publisher.js';
 import type { BusWorld } from '../../../src/cluster/gossip/world.js';
 import type { ClusterView } from '../../../src/cluster/view/cluster-view.js';
 import { ClusterNode } from '../../../src/cluster/view/node.js';

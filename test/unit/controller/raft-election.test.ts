@@ -1,6 +1,6 @@
 /** Raft's elections: votes, pre-votes, check-quorum and leadership transfer. */
 import { describe, expect, test } from 'vitest';
-import type { VoteKind } from '../../../src/cluster/controller/raft/types.js';
+import type { VoteKind } from '../../../src/controller/raft/types.js';
 import { ELECTION_TIMEOUT, logOf, RaftGroup } from './raft-group.js';
 
 const vote = (lastIndex = 0, lastTerm = 0, kind: VoteKind = 'normal') =>

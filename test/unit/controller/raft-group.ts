@@ -1,11 +1,11 @@
 /** Raft servers with a manual clock and network. Each saves what Raft asks for before its messages leave, as a node does. */
-import { Raft } from '../../../src/cluster/controller/raft/raft.js';
+import { Raft } from '../../../src/controller/raft/raft.js';
 import {
   EMPTY_LOG,
   type RaftBody,
   type RaftMessage,
   type SavedLog,
-} from '../../../src/cluster/controller/raft/types.js';
+} from '../../../src/controller/raft/types.js';
 
 export const ELECTION_TIMEOUT = 900;
 

@@ -1,8 +1,8 @@
 /** Which node may be forgotten, and with which slots a node that the state lacks returns. */
 import { describe, expect, test } from 'vitest';
-import { STALE } from '../../../src/cluster/controller/metadata/changes.js';
-import { MAX_FORGOTTEN } from '../../../src/cluster/controller/metadata/node-rules.js';
-import type { ShardRecord } from '../../../src/cluster/controller/metadata/state.js';
+import { STALE } from '../../../src/controller/metadata/changes.js';
+import { MAX_FORGOTTEN } from '../../../src/controller/metadata/node-rules.js';
+import type { ShardRecord } from '../../../src/controller/metadata/state.js';
 import { founder, Topology } from './topology.js';
 
 const forget = (topology: Topology, node: string, by = 'a') => topology.order(by, { type: 'forget', node });

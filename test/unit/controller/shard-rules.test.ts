@@ -1,7 +1,7 @@
 /** The controller's rules for starts, in-sync sets, full syncs, planned failovers and changes of shard. */
 import { describe, expect, test } from 'vitest';
-import { type Change, STALE } from '../../../src/cluster/controller/metadata/changes.js';
-import { endTerm, NOT_IN_SYNC } from '../../../src/cluster/controller/metadata/shard-rules.js';
+import { type Change, STALE } from '../../../src/controller/metadata/changes.js';
+import { endTerm, NOT_IN_SYNC } from '../../../src/controller/metadata/shard-rules.js';
 import { Topology } from './topology.js';
 
 describe('a start', () => {

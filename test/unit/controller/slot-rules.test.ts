@@ -1,6 +1,6 @@
 /** The controller's rules for slot ownership and handovers. */
 import { describe, expect, test } from 'vitest';
-import { type Change, STALE } from '../../../src/cluster/controller/metadata/changes.js';
+import { type Change, STALE } from '../../../src/controller/metadata/changes.js';
 import { Topology } from './topology.js';
 
 const SLOTS = [[5, 6]] as const;

@@ -1,9 +1,10 @@
 /** A controller's state, changed only by its rules. After each change the invariants of the state are verified. */
 import { expect } from 'vitest';
-import type { Change, Command, Refusal } from '../../../src/cluster/controller/metadata/changes.js';
-import { type Founder, found } from '../../../src/cluster/controller/metadata/cluster-rules.js';
-import { Draft } from '../../../src/cluster/controller/metadata/draft.js';
-import { decide } from '../../../src/cluster/controller/metadata/rules.js';
+import { NOTHING_ANNOUNCED } from '../../../src/base/announced.js';
+import type { Change, Command, Refusal } from '../../../src/controller/metadata/changes.js';
+import { type Founder, found } from '../../../src/controller/metadata/cluster-rules.js';
+import { Draft } from '../../../src/controller/metadata/draft.js';
+import { decide } from '../../../src/controller/metadata/rules.js';
 import {
   type Description,
   type Health,
@@ -11,9 +12,8 @@ import {
   Metadata,
   type NodeRecord,
   type ShardRecord,
-} from '../../../src/cluster/controller/metadata/state.js';
-import { findInconsistency, fits } from '../../../src/cluster/controller/metadata/verify.js';
-import { NOTHING_ANNOUNCED } from '../../../src/cluster/wire/extensions.js';
+} from '../../../src/controller/metadata/state.js';
+import { findInconsistency, fits } from '../../../src/controller/metadata/verify.js';
 
 export function founder(id: string): Founder {
   const address = { ip: '10.0.0.1', busPort: 16379, tcpPort: 6379, tlsPort: 0, announced: NOTHING_ANNOUNCED };

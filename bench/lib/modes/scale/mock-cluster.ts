@@ -5,9 +5,10 @@
 import { randomBytes, randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
+import { NOTHING_ANNOUNCED } from '../../../../src/base/announced.js';
 import { SlotSet } from '../../../../src/cluster/view/slot-set.js';
 import { writeCounts, writeHeader } from '../../../../src/cluster/wire/codec.js';
-import { encodeExtensions, NOTHING_ANNOUNCED } from '../../../../src/cluster/wire/extensions.js';
+import { encodeExtensions } from '../../../../src/cluster/wire/extensions.js';
 import { Framer } from '../../../../src/cluster/wire/framer.js';
 import {
   Field,

@@ -1,9 +1,9 @@
 /** Applies the gossip and the extensions of received pings. */
-import { acceptable } from '../../view/announced-text.js';
+import { type Announced, acceptable } from '../../../base/announced.js';
 import { WordBuffer } from '../../view/gossip-records.js';
 import { type ClusterNode, flagNames } from '../../view/node.js';
 import { decodeGossip, type Message } from '../../wire/codec.js';
-import { type Announced, decodeExtensions } from '../../wire/extensions.js';
+import { decodeExtensions } from '../../wire/extensions.js';
 import { Flag, GOSSIP_ENTRY, Gossip, isNodeIdAt, MessageFlag } from '../../wire/wire.js';
 import { type BusContext, sameShard } from '../context.js';
 import type { Roles } from '../failover/roles.js';

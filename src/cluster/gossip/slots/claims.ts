@@ -3,8 +3,9 @@
  * Also updates open slots, deletes the keys of lost slots, and changes our role if necessary.
  */
 
+import { countOf, type SlotRange } from '../../../base/slots.js';
 import type { ClusterNode } from '../../view/node.js';
-import { bitmapHas, countOf, type SlotRange } from '../../view/slot-set.js';
+import { bitmapHas } from '../../view/slot-set.js';
 import { type BusContext, sameShard } from '../context.js';
 import type { Roles } from '../failover/roles.js';
 import { claimWins, type Standing } from './claim-rule.js';

@@ -1,0 +1,42 @@
+/** Atomic slot migration in a durable cluster: the handover is one entry of the log. */
+
+import type { ControllerNode } from '../../controller/node/controller-node.js';
+import type { MigrationBus, Turns } from '../migration/world.js';
+import type { Projection } from './projection.js';
+
+export function controllerMigration(node: ControllerNode, view: Projection, turns: Turns): MigrationBus {
+  const { moves, peers, role, store } = node;
+  const { table, myself } = view;
+  return {
+    ownerOf: (slot) => table.owner(slot)?.id ?? null,
+    refusal: () => {
+      if (node.isLeaving) return 'This node is stopping, or cannot write its files.';
+      // The migration's entries in the log could not commit, and would hold all reads.
+      const isBelowMinimum = role.stance.kind === 'primary' && role.stance.primary.isBelowMinimum;
+      return isBelowMinimum ? 'This node has fewer replicas in sync than min-replicas-to-write.' : null;
+    },
+    sameShard: (a, b) => table.find(a) !== undefined && table.find(a)?.shardId === table.find(b)?.shardId,
+    isCommitted: (offset) => role.stance.kind === 'primary' && role.stance.primary.isCommitted(offset),
+    myReplicas: () =>
+      myself.replicas.map(({ id }) => ({ id, failed: store.state.nodes.get(id)?.health !== 'up' })),
+    sendAbort: (peer, name, reason) => {
+      peers.send(peer, { type: 'abort-migration', name, reason });
+      turns.settleSoon();
+    },
+    handover: {
+      kind: 'entry',
+      open: (name, source, slots) => {
+        if (moves.open(name, source, slots)) turns.settleSoon();
+      },
+      // From the same view as ownerOf(): a move that looks closed beside its old owner counts as failed.
+      isOpen: (name) => view.moves.has(name),
+      complete: (name) => {
+        if (moves.complete(name)) turns.settleSoon();
+      },
+      hold: (name) => {
+        // settle() lets the job proceed, which calls this again.
+        if (moves.hold(name)) turns.settle();
+      },
+    },
+  };
+}

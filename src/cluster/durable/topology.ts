@@ -1,0 +1,230 @@
+/** The topology of a durable cluster: a ControllerNode on the bus, with the views and commands that clients know from Valkey. */
+
+import { acceptable } from '../../base/announced.js';
+import { ControllerNode } from '../../controller/node/controller-node.js';
+import type { Saved } from '../../controller/node/saved.js';
+import { TICK } from '../../controller/node/timing.js';
+import type { ControllerSettings, ControllerWorld, DataPlane } from '../../controller/node/world.js';
+import { durableStatus } from '../../controller/status.js';
+import type { ClusterStatus } from '../../replication/durable-replication.js';
+import type { PrimaryNode } from '../../replication/replica-types.js';
+import type { BusDebug } from '../gossip/context.js';
+import type { BusWorld } from '../gossip/world.js';
+import type { MigrationBus, Turns } from '../migration/world.js';
+import type { LoadedData, Topology, TopologySettings } from '../topology.js';
+import type { ClusterNode, Link } from '../view/node.js';
+import type { NodeTable } from '../view/node-table.js';
+import { NodesConfWriter } from '../view/nodes-conf-writer.js';
+import { Views } from '../view/views.js';
+import { BusStats } from '../wire/stats.js';
+import { ControllerCommands } from './commands.js';
+import { ControllerLinks } from './links.js';
+import { controllerMigration } from './migration.js';
+import { Projection } from './projection.js';
+
+/** nodes.conf is only a view here, so it may lag by this many ms, and by one more for each few nodes. */
+const SAVE_DELAY = 1000;
+const SAVE_DELAY_PER_NODE = 15;
+
+/** What the controller needs of a server beyond what gossip does. */
+export interface ControllerHost extends Pick<ControllerWorld, 'rewrite' | 'append'>, Turns {
+  readonly data: DataPlane;
+  /** The contents of the controller's file; null if there is none. */
+  read(): Buffer | null;
+  remove(): void;
+  /** Returns false if nodes.conf could not be written. */
+  trySaveNodes(): boolean;
+}
+
+export function controllerSettings(settings: TopologySettings): ControllerSettings {
+  const { tcpPort, tlsPort, busPort } = settings;
+  return {
+    ...settings,
+    description: {
+      ip: settings.ip || settings.boundIp,
+      busPort,
+      tcpPort,
+      tlsPort,
+      announced: acceptable(settings.announced),
+      durable: settings.wantsController === true,
+      noFailover: settings.replicaNoFailover,
+      priority: settings.replicaPriority,
+    },
+  };
+}
+
+export interface ControllerStart {
+  /** The random ID of this run of the server. */
+  readonly process: string;
+  readonly saved: Saved;
+  /** The last view, with its open slots. */
+  readonly table: NodeTable;
+  readonly myself: ClusterNode;
+}
+
+export class ControllerTopology implements Topology {
+  readonly node: ControllerNode;
+  readonly view: Projection;
+  readonly views: Views;
+  readonly commands: ControllerCommands;
+  readonly migration: MigrationBus;
+  readonly stats = new BusStats();
+  readonly debug: BusDebug = { dropType: -1, closeOnDrop: false, noRandomPing: false, noReconnection: false };
+  readonly links: ControllerLinks;
+  slotsVersion = 0;
+  readonly #nodesConf: NodesConfWriter;
+  #settings: TopologySettings;
+  #controllerSettings: ControllerSettings;
+  /** When to write nodes.conf; null: it is current. */
+  #saveAt: number | null = null;
+  #isSaveFailing = false;
+  #isMapStale = true;
+  #tickedAt = 0;
+
+  constructor(
+    readonly world: BusWorld,
+    private readonly host: ControllerHost,
+    settings: TopologySettings,
+    start: ControllerStart,
+  ) {
+    this.#tickedAt = world.now();
+    this.#settings = settings;
+    this.#controllerSettings = controllerSettings(settings);
+    this.view = new Projection(world, start.table, start.myself, () => this.node);
+    this.node = new ControllerNode(this.#controllerWorld(), start.process, start.saved);
+    this.links = new ControllerLinks(this);
+    this.views = new Views(this.view, this.stats);
+    this.commands = new ControllerCommands(this);
+    this.migration = controllerMigration(this.node, this.view, host);
+    this.#nodesConf = new NodesConfWriter(this.view);
+    this.view.refresh(settings.requireFullCoverage);
+  }
+
+  #controllerWorld(): ControllerWorld {
+    const { host, world } = this;
+    const settings = () => this.#controllerSettings;
+    return {
+      now: () => world.now(),
+      random: (below) => world.random(below),
+      log: (level, text) => world.log(level, text),
+      get settings() {
+        return settings();
+      },
+      data: {
+        ...host.data,
+        canWriteFiles: () => !this.#isSaveFailing && host.data.canWriteFiles(),
+      },
+      connect: (address, port) => this.links.connect(address, port),
+      send: (link, envelope) => this.links.send(link as Link, envelope),
+      close: (link) => this.links.close(link as Link),
+      rewrite: (saved) => host.rewrite(saved),
+      append: (change, sync) => host.append(change, sync),
+      stateChanged: (patch) => {
+        this.view.stateChanged(patch);
+        // nodes.conf names the cluster, in case the controller's file is lost.
+        if (patch === null) this.saveNow();
+      },
+    };
+  }
+
+  get isPrimary(): boolean {
+    return this.node.role.stance.kind === 'primary';
+  }
+
+  get recovering(): boolean {
+    return !this.node.role.hasBegun;
+  }
+
+  get refusesSyncs(): boolean {
+    return !this.isPrimary && this.node.role.stance.kind !== 'replica';
+  }
+
+  get primaryNode(): PrimaryNode {
+    const { role, session, store } = this.node;
+    const { stance } = role;
+    if (stance.kind !== 'replica') return { id: '', confirmedByBus: false, isDetached: true };
+    const id = stance.replica.primary;
+    return {
+      id,
+      confirmedByBus: session.isConnected && store.state.nodes.get(id)?.health === 'up',
+      isDetached: this.#isSaveFailing || !this.host.data.canWriteFiles(),
+      permitFullSync: () => role.permitFullSync(),
+    };
+  }
+
+  get durableStatus(): ClusterStatus {
+    return durableStatus(this.node);
+  }
+
+  get idleTicks(): number {
+    const { wakeIn } = this.node;
+    if (wakeIn <= TICK) return 0;
+    const dueAt = Math.min(this.world.now() + wakeIn, this.#saveAt ?? Number.POSITIVE_INFINITY);
+    return Math.max(0, Math.ceil((dueAt - this.#tickedAt) / TICK) - 1);
+  }
+
+  get urgentIn(): number | null {
+    if (this.links.publisher.isBusy) return 0;
+    const { wakeIn } = this.node;
+    return wakeIn < TICK / 2 ? wakeIn : null;
+  }
+
+  configured(settings: TopologySettings): void {
+    this.#settings = settings;
+    this.#controllerSettings = controllerSettings(settings);
+    this.view.table.setTls(settings.tls);
+    this.view.configured(this.#controllerSettings.description);
+    this.#isMapStale = true;
+  }
+
+  loaded(data: LoadedData): void {
+    this.node.loaded(data);
+  }
+
+  tick(): void {
+    this.#tickedAt = this.world.now();
+    this.links.publisher.tick(this.#settings.sendBufferLimit, this.#settings.nodeTimeout);
+  }
+
+  saveNow(): void {
+    this.#saveAt = 0;
+    this.#isMapStale = true;
+  }
+
+  settle(): void {
+    const { node, view, world } = this;
+    const [wasUp, wasPrimary] = [view.up, this.isPrimary];
+    node.settle();
+    this.links.publisher.proceed();
+    const now = world.now();
+    if (view.refresh(this.#settings.requireFullCoverage)) {
+      this.links.dropForgotten();
+      this.#saveAt ??= now + SAVE_DELAY + SAVE_DELAY_PER_NODE * view.table.count;
+      this.#isMapStale = true;
+    }
+    if (this.#isMapStale) this.slotsVersion++;
+    if (view.up !== wasUp)
+      world.log(view.up ? 'notice' : 'warning', `Cluster state changed: ${view.up ? 'ok' : 'fail'}`);
+    if (this.#isMapStale || view.up !== wasUp || this.isPrimary !== wasPrimary) world.slotsChanged();
+    this.#isMapStale = false;
+    if (this.#saveAt === null || now < this.#saveAt) return;
+    this.#isSaveFailing = !this.host.trySaveNodes();
+    this.#saveAt = this.#isSaveFailing ? now + SAVE_DELAY : null;
+  }
+
+  publish(channel: Uint8Array, message: Uint8Array, sharded: boolean): void {
+    this.links.publisher.publish(channel, message, sharded);
+  }
+
+  killLinks(node: ClusterNode, direction: 'from' | 'to' | 'all'): void {
+    this.links.kill(node, direction);
+  }
+
+  nodesConfBytes(durability: string | null): Buffer {
+    const recorded = durability === null ? '' : ` durability ${durability}`;
+    const { cluster, epoch } = this.node.store.state.header;
+    return this.#nodesConf.write(
+      `vars currentEpoch ${epoch} lastVoteEpoch 0${recorded} controller ${cluster}`,
+    );
+  }
+}

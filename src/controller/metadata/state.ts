@@ -1,0 +1,243 @@
+/** The topology of a durable cluster: the result of the committed entries (docs/internals/controller.md). Records are immutable. */
+
+import type { Announced } from '../../base/announced.js';
+import { type Slots, subtract, union } from '../../base/slots.js';
+import type { Entry } from '../raft/types.js';
+
+export interface BusAddress {
+  readonly ip: string;
+  readonly busPort: number;
+}
+
+/** What a node says about itself. */
+export interface Description extends BusAddress {
+  readonly tcpPort: number;
+  readonly tlsPort: number;
+  readonly announced: Announced;
+  /** The random ID of the file with its Raft log. */
+  readonly file: string;
+  /** It has durable-replication on. */
+  readonly durable: boolean;
+  /** It is stopping, or cannot write its files. */
+  readonly leaving: boolean;
+  readonly noFailover: boolean;
+  /** cluster-replica-priority; lower is preferred. */
+  readonly priority: number;
+}
+
+/** `gone`: its process is known to be dead. `failed`: it has been silent for the node timeout. */
+export type Health = 'up' | 'gone' | 'failed';
+
+export interface NodeRecord {
+  readonly id: string;
+  readonly description: Description;
+  readonly shard: string;
+  /** The random ID of the process that holds the node's ID. */
+  readonly process: string;
+  /** Grows whenever the node's data may have lost writes that it has acknowledged. */
+  readonly incarnation: number;
+  readonly health: Health;
+  /** The cluster that the node first belonged to. CLUSTER RESET changes it, and a merge does not. */
+  readonly origin: string;
+  /** The number of merges that the node has gone through. */
+  readonly merges: number;
+  /** The last command of `process` that was decided, and why it was refused. */
+  readonly command: number;
+  readonly refusal: string | null;
+}
+
+export interface ShardRecord {
+  readonly id: string;
+  readonly nodes: readonly string[];
+  /** The primary of the term, or of the last term that had one. */
+  readonly primary: string;
+  /** Whether the term has a primary. */
+  readonly led: boolean;
+  readonly term: number;
+  /** Grows with every change of the record. */
+  readonly version: number;
+  /** The config epoch that clients see. */
+  readonly epoch: number;
+  /** The nodes that have every committed write in memory. It includes the primary while `led`. */
+  readonly inSync: readonly string[];
+  /** Former members of `inSync`, without which nothing has been committed. They may have restarted since. */
+  readonly candidates: readonly string[];
+  readonly slots: Slots;
+  /** Slots that an entry has given to another shard. The primary deletes their keys, and no others. */
+  readonly ceded: Slots;
+  /** After a new generation has begun: the nodes that may know a newer record. The shard does not change until there are none. */
+  readonly unconfirmed: readonly string[];
+  /** The newest record of an earlier generation that this one continues. */
+  readonly inherited: { readonly term: number; readonly version: number };
+}
+
+/** An atomic slot migration that may be handed over. `source` and `target` are shards. */
+export interface Move {
+  readonly id: string;
+  readonly source: string;
+  readonly target: string;
+  readonly slots: Slots;
+}
+
+export interface Generation {
+  readonly number: number;
+  readonly id: string;
+}
+
+export interface Contact extends BusAddress {
+  readonly id: string;
+}
+
+export interface Header {
+  readonly cluster: string;
+  /** Unix time in ms. It only orders clusters that meet. */
+  readonly createdAt: number;
+  readonly generation: Generation;
+  /** A node has had keys, or several nodes have served all slots. */
+  readonly used: boolean;
+  /** The highest config epoch. */
+  readonly epoch: number;
+  /** The most recently removed nodes. */
+  readonly forgotten: readonly string[];
+  /** The last records of shards that were removed with their only node, with the slots that have stayed unassigned since. */
+  readonly stranded: readonly ShardRecord[];
+  /** Set by the last entry of the log: gossip continues, or the cluster of this node. */
+  readonly successor: 'gossip' | Contact | null;
+}
+
+/** A new record, the changed fields of an existing one, or the ID of a removed one. */
+export type Write<Record> = Record | readonly [id: string, fields: Partial<Record>] | string;
+
+export interface Patch {
+  readonly header: Header | null;
+  readonly nodes: readonly Write<NodeRecord>[];
+  readonly shards: readonly Write<ShardRecord>[];
+  readonly moves: readonly Write<Move>[];
+}
+
+export type LogEntry = Entry<Patch>;
+
+/** The whole state as plain data. */
+export interface Image {
+  readonly index: number;
+  readonly voters: readonly string[];
+  readonly header: Header;
+  readonly nodes: readonly NodeRecord[];
+  readonly shards: readonly ShardRecord[];
+  readonly moves: readonly Move[];
+}
+
+export class Metadata {
+  index: number;
+  voters: readonly string[];
+  header: Header;
+  readonly nodes = new Map<string, NodeRecord>();
+  readonly shards = new Map<string, ShardRecord>();
+  readonly moves = new Map<string, Move>();
+  /** The slots of all shards. */
+  assigned: Slots = [];
+  #image: Image | null = null;
+
+  constructor(image: Image) {
+    this.index = image.index;
+    this.voters = image.voters;
+    this.header = image.header;
+    this.write(image);
+  }
+
+  /** The same object until the state changes. */
+  get image(): Image {
+    const { index, voters, header, nodes, shards, moves } = this;
+    this.#image ??= {
+      index,
+      voters,
+      header,
+      nodes: [...nodes.values()],
+      shards: [...shards.values()],
+      moves: [...moves.values()],
+    };
+    return this.#image;
+  }
+
+  /** Returns false, and changes nothing, unless the entry is the next one. */
+  apply({ index, voters, data }: LogEntry): boolean {
+    if (index !== this.index + 1) return false;
+    this.#image = null;
+    this.index = index;
+    this.voters = voters ?? this.voters;
+    if (data !== null) this.write(data);
+    return true;
+  }
+
+  write({ header, nodes, shards, moves }: Patch): void {
+    this.#image = null;
+    this.header = header ?? this.header;
+    writeRecords(this.nodes, nodes);
+    const reassigned = shards.filter((write) => changes(write, 'slots')).map(idOf);
+    const before = slotsOfShards(this.shards, reassigned);
+    writeRecords(this.shards, shards);
+    this.assigned = union(subtract(this.assigned, before), slotsOfShards(this.shards, reassigned));
+    writeRecords(this.moves, moves);
+  }
+
+  shardOf(node: string): ShardRecord | undefined {
+    return this.shards.get(this.nodes.get(node)?.shard ?? '');
+  }
+}
+
+export function idOf(write: Write<{ readonly id: string }>): string {
+  return typeof write === 'string' ? write : 'id' in write ? write.id : write[0];
+}
+
+/** Whether the write may change the field. */
+export function changes<Record extends { readonly id: string }>(
+  write: Write<Record>,
+  field: keyof Record,
+): boolean {
+  return typeof write === 'string' || 'id' in write || field in write[1];
+}
+
+export function slotsOfShards(
+  shards: { get(id: string): ShardRecord | undefined },
+  ids: readonly string[],
+): Slots {
+  return union(
+    ids.flatMap((id) => shards.get(id)?.slots ?? []),
+    [],
+  );
+}
+
+function writeRecords<Record extends { readonly id: string }>(
+  records: Map<string, Record>,
+  writes: readonly Write<Record>[],
+): void {
+  for (const write of writes) {
+    if (typeof write === 'string') records.delete(write);
+    else if ('id' in write) records.set(write.id, write);
+    else if (records.has(write[0])) records.set(write[0], { ...records.get(write[0])!, ...write[1] });
+  }
+}
+
+export function voterKey(node: string, file: string): string {
+  return `${node}/${file}`;
+}
+
+export function nodeOfVoter(key: string): string {
+  return key.slice(0, key.indexOf('/'));
+}
+
+export function compareGenerations(a: Generation, b: Generation): number {
+  return a.number - b.number || Number(a.id > b.id) - Number(a.id < b.id);
+}
+
+/** The members of the in-sync set and the candidates: the nodes that have acknowledged every committed write. */
+export function holdersOf({ inSync, candidates }: ShardRecord): string[] {
+  return [...inSync, ...candidates];
+}
+
+export function isLedBy(shard: ShardRecord, node: string): boolean {
+  return shard.led && shard.primary === node;
+}
+
+/** Config epochs must stay safe integers, even after later increments. */
+export const MAX_ASSIGNED_EPOCH = 2 ** 52;

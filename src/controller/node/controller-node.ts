@@ -1,0 +1,237 @@
+/**
+ * One node of a durable cluster (docs/internals/controller.md). It has no sockets, files or clocks of its own (world.ts). The
+ * host reports connections and messages, and calls settle() after each batch of them and when `wakeIn` says.
+ */
+import { check } from '../../base/check.js';
+import type { Report } from '../metadata/election.js';
+import { nodeOfVoter } from '../metadata/state.js';
+import type { RaftHost } from '../raft/types.js';
+import { CommandQueue } from './command-queue.js';
+import { Consensus } from './consensus.js';
+import { Meeting } from './meeting.js';
+import type { Envelope } from './messages.js';
+import { Moves } from './moves.js';
+import { Operations } from './operations.js';
+import { LOOPBACK, Peers } from './peers.js';
+import { type LoadedFiles, Registration } from './registration.js';
+import { ReplicaMigration } from './replica-migration.js';
+import { Role } from './role.js';
+import { type Closing, Router } from './router.js';
+import type { Saved } from './saved.js';
+import { Session } from './session.js';
+import { Store } from './store.js';
+import { electionTimeout, TICK } from './timing.js';
+import type { Connection, ControllerWorld, Ending } from './world.js';
+
+/** The shortest interval of settle() while writers wait for a change of role, in ms. It grows with the time since that change. */
+const URGENT = 2;
+const URGENT_GROWTH = 1 / 8;
+/** The longest interval while writes or the leader's answer are awaited, and that of the housekeeping. */
+const WATCHFUL = 1000;
+/** A call that is later than this, in ms, shows a stall of this process. */
+const STALL = 300;
+const MAX_ROUNDS = 100_000;
+const NO_REPORT: Report = { stoppedIn: 0, term: 0, offset: 0, complete: false };
+
+export class ControllerNode {
+  readonly store: Store;
+  readonly session: Session;
+  readonly role: Role;
+  readonly meeting: Meeting;
+  readonly moves: Moves;
+  readonly commands: CommandQueue;
+  readonly operations: Operations;
+  readonly peers: Peers;
+  /** Set once the host must replace this node. */
+  ending: Ending | null = null;
+  /** The server is about to stop. */
+  isStopping = false;
+  readonly #registration: Registration;
+  readonly #consensus: Consensus;
+  readonly #router: Router;
+  readonly #replicaMigration: ReplicaMigration;
+  /** The state changes only in settle(), so that the host never sees it differ from its views or the server's role. */
+  readonly #events: (() => void)[] = [];
+  #expectedAt: number;
+  #settledAt = 0;
+  #housekeepingAt = 0;
+
+  constructor(
+    private readonly world: ControllerWorld,
+    process: string,
+    saved: Saved,
+  ) {
+    this.#expectedAt = world.now();
+    const end = (ending: Ending) => {
+      this.ending = ending;
+    };
+    const store = new Store(world, this.#raftHost(), process, saved);
+    const peers = new Peers(world, store);
+    const session = new Session(world, store, peers);
+    const consensus = new Consensus(world, store, session, peers);
+    const registration = new Registration(world, store, session);
+    const role = new Role(world, store, session);
+    const commands = new CommandQueue(world, store, session);
+    const meeting = new Meeting(world, store, session, peers, end);
+    const parts = { store, peers, session, consensus, registration, role, commands, meeting };
+    this.store = store;
+    this.peers = peers;
+    this.session = session;
+    this.role = role;
+    this.commands = commands;
+    this.meeting = meeting;
+    this.moves = new Moves(world, store, session);
+    this.operations = new Operations(world, parts, end);
+    this.#consensus = consensus;
+    this.#registration = registration;
+    this.#router = new Router(world, { ...parts, operations: this.operations }, end);
+    this.#replicaMigration = new ReplicaMigration(world, store, role, commands);
+  }
+
+  #raftHost(): RaftHost {
+    const { world } = this;
+    return {
+      now: () => world.now(),
+      random: (below) => world.random(below),
+      electionTimeout: () => electionTimeout(world.settings.nodeTimeout),
+      mayCampaign: () => this.#consensus.mayCampaign,
+    };
+  }
+
+  // ------------------------------------------------------------------ queries
+
+  /** This node is stopping, or cannot write its files. */
+  get isLeaving(): boolean {
+    return this.isStopping || this.store.isFailing || !this.world.data.canWriteFiles();
+  }
+
+  /** This node has given up all that another one can take: the primary role, its place in the set, and the leadership. */
+  get hasLeft(): boolean {
+    const { id, myself, myShard, raft, state, isRegistered } = this.store;
+    const { stance } = this.role;
+    if (!isRegistered || state.nodes.size === 1) return true;
+    // The leadership may be on its way to another voter.
+    if (!this.session.isConnected) return this.world.now() - this.session.heardAt > 5 * TICK;
+    if (!myself!.description.leaving) return false;
+    if (stance.kind === 'primary' && stance.primary.successor !== undefined) return false;
+    if (stance.kind === 'replica' && myShard!.inSync.includes(id)) return false;
+    const isFit = (node: string) => {
+      const record = state.nodes.get(node);
+      return node !== id && record?.health === 'up' && !record.description.leaving;
+    };
+    if (state.nodes.size > 2) return !raft.isLeader || !raft.voters.map(nodeOfVoter).some(isFit);
+    return stance.kind !== 'replica' || !isFit(myShard!.primary) || !state.voters.includes(raft.key);
+  }
+
+  /** Of two nodes, the other one is the primary, and has no majority without us yet. */
+  get holdsOnlyVote(): boolean {
+    const { raft, state } = this.store;
+    return state.nodes.size === 2 && this.role.stance.kind === 'replica' && state.voters.includes(raft.key);
+  }
+
+  /** Whether requests may be served or redirected from our state. */
+  get isServing(): boolean {
+    const { stance } = this.role;
+    if (this.meeting.isMerging || !this.store.isRegistered) return false;
+    if (stance.kind === 'primary') return stance.primary.hasLease;
+    return (
+      stance.kind === 'replica' ||
+      (stance.kind === 'waiting' && this.store.myShard!.primary !== this.store.id)
+    );
+  }
+
+  /** The time until settle() next has work, in ms. */
+  get wakeIn(): number {
+    const { role, store, world } = this;
+    const { stance } = role;
+    const now = world.now();
+    const isChanging =
+      (stance.kind === 'primary' && stance.primary.isBusy) ||
+      (stance.kind === 'replica' && stance.replica.isBusy);
+    if (stance.kind === 'primary' && stance.primary.pausesWrites) return URGENT;
+    const isBusy = this.meeting.isBusy || this.operations.isBusy;
+    const isWatchful =
+      !this.session.isAtRest ||
+      this.isLeaving !== store.myself?.description.leaving ||
+      (stance.kind === 'primary' && !stance.primary.isAtRest);
+    const dueAt = Math.min(
+      store.raft.dueAt,
+      this.session.dueAt,
+      this.#consensus.leader?.dueAt ?? Number.POSITIVE_INFINITY,
+      isBusy ? now + TICK : isWatchful ? this.#settledAt + WATCHFUL : Number.POSITIVE_INFINITY,
+      isChanging
+        ? now + Math.min(TICK, Math.floor((now - role.since) * URGENT_GROWTH))
+        : Number.POSITIVE_INFINITY,
+    );
+    return Math.max(URGENT, dueAt - now);
+  }
+
+  // ------------------------------------------------------------------ events
+
+  loaded(files: LoadedFiles): void {
+    this.#registration.loaded(files);
+  }
+
+  closed(connection: Connection, how: Closing): void {
+    this.#events.push(() => this.#router.closed(connection, how));
+  }
+
+  received(connection: Connection, envelope: Envelope): void {
+    this.#events.push(() => this.#router.received(connection, envelope));
+  }
+
+  /** The host replaces this node. */
+  end(): void {
+    this.role.end();
+    this.operations.failAll(this.ending);
+  }
+
+  /** Runs all pending work. */
+  settle(): void {
+    const { peers, store, world } = this;
+    const now = world.now();
+    if (now - this.#expectedAt > STALL) {
+      this.#consensus.leader?.liveness.excuseSilence(now - this.#expectedAt);
+      this.session.excuseSilence();
+      peers.excuseSilence();
+    }
+    for (const event of this.#events.splice(0)) event();
+    if (now >= this.#housekeepingAt) {
+      this.#housekeepingAt = now + WATCHFUL / 2;
+      for (const connection of peers.expired()) this.#router.close(connection);
+      this.#replicaMigration.helpOrphans();
+      this.#consensus.keepLinks();
+    }
+    store.raft.tick();
+    for (let round = 0; this.ending === null; round++) {
+      check(round < MAX_ROUNDS, 'a node settles');
+      this.#consensus.advance();
+      const { index } = store.state;
+      this.#act();
+      const envelopes = peers.takeLoopback();
+      for (const envelope of envelopes) this.#router.received(LOOPBACK, envelope);
+      const hasUnsaved = store.raft.unsaved !== null && !store.isFailing;
+      if (envelopes.length === 0 && !hasUnsaved && index === store.state.index) break;
+    }
+    this.#consensus.advance();
+    this.#settledAt = world.now();
+    this.#expectedAt = world.now() + Math.max(this.wakeIn, TICK);
+  }
+
+  #act(): void {
+    const { isLeaving, role, store } = this;
+    const { isLoaded } = this.#registration;
+    if (isLoaded) role.update(isLeaving);
+    this.session.update(isLoaded ? role.report : NO_REPORT);
+    if (isLoaded) {
+      this.#registration.update(isLeaving, this.operations.isTakingOver);
+      this.meeting.update();
+      if (role.stance.kind === 'primary') this.moves.update();
+      this.#replicaMigration.followLastSlots();
+      this.operations.update(() => this.#registration.describe(isLeaving));
+    }
+    this.#consensus.leader?.update();
+    if (isLoaded && store.state.header.successor === 'gossip' && store.myself !== undefined)
+      this.ending ??= { kind: 'gossip' };
+  }
+}

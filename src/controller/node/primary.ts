@@ -1,0 +1,243 @@
+/** A primary during one term: it keeps the shard's in-sync set, tells the core which replicas to wait for, and hands the role over. */
+import { check } from '../../base/check.js';
+import { contains, type Slots } from '../../base/slots.js';
+import { type InSyncPolicy, InSyncSet, NO_CLIENT } from '../../replication/in-sync-set.js';
+import type { Member } from '../metadata/changes.js';
+import type { NodeRecord, ShardRecord } from '../metadata/state.js';
+import type { Session } from './session.js';
+import type { Store } from './store.js';
+import type { ControllerWorld, ReplicaConnection } from './world.js';
+
+/** A replica normally reconnects within a second. One that stays away for longer than this, in ms, leaves the set early. */
+const RECONNECT_TIMEOUT = 2000;
+/** An idle replica acknowledges once a second, and its silence is counted in whole seconds. */
+const SHORTEST_LEASE = 2500;
+/** How long a switch waits for the other members, once its target has the whole log, in ms. */
+const SWITCH_PATIENCE = 50;
+const RETRY_SWITCH = 1000;
+const TERMS_PER_INCARNATION = 2 ** 20;
+
+/** Identifies a replica's data in its acknowledgements. One from another incarnation or term does not count. */
+export function copyIdOf(incarnation: number, term: number): number {
+  return incarnation * TERMS_PER_INCARNATION + (term % TERMS_PER_INCARNATION);
+}
+
+const keyOf = ({ id, incarnation }: Member): string => `${id}:${incarnation}`;
+
+function memberOf(key: string): Member {
+  const [id, incarnation] = key.split(':');
+  return { id: id!, incarnation: Number(incarnation) };
+}
+
+export class Primary {
+  readonly #inSync: InSyncSet;
+  /** The shard's version in our last request, while that can still be accepted. */
+  #askedAt: number | null = null;
+  #recorded: readonly string[];
+  #candidates: readonly string[] = [];
+  /** The connections of replicas that have acknowledged in this term, by node. */
+  #links = new Map<string, ReplicaConnection>();
+  #ceded = '';
+  #slots: Slots;
+  #switch: { readonly to: string; readonly until: number; pausedAt: number | null } | null = null;
+  #switchNotBefore = 0;
+
+  constructor(
+    private readonly world: ControllerWorld,
+    private readonly store: Store,
+    private readonly session: Session,
+  ) {
+    this.#recorded = this.#others(store.myShard!);
+    this.#slots = store.myShard!.slots;
+    this.#inSync = new InSyncSet(this.#keys(this.#recorded), world.now());
+  }
+
+  /** The members that are connected. */
+  get inSyncReplicas(): string[] {
+    return this.#recorded.filter((id) => this.#links.has(id));
+  }
+
+  get isBelowMinimum(): boolean {
+    return this.#recorded.length < this.world.settings.minReplicas;
+  }
+
+  get isSwitching(): boolean {
+    return this.#switch !== null;
+  }
+
+  get pausesWrites(): boolean {
+    return (this.#switch?.pausedAt ?? null) !== null;
+  }
+
+  /** Whether writers or a replica wait for update(). */
+  get isBusy(): boolean {
+    return this.isSwitching || this.#inSync.joining.length > 0 || this.#links.size < this.#recorded.length;
+  }
+
+  /** No write waits for a replica, so none can be late. */
+  get isAtRest(): boolean {
+    const { committed, lastWrite } = this.world.data.progress();
+    return committed >= lastWrite;
+  }
+
+  /** False once another node may have been elected without our knowledge. */
+  get hasLease(): boolean {
+    const lease = Math.max(this.world.settings.nodeTimeout, SHORTEST_LEASE);
+    if (this.world.now() - this.session.heardAt <= lease) return true;
+    const electable = [
+      ...this.#recorded,
+      ...this.#candidates,
+      ...this.#inSync.members.map((key) => memberOf(key).id),
+    ];
+    return electable.every((id) => (this.#links.get(id)?.silentMs ?? Number.POSITIVE_INFINITY) <= lease);
+  }
+
+  isCommitted(offset: number): boolean {
+    return this.world.data.progress().committed >= offset;
+  }
+
+  switchTo(to: string, timeout = this.world.settings.manualFailoverTimeout): void {
+    const until = this.world.now() + timeout;
+    if (this.#switch?.to !== to) this.#switch = { to, until, pausedAt: null };
+  }
+
+  /** A request that has been sent may still be accepted. */
+  abortSwitch(): void {
+    this.#switch = null;
+  }
+
+  update(shard: ShardRecord, isLeaving: boolean): void {
+    this.#updateSet(shard);
+    this.#deleteCededKeys(shard);
+    if (isLeaving && this.#switch === null && this.world.now() >= this.#switchNotBefore) {
+      const successor = this.successor;
+      if (successor !== undefined) this.switchTo(successor.id);
+    }
+    this.#proceedSwitch(shard);
+  }
+
+  /** The member that should take over when this node leaves. */
+  get successor(): NodeRecord | undefined {
+    return this.inSyncReplicas
+      .flatMap((id) => this.store.state.nodes.get(id) ?? [])
+      .filter(({ health, description }) => health === 'up' && !description.leaving && !description.noFailover)
+      .sort((a, b) => a.description.priority - b.description.priority)[0];
+  }
+
+  #deleteCededKeys({ slots, ceded }: ShardRecord): void {
+    const { data } = this.world;
+    // A slot that returns by CLUSTER SETSLOT must not lose its new keys to the deletion of its old ones.
+    if (this.#ceded !== '' && !contains(this.#slots, slots) && ceded.join() !== this.#ceded)
+      data.finishDeleting();
+    if (ceded.length > 0 && ceded.join() !== this.#ceded) data.deleteKeys(ceded);
+    this.#ceded = ceded.join();
+    this.#slots = slots;
+  }
+
+  #others({ inSync }: ShardRecord): string[] {
+    return inSync.filter((id) => id !== this.store.id);
+  }
+
+  #keys(ids: readonly string[]): string[] {
+    return ids.map((id) => keyOf(this.store.state.nodes.get(id)!)).sort();
+  }
+
+  #updateSet(shard: ShardRecord): void {
+    const { store, world } = this;
+    const { data, settings } = world;
+    const connections = data.replicas();
+    this.#links = new Map();
+    for (const connection of connections) {
+      const node = store.state.nodes.get(connection.nodeId);
+      if (
+        node?.shard === shard.id &&
+        connection.online &&
+        connection.copyId === copyIdOf(node.incarnation, shard.term)
+      )
+        this.#links.set(node.id, connection);
+    }
+    const links = [...this.#links].map(([id, link]) => ({ ...link, key: keyOf(store.state.nodes.get(id)!) }));
+    this.#inSync.update(world.now(), data.progress(), links, this.#policy(shard, connections));
+
+    const others = this.#others(shard);
+    this.#logChanges(others);
+    this.#recorded = others;
+    this.#candidates = shard.candidates;
+    const recorded = this.#keys(others);
+    if (this.#askedAt !== shard.version) {
+      // No request of ours can be accepted any more, so only the recorded members can be elected.
+      this.#askedAt = null;
+      this.#inSync.confirm(recorded);
+    }
+    const wanted = this.#inSync.members;
+    const belowMinimum = wanted.length < settings.minReplicas;
+    const hasCandidates = shard.candidates.length > 0;
+    if (this.#askedAt !== null || wanted.join() !== recorded.join() || (hasCandidates && !belowMinimum)) {
+      const { id, version } = shard;
+      this.#askedAt = version;
+      this.session.ask({
+        type: 'set-in-sync',
+        shard: id,
+        version,
+        replicas: wanted.map(memberOf),
+        belowMinimum,
+      });
+    }
+
+    const { required } = this.#inSync;
+    check(required.length >= others.length, 'a primary waits for every member');
+    // Below the minimum the core commits nothing anyway, and it closes the writers that wait.
+    const isBlocked = hasCandidates || others.length < settings.minReplicas;
+    if (isBlocked && required.length >= settings.minReplicas) required.push(NO_CLIENT);
+    data.require(required, Math.min(this.#inSync.copies, others.length));
+  }
+
+  #policy(shard: ShardRecord, connections: readonly ReplicaConnection[]): InSyncPolicy {
+    const { nodeTimeout } = this.world.settings;
+    return {
+      timeout: nodeTimeout,
+      reconnectTimeout: Math.min(nodeTimeout, RECONNECT_TIMEOUT),
+      isGone: (key) => {
+        const { id, incarnation } = memberOf(key);
+        const node = this.store.state.nodes.get(id);
+        if (node?.shard !== shard.id || node.incarnation !== incarnation || node.description.leaving)
+          return true;
+        const link = this.#links.get(id);
+        if (link !== undefined) return node.health === 'failed' && link.silentMs >= SHORTEST_LEASE;
+        return node.health !== 'up' || connections.some(({ nodeId, online }) => nodeId === id && !online);
+      },
+      // Without a majority, a new member could not be removed again.
+      mayJoin: () => this.session.isConnected,
+    };
+  }
+
+  #logChanges(members: readonly string[]): void {
+    for (const id of members)
+      if (!this.#recorded.includes(id)) this.world.log('notice', `Replica ${id} is in sync.`);
+    for (const id of this.#recorded)
+      if (!members.includes(id)) this.world.log('warning', `Replica ${id} is no longer in sync.`);
+  }
+
+  /** The entry may be accepted after we have given up. That loses nothing, because it needs the target to be a member. */
+  #proceedSwitch({ id, term }: ShardRecord): void {
+    const { world } = this;
+    const pending = this.#switch;
+    if (pending === null) return;
+    const now = world.now();
+    const link = this.inSyncReplicas.includes(pending.to) ? this.#links.get(pending.to) : undefined;
+    if (now >= pending.until) {
+      world.log('warning', 'Manual failover timed out.');
+      this.#switch = null;
+      this.#switchNotBefore = now + RETRY_SWITCH;
+    } else if (link === undefined || !this.session.isConnected) {
+      pending.pausedAt = null;
+    } else if (pending.pausedAt === null) {
+      // The role pauses writes after this call. Until then the offset may still move.
+      pending.pausedAt = now;
+    } else if (link.ackOffset >= world.data.offset()) {
+      const { committed, lastWrite } = world.data.progress();
+      if (committed >= lastWrite || now - pending.pausedAt >= SWITCH_PATIENCE)
+        this.session.ask({ type: 'switch', shard: id, term, to: pending.to });
+    }
+  }
+}

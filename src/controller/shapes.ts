@@ -1,0 +1,261 @@
+/** Validates the controller's messages and saved records, which are JSON (docs/internals/formats.md). */
+
+import type { Announced } from '../base/announced.js';
+import { addressOrNone, isAcceptable } from '../base/announced.js';
+import { isNodeId } from '../base/node-id.js';
+import { SLOTS } from '../base/slots.js';
+import {
+  either,
+  type Fields,
+  type Guard,
+  integer,
+  isBoolean,
+  list,
+  nullable,
+  oneOf,
+  pair,
+  partial,
+  record,
+  tagged,
+  text,
+  where,
+} from './guards.js';
+import type { Change, Command, Member } from './metadata/changes.js';
+import type { Founder, Rank } from './metadata/cluster-rules.js';
+import type { Report } from './metadata/election.js';
+import type {
+  Contact,
+  Description,
+  Generation,
+  Header,
+  Image,
+  LogEntry,
+  Move,
+  NodeRecord,
+  Patch,
+  ShardRecord,
+  Write,
+} from './metadata/state.js';
+import { findInconsistency } from './metadata/verify.js';
+import type { Envelope, Message } from './node/messages.js';
+import type { Copy, Local, Saved, SavedChange } from './node/saved.js';
+import type { Base, RaftBody, RaftMessage, SavedLog, Vote } from './raft/types.js';
+
+const count = integer();
+const port = integer(0, 65_535);
+const slot = integer(0, SLOTS - 1);
+const anyText = text();
+export const isId = text(isNodeId);
+const idOrNone = either(isId, oneOf(''));
+const ids = list(isId);
+const ip = text((value) => addressOrNone(value) === value);
+const voter = text((value) => /^[0-9a-z]{40}\/[0-9a-z]{40}$/.test(value));
+const voters = where(list(voter), (keys) => new Set(keys).size === keys.length);
+const slots = where(list(where(pair(slot, slot), ([first, last]) => first <= last)), (ranges) =>
+  ranges.every(([first], i) => i === 0 || first > ranges[i - 1]![1] + 1),
+);
+
+const announced = where(
+  record<Announced>({
+    hostname: anyText,
+    nodename: anyText,
+    clientIpv4: anyText,
+    clientIpv6: anyText,
+    clientPort: port,
+    clientTlsPort: port,
+    availabilityZone: anyText,
+  }),
+  isAcceptable,
+);
+
+const description = record<Description>({
+  ip,
+  busPort: port,
+  tcpPort: port,
+  tlsPort: port,
+  announced,
+  file: isId,
+  durable: isBoolean,
+  leaving: isBoolean,
+  noFailover: isBoolean,
+  priority: count,
+});
+
+export const isFounder = record<Founder>({ id: isId, process: isId, description });
+
+const nodeFields: Fields<NodeRecord> = {
+  id: isId,
+  description,
+  shard: isId,
+  process: idOrNone,
+  incarnation: count,
+  health: oneOf('up', 'gone', 'failed'),
+  origin: isId,
+  merges: count,
+  command: count,
+  refusal: nullable(anyText),
+};
+const node = record(nodeFields);
+
+const shardFields: Fields<ShardRecord> = {
+  id: isId,
+  nodes: ids,
+  primary: isId,
+  led: isBoolean,
+  term: count,
+  version: count,
+  epoch: count,
+  inSync: ids,
+  candidates: ids,
+  slots,
+  ceded: slots,
+  unconfirmed: ids,
+  inherited: record({ term: count, version: count }),
+};
+const shard = record(shardFields);
+
+const moveFields: Fields<Move> = { id: anyText, source: isId, target: isId, slots };
+const move = record(moveFields);
+const generation = record<Generation>({ number: count, id: idOrNone });
+const contact = record<Contact>({ id: isId, ip, busPort: port });
+
+const header = record<Header>({
+  cluster: isId,
+  createdAt: count,
+  generation,
+  used: isBoolean,
+  epoch: count,
+  forgotten: ids,
+  stranded: list(shard),
+  successor: nullable(either(oneOf('gossip'), contact)),
+});
+
+export const image = where(
+  record<Image>({ index: count, voters, header, nodes: list(node), shards: list(shard), moves: list(move) }),
+  (value) => findInconsistency(value) === null,
+);
+
+function writes<T extends { readonly id: string }>(fields: Fields<T>): Guard<readonly Write<T>[]> {
+  const id = fields.id as Guard<string>;
+  const edit = where(pair(id, partial(fields)), ([, changed]) => !('id' in changed));
+  return list(either(edit, either(record(fields), id)));
+}
+
+const patch = record<Patch>({
+  header: nullable(header),
+  nodes: writes(nodeFields),
+  shards: writes(shardFields),
+  moves: writes(moveFields),
+});
+
+const entries = where(
+  list(record<LogEntry>({ index: count, term: count, data: nullable(patch), voters: nullable(voters) })),
+  (all) => all.every(({ index }, i) => index === all[0]!.index + i),
+);
+
+const command = tagged<Command>({
+  'add-slots': { slots },
+  'delete-slots': { slots },
+  'assign-slot': { slot, node: isId, cede: isBoolean },
+  forget: { node: isId },
+  replicate: { primary: isId },
+  'new-shard': { shard: isId },
+  force: { incarnation: count, complete: isBoolean },
+  'take-over': { incarnation: count },
+  'set-epoch': { epoch: count },
+  'bump-epoch': {},
+});
+
+const change = tagged<Change>({
+  start: { description, replaces: count, takesOver: isBoolean },
+  return: { description, shard },
+  admit: { id: isId, process: isId, description, shard: isId },
+  describe: { description },
+  'set-in-sync': {
+    shard: isId,
+    version: count,
+    replicas: list(record<Member>({ id: isId, incarnation: count })),
+    belowMinimum: isBoolean,
+  },
+  renew: { incarnation: count, term: count },
+  switch: { shard: isId, term: count, to: isId },
+  'open-move': { id: anyText, source: isId, slots, version: count },
+  'complete-move': { id: anyText },
+  'close-move': { id: anyText },
+  'mark-used': { used: isBoolean },
+  dissolve: { into: contact },
+  absorb: { id: isId, image },
+  confirm: { shard },
+  command: { number: count, command },
+});
+
+const base = record<Base>({ index: count, term: count, voters });
+const vote = record<Vote>({ term: count, votedFor: nullable(voter) });
+
+const raftBody = where(
+  tagged<RaftBody<Patch>>({
+    vote: { kind: oneOf('pre', 'normal', 'transfer'), lastIndex: count, lastTerm: count },
+    voted: { pre: isBoolean, granted: isBoolean },
+    append: { prevIndex: count, prevTerm: count, entries, commit: count, matched: count },
+    appended: { ok: isBoolean, index: count },
+    snapshot: { base },
+    campaign: {},
+  }),
+  (body) => body.type !== 'append' || (body.entries[0]?.index ?? body.prevIndex + 1) === body.prevIndex + 1,
+);
+
+const rank = record<Rank>({ cluster: isId, createdAt: count, used: isBoolean });
+
+const message = tagged<Message>({
+  raft: {
+    raft: record<RaftMessage<Patch>>({ from: voter, to: voter, term: count, body: raftBody }),
+    image: nullable(image),
+  },
+  heartbeat: {
+    index: count,
+    report: record<Report>({ stoppedIn: count, term: count, offset: count, complete: isBoolean }),
+  },
+  request: { change },
+  update: { entries, image: nullable(image), offsets: list(pair(isId, count)) },
+  redirect: { leader: nullable(isId) },
+  moved: { voters: list(contact) },
+  'cut-off': { leader: isId },
+  probe: {},
+  present: {},
+  'want-state': {},
+  state: { image },
+  meet: { rank },
+  met: { rank },
+  join: { image },
+  gossip: { ended: nullable(isId) },
+  'switch-to-me': {},
+  'switch-over': {},
+  'abort-migration': { name: anyText, reason: anyText },
+});
+
+export const isEnvelope = record<Envelope>({
+  cluster: idOrNone,
+  generation,
+  from: isId,
+  process: isId,
+  to: idOrNone,
+  ip,
+  busPort: port,
+  message,
+});
+
+const local = record<Local>({
+  node: isId,
+  file: isId,
+  processes: ids,
+  copy: record<Copy>({ shard: isId, term: count, since: count, complete: isBoolean }),
+  inherited: nullable(shard),
+});
+
+export const isSaved = record<Saved>({ local, image, log: record<SavedLog<Patch>>({ vote, base, entries }) });
+
+export const isSavedChange = record<SavedChange>({
+  local: nullable(local),
+  applied: entries,
+  log: nullable(record({ vote, entries })),
+});
