@@ -2,8 +2,8 @@
 // and Redis. The commands that come out must give a schema or an error.
 #include "persist/search_record.h"
 #include "persist/valkey_index_definitions.h"
-#include "search/definitions.h"
-#include "search/schema.h"
+#include "search/index/definitions.h"
+#include "search/index/schema.h"
 
 using namespace kvasir;
 

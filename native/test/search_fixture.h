@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "keyspace/key_writer.h"
-#include "search/live_index.h"
+#include "search/index/live_index.h"
 #include "types/hash/hash.h"
 
 namespace kvasir::test {

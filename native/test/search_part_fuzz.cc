@@ -2,8 +2,8 @@
 // valid part must give a table or an error.
 #include <array>
 
-#include "search/aggregation.h"
-#include "search/key_view.h"
+#include "search/aggregate/aggregation.h"
+#include "search/query/key_view.h"
 #include "search_fixture.h"
 
 using namespace kvasir;

@@ -1,8 +1,8 @@
 // The input is a query and then, each on a line, the arguments of an aggregation's steps. In both dialects, a
 // valid query must list exactly the documents that pass its test.
-#include "search/aggregation.h"
-#include "search/hits.h"
-#include "search/key_view.h"
+#include "search/aggregate/aggregation.h"
+#include "search/query/hits.h"
+#include "search/query/key_view.h"
 #include "search_fixture.h"
 
 using namespace kvasir;

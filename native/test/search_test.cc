@@ -2,7 +2,7 @@
 #include <set>
 
 #include "check.h"
-#include "search/stemmer.h"
+#include "search/index/stemmer.h"
 #include "search_fixture.h"
 
 using namespace kvasir;

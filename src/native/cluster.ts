@@ -52,11 +52,11 @@ export interface ClusterBinding {
   propagateCommand(): void;
   /** Sends a command to replicas and the AOF, as part of the running command if there is one. */
   propagate(argv: readonly string[]): void;
-  /** These three are from native/core/search/definitions.h. The digest is '' if no index has that name or alias. */
+  /** These three are from native/core/search/index/definitions.h. The digest is '' if no index has that name or alias. */
   indexDigest(db: Int, name: string): string;
   indexVersion(db: Int): string;
   indexDefinitions(db: Int): string;
-  /** From native/core/search/abandonment.h. */
+  /** From native/core/search/commands/abandonment.h. */
   isQueryAbandoned(clientId: ClientId, ageMs: number): boolean;
   /** Locks a file until the server stops. Returns '', 'busy' or the text of errno. */
   lockFile(path: string): string;

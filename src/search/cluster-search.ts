@@ -1,6 +1,6 @@
 /**
  * Runs the FT.* commands that a cluster node receives on all shards. The native handler checks a command, calls run(), and
- * runs again with the answer: see native/core/search/coordinator.cc and docs/internals/search.md.
+ * runs again with the answer: see native/core/search/commands/coordinator.cc and docs/internals/search.md.
  */
 import { monotonicMs } from '../base/clock.js';
 import type { Log } from '../base/log.js';
@@ -18,7 +18,7 @@ import { DefinitionsDiffer, Shards, type Share } from './shards.js';
 const MAX_CHECKS = 100;
 /** kTimeoutError in native/core/search/work.h */
 const TIMEOUT = new ErrorReply('Timeout limit was reached');
-/** kIndexChanged in native/core/search/definition_commands.cc */
+/** kIndexChanged in native/core/search/commands/definition_commands.cc */
 const INDEX_CHANGED = 'The index was changed or replaced while its documents were being deleted';
 const REDIRECTIONS = ['MOVED', 'ASK', 'TRYAGAIN'];
 

@@ -26,7 +26,7 @@ const IDLE_MS = 30_000;
 const CHECK_MS = 250;
 const LEAST_PATIENCE_MS = 5000;
 const ACCESS_ERRORS = ['NOAUTH', 'NOPERM', 'WRONGPASS', 'DENIED'];
-/** kAbandonedError in native/core/search/abandonment.h */
+/** kAbandonedError in native/core/search/commands/abandonment.h */
 export const ABANDONED = 'The query was cancelled because its connection was closed';
 
 /** Whether the answer to a query is still of use. Once it is not, its link is closed, which ends the query on the shard. */

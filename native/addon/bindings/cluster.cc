@@ -7,8 +7,8 @@
 #include "engine/group.h"
 #include "engine/redirect.h"
 #include "generated.h"
-#include "search/abandonment.h"
-#include "search/definitions.h"
+#include "search/commands/abandonment.h"
+#include "search/index/definitions.h"
 
 namespace kvasir::js {
 

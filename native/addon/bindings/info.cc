@@ -6,7 +6,7 @@
 #include "base/info_text.h"
 #include "generated.h"
 #include "keyspace/lazyfree.h"
-#include "search/catalog.h"
+#include "search/index/catalog.h"
 
 namespace kvasir::js {
 

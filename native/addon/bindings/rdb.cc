@@ -12,7 +12,7 @@
 #include "keyspace/memory.h"
 #include "persist/aof_save.h"
 #include "persist/rdb_save.h"
-#include "search/saved_indexes.h"
+#include "search/index/saved_indexes.h"
 
 namespace kvasir::js {
 

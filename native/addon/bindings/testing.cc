@@ -1,6 +1,6 @@
 // Implements src/native/testing.ts.
 #include "generated.h"
-#include "search/catalog.h"
+#include "search/index/catalog.h"
 
 namespace kvasir::js {
 

@@ -13,7 +13,7 @@
 #include "engine/slot_export.h"
 #include "engine/slot_sweeper.h"
 #include "engine/waits.h"
-#include "search/catalog.h"
+#include "search/index/catalog.h"
 #include "state/core.h"
 #include "state/events.h"
 

@@ -12,7 +12,7 @@
 #include "base/clock.h"
 #include "persist/aof_save.h"
 #include "persist/aof_writer.h"
-#include "search/saved_indexes.h"
+#include "search/index/saved_indexes.h"
 #include "state/core.h"
 #include "state/events.h"
 

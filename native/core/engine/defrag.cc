@@ -4,7 +4,7 @@
 
 #include "base/clock.h"
 #include "base/reclaim.h"
-#include "search/catalog.h"
+#include "search/index/catalog.h"
 
 namespace kvasir {
 

@@ -1,7 +1,7 @@
 #include "engine/engine.h"
 
 #include "engine/group.h"
-#include "search/catalog.h"
+#include "search/index/catalog.h"
 #include "state/client_registry.h"
 #include "state/events.h"
 

@@ -18,7 +18,7 @@
 #include "keyspace/memory.h"
 #include "keyspace/value.h"
 #include "replog/replication_log.h"
-#include "search/catalog.h"
+#include "search/index/catalog.h"
 #include "state/core.h"
 
 namespace kvasir {

@@ -10,7 +10,7 @@
 #include "engine/load_samples.h"
 #include "keyspace/keyspace_loader.h"
 #include "persist/rdb_load.h"
-#include "search/saved_indexes.h"
+#include "search/index/saved_indexes.h"
 #include "state/core.h"
 #include "state/events.h"
 

@@ -10,7 +10,7 @@
 #include "base/time_slice.h"
 #include "engine/client_limits.h"
 #include "engine/command_stats.h"
-#include "search/command.h"
+#include "search/commands/command.h"
 #include "state/core.h"
 
 namespace kvasir {

@@ -68,7 +68,7 @@ inline constexpr size_t kRdbIdDigits = 40;
 // The AUX field that stores ChangingSlots::open.
 inline constexpr char kOpenSlotsField[] = "cluster-slot-states";
 
-// The AUX fields of search indexes (search/saved_indexes.h) have names that start with this.
+// The AUX fields of search indexes (search/index/saved_indexes.h) have names that start with this.
 inline constexpr std::string_view kSearchFieldPrefix = "kvasir-search-";
 
 struct RdbField {

@@ -57,3 +57,13 @@ test('handlers cannot bypass KeyWriter with the loader or a cast', () => {
   expect(suspects).toContain('keyspace/keyspace_loader.h');
   expect(suspects.filter((file) => ['commands', 'datatypes', 'search'].includes(folderOf(file)))).toEqual([]);
 });
+
+test('a folder of search includes only those before it', () => {
+  const order = ['index', 'query', 'aggregate', 'commands'];
+  const rank = (path: string) => order.indexOf(path.split('/')[1] ?? '');
+  for (const file of files.filter((name) => folderOf(name) === 'search')) {
+    const source = readFileSync(join(core, file), 'utf8');
+    for (const [, header = ''] of source.matchAll(/^#include "(search\/.+?)"/gm))
+      expect(rank(header), `${file} includes ${header}`).toBeLessThanOrEqual(rank(file));
+  }
+});

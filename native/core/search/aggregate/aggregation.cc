@@ -1,0 +1,374 @@
+// Rows pass through the steps one at a time. SORTBY and GROUPBY keep what they need, and pass their own rows
+// on when their input has ended.
+#include "search/aggregate/aggregation.h"
+
+#include "search/query/best.h"
+#include "search/aggregate/groups.h"
+#include "search/query/hits.h"
+#include "search/query/key_view.h"
+
+namespace kvasir::search {
+
+namespace {
+
+using Row = std::span<Value>;
+
+struct NumberedRow {
+  Value* values;
+  size_t number;  // breaks ties, so that the sort is stable
+};
+
+struct RowOrder {
+  const SortStep* step;
+  Work* work;
+
+  bool operator()(const NumberedRow& a, const NumberedRow& b) const {
+    work->spend(2 * step->keys.size() + 1);
+    for (const auto [column, descending] : step->keys) {
+      if (const int order = compare_for_sort(a.values[column], b.values[column], descending); order != 0)
+        return order < 0;
+    }
+    return a.number < b.number;
+  }
+};
+
+// The documents of a query, as the values that LOAD steps read.
+class RowSource {
+ public:
+  RowSource(const Query& query, const KeyView& view, const Scope* scope, Work& work)
+      : query_(query),
+        reported_(query.reported()),
+        view_(view),
+        work_(work),
+        hits_(query, view.index(), work, Hits::kAll, scope) {}
+
+  [[nodiscard]] const Ids& ids() const { return hits_.ids(); }
+  // Missing without KNN.
+  [[nodiscard]] Value knn_distance(Row row) const {
+    return query_.nearest ? distance(*query_.nearest, id_of(row)) : Value();
+  }
+
+  Value load(const LoadStep& step, Row row, Arena& arena) const {
+    const Document& document = view_.index().document(id_of(row));
+    work_.spend(Work::kLookupSteps);
+    switch (step.what) {
+      case LoadStep::What::kKey:
+        return Value::text(document.key());
+      case LoadStep::What::kScore:
+        return Value::computed(hits_.score(document.id));
+      case LoadStep::What::kDistance:
+        return distance(*reported_[step.position], document.id);
+      case LoadStep::What::kField:
+        return view_.read_field(document, step.position, arena, work_);
+      case LoadStep::What::kSortKey:
+        return view_.read_sort_key(document, step.position, arena, work_);
+      case LoadStep::What::kLocation:
+      case LoadStep::What::kAll:
+        break;
+    }
+    return step.location ? view_.read(document, *step.location, arena, work_)
+                         : view_.read_all(document, arena, work_);
+  }
+
+ private:
+  static Id id_of(Row row) { return static_cast<Id>(row[Aggregation::kDocumentColumn].number()); }
+  [[nodiscard]] Value distance(const VectorSearch& search, Id id) const {
+    const std::optional<float> found = hits_.distance(search, id);
+    return found ? Value::computed(*found) : Value();
+  }
+
+  const Query& query_;
+  const std::vector<const VectorSearch*> reported_;
+  const KeyView& view_;
+  Work& work_;
+  const Hits hits_;
+};
+
+// The first step that needs the rows of all shards. With KNN, the choice of the rows does.
+size_t first_merged_step(const Aggregation& aggregation, const Query& query) {
+  const auto needs_all_rows = [&](const Step& step) {
+    return query.nearest || std::holds_alternative<SortStep>(step) ||
+           std::holds_alternative<LimitStep>(step) || std::holds_alternative<GroupStep>(step);
+  };
+  return static_cast<size_t>(std::ranges::find_if(aggregation.steps, needs_all_rows) -
+                             aggregation.steps.begin());
+}
+
+// Each object runs once, in one of three ways.
+class Pipeline {
+ public:
+  // `source` is nullptr for merge().
+  Pipeline(const Aggregation& aggregation, const Query& query, const RowSource* source, Work& work)
+      : aggregation_(aggregation),
+        query_(query),
+        source_(source),
+        work_(work),
+        merged_from_(first_merged_step(aggregation, query)),
+        width_(aggregation.width),
+        stages_(aggregation.steps.size()) {
+    for (size_t i = 0; i < stages_.size(); i++) {
+      const Step& step = aggregation.steps[i];
+      if (const auto* sort = std::get_if<SortStep>(&step))
+        stages_[i].sorted = std::make_unique<SortedRows>(sort->most, RowOrder{sort, &work});
+      if (const auto* group = std::get_if<GroupStep>(&step))
+        stages_[i].groups = std::make_unique<Groups>(*group, kept_, work);
+    }
+  }
+
+  std::shared_ptr<Table> run() {
+    for (const Id id : source_->ids()) pass(new_row(id), 0);
+    return finish();
+  }
+
+  // Rows, each after a 1, and then a 0. Then the number of rows that reached the first merged step, and its
+  // groups if it has any.
+  void write_part(PartWriter& out) {
+    Stage* const shared = shared_stage();
+    if (shared != nullptr && shared->groups) shared->groups->keep_distinct_values();
+    size_t rows = 0;
+    for (const Id id : source_->ids()) {
+      const Row row = new_row(id);
+      if (!apply_steps(row, 0, merged_from_)) continue;
+      rows++;
+      if (shared != nullptr && (shared->sorted || shared->groups)) {
+        apply_steps(row, merged_from_, merged_from_ + 1);
+      } else if (shared == nullptr || rows <= rows_before_end_of_limit()) {
+        write_row(row, out);
+      }
+    }
+    if (shared != nullptr && shared->sorted) {
+      for (const NumberedRow& kept : shared->sorted->take_sorted()) {
+        scratch_.clear();
+        write_row({kept.values, width_}, out);
+      }
+    }
+    out.number(0);
+    out.number(rows);
+    if (shared != nullptr && shared->groups) shared->groups->write_part(out);
+  }
+
+  std::shared_ptr<Table> merge(Parts parts) {
+    for (size_t i = merged_from_; i < stages_.size(); i++) {
+      if (std::holds_alternative<LoadStep>(aggregation_.steps[i])) stages_[i].carried_column = width_++;
+    }
+    Stage* const shared = shared_stage();
+    Vector<NumberedRow> nearest;
+    size_t rows = 0;
+    for (const Slice part : parts) {
+      PartReader in(part, work_);
+      while (in.number(1) == 1) {
+        scratch_.clear();
+        const Row row = read_row(in, query_.nearest ? kept_ : scratch_);
+        query_.nearest ? nearest.push_back({row.data(), nearest.size()}) : pass(row, merged_from_);
+      }
+      rows += in.number(kIdLimit);
+      if (shared != nullptr && shared->groups) shared->groups->merge(in);
+      PartReader::require(in.done());
+    }
+    if (query_.nearest) {
+      pass_nearest(nearest, query_.nearest->count);
+    } else {
+      for (size_t i = 0; i <= merged_from_ && i < stages_.size(); i++) stages_[i].received = rows;
+    }
+    return finish();
+  }
+
+ private:
+  using SortedRows = Best<NumberedRow, RowOrder>;
+  struct Stage {
+    size_t received = 0;
+    size_t carried_column = 0;  // while merging: where a row has the value of a LOAD step
+    std::unique_ptr<SortedRows> sorted;
+    std::unique_ptr<Groups> groups;
+  };
+
+  // Ends the life of the previous row.
+  Row new_row(Id document = kNoId) {
+    scratch_.clear();
+    work_.spend(1 + width_ / 4);
+    const Row row{scratch_.make<Value>(width_), width_};
+    row[Aggregation::kDocumentColumn] = Value::stored(document);
+    return row;
+  }
+
+  // Returns whether the row has passed all steps in [first, end).
+  bool apply_steps(Row row, size_t first, size_t end) {
+    for (size_t i = first; i < end; i++) {
+      stages_[i].received++;
+      if (!std::visit([&](const auto& step) { return apply(step, stages_[i], row); }, aggregation_.steps[i]))
+        return false;
+    }
+    return true;
+  }
+  void pass(Row row, size_t first_step) {
+    if (apply_steps(row, first_step, stages_.size())) output(row);
+  }
+
+  std::shared_ptr<Table> finish() {
+    for (size_t i = 0; i < stages_.size(); i++) drain(i);
+    table_->total = total();
+    return std::move(table_);
+  }
+
+  void drain(size_t step) {
+    if (const std::unique_ptr<SortedRows>& sorted = stages_[step].sorted) {
+      for (const NumberedRow& kept : sorted->take_sorted()) {
+        const Row row = new_row();
+        std::copy_n(kept.values, row.size(), row.begin());
+        pass(row, step + 1);
+      }
+    }
+    const std::unique_ptr<Groups>& groups = stages_[step].groups;
+    for (size_t group = 0; groups && group < groups->size(); group++) {
+      const Row row = new_row();
+      groups->write(group, row);
+      pass(row, step + 1);
+    }
+  }
+
+  // The first merged step, if the shards do a share of it.
+  Stage* shared_stage() {
+    return query_.nearest || merged_from_ == stages_.size() ? nullptr : &stages_[merged_from_];
+  }
+  [[nodiscard]] size_t rows_before_end_of_limit() const {
+    const auto& limit = std::get<LimitStep>(aggregation_.steps[merged_from_]);
+    return limit.offset + limit.count;
+  }
+
+  // The KNN distance takes the place of the document. The values of the later LOAD steps follow the columns.
+  void write_row(Row row, PartWriter& out) {
+    out.number(1);
+    out.value(source_->knn_distance(row));
+    for (const Value& value : row.subspan(1)) out.value(value);
+    for (const Step& step : std::span(aggregation_.steps).subspan(merged_from_)) {
+      if (const auto* load = std::get_if<LoadStep>(&step)) out.value(source_->load(*load, row, scratch_));
+    }
+  }
+  Row read_row(PartReader& in, Arena& arena) const {
+    Work::require_room(arena.bytes());
+    const Row row{arena.make<Value>(width_), width_};
+    for (Value& value : row) value = in.value(arena);
+    return row;
+  }
+
+  void pass_nearest(Vector<NumberedRow>& rows, size_t count) {
+    const SortStep by_distance{.keys = {{Aggregation::kDocumentColumn}}};
+    std::sort(rows.begin(), rows.end(), RowOrder{&by_distance, &work_});
+    for (const NumberedRow& row : std::span(rows).first(std::min(count, rows.size()))) {
+      scratch_.clear();
+      pass({row.values, width_}, 0);
+    }
+  }
+
+  // The rows that reached the first SORTBY or LIMIT after the last step that drops or merges rows.
+  [[nodiscard]] size_t total() const {
+    size_t rows = table_->rows.size();
+    for (size_t i = stages_.size(); i-- > 0;) {
+      const Step& step = aggregation_.steps[i];
+      if (std::holds_alternative<GroupStep>(step) || std::holds_alternative<FilterStep>(step)) break;
+      rows = stages_[i].received;
+    }
+    return rows;
+  }
+
+  // Each returns whether the row goes on to the next step.
+  bool apply(const LoadStep& step, Stage& stage, Row row) {
+    row[step.column] = source_ != nullptr ? source_->load(step, row, scratch_) : row[stage.carried_column];
+    return true;
+  }
+  bool apply(const ApplyStep& step, Stage& /*stage*/, Row row) {
+    row[step.column] = evaluate(step.expression, row);
+    return true;
+  }
+  bool apply(const FilterStep& step, Stage& /*stage*/, Row row) {
+    return evaluate(step.condition, row).is_true();
+  }
+  static bool apply(const LimitStep& step, Stage& stage, Row /*row*/) {
+    return stage.received > step.offset && stage.received - step.offset <= step.count;
+  }
+  bool apply(const SortStep& /*step*/, Stage& stage, Row row) {
+    if (!stage.sorted->wants({row.data(), stage.received})) return false;
+    auto* const copy = kept_.make<Value>(row.size());
+    for (size_t i = 0; i < row.size(); i++) copy[i] = copy_value(row[i], kept_);
+    stage.sorted->add({copy, stage.received});
+    return false;
+  }
+  static bool apply(const GroupStep& /*step*/, Stage& stage, Row row) {
+    stage.groups->add(row);
+    return false;
+  }
+
+  Value evaluate(const Expression& expression, Row row) {
+    const Value result = expression.evaluate(row, scratch_);
+    work_.spend(4 * expression.terms() + scratch_.bytes() / kScratchBytesPerStep);
+    return result;
+  }
+
+  Value copy_value(const Value& value, Arena& arena) {
+    const size_t bytes = value.weight();
+    work_.spend(2 + bytes / Work::kBytesPerStep);
+    Work::require_room(kept_.bytes() + table_->arena.bytes() + bytes);
+    return value.copy_to(arena);
+  }
+
+  void output(Row row) {
+    pairs_.clear();
+    for (const OutputColumn& column : aggregation_.output) {
+      const Value& value = row[column.column];
+      if (value.kind() == Value::Kind::kMissing) continue;
+      if (!column.spread) {
+        pairs_.insert(pairs_.end(), {Value::text(column.name), value});
+        continue;
+      }
+      PartReader::require(value.is_list() && value.items().size() % 2 == 0);
+      for (size_t i = 0; i < value.items().size(); i += 2) {
+        const Value& name = value.items()[i];
+        PartReader::require(name.is_text());
+        const auto same = [&](const OutputColumn& other) {
+          return !other.spread && Slice(other.name) == name.bytes();
+        };
+        work_.spend(aggregation_.output.size());
+        if (std::ranges::none_of(aggregation_.output, same))
+          pairs_.insert(pairs_.end(), {name, value.items()[i + 1]});
+      }
+    }
+    // This includes the work of writing the reply.
+    work_.spend(4 * pairs_.size());
+    table_->rows.push_back(copy_value(Value::list(pairs_), table_->arena).items());
+  }
+
+  static constexpr size_t kScratchBytesPerStep = 512;
+
+  const Aggregation& aggregation_;
+  const Query& query_;
+  const RowSource* const source_;
+  Work& work_;
+  const size_t merged_from_;
+  size_t width_;
+  Arena scratch_;  // for the current row
+  Arena kept_;     // for the stages
+  std::vector<Stage> stages_;
+  Vector<Value> pairs_;
+  std::shared_ptr<Table> table_ = std::make_shared<Table>();
+};
+
+}  // namespace
+
+std::shared_ptr<Table> aggregate(const Aggregation& aggregation, const Query& query, const KeyView& view,
+                                 Work& work) {
+  const RowSource source(query, view, nullptr, work);
+  return Pipeline(aggregation, query, &source, work).run();
+}
+
+void aggregate_part(const Aggregation& aggregation, const Query& query, const KeyView& view,
+                    const Scope* scope, Work& work, PartWriter& out) {
+  const RowSource source(query, view, scope, work);
+  Pipeline(aggregation, query, &source, work).write_part(out);
+}
+
+std::shared_ptr<Table> merge_aggregation(const Aggregation& aggregation, const Query& query, Parts parts,
+                                         Work& work) {
+  return Pipeline(aggregation, query, nullptr, work).merge(parts);
+}
+
+}  // namespace kvasir::search

@@ -1,0 +1,242 @@
+#include "search/commands/command.h"
+
+#include "commands/handlers.h"
+#include "search/commands/abandonment.h"
+
+namespace kvasir {
+
+void register_search_commands(HandlerMap& map) {
+  search::register_aggregate_commands(map);
+  search::register_definition_commands(map);
+  search::register_info_command(map);
+  search::register_query_commands(map);
+  search::register_shard_commands(map);
+}
+
+namespace search {
+
+namespace {
+
+// A command spends at most this long on catching up before it leaves that to the background.
+constexpr uint64_t kCatchUpUs = 500;
+// Converts command-slice-threshold to steps of Work.
+constexpr uint64_t kStepsPerElement = 16;
+// How often a sliced query looks whether its client has gone.
+constexpr uint64_t kClientCheckUs = 10'000;
+
+// Fails if the index lacks memory that eviction is not going to free.
+void require_indexing_room(const Call& call, const LiveIndex& index) {
+  if (!index.refused_key()) return;
+  const bool evicts = !call.execution.out_of_memory && call.core.search->is_over_maxmemory();
+  if (evicts && may_wait(call)) return;
+  fail("OOM The index is incomplete: 'maxmemory' leaves no room to index the key '" +
+       excerpt(*index.refused_key()) + "'");
+}
+
+void run_in_slices(const Call& call, LiveIndex& index, uint64_t deadline_us, const QueryBody& body) {
+  const auto view = std::make_shared<KeyView>(&call.ks(), index);
+  index.pin();
+  auto job = [view, body, deadline_us, &index, &core = call.core, client_id = call.client.id,
+              began_us = call.core.search->command_began_us()](Reply& reply) {
+    Work::limit_memory(core.settings.maxmemory);
+    uint64_t checked_us = began_us;
+    const auto supervise = [&] {
+      if (reply.muted) fail(kAbandonedError);
+      if (const uint64_t now_us = mono_us(); now_us - checked_us >= kClientCheckUs) {
+        checked_us = now_us;
+        if (is_abandoned(core, client_id, now_us - began_us)) fail(kAbandonedError);
+      }
+      view->copy_awaited_keys();
+    };
+    try {
+      Work work(Work::kUnlimited, deadline_us, supervise);
+      body(*view, work, reply);
+    } catch (const Error& error) {
+      reply.error(error.reply);
+    }
+    index.unpin();
+    core.search->schedule(index);
+  };
+  call.core.executor->start_slices(call, {{.reader = view.get()}, std::move(job)});
+}
+
+void require_prefixes(const Call& call, std::span<const std::string> prefixes, uint8_t access) {
+  const Client& client = call.client;
+  if (call.is_replay() ||
+      may_access_prefixes(call.core, client.user, call.command, call.argv, client.db, prefixes, access)) {
+    return;
+  }
+  const AclContext context = client.flags.fake          ? AclContext::kScript
+                             : call.execution.depth > 0 ? AclContext::kMulti
+                                                        : AclContext::kToplevel;
+  acl_denied(call.core, call.execution.client, call.command, call.argv, {Denied::kKey, 1}, context);
+  fail("NOPERM User does not have the required permissions to query the index");
+}
+
+}  // namespace
+
+void run_guarded(Call& call, Handler handler) {
+  if (call.ks().observers.muted())
+    return call.reply().error("ERR Search is not supported while a script is debugged");
+  Work::limit_memory(call.core.settings.maxmemory);
+  try {
+    handler(call);
+  } catch (const Error& error) {
+    call.reply().error(error.reply);
+  }
+}
+
+void require_access(const Call& call, const Schema& schema, uint8_t access) {
+  require_prefixes(call, schema.prefixes, access);
+}
+
+void require_access_to_all_keys(const Call& call, uint8_t access) {
+  const std::string all[] = {""};
+  require_prefixes(call, all, access);
+}
+
+LiveIndex& open_index(const Call& call, int at, const char* missing) {
+  LiveIndex* const index = call.core.search->find(call.client.db, call.arg(at));
+  if (index == nullptr) fail(missing != nullptr ? missing : excerpt(call.arg(at)) + ": no such index");
+  require_access(call, index->schema());
+  return *index;
+}
+
+uint64_t deadline_of(const Call& call, size_t timeout_ms) {
+  return timeout_ms == 0 ? Work::kUnlimited : call.core.search->command_began_us() + timeout_ms * 1000;
+}
+
+bool catch_up_briefly(const Call& call, LiveIndex& index) {
+  const bool is_current = index.catch_up(mono_us() + kCatchUpUs);
+  call.core.search->schedule(index);
+  return is_current;
+}
+
+bool may_wait(const Call& call) {
+  const auto& flags = call.client.flags;
+  return !call.is_replay() && call.execution.depth == 0 && call.may_block() && !flags.fake &&
+         !flags.close_asap;
+}
+
+bool make_current(const Call& call, LiveIndex& index, uint64_t deadline_us) {
+  Catalog& catalog = *call.core.search;
+  if (index.is_current()) return true;
+  const bool is_current = may_wait(call) ? index.catch_up(mono_us() + kCatchUpUs) : catalog.complete(index);
+  catalog.schedule(index);
+  if (is_current) return true;
+  require_indexing_room(call, index);
+  if (mono_us() >= deadline_us) fail(kTimeoutError);
+  catalog.wait(call.client, index, deadline_us);
+  return false;
+}
+
+bool SharedOptions::accept(Arguments& args) {
+  args.refuse({"EXPANDER", "PAYLOAD", "FORMAT"});
+  if (args.accept("DIALECT")) {
+    query.dialect = args.integer(1, 4);
+    if (query.dialect > 2) fail_unsupported("DIALECT " + std::to_string(query.dialect));
+  } else if (args.accept("PARAMS")) {
+    for (Arguments list = args.list(kMaxListed); !list.done();) {
+      if (list.left() == 1) fail("Parameters must be specified in PARAM VALUE pairs");
+      const Slice name = list.next();
+      if (!query.parameters.emplace(name.view(), list.next()).second)
+        fail("Duplicate parameter `" + excerpt(name) + "`");
+    }
+  } else if (args.accept("TIMEOUT")) {
+    timeout_ms = args.integer(0, INT32_MAX);
+  } else if (args.accept("VERBATIM")) {
+    query.verbatim = true;
+  } else if (args.accept("NOSTOPWORDS")) {
+    query.keep_stop_words = true;
+  } else if (args.accept("SLOP")) {
+    query.proximity.slop = args.accept("-1") ? Proximity::kAnySlop : args.integer(0, INT32_MAX);
+  } else if (args.accept("INORDER")) {
+    query.proximity.in_order = true;
+  } else if (args.accept("LANGUAGE")) {
+    require_english(args.next());
+  } else if (args.accept("SCORER")) {
+    if (const Slice name = args.next(); !equals_nocase(name, "BM25STD"))
+      fail_unsupported("SCORER " + excerpt(name));
+  } else {
+    return false;
+  }
+  return true;
+}
+
+Query SharedOptions::parse(Slice text, LiveIndex& index) const {
+  index.used_dialect[query.dialect - 1] = true;
+  return parse_query(text, index.schema(), query);
+}
+
+bool run_query(const Call& call, LiveIndex& index, size_t timeout_ms, const QueryBody& body) {
+  const uint64_t deadline_us = deadline_of(call, timeout_ms);
+  if (!make_current(call, index, deadline_us)) return false;
+  const KeyView view(&call.ks(), index);
+  Slicing how = Slicing::kWhole;
+  if (const auto threshold = static_cast<uint64_t>(call.core.settings.slice_threshold);
+      threshold > 0 && may_wait(call)) {
+    try {
+      Work work(std::min<uint64_t>(threshold, INT32_MAX) * kStepsPerElement, deadline_us);
+      body(view, work, call.reply());
+      return true;
+    } catch (const OverBudget&) {
+      if (mono_us() >= deadline_us) fail(kTimeoutError);
+      how = call.core.executor->request_slices(call);
+    }
+  }
+  if (how == Slicing::kSliced && index.needs_time_to_link()) {
+    call.core.search->wait(call.client, index, deadline_us, Catalog::Wait::kToPin);
+    return false;
+  }
+  if (how == Slicing::kSliced) {
+    run_in_slices(call, index, deadline_us, body);
+  } else if (how == Slicing::kQueued) {
+    call.core.search->note_queued(call.client, deadline_us);
+  } else {
+    Work work(Work::kUnlimited, deadline_us);
+    body(view, work, call.reply());
+  }
+  return how != Slicing::kQueued;
+}
+
+void run_without_waiting(const Call& call, LiveIndex& index, const QueryBody& body) {
+  catch_up_briefly(call, index);
+  Work work;
+  body(KeyView(&call.ks(), index), work, call.reply());
+}
+
+void write_name(Reply& reply, Slice name) {
+  const bool plain =
+      std::none_of(name.begin(), name.end(), [](char c) { return c == '\r' || c == '\n' || c == '\0'; });
+  plain ? reply.status(name) : reply.bulk(name);
+}
+
+void write_pairs(Reply& reply, std::span<const Value> pairs) {
+  YieldPoints points;
+  reply.map(std::ssize(pairs) / 2);
+  for (const Value& value : pairs) {
+    value.write(reply);
+    points.pass();
+  }
+  points.check();
+}
+
+void begin_resp3_results(Reply& reply, size_t rows) {
+  reply.map(5);
+  reply.status("attributes");
+  reply.array(0);
+  reply.status("format");
+  reply.status("STRING");
+  reply.status("results");
+  reply.array(static_cast<int64_t>(rows));
+}
+
+void end_resp3_results(Reply& reply, size_t total) {
+  reply.status("total_results");
+  reply.integer(static_cast<int64_t>(total));
+  reply.status("warning");
+  reply.array(0);
+}
+
+}  // namespace search
+}  // namespace kvasir

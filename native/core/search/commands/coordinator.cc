@@ -1,0 +1,118 @@
+#include "search/commands/coordinator.h"
+
+#include "search/index/definitions.h"
+
+namespace kvasir::search {
+
+namespace {
+
+// What src/search/cluster-search.ts has answered. The first byte tells the kind.
+class ClusterAnswer {
+ public:
+  // Throws the answer if it is an error.
+  explicit ClusterAnswer(const Call& call) {
+    Client& client = call.client;
+    if (client.task != nullptr) {
+      bytes_ = std::make_shared<const std::string>(std::move(client.task->answer));
+      client.task.reset();
+    } else if (const auto kept = call.core.search->kept_answers.extract(client.id)) {
+      if (kept.mapped().reply_bytes == client.reply.written()) bytes_ = kept.mapped().bytes;
+    }
+    if (kind() == '-') fail(bytes_->substr(1, bytes_->size() - 3));
+  }
+
+  [[nodiscard]] bool exists() const { return bytes_ != nullptr; }
+  [[nodiscard]] bool is_ok() const { return kind() == '+'; }
+  // How often the definitions have been found out of date. This node's are current now.
+  [[nodiscard]] std::string attempts() const { return kind() == 'S' ? bytes_->substr(1) : "0"; }
+  // Whether it has the parts of a query on the index as it is now.
+  [[nodiscard]] bool has_parts(const LiveIndex& index) const {
+    return kind() == 'P' && body().string() == Slice(digest_of(index));
+  }
+  [[nodiscard]] std::vector<Slice> parts() const {
+    RecordReader in = body();
+    in.string();
+    std::vector<Slice> parts;
+    while (!in.done()) parts.push_back(in.string());
+    return parts;
+  }
+  // The command will run again, without its task.
+  void keep(const Call& call) const {
+    call.core.search->kept_answers[call.client.id] = {bytes_, call.client.reply.written()};
+  }
+
+ private:
+  [[nodiscard]] char kind() const { return exists() ? bytes_->front() : '\0'; }
+  [[nodiscard]] RecordReader body() const { return RecordReader(std::string_view(*bytes_).substr(1)); }
+
+  std::shared_ptr<const std::string> bytes_;
+};
+
+void require_waiting(const Call& call) {
+  if (!may_wait(call))
+    fail("ERR In a cluster, '" + call.command.fullname + "' is not allowed inside a transaction or script");
+}
+
+// Blocks the client. The command's name in `words` is replaced by the one that rename-command has not
+// changed.
+void ask_cluster(const Call& call, const char* operation, const ClusterAnswer& previous,
+                 std::span<const Slice> words, size_t timeout_ms = 0) {
+  const std::string attempts = previous.attempts(), timeout = std::to_string(timeout_ms);
+  std::vector<Slice> argv{operation, attempts, timeout, call.command.fullname};
+  argv.insert(argv.end(), words.begin() + 1, words.end());
+  Call request = with_arguments(call, argv);
+  call.core.hooks->upcall(request);
+}
+
+void answer_here(const Call& call, QueryCommandParser parse) {
+  LiveIndex& index = open_index(call);
+  const std::shared_ptr<const QueryCommand> command = parse(call, index);
+  const auto body = [command](const KeyView& view, Work& work, Reply& reply) {
+    command->answer(view, work, reply);
+  };
+  if (!command->is_search) return run_without_waiting(call, index, body);
+  if (run_query(call, index, command->timeout_ms, body)) index.uses++;
+}
+
+}  // namespace
+
+void run_query_command(Call& call, QueryCommandParser parse) {
+  if (!is_distributed(call)) return answer_here(call, parse);
+  require_waiting(call);
+  const ClusterAnswer answer(call);
+  LiveIndex* index = nullptr;
+  std::shared_ptr<const QueryCommand> command;
+  try {
+    index = &open_index(call);
+    command = parse(call, *index);
+  } catch (const Error& error) {
+    // This node may lack the index, or one of its fields.
+    if (answer.exists() || error.reply.starts_with("NOPERM")) throw;
+    return ask_cluster(call, "sync", answer, call.argv.first(1));
+  }
+  if (!answer.has_parts(*index)) return ask_cluster(call, "query", answer, call.argv, command->timeout_ms);
+  const auto body = [command, answer](const KeyView& /*view*/, Work& work, Reply& reply) {
+    command->merge(answer.parts(), work, reply);
+  };
+  if (!command->is_search) return run_without_waiting(call, *index, body);
+  if (!run_query(call, *index, command->timeout_ms, body)) return answer.keep(call);
+  index->uses++;
+}
+
+bool has_cluster_definitions(Call& call) {
+  if (!is_distributed(call) || !may_wait(call)) return true;
+  const ClusterAnswer answer(call);
+  if (!answer.exists()) ask_cluster(call, "sync", answer, call.argv.first(1));
+  return answer.exists();
+}
+
+void change_cluster_definitions(Call& call, std::span<const Slice> words, bool deletes_documents,
+                                const std::function<void()>& authorize) {
+  require_waiting(call);
+  const ClusterAnswer answer(call);
+  if (answer.is_ok()) return call.reply().ok();
+  authorize();
+  ask_cluster(call, deletes_documents ? "delete" : "change", answer, words);
+}
+
+}  // namespace kvasir::search

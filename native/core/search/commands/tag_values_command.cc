@@ -1,0 +1,76 @@
+// FT.TAGVALS.
+#include "search/commands/command.h"
+#include "search/query/matcher.h"
+#include "search/commands/query_command.h"
+
+namespace kvasir::search {
+
+namespace {
+
+class TagValuesCommand final : public QueryCommand {
+ public:
+  explicit TagValuesCommand(size_t field) : field_(field) {}
+
+  void answer(const KeyView& view, Work& work, Reply& reply) const override {
+    write(reply, tags_of(view.index(), nullptr, work));
+  }
+
+  void write_part(const KeyView& view, const Scope* scope, Work& work, PartWriter& out) const override {
+    for (const Slice tag : tags_of(view.index(), scope, work)) out.string(tag);
+  }
+
+  void merge(Parts parts, Work& work, Reply& reply) const override {
+    Vector<Slice> tags;
+    for (const Slice part : parts) {
+      for (PartReader in(part, work); !in.done();) {
+        tags.push_back(in.string());
+        Work::require_room(tags.size() * sizeof(Slice));
+      }
+    }
+    sort_in_steps(tags, work, [](Slice a, Slice b) { return compare(a, b) < 0; });
+    const auto same = [&](Slice a, Slice b) {
+      work.spend();
+      return a == b;
+    };
+    tags.erase(std::unique(tags.begin(), tags.end(), same), tags.end());
+    write(reply, tags);
+  }
+
+ private:
+  [[nodiscard]] Vector<Slice> tags_of(const Index& index, const Scope* scope, Work& work) const {
+    TermList terms;
+    index.field(field_).tags.expand({Pattern::Kind::kPrefix, ""}, work, &terms);
+    std::optional<ScopeFilter> filter;
+    if (scope != nullptr) filter.emplace(*scope, index, work);
+    Vector<Slice> tags;
+    for (const Term* term : terms) {
+      work.spend();
+      if (!filter || term->documents.any([&](Id id) { return filter->contains(id); }))
+        tags.push_back(term->text());
+    }
+    return tags;
+  }
+
+  static void write(Reply& reply, const Vector<Slice>& tags) {
+    YieldPoints points;
+    reply.set(std::ssize(tags));
+    for (const Slice tag : tags) {
+      reply.bulk(tag);
+      points.pass();
+    }
+  }
+
+  const size_t field_;
+};
+
+}  // namespace
+
+std::shared_ptr<const QueryCommand> parse_tag_values(const Call& call, LiveIndex& index) {
+  const size_t field = index.schema().find(call.arg(2));
+  if (field == kNoField) fail("No such field");
+  if (index.schema().fields[field].type != FieldType::kTag) fail("Not a tag field");
+  if (!index.schema().fields[field].indexed) fail("The field has NOINDEX");
+  return std::make_shared<TagValuesCommand>(field);
+}
+
+}  // namespace kvasir::search

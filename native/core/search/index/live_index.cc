@@ -1,0 +1,194 @@
+#include "search/index/live_index.h"
+
+#include <algorithm>
+
+#include "base/clock.h"
+
+namespace kvasir::search {
+
+namespace {
+
+// Up to this many vectors of a graph wait for background work to link them. Beyond that each write links one
+// itself, which slows a writer down to the speed at which the graph grows.
+constexpr size_t kMaxUnlinkedVectors = 256;
+
+}  // namespace
+
+void LiveIndex::note_change(Slice key) {
+  // A scan that has not begun will find the key. That is the case throughout a load.
+  if (scanning_ && scan_slot_ == 0 && scan_cursor_ == 0 && index_.documents().size() == 0) return;
+  const size_t unlinked = index_.unlinked_vectors();
+  update(key, find(key));
+  if (restorers_.empty() && index_.unlinked_vectors() > unlinked) index_.link_vectors(kMaxUnlinkedVectors);
+}
+
+void LiveIndex::update(Slice key, const Entry* e) {
+  if (pinned_ || restoring_ || is_being_written(e)) {
+    stale_keys_.emplace(key.data, key.size);
+    return;
+  }
+  const int64_t now_ms = keyspace_.now_ms;
+  if (e != nullptr && e->type() == schema().key_type) {
+    const FieldClock clock{.hidden_before = now_ms};
+    if (clock.hides(e->expire_ms())) {
+      expired_until_ms_ = std::max(expired_until_ms_, e->expire_ms());
+    } else if (!schema().is_json() && hash_has_deadlines(e->collection()) &&
+               clock.hides(hash_earliest_deadline(e->collection()))) {
+      expired_until_ms_ = std::max(expired_until_ms_, now_ms - 1);
+    }
+  }
+  if (index_.update(key, e, now_ms, room())) return;
+  stale_keys_.emplace(key.data, key.size);
+  refused_key_ = key.str();
+}
+
+void LiveIndex::rescan() {
+  scanning_ = true;
+  scan_slot_ = 0;
+  scan_cursor_ = scanned_keys_ = 0;
+}
+
+void LiveIndex::extend(Schema schema) {
+  CHECK(!pinned_);
+  index_.extend(std::move(schema));
+  rescan();
+}
+
+void LiveIndex::add_saved_graph(size_t field, std::string piece) {
+  if (field >= schema().fields.size() || !schema().fields[field].vector.hnsw) return;
+  CHECK(index_.documents().size() == 0);
+  auto restorer = std::ranges::find(restorers_, field, &GraphRestorer::field);
+  if (restorer == restorers_.end()) restorer = restorers_.emplace(restorer, field);
+  restorer->add_piece(std::move(piece));
+}
+
+bool LiveIndex::is_current() const {
+  return !scanning_ && restorers_.empty() && stale_keys_.empty() && !clock_went_back() &&
+         index_.first_expired(keyspace_.now_ms) == nullptr;
+}
+
+bool LiveIndex::catch_up(uint64_t until_us) {
+  refused_key_.reset();
+  while (!is_current()) {
+    if (pinned_ || !step() || refused_key_) return false;
+    if (mono_us() >= until_us) return is_current();
+  }
+  return true;
+}
+
+// False: the next step has to wait for a long command.
+bool LiveIndex::step() {
+  if (clock_went_back()) {
+    // Keys that had expired but were not deleted may be visible again.
+    expired_until_ms_ = INT64_MIN;
+    rescan();
+  }
+  // Stale keys come first, so that a scan does not go on while memory is short.
+  if (scanning_ && !restoring_ && stale_keys_.empty()) {
+    scan_step();
+  } else if (restoring_ || (!restorers_.empty() && stale_keys_.empty())) {
+    restore_step();
+  } else {
+    const auto stale = stale_keys_.begin();
+    const bool expired = stale == stale_keys_.end();
+    const std::string key =
+        expired ? index_.first_expired(keyspace_.now_ms)->key().str() : std::string(*stale);
+    const Entry* const e = find(key);
+    if (is_being_written(e)) return false;
+    if (!expired) stale_keys_.erase(stale);
+    update(key, e);
+  }
+  return true;
+}
+
+void LiveIndex::restore_step() {
+  restoring_ = restorers_.back().step(index_);
+  if (!restoring_) restorers_.pop_back();
+}
+
+// Unlike Database::scan(), it includes hidden slots: see search/query/scope.h.
+void LiveIndex::scan_step() {
+  const Database& database = keyspace_.db(db);
+  for (; scan_slot_ < database.slot_count(); scan_slot_++, scan_cursor_ = 0) {
+    const SlotDicts* const dicts = database.slot(scan_slot_);
+    if (dicts == nullptr || dicts->keys.empty()) continue;
+    scan_cursor_ = dicts->keys.scan(scan_cursor_, [&](const Entry* e) {
+      scanned_keys_++;
+      if (schema().covers(e->key())) update(e->key(), e);
+    });
+    if (scan_cursor_ == 0) scan_slot_++;
+    break;
+  }
+  scanning_ = scan_slot_ < database.slot_count();
+}
+
+bool LiveIndex::has_work() const {
+  return !pinned_ && !refused_key_ &&
+         (scanning_ || !restorers_.empty() || !stale_keys_.empty() || index_.unlinked_vectors() > 0);
+}
+
+void LiveIndex::run_background(uint64_t until_us) {
+  if (pinned_ || !catch_up(until_us)) return;
+  while (index_.link_vectors(0) && mono_us() < until_us) {
+  }
+}
+
+bool LiveIndex::is_indexing() const {
+  if (scanning_ || !restorers_.empty() || refused_key_) return true;
+  for (size_t i = 0; i < schema().fields.size(); i++) {
+    const vec::Graph* graph = index_.field(i).graph.get();
+    if (graph != nullptr && graph->pending() > kMaxUnlinkedVectors) return true;
+  }
+  return false;
+}
+
+// With an HNSW field, reading the keys counts as the first half and linking as the second.
+double LiveIndex::progress() const {
+  if (!is_indexing()) return 1;
+  const auto share = [](size_t part, size_t whole) {
+    return static_cast<double>(std::min(part, whole)) / static_cast<double>(whole + 1);
+  };
+  size_t vectors = 0;
+  bool has_graph = false;
+  for (size_t i = 0; i < schema().fields.size(); i++) {
+    if (!schema().fields[i].vector.hnsw) continue;
+    has_graph = true;
+    vectors += index_.field(i).graph->size();
+  }
+  if (scanning_) return share(scanned_keys_, keyspace_.db(db).all_keys()) / (has_graph ? 2 : 1);
+  return (1 + share(vectors - index_.unlinked_vectors(), vectors)) / 2;
+}
+
+void LiveIndex::pin() {
+  pinned_ = true;
+  pinned_at_us_ = mono_us();
+}
+
+void LiveIndex::unpin() {
+  pinned_ = false;
+  const uint64_t now_us = mono_us();
+  linking_until_us_ = now_us + (now_us - pinned_at_us_);
+}
+
+bool LiveIndex::needs_time_to_link() const { return mono_us() < linking_until_us_ && is_indexing(); }
+
+bool LiveIndex::defrag(Relocator& relocator) {
+  if (pinned_ || restoring_) return false;
+  if (const Id id = index_.documents().next(defrag_document_); id != kNoId) {
+    index_.defrag(id, find(index_.document(id).key()), relocator);
+    defrag_document_ = size_t{id} + 1;
+    return true;
+  }
+  if (defrag_field_ == schema().fields.size()) {
+    defrag_document_ = defrag_field_ = 0;
+    return false;
+  }
+  vec::Graph* const graph = index_.graph(defrag_field_);
+  if (graph == nullptr || !graph->defrag(&defrag_cursor_, relocator)) {
+    defrag_field_++;
+    defrag_cursor_ = 0;
+  }
+  return true;
+}
+
+}  // namespace kvasir::search

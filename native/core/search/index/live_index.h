@@ -1,0 +1,110 @@
+// An index that follows the keys of a database. See docs/internals/search.md.
+//
+// A write updates the index at once, unless the index is pinned by a sliced query, the key's value is still
+// being written, or memory is short. Such keys are noted as stale. Expiry changes no key, so it is applied
+// before each query. A query runs only after catch_up() has returned true, and therefore sees every earlier
+// write.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "keyspace/keyspace.h"
+#include "search/index/index.h"
+#include "search/index/saved_graph.h"
+
+namespace kvasir::search {
+
+// The words of a command.
+using CommandWords = std::vector<std::string>;
+
+class LiveIndex : public Counted {
+ public:
+  LiveIndex(Keyspace* keyspace, int db, std::string name, Schema schema)
+      : name(std::move(name)), db(db), keyspace_(*keyspace), index_(std::move(schema)) {}
+
+  [[nodiscard]] const Index& index() const { return index_; }
+  [[nodiscard]] const Schema& schema() const { return index_.schema(); }
+
+  // The key, which the schema covers, has been written or deleted.
+  void note_change(Slice key);
+  // Reads all keys again, because some may have changed unnoticed.
+  void rescan();
+  // Replaces the schema by one that has more fields.
+  void extend(Schema schema);
+  // Keeps a piece of a saved graph until the keys have been read. Only before the first catch_up().
+  void add_saved_graph(size_t field, std::string piece);
+
+  // Whether the index agrees with the keyspace.
+  [[nodiscard]] bool is_current() const;
+  // Works towards that until mono_us() reaches `until_us`, and returns is_current(). Even without a time
+  // limit it fails if the index is pinned, if a long command is writing a stale key, or if memory is short.
+  bool catch_up(uint64_t until_us);
+  // A key for which there was no room. Background work then pauses until the next catch_up().
+  [[nodiscard]] const std::optional<std::string>& refused_key() const { return refused_key_; }
+  // Whether run_background() has work, other than expiry.
+  [[nodiscard]] bool has_work() const;
+  void run_background(uint64_t until_us);
+  // Whether existing keys are still being read, or their vectors linked.
+  [[nodiscard]] bool is_indexing() const;
+  // From 0 to 1.
+  [[nodiscard]] double progress() const;
+
+  // While pinned, the index does not change.
+  void pin();
+  void unpin();
+  [[nodiscard]] bool pinned() const { return pinned_; }
+  // Unlinked vectors make queries long, and long queries keep them from being linked. So while there are
+  // many, the index should stay unpinned for as long as it was last pinned.
+  [[nodiscard]] bool needs_time_to_link() const;
+  // Whether the graphs may be read.
+  [[nodiscard]] bool has_valid_graphs() const { return !restoring_; }
+  // While they may not: does a small part of restoring them. Reads no key.
+  void restore_step();
+
+  // Relocates a few allocations. Returns false after the last, and starts anew at the next call.
+  bool defrag(Relocator& relocator);
+
+  const std::string name;
+  int db;
+  // FT.CREATE and each FT.ALTER, as they were given.
+  std::vector<CommandWords> definition;
+  std::set<std::string, std::less<>> aliases;
+  // The bytes that indexing a key may take now.
+  std::function<size_t()> room = [] { return SIZE_MAX; };
+  uint64_t serial = 0;     // differs between any two indexes of a server
+  bool scheduled = false;  // for Catalog
+  uint64_t uses = 0;
+  bool used_dialect[2] = {};
+
+ private:
+  [[nodiscard]] bool is_being_written(const Entry* e) const {
+    return e != nullptr && e == keyspace_.hold().target;
+  }
+  [[nodiscard]] const Entry* find(Slice key) const { return keyspace_.db(db).find(keyspace_.ref(key)); }
+  [[nodiscard]] bool clock_went_back() const { return keyspace_.now_ms <= expired_until_ms_; }
+  void update(Slice key, const Entry* e);
+  bool step();
+  void scan_step();
+
+  Keyspace& keyspace_;
+  Index index_;
+  bool pinned_ = false;
+  uint64_t pinned_at_us_ = 0, linking_until_us_ = 0;
+  bool scanning_ = true;
+  int scan_slot_ = 0;
+  uint64_t scan_cursor_ = 0, scanned_keys_ = 0;
+  std::vector<GraphRestorer> restorers_;
+  bool restoring_ = false;  // restorers_.back() has begun
+  std::set<String, std::less<>, Allocator<String>> stale_keys_;
+  std::optional<std::string> refused_key_;  // one of the stale keys
+  // The latest deadline that has hidden something from the index.
+  int64_t expired_until_ms_ = INT64_MIN;
+  size_t defrag_document_ = 0, defrag_field_ = 0, defrag_cursor_ = 0;
+};
+
+}  // namespace kvasir::search

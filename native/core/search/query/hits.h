@@ -1,0 +1,39 @@
+// The documents that a query finds, with their scores and distances.
+#pragma once
+
+#include <optional>
+
+#include "search/query/matcher.h"
+#include "search/query/scope.h"
+
+namespace kvasir::search {
+
+class Hits {
+ public:
+  static constexpr size_t kAll = SIZE_MAX;
+
+  // The caller needs at most the first `wanted` ids. Without a scope, all documents count. All arguments must
+  // outlive this object.
+  Hits(const Query& query, const Index& index, Work& work, size_t wanted = kAll,
+       const Scope* scope = nullptr);
+
+  [[nodiscard]] size_t total() const { return total_; }
+  // With KNN nearest first, otherwise ascending.
+  [[nodiscard]] const Ids& ids() const { return ids_; }
+  // Whether scores can differ.
+  [[nodiscard]] bool has_scores() const { return matcher_->has_words(); }
+  [[nodiscard]] double score(Id id) const;
+  // `search` belongs to the query. Empty if that search did not find the document.
+  [[nodiscard]] std::optional<float> distance(const VectorSearch& search, Id id) const;
+
+ private:
+  const Query& query_;
+  const Index& index_;
+  std::vector<Neighbors> ranges_;
+  Neighbors nearest_;
+  std::unique_ptr<Matcher> matcher_;
+  Ids ids_;
+  size_t total_ = 0;
+};
+
+}  // namespace kvasir::search
