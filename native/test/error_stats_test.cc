@@ -27,4 +27,14 @@ TEST(error_stats_custom_errors_overflow) {
   CHECK_EQ(stats.counts().at("ERR"), uint64_t{1});
 }
 
+TEST(error_stats_count_names_and_sentences_as_err) {
+  ErrorStats stats;
+  for (const char* word : {"chat-1:", "Unknown", "`field`", "17", ""}) stats.add(word, 1, false);
+  stats.add("chat-2:", 1, true);
+  CHECK_EQ(stats.counts().size(), size_t{1});
+  CHECK_EQ(stats.counts().at("ERR"), uint64_t{6});
+  for (int i = 0; i < 1000; i++) stats.add("CODE" + std::to_string(i), 1, false);
+  CHECK_EQ(stats.counts().size(), ErrorStats::kMaxOwnCodes + 1);
+}
+
 TEST_MAIN()

@@ -39,6 +39,10 @@ void reply_from(const Call& call, const Entry& e, size_t elements, size_t total,
   }
 }
 
+// Like reply_from(), for a search in the value. A long one takes turns with other searches.
+void search_in(const Call& call, const Entry& e, size_t elements, size_t total,
+               std::function<void(Reply&)> write);
+
 // Runs `body`, which edits a collection and writes the reply, in time slices. The handler calls
 // KeyWriter::changed() as if the edit were already done. The body must not leave the collection empty, and
 // may move the collection only after its last yield point (base/time_slice.h). `source` is a second key that

@@ -79,11 +79,9 @@ void Background::expire_all_due() {
 // commands.
 bool Background::run_long_command(uint64_t clients_us) {
   Keyspace& ks = core_.keyspace;
-  const Entry* const read = ks.hold().source;
-  const bool has_deadlines =
-      read != nullptr && read->type() == Type::kHash && hash_has_deadlines(read->collection());
+  const bool had_deadlines = parts_.sliced.reads_expiring_hash();
   const bool more = parts_.sliced.run(clients_us);
-  if (!has_deadlines || ks.hold().holder != nullptr || !expires_actively()) return more;
+  if (!had_deadlines || parts_.sliced.reads_expiring_hash() || !expires_actively()) return more;
   const uint64_t until_us = mono_us() + kFieldExpirySliceUs;
   for (int db = 0; db < ks.databases(); db++) {
     for (bool looked = true; looked && mono_us() < until_us;)
@@ -113,7 +111,7 @@ bool Background::between_turns() {
   if (parts_.defrag.is_due(core_.mono_us)) {
     if (core_.is_loading()) {
       parts_.defrag.stop();
-    } else if (core_.keyspace.hold().holder == nullptr) {
+    } else if (!parts_.sliced.uses_values()) {
       parts_.latency.sample("active-defrag-cycle", static_cast<int64_t>(parts_.defrag.run_slice()));
     }
   }

@@ -25,13 +25,13 @@ void CommandStats::count_ended_wait(Client& c, uint64_t run_ns) {
   core_.counters.commands_processed++;
 }
 
-void CommandStats::count_errors(Client& c, Command* command) {
-  const uint64_t errors = c.reply.take_errors();
+void CommandStats::count_errors(Reply& reply, Command* command) {
+  const uint64_t errors = reply.take_errors();
   if (errors == 0) return;
   core_.counters.total_error_replies += errors;
   // Scripts can invent any number of error codes.
   const bool from_script = command != nullptr && command->program != Program::kNone;
-  core_.counters.errors.add(c.reply.last_error(), errors, from_script);
+  core_.counters.errors.add(reply.last_error(), errors, from_script);
   if (command != nullptr) command->failed++;
 }
 

@@ -37,7 +37,8 @@ class CommandStats {
   // Counts a blocked command that has been answered without running again.
   void count_ended_wait(Client& c, uint64_t run_ns);
   // Counts the errors replied since the last call, as failures of the command if one is given.
-  void count_errors(Client& c, Command* command);
+  void count_errors(Client& c, Command* command) { count_errors(c.reply, command); }
+  void count_errors(Reply& reply, Command* command);
   // Adds the command to the command log if it was slow or large.
   void log_command(const Client& c, const Command& command, std::span<const Slice> argv,
                    uint64_t redacted_args, const CommandCost& cost);

@@ -28,8 +28,10 @@ namespace {
 // After an execution that took longer than this, the clock is read again.
 constexpr uint64_t kLongExecutionNs = 500'000;
 
-// CLIENT CACHING and ASKING apply to one command or transaction.
-[[gnu::always_inline]] inline void end_one_shot_modes(Client& c, const Command* command) {
+// Ends what lasts for one request. CLIENT CACHING and ASKING last for a whole transaction.
+[[gnu::always_inline]] inline void end_request(Client& c, const Command* command) {
+  if (!c.resumable.empty()) [[unlikely]]
+    c.resumable.clear();
   if (c.tracking != nullptr) [[unlikely]]
     Tracking::command_done(c, command);
   if (c.flags.asking && c.transaction == nullptr) [[unlikely]]
@@ -137,7 +139,7 @@ Dispatcher::Dispatcher(Core* core, const Parts& parts) : core_(*core), parts_(pa
   return {Executed::kDone, changed};
 }
 
-void Dispatcher::wait_ended(Client& c) { end_one_shot_modes(c, c.last_command); }
+void Dispatcher::wait_ended(Client& c) { end_request(c, c.last_command); }
 
 Executed Dispatcher::execute(Client& c, Pending& p) {
   DCHECK(core_.execution == nullptr);
@@ -149,7 +151,7 @@ Executed Dispatcher::execute(Client& c, Pending& p) {
   // Returns before ready keys are served: a client that has just blocked cannot be served until the caller
   // has saved its request.
   if (how != Executed::kDone) return how;
-  end_one_shot_modes(c, p.command);
+  end_request(c, p.command);
   if (core_.waiting.any_ready()) [[unlikely]]
     parts_.waits.serve_ready();
   return how;

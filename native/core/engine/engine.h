@@ -106,6 +106,12 @@ class Engine final : public Executor, private AofListener {
   Reply& start_slices(const Call& call, SlicedWork work) override {
     return sliced.start(call, std::move(work));
   }
+  Slicing request_query(const Call& call, Slice subject, uint64_t deadline_us) override {
+    return sliced.request_query(call, subject, deadline_us);
+  }
+  void start_query(const Call& call, SlicedQuery query) override {
+    sliced.start_query(call, std::move(query));
+  }
   // AofListener
   void aof_log(bool warning, const std::string& text) override;
   void aof_latency(const char* event, uint64_t us) override;

@@ -60,6 +60,8 @@ size_t Eviction::not_counted() const {
   if (core_.settings.auth_required) bytes += core_.client_memory.unauthenticated_bytes();
   // Replies that wait for a stalled replica are sent as soon as it resumes or is replaced.
   bytes += parts_.held.bytes();
+  // Evicting a key that a running search still needs frees its memory when the search ends.
+  bytes += core_.search->retained.total();
   return bytes + parts_.exports.output_memory() + core_.keyspace.snapshot_memory().exempt();
 }
 
@@ -117,12 +119,7 @@ EvictResult Eviction::reduce(size_t over) {
     running_ = false;
     return note(EvictResult::kFail);
   }
-  // A sliced search query would keep a copy of each evicted key, and its index would not shrink.
-  if (ks.hold().reader != nullptr) {
-    ks.hold().holder->complete();
-    return run();
-  }
-  // Nor would an index that is restoring a graph, so the time for evicting goes to that first.
+  // An index that is restoring a graph does not shrink, so the time for evicting goes to that first.
   if (search::Catalog& indexes = *core_.search; indexes.is_restoring()) {
     indexes.continue_restoring(time_limit_us(core_.settings.maxmemory_eviction_tenacity));
     if (!indexes.is_restoring()) return run();
@@ -156,7 +153,8 @@ EvictResult Eviction::evict(size_t bytes) {
       break;
     }
     freed += evict_key(pick_);
-    if (++keys % kKeysPerCheck == 0 && mono_us() - began_us > limit_us) {
+    const bool is_check_due = ++keys % kKeysPerCheck == 0 || !core_.search->empty();
+    if (is_check_due && mono_us() - began_us > limit_us) {
       result = EvictResult::kRunning;
       break;
     }

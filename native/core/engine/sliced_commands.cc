@@ -5,12 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/alloc.h"
 #include "base/check.h"
-#include "base/time_slice.h"
-#include "engine/client_limits.h"
-#include "engine/command_stats.h"
-#include "search/commands/command.h"
 #include "state/core.h"
 
 namespace kvasir {
@@ -31,83 +26,93 @@ uint64_t command_slice_us(uint64_t clients_us, uint64_t threshold) {
   return std::max(std::min(share, threshold / kElementsPerUs), share * threshold / kFullSliceThreshold);
 }
 
-// The view of the query that is running, if any. There is no other kind of KeyReader.
-search::KeyView* query_view(const KeyHold& hold) { return static_cast<search::KeyView*>(hold.reader); }
-
-}  // namespace
-
-struct SlicedCommands::Job {
-  explicit Job(std::function<void(Reply&)> body)
-      : fiber([this, body = std::move(body)](Fiber&) { body(reply); }) {}
-
-  Client* client = nullptr;  // nullptr: the client has been closed, or is the primary
-  ReplyArena arena;
-  Output out;
-  Reply reply{&out, &arena};
-  TimeSlice slice;
-  Fiber fiber;
-  uint64_t run_ns = 0;
-};
-
-SlicedCommands::SlicedCommands(Core* core, const Parts& parts) : core_(*core), parts_(parts) {}
-
-SlicedCommands::~SlicedCommands() {
-  if (job_ == nullptr || job_->fiber.done()) return;
-  job_->client = nullptr;
-  job_->reply.muted = true;
-  complete();
+bool may_write_keys(const Command& command) {
+  return (command.flags & kCmdWrite) != 0 || command.program != Program::kNone;
 }
 
-Slicing SlicedCommands::request(const Call& call) {
-  Client& c = call.client;
-  if (call.execution.depth > 0 || c.flags.fake || c.flags.close_asap) return Slicing::kWhole;
-  // The primary's commands cannot be queued, so they run in slices only if no other long command is running.
-  // They need no reply.
-  if (call.execution.origin == Origin::kPrimary) return job_ == nullptr ? Slicing::kSliced : Slicing::kWhole;
-  if (call.execution.origin != Origin::kClient || !call.may_block()) return Slicing::kWhole;
-  if (&c == granted_ || is_idle()) return Slicing::kSliced;
-  queue_.push_back(&c);
+bool must_run_whole(const Call& call) {
+  return call.execution.depth > 0 || call.client.flags.fake || call.client.flags.close_asap;
+}
+
+Slicing block_in_queue(Client& c) {
   c.sliced.queued = true;
   c.blocked = Blocked::kSlices;
   return Slicing::kQueued;
 }
 
+// The request goes through admission again, since the server's role or slots may have changed.
+void rerun_from_queue(Client& c) {
+  c.sliced.queued = false;
+  c.blocked = Blocked::kNo;
+  c.rerun();
+}
+
+// Calls visit(const Command&, argv) for each command that the request would run.
+template <class F>
+void for_each_command_of(const Client& c, const Pending& p, const F& visit) {
+  if (c.transaction != nullptr && !p.command->has(Trait::kRunsTransaction)) return;
+  visit(*p.command, p.args());
+  if (c.transaction == nullptr) return;
+  for (const Transaction::Queued& queued : c.transaction->queue)
+    visit(*queued.command, queued.request.args());
+}
+
+}  // namespace
+
+SlicedCommands::SlicedCommands(Core* core, const Parts& parts) : core_(*core), parts_(parts) {}
+
+SlicedCommands::~SlicedCommands() {
+  if (job_ != nullptr) job_->drop_client();
+  queries_.drop_clients();
+  complete_command();
+  queries_.complete();
+  core_.keyspace.set_hold({});
+}
+
+Slicing SlicedCommands::request(const Call& call) {
+  if (must_run_whole(call)) return Slicing::kWhole;
+  // The primary's commands cannot be queued, so they run in slices only if no other long command is running.
+  // They need no reply.
+  if (call.execution.origin == Origin::kPrimary) return job_ == nullptr ? Slicing::kSliced : Slicing::kWhole;
+  if (call.execution.origin != Origin::kClient || !call.may_block()) return Slicing::kWhole;
+  if (&call.client == granted_ || may_start_command()) return Slicing::kSliced;
+  queue_.push_back(&call.client);
+  return block_in_queue(call.client);
+}
+
 Reply& SlicedCommands::start(const Call& call, SlicedWork work) {
   CHECK(job_ == nullptr);
-  Client& c = call.client;
-  job_ = std::make_unique<Job>(std::move(work.body));
-  job_->arena.reference_from = c.reply.arena().reference_from;
-  job_->reply.resp = c.reply.resp;
-  job_->reply.muted = c.reply.muted;
-  if (call.execution.origin == Origin::kClient) {
-    job_->client = &c;
-    c.blocked = Blocked::kSlices;
-    job_->reply.set_limit([&job = *job_](size_t bytes) {
-      if (job.client == nullptr) return false;
-      job.client->sliced.reply_memory = job.out.total_memory();
-      return job.client->reply.charge(bytes);
-    });
-  }
-  if (work.hold.source != nullptr || work.hold.target != nullptr || work.hold.reader != nullptr) {
-    work.hold.holder = this;
-    core_.keyspace.set_hold(work.hold);
-  }
-  return job_->reply;
+  job_ = std::make_unique<SlicedJob>(call, std::move(work.body));
+  set_hold(work.hold);
+  return job_->reply();
+}
+
+Slicing SlicedCommands::request_query(const Call& call, Slice subject, uint64_t deadline_us) {
+  if (must_run_whole(call) || call.execution.origin != Origin::kClient || !call.may_block())
+    return Slicing::kWhole;
+  return queries_.admit(call.client, subject, deadline_us) ? Slicing::kSliced : block_in_queue(call.client);
+}
+
+void SlicedCommands::start_query(const Call& call, SlicedQuery query) {
+  queries_.start(call, std::move(query));
+  set_hold(core_.keyspace.hold());
+}
+
+void SlicedCommands::set_hold(KeyHold hold) {
+  const bool is_needed = hold.source != nullptr || hold.target != nullptr || queries_.running() > 0;
+  hold.holder = is_needed ? this : nullptr;
+  core_.keyspace.set_hold(hold);
 }
 
 bool SlicedCommands::conflicts(const Command& command, std::span<const Slice> argv) const {
   const KeyHold& hold = core_.keyspace.hold();
-  const bool writes = (command.flags & kCmdWrite) != 0 || command.program != Program::kNone;
-  if (!writes && hold.target == nullptr) return false;
-  search::KeyView* const view = query_view(hold);
+  const bool writes = may_write_keys(command);
+  if (hold.target == nullptr && (!writes || hold.source == nullptr)) return false;
   // A write without keys (FLUSHALL, FLUSHDB, SWAPDB) may affect any held key.
-  if (!has_keys(command))
-    return writes && (view == nullptr || search::may_disturb_query(*core_.search, command.fullname, argv));
+  if (!has_keys(command)) return writes;
   // Compares only key names, not databases. At worst a request is postponed unnecessarily.
   const auto held = [&](int at) {
     const Slice name = argv[static_cast<size_t>(at)];
-    // A query holds a source only until it has a copy, so the view decides.
-    if (view != nullptr) return view->delays_write(name);
     return (hold.target != nullptr && hold.target->key() == name) ||
            (writes && hold.source != nullptr && hold.source->key() == name);
   };
@@ -121,47 +126,52 @@ bool SlicedCommands::postpones(const Client& c, const Pending& p) {
   // A blocked client whose command is being rerun must not be postponed, or a later client would take the
   // element that it was waiting for.
   if (c.flags.fake || c.flags.slot_import || c.resumed != nullptr) return false;
-  const auto queued_conflicts = [&](const Transaction::Queued& queued) {
-    return conflicts(*queued.command, queued.request.args());
-  };
-  const bool waits = c.transaction == nullptr
-                         ? conflicts(*p.command, p.args())
-                         : p.command->has(Trait::kRunsTransaction) &&
-                               (conflicts(*p.command, p.args()) ||
-                                std::ranges::any_of(c.transaction->queue, queued_conflicts));
-  if (waits) gate_ = Gate::kPostponing;
-  return waits;
+  bool waits_for_command = false, waits_for_query = false;
+  for_each_command_of(c, p, [&](const Command& command, std::span<const Slice> argv) {
+    waits_for_command |= conflicts(command, argv);
+    waits_for_query |= may_write_keys(command) && queries_.delays(command, argv);
+  });
+  if (!waits_for_command && !waits_for_query) return false;
+  if (waits_for_command) gate_ = Gate::kPostponing;
+  for_each_command_of(c, p, [&](const Command& command, std::span<const Slice> argv) {
+    if (may_write_keys(command)) queries_.note_postponed(command, argv);
+  });
+  return true;
 }
 
 bool SlicedCommands::released() {
-  if (gate_ != Gate::kReleased) return false;
-  gate_ = Gate::kResumed;
+  if (gate_ != Gate::kReleased && !queries_.has_released_writes()) return false;
+  if (gate_ == Gate::kReleased) gate_ = Gate::kResumed;
+  queries_.retry_postponed();
   return true;
 }
 
 bool SlicedCommands::run(uint64_t clients_us) {
   if (is_idle()) return false;
   if (gate_ == Gate::kResumed) gate_ = Gate::kOpen;
-  if (job_ != nullptr && !job_->fiber.done()) {
-    run_slice(mono_us() +
-              command_slice_us(clients_us, static_cast<uint64_t>(core_.settings.slice_threshold)));
-    if (Client* const c = job_->client) {
-      parts_.client_limits.client_changed(*c);
-      parts_.client_limits.enforce_output_limit(*c);
-    }
+  const bool is_shared = job_ != nullptr && queries_.running() > 0;
+  const uint64_t slice_us =
+      command_slice_us(clients_us, static_cast<uint64_t>(core_.settings.slice_threshold)) /
+      (is_shared ? 2 : 1);
+  if (job_ != nullptr && !job_->done()) {
+    run_slice(mono_us() + slice_us);
+    job_->enforce_limits(parts_.client_limits);
   }
-  if (job_ != nullptr && job_->fiber.done()) end_job();
-  search::KeyView* const view = query_view(core_.keyspace.hold());
-  if (view != nullptr && view->has_released_writes() && gate_ == Gate::kPostponing) gate_ = Gate::kReleased;
-  while (Client* const overdue = core_.search->first_overdue()) {
-    std::erase(queue_, overdue);
-    core_.search->rerun_queued(*overdue);
-  }
+  if (job_ != nullptr && job_->done()) std::exchange(job_, nullptr)->end(parts_.stats);
+  queries_.run(slice_us, parts_.client_limits, parts_.stats);
+  set_hold(core_.keyspace.hold());
   return true;
 }
 
 void SlicedCommands::start_queued() {
-  while (job_ == nullptr && gate_ == Gate::kOpen && !queue_.empty()) run_next_queued();
+  while (job_ == nullptr && gate_ == Gate::kOpen && !queue_.empty()) {
+    Client& c = *queue_.front();
+    queue_.pop_front();
+    granted_ = &c;
+    rerun_from_queue(c);
+    granted_ = nullptr;
+  }
+  while (Client* const c = queries_.take_ready()) rerun_from_queue(*c);
 }
 
 bool SlicedCommands::continue_deletion() {
@@ -171,77 +181,54 @@ bool SlicedCommands::continue_deletion() {
   return true;
 }
 
-// Never inlined: key lookups call this function, and GET inlines everything that it calls. Inlining this
-// function into GET adds 15 minutes to the link time.
+bool SlicedCommands::is_using(const Entry& e) const {
+  return core_.keyspace.hold().covers(&e) ||
+         queries_.has_source([&](const Entry& source) { return &source == &e; });
+}
+
+bool SlicedCommands::uses_values() const {
+  const KeyHold& hold = core_.keyspace.hold();
+  return hold.source != nullptr || hold.target != nullptr ||
+         queries_.has_source([](const Entry&) { return true; });
+}
+
+bool SlicedCommands::reads_expiring_hash() const {
+  const auto expires = [](const Entry& e) {
+    return e.type() == Type::kHash && hash_has_deadlines(e.collection());
+  };
+  const Entry* const source = core_.keyspace.hold().source;
+  return (source != nullptr && expires(*source)) || queries_.has_source(expires);
+}
+
+// The next three are never inlined: key lookups call them, and GET inlines everything that it calls. Inlining
+// them into GET adds 15 minutes to the link time.
+[[gnu::noinline, gnu::cold]] void SlicedCommands::complete_command() {
+  if (job_ != nullptr && !job_->done()) run_slice(std::numeric_limits<uint64_t>::max());
+}
+
 [[gnu::noinline, gnu::cold]] void SlicedCommands::complete() {
-  run_slice(std::numeric_limits<uint64_t>::max());
+  const KeyHold& hold = core_.keyspace.hold();
+  if (hold.source != nullptr || hold.target != nullptr) complete_command();
+  queries_.complete();
 }
 
-// May run inside any command or on the loader's fiber, so it neither closes clients nor enters JavaScript.
+[[gnu::noinline]] void SlicedCommands::before_change(const Database& db, const Entry& e) {
+  if (core_.keyspace.hold().covers(&e)) complete_command();
+  queries_.before_change(db, e);
+}
+
 void SlicedCommands::run_slice(uint64_t until_us) {
-  Job& job = *job_;
-  const uint64_t began = ticks();
-  job.slice.run(&job.fiber, until_us);
-  if (job.out.turn_bytes() > 0) {
-    const SmallPageScope small_pages;
-    job.out.settle();
-  }
-  job.arena.reset();
-  job.run_ns += ticks_to_ns(ticks() - began);
-  if (job.client != nullptr) job.client->sliced.reply_memory = job.out.total_memory();
-  if (!job.fiber.done()) return;
-  core_.keyspace.set_hold({});
+  job_->run_slice(until_us);
+  if (!job_->done()) return;
+  set_hold({});
   if (gate_ == Gate::kPostponing) gate_ = Gate::kReleased;
-  if (job.client != nullptr) deliver_reply();
-}
-
-// Runs before the keys can change again, so that an invalidation follows the reply that it invalidates.
-void SlicedCommands::deliver_reply() {
-  Client& c = *job_->client;
-  c.sliced.reply_memory = 0;
-  if (c.flags.output_dropped) return;
-  c.output_backlog += job_->out.bytes();
-  c.out.splice(job_->out);
-  if (core_.commits.enabled) c.flags.exposes_data = true;
-  // Tracks the keys again, because the tracking table may have dropped them while the command ran.
-  const SavedRequest* const request = c.blocked_in();
-  if (c.tracking != nullptr && request != nullptr && (c.last_command->flags & kCmdReadonly) != 0)
-    core_.tracking.remember(c, *c.last_command, request->args());
-  c.output_added();
-}
-
-void SlicedCommands::end_job() {
-  const std::unique_ptr<Job> job = std::move(job_);
-  if (job->client == nullptr) return;
-  Client& c = *job->client;
-  const SavedRequest& request = *c.blocked_in();
-  const CommandCost cost{c.sliced.run_ns + job->run_ns, request.wire_bytes(), job->reply.written()};
-  if (core_.slot_stats.on()) {
-    core_.slot_stats.add(
-        c.sliced.slot,
-        {.cpu_us = cost.ns / 1000, .bytes_in = cost.request_bytes, .bytes_out = cost.reply_bytes});
-  }
-  parts_.stats.log_command(c, *c.last_command, request.args(), 0, cost);
-  parts_.stats.count_ended_wait(c, cost.ns);
-  c.unblocked();
-}
-
-// The request goes through admission again, since the server's role or slots may have changed.
-void SlicedCommands::run_next_queued() {
-  Client& c = *queue_.front();
-  queue_.pop_front();
-  granted_ = &c;
-  core_.search->rerun_queued(c);
-  granted_ = nullptr;
 }
 
 void SlicedCommands::forget(Client& c) {
+  queries_.forget(c);
   if (c.blocked != Blocked::kSlices) return;
   std::erase(queue_, &c);
-  if (job_ == nullptr || job_->client != &c) return;
-  job_->client = nullptr;
-  job_->reply.muted = true;
-  job_->out.clear();
+  if (job_ != nullptr && job_->client() == &c) job_->drop_client();
   c.sliced.reply_memory = 0;
 }
 

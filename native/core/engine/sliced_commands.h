@@ -1,4 +1,5 @@
-// Runs long commands in slices between turns, one command at a time. See docs/internals/long-commands.md.
+// Runs long commands in slices between turns: several searches (engine/sliced_queries.h), and one other
+// command at a time. See docs/internals/long-commands.md.
 //
 // A command takes effect when its handler runs: it is propagated, and its events are sent, at that moment.
 // Only the work on its value and its reply come later, on a fiber, while its keys are held
@@ -11,12 +12,10 @@
 #include <deque>
 #include <memory>
 
+#include "engine/sliced_queries.h"
 #include "state/core.h"
 
 namespace kvasir {
-
-class ClientLimits;
-class CommandStats;
 
 class SlicedCommands final : private KeyHolder {
  public:
@@ -30,9 +29,11 @@ class SlicedCommands final : private KeyHolder {
   SlicedCommands(const SlicedCommands&) = delete;
   SlicedCommands& operator=(const SlicedCommands&) = delete;
 
-  // These implement Executor::request_slices() and Executor::start_slices().
+  // These implement the methods of Executor.
   Slicing request(const Call& call);
   Reply& start(const Call& call, SlicedWork work);
+  Slicing request_query(const Call& call, Slice subject, uint64_t deadline_us);
+  void start_query(const Call& call, SlicedQuery query);
 
   // Whether the request has to wait for the held keys. Precondition: a key is held.
   bool postpones(const Client& c, const Pending& p);
@@ -46,25 +47,34 @@ class SlicedCommands final : private KeyHolder {
   void start_queued();
   // Continues a deletion at once, because memory is short. False: none is running.
   bool continue_deletion();
-  [[nodiscard]] bool is_idle() const { return job_ == nullptr && queue_.empty() && gate_ == Gate::kOpen; }
+  [[nodiscard]] bool is_idle() const { return may_start_command() && queries_.is_idle(); }
+  // Whether a command is in the middle of any value, or of a hash that has expiring fields.
+  [[nodiscard]] bool uses_values() const;
+  [[nodiscard]] bool reads_expiring_hash() const;
   // The client is being closed. Its command goes on without a reply.
   void forget(Client& c);
 
  private:
-  struct Job;
   // Postponed requests get a whole turn before the next command starts, so that they cannot starve.
   enum class Gate : uint8_t { kOpen, kPostponing, kReleased, kResumed };
 
   void complete() override;
+  void complete_command() override;
+  void advance(const KeyReader& reader) override { queries_.advance(reader); }
+  void before_change(const Database& db, const Entry& e) override;
+  [[nodiscard]] bool is_using(const Entry& e) const override;
+
+  [[nodiscard]] bool may_start_command() const {
+    return job_ == nullptr && queue_.empty() && gate_ == Gate::kOpen;
+  }
+  void set_hold(KeyHold hold);
   void run_slice(uint64_t until_us);
-  void deliver_reply();
-  void end_job();
-  void run_next_queued();
   [[nodiscard]] bool conflicts(const Command& command, std::span<const Slice> argv) const;
 
   Core& core_;
   const Parts parts_;
-  std::unique_ptr<Job> job_;
+  SlicedQueries queries_{&core_};
+  std::unique_ptr<SlicedJob> job_;
   std::deque<Client*> queue_;  // clients whose long commands have not started, oldest first
   const Client* granted_ = nullptr;
   Gate gate_ = Gate::kOpen;

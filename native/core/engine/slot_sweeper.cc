@@ -48,7 +48,8 @@ void SlotSweeper::forget() {
 bool SlotSweeper::step(SlotDeletion& deletion) {
   Keyspace& ks = core_->keyspace;
   const bool lazy = ks.lazyfree_server_del;
-  const bool more = deletion.step(ks, lazy, kChainsPerStep, [&](KeyWriter& key) {
+  const size_t chains = ks.changes_may_be_slow() ? 1 : kChainsPerStep;
+  const bool more = deletion.step(ks, lazy, chains, [&](KeyWriter& key) {
     signals_->propagate_delete(ks.db(key.db().id()), key.name(), lazy);
     key.attribute_to_server();
     key.changed_without_event();

@@ -132,9 +132,9 @@ ExpireCycle::End ExpireCycle::run_keys(uint64_t start, uint64_t limit_us) {
       uint64_t sampled = 0;
       uint64_t expired = 0;
       const int64_t samples_before = ttl_samples;
-      bool wrapped = false;
+      bool wrapped = false, is_late = false;
       // Empty buckets are cheap but not free, so the number of buckets visited is limited too.
-      for (uint64_t buckets = 0; sampled < want && buckets < want * 10; buckets++) {
+      for (uint64_t buckets = 0; sampled < want && buckets < want * 10 && !is_late; buckets++) {
         db.expire_cursor =
             db.scan(KeyIndex::kExpiring, db.expire_cursor, 0, last_slot, true, [&](const Entry* e) {
               const int64_t ttl = e->expire_ms() - ks_.now_ms;
@@ -151,6 +151,7 @@ ExpireCycle::End ExpireCycle::run_keys(uint64_t start, uint64_t limit_us) {
           wrapped = true;
           break;
         }
+        is_late = expired > 0 && ks_.changes_may_be_slow() && clock_() - start >= limit_us;
       }
       sampled_ += sampled;
       expired_ += expired;
@@ -160,7 +161,7 @@ ExpireCycle::End ExpireCycle::run_keys(uint64_t start, uint64_t limit_us) {
         ttl_samples = 0;
       }
       again = !wrapped && db.expires_size() != 0 && (sampled == 0 || expired * 100 / sampled > acceptable);
-      const bool check = steps % kStepsPerCheck == 0;
+      const bool check = is_late || steps % kStepsPerCheck == 0;
       if (ttl_samples != 0 && (check || !again)) {
         average_ttl(db, ttl_sum, ttl_samples, ttl_steps);
         ttl_sum = ttl_samples = 0;
@@ -191,7 +192,7 @@ void ReplicaKeyExpiry::run() {
     const bool due = has_deadline && ks_.now_ms > e->expire_ms();
     if (due) ks_.delete_expired(db, k);
     if (due || !has_deadline) keys.erase(it);
-    if (n % 64 == 0 && mono_us() >= end) return;
+    if ((due || n % 64 == 0) && mono_us() >= end) return;
   }
 }
 

@@ -54,8 +54,9 @@ size_t Keyspace::expire_fields(Database& db, size_t max, bool* looked) {
   if (!*looked) return 0;
   const std::string key = e->key().str();
   const KeyRef k = ref(key);
-  if (db.hidden(k.slot) || hold_.covers(e)) {
-    hash_set_filed_ms(e->collection(), hold_.covers(e) ? now_ms : now_ms + kHiddenRetryMs);
+  const bool is_held = hold_.holder != nullptr && hold_.holder->is_using(*e);
+  if (db.hidden(k.slot) || is_held) {
+    hash_set_filed_ms(e->collection(), is_held ? now_ms : now_ms + kHiddenRetryMs);
     db.hash_deadlines_.add(e);
     return 0;
   }

@@ -162,8 +162,7 @@ Entry* Keyspace::set_expire(Database& db, const KeyRef& k, EntrySlot slot, int64
 }
 
 void Keyspace::changing_during_hold(const Database& db, const Entry& e) const {
-  if (hold_.covers(&e) || (hold_.reader != nullptr && !hold_.reader->before_change(db, e)))
-    complete_held_work();
+  hold_.holder->before_change(db, e);
 }
 
 void Keyspace::store_held_target(const Collection& c) {

@@ -180,11 +180,14 @@ class Keyspace : public AccessContext {
   // --- keys of a command that runs in slices (key_hold.h) ---
   [[nodiscard]] const KeyHold& hold() const { return hold_; }
   void set_hold(const KeyHold& hold) { hold_ = hold; }
+  // Whether one change of a key can take long, because it may reach a search index. A slice of background
+  // work then reads the clock after each key.
+  [[nodiscard]] bool changes_may_be_slow() const { return observers.any(kObserveChanges); }
   // Stores the final collection of the hold's target.
   void store_held_target(const Collection& c);
   // Must be called before reading values without lookup_read().
   void complete_held_edit() const {
-    if (hold_.target != nullptr) hold_.holder->complete();
+    if (hold_.target != nullptr) hold_.holder->complete_command();
   }
   // Finds a key whose value will be read. Does not check expiry, count a hit or miss, or update the access
   // time.

@@ -11,6 +11,7 @@
 #include "state/client_memory.h"
 #include "state/command.h"
 #include "state/held_output.h"
+#include "state/resumable_state.h"
 
 namespace kvasir {
 
@@ -101,6 +102,7 @@ struct Client {
   User* user = nullptr;
   const Command* last_command = nullptr;
   const ResumedWait* resumed = nullptr;  // set while its blocked command is rerun
+  ResumableState resumable;
 
   // --- accounting (CLIENT LIST, INFO) ---
   int64_t created_ms = 0;

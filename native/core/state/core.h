@@ -233,6 +233,10 @@ class Executor {
   // Called by the handler to leave the rest of the command to `work`, which runs in slices. Returns the Reply
   // that SlicedWork::body will write to.
   virtual Reply& start_slices(const Call& call, SlicedWork work) = 0;
+  // The same for a search of the key or index named `subject`. A queued one runs again at `deadline_us`
+  // (mono_us()) at the latest.
+  virtual Slicing request_query(const Call& call, Slice subject, uint64_t deadline_us) = 0;
+  virtual void start_query(const Call& call, SlicedQuery query) = 0;
   // The number of writes so far that went to the AOF but not to the replication log.
   [[nodiscard]] virtual uint64_t aof_inserts() const = 0;
   // The bytes of used_memory that do not count towards maxmemory.

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 
 #include "keyspace/key_hold.h"
 #include "resp/reply.h"
@@ -21,6 +22,12 @@ struct SlicedWork {
   // Runs on a fiber, after the handler has returned, so it must own what it uses apart from the held values.
   // It writes the whole reply, and may use Reply::begin_aggregate() only for the outermost length.
   std::function<void(Reply&)> body;
+};
+
+// A search, which takes turns with other searches and with the one other long command.
+struct SlicedQuery {
+  std::shared_ptr<KeyReader> reader;  // nullptr: it reads no key
+  std::function<void(Reply&)> body;   // as in SlicedWork
 };
 
 }  // namespace kvasir

@@ -11,11 +11,12 @@ const CREATE = 'FT.CREATE i PREFIX 1 d SCHEMA g TAG';
 const COLUMNS = [...'abcdefhijk'];
 /** One document gives 20^10 combinations, all of one group. */
 const ENDLESS = [
-  ...words('FT.AGGREGATE i *'),
+  ...words('FT.AGGREGATE i * LOAD 1 g'),
   ...COLUMNS.flatMap((name) => ['APPLY', `split("${Array(20).fill(1)}")`, 'AS', name]),
   ...['GROUPBY', COLUMNS.length, ...COLUMNS.map((name) => `@${name}`)],
 ];
 const LARGE_HASH = 100_000;
+const MAX_RUNNING = 32;
 
 async function connect(server: RunningKvasir) {
   const client = await server.connect();
@@ -56,12 +57,52 @@ test('a client that has only ended its input is told', async () => {
   expect(await reply).toMatchObject(failsWith('cancelled because its connection was closed'));
 });
 
-test('a query times out in the queue of long commands', async () => {
+test('a query times out in the queue', async () => {
   await fillAndStartEndless();
+  for (let i = 1; i < MAX_RUNNING; i++) await startEndless();
+  await untilBlocked(s.client, MAX_RUNNING);
   expect(await s.client.send(...ENDLESS, 'TIMEOUT', 50)).toMatchObject(
     failsWith('Timeout limit was reached'),
   );
+  await untilBlocked(s.client, MAX_RUNNING);
+});
+
+test('searches and other long commands are answered during a query, and see the writes to its index', async () => {
+  await fillAndStartEndless('VADD set VALUES 1 1 a SETATTR {"n":1}', 'RPUSH list a b c');
+  const replies = await must(
+    s.client,
+    'HSET d g y',
+    'HSET d2 g y',
+    'FT.SEARCH i @g:{y} NOCONTENT',
+    'VSIM set ELE a FILTER .n==1',
+    'LRANGE list 0 -1',
+    'MULTI',
+    'DEL d',
+    'FT.SEARCH i * NOCONTENT',
+    'EXEC',
+  );
+  expect(replies.slice(2, 5)).toEqual([[2, 'd', 'd2'], ['a'], ['a', 'b', 'c']]);
+  expect(replies.at(-1)).toEqual([1, [1, 'd2']]);
   await untilBlocked(s.client, 1);
+});
+
+test('eviction does not wait for a query', async () => {
+  await fillAndStartEndless();
+  await must(s.client, 'CONFIG SET maxmemory-policy allkeys-lru maxmemory 1');
+  await poll(() => s.client.send('DBSIZE')).toBe(0);
+  await must(s.client, 'CONFIG SET maxmemory-policy noeviction maxmemory 0');
+  await untilBlocked(s.client, 1);
+});
+
+test('no query overtakes a flush that waits', async () => {
+  const { id } = await fillAndStartEndless();
+  const flushed = (await connect(s.server)).send('FLUSHALL');
+  await untilBlocked(s.client, 2);
+  const later = await startEndless();
+  await untilBlocked(s.client, 3);
+  await must(s.client, `CLIENT KILL ID ${id}`);
+  expect(await flushed).toBe('OK');
+  expect(await later.reply).toMatchObject(failsWith('no such index'));
 });
 
 const UNRELATED_CHANGES = [

@@ -63,3 +63,13 @@ test('a server far over its limit still answers after a deletion inside a docume
   await must(s.client, 'JSON.SET d $ {"g":["a","b"]}', 'CONFIG SET maxmemory 1', 'JSON.DEL d $.g[0]');
   expect([await found(s.client, '@g:{a}'), await found(s.client, '@g:{b}')]).toEqual([[], ['d']]);
 });
+
+test.each([
+  'SORTBY 2 @n DESC LIMIT 0 1',
+  'GROUPBY 0 REDUCE FIRST_VALUE 4 @wide BY @n DESC REDUCE MAX 1 @n AS n',
+])('%s does not keep the rows that it has displaced', async (steps) => {
+  const fill = ['EVAL', `for i = 1, 2000 do redis.call('HSET', 'd' .. i, 'n', i) end`, 0];
+  await must(s.client, 'FT.CREATE i SCHEMA n NUMERIC', fill, 'CONFIG SET maxmemory 16mb');
+  const [reply] = await must(s.client, `FT.AGGREGATE i * APPLY "${'x'.repeat(20_000)}" AS wide ${steps}`);
+  expect((reply as string[][])[1]).toContain('2000');
+});

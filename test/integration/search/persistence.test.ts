@@ -117,6 +117,8 @@ test.each(['SAVE', 'BGSAVE'])('the graph is restored after %s, not built again',
   await expect.poll(() => infoField(client, 'search_unlinked_vectors', 'search')).toBe('0');
   const [answer] = await must(client, query, save);
   await expect.poll(() => infoField(client, 'rdb_bgsave_in_progress', 'persistence')).toBe('0');
+  // This saves the graph again before it has been restored.
+  await must(client, 'MULTI', 'DEBUG RELOAD NOSAVE', 'DEBUG RELOAD', 'EXEC');
   // Nothing can be linked between the commands of a transaction.
   const [reloaded] = (await must(client, 'MULTI', 'DEBUG RELOAD NOSAVE', query, 'INFO search', 'EXEC')).slice(
     -1,

@@ -209,7 +209,7 @@ describe('on hashes', () => {
     ['FT.SEARCH i * LIMIT 0', 'Bad arguments for LIMIT'],
     ['FT.SEARCH i * SORTBY zz', 'Property `zz` not loaded nor in schema'],
     ['FT.SEARCH no *', 'no such index'],
-    ['FT.DROPINDEX no', 'Unknown index name'],
+    ['FT.DROPINDEX no', 'Unknown Index name'],
     ['FT.CREATE i SCHEMA t TEXT', 'Index already exists'],
     ['FT.CREATE j LANGUAGE german SCHEMA t TEXT', 'LANGUAGE german is not supported'],
     ['FT.CREATE j SCHEMA t TEXT PHONETIC dm:en', 'PHONETIC is not supported'],

@@ -67,10 +67,33 @@ test('a long query sees one point in time while writes go on, and the next one s
     `SET d:${i + 201} x`,
   ]).flat();
   await must(s.client, ...writes);
-  // The writes did not wait for the query: the index is still pinned.
-  expect((await indexInfo(s.client)).num_docs).toBe(COUNT);
   expect(await s.client.send(...words('FT.SEARCH i * LIMIT 0 0'))).toEqual([COUNT - 200]);
+  // These reuse the ids of deleted documents, and expiry changes a document without a write.
+  await must(s.client, ...Array.from({ length: 300 }, (_, i) => `HSET d:new${i} v 7`), 'PEXPIRE d:400 1');
   expect(await sum).toEqual([1, ['sum', String(COUNT)]]);
+});
+
+test('a long query sees the keys that are evicted while it runs', async () => {
+  const { sum } = await startSlowSum();
+  await must(s.client, 'CONFIG SET maxmemory-policy allkeys-random maxmemory 1');
+  await expect.poll(() => s.client.send('DBSIZE')).toBe(0);
+  await must(s.client, 'CONFIG SET maxmemory-policy noeviction maxmemory 0');
+  expect(await sum).toEqual([1, ['sum', String(COUNT)]]);
+});
+
+test('indexes that share a scan each get their keys, although one of them is dropped', async () => {
+  await fill();
+  const create = (prefix: number) => `FT.CREATE i${prefix} PREFIX 1 d:${prefix} SCHEMA n NUMERIC`;
+  const replies = await must(
+    s.client,
+    ...[3, 4, 45].map(create),
+    'FT.INFO i3',
+    'FT.DROPINDEX i3',
+    'FT.SEARCH i45 * LIMIT 0 0',
+    'FT.INFO i4',
+  );
+  expect(replies.at(-2)).toEqual([111]);
+  expect(pairs(replies.at(-1))).toMatchObject({ indexing: 0, num_docs: 1111 });
 });
 
 test.each(['FLUSHALL', 'FT.DROPINDEX i DD', 'FT.ALTER i SCHEMA ADD v TAG', 'SWAPDB 0 1', 'FT.SEARCH i *'])(

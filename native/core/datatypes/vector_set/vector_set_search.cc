@@ -136,8 +136,8 @@ void vsim_command(Call& call) {
   // A long filter makes each element cost as much as several.
   constexpr size_t kStepsPerElement = 16;
   const size_t weight = 1 + (request.filter ? request.filter->steps() / kStepsPerElement : 0);
-  reply_from(call, *found.entry, work * weight, set.size() * weight,
-             [&set, request = std::move(request)](Reply& reply) { reply_similar(reply, set, request); });
+  search_in(call, *found.entry, work * weight, set.size() * weight,
+            [&set, request = std::move(request)](Reply& reply) { reply_similar(reply, set, request); });
 }
 
 }  // namespace

@@ -2,8 +2,8 @@
 // on when their input has ended.
 #include "search/aggregate/aggregation.h"
 
-#include "search/query/best.h"
 #include "search/aggregate/groups.h"
+#include "search/query/best.h"
 #include "search/query/hits.h"
 #include "search/query/key_view.h"
 
@@ -14,8 +14,10 @@ namespace {
 using Row = std::span<Value>;
 
 struct NumberedRow {
-  Value* values;
+  std::span<const Value> values;
   size_t number;  // breaks ties, so that the sort is stable
+
+  NumberedRow copy_to(Arena& arena) const { return {Value::list(values).copy_to(arena).items(), number}; }
 };
 
 struct RowOrder {
@@ -35,43 +37,55 @@ struct RowOrder {
 // The documents of a query, as the values that LOAD steps read.
 class RowSource {
  public:
-  RowSource(const Query& query, const KeyView& view, const Scope* scope, Work& work)
+  RowSource(const Aggregation& aggregation, const Query& query, const KeyView& view, const Scope* scope,
+            Work& work)
       : query_(query),
         reported_(query.reported()),
         view_(view),
         work_(work),
-        hits_(query, view.index(), work, Hits::kAll, scope) {}
+        hits_(query, view.index(), work, Hits::kAll, scope) {
+    bool reads_keys = false;
+    for (const Step& step : aggregation.steps) {
+      const auto* const load = std::get_if<LoadStep>(&step);
+      if (load == nullptr || load->what == LoadStep::What::kDistance) continue;
+      if (load->what == LoadStep::What::kScore) hits_.keep_scores(work);
+      reads_keys |= load->what != LoadStep::What::kScore;
+    }
+    view.release_index(reads_keys ? std::span(hits_.ids()) : std::span<const Id>(), work);
+  }
 
-  [[nodiscard]] const Ids& ids() const { return hits_.ids(); }
+  [[nodiscard]] size_t size() const { return hits_.ids().size(); }
   // Missing without KNN.
   [[nodiscard]] Value knn_distance(Row row) const {
     return query_.nearest ? distance(*query_.nearest, id_of(row)) : Value();
   }
 
   Value load(const LoadStep& step, Row row, Arena& arena) const {
-    const Document& document = view_.index().document(id_of(row));
+    const Id id = id_of(row);
     work_.spend(Work::kLookupSteps);
     switch (step.what) {
       case LoadStep::What::kKey:
-        return Value::text(document.key());
+        return Value::text(view_.key(id, arena));
       case LoadStep::What::kScore:
-        return Value::computed(hits_.score(document.id));
+        return Value::computed(hits_.score(position_of(row)));
       case LoadStep::What::kDistance:
-        return distance(*reported_[step.position], document.id);
+        return distance(*reported_[step.position], id);
       case LoadStep::What::kField:
-        return view_.read_field(document, step.position, arena, work_);
+        return view_.read_field(id, step.position, arena, work_);
       case LoadStep::What::kSortKey:
-        return view_.read_sort_key(document, step.position, arena, work_);
+        return view_.read_sort_key(id, step.position, arena, work_);
       case LoadStep::What::kLocation:
       case LoadStep::What::kAll:
         break;
     }
-    return step.location ? view_.read(document, *step.location, arena, work_)
-                         : view_.read_all(document, arena, work_);
+    return step.location ? view_.read(id, *step.location, arena, work_) : view_.read_all(id, arena, work_);
   }
 
  private:
-  static Id id_of(Row row) { return static_cast<Id>(row[Aggregation::kDocumentColumn].number()); }
+  static size_t position_of(Row row) {
+    return static_cast<size_t>(row[Aggregation::kDocumentColumn].number());
+  }
+  [[nodiscard]] Id id_of(Row row) const { return hits_.ids()[position_of(row)]; }
   [[nodiscard]] Value distance(const VectorSearch& search, Id id) const {
     const std::optional<float> found = hits_.distance(search, id);
     return found ? Value::computed(*found) : Value();
@@ -81,7 +95,7 @@ class RowSource {
   const std::vector<const VectorSearch*> reported_;
   const KeyView& view_;
   Work& work_;
-  const Hits hits_;
+  Hits hits_;
 };
 
 // The first step that needs the rows of all shards. With KNN, the choice of the rows does.
@@ -116,7 +130,7 @@ class Pipeline {
   }
 
   std::shared_ptr<Table> run() {
-    for (const Id id : source_->ids()) pass(new_row(id), 0);
+    for (size_t hit = 0; hit < source_->size(); hit++) pass(new_row(hit), 0);
     return finish();
   }
 
@@ -126,8 +140,8 @@ class Pipeline {
     Stage* const shared = shared_stage();
     if (shared != nullptr && shared->groups) shared->groups->keep_distinct_values();
     size_t rows = 0;
-    for (const Id id : source_->ids()) {
-      const Row row = new_row(id);
+    for (size_t hit = 0; hit < source_->size(); hit++) {
+      const Row row = new_row(hit);
       if (!apply_steps(row, 0, merged_from_)) continue;
       rows++;
       if (shared != nullptr && (shared->sorted || shared->groups)) {
@@ -137,10 +151,7 @@ class Pipeline {
       }
     }
     if (shared != nullptr && shared->sorted) {
-      for (const NumberedRow& kept : shared->sorted->take_sorted()) {
-        scratch_.clear();
-        write_row({kept.values, width_}, out);
-      }
+      for (const NumberedRow& kept : shared->sorted->take_sorted()) write_row(new_row(kept), out);
     }
     out.number(0);
     out.number(rows);
@@ -159,7 +170,7 @@ class Pipeline {
       while (in.number(1) == 1) {
         scratch_.clear();
         const Row row = read_row(in, query_.nearest ? kept_ : scratch_);
-        query_.nearest ? nearest.push_back({row.data(), nearest.size()}) : pass(row, merged_from_);
+        query_.nearest ? nearest.push_back({row, nearest.size()}) : pass(row, merged_from_);
       }
       rows += in.number(kIdLimit);
       if (shared != nullptr && shared->groups) shared->groups->merge(in);
@@ -183,11 +194,17 @@ class Pipeline {
   };
 
   // Ends the life of the previous row.
-  Row new_row(Id document = kNoId) {
+  Row new_row(size_t hit = 0) {
     scratch_.clear();
     work_.spend(1 + width_ / 4);
     const Row row{scratch_.make<Value>(width_), width_};
-    row[Aggregation::kDocumentColumn] = Value::stored(document);
+    row[Aggregation::kDocumentColumn] = Value::stored(static_cast<double>(hit));
+    return row;
+  }
+
+  Row new_row(const NumberedRow& kept) {
+    const Row row = new_row();
+    std::ranges::copy(kept.values, row.begin());
     return row;
   }
 
@@ -212,11 +229,7 @@ class Pipeline {
 
   void drain(size_t step) {
     if (const std::unique_ptr<SortedRows>& sorted = stages_[step].sorted) {
-      for (const NumberedRow& kept : sorted->take_sorted()) {
-        const Row row = new_row();
-        std::copy_n(kept.values, row.size(), row.begin());
-        pass(row, step + 1);
-      }
+      for (const NumberedRow& kept : sorted->take_sorted()) pass(new_row(kept), step + 1);
     }
     const std::unique_ptr<Groups>& groups = stages_[step].groups;
     for (size_t group = 0; groups && group < groups->size(); group++) {
@@ -254,10 +267,7 @@ class Pipeline {
   void pass_nearest(Vector<NumberedRow>& rows, size_t count) {
     const SortStep by_distance{.keys = {{Aggregation::kDocumentColumn}}};
     std::sort(rows.begin(), rows.end(), RowOrder{&by_distance, &work_});
-    for (const NumberedRow& row : std::span(rows).first(std::min(count, rows.size()))) {
-      scratch_.clear();
-      pass({row.values, width_}, 0);
-    }
+    for (const NumberedRow& row : std::span(rows).first(std::min(count, rows.size()))) pass(new_row(row), 0);
   }
 
   // The rows that reached the first SORTBY or LIMIT after the last step that drops or merges rows.
@@ -287,10 +297,11 @@ class Pipeline {
     return stage.received > step.offset && stage.received - step.offset <= step.count;
   }
   bool apply(const SortStep& /*step*/, Stage& stage, Row row) {
-    if (!stage.sorted->wants({row.data(), stage.received})) return false;
-    auto* const copy = kept_.make<Value>(row.size());
-    for (size_t i = 0; i < row.size(); i++) copy[i] = copy_value(row[i], kept_);
-    stage.sorted->add({copy, stage.received});
+    work_.spend(2 * row.size() + Value::list(row).weight() / Work::kBytesPerStep);
+    sorted_bytes_ -= stage.sorted->bytes();
+    stage.sorted->offer({row, stage.received});
+    sorted_bytes_ += stage.sorted->bytes();
+    Work::require_room(kept_.bytes() + sorted_bytes_);
     return false;
   }
   static bool apply(const GroupStep& /*step*/, Stage& stage, Row row) {
@@ -307,7 +318,7 @@ class Pipeline {
   Value copy_value(const Value& value, Arena& arena) {
     const size_t bytes = value.weight();
     work_.spend(2 + bytes / Work::kBytesPerStep);
-    Work::require_room(kept_.bytes() + table_->arena.bytes() + bytes);
+    Work::require_room(kept_.bytes() + sorted_bytes_ + table_->arena.bytes() + bytes);
     return value.copy_to(arena);
   }
 
@@ -348,6 +359,7 @@ class Pipeline {
   Arena scratch_;  // for the current row
   Arena kept_;     // for the stages
   std::vector<Stage> stages_;
+  size_t sorted_bytes_ = 0;
   Vector<Value> pairs_;
   std::shared_ptr<Table> table_ = std::make_shared<Table>();
 };
@@ -356,13 +368,13 @@ class Pipeline {
 
 std::shared_ptr<Table> aggregate(const Aggregation& aggregation, const Query& query, const KeyView& view,
                                  Work& work) {
-  const RowSource source(query, view, nullptr, work);
+  const RowSource source(aggregation, query, view, nullptr, work);
   return Pipeline(aggregation, query, &source, work).run();
 }
 
 void aggregate_part(const Aggregation& aggregation, const Query& query, const KeyView& view,
                     const Scope* scope, Work& work, PartWriter& out) {
-  const RowSource source(query, view, scope, work);
+  const RowSource source(aggregation, query, view, scope, work);
   Pipeline(aggregation, query, &source, work).write_part(out);
 }
 

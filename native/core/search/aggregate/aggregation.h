@@ -84,7 +84,7 @@ struct OutputColumn {
 };
 
 struct Aggregation {
-  // Holds the id of the row's document, until GROUPBY.
+  // Holds the position of the row's document among the hits, until GROUPBY.
   static constexpr size_t kDocumentColumn = 0;
 
   size_t width = 1;

@@ -60,9 +60,24 @@ void Groups::reduce(const Reducer& reducer, State& state, std::span<const Value>
 
 void Groups::reduce_first(const Reducer& reducer, State& state, const Value& value, const Value& order) {
   const bool descending = reducer.order && reducer.order->descending;
-  if (state.count++ > 0 && compare_for_sort(order, state.order, descending) >= 0) return;
-  state.value = value.copy_to(arena_);
-  state.order = order.copy_to(arena_);
+  if (state.count++ > 0 && compare_for_sort(order, state.first->order.value, descending) >= 0) return;
+  if (state.first == nullptr) state.first = arena_.make<First>(1);
+  assign(state.first->value, value);
+  assign(state.first->order, order);
+}
+
+void Groups::assign(Slot& slot, const Value& value) {
+  if (!value.is_text() || value.bytes().empty()) {
+    slot.value = value.copy_to(arena_);
+    return;
+  }
+  const Slice text = value.bytes();
+  if (text.size > slot.capacity) {
+    slot.capacity = std::max(text.size, 2 * slot.capacity);
+    slot.bytes = static_cast<char*>(arena_.take(slot.capacity));
+  }
+  std::copy_n(text.data, text.size, slot.bytes);
+  slot.value = Value::text({slot.bytes, text.size});
 }
 
 void Groups::reduce_value(const Reducer& reducer, State& state, const Value& value) {
@@ -155,7 +170,8 @@ Value Groups::result_of(const Reducer& reducer, const State& state) {
     case kList:
       return Value::list(kept(state));
     case kFirstValue:
-      return state.value.exists() ? state.value : Value::null();
+      return state.first != nullptr && state.first->value.value.exists() ? state.first->value.value
+                                                                         : Value::null();
     case kSample:
       return Value::list({state.sample, std::min(state.count, reducer.sample_size)});
     case kQuantile:
@@ -186,10 +202,11 @@ void Groups::write_part(PartWriter& out) {
       out.number(state.count);
       out.real(state.result);
       out.real(state.squares);
-      out.value(state.order);
+      const First first = state.first != nullptr ? *state.first : First();
+      out.value(first.order.value);
       out.value(state.sample != nullptr  ? result_of(reducer, state)
                 : state.items != nullptr ? Value::list(kept(state))
-                                         : state.value);
+                                         : first.value.value);
     }
   }
 }

@@ -35,11 +35,20 @@ class Groups {
     Value value;
     Item* next;
   };
+  // A value that is replaced many times, and reuses its memory.
+  struct Slot {
+    Value value;
+    char* bytes = nullptr;
+    size_t capacity = 0;
+  };
+  struct First {
+    Slot value, order;
+  };
   struct State {
     size_t count = 0;
     double result = 0;        // the sum, extreme or mean
     double squares = 0;       // of the deviations from the mean
-    Value value, order;       // FIRST_VALUE
+    First* first = nullptr;   // FIRST_VALUE
     Item* items = nullptr;    // the newest first
     Value* sample = nullptr;  // RANDOM_SAMPLE
   };
@@ -65,6 +74,7 @@ class Groups {
   void reduce_first(const Reducer& reducer, State& state, const Value& value, const Value& order);
   void merge_state(const Reducer& reducer, State& state, PartReader& in, Arena& scratch);
   void merge_sample(const Reducer& reducer, State& state, std::span<const Value> sample, size_t count);
+  void assign(Slot& slot, const Value& value);
   bool is_new(const State& state, const Value& value);
   void keep(State& state, const Value& value);
   std::span<Value> kept(const State& state);

@@ -1,5 +1,5 @@
-// Tells whether a client still wants the answer of its query. Queries have no default timeout and only one
-// long command runs at a time, so a query must not outlive its client.
+// Tells whether a client still wants the answer of its query. Queries have no default timeout, so a
+// query must not outlive its client.
 #pragma once
 
 #include <cstdint>

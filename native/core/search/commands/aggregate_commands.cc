@@ -208,11 +208,12 @@ void cursor_command(Call& call) {
   if (page_rows > 0) it->second.page_rows = page_rows;
   const auto threshold = static_cast<size_t>(call.core.settings.slice_threshold);
   const bool is_long = threshold > 0 && rows_of_next_page(it->second) >= threshold;
-  const Slicing how = is_long ? call.core.executor->request_slices(call) : Slicing::kWhole;
+  const Slicing how =
+      is_long ? call.core.executor->request_query(call, index.name, Work::kUnlimited) : Slicing::kWhole;
   if (how == Slicing::kQueued) return;
   const Page page = take_page(cursors, it);
   if (how == Slicing::kWhole) return page.write(call.reply());
-  call.core.executor->start_slices(call, {{}, [page](Reply& reply) { page.write(reply); }});
+  call.core.executor->start_query(call, {nullptr, [page](Reply& reply) { page.write(reply); }});
 }
 
 }  // namespace

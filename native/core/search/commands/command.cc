@@ -33,11 +33,38 @@ void require_indexing_room(const Call& call, const LiveIndex& index) {
        excerpt(*index.refused_key()) + "'");
 }
 
+// When a query first ran, as a mono_us() time. Its timeout includes the time that it has waited since.
+struct QueryStart {
+  uint64_t us;
+};
+
+uint64_t began_us_of(const Call& call) {
+  const auto* const start = call.client.resumable.find<QueryStart>();
+  return start != nullptr ? start->us : mono_us();
+}
+
+void keep_start(const Call& call) { call.client.resumable.keep(QueryStart{began_us_of(call)}); }
+
+size_t room_for_copies(uint64_t maxmemory) {
+  return maxmemory == 0 ? kMaxQueryMemory
+                        : std::clamp<size_t>(maxmemory / 4, kMinCopiedBytes, kMaxQueryMemory);
+}
+
+// Redis starts this error with the name. A name that a client could take for an error code follows a real
+// one.
+std::string missing_index_error(Slice name) {
+  const std::string text = excerpt(name);
+  const bool may_be_code =
+      std::ranges::any_of(text, is_blank) || text.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ") > 1;
+  return (may_be_code ? "ERR " : "") + text + ": no such index";
+}
+
 void run_in_slices(const Call& call, LiveIndex& index, uint64_t deadline_us, const QueryBody& body) {
-  const auto view = std::make_shared<KeyView>(&call.ks(), index);
-  index.pin();
-  auto job = [view, body, deadline_us, &index, &core = call.core, client_id = call.client.id,
-              began_us = call.core.search->command_began_us()](Reply& reply) {
+  const KeyView view(&call.ks(), index);
+  view.snapshot()->open(room_for_copies(call.core.settings.maxmemory),
+                        [&index, &catalog = *call.core.search] { catalog.schedule(index); });
+  auto job = [view, body, deadline_us, &core = call.core, client_id = call.client.id,
+              began_us = began_us_of(call)](Reply& reply) {
     Work::limit_memory(core.settings.maxmemory);
     uint64_t checked_us = began_us;
     const auto supervise = [&] {
@@ -46,18 +73,17 @@ void run_in_slices(const Call& call, LiveIndex& index, uint64_t deadline_us, con
         checked_us = now_us;
         if (is_abandoned(core, client_id, now_us - began_us)) fail(kAbandonedError);
       }
-      view->copy_awaited_keys();
+      view.snapshot()->supervise();
     };
     try {
       Work work(Work::kUnlimited, deadline_us, supervise);
-      body(*view, work, reply);
+      body(view, work, reply);
     } catch (const Error& error) {
       reply.error(error.reply);
     }
-    index.unpin();
-    core.search->schedule(index);
+    view.snapshot()->close();
   };
-  call.core.executor->start_slices(call, {{.reader = view.get()}, std::move(job)});
+  call.core.executor->start_query(call, {view.snapshot(), std::move(job)});
 }
 
 void require_prefixes(const Call& call, std::span<const std::string> prefixes, uint8_t access) {
@@ -97,13 +123,13 @@ void require_access_to_all_keys(const Call& call, uint8_t access) {
 
 LiveIndex& open_index(const Call& call, int at, const char* missing) {
   LiveIndex* const index = call.core.search->find(call.client.db, call.arg(at));
-  if (index == nullptr) fail(missing != nullptr ? missing : excerpt(call.arg(at)) + ": no such index");
+  if (index == nullptr) fail(missing != nullptr ? missing : missing_index_error(call.arg(at)));
   require_access(call, index->schema());
   return *index;
 }
 
 uint64_t deadline_of(const Call& call, size_t timeout_ms) {
-  return timeout_ms == 0 ? Work::kUnlimited : call.core.search->command_began_us() + timeout_ms * 1000;
+  return timeout_ms == 0 ? Work::kUnlimited : began_us_of(call) + timeout_ms * 1000;
 }
 
 bool catch_up_briefly(const Call& call, LiveIndex& index) {
@@ -126,6 +152,7 @@ bool make_current(const Call& call, LiveIndex& index, uint64_t deadline_us) {
   if (is_current) return true;
   require_indexing_room(call, index);
   if (mono_us() >= deadline_us) fail(kTimeoutError);
+  keep_start(call);
   catalog.wait(call.client, index, deadline_us);
   return false;
 }
@@ -181,7 +208,8 @@ bool run_query(const Call& call, LiveIndex& index, size_t timeout_ms, const Quer
       return true;
     } catch (const OverBudget&) {
       if (mono_us() >= deadline_us) fail(kTimeoutError);
-      how = call.core.executor->request_slices(call);
+      keep_start(call);
+      how = call.core.executor->request_query(call, index.name, deadline_us);
     }
   }
   if (how == Slicing::kSliced && index.needs_time_to_link()) {
@@ -190,9 +218,7 @@ bool run_query(const Call& call, LiveIndex& index, size_t timeout_ms, const Quer
   }
   if (how == Slicing::kSliced) {
     run_in_slices(call, index, deadline_us, body);
-  } else if (how == Slicing::kQueued) {
-    call.core.search->note_queued(call.client, deadline_us);
-  } else {
+  } else if (how == Slicing::kWhole) {
     Work work(Work::kUnlimited, deadline_us);
     body(view, work, call.reply());
   }

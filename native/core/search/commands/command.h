@@ -70,8 +70,9 @@ void end_resp3_results(Reply& reply, size_t total);
 // The handler that changes only this node's definitions. Fails unless `argv` is such a command.
 Handler definition_handler(std::span<const Slice> argv);
 
-// False if the write command, which has no keys, is known to leave the pinned index and its database alone.
-bool may_disturb_query(const Catalog& catalog, Slice name, std::span<const Slice> argv);
+// For a write command without keys: the indexes that it alters or drops. Nothing if it may change any key.
+std::optional<std::vector<const LiveIndex*>> indexes_changed_by(const Catalog& catalog, Slice name,
+                                                                std::span<const Slice> argv);
 
 void register_aggregate_commands(HandlerMap& map);
 void register_definition_commands(HandlerMap& map);

@@ -15,8 +15,8 @@ class ClusterAnswer {
     if (client.task != nullptr) {
       bytes_ = std::make_shared<const std::string>(std::move(client.task->answer));
       client.task.reset();
-    } else if (const auto kept = call.core.search->kept_answers.extract(client.id)) {
-      if (kept.mapped().reply_bytes == client.reply.written()) bytes_ = kept.mapped().bytes;
+    } else if (const auto* const kept = client.resumable.find<ClusterAnswer>()) {
+      bytes_ = kept->bytes_;
     }
     if (kind() == '-') fail(bytes_->substr(1, bytes_->size() - 3));
   }
@@ -37,9 +37,7 @@ class ClusterAnswer {
     return parts;
   }
   // The command will run again, without its task.
-  void keep(const Call& call) const {
-    call.core.search->kept_answers[call.client.id] = {bytes_, call.client.reply.written()};
-  }
+  void keep(const Call& call) const { call.client.resumable.keep(*this); }
 
  private:
   [[nodiscard]] char kind() const { return exists() ? bytes_->front() : '\0'; }
@@ -91,7 +89,8 @@ void run_query_command(Call& call, QueryCommandParser parse) {
     return ask_cluster(call, "sync", answer, call.argv.first(1));
   }
   if (!answer.has_parts(*index)) return ask_cluster(call, "query", answer, call.argv, command->timeout_ms);
-  const auto body = [command, answer](const KeyView& /*view*/, Work& work, Reply& reply) {
+  const auto body = [command, answer](const KeyView& view, Work& work, Reply& reply) {
+    view.release_index({}, work);
     command->merge(answer.parts(), work, reply);
   };
   if (!command->is_search) return run_without_waiting(call, *index, body);

@@ -7,7 +7,8 @@ namespace kvasir::search {
 
 namespace {
 
-// Clients compare with this text.
+// Clients compare with these texts.
+constexpr const char* kUnknownIndexToDrop = "Unknown Index name";
 constexpr const char* kUnknownIndex = "Unknown index name";
 constexpr const char* kIndexChanged =
     "The index was changed or replaced while its documents were being deleted";
@@ -18,9 +19,12 @@ void reply_defined(const Call& call) {
   call.reply().ok();
 }
 
-// A small database is indexed before the reply.
+// A small database is indexed before the reply. In a large one, indexes that are created together share a
+// scan.
 void start_indexing(const Call& call, LiveIndex& index) {
-  if (!call.core.is_loading()) index.catch_up(mono_us() + kDefinitionSliceUs);
+  constexpr size_t kSmallDatabaseKeys = 4096;
+  if (!call.core.is_loading() && call.db().all_keys() <= kSmallDatabaseKeys)
+    index.catch_up(mono_us() + kDefinitionSliceUs);
 }
 
 void create_command(Call& call) {
@@ -43,7 +47,7 @@ bool delete_documents(const Call& call, LiveIndex& index) {
   Catalog& catalog = *call.core.search;
   const bool lazy = call.core.settings.lazyfree_lazy_user_del;
   PropagationBatch deleted(call, {lazy ? "UNLINK" : "DEL"});
-  if (index.pinned()) ks.hold().holder->complete();
+  catalog.complete_readers(index);
   if (!make_current(call, index)) return false;
   const uint64_t until_us = may_wait(call) ? mono_us() + kDefinitionSliceUs : UINT64_MAX;
   const IdTable<Document>& documents = index.index().documents();
@@ -67,20 +71,18 @@ bool drops_documents(const Call& call) {
   return with_documents;
 }
 
+struct DropProgress {
+  uint64_t index_serial;
+};
+
 void drop_command(Call& call) {
-  auto& begun_drops = call.core.search->begun_drops;
-  const auto begun = begun_drops.extract(call.client.id);
-  LiveIndex& index = open_index(call, 1, kUnknownIndex);
+  LiveIndex& index = open_index(call, 1, kUnknownIndexToDrop);
   if (drops_documents(call)) {
     require_access(call, index.schema(), KeyPermission::kRead | KeyPermission::kWrite);
     // Between two steps, SWAPDB or a change of definitions can give the name to another index.
-    if (begun && begun.mapped().commands == call.client.commands &&
-        begun.mapped().index_serial != index.serial)
-      fail(kIndexChanged);
-    if (!delete_documents(call, index)) {
-      begun_drops[call.client.id] = {index.serial, call.client.commands};
-      return;
-    }
+    const auto* const progress = call.client.resumable.find<DropProgress>();
+    if (progress != nullptr && progress->index_serial != index.serial) fail(kIndexChanged);
+    if (!delete_documents(call, index)) return call.client.resumable.keep(DropProgress{index.serial});
     call.propagation().also({"FT.DROPINDEX", index.name});
   }
   call.core.search->drop(index);
@@ -201,16 +203,17 @@ Handler definition_handler(std::span<const Slice> argv) {
   return command.handler;
 }
 
-bool may_disturb_query(const Catalog& catalog, Slice name, std::span<const Slice> argv) {
+std::optional<std::vector<const LiveIndex*>> indexes_changed_by(const Catalog& catalog, Slice name,
+                                                                std::span<const Slice> argv) {
   // FT._SHARDWRITE DECIDE | APPLY version counter command ...
   if (name == "ft._shardwrite" && argv.size() > 5) {
     argv = argv.subspan(4);
     name = argv.front();
   }
   const DefinitionCommand* const command = find_definition(name);
-  if (command == nullptr) return true;
-  if (command->change != Change::kAlter && command->change != Change::kDrop) return false;
-  return catalog.is_pinned(argv[1]);
+  if (command == nullptr) return std::nullopt;
+  const bool changes_index = command->change == Change::kAlter || command->change == Change::kDrop;
+  return changes_index ? catalog.named(argv[1]) : std::vector<const LiveIndex*>();
 }
 
 void register_definition_commands(HandlerMap& map) {

@@ -1,6 +1,6 @@
 // FT.SEARCH and FT.EXPLAIN.
-#include "search/query/best.h"
 #include "search/commands/coordinator.h"
+#include "search/query/best.h"
 #include "search/query/hits.h"
 
 namespace kvasir::search {
@@ -225,10 +225,29 @@ class Search {
   struct Ranked {
     Value key;
     uint32_t position;  // in Hits::ids()
+    double score = 0;   // with WITHSCORES, once the hit is known to be wanted
+
+    Ranked copy_to(Arena& arena) const { return {key.copy_to(arena), position, score}; }
   };
 
-  // The first wanted_ hits.
+  // The first wanted_ hits. Releases the index before it reads any key.
   Vector<Ranked> rank() {
+    if (request_.sort_by && wanted_ > 0) {
+      if (request_.with_scores) hits_.keep_scores(work_);
+      view_.release_index(hits_.ids(), work_);
+    }
+    Vector<Ranked> first = first_hits();
+    Ids ids;
+    for (Ranked& ranked : first) {
+      work_.spend();
+      if (request_.with_scores) ranked.score = hits_.score(ranked.position);
+      ids.push_back(hits_.ids()[ranked.position]);
+    }
+    view_.release_index(ids, work_);
+    return first;
+  }
+
+  Vector<Ranked> first_hits() {
     const Ids& ids = hits_.ids();
     const bool by_score = !request_.sort_by && hits_.has_scores() && !request_.query.nearest;
     if (wanted_ == 0 || (!request_.sort_by && !by_score)) {
@@ -246,12 +265,17 @@ class Search {
     Arena scratch;
     for (uint32_t i = 0; i < ids.size(); i++) {
       scratch.clear();
-      const Value key = request_.sort_by ? sort_key(*request_.sort_by, ids[i], scratch)
-                                         : Value::stored(hits_.score(ids[i]));
-      if (best.wants({key, i})) best.add({key.copy_to(arena_), i});
-      Work::require_room(arena_.bytes());
+      const Value key =
+          request_.sort_by ? sort_key(*request_.sort_by, ids[i], scratch) : Value::stored(hits_.score(i));
+      best.offer({key, i});
+      Work::require_room(best.bytes());
     }
-    return best.take_sorted();
+    Vector<Ranked> first = best.take_sorted();
+    for (Ranked& ranked : first) {
+      work_.spend();
+      ranked = ranked.copy_to(arena_);
+    }
+    return first;
   }
   template <class Less>
   static Best<Ranked, Less> make_best(size_t most, Less less) {
@@ -264,22 +288,22 @@ class Search {
   }
   Value sort_key(const Property& property, Id id, Arena& arena) const {
     if (property.distance != kNoField) return distance(property, id);
-    return view_.read_sort_key(view_.index().document(id), property.field, arena, work_);
+    return view_.read_sort_key(id, property.field, arena, work_);
   }
-  Value value_of(const Property& property, const Document& document) {
-    if (property.distance != kNoField) return distance(property, document.id);
-    if (property.field != kNoField && view_.index().schema().fields[property.field].sortable)
-      return view_.read_field(document, property.field, arena_, work_);
-    return property.location ? view_.read(document, *property.location, arena_, work_) : Value();
+  Value value_of(const Property& property, Id id) {
+    if (property.distance != kNoField) return distance(property, id);
+    if (property.field != kNoField && view_.schema().fields[property.field].sortable)
+      return view_.read_field(id, property.field, arena_, work_);
+    return property.location ? view_.read(id, *property.location, arena_, work_) : Value();
   }
 
   SearchResult result_of(const Ranked& ranked) {
     work_.spend(2 * Work::kLookupSteps);
-    const Document& document = view_.index().document(hits_.ids()[ranked.position]);
-    SearchResult result{document.key(), request_.with_scores ? hits_.score(document.id) : 0, Value(), {}};
+    const Id id = hits_.ids()[ranked.position];
+    SearchResult result{view_.key(id, arena_), ranked.score, Value(), {}};
     if (request_.with_sort_keys && request_.sort_by && ranked.key.exists()) {
       // Redis marks a number of a hash as a string, unless its field is SORTABLE.
-      const Schema& schema = view_.index().schema();
+      const Schema& schema = view_.schema();
       const size_t field = request_.sort_by->field;
       const bool typed = field == kNoField || schema.is_json() || schema.fields[field].sortable;
       const std::string marked =
@@ -288,12 +312,12 @@ class Search {
     }
     if (!request_.with_content) return result;
     std::span<const Value> whole;
-    if (request_.with_whole_key) whole = view_.read_all(document, arena_, work_).items();
+    if (request_.with_whole_key) whole = view_.read_all(id, arena_, work_).items();
     auto* const pairs = arena_.make<Value>(2 * request_.returned.size() + whole.size());
     Value* end = pairs;
     for (const Property& property : request_.returned) {
       work_.spend(2 + property.name.size() / Work::kBytesPerStep);
-      const Value value = value_of(property, document);
+      const Value value = value_of(property, id);
       if (value.kind() == Value::Kind::kMissing) continue;
       *end++ = Value::text(arena_.copy(property.name));
       *end++ = value;
@@ -308,7 +332,7 @@ class Search {
   const KeyView& view_;
   Work& work_;
   const size_t wanted_;
-  const Hits hits_;
+  Hits hits_;
   Arena arena_;
 };
 

@@ -1,9 +1,9 @@
 // FT._SHARDREAD and FT._SHARDWRITE, which the nodes of a cluster send each other. docs/internals/search.md
 // has the protocol.
 #include "search/commands/command.h"
+#include "search/commands/query_command.h"
 #include "search/index/definitions.h"
 #include "search/query/hits.h"
-#include "search/commands/query_command.h"
 
 namespace kvasir::search {
 
@@ -153,11 +153,12 @@ void reply_part(const Call& call, SlotClaim claim) {
   const auto body = [command, coverage, is_whole,
                      listed = list_small_slots(*coverage, call.db(), index->index())](
                         const KeyView& view, Work& work, Reply& reply) {
+    // The command may release the index.
+    KeysBySlot open_keys = listed ? *listed : list_open_slots(*coverage, view.index(), work);
     PartWriter part(work);
     const Scope* const scope = is_whole ? nullptr : &coverage->scope;
     command ? command->write_part(view, scope, work, part) : write_some_keys(view, scope, work, part);
-    write_share(reply, *coverage, listed ? *listed : list_open_slots(*coverage, view.index(), work),
-                part.bytes());
+    write_share(reply, *coverage, std::move(open_keys), part.bytes());
   };
   if (at_once) return run_without_waiting(call, *index, body);
   run_query(call, *index, timeout_ms, body);

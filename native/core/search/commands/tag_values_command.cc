@@ -1,7 +1,7 @@
 // FT.TAGVALS.
 #include "search/commands/command.h"
-#include "search/query/matcher.h"
 #include "search/commands/query_command.h"
+#include "search/query/matcher.h"
 
 namespace kvasir::search {
 

@@ -5,8 +5,8 @@
 #include "base/background.h"
 #include "base/memory_account.h"
 #include "keyspace/memory.h"
-#include "search/limits.h"
 #include "search/index/live_index.h"
+#include "search/limits.h"
 #include "state/core.h"
 
 namespace kvasir::search {
@@ -106,17 +106,15 @@ LiveIndex& Catalog::create(int db, std::span<const Slice> argv,
   if (approve) approve(schema);
   const auto index = std::make_shared<LiveIndex>(&core_.keyspace, db, argv[1].str(), std::move(schema));
   index->serial = ++created_;
+  index->retained = &retained;
   index->room = [this] { return room_for_indexing(); };
   index->definition.push_back(std::move(words));
   DatabaseIndexes& database = databases_[db];
   database.by_name.emplace(index->name, index);
-  for (const std::string& prefix : index->schema().prefixes) {
-    database.by_prefix.emplace(prefix, index.get());
-    database.prefix_lengths[prefix.size()]++;
-  }
+  database.by_prefix.add(index.get(), index->schema().prefixes);
   size_++;
   set_observing(true);
-  schedule(*index);
+  rescan(*index);
   return *index;
 }
 
@@ -126,10 +124,10 @@ void Catalog::alter(LiveIndex& index, std::span<const Slice> argv) {
   named[1] = index.name;
   CommandWords words = copy_definition(named);
   Schema schema = altered(index.schema(), argv);
-  unpin(index);
+  complete_readers(index);
   index.extend(std::move(schema));
   index.definition.push_back(std::move(words));
-  schedule(index);
+  rescan(index);
 }
 
 void Catalog::set_alias(LiveIndex& index, Slice alias) {
@@ -151,7 +149,8 @@ void Catalog::remove_alias(int db, Slice alias) {
 }
 
 void Catalog::drop(LiveIndex& index) {
-  unpin(index);
+  complete_readers(index);
+  index.detach();
   std::erase(scheduled_, &index);
   std::erase_if(cursors, [&](const auto& cursor) { return cursor.second.index == &index; });
   for (Waiter& waiter : waiters_) {
@@ -160,12 +159,7 @@ void Catalog::drop(LiveIndex& index) {
   std::erase(defrag_queue_, &index);
   DatabaseIndexes& database = databases_[index.db];
   for (const std::string& alias : index.aliases) database.by_alias.erase(alias);
-  for (const std::string& prefix : index.schema().prefixes) {
-    auto it = database.by_prefix.lower_bound(prefix);
-    while (it->second != &index) ++it;
-    database.by_prefix.erase(it);
-    if (--database.prefix_lengths[prefix.size()] == 0) database.prefix_lengths.erase(prefix.size());
-  }
+  database.by_prefix.remove(&index, index.schema().prefixes);
   std::shared_ptr<LiveIndex> owner = std::move(database.by_name.extract(index.name).mapped());
   if (database.by_name.empty()) databases_.erase(index.db);
   set_observing(--size_ > 0 || !counters_.empty());
@@ -178,22 +172,24 @@ void Catalog::set_counter(int db, uint64_t counter) {
   set_observing(size_ > 0 || !counters_.empty());
 }
 
-// Completes the sliced query that has pinned the index.
-void Catalog::unpin(const LiveIndex& index) {
-  if (index.pinned()) core_.keyspace.hold().holder->complete();
+void Catalog::complete_readers(const LiveIndex& index) {
+  while (index.has_readers()) core_.keyspace.hold().holder->advance(*index.readers().front());
+}
+
+void Catalog::rescan(LiveIndex& index) {
+  std::shared_ptr<KeyScan>& scan = databases_[index.db].last_scan;
+  if (scan == nullptr || scan->begun) scan = std::make_shared<KeyScan>();
+  index.rescan(scan);
+  schedule(index);
 }
 
 void Catalog::on_changed(const Database& db, Slice key, bool /*by_client*/) {
   const auto database = databases_.find(db.id());
   if (database == databases_.end()) return;
-  for (const auto& [length, count] : database->second.prefix_lengths) {
-    if (length > key.size) break;
-    const auto [first, last] = database->second.by_prefix.equal_range(key.view().substr(0, length));
-    for (auto it = first; it != last; ++it) {
-      it->second->note_change(key);
-      schedule(*it->second);
-    }
-  }
+  database->second.by_prefix.for_each_covering(key, [&](LiveIndex& index) {
+    index.note_change(key);
+    schedule(index);
+  });
 }
 
 void Catalog::before_flush(int db) {
@@ -215,11 +211,19 @@ void Catalog::after_swap(int a, int b) {
   }
 }
 
-bool Catalog::is_pinned(Slice name) const {
-  return std::ranges::any_of(databases_, [&](const auto& database) {
-    const LiveIndex* const index = find(database.first, name);
-    return index != nullptr && index->pinned();
-  });
+std::vector<const LiveIndex*> Catalog::named(Slice name) const {
+  std::vector<const LiveIndex*> found;
+  for (const auto& [db, database] : databases_) {
+    if (const LiveIndex* const index = find(db, name)) found.push_back(index);
+  }
+  return found;
+}
+
+std::vector<const LiveIndex*> Catalog::covering(Slice key) const {
+  std::vector<const LiveIndex*> found;
+  for (const auto& [db, database] : databases_)
+    database.by_prefix.for_each_covering(key, [&](const LiveIndex& index) { found.push_back(&index); });
+  return found;
 }
 
 bool Catalog::is_over_maxmemory() const {
@@ -242,7 +246,9 @@ size_t Catalog::room_for_indexing() const {
 bool Catalog::complete(LiveIndex& index) {
   while (!index.catch_up(UINT64_MAX)) {
     if (index.refused_key()) return false;
-    core_.keyspace.hold().holder->complete();
+    KeyHolder& holder = *core_.keyspace.hold().holder;
+    const auto pinning = std::ranges::find_if(index.readers(), &IndexReader::pins);
+    pinning != index.readers().end() ? holder.advance(**pinning) : holder.complete_command();
   }
   return true;
 }
@@ -259,35 +265,8 @@ void Catalog::schedule(LiveIndex& index) {
 void Catalog::wait(Client& client, LiveIndex& index, uint64_t deadline_us, Wait purpose) {
   client.blocked = Blocked::kSlices;
   client.sliced.queued = true;
-  waiters_.push_back({client.id, &index, command_began_us(), deadline_us, purpose});
+  waiters_.push_back({client.id, &index, deadline_us, purpose});
 }
-
-void Catalog::note_queued(const Client& client, uint64_t deadline_us) {
-  queued_[client.id] = {command_began_us(), deadline_us};
-}
-
-Client* Catalog::first_overdue() const {
-  for (const auto& [id, query] : queued_) {
-    if (query.deadline_us > core_.mono_us) continue;
-    if (const auto client = core_.clients.find(id); client != core_.clients.end()) return client->second;
-  }
-  return nullptr;
-}
-
-void Catalog::rerun_queued(Client& client) {
-  const auto query = queued_.extract(client.id);
-  rerun(client, query ? query.mapped().began_us : 0);
-}
-
-void Catalog::rerun(Client& client, uint64_t began_us) {
-  client.sliced.queued = false;
-  client.blocked = Blocked::kNo;
-  resumed_began_us_ = began_us;
-  client.rerun();
-  resumed_began_us_ = 0;
-}
-
-uint64_t Catalog::command_began_us() const { return resumed_began_us_ != 0 ? resumed_began_us_ : mono_us(); }
 
 bool Catalog::run_slice() {
   // While the script debugger runs, the keys have changes that will be undone.
@@ -339,18 +318,15 @@ void Catalog::wake_waiters() {
   for (const Waiter& waiter : due) {
     const auto it = core_.clients.find(waiter.client_id);
     if (it == core_.clients.end() || it->second->blocked != Blocked::kSlices) continue;
-    rerun(*it->second, waiter.began_us);
+    Client& client = *it->second;
+    client.sliced.queued = false;
+    client.blocked = Blocked::kNo;
+    client.rerun();
   }
 }
 
 void Catalog::cron() {
   std::erase_if(cursors, [&](const auto& cursor) { return cursor.second.expires_us < core_.mono_us; });
-  std::erase_if(kept_answers, [&](const auto& kept) {
-    const auto client = core_.clients.find(kept.first);
-    return client == core_.clients.end() || !client->second->sliced.queued;
-  });
-  std::erase_if(begun_drops, [&](const auto& drop) { return !core_.clients.contains(drop.first); });
-  std::erase_if(queued_, [&](const auto& query) { return !core_.clients.contains(query.first); });
   if (!std::exchange(has_paused_indexes_, false)) return;
   for (const auto& index : all()) {
     if (index->refused_key() && !index->scheduled) {

@@ -16,6 +16,7 @@
 
 #include "keyspace/observer.h"
 #include "search/index/cursors.h"
+#include "search/index/live_index.h"
 
 namespace kvasir {
 class Core;
@@ -24,8 +25,6 @@ struct Client;
 }  // namespace kvasir
 
 namespace kvasir::search {
-
-struct Schema;
 
 // Both throw Error. `argv` is a whole FT.CREATE or FT.ALTER.
 void require_definition_size(std::span<const Slice> argv);
@@ -71,8 +70,13 @@ class Catalog final : private KeyObserver {
   [[nodiscard]] const std::map<int, uint64_t>& counters() const { return counters_; }
   void set_counter(int db, uint64_t counter);
 
-  // Whether an index of any database that has this name or alias is pinned.
-  [[nodiscard]] bool is_pinned(Slice name) const;
+  // The indexes of any database that have this name or alias, and those that cover this key.
+  [[nodiscard]] std::vector<const LiveIndex*> named(Slice name) const;
+  [[nodiscard]] std::vector<const LiveIndex*> covering(Slice key) const;
+  // Runs the sliced queries on the index to their end.
+  void complete_readers(const LiveIndex& index);
+  // Makes the index read all keys again, in one pass with the others that are about to.
+  void rescan(LiveIndex& index);
   [[nodiscard]] bool is_over_maxmemory() const;
 
   // Makes the index current now, however long that takes. False: memory is short.
@@ -82,10 +86,6 @@ class Catalog final : private KeyObserver {
   // Blocks the client, whose handler returns without a reply. Its command runs again, through admission, once
   // the index is current, gone or short of memory, or at `deadline_us`.
   void wait(Client& client, LiveIndex& index, uint64_t deadline_us, Wait purpose = Wait::kToRead);
-  // The client's query has joined the queue of long commands.
-  void note_queued(const Client& client, uint64_t deadline_us);
-  // The mono_us() time at which the running command first ran.
-  [[nodiscard]] uint64_t command_began_us() const;
 
   // --- for the engine ---
   // The slice at the end of a turn. True: the loop should turn again soon.
@@ -96,42 +96,24 @@ class Catalog final : private KeyObserver {
   [[nodiscard]] bool is_restoring() const;
   // Does at least one step of that, and stops after `limit_us`.
   void continue_restoring(uint64_t limit_us);
-  // A client whose query has timed out in the queue of long commands, or nullptr.
-  [[nodiscard]] Client* first_overdue() const;
-  // Runs the command of a client that has left that queue, whether or not it is a query.
-  void rerun_queued(Client& client);
   // Returns false at the end of a pass over all indexes.
   bool defrag(Relocator& relocator, uint64_t until_us);
 
   Cursors cursors;
-  // By client: what the shards have answered to a command that waits for its slices (search/commands/coordinator.h).
-  struct KeptAnswer {
-    std::shared_ptr<const std::string> bytes;
-    uint64_t reply_bytes;  // of the client so far; with more, that command has been refused
-  };
-  std::map<uint64_t, KeptAnswer> kept_answers;
-  // By client: the index of an FT.DROPINDEX DD that waits for its next step.
-  struct BegunDrop {
-    uint64_t index_serial;
-    uint64_t commands;  // that the client had completed; with more, that command has ended
-  };
-  std::map<uint64_t, BegunDrop> begun_drops;
+  RetainedBytes retained;
 
  private:
   struct DatabaseIndexes {
     Indexes by_name;
     std::map<std::string, LiveIndex*, std::less<>> by_alias;
-    std::multimap<std::string, LiveIndex*, std::less<>> by_prefix;
-    std::map<size_t, size_t> prefix_lengths;  // with their numbers of prefixes
+    PrefixTable by_prefix;
+    std::shared_ptr<KeyScan> last_scan;
   };
   struct Waiter {
     uint64_t client_id;
     LiveIndex* index;  // nullptr: it has been dropped
-    uint64_t began_us, deadline_us;
+    uint64_t deadline_us;
     Wait purpose;
-  };
-  struct QueuedQuery {
-    uint64_t began_us, deadline_us;
   };
 
   void on_changed(const Database& db, Slice key, bool by_client) override;
@@ -140,9 +122,7 @@ class Catalog final : private KeyObserver {
 
   bool run_slice();
   void wake_waiters();
-  void rerun(Client& client, uint64_t began_us);
   [[nodiscard]] size_t room_for_indexing() const;
-  void unpin(const LiveIndex& index);
 
   Core& core_;
   std::map<int, DatabaseIndexes> databases_;  // only those with an index
@@ -151,9 +131,7 @@ class Catalog final : private KeyObserver {
   std::map<int, uint64_t> counters_;
   std::deque<LiveIndex*> scheduled_;
   std::vector<Waiter> waiters_;
-  std::map<uint64_t, QueuedQuery> queued_;  // by client
-  bool has_paused_indexes_ = false;         // for lack of memory
-  uint64_t resumed_began_us_ = 0;           // 0: no waiter's command is running
+  bool has_paused_indexes_ = false;  // for lack of memory
   std::vector<LiveIndex*> defrag_queue_;
 };
 

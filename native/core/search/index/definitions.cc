@@ -6,8 +6,8 @@
 
 #include "base/crc64.h"
 #include "persist/search_record.h"
-#include "search/limits.h"
 #include "search/index/live_index.h"
+#include "search/limits.h"
 
 namespace kvasir::search {
 

@@ -125,6 +125,21 @@ bool Index::update(Slice key, const Entry* e, int64_t now_ms, size_t room) {
   return true;
 }
 
+bool Index::agrees_with(Slice key, const Entry* e, int64_t now_ms) {
+  const Document* const document = find(key);
+  const FieldClock clock{.hidden_before = now_ms};
+  int64_t deadline = kNoExpiry;
+  if (e == nullptr || e->type() != schema_.key_type || !is_visible(*e, clock, &deadline))
+    return document == nullptr;
+  if (document == nullptr || document->deadline != deadline) return false;
+  for (size_t i = 0; i < fields_.size(); i++) {
+    if (!read_field(*e, schema_.fields[i], clock, &values_[i]).empty() || differs(document, i)) return false;
+    const bool shares = graph(i) != nullptr && graph(i)->is_shared() && document->has(i);
+    if (shares && graph(i)->buffer(document->id) != values_[i].buffer) return false;
+  }
+  return document->score == read_score(*e, schema_, clock);
+}
+
 Index::Reading Index::read_values(const Entry& e, const Document* old, const FieldClock& clock, size_t room) {
   size_t bytes = 0;
   for (size_t field = 0; field < fields_.size(); field++) {

@@ -63,6 +63,8 @@ class Index {
   // with an invalid value is left out. Returns false, and changes nothing, if that would take more than about
   // `room` bytes.
   bool update(Slice key, const Entry* e, int64_t now_ms, size_t room);
+  // Whether update() would have nothing to do.
+  bool agrees_with(Slice key, const Entry* e, int64_t now_ms);
   // A document that must be updated because something in it has expired, or nullptr.
   [[nodiscard]] const Document* first_expired(int64_t now_ms) const;
 

@@ -16,17 +16,24 @@ constexpr size_t kMaxUnlinkedVectors = 256;
 
 void LiveIndex::note_change(Slice key) {
   // A scan that has not begun will find the key. That is the case throughout a load.
-  if (scanning_ && scan_slot_ == 0 && scan_cursor_ == 0 && index_.documents().size() == 0) return;
+  if (!scan_->begun && index_.documents().size() == 0) return;
   const size_t unlinked = index_.unlinked_vectors();
   update(key, find(key));
   if (restorers_.empty() && index_.unlinked_vectors() > unlinked) index_.link_vectors(kMaxUnlinkedVectors);
 }
 
+void LiveIndex::note_stale(Slice key, const Entry* e) {
+  constexpr size_t kBytesPerStaleKey = 96;
+  size_t& bytes = stale_keys_[String(key.data, key.size)];
+  if (!pinned() || e != nullptr || bytes > 0) return;
+  bytes = kBytesPerStaleKey + key.size;
+  if (index_.find(key) != nullptr) bytes += index_.bytes().total() / index_.documents().size();
+  retained_bytes_ += bytes;
+  retained->documents += bytes;
+}
+
 void LiveIndex::update(Slice key, const Entry* e) {
-  if (pinned_ || restoring_ || is_being_written(e)) {
-    stale_keys_.emplace(key.data, key.size);
-    return;
-  }
+  if (restoring_ || is_being_written(e)) return note_stale(key, e);
   const int64_t now_ms = keyspace_.now_ms;
   if (e != nullptr && e->type() == schema().key_type) {
     const FieldClock clock{.hidden_before = now_ms};
@@ -37,21 +44,41 @@ void LiveIndex::update(Slice key, const Entry* e) {
       expired_until_ms_ = std::max(expired_until_ms_, now_ms - 1);
     }
   }
+  if (pinned()) {
+    if (!index_.agrees_with(key, e, now_ms)) note_stale(key, e);
+    return;
+  }
+  // Expiry changes a document although its key has not been written.
+  for (IndexReader* const reader : readers_) {
+    if (e != nullptr) reader->before_change(keyspace_.db(db), *e);
+  }
   if (index_.update(key, e, now_ms, room())) return;
-  stale_keys_.emplace(key.data, key.size);
+  note_stale(key, e);
   refused_key_ = key.str();
 }
 
-void LiveIndex::rescan() {
-  scanning_ = true;
-  scan_slot_ = 0;
-  scan_cursor_ = scanned_keys_ = 0;
+void LiveIndex::rescan(std::shared_ptr<KeyScan> scan) {
+  CHECK(!scan->begun);
+  if (is_scanning()) scan_->members.remove(this, schema().prefixes);
+  scan_ = std::move(scan);
+  scan_->members.add(this, schema().prefixes);
+}
+
+void LiveIndex::detach() {
+  CHECK(!has_readers());
+  if (is_scanning()) scan_->members.remove(this, schema().prefixes);
+  scan_.reset();
+  retained->documents -= retained_bytes_;
 }
 
 void LiveIndex::extend(Schema schema) {
-  CHECK(!pinned_);
+  CHECK(!has_readers());
   index_.extend(std::move(schema));
-  rescan();
+}
+
+std::shared_ptr<const GraphPieces> LiveIndex::saved_graph(size_t field) const {
+  const auto restorer = std::ranges::find(restorers_, field, &GraphRestorer::field);
+  return restorer == restorers_.end() ? nullptr : restorer->pieces();
 }
 
 void LiveIndex::add_saved_graph(size_t field, std::string piece) {
@@ -63,14 +90,14 @@ void LiveIndex::add_saved_graph(size_t field, std::string piece) {
 }
 
 bool LiveIndex::is_current() const {
-  return !scanning_ && restorers_.empty() && stale_keys_.empty() && !clock_went_back() &&
+  return !is_scanning() && restorers_.empty() && stale_keys_.empty() && !clock_went_back() &&
          index_.first_expired(keyspace_.now_ms) == nullptr;
 }
 
 bool LiveIndex::catch_up(uint64_t until_us) {
   refused_key_.reset();
   while (!is_current()) {
-    if (pinned_ || !step() || refused_key_) return false;
+    if (pinned() || !step() || refused_key_) return false;
     if (mono_us() >= until_us) return is_current();
   }
   return true;
@@ -81,10 +108,10 @@ bool LiveIndex::step() {
   if (clock_went_back()) {
     // Keys that had expired but were not deleted may be visible again.
     expired_until_ms_ = INT64_MIN;
-    rescan();
+    rescan(std::make_shared<KeyScan>());
   }
   // Stale keys come first, so that a scan does not go on while memory is short.
-  if (scanning_ && !restoring_ && stale_keys_.empty()) {
+  if (is_scanning() && !restoring_ && stale_keys_.empty()) {
     scan_step();
   } else if (restoring_ || (!restorers_.empty() && stale_keys_.empty())) {
     restore_step();
@@ -92,10 +119,13 @@ bool LiveIndex::step() {
     const auto stale = stale_keys_.begin();
     const bool expired = stale == stale_keys_.end();
     const std::string key =
-        expired ? index_.first_expired(keyspace_.now_ms)->key().str() : std::string(*stale);
+        expired ? index_.first_expired(keyspace_.now_ms)->key().str() : std::string(stale->first);
     const Entry* const e = find(key);
     if (is_being_written(e)) return false;
-    if (!expired) stale_keys_.erase(stale);
+    if (const size_t bytes = expired ? 0 : stale_keys_.extract(stale).mapped(); bytes > 0) {
+      retained_bytes_ -= bytes;
+      retained->documents -= bytes;
+    }
     update(key, e);
   }
   return true;
@@ -109,32 +139,35 @@ void LiveIndex::restore_step() {
 // Unlike Database::scan(), it includes hidden slots: see search/query/scope.h.
 void LiveIndex::scan_step() {
   const Database& database = keyspace_.db(db);
-  for (; scan_slot_ < database.slot_count(); scan_slot_++, scan_cursor_ = 0) {
-    const SlotDicts* const dicts = database.slot(scan_slot_);
+  KeyScan& scan = *scan_;
+  scan.begun = true;
+  for (; scan.slot < database.slot_count(); scan.slot++, scan.cursor = 0) {
+    const SlotDicts* const dicts = database.slot(scan.slot);
     if (dicts == nullptr || dicts->keys.empty()) continue;
-    scan_cursor_ = dicts->keys.scan(scan_cursor_, [&](const Entry* e) {
-      scanned_keys_++;
-      if (schema().covers(e->key())) update(e->key(), e);
+    scan.cursor = dicts->keys.scan(scan.cursor, [&](const Entry* e) {
+      scan.keys++;
+      scan.members.for_each_covering(e->key(), [&](LiveIndex& member) { member.update(e->key(), e); });
     });
-    if (scan_cursor_ == 0) scan_slot_++;
+    if (scan.cursor == 0) scan.slot++;
     break;
   }
-  scanning_ = scan_slot_ < database.slot_count();
+  scan.done = scan.slot == database.slot_count();
+  if (scan.done) scan.members = {};
 }
 
 bool LiveIndex::has_work() const {
-  return !pinned_ && !refused_key_ &&
-         (scanning_ || !restorers_.empty() || !stale_keys_.empty() || index_.unlinked_vectors() > 0);
+  return !pinned() && !refused_key_ &&
+         (is_scanning() || !restorers_.empty() || !stale_keys_.empty() || index_.unlinked_vectors() > 0);
 }
 
 void LiveIndex::run_background(uint64_t until_us) {
-  if (pinned_ || !catch_up(until_us)) return;
+  if (pinned() || !catch_up(until_us)) return;
   while (index_.link_vectors(0) && mono_us() < until_us) {
   }
 }
 
 bool LiveIndex::is_indexing() const {
-  if (scanning_ || !restorers_.empty() || refused_key_) return true;
+  if (is_scanning() || !restorers_.empty() || refused_key_) return true;
   for (size_t i = 0; i < schema().fields.size(); i++) {
     const vec::Graph* graph = index_.field(i).graph.get();
     if (graph != nullptr && graph->pending() > kMaxUnlinkedVectors) return true;
@@ -155,25 +188,27 @@ double LiveIndex::progress() const {
     has_graph = true;
     vectors += index_.field(i).graph->size();
   }
-  if (scanning_) return share(scanned_keys_, keyspace_.db(db).all_keys()) / (has_graph ? 2 : 1);
+  if (is_scanning()) return share(scan_->keys, keyspace_.db(db).all_keys()) / (has_graph ? 2 : 1);
   return (1 + share(vectors - index_.unlinked_vectors(), vectors)) / 2;
 }
 
-void LiveIndex::pin() {
-  pinned_ = true;
-  pinned_at_us_ = mono_us();
+void LiveIndex::add_reader(IndexReader* reader) {
+  readers_.push_back(reader);
+  if (pins_++ == 0) pinned_at_us_ = mono_us();
 }
 
 void LiveIndex::unpin() {
-  pinned_ = false;
+  if (--pins_ > 0) return;
   const uint64_t now_us = mono_us();
   linking_until_us_ = now_us + (now_us - pinned_at_us_);
 }
 
-bool LiveIndex::needs_time_to_link() const { return mono_us() < linking_until_us_ && is_indexing(); }
+bool LiveIndex::needs_time_to_link() const {
+  return (pinned() || mono_us() < linking_until_us_) && is_indexing();
+}
 
 bool LiveIndex::defrag(Relocator& relocator) {
-  if (pinned_ || restoring_) return false;
+  if (pinned() || restoring_) return false;
   if (const Id id = index_.documents().next(defrag_document_); id != kNoId) {
     index_.defrag(id, find(index_.document(id).key()), relocator);
     defrag_document_ = size_t{id} + 1;

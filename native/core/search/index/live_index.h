@@ -15,6 +15,7 @@
 
 #include "keyspace/keyspace.h"
 #include "search/index/index.h"
+#include "search/index/prefix_table.h"
 #include "search/index/saved_graph.h"
 
 namespace kvasir::search {
@@ -22,22 +23,51 @@ namespace kvasir::search {
 // The words of a command.
 using CommandWords = std::vector<std::string>;
 
+// One pass over the keys of a database. It serves all indexes that have joined before it began, and any of
+// them may advance it.
+struct KeyScan {
+  PrefixTable members;
+  int slot = 0;
+  uint64_t cursor = 0, keys = 0;
+  bool begun = false, done = false;
+};
+
+// Memory that is freed when the running queries end. It does not count towards maxmemory.
+struct RetainedBytes {
+  size_t copies = 0;     // of changed keys
+  size_t documents = 0;  // of keys that were deleted while their index was pinned; an estimate
+  [[nodiscard]] size_t total() const { return copies + documents; }
+};
+
+// A sliced query on an index.
+class IndexReader : public KeyReader {
+ public:
+  // Whether it still needs the index not to change.
+  [[nodiscard]] virtual bool pins() const = 0;
+};
+
 class LiveIndex : public Counted {
  public:
   LiveIndex(Keyspace* keyspace, int db, std::string name, Schema schema)
-      : name(std::move(name)), db(db), keyspace_(*keyspace), index_(std::move(schema)) {}
+      : name(std::move(name)), db(db), keyspace_(*keyspace), index_(std::move(schema)) {
+    rescan(std::make_shared<KeyScan>());
+  }
 
   [[nodiscard]] const Index& index() const { return index_; }
   [[nodiscard]] const Schema& schema() const { return index_.schema(); }
 
   // The key, which the schema covers, has been written or deleted.
   void note_change(Slice key);
-  // Reads all keys again, because some may have changed unnoticed.
-  void rescan();
-  // Replaces the schema by one that has more fields.
+  // Reads all keys again, because some may have changed unnoticed. The scan has not begun.
+  void rescan(std::shared_ptr<KeyScan> scan);
+  // Must precede the destruction of an index that others outlive.
+  void detach();
+  // Replaces the schema by one that has more fields. rescan() must follow.
   void extend(Schema schema);
   // Keeps a piece of a saved graph until the keys have been read. Only before the first catch_up().
   void add_saved_graph(size_t field, std::string piece);
+  // Those pieces, until the graph has been restored from them; otherwise nullptr.
+  [[nodiscard]] std::shared_ptr<const GraphPieces> saved_graph(size_t field) const;
 
   // Whether the index agrees with the keyspace.
   [[nodiscard]] bool is_current() const;
@@ -54,10 +84,14 @@ class LiveIndex : public Counted {
   // From 0 to 1.
   [[nodiscard]] double progress() const;
 
-  // While pinned, the index does not change.
-  void pin();
+  // A new reader pins the index, which then does not change. After its unpin(), the reader is shown each key
+  // before the key's document changes.
+  void add_reader(IndexReader* reader);
   void unpin();
-  [[nodiscard]] bool pinned() const { return pinned_; }
+  void remove_reader(IndexReader* reader) { std::erase(readers_, reader); }
+  [[nodiscard]] const std::vector<IndexReader*>& readers() const { return readers_; }
+  [[nodiscard]] bool has_readers() const { return !readers_.empty(); }
+  [[nodiscard]] bool pinned() const { return pins_ > 0; }
   // Unlinked vectors make queries long, and long queries keep them from being linked. So while there are
   // many, the index should stay unpinned for as long as it was last pinned.
   [[nodiscard]] bool needs_time_to_link() const;
@@ -76,10 +110,11 @@ class LiveIndex : public Counted {
   std::set<std::string, std::less<>> aliases;
   // The bytes that indexing a key may take now.
   std::function<size_t()> room = [] { return SIZE_MAX; };
-  uint64_t serial = 0;     // differs between any two indexes of a server
-  bool scheduled = false;  // for Catalog
+  RetainedBytes* retained = nullptr;  // must be set before add_reader()
+  uint64_t serial = 0;                // differs between any two indexes of a server
+  bool scheduled = false;             // for Catalog
   uint64_t uses = 0;
-  bool used_dialect[2] = {};
+  bool used_dialect[4] = {};
 
  private:
   [[nodiscard]] bool is_being_written(const Entry* e) const {
@@ -87,20 +122,23 @@ class LiveIndex : public Counted {
   }
   [[nodiscard]] const Entry* find(Slice key) const { return keyspace_.db(db).find(keyspace_.ref(key)); }
   [[nodiscard]] bool clock_went_back() const { return keyspace_.now_ms <= expired_until_ms_; }
+  [[nodiscard]] bool is_scanning() const { return scan_ != nullptr && !scan_->done; }
   void update(Slice key, const Entry* e);
+  void note_stale(Slice key, const Entry* e);
   bool step();
   void scan_step();
 
   Keyspace& keyspace_;
   Index index_;
-  bool pinned_ = false;
+  std::vector<IndexReader*> readers_;
+  size_t pins_ = 0;
   uint64_t pinned_at_us_ = 0, linking_until_us_ = 0;
-  bool scanning_ = true;
-  int scan_slot_ = 0;
-  uint64_t scan_cursor_ = 0, scanned_keys_ = 0;
+  std::shared_ptr<KeyScan> scan_;
   std::vector<GraphRestorer> restorers_;
   bool restoring_ = false;  // restorers_.back() has begun
-  std::set<String, std::less<>, Allocator<String>> stale_keys_;
+  // Each with its share of RetainedBytes::documents.
+  std::map<String, size_t, std::less<>, Allocator<std::pair<const String, size_t>>> stale_keys_;
+  size_t retained_bytes_ = 0;               // the sum of those
   std::optional<std::string> refused_key_;  // one of the stale keys
   // The latest deadline that has hidden something from the index.
   int64_t expired_until_ms_ = INT64_MIN;

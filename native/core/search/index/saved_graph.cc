@@ -80,7 +80,7 @@ bool GraphRestorer::step(Index& index) {
   using Layers = std::vector<std::vector<Id>>;
   vec::Graph& graph = *index.graph(field_);
   if (pass_ == Pass::kFinish) return !graph.finish_restore(kNodesPerPiece);
-  std::string& piece = pieces_[next_piece_++];
+  const std::string& piece = (*pieces_)[next_piece_++];
   if (pass_ == Pass::kMatch) {
     match_nodes(index, piece);
   } else if (pass_ == Pass::kChoose) {
@@ -92,12 +92,12 @@ bool GraphRestorer::step(Index& index) {
       for (const Id link : layers[0]) chosen_->join(id, link);
     });
   } else {
-    for_each_match(std::exchange(piece, {}), [&](Id id, const Layers& layers) {
+    for_each_match(piece, [&](Id id, const Layers& layers) {
       // A key that was deleted and written again during the save may have been saved twice.
       if (graph.layers(id) == 0 && (!chosen_ || chosen_->is_in_largest(id))) graph.restore_links(id, layers);
     });
   }
-  if (next_piece_ == pieces_.size()) begin_next_pass(graph);
+  if (next_piece_ == pieces_->size()) begin_next_pass(graph);
   return true;
 }
 

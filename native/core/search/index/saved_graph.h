@@ -22,13 +22,16 @@ namespace kvasir::search {
 // Appends a piece with some nodes, from the id `from` on. Returns the id to go on with, or kNoId.
 Id save_graph_piece(const Index& index, size_t field, Id from, std::string* out);
 
+using GraphPieces = std::vector<std::string>;
+
 class GraphRestorer {
  public:
   explicit GraphRestorer(size_t field) : field_(field) {}
 
   [[nodiscard]] size_t field() const { return field_; }
   // A piece may be damaged: what follows the damage is ignored.
-  void add_piece(std::string piece) { pieces_.push_back(std::move(piece)); }
+  void add_piece(std::string piece) { pieces_->push_back(std::move(piece)); }
+  [[nodiscard]] std::shared_ptr<const GraphPieces> pieces() const { return pieces_; }
   // Does a small part of the work, and returns false after the last. The index must have all its documents,
   // with no vector linked, and must not be changed or searched between the first and the last call.
   bool step(Index& index);
@@ -48,7 +51,7 @@ class GraphRestorer {
   void for_each_match(Slice piece, const F& visit) const;
 
   size_t field_;
-  std::vector<std::string> pieces_;
+  std::shared_ptr<GraphPieces> pieces_ = std::make_shared<GraphPieces>();  // a save may share them
   Pass pass_ = Pass::kMatch;
   size_t next_piece_ = 0;
   size_t unmatched_ = 0;  // nodes

@@ -42,12 +42,18 @@ class GraphSource {
     for (; !left_.empty(); left_.pop_back()) {
       Graph& graph = left_.back();
       const std::shared_ptr<const LiveIndex> index = graph.index.lock();
-      if (index == nullptr || !index->has_valid_graphs() || graph.next == kNoId) continue;
+      if (index == nullptr || graph.next == kNoId) continue;
+      if (graph.next == 0) graph.loaded = index->saved_graph(graph.field);
       *out = {std::string(kGraphField), ""};
       put_number(static_cast<uint64_t>(graph.db), &out->value);
       put_string(index->name, &out->value);
       put_number(graph.field, &out->value);
-      graph.next = save_graph_piece(index->index(), graph.field, graph.next, &out->value);
+      if (graph.loaded == nullptr) {
+        graph.next = save_graph_piece(index->index(), graph.field, graph.next, &out->value);
+      } else {
+        out->value += (*graph.loaded)[graph.next++];
+        if (graph.next == graph.loaded->size()) graph.next = kNoId;
+      }
       return true;
     }
     return false;
@@ -58,7 +64,9 @@ class GraphSource {
     std::weak_ptr<const LiveIndex> index;
     int db;  // when the snapshot began
     size_t field;
-    Id next = 0;
+    Id next = 0;  // a node, or a position in `loaded`
+    // A graph that has not been restored yet is saved as it was loaded.
+    std::shared_ptr<const GraphPieces> loaded = nullptr;
   };
   std::vector<Graph> left_;
 };
@@ -143,10 +151,7 @@ RdbFieldSource graph_fields(const Catalog& catalog) {
 
 void adopt_loaded_indexes(Core& core, std::vector<RdbField> fields) {
   // A load does not report its keys to observers.
-  for (const auto& index : core.search->all()) {
-    index->rescan();
-    core.search->schedule(*index);
-  }
+  for (const auto& index : core.search->all()) core.search->rescan(*index);
   IndexLoader loader(core);
   for (RdbField& field : fields) {
     const std::string value = std::move(field.value);

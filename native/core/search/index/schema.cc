@@ -184,10 +184,6 @@ void Schema::add_fields(Arguments args) {
   }
 }
 
-bool Schema::covers(Slice key) const {
-  return std::ranges::any_of(prefixes, [&](const std::string& p) { return key.view().starts_with(p); });
-}
-
 size_t Schema::find(Slice name) const {
   for (size_t i = 0; i < fields.size(); i++) {
     if (Slice(fields[i].name) == name) return i;

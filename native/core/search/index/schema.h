@@ -75,7 +75,6 @@ struct Schema {
   void add_fields(Arguments args);
 
   [[nodiscard]] bool is_json() const { return key_type != Type::kHash; }
-  [[nodiscard]] bool covers(Slice key) const;
   // The position of the field with this name, or kNoField.
   [[nodiscard]] size_t find(Slice name) const;
   // Like Location's constructor, but fails for an invalid path.

@@ -2,9 +2,9 @@
 #include <algorithm>
 #include <cstdio>
 
+#include "search/index/stemmer.h"
 #include "search/limits.h"
 #include "search/query/query.h"
-#include "search/index/stemmer.h"
 
 namespace kvasir::search {
 

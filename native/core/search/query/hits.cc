@@ -107,7 +107,17 @@ Hits::Hits(const Query& query, const Index& index, Work& work, size_t wanted, co
   }
 }
 
-double Hits::score(Id id) const {
+void Hits::keep_scores(Work& work) {
+  scores_.reserve(ids_.size());
+  while (scores_.size() < ids_.size()) {
+    work.spend();
+    scores_.push_back(score(scores_.size()));
+  }
+}
+
+double Hits::score(size_t position) const {
+  if (position < scores_.size()) return scores_[position];
+  const Id id = ids_[position];
   const double score = has_scores() ? matcher_->score(id) * index_.document(id).score : 0;
   // Nested weights can overflow, and then be multiplied by 0.
   return std::isnan(score) ? 0 : score;

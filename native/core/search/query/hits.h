@@ -22,7 +22,9 @@ class Hits {
   [[nodiscard]] const Ids& ids() const { return ids_; }
   // Whether scores can differ.
   [[nodiscard]] bool has_scores() const { return matcher_->has_words(); }
-  [[nodiscard]] double score(Id id) const;
+  // `position` is one in ids(). Reads the index, unless keep_scores() has been called.
+  [[nodiscard]] double score(size_t position) const;
+  void keep_scores(Work& work);
   // `search` belongs to the query. Empty if that search did not find the document.
   [[nodiscard]] std::optional<float> distance(const VectorSearch& search, Id id) const;
 
@@ -33,6 +35,7 @@ class Hits {
   Neighbors nearest_;
   std::unique_ptr<Matcher> matcher_;
   Ids ids_;
+  Vector<double> scores_;
   size_t total_ = 0;
 };
 
