@@ -593,6 +593,26 @@ TEST(random_is_fair) {
   }
 }
 
+TEST(random_is_fair_after_erasing_in_scan_order) {
+  constexpr uint32_t kAll = 14000;
+  constexpr int kEach = 100;
+  Items items;
+  Rng rng(42);
+  Dict<Traits> d;
+  for (uint32_t i = 0; i < kAll; i++) insert(d, items.at(i));
+  uint64_t cursor = 0;
+  for (const size_t left : {3000, 1500, 300, 40}) {
+    while (d.size() > left) cursor = d.scan(cursor, [&](Item* item) { erase(d, item); });
+    std::vector<int> counts(kAll, 0);
+    for (size_t n = 0; n < d.size() * kEach; n++) counts[d.random(rng)->id]++;
+    std::erase(counts, 0);
+    CHECK_EQ(counts.size(), d.size());
+    const auto freedom = static_cast<double>(d.size() - 1);
+    CHECK(chi_square(counts, kEach) < freedom + 4 * std::sqrt(2 * freedom) + 4);
+    d.rehash_step(kAll);
+  }
+}
+
 TEST(random_finds_the_last_element_of_a_sparse_table) {
   Items items;
   Rng rng(5);

@@ -119,6 +119,7 @@ class Dict {
     std::swap(children_, other.children_);
     std::swap(cursor_, other.cursor_);
     std::swap(paused_, other.paused_);
+    std::swap(most_children_, other.most_children_);
     std::swap(exp_, other.exp_);
     std::swap(usage_, other.usage_);
   }
@@ -229,7 +230,7 @@ class Dict {
     const unsigned t = at.table_;
     const uint64_t word = bits_of(e) | extra_of(at.hash_, extra_base(exp_[t]));
     if (at.pos_ == dict::kSlots) {
-      extend(t, at.bucket_)->put(1, tag_of(at.hash_), word);
+      extend(t, bucket_of(t, at.hash_))->put(1, tag_of(at.hash_), word);
     } else {
       at.bucket_->put(at.pos_, tag_of(at.hash_), word);
     }
@@ -578,19 +579,13 @@ class Dict {
 
   template <class Rng>
   Slot locate_random(Rng& rng) const {
-    const RingPlace start = random_place(rng);
-    unsigned t = start.table;
-    size_t i = start.chain;
-    for (size_t skip = start.place;; skip = 0) {
-      auto* const top = const_cast<Bucket*>(ring_at(t, i));
-      for (Bucket* b = top; b != nullptr; b = b->child()) {
-        for (unsigned m = b->filled(); m != 0; m &= m - 1) {
-          if (skip-- == 0) return {top, b, lowest(m), t};
-        }
+    const RingPlace at = random_place(rng);
+    auto* const top = const_cast<Bucket*>(ring_at(at.table, at.chain));
+    size_t skip = at.place;
+    for (Bucket* b = top;; b = b->child()) {
+      for (unsigned m = b->filled(); m != 0; m &= m - 1) {
+        if (skip-- == 0) return {top, b, lowest(m), at.table};
       }
-      if (++i < ring_part(t)) continue;
-      if (cursor_ != 0) t ^= 1;
-      i = 0;
     }
   }
 
@@ -680,16 +675,20 @@ class Dict {
   }
 
   // Adds an element to a chain that does not contain it.
-  void place(unsigned t, Bucket* b, uint8_t tag, uint64_t word) {
-    for (;; b = b->child()) {
+  void place(unsigned t, Bucket* top, uint8_t tag, uint64_t word) {
+    for (Bucket* b = top;; b = b->child()) {
       const unsigned room = b->free_slots();
       if (room != 0) return b->put(lowest(room), tag, word);
-      if (!b->chained()) return extend(t, b)->put(1, tag, word);
+      if (!b->chained()) return extend(t, top)->put(1, tag, word);
     }
   }
-  // Gives a full bucket a child, whose slot 0 gets what was in the bucket's last slot.
-  Bucket* extend(unsigned t, Bucket* b) {
-    DCHECK(!b->chained() && b->free_slots() == 0);
+  // Adds a child to a full chain. Its slot 0 gets what was in its parent's last slot.
+  Bucket* extend(unsigned t, Bucket* top) {
+    Bucket* b = top;
+    size_t children = 1;
+    for (; b->chained(); b = b->child()) children++;
+    most_children_[t] = static_cast<uint16_t>(std::clamp<size_t>(children, most_children_[t], UINT16_MAX));
+    DCHECK(b->free_slots() == 0);
     constexpr unsigned last = dict::kSlots - 1;
     Bucket* const child = dict::child_alloc(exp_[t]);
     child->put(0, b->tags[last], b->slots[last]);
@@ -829,6 +828,7 @@ class Dict {
     table_[0] = std::exchange(table_[1], nullptr);
     used_[0] = std::exchange(used_[1], 0);
     children_[0] = std::exchange(children_[1], 0);
+    most_children_[0] = std::exchange(most_children_[1], 0);
     exp_[0] = std::exchange(exp_[1], 0);
     count_arrays(1);
     cursor_ = 0;
@@ -893,34 +893,42 @@ class Dict {
     size_t chain;
     size_t place;  // index of the element within the chain
   };
-  // Picks a random element by rejection sampling: a random chain and a random position below `limit`,
-  // accepted if the chain is that long. This misses only elements beyond the limit, fewer than 1 in 100,000
-  // with a random hash. If the tries run out in a very sparse table, returns a random chain, which may be
-  // empty.
+  // The elements of a chain, counted until there are more than `enough`.
+  static size_t chain_length(const Bucket* b, size_t enough) {
+    size_t length = 0;
+    for (; b != nullptr && length <= enough; b = b->child()) length += b->count();
+    return length;
+  }
+  // Picks a random element by rejection sampling: a random chain and a random position, accepted if the chain
+  // is that long. The positions must cover the longest chain. The average says nothing about that one:
+  // erasing in scan order leaves elements whose hashes end alike, and a shrink gathers them in few chains.
   template <class Rng>
   RingPlace random_place(Rng& rng) const {
+    constexpr size_t kStepsPerTry = 4;  // the cost of a try, in steps of a walk
     const unsigned t = used_[1] != 0 && rng.below(size()) >= used_[0] ? 1 : 0;
-    const size_t range = ring_part(t);
-    // During a shrink, some chains of array 1 have received the elements of one more old bucket than others.
-    const bool uneven = t == 1 && exp_[1] < exp_[0];
-    const size_t share = uneven ? (cursor_ + range - 1) / range : 1;
-    const size_t limit = 2 * share * used_[t] / (uneven ? cursor_ : range) + 8;
-    for (int tries = 0; tries < 256; tries++) {
+    const size_t longest = size_t{most_children_[t]} * (dict::kSlots - 1) + dict::kSlots;
+    if (used_[t] < longest * kStepsPerTry || most_children_[t] == UINT16_MAX)
+      return place_of_rank(t, rng.below(used_[t]));
+    for (const size_t range = ring_part(t);;) {
       const size_t i = rng.below(range);
-      const size_t place = rng.below(limit);
-      size_t length = 0;
-      for (const Bucket* b = ring_at(t, i); b != nullptr && length <= place; b = b->child())
-        length += b->count();
-      if (place < length) return {t, i, place};
+      const size_t place = rng.below(longest);
+      if (place < chain_length(ring_at(t, i), place)) return {t, i, place};
     }
-    return {t, rng.below(range), 0};
+  }
+  [[nodiscard]] RingPlace place_of_rank(unsigned t, size_t rank) const {
+    for (size_t i = 0;; i++) {
+      const size_t length = chain_length(ring_at(t, i), rank);
+      if (rank < length) return {t, i, rank};
+      rank -= length;
+    }
   }
 
   Bucket* table_[2] = {nullptr, nullptr};
   size_t used_[2] = {0, 0};
   uint64_t cursor_ = 0;
   uint32_t children_[2] = {0, 0};
-  uint32_t paused_ = 0;
+  uint16_t most_children_[2] = {0, 0};  // that any chain of the array has had
+  uint16_t paused_ = 0;
   uint8_t exp_[2] = {0, 0};
   [[no_unique_address]] std::conditional_t<kTracksUsage, dict::Usage*, NoUsage> usage_{};
 };

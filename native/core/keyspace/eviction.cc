@@ -62,19 +62,25 @@ bool EvictionSampler::pick_from_pool(KeyIndex from, Pick* out) {
   return false;
 }
 
+size_t EvictionSampler::candidates(KeyIndex from) const {
+  size_t sum = 0;
+  for (int i = 0; i < ks_.databases(); i++) sum += keys(ks_.db(i), from);
+  return sum;
+}
+
+// A database is chosen by its number of keys. Taking turns would empty the small ones first.
 bool EvictionSampler::pick_random(KeyIndex from, Pick* out) {
-  for (int i = 0; i < ks_.databases(); i++) {
-    next_db_ = (next_db_ + 1) % ks_.databases();
-    Database& db = ks_.db(next_db_);
-    if (keys(db, from) == 0) continue;
-    out->slot = choose_slot(db, from);
-    const Entry* e = db.slot(out->slot)->dict(from).random(rng_);
-    out->db = &db;
-    out->key.assign(e->key().data, e->key().size);
-    out->hash = hash_bytes(e->key());
-    return true;
-  }
-  return false;
+  const size_t all = candidates(from);
+  if (all == 0) return false;
+  int id = 0;
+  for (size_t rank = rng_.below(all); rank >= keys(ks_.db(id), from); id++) rank -= keys(ks_.db(id), from);
+  Database& db = ks_.db(id);
+  out->slot = choose_slot(db, from);
+  const Entry* e = db.slot(out->slot)->dict(from).random(rng_);
+  out->db = &db;
+  out->key.assign(e->key().data, e->key().size);
+  out->hash = hash_bytes(e->key());
+  return true;
 }
 
 void EvictionSampler::draw(Database& db, size_t samples) {

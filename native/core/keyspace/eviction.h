@@ -47,6 +47,8 @@ class EvictionSampler {
   // Picks an existing key to evict; false if there is no candidate. samples (1..64): keys sampled per
   // database (maxmemory-samples).
   bool pick(const EvictionRule& rule, size_t samples, Pick* out);
+  // The number of keys that the rule may evict.
+  [[nodiscard]] size_t candidates(KeyIndex from) const;
 
  private:
   static constexpr size_t kPoolSize = 16;
@@ -80,7 +82,6 @@ class EvictionSampler {
   EvictionRule rule_;
   std::array<Candidate, kPoolSize> pool_;
   size_t size_ = 0;
-  int next_db_ = 0;  // random eviction visits the databases round-robin
   std::vector<SlotShares> shares_[2];
 };
 

@@ -192,3 +192,25 @@ test('oversized clients are evicted before keys, also within one loop iteration'
   expect(await info('evicted_clients')).toBeGreaterThan(0);
   expect([await info('evicted_keys'), await client.send('DBSIZE')]).toEqual([0, 50]);
 });
+
+test('random eviction takes the same share of a small database as of a large one', async () => {
+  await client.pipeline([
+    ['DEBUG', 'POPULATE', 20_000, 'key', 200],
+    ['SELECT', 1],
+    ['DEBUG', 'POPULATE', 500, 'key', 200],
+  ]);
+  const limit = (await info('used_memory')) - 1e6;
+  await client.send(
+    'CONFIG',
+    'SET',
+    'maxmemory-policy',
+    'allkeys-random',
+    'maxmemory-eviction-tenacity',
+    100,
+    'maxmemory',
+    limit,
+  );
+  const expected = 500 * (1 - (await info('evicted_keys')) / 20_500);
+  expect(expected).toBeLessThan(430);
+  expect(Math.abs(Number(await client.send('DBSIZE')) - expected)).toBeLessThan(60);
+});
