@@ -19,7 +19,9 @@ void KeyspaceSignals::notify(uint32_t, const char* event, Slice key, int db) {
   if (core_.keyspace.interest_notify & kNotifyKeyevent) publish("__keyevent@", name, key);
 }
 
-void KeyspaceSignals::flushed(int /*db*/) {
+void KeyspaceSignals::flushed(int db) {
+  // Flushing an empty database takes nothing from a slot migration.
+  if (db >= 0 && core_.keyspace.db(db).all_keys() == 0) return;
   if (core_.keyspace.clustered()) parts_.background.report_flush();
 }
 

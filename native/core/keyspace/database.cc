@@ -5,13 +5,12 @@
 namespace kvasir {
 
 Database::Database(int id, bool clustered) : id_(id), clustered_(clustered) {
-  if (clustered_) {
-    slots_.resize(kSlots);
-    for (auto& bits : taken_) bits.resize(kSlots / 64);
-    hidden_.resize(kSlots / 64);
-  } else {
-    single_ = std::make_unique<SlotDicts>(usage_.get());
-  }
+  if (!clustered_) single_ = std::make_unique<SlotDicts>(usage_.get());
+}
+
+void Database::create_directory() {
+  slots_.resize(kSlots);
+  for (auto& bits : taken_) bits.resize(kSlots / 64);
 }
 
 int Database::next_slot(KeyIndex i, int s) const {
@@ -19,7 +18,7 @@ int Database::next_slot(KeyIndex i, int s) const {
     const size_t n = i == KeyIndex::kAll ? keys_ : expires_;
     return s == 0 && n != 0 ? 0 : -1;
   }
-  if (s >= kSlots) return -1;
+  if (s >= kSlots || slots_.empty()) return -1;
   const std::vector<uint64_t>& bits = taken_[static_cast<size_t>(i)];
   auto word = static_cast<size_t>(s) / 64;
   uint64_t rest = bits[word] & (~0ULL << (s % 64));
@@ -32,6 +31,7 @@ int Database::next_slot(KeyIndex i, int s) const {
 
 void Database::hide(int s, bool hidden) {
   if (hidden == this->hidden(s)) return;
+  hidden_.resize(kSlots / 64);
   hidden_[static_cast<size_t>(s) / 64] ^= 1ULL << (s % 64);
   const SlotDicts* const d = slot(s);
   if (d == nullptr) return;
@@ -56,10 +56,8 @@ Database::Contents Database::detach() {
   dated_hashes_ = hidden_keys_ = hidden_expires_ = 0;
   collections_ = {};
   if (clustered_) {
-    c.slots = std::move(slots_);
-    slots_.clear();
-    slots_.resize(kSlots);
-    for (auto& bits : taken_) bits.assign(bits.size(), 0);
+    c.slots.swap(slots_);
+    for (auto& bits : taken_) bits = std::vector<uint64_t>();
   } else {
     c.single = std::exchange(single_, std::make_unique<SlotDicts>(usage_.get()));
   }

@@ -7,6 +7,7 @@
 #include <memory>
 #include <vector>
 
+#include "base/counted_allocator.h"
 #include "base/crc16.h"
 #include "base/hash.h"
 #include "base/memory_account.h"
@@ -77,6 +78,10 @@ struct SlotDicts {
   std::array<DictScan*, Entry::kWalkBits> scans = {};
 };
 
+// The dicts of each slot in cluster mode. Empty until the first write, so that an unused database takes no
+// memory for it.
+using SlotDirectory = std::vector<std::unique_ptr<SlotDicts>, CountedAllocator<std::unique_ptr<SlotDicts>>>;
+
 class Database {
  public:
   Database(int id, bool clustered);
@@ -90,9 +95,10 @@ class Database {
 
   // nullptr when the slot has no keys and never had (cluster mode).
   [[nodiscard]] const SlotDicts* slot(int s) const {
-    return clustered_ ? slots_[static_cast<size_t>(s)].get() : single_.get();
+    return slots_.empty() ? single_.get() : slots_[static_cast<size_t>(s)].get();
   }
-  [[nodiscard]] int slot_count() const { return clustered_ ? kSlots : 1; }
+  // The slots from this number on have no dicts.
+  [[nodiscard]] int slot_count() const { return slots_.empty() ? 1 : kSlots; }
 
   [[nodiscard]] const TableUsage& table_usage() const { return *usage_; }
   // Bytes of the per-slot pointer table.
@@ -117,7 +123,7 @@ class Database {
   // are saved to files, but are not counted, enumerated, evicted or expired.
   void hide(int s, bool hidden);
   [[nodiscard]] bool hidden(int s) const {
-    return clustered_ && (hidden_[static_cast<size_t>(s) / 64] >> (s % 64) & 1) != 0;
+    return !hidden_.empty() && (hidden_[static_cast<size_t>(s) / 64] >> (s % 64) & 1) != 0;
   }
   // One scan step over the slots [first, last], with the guarantees of Dict::scan. Outside cluster mode both
   // are 0. In cluster mode the cursor's lowest 14 bits are the slot, as in CLUSTERSCAN.
@@ -183,7 +189,7 @@ class Database {
   struct Contents {
     std::unique_ptr<TableUsage> usage;  // first, so that it outlives the dicts
     std::unique_ptr<SlotDicts> single;
-    std::vector<std::unique_ptr<SlotDicts>> slots;
+    SlotDirectory slots;
     HashDeadlines hash_deadlines;
     size_t keys = 0;
     size_t expires = 0;
@@ -221,8 +227,10 @@ class Database {
     return true;
   }
   [[nodiscard]] SlotDicts* mutable_slot(int s) { return const_cast<SlotDicts*>(slot(s)); }
+  [[gnu::cold]] void create_directory();
   SlotDicts& slot_for_insert(int s) {
     if (!clustered_) return *single_;
+    if (slots_.empty()) create_directory();
     auto& p = slots_[static_cast<size_t>(s)];
     if (!p) p = std::make_unique<SlotDicts>(usage_.get());
     return *p;
@@ -291,9 +299,9 @@ class Database {
   HashDeadlines hash_deadlines_;
   std::unique_ptr<TableUsage> usage_ = std::make_unique<TableUsage>();  // outlives the dicts
   std::unique_ptr<SlotDicts> single_;
-  std::vector<std::unique_ptr<SlotDicts>> slots_;
+  SlotDirectory slots_;
   std::vector<uint64_t> taken_[2];
-  std::vector<uint64_t> hidden_;  // a bit for every slot that is hidden
+  std::vector<uint64_t> hidden_;  // a bit for every slot that is hidden; empty until one is
   static constexpr size_t kMaxSparseSlots = 1024;
   std::vector<int> sparse_;
   std::array<size_t, kMaxTypes> collections_ = {};

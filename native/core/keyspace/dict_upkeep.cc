@@ -36,7 +36,7 @@ void DictUpkeep::run(bool rehash, int64_t hz) {
       if (!maintain(ks_.db(i), slot, rehash, end)) return;
     }
   }
-  const int all = ks_.databases() * ks_.db(0).slot_count();
+  const int all = ks_.databases() * (ks_.clustered() ? Database::kSlots : 1);
   for (int n = std::min(slots, all); n > 0; n--) {
     // The next run resumes at an unfinished slot.
     if (!maintain(ks_.db(db_), slot_, rehash, end)) return;

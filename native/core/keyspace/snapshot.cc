@@ -44,8 +44,9 @@ bool scan_dict(DictScan& scan, uint64_t until_us, const Visit& visit, const Paus
 }
 
 bool belongs_to(const DictRef& ref, const Database::Contents& contents) {
-  const auto& dicts = contents.single ? contents.single : contents.slots[static_cast<size_t>(ref.slot)];
-  return ref.dicts == dicts.get();
+  const auto& dicts =
+      contents.slots.empty() ? contents.single : contents.slots[static_cast<size_t>(ref.slot)];
+  return dicts != nullptr && ref.dicts == dicts.get();
 }
 
 template <class List>

@@ -8,20 +8,13 @@
 #include <vector>
 
 #include "base/alloc.h"
+#include "base/counted_allocator.h"
 #include "base/slice.h"
 
 namespace kvasir::search {
 
 template <class T>
-struct Allocator {
-  using value_type = T;
-  Allocator() = default;
-  template <class U>
-  Allocator(const Allocator<U>& /*other*/) {}  // NOLINT(google-explicit-constructor)
-  T* allocate(size_t n) { return static_cast<T*>(mem_alloc(n * sizeof(T))); }
-  void deallocate(T* p, size_t /*n*/) { mem_free(p); }
-  bool operator==(const Allocator&) const = default;
-};
+using Allocator = CountedAllocator<T>;
 
 template <class T>
 using Vector = std::vector<T, Allocator<T>>;

@@ -22,7 +22,7 @@ bool flush(Call& call, int db) {
     call.syntax_error();
     return false;
   }
-  if (call.core.accepted_slots.any() && !call.is_replay()) {
+  if (call.core.accepted_slots.any() && !call.is_replay() && (db < 0 || call.db().all_keys() > 0)) {
     call.reply().error("TRYAGAIN Migrated slots are being handed over to this node");
     return false;
   }
