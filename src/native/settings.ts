@@ -18,6 +18,8 @@ export interface SettingsBinding {
   setSpillDirectory(path: string): void;
   /** The file that gets the cause of a crash, such as a failed allocation; '' for none. */
   setEmergencyLog(path: string): void;
+  /** The bytes of the machine, or of the cgroup if that is less. */
+  setSystemMemory: Setter<number, 'core.settings.system_memory'>;
   /** In the order normal, replica, pubsub. */
   setOutputLimits(limits: readonly OutputLimitRow[]): void;
   setPrioritySubnets(subnets: readonly [address: string, prefixBits: Int][]): void;

@@ -29,6 +29,10 @@ export interface TestingBinding {
    * subscriber mode.
    */
   setSubscriptions(subscriptions: readonly Subscription[]): void;
+  /** Records the IDs that clients read streams up to (native/core/state/stream_followers.h). */
+  trackStreamFollowers: Setter<boolean, 'core.stream_followers.enabled'>;
+  /** The data has been rewound. With `keep`, automatic stream IDs continue after those that connected clients have read. */
+  rewindStreamFollowers(keep: boolean): void;
   /** CLIENT UNPAUSE. */
   unpause(): void;
 }

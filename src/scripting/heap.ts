@@ -32,7 +32,7 @@ let roomWithoutHeap = Infinity;
 let gc: ((options?: { type: 'minor' }) => void) | undefined;
 
 /** The memory of the machine, or the cgroup's hard limit if that is less. @throws if no file descriptor is free. */
-const systemMemory = (): number => Math.min(totalmem(), hardMemoryLimit());
+export const systemMemory = (): number => Math.min(totalmem(), hardMemoryLimit());
 
 /** For the standalone server: the heap may grow with the system's memory, unless a flag of Node sets its size. */
 export function claimHeap(): void {

@@ -17,6 +17,7 @@ import type {
 import { parseSubnets } from '../config/subnets.js';
 import type { NativeServer } from '../native/addon.js';
 import type { ParametersBinding } from '../native/settings.js';
+import { systemMemory } from '../scripting/heap.js';
 
 type ValueOf<Name extends ParameterName> = Name extends BoolName
   ? boolean
@@ -49,6 +50,7 @@ export function followConfig(native: NativeServer, config: Config, log: Log): vo
   pushParameters(native.parameters, config, Object.keys(native.parameters));
   native.settings.setServerVersion(VALKEY_VERSION);
   native.settings.setRedisVersion(REDIS_VERSION);
+  native.settings.setSystemMemory(systemMemory());
   pushOutputLimits(native, config);
   pushPrioritySubnets(native, config);
   pushHotKeys(native, config);

@@ -1808,6 +1808,7 @@ constexpr Method<BindingContext> kSettingsBinding[] = {
   {"setRedisVersion", invoke_method<&SettingsBinding::set_redis_version>},
   {"setSpillDirectory", invoke_method<&SettingsBinding::set_spill_directory>},
   {"setEmergencyLog", invoke_method<&SettingsBinding::set_emergency_log>},
+  {"setSystemMemory", invoke_method<&SettingsBinding::set_system_memory>},
   {"setOutputLimits", invoke_method<&SettingsBinding::set_output_limits>},
   {"setPrioritySubnets", invoke_method<&SettingsBinding::set_priority_subnets>},
   {"setHotKeys", invoke_method<&SettingsBinding::set_hot_keys>},
@@ -1828,6 +1829,8 @@ constexpr Method<BindingContext> kTestingBinding[] = {
   {"activity", invoke_method<&TestingBinding::activity>},
   {"subscriptions", invoke_method<&TestingBinding::subscriptions>},
   {"setSubscriptions", invoke_method<&TestingBinding::set_subscriptions>},
+  {"trackStreamFollowers", invoke_method<&TestingBinding::track_stream_followers>},
+  {"rewindStreamFollowers", invoke_method<&TestingBinding::rewind_stream_followers>},
   {"unpause", invoke_method<&TestingBinding::unpause>},
 };
 

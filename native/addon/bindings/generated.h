@@ -679,6 +679,7 @@ struct SettingsBinding : BindingContext {
   void set_redis_version(const std::string& value) { assign(core.settings.redis_version, value); }
   void set_spill_directory(const std::string& path);
   void set_emergency_log(const std::string& path);
+  void set_system_memory(int64_t value) { assign(core.settings.system_memory, value); }
   void set_output_limits(const std::vector<std::tuple<uint64_t, uint64_t, int64_t>>& limits);
   void set_priority_subnets(const std::vector<std::tuple<std::string, int>>& subnets);
   void set_hot_keys(int64_t top_k, int64_t sampling_percent, int64_t window_seconds);
@@ -718,6 +719,8 @@ struct TestingBinding : BindingContext {
   Number activity();
   std::vector<Subscription> subscriptions();
   void set_subscriptions(const std::vector<Subscription>& subscriptions);
+  void track_stream_followers(bool value) { assign(core.stream_followers.enabled, value); }
+  void rewind_stream_followers(bool keep);
   void unpause();
 };
 

@@ -64,6 +64,10 @@ void TestingBinding::set_subscriptions(const std::vector<Subscription>& subscrip
   }
 }
 
+void TestingBinding::rewind_stream_followers(bool keep) {
+  core.stream_followers.rewind([&](uint64_t client_id) { return keep && core.clients.contains(client_id); });
+}
+
 void TestingBinding::unpause() {
   core.pauses.end(PauseReason::kClient);
   core.update_pauses();

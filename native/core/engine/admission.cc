@@ -3,6 +3,7 @@
 #include <cstdio>
 #include <cstring>
 
+#include "commands/memory_room.h"
 #include "commands/module_dialect.h"
 #include "engine/client_limits.h"
 #include "engine/command_stats.h"
@@ -196,9 +197,9 @@ Verdict Admission::check(Client& c, const Pending& p, Origin origin) {
   }
   // No key is evicted in the middle of a busy script.
   const bool out_of_memory =
-      core_.settings.maxmemory != 0 && core_.busy == nullptr && parts_.eviction.run() == EvictResult::kFail;
+      core_.settings.maxmemory != 0 && core_.busy == nullptr && !make_room(c, cmd, flags);
   if (out_of_memory && (flags & kCmdDenyoom) != 0 && origin != Origin::kPrimary) {
-    reject(c, p, "OOM command not allowed when used memory > 'maxmemory'.");
+    reject(c, p, kNoMemoryRoom);
     return Verdict::kRefused;
   }
   if (disk_failed() && refuse_on_disk_error(c, p, flags)) [[unlikely]]
@@ -223,6 +224,15 @@ Verdict Admission::check(Client& c, const Pending& p, Origin origin) {
   if (core_.keyspace.hold().holder != nullptr && parts_.sliced.postpones(c, p)) [[unlikely]]
     return Verdict::kPostponed;
   return out_of_memory ? Verdict::kAdmittedOutOfMemory : Verdict::kAdmitted;
+}
+
+bool Admission::make_room(const Client& c, const Command& command, uint64_t flags) {
+  // A script without flags does not declare that it allocates, and may be inside a transaction.
+  const bool grows =
+      (flags & kCmdDenyoom) != 0 ||
+      ((flags & kCmdMayReplicate) != 0 && (command.program != Program::kNone || is_exec(c, command)));
+  if (c.flags.slot_import && grows && parts_.eviction.refuses_import(c.id)) return false;
+  return parts_.eviction.run(grows) != EvictResult::kFail;
 }
 
 void Admission::refuse_unknown(Client& c, const Pending& p) {

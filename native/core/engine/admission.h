@@ -67,6 +67,8 @@ class Admission {
   bool refuse_on_disk_error(Client& c, const Pending& p, uint64_t flags);
   bool refuse_on_replica(Client& c, const Pending& p, uint64_t flags);
   bool refuse_in_current_state(Client& c, const Pending& p, uint64_t flags);
+  // Evicts keys for the request. False if memory stays above the limit.
+  bool make_room(const Client& c, const Command& command, uint64_t flags);
   void refuse_unknown(Client& c, const Pending& p);
   Verdict postpone_for_pause();
   [[nodiscard]] bool is_paused(const Client& c, uint64_t flags) const;

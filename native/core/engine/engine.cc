@@ -30,6 +30,7 @@ void Engine::forget(Client& c) {
   if (c.flags.protocol_error)
     report_close_reason(core, c, "Protocol error, or a value above proto-max-bulk-len");
   if (c.flags.slot_export) exports.forget(&c);
+  if (c.flags.slot_import) eviction.forget_import(c.id);
   if (c.flags.slot_export || c.flags.slot_import) {
     core.hooks->emit(SlotClientGoneEvent{c.id});
   }

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cmath>
 #include <limits>
+#include <utility>
 
 #include "base/alloc.h"
 #include "base/clock.h"
@@ -32,6 +33,8 @@ constexpr size_t kLazyEvictionEffort = 1024;
 constexpr useconds_t kLazyfreePollUs = 20;
 // While eviction waits, memory may grow by this share of maxmemory, or by the minimum.
 constexpr size_t kMarginShare = 64, kMinMargin = size_t{1} << 20;
+// The share of the evictable keys that one slot import may displace.
+constexpr size_t kImportDisplacesPercent = 40;
 constexpr uint64_t kNoTimeLimit = std::numeric_limits<uint64_t>::max();
 
 // The time budget of one run: up to 0.5 ms for tenacity 10, then 15 % more for each step, about two minutes
@@ -82,7 +85,7 @@ uint64_t Eviction::present_exceeded_us() const {
 }
 
 EvictResult Eviction::note(EvictResult result) {
-  if (result != EvictResult::kRunning) tolerated_excess_ = SIZE_MAX;
+  if (result == EvictResult::kOk) tolerated_excess_ = SIZE_MAX;
   if (result != EvictResult::kOk) {
     if (exceeded_since_us_ == 0) exceeded_since_us_ = mono_us();
   } else if (exceeded_since_us_ != 0) {
@@ -92,7 +95,17 @@ EvictResult Eviction::note(EvictResult result) {
   return result;
 }
 
-EvictResult Eviction::run() {
+bool Eviction::refuses_import(uint64_t client_id) {
+  const KeyIndex from = core_.settings.eviction.candidates;
+  const auto [at, is_new] = imports_.try_emplace(client_id);
+  ImportStart& start = at->second;
+  if (is_new) start = {sampler_.candidates(from), evicted_};
+  const size_t most = start.candidates * kImportDisplacesPercent / 100;
+  // Both must hold: clients also delete keys, and replace evicted ones.
+  return evicted_ - start.evicted > most && sampler_.candidates(from) + most < start.candidates;
+}
+
+EvictResult Eviction::run(bool before_growth) {
   // Ignore the limit: the primary decides what to evict, or the data must not change now.
   if (core_.is_loading() || (core_.is_replica() && core_.settings.replica_ignore_maxmemory) ||
       core_.pauses.scope() != PauseScope::kNone || core_.cannot_commit()) {
@@ -101,13 +114,13 @@ EvictResult Eviction::run() {
     return EvictResult::kOk;
   }
   const size_t over = excess();
-  const EvictResult result = reduce(over);
+  const EvictResult result = reduce(over, before_growth);
   // That may have taken long. The next command's TTLs, timeout and duration count from now.
   if (over > 0) core_.update_clock();
   return result;
 }
 
-EvictResult Eviction::reduce(size_t over) {
+EvictResult Eviction::reduce(size_t over, bool before_growth) {
   const Keyspace& ks = core_.keyspace;
   while (over > 0 && core_.keyspace.snapshots().measure_retained()) over = excess();
   while (over > 0 && parts_.sliced.continue_deletion()) over = excess();
@@ -117,19 +130,20 @@ EvictResult Eviction::reduce(size_t over) {
   }
   if (core_.settings.eviction.order == EvictionOrder::kNone || (ks.import_mode && !core_.is_replica())) {
     running_ = false;
+    tolerated_excess_ = SIZE_MAX;
     return note(EvictResult::kFail);
   }
   // An index that is restoring a graph does not shrink, so the time for evicting goes to that first.
   if (search::Catalog& indexes = *core_.search; indexes.is_restoring()) {
     indexes.continue_restoring(time_limit_us(core_.settings.maxmemory_eviction_tenacity));
-    if (!indexes.is_restoring()) return run();
+    if (!indexes.is_restoring()) return run(before_growth);
     running_ = true;
     return note(EvictResult::kRunning);
   }
-  return note(evict(over));
+  return note(evict(over, before_growth));
 }
 
-EvictResult Eviction::evict(size_t bytes) {
+EvictResult Eviction::evict(size_t bytes, bool before_growth) {
   const Settings& settings = core_.settings;
   const uint64_t limit_us = time_limit_us(settings.maxmemory_eviction_tenacity);
   const uint64_t began_us = mono_us();
@@ -138,9 +152,11 @@ EvictResult Eviction::evict(size_t bytes) {
   int64_t freed = 0;
   EvictResult result = EvictResult::kOk;
   const size_t margin = std::max(static_cast<size_t>(settings.maxmemory) / kMarginShare, kMinMargin);
+  if (std::exchange(ceiling_rule_, settings.eviction) != settings.eviction) tolerated_excess_ = SIZE_MAX;
   tolerated_excess_ = std::min(tolerated_excess_, bytes + margin);
+  const size_t tolerated = limit_us == kNoTimeLimit ? 0 : before_growth ? tolerated_excess_ : SIZE_MAX;
   for (unsigned keys = 0; freed < static_cast<int64_t>(bytes);) {
-    wait_for_lazyfree(limit_us == kNoTimeLimit ? 0 : tolerated_excess_);
+    wait_for_lazyfree(tolerated);
     // Read before the excess, which is final only once nothing is pending.
     const bool pending = lazyfree_stats().pending > 0;
     if (excess() == 0) break;
@@ -149,12 +165,13 @@ EvictResult Eviction::evict(size_t bytes) {
       break;
     }
     if (!sampler_.pick(settings.eviction, static_cast<size_t>(settings.maxmemory_samples), &pick_)) {
+      tolerated_excess_ = margin;
       result = EvictResult::kFail;
       break;
     }
     freed += evict_key(pick_);
     const bool is_check_due = ++keys % kKeysPerCheck == 0 || !core_.search->empty();
-    if (is_check_due && mono_us() - began_us > limit_us) {
+    if (is_check_due && mono_us() - began_us > limit_us && excess() <= tolerated) {
       result = EvictResult::kRunning;
       break;
     }
@@ -193,6 +210,7 @@ int64_t Eviction::evict_key(const EvictionSampler::Pick& pick) {
   const int64_t freed = before - counted();
   if (timed) parts_.latency.sample("eviction-del", static_cast<int64_t>(mono_us() - began_us));
   ks.stats.evicted++;
+  evicted_++;
   key.changed_uncounted();
   // Unlike an expired key, an evicted one would come back from the RDB file.
   ks.count_unsaved(1);

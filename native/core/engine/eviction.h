@@ -5,12 +5,16 @@
 // replication data and memory held only by snapshots, because evicting keys would make both of those grow.
 //
 // No key is evicted in place of memory that the background thread is about to free: a run ends while values
-// are pending there. If writes outrun that thread by a margin, a run blocks until it has freed as much as
-// they added.
+// are pending there.
+//
+// Writes that outrun eviction or that thread meet one ceiling: a margin above the lowest use since memory
+// went over the limit, or above the limit itself once eviction has run out of keys. Before a request that may
+// allocate, a run goes on until memory is below the ceiling, whatever its time budget.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <unordered_map>
 
 #include "keyspace/eviction.h"
 
@@ -44,7 +48,12 @@ class Eviction {
   Eviction(Core* core, const Parts& parts);
 
   // Evicts keys if memory is over the limit. Must not be called while a command runs.
-  EvictResult run();
+  // before_growth: the request that follows may allocate.
+  EvictResult run(bool before_growth = false);
+  // Whether a slot import must fail, because it has displaced too many keys. Its own keys cannot be evicted,
+  // so one that does not fit would empty the server first. To be called before each of its writes.
+  bool refuses_import(uint64_t client_id);
+  void forget_import(uint64_t client_id) { imports_.erase(client_id); }
   // The limit was lowered: start evicting at the end of this turn, even if no command arrives.
   void begin() {
     running_ = true;
@@ -62,11 +71,16 @@ class Eviction {
   void reset_stats() { exceeded_us_ = exceeded_since_us_ = 0; }
 
  private:
+  struct ImportStart {
+    size_t candidates;
+    uint64_t evicted;
+  };
+
   // Bytes above the limit.
   [[nodiscard]] size_t excess() const;
   // Takes the current excess, and evicts keys for what other means cannot free.
-  EvictResult reduce(size_t over);
-  EvictResult evict(size_t bytes);
+  EvictResult reduce(size_t over, bool before_growth);
+  EvictResult evict(size_t bytes, bool before_growth);
   // Blocks while the excess is above `tolerated` and values are pending.
   void wait_for_lazyfree(size_t tolerated);
   // Returns the bytes freed in the keyspace and in search indexes.
@@ -78,8 +92,10 @@ class Eviction {
   EvictionSampler sampler_;
   EvictionSampler::Pick pick_;
   bool running_ = false;
-  // The least excess since memory went over the limit, plus a margin.
-  size_t tolerated_excess_ = SIZE_MAX;
+  size_t tolerated_excess_ = SIZE_MAX;                 // the ceiling, in bytes above the limit
+  EvictionRule ceiling_rule_;                          // the policy under which the ceiling was set
+  uint64_t evicted_ = 0;                               // unlike the statistic, never reset
+  std::unordered_map<uint64_t, ImportStart> imports_;  // by client id
   uint64_t exceeded_us_ = 0;
   uint64_t exceeded_since_us_ = 0;  // 0: within the limit
 };

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "commands/memory_room.h"
 #include "engine/admission.h"
 #include "engine/command_stats.h"
 #include "engine/dispatcher.h"
@@ -255,8 +256,9 @@ std::string Scripts::refusal(const Pending& p, std::span<const Slice> argv) {
   // A script that has already written may exceed maxmemory, so that it is not aborted halfway.
   if (execution_->out_of_memory && !written_ && !replaying && (cmd->flags & kCmdDenyoom) != 0 &&
       (flags_ & kProgramAllowOom) == 0) {
-    return "OOM command not allowed when used memory > 'maxmemory'.";
+    return kNoMemoryRoom;
   }
+  if (endangers_process(core_, *execution_, *cmd)) return kNoMemoryRoom;
   return redirect_error(p);
 }
 

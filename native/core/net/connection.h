@@ -137,6 +137,7 @@ class Connection final : public Client, public Pollable {
   Shape shape;                   // of the last request with a long last argument
   uint8_t shape_seen = 0;        // consecutive requests with that shape
   uint8_t shape_holdoff = 0;     // reads left without shape prediction, after a misprediction
+  uint64_t end_order = 0;        // its place in AbandonedWrites; 0: none
   uint64_t read_turn = 0;        // the turn of the last read
   uint32_t turn_bytes = 0;       // size of the last read
   uint32_t turn_requests = 0;    // requests of the last read that have not run

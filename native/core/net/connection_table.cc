@@ -266,6 +266,7 @@ void ConnectionTable::lose_peer(Connection& c) {
   if (!has_delayed_requests(c)) return close(c);
   if (c.peer_gone) return;
   c.peer_gone = c.half_closed = c.flags.reply_off = true;
+  abandoned_.add(c);
   c.writing = false;
   events_.watch(c);
   // The read that follows the last request closes the connection.

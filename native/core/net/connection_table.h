@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "engine/engine.h"
+#include "net/abandoned_writes.h"
 #include "net/connection.h"
 #include "net/handshake_pool.h"
 #include "net/socket_events.h"
@@ -62,6 +63,7 @@ class ConnectionTable {
   // reply, so they still run, as those of a half-closed client and without replies. Otherwise this is
   // close().
   void lose_peer(Connection& c);
+  AbandonedWrites& abandoned() { return abandoned_; }
   [[nodiscard]] bool has_closed() const { return !closed_.empty(); }
   // The only place where connections are freed. No command may be running.
   void free_closed();
@@ -106,6 +108,7 @@ class ConnectionTable {
   std::vector<uint64_t> closed_;  // ids of the connections that wait for free_closed()
   std::vector<ConnectionHandle> touched_;
   bool logged_open_files_limit_ = false;
+  AbandonedWrites abandoned_{&engine_->core.table};
   HandshakePool handshakes_{&engine_->core, poller_};
 };
 

@@ -89,6 +89,7 @@ void ReadAhead::fill(Connection& c, size_t limit) {
   if (c.is_replication_link()) return connections_.close(c);
   c.input_deferred = true;
   if (c.peer_gone || c.socket.take_error() != 0) return connections_.lose_peer(c);
+  if (!c.half_closed) connections_.abandoned().add(c);
   c.half_closed = true;
 }
 

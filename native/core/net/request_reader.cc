@@ -41,7 +41,8 @@ bool waits_while_busy(const Connection& c) {
 void RequestReader::on_readable(Connection& c, bool ended) {
   stats_.mark_active();
   if (turn_.halted) return;
-  if (ended) c.ended = true;
+  if (ended && !std::exchange(c.ended, true) && (c.suspended || !c.buffered.empty()))
+    connections_.abandoned().add(c);
   read(c);
 }
 

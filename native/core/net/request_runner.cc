@@ -190,6 +190,14 @@ bool RequestRunner::begin_request(Connection& c, Pending& p) {
   return false;
 }
 
+[[gnu::always_inline]] inline Executed RequestRunner::dispatch(Connection& c, Pending& p) {
+  if (connections_.abandoned().delays(c, p)) [[unlikely]] {
+    c.blocked = Blocked::kPostponed;
+    return Executed::kPostponed;
+  }
+  return parts_.dispatcher.execute(c, p);
+}
+
 void RequestRunner::execute(Connection& c, Pending& p) {
   if (c.turn_requests > 0) c.turn_requests--;
   if (!begin_request(c, p)) return;
@@ -200,7 +208,7 @@ void RequestRunner::execute(Connection& c, Pending& p) {
     }
     if (reject_if_half_closed(c, p)) return;
   }
-  const Executed how = parts_.dispatcher.execute(c, p);
+  const Executed how = dispatch(c, p);
   if (how != Executed::kDone) [[unlikely]] {
     suspend(c, p, how);
     return;
@@ -282,6 +290,7 @@ void RequestRunner::suspend(Connection& c, Pending& p, Executed how) {
     c.suspended = true;
     parts_.core.blocked_clients++;
     io_threads_.recall(c);
+    if (c.ended || c.socket.ended()) connections_.abandoned().add(c);
   }
   c.saved.emplace_front(p.request);
   if (how == Executed::kPostponed) {
@@ -308,7 +317,7 @@ void RequestRunner::run_saved(Connection& c) {
     return;
   }
   if (begin_request(c, p) && !reject_if_half_closed(c, p)) {
-    const Executed how = parts_.dispatcher.execute(c, p);
+    const Executed how = dispatch(c, p);
     if (how != Executed::kDone) {
       suspend(c, p, how);
       return;

@@ -60,6 +60,7 @@ class RequestRunner {
   void prefetch_bytes(const QueuedRequest& item);
   void run(QueuedRequest& item);
   bool begin_request(Connection& c, Pending& p);
+  Executed dispatch(Connection& c, Pending& p);
   void execute(Connection& c, Pending& p);
   void run_resumed(Connection& c);
   void run_saved(Connection& c);

@@ -47,6 +47,7 @@
 #include "state/server_clock.h"
 #include "state/sliced_work.h"
 #include "state/slot_stats.h"
+#include "state/stream_followers.h"
 #include "state/task.h"
 #include "state/tracking.h"
 #include "state/transaction.h"
@@ -88,6 +89,7 @@ struct Settings {
   int64_t client_default_resp = 2;
   int64_t maxmemory = 0;          // bytes; 0: no limit
   int64_t maxmemory_clients = 0;  // bytes; negative: percent of maxmemory; 0: no limit
+  int64_t system_memory = 0;      // bytes of the machine or cgroup; 0: unknown
   EvictionRule eviction;
   int64_t maxmemory_samples = 5;
   int64_t maxmemory_eviction_tenacity = 10;
@@ -333,6 +335,7 @@ class Core {
   // Imported slots whose source may delete its copy at any moment. Clients cannot flush them.
   std::bitset<kSlotCount> accepted_slots;
   SlotStats slot_stats;
+  StreamFollowers stream_followers;
 
   std::unique_ptr<KeyMigration> migration;  // the MIGRATE in flight
   MigrateTransport* migrate_transport = nullptr;

@@ -52,7 +52,7 @@ class Execution {
   uint8_t targets = kToAll;            // ReplicateTo bits: where its commands' effects go
   int depth = 0;                       // of the innermost command: 0 at the top level
   Call* call = nullptr;                // the innermost running command
-  size_t memory_ceiling = 0;           // set by the first memory_room()
+  size_t memory_at_start = 0;          // measured on demand (commands/memory_room.h)
   std::unique_ptr<EffectGroup> group;  // created by the first effect that must be deferred
 
  private:

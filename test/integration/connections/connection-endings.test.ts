@@ -165,6 +165,34 @@ describe.each(['1', '3'])('with io-threads %s', (threads) => {
       await endWhileWaiting(state, ending, state.largeInputBytes);
     });
 
+    test.each(['with', 'after'])(
+      'leaves a write, sent %s the delayed command, ahead of a later one',
+      async (when) => {
+        await admin.send('FLUSHALL');
+        const { client, end, destroy } = await ending.connect(endpoints);
+        onTestFinished(destroy);
+        const id = await client.send('CLIENT', 'ID');
+        const wait = await states.find((state) => state.survivesReset)!.begin();
+        const send = (...commands: RespArgument[][]) => void client.pipeline(commands).catch(() => {});
+        const old = ['RPUSH', 'order', 'old'];
+        send(wait.command, ...(when === 'with' ? [old] : []));
+        await expect.poll(() => describeClient(id), FAST_POLL).toMatch(/ flags=b/);
+        if (when === 'after') {
+          send(old);
+          await expect.poll(() => describeClient(id), FAST_POLL).toMatch(/ qbuf=[1-9]/);
+        }
+        await end();
+        const next = await server.connect();
+        expect(await next.send('SET', 'unrelated', 1)).toBe('OK');
+        const later = next.pipeline([['MULTI'], ['RPUSH', 'order', 'new'], ['EXEC']]);
+        await expect.poll(() => admin.send('INFO', 'clients'), FAST_POLL).toContain('blocked_clients:3\r\n');
+        await wait.release();
+        await later;
+        next.close();
+        expect(await admin.send('LRANGE', 'order', 0, -1)).toEqual(['old', 'new']);
+      },
+    );
+
     test('of a blocked client, in the loop iteration that pushes its job', async () => {
       // On a slow machine the connection may end after the push, which proves nothing. In that case retry
       // with a longer sleep.

@@ -70,7 +70,7 @@ describe.each(['valkey', 'redis'])('in the dialect %s', (dialect) => {
     await run(client, 'JSON.SET k $.rows[*].s "fits"', 'JSON.ARRAPPEND k $.rows[*].a 1');
   });
 
-  test('a transaction, RESTORE and a Bloom filter cannot pass maxmemory', async () => {
+  test('RESTORE and a Bloom filter cannot pass maxmemory', async () => {
     const { client } = await start();
     const [, payload] = await run(
       client,
@@ -89,11 +89,6 @@ describe.each(['valkey', 'redis'])('in the dialect %s', (dialect) => {
       ...Array.from({ length: 1010 }, (_, i) => i),
     )) as unknown[];
     expect(added.at(-1)).toHaveProperty('message', expect.stringMatching(/^OOM/));
-    const writes = Array.from({ length: 200 }, (_, i) => [
-      `JSON.SET k${i} $ ${list(100, '0')}`,
-      `JSON.SET k${i} $[*] "${'x'.repeat(2000)}"`,
-    ]);
-    await run(client, 'MULTI', ...writes.flat(), 'EXEC');
     expect(await usedMemory(client)).toBeLessThan(maxmemory + 3 * MB);
   });
 

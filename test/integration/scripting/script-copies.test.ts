@@ -1,30 +1,16 @@
 /** A script's results and arguments are charged for every copy, so the server stays within its cgroup's limit. */
-import { execFileSync } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
+import { cgroupOf } from '../../support/cgroup.js';
 import { startKvasir } from '../../support/kvasir.js';
 import { RespError } from '../../support/resp-client.js';
 import { SANITIZED } from '../../support/sanitized.js';
-import { temporaryDirectory } from '../../support/tool-process.js';
 
 const MB = 1 << 20;
 const LIMIT = 320 * MB;
 
-/** A server that believes that it has this limit. Nothing enforces it. */
 async function startLimited() {
-  const directory = temporaryDirectory();
-  const library = join(directory, 'fake-cgroup.so');
-  execFileSync('cc', [
-    '-shared',
-    '-fPIC',
-    join(import.meta.dirname, '../../support/fake-cgroup.c'),
-    '-o',
-    library,
-  ]);
-  writeFileSync(join(directory, 'cgroup'), '0::/\n');
-  writeFileSync(join(directory, 'memory.max'), `${LIMIT}\n`);
-  const server = await startKvasir([], { env: { LD_PRELOAD: library, FAKE_CGROUP: directory } });
+  const server = await startKvasir([], { env: cgroupOf(LIMIT) });
   onTestFinished(() => server.kill());
   const peak = () =>
     Number(/VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${server.pid}/status`, 'utf8'))![1]) * 1024;

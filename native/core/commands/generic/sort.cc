@@ -8,6 +8,7 @@
 #include "commands/found_value.h"
 #include "commands/generic/sort_pattern.h"
 #include "commands/handlers.h"
+#include "commands/memory_room.h"
 #include "commands/propagation_batch.h"
 #include "commands/scan_args.h"
 #include "keyspace/value.h"
@@ -366,8 +367,9 @@ void Sort::store() {
   // Start with a quicklist, as Valkey does, so that the list is split into the same nodes as in Valkey.
   Collection list{Encoding::kQuicklist, Quicklist::make(limits)};
   // Each GET multiplies the result, so a short request can ask for a list that would never fit.
-  const bool limited = call_.core.settings.maxmemory != 0 && !o_.get.empty() && !call_.is_replay();
-  int64_t room = limited ? call_.core.settings.maxmemory : INT64_MAX;
+  const size_t most = o_.get.empty() ? SIZE_MAX : memory_room(call_, 0);
+  int64_t room =
+      std::max(static_cast<int64_t>(std::min<size_t>(most, INT64_MAX)), call_.core.settings.maxmemory);
   results([&](const SortValue& v) {
     if (room >= 0) room -= static_cast<int64_t>(v.text.size) + 1;
     if (room >= 0) list_push(list, ListEnd::kTail, {v.text, v.buffer}, limits);

@@ -1,5 +1,6 @@
 // MULTI, EXEC, DISCARD, WATCH, UNWATCH.
 #include "commands/handlers.h"
+#include "commands/memory_room.h"
 #include "state/command_keys.h"
 #include "state/core.h"
 
@@ -119,6 +120,11 @@ void exec_command(Call& call) {
       continue;
     }
     if (c.user != nullptr && c.user->restricted && reject_if_acl_denies(call, queued)) continue;
+    if (endangers_process(call.core, call.execution, *queued.command)) {
+      queued.command->rejected++;
+      call.reply().error(kNoMemoryRoom);
+      continue;
+    }
     call.core.executor->run_nested(c, {queued.request.view(), queued.command, queued.hash, queued.slot});
     queued.request.clear();
   }

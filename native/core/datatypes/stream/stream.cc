@@ -161,6 +161,8 @@ bool choose_id(const Call& call, const Stream& s, const AddArguments& a, StreamI
   bool fits = true;
   if (!a.id_given) {
     fits = s.next_id(call.ks().now_ms, id);
+    StreamId followed = call.core.stream_followers.floor(call.client.db, call.arg(1));
+    if (!followed.is_zero() && *id <= followed && followed.increment()) *id = followed;
   } else if (a.seq_given || s.last_id.ms != a.id.ms) {
     *id = a.id;
   } else {

@@ -300,6 +300,11 @@ int serve(const Call& call, const ReadArguments& a, Sources* sources, Output::Ma
     }
     call.ks().stats.hits++;
     if (from.group == nullptr) {
+      // A plain read from the start is no sign that the client keeps a position.
+      if (a.blocks || !from.after.is_zero()) {
+        call.core.stream_followers.note_read(call.execution.client.id, call.client.db, call.arg(a.key_arg(i)),
+                                             from.stream->last_id);
+      }
       if (!has_entries_to_deliver(&from)) continue;
       begin_stream(i);
       StreamId start = from.after;

@@ -1,0 +1,75 @@
+#include "commands/memory_room.h"
+
+#include <algorithm>
+
+namespace kvasir {
+
+namespace {
+
+constexpr size_t kCeilingMargin = size_t{1} << 20;
+constexpr size_t kRuntimeBytes = size_t{64} << 20;  // of Node, outside used_memory
+
+size_t bytes_above(size_t bytes, size_t level) { return bytes - std::min(bytes, level); }
+
+bool has_memory_ceiling(const Core& core, const Execution& execution) {
+  return core.settings.maxmemory != 0 && execution.origin == Origin::kClient &&
+         !(core.is_replica() && core.settings.replica_ignore_maxmemory);
+}
+
+// Returns the memory that counts against maxmemory. The execution's ceiling derives from its first result.
+size_t measure_memory(const Core& core, Execution& execution) {
+  const size_t not_counted = core.executor->memory_not_counted();
+  const size_t used = bytes_above(used_memory(), not_counted);
+  if (execution.memory_at_start == 0) execution.memory_at_start = used;
+  return used;
+}
+
+// Half of the system's spare memory. The rest is for copies in the replication log, and for snapshots.
+size_t process_ceiling(const Settings& settings, const Execution& execution) {
+  const size_t base = std::max(static_cast<size_t>(settings.maxmemory), execution.memory_at_start);
+  const size_t spare = bytes_above(static_cast<size_t>(settings.system_memory), base + kRuntimeBytes);
+  return base + std::max(spare / 2, base / 4) + kCeilingMargin;
+}
+
+size_t evictable_bytes(const Call& call) {
+  const Settings& settings = call.core.settings;
+  if (settings.eviction.order == EvictionOrder::kNone || settings.import_mode || call.execution.out_of_memory)
+    return 0;
+  const size_t used = std::min(call.execution.memory_at_start, static_cast<size_t>(settings.maxmemory));
+  if (settings.eviction.candidates == KeyIndex::kAll) return used;
+  // The size of the keys with a TTL is not known, so the estimate is a low one.
+  for (int i = 0; i < call.ks().databases(); i++) {
+    if (call.ks().db(i).expires_size() > 0) return used / 4;
+  }
+  return 0;
+}
+
+size_t memory_ceiling(const Call& call) {
+  const size_t bearable = process_ceiling(call.core.settings, call.execution);
+  if (call.execution.changed) return bearable;
+  const size_t limit = static_cast<size_t>(call.core.settings.maxmemory) + evictable_bytes(call);
+  // A request that may run over maxmemory, such as a script with allow-oom, has the same margin as any other.
+  return std::min(bearable, std::max(limit, call.execution.memory_at_start) + kCeilingMargin);
+}
+
+}  // namespace
+
+size_t memory_room(const Call& call, size_t request_bytes) {
+  if (!has_memory_ceiling(call.core, call.execution)) return SIZE_MAX;
+  const size_t used = measure_memory(call.core, call.execution);
+  // Like any other admitted write, it may always store about what it was sent. The rest of a transaction runs
+  // even if its first write is refused, so there it may store any ordinary document.
+  const size_t factor = call.execution.depth == 0 ? 3 : 10;
+  return std::max(bytes_above(memory_ceiling(call), used), factor * request_bytes + 1024);
+}
+
+bool endangers_process(const Core& core, Execution& execution, const Command& command) {
+  if ((command.flags & kCmdDenyoom) == 0 || !has_memory_ceiling(core, execution) ||
+      used_memory() <= static_cast<size_t>(core.settings.maxmemory)) {
+    return false;
+  }
+  const size_t used = measure_memory(core, execution);
+  return used > process_ceiling(core.settings, execution);
+}
+
+}  // namespace kvasir

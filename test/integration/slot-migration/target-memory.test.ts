@@ -1,0 +1,61 @@
+/** What a slot migration costs its target, and what unused databases cost a node. */
+import { expect, onTestFinished, test } from 'vitest';
+import { type Member, startCluster } from '../../support/cluster.js';
+import { infoField } from '../../support/replication.js';
+import { SANITIZED } from '../../support/sanitized.js';
+import { jobReaches, startMigration } from '../../support/slot-migration.js';
+
+async function start(primaries: number, ...options: string[]) {
+  const members = await startCluster(primaries, 0, [...options, '--cluster-node-timeout', '15000']);
+  for (const { server } of members) onTestFinished(() => server.kill());
+  return members as [Member, Member];
+}
+
+const fill = ({ client }: Member, tag: string, count: number) =>
+  client.pipeline(Array.from({ length: count }, (_, i) => ['SET', `{${tag}}${i}`, 'x'.repeat(4000)]));
+const memory = async ({ client }: Member, field: string) => Number(await infoField(client, field, 'memory'));
+
+test.each([
+  { moved: 200, outcome: /^success/ },
+  { moved: 1500, outcome: /^failed .*OOM/ },
+])('a full cache of 1000 keys keeps most of them when it is sent $moved', async ({ moved, outcome }) => {
+  const [source, target] = await start(2, '--maxmemory-policy', 'allkeys-lru');
+  await Promise.all([fill(source, 'b', moved), fill(target, 'a', 1000)]);
+  await target.client.send('CONFIG', 'SET', 'maxmemory', await memory(target, 'used_memory'));
+  await startMigration(source, target);
+  await jobReaches(target, outcome);
+  expect(((await target.client.send('KEYS', '{a}*')) as string[]).length).toBeGreaterThan(500);
+});
+
+test('flushing an empty database does not fail a migration', async () => {
+  const [source, target] = await start(2, '--cluster-databases', '4');
+  await fill(source, 'b', 10);
+  await source.client.send('DEBUG', 'SLOTMIGRATION', 'PREVENT-PAUSE', 1);
+  await startMigration(source, target);
+  await jobReaches(source, /^waiting-to-pause/);
+  for (const { client } of [source, target])
+    await client.pipeline([['SELECT', 3], ['FLUSHDB'], ['SELECT', 0]]);
+  await source.client.send('DEBUG', 'SLOTMIGRATION', 'PREVENT-PAUSE', 0);
+  await jobReaches(source, /^success/);
+  expect(await target.client.send('DBSIZE')).toBe(10);
+});
+
+test.skipIf(SANITIZED)(
+  'a database takes memory only while it is used, and that memory is counted',
+  async () => {
+    const [[one], [many]] = await Promise.all([start(1), start(1, '--cluster-databases', '1024')]);
+    expect((await memory(many, 'used_memory_rss')) - (await memory(one, 'used_memory_rss'))).toBeLessThan(
+      30e6,
+    );
+    const empty = await memory(many, 'used_memory');
+    await many.client.pipeline(
+      Array.from({ length: 100 }, (_, db) => [
+        ['SELECT', db],
+        ['SET', 'k', 1],
+      ]).flat(),
+    );
+    expect(await memory(many, 'used_memory')).toBeGreaterThan(empty + 12e6);
+    await many.client.send('FLUSHALL', 'SYNC');
+    expect(await memory(many, 'used_memory')).toBeLessThan(empty + 1e6);
+  },
+);
