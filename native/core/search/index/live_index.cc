@@ -151,7 +151,7 @@ void LiveIndex::scan_step() {
     if (scan.cursor == 0) scan.slot++;
     break;
   }
-  scan.done = scan.slot == database.slot_count();
+  scan.done = scan.slot >= database.slot_count();
   if (scan.done) scan.members = {};
 }
 
