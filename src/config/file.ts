@@ -7,15 +7,20 @@
 import { closeSync, openSync, readFileSync } from 'node:fs';
 import { asciiLower, cString, fromUtf8, toPath, toUtf8, trimBytes } from '../base/bytes.js';
 import { errorCode, strerror } from '../base/errno.js';
+import { nearestName } from '../base/nearest-name.js';
 import { normalizeText, readTextFile } from '../base/text-file.js';
 import { type Config, findParameter, isSensitive } from './config.js';
 import { absolutePath, joinPath } from './directory.js';
 import { checkGroup } from './group.js';
 import { expandWildcard, isWildcard } from './include.js';
+import { ARRAY_SETTINGS, findModule, moduleSettingRefusal } from './modules.js';
 import { isMultiple } from './parameter.js';
+import { parameters } from './parameters.js';
 import { quote, splitWords } from './quoting.js';
 
 const VERSION = '9.1.2';
+const COMMAND_LINE = 'the command line';
+const OTHER_DIRECTIVES = ['include', 'loadmodule', 'rename-command', 'user', 'role'];
 
 /** Far above any realistic nesting. It keeps a file that includes itself from overflowing the stack. */
 const MAX_INCLUDE_DEPTH = 64;
@@ -47,7 +52,7 @@ function redactLine(line: string): string {
   let first = true;
   for (const { 0: word, index } of line.matchAll(/[\w.-]+/g)) {
     const name = asciiLower(word.replace(/^--/, ''));
-    const hasSecrets = isSensitive(name) || ['user', 'role', 'rename-command'].includes(name);
+    const hasSecrets = isSensitive(name) || ['user', 'role', 'rename-command', 'loadmodule'].includes(name);
     const hides = first ? hasSecrets || !isDirective(name) : hasSecrets && word.startsWith('--');
     const end = index + word.length;
     if (hides && end < line.length) return `${line.slice(0, end)} (redacted)`;
@@ -72,6 +77,10 @@ export class ConfigError extends Error {
 
   /** The report for standard error before the server exits: Valkey's text, then the faulty file. Latin1 bytes. */
   report(): string {
+    const name = /^[\w.-]+/.exec(this.place?.text ?? '')?.[0];
+    const meant = name === undefined || isDirective(asciiLower(name)) ? undefined : nearestDirective(name);
+    if (meant !== undefined && this.place?.source === COMMAND_LINE)
+      return `Unknown option '--${name}'. Did you mean '--${meant}'?\n`;
     const lines = ['', `*** FATAL CONFIG FILE ERROR (Version ${VERSION}) ***`];
     if (this.place !== null) {
       lines.push(
@@ -80,6 +89,7 @@ export class ConfigError extends Error {
       );
     }
     lines.push(this.reason);
+    if (meant !== undefined) lines.push(`Did you mean '${meant}'?`);
     if (this.place !== null) lines.push(`(in ${this.place.source})`);
     return `${lines.join('\n')}\n`;
   }
@@ -164,7 +174,7 @@ export function loadConfig(config: Config, sources: Sources, directives: Directi
     config.log('notice', 'Reading config from stdin');
     text.add('standard input', normalizeText((sources.readStdin ?? readStandardInput)()));
   }
-  text.add('the command line', `\n${options}`);
+  text.add(COMMAND_LINE, `\n${options}`);
   new Loader(config, directives).load(text, 0);
 }
 
@@ -189,8 +199,18 @@ export function isDirective(name: string): boolean {
   return (
     findParameter(name) !== null ||
     retired.has(name) ||
-    ['include', 'rename-command', 'user', 'role'].includes(name)
+    OTHER_DIRECTIVES.includes(name) ||
+    ARRAY_SETTINGS.includes(name)
   );
+}
+
+/** The directive, or one of `others`, that an unknown name was probably meant to be. */
+export function nearestDirective(name: string, others: readonly string[] = []): string | undefined {
+  return nearestName(name, [
+    ...parameters.map((parameter) => parameter.name),
+    ...OTHER_DIRECTIVES,
+    ...others,
+  ]);
 }
 
 /** Concatenated texts, with the source of each line. */
@@ -282,8 +302,13 @@ class Loader {
       return this.#directives.renameCommand(values[0]!, values[1]!);
     if ((name === 'user' || name === 'role') && values.length >= 1)
       return this.#directives[name](values, place.source);
-    if (name === 'loadmodule' && values.length >= 1)
-      return 'loadmodule: modules are not supported by this server';
+    if (name === 'loadmodule' && values.length >= 1) return this.#loadModule(values[0]!, values.length > 1);
+    if (ARRAY_SETTINGS.includes(name) && values.length === 1) {
+      this.#config.log('notice', `The parameter '${name}' has no effect. Kvasir lacks Redis's arrays.`);
+      return null;
+    }
+    const refusal = moduleSettingRefusal(name);
+    if (refusal !== null) return refusal;
     if (name.includes('.')) {
       if (values.length === 0) return 'Module config specified without value';
       return 'Module Configuration detected without loadmodule directive or no ApplyConfig call: aborting';
@@ -294,6 +319,17 @@ class Loader {
         : 'sentinel directive while not in sentinel mode';
     }
     return 'Bad directive or wrong number of arguments';
+  }
+
+  #loadModule(path: string, hasArguments: boolean): string | null {
+    const config = this.#config;
+    const module = findModule(path);
+    if (typeof module === 'string') return module;
+    config.log('notice', `${path} is not loaded, because Kvasir has ${module.feature} built in.`);
+    if (module.lacking) config.log('warning', `Kvasir lacks these commands of ${path}: ${module.lacking}.`);
+    if (hasArguments) config.log('warning', `The arguments of ${path} have no effect.`);
+    if (!module.isRedisDialect || this.given.has('module-dialect')) return null;
+    return config.load(findParameter('module-dialect')!, ['redis'], false);
   }
 
   #appendsSave(): boolean {

@@ -4,7 +4,7 @@ import { fromUtf8, toPath, toUtf8 } from '../base/bytes.js';
 import { strerror } from '../base/errno.js';
 import { type Config, findParameter } from '../config/config.js';
 import { joinPath, type PrivateDirectory } from '../config/directory.js';
-import { ConfigError, isDirective, loadDirectives } from '../config/file.js';
+import { ConfigError, isDirective, loadDirectives, nearestDirective } from '../config/file.js';
 import { isMultiple } from '../config/parameter.js';
 import type { ParameterName } from '../config/parameters.js';
 import { splitWords } from '../config/quoting.js';
@@ -73,9 +73,9 @@ export function checkOptions<T extends object>(options: T): T {
 }
 
 function unknownOption(name: string): TypeError {
-  const hyphenated = name.replace(/_|(?<=[a-z])(?=[A-Z])/g, '-').toLowerCase();
-  const meant = hyphenated === 'username' ? 'user' : hyphenated;
-  const hint = isDirective(meant) ? `. Did you mean '${meant}'?` : '';
+  const meant =
+    name.toLowerCase() === 'username' ? 'user' : nearestDirective(name, [...CLIENT_NAMES.keys(), 'worker']);
+  const hint = meant === undefined || meant === name ? '' : `. Did you mean '${meant}'?`;
   return invalidArgument(`There is no configuration parameter '${name}'${hint}`);
 }
 

@@ -39,7 +39,6 @@ export function checkConfigFile(file: string): string[] {
       const name = asciiLower(words[0] ?? '');
       if (name === 'dir') directory = resolve(directory, words[1] ?? '');
       if (name === '' || NOT_APPLIED.has(name)) return null;
-      if (name === 'loadmodule') return 'loadmodule: Kvasir does not load modules. Remove the line.';
       if (!isDirective(name)) return `${name}: Kvasir has no such setting. Remove the line.`;
       if (name === 'include' && words.length === 2) {
         const pattern = words[1]!;

@@ -95,6 +95,11 @@ describe('command line', () => {
 
   test.each([
     ['a parameter that does not exist', ['--no-such-parameter', 'x'], 'Bad directive'],
+    [
+      'a misspelt option',
+      ['--maxmemroy', '1gb'],
+      "Unknown option '--maxmemroy'. Did you mean '--maxmemory'?",
+    ],
     ['a value that is missing', ['--maxclients'], 'FATAL CONFIG FILE ERROR'],
     ['a file that does not exist', ['/no/such/file.conf'], "can't open config file '/no/such/file.conf'"],
   ])('%s fails the start with exit code 1', async (_name, args, reason) => {

@@ -102,7 +102,15 @@ describe('a configuration file', () => {
   });
 
   it.each([
-    ['loadmodule x.so\n', 'loadmodule: modules are not supported by this server'],
+    [
+      'loadmodule x.so\n',
+      'Kvasir lacks x.so, and cannot load modules. Remove the line if you do not need it.',
+    ],
+    [
+      'loadmodule ./redistimeseries.so\n',
+      'Kvasir lacks time series (TS.*), and cannot load modules. Remove the line if you do not need it.',
+    ],
+    ['search.reader-threads 4\n', 'The module is built in, but has no such setting. Remove the line.'],
     ['sentinel\n', 'sentinel mode is not supported by this server'],
     ['sentinel monitor x\n', 'sentinel directive while not in sentinel mode'],
     [
