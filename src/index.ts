@@ -6,7 +6,7 @@ export { createGroup, type EmbeddedGroup, type GroupOptions } from './embedded/g
 export { createServer, EmbeddedServer } from './embedded/server.js';
 export type { Faults, NodeChoice } from './embedded/testing/faults.js';
 export type { Clock, Snapshot, TestHooks } from './embedded/testing/types.js';
-export { useServer } from './embedded/testing/use-server.js';
+export { type TestServer, useServer } from './embedded/testing/use-server.js';
 export type {
   Address,
   CloseOptions,

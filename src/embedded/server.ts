@@ -24,7 +24,7 @@ import {
 import { SharedClock } from './testing/clock.js';
 import { type ClockSetting, SYSTEM_CLOCK } from './testing/clock-setting.js';
 import { type AskKit, afterSentCommands, type Control, registerControl } from './testing/control.js';
-import type { ServerState } from './testing/state.js';
+import type { Restoration, ServerState } from './testing/state.js';
 import type { Clock, Snapshot } from './testing/types.js';
 import type {
   Address,
@@ -164,7 +164,11 @@ export class EmbeddedServer extends EventEmitter<{ listening: [Address]; close: 
   }
 
   /** For tests: returns to a snapshot, or to an empty server with its original options. Clients stay connected. */
-  async reset(snapshot?: Snapshot): Promise<void> {
+  reset(snapshot?: Snapshot): Promise<void> {
+    return this.#restore(snapshot, 'reset');
+  }
+
+  async #restore(snapshot: Snapshot | undefined, how: Restoration): Promise<void> {
     const saved =
       snapshot === undefined ? { state: null, clock: SYSTEM_CLOCK } : this.#snapshots.get(snapshot);
     if (saved === undefined)
@@ -174,7 +178,7 @@ export class EmbeddedServer extends EventEmitter<{ listening: [Address]; close: 
     this.#run?.client?.close();
     const follows = snapshot === undefined && this.#clock.setting.mode === 'following';
     const clock: ClockSetting = follows ? { mode: 'following', ms: 0 } : saved.clock;
-    await this.#ask('restore', saved.state, clock);
+    await this.#ask('restore', saved.state, clock, how);
     this.#clock.setting = clock;
   }
 
@@ -287,6 +291,11 @@ export class EmbeddedServer extends EventEmitter<{ listening: [Address]; close: 
       ask: this.#ask,
       setClock: (clock) => {
         this.#clock = clock;
+      },
+      rewind: async (snapshot) => {
+        await this.#restore(snapshot, 'rewind');
+        // Clients with a cache get its invalidation before the next test reads it.
+        await afterSentCommands();
       },
       setFrozen: async (frozen) => {
         await afterSentCommands();

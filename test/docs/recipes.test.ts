@@ -1,9 +1,9 @@
 /**
- * Runs the examples of docs/testing.md in each runner, translated by the page's own table. scripts/pack-test.mjs names a
+ * Runs the examples of docs/testing.md, and two longer files, in each runner, translated by the page's own table. scripts/pack-test.mjs names a
  * project with the installed package and Jest in KVASIR_INSTALLED_IN. Otherwise the checkout is used, without Jest.
  */
 import { execFile } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -17,7 +17,16 @@ const INSTALLED_IN = process.env.KVASIR_INSTALLED_IN;
 const page = readPage('docs/testing.md');
 const recipes = codeBlocks(page, 'js');
 const translations = [...page.matchAll(/^\| `(.*)` \| `(.*)` \| `(.*)` \|$/gm)].map((row) => row.slice(1));
-const testCount = recipes.join().match(/runner\.test\(/g)!.length;
+/** With the number of tests in each. */
+const LONGER_FILES = { 'shared-clients.ts': 16, 'block-fixtures.ts': 7 };
+const longer = Object.keys(LONGER_FILES).map((name) => readFileSync(join(import.meta.dirname, name), 'utf8'));
+const testCount = Object.values(LONGER_FILES).reduce(
+  (a, b) => a + b,
+  recipes.join().match(/runner\.test\(/g)!.length,
+);
+const APP = `import { Redis } from 'ioredis';
+export const redis = new Redis(process.env.REDIS_URL!);
+export const countVisit = () => redis.incr('visits');`;
 
 const RUNNERS = [
   {
@@ -57,7 +66,7 @@ function createFolder(): string {
   onTestFinished(() => rmSync(top, { recursive: true }));
   const folder = join(top, 'project');
   mkdirSync(join(folder, 'node_modules'), { recursive: true });
-  writeFileSync(join(folder, 'package.json'), '{}');
+  writeFileSync(join(folder, 'package.json'), '{"type":"module"}');
   if (INSTALLED_IN === undefined) {
     symlinkSync(join(packageRoot, 'node_modules'), join(top, 'node_modules'));
     symlinkSync(packageRoot, join(folder, 'node_modules/kvasir'));
@@ -69,14 +78,25 @@ test.each(RUNNERS)(
   'the recipes pass in $name, and its process ends',
   async ({ name, column, args, summary }) => {
     const cwd = createFolder();
-    for (const [i, recipe] of recipes.entries()) {
+    const isJest = name === 'Jest';
+    const compile = (text: string) =>
+      transformSync(text, {
+        loader: 'ts',
+        format: isJest ? 'cjs' : 'esm',
+        supported: { 'dynamic-import': !isJest },
+      }).code;
+    writeFileSync(join(cwd, 'package.json'), JSON.stringify({ type: isJest ? 'commonjs' : 'module' }));
+    writeFileSync(join(cwd, 'app.js'), compile(APP));
+    for (const [i, recipe] of [...recipes, ...longer].entries()) {
       const text = translations.reduce((code, row) => code.replaceAll(row[0]!, row[column]!), recipe);
-      if (name === 'Jest')
-        writeFileSync(join(cwd, `${i}.test.cjs`), transformSync(text, { format: 'cjs' }).code);
-      else writeFileSync(join(cwd, `${i}.test.mjs`), text);
+      writeFileSync(join(cwd, `${i}.test.js`), compile(text));
     }
     const inherited = Object.entries(process.env).filter(([key]) => !/^(VITEST|FORCE_COLOR)/.test(key));
-    const env = { ...Object.fromEntries(inherited), NO_COLOR: '1' };
+    const env = {
+      ...Object.fromEntries(inherited),
+      NO_COLOR: '1',
+      SEED: process.env.SEED ?? `${column + 1}`,
+    };
     const { stdout, stderr } = await promisify(execFile)(process.execPath, args, {
       cwd,
       env,
@@ -85,3 +105,24 @@ test.each(RUNNERS)(
     expect(stdout + stderr).toContain(summary);
   },
 );
+
+test('the recipes compile under strict', async () => {
+  const cwd = createFolder();
+  writeFileSync(join(cwd, 'app.ts'), APP);
+  for (const [i, recipe] of recipes.entries()) writeFileSync(join(cwd, `${i}.test.ts`), recipe);
+  const compilerOptions = {
+    strict: true,
+    noEmit: true,
+    skipLibCheck: true,
+    module: 'nodenext',
+    types: ['node'],
+  };
+  writeFileSync(join(cwd, 'tsconfig.json'), JSON.stringify({ compilerOptions }));
+  const tsc = promisify(execFile)(join(packageRoot, 'node_modules/.bin/tsc'), [], { cwd });
+  expect(
+    await tsc.then(
+      ({ stdout }) => stdout,
+      (error) => `${error}${error.stdout}`,
+    ),
+  ).toBe('');
+});

@@ -2,7 +2,7 @@
 import { nextIteration } from '../../base/timers.js';
 import type { ClockSetting } from './clock-setting.js';
 import type { KitRequests } from './kit.js';
-import type { Clock } from './types.js';
+import type { Clock, Snapshot } from './types.js';
 
 export type AskKit = <Name extends keyof KitRequests>(
   name: Name,
@@ -16,6 +16,8 @@ export interface Control {
   /** Calls the Kit on the server's thread. Rejects unless the server is running. */
   readonly ask: AskKit;
   setClock(clock: Clock & { setting: ClockSetting }): void;
+  /** As reset(), but keeps what connected clients remember. */
+  rewind(snapshot: Snapshot): Promise<void>;
   setFrozen(frozen: boolean): Promise<void>;
   /** Ends the server without a word to clients or peers, and keeps its data and identity for restart(). */
   crash(): Promise<void>;

@@ -1,12 +1,19 @@
 /** The part of the test kit that runs on the server's thread, between turns. */
 import type { Server } from '../../server/server.js';
 import { type ClockSetting, CoreClock } from './clock-setting.js';
-import { type ServerState, StateKeeper } from './state.js';
+import { type Restoration, type ServerState, StateKeeper } from './state.js';
 
 /** Arguments and results are plain data, so that they can cross to a worker. */
 export type KitRequests = Pick<
   Kit,
-  'setClock' | 'capture' | 'restore' | 'setFrozen' | 'crash' | 'hasClients' | 'activity'
+  | 'setClock'
+  | 'capture'
+  | 'restore'
+  | 'setFrozen'
+  | 'crash'
+  | 'hasClients'
+  | 'activity'
+  | 'trackStreamFollowers'
 >;
 
 export class Kit {
@@ -27,8 +34,12 @@ export class Kit {
   }
 
   /** `state` null: no data, and everything else as at the start. */
-  restore(state: ServerState | null, clock: ClockSetting): void {
-    this.state.restore(state, () => this.clock.set(clock, 0));
+  restore(state: ServerState | null, clock: ClockSetting, how: Restoration): void {
+    this.state.restore(state, how, () => this.clock.set(clock, 0));
+  }
+
+  trackStreamFollowers(): void {
+    this.server.native.testing.trackStreamFollowers(true);
   }
 
   /** Whether a client is connected, other than that of call(). */

@@ -23,6 +23,12 @@ export interface ServerState {
   readonly runId: string;
 }
 
+/**
+ * A reset restores everything. A rewind keeps what clients that stay connected remember, and would not set up again: their
+ * subscriptions, the scripts that they have sent, and their positions in streams.
+ */
+export type Restoration = 'reset' | 'rewind';
+
 function refusal(reason: string): ServerError {
   return new ServerError('ERR_KVASIR_SNAPSHOT', reason);
 }
@@ -65,7 +71,7 @@ export class StateKeeper {
   }
 
   /** `setClock` is called once nothing can be refused, and before the data are replaced. */
-  restore(wanted: ServerState | null, setClock: () => void): void {
+  restore(wanted: ServerState | null, how: Restoration, setClock: () => void): void {
     const server = this.#server;
     const { acl, native, programs, replication } = server;
     const state = wanted ?? this.#empty();
@@ -74,7 +80,8 @@ export class StateKeeper {
     this.#checkIdle();
     // The settings come first, because they decide the encodings of the loaded values.
     this.#restoreConfig(state.config);
-    native.testing.setSubscriptions(state.runId === server.runId ? state.subscriptions : []);
+    if (how === 'reset')
+      native.testing.setSubscriptions(state.runId === server.runId ? state.subscriptions : []);
     if (acl.fileText() !== state.acl) {
       const error = acl.replace(state.acl, 'the snapshot');
       if (error !== null) throw refusal(error);
@@ -82,7 +89,10 @@ export class StateKeeper {
     native.testing.unpause();
     setClock();
     this.#replaceData(state.rdb);
-    programs.scripts.replace(state.scripts);
+    programs.scripts.replace(
+      how === 'reset' ? state.scripts : [...state.scripts, ...programs.scripts.sources()],
+    );
+    native.testing.rewindStreamFollowers(how === 'rewind');
     resetStatistics(server);
     for (const type of COMMAND_LOGS) native.commandlog.reset(type);
     native.latency.reset();

@@ -27,10 +27,10 @@ export interface Snapshot {
   readonly time: number;
 }
 
-type Hook = (run: () => Promise<void>) => unknown;
+export type Hook = (run: () => Promise<void>) => unknown;
 
 /** The `vitest`, `@jest/globals` or `node:test` module, or `globalThis` where the hooks are globals. */
-export type TestHooks = { readonly beforeEach: Hook } & (
+export type TestHooks = { readonly beforeEach: Hook; readonly afterEach?: Hook } & (
   | { readonly beforeAll: Hook; readonly afterAll: Hook }
   | { readonly before: Hook; readonly after: Hook }
 );

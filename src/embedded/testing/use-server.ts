@@ -1,53 +1,61 @@
 /** useServer(): a server for one test file, tied to the hooks of any test runner. */
-import { invalidArgument } from '../options.js';
+import { FILE_OPTIONS, invalidArgument } from '../options.js';
 import { EmbeddedServer } from '../server.js';
-import type { ServerOptions } from '../types.js';
-import { controlOf } from './control.js';
-import type { Snapshot, TestHooks } from './types.js';
+import type { Address, ServerOptions } from '../types.js';
+import { watchBlocks } from './blocks.js';
+import { closeFinishedServers, closeWhenUnused } from './finished-servers.js';
+import { Fixtures } from './fixtures.js';
+import type { Hook, TestHooks } from './types.js';
 
-const IDLE_POLL_MS = 1000;
+/** A server that is listening whenever a test begins. */
+export type TestServer = EmbeddedServer & { readonly address: Address };
+
+const LISTENER_OPTIONS = ['port', 'tls-port', 'http-port', 'unixsocket'];
 
 /**
- * Starts a server whose clock follows fake timers. Before each test it returns to the state that it had before the first one.
+ * Starts a server whose clock follows fake timers. Each test starts from what the before-all hooks of its blocks have stored.
  * Without `worker` or file options, `url` is known at once.
  */
-export function useServer(hooks: TestHooks, options: ServerOptions = {}): EmbeddedServer {
-  const { beforeEach, beforeAll, afterAll } = findHooks(hooks);
+export function useServer(hooks: TestHooks, options: ServerOptions = {}): TestServer {
+  const given = (hooks ?? {}) as Partial<Record<string, Hook>>;
+  const { beforeEach, afterEach, beforeAll = given.before, afterAll = given.after } = given;
+  if (typeof beforeEach !== 'function' || typeof beforeAll !== 'function' || typeof afterAll !== 'function')
+    throw invalidArgument(
+      "useServer() takes the hooks of the test runner first: the module 'vitest', '@jest/globals' or 'node:test'.",
+    );
   const server = new EmbeddedServer(options).unref();
-  const ready = Promise.all([server.listen(), options.worker || server.clock.followDate()]);
+  const ready = Promise.all([start(server, options), options.worker || server.clock.followDate()]);
   // The hook reports a failure.
   ready.catch(() => {});
-  let initial: Snapshot | undefined;
-  beforeAll(async () => void (await ready));
-  beforeEach(async () => {
-    await ready;
-    // The last test may have closed the server.
-    await controlOf(server).restart();
-    if (initial === undefined) initial = await server.snapshot();
-    else await server.reset(initial);
+  const fixtures = new Fixtures(server, ready);
+  let mode: 'idle' | 'by-block' | 'by-test' = 'idle';
+  const blocks = watchBlocks(given, {
+    enter: async () => (mode === 'by-block' ? fixtures.enterBlock() : undefined),
+    leave: async () => (mode === 'by-block' ? fixtures.leaveBlock() : undefined),
   });
-  afterAll(async () => closeWhenUnused(server));
-  return server;
+  beforeAll(async function begin() {
+    // biome-ignore lint/complexity/noArguments: runners take a declared parameter for a callback or a list of fixtures
+    mode = blocks.attach(begin, [...arguments]) ? 'by-block' : 'by-test';
+    await ready;
+  });
+  beforeEach(() => fixtures.establish());
+  // Where blocks cannot be watched, whatever is stored between two tests joins the fixture.
+  afterEach?.(async () => (mode === 'by-test' ? fixtures.reopen() : undefined));
+  afterAll(async () => {
+    mode = 'idle';
+    blocks.close();
+    closeWhenUnused(server);
+  });
+  return server as TestServer;
 }
 
-function findHooks(hooks: TestHooks) {
-  const given = (hooks ?? {}) as Partial<Record<string, TestHooks['beforeEach']>>;
-  const { beforeEach, beforeAll = given.before, afterAll = given.after } = given;
-  if ([beforeEach, beforeAll, afterAll].every((hook) => typeof hook === 'function'))
-    return { beforeEach: beforeEach!, beforeAll: beforeAll!, afterAll: afterAll! };
-  throw invalidArgument(
-    "useServer() takes the hooks of the test runner first: the module 'vitest', '@jest/globals' or 'node:test'.",
-  );
-}
-
-/** Jest and node:test run the file's own afterAll hooks after ours, and those still need the server to close their clients. */
-function closeWhenUnused(server: EmbeddedServer): void {
-  const timer = setInterval(async () => {
-    const isUsed = await controlOf(server)
-      .ask('hasClients')
-      .catch(() => false);
-    if (isUsed) return;
-    clearInterval(timer);
-    await server.close().catch(() => server.close({ save: false }));
-  }, IDLE_POLL_MS).unref();
+async function start(server: EmbeddedServer, options: ServerOptions): Promise<void> {
+  const sets = (names: readonly string[]) => names.some((name) => Reflect.get(options, name));
+  const closing = sets([...LISTENER_OPTIONS, ...FILE_OPTIONS]) ? closeFinishedServers() : [];
+  if (closing.length > 0 && sets(FILE_OPTIONS)) await Promise.all(closing);
+  await server.listen().catch(async (error) => {
+    if (closing.length === 0) throw error;
+    await Promise.all(closing);
+    await server.listen();
+  });
 }

@@ -304,6 +304,32 @@ describe('useServer', () => {
   });
 });
 
+test.each([false, true])(
+  'in an unknown runner, files share a port and late fixtures stay (worker: %s)',
+  async (worker) => {
+    let port = 0;
+    for (let file = 0; file < 2; file++) {
+      const run: Record<string, () => Promise<void>> = {};
+      const names = ['beforeAll', 'beforeEach', 'afterEach', 'afterAll'];
+      const hooks = Object.fromEntries(
+        names.map((name) => [name, (hook: unknown) => Object.assign(run, { [name]: hook })]),
+      );
+      const server = useServer(hooks as never, { port, worker });
+      onTestFinished(() => server.close());
+      if (!worker) expect(server.address).toBeDefined();
+      await run.beforeAll!();
+      ({ port } = server.address);
+      for (const fixtures of [1, 2]) {
+        await server.call('INCR', 'fixtures');
+        await run.beforeEach!();
+        expect(await server.call('INCRBY', 'fixtures', 10)).toBe(fixtures + 10);
+        await run.afterEach!();
+      }
+      await run.afterAll!();
+    }
+  },
+);
+
 describe('options', () => {
   test('a missing dir is created', async () => {
     const dir = join(temporaryFolder(), 'a/b');
@@ -324,5 +350,13 @@ describe('options', () => {
 
   test('a misspelt option names the right one', () => {
     expect(() => createServer({ maxmemoryPolicy: 'noeviction' })).toThrow("Did you mean 'maxmemory-policy'?");
+    for (const [name, meant] of Object.entries({
+      max_memory: 'maxmemory',
+      prot: 'port',
+      wroker: 'worker',
+      pasword: 'password',
+    }))
+      expect(() => createServer({ [name]: 1 })).toThrow(`Did you mean '${meant}'?`);
+    expect(() => createServer({ colour: 1 })).toThrow(/'colour'$/);
   });
 });

@@ -1,0 +1,84 @@
+/**
+ * Tells useServer() when a `describe` block below it begins and ends. No runner has a hook for that, so each block gets a
+ * before-all hook ahead of its own, and an after-all hook. How they are added depends on the runner.
+ */
+import { createHook, executionAsyncResource } from 'node:async_hooks';
+import type { Hook } from './types.js';
+
+export interface BlockHooks {
+  enter(): Promise<void>;
+  leave(): Promise<void>;
+}
+
+export interface BlockWatcher {
+  /** To be called at the start of a before-all hook, with that hook and its arguments. False: the runner is unknown. */
+  attach(hook: unknown, args: readonly unknown[]): boolean;
+  close(): void;
+}
+
+interface VitestTask {
+  readonly tasks?: readonly VitestTask[];
+}
+
+interface Vitest {
+  readonly TestRunner?: { getSuiteHooks?(suite: VitestTask): Record<'beforeAll' | 'afterAll', unknown[]> };
+}
+
+function attachToVitest(args: readonly unknown[], { enter, leave }: BlockHooks): boolean {
+  const hooksOf = (Reflect.get(globalThis, '__vitest_index__') as Vitest | undefined)?.TestRunner
+    ?.getSuiteHooks;
+  const suite = args[1] as VitestTask | undefined;
+  if (hooksOf === undefined || suite?.tasks === undefined) return false;
+  const below = ({ tasks = [] }: VitestTask): VitestTask[] =>
+    tasks.flatMap((task) => (task.tasks === undefined ? [] : [task, ...below(task)]));
+  for (const block of below(suite)) {
+    hooksOf(block).beforeAll.unshift(enter);
+    hooksOf(block).afterAll.push(leave);
+  }
+  return true;
+}
+
+/** A block or, without `hooks`, a test. */
+interface JestNode {
+  readonly children?: readonly JestNode[];
+  readonly hooks?: { fn: unknown; type: string; parent: JestNode }[];
+}
+
+function attachToJest(hook: unknown, { enter, leave }: BlockHooks): boolean {
+  const state = Object.getOwnPropertySymbols(globalThis).find(
+    ({ description }) => description === 'JEST_STATE_SYMBOL',
+  );
+  const root: JestNode = (state && Reflect.get(globalThis, state)?.rootDescribeBlock) ?? {};
+  const below = ({ children = [] }: JestNode): JestNode[] =>
+    children.flatMap((child) => [child, ...below(child)]);
+  const own = [root, ...below(root)].flatMap(({ hooks = [] }) => hooks).find(({ fn }) => fn === hook);
+  if (own === undefined) return false;
+  for (const parent of below(own.parent))
+    parent.hooks?.unshift({ ...own, parent, fn: enter }, { ...own, parent, fn: leave, type: 'afterAll' });
+  return true;
+}
+
+const runsIn = (resource: string): boolean => executionAsyncResource().constructor?.name === resource;
+
+/** node:test runs the body of a block in an async scope, in which before() and after() add to that block. */
+function watchNodeTest(before: Hook, after: Hook, { enter, leave }: BlockHooks): BlockWatcher {
+  const seen = new WeakSet([executionAsyncResource()]);
+  const scopes = createHook({
+    before() {
+      if (!runsIn('Suite') || seen.has(executionAsyncResource())) return;
+      seen.add(executionAsyncResource());
+      before(enter);
+      after(leave);
+    },
+  }).enable();
+  return { attach: () => runsIn('TestHook'), close: () => scopes.disable() };
+}
+
+/** With node:test, `hooks` are also called for blocks that follow the one of useServer(). */
+export function watchBlocks(
+  { before, after }: Partial<Record<string, Hook>>,
+  hooks: BlockHooks,
+): BlockWatcher {
+  if (before !== undefined && after !== undefined) return watchNodeTest(before, after, hooks);
+  return { attach: (hook, args) => attachToVitest(args, hooks) || attachToJest(hook, hooks), close() {} };
+}
