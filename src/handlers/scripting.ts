@@ -74,9 +74,14 @@ export const scriptDebug: TsHandler = ({ server, client }, args) => {
 /** Commands that change libraries are propagated verbatim to replicas and the AOF. */
 const propagate = ({ server }: CommandCall): void => server.native.cluster.propagateCommand();
 
-/** Other servers have only Lua. */
-const needsOf = (sources: readonly string[]): number =>
-  sources.every((source) => /^#!lua\s/i.test(source)) ? 0 : REPLICA_FEATURE.javascript;
+/** What a replica needs to run these loaded libraries. Other servers have only Lua. */
+function needsOf({ server }: CommandCall, sources: readonly string[]): number {
+  const needsValkey = server.programs.functions.libraries.some(
+    ({ source, usesValkeyNames }) => usesValkeyNames && sources.includes(source),
+  );
+  const isLua = sources.every((source) => /^#!lua\s/i.test(source));
+  return (isLua ? 0 : REPLICA_FEATURE.javascript) | (needsValkey ? REPLICA_FEATURE.valkey : 0);
+}
 
 export const functionKill = killHandler('function');
 
@@ -88,7 +93,7 @@ export const functionLoad: TsHandler = (call, args) =>
     if (other !== undefined) return new ErrorReply(`ERR Unknown option given: ${other}`);
     const source = args[args.length - 1]!;
     const name = call.server.programs.functions.load(source, options.length > 0);
-    call.server.native.replication.noteNeeds(needsOf([source]));
+    call.server.native.replication.noteNeeds(needsOf(call, [source]));
     propagate(call);
     return name;
   });
@@ -194,7 +199,7 @@ export const functionRestore: TsHandler = (call, args) =>
     // such a payload, replicas get a dump of the resulting libraries in our own RDB version.
     const { native, replication } = call.server;
     const version = Buffer.from(args[2]!.slice(-10), 'latin1').readUInt16LE();
-    native.replication.noteNeeds(needsOf(sources) | (version < 12 ? 0 : REPLICA_FEATURE['valkey-9']));
+    native.replication.noteNeeds(needsOf(call, sources) | (version < 12 ? 0 : REPLICA_FEATURE['valkey-9']));
     if (version < 12 || version === 80 || replication.following) propagate(call);
     else native.cluster.propagate(['FUNCTION', 'RESTORE', native.scripts.dump(), 'FLUSH']);
     return OK;

@@ -13,9 +13,10 @@ import type { ProgramKind, ProgramReply, ScriptSupervisor } from '../native/scri
 import type { HasRoom } from './copies.js';
 import { HeapLimit } from './heap-limit.js';
 import { releaseRunningLibrary } from './js/engine.js';
+import { type LoadCause, LoadTimer } from './load-timer.js';
 import { recoverFromTermination } from './lua/state.js';
 import { ScriptStopped } from './lua/value.js';
-import { LibraryError, loadLimitMs, type NamedProgram } from './program.js';
+import { LibraryError, type NamedProgram } from './program.js';
 import type { RetainedMemory } from './retained-memory.js';
 
 /** How often other clients are answered while a script is busy. */
@@ -23,7 +24,7 @@ const INTERVAL_MS = 5;
 /** An interrupt answers other clients only if tick() is overdue by this many ms. */
 const OVERDUE_MS = 100;
 /**
- * The time beyond loadLimitMs() that a library gets while it is still compiling, or is inside a single
+ * The time beyond its limit that a library gets while it is still compiling, or is inside a single
  * built-in call.
  */
 const LOAD_GRACE_MS = 2000;
@@ -41,8 +42,8 @@ export class Execution implements ScriptSupervisor {
   #began = 0;
   #nextAnswer = 0;
   #busy = false;
-  /** Null unless compile() is running. */
-  #compiling: { readonly deadline: number; readonly isReplayed: boolean } | null = null;
+  /** Null unless compile() is running. Only a library has a timer. */
+  #compiling: { readonly timer: LoadTimer | null; readonly isReplayed: boolean } | null = null;
   #stop: string | null = null;
   /** Created by the first memory check, which most runs never get. */
   #heap: HeapLimit | null = null;
@@ -78,17 +79,14 @@ export class Execution implements ScriptSupervisor {
     this.#busy = false;
   }
 
-  /**
-   * Compiles a script, or loads a library, within the limits. Throws a LibraryError beyond them.
-   * @param isReplayed the library comes from a file or from our primary
-   */
-  compile<T extends object>(kind: ProgramKind, work: () => T, isReplayed = false): T {
+  /** Compiles a script, or loads a library, within the limits. Throws a LibraryError beyond them. */
+  compile<T extends object>(kind: ProgramKind, work: () => T, cause: LoadCause = 'command'): T {
     if (this.#running !== null) return work();
     this.#stop = null;
     try {
       return this.watch(() => {
-        const deadline = kind === 'function' ? performance.now() + loadLimitMs(isReplayed) : Infinity;
-        this.#compiling = { deadline, isReplayed };
+        const timer = kind === 'function' ? new LoadTimer(cause) : null;
+        this.#compiling = { timer, isReplayed: cause !== 'command' };
         try {
           return work();
         } finally {
@@ -139,7 +137,7 @@ export class Execution implements ScriptSupervisor {
   /** To be called by scripts every ten thousand steps or so. Throws ScriptStopped if the script has to end. */
   readonly tick = (): void => {
     const now = performance.now();
-    if (now > (this.#compiling?.deadline ?? Infinity)) throw new ScriptStopped(LOAD_TIMEOUT);
+    if (this.#compiling?.timer?.isOver()) throw new ScriptStopped(LOAD_TIMEOUT);
     if (this.#running === null) return;
     this.#entered = true;
     try {
@@ -157,7 +155,7 @@ export class Execution implements ScriptSupervisor {
     // line.
     if (this.#stop !== null && now < this.#nextAnswer + OVERDUE_MS) return false;
     this.#stop ??= this.#memoryRefusal(0);
-    if (now > (this.#compiling?.deadline ?? Infinity) + LOAD_GRACE_MS) this.#stop ??= LOAD_TIMEOUT;
+    if (this.#compiling?.timer?.isOver(LOAD_GRACE_MS)) this.#stop ??= LOAD_TIMEOUT;
     if (this.#stop === null && this.#running !== null) this.#answerClients(now, OVERDUE_MS);
     return this.#stop !== null;
   }
@@ -187,7 +185,7 @@ export class Execution implements ScriptSupervisor {
     const limit = isExempt ? Infinity : config.int('script-memory-limit') || Infinity;
     const arrayRefusal = this.#arrayRefusal();
     this.retained.sample();
-    this.#heap ??= new HeapLimit();
+    this.#heap ??= new HeapLimit(this.#compiling?.isReplayed);
     const refusal = arrayRefusal ?? this.#heap.refusal(bytes, limit, outside);
     if (refusal !== null && mustFinish) {
       this.deps.log.warning(

@@ -5,6 +5,7 @@ import type { CommandTable } from '../commands/registry.js';
 import type { NativeServer } from '../native/addon.js';
 import type { Execution } from './execution.js';
 import { programFlags, TEXT } from './flags.js';
+import type { LoadCause } from './load-timer.js';
 import {
   type CompiledLibrary,
   type FunctionEngine,
@@ -23,6 +24,7 @@ export interface Library {
   readonly size: CodeSize;
   readonly functions: readonly RegisteredFunction[];
   readonly errorInValkey?: string | null | undefined;
+  readonly usesValkeyNames?: boolean | undefined;
   /** Why a library from a file or from our primary has no functions here. */
   readonly loadError?: string;
 }
@@ -31,6 +33,10 @@ export interface Library {
 export type RestorePolicy = 'flush' | 'append' | 'replace';
 
 const NAME = /^\w+$/;
+/** The pause before failed libraries are loaded again doubles within this range. */
+const RETRY_MS = { first: 1000, last: 60_000 };
+/** The pause is also this many times the last attempt, during which no client was served. */
+const RETRY_PAUSE_FACTOR = 100;
 
 const bytesOf = (libraries: readonly Library[]): number =>
   libraries.reduce((sum, { size }) => sum + size.source + size.compiled, 0);
@@ -59,6 +65,8 @@ export class Functions {
   readonly #libraries = new Map<string, Library>();
   /** By lower-case name: function names are case-insensitive. */
   readonly #functions = new Map<string, Entry>();
+  /** Null unless a library may have a `loadError`. */
+  #retry: { readonly at: number; readonly pauseMs: number } | null = null;
 
   constructor(
     private readonly native: NativeServer,
@@ -123,7 +131,7 @@ export class Functions {
   /** Returns why libraries from a file do not compile, or null. Changes nothing. */
   check(sources: readonly string[]): string | null {
     try {
-      for (const source of sources) this.#compile(source, true);
+      for (const source of sources) this.#compile(source, 'replay');
       return null;
     } catch (error) {
       if (!(error instanceof LibraryError)) throw error;
@@ -140,12 +148,44 @@ export class Functions {
     }
     try {
       // Merging a file into the existing data may leave two libraries with the same name. The later one wins.
-      this.#exchange(present, lastOfEachName(sources.map((source) => this.#compile(source, true))), true);
+      this.#exchange(present, lastOfEachName(sources.map((source) => this.#compile(source, 'replay'))), true);
       return null;
     } catch (error) {
       if (!(error instanceof LibraryError)) throw error;
       return error.message;
     }
+  }
+
+  /** Loads the libraries again that have failed, when that is due. They may have lacked only memory or time. */
+  retryFailed(): void {
+    const began = performance.now();
+    if (this.#retry === null || began < this.#retry.at || this.execution.running !== null) return;
+    const left = this.libraries.filter(
+      (library) => library.loadError !== undefined && !this.#reload(library),
+    );
+    const pauseMs = Math.min(2 * this.#retry.pauseMs, RETRY_MS.last);
+    const at = began + Math.max(pauseMs, RETRY_PAUSE_FACTOR * (performance.now() - began));
+    this.#retry = left.length === 0 ? null : { at, pauseMs };
+  }
+
+  /** Leaves the core's sources alone: they do not change, and a file may be loading into them. */
+  #reload(failed: Library): boolean {
+    let library: Library;
+    try {
+      library = this.#compile(failed.source, 'retry');
+    } catch (error) {
+      if (error instanceof LibraryError) return false;
+      throw error;
+    }
+    if (library.loadError !== undefined) return false;
+    this.retained.remove('function', failed.size);
+    // A library that has taken a name meanwhile keeps it.
+    this.#add({
+      ...library,
+      functions: library.functions.filter(({ name }) => !this.#functions.has(name.toLowerCase())),
+    });
+    this.log.warning(`Function library '${library.name}' has now loaded.`);
+    return true;
   }
 
   /**
@@ -175,6 +215,7 @@ export class Functions {
     if (removed.length === this.#libraries.size) this.native.scripts.clearLibraries();
     else for (const { source } of removed) this.native.scripts.removeLibrary(source);
     for (const library of removed) this.#remove(library);
+    for (const { source } of added) this.native.scripts.addLibrary(source);
     for (const library of added) this.#add(library);
   }
 
@@ -195,11 +236,12 @@ export class Functions {
   #add(library: Library): void {
     this.#libraries.set(library.name, library);
     this.retained.add('function', library.size);
-    this.native.scripts.addLibrary(library.source);
     if (library.errorInValkey)
       this.log.warning(`Function library '${library.name}': ${library.errorInValkey}. ${NOT_PORTABLE}`);
     if (library.loadError !== undefined) {
-      const advice = 'It is kept without functions. Replace it with FUNCTION LOAD REPLACE.';
+      this.#retry = { at: performance.now() + RETRY_MS.first, pauseMs: RETRY_MS.first };
+      const advice =
+        'It is kept without functions until a retry succeeds, or FUNCTION LOAD REPLACE replaces it.';
       this.log.warning(
         `Function library '${library.name}' failed to load: ${oneLine(library.loadError)}. ${advice}`,
       );
@@ -221,10 +263,10 @@ export class Functions {
    * they replace are freed.
    */
   #admit(sources: readonly string[], replacesAll: boolean): Library[] {
-    if (this.native.scripts.isReplaying()) return sources.map((source) => this.#compile(source, true));
+    if (this.native.scripts.isReplaying()) return sources.map((source) => this.#compile(source, 'replay'));
     let room = this.retained.roomFor('function') + (replacesAll ? bytesOf(this.libraries) : 0);
     return sources.map((source) => {
-      const library = this.#compile(source, false);
+      const library = this.#compile(source, 'command');
       const replaced = replacesAll ? undefined : this.#libraries.get(library.name);
       room += bytesOf(replaced === undefined ? [] : [replaced]) - bytesOf([library]);
       this.retained.sample();
@@ -243,8 +285,8 @@ export class Functions {
     return acl !== undefined && this.native.scripts.mayRun([acl, 'SETUSER', 'default']) === true;
   }
 
-  /** isReplayed: the library comes from a file or from our primary, so no limit may refuse it. */
-  #compile(source: string, isReplayed: boolean): Library {
+  #compile(source: string, cause: LoadCause): Library {
+    const isReplayed = cause !== 'command';
     const shebang = readShebang(source);
     if (shebang === null) throw new LibraryError('Missing library metadata');
     if (shebang === 'unfinished') throw new LibraryError('Invalid library metadata');
@@ -272,26 +314,34 @@ export class Functions {
       throw new LibraryError(
         'only users who may run ACL SETUSER can load JavaScript libraries (js-functions-enabled is admin)',
       );
-    const load = () => engine.loadLibrary(shebang.body, name, isReplayed);
+    const load = () => engine.loadLibrary(shebang.body, name, cause);
     let compiled: CompiledLibrary;
     try {
       // A library that always loads the same way has met the limits before.
       compiled =
         isReplayed && !engine.mayLoadDifferently
           ? this.execution.watch(load)
-          : this.execution.compile('function', load, isReplayed);
+          : this.execution.compile('function', load, cause);
     } catch (error) {
       if (!(error instanceof LibraryError && isReplayed && engine.mayLoadDifferently)) throw error;
       // A refusal would make the keys of its file unreadable, or drop it from a replica.
       return { ...withoutFunctions(name, engine, source), loadError: error.message };
     }
-    const { functions, compiledBytes, errorInValkey } = compiled;
+    const { functions, compiledBytes, errorInValkey, usesValkeyNames } = compiled;
     if (functions.length === 0) throw new LibraryError('No functions registered');
     // The core has a second copy of the source.
     const size = { source: 2 * source.length, compiled: compiledBytes };
     const headerError = source.slice(0, -shebang.body.length).includes('\0')
       ? 'the first line has a zero byte'
       : null;
-    return { name, engine, source, functions, size, errorInValkey: errorInValkey ?? headerError };
+    return {
+      name,
+      engine,
+      source,
+      functions,
+      size,
+      usesValkeyNames,
+      errorInValkey: errorInValkey ?? headerError,
+    };
   }
 }

@@ -22,6 +22,9 @@ export class HeapLimit {
   #growth = 0;
   #collectAbove = 0;
 
+  /** @param usesReserve for a stored library, which was loaded before the data had filled the memory */
+  constructor(private readonly usesReserve = false) {}
+
   /**
    * Returns why the run cannot go on and allocate `bytes` more, or null.
    * @param limit for the run's growth
@@ -44,7 +47,9 @@ export class HeapLimit {
     if (needed > limit) return 'not enough memory: the script exceeds script-memory-limit';
     if (needed + outside < SMALL_RUN) return null;
     if (needed >= SMALL_RUN && bytes > heapRoom()) return 'not enough memory: the JavaScript heap is full';
-    return bytes + outside > systemRoom() ? 'not enough memory: the system has no free memory' : null;
+    return bytes + outside > systemRoom(this.usesReserve)
+      ? 'not enough memory: the system has no free memory'
+      : null;
   }
 
   /** To be called when the run's values have become garbage. */

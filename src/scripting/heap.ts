@@ -27,8 +27,9 @@ function sizeFromFlags(): number {
 // Read once, because the addon raises V8's limit when it is reached.
 let size = Math.min(getHeapStatistics().heap_size_limit, sizeFromFlags());
 let standalone = false;
-/** The last reading of systemRoom(), plus the heap in use at that time. */
+/** The last reading of the free memory, plus the heap in use at that time. */
 let roomWithoutHeap = Infinity;
+let reserve = 0;
 let gc: ((options?: { type: 'minor' }) => void) | undefined;
 
 /** The memory of the machine, or the cgroup's hard limit if that is less. @throws if no file descriptor is free. */
@@ -61,18 +62,18 @@ export const heapResident = (): number => getHeapStatistics().total_physical_siz
 /** Negative if the heap is over its capacity. */
 export const heapRoom = (): number => heapCapacity() - heapUsed();
 
-/** The bytes that the process can still allocate, less a reserve. */
-export function systemRoom(): number {
+/** The bytes that the process can still allocate, less a reserve or, with `usesReserve`, an eighth of it. */
+export function systemRoom(usesReserve = false): number {
   const heap = heapInUse();
   try {
     const total = systemMemory();
-    const reserve = Math.min(Math.max(total / 32, 64 * MB), 512 * MB);
+    reserve = Math.min(Math.max(total / 32, 64 * MB), 512 * MB);
     // process.availableMemory() would count a cgroup's page cache as used.
-    roomWithoutHeap = Math.min(freemem(), total - process.memoryUsage.rss()) - reserve + heap;
+    roomWithoutHeap = Math.min(freemem(), total - process.memoryUsage.rss()) + heap;
   } catch {
     // Reading /proc needs a free file descriptor. Without one, use the last reading.
   }
-  return roomWithoutHeap - heap;
+  return roomWithoutHeap - heap - (usesReserve ? reserve / 8 : reserve);
 }
 
 /** Runs a full collection. Returns its duration in ms. */

@@ -4,6 +4,7 @@ import type { RespVersion } from '../base/reply.js';
 import type { ProgramReply } from '../native/scripts.js';
 import { CHECKED_LENGTH, type HasRoom } from './copies.js';
 import { JsEngine, type JsFunction, type JsHost } from './js/engine.js';
+import type { LoadCause } from './load-timer.js';
 import { LuaError, ScriptStopped } from './lua/value.js';
 import {
   type CompiledLibrary,
@@ -43,10 +44,10 @@ export class JsFunctions implements FunctionEngine {
     return this.access === 'admin';
   }
 
-  loadLibrary(source: string, name: string, isReplayed: boolean): CompiledLibrary {
+  loadLibrary(source: string, name: string, cause: LoadCause): CompiledLibrary {
     let functions: JsFunction[];
     try {
-      functions = this.#engine.loadLibrary(name, source, this.host, isReplayed);
+      functions = this.#engine.loadLibrary(name, source, this.host, cause);
     } catch (error) {
       throw new LibraryError(
         error instanceof ScriptStopped || error instanceof Error ? error.message : String(error),

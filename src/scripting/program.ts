@@ -2,6 +2,7 @@
 
 import type { RespVersion } from '../base/reply.js';
 import type { ProgramKind, ProgramReply } from '../native/scripts.js';
+import type { LoadCause } from './load-timer.js';
 
 export interface Program {
   /**
@@ -41,10 +42,9 @@ export interface FunctionEngine {
   readonly mayLoadDifferently?: boolean;
   /**
    * source: the text after the shebang, starting with that line's line break.
-   * isReplayed: the library comes from a file or from our primary.
    * @throws LibraryError
    */
-  loadLibrary(source: string, name: string, isReplayed: boolean): CompiledLibrary;
+  loadLibrary(source: string, name: string, cause: LoadCause): CompiledLibrary;
 }
 
 export interface CompiledScript extends Program {
@@ -58,10 +58,9 @@ export interface CompiledLibrary {
   readonly compiledBytes: number;
   /** The reason why Valkey would refuse the library even though it has this engine. */
   readonly errorInValkey?: string | null;
+  /** It uses the `server` table, which Redis has only under the name `redis`. */
+  readonly usesValkeyNames?: boolean;
 }
-
-/** The time for a library's top-level code. A replayed one has met the shorter limit, perhaps on a faster machine. */
-export const loadLimitMs = (isReplayed: boolean): number => (isReplayed ? 10_000 : 500);
 
 export const RESULT_TOO_LARGE: ProgramReply = {
   encoded: '-ERR not enough memory for the result of the script\r\n',

@@ -96,6 +96,7 @@ export class Programs {
   /** Called from the server's cron. */
   tick(): void {
     this.scripts.trim();
+    this.functions.retryFailed();
     this.retained.tick(this.functions.libraries.some(({ engine }) => engine.isText));
   }
 

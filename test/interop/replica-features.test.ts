@@ -56,6 +56,13 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
         [VECTOR],
         [VECTOR, 'COPY v w'],
         [['FUNCTION', 'LOAD', LIBRARY]],
+        ...['server', 'redis', 'local server = redis server'].map((table) => [
+          [
+            'FUNCTION',
+            'LOAD',
+            `#!lua name=lib\n${table}.register_function('f', function() return 'server' end)`,
+          ],
+        ]),
         [['FUNCTION', 'RESTORE', libraries as string]],
         ['HSET h f v', 'HEXPIRE h 1000 FIELDS 1 f', 'HSETEX h EX 1000 FIELDS 1 g v', 'HINCRBYFLOAT h n 1'],
         ['HSET h f v', `HPEXPIREAT h ${2 ** 50} FIELDS 1 f`],

@@ -9,8 +9,8 @@ import { ARGUMENTS_IN_PLACE, apply } from '../../native/joined.js';
 import type { CommandArgument, ReplyValue } from '../../native/scripts.js';
 import { CHECKED_LENGTH, type HasRoom, hasRoomForText } from '../copies.js';
 import { programFlags } from '../flags.js';
+import { type LoadCause, LoadTimer } from '../load-timer.js';
 import { ScriptStopped } from '../lua/value.js';
-import { loadLimitMs } from '../program.js';
 import { isRangeError } from '../range-error.js';
 import { BoundaryError, exportToLibrary, importFromLibrary, type Primitive } from './boundary.js';
 import { escapeForbiddenKeywords, instrument, RESERVED } from './instrument.js';
@@ -73,16 +73,14 @@ export class JsEngine {
 
   /**
    * @param source the bytes that the client sent, with the first line, `#!js name=…`
-   * @param isReplayed the library comes from a file or from our primary
    * @throws an Error that says why the library cannot be loaded; its message is bytes, too
    */
-  loadLibrary(name: string, source: string, host: JsHost, isReplayed = false): JsFunction[] {
+  loadLibrary(name: string, source: string, host: JsHost, cause: LoadCause = 'command'): JsFunction[] {
     setFlagsFromString(`--regexp-backtracks-before-fallback=${MAX_BACKTRACKS}`);
     setFlagsFromString('--enable-experimental-regexp-engine-on-excessive-backtracks');
     const { textOf, bytesOf } = openAddon();
     try {
-      const limitMs = loadLimitMs(isReplayed);
-      return new Library(name, textOf(source), host, this.tick, this.hasRoom, limitMs).functions;
+      return new Library(name, textOf(source), host, this.tick, this.hasRoom, cause).functions;
     } catch (error) {
       throw new Error(bytesOf((error as Error).message));
     }
@@ -131,7 +129,7 @@ class Library {
     private readonly host: JsHost,
     tick: () => void,
     private readonly hasRoom: HasRoom,
-    limitMs: number,
+    cause: LoadCause,
   ) {
     const program = instrument(name, source);
     const context = createContext(Object.create(null), {
@@ -153,9 +151,9 @@ class Library {
     // Compiled for its syntax errors only. In the library's context they would have no line.
     evaluator(name, escapeForbiddenKeywords(wrapped));
     this.#api = importFromLibrary(link(compile(wrapped) as () => Program));
-    const begun = performance.now();
+    const timer = new LoadTimer(cause);
     this.#tick = () => {
-      if (performance.now() - begun > limitMs) {
+      if (timer.isOver()) {
         throw new Error('Error registering functions: FUNCTION LOAD timeout');
       }
     };

@@ -541,7 +541,8 @@ export function realm(library: string, hostApi: HostApi, words: string, maxParts
   globalBindings.globalThis = globalBindings;
   // The names that it inherits are bound too. As getters they would reveal it, and behind it an object of the server.
   const names = [...keysOf(globalBindings), ...Object.getOwnPropertyNames(objects)];
-  const values = names.map((name) => globalBindings[name]);
+  // The getter of `__proto__` throws under --disable-proto=throw.
+  const values = names.map((name) => (name === '__proto__' ? objects : globalBindings[name]));
 
   function load(wrapper: (...values: unknown[]) => Program): string | null {
     begin();

@@ -17,7 +17,7 @@ import type { CallFrames } from './call-frames.js';
 import { protect } from './globals.js';
 import { HUGE_STRING_ERROR, HugeString } from './huge-string.js';
 import { describe, raise, toText } from './library.js';
-import { parse } from './parser.js';
+import { globalsOf, parse } from './parser.js';
 import { compileErrorInValkey, nameErrorInValkey } from './portability.js';
 import { caught, currentPosition, raised } from './positions.js';
 import { errorTable, ResultWriter } from './replies.js';
@@ -269,6 +269,7 @@ export class LuaEngine implements FunctionEngine {
       functions: [...registered.values()],
       compiledBytes: GLOBALS_BYTES + main.compiledBytes,
       errorInValkey: compileErrorInValkey(source) ?? nameErrorInValkey(names),
+      usesValkeyNames: globalsOf(source).has('server'),
     };
   }
 

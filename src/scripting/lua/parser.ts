@@ -50,6 +50,14 @@ export function parse(
   return new Parser(new Lexer(source, chunkName), mapLiteral).chunk();
 }
 
+/** The names of the global variables that a chunk mentions. Throws as parse() does. */
+export function globalsOf(source: string): ReadonlySet<string> {
+  const parser = new Parser(new Lexer(source, ''), (literal) => literal);
+  parser.globals = new Set();
+  parser.chunk();
+  return parser.globals;
+}
+
 function negated(literal: Literal): Literal {
   if (literal.parameter === undefined) return { type: 'number', value: -literal.value };
   return {
@@ -62,6 +70,8 @@ function negated(literal: Literal): Literal {
 }
 
 class Parser {
+  /** If set, collects the names of global variables. */
+  globals: Set<string> | undefined;
   #token: Token;
   #ahead: Token | undefined;
   /** The line of the last consumed token. */
@@ -197,6 +207,7 @@ class Parser {
       if (upvalue) this.#capture(local);
       return { type: 'local', local, upvalue };
     }
+    this.globals?.add(name);
     return { type: 'global', name, line };
   }
 

@@ -29,7 +29,9 @@ const operations: Range[] = [];
  */
 export function operationsFromHere(): () => void {
   const here = () => callSites(3)[2]!;
-  const begin = here();
+  const begin = Object.isFrozen(Error) ? undefined : here();
+  // Bun, Deno and --frozen-intrinsics give no positions. They run no server, but must get as far as the error that says so.
+  if (begin?.getPosition === undefined) return () => {};
   const range = { file: begin.getFileName(), first: begin.getPosition(), last: Number.POSITIVE_INFINITY };
   operations.push(range);
   return () => {

@@ -3,9 +3,12 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { encodeRequest } from '../../../src/client/connection.js';
+import { cgroupOf } from '../../support/cgroup.js';
 import { startKvasir } from '../../support/kvasir.js';
 import { startTool } from '../../support/moving.js';
 import { dumpPayload, string } from '../../support/rdb-bytes.js';
+import { infoField } from '../../support/replication.js';
+import { SANITIZED } from '../../support/sanitized.js';
 import { temporaryDirectory } from '../../support/tool-process.js';
 
 const js = (topLevel = '') =>
@@ -65,6 +68,24 @@ test('a library that throws is kept without functions, and can be replaced', asy
   });
   await client.send('FUNCTION', 'LOAD', 'REPLACE', js());
   expect(await client.send('FCALL', 'f', 0)).toBe(1);
+});
+
+test.skipIf(SANITIZED)('a library that lacked memory at the start is loaded once it fits', async () => {
+  const table = js(
+    'const table = new Uint8Array(20 << 20); for (let i = 0, last = 0; i < 30; ) if (last !== Date.now()) { last = Date.now(); table[i++] = 1; }',
+  );
+  const env = cgroupOf(48 << 20);
+  const server = await startKvasir(['--dir', aofDirectory([table]), '--appendonly', 'yes'], {
+    env,
+    nodeFlags: ['--max-old-space-size=256'],
+  });
+  onTestFinished(() => server.kill());
+  await server.logged(/Function library 'js' failed to load: not enough memory/);
+  const client = await server.connect();
+  // Less than the reserve that a client's script must leave.
+  const limit = Number(await infoField(client, 'used_memory_rss', 'memory')) + (50 << 20);
+  writeFileSync(join(env.FAKE_CGROUP, 'memory.max'), `${limit}\n`);
+  await expect.poll(() => client.send('FCALL', 'f', 0)).toBe(1);
 });
 
 test('a library may take longer than FUNCTION LOAD allows', async () => {
