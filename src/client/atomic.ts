@@ -1,5 +1,6 @@
 /** Atomic slot migration: starts it on the source, and polls the source until it ends. */
 
+import { parseInfo } from '../base/info-text.js';
 import { ReplyError } from '../base/reply-reader.js';
 import { sleep } from '../base/timers.js';
 import { ranges, type SlotSet } from '../cluster/view/slot-set.js';
@@ -40,8 +41,10 @@ export async function mixesUpDatabases(from: Member, to: Member): Promise<boolea
   return (await databases(from.connection)) > 1 && !(await isKvasir(from)) && !(await isKvasir(to));
 }
 
-/** INFO names both servers "valkey", but only Kvasir has this parameter. */
+/** Releases before 0.2 do not name themselves in INFO, but have a parameter that Valkey lacks. */
 async function isKvasir({ connection }: Member): Promise<boolean> {
+  if (parseInfo(String(await connection.request(['INFO', 'server']))).kvasir_version !== undefined)
+    return true;
   const reply = await connection.request(['CONFIG', 'GET', 'io-uring']);
   return Array.isArray(reply) && reply.length > 0;
 }

@@ -15,6 +15,8 @@ export interface Access {
   readonly tls?: TlsSettings | null;
   /** By node ID, the addresses that the operator gave. They are used for nodes whose client address is out of reach. */
   readonly addresses?: ReadonlyMap<string, Address>;
+  /** Called when a node refuses a query that the tool can do without. `refusal` is from describeRefusal(). */
+  readonly onRefusal?: (node: string, refusal: string) => void;
 }
 
 export interface TlsSettings extends ConnectionOptions {

@@ -55,8 +55,15 @@ export function requireServing(name: string, info: Fields): void {
     );
 }
 
-/** Undefined if the node lacks the parameter or forbids CONFIG. */
+/** The parameters that INFO reports too. */
+const IN_INFO: Readonly<Record<string, (info: Fields) => string | undefined>> = {
+  appendonly: ({ aof_enabled }) => aof_enabled && (aof_enabled === '1' ? 'yes' : 'no'),
+  'availability-zone': (info) => info.availability_zone,
+};
+
+/** Undefined if the node lacks the parameter, or refuses every way to read it. */
 export async function readSetting(connection: Requester, name: string): Promise<string | undefined> {
   const reply = await connection.request(['CONFIG', 'GET', name]);
-  return Array.isArray(reply) && reply.length === 2 ? String(reply[1]) : undefined;
+  if (Array.isArray(reply)) return reply.length === 2 ? String(reply[1]) : undefined;
+  return IN_INFO[name]?.(parseInfo(String(await connection.request(['INFO']))));
 }

@@ -7,6 +7,7 @@ import { ReplyError } from '../base/reply-reader.js';
 import type { Address } from './address.js';
 import { type Access, type Argument, Connection, nameOf, type Requester, type Value } from './connection.js';
 import { ConnectionLostError, NodeError } from './errors.js';
+import { describeRefusal } from './permissions.js';
 
 /**
  * After this long without traffic, a PING precedes a request that cannot be repeated. The shortest `timeout`
@@ -64,11 +65,14 @@ export class ReconnectingConnection implements Requester {
   }
 
   async request(args: Request, timeoutMs?: number): Promise<Value> {
-    return (await this.#send([args], timeoutMs))[0] as Value;
+    const reply = (await this.#send([args], timeoutMs))[0] as Value;
+    const refusal = describeRefusal(args, reply);
+    if (refusal !== null && matches(REPEATABLE, args)) this.access.onRefusal?.(this.name, refusal);
+    return reply;
   }
 
   async ask(args: Request, timeoutMs?: number): Promise<Value> {
-    return this.#throwIfError(await this.request(args, timeoutMs));
+    return this.#throwIfError((await this.#send([args], timeoutMs))[0] as Value);
   }
 
   /** All requests go over the same connection. */

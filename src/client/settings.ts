@@ -1,6 +1,7 @@
 /** Compares the settings that the nodes of a cluster should share. */
-import type { Requester } from './connection.js';
+
 import { readSetting } from './info.js';
+import { configuredDatabases } from './keys.js';
 import type { Member } from './view.js';
 
 /** With unequal values, nodes cannot talk to each other or hold each other's data. */
@@ -42,11 +43,9 @@ export async function databaseProblem(
   from: Member,
   shard: readonly Pick<Member, 'name' | 'connection'>[],
 ): Promise<string | null> {
-  const count = async (connection: Requester) =>
-    Number((await readSetting(connection, 'cluster-databases')) ?? 1);
-  const needed = await count(from.connection);
+  const needed = (await configuredDatabases(from.connection)) ?? 1;
   for (const { name, connection } of shard)
-    if ((await count(connection)) < needed)
+    if (((await configuredDatabases(connection)) ?? needed) < needed)
       return `${name} needs cluster-databases ${needed} to take slots of ${from.name}`;
   return null;
 }

@@ -9,7 +9,9 @@ import { isClusterNode, readInfo, requireDataServer } from '../../client/info.js
 import { databases, keysByDatabase } from '../../client/keys.js';
 import { counted } from '../../client/node-state.js';
 import { ReconnectingConnection } from '../../client/reconnecting.js';
+import { dataMemory, describeFit, fits, roomOf } from '../../client/room.js';
 import { ClusterView } from '../../client/view.js';
+import { SLOTS } from '../../cluster/wire/wire.js';
 import { quote } from '../../config/quoting.js';
 import {
   type AccessOptions,
@@ -70,6 +72,7 @@ async function importKeys(
   const { report } = context;
   requireHealthy(context, view);
   await warnOfLibraries(context, view, source);
+  await reportRoom(context, view, source);
   const available = await databases(view.members[0]!.connection);
   const counts = await keysByDatabase(source);
   const moving = [...counts].reduce((sum, [db, keys]) => sum + (db < available ? keys : 0), 0);
@@ -119,6 +122,17 @@ async function importKeys(
   if (skipped === 0) report.ok(`${counted(imported, 'key')} imported.`);
   else report.error(`${counted(imported, 'key')} imported, ${skipped} skipped.`);
   return skipped === 0;
+}
+
+/** Only warns, because it assumes that the keys spread evenly over the slots. */
+async function reportRoom({ report }: Context, view: ClusterView, source: Requester): Promise<void> {
+  const bytes = dataMemory(await readInfo(source, 'memory'));
+  for (const { name, connection, slots } of view.primaries) {
+    const room = roomOf(name, parseInfo(String(await connection.request(['INFO', 'memory']))));
+    const need = { bytes: (bytes * slots.count) / SLOTS, low: 0.5, high: 2 };
+    if (fits(need, room.free) !== 'yes') report.warning(describeFit(need, room));
+    else if (room.free !== Infinity) report.line(describeFit(need, room));
+  }
 }
 
 /** MIGRATE carries only keys. Names the source's function libraries that some primary lacks, or has with other code. */

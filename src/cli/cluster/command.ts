@@ -76,6 +76,13 @@ export function addClusterCommand(program: Command, screen: Screen = processScre
     return changes ? command.option('--dry-run', 'print the plan without changing anything') : command;
   };
 
+  const refusals = new Set<string>();
+  const onRefusal = (node: string, refusal: string): void => {
+    if (!refusals.has(refusal))
+      screen.err(`[WARNING] ${node} refuses ${refusal}. Checks that depend on it are left out.\n`);
+    refusals.add(refusal);
+  };
+
   /** @param server host:port or a URL, whose credentials and TLS apply to every node */
   const run = <T extends CommonOptions>(
     server: string,
@@ -86,7 +93,11 @@ export function addClusterCommand(program: Command, screen: Screen = processScre
       const options = await withAskedPassword({ ...parseServer(server), ...given });
       const { address: seed, access } = endpointOf(options);
       const { wait, dryRun = false, yes = false } = options;
-      return work({ report, access, dryRun, yes, waitMs: wait * 1000 }, seed, options);
+      return work(
+        { report, access: { ...access, onRefusal }, dryRun, yes, waitMs: wait * 1000 },
+        seed,
+        options,
+      );
     });
 
   addStartCommand(cluster, report);

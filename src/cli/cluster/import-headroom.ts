@@ -6,6 +6,7 @@
 import type { Requester } from '../../client/connection.js';
 import { NodeError } from '../../client/errors.js';
 import { readInfo } from '../../client/info.js';
+import { roomOf } from '../../client/room.js';
 import { openAddon } from '../../native/addon.js';
 
 /**
@@ -38,8 +39,7 @@ export class Headroom {
   /** Null for a primary that does not evict. */
   static async of(primary: Requester): Promise<Headroom | null> {
     const info = await readInfo(primary);
-    const evicts = Number(info.maxmemory) > 0 && info.maxmemory_policy !== 'noeviction';
-    return evicts ? new Headroom(primary, info.evicted_keys) : null;
+    return roomOf(primary.name, info).evicts === 'none' ? null : new Headroom(primary, info.evicted_keys);
   }
 
   /** @throws NodeError if the primary may have to evict keys for this one */
@@ -56,7 +56,6 @@ export class Headroom {
     const info = await readInfo(this.primary);
     if (info.evicted_keys !== this.evictedBefore)
       throw new NodeError(this.primary.name, `it has evicted keys, which may include moved ones. ${REMEDY}`);
-    const used = Number(info.used_memory) - Number(info.mem_not_counted_for_evict ?? 0);
-    this.#free = Number(info.maxmemory) === 0 ? Infinity : Number(info.maxmemory) - used;
+    this.#free = roomOf(this.primary.name, info).free;
   }
 }

@@ -1,6 +1,7 @@
 /** Runs slot moves, atomically where both nodes support it. */
 import { migratesAtomically, mixesUpDatabases, moveAtomically } from '../../client/atomic.js';
 import { ToolError } from '../../client/errors.js';
+import type { MoveRoom } from '../../client/move-room.js';
 import { counted, formatSlots, type Move } from '../../client/node-state.js';
 import type { ClusterView, Member } from '../../client/view.js';
 import type { Context, MoveOptions } from './context.js';
@@ -22,6 +23,7 @@ export async function runMoves(
   context: Context,
   view: ClusterView,
   moves: readonly Move[],
+  room: MoveRoom,
   options: MoveOptions,
 ): Promise<void> {
   const { report } = context;
@@ -36,7 +38,7 @@ export async function runMoves(
     for (const move of moves) {
       progress.line(`Moving ${describeMove(move)}`);
       if (legacy.has(move)) await moveByKeys(view, move, options, progress);
-      else await runAtomicMove(view, move, progress);
+      else for (const step of room.steps(move)) await runAtomicMove(view, step, progress);
     }
   } finally {
     progress.end();

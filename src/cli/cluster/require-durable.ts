@@ -17,6 +17,8 @@ export async function settledController(
   view: ClusterView,
 ): Promise<ControllerState | null> {
   const controller = await readController(view.members);
+  // This throws without INFO. A durable cluster would be taken for one that runs gossip, and repaired by the wrong rules.
+  if (controller === null && view.absent.length > 0) await readDurableNodes(view.members);
   if (controller?.leader !== null || !mayElectLeader(view, controller)) return controller;
   await waitForLeader(context, view);
   return readController(view.members);

@@ -6,6 +6,7 @@ import { errorCode } from '../../base/errno.js';
 import type { Address } from '../../client/address.js';
 import { runningMigrations } from '../../client/atomic.js';
 import { ToolError } from '../../client/errors.js';
+import { MoveRoom } from '../../client/move-room.js';
 import { counted, type Move } from '../../client/node-state.js';
 import { compareSettings, databaseProblem } from '../../client/settings.js';
 import { ClusterView } from '../../client/view.js';
@@ -53,7 +54,8 @@ export function runPlan(
     requireHealthy(context, view);
     if (saved !== null) report.warning(`This replaces the unfinished "${saved.description}".`);
     const moves = await request!.plan();
-    if (moves.length > 0 && !(await approve(context, view, moves, options))) return false;
+    const room = await MoveRoom.check(moves, (id) => view.member(id));
+    if (moves.length > 0 && !(await approve(context, view, moves, room, options))) return false;
     if (context.dryRun) return true;
     saved?.remove();
     if (moves.length === 0) return true;
@@ -66,7 +68,7 @@ export function runPlan(
         return null;
       },
     );
-    return complete(plan, () => runMoves(context, view, moves, options));
+    return complete(plan, () => runMoves(context, view, moves, room, options));
   });
 }
 
@@ -123,7 +125,8 @@ async function continuePlan(
   report.step(
     `Continuing "${saved.description}" from ${saved.file}: ${counted(totalSlots(moves), 'slot')} left`,
   );
-  if (moves.length > 0 && !(await approve(context, view, moves, options))) return false;
+  const room = await MoveRoom.check(moves, (id) => view.member(id));
+  if (moves.length > 0 && !(await approve(context, view, moves, room, options))) return false;
   if (context.dryRun) return true;
   return complete(saved, async () => {
     const mover = new KeyMover(view, options);
@@ -134,24 +137,27 @@ async function continuePlan(
     await waitForAgreement(context, view);
     const now = await view.refresh();
     const left = saved.remaining(now);
-    if (left.length > 0) await runMoves(context, now, left, options);
+    if (left.length > 0) await runMoves(context, now, left, room, options);
     else report.ok('The plan is complete.');
   });
 }
 
-/** Shows the moves and checks the settings. False if the operator declines. @throws ToolError */
+/** Shows the moves and checks the settings and the room. False if the operator declines. @throws ToolError */
 async function approve(
   context: Context,
   view: ClusterView,
   moves: readonly Move[],
+  room: MoveRoom,
   { confirm }: PlanOptions,
 ): Promise<boolean> {
   const { report } = context;
   report.step(`Plan for moving ${counted(totalSlots(moves), 'slot')}:`);
   for (const move of moves) report.line(`  ${describeMove(move)}`);
+  for (const text of room.notes) report.line(`  ${text}`);
   const { errors, warnings } = await compareSettings(view.members);
-  for (const text of [...errors, ...warnings]) report.warning(text);
-  if (errors.length > 0) for (const move of moves) await requireDatabases(view, move);
+  for (const text of [...errors, ...warnings, ...room.warnings]) report.warning(text);
+  for (const move of moves) await requireDatabases(view, move);
+  if (room.obstacles.length > 0) throw new ToolError([...room.obstacles, 'Nothing was moved.'].join('\n'));
   return context.dryRun || !confirm || context.yes || report.confirm('Move these slots?');
 }
 

@@ -1,4 +1,5 @@
 /** Estimates whether the keys fit below the `maxmemory` of each target shard. */
+import { describeFit, describeRoom, fits, type Room, roomOf } from '../../client/room.js';
 import { Config } from '../../config/config.js';
 import { openAddon } from '../../native/addon.js';
 import type { DataRecord } from '../../native/import.js';
@@ -21,7 +22,7 @@ const ENCODING_SETTINGS = [
 ];
 
 interface Budget {
-  readonly free: number;
+  readonly room: Room;
   /** The shard encodes values as this program does. */
   readonly sameEncodings: boolean;
   /** The databases in which --replace may overwrite keys. */
@@ -45,16 +46,11 @@ export class Capacity {
   static async of(source: Source, target: Deployment, flush: boolean): Promise<Capacity | null> {
     const budgets = new Map<Shard, Budget>();
     for (const shard of target.shards) {
-      const info = await shard.info('memory');
-      const field = (name: string): number => Number(info[name] ?? 0);
-      if (field('maxmemory') === 0) continue;
       const databases = (await shard.databases()).map(([db]) => db);
-      const used =
-        flush && databases.length > 0
-          ? field('used_memory_startup') + field('mem_replication_backlog')
-          : field('used_memory') - field('mem_not_counted_for_evict');
+      const room = roomOf(shard.name, await shard.info('memory'), flush && databases.length > 0);
+      if (room.free === Infinity) continue;
       budgets.set(shard, {
-        free: Math.max(0, field('maxmemory') - used),
+        room,
         sameEncodings: await hasDefaultEncodings(shard),
         occupied: new Set(flush ? [] : databases),
         needed: 0,
@@ -84,20 +80,17 @@ export class Capacity {
   verdict(): { obstacles: string[]; doubts: string[] } {
     const obstacles: string[] = [];
     const doubts: string[] = [];
-    for (const [{ name }, { needed, free, sameEncodings }] of this.budgets) {
-      const { low, high } = sameEncodings && !this.#rough ? MEASURED : ROUGH;
-      const left = `${name} has ${megabytes(free)} left below its maxmemory`;
-      const sizes = `they need ${high === ROUGH.high ? 'very roughly' : 'about'} ${megabytes(needed)}, and ${left}`;
-      if (needed * low > free) obstacles.push(`The keys do not fit: ${sizes}. Raise it.`);
+    for (const { needed, room, sameEncodings } of this.budgets.values()) {
+      const need = { bytes: needed, ...(sameEncodings && !this.#rough ? MEASURED : ROUGH) };
+      const fit = fits(need, room.free);
+      if (fit === 'no') obstacles.push(`${describeFit(need, room)} Raise it.`);
       else if (this.#unknown)
-        doubts.push(`The keys may not fit: the source refuses MEMORY USAGE, and ${left}.`);
-      else if (needed * high > free) doubts.push(`The keys may not fit: ${sizes}.`);
+        doubts.push(`The keys may not fit: the source refuses MEMORY USAGE, and ${describeRoom(room)}.`);
+      else if (fit === 'perhaps') doubts.push(describeFit(need, room));
     }
     return { obstacles, doubts };
   }
 }
-
-const megabytes = (bytes: number): string => `${(bytes / 2 ** 20).toFixed(1)} MB`;
 
 /**
  * MEMORY USAGE, which does not count as an access. 0 for a missing key; undefined if the server refuses it.
@@ -108,8 +101,7 @@ async function memoryUsage(shard: Shard, { db, key }: KeyName): Promise<number |
 }
 
 async function hasDefaultEncodings(shard: Shard): Promise<boolean> {
-  const isKvasir = (await shard.setting('import-mode-client')) !== undefined;
-  if (!isKvasir) return false;
+  if ((await shard.info('server')).kvasir_version === undefined) return false;
   const defaults = [...new Config().get(ENCODING_SETTINGS)];
   const same = await Promise.all(
     defaults.map(async ([name, value]) => (await shard.setting(name)) === value),

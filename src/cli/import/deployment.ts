@@ -5,7 +5,7 @@ import { type Address, formatAddress } from '../../client/address.js';
 import { type Access, type Argument, Connection } from '../../client/connection.js';
 import { NodeError, ToolError } from '../../client/errors.js';
 import { requireServing } from '../../client/info.js';
-import { isReachable, isReplica, parseNodes } from '../../client/nodes-text.js';
+import { isReplica, parseNodes } from '../../client/nodes-text.js';
 import { openAddon } from '../../native/addon.js';
 import type { Endpoint } from '../access.js';
 
@@ -231,7 +231,7 @@ export class Deployment {
     const reply = this.clustered ? await this.shards[0]!.request(['CLUSTER', 'NODES']) : null;
     for (const line of Buffer.isBuffer(reply) ? parseNodes(text(reply)) : []) {
       const { address, slots, flags } = line;
-      if (address === null || slots.count > 0 || isReplica(line) || !isReachable(line)) continue;
+      if (address === null || slots.count > 0 || isReplica(line) || flags.has('fail')) continue;
       if (flags.has('handshake') || this.shards.some(({ name }) => name === formatAddress(address))) continue;
       let shard: Shard | undefined;
       try {

@@ -161,7 +161,8 @@ export class BusContext implements ClusterView {
   }
 
   isConnected(node: ClusterNode): boolean {
-    return node.link !== null;
+    // An attempt to connect does not count, or a dead node would seem reachable at each retry.
+    return node.link?.up === true;
   }
 
   wallOffset(): number {

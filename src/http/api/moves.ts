@@ -2,8 +2,9 @@
 import { migratesAtomically, mixesUpDatabases } from '../../client/atomic.js';
 import { findings } from '../../client/check.js';
 import type { Argument } from '../../client/connection.js';
+import { MoveRoom } from '../../client/move-room.js';
 import { type Move, slotSet } from '../../client/node-state.js';
-import { isReachable, isReplica } from '../../client/nodes-text.js';
+import { isReplica } from '../../client/nodes-text.js';
 import { rebalancePlan } from '../../client/plan-moves.js';
 import { databaseProblem } from '../../client/settings.js';
 import { type Member, readMember } from '../../client/view.js';
@@ -55,7 +56,7 @@ export const planRebalance: Endpoint<'plan-rebalance'> = async (session, input) 
 
 /** The replicas of `primary` that answer. */
 async function replicasOf(session: Session, primary: Member): Promise<Pick<Member, 'name' | 'connection'>[]> {
-  const lines = primary.lines.filter((line) => line.primaryId === primary.id && isReachable(line));
+  const lines = primary.lines.filter((line) => line.primaryId === primary.id && !line.flags.has('fail'));
   const results = await Promise.allSettled(lines.map(({ id }) => session.connect(id)));
   return results.flatMap((result) =>
     result.status === 'fulfilled' ? [{ name: result.value.name, connection: result.value }] : [],
@@ -79,8 +80,19 @@ async function checkMove(session: Session, from: Member, to: Member, slots: Slot
   );
 }
 
+async function checkRoom(primaries: readonly Member[], moves: readonly Move[]): Promise<void> {
+  const room = await MoveRoom.check(moves, (id) => findPrimary(primaries, id));
+  if (room.obstacles.length > 0) throw new HttpError(409, `${room.obstacles.join(' ')} Nothing was moved.`);
+  if (room.needsSteps)
+    throw new HttpError(
+      409,
+      `${room.warnings.join(' ')} Move fewer slots at a time, or use "kvasir cluster reshard", which does.`,
+    );
+}
+
 export const migrate: Endpoint<'migrate'> = async (session, input) => {
   const primaries = await loadPrimaries(session);
+  const moves: Move[] = [];
   const taken = new SlotSet();
   const argsBySource = new Map<Member, Argument[]>();
   for (const move of input.objects('moves')) {
@@ -88,6 +100,7 @@ export const migrate: Endpoint<'migrate'> = async (session, input) => {
     const to = findPrimary(primaries, move.bytes('to'));
     const slots = move.slots('slots', taken);
     await checkMove(session, from, to, slots);
+    moves.push({ from, to, slots });
     argsBySource.set(from, [
       ...(argsBySource.get(from) ?? []),
       'SLOTSRANGE',
@@ -96,6 +109,7 @@ export const migrate: Endpoint<'migrate'> = async (session, input) => {
       to.id,
     ]);
   }
+  await checkRoom(primaries, moves);
   const started: string[] = [];
   for (const [{ name, connection }, args] of argsBySource) {
     try {

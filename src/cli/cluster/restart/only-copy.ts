@@ -26,7 +26,9 @@ export async function requireDowntimeAllowed(
     (await readSetting(connection, 'appendonly')) === 'yes' || (await readSetting(connection, 'save'));
   if (!persists && (await totalKeys(connection)) > 0)
     throw new ToolError(
-      `${name} would lose its keys: it has no replica, and neither an AOF nor save points.`,
+      persists === undefined
+        ? `${name} has no replica and no AOF, and its save points cannot be read without CONFIG GET (+config|get).`
+        : `${name} would lose its keys: it has no replica, and neither an AOF nor save points.`,
     );
 }
 

@@ -1,6 +1,7 @@
 /** Keeps a restore below the primaries' maxmemory. */
 import { ToolError } from '../../../client/errors.js';
 import { counted } from '../../../client/node-state.js';
+import { type Room, roomOf } from '../../../client/room.js';
 import { openAddon } from '../../../native/addon.js';
 import type { DataRecord } from '../../../native/import.js';
 import type { Shard } from '../../import/deployment.js';
@@ -29,13 +30,7 @@ export function minKeyBytes(record: DataRecord): number {
 const maxKeyBytes = (record: DataRecord): number =>
   commandBytes(record) * (record.data[0] === RDB_TYPE_STRING ? STRING_FACTOR : COLLECTION_FACTOR);
 
-/** Bytes left below maxmemory; infinite without a limit. */
-export async function freeMemory(shard: Shard): Promise<number> {
-  const info = await shard.info('memory');
-  const field = (name: string): number => Number(info[name] ?? 0);
-  if (field('maxmemory') === 0) return Number.POSITIVE_INFINITY;
-  return field('maxmemory') - field('used_memory') + field('mem_not_counted_for_evict');
-}
+export const readRoom = async (shard: Shard): Promise<Room> => roomOf(shard.name, await shard.info('memory'));
 
 /**
  * Stops the restore before a shard evicts keys. A shard that evicts reports no error: it accepts every write
@@ -49,8 +44,7 @@ export class EvictionGuard {
 
   /** Null for a shard that does not evict. */
   static async of(shard: Shard): Promise<EvictionGuard | null> {
-    const memory = await shard.info('memory');
-    if (Number(memory.maxmemory ?? 0) === 0 || memory.maxmemory_policy === 'noeviction') return null;
+    if ((await readRoom(shard)).evicts === 'none') return null;
     return new EvictionGuard(shard, await evictions(shard));
   }
 
@@ -61,7 +55,7 @@ export class EvictionGuard {
     if (evicted > 0)
       throw new ToolError(`${shard.name} has evicted ${counted(evicted, 'key')}. Raise its maxmemory.`);
     const bytes = batch.reduce((sum, record) => sum + maxKeyBytes(record), 0);
-    if (bytes > 0 && (await freeMemory(shard)) < bytes)
+    if (bytes > 0 && (await readRoom(shard)).free < bytes)
       throw new ToolError(`${shard.name} may have to evict keys to take more. Raise its maxmemory.`);
   }
 }

@@ -1,6 +1,8 @@
 /** Compares a backup with the cluster before anything is written, and refuses a restore that would overwrite or drop data. */
+
 import { ToolError } from '../../../client/errors.js';
 import { counted } from '../../../client/node-state.js';
+import { describeFit, fits } from '../../../client/room.js';
 import type { ClusterView } from '../../../client/view.js';
 import type { DataRecord } from '../../../native/import.js';
 import type { Deployment, Shard } from '../../import/deployment.js';
@@ -11,7 +13,7 @@ import { lacksEngine } from '../../import/preflight.js';
 import { missingDatabase } from '../../import/writer.js';
 import type { Context } from '../context.js';
 import type { Backup } from './backup.js';
-import { freeMemory, minKeyBytes } from './memory.js';
+import { minKeyBytes, readRoom } from './memory.js';
 
 export interface RestoreOptions {
   readonly replace?: boolean;
@@ -52,11 +54,11 @@ export class Survey {
     await this.#compareKeys(backup);
     await this.#compareLibraries(view);
     for (const [shard, { bytes }] of this.demands) {
-      const free = await freeMemory(shard);
-      if (bytes > 0 && bytes > free)
-        this.#obstacles.add(
-          `${shard.name} needs at least ${bytes} bytes, but has ${Math.max(0, free)} below its maxmemory.`,
-        );
+      const room = await readRoom(shard);
+      // A value can take several times its size in a file.
+      const need = { bytes, low: 1, high: 3 };
+      if (fits(need, room.free) === 'no') this.#obstacles.add(`${describeFit(need, room)} Raise it.`);
+      else if (room.free !== Infinity) this.context.report.line(describeFit(need, room));
     }
     if (this.#obstacles.size > 0)
       throw new ToolError([...this.#obstacles, 'Nothing was written.'].join('\n'));
