@@ -1,5 +1,5 @@
 /** Bundles the modules of dist/ into dist/bundle. Resolving and linking them one by one would take longer than the rest of a start. */
-import { readFileSync } from 'node:fs';
+import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { type BuildOptions, build, type Plugin } from 'esbuild';
@@ -17,6 +17,21 @@ const COMMON: BuildOptions = {
 };
 
 const MODULE_URL = "const moduleUrl = require('node:url').pathToFileURL(__filename).href;";
+
+/**
+ * Next.js and other deployment tools copy only the files of a package that they find by reading its code. This module names the
+ * ones that are loaded by computed paths, in a form that they recognise. The library imports it, and never calls its function.
+ */
+const TRACED_FILES = `exports.files = () => {
+  const path = require('path');
+  return [
+    require('node-gyp-build')(path.join(__dirname, '../..')),
+    import('./embedded/worker.js'),
+    path.join(__dirname, '../build-info.json'),
+    path.join(__dirname, 'console'),
+  ];
+};
+`;
 
 /** Most runs need none of these. In the programs, each is loaded when one of its exports is first read. */
 const LAZY_MODULES =
@@ -95,4 +110,8 @@ export async function bundle(root: string): Promise<void> {
   await Promise.all(
     builds.map((options) => build({ ...COMMON, absWorkingDir: join(root, 'dist'), ...options })),
   );
+  const folder = join(root, 'dist/bundle');
+  writeFileSync(join(folder, 'traced-files.cjs'), TRACED_FILES);
+  appendFileSync(join(folder, 'index.js'), "import './traced-files.cjs';\n");
+  appendFileSync(join(folder, 'index.cjs'), "require('./traced-files.cjs');\n");
 }

@@ -4,6 +4,7 @@
  */
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { createRequire } from 'node:module';
+import { errorCode } from '../base/errno.js';
 import { packageRoot } from '../base/package-root.js';
 import { IS_RELOCATED } from '../base/version.js';
 
@@ -17,6 +18,11 @@ export class AddonError extends Error {
 
 function explain(root: string, found: string | null, cause: unknown): AddonError {
   const reason = cause instanceof Error ? cause.message.trim() : String(cause);
+  if (errorCode(cause) === 'ERR_DLOPEN_DISABLED')
+    return new AddonError(
+      'Kvasir needs its native addon: run Node without --no-addons, and with --allow-addons under the permission model.',
+      { cause },
+    );
   const machine = `${process.platform}-${process.arch}, Node ${process.versions.node}, N-API ${process.versions.napi}`;
   const text =
     found === null
@@ -68,6 +74,10 @@ export function loadAddon(root = packageRoot): unknown {
         `node, or start "npx kvasir server" as a separate process and connect to it from ${FOREIGN_RUNTIME}.`,
     );
   }
+  if (Object.isFrozen(Error))
+    throw new AddonError(
+      'Kvasir cannot run with --frozen-intrinsics: Lua needs Error.prepareStackTrace for the positions of errors.',
+    );
   if (IS_RELOCATED) {
     throw new AddonError(
       'Kvasir cannot be bundled, because it loads a native addon. Mark "kvasir" as external (esbuild: --external:kvasir, ' +
