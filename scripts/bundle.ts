@@ -84,14 +84,20 @@ function programOptions(name: string, packages: readonly string[]): BuildOptions
 export async function bundle(root: string): Promise<void> {
   const builds: BuildOptions[] = [
     {
-      entryPoints: ['index.js', 'embedded/worker.js', 'cli/import/watchdog-main.js'],
+      entryPoints: [
+        'index.js',
+        'embedded/worker.js',
+        'backup/upload/worker.js',
+        'cli/import/watchdog-main.js',
+      ],
       outdir: 'bundle',
       splitting: true,
       format: 'esm',
     },
     {
-      entryPoints: ['index.js'],
-      outfile: 'bundle/index.cjs',
+      entryPoints: { index: 'index.js', 'backup-tools': 'cli/backup/tools.js' },
+      outdir: 'bundle',
+      outExtension: { '.js': '.cjs' },
       format: 'cjs',
       define: { 'import.meta.url': 'moduleUrl' },
       banner: { js: `'use strict';\n${MODULE_URL}` },

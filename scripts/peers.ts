@@ -56,3 +56,8 @@ export function requireRedisServer(): string {
   if (path !== undefined) return path;
   throw new Error(`No redis-server in ${redisPeer()}/bin. Run '.ci/run redis' or set REDIS_PEER.`);
 }
+
+/** SeaweedFS is the S3 store of the tests. `.ci/run` installs it. */
+export function findSeaweedFs(): string | undefined {
+  return findOnPath('weed', [join(homedir(), '.cache/seaweedfs-peer/bin')]);
+}

@@ -47,6 +47,7 @@ Compares Kvasir with Valkey: the server on one core, the load on another, altern
   --json-module PATH the library of valkey-json, which Valkey loads for --json
   --search           measure search instead, on up to --keys vectors or documents; --only fashion-mnist,generated,documents
   --stalls           measure how long heavy commands make other clients wait instead
+  --backup           measure the cost of backup-to, and a restore, instead
   --costs            measure INFO, cluster commands, the bus and Lua instead
   --sweep            measure the time inside each command instead
   --test-kit         measure a test suite on an embedded server beside ioredis-mock and a spawned Valkey instead
@@ -71,6 +72,7 @@ const MODES = [
   'json',
   'search',
   'stalls',
+  'backup',
   'costs',
   'sweep',
   'test-kit',
@@ -121,6 +123,7 @@ const FLAGS = {
   redis: { type: 'boolean', default: false },
   json: { type: 'boolean', default: false },
   search: { type: 'boolean', default: false },
+  backup: { type: 'boolean', default: false },
   stalls: { type: 'boolean', default: false },
   'json-module': { type: 'string' },
   costs: { type: 'boolean', default: false },

@@ -153,6 +153,15 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
     'aof-rewrite-incremental-fsync': 'Sync the base file while it is being written.',
     'no-appendfsync-on-rewrite': 'Skip syncs during a save or rewrite.',
   },
+  Backup: {
+    'backup-to': 'Directory or `s3://bucket/prefix` for the [backup](backup.md).',
+    'backup-retention': 'Seconds for which a time stays restorable; 0 deletes nothing.',
+    'backup-upload-interval-ms': 'With an AOF: time between uploads of new writes.',
+    'backup-base-interval': 'With an AOF: longest time between full copies, in seconds.',
+    'backup-snapshot-interval': 'Without an AOF: seconds between snapshots.',
+    'backup-disk-limit':
+      'Size of replaced AOF files that may wait for the store; 0 for four times the rewritten AOF, and at least 1 GB.',
+  },
   Replication: {
     replicaof: 'Host and port of the primary. At run time, use REPLICAOF.',
     primaryuser: 'User for logging in to the primary.',

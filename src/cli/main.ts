@@ -2,6 +2,7 @@
 
 import { Command } from 'commander';
 import { KVASIR_VERSION, VALKEY_VERSION } from '../base/version.js';
+import { addBackupCommand } from './backup/command.js';
 import { runCheckAof } from './check-aof.js';
 import { runCheckRdb } from './check-rdb.js';
 import { addClusterCommand } from './cluster/command.js';
@@ -65,6 +66,7 @@ export function createProgram(terminal: Terminal = processTerminal): Command {
   addConsoleCommand(kvasir, terminal);
   addFunctionsCommand(kvasir);
   addImportCommand(kvasir);
+  addBackupCommand(kvasir);
   addReadyCommand(kvasir, terminal);
 
   return kvasir;

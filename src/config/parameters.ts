@@ -35,6 +35,7 @@ import {
   announcedHostname,
   announcedIp,
   announcedNodename,
+  backupDestination,
   clusterConfigFile,
   fileName,
   fraction,
@@ -281,6 +282,15 @@ export const parameters = [
   int('auto-aof-rewrite-percentage', 0, INT_MAX, 100),
   text('appenddirname', 'appendonlydir', IMMUTABLE, { valid: fileName('appenddirname', 'dirname') }),
   text('appendfilename', 'appendonly.aof', IMMUTABLE, { valid: fileName('appendfilename', 'filename') }),
+
+  // Backup
+  int('backup-base-interval', 1, INT_MAX, 86_400, HIDDEN),
+  int('backup-disk-limit', 0, INT64_MAX, 0, HIDDEN, { unit: 'memory' }),
+  int('backup-retention', 0, INT_MAX, 604_800, HIDDEN | PROTECTED),
+  int('backup-snapshot-interval', 1, INT_MAX, 3600, HIDDEN),
+  int('backup-upload-interval-ms', 100, 3_600_000, 4000, HIDDEN),
+  // Sensitive, so that a URL that is refused for its credentials is not logged.
+  text('backup-to', null, HIDDEN | PROTECTED | SENSITIVE, { valid: backupDestination }),
 
   // Replication
   bool('dual-channel-replication-enabled', false, DEBUG),

@@ -31,6 +31,13 @@ export function clusterConfigFile(value: string): Verdict {
   return value === '' ? "cluster-config-file can't be empty" : null;
 }
 
+export function backupDestination(value: string): Verdict {
+  if (!/^(\w+:\/|s3:)/i.test(value)) return null;
+  if (/[@?]/.test(value))
+    return 'the URL of a backup takes no credentials or options; set AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_ENDPOINT_URL';
+  return /^s3:\/\/[\w.-]+(\/.*)?$/.test(value) ? null : 'a backup is in a directory or in s3://bucket/prefix';
+}
+
 export function groupName(value: string): Verdict {
   return /^[\w.:-]{0,128}$/.test(value)
     ? null

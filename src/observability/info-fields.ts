@@ -61,6 +61,12 @@ export const infoSections: readonly InfoSection[] = [
     inUse: ({ group }) => Boolean(group),
     fields: ({ group }) => formatFields(group?.infoFields() ?? []),
   },
+  {
+    names: ['backup'],
+    title: 'Backup',
+    inUse: ({ config }) => config.str('backup-to') !== '',
+    fields: ({ backup }) => formatFields(backup?.infoFields() ?? []),
+  },
   { names: ['scriptingengines'], title: 'Scripting Engines', fields: scriptingFields },
   { names: ['hotkeys'], title: 'Hotkeys', fields: ({ native }) => native.info.hotKeys() },
   {

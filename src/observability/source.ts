@@ -1,4 +1,5 @@
 /** The server state that INFO and the reports read. ServerContext extends it. */
+import type { InfoField } from '../base/info-field.js';
 import type { Cluster } from '../cluster/cluster.js';
 import type { Config } from '../config/config.js';
 import type { Group } from '../group/group.js';
@@ -19,6 +20,7 @@ export interface ObservedServer {
   readonly programs: Pick<Programs, 'scripts' | 'functions' | 'retained'>;
   readonly cluster: Pick<Cluster, 'topology' | 'linkCount' | 'linkMemory' | 'migrations'> | null;
   readonly group?: Pick<Group, 'infoFields'> | null;
+  readonly backup?: { infoFields(): InfoField[] };
   readonly uptimeMs: number;
   /** The bound TCP port; 0: none. */
   readonly port: number;

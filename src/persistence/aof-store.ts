@@ -23,7 +23,16 @@ export type Claim = 'held' | 'new' | 'busy' | 'failed';
 /** The maximum size of an RDB file without keys, in bytes. */
 const EMPTY_RDB_MAX = 96;
 
+/** Follows the files of an AOF, as a backup does. */
+export interface AofObserver {
+  /** Later writes go to this file, and the previous increment is complete. */
+  incrementStarted(path: Buffer): void;
+  /** Later writes do not continue the files so far. */
+  interrupted(): void;
+}
+
 export class AofStore {
+  observer: AofObserver | null = null;
   readonly files: AofFiles;
   /** Part of the names of this AOF's temporary files in `dir`. */
   readonly tempTag: string;
@@ -260,7 +269,11 @@ export class AofStore {
       return false;
     }
     this.#closedSize = this.size;
+    const { waiting, error } = aof.state();
     aof.startIncrement(fd);
+    if (mode === 'on' && waiting === 0 && error === 0)
+      this.observer?.incrementStarted(files.absolute(files.inside(name)));
+    else this.observer?.interrupted();
     this.#log.notice(`Creating AOF incr file ${name} on background rewrite`);
     return true;
   }
@@ -321,6 +334,7 @@ export class AofStore {
   /** Flushes, syncs and closes the current increment. */
   stopWriting(): void {
     this.#native.aof.stop();
+    this.observer?.interrupted();
     this.#closedSize = 0;
   }
 

@@ -22,7 +22,8 @@ import {
   loadAofNow,
   type RdbPart,
 } from './aof-load.js';
-import { AofStore, type BaseFormat } from './aof-store.js';
+import type { AofFile } from './aof-manifest.js';
+import { type AofObserver, AofStore, type BaseFormat } from './aof-store.js';
 import { error, monotonicSeconds, type ReplyEffect, replyOf, status } from './effects.js';
 import { hasData, sizeOf } from './file-contents.js';
 import {
@@ -143,6 +144,26 @@ export class AppendOnlyFile {
     return this.#state.mode === 'waiting' && this.#state.lastOk;
   }
 
+  /** The files that restore the current data. Null unless `hasBase`. */
+  get paths(): { base: Buffer | null; increments: Buffer[] } | null {
+    if (!this.hasBase) return null;
+    const { files, manifest } = this.#store;
+    const pathOf = ({ name }: AofFile): Buffer => files.absolute(files.inside(name));
+    return { base: manifest.base && pathOf(manifest.base), increments: manifest.increments.map(pathOf) };
+  }
+
+  observe(observer: AofObserver | null): void {
+    this.#store.observer = observer;
+  }
+
+  /** Starts a new increment, because the timestamps within one never go back, even if the clock does. */
+  restartTimestamps(): void {
+    if (!this.hasBase) return;
+    // A rewrite keeps only the last increment, so it would drop the writes since its start.
+    this.#running?.cancel('command');
+    this.#store.startIncrement('on');
+  }
+
   // ------------------------------------------------------------------ loading
 
   /**
@@ -224,6 +245,7 @@ export class AppendOnlyFile {
       log.warning('The AOF is not reloaded, because it lacks writes after a disk error.');
       return null;
     }
+    store.observer?.interrupted();
     native.aof.clearKeyspace();
     emptied();
     try {

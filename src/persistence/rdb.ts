@@ -420,6 +420,11 @@ export class Rdb {
     return job;
   }
 
+  /** Starts writing a snapshot for a backup. It does not count as a save, and FLUSHALL does not cancel it. */
+  startCopy(path: string): SnapshotJob | SaveFailure {
+    return this.#deps.jobs.startFile(path, this.#fileOptions(true, false, true));
+  }
+
   /** Writes an AOF base file, blocking the server. */
   writeBase(path: string, commands: boolean): boolean {
     return this.#checkBaseResult(

@@ -55,6 +55,7 @@ export function followConfig(native: NativeServer, config: Config, log: Log): vo
   pushPrioritySubnets(native, config);
   pushHotKeys(native, config);
   pushSpillDirectory(native, config);
+  pushAofTimestamps(native, config);
   native.settings.setEmergencyLog(log.settings.logfile);
   selectLocale(native, config.str('locale-collate'), log);
   config.onApply('locale-collate', () =>
@@ -65,6 +66,8 @@ export function followConfig(native: NativeServer, config: Config, log: Log): vo
     if (names.includes('client-output-buffer-limit')) pushOutputLimits(native, config);
     if (names.includes('priority-subnets')) pushPrioritySubnets(native, config);
     if (names.some((name) => name.startsWith('hotkeys-'))) pushHotKeys(native, config);
+    if (names.includes('aof-timestamp-enabled') || names.includes('backup-to'))
+      pushAofTimestamps(native, config);
     if (names.includes('dir')) {
       pushSpillDirectory(native, config);
       native.settings.setEmergencyLog(log.settings.logfile);
@@ -72,6 +75,13 @@ export function followConfig(native: NativeServer, config: Config, log: Log): vo
     trimCommandlogs(native, config, names);
     if (names.includes('maxmemory')) warnOfEviction(native, config.int('maxmemory'), log);
   });
+}
+
+/** A backup finds a time by the AOF's timestamps. */
+function pushAofTimestamps(native: NativeServer, config: Config): void {
+  native.parameters['aof-timestamp-enabled'](
+    config.bool('aof-timestamp-enabled') || config.str('backup-to') !== '',
+  );
 }
 
 function pushParameters(setters: ParameterSetters, config: Config, names: readonly string[]): void {

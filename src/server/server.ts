@@ -30,6 +30,7 @@ import { SnapshotJobs } from '../persistence/snapshot-jobs.js';
 import { Replication } from '../replication/replication.js';
 import { Programs } from '../scripting/programs.js';
 import { ClusterSearch } from '../search/cluster-search.js';
+import { Backup } from './backup.js';
 import type { ServerSetup } from './configure.js';
 import { disownData } from './former-member.js';
 import { seedHashes } from './hash-seed.js';
@@ -68,6 +69,7 @@ export class Server implements ServerContext {
   readonly programs: Programs;
   readonly cluster: Cluster | null = null;
   readonly search: ClusterSearch | null = null;
+  readonly backup: Backup;
   readonly tls: Tls;
   readonly shutdown: Shutdown;
   /** Resolves when everything is released: to the error that ended the server, or to null after a shutdown. */
@@ -119,6 +121,7 @@ export class Server implements ServerContext {
       followConfig(native, config, log);
       this.replication = this.#createReplication();
       this.shutdown = this.#createShutdown();
+      this.backup = new Backup(this);
       this.acl = new Acl({ config, log, commands, native });
       this.acl.start(acl);
       if (config.bool('cluster-enabled')) {
@@ -202,6 +205,7 @@ export class Server implements ServerContext {
   async #listenAndLoad({ ephemeralPort = false, skipLoad = false }: StartOptions): Promise<void> {
     const { config, log } = this;
     if (config.str('failover-group') !== '') await this.#createGroup(ephemeralPort);
+    if (config.str('backup-to') !== '') await this.backup.configure();
     // Starts before the client listeners, because there must be no await between opening those and starting the load.
     if (!this.ended && config.int('http-port') !== 0) {
       this.#http = import('./http.js').then(({ startHttp }) => startHttp(this));
@@ -229,6 +233,7 @@ export class Server implements ServerContext {
     this.#loop.tick();
     if (this.ended) return;
     this.#state = 'serving';
+    this.backup.tick();
     for (const kind of kinds) log.notice(`Ready to accept connections ${kind}`);
     const maxmemory = config.int('maxmemory');
     if (maxmemory > 0 && maxmemory < 1024 * 1024) {
@@ -275,6 +280,7 @@ export class Server implements ServerContext {
   }
 
   async #release(): Promise<void> {
+    const backupStopped = this.backup.stop(false);
     // The shutdown may have begun inside a turn, which must finish and send its replies first.
     await nextIteration();
     // start() reports a failure to listen.
@@ -289,6 +295,7 @@ export class Server implements ServerContext {
     release(() => this.programs.close());
     release(() => this.#loop.stop());
     this.boundary.close();
+    await backupStopped;
     // libuv frees closed handles at the end of this iteration.
     await nextIteration();
   }
@@ -529,6 +536,7 @@ export class Server implements ServerContext {
       onRequested: () => host.onShutdownRequested?.(),
       onStatus: (status) => host.onShutdownStatus?.(status),
       commit: (flags) => {
+        void this.backup.stop(true);
         this.cluster?.leave(flags.has('failover'));
         this.group?.shutDown();
         this.#end(null);

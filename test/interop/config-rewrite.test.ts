@@ -193,6 +193,7 @@ describe.skipIf(peer === undefined)('CONFIG REWRITE compared with Valkey 9.1.2',
       // Valkey 9.2 also writes the two size thresholds of the command log with units.
       const normalized = ours
         .replace(new RegExp(`^(${NEW_PARAMETERS.join('|')}) .*\n`, 'gm'), '')
+        .replace(/^backup-[a-z-]+ \d+\n/gm, '')
         .replaceAll('-larger-than 1mb', '-larger-than 1048576');
       expect(normal(normalized)).toEqual(normal(readFileSync(join(cwd, 'f.conf'), 'latin1')));
       const again = load(cwd, ['ours.conf']);

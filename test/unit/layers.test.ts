@@ -15,7 +15,7 @@ const LAYERS = [
   ['shard'],
   ['controller'],
   ['cluster'],
-  ['group'],
+  ['group', 'backup'],
   ['observability', 'client'],
   ['search'],
   ['handlers', 'http'],

@@ -4,6 +4,7 @@ import { wholeSeconds } from '../load/valkey-benchmark.js';
 import type { Flags, ModeName, ModeSettings, Settings } from '../options.js';
 import { requireBenchmark, secondPeer } from '../servers/programs.js';
 import { accessBench } from './access.js';
+import { backupBench } from './backup.js';
 import { clusterBench } from './cluster.js';
 import { consoleBench } from './console.js';
 import { costsBench } from './costs/main.js';
@@ -73,6 +74,7 @@ export const MODES: Readonly<Record<ModeName, Mode>> = {
     seconds: (s) => s.rounds * 30 + 0.005 * s.keys + 0.008 * Math.min(s.keys, 60_000),
   },
   stalls: { run: stallsBench, seconds: (s) => 20 + s.rounds * 25 },
+  backup: { run: backupBench, seconds: (s) => 60 + s.rounds * 70 },
   costs: { run: costsBench, seconds: (s) => 60 + (3 + s.rounds) * 40 * s.seconds },
   'test-kit': { run: testKitBench, seconds: (s) => 10 + s.rounds * 5 },
   sweep: { run: sweepBench, seconds: (s) => 10 + s.rounds * 20 * s.seconds },

@@ -16,27 +16,43 @@ import type { Shard } from './deployment.js';
 
 const AOF_PART = /\.\d+\.(base|incr)\.(rdb|aof)$|\.manifest$/;
 
+export interface RdbSelection {
+  readonly path: string;
+  readonly keeps: (record: DataRecord) => boolean;
+}
+
 export class RdbFile {
-  private constructor(
-    readonly path: string,
-    private readonly handle: FileHandle,
-  ) {}
+  readonly #files: (RdbSelection & { readonly handle: FileHandle })[] = [];
+
+  private constructor(readonly path: string) {}
 
   /** @throws ToolError */
-  static async open(path: string): Promise<RdbFile> {
-    try {
-      return new RdbFile(path, await open(path));
-    } catch (error) {
-      throw toToolError(path, error);
+  static open(path: string): Promise<RdbFile> {
+    return RdbFile.select([{ path, keeps: () => true }]);
+  }
+
+  /** Some records of several files, read as if they were one file. @throws ToolError */
+  static async select(selections: readonly RdbSelection[]): Promise<RdbFile> {
+    const file = new RdbFile(selections[0]!.path);
+    for (const selection of selections) {
+      try {
+        file.#files.push({ ...selection, handle: await open(selection.path) });
+      } catch (error) {
+        await file.close();
+        throw toToolError(selection.path, error);
+      }
     }
+    return file;
   }
 
   /** @throws ToolError */
   async *records(payloads: boolean): AsyncGenerator<DataRecord[]> {
-    try {
-      yield* readOpenRdbFile(this.handle, payloads);
-    } catch (error) {
-      throw toToolError(this.path, error);
+    for (const { path, handle, keeps } of this.#files) {
+      try {
+        for await (const records of readOpenRdbFile(handle, payloads)) yield records.filter(keeps);
+      } catch (error) {
+        throw toToolError(path, error);
+      }
     }
   }
 
@@ -46,14 +62,14 @@ export class RdbFile {
       ['save', 'dir', 'dbfilename'].map((one) => shard.setting(one)),
     );
     if (!save || !dir || !name) return false;
-    const ours = await this.handle.stat();
+    const ours = await this.#files[0]!.handle.stat();
     const theirs = ifAccessible(() => statSync(toUtf8(join(dir, name))));
     // Another link, such as a copy made with `ln`, keeps the file.
     return theirs?.dev === ours.dev && theirs.ino === ours.ino && ours.nlink === 1;
   }
 
-  close(): Promise<void> {
-    return this.handle.close();
+  async close(): Promise<void> {
+    await Promise.all(this.#files.map(({ handle }) => handle.close()));
   }
 }
 

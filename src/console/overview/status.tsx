@@ -22,6 +22,17 @@ function aofState(info: Fields): VNode | string {
   return formatBytes(Number(info.aof_current_size));
 }
 
+function backupFacts(info: Fields): Record<string, VNode | string | false> {
+  const { backup_state: state, backup_age_seconds: age, backup_last_error: error } = info;
+  if (state === undefined) return {};
+  const tone = state === 'ok' ? 'good' : state === 'failing' ? 'bad' : state === 'late' ? 'warn' : 'info';
+  return {
+    Backup: <Badge tone={tone}>{state}</Badge>,
+    'Backup age': Number(info.backup_restorable_time) > 0 && `${formatCount(Number(age))} s`,
+    'Last backup error': Boolean(error) && `${formatDateTime(Number(info.backup_last_error_time))}: ${error}`,
+  };
+}
+
 function linkState(info: Fields): VNode {
   if (info.master_link_status === 'up') return <Badge tone="good">connected</Badge>;
   return info.master_sync_in_progress === '1' ? (
@@ -60,7 +71,15 @@ function durableFacts(info: Fields): Record<string, VNode | string | false> {
 }
 
 export function PersistenceStatus({ info }: { info: Fields }): VNode {
-  return <Facts facts={{ 'Last snapshot': snapshotState(info), 'Append-only file': aofState(info) }} />;
+  return (
+    <Facts
+      facts={{
+        'Last snapshot': snapshotState(info),
+        'Append-only file': aofState(info),
+        ...backupFacts(info),
+      }}
+    />
+  );
 }
 
 export function ReplicationStatus({ info }: { info: Fields }): VNode {

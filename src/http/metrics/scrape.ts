@@ -7,6 +7,7 @@ import { NOT_APPLICABLE_FIELDS } from '../../observability/not-applicable.js';
 import { END_STATES, readMigrations } from '../migrations.js';
 import { countOf, histogramsOf, listOf, recordOf } from '../replies.js';
 import type { Session } from '../session.js';
+import { addBackup } from './backup.js';
 import { addDurable } from './durable.js';
 import { Exposition } from './exposition.js';
 import { FIELD_METRICS } from './fields.js';
@@ -54,6 +55,7 @@ export async function scrape({ home, clustered }: Session): Promise<Exposition> 
   addReplication(metrics, info);
   addDurable(metrics, info);
   addGroup(metrics, info);
+  addBackup(metrics, info);
   addCluster(metrics, info);
   if (migrations !== null) addMigrations(metrics, migrations);
   return metrics;

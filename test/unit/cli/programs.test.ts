@@ -101,6 +101,7 @@ describe('kvasir', () => {
       'console',
       'functions',
       'import',
+      'backup',
       'ready',
     ]);
   });

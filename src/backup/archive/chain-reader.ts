@@ -1,0 +1,63 @@
+/** Reads the files of a chain, and checks each against the manifest. Every function throws BackupError. */
+import { promisify } from 'node:util';
+import { gunzip } from 'node:zlib';
+import { BackupError, inParallel, type Store } from '../store/store.js';
+import { CHAIN_FILE, type Manifest, PART_BYTES, type Part, type StoredFile, sha256 } from './manifest.js';
+
+/** A quiet server writes thousands of small parts, so the store's latency matters more than its speed. */
+const READ_AHEAD = 32;
+const READ_AHEAD_BYTES = 4 * PART_BYTES;
+
+/** The store works, but a file is missing or differs from what was written. */
+export class DamageError extends BackupError {}
+
+async function readChecked(store: Store, chain: Manifest, file: StoredFile): Promise<Buffer> {
+  const path = `${chain.name}/${file.name}`;
+  const bytes = CHAIN_FILE.test(file.name) ? await store.read(path) : null;
+  if (bytes === null) throw new DamageError(`${store.location}/${path} is missing.`);
+  if (sha256(bytes) !== file.sha256)
+    throw new DamageError(`${store.location}/${path} is damaged: its checksum is wrong.`);
+  return bytes;
+}
+
+/** The parts of the base and then of the log. */
+export async function listParts(store: Store, chain: Manifest): Promise<Part[]> {
+  const indexed: Part[][] = [];
+  await inParallel(chain.indexes.entries(), READ_AHEAD, async ([i, index]) => {
+    indexed[i] = JSON.parse((await readChecked(store, chain, index)).toString());
+  });
+  return [...indexed.flat(), ...chain.parts];
+}
+
+/** Yields the uncompressed contents in order. */
+export async function* readParts(
+  store: Store,
+  chain: Manifest,
+  parts: readonly Part[],
+): AsyncGenerator<Buffer> {
+  const ahead: Promise<Buffer>[] = [];
+  let aheadBytes = 0;
+  for (const part of parts) {
+    const options = { chunkSize: Math.min(part.length, PART_BYTES) + 64, maxOutputLength: PART_BYTES };
+    const contents = readChecked(store, chain, part).then((bytes) => promisify(gunzip)(bytes, options));
+    contents.catch(() => {}); // it throws when its turn comes
+    ahead.push(contents);
+    aheadBytes += part.length;
+    while (ahead.length >= READ_AHEAD || aheadBytes >= READ_AHEAD_BYTES) {
+      const bytes = await ahead.shift()!;
+      aheadBytes -= bytes.length;
+      yield bytes;
+    }
+  }
+  yield* ahead;
+}
+
+/** Checks that every part is there and has its size, without reading it. */
+export async function auditChain(store: Store, chain: Manifest): Promise<void> {
+  const sizes = await store.files(chain.name);
+  for (const { name, size } of await listParts(store, chain)) {
+    if (sizes.get(name) === size) continue;
+    const problem = sizes.has(name) ? 'damaged: its size is wrong' : 'missing';
+    throw new DamageError(`${store.location}/${chain.name}/${name} is ${problem}.`);
+  }
+}

@@ -1,0 +1,136 @@
+/**
+ * The stored form of a chain: one node's base and the log of the writes after it (docs/internals/backup.md).
+ * Times are Unix milliseconds unless they are named seconds. Offsets count the uncompressed bytes of the log.
+ */
+import { createHash, randomBytes } from 'node:crypto';
+import type { Slots } from '../../base/slots.js';
+import { BackupError } from '../store/store.js';
+
+const FORMAT = 1;
+export const MANIFEST = 'manifest.json';
+export const CHAIN_NAME = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z-[0-9a-f]{12}$/;
+/** The only files that retention deletes. */
+export const CHAIN_FILE = /^(manifest\.json|index-\d{8}\.json|(base|incr)-\d{8}\.(rdb|aof)\.gz)(\.tmp)?$/;
+/** The largest uncompressed size of a part. */
+export const PART_BYTES = 4 << 20;
+export const ALL_SLOTS: Slots = [[0, 16383]];
+
+export interface Origin {
+  readonly kind: 'server' | 'group' | 'cluster';
+  /** The ID of the server, of the group, or of the cluster node. */
+  readonly id: string;
+}
+
+/** What a primary serves. */
+export interface Claim {
+  /** Of two claims on a slot, the later owner's has the higher term. */
+  readonly term: number;
+  readonly slots: Slots;
+  /** The slots of all shards. */
+  readonly assigned: Slots;
+}
+
+/** A time in which the claim did not change, and whose writes are all committed and in the log before `end`. */
+export interface Span extends Claim {
+  readonly from: number;
+  readonly to: number;
+  readonly end: number;
+}
+
+export interface StoredFile {
+  readonly name: string;
+  /** Of the stored bytes, like `sha256`. */
+  readonly size: number;
+  readonly sha256: string;
+}
+
+/** The writes of this second begin at this offset. */
+export type Mark = readonly [second: number, offset: number];
+
+/** A piece of the base or of the log, compressed by gzip. It may end inside a command. */
+export interface Part extends StoredFile {
+  /** The uncompressed size. */
+  readonly length: number;
+  readonly marks: readonly Mark[];
+}
+
+export interface Flush {
+  readonly second: number;
+  /** Of the command, or of the transaction that has it. */
+  readonly offset: number;
+  /** Null for FLUSHALL. */
+  readonly db: number | null;
+}
+
+export interface ChainHeader extends Origin {
+  readonly name: string;
+  /** Shared by the chains that one process wrote while it stayed a primary. */
+  readonly run: string;
+  /** The runs that ended when the clock went back. Their data are older, whatever their times say. */
+  readonly follows: readonly string[];
+  readonly baseFormat: 'rdb' | 'aof';
+  /** The time until the next snapshot was due; null if the chain has a log. */
+  readonly snapshotIntervalMs: number | null;
+}
+
+/** The part of a manifest that the main thread keeps current. */
+export interface Coverage {
+  /** Empty until the base is complete. A snapshot has one span, of no duration. */
+  readonly spans: readonly Span[];
+  /** The other cluster nodes that the node has known. */
+  readonly peers: readonly string[];
+  /** The parameters that loading depends on. */
+  readonly settings: Readonly<Record<string, string>>;
+}
+
+export interface Manifest extends ChainHeader, Coverage {
+  readonly flushes: readonly Flush[];
+  readonly storedBytes: number;
+  /** Each lists parts that precede `parts`. They keep the manifest small, which is written every few seconds. */
+  readonly indexes: readonly StoredFile[];
+  readonly parts: readonly Part[];
+}
+
+export const sha256 = (bytes: Buffer | string): string => createHash('sha256').update(bytes).digest('hex');
+
+export const isBasePart = ({ name }: Part): boolean => name.startsWith('base-');
+
+export function newChainName(now: number): string {
+  return `${formatTime(now).replace(/[-:]/g, '')}-${randomBytes(6).toString('hex')}`;
+}
+
+export const startOfChain = (name: string): number =>
+  Date.parse(name.replace(CHAIN_NAME, '$1-$2-$3T$4:$5:$6Z'));
+
+/** In UTC, rounded down to the second. */
+export const formatTime = (time: number): string => new Date(time).toISOString().replace(/\.\d+/, '');
+
+export function encodeManifest(chain: Manifest): Buffer {
+  return Buffer.from(`${JSON.stringify({ format: FORMAT, sha256: sha256(JSON.stringify(chain)), chain })}\n`);
+}
+
+/** `path` is for messages. @throws BackupError */
+export function decodeManifest(bytes: Buffer, name: string, path: string): Manifest {
+  let file: { format?: number; sha256?: string; chain?: Manifest } | null;
+  try {
+    file = JSON.parse(bytes.toString());
+  } catch {
+    throw new BackupError(`${path} is damaged: it is not JSON.`);
+  }
+  if (typeof file?.format === 'number' && file.format > FORMAT)
+    throw new BackupError(`${path} has format ${file.format}, which needs a newer Kvasir.`);
+  if (!file?.chain || file.sha256 !== sha256(JSON.stringify(file.chain)))
+    throw new BackupError(`${path} is damaged: its checksum is wrong.`);
+  const { chain } = file;
+  if (chain.name !== name) throw new BackupError(`${path} belongs in a folder named ${chain.name}.`);
+  if (![chain.spans, chain.peers, chain.flushes, chain.indexes, chain.parts].every(Array.isArray))
+    throw new BackupError(`${path} is damaged: a field is missing.`);
+  return chain;
+}
+
+/** Whether a manifest records this parameter. A restore applies no others, whatever a manifest says. */
+export function affectsLoading(parameter: string): boolean {
+  return /^((cluster-)?databases|proto-max-bulk-len|js-functions-enabled|script-memory-limit|(module|aof-json)-dialect|(json\.|bf\.|stream-node-|hll-).+|\w+-max-(listpack|intset)-\w+)$/.test(
+    parameter,
+  );
+}

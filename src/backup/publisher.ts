@@ -1,0 +1,185 @@
+/** Gets a server's chains into the store, within limits of disk space, and applies retention. */
+import { statfsSync } from 'node:fs';
+import { toPath } from '../base/bytes.js';
+import { monotonicMs } from '../base/clock.js';
+import type { ErrorBoundary } from '../base/error-boundary.js';
+import type { Log } from '../base/log.js';
+import { sleep } from '../base/timers.js';
+import type { Config } from '../config/config.js';
+import { parameters } from '../config/parameters.js';
+import type { AppendOnlyFile } from '../persistence/aof.js';
+import { affectsLoading, type ChainHeader, formatTime } from './archive/manifest.js';
+import { Chain } from './chain.js';
+import type { BackupShard } from './shard.js';
+import type { BackupStatus } from './status.js';
+import { Uploader } from './upload/uploader.js';
+
+const MAX_CHAINS = 4;
+const MAX_HELD_FILES = 64;
+const MIN_DISK_LIMIT = 1 << 30;
+const MIN_FREE_BYTES = 64 << 20;
+const LONGEST_RESTART_DELAY_MS = 60_000;
+const LONGEST_PRUNE_INTERVAL_MS = 3600 * 1000;
+const LOADING_PARAMETERS = parameters.map(({ name }) => name).filter(affectsLoading);
+
+export interface PublisherDependencies {
+  readonly aof: AppendOnlyFile;
+  readonly boundary: ErrorBoundary;
+  readonly config: Config;
+  readonly log: Log;
+  readonly shard: BackupShard;
+}
+
+export class Publisher {
+  #chains: Chain[] = [];
+  #uploader: Uploader;
+  /** The chains given up since the last publication, and when the next may start. */
+  #setbacks = { count: 0, until: 0 };
+  /** Infinity while retention runs. */
+  #prunedAt = -Infinity;
+
+  constructor(
+    private readonly location: string,
+    private readonly status: BackupStatus,
+    private readonly deps: PublisherDependencies,
+  ) {
+    // A replica starts the thread too, so that it does not depend on files that an upgrade replaces before its promotion.
+    this.#uploader = new Uploader(location);
+  }
+
+  startChain(header: ChainHeader): Chain | null {
+    if (monotonicMs() < this.#setbacks.until) return null;
+    const open = this.#chains.filter(({ isClosed }) => !isClosed);
+    if (open.length >= MAX_CHAINS) this.giveUp(open[0]!, 'Too many chains wait for the store.');
+    if (this.#uploader.hasEnded) this.#uploader = new Uploader(this.location);
+    const chain = new Chain(header, this.#uploader);
+    chain.addPeers(this.deps.shard.peers());
+    this.#chains.push(chain);
+    return chain;
+  }
+
+  giveUp(chain: Chain, reason: string): void {
+    if (chain.isClosed) return;
+    chain.close();
+    const { count } = this.#setbacks;
+    this.#setbacks = {
+      count: count + 1,
+      until: monotonicMs() + Math.min(100 * 2 ** count, LONGEST_RESTART_DELAY_MS),
+    };
+    const end = chain.publishedTo === null ? 'was never stored' : `ends at ${formatTime(chain.publishedTo)}`;
+    this.status.gaveUp(`The backup has a gap: chain ${chain.header.name} ${end}. ${reason}`);
+  }
+
+  tick(): void {
+    this.#publishDue();
+    this.#limitHeldFiles();
+  }
+
+  #publishDue(): void {
+    const { boundary, config } = this.deps;
+    for (const chain of this.#chains) if (chain.isFinished) chain.close();
+    this.#chains = this.#chains.filter(({ isClosed }) => !isClosed);
+    for (const chain of this.#chains) {
+      if (chain.isDue(config.int('backup-upload-interval-ms')))
+        boundary.watch('the backup', () => chain.close(), this.#publish(chain));
+    }
+  }
+
+  /** Applies retention to the deployment of `id`, if that is due. */
+  prune(id: string, now: number): void {
+    const { boundary, config, log } = this.deps;
+    const retentionMs = config.int('backup-retention') * 1000;
+    if (retentionMs === 0) return;
+    const intervalMs = Math.min(retentionMs / 4, LONGEST_PRUNE_INTERVAL_MS);
+    if (monotonicMs() - this.#prunedAt < intervalMs) return;
+    this.#prunedAt = Infinity;
+    const open = this.#chains.map(({ header }) => header.name);
+    const pruned = this.#uploader.send({ type: 'prune', id, now, retentionMs, open }).then((result) => {
+      this.#prunedAt = monotonicMs();
+      if (result.kind !== 'done') this.status.noteError(`Old backups were not removed. ${result.error}`);
+      else for (const name of result.removed) log.notice(`Removed the expired backup chain ${name}.`);
+    });
+    boundary.watch('the retention of backups', 'continue', pruned);
+  }
+
+  /** Gives the sealed chains one more attempt, for up to `waitMs`. */
+  async close(waitMs: number): Promise<void> {
+    const deadline = monotonicMs() + waitMs;
+    for (const chain of this.#chains) chain.failures = 0;
+    try {
+      while (monotonicMs() < deadline && this.#chains.some(({ failures }) => failures === 0)) {
+        this.#publishDue();
+        await sleep(5);
+      }
+    } finally {
+      for (const chain of this.#chains.splice(0)) {
+        if (chain.isFinished) chain.close();
+        else this.giveUp(chain, 'The backup stopped before the store had the last writes.');
+      }
+      this.status.close();
+      this.#uploader.close();
+    }
+  }
+
+  async #publish(chain: Chain): Promise<void> {
+    const { config, log, shard } = this.deps;
+    if (!chain.isSealed) chain.addPeers(shard.peers());
+    const result = await chain.publish(
+      Object.fromEntries(LOADING_PARAMETERS.map((name) => [name, config.text(name)])),
+    );
+    if (chain.isClosed) return;
+    switch (result.kind) {
+      case 'done':
+        if (chain.publications === 1)
+          log.notice(`Stored the base of backup chain ${chain.header.name} in ${this.location}.`);
+        this.#setbacks = { count: 0, until: 0 };
+        return this.status.published(
+          chain.publishedTo!,
+          this.#chains.every(({ failures }) => failures === 0),
+        );
+      case 'failed':
+        return this.status.failed(result.error);
+      case 'broken':
+        return this.giveUp(chain, result.error);
+    }
+  }
+
+  /** Gives up the oldest chain that holds deleted files, if they exceed a limit. */
+  #limitHeldFiles(): void {
+    const { aof, config } = this.deps;
+    const held = this.#chains.flatMap((chain) =>
+      chain.heldFiles().map(({ ino, size }) => ({ chain, ino, size })),
+    );
+    const bytes = [...new Map(held.map(({ ino, size }) => [ino, size])).values()].reduce(
+      (sum, size) => sum + size,
+      0,
+    );
+    this.status.heldBytes = bytes;
+    const oldest = held[0]?.chain;
+    if (oldest === undefined) return;
+    const { baseSize } = aof.stats;
+    const limit = config.int('backup-disk-limit') || Math.max(MIN_DISK_LIMIT, 4 * baseSize);
+    // The next rewrite or save needs about the room of the last one.
+    const isSnapshot = oldest.header.snapshotIntervalMs !== null;
+    const reserve = Math.max(MIN_FREE_BYTES, isSnapshot ? bytes : baseSize);
+    if (bytes > limit && !isSnapshot)
+      this.giveUp(oldest, 'The files that wait for the store exceed backup-disk-limit.');
+    else if (held.length > MAX_HELD_FILES) this.giveUp(oldest, 'Too many files wait for the store.');
+    // Every rewrite leaves a file for the next upload, which is no reason for a gap.
+    else if (
+      (isSnapshot ? oldest.failures > 0 : oldest.isBehind) &&
+      freeBytes(config.directory.path) < reserve
+    )
+      this.giveUp(oldest, "The server's disk is nearly full.");
+  }
+}
+
+/** Infinity if it is unknown, as for a directory that was deleted. */
+function freeBytes(directory: string): number {
+  try {
+    const { bavail, bsize } = statfsSync(toPath(directory));
+    return bavail * bsize;
+  } catch {
+    return Infinity;
+  }
+}

@@ -1,0 +1,17 @@
+import type { Claim, Origin } from './archive/manifest.js';
+
+/** What a backup needs to know of this node's place in its deployment. */
+export interface BackupShard {
+  /** Only a primary that has slots writes a backup. */
+  isPrimary(): boolean;
+  /** @throws BackupError if a server cannot store its ID. */
+  origin(): Origin;
+  /** Null while another node may have taken over. It leaves out slots of which this node has only some keys. */
+  claim(): Claim | null;
+  /** The IDs of the other cluster nodes. */
+  peers(): string[];
+  /** The replication offset at which the last write ends. */
+  lastWrite(): number;
+  /** Whether no failover can take back the writes up to this replication offset. True without durable replication. */
+  isCommitted(offset: number): boolean;
+}

@@ -1,0 +1,93 @@
+/** Finds the timestamps and the flushes in AOF bytes that arrive in pieces. It keeps no argument but short ones. */
+import { DamageError } from '../archive/chain-reader.js';
+import type { Flush, Mark } from '../archive/manifest.js';
+
+const [ANNOTATION, ARRAY, BULK, CR, LF, ZERO] = Buffer.from('#*$\r\n0');
+/** The initials of EXEC, FLUSHALL, FLUSHDB and MULTI in lower case. */
+const [E, F, M] = Buffer.from('efm');
+const LONGEST_NAME = 'flushall'.length;
+const LONGEST_LINE = 1024;
+
+export interface Scanned {
+  readonly marks: Mark[];
+  readonly flushes: Flush[];
+}
+
+export class LogScanner {
+  /** An incomplete line or short argument, and its offset. */
+  #rest: Buffer = Buffer.alloc(0);
+  #offset = 0;
+  /** The bytes of an argument that are still to be passed over. */
+  #skip = 0;
+  #argumentsLeft = 0;
+  #expected: 'name' | 'database' | 'other' = 'other';
+  #commandOffset = 0;
+  #transactionOffset: number | null = null;
+  #second = 0;
+  #db = 0;
+
+  /** @throws DamageError */
+  scan(piece: Buffer): Scanned {
+    const found: Scanned = { marks: [], flushes: [] };
+    const bytes = this.#rest.length === 0 ? piece : Buffer.concat([this.#rest, piece]);
+    let at = this.#skip;
+    while (at < bytes.length) {
+      const type = bytes[at];
+      let end = at + 1;
+      let number = 0;
+      for (; end < bytes.length && bytes[end] !== CR; end++) number = number * 10 + bytes[end]! - ZERO!;
+      const next = end + 2;
+      if (end - at > LONGEST_LINE) throw this.#invalid(at);
+      if (next > bytes.length) break;
+      if (bytes[end + 1] !== LF) throw this.#invalid(at);
+      if (this.#argumentsLeft > 0) {
+        if (type !== BULK || number < 0) throw this.#invalid(at);
+        if (this.#expected !== 'other' && number <= LONGEST_NAME) {
+          if (next + number > bytes.length) break;
+          this.#readWord(bytes, next, number, found);
+        } else {
+          this.#expected = 'other';
+        }
+        this.#argumentsLeft--;
+        at = next + number + 2;
+        continue;
+      }
+      if (type === ARRAY) {
+        this.#commandOffset = this.#offset + at;
+        this.#argumentsLeft = number;
+        this.#expected = 'name';
+      } else if (type !== ANNOTATION) {
+        throw this.#invalid(at);
+      } else if (bytes.toString('latin1', at, at + 4) === '#TS:') {
+        this.#second = Number(bytes.toString('latin1', at + 4, end));
+        found.marks.push([this.#second, this.#transactionOffset ?? this.#offset + at]);
+      }
+      at = next;
+    }
+    this.#skip = Math.max(0, at - bytes.length);
+    this.#rest = Buffer.from(bytes.subarray(at));
+    this.#offset += at - this.#skip;
+    return found;
+  }
+
+  #readWord(bytes: Buffer, at: number, length: number, found: Scanned): void {
+    if (this.#expected === 'database') this.#db = Number(bytes.toString('latin1', at, at + length));
+    const initial = bytes[at]! | 0x20;
+    const mayMatter = length === 'select'.length || initial === E || initial === F || initial === M;
+    const name =
+      this.#expected === 'name' && mayMatter ? bytes.toString('latin1', at, at + length).toLowerCase() : '';
+    this.#expected = name === 'select' ? 'database' : 'other';
+    if (name === 'multi') this.#transactionOffset = this.#commandOffset;
+    else if (name === 'exec') this.#transactionOffset = null;
+    else if (name === 'flushall' || name === 'flushdb') {
+      const offset = this.#transactionOffset ?? this.#commandOffset;
+      found.flushes.push({ second: this.#second, offset, db: name === 'flushdb' ? this.#db : null });
+    }
+  }
+
+  #invalid(at: number): DamageError {
+    return new DamageError(
+      `The AOF's increments are damaged at offset ${this.#offset + at}. BGREWRITEAOF replaces them.`,
+    );
+  }
+}

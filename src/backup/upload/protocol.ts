@@ -1,0 +1,33 @@
+/** The messages between the main thread and the upload thread. */
+import type { ChainHeader, Coverage } from '../archive/manifest.js';
+import type { PruneRequest } from '../archive/retention.js';
+
+/** The first `length` bytes of an open file. They begin at `offset` in the chain's base or log. */
+export interface Extent {
+  readonly stream: 'base' | 'incr';
+  readonly fd: number;
+  readonly offset: number;
+  readonly length: number;
+}
+
+export interface PublishRequest {
+  readonly header: ChainHeader;
+  readonly coverage: Coverage;
+  /** What is committed. Earlier requests may have had a part of it. */
+  readonly extents: readonly Extent[];
+  /** The log before this offset is older than the chain. It may lack timestamps. */
+  readonly firstOffset: number;
+  /** Shared memory. The main thread sets it to 1 before it closes the descriptors, whose numbers may then be reused. */
+  readonly closed: Int32Array;
+}
+
+export type Request =
+  | ({ readonly type: 'publish' } & PublishRequest)
+  /** Forgets a chain, and removes it from the store unless some of it can be restored. */
+  | { readonly type: 'close'; readonly name: string }
+  | ({ readonly type: 'prune' } & PruneRequest);
+
+export type Result =
+  | { readonly kind: 'done'; readonly removed: readonly string[] }
+  /** After `failed` the request can be repeated. After `broken` the chain cannot continue. */
+  | { readonly kind: 'failed' | 'broken'; readonly error: string };

@@ -1,0 +1,50 @@
+/** The main thread's handle on an upload thread (worker.ts). */
+import { join } from 'node:path';
+import { Worker } from 'node:worker_threads';
+import { packageRoot } from '../../base/package-root.js';
+import type { Request, Result } from './protocol.js';
+
+export class Uploader {
+  readonly #worker: Worker;
+  readonly #pending = new Map<number, (result: Result) => void>();
+  #nextId = 0;
+  /** The result of every request once the thread has ended. */
+  #ended: Result | null = null;
+
+  constructor(location: string) {
+    this.#worker = new Worker(join(packageRoot, 'dist/bundle/backup/upload/worker.js'), {
+      workerData: location,
+      execArgv: [],
+    });
+    this.#worker.on('message', ([id, result]: [number, Result]) => {
+      this.#pending.get(id)?.(result);
+      this.#pending.delete(id);
+    });
+    this.#worker.on('error', (error: Error) => this.#end(`The upload thread failed: ${error.message}`));
+    this.#worker.on('exit', () => this.#end('The upload thread has ended.'));
+    this.#worker.unref();
+  }
+
+  get hasEnded(): boolean {
+    return this.#ended !== null;
+  }
+
+  /** Never rejects. */
+  send(request: Request): Promise<Result> {
+    return new Promise((resolve) => {
+      if (this.#ended !== null) return resolve(this.#ended);
+      this.#pending.set(++this.#nextId, resolve);
+      this.#worker.postMessage([this.#nextId, request]);
+    });
+  }
+
+  close(): void {
+    void this.#worker.terminate();
+  }
+
+  #end(error: string): void {
+    this.#ended ??= { kind: 'broken', error };
+    for (const resolve of this.#pending.values()) resolve(this.#ended);
+    this.#pending.clear();
+  }
+}

@@ -1,0 +1,73 @@
+/** `kvasir backup`: reads what servers write to `backup-to`. The subcommands are loaded when they run. */
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
+import type { Command } from 'commander';
+import { packageRoot } from '../../base/package-root.js';
+import { addAccessOptions } from '../access.js';
+import { positive } from '../arguments.js';
+import type { ListOptions } from './list.js';
+import type { RestoreOptions } from './restore.js';
+import type { VerifyOptions } from './verify.js';
+
+const HELP = `
+Keys keep their expiry times, so those whose TTL has passed since do not come back.
+
+Examples:
+  kvasir backup restore /mnt/backups --dir data --at '10 minutes ago'
+  kvasir backup restore s3://bucket/prefix 10.0.0.1:6379 --before-flush
+  kvasir backup restore /mnt/backups 10.0.0.1:6379 --at 14:05 --match 'user:*' --replace
+`;
+
+export function addBackupCommand(program: Command): void {
+  const backup = program
+    .command('backup')
+    .description('list, verify and restore the backups that backup-to writes');
+  const subcommand = (name: string, description: string): Command =>
+    backup
+      .command(name)
+      .description(description)
+      .argument('<source>', 'the directory or s3://bucket/prefix')
+      .option('--deployment <id>', "one of several deployments, by the start of its ID or a chain's name");
+  const loadingSubcommand = (name: string, description: string): Command =>
+    subcommand(name, description)
+      .option(
+        '--at <time>',
+        "such as '2026-03-01 14:05:30', 14:05 or '10 minutes ago' (default: the newest data)",
+      )
+      .option('--before-flush', 'stop just before the last FLUSHALL or FLUSHDB, or the last up to --at')
+      .option('--chain <name>', "use only this chain, and so only one shard's keys")
+      .option('--config <file>', "take the rename-command lines of the server's configuration file");
+
+  subcommand('list', 'show the times that can be restored, and the flushes among them')
+    .option('--chains', 'also show the chains')
+    .option('--json', 'print JSON')
+    .action((source: string, options: ListOptions) => loadTools().runList(source, options));
+
+  loadingSubcommand('verify', 'check the files of a backup, and load it').action(
+    (source: string, options: VerifyOptions) => loadTools().runVerify(source, options),
+  );
+
+  const restore = loadingSubcommand(
+    'restore',
+    'write the data of a time to a directory or a running deployment',
+  )
+    .argument('[target]', 'a server, or any node of a group or cluster: host:port or redis[s]://...')
+    .option('--dir <directory>', 'write a directory from which a server or a group starts')
+    .option(
+      '--match <pattern>',
+      'only keys that match, and no functions or indexes; can be repeated',
+      (pattern: string, earlier: string[] = []) => [...earlier, pattern],
+    )
+    .option('--replace', 'overwrite keys and function libraries that the target already has')
+    .option('--flush', 'first delete all keys and search indexes of the target, in all databases')
+    .option('--timeout <ms>', 'timeout for connecting to the target and for each reply', positive, 60_000)
+    .addHelpText('after', HELP)
+    .action((source: string, target: string | undefined, options: RestoreOptions) =>
+      loadTools().runRestore(source, target, options),
+    );
+  addAccessOptions(restore.optionsGroup('Connection to the target:'));
+}
+
+function loadTools(): typeof import('./tools.js') {
+  return createRequire(import.meta.url)(join(packageRoot, 'dist/bundle/backup-tools.cjs'));
+}

@@ -1,0 +1,170 @@
+/** Turns the options of the tools into the pieces to restore. Every function throws ToolError or BackupError. */
+
+import { type Catalog, readCatalog } from '../../backup/archive/catalog.js';
+import { formatTime, type Manifest, startOfChain } from '../../backup/archive/manifest.js';
+import { type Piece, type Plan, Timeline } from '../../backup/archive/timeline.js';
+import { openStore } from '../../backup/store/open.js';
+import type { Store } from '../../backup/store/store.js';
+import type { Slots } from '../../base/slots.js';
+import { ToolError } from '../../client/errors.js';
+import { backupDestination } from '../../config/validate.js';
+import type { Report } from '../cluster/screen.js';
+import { describeTime, parseTime } from './time.js';
+
+export interface SelectOptions {
+  readonly deployment?: string;
+  readonly chain?: string;
+  readonly at?: string;
+  readonly beforeFlush?: boolean;
+}
+
+export interface Archive extends Catalog {
+  readonly store: Store;
+}
+
+/** Shards whose data differ in age by more than this get a warning. */
+const SPREAD_MS = 60_000;
+const SHOWN_RANGES = 8;
+
+export function formatSlots(slots: Slots): string {
+  const ranges = slots
+    .slice(0, SHOWN_RANGES)
+    .map(([first, last]) => (first === last ? first : `${first}-${last}`));
+  return `slots ${ranges.join(',')}${slots.length > SHOWN_RANGES ? ' and more' : ''}`;
+}
+
+export const nameOfDeployment = (chains: readonly Manifest[]): string =>
+  `${chains[0]!.kind} ${chains[0]!.id.slice(0, 12)}`;
+
+/** Has only the deployments that the options name, and only those with something to restore. */
+export async function openArchive(source: string, { deployment, chain }: SelectOptions): Promise<Archive> {
+  const invalid = backupDestination(source);
+  if (invalid !== null) throw new ToolError(`Invalid source: ${invalid}.`);
+  const store = openStore(source);
+  const catalog = await readCatalog(store);
+  const isNamed = ({ id, name }: Manifest): boolean => id.startsWith(deployment ?? '') || name === deployment;
+  const unreadable = catalog.unreadable.filter(({ name }) => name === (chain ?? name));
+  const deployments = catalog.deployments
+    .filter((chains) => chains.some(isNamed))
+    .map((chains) =>
+      chain === undefined ? chains : chains.filter(({ name }) => name === chain).map(withoutOtherShards),
+    )
+    .filter((chains) => chains.some(({ spans }) => spans.length > 0));
+  if (deployments.length > 0) return { store, deployments, unreadable };
+  const what = (chain ?? deployment) ? `backup of '${chain ?? deployment}'` : 'backup';
+  throw new ToolError(
+    [...unreadable.map(({ problem }) => problem), `There is no complete ${what} in ${store.location}.`].join(
+      '\n',
+    ),
+  );
+}
+
+function withoutOtherShards(chain: Manifest): Manifest {
+  return { ...chain, spans: chain.spans.map((span) => ({ ...span, assigned: span.slots })) };
+}
+
+export function onlyDeployment({ store, deployments }: Archive): readonly Manifest[] {
+  if (deployments.length === 1) return deployments[0]!;
+  const lines = deployments.map((chains) => {
+    const end = chains.reduce((time, { spans }) => Math.max(time, spans.at(-1)?.to ?? 0), 0);
+    return `  ${nameOfDeployment(chains)}, from ${formatTime(startOfChain(chains[0]!.name))} to ${formatTime(end)}`;
+  });
+  throw new ToolError(
+    [
+      `${store.location} has the backups of several deployments. Choose one with --deployment ID:`,
+      ...lines,
+    ].join('\n'),
+  );
+}
+
+/** Also prints the instant that it understood. */
+export function selectPieces(
+  archive: Archive,
+  chains: readonly Manifest[],
+  options: SelectOptions,
+  report: Report,
+): readonly Piece[] {
+  const time = parseTime(options.at ?? 'latest', Date.now());
+  if (time !== Infinity) report.line(`'${options.at}' is ${describeTime(time)}.`);
+  const timeline = new Timeline(chains);
+  const plan = options.beforeFlush ? planBeforeFlush(chains, time, report) : timeline.plan(time);
+  const problems = archive.unreadable
+    .filter(({ name }) => startOfChain(name) <= time)
+    .map(({ problem }) => problem);
+  if (plan.kind !== 'covered')
+    throw new ToolError([...problems, ...explainRefusal(plan, timeline, time)].join('\n'));
+  const times = plan.pieces.map((piece) => piece.time);
+  const [oldest, newest] = [Math.min(...times), Math.max(...times)];
+  if (problems.length > 0 && oldest !== time)
+    throw new ToolError(
+      [
+        ...problems,
+        'That chain may have newer data. Give --at a time that other chains cover, or move its folder away.',
+      ].join('\n'),
+    );
+  for (const problem of problems) report.warning(problem);
+  for (const { name, spans } of time === Infinity && !options.beforeFlush ? chains : [])
+    if (spans.length === 0 && startOfChain(name) > oldest)
+      report.warning(`The later chain ${name} is not used, because its base is incomplete.`);
+  const isSnapshot = plan.pieces.every(({ chain }) => chain.snapshotIntervalMs !== null);
+  const until = formatTime(oldest) === formatTime(newest) ? '' : ` to ${describeTime(newest)}`;
+  report.line(
+    `Using the ${isSnapshot ? 'snapshot' : 'data'} of ${nameOfDeployment(chains)} as of ${describeTime(oldest)}${until}.`,
+  );
+  for (const piece of plan.pieces.filter(({ time }) => time < newest - SPREAD_MS))
+    report.warning(
+      `The data of ${formatSlots(piece.slots)} are older than the rest: ${describeTime(piece.time)}.`,
+    );
+  return plan.pieces;
+}
+
+function planBeforeFlush(chains: readonly Manifest[], time: number, report: Report): Plan {
+  if (chains[0]!.kind === 'cluster' && chains.length > 1)
+    throw new ToolError(
+      'Each shard of a cluster has its own flushes. Give --at the time of the first in "kvasir backup list".',
+    );
+  const last = chains
+    .flatMap((chain) => chain.flushes.map((flush) => ({ chain, flush, until: chain.spans.at(-1)!.to })))
+    .filter(({ flush }) => flush.second * 1000 <= time)
+    .sort((a, b) => a.flush.second - b.flush.second || a.until - b.until)
+    .at(-1);
+  if (last === undefined)
+    throw new ToolError(`The backup has no flush${time === Infinity ? '' : ' up to that time'}.`);
+  const { chain, flush } = last;
+  const to = flush.second * 1000;
+  report.line(
+    `Stopping just before the ${flush.db === null ? 'FLUSHALL' : 'FLUSHDB'} at ${describeTime(to)}.`,
+  );
+  const span = chain.spans.find(({ end }) => end > flush.offset)!;
+  return {
+    kind: 'covered',
+    pieces: [
+      { chain, span: { ...span, to, end: flush.offset }, slots: span.slots, time: to, isSpanEnd: true },
+    ],
+  };
+}
+
+function explainRefusal(
+  plan: Exclude<Plan, { kind: 'covered' }>,
+  timeline: Timeline,
+  time: number,
+): string[] {
+  const ranges = timeline.ranges();
+  const nearest = [
+    ranges.findLast(({ last }) => last < time)?.last,
+    ranges.find(({ first }) => first > time)?.first,
+  ];
+  const times = nearest.filter((one) => one !== undefined).map(formatTime);
+  const advice = times.length === 0 ? [] : [`The nearest that can be restored: ${times.join(' and ')}.`];
+  if (plan.kind === 'unclear')
+    return [
+      `Two chains claim the same data at that time: ${plan.chains.join(' and ')}. Choose one with --chain.`,
+      ...advice,
+    ];
+  if (plan.slots.length === 0)
+    return [`The backup does not cover ${time === Infinity ? 'any time' : formatTime(time)}.`, ...advice];
+  return [
+    `The backup does not cover ${formatSlots(plan.slots)}${time === Infinity ? '' : ` at ${formatTime(time)}`}.`,
+    ...advice,
+  ];
+}

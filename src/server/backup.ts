@@ -1,0 +1,93 @@
+/** Runs an Archiver for the present value of `backup-to`. Its code is loaded only when that is set. */
+import type { Archiver } from '../backup/archiver.js';
+import { missingSdk } from '../backup/store/sdk.js';
+import { toUtf8 } from '../base/bytes.js';
+import type { ErrorBoundary } from '../base/error-boundary.js';
+import type { InfoField } from '../base/info-field.js';
+import { ServerError } from '../base/server-error.js';
+import { nextIteration } from '../base/timers.js';
+import { joinPath } from '../config/directory.js';
+import type { ServerContext } from '../handlers/context.js';
+
+/** How long a shutdown, or a change of `backup-to`, waits for the store to have the last writes. */
+const LAST_UPLOAD_MS = 5000;
+
+interface BackedUpServer extends ServerContext {
+  readonly boundary: ErrorBoundary;
+  readonly loading: boolean;
+}
+
+export class Backup {
+  readonly #server: BackedUpServer;
+  #current: { destination: string; archiver: Archiver } | null = null;
+  /** Resolves when all earlier archivers have closed. */
+  #closing: Promise<unknown> = Promise.resolve();
+  #isStopped = false;
+
+  constructor(server: BackedUpServer) {
+    const { boundary, config } = server;
+    this.#server = server;
+    config.onApply('backup-to', () => missingSdk(config.str('backup-to')));
+    config.onChange((names) => {
+      if (names.includes('backup-to')) boundary.watch('the backup', 'continue', this.configure());
+    });
+  }
+
+  /** @throws ServerError */
+  async configure(): Promise<void> {
+    const server = this.#server;
+    const { aof, boundary, config, log, native, rdb } = server;
+    const [{ Archiver }, { backupShard }] = await Promise.all([
+      import('../backup/archiver.js'),
+      import('./backup-shard.js'),
+    ]);
+    // Loading the code and starting the thread each take a few milliseconds, so clients are served in between.
+    await nextIteration();
+    const destination = config.str('backup-to');
+    if (this.#isStopped || destination === this.#current?.destination) return;
+    this.#closeArchiver(true);
+    if (destination === '') return;
+    const missing = missingSdk(destination);
+    if (missing !== undefined) throw new ServerError('ERR_KVASIR_CONFIG', missing);
+    const location = destination.startsWith('s3://')
+      ? destination
+      : joinPath(config.directory.path, destination);
+    const isDatasetInconsistent = () => server.loading || server.programs.execution.running !== null;
+    const deps = {
+      aof,
+      boundary,
+      config,
+      log,
+      native,
+      rdb,
+      shard: backupShard(server),
+      isDatasetInconsistent,
+    };
+    this.#current = { destination, archiver: new Archiver(toUtf8(location), deps) };
+  }
+
+  tick(): void {
+    this.#server.boundary.run('the backup', 'continue', () => this.#current?.archiver.tick());
+  }
+
+  infoFields(): InfoField[] {
+    const state = this.#server.config.str('backup-to') === '' ? 'off' : 'starting';
+    return this.#current?.archiver.infoFields() ?? [['backup_state', state]];
+  }
+
+  /** `orderly`: the store gets the last writes first. */
+  stop(orderly: boolean): Promise<unknown> {
+    this.#isStopped = true;
+    this.#closeArchiver(orderly);
+    return this.#closing;
+  }
+
+  #closeArchiver(orderly: boolean): void {
+    if (this.#current === null) return;
+    if (orderly) this.tick();
+    const closed = this.#current.archiver.close(orderly ? LAST_UPLOAD_MS : 0);
+    this.#server.boundary.watch('the backup', 'continue', closed);
+    this.#closing = Promise.allSettled([this.#closing, closed]);
+    this.#current = null;
+  }
+}

@@ -1,0 +1,207 @@
+import { closeSync, openSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { groupByDeployment, readCatalog } from '../../../src/backup/archive/catalog.js';
+import { listParts, readParts } from '../../../src/backup/archive/chain-reader.js';
+import {
+  ALL_SLOTS,
+  encodeManifest,
+  MANIFEST,
+  type Manifest,
+  newChainName,
+  type Span,
+} from '../../../src/backup/archive/manifest.js';
+import { prune } from '../../../src/backup/archive/retention.js';
+import { Timeline } from '../../../src/backup/archive/timeline.js';
+import { DirectoryStore } from '../../../src/backup/store/directory.js';
+import { BackupError } from '../../../src/backup/store/store.js';
+import { ChainWriter } from '../../../src/backup/upload/chain-writer.js';
+import { LogScanner } from '../../../src/backup/upload/log-scanner.js';
+import { encodeCommand } from '../../support/resp-client.js';
+import { temporaryDirectory } from '../../support/tool-process.js';
+
+/** A chain with one span. The times are seconds. */
+function chain(
+  from: number,
+  to: number,
+  claim: Partial<Span> = {},
+  fields: Partial<Manifest> = {},
+): Manifest {
+  const name = newChainName(from * 1000);
+  const span = {
+    from: from * 1000,
+    to: to * 1000,
+    end: 0,
+    term: 1,
+    slots: ALL_SLOTS,
+    assigned: ALL_SLOTS,
+    ...claim,
+  };
+  return {
+    ...{
+      name,
+      kind: 'cluster',
+      id: 'a',
+      run: name,
+      follows: [],
+      baseFormat: 'rdb',
+      snapshotIntervalMs: null,
+    },
+    ...{ spans: [span], peers: [], settings: {}, flushes: [], storedBytes: 0, indexes: [], parts: [] },
+    ...fields,
+  } as Manifest;
+}
+
+const snapshot = (time: number): Manifest => chain(time, time, {}, { snapshotIntervalMs: 100_000 });
+
+function chosen(chains: Manifest[], second: number): string {
+  const plan = new Timeline(chains).plan(second * 1000);
+  if (plan.kind !== 'covered') return plan.kind;
+  return plan.pieces
+    .map((piece) => `${chains.indexOf(piece.chain)}:${piece.slots}`)
+    .sort()
+    .join(' ');
+}
+
+describe('the timeline', () => {
+  test("a deposed primary never fills its successor's gap", () => {
+    const chains = [chain(0, 30), chain(10, 20, { term: 2 })];
+    expect([5, 15, 25, Infinity].map((second) => chosen(chains, second))).toEqual([
+      '0:0,16383',
+      '1:0,16383',
+      'gap',
+      '1:0,16383',
+    ]);
+    expect(new Timeline(chains).ranges()).toEqual([{ first: 1000, last: 20_000 }]);
+  });
+
+  test("a group's newest data are those of its last term, whatever the clocks say", () => {
+    const chains = [chain(100, 200, {}, { kind: 'group' }), chain(10, 20, { term: 2 }, { kind: 'group' })];
+    expect(chosen(chains, Infinity)).toBe('1:0,16383');
+  });
+
+  test('a slot that both sides of a handover claim comes from the target', () => {
+    const chains = [chain(0, 12), chain(10, 20, { term: 2, slots: [[0, 99]] })];
+    expect(chosen(chains, 11)).toBe('0:100,16383 1:0,99');
+    expect(new Timeline(chains).plan(15_000)).toEqual({ kind: 'gap', slots: [[100, 16383]] });
+  });
+
+  test('two processes with one term are refused, but not two chains of one process', () => {
+    expect(chosen([chain(0, 20), chain(10, 30)], 15)).toBe('unclear');
+    expect(chosen([chain(0, 20), chain(10, 30)], Infinity)).toBe('unclear');
+    expect(chosen([chain(0, 20, {}, { run: 'r' }), chain(10, 30, {}, { run: 'r' })], 15)).toBe('1:0,16383');
+  });
+
+  test('a snapshot stands for the times until the next was due', () => {
+    const chains = [snapshot(100), snapshot(200.5)];
+    expect([50, 200, 201, 900].map((second) => chosen(chains, second))).toEqual([
+      'gap',
+      '0:0,16383',
+      '1:0,16383',
+      'gap',
+    ]);
+    expect(new Timeline(chains).ranges().flatMap(Object.values)).toEqual([
+      101_000, 101_000, 201_000, 201_000,
+    ]);
+  });
+});
+
+test('a node that moves to another cluster does not join the two', () => {
+  const chains = ['abc', 'bac', 'xy', 'bxy', 'xyb', 'cab'].map(([id, ...peers], i) =>
+    chain(i, i, {}, { id: id!, peers }),
+  );
+  expect(groupByDeployment(chains).map((one) => one.map(({ id }) => id).join(''))).toEqual(['abc', 'xbx']);
+});
+
+describe('retention', () => {
+  /** Keeps the seconds from 250 on. */
+  async function removed(chains: Manifest[]): Promise<number[]> {
+    const store = new DirectoryStore(temporaryDirectory());
+    for (const one of chains) await store.write(`${one.name}/${MANIFEST}`, encodeManifest(one));
+    await prune(store, { id: 'a', now: 1_000_000, retentionMs: 750_000, open: [] });
+    const left = await store.folders();
+    return chains.flatMap(({ name }, i) => (left.includes(name) ? [] : [i]));
+  }
+
+  test('keeps what the oldest kept time needs', async () => {
+    expect(await removed([chain(0, 100), chain(100, 300), chain(300, 1000)])).toEqual([0]);
+    expect(await removed([snapshot(100), snapshot(200), snapshot(300)])).toEqual([0]);
+  });
+
+  test("keeps each shard's last chain, however old, and one whose base is being copied", async () => {
+    const chains = [
+      chain(0, 10),
+      chain(10, 20),
+      chain(20, 1000, { slots: [[0, 9]] }),
+      chain(30, 30, {}, { spans: [] }),
+    ];
+    expect(await removed(chains)).toEqual([0]);
+  });
+
+  test('deletes nothing while the newest chain lacks a file', async () => {
+    const parts = [{ name: 'base-00000001.rdb.gz', size: 1, sha256: '', length: 1, marks: [] }];
+    await expect(removed([chain(0, 10), chain(10, 1000, {}, { parts })])).rejects.toThrow(
+      'rdb.gz is missing',
+    );
+  });
+});
+
+const command = (...words: string[]): string => encodeCommand(words).toString();
+
+test('the scanner finds the same wherever the log is cut, and nothing inside values', () => {
+  const first = `#TS:5\r\n${command('SELECT', '12')}${command('SET', 'flushall', `#TS:6\r\n${command('FLUSHALL')}`)}`;
+  const second = `#TS:7\r\n${command('MULTI')}${command('SET', '', '')}${command('flushDB', 'ASYNC')}${command('EXEC')}#OTHER\r\n`;
+  const log = Buffer.from(first + second + command('FLUSHALL'));
+  for (let size = 1; size <= log.length; size++) {
+    const scanner = new LogScanner();
+    const found = Array.from({ length: Math.ceil(log.length / size) }, (_, i) =>
+      scanner.scan(log.subarray(i * size, (i + 1) * size)),
+    );
+    expect(found.flatMap(({ marks }) => marks)).toEqual([
+      [5, 0],
+      [7, first.length],
+    ]);
+    expect(found.flatMap(({ flushes }) => flushes)).toEqual([
+      { second: 7, offset: first.length + 7, db: 12 },
+      { second: 7, offset: first.length + second.length, db: null },
+    ]);
+  }
+  expect(() => new LogScanner().scan(Buffer.from('*1\r\nPING\r\n'))).toThrow('damaged at offset 4');
+});
+
+test('a chain of many parts is whole although the first write of every file fails', async () => {
+  const files = new Map<string, Buffer>();
+  const tried = new Set<string>();
+  const store = Object.assign(new DirectoryStore('memory'), {
+    folders: async () => [header.name],
+    has: async (path: string) => files.has(path),
+    read: async (path: string) => files.get(path) ?? null,
+    write: async (path: string, bytes: Buffer) => {
+      if (tried.size < tried.add(path).size) throw new BackupError('full');
+      files.set(path, bytes);
+    },
+  });
+  const log = command('INCR', 'k').repeat(100);
+  const path = join(temporaryDirectory(), 'log');
+  writeFileSync(path, log);
+  const fd = openSync(path, 'r');
+  onTestFinished(() => closeSync(fd));
+  const header = chain(0, 1);
+  const writer = new ChainWriter(store);
+  const publish = (length: number) =>
+    writer.publish({
+      header,
+      coverage: header,
+      extents: [{ stream: 'incr', fd, offset: 0, length }],
+      firstOffset: 0,
+      closed: new Int32Array(1),
+    });
+  for (let length = 7; length <= log.length; length += 7)
+    await expect(publish(length)).rejects.toThrow('full');
+  await publish(log.length);
+  const stored = (await readCatalog(store)).deployments[0]![0]!;
+  expect(stored.indexes).toHaveLength(2);
+  let text = '';
+  for await (const bytes of readParts(store, stored, await listParts(store, stored))) text += bytes;
+  expect(text).toBe(log);
+});
