@@ -27,6 +27,7 @@ const TRACED_FILES = `exports.files = () => {
   return [
     require('node-gyp-build')(path.join(__dirname, '../..')),
     import('./embedded/worker.js'),
+    import('./backup/upload/worker.js'),
     path.join(__dirname, '../build-info.json'),
     path.join(__dirname, 'console'),
   ];
