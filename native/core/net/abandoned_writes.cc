@@ -45,8 +45,11 @@ void add_unparsed_keys(const CommandTable& table, const Connection& c, std::vect
   const char* const end = input.data() + input.size();
   for (const char* at = input.data(); at < end; args.reset()) {
     Request request;
-    if (parser.parse(&at, end, {}, &args, &request) != ParseResult::kRequest)
-      return out->push_back(kEveryKey);
+    if (parser.parse(&at, end, {}, &args, &request) != ParseResult::kRequest) {
+      // A request that the end of the input has cut off never runs.
+      if (!c.read_eof || c.parser.has_pending()) out->push_back(kEveryKey);
+      return;
+    }
     add_request_keys(table, request, out);
     request.release_buffers();
   }
@@ -55,7 +58,7 @@ void add_unparsed_keys(const CommandTable& table, const Connection& c, std::vect
 }  // namespace
 
 void AbandonedWrites::add(Connection& c) {
-  if (c.is_replication_link()) return;
+  if (c.is_replication_link() || c.needs_authentication(core_.settings.auth_required)) return;
   if (c.end_order == 0) c.end_order = ++last_order_;
   ended_.try_emplace(c.end_order, Ended{c.handle, {}});
   unindexed_.insert(c.end_order);
@@ -67,8 +70,8 @@ bool AbandonedWrites::index(uint64_t order) {
   if (c == nullptr) return true;
   std::vector<uint64_t> keys;
   if (c->transaction != nullptr) add_transaction_keys(*c->transaction, &keys);
-  for (const SavedRequest& request : c->saved) add_request_keys(table_, request.view(), &keys);
-  if (!c->parser_lent) add_unparsed_keys(table_, *c, &keys);
+  for (const SavedRequest& request : c->saved) add_request_keys(core_.table, request.view(), &keys);
+  if (!c->parser_lent) add_unparsed_keys(core_.table, *c, &keys);
   for (const uint64_t key : keys) {
     if (writes_.emplace(key, order).second) ended.keys.push_back(key);
   }

@@ -15,13 +15,13 @@
 #include <vector>
 
 #include "net/connection.h"
-#include "state/pending.h"
+#include "state/core.h"
 
 namespace kvasir {
 
 class AbandonedWrites {
  public:
-  explicit AbandonedWrites(const CommandTable* table) : table_(*table) {}
+  explicit AbandonedWrites(const Core* core) : core_(*core) {}
 
   // The connection's input has ended, and it may have requests that have not run.
   void add(Connection& c);
@@ -42,7 +42,7 @@ class AbandonedWrites {
   bool index(uint64_t order);
   [[nodiscard]] bool is_written_before(uint64_t key, uint64_t order) const;
 
-  const CommandTable& table_;
+  const Core& core_;
   std::map<uint64_t, Ended> ended_;                 // by Connection::end_order
   std::set<uint64_t> unindexed_;                    // orders
   std::set<std::pair<uint64_t, uint64_t>> writes_;  // key and order

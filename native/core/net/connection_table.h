@@ -108,7 +108,7 @@ class ConnectionTable {
   std::vector<uint64_t> closed_;  // ids of the connections that wait for free_closed()
   std::vector<ConnectionHandle> touched_;
   bool logged_open_files_limit_ = false;
-  AbandonedWrites abandoned_{&engine_->core.table};
+  AbandonedWrites abandoned_{&engine_->core};
   HandshakePool handshakes_{&engine_->core, poller_};
 };
 

@@ -178,7 +178,7 @@ describe.each(['1', '3'])('with io-threads %s', (threads) => {
         send(wait.command, ...(when === 'with' ? [old] : []));
         await expect.poll(() => describeClient(id), FAST_POLL).toMatch(/ flags=b/);
         if (when === 'after') {
-          send(old);
+          client.write(`${encodeCommand(old)}${ending.halfClose ? '*3\r\n$3\r\nSET' : ''}`);
           await expect.poll(() => describeClient(id), FAST_POLL).toMatch(/ qbuf=[1-9]/);
         }
         await end();

@@ -271,6 +271,22 @@ async function writeAndHalfClose(session: Session): Promise<void> {
   await observer.send('DEL', key);
 }
 
+/** A write that a client has left behind long commands must not overwrite its write on the next connection. */
+async function giveUpAndRewrite(session: Session): Promise<void> {
+  const { key } = session;
+  const [first, next] = [await session.connect(), await session.connect()];
+  first.write(encode(['PING']) + encode(['KEYS', key]).repeat(20) + encode(['SET', key, 'old']));
+  session.expect('PING', await first.readReply(), 'PONG');
+  await Promise.race([new Promise<void>((resolve) => first.socket.end(resolve)), first.closed()]);
+  await session.call(next, 'PING');
+  await session.call(next, 'SET', key, 'new');
+  await first.closed();
+  const value = await session.call(next, 'GET', key);
+  if (session.undisturbed && session.node.kind !== 'valkey')
+    session.expect('GET after an abandoned SET', value, 'new');
+  await next.send('DEL', key);
+}
+
 /**
  * A client stops reading while the value in its pending replies changes. The replies must arrive intact, and
  * count against the client's limits.
@@ -382,6 +398,7 @@ export const CLIENT_ACTIONS: readonly Action[] = [
   clientAction('block and leave', 'primary', abandonWaits),
   clientAction('churn', 'primary', churnInOneIteration),
   clientAction('write and half-close', 'primary', writeAndHalfClose),
+  clientAction('give up and rewrite', 'primary', giveUpAndRewrite),
   clientAction('stop reading', 'primary', stopReading),
   clientAction('long commands', 'primary', overlapLongCommands),
   clientAction('compare and set', 'primary', compareAndSet),
