@@ -58,27 +58,33 @@ function attachToJest(hook: unknown, { enter, leave }: BlockHooks): boolean {
   return true;
 }
 
-const runsIn = (resource: string): boolean => executionAsyncResource().constructor?.name === resource;
+interface NodeTest {
+  createHook(type: 'before' | 'after', hook: () => Promise<void>, options: object): void;
+}
 
-/** node:test runs the body of a block in an async scope, in which before() and after() add to that block. */
-function watchNodeTest(before: Hook, after: Hook, { enter, leave }: BlockHooks): BlockWatcher {
+/** The object of node:test whose code is running, if it has this class. */
+function runningNodeTest(kind: 'Suite' | 'TestHook'): NodeTest | undefined {
+  const resource = executionAsyncResource();
+  return resource.constructor?.name === kind && 'createHook' in resource ? (resource as NodeTest) : undefined;
+}
+
+/** node:test enters the async scope of a block just before its body runs. In Node 24, before() still adds to the outer block then. */
+function watchNodeTest({ enter, leave }: BlockHooks): BlockWatcher {
   const seen = new WeakSet([executionAsyncResource()]);
   const scopes = createHook({
     before() {
-      if (!runsIn('Suite') || seen.has(executionAsyncResource())) return;
-      seen.add(executionAsyncResource());
-      before(enter);
-      after(leave);
+      const parent = runningNodeTest('Suite');
+      if (parent === undefined || seen.has(parent)) return;
+      seen.add(parent);
+      parent.createHook('before', enter, { parent, hookType: 'before' });
+      parent.createHook('after', leave, { parent, hookType: 'after' });
     },
   }).enable();
-  return { attach: () => runsIn('TestHook'), close: () => scopes.disable() };
+  return { attach: () => runningNodeTest('TestHook') !== undefined, close: () => scopes.disable() };
 }
 
 /** With node:test, `hooks` are also called for blocks that follow the one of useServer(). */
-export function watchBlocks(
-  { before, after }: Partial<Record<string, Hook>>,
-  hooks: BlockHooks,
-): BlockWatcher {
-  if (before !== undefined && after !== undefined) return watchNodeTest(before, after, hooks);
+export function watchBlocks({ before }: Partial<Record<string, Hook>>, hooks: BlockHooks): BlockWatcher {
+  if (before !== undefined) return watchNodeTest(hooks);
   return { attach: (hook, args) => attachToVitest(args, hooks) || attachToJest(hook, hooks), close() {} };
 }
