@@ -102,6 +102,8 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
     'machine-name':
       'Kvasir only. The machine of a node that has an address of its own, as a pod does. The cluster tools spread each shard over machines.',
     'extended-redis-compatibility': 'Identify as Redis in HELLO and INFO.',
+    'reported-redis-version':
+      'Kvasir only. The Redis version in INFO and HELLO, for libraries that choose features by it. It changes no command.',
     'hash-seed': 'Fixed seed, for the same SCAN order on several servers.',
     'import-mode': 'Suspend expiry and eviction while a tool copies data in.',
     'import-mode-client':

@@ -42,7 +42,9 @@ const FIELDS = multiple(
 );
 const LIMIT = optional(block('limit', [integer('offset'), integer('count')], { token: 'LIMIT' }));
 const DIALECT = optional(integer('dialect', { token: 'DIALECT' }));
+const SCORER = optional(string('scorer', { token: 'SCORER' }));
 const QUERY_OPTIONS = [
+  SCORER,
   flag('VERBATIM'),
   optional(integer('slop', { token: 'SLOP' })),
   flag('INORDER'),
@@ -187,6 +189,27 @@ const COMMANDS = [
     arguments: [INDEX, QUERY, DIALECT],
   }),
 
+  ft('hybrid', {
+    summary: 'Fuses the results of a text query and of a vector query.',
+    since: '8.4.0',
+    complexity: PER_MATCH,
+    arity: -7,
+    arguments: [
+      INDEX,
+      string('query', { token: 'SEARCH' }),
+      SCORER,
+      block('vsim', [string('field'), string('vector')], { token: 'VSIM' }),
+      optional(oneof('method', [counted('KNN', 'option'), counted('RANGE', 'option')])),
+      optional(string('filter', { token: 'FILTER' })),
+      optional(
+        oneof('combine', [counted('RRF', 'option'), counted('LINEAR', 'option')], { token: 'COMBINE' }),
+      ),
+      optional(multiple(string('step'))),
+      optional(counted('PARAMS', 'name-or-value')),
+      optional(integer('milliseconds', { token: 'TIMEOUT' })),
+    ],
+  }),
+
   ft('info', { summary: 'Gives the definition and the statistics of an index.', arity: 2 }),
 
   ft('search', {
@@ -202,6 +225,22 @@ const COMMANDS = [
       optional(counted('INKEYS', 'key')),
       optional(counted('INFIELDS', 'field')),
       optional(counted('RETURN', 'field')),
+      optional(
+        block('summarize', [
+          token('SUMMARIZE'),
+          optional(counted('FIELDS', 'field')),
+          optional(integer('fragments', { token: 'FRAGS' })),
+          optional(integer('words', { token: 'LEN' })),
+          optional(string('separator', { token: 'SEPARATOR' })),
+        ]),
+      ),
+      optional(
+        block('highlight', [
+          token('HIGHLIGHT'),
+          optional(counted('FIELDS', 'field')),
+          optional(block('tags', [string('open'), string('close')], { token: 'TAGS' })),
+        ]),
+      ),
       optional(block('sort', [string('field'), optional(choice('order', 'ASC DESC'))], { token: 'SORTBY' })),
       LIMIT,
       ...QUERY_OPTIONS,

@@ -7,6 +7,7 @@
 // A few exist only so that a configuration file or a client written for Valkey finds them (rdma-*, jemalloc-bg-thread,
 // enable-module-command): RDMA refuses to be switched on.
 
+import { REDIS_VERSION } from '../base/version.js';
 import {
   bool,
   bytes,
@@ -46,6 +47,7 @@ import {
   mptcpAvailable,
   shutdownFlags,
   titleTemplate,
+  versionNumber,
 } from './validate.js';
 
 const KB = 1024;
@@ -212,6 +214,7 @@ export const parameters = [
   bool('use-exit-on-panic', false, HIDDEN),
   bytes('availability-zone', ''),
   text('machine-name', '', HIDDEN),
+  text('reported-redis-version', REDIS_VERSION, HIDDEN, { valid: versionNumber }),
   bytes('hash-seed', null, IMMUTABLE, { valid: hashSeed }),
   choice('enable-debug-command', protectedActions, 'no', IMMUTABLE),
   choice('enable-module-command', protectedActions, 'no', IMMUTABLE),

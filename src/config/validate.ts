@@ -38,6 +38,10 @@ export function backupDestination(value: string): Verdict {
   return /^s3:\/\/[\w.-]+(\/.*)?$/.test(value) ? null : 'a backup is in a directory or in s3://bucket/prefix';
 }
 
+export function versionNumber(value: string): Verdict {
+  return /^\d{1,3}(\.\d{1,3}){2}$/.test(value) ? null : 'a version has three numbers, such as 8.4.0';
+}
+
 export function groupName(value: string): Verdict {
   return /^[\w.:-]{0,128}$/.test(value)
     ? null

@@ -9,7 +9,7 @@
 import { arch, machine, release, totalmem, type } from 'node:os';
 import { escapeListValue } from '../base/bytes.js';
 import type { InfoField } from '../base/info-field.js';
-import { BUILD, KVASIR_VERSION, REDIS_VERSION, RELEASE_STAGE, VALKEY_VERSION } from '../base/version.js';
+import { BUILD, KVASIR_VERSION, RELEASE_STAGE, VALKEY_VERSION } from '../base/version.js';
 import { BUILT_IN_MODULES } from '../commands/modules.js';
 import { formatDouble } from '../config/numbers.js';
 import { openAddon } from '../native/addon.js';
@@ -80,7 +80,6 @@ export const infoSections: readonly InfoSection[] = [
 ];
 
 const VERSION_FIELDS = `\
-redis_version:${REDIS_VERSION}\r
 server_name:valkey\r
 valkey_version:${VALKEY_VERSION}\r
 valkey_release_stage:${RELEASE_STAGE}\r
@@ -132,6 +131,7 @@ function formatConfigured(server: ObservedServer): ConfiguredLines {
   const hz = config.int('hz');
   const modeField = config.bool('extended-redis-compatibility') ? 'redis_mode' : 'server_mode';
   const beforeTime = `\
+redis_version:${server.config.str('reported-redis-version')}\r
 ${VERSION_FIELDS}${modeField}:${server.cluster === null ? 'standalone' : 'cluster'}\r
 os:${OS}\r
 arch_bits:${ARCH_BITS}\r

@@ -69,7 +69,7 @@ export class Definitions {
       // After a flush the counter starts anew. The date keeps it above that of a node that was not flushed.
       const counter = Math.max(Number.parseInt(version.slice(0, COUNTER_DIGITS), 16) + 1, Date.now());
       const change = [version, counter, ...command];
-      if (await this.#decide(decider, change)) {
+      if ((await this.#acceptWrites(owners, command)) && (await this.#decide(decider, change))) {
         // The change has taken effect: a shard that misses it is brought up to date before it answers a query.
         const others = new Set([...owners, this.view().myself]);
         others.delete(decider);
@@ -93,6 +93,14 @@ export class Definitions {
     await this.links.ask(this.view().myself, this.db, ['FT._SHARDWRITE', 'INSTALL', NO_VERSION, '']);
   }
 
+  /**
+   * Throws the error of an owner that refuses writes, because it would miss the change and then fail every query. No node has the
+   * empty version, so this request changes nothing. False: an owner has become a replica.
+   */
+  async #acceptWrites(owners: readonly ClusterNode[], command: readonly string[]): Promise<boolean> {
+    return this.#askPrimaries(owners, ['FT._SHARDWRITE', 'APPLY', '', '1', ...command]);
+  }
+
   async #decide(decider: ClusterNode, change: readonly (string | number)[]): Promise<boolean> {
     try {
       return (await this.links.askOnce(decider, this.db, ['FT._SHARDWRITE', 'DECIDE', ...change])) !== null;
@@ -107,7 +115,11 @@ export class Definitions {
   async #copy(source: ClusterNode, version: string, targets: readonly ClusterNode[]): Promise<boolean> {
     const reply = await this.links.ask(source, this.db, ['FT._SHARDREAD', 'DEFINITIONS']);
     if (!Array.isArray(reply) || reply[0] !== version) return false;
-    const request = ['FT._SHARDWRITE', 'INSTALL', version, `${reply[1]}`];
+    return this.#askPrimaries(targets, ['FT._SHARDWRITE', 'INSTALL', version, `${reply[1]}`]);
+  }
+
+  /** False: one of them has become a replica. */
+  async #askPrimaries(targets: readonly ClusterNode[], request: readonly string[]): Promise<boolean> {
     try {
       await Promise.all(targets.map((node) => this.links.ask(node, this.db, request)));
       return true;

@@ -2,7 +2,7 @@
 
 import type { Log } from '../base/log.js';
 import { ServerError } from '../base/server-error.js';
-import { REDIS_VERSION, VALKEY_VERSION } from '../base/version.js';
+import { VALKEY_VERSION } from '../base/version.js';
 import { type Config, findParameter } from '../config/config.js';
 import type {
   BoolName,
@@ -49,8 +49,8 @@ const COMMANDLOGS = [
 export function followConfig(native: NativeServer, config: Config, log: Log): void {
   pushParameters(native.parameters, config, Object.keys(native.parameters));
   native.settings.setServerVersion(VALKEY_VERSION);
-  native.settings.setRedisVersion(REDIS_VERSION);
   native.settings.setSystemMemory(systemMemory());
+  native.settings.setRedisVersion(config.str('reported-redis-version'));
   pushOutputLimits(native, config);
   pushPrioritySubnets(native, config);
   pushHotKeys(native, config);
@@ -68,6 +68,8 @@ export function followConfig(native: NativeServer, config: Config, log: Log): vo
     if (names.some((name) => name.startsWith('hotkeys-'))) pushHotKeys(native, config);
     if (names.includes('aof-timestamp-enabled') || names.includes('backup-to'))
       pushAofTimestamps(native, config);
+    if (names.includes('reported-redis-version'))
+      native.settings.setRedisVersion(config.str('reported-redis-version'));
     if (names.includes('dir')) {
       pushSpillDirectory(native, config);
       native.settings.setEmergencyLog(log.settings.logfile);

@@ -275,6 +275,7 @@ const unknownToValkey = [
   'import-mode-client',
   'io-uring',
   'machine-name',
+  'reported-redis-version',
   'busy-poll-us',
   'command-slice-threshold',
   'cluster-bus-password',

@@ -17,6 +17,7 @@
 #include "engine/sliced_commands.h"
 #include "engine/slot_export.h"
 #include "persist/aof_writer.h"
+#include "search/commands/unsupported.h"
 #include "state/core.h"
 #include "state/events.h"
 
@@ -83,6 +84,9 @@ std::string malformed_request_error(const Request& r, const Command* command) {
     }
     snprintf(text, sizeof text, "unknown subcommand '%.128s'. Try %s HELP.", r.argv[1].str().c_str(),
              upper.c_str());
+  } else if (const char* const feature = search::unsupported_feature_of(r.argv[0])) {
+    snprintf(text, sizeof text, "unknown command '%.128s': search does not support %s",
+             r.argv[0].str().c_str(), feature);
   } else {
     std::string args;
     for (uint32_t i = 1; i < r.argc && args.size() < 128; i++) {

@@ -17,6 +17,10 @@ class Arguments {
 
   [[nodiscard]] bool done() const { return words_.empty(); }
   [[nodiscard]] size_t left() const { return words_.size(); }
+  [[nodiscard]] bool sees_integer() const {
+    int64_t n = 0;
+    return !done() && parse_i64(words_.front(), &n);
+  }
 
   // Consumes the next argument if it is this keyword.
   bool accept(const char* keyword) {

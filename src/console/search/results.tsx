@@ -1,27 +1,66 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import type { Bytes, SearchHit } from '../../http/api/contract.js';
+import type { Bytes, SearchHit, VectorPreview } from '../../http/api/contract.js';
 import { call } from '../api.js';
+import { printable } from '../bytes.js';
 import { Empty, Loaded } from '../components/feedback.js';
 import { type Column, Table } from '../components/table.js';
 import { plural } from '../format.js';
 import { useQuery } from '../hooks.js';
-import { ExcerptText } from '../keys/excerpt.js';
+import { ExcerptText, isWhole } from '../keys/excerpt.js';
 import { Pager } from '../keys/pager.js';
 
-const COLUMNS: Column<SearchHit>[] = [
+interface Similarity {
+  readonly similarTo: Bytes;
+  readonly field: Bytes;
+}
+
+interface Search {
+  readonly db: number;
+  readonly index: Bytes;
+  readonly query: Bytes;
+}
+
+const rounded = (value: number): number => Number(value.toPrecision(4));
+
+const formatVector = ({ start, dimensions }: VectorPreview): string =>
+  `[${start.map(rounded).join(', ')}${dimensions > start.length ? `, … ${dimensions} in all` : ''}]`;
+
+const DISTANCE: Column<SearchHit> = {
+  title: 'Distance',
+  kind: 'number',
+  cell: ({ distance }) => (distance === null ? '' : `${rounded(distance)}`),
+};
+
+const columnsFor = (onSimilar: (similarity: Similarity) => void): Column<SearchHit>[] => [
   { title: 'Key', kind: 'data', cell: ({ key }) => <ExcerptText {...key} /> },
   {
     title: 'Content',
     kind: 'data',
-    cell: ({ fields, moreFields }) => (
+    cell: ({ key, fields, moreFields, vectors }) => (
       <>
-        {fields.map(({ name, value }, i) => (
-          <div key={i}>
-            <span class="muted">
-              <ExcerptText {...name} />
-            </span>{' '}
-            <ExcerptText {...value} />
+        {fields
+          .filter(({ isVector }) => !isVector)
+          .map(({ name, value }, i) => (
+            <div key={i}>
+              <span class="muted">
+                <ExcerptText {...name} />
+              </span>{' '}
+              <ExcerptText {...value} />
+            </div>
+          ))}
+        {vectors.map((vector) => (
+          <div key={`vector ${vector.field}`}>
+            <span class="muted">{printable(vector.field)}</span> {formatVector(vector)}
+            {isWhole(key) && (
+              <button
+                type="button"
+                class="link"
+                onClick={() => onSimilar({ similarTo: key.bytes, field: vector.field })}
+              >
+                find similar
+              </button>
+            )}
           </div>
         ))}
         {moreFields > 0 && <div class="muted">{plural(moreFields, 'more field')}</div>}
@@ -30,7 +69,34 @@ const COLUMNS: Column<SearchHit>[] = [
   },
 ];
 
-export function Results(search: { db: number; index: Bytes; query: Bytes }): VNode {
+export function Results(search: Search): VNode {
+  const [similarity, setSimilarity] = useState<Similarity>();
+  const columns = columnsFor(setSimilarity);
+  if (similarity === undefined) return <Pages search={search} columns={columns} />;
+  return (
+    <>
+      <p>
+        Similar to <bdi>{printable(similarity.similarTo)}</bdi> by {printable(similarity.field)}
+        <button type="button" class="link" onClick={() => setSimilarity(undefined)}>
+          back to the query
+        </button>
+      </p>
+      <Pages
+        key={JSON.stringify(similarity)}
+        search={{ ...search, ...similarity, query: '' }}
+        columns={[...columns, DISTANCE]}
+      />
+    </>
+  );
+}
+
+function Pages({
+  search,
+  columns,
+}: {
+  search: Search & Partial<Similarity>;
+  columns: Column<SearchHit>[];
+}): VNode {
   const [trail, setTrail] = useState(['']);
   const cursor = trail.at(-1)!;
   const page = useQuery(() => call('search', { ...search, cursor }), [cursor]);
@@ -43,7 +109,7 @@ export function Results(search: { db: number; index: Bytes; query: Bytes }): VNo
           ) : (
             <>
               <p class="muted">{plural(total, 'result')}</p>
-              <Table key={cursor} columns={COLUMNS} rows={hits} />
+              <Table key={cursor} columns={columns} rows={hits} />
             </>
           )
         }

@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import type { Bytes, SearchIndex } from '../../http/api/contract.js';
+import type { Bytes, IndexingFailure, SearchIndex } from '../../http/api/contract.js';
 import { call } from '../api.js';
 import { encodeUtf8, printable } from '../bytes.js';
 import { Button, Form, Select } from '../components/controls.js';
@@ -42,10 +42,20 @@ const COLUMNS: Column<SearchIndex>[] = [
   { title: 'Memory', kind: 'number', minor: true, cell: ({ memory }) => formatBytes(memory) },
 ];
 
+const FAILURE_COLUMNS: Column<IndexingFailure & { index: Bytes }>[] = [
+  { title: 'Index', kind: 'data', minor: true, cell: ({ index }) => printable(index) },
+  { title: 'Field', kind: 'data', cell: ({ field }) => printable(field) },
+  { title: 'Last key that failed', kind: 'data', cell: ({ key }) => printable(key) },
+  { title: 'Reason', kind: 'data', cell: ({ reason }) => printable(reason) },
+];
+
 export function SearchScreen(): VNode {
   const [db, setDb] = useState(0);
   const query = useQuery(() => call('indexes', { db }), [db], POLL_MS);
   const { total = 0, indexes = [] } = query.data ?? {};
+  const failures = indexes.flatMap(({ name, lastFailures }) =>
+    lastFailures.map((one) => ({ ...one, index: name })),
+  );
   return (
     <>
       <Heading title="Search">
@@ -65,6 +75,14 @@ export function SearchScreen(): VNode {
           <p class="muted">Indexes not shown: {formatCount(total - indexes.length)}</p>
         )}
       </div>
+      {failures.length > 0 && (
+        <div class="card stack">
+          <p class="muted">
+            A document with an invalid value is left out of its index until it is corrected.
+          </p>
+          <Table columns={FAILURE_COLUMNS} rows={failures} />
+        </div>
+      )}
       {indexes.length > 0 && <QueryForm key={db} db={db} names={indexes.map(({ name }) => name)} />}
     </>
   );

@@ -37,7 +37,15 @@ export interface Api {
   }): CommandResult;
   /** `indexes` lacks those that the user may not read, and those beyond a limit. */
   indexes(input: { db: number }): { total: number; indexes: SearchIndex[] };
-  search(input: { db: number; index: Bytes; query: Bytes; cursor: string }): SearchPage;
+  /** With `similarTo`, the matches that are nearest to the vector of that key in `field`. */
+  search(input: {
+    db: number;
+    index: Bytes;
+    query: Bytes;
+    cursor: string;
+    similarTo?: Bytes;
+    field?: Bytes;
+  }): SearchPage;
   'sample-sources'(input: { db: number }): SampleSource[];
   /** With `random`, keys are drawn with RANDOMKEY instead of SCAN, and may repeat. */
   sample(input: { node: NodeId; db: number; lfu: boolean; random: boolean; cursor: string }): SamplePage;
@@ -234,15 +242,33 @@ export interface SearchIndex {
   readonly fields: { readonly name: Bytes; readonly type: string }[];
   readonly documents: number | null;
   readonly failures: number | null;
+  /** The last document that each field has kept out of the index. */
+  readonly lastFailures: IndexingFailure[];
   readonly memory: number;
   /** Below 1 while the index is being built. */
   readonly progress: number;
 }
 
+export interface IndexingFailure {
+  readonly field: Bytes;
+  readonly key: Bytes;
+  readonly reason: Bytes;
+}
+
+export interface VectorPreview {
+  readonly field: Bytes;
+  readonly dimensions: number;
+  /** Its first components. */
+  readonly start: number[];
+}
+
 export interface SearchHit {
   readonly key: Excerpt;
-  readonly fields: { readonly name: Excerpt; readonly value: Excerpt }[];
+  readonly fields: { readonly name: Excerpt; readonly value: Excerpt; readonly isVector: boolean }[];
   readonly moreFields: number;
+  readonly vectors: VectorPreview[];
+  /** Null without `similarTo`. */
+  readonly distance: number | null;
 }
 
 export interface SearchPage {

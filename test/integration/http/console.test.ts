@@ -289,8 +289,24 @@ describe.skipIf(!executablePath)('console', () => {
     await click('Large requests');
     await see(`SET "${MARKUP}"`);
 
-    await server.call('FT.CREATE', 'books', 'PREFIX', 1, 'book:', 'SCHEMA', 'title', 'TEXT');
+    await server.call(
+      'FT.CREATE',
+      'books',
+      'PREFIX',
+      1,
+      'book:',
+      'SCHEMA',
+      'title',
+      'TEXT',
+      ...'v VECTOR FLAT 6 TYPE INT8 DIM 2 DISTANCE_METRIC L2'.split(' '),
+    );
     for (let i = 1; i <= 21; i++) await server.call('HSET', `book:${i}`, 'title', `École ${MARKUP}`);
+    for (const [i, v] of [
+      [21, 'AB'],
+      [1, 'AZ'],
+      [22, 'long'],
+    ] as const)
+      await server.call('HSET', `book:${i}`, 'v', v);
     await go('Search');
     await see('title TEXT');
     await page.getByLabel('Query').fill('(école');
@@ -302,6 +318,11 @@ describe.skipIf(!executablePath)('console', () => {
     await see(`École ${MARKUP}`);
     await click('Next');
     await see('book:21');
+    await see('blob size 4 (expected size 2)');
+    await see('[65, 66]');
+    await click('find similar');
+    await see('[65, 90]');
+    await see('576');
 
     await server.close();
     await see('Connection lost');

@@ -48,6 +48,8 @@ const QUERIES: RespArgument[][] = [
   search('fox -@g:{g1}', 'SORTBY n DESC LIMIT 5 20 WITHSORTKEYS'),
   search('@n:[10 40]', 'SORTBY n LIMIT 25 100 RETURN 2 g m'),
   search('nothing', 'NOCONTENT'),
+  search('fox', 'SORTBY n HIGHLIGHT SUMMARIZE LEN 1 WITHSCORES SCORER DISMAX'),
+  aggregate('*', 'APPLY 9007199254740993 AS long LIMIT 2 3 SORTBY 2 @n DESC'),
   search('*=>[KNN 15 @v $q AS d]', 'RETURN 1 d LIMIT 2 20'),
   search('@g:{g2}=>[KNN 9 @v $q]', 'SORTBY n DESC LIMIT 1 3'),
   search('@v:[VECTOR_RANGE 0.05 $q]=>{$YIELD_DISTANCE_AS: d}', 'SORTBY d RETURN 1 d LIMIT 0 99'),
@@ -56,6 +58,7 @@ const QUERIES: RespArgument[][] = [
   aggregate('dog', 'GROUPBY 1 @g REDUCE FIRST_VALUE 4 @m BY @n DESC SORTBY 1 @g LIMIT 1 3'),
   aggregate('*', 'LOAD 1 g FILTER @n%2 SORTBY 2 @n DESC MAX 30 LOAD 2 __key m APPLY @n+1 AS n LIMIT 3 9'),
   aggregate('*', 'SORTBY 1 @n LOAD *'),
+  aggregate('*', 'SORTBY 2 @n DESC LOAD 1 m FILTER @m>50 LIMIT 1 5'),
   aggregate('*', 'SORTBY 1 @n MAX 50 GROUPBY 1 @g REDUCE TOLIST 1 @n SORTBY 1 @g'),
   aggregate('fox=>[KNN 12 @v $q AS d]', 'LOAD 1 __key FILTER @n>50'),
   aggregate('*=>[KNN 40 @v $q]', 'GROUPBY 1 @g REDUCE COUNT 0 SORTBY 1 @g'),
@@ -88,6 +91,29 @@ test('concurrent queries that wait for their slices', async () => {
   const clients = await Promise.all(Array.from({ length: 12 }, () => server.connect()));
   for (const answers of await Promise.all(clients.map((one) => must(one, query, query))))
     expect(answers).toEqual([expected, expected]);
+});
+
+test('FT.HYBRID ranks across shards', async () => {
+  const query = [
+    'FT.HYBRID',
+    'i',
+    'SEARCH',
+    'fox @n==3',
+    ...words('VSIM @v $q KNN 2 K 15 FILTER -@g:{g1} LOAD 3 @__key @__score @n SORTBY 1 @n LIMIT 0 30'),
+    ...NEAR.slice(0, 4),
+  ];
+  const { results } = pairs(await alone.send(...query));
+  expect(results).toHaveLength(16);
+  for (const { client } of members) expect(pairs(await client.send(...query)).results).toEqual(results);
+});
+
+test('a change of definitions is refused while a shard refuses writes, and queries go on', async () => {
+  await must(members[2]!.client, 'CONFIG SET min-replicas-to-write 1');
+  const replies = await members[0]!.client.pipeline(
+    ['FT.ALIASADD live i', 'FT.ALTER i SCHEMA ADD z TAG', 'FT.SEARCH i * LIMIT 0 0'].map(words),
+  );
+  await must(members[2]!.client, 'CONFIG SET min-replicas-to-write 0');
+  expect(replies).toMatchObject([failsWith('NOREPLICAS'), failsWith('NOREPLICAS'), [DOCUMENTS]]);
 });
 
 test('pages without SORTBY have each document once, from whichever node', async () => {

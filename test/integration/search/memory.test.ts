@@ -66,6 +66,7 @@ test('a server far over its limit still answers after a deletion inside a docume
 
 test.each([
   'SORTBY 2 @n DESC LIMIT 0 1',
+  'SORTBY 2 @n DESC FILTER @n>0 LIMIT 0 1',
   'GROUPBY 0 REDUCE FIRST_VALUE 4 @wide BY @n DESC REDUCE MAX 1 @n AS n',
 ])('%s does not keep the rows that it has displaced', async (steps) => {
   const fill = ['EVAL', `for i = 1, 2000 do redis.call('HSET', 'd' .. i, 'n', i) end`, 0];

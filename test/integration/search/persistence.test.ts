@@ -1,4 +1,6 @@
 /** Indexes survive restarts, and reach replicas. */
+import { copyFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { startKvasir } from '../../support/kvasir.js';
 import { infoField, linked } from '../../support/replication.js';
@@ -181,3 +183,32 @@ test.each([10, 3])(
     expect(left.filter((i, at) => (answers[at] as string[])[1] !== String(i))).toEqual([]);
   },
 );
+
+test('of the graphs that 0.3.0 saved, only that of the inner product is linked anew, and only once', async () => {
+  const { client } = await start();
+  const [, dir] = (await client.send('CONFIG', 'GET', 'dir')) as string[];
+  // It has the indexes IP and L2 on the same 40 vectors.
+  copyFileSync(
+    join(import.meta.dirname, '../../fixtures/release-0.3.0/search-graphs.rdb'),
+    join(dir!, 'dump.rdb'),
+  );
+  for (const unlinked of [40, 0]) {
+    const replies = await must(
+      client,
+      'MULTI',
+      'DEBUG RELOAD NOSAVE',
+      'FT.SEARCH IP * LIMIT 0 0',
+      'FT.SEARCH L2 * LIMIT 0 0',
+      'INFO search',
+      'EXEC',
+    );
+    expect(replies.at(-1)).toEqual([
+      'OK',
+      [40],
+      [40],
+      expect.stringContaining(`search_unlinked_vectors:${unlinked}\r\n`),
+    ]);
+    await expect.poll(() => infoField(client, 'search_unlinked_vectors', 'search')).toBe('0');
+    await must(client, 'SAVE');
+  }
+});

@@ -202,9 +202,10 @@ describe('on hashes', () => {
   });
 
   test.each([
-    ['FT.SEARCH i * HIGHLIGHT', 'HIGHLIGHT is not supported'],
-    ['FT.SEARCH i * SCORER TFIDF', 'SCORER TFIDF is not supported'],
-    ['FT.SEARCH i * DIALECT 3', 'DIALECT 3 is not supported'],
+    ['FT.SEARCH i * HIGHLIGHT FIELDS 1 zz', 'Property `zz` is not in schema'],
+    ['FT.SEARCH i * SCORER NOSUCH', 'No such scorer NOSUCH'],
+    ['FT.SEARCH i * FORMAT EXPAND', 'FORMAT EXPAND is not supported'],
+    ['FT.SUGADD k word 1', 'search does not support suggestions'],
     ['FT.SEARCH i * NOSUCH', 'Unknown argument `NOSUCH`'],
     ['FT.SEARCH i * LIMIT 0', 'Bad arguments for LIMIT'],
     ['FT.SEARCH i * SORTBY zz', 'Property `zz` not loaded nor in schema'],

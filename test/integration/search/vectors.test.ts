@@ -1,5 +1,6 @@
 /** VECTOR fields: nearest neighbors, ranges and filters. */
 import { expect, test } from 'vitest';
+import { infoField } from '../../support/replication.js';
 import {
   failsWith,
   floats,
@@ -11,6 +12,7 @@ import {
   searchServer,
   words,
 } from '../../support/search.js';
+import { poll } from '../../support/search-cluster.js';
 
 const s = searchServer();
 const withVector = (q: Buffer) => ['PARAMS', 2, 'q', q, 'DIALECT', 2];
@@ -42,6 +44,7 @@ test.each([
 });
 
 test.each([
+  ['FLOAT64', Buffer.from(Float64Array.of(1, -2).buffer)],
   ['FLOAT16', Buffer.from('003c00c0', 'hex')],
   ['BFLOAT16', Buffer.from('803f00c0', 'hex')],
   ['INT8', Buffer.from('01fe', 'hex')],
@@ -129,3 +132,80 @@ test('combines the score of words with the distance', async () => {
     ),
   ).toEqual([2, ['d', '0.25', '__score', '0.69314718056', '__key', 'apt', 's', '0.44314718056']]);
 });
+
+const untilLinked = () => poll(() => infoField(s.client, 'search_unlinked_vectors', 'search')).toBe('0');
+
+test.each(['L2', 'IP', 'COSINE'])(
+  'HNSW with %s finds the neighbors among vectors of very different lengths',
+  async (metric) => {
+    const random = randomNumbers(11);
+    const vector = () => {
+      const length = Math.exp(2 * (random() + random()));
+      return floats(...Array.from({ length: 16 }, () => length * random() ** 3));
+    };
+    await must(
+      s.client,
+      `FT.CREATE i SCHEMA v VECTOR HNSW 12 TYPE FLOAT32 DIM 16 DISTANCE_METRIC ${metric} M 8 EF_CONSTRUCTION 40 EF_RUNTIME 40`,
+      ...Array.from({ length: 2500 }, (_, i) => ['HSET', i, 'v', vector()]),
+    );
+    await untilLinked();
+    let hits = 0;
+    for (const q of Array.from({ length: 20 }, vector)) {
+      const exact = await ranked(s.client, '*=>[KNN 10 @v $q HYBRID_POLICY ADHOC_BF]', ...withVector(q));
+      hits += (await ranked(s.client, '*=>[KNN 10 @v $q]', ...withVector(q))).filter((key) =>
+        exact.includes(key),
+      ).length;
+    }
+    expect(hits / 200).toBeGreaterThan(0.9);
+  },
+);
+
+test.each(['L2', 'COSINE'])(
+  'FLOAT64 with %s tells apart vectors that are equal as floats',
+  async (metric) => {
+    await must(
+      s.client,
+      `FT.CREATE i ON JSON SCHEMA $ AS v VECTOR FLAT 6 TYPE FLOAT64 DIM 2 DISTANCE_METRIC ${metric}`,
+      'JSON.SET a $ [1,1.001]',
+      'JSON.SET b $ [1,1.00099999]',
+    );
+    const q = Buffer.from(Float64Array.of(1, 1).buffer);
+    expect(await ranked(s.client, '*=>[KNN 2 @v $q]', ...withVector(q))).toEqual(['b', 'a']);
+  },
+);
+
+test.each(['FLAT', 'HNSW'])(
+  'with %s, a document is as near as the nearest of its vectors',
+  async (algorithm) => {
+    const set = (key: string, g: string, ...xs: number[]) => [
+      'JSON.SET',
+      key,
+      '$',
+      JSON.stringify({ g, v: xs.map((x) => [x]) }),
+    ];
+    const near = (query: string) => ranked(s.client, query, ...withVector(floats(0)));
+    await must(
+      s.client,
+      `FT.CREATE i ON JSON SCHEMA $.g AS g TAG $.v[*] AS v VECTOR ${algorithm} 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2`,
+      set('a', 'x', 50, 1, 1, 2, 3),
+      set('b', 'y', 9, 4),
+      set('c', 'y', 6),
+      set('none', 'y'),
+    );
+    expect(await near('*=>[KNN 2 @v $q]')).toEqual(['a', 'b']);
+    expect(await near('@g:{y}=>[KNN 9 @v $q HYBRID_POLICY BATCHES BATCH_SIZE 5]')).toEqual(['b', 'c']);
+    expect(await near('@v:[VECTOR_RANGE 20 $q]')).toEqual(['a', 'b']);
+    await must(s.client, 'JSON.ARRAPPEND c $.v [0]', 'JSON.DEL a $.v[0]', 'DEL b');
+    await untilLinked();
+    const reloaded = await must(
+      s.client,
+      'MULTI',
+      'DEBUG RELOAD',
+      'FT.SEARCH i * NOCONTENT',
+      'INFO search',
+      'EXEC',
+    );
+    expect(`${reloaded.at(-1)}`).toContain('search_unlinked_vectors:0');
+    expect(await near('*=>[KNN 9 @v $q]')).toEqual(['c', 'a']);
+  },
+);

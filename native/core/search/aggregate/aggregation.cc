@@ -48,7 +48,7 @@ class RowSource {
     for (const Step& step : aggregation.steps) {
       const auto* const load = std::get_if<LoadStep>(&step);
       if (load == nullptr || load->what == LoadStep::What::kDistance) continue;
-      if (load->what == LoadStep::What::kScore) hits_.keep_scores(work);
+      if (load->what == LoadStep::What::kScore) hits_.keep_scores();
       reads_keys |= load->what != LoadStep::What::kScore;
     }
     view.release_index(reads_keys ? std::span(hits_.ids()) : std::span<const Id>(), work);
@@ -63,22 +63,9 @@ class RowSource {
   Value load(const LoadStep& step, Row row, Arena& arena) const {
     const Id id = id_of(row);
     work_.spend(Work::kLookupSteps);
-    switch (step.what) {
-      case LoadStep::What::kKey:
-        return Value::text(view_.key(id, arena));
-      case LoadStep::What::kScore:
-        return Value::computed(hits_.score(position_of(row)));
-      case LoadStep::What::kDistance:
-        return distance(*reported_[step.position], id);
-      case LoadStep::What::kField:
-        return view_.read_field(id, step.position, arena, work_);
-      case LoadStep::What::kSortKey:
-        return view_.read_sort_key(id, step.position, arena, work_);
-      case LoadStep::What::kLocation:
-      case LoadStep::What::kAll:
-        break;
-    }
-    return step.location ? view_.read(id, *step.location, arena, work_) : view_.read_all(id, arena, work_);
+    if (step.what == LoadStep::What::kScore) return Value::computed(hits_.score(position_of(row)));
+    if (step.what == LoadStep::What::kDistance) return distance(*reported_[step.position], id);
+    return load_from_key(step, view_, id, arena, work_);
   }
 
  private:
@@ -108,10 +95,10 @@ size_t first_merged_step(const Aggregation& aggregation, const Query& query) {
                              aggregation.steps.begin());
 }
 
-// Each object runs once, in one of three ways.
+// Each object runs once, in one of four ways.
 class Pipeline {
  public:
-  // `source` is nullptr for merge().
+  // `source` is nullptr for merge() and run_on().
   Pipeline(const Aggregation& aggregation, const Query& query, const RowSource* source, Work& work)
       : aggregation_(aggregation),
         query_(query),
@@ -158,10 +145,14 @@ class Pipeline {
     if (shared != nullptr && shared->groups) shared->groups->write_part(out);
   }
 
+  std::shared_ptr<Table> run_on(std::span<const Row> rows) {
+    carry_loads(0);
+    for (const Row row : rows) pass(new_row({row, 0}), 0);
+    return finish();
+  }
+
   std::shared_ptr<Table> merge(Parts parts) {
-    for (size_t i = merged_from_; i < stages_.size(); i++) {
-      if (std::holds_alternative<LoadStep>(aggregation_.steps[i])) stages_[i].carried_column = width_++;
-    }
+    carry_loads(merged_from_);
     Stage* const shared = shared_stage();
     Vector<NumberedRow> nearest;
     size_t rows = 0;
@@ -192,6 +183,12 @@ class Pipeline {
     std::unique_ptr<SortedRows> sorted;
     std::unique_ptr<Groups> groups;
   };
+
+  void carry_loads(size_t first_step) {
+    for (size_t i = first_step; i < stages_.size(); i++) {
+      if (std::holds_alternative<LoadStep>(aggregation_.steps[i])) stages_[i].carried_column = width_++;
+    }
+  }
 
   // Ends the life of the previous row.
   Row new_row(size_t hit = 0) {
@@ -325,8 +322,8 @@ class Pipeline {
   void output(Row row) {
     pairs_.clear();
     for (const OutputColumn& column : aggregation_.output) {
-      const Value& value = row[column.column];
-      if (value.kind() == Value::Kind::kMissing) continue;
+      const Value& value = row[column.matches != 0 ? column.matches : column.column];
+      if (column.hidden || value.kind() == Value::Kind::kMissing) continue;
       if (!column.spread) {
         pairs_.insert(pairs_.end(), {Value::text(column.name), value});
         continue;
@@ -381,6 +378,22 @@ void aggregate_part(const Aggregation& aggregation, const Query& query, const Ke
 std::shared_ptr<Table> merge_aggregation(const Aggregation& aggregation, const Query& query, Parts parts,
                                          Work& work) {
   return Pipeline(aggregation, query, nullptr, work).merge(parts);
+}
+
+std::shared_ptr<Table> aggregate_rows(const Aggregation& aggregation, std::span<const std::span<Value>> rows,
+                                      Work& work) {
+  const Query none;
+  return Pipeline(aggregation, none, nullptr, work).run_on(rows);
+}
+
+Value load_from_key(const LoadStep& step, const KeyView& view, Id id, Arena& arena, Work& work) {
+  using enum LoadStep::What;
+  if (step.what == kKey) return Value::text(view.key(id, arena));
+  if (step.what == kField) return view.read_field(id, step.position, arena, work);
+  if (step.what == kSortKey) return view.read_sort_key(id, step.position, arena, work);
+  if (!step.location) return view.read_all(id, step.what == kAllAsMatches, arena, work);
+  return step.what == kMatches ? view.read_matches(id, *step.location, arena, work)
+                               : view.read(id, *step.location, arena, work);
 }
 
 }  // namespace kvasir::search

@@ -14,7 +14,17 @@
 namespace kvasir::search {
 
 struct LoadStep {
-  enum class What : uint8_t { kKey, kScore, kDistance, kField, kSortKey, kLocation, kAll };
+  enum class What : uint8_t {
+    kKey,
+    kScore,
+    kDistance,
+    kField,
+    kSortKey,
+    kLocation,
+    kMatches,
+    kAll,
+    kAllAsMatches
+  };
 
   What what;
   size_t column;
@@ -81,6 +91,8 @@ struct OutputColumn {
   std::string name;
   size_t column;
   bool spread = false;  // it holds a list of names and values, from LOAD *
+  bool hidden = false;  // steps can use it, but only LOAD adds it to the reply
+  size_t matches = 0;   // unless 0, the column that the reply has in its place: all matches of its path
 };
 
 struct Aggregation {
@@ -98,8 +110,14 @@ class AggregationParser {
   // Both must outlive the parser.
   AggregationParser(const Schema& schema, const Query& query, bool with_scores);
 
+  // Adds a property that every row has from the start, and returns its column. It is hidden until show().
+  size_t provide(const std::string& name);
+  void show(size_t column);
+  [[nodiscard]] bool has_load() const { return has_load_; }
   // Consumes the step that comes next. False: the next argument starts none.
   bool accept_step(Arguments& args);
+  // For a cluster: nodes of different releases must agree on which steps the shards run.
+  void keep_filters_in_place() { moves_filters_ = false; }
   // Without a cursor, a last SORTBY that has neither MAX nor LIMIT gives 10 rows.
   Aggregation finish(bool has_cursor);
 
@@ -108,10 +126,15 @@ class AggregationParser {
 
   size_t add_column();
   size_t define(const std::string& name);
+  OutputColumn& output_of(size_t column);
+  void load_matches(size_t column, const Location& location);
   size_t resolve(Slice property, Implicit implicit);
   void parse_load(Arguments& args);
   void parse_sort(Arguments& args);
   void parse_limit(Arguments& args);
+  void add_limit(LimitStep limit);
+  std::optional<LimitStep> take_unsorted_limit();
+  void bound_sort(size_t limit_at);
   void parse_group(Arguments& args);
   Reducer parse_reducer(Arguments& args, std::string* name);
   Expression parse_expression(Slice text);
@@ -119,7 +142,9 @@ class AggregationParser {
   const Schema& schema_;
   Aggregation result_;
   size_t given_steps_ = 0;
-  bool grouped_ = false, loaded_all_ = false;
+  const bool returns_all_matches_;
+  bool moves_filters_ = true;
+  bool grouped_ = false, has_load_ = false, loaded_all_ = false;
   size_t unlimited_sort_ = SIZE_MAX;  // a position in result_.steps
 };
 
@@ -140,5 +165,12 @@ void aggregate_part(const Aggregation& aggregation, const Query& query, const Ke
                     const Scope* scope, Work& work, PartWriter& out);
 std::shared_ptr<Table> merge_aggregation(const Aggregation& aggregation, const Query& query, Parts parts,
                                          Work& work);
+
+// For rows that do not come from one query. Each has the aggregation's columns, and then the results of
+// load_from_key() for its LOAD steps.
+std::shared_ptr<Table> aggregate_rows(const Aggregation& aggregation, std::span<const std::span<Value>> rows,
+                                      Work& work);
+// Precondition: the step loads neither a score nor a distance.
+Value load_from_key(const LoadStep& step, const KeyView& view, Id id, Arena& arena, Work& work);
 
 }  // namespace kvasir::search

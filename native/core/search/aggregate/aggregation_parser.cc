@@ -31,12 +31,17 @@ std::string property_name(Slice property) {
   return std::string(property.view().substr(property.view().starts_with('@') ? 1 : 0));
 }
 
+template <class... Kinds>
+bool is_step(const Step& step) {
+  return (std::holds_alternative<Kinds>(step) || ...);
+}
+
 bool accept_descending(Arguments& args) { return !args.accept("ASC") && args.accept("DESC"); }
 
 }  // namespace
 
 AggregationParser::AggregationParser(const Schema& schema, const Query& query, bool with_scores)
-    : schema_(schema) {
+    : schema_(schema), returns_all_matches_(query.returns_all_matches) {
   const std::vector<const VectorSearch*> reported = query.reported();
   for (size_t i = 0; i < reported.size(); i++)
     result_.steps.emplace_back(LoadStep{LoadStep::What::kDistance, define(reported[i]->distance_name), i});
@@ -56,6 +61,28 @@ size_t AggregationParser::define(const std::string& name) {
   return result_.output.emplace_back(OutputColumn{name, add_column()}).column;
 }
 
+OutputColumn& AggregationParser::output_of(size_t column) {
+  return *std::ranges::find(result_.output, column, &OutputColumn::column);
+}
+
+size_t AggregationParser::provide(const std::string& name) {
+  if (schema_.find(name) != kNoField) fail("Property `" + excerpt(name) + "` already exists in schema");
+  if (std::ranges::count(result_.output, name, &OutputColumn::name) > 0)
+    fail("Property `" + excerpt(name) + "` specified more than once");
+  return result_.output.emplace_back(OutputColumn{.name = name, .column = add_column(), .hidden = true})
+      .column;
+}
+
+void AggregationParser::show(size_t column) {
+  if (!grouped_) output_of(column).hidden = false;
+}
+
+void AggregationParser::load_matches(size_t column, const Location& location) {
+  if (!returns_all_matches_) return;
+  const size_t matches = output_of(column).matches = add_column();
+  result_.steps.emplace_back(LoadStep{LoadStep::What::kMatches, matches, 0, location});
+}
+
 // A field of the schema that has not been loaded is loaded now, if `implicit` allows it.
 size_t AggregationParser::resolve(Slice property, Implicit implicit) {
   const std::string name = property_name(property);
@@ -67,6 +94,7 @@ size_t AggregationParser::resolve(Slice property, Implicit implicit) {
       (loaded_all_ || implicit == Implicit::kAnyField || schema_.fields[field].sortable)) {
     const LoadStep::What what = loaded_all_ ? LoadStep::What::kField : LoadStep::What::kSortKey;
     result_.steps.emplace_back(LoadStep{what, define(name), field});
+    load_matches(define(name), schema_.fields[field].location);
   } else if (!grouped_ && loaded_all_ && !schema_.is_json()) {
     result_.steps.emplace_back(LoadStep{LoadStep::What::kLocation, define(name), 0, schema_.locate(name)});
   } else {
@@ -87,6 +115,8 @@ bool AggregationParser::accept_step(Arguments& args) {
     const Slice text = args.next();
     Expression expression = parse_expression(text);
     const size_t column = define(property_name(args.accept("AS") ? args.next() : text));
+    output_of(column).matches = 0;
+    show(column);
     result_.steps.emplace_back(ApplyStep{std::move(expression), column});
   } else if (args.accept("FILTER")) {
     Expression condition = parse_expression(args.next());
@@ -107,23 +137,32 @@ bool AggregationParser::accept_step(Arguments& args) {
 
 void AggregationParser::parse_load(Arguments& args) {
   if (grouped_) fail("LOAD cannot be applied after GROUPBY");
+  has_load_ = true;
   if (args.accept("*")) {
     if (std::exchange(loaded_all_, true)) return;
     result_.output.push_back({"", add_column(), true});
-    result_.steps.emplace_back(LoadStep{LoadStep::What::kAll, result_.output.back().column});
+    result_.steps.emplace_back(
+        LoadStep{returns_all_matches_ ? LoadStep::What::kAllAsMatches : LoadStep::What::kAll,
+                 result_.output.back().column});
     return;
   }
   for (Arguments list = args.list(kMaxColumns); !list.done();) {
     const std::string source = property_name(list.next());
     const std::string name = list.accept("AS") ? property_name(list.next()) : source;
     const size_t field = schema_.find(source), width = result_.width, column = define(name);
+    show(column);
     if (source == "__key") {
       result_.steps.emplace_back(LoadStep{LoadStep::What::kKey, column});
     } else if (field != kNoField) {
       result_.steps.emplace_back(LoadStep{LoadStep::What::kField, column, field});
+      load_matches(column, schema_.fields[field].location);
+    } else if (source == "__score" && name != source) {
+      Expression score = parse_expression("@__score");
+      result_.steps.emplace_back(ApplyStep{std::move(score), column});
     } else if (column >= width && (!schema_.is_json() || source.starts_with('$'))) {
       // A column that existed before, such as a distance, keeps its value.
       result_.steps.emplace_back(LoadStep{LoadStep::What::kLocation, column, 0, schema_.locate(source)});
+      load_matches(column, schema_.locate(source));
     }
   }
 }
@@ -140,19 +179,62 @@ void AggregationParser::parse_sort(Arguments& args) {
   const bool limited = args.accept("MAX");
   if (const size_t most = limited ? args.integer(0, INT64_MAX) : 0; most > 0) sort.most = most;
   args.accept("WITHCOUNT");
-  unlimited_sort_ = sort.most == SIZE_MAX ? result_.steps.size() : SIZE_MAX;
+  const std::optional<LimitStep> earlier = take_unsorted_limit();
+  const size_t most = sort.most;
+  unlimited_sort_ = most == SIZE_MAX ? result_.steps.size() : SIZE_MAX;
   result_.steps.emplace_back(std::move(sort));
+  if (earlier) add_limit({earlier->offset, most == SIZE_MAX ? earlier->count : most});
+}
+
+// A LIMIT that is written before a SORTBY applies to the sorted rows, unless GROUPBY is between them or it
+// belongs to an earlier SORTBY.
+std::optional<LimitStep> AggregationParser::take_unsorted_limit() {
+  std::vector<Step>& steps = result_.steps;
+  const auto start = std::find_if(steps.rbegin(), steps.rend(), is_step<GroupStep, SortStep>);
+  const auto found = std::find_if(steps.rbegin(), start, is_step<LimitStep>);
+  if (found == start || (start != steps.rend() && is_step<SortStep>(*start))) return std::nullopt;
+  const LimitStep limit = std::get<LimitStep>(*found);
+  steps.erase(std::next(found).base());
+  return limit;
 }
 
 void AggregationParser::parse_limit(Arguments& args) {
-  const size_t offset = args.integer(0, INT64_MAX), count = args.integer(0, INT64_MAX);
-  // The sort need not keep the rows that this step drops, unless a step in between drops others.
-  for (auto step = result_.steps.rbegin(); step != result_.steps.rend(); ++step) {
-    if (auto* sort = std::get_if<SortStep>(&*step)) sort->most = std::min(sort->most, offset + count);
-    if (!std::holds_alternative<LoadStep>(*step) && !std::holds_alternative<ApplyStep>(*step)) break;
-  }
+  add_limit({args.integer(0, INT64_MAX), args.integer(0, INT64_MAX)});
+}
+
+// It replaces a LIMIT or MAX on the same rows.
+void AggregationParser::add_limit(LimitStep limit) {
+  std::vector<Step>& steps = result_.steps;
   unlimited_sort_ = SIZE_MAX;
-  result_.steps.emplace_back(LimitStep{offset, count});
+  const auto last = std::find_if_not(steps.rbegin(), steps.rend(), is_step<LoadStep, ApplyStep>);
+  if (last != steps.rend() && is_step<LimitStep>(*last)) {
+    *last = limit;
+    return;
+  }
+  if (last != steps.rend() && is_step<SortStep>(*last)) std::get<SortStep>(*last).most = SIZE_MAX;
+  steps.emplace_back(limit);
+}
+
+// A sort need not keep the rows that the next LIMIT drops. For that it must follow any FILTER between them.
+void AggregationParser::bound_sort(size_t limit_at) {
+  std::vector<Step>& steps = result_.steps;
+  const auto limit = steps.begin() + static_cast<std::ptrdiff_t>(limit_at);
+  const auto before = std::find_if_not(std::make_reverse_iterator(limit), steps.rend(),
+                                       is_step<LoadStep, ApplyStep, FilterStep>);
+  auto* const sort = before == steps.rend() ? nullptr : std::get_if<SortStep>(&*before);
+  if (sort == nullptr || sort->most != SIZE_MAX) return;
+  const auto changes_key = [&](const Step& step) {
+    if (is_step<FilterStep>(step)) return false;
+    const size_t column =
+        is_step<LoadStep>(step) ? std::get<LoadStep>(step).column : std::get<ApplyStep>(step).column;
+    return std::ranges::count(sort->keys, column, &SortKey::column) > 0;
+  };
+  const auto after_filters =
+      std::find_if(std::make_reverse_iterator(limit), before, is_step<FilterStep>).base();
+  if (!moves_filters_ && after_filters != before.base()) return;
+  if (std::any_of(before.base(), after_filters, changes_key)) return;
+  sort->most = std::get<LimitStep>(*limit).offset + std::get<LimitStep>(*limit).count;
+  std::rotate(std::prev(before.base()), before.base(), after_filters);
 }
 
 void AggregationParser::parse_group(Arguments& args) {
@@ -211,6 +293,9 @@ Reducer AggregationParser::parse_reducer(Arguments& args, std::string* name) {
 Aggregation AggregationParser::finish(bool has_cursor) {
   if (unlimited_sort_ != SIZE_MAX && !has_cursor)
     std::get<SortStep>(result_.steps[unlimited_sort_]).most = kDefaultSortedRows;
+  for (size_t i = 0; i < result_.steps.size(); i++) {
+    if (is_step<LimitStep>(result_.steps[i])) bound_sort(i);
+  }
   return std::move(result_);
 }
 

@@ -71,6 +71,12 @@ class ExpressionParser {
     }
   }
 
+  // A subtraction from 0 would round it.
+  static bool is_long_integer(std::string_view text) {
+    constexpr size_t kDigits = 16;
+    return text.size() >= kDigits && std::ranges::all_of(text.substr(0, kDigits), is_digit);
+  }
+
   Expression operand() {
     if (++terms_ > kMaxExpressionTerms)
       fail("An expression is limited to " + std::to_string(kMaxExpressionTerms) + " terms");
@@ -81,6 +87,7 @@ class ExpressionParser {
     }
     if (accept('!')) return make(Op::kNot, operand());
     if (accept('+')) return operand();
+    if (peek() == '-' && is_long_integer(text_.substr(at_ + 1))) return number();
     if (accept('-')) {
       Expression negated = make(Op::kSubtract, Expression(Op::kNumber));
       negated.operands_.push_back(operand());
@@ -115,6 +122,12 @@ class ExpressionParser {
     }
     fail_syntax();
   }
+  static bool parse_literal(Slice text, Value* out) {
+    *out = Value::parse_number(text);
+    if (out->is_number() && out->remainder() == 0) *out = Value::computed(out->number());
+    return out->is_number();
+  }
+
   Expression number() {
     size_t end = at_ + 1;
     while (end < text_.size() &&
@@ -123,13 +136,13 @@ class ExpressionParser {
       end++;
     }
     Expression literal(Op::kNumber);
-    if (!parse_double(text_.substr(at_, end - at_), &literal.number_)) fail_syntax();
+    if (!parse_literal(text_.substr(at_, end - at_), &literal.number_)) fail_syntax();
     at_ = end;
     return literal;
   }
   Expression named(const std::string& name) {
     if (equals_nocase(name, "null")) return Expression(Op::kNull);
-    if (Expression infinity(Op::kNumber); parse_double(name, &infinity.number_)) return infinity;
+    if (Expression infinity(Op::kNumber); parse_literal(name, &infinity.number_)) return infinity;
     if (!accept('(')) fail("Unknown symbol '" + excerpt(name) + "'");
     const bool is_case = equals_nocase(name, "case");
     Expression call(is_case ? Op::kCase : Op::kCall);
@@ -165,7 +178,7 @@ Value Expression::evaluate(std::span<const Value> row, Arena& arena) const {
   const auto operand = [&](size_t i) { return operands_[i].evaluate(row, arena); };
   switch (op_) {
     case Op::kNumber:
-      return Value::computed(number_);
+      return number_;
     case Op::kText:
       return Value::text(text_);
     case Op::kNull:
@@ -196,8 +209,11 @@ Value Expression::evaluate(std::span<const Value> row, Arena& arena) const {
 // A number is compared with a text that reads as a number. Null equals only null.
 Value Expression::compare_operands(const Value& a, const Value& b) const {
   std::partial_ordering order = std::partial_ordering::unordered;
-  if (double x = 0, y = 0; a.is_number() || b.is_number()) {
-    if (a.to_number(&x) && b.to_number(&y)) order = x <=> y;
+  if (a.is_number() || b.is_number()) {
+    const auto as_number = [](const Value& v) { return v.is_text() ? Value::parse_number(v.bytes()) : v; };
+    const Value x = as_number(a), y = as_number(b);
+    if (x.is_number() && y.is_number())
+      order = std::pair(x.number(), x.remainder()) <=> std::pair(y.number(), y.remainder());
   } else if (a.kind() == b.kind()) {
     order = compare_for_sort(a, b, false) <=> 0;
   }

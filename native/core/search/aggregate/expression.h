@@ -54,7 +54,7 @@ class Expression {
   [[nodiscard]] Value calculate(const Value& a, const Value& b) const;
 
   Op op_;
-  double number_ = 0;
+  Value number_ = Value::computed(0);
   std::string text_;
   size_t column_ = 0;
   const Function* function_ = nullptr;

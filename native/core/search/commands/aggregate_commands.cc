@@ -48,7 +48,7 @@ void skip_step(Arguments& args) {
     args.next();
   } else if (args.accept("APPLY") || args.accept("FILTER") || args.accept("AS") || args.accept("MAX")) {
     args.next();
-  } else if (!args.accept("WITHCOUNT")) {
+  } else {
     args.fail_unknown();
   }
 }
@@ -73,8 +73,9 @@ AggregateRequest parse_aggregate_request(const Call& call, LiveIndex& index) {
   request.timeout_ms = shared.timeout_ms;
   request.query = shared.parse(call.arg(2), index);
   AggregationParser parser(index.schema(), request.query, with_scores);
+  if (call.ks().clustered()) parser.keep_filters_in_place();
   for (Arguments args(steps); !args.done();) {
-    if (!args.accept("WITHCOUNT") && !parser.accept_step(args)) args.fail_unknown();
+    if (!parser.accept_step(args)) args.fail_unknown();
   }
   request.aggregation = parser.finish(request.cursor.has_value());
   return request;

@@ -8,6 +8,7 @@ namespace kvasir {
 void register_search_commands(HandlerMap& map) {
   search::register_aggregate_commands(map);
   search::register_definition_commands(map);
+  search::register_hybrid_command(map);
   search::register_info_command(map);
   search::register_query_commands(map);
   search::register_shard_commands(map);
@@ -37,13 +38,6 @@ void require_indexing_room(const Call& call, const LiveIndex& index) {
 struct QueryStart {
   uint64_t us;
 };
-
-uint64_t began_us_of(const Call& call) {
-  const auto* const start = call.client.resumable.find<QueryStart>();
-  return start != nullptr ? start->us : mono_us();
-}
-
-void keep_start(const Call& call) { call.client.resumable.keep(QueryStart{began_us_of(call)}); }
 
 size_t room_for_copies(uint64_t maxmemory) {
   return maxmemory == 0 ? kMaxQueryMemory
@@ -128,6 +122,13 @@ LiveIndex& open_index(const Call& call, int at, const char* missing) {
   return *index;
 }
 
+uint64_t began_us_of(const Call& call) {
+  const auto* const start = call.client.resumable.find<QueryStart>();
+  return start != nullptr ? start->us : mono_us();
+}
+
+void keep_start(const Call& call) { call.client.resumable.keep(QueryStart{began_us_of(call)}); }
+
 uint64_t deadline_of(const Call& call, size_t timeout_ms) {
   return timeout_ms == 0 ? Work::kUnlimited : began_us_of(call) + timeout_ms * 1000;
 }
@@ -158,10 +159,9 @@ bool make_current(const Call& call, LiveIndex& index, uint64_t deadline_us) {
 }
 
 bool SharedOptions::accept(Arguments& args) {
-  args.refuse({"EXPANDER", "PAYLOAD", "FORMAT"});
+  args.refuse({"EXPANDER", "PAYLOAD"});
   if (args.accept("DIALECT")) {
     query.dialect = args.integer(1, 4);
-    if (query.dialect > 2) fail_unsupported("DIALECT " + std::to_string(query.dialect));
   } else if (args.accept("PARAMS")) {
     for (Arguments list = args.list(kMaxListed); !list.done();) {
       if (list.left() == 1) fail("Parameters must be specified in PARAM VALUE pairs");
@@ -182,10 +182,12 @@ bool SharedOptions::accept(Arguments& args) {
   } else if (args.accept("LANGUAGE")) {
     require_english(args.next());
   } else if (args.accept("SCORER")) {
-    if (const Slice name = args.next(); !equals_nocase(name, "BM25STD"))
-      fail_unsupported("SCORER " + excerpt(name));
+    query.scorer = Scorer::parse(args.next());
+  } else if (args.accept("FORMAT")) {
+    if (!args.accept("STRING")) fail_unsupported("FORMAT " + excerpt(args.next()));
   } else {
-    return false;
+    // The total is always exact.
+    return args.accept("WITHCOUNT") || args.accept("WITHOUTCOUNT");
   }
   return true;
 }

@@ -30,6 +30,9 @@ inline Call with_arguments(const Call& call, std::span<const Slice> argv) {
   return {call.core, call.execution, call.client, call.command, argv, nullptr, 0};
 }
 
+// The mono_us() time at which the command first ran. A command that is about to wait calls keep_start().
+uint64_t began_us_of(const Call& call);
+void keep_start(const Call& call);
 // The mono_us() time at which the command times out. `timeout_ms` is 0 for never.
 uint64_t deadline_of(const Call& call, size_t timeout_ms);
 // Works on the index for a moment, and returns whether it is current.
@@ -39,7 +42,7 @@ bool may_wait(const Call& call);
 // Makes the index current. False: that takes a while, and the client now waits; the handler must return.
 bool make_current(const Call& call, LiveIndex& index, uint64_t deadline_us = Work::kUnlimited);
 
-// The options that FT.SEARCH and FT.AGGREGATE share.
+// The options that FT.SEARCH, FT.AGGREGATE and FT.HYBRID share.
 struct SharedOptions {
   QueryOptions query;
   size_t timeout_ms = 0;  // 0: none
@@ -76,6 +79,7 @@ std::optional<std::vector<const LiveIndex*>> indexes_changed_by(const Catalog& c
 
 void register_aggregate_commands(HandlerMap& map);
 void register_definition_commands(HandlerMap& map);
+void register_hybrid_command(HandlerMap& map);
 void register_info_command(HandlerMap& map);
 void register_query_commands(HandlerMap& map);
 void register_shard_commands(HandlerMap& map);

@@ -59,6 +59,7 @@ void ask_cluster(const Call& call, const char* operation, const ClusterAnswer& p
   std::vector<Slice> argv{operation, attempts, timeout, call.command.fullname};
   argv.insert(argv.end(), words.begin() + 1, words.end());
   Call request = with_arguments(call, argv);
+  keep_start(call);
   call.core.hooks->upcall(request);
 }
 

@@ -109,8 +109,8 @@ class InfoWriter {
     section("dialect_stats", 4);
     count("dialect_1", live_.used_dialect[0] ? 1 : 0);
     count("dialect_2", live_.used_dialect[1] ? 1 : 0);
-    count("dialect_3", 0);
-    count("dialect_4", 0);
+    count("dialect_3", live_.used_dialect[2] ? 1 : 0);
+    count("dialect_4", live_.used_dialect[3] ? 1 : 0);
     write_errors(stats_.errors, 1);
     text("background indexing status", "OK");
     reply_.status("field statistics");

@@ -34,6 +34,7 @@ class QueryCommand {
 using QueryCommandParser = std::shared_ptr<const QueryCommand> (*)(const Call& call, LiveIndex& index);
 
 std::shared_ptr<const QueryCommand> parse_aggregate(const Call& call, LiveIndex& index);
+std::shared_ptr<const QueryCommand> parse_hybrid(const Call& call, LiveIndex& index);
 std::shared_ptr<const QueryCommand> parse_info(const Call& call, LiveIndex& index);
 std::shared_ptr<const QueryCommand> parse_search(const Call& call, LiveIndex& index);
 std::shared_ptr<const QueryCommand> parse_tag_values(const Call& call, LiveIndex& index);

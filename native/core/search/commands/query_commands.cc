@@ -1,6 +1,7 @@
 // FT.SEARCH and FT.EXPLAIN.
 #include "search/commands/coordinator.h"
 #include "search/query/best.h"
+#include "search/query/highlight.h"
 #include "search/query/hits.h"
 
 namespace kvasir::search {
@@ -19,11 +20,12 @@ struct SearchRequest {
   Query query;
   size_t timeout_ms = 0;
   size_t offset = 0, count = 10;
-  bool with_content = true, with_scores = false, with_sort_keys = false;
+  bool with_content = true, with_scores = false, with_sort_keys = false, with_payloads = false;
   bool with_whole_key = true;
   std::vector<Property> returned;
   std::optional<Property> sort_by;
   bool descending = false;
+  Highlighter highlighter;
 
   // The number of results up to the end of the page.
   [[nodiscard]] size_t wanted() const { return count == 0 ? 0 : offset + count; }
@@ -46,6 +48,10 @@ class SearchParser {
       if (request_.sort_by->distance == kNoField && request_.sort_by->field == kNoField)
         fail("Property `" + excerpt(*sort_name_) + "` not loaded nor in schema");
     }
+    const bool returns_json =
+        schema_.is_json() && (request_.with_whole_key || request_.query.returns_all_matches);
+    if (request_.highlighter.is_used() && request_.with_content && returns_json)
+      fail("On a JSON index, HIGHLIGHT and SUMMARIZE need RETURN and dialect 1 or 2");
     if (request_.with_whole_key) add_implied_properties();
     for (const auto& [source, name] : returned_) request_.returned.push_back(property(source, name));
     return std::move(request_);
@@ -53,13 +59,15 @@ class SearchParser {
 
  private:
   bool accept_output_option(Arguments& args) {
-    args.refuse({"HIGHLIGHT", "SUMMARIZE", "WITHPAYLOADS", "EXPLAINSCORE", "WITHOUTCOUNT"});
+    args.refuse({"EXPLAINSCORE"});
     if (args.accept("NOCONTENT")) {
       request_.with_content = false;
     } else if (args.accept("WITHSCORES")) {
       request_.with_scores = true;
     } else if (args.accept("WITHSORTKEYS")) {
       request_.with_sort_keys = true;
+    } else if (args.accept("WITHPAYLOADS")) {
+      request_.with_payloads = true;
     } else if (args.accept("LIMIT")) {
       request_.offset = args.integer(0, INT64_MAX);
       request_.count = args.integer(0, INT64_MAX);
@@ -77,8 +85,7 @@ class SearchParser {
       }
       if (returned_.empty()) request_.with_content = false;
     } else {
-      // The total is always exact.
-      return args.accept("WITHCOUNT");
+      return request_.highlighter.accept(args, schema_);
     }
     return true;
   }
@@ -160,7 +167,8 @@ struct SearchResult {
 void write_results(Reply& reply, const SearchRequest& request, std::span<const SearchResult> results,
                    size_t total) {
   const bool labelled = reply.resp == 3;
-  const int64_t parts = 1 + request.with_scores + request.with_sort_keys + request.with_content;
+  const int64_t parts =
+      1 + request.with_scores + request.with_payloads + request.with_sort_keys + request.with_content;
   const auto label = [&](const char* name) {
     if (labelled) reply.status(name);
     return true;
@@ -177,6 +185,7 @@ void write_results(Reply& reply, const SearchRequest& request, std::span<const S
     if (labelled) reply.map(parts + 1);
     if (label("id")) reply.bulk(result.key);
     if (request.with_scores && label("score")) reply.real(result.score);
+    if (request.with_payloads && label("payload")) reply.null();
     if (request.with_sort_keys && label("sortkey")) result.sort_key.write(reply);
     if (request.with_content && label("extra_attributes")) write_pairs(reply, result.content);
     if (labelled && label("values")) reply.array(0);
@@ -232,8 +241,9 @@ class Search {
 
   // The first wanted_ hits. Releases the index before it reads any key.
   Vector<Ranked> rank() {
+    if (request_.highlighter.is_used()) sought_ = hits_.words();
     if (request_.sort_by && wanted_ > 0) {
-      if (request_.with_scores) hits_.keep_scores(work_);
+      if (request_.with_scores) hits_.keep_scores();
       view_.release_index(hits_.ids(), work_);
     }
     Vector<Ranked> first = first_hits();
@@ -292,6 +302,8 @@ class Search {
   }
   Value value_of(const Property& property, Id id) {
     if (property.distance != kNoField) return distance(property, id);
+    if (request_.query.returns_all_matches && property.location)
+      return view_.read_matches(id, *property.location, arena_, work_);
     if (property.field != kNoField && view_.schema().fields[property.field].sortable)
       return view_.read_field(id, property.field, arena_, work_);
     return property.location ? view_.read(id, *property.location, arena_, work_) : Value();
@@ -302,17 +314,19 @@ class Search {
     const Id id = hits_.ids()[ranked.position];
     SearchResult result{view_.key(id, arena_), ranked.score, Value(), {}};
     if (request_.with_sort_keys && request_.sort_by && ranked.key.exists()) {
-      // Redis marks a number of a hash as a string, unless its field is SORTABLE.
+      // Redis marks a number as a string if it returns the whole hash and the field is not SORTABLE.
       const Schema& schema = view_.schema();
       const size_t field = request_.sort_by->field;
-      const bool typed = field == kNoField || schema.is_json() || schema.fields[field].sortable;
+      const bool typed = field == kNoField || schema.is_json() || schema.fields[field].sortable ||
+                         !request_.with_whole_key || !request_.with_content;
       const std::string marked =
           (typed && ranked.key.is_number() ? "#" : "$") + ranked.key.to_text(arena_).str();
       result.sort_key = Value::text(arena_.copy(marked));
     }
     if (!request_.with_content) return result;
     std::span<const Value> whole;
-    if (request_.with_whole_key) whole = view_.read_all(id, arena_, work_).items();
+    if (request_.with_whole_key)
+      whole = view_.read_all(id, request_.query.returns_all_matches, arena_, work_).items();
     auto* const pairs = arena_.make<Value>(2 * request_.returned.size() + whole.size());
     Value* end = pairs;
     for (const Property& property : request_.returned) {
@@ -320,11 +334,25 @@ class Search {
       const Value value = value_of(property, id);
       if (value.kind() == Value::Kind::kMissing) continue;
       *end++ = Value::text(arena_.copy(property.name));
-      *end++ = value;
+      *end++ = request_.highlighter.apply(property.field, value, sought_, arena_, work_);
     }
     Work::require_room(arena_.bytes());
     result.content = {pairs, std::ranges::copy(whole, end).out};
+    if (request_.highlighter.is_used()) highlight_hash({end, whole.size()});
     return result;
+  }
+
+  void highlight_hash(std::span<Value> pairs) {
+    const std::vector<Field>& fields = view_.schema().fields;
+    for (size_t i = 0; i < pairs.size(); i += 2) {
+      work_.spend(fields.size());
+      const auto field = std::ranges::find_if(fields, [&](const Field& f) {
+        return f.type == FieldType::kText && Slice(f.location.text()) == pairs[i].bytes();
+      });
+      if (field != fields.end())
+        pairs[i + 1] = request_.highlighter.apply(static_cast<size_t>(field - fields.begin()), pairs[i + 1],
+                                                  sought_, arena_, work_);
+    }
   }
 
   const SearchRequest& request_;
@@ -333,6 +361,7 @@ class Search {
   Work& work_;
   const size_t wanted_;
   Hits hits_;
+  WordSet sought_;
   Arena arena_;
 };
 

@@ -126,6 +126,7 @@ std::shared_ptr<const QueryCommand> parse_query_command(const Call& call, LiveIn
   const Slice name = call.arg(0);
   if (name == "ft.dropindex") return nullptr;
   if (name == "ft.info") return parse_info(call, index);
+  if (name == "ft.hybrid") return parse_hybrid(call, index);
   if (call.argc() > 2 && name == "ft.search") return parse_search(call, index);
   if (call.argc() > 2 && name == "ft.aggregate") return parse_aggregate(call, index);
   if (call.argc() == 3 && name == "ft.tagvals") return parse_tag_values(call, index);

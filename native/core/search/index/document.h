@@ -9,7 +9,8 @@
 //   TEXT     the ids of its terms in the order of the text, with marks for stop words and between values
 //   NUMERIC  doubles
 //   GEO      pairs of doubles: longitude and latitude
-//   VECTOR   none
+//   VECTOR   the ids of its nodes if the field can have several; otherwise none, and the node has the
+//            document's id
 #pragma once
 
 #include <cstdint>

@@ -55,21 +55,26 @@ std::string add_json_scalar(json::Value v, const Field& field, FieldValues* out)
 
 std::string add_json_vector(json::Value v, const Field& field, FieldValues* out) {
   const vec::Space space = field.vector.space();
-  if (!out->vector.empty()) return "Several vectors in one field are not supported";
   const auto malformed = [&] {
     return "Invalid vector: expected an array of " + std::to_string(space.dimensions()) +
            " numbers of type " + name_of(space.component());
   };
   if (!v.is_array() || v.count() != space.dimensions()) return malformed();
-  std::vector<float> components;
+  std::vector<double> components;
   components.reserve(space.dimensions());
   for (json::Children c(v); c.next();) {
     const double x = c.value.is_numeric() ? c.value.real() : std::numeric_limits<double>::infinity();
     if (std::abs(x) > std::numeric_limits<float>::max()) return malformed();
-    components.push_back(static_cast<float>(x));
+    components.push_back(x);
   }
-  out->vector.resize(space.stored_bytes());
-  return space.from_floats(components, out->vector.data()) ? "" : malformed();
+  out->vector.resize(out->vector.size() + space.stored_bytes());
+  uint8_t* const stored = &out->vector[out->vector.size() - space.stored_bytes()];
+  const bool is_valid =
+      space.component() == vec::Component::kFloat64
+          ? space.from_bytes({reinterpret_cast<const char*>(components.data()), space.component_bytes()},
+                             stored)
+          : space.from_floats(std::vector<float>(components.begin(), components.end()), stored);
+  return is_valid ? "" : malformed();
 }
 
 std::string add_json_value(json::Value v, const Field& field, FieldValues* out) {

@@ -18,7 +18,7 @@ struct FieldValues {
   uint64_t fingerprint = 0;
   std::vector<Slice> texts;        // TEXT and TAG; valid until the key changes or this object is reused
   std::vector<double> numbers;     // NUMERIC; GEO has a longitude and a latitude for each point
-  std::vector<uint8_t> vector;     // in the stored form of vec::Space
+  std::vector<uint8_t> vector;     // one after the other, each in the stored form of vec::Space
   const StrBuf* buffer = nullptr;  // of a long value in a hash; valid like `texts`
   char digits[kInt64Chars + 1] = {};
 };

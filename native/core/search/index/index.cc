@@ -172,7 +172,7 @@ bool Index::differs(const Document* old, size_t field) const {
          old->cells()[field].fingerprint != values_[field].fingerprint;
 }
 
-// Adds the new terms to their dictionaries, so replace() must follow.
+// Adds the new terms to their dictionaries and new nodes to their graphs, so replace() must follow.
 Document* Index::build(Slice key, const Document* old) {
   std::vector<Document::Cell> cells;
   cells.reserve(fields_.size());
@@ -190,6 +190,8 @@ Document* Index::build(Slice key, const Document* old) {
       append_words(i, &words);
     } else if (field.indexed && field.type == FieldType::kTag) {
       append_tags(i, &words);
+    } else if (field.vector.multiple) {
+      append_nodes(i, old, &words);
     }
     for (size_t at = begin; field.type == FieldType::kText && at < words.size(); at++) {
       if (words[at] < kIdLimit) length++;
@@ -282,10 +284,46 @@ void Index::replace_field(size_t i, Id id, const Document* old, const Document* 
       for_each_number(fresh, i, field.type, [&](NumberKey key) { index.numbers.insert(key, {}); });
       break;
     case FieldType::kVector:
-      if (old != nullptr && old->has(i)) index.graph->remove(id);
-      if (fresh != nullptr && fresh->has(i))
-        index.graph->add(id, values_[i].vector.data(), values_[i].buffer);
+      replace_nodes(i, old, fresh);
   }
+}
+
+std::span<const Id> Index::nodes_of(size_t field, const Document& document) const {
+  if (schema_.fields[field].vector.multiple) return document.words(field);
+  return {&document.id, document.has(field) ? 1U : 0U};
+}
+
+Id Index::document_of(size_t field, vec::Id node) const {
+  if (!schema_.fields[field].vector.multiple) return node;
+  return static_cast<Id>(reinterpret_cast<uintptr_t>(fields_[field]->graph->owner(node)));
+}
+
+// A vector that is unchanged at its position keeps its node, so appending one does not link the others again.
+void Index::append_nodes(size_t field, const Document* old, std::vector<Id>* out) {
+  vec::Graph& nodes = *graph(field);
+  const size_t bytes = nodes.space().stored_bytes();
+  const std::span<const Id> before = words_or_none(old, field);
+  for (size_t i = 0; i < values_[field].vector.size() / bytes; i++) {
+    const uint8_t* const vector = &values_[field].vector[i * bytes];
+    const bool is_kept = i < before.size() && memcmp(nodes.vector(before[i]), vector, bytes) == 0;
+    out->push_back(is_kept ? before[i] : nodes.unused_id());
+    if (!is_kept) nodes.add(out->back(), vector);
+  }
+}
+
+void Index::replace_nodes(size_t field, const Document* old, const Document* fresh) {
+  vec::Graph& nodes = *graph(field);
+  if (!schema_.fields[field].vector.multiple) {
+    if (old != nullptr && old->has(field)) nodes.remove(old->id);
+    if (fresh != nullptr && fresh->has(field))
+      nodes.add(fresh->id, values_[field].vector.data(), values_[field].buffer);
+    return;
+  }
+  const std::span<const Id> before = words_or_none(old, field), after = words_or_none(fresh, field);
+  for (size_t i = 0; i < before.size(); i++) {
+    if (i >= after.size() || after[i] != before[i]) nodes.remove(before[i]);
+  }
+  for (const Id node : after) nodes.set_owner(node, reinterpret_cast<void*>(uintptr_t{fresh->id}));
 }
 
 std::vector<Id> Index::distinct_words(const Document* document) const {

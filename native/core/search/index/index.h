@@ -25,7 +25,7 @@ struct IndexingErrors {
 struct FieldIndex : Counted {
   Terms tags{Terms::Kind::kTags};
   NumberTree numbers;                 // GEO: the scores of types/geo/geohash.h
-  std::unique_ptr<vec::Graph> graph;  // by document id
+  std::unique_ptr<vec::Graph> graph;  // see Index::nodes_of()
   IdSet missing;                      // with INDEXMISSING: the documents that lack the field
   IndexingErrors errors;
 };
@@ -51,6 +51,9 @@ class Index {
   [[nodiscard]] const FieldIndex& field(size_t i) const { return *fields_[i]; }
   // nullptr unless it is a VECTOR field.
   [[nodiscard]] vec::Graph* graph(size_t i) { return fields_[i]->graph.get(); }
+  // These translate between documents and the nodes of a field's graph.
+  [[nodiscard]] std::span<const Id> nodes_of(size_t field, const Document& document) const;
+  [[nodiscard]] Id document_of(size_t field, vec::Id node) const;
   // The sum of Document::length.
   [[nodiscard]] uint64_t total_length() const { return total_length_; }
   [[nodiscard]] const IndexingErrors& errors() const { return errors_; }
@@ -91,6 +94,8 @@ class Index {
   Document* build(Slice key, const Document* old);
   void append_words(size_t field, std::vector<Id>* out);
   void append_tags(size_t field, std::vector<Id>* out);
+  void append_nodes(size_t field, const Document* old, std::vector<Id>* out);
+  void replace_nodes(size_t field, const Document* old, const Document* fresh);
   void replace(Document* old, Document* fresh);
   void replace_field(size_t field, Id id, const Document* old, const Document* fresh);
   [[nodiscard]] std::vector<Id> distinct_words(const Document* document) const;

@@ -47,7 +47,7 @@ Id save_graph_piece(const Index& index, size_t field, Id from, std::string* out)
     const unsigned layers = graph.layers(id);
     if (layers == 0) continue;
     put_number(id, out);
-    put_string(index.document(id).key(), out);
+    put_string(index.document(index.document_of(field, id)).key(), out);
     put_number(hash_of_vector(graph, id), out);
     put_number(layers, out);
     for (unsigned layer = 0; layer < layers; layer++) {
@@ -113,12 +113,19 @@ void GraphRestorer::begin_next_pass(const vec::Graph& graph) {
 
 void GraphRestorer::match_nodes(const Index& index, Slice piece) {
   const vec::Graph& graph = *index.field(field_).graph;
+  matched_.resize(graph.id_limit());
   RecordReader in(piece);
   for (SavedNode node; node.read(in);) {
     const Document* document = index.find(node.key);
-    if (document != nullptr && document->has(field_) &&
-        hash_of_vector(graph, document->id) == node.vector_hash) {
-      new_ids_->insert(node.id, document->id);
+    const std::span<const Id> own =
+        document != nullptr ? index.nodes_of(field_, *document) : std::span<const Id>();
+    // A document may have the same vector twice.
+    const auto found = std::ranges::find_if(own, [&](Id id) {
+      return !(own.size() > 1 && matched_[id]) && hash_of_vector(graph, id) == node.vector_hash;
+    });
+    if (found != own.end()) {
+      matched_[*found] = true;
+      new_ids_->insert(node.id, *found);
     } else {
       unmatched_++;
     }

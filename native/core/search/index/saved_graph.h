@@ -55,6 +55,7 @@ class GraphRestorer {
   Pass pass_ = Pass::kMatch;
   size_t next_piece_ = 0;
   size_t unmatched_ = 0;  // nodes
+  Vector<bool> matched_;  // by new id
   // The nodes that keep enough neighbors. Absent if the vectors are those that were saved.
   std::optional<ConnectedParts> chosen_;
   std::unique_ptr<BTree<NewIds>> new_ids_ = std::make_unique<BTree<NewIds>>();  // by saved id

@@ -12,8 +12,15 @@ namespace kvasir::search {
 namespace {
 
 constexpr std::string_view kGraphField = "kvasir-search-graph";
+constexpr std::string_view kInnerProductGraphField = "kvasir-search-ip-graph";
 static_assert(kDefinitionField.starts_with(kSearchFieldPrefix) &&
               kGraphField.starts_with(kSearchFieldPrefix));
+
+// Kvasir 0.3 saved inner-product graphs as kGraphField. Their links miss most neighbors, so they are not
+// loaded.
+std::string_view graph_field_of(const Field& field) {
+  return field.vector.metric == vec::Metric::kInnerProduct ? kInnerProductGraphField : kGraphField;
+}
 
 // Calls visit(int db, const CommandWords&).
 template <class F>
@@ -44,7 +51,7 @@ class GraphSource {
       const std::shared_ptr<const LiveIndex> index = graph.index.lock();
       if (index == nullptr || graph.next == kNoId) continue;
       if (graph.next == 0) graph.loaded = index->saved_graph(graph.field);
-      *out = {std::string(kGraphField), ""};
+      *out = {std::string(graph_field_of(index->schema().fields[graph.field])), ""};
       put_number(static_cast<uint64_t>(graph.db), &out->value);
       put_string(index->name, &out->value);
       put_number(graph.field, &out->value);
@@ -105,13 +112,16 @@ class IndexLoader {
     }
   }
 
-  void load_graph_piece(RecordReader in) {
+  void load_graph_piece(std::string_view saved_as, RecordReader in) {
     const uint64_t db = in.number();
     const Slice name = in.string();
     const uint64_t field = in.number();
     if (!in.valid() || !created_.contains({db, name.str()})) return;
     const Catalog::Indexes& indexes = catalog_.indexes(static_cast<int>(db));
-    if (const auto it = indexes.find(name.view()); it != indexes.end())
+    const auto it = indexes.find(name.view());
+    if (it == indexes.end()) return;
+    const std::vector<Field>& fields = it->second->schema().fields;
+    if (field < fields.size() && graph_field_of(fields[field]) == saved_as)
       it->second->add_saved_graph(field, in.rest().str());
   }
 
@@ -156,7 +166,8 @@ void adopt_loaded_indexes(Core& core, std::vector<RdbField> fields) {
   for (RdbField& field : fields) {
     const std::string value = std::move(field.value);
     if (field.name == kDefinitionField) loader.load_definition(RecordReader(value));
-    if (field.name == kGraphField) loader.load_graph_piece(RecordReader(value));
+    if (field.name == kGraphField || field.name == kInnerProductGraphField)
+      loader.load_graph_piece(field.name, RecordReader(value));
   }
 }
 

@@ -4,9 +4,9 @@
 // background, while queries wait. In an RDB file these are AUX fields, which other servers ignore:
 //
 //   kvasir-search-definition   before the keys: the database, and the words of one command
-//   kvasir-search-graph        after the keys: the database, the index's name, the position of a vector
-//   field,
-//                              and a piece of its graph (search/index/saved_graph.h)
+//   kvasir-search-graph        after the keys: the database, the index's name, the position of a
+//                              vector field, and a piece of its graph (search/index/saved_graph.h)
+//   kvasir-search-ip-graph     the same for a field with the inner-product metric
 //
 // Numbers and strings are those of persist/search_record.h.
 #pragma once

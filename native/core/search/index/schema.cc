@@ -22,7 +22,8 @@ constexpr std::array<Named<FieldType>, 5> kFieldTypes = {{{"TEXT", FieldType::kT
                                                           {"NUMERIC", FieldType::kNumeric},
                                                           {"GEO", FieldType::kGeo},
                                                           {"VECTOR", FieldType::kVector}}};
-constexpr std::array<Named<vec::Component>, 5> kComponents = {{{"FLOAT32", vec::Component::kFloat32},
+constexpr std::array<Named<vec::Component>, 6> kComponents = {{{"FLOAT64", vec::Component::kFloat64},
+                                                               {"FLOAT32", vec::Component::kFloat32},
                                                                {"FLOAT16", vec::Component::kFloat16},
                                                                {"BFLOAT16", vec::Component::kBfloat16},
                                                                {"INT8", vec::Component::kInt8},
@@ -55,9 +56,8 @@ VectorOptions parse_vector_options(Arguments& field) {
   bool has_type = false, has_metric = false;
   for (Arguments args = field.list(kMaxListed); !args.done();) {
     if (args.accept("TYPE")) {
-      args.refuse({"FLOAT64"});
       has_type = accept_one_of(args, kComponents, &v.component);
-      if (!has_type) args.fail_option("Expected FLOAT32, FLOAT16, BFLOAT16, INT8 or UINT8");
+      if (!has_type) args.fail_option("Expected FLOAT64, FLOAT32, FLOAT16, BFLOAT16, INT8 or UINT8");
     } else if (args.accept("DISTANCE_METRIC")) {
       has_metric = accept_one_of(args, kMetrics, &v.metric);
       if (!has_metric) args.fail_option("Expected L2, IP or COSINE");
@@ -120,13 +120,16 @@ Field parse_field(const Schema& schema, Arguments& args) {
   args.refuse({"GEOSHAPE"});
   if (!accept_one_of(args, kFieldTypes, &field.type))
     fail("Invalid field type for field `" + excerpt(field.name) + "`");
-  if (field.type == FieldType::kVector) field.vector = parse_vector_options(args);
+  if (field.type == FieldType::kVector) {
+    field.vector = parse_vector_options(args);
+    field.vector.multiple = schema.is_json() && !field.location.path()->is_definite();
+  }
   if (field.type == FieldType::kTag && !schema.is_json()) field.separator = ",";
   while (accept_field_option(args, &field)) {
   }
   if (field.index_missing && !field.indexed)
     fail("Field `" + excerpt(field.name) + "` cannot be defined with both `NOINDEX` and `INDEXMISSING`");
-  if (field.case_sensitive && field.sortable) field.unnormalized = true;
+  if (field.sortable && (field.case_sensitive || schema.is_json())) field.unnormalized = true;
   return field;
 }
 
@@ -143,8 +146,7 @@ Schema::Schema(Arguments args) {
   std::vector<Slice> score_source;
   while (!args.accept("SCHEMA")) {
     if (args.done()) fail("No schema found");
-    args.refuse({"FILTER", "LANGUAGE_FIELD", "PAYLOAD_FIELD", "TEMPORARY", "SKIPINITIALSCAN", "NOOFFSETS",
-                 "NOFIELDS", "NOFREQS", "INDEXALL"});
+    args.refuse({"FILTER", "LANGUAGE_FIELD", "PAYLOAD_FIELD", "TEMPORARY", "SKIPINITIALSCAN"});
     if (args.accept("ON")) {
       key_type = args.accept("JSON") ? kJson : Type::kHash;
       if (!is_json() && !args.accept("HASH")) args.fail_option("Expected HASH or JSON");
@@ -153,7 +155,8 @@ Schema::Schema(Arguments args) {
       for (Arguments list = args.list(kMaxPrefixes); !list.done();) prefixes.push_back(list.next().str());
     } else if (args.accept("STOPWORDS")) {
       std::vector<std::string> words;
-      for (Arguments list = args.list(kMaxStopWords); !list.done();) words.push_back(lowercase(list.next()));
+      for (Arguments list = args.list(kMaxStopWords); !list.done();)
+        words.push_back(normal_form(list.next()));
       stop_words = StopWords(std::move(words));
     } else if (args.accept("LANGUAGE")) {
       require_english(args.next());
@@ -165,6 +168,17 @@ Schema::Schema(Arguments args) {
       options.push_back("MAXTEXTFIELDS");
     } else if (args.accept("NOHL")) {
       options.push_back("NOHL");
+      allows_highlighting = false;
+    } else if (args.accept("NOOFFSETS")) {
+      options.push_back("NOOFFSETS");
+      allows_highlighting = false;
+    } else if (args.accept("NOFREQS")) {
+      options.push_back("NOFREQS");
+      counts_frequencies = false;
+    } else if (args.accept("NOFIELDS")) {
+      options.push_back("NOFIELDS");
+    } else if (args.accept("INDEXALL")) {
+      if (!args.accept("ENABLE") && !args.accept("DISABLE")) args.fail_option("Expected ENABLE or DISABLE");
     } else {
       args.fail_unknown();
     }

@@ -36,6 +36,7 @@ enum class FieldType : uint8_t { kText, kTag, kNumeric, kGeo, kVector };
 
 struct VectorOptions {
   bool hnsw = false;
+  bool multiple = false;  // the path can give several vectors
   vec::Component component = vec::Component::kFloat32;
   vec::Metric metric = vec::Metric::kL2;
   size_t dimensions = 0;
@@ -85,6 +86,8 @@ struct Schema {
   std::vector<Field> fields;
   StopWords stop_words;
   double default_score = 1;
+  bool counts_frequencies = true;
+  bool allows_highlighting = true;
   std::vector<Location> score_field;  // one or none
   std::vector<const char*> options;   // for FT.INFO
 };

@@ -50,6 +50,7 @@ class Terms {
   [[nodiscard]] size_t posting_bytes() const { return posting_bytes_; }
   [[nodiscard]] size_t dictionary_bytes() const;
 
+  [[nodiscard]] const Term& at(Id id) const { return *by_id_[id]; }
   [[nodiscard]] const Term* find(Slice text) const { return by_hash_.find(text, hash_bytes(text)); }
   // Both append to `out`. The terms of a pattern come in the order of their bytes.
   void expand(const Pattern& pattern, Work& work, TermList* out) const;

@@ -5,6 +5,7 @@
 #include <iterator>
 
 #include "search/index/case_table.h"
+#include "search/index/unicode_tables.h"
 
 namespace kvasir::search {
 
@@ -34,6 +35,29 @@ void append_utf8(char32_t c, std::string* out) {
   const unsigned following = c < 0x800 ? 1 : c < 0x10000 ? 2 : 3;
   out->push_back(static_cast<char>(0xff80U >> following | c >> 6 * following));
   for (unsigned i = following; i-- > 0;) out->push_back(static_cast<char>(0x80 | (c >> 6 * i & 0x3f)));
+}
+
+unicode::Class class_of(char32_t c) {
+  const auto* const run = std::ranges::lower_bound(unicode::kClassRuns, c, {}, &unicode::ClassRun::last);
+  return run != std::end(unicode::kClassRuns) && c >= run->first ? run->of : unicode::kLetter;
+}
+
+// The one character that stands for both, or 0.
+char32_t composition_of(char32_t base, char32_t mark) {
+  constexpr char32_t kLead = 0x1100, kVowel = 0x1161, kTail = 0x11a7, kSyllable = 0xac00;
+  constexpr char32_t kLeads = 19, kVowels = 21, kTails = 28;
+  const auto within = [](char32_t c, char32_t first, char32_t count) {
+    return c >= first && c < first + count;
+  };
+  if (within(base, kLead, kLeads) && within(mark, kVowel, kVowels))
+    return kSyllable + ((base - kLead) * kVowels + mark - kVowel) * kTails;
+  if (within(base, kSyllable, kLeads * kVowels * kTails) && (base - kSyllable) % kTails == 0 &&
+      within(mark, kTail + 1, kTails - 1))
+    return base + mark - kTail;
+  const auto key = [](const unicode::Composition& c) { return std::pair(c.mark, c.base); };
+  const auto* const found = std::ranges::lower_bound(unicode::kCompositions, std::pair(mark, base), {}, key);
+  return found != std::end(unicode::kCompositions) && key(*found) == std::pair(mark, base) ? found->composed
+                                                                                           : 0;
 }
 
 }  // namespace
@@ -88,20 +112,44 @@ Slice trim(Slice text) {
   return text;
 }
 
-bool Words::next() {
-  raw_.clear();
-  while (at_ < text_.size) {
-    const char c = text_[at_++];
-    if (is_word_byte(c)) {
-      raw_.push_back(c);
-    } else if (c == '\\' && at_ < text_.size) {
-      raw_.push_back(text_[at_++]);
-    } else if (!raw_.empty()) {
-      break;
+std::string normal_form(Slice word) {
+  std::string normal;
+  char32_t last = 0;
+  size_t last_at = 0;
+  for (size_t at = 0; at < word.size;) {
+    char32_t c = next_character(word, &at);
+    if (class_of(c) == unicode::kIgnored) continue;
+    c = c < 0x80 ? static_cast<char32_t>(ascii_lower(word[at - 1])) : lower_case_of(c);
+    if (const char32_t composed = composition_of(last, c); composed != 0) {
+      normal.resize(last_at);
+      c = composed;
     }
+    last = c;
+    last_at = normal.size();
+    c >= kFirstInvalidByte ? normal.push_back(word[at - 1]) : append_utf8(c, &normal);
   }
+  return normal;
+}
+
+bool Words::next() {
   word_.clear();
-  append_lowercase(raw_, &word_);
+  bool is_ascii = true;
+  while (at_ < text_.size) {
+    if (word_.empty()) begin_ = at_;
+    const bool escaped = ascii_ == Ascii::kSeparates && text_[at_] == '\\' && at_ + 1 < text_.size;
+    const size_t first = at_ + (escaped ? 1 : 0);
+    size_t end = first;
+    const char32_t c = next_character(text_, &end);
+    const bool joins = escaped || ascii_ == Ascii::kKept || is_word_byte(text_[first]);
+    const unicode::Class kind = c >= 0x80 ? class_of(c) : joins ? unicode::kLetter : unicode::kSeparator;
+    if (!word_.empty() && (kind == unicode::kSeparator || kind == unicode::kSymbol)) break;
+    at_ = end;
+    if (kind == unicode::kSeparator || kind == unicode::kIgnored) continue;
+    is_ascii &= c < 0x80;
+    for (size_t i = first; i < end; i++) word_.push_back(ascii_lower(text_[i]));
+    if (kind == unicode::kSymbol) break;
+  }
+  if (!is_ascii) word_ = normal_form(word_);
   return !word_.empty();
 }
 

@@ -28,18 +28,31 @@ inline bool is_word_byte(char c) {
 }
 Slice trim(Slice text);
 
-// for (Words words(text); words.next();) use(words.word());
+// In lower case, with accents composed (as in NFC) and without invisible formatting characters.
+std::string normal_form(Slice word);
+
+// Beyond ASCII, punctuation and spaces always separate words, and a symbol such as an emoji is a word by
+// itself.
+//
+//   for (Words words(text); words.next();) use(words.word());
 class Words {
  public:
-  explicit Words(Slice text) : text_(text) {}
+  // kKept is for text whose escapes have been removed: every ASCII byte is then part of a word.
+  enum class Ascii : uint8_t { kSeparates, kKept };
+
+  explicit Words(Slice text, Ascii ascii = Ascii::kSeparates) : text_(text), ascii_(ascii) {}
   bool next();
-  // In lower case, without escapes.
+  // In its normal form, without escapes.
   [[nodiscard]] const std::string& word() const { return word_; }
+  // The word's place in the text.
+  [[nodiscard]] size_t begin_offset() const { return begin_; }
+  [[nodiscard]] size_t end_offset() const { return at_; }
 
  private:
   Slice text_;
-  size_t at_ = 0;
-  std::string raw_, word_;
+  Ascii ascii_;
+  size_t begin_ = 0, at_ = 0;
+  std::string word_;
 };
 
 // Words that are too common to be indexed.

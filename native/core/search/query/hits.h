@@ -21,16 +21,22 @@ class Hits {
   // With KNN nearest first, otherwise ascending.
   [[nodiscard]] const Ids& ids() const { return ids_; }
   // Whether scores can differ.
-  [[nodiscard]] bool has_scores() const { return matcher_->has_words(); }
+  [[nodiscard]] bool has_scores() const {
+    return matcher_->has_words() || query_.scorer == Scorer::Kind::kDocscore;
+  }
   // `position` is one in ids(). Reads the index, unless keep_scores() has been called.
   [[nodiscard]] double score(size_t position) const;
-  void keep_scores(Work& work);
+  void keep_scores();
+  // The words of the index that the query looks for.
+  [[nodiscard]] WordSet words() const;
   // `search` belongs to the query. Empty if that search did not find the document.
   [[nodiscard]] std::optional<float> distance(const VectorSearch& search, Id id) const;
 
  private:
   const Query& query_;
   const Index& index_;
+  Work& work_;
+  const Scorer scorer_;
   std::vector<Neighbors> ranges_;
   Neighbors nearest_;
   std::unique_ptr<Matcher> matcher_;

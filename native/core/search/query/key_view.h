@@ -26,14 +26,19 @@ class KeyView {
   Slice key(Id id, Arena& arena) const;
   // A field of a hash. For JSON the first match: a string without quotes, and anything else as JSON text.
   Value read(Id id, const Location& location, Arena& arena, Work& work) const;
+  // All matches of a path, as the text of a JSON array.
+  Value read_matches(Id id, const Location& location, Arena& arena, Work& work) const;
   // Like read(), but a NUMERIC field is a number.
   Value read_field(Id id, size_t field, Arena& arena, Work& work) const;
   // Like read_field(), but a SORTABLE field without UNF is in lower case.
   Value read_sort_key(Id id, size_t field, Arena& arena, Work& work) const;
-  // A list of names, each followed by its value. A JSON document is one value named `$`.
-  Value read_all(Id id, Arena& arena, Work& work) const;
+  // A list of names, each followed by its value. A JSON document is one value named `$`, which
+  // is in an array if `as_matches`.
+  Value read_all(Id id, bool as_matches, Arena& arena, Work& work) const;
 
  private:
+  [[nodiscard]] Value first_number(Id id, size_t field) const;
+
   const std::shared_ptr<KeySnapshot> snapshot_;
   const Index& index_;
   const FieldClock clock_;

@@ -3,6 +3,7 @@
 #include <bit>
 #include <cmath>
 
+#include "search/query/proximity.h"
 #include "search/query/text_matcher.h"
 
 namespace kvasir::search {
@@ -147,6 +148,15 @@ class CompoundMatcher : public Matcher {
     work_.spend(worded_.size());
     return std::ranges::any_of(worded_, [&](const Matcher* part) { return part->seeks(field, word); });
   }
+  void list_words(WordSet* out) const override {
+    for (const Matcher* part : worded_) part->list_words(out);
+  }
+  double spread(Id id) override {
+    if (parts_.size() == 1) return parts_.front()->spread(id);
+    std::vector<Matcher*> matching = worded_;
+    std::erase_if(matching, [&](Matcher* part) { return !part->matches(id); });
+    return spread_of(index_, index_.document(id), matching, work_);
+  }
 
  protected:
   const Matchers parts_;
@@ -174,9 +184,9 @@ class AndMatcher final : public CompoundMatcher {
     return ids;
   }
   bool matches(Id id) override { return matches_others(id, nullptr); }
-  double score(Id id) override {
+  double score(Id id, const Scorer& scorer) override {
     double sum = 0;
-    for (Matcher* part : worded_) sum += part->score(id);
+    for (Matcher* part : worded_) sum += part->score(id, scorer);
     return sum;
   }
 
@@ -233,9 +243,9 @@ class OrMatcher final : public CompoundMatcher {
     work_.spend();
     return std::ranges::any_of(parts_, [&](const auto& part) { return part->matches(id); });
   }
-  double score(Id id) override {
+  double score(Id id, const Scorer& scorer) override {
     double sum = 0;
-    for (Matcher* part : worded_) sum += part->matches(id) ? part->score(id) : 0;
+    for (Matcher* part : worded_) sum = scorer.either(sum, part->matches(id) ? part->score(id, scorer) : 0);
     return sum;
   }
 };
@@ -255,7 +265,9 @@ class OptionalMatcher final : public CompoundMatcher {
  public:
   using CompoundMatcher::CompoundMatcher;
   bool matches(Id /*id*/) override { return true; }
-  double score(Id id) override { return parts_.front()->matches(id) ? parts_.front()->score(id) : 0; }
+  double score(Id id, const Scorer& scorer) override {
+    return parts_.front()->matches(id) ? parts_.front()->score(id, scorer) : 0;
+  }
 };
 
 class WeightedMatcher final : public CompoundMatcher {
@@ -266,7 +278,7 @@ class WeightedMatcher final : public CompoundMatcher {
   size_t estimate(size_t limit) override { return parts_.front()->estimate(limit); }
   Ids collect() override { return parts_.front()->collect(); }
   bool matches(Id id) override { return parts_.front()->matches(id); }
-  double score(Id id) override { return weight_ * parts_.front()->score(id); }
+  double score(Id id, const Scorer& scorer) override { return weight_ * parts_.front()->score(id, scorer); }
 
  private:
   const double weight_;

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <set>
 
 #include "search/index/index.h"
 #include "search/query/query.h"
@@ -14,6 +15,7 @@
 namespace kvasir::search {
 
 using Ids = Vector<Id>;
+using WordSet = std::set<String, std::less<>, Allocator<String>>;
 
 // Like std::sort(), with yield points.
 template <class Range, class Less>
@@ -34,8 +36,13 @@ class Matcher : public Counted {
   // The matching documents, in ascending order. By default every document is tested.
   virtual Ids collect();
   virtual bool matches(Id document) = 0;
-  // The BM25 score of the clause's words. Precondition: matches().
-  virtual double score(Id document) { return 0; }
+  // The score of the clause's words. Precondition: matches(). The scorer is always the same.
+  virtual double score(Id document, const Scorer& scorer) { return 0; }
+  // How far apart the words of the clause's parts are; at least 1.
+  virtual double spread(Id document) { return 1; }
+  // Adds the words that the clause looks for.
+  virtual void list_words(WordSet* out) const {}
+
   // Whether the clause has words, which have scores and positions.
   [[nodiscard]] virtual bool has_words() const { return false; }
   // Whether the clause looks for this term in this field.

@@ -6,7 +6,7 @@ namespace kvasir::search {
 
 namespace {
 
-enum class ValueTag : uint8_t { kMissing, kNull, kComputed, kStored, kText, kList };
+enum class ValueTag : uint8_t { kMissing, kNull, kComputed, kStored, kText, kList, kDigits };
 
 constexpr unsigned kMaxListDepth = 16;
 
@@ -32,6 +32,11 @@ void PartWriter::value(const Value& value) {
     case Value::Kind::kNull:
       return tag(ValueTag::kNull);
     case Value::Kind::kNumber:
+      if (value.remainder() != 0) {
+        Arena arena;
+        tag(ValueTag::kDigits);
+        return string(value.to_text(arena));
+      }
       tag(value.has_all_digits() ? ValueTag::kStored : ValueTag::kComputed);
       return real(value.number());
     case Value::Kind::kText:
@@ -71,7 +76,7 @@ std::span<const Value> PartReader::list(Arena& arena) {
 }
 
 Value PartReader::nested_value(Arena& arena, unsigned depth) {
-  switch (static_cast<ValueTag>(number(static_cast<uint64_t>(ValueTag::kList)))) {
+  switch (static_cast<ValueTag>(number(static_cast<uint64_t>(ValueTag::kDigits)))) {
     case ValueTag::kMissing:
       return {};
     case ValueTag::kNull:
@@ -82,6 +87,8 @@ Value PartReader::nested_value(Arena& arena, unsigned depth) {
       return Value::stored(real());
     case ValueTag::kText:
       return Value::text(string());
+    case ValueTag::kDigits:
+      return Value::parse_number(string());
     case ValueTag::kList:
       break;
   }

@@ -10,6 +10,7 @@
 
 #include "search/index/schema.h"
 #include "search/index/terms.h"
+#include "search/query/scorer.h"
 #include "types/geo/geohash.h"
 
 namespace kvasir::search {
@@ -86,6 +87,8 @@ struct Query {
   Clause filter;
   std::vector<VectorSearch> vector_ranges;
   std::optional<VectorSearch> nearest;
+  Scorer::Kind scorer = Scorer::Kind::kBm25Std;
+  bool returns_all_matches = false;  // of a JSON path, as a JSON array
 
   // The vector searches that report their distance.
   [[nodiscard]] std::vector<const VectorSearch*> reported() const;
@@ -96,6 +99,7 @@ struct Query {
 // What the command's other arguments say about its query. The slices belong to the command.
 struct QueryOptions {
   size_t dialect = 1;
+  Scorer::Kind scorer = Scorer::Kind::kBm25Std;
   std::map<std::string_view, Slice> parameters;
   bool verbatim = false;
   bool keep_stop_words = false;
@@ -108,6 +112,10 @@ Query parse_query(Slice text, const Schema& schema, const QueryOptions& options)
 // These parse the parts that FILTER and GEOFILTER have in common with queries.
 NumberRange parse_range(Slice low, Slice high);
 Circle parse_circle(Slice longitude, Slice latitude, Slice radius, Slice unit);
+
+// These parse the parts that FT.HYBRID has in common with queries. `name` is in lower case.
+VectorSearch make_vector_search(const Schema& schema, size_t field, Slice blob);
+void set_vector_attribute(const std::string& name, const std::string& value, VectorSearch* search);
 
 // The reply of FT.EXPLAIN.
 std::string explain(const Query& query, const Schema& schema);

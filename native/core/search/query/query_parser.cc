@@ -1,8 +1,12 @@
-// The two dialects differ mainly in what binds more tightly:
+// The dialects differ mainly in what binds more tightly. Dialects 3 and 4 have the grammar of dialect 2.
 //
-//   dialect 2   group = sequence { "|" sequence }   sequence = term { term }   term = [ "-" | "~" ] term |
-//   atom dialect 1   group = union { union }             union = term { "|" term }  term = [ "-" | "~" ]
-//   group | atom
+//   dialect 1   group = union { union }
+//               union = term { "|" term }
+//               term = ( "-" | "~" ) group | atom
+//
+//   dialect 2   group = sequence { "|" sequence }
+//               sequence = term { term }
+//               term = ( "-" | "~" ) term | atom
 //
 // In dialect 1 a run of plain words is one atom, and a text field's name applies to a whole union.
 #include <algorithm>
@@ -82,6 +86,8 @@ class QueryParser {
   }
 
   Query parse() {
+    query_.scorer = options_.scorer;
+    query_.returns_all_matches = options_.dialect >= 3 && schema_.is_json();
     skip_separators();
     if (!in_.done()) query_.filter = group();
     if (in_.sees_arrow('[')) query_.nearest = nearest();
@@ -242,9 +248,25 @@ class QueryParser {
     pattern.kind = pattern.distance > 0 ? Pattern::Kind::kFuzzy : kind_by_stars(star_before, star_after);
     return pattern;
   }
+  // Punctuation beyond ASCII splits what the scanner has taken for one word, as it does in documents.
   Clause word() {
-    Pattern pattern = limited(word_pattern());
-    pattern.text = lowercase(pattern.text);
+    using enum Pattern::Kind;
+    const Pattern whole = limited(word_pattern());
+    if (whole.kind == kWildcard || whole.text.empty())
+      return word_clause({whole.kind, normal_form(whole.text), whole.distance});
+    std::vector<Clause> parts;
+    for (Words words(whole.text, Words::Ascii::kKept); words.next();) {
+      if (!parts.empty()) count_clause();
+      const bool star_before = words.begin_offset() == 0 && (whole.kind == kSuffix || whole.kind == kInfix);
+      const bool star_after =
+          words.end_offset() == whole.text.size() && (whole.kind == kPrefix || whole.kind == kInfix);
+      const Pattern::Kind kind = whole.kind == kFuzzy ? kFuzzy : kind_by_stars(star_before, star_after);
+      parts.push_back(word_clause({kind, words.word(), whole.distance}));
+    }
+    return conjunction(std::move(parts));
+  }
+
+  [[nodiscard]] Clause word_clause(Pattern pattern) const {
     const bool exact = pattern.kind == Pattern::Kind::kExact;
     if (exact && is_dropped(pattern.text)) return Clause();
     if (exact && pattern.text.empty()) require_index_empty(scope_.fields);
@@ -284,15 +306,15 @@ class QueryParser {
     }
     return {std::move(name), offset};
   }
-  // In dialect 1, a field that cannot be searched this way gives kNoField, and so no results.
+  // A field with NOINDEX gives kNoField, and so no results. In dialect 1, so does an unknown or unsuitable
+  // one.
   [[nodiscard]] size_t resolve(const FieldName& field, std::optional<FieldType> type) const {
     const size_t i = schema_.find(field.name);
     const std::string problem = i == kNoField ? "Unknown field"
                                 : type && schema_.fields[i].type != *type
                                     ? std::string("Expected a ") + name_of(*type) + " field"
-                                : !schema_.fields[i].indexed ? "The field has NOINDEX"
-                                                             : "";
-    if (problem.empty()) return i;
+                                    : "";
+    if (problem.empty()) return schema_.fields[i].indexed || !type ? i : kNoField;
     if (!first_dialect_) QueryScanner::fail_at(problem, field.offset, field.name);
     return kNoField;
   }
@@ -422,22 +444,10 @@ class QueryParser {
   // --- vectors ---
 
   VectorSearch vector_search(const FieldName& name) {
-    VectorSearch search;
-    search.field = resolve(name, FieldType::kVector);
-    const VectorOptions& options = schema_.fields[search.field].vector;
-    search.effort = options.ef_runtime;
-    search.epsilon = options.epsilon;
-    const vec::Space space = options.space();
-    const Slice blob = in_.parameter();
-    if (blob.size != space.component_bytes()) {
-      fail("Error parsing vector similarity query: query vector blob size (" + std::to_string(blob.size) +
-           ") does not match index's expected size (" + std::to_string(space.component_bytes()) + ").");
-    }
-    search.vector.resize(space.stored_bytes());
-    if (!space.from_bytes(blob, search.vector.data()))
-      fail("Error parsing vector similarity query: a component of the query vector is not finite");
-    return search;
+    const size_t field = resolve(name, FieldType::kVector);
+    return make_vector_search(schema_, field, in_.parameter());
   }
+
   Clause vector_range(const FieldName& name) {
     if (query_.vector_ranges.size() == kMaxVectorRanges)
       fail("A query is limited to " + std::to_string(kMaxVectorRanges) + " vector ranges");
@@ -493,27 +503,12 @@ class QueryParser {
       if (!clause->proximity.in_order && !equals_nocase(value, "false") && value != "0")
         fail("Bad inorder: " + excerpt(value));
     } else {
-      return false;
+      return name == "phonetic" && (equals_nocase(value, "false") || value == "0");
     }
     if (name != "weight" && clause->kind == ClauseKind::kPhrase)
       fail_unsupported("$" + name + " on a phrase");
     return true;
   }
-  static void set_vector_attribute(const std::string& name, const std::string& value, VectorSearch* search) {
-    if (search == nullptr) fail_unsupported("The attribute `" + excerpt(name) + "` on this clause");
-    if (name == "yield_distance_as") {
-      search->distance_name = value;
-    } else if (name == "ef_runtime") {
-      search->effort = query_count(value, "EF_RUNTIME", 1, kMaxEffort);
-    } else if (name == "epsilon") {
-      search->epsilon = nonnegative_number(value, "EPSILON");
-    } else if (name == "hybrid_policy" && equals_nocase(value, "ADHOC_BF")) {
-      search->exact = true;
-    } else {
-      fail_unsupported("The attribute `" + excerpt(name) + " " + excerpt(value) + "`");
-    }
-  }
-
   QueryScanner in_;
   const Schema& schema_;
   const QueryOptions& options_;
@@ -528,6 +523,45 @@ class QueryParser {
 
 Query parse_query(Slice text, const Schema& schema, const QueryOptions& options) {
   return QueryParser(text, schema, options).parse();
+}
+
+VectorSearch make_vector_search(const Schema& schema, size_t field, Slice blob) {
+  VectorSearch search;
+  search.field = field;
+  const VectorOptions& options = schema.fields[search.field].vector;
+  search.effort = options.ef_runtime;
+  search.epsilon = options.epsilon;
+  const vec::Space space = options.space();
+  if (blob.size != space.component_bytes()) {
+    fail("Error parsing vector similarity query: query vector blob size (" + std::to_string(blob.size) +
+         ") does not match index's expected size (" + std::to_string(space.component_bytes()) + ").");
+  }
+  search.vector.resize(space.stored_bytes());
+  if (!space.from_bytes(blob, search.vector.data()))
+    fail("Error parsing vector similarity query: a component of the query vector is not finite");
+  return search;
+}
+void set_vector_attribute(const std::string& name, const std::string& value, VectorSearch* search) {
+  if (search == nullptr) fail_unsupported("The attribute `" + excerpt(name) + "` on this clause");
+  if (name == "yield_distance_as") {
+    search->distance_name = value;
+  } else if (name == "ef_runtime") {
+    search->effort = query_count(value, "EF_RUNTIME", 1, kMaxEffort);
+  } else if (name == "epsilon") {
+    search->epsilon = nonnegative_number(value, "EPSILON");
+  } else if (name == "hybrid_policy" && equals_nocase(value, "ADHOC_BF")) {
+    search->exact = true;
+  } else if (name == "hybrid_policy" && equals_nocase(value, "BATCHES")) {
+    search->exact = false;
+  } else if (name == "batch_size") {
+    // This and the next trade recall for time in Redis. Here a filter or a cluster costs no recall.
+    query_count(value, "BATCH_SIZE", 1, INT64_MAX);
+  } else if (name == "shard_k_ratio") {
+    if (const double ratio = query_number(value, "SHARD_K_RATIO"); ratio <= 0 || ratio > 1)
+      fail("Bad SHARD_K_RATIO: " + excerpt(value));
+  } else {
+    fail_unsupported("The attribute `" + excerpt(name) + " " + excerpt(value) + "`");
+  }
 }
 
 NumberRange parse_range(Slice low, Slice high) {

@@ -2,7 +2,6 @@
 
 #include <cmath>
 
-#include "base/portable_math.h"
 #include "search/index/stemmer.h"
 
 namespace kvasir::search {
@@ -10,27 +9,6 @@ namespace kvasir::search {
 namespace {
 
 constexpr size_t kWordsPerStep = 8;
-
-// Okapi BM25.
-class Bm25 {
- public:
-  explicit Bm25(const Index& index)
-      : documents_(static_cast<double>(index.documents().size())),
-        average_length_(static_cast<double>(index.total_length()) / std::max(documents_, 1.0)) {}
-
-  [[nodiscard]] double rarity(size_t containing) const {
-    const double n = std::min(static_cast<double>(containing), documents_);
-    return portable_log(1 + (documents_ - n + 0.5) / (n + 0.5));
-  }
-  [[nodiscard]] double saturate(double frequency, const Document& document) const {
-    if (frequency == 0) return 0;
-    return frequency * (kK1 + 1) / (frequency + kK1 * (1 - kB + kB * document.length / average_length_));
-  }
-
- private:
-  static constexpr double kK1 = 1.2, kB = 0.75;
-  double documents_, average_length_;
-};
 
 // Any of some terms, in any of some fields.
 class TermMatcher : public Matcher {
@@ -128,7 +106,7 @@ class WordMatcher final : public TermMatcher {
  public:
   WordMatcher(const Pattern& pattern, bool stemmed, const std::vector<size_t>& fields, const Index& index,
               Work& work)
-      : TermMatcher(index, work, fields), bm25_(index) {
+      : TermMatcher(index, work, fields) {
     const std::vector<Field>& all = index.schema().fields;
     const auto is_text = [](const Field& field) { return field.type == FieldType::kText && field.indexed; };
     const auto stemmed_fields =
@@ -142,9 +120,7 @@ class WordMatcher final : public TermMatcher {
       const size_t before = terms.size();
       const std::string stem = stem_of(pattern.text);
       index.words().inflections_of(stem, &terms);
-      size_t inflected = 0;
-      for (size_t i = before; i < terms.size(); i++) inflected += terms[i]->documents.size();
-      inflections_rarity_ = bm25_.rarity(inflected);
+      for (size_t i = before; i < terms.size(); i++) inflected_documents_ += terms[i]->documents.size();
       if (const Term* root = index.words().find(stem)) terms.push_back(root);
       if (stemmed_fields < std::ssize(fields)) {
         only_unstemmed_ = written_;
@@ -160,7 +136,7 @@ class WordMatcher final : public TermMatcher {
     return seeks_in_own_field(field, word) && std::ranges::find(fields_, field) != fields_.end();
   }
 
-  double score(Id id) override {
+  double score(Id id, const Scorer& scorer) override {
     const Document& document = index_.document(id);
     found_.clear();
     for (const size_t field : fields_) {
@@ -181,23 +157,33 @@ class WordMatcher final : public TermMatcher {
       const Term& term = *terms_[position];
       const bool inflected = !stem_.empty() && term.stem() == stem_;
       if (inflected) inflections += frequency;
-      if (!inflected || term.id == written_) sum += rarity_of(position) * bm25_.saturate(frequency, document);
+      if (!inflected || term.id == written_)
+        sum = scorer.either(sum, scorer.term(rarity_of(position, scorer), frequency, document));
       frequency = 0;
     }
-    return sum + inflections_rarity_ * bm25_.saturate(inflections, document);
+    return scorer.either(sum, scorer.term(rarity_of(terms_.size(), scorer), inflections, document));
+  }
+
+  void list_words(WordSet* out) const override {
+    for (const Term* term : terms_) {
+      work_.spend(4 * Work::kLookupSteps);
+      out->emplace(term->text().view());
+    }
   }
 
  private:
-  double rarity_of(size_t position) {
-    rarities_.resize(terms_.size());
-    if (rarities_[position] == 0) rarities_[position] = bm25_.rarity(terms_[position]->documents.size());
+  // The position after the last term stands for all inflections.
+  double rarity_of(size_t position, const Scorer& scorer) {
+    rarities_.resize(terms_.size() + 1);
+    if (rarities_[position] == 0)
+      rarities_[position] =
+          scorer.rarity(position < terms_.size() ? terms_[position]->documents.size() : inflected_documents_);
     return rarities_[position];
   }
 
-  const Bm25 bm25_;
   std::string stem_;  // empty: the word is not stemmed
   Id written_ = kNoId;
-  double inflections_rarity_ = 0;
+  size_t inflected_documents_ = 0;
   Vector<double> rarities_;                  // 0: not computed yet
   Vector<std::pair<size_t, double>> found_;  // positions in terms_, with the weight of the field
 };
@@ -237,15 +223,21 @@ class PhraseMatcher final : public Matcher {
     }
     return false;
   }
-  double score(Id id) override {
+  double score(Id id, const Scorer& scorer) override {
     double sum = 0;
-    for (const auto& word : words_) sum += word->score(id);
+    for (const auto& word : words_) sum += word->score(id, scorer);
     return sum;
   }
   [[nodiscard]] bool has_words() const override { return true; }
   [[nodiscard]] bool seeks(size_t field, Id word) const override {
     work_.spend(words_.size());
     return std::ranges::any_of(words_, [&](const auto& one) { return one->seeks(field, word); });
+  }
+  void list_words(WordSet* out) const override {
+    for (const auto& word : words_) word->list_words(out);
+  }
+  double spread(Id /*id*/) override {
+    return std::floor(std::sqrt(std::max(static_cast<double>(words_.size()) - 1, 1.0)));
   }
 
  private:
@@ -266,49 +258,12 @@ class PhraseMatcher final : public Matcher {
   Matcher* rarest_ = nullptr;
 };
 
-// Finds the shortest stretch of a field that has a word of each part.
-bool are_near_in_field(std::span<const Id> words, size_t field, std::span<Matcher* const> parts,
-                       const Proximity& proximity, Work& work) {
-  constexpr size_t kUnseen = SIZE_MAX;
-  // For each part, its last position; in order, the last start of a stretch that ends with that part.
-  std::vector<size_t> starts(parts.size(), kUnseen);
-  size_t position = 0;
-  for (const Id word : words) {
-    if (word == kValueEnd) std::ranges::fill(starts, kUnseen);
-    if (word >= kIdLimit) continue;
-    work.spend(parts.size());
-    position++;
-    // From the last part to the first, so that in order one word does not serve two parts.
-    for (size_t i = parts.size(); i-- > 0;) {
-      if (!parts[i]->seeks(field, word)) continue;
-      starts[i] = proximity.in_order && i > 0 ? starts[i - 1] : position;
-      if (proximity.in_order ? i + 1 < parts.size() || starts[i] == kUnseen
-                             : std::ranges::max(starts) == kUnseen)
-        continue;
-      const size_t length = position + 1 - (proximity.in_order ? starts[i] : std::ranges::min(starts));
-      if (length - std::min(length, parts.size()) <= proximity.slop) return true;
-    }
-  }
-  return false;
-}
-
 }  // namespace
 
 std::unique_ptr<Matcher> make_term_matcher(const Clause& clause, const Index& index, Work& work) {
   if (clause.kind == Clause::Kind::kTags) return std::make_unique<TagMatcher>(clause, index, work);
   if (clause.kind == Clause::Kind::kPhrase) return std::make_unique<PhraseMatcher>(clause, index, work);
   return std::make_unique<WordMatcher>(clause.patterns.front(), clause.stemmed, clause.fields, index, work);
-}
-
-bool are_near(const Index& index, const Document& document, std::span<Matcher* const> parts,
-              const Proximity& proximity, Work& work) {
-  const std::vector<Field>& fields = index.schema().fields;
-  for (size_t field = 0; field < fields.size(); field++) {
-    if (fields[field].type == FieldType::kText &&
-        are_near_in_field(document.words(field), field, parts, proximity, work))
-      return true;
-  }
-  return false;
 }
 
 }  // namespace kvasir::search

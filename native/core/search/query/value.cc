@@ -1,5 +1,6 @@
 #include "search/query/value.h"
 
+#include <charconv>
 #include <cmath>
 #include <cstdio>
 
@@ -12,9 +13,30 @@ bool Value::to_number(double* out) const {
   return is_number() || (is_text() && parse_double(bytes(), out));
 }
 
+Value Value::parse_number(Slice text) {
+  double x = 0;
+  if (!parse_double(text, &x)) return {};
+  Value value = stored(x);
+  if (std::abs(x) < kLeastRounded) return value;
+  const auto keep_digits = [&](auto exact) {
+    const auto [end, error] = std::from_chars(text.data, text.end(), exact);
+    if (error == std::errc() && end == text.end())
+      value.size_ = static_cast<uint32_t>(exact - static_cast<__int128>(x));
+  };
+  x < 0 ? keep_digits(int64_t{}) : keep_digits(uint64_t{});
+  return value;
+}
+
 // `out` has kDoubleChars.
 size_t Value::format(char* out) const {
-  const bool whole = std::abs(number_) < 0x1p62 && number_ == std::trunc(number_);
+  const bool is_64_bits = number_ >= -0x1p63 && (number_ < 0x1p64 || remainder() < 0);
+  if (all_digits_ && std::abs(number_) >= kLeastRounded && is_64_bits) {
+    const __int128 exact = static_cast<__int128>(number_) + remainder();
+    if (exact < 0) return format_i64(out, static_cast<int64_t>(exact));
+    return static_cast<size_t>(std::to_chars(out, out + kDoubleChars, static_cast<uint64_t>(exact)).ptr -
+                               out);
+  }
+  const bool whole = std::abs(number_) < 0x1p63 && number_ == std::trunc(number_);
   if (whole) return format_i64(out, static_cast<int64_t>(number_));
   if (std::isnan(number_)) return static_cast<size_t>(std::copy_n("nan", 3, out) - out);
   if (all_digits_ || std::isinf(number_)) return format_double(out, number_);
@@ -40,7 +62,7 @@ Value Value::copy_to(Arena& arena) const {
 }
 
 size_t Value::weight() const {
-  if (!is_list()) return size_;
+  if (!is_list()) return is_text() ? size_ : 0;
   size_t sum = 0;
   for (const Value& item : items()) sum += sizeof(Value) + item.weight();
   return sum;
@@ -52,9 +74,8 @@ void Value::append_identity(std::string* out) const {
     // Adding 0 turns -0 into 0.
     const double canonical = std::isnan(number_) ? NAN : number_ + 0.0;
     out->append(reinterpret_cast<const char*>(&canonical), sizeof canonical);
-  } else if (exists()) {
-    out->append(reinterpret_cast<const char*>(&size_), sizeof size_);
   }
+  if (exists()) out->append(reinterpret_cast<const char*>(&size_), sizeof size_);
   if (is_text()) out->append(bytes().view());
   if (!is_list()) return;
   for (const Value& item : items()) item.append_identity(out);
@@ -75,6 +96,7 @@ int compare_for_sort(const Value& a, const Value& b, bool descending) {
   if (a.is_text()) return compare(a.bytes(), b.bytes());
   if (a.is_number()) {
     const double x = a.number(), y = b.number();
+    if (x == y) return a.remainder() - b.remainder();
     return x < y ? -1 : x > y ? 1 : static_cast<int>(std::isnan(x)) - static_cast<int>(std::isnan(y));
   }
   const size_t shared = std::min(a.items().size(), b.items().size());

@@ -34,6 +34,12 @@ class Value {
     v.all_digits_ = true;
     return v;
   }
+  // Like stored(), but an integer of up to 64 bits keeps the digits that a double lacks. They count for
+  // output,
+  // order and equality, but not in arithmetic. Missing unless the text reads as a number.
+  static Value parse_number(Slice text);
+  // From here on, a double does not have every integer.
+  static constexpr double kLeastRounded = 0x1p53;
   static Value boolean(bool b) { return computed(b ? 1 : 0); }
   static Value text(Slice bytes) { return {Kind::kText, bytes.data, bytes.size}; }
   static Value list(std::span<const Value> items) { return {Kind::kList, items.data(), items.size()}; }
@@ -47,6 +53,8 @@ class Value {
   // Each has its kind as a precondition.
   [[nodiscard]] double number() const { return number_; }
   [[nodiscard]] bool has_all_digits() const { return all_digits_; }
+  // What must be added to number() to get the exact integer.
+  [[nodiscard]] int32_t remainder() const { return static_cast<int32_t>(size_); }
   [[nodiscard]] Slice bytes() const { return {static_cast<const char*>(data_), size_}; }
   [[nodiscard]] std::span<const Value> items() const { return {static_cast<const Value*>(data_), size_}; }
 
@@ -73,7 +81,7 @@ class Value {
 
   Kind kind_ = Kind::kMissing;
   bool all_digits_ = false;
-  uint32_t size_ = 0;
+  uint32_t size_ = 0;  // of a number: its remainder
   union {
     double number_ = 0;
     const void* data_;

@@ -63,12 +63,13 @@ Graph::~Graph() {
 
 size_t Graph::bytes() const { return node_bytes_ + nodes_.bytes() + pending_.bytes() + spare_marks_.bytes(); }
 
-float Graph::walking_distance(Space::View target, const uint8_t* target_sketch, Id id) const {
+float Graph::walking_distance(const Space& space, Space::View target, const uint8_t* target_sketch,
+                              Id id) const {
   if (target_sketch != nullptr) {
-    const float estimate = estimate_distance(space_, target_sketch, sketch(id));
+    const float estimate = estimate_distance(space, target_sketch, sketch(id));
     if (estimate != kNoEstimate) return estimate;
   }
-  return space_.distance(target, view(id));
+  return space.distance(target, view(id));
 }
 
 void Graph::add_node(Id id, const uint8_t* vector, const StrBuf* components) {
@@ -176,7 +177,7 @@ bool Graph::link_next(size_t effort) {
   give_layers(id, own);
   if (shared > 0) {
     effort = std::max(effort, degree_);
-    Searcher searcher(*this, view(id), effort / 4, Searcher::Pausing::kNever);
+    Searcher searcher(*this, view(id), effort / 4, Searcher::Purpose::kLinking);
     std::vector<Neighbor> found = searcher.descend(shared - 1, effort);
     for (unsigned layer = shared; layer-- > 0;) {
       searcher.walk(layer, effort, &found);

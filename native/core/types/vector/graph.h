@@ -175,7 +175,8 @@ class Graph {
   [[nodiscard]] Tail& tail(Id id) const { return *reinterpret_cast<Tail*>(nodes_.at(id) + tail_offset_); }
   [[nodiscard]] const uint8_t* sketch(Id id) const { return nodes_.at(id) + tail_offset_ + sizeof(Tail); }
   // An estimate if there is one, and otherwise exact. `target_sketch` is null for an exact distance.
-  [[nodiscard]] float walking_distance(Space::View target, const uint8_t* target_sketch, Id id) const;
+  [[nodiscard]] float walking_distance(const Space& space, Space::View target, const uint8_t* target_sketch,
+                                       Id id) const;
 
   void add_node(Id id, const uint8_t* vector, const StrBuf* components);
   void free_node(Id id);
@@ -195,6 +196,7 @@ class Graph {
   [[nodiscard]] Id successor_of_entry() const;
 
   Space space_;
+  Space linking_space_ = space_.for_linking();
   size_t degree_;
   Storage storage_ = Storage::kInNodes;
   size_t tail_offset_;

@@ -38,7 +38,8 @@ class Linker {
   // A node keeps this many links, even if others would make better use of its neighbors.
   [[nodiscard]] size_t least_degree() const { return std::max<size_t>(graph_.capacity(layer_) / 8, 1); }
   [[nodiscard]] float distance(Id a, Id b) const {
-    return graph_.walking_distance(graph_.view(a), graph_.sketch_bytes_ != 0 ? graph_.sketch(a) : nullptr, b);
+    return graph_.walking_distance(graph_.linking_space_, graph_.view(a),
+                                   graph_.sketch_bytes_ != 0 ? graph_.sketch(a) : nullptr, b);
   }
 
   Graph& graph_;

@@ -120,7 +120,7 @@ std::optional<std::vector<Neighbor>> walk_for(const Graph& graph, const Query& q
   size_t effort = std::max({query.effort, bounded ? 0 : query.count, size_t{2}});
   if (effort > most_effort) return std::nullopt;
   Searcher searcher(graph, graph.space().view(query.vector), query.filter != nullptr ? SIZE_MAX : query.count,
-                    Searcher::Pausing::kAtYieldPoints);
+                    Searcher::Purpose::kQuery);
   std::vector<Neighbor> found = searcher.descend(0, effort);
   while (effort <= most_effort) {
     if (!searcher.walk(0, effort, &found, query.filter, budget) || found.size() < effort) break;
@@ -135,12 +135,13 @@ std::optional<std::vector<Neighbor>> walk_for(const Graph& graph, const Query& q
 
 }  // namespace
 
-Searcher::Searcher(const Graph& graph, Space::View target, size_t most_copies, Pausing pausing)
+Searcher::Searcher(const Graph& graph, Space::View target, size_t most_copies, Purpose purpose)
     : graph_(graph),
+      space_(purpose == Purpose::kLinking ? graph.linking_space_ : graph.space_),
       target_(target),
       sketch_(graph.sketch_bytes_),
       most_copies_(most_copies),
-      pausing_(pausing) {
+      purpose_(purpose) {
   if (!sketch_.empty()) write_sketch(graph.space(), target, sketch_.data());
   marks_.swap(graph.spare_marks_);
   marks_.resize(graph.nodes_.limit() / 64);
@@ -181,7 +182,7 @@ float Searcher::correct(std::span<Neighbor> neighbors) const {
     if (i + 1 < neighbors.size()) prefetch_components(graph_, neighbors[i + 1].id);
     const float exact = space.distance(target_, graph_.view(neighbors[i].id));
     largest = std::max(largest, std::fabs(std::exchange(neighbors[i].distance, exact) - exact));
-    if (pausing_ == Pausing::kAtYieldPoints) points.pass();
+    if (purpose_ == Purpose::kQuery) points.pass();
   }
   return largest;
 }
@@ -257,7 +258,7 @@ bool Searcher::walk(unsigned layer, size_t effort, std::vector<Neighbor>* found,
       if (n.distance != from.distance || !graph_.same_vector(n.id, from.id) || copies++ < most_copies_)
         visit(n);
     });
-    if (pausing_ == Pausing::kAtYieldPoints) points.pass();
+    if (purpose_ == Purpose::kQuery) points.pass();
   }
   const bool within_budget = marked_.size() <= budget;
   for (const Id id : marked_) marks_[id / 64] = 0;

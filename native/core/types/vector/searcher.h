@@ -11,11 +11,12 @@ namespace kvasir::vec {
 
 class Searcher {
  public:
-  enum class Pausing : uint8_t { kNever, kAtYieldPoints };
+  // Only a query has yield points. Linking measures in Space::for_linking().
+  enum class Purpose : uint8_t { kLinking, kQuery };
 
   // A walk steps from a vector to a copy of it at most `most_copies` times, so that many copies do not crowd
   // out all other nodes.
-  Searcher(const Graph& graph, Space::View target, size_t most_copies, Pausing pausing);
+  Searcher(const Graph& graph, Space::View target, size_t most_copies, Purpose purpose);
   ~Searcher();
   Searcher(const Searcher&) = delete;
   Searcher& operator=(const Searcher&) = delete;
@@ -35,7 +36,7 @@ class Searcher {
   // Returns false if the node was marked already.
   bool mark(Id id);
   [[nodiscard]] float distance(Id id) const {
-    return graph_.walking_distance(target_, sketch_.empty() ? nullptr : sketch_.data(), id);
+    return graph_.walking_distance(space_, target_, sketch_.empty() ? nullptr : sketch_.data(), id);
   }
   // Makes the distances exact, and returns the largest change.
   float correct(std::span<Neighbor> neighbors) const;
@@ -44,10 +45,11 @@ class Searcher {
   void measure(std::span<const Id> ids, const F& visit) const;
 
   const Graph& graph_;
+  const Space& space_;
   const Space::View target_;
   std::vector<uint8_t> sketch_;  // of the target; empty: distances are exact
   const size_t most_copies_;
-  const Pausing pausing_;
+  const Purpose purpose_;
   FlatArray<uint64_t> marks_;  // a bit for each id
   std::vector<Id> marked_;
 };

@@ -5,6 +5,7 @@
 #include <cfloat>
 #include <cmath>
 #include <cstring>
+#include <functional>
 #include <limits>
 #include <vector>
 
@@ -18,6 +19,8 @@ namespace {
 
 size_t bytes_of_components(Component component, size_t dimensions) {
   switch (component) {
+    case Component::kFloat64:
+      return 8 * dimensions;
     case Component::kFloat32:
       return 4 * dimensions;
     case Component::kFloat16:
@@ -93,6 +96,40 @@ bool finish_stored(const Space& space, uint8_t* stored) {
   return sum;
 }
 
+// The sum of term(x, y) over two vectors of doubles. The compiler keeps the four partial sums in registers.
+template <class F>
+double sum_of_doubles(const uint8_t* a, const uint8_t* b, size_t dimensions, const F& term) {
+  double sums[4] = {};
+  const auto at = [&](size_t i) { return term(component_at<double>(a, i), component_at<double>(b, i)); };
+  size_t i = 0;
+  for (; i + 4 <= dimensions; i += 4) {
+    for (size_t lane = 0; lane < 4; lane++) sums[lane] += at(i + lane);
+  }
+  for (; i < dimensions; i++) sums[0] += at(i);
+  return (sums[0] + sums[1]) + (sums[2] + sums[3]);
+}
+
+[[gnu::noinline]] double squared_distance_of_doubles(const uint8_t* a, const uint8_t* b, size_t dimensions) {
+  return sum_of_doubles(a, b, dimensions, [](double x, double y) { return (x - y) * (x - y); });
+}
+
+// The trailer's scale has too few digits for doubles, so the lengths are computed anew.
+[[gnu::noinline]] float dot_distance_of_doubles(const Space& space, const uint8_t* a, const uint8_t* b) {
+  const auto dot = [&](const uint8_t* x, const uint8_t* y) {
+    return sum_of_doubles(x, y, space.dimensions(), std::multiplies<>());
+  };
+  if (space.metric() == Metric::kInnerProduct) return static_cast<float>(1 - dot(a, b));
+  const double lengths = std::sqrt(dot(a, a) * dot(b, b));
+  return lengths == 0 ? 1 : static_cast<float>(std::clamp(1 - dot(a, b) / lengths, 0.0, 2.0));
+}
+
+// A zero vector has no inverse. It counts as a very short one.
+float inverted_distance(double squared_distance, float a_length, float b_length) {
+  constexpr double kShortest = 0x1p-40;
+  const double lengths = std::max<double>(a_length, kShortest) * std::max<double>(b_length, kShortest);
+  return to_finite_float(squared_distance / (lengths * lengths));
+}
+
 }  // namespace
 
 double euclidean_length(std::span<const float> values) {
@@ -143,6 +180,9 @@ bool Space::from_floats(std::span<const float> values, uint8_t* out) const {
     case Component::kFloat32:
       memcpy(out, values.data(), component_bytes_);
       break;
+    case Component::kFloat64:
+      put([](float v) { return double{v}; });
+      break;
     case Component::kFloat16:
       put(to_half);
       break;
@@ -183,6 +223,11 @@ void Space::to_floats(const uint8_t* stored, float* out) const {
     case Component::kFloat32:
       memcpy(out, stored, component_bytes_);
       return;
+    case Component::kFloat64:
+      return get([&](size_t i) {
+        const auto x = component_at<double>(stored, i);
+        return std::fabs(x) <= FLT_MAX ? x : std::numeric_limits<double>::infinity();
+      });
     case Component::kFloat16:
       return get([&](size_t i) { return from_half(component_at<uint16_t>(stored, i)); });
     case Component::kBfloat16:
@@ -204,7 +249,7 @@ void Space::to_floats(const uint8_t* stored, float* out) const {
 float Space::distance(View first, View second) const {
   const uint8_t *const a = first.components, *const b = second.components;
   const simd::DistanceKernels& kernels = *simd::kernels().distances;
-  const bool l2 = metric_ == Metric::kL2;
+  const bool l2 = metric_ == Metric::kL2 || metric_ == Metric::kInverted;
   const auto run = [&](const auto& pair) {
     return static_cast<double>((l2 ? pair.squared_distance : pair.dot)(a, b, dimensions_));
   };
@@ -212,6 +257,10 @@ float Space::distance(View first, View second) const {
   switch (component_) {
     case Component::kFloat32:
       sum = run(kernels.float32);
+      break;
+    case Component::kFloat64:
+      if (!l2) return dot_distance_of_doubles(*this, a, b);
+      sum = squared_distance_of_doubles(a, b, dimensions_);
       break;
     case Component::kFloat16:
       sum = run(kernels.float16);
@@ -236,16 +285,23 @@ float Space::distance(View first, View second) const {
     }
   }
   const bool scaled = component_ == Component::kScaledInt8;
-  if (l2 && !scaled) return static_cast<float>(sum);
+  if (metric_ == Metric::kL2 && !scaled) return static_cast<float>(sum);
 
   const auto x = component_at<Trailer>(first.trailer, 0), y = component_at<Trailer>(second.trailer, 0);
+  if (l2 && !scaled) return inverted_distance(sum, x.length, y.length);
   const double scale = double{x.scale} * y.scale;
   if (!scaled && (!std::isfinite(sum) || scale > 0x1p80)) [[unlikely]]
     sum = wide_dot(*this, a, b);
   const double dot = sum * scale;
-  if (l2)
-    return static_cast<float>(
-        std::max(double{x.length} * x.length + double{y.length} * y.length - 2 * dot, 0.0));
+  if (l2) {
+    const double squared = std::max(double{x.length} * x.length + double{y.length} * y.length - 2 * dot, 0.0);
+    return metric_ == Metric::kL2 ? static_cast<float>(squared)
+                                  : inverted_distance(squared, x.length, y.length);
+  }
+  // The scales are rounded, but a vector must be at 0 from itself.
+  constexpr double kNearlyParallel = 1 - 0x1p-14;
+  if (metric_ == Metric::kCosine && dot > kNearlyParallel && !scaled && memcmp(a, b, component_bytes_) == 0)
+    return 0;
   return static_cast<float>(metric_ == Metric::kCosine ? std::clamp(1 - dot, 0.0, 2.0) : 1 - dot);
 }
 

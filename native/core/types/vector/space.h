@@ -22,12 +22,14 @@ enum class Component : uint8_t {
   kUint8,
   kScaledInt8,  // floats, rounded to 8 bits after scaling the largest one to 127; never -128
   kBit,         // signs, which count as 1 and -1; in 64-bit words, lowest bit first
+  kFloat64,     // within the range of a float, and their distances are rounded to one
 };
 
 enum class Metric : uint8_t {
   kL2,            // the squared Euclidean distance
   kInnerProduct,  // 1 - dot product
   kCosine,        // 1 - cosine, from 0 to 2; a zero vector is at 1 from every vector
+  kInverted,      // kL2 after dividing each vector by its squared length; see Space::for_linking()
 };
 
 double euclidean_length(std::span<const float> values);
@@ -36,7 +38,7 @@ class Space {
  public:
   struct Trailer {
     float scale;   // turns a dot product of components into one of the metric's vectors
-    float length;  // the Euclidean length; only kScaledInt8 with kL2 depends on it
+    float length;  // the Euclidean length; only kInverted, and kScaledInt8 with kL2, depend on it
   };
 
   // A vector whose components may be stored apart from its trailer.
@@ -53,6 +55,12 @@ class Space {
   [[nodiscard]] size_t dimensions() const { return dimensions_; }
   [[nodiscard]] size_t component_bytes() const { return component_bytes_; }
   [[nodiscard]] size_t stored_bytes() const { return component_bytes_ + sizeof(Trailer); }
+  // The space in which a graph chooses its links. It has the same stored form. By the inner product every
+  // vector is nearest to the same few long ones, which cannot take all those links. Inversion (Zhou and
+  // others, 2019) gives a true metric in which the long vectors are neighbors of each other.
+  [[nodiscard]] Space for_linking() const {
+    return {component_, metric_ == Metric::kInnerProduct ? Metric::kInverted : metric_, dimensions_};
+  }
 
   // Both write stored_bytes() to `out`, and return false if the size is wrong or a component is not finite.
   //
