@@ -46,7 +46,7 @@ void fill(Rng& rng, uint8_t* p, size_t n) {
 std::vector<size_t> lengths() {
   std::vector<size_t> all;
   for (size_t n = 0; n <= 300; n++) all.push_back(n);
-  for (const size_t n : {511, 512, 513, 1023, 1024, 1087, 1500, 4096, 5000}) all.push_back(n);
+  for (const size_t n : {511, 512, 513, 1023, 1024, 1087, 1500, 2047, 2048, 4096, 5000}) all.push_back(n);
   return all;
 }
 
@@ -169,6 +169,23 @@ TEST(hll) {
       k->hll_merge(raw.data(), sources, 2);
       CHECK(raw.intact());
       CHECK(memcmp(raw.data(), larger.data(), larger.size()) == 0);
+    }
+  }
+}
+
+// Real registers fall off geometrically from a smallest value, which grows with the cardinality.
+TEST(hll_histogram_from_every_smallest_value) {
+  Rng rng;
+  std::vector<uint8_t> raw(simd::kHllRegisters);
+  for (int least = 0; least < 64; least++) {
+    for (uint8_t& r : raw) r = static_cast<uint8_t>(std::min(63, least + 1 + std::countr_zero(rng.next())));
+    for (const int above : {15, 16, 17, 63, 0})
+      raw[rng.below(raw.size())] = static_cast<uint8_t>(std::min(63, least + above));
+    uint32_t expected[simd::kHllValues] = {}, found[simd::kHllValues];
+    for (const uint8_t r : raw) expected[r]++;
+    for (const Kernels* k : simd::available()) {
+      k->hll_count_raw(raw.data(), found);
+      CHECK(memcmp(found, expected, sizeof found) == 0);
     }
   }
 }

@@ -71,7 +71,13 @@ struct Counter {
 
 KVASIR_TARGET uint64_t popcount(const uint8_t* p, size_t n) {
   __m256i total = _mm256_setzero_si256();
+  uint64_t head_bits = 0;
   if (n >= 512) {
+    // A load across cache lines costs double, so align first.
+    const size_t head = -reinterpret_cast<uintptr_t>(p) & 31;
+    head_bits = kSse42.popcount(p, head);
+    p += head;
+    n -= head;
     Counter counter;
     if (n >= kStreamsFrom) {
       constexpr size_t kStreams = 8;
@@ -86,7 +92,7 @@ KVASIR_TARGET uint64_t popcount(const uint8_t* p, size_t n) {
     total = counter.total();
   }
   for (; n >= 32; p += 32, n -= 32) total = _mm256_add_epi64(total, count_lanes(load(p)));
-  return sum_lanes(total) + kSse42.popcount(p, n);
+  return head_bits + sum_lanes(total) + kSse42.popcount(p, n);
 }
 
 KVASIR_TARGET size_t prefix_of(const uint8_t* p, size_t n, uint8_t value) {
@@ -125,24 +131,50 @@ KVASIR_TARGET void bit_not(uint8_t* out, const uint8_t* a, size_t n) {
   portable::bit_not(out + i, a + i, n - i);
 }
 
-// Unpacks 32 registers from 24 bytes, as unpack_high() in sse42.cc; the upper half is loaded four bytes early
-// so that no load reads outside those 24 bytes.
-KVASIR_TARGET inline __m256i unpack_high(const uint8_t* dense) {
-  const __m256i spread = _mm256_setr_epi8(0, 1, 1, 2, 3, 4, 4, 5, 6, 7, 7, 8, 9, 10, 10, 11, 4, 5, 5, 6, 7, 8,
-                                          8, 9, 10, 11, 11, 12, 13, 14, 14, 15);
-  const __m256i bytes = _mm256_loadu2_m128i(reinterpret_cast<const __m128i*>(dense + 8),
-                                            reinterpret_cast<const __m128i*>(dense));
-  const __m256i pairs = _mm256_mullo_epi16(_mm256_shuffle_epi8(bytes, spread), _mm256_set1_epi32(0x00010010));
-  return _mm256_blendv_epi8(_mm256_srli_epi16(pairs, 2), pairs,
-                            _mm256_set1_epi16(static_cast<int16_t>(0xff00)));
+constexpr size_t kBlockBytes = 24;  // 32 dense registers
+constexpr size_t kBlocksPerPass = 4;
+constexpr size_t kPassBytes = kBlocksPerPass * kBlockBytes;
+
+// Loads a block so that each 16-bit lane has two registers: in bits 0 to 11 of an even lane, and 4 to 15 of
+// an odd one. Unless kAtEdge, it also reads four bytes on either side of the block.
+template <bool kAtEdge>
+KVASIR_TARGET inline __m256i load_pairs(const uint8_t* block) {
+  const __m128i from_0 = _mm_setr_epi8(0, 1, 1, 2, 3, 4, 4, 5, 6, 7, 7, 8, 9, 10, 10, 11);
+  const __m128i from_4 = _mm_setr_epi8(4, 5, 5, 6, 7, 8, 8, 9, 10, 11, 11, 12, 13, 14, 14, 15);
+  if (!kAtEdge) return _mm256_shuffle_epi8(load(block - 4), _mm256_setr_m128i(from_4, from_0));
+  const __m256i bytes = _mm256_loadu2_m128i(reinterpret_cast<const __m128i*>(block + 8),
+                                            reinterpret_cast<const __m128i*>(block));
+  return _mm256_shuffle_epi8(bytes, _mm256_setr_m128i(from_0, from_4));
+}
+
+// Merges the kPassBytes at offset `at` of each source. The maxima are taken where the registers lie in their
+// lanes, so that only the result has to be shifted into bytes.
+template <bool kAtEdge>
+[[gnu::always_inline]] KVASIR_TARGET inline void merge_pass(uint8_t* raw, const uint8_t* const* dense,
+                                                            size_t n, size_t at) {
+  const __m256i first_bits = _mm256_set1_epi32(0x03f0003f), second_bits = _mm256_slli_epi16(first_bits, 6);
+  __m256i first[kBlocksPerPass] = {}, second[kBlocksPerPass] = {};
+  for (size_t s = 0; s < n; s++) {
+#pragma GCC unroll 4
+    for (size_t b = 0; b < kBlocksPerPass; b++) {
+      const __m256i pairs = load_pairs<kAtEdge>(dense[s] + at + b * kBlockBytes);
+      first[b] = _mm256_max_epu16(first[b], pairs & first_bits);
+      second[b] = _mm256_max_epu16(second[b], pairs & second_bits);
+    }
+  }
+  const __m256i align_lanes = _mm256_set1_epi32(0x00010010);
+#pragma GCC unroll 4
+  for (size_t b = 0; b < kBlocksPerPass; b++) {
+    const __m256i low = _mm256_srli_epi16(_mm256_mullo_epi16(first[b], align_lanes), 4);
+    const __m256i high = _mm256_srli_epi16(_mm256_mullo_epi16(second[b], align_lanes), 2);
+    store(raw + 32 * b, _mm256_max_epu8(load(raw + 32 * b), low | high));
+  }
 }
 
 KVASIR_TARGET void hll_merge(uint8_t* raw, const uint8_t* const* dense, size_t n) {
-  const __m256i six_bits = _mm256_set1_epi8(63);
-  for (size_t i = 0, at = 0; i < kHllRegisters; i += 32, at += 24) {
-    __m256i r = _mm256_slli_epi16(load(raw + i), 2);
-    for (size_t s = 0; s < n; s++) r = _mm256_max_epu8(r, unpack_high(dense[s] + at));
-    store(raw + i, _mm256_and_si256(_mm256_srli_epi16(r, 2), six_bits));
+  for (size_t at = 0; at < kHllDenseBytes; at += kPassBytes, raw += 32 * kBlocksPerPass) {
+    const bool at_edge = at == 0 || at + kPassBytes == kHllDenseBytes;
+    at_edge ? merge_pass<true>(raw, dense, n, at) : merge_pass<false>(raw, dense, n, at);
   }
 }
 
@@ -159,20 +191,27 @@ KVASIR_TARGET void hll_pack(uint8_t* dense, const uint8_t* raw) {
   }
 }
 
-}  // namespace
+// For histogram_inl.h.
+using Vector = __m256i;
+constexpr uint8_t kFirstIndex = 0x70;  // a shuffle gives 0 for an index from 0x80 on
+KVASIR_TARGET inline Vector look_up(const uint8_t* table, Vector indexes) {
+  return _mm256_shuffle_epi8(
+      _mm256_broadcastsi128_si256(_mm_loadu_si128(reinterpret_cast<const __m128i*>(table))), indexes);
+}
+KVASIR_TARGET inline bool any_outside(Vector indexes) { return _mm256_movemask_epi8(indexes) != 0; }
+KVASIR_TARGET inline uint32_t sum_bytes(Vector v) {
+  return static_cast<uint32_t>(sum_lanes(_mm256_sad_epu8(v, _mm256_setzero_si256())));
+}
 
-const Kernels kAvx2 = {"avx2",
-                       popcount,
-                       prefix_of,
-                       bit_and,
-                       bit_or,
-                       bit_xor,
-                       bit_not,
-                       hll_merge,
-                       hll_pack,
-                       portable::hll_count_dense,
-                       portable::hll_count_raw,
-                       &kAvx2Distances};
+}  // namespace
+}  // namespace kvasir::simd
+
+#include "simd/histogram_inl.h"
+
+namespace kvasir::simd {
+
+const Kernels kAvx2 = {"avx2",  popcount,  prefix_of, bit_and,         bit_or,        bit_xor,
+                       bit_not, hll_merge, hll_pack,  hll_count_dense, hll_count_raw, &kAvx2Distances};
 
 }  // namespace kvasir::simd
 #endif

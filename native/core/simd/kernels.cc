@@ -14,7 +14,7 @@ namespace {
 
 #ifdef KVASIR_X86
 struct X86Features {
-  bool sse42 = false, avx2 = false, avx512 = false;
+  bool sse42 = false, avx2 = false, avx512bw = false, avx512 = false;
 };
 
 // Uses CPUID because the musl toolchain lacks the run-time support for __builtin_cpu_supports().
@@ -31,14 +31,14 @@ X86Features detect_x86_features() {
   unsigned xcr0 = 0;
   asm volatile("xgetbv" : "=a"(xcr0), "=d"(d) : "c"(0));
   cpu.avx2 = has(xcr0, kYmmState) && has(b, bit_AVX2);
-  cpu.avx512 = has(xcr0, kZmmState) && has(b, bit_AVX512F | bit_AVX512BW | bit_AVX512VL) &&
-               has(c, bit_AVX512VBMI | bit_AVX512VPOPCNTDQ | bit_GFNI);
+  cpu.avx512bw = cpu.avx2 && has(xcr0, kZmmState) && has(b, bit_AVX512F | bit_AVX512BW | bit_AVX512VL);
+  cpu.avx512 = cpu.avx512bw && has(c, bit_AVX512VBMI | bit_AVX512VPOPCNTDQ | bit_GFNI);
   return cpu;
 }
 #endif
 
 struct Sets {
-  std::array<const Kernels*, 4> set{};
+  std::array<const Kernels*, 5> set{};
   size_t size = 0;
 
   Sets() {
@@ -47,6 +47,7 @@ struct Sets {
     const X86Features cpu = detect_x86_features();
     if (cpu.sse42) add(&kSse42);
     if (cpu.avx2) add(&kAvx2);
+    if (cpu.avx512bw) add(&kAvx512Bw);
     if (cpu.avx512) add(&kAvx512);
 #endif
 #ifdef KVASIR_ARM64

@@ -1,5 +1,5 @@
 // The loops over bits, vectors and HyperLogLog registers, one set per instruction set: portable code, SSE4.2
-// with POPCNT, AVX2, AVX-512 (BW, VL, VBMI, VPOPCNTDQ, GFNI) and NEON.
+// with POPCNT, AVX2, AVX-512 with BW and VL, AVX-512 with VBMI, VPOPCNTDQ and GFNI too, and NEON.
 //
 // The set is chosen at process start from the CPU's features (AVX counts as absent if the operating system
 // does not save its registers); select() overrides the choice. All sets give identical results for any

@@ -85,20 +85,29 @@ void hll_pack(uint8_t* dense, const uint8_t* raw) {
   }
 }
 
-}  // namespace
+// For histogram_inl.h.
+#define KVASIR_TARGET
+using Vector = uint8x16_t;
+constexpr uint8_t kFirstIndex = 0;
+inline Vector look_up(const uint8_t* table, Vector indexes) { return vqtbl1q_u8(vld1q_u8(table), indexes); }
+inline bool any_outside(Vector indexes) { return vmaxvq_u8(indexes) >= 16; }
+inline Vector add_bits(Vector* sum, Vector a, Vector b) {
+  const Vector differ = veorq_u8(a, b);
+  const Vector carry = vbslq_u8(differ, *sum, a);
+  *sum = veorq_u8(differ, *sum);
+  return carry;
+}
+inline uint32_t sum_bytes(Vector v) { return vaddlvq_u8(v); }
 
-const Kernels kNeon = {"neon",
-                       popcount,
-                       prefix_of,
-                       bit_and,
-                       bit_or,
-                       bit_xor,
-                       bit_not,
-                       hll_merge,
-                       hll_pack,
-                       portable::hll_count_dense,
-                       portable::hll_count_raw,
-                       &kNeonDistances};
+}  // namespace
+}  // namespace kvasir::simd
+
+#include "simd/histogram_inl.h"
+
+namespace kvasir::simd {
+
+const Kernels kNeon = {"neon",  popcount,  prefix_of, bit_and,         bit_or,        bit_xor,
+                       bit_not, hll_merge, hll_pack,  hll_count_dense, hll_count_raw, &kNeonDistances};
 
 }  // namespace kvasir::simd
 #endif

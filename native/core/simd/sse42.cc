@@ -113,20 +113,32 @@ KVASIR_TARGET void hll_pack(uint8_t* dense, const uint8_t* raw) {
   }
 }
 
-}  // namespace
+// For histogram_inl.h.
+using Vector = __m128i;
+constexpr uint8_t kFirstIndex = 0x70;  // a shuffle gives 0 for an index from 0x80 on
+KVASIR_TARGET inline Vector look_up(const uint8_t* table, Vector indexes) {
+  return _mm_shuffle_epi8(load(table), indexes);
+}
+KVASIR_TARGET inline bool any_outside(Vector indexes) { return _mm_movemask_epi8(indexes) != 0; }
+KVASIR_TARGET inline Vector add_bits(Vector* sum, Vector a, Vector b) {
+  const Vector carry = (a & b) | ((a ^ b) & *sum);
+  *sum ^= a ^ b;
+  return carry;
+}
+KVASIR_TARGET inline uint32_t sum_bytes(Vector v) {
+  const Vector halves = _mm_sad_epu8(v, _mm_setzero_si128());
+  return static_cast<uint32_t>(halves[0] + halves[1]);
+}
 
-const Kernels kSse42 = {"sse4.2",
-                        popcount,
-                        prefix_of,
-                        bit_and,
-                        bit_or,
-                        bit_xor,
-                        bit_not,
-                        hll_merge,
-                        hll_pack,
-                        portable::hll_count_dense,
-                        portable::hll_count_raw,
-                        &kPortableDistances};
+}  // namespace
+}  // namespace kvasir::simd
+
+#include "simd/histogram_inl.h"
+
+namespace kvasir::simd {
+
+const Kernels kSse42 = {"sse4.2", popcount,  prefix_of, bit_and,         bit_or,        bit_xor,
+                        bit_not,  hll_merge, hll_pack,  hll_count_dense, hll_count_raw, &kPortableDistances};
 
 }  // namespace kvasir::simd
 #endif

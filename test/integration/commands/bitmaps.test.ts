@@ -49,7 +49,7 @@ test('DEBUG SIMD forces a set of kernels, and all agree', async () => {
   expect(await client.send('DEBUG', 'SIMD', 'portable')).toBe('portable');
   expect(await client.send('DEBUG', 'SIMD')).toBe('portable');
   const expected = await run();
-  for (const name of ['sse4.2', 'avx2', 'avx512', 'neon']) {
+  for (const name of ['sse4.2', 'avx2', 'avx512bw', 'avx512', 'neon']) {
     const reply = await client.send('DEBUG', 'SIMD', name).catch((error: Error) => error);
     if (reply === name) expect(await run(), name).toEqual(expected);
   }
