@@ -57,7 +57,7 @@ std::string edge_text(Rng& rng) {
 }
 
 void check_packed(const PackedHashView& hash, const Fields& model) {
-  CHECK(hash.size() == model.size() && hash.bytes() <= mem_usable(hash.address()));
+  CHECK(hash.size() == model.size() && hash.own_bytes() <= mem_usable(hash.address()));
   int64_t earliest = PackedHash::kNever;
   bool dated = false;
   PackedHash::Pos at = hash.begin();
@@ -103,7 +103,11 @@ void change_packed(Rng& rng, bool dated, PackedHash* hash, Fields* model) {
   switch (rng.below(4)) {
     case 0:
       field->value = edge_text(rng);
-      return hash->set_value(at, field->value);
+      {
+        const PackedHash::Pos moved = hash->set_value(at, field->value);
+        CHECK(moved == hash->find(name));
+      }
+      return;
     case 1:
       field->deadline = deadline;
       return hash->set_deadline(at, deadline);
@@ -309,20 +313,27 @@ class Simulation {
 TEST(records_match_a_model) {
   const HeapScope heap;
   const size_t used = mem_used();
-  for (uint64_t seed = 1; seed <= 30; seed++) {
+  int shared_steps = 0;
+  for (uint64_t seed = 1; seed <= 50; seed++) {
     Rng rng(seed);
     PackedHash hash = PackedHash::make();
     Fields model;
     for (int step = 0; step < 150; step++) {
       change_packed(rng, seed % 3 != 0, &hash, &model);
       check_packed(hash, model);
+      const size_t bytes = hash.bytes();
+      for (unsigned offer = 0; seed > 20 && offer < SharedNames::kOffers; offer++) hash.share_names();
+      CHECK_EQ(hash.bytes(), bytes);
+      shared_steps += hash.shares_names() ? 1 : 0;
+      check_packed(hash, model);
       if (step % 10 == 0 && !hash.has_deadlines()) check_listpack(hash, model);
     }
     const PackedHash copy = PackedHash::copy_of(hash);
-    mem_free(hash.data());
+    hash.destroy();
     check_packed(copy, model);
-    mem_free(copy.data());
+    copy.destroy();
   }
+  CHECK(shared_steps > 500);
   CHECK_EQ(mem_used(), used);
 }
 

@@ -58,6 +58,7 @@ class KeyWriter {
   }
   [[nodiscard]] int64_t expire_ms() const { return exists() ? entry_->expire_ms() : kNoExpiry; }
   [[nodiscard]] Slice name() const { return key_.key; }
+  [[nodiscard]] uint64_t key_hash() const { return key_.hash; }
   [[nodiscard]] const Database& db() const { return db_; }
 
   // --- editing ---

@@ -233,7 +233,7 @@ RdbLoaded load_redis_hash(RdbInput& in, RdbType type, const EncodingLimits& limi
   return read ? RdbLoaded::kEmpty : RdbLoaded::kCorrupt;
 }
 
-RdbLoaded load(RdbInput& in, RdbType type, const EncodingLimits& limits, Collection* c) {
+RdbLoaded decode(RdbInput& in, RdbType type, const EncodingLimits& limits, Collection* c) {
   if (type >= RdbType::kRedisHashPreRelease && is_redis_version(in.version)) {
     return load_redis_hash(in, type, limits, c);
   }
@@ -248,6 +248,12 @@ RdbLoaded load(RdbInput& in, RdbType type, const EncodingLimits& limits, Collect
   *c = table ? hash_make_table(limits, in.plausible_count(n, kMinElementBytes)) : hash_make(limits, 0, 0);
   const RdbLoaded result = load_fields(in, n, dated, limits, c);
   if (result != RdbLoaded::kOk) kHashOps.destroy(*c);
+  return result;
+}
+
+RdbLoaded load(RdbInput& in, RdbType type, const EncodingLimits& limits, Collection* c) {
+  const RdbLoaded result = decode(in, type, limits, c);
+  if (result == RdbLoaded::kOk) hash_share_loaded_names(c);
   return result;
 }
 

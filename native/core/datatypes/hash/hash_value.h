@@ -23,6 +23,11 @@ class HashWriter : public KeyWriter {
         call_(call),
         clock_(call.ks().field_clock()),
         had_deadlines_(exists() && entry()->type() == Type::kHash && hash_has_deadlines(view())) {}
+  [[gnu::always_inline]] ~HashWriter() {
+    if (last_added_or_removed_.data == nullptr || !exists()) return;
+    hash_share_names(&edit(), last_added_or_removed_, key_hash());
+    unchanged();
+  }
 
   [[nodiscard]] const FieldClock& clock() const { return clock_; }
   // Whether a field had a deadline when the hash was looked up.
@@ -39,12 +44,18 @@ class HashWriter : public KeyWriter {
   [[nodiscard]] HashInput input(int arg) const {
     return {call_.arg(arg), call_.bufs == nullptr ? nullptr : call_.bufs[arg]};
   }
+  // Here and in remove_field(), the bytes of `field` must outlive the writer.
   HashStored set_field(Slice field, const HashInput& value, int64_t deadline = kNoExpiry, bool keep = false,
                        uint64_t hash = 0) {
-    return hash_set(&edit(), call_.core.settings.encodings, field, value, deadline, keep, clock_, hash);
+    const HashStored stored =
+        hash_set(&edit(), call_.core.settings.encodings, field, value, deadline, keep, clock_, hash);
+    if (stored == HashStored::kAdded) last_added_or_removed_ = field;
+    return stored;
   }
   bool remove_field(Slice field, uint64_t hash = 0) {
-    return exists() && hash_remove(&edit(), field, clock_, hash);
+    if (!exists() || !hash_remove(&edit(), field, clock_, hash)) return false;
+    last_added_or_removed_ = field;
+    return true;
   }
   // Reports expired fields that were overwritten, as if they had expired now.
   void report_expired(size_t fields) {
@@ -57,6 +68,7 @@ class HashWriter : public KeyWriter {
   const Call& call_;
   FieldClock clock_;
   bool had_deadlines_;
+  Slice last_added_or_removed_;
 };
 
 // The fields that a command changed. Only these are propagated: a replica ignores deadlines while it applies

@@ -53,7 +53,7 @@ void store_packed(Collection* c, const PackedHash& hash) {
 HashStored set_packed(Collection* c, const EncodingLimits& limits, Slice field, Slice value, int64_t deadline,
                       bool keep, const FieldClock& clock) {
   PackedHash hash = packed(*c);
-  const PackedHash::Pos at = hash.find(field);
+  PackedHash::Pos at = hash.find(field);
   if (at == hash.end()) {
     hash.append(field, value, deadline);
     const size_t fields = hash.size();
@@ -61,9 +61,10 @@ HashStored set_packed(Collection* c, const EncodingLimits& limits, Slice field, 
     if (too_many(limits, fields)) hash_to_big(c);
     return HashStored::kAdded;
   }
-  const bool past = clock.past(hash.deadline(at));
-  hash.set_value(at, value);
-  if (!keep || past) hash.set_deadline(at, deadline);
+  const int64_t had = hash.deadline(at);
+  const bool past = clock.past(had);
+  at = hash.set_value(at, value);
+  if (had != deadline && (!keep || past)) hash.set_deadline(at, deadline);
   store_packed(c, hash);
   return past ? HashStored::kRevived : HashStored::kUpdated;
 }
@@ -112,7 +113,7 @@ void hash_to_big(Collection* c) {
     big_insert(big(to), HashField::make(field, {value.str(digits)}, value.deadline));
   });
   big(to).filed_ms = hash_filed_ms(*c);
-  mem_free(c->data);
+  packed(*c).destroy();
   *c = to;
 }
 
@@ -130,6 +131,24 @@ void hash_expect(Collection* c, const EncodingLimits& limits, size_t fields, siz
   } else if (too_long(limits, longest) || !packed(*c).fits(bytes)) {
     hash_to_table(c);
   }
+}
+
+void hash_share_names(Collection* c, Slice field, uint64_t identity) {
+  if (is_big(*c)) return;
+  PackedHash hash = packed(*c);
+  if (hash.shares_names() || hash.size() > SharedNames::kMaxCount) return;
+  if (hash.size() <= 1 && field.size < SharedNames::kMinBytes) return;
+  if (!SharedNames::may_repeat(field, hash.size(), identity)) return;
+  hash.share_names();
+  c->data = hash.data();
+}
+
+void hash_share_loaded_names(Collection* c) {
+  if (is_big(*c) || hash_size(*c) == 0) return;
+  PackedHash::Record first;
+  packed(*c).read(packed(*c).begin(), &first);
+  char digits[kInt64Chars + 1];
+  hash_share_names(c, first.name.str(digits), reinterpret_cast<uintptr_t>(c->data));
 }
 
 size_t hash_size(CollectionView c) { return is_big(c) ? big(c).dict.size() : packed(c).size(); }
@@ -154,10 +173,11 @@ bool hash_get(CollectionView c, Slice field, const FieldClock& clock, HashValue*
   const PackedHashView small = packed(c);
   const PackedHash::Pos at = small.find(field);
   if (at == small.end()) return false;
-  PackedHash::Record record;
-  small.read(at, &record);
-  if (clock.hides(record.deadline)) return false;
-  *out = HashValue(record);
+  const int64_t deadline = small.deadline(at);
+  if (clock.hides(deadline)) return false;
+  out->deadline = deadline;
+  out->buffer = nullptr;
+  small.read_value(at, out);
   return true;
 }
 
@@ -296,7 +316,7 @@ Collection duplicate(CollectionView c) {
 }
 
 void destroy(Collection c) {
-  if (!is_big(c)) return mem_free(c.data);
+  if (!is_big(c)) return packed(c).destroy();
   BigHash& h = big(c);
   h.dict.clear([](HashField* f) { HashField::destroy(f); });
   h.~BigHash();
@@ -306,7 +326,7 @@ void destroy(Collection c) {
 size_t free_effort(CollectionView c) { return is_big(c) ? big(c).dict.size() : 1; }
 
 size_t bytes(CollectionView c, size_t samples) {
-  if (!is_big(c)) return mem_usable(c.data);
+  if (!is_big(c)) return packed(c).footprint();
   const BigHash& h = big(c);
   size_t sum = mem_usable(c.data) + h.dict.mem_bytes() + h.deadlines.bytes();
   size_t measured = 0, seen = 0;

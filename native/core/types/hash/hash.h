@@ -88,6 +88,11 @@ void hash_expect(Collection* c, const EncodingLimits& limits, size_t fields, siz
 // Converts the hash to an encoding that OBJECT ENCODING reports as hashtable.
 void hash_to_table(Collection* c);
 void hash_to_big(Collection* c);
+// Lets a packed hash share its names with other hashes, after fields were added or removed. `field` is the
+// last of those, and `identity` a hash of the key.
+void hash_share_names(Collection* c, Slice field, uint64_t identity);
+// The same for a hash that has just been decoded.
+void hash_share_loaded_names(Collection* c);
 
 // Includes hidden (expired) fields.
 size_t hash_size(CollectionView c);

@@ -4,6 +4,7 @@
 
 #include "base/alloc.h"
 #include "base/check.h"
+#include "base/copy.h"
 #include "base/numbers.h"
 #include "base/same_bytes.h"
 #include "types/listpack_appender.h"
@@ -12,10 +13,18 @@ namespace kvasir {
 
 static_assert(std::endian::native == std::endian::little);
 
+namespace {
+// Returns the address after the copy.
+[[gnu::always_inline]] inline uint8_t* copy_packed(uint8_t* to, const void* from, size_t n) {
+  copy_short(reinterpret_cast<char*>(to), static_cast<const char*>(from), n);
+  return to + n;
+}
+}  // namespace
+
 // A name, value or deadline in its stored form: the head byte, a number or length, and the text.
 struct PackedHashView::Part {
   Part() = default;
-  explicit Part(Slice s) {
+  [[gnu::always_inline]] explicit Part(Slice s) {
     int64_t v;
     if (may_be_integer(s) && parse_i64(s, &v)) {
       *this = of_number(kInteger, v);
@@ -44,13 +53,26 @@ struct PackedHashView::Part {
 
   [[nodiscard]] size_t size() const { return head_size + text.size; }
   [[nodiscard]] bool lies_in(const PackedHashView& hash) const {
-    return reinterpret_cast<uintptr_t>(text.data) - reinterpret_cast<uintptr_t>(hash.p_) < hash.bytes();
+    return reinterpret_cast<uintptr_t>(text.data) - reinterpret_cast<uintptr_t>(hash.p_) < hash.own_bytes();
   }
   // Returns the address after the last byte written.
-  uint8_t* write(uint8_t* to) const {
-    for (unsigned i = 0; i < head_size; i++) *to++ = head[i];
-    if (text.size > 0) memcpy(to, text.data, text.size);
-    return to + text.size;
+  [[gnu::always_inline]] uint8_t* write(uint8_t* to) const {
+    if (head_size == 1) {
+      *to++ = head[0];
+    } else {
+      to = copy_packed(to, head, head_size);
+    }
+    return copy_packed(to, text.data, text.size);
+  }
+  [[nodiscard, gnu::always_inline]] bool is_stored_at(const uint8_t* at) const {
+    if (*at != head[0]) return false;
+    const char* const stored = reinterpret_cast<const char*>(at);
+    return (head_size == 1 ||
+            same_bytes(stored + 1, reinterpret_cast<const char*>(head) + 1, head_size - 1)) &&
+           same_bytes(stored + head_size, text.data, text.size);
+  }
+  [[nodiscard]] uint8_t last_byte() const {
+    return text.size > 0 ? static_cast<uint8_t>(text.end()[-1]) : head[head_size - 1];
   }
 
   uint8_t head[9] = {};
@@ -58,46 +80,62 @@ struct PackedHashView::Part {
   Slice text;
 };
 
+// skip() for a series of names or of values, which often have the same sizes. If the head byte is unchanged,
+// the previous size is reused. The CPU predicts that branch, so a step need not wait for the head byte to
+// load.
+class PackedHashView::Stride {
+ public:
+  [[gnu::always_inline]] uint32_t step(const uint8_t* base, uint32_t at) {
+    if (const unsigned head = base[at]; head != head_) {
+      size_ = skip(base, at) - at;
+      head_ = head < kText16 ? head : ~0U;
+    }
+    return at + size_;
+  }
+
+ private:
+  unsigned head_ = ~0U;
+  uint32_t size_ = 0;
+};
+
 PackedHashView::Pos PackedHashView::find(Slice name) const {
   const Pos stop = end();
   if (name.size > kMaxBytes) return stop;
   const Part wanted(name);
-  const auto matches = [&](Pos at) {
-    const char* const stored = reinterpret_cast<const char*>(p_) + at;
-    const char* const head = reinterpret_cast<const char*>(wanted.head);
-    return same_bytes(stored + 1, head + 1, wanted.head_size - 1) &&
-           same_bytes(stored + wanted.head_size, wanted.text.data, wanted.text.size);
-  };
-  // Neighbouring records often have the same sizes. If the head byte is unchanged, the previous size is
-  // reused. The CPU predicts that branch, so a step need not wait for the head byte to load.
-  struct Stride {
-    unsigned head = ~0U;
-    Pos size = 0;
-  } names, values;
-  const auto step = [this](Stride& stride, Pos at) {
-    if (const unsigned head = p_[at]; head != stride.head) {
-      stride.size = skip(at) - at;
-      stride.head = head < kText16 ? head : ~0U;
+  // Names tend to differ at their ends, so the last byte is compared first.
+  const uint8_t last = wanted.last_byte();
+  Stride name_stride, value_stride;
+  if (shares_names()) {
+    const uint8_t* const list = names()->data();
+    for (Pos at = begin(); at != stop;) {
+      const uint32_t after = name_stride.step(list, at.name);
+      if (list[after - 1] == last && wanted.is_stored_at(list + at.name)) return at;
+      at = {value_stride.step(p_, after_deadline(at.record)), after};
     }
-    return at + stride.size;
-  };
-  for (Pos record = begin(); record != stop;) {
-    const Pos at = name_at(record);
-    if (p_[at] == wanted.head[0] && matches(at)) return record;
-    record = step(values, step(names, at));
+    return stop;
+  }
+  for (uint32_t record = begin().record; record != stop.record;) {
+    const uint32_t at = after_deadline(record), value = name_stride.step(p_, at);
+    if (p_[value - 1] == last && wanted.is_stored_at(p_ + at)) return {record};
+    record = value_stride.step(p_, value);
   }
   return stop;
 }
 
+size_t PackedHashView::footprint() const {
+  return mem_usable(p_) + (shares_names() ? names()->footprint_per_hash() : 0);
+}
+
 PackedHash PackedHash::make(size_t room) {
   PackedHash hash(mem_alloc(sizeof(Header) + room));
-  hash.header() = {sizeof(Header), 0, 0};
+  hash.header() = Header(size_t{0}, sizeof(Header), false);
   return hash;
 }
 
 PackedHash PackedHash::copy_of(const PackedHashView& other) {
-  PackedHash copy(mem_alloc(other.bytes()));
-  memcpy(copy.p_, other.address(), other.bytes());
+  PackedHash copy(mem_alloc(other.own_bytes()));
+  memcpy(copy.p_, other.address(), other.own_bytes());
+  if (copy.shares_names()) copy.names()->retain();
   copy.set_filed_ms(kNoExpiry);
   return copy;
 }
@@ -113,8 +151,7 @@ PackedHash PackedHash::of_listpack(const ListpackView& lp) {
   }
   const auto bytes = static_cast<uint32_t>(to - hash.p_);
   CHECK(parts % 2 == 0 && bytes <= mem_usable(hash.p_));
-  hash.header().bytes = bytes;
-  hash.header().count = parts / 2;
+  hash.header() = Header(parts / 2, bytes, false);
   return PackedHash(mem_realloc(hash.p_, bytes));
 }
 
@@ -136,24 +173,90 @@ Listpack listpack_of(const PackedHashView& hash) {
 
 size_t PackedHash::cost(Slice text) { return Part(text).size(); }
 
-uint8_t* PackedHash::resize(Pos at, size_t old_size, size_t new_size) {
+void PackedHash::destroy() const {
+  if (shares_names()) names()->release();
+  mem_free(p_);
+}
+
+void PackedHash::share_names() {
+  if (shares_names() || size() > SharedNames::kMaxCount || own_bytes() > kMaxSharingBytes) return;
+  uint8_t list[kMaxSharingBytes], rest[kMaxSharingBytes];
+  uint8_t *list_end = list, *rest_end = rest;
+  const uint8_t* const from = p_;
+  const uint32_t stop = own_bytes();
+  uint32_t copied = 0;
+  for (uint32_t record = begin().record; record != stop; record = skip(from, copied)) {
+    const uint32_t name = after_deadline(record);
+    rest_end = copy_packed(rest_end, from + copied, name - copied);
+    copied = skip(from, name);
+    list_end = copy_packed(list_end, from + name, copied - name);
+  }
+  const auto list_bytes = static_cast<size_t>(list_end - list);
+  if (list_bytes < SharedNames::kMinBytes || list_bytes > SharedNames::kMaxBytes) return;
+  const SharedNames* const shared =
+      SharedNames::offer({reinterpret_cast<const char*>(list), list_bytes}, size());
+  if (shared == nullptr) return;
+  copy_packed(rest_end, from + copied, stop - copied);
+  mem_free(p_);
+  const size_t total = stop - list_bytes;
+  p_ = static_cast<uint8_t*>(memcpy(mem_alloc(total), rest, total));
+  header() = Header(shared, total, header().dated());
+  CHECK(names() == shared);
+}
+
+PackedHash::Pos PackedHash::unshare_names(Pos at) {
+  const Header unshared(size(), bytes(), header().dated());
+  auto* const start = static_cast<uint8_t*>(mem_alloc(unshared.bytes()));
+  const uint8_t *const from = p_, *const list = names()->data();
+  const uint32_t stop = own_bytes();
+  uint8_t* to = start;
+  uint32_t copied = 0;
+  for (Pos field = begin(); field.record != stop;) {
+    const uint32_t value = after_deadline(field.record), next_name = skip(list, field.name);
+    to = copy_packed(to, from + copied, value - copied);
+    to = copy_packed(to, list + field.name, next_name - field.name);
+    copied = value;
+    field = {skip(from, value), next_name};
+  }
+  copy_packed(to, from + copied, stop - copied);
+  destroy();
+  p_ = start;
+  header() = unshared;
+  return {at.record + at.name};
+}
+
+bool PackedHash::extend_shared_names(const Part& name) {
+  SharedNames* const before = names();
+  const size_t list_bytes = before->bytes() + name.size();
+  if (list_bytes > SharedNames::kMaxBytes) return false;
+  uint8_t list[SharedNames::kMaxBytes];
+  name.write(copy_packed(list, before->data(), before->bytes()));
+  const SharedNames* const after = SharedNames::find({reinterpret_cast<const char*>(list), list_bytes});
+  if (after == nullptr) return false;
+  header() = Header(after, own_bytes(), header().dated());
+  before->release();
+  return true;
+}
+
+uint8_t* PackedHash::resize(uint32_t at, size_t old_size, size_t new_size) {
   if (old_size == new_size) return p_ + at;
-  DCHECK(at >= sizeof(Header) && at + old_size <= bytes());
-  const size_t tail = bytes() - at - old_size;
+  DCHECK(at >= sizeof(Header) && at + old_size <= own_bytes());
+  const size_t tail = own_bytes() - at - old_size;
   const size_t total = at + new_size + tail;
   CHECK(total <= UINT32_MAX);
   const size_t usable = mem_usable(p_);
   if (total > usable) p_ = static_cast<uint8_t*>(mem_realloc(p_, total));
   if (tail > 0) memmove(p_ + at + new_size, p_ + at + old_size, tail);
-  header().bytes = static_cast<uint32_t>(total);
+  header().resize(old_size, new_size);
+  DCHECK(own_bytes() == total);
   if (new_size < old_size && total * 4 < usable * 3) p_ = static_cast<uint8_t*>(mem_realloc(p_, total));
   return p_ + at;
 }
 
-PackedHash::Pos PackedHash::make_dated() {
-  if (header().dated) return 0;
+uint32_t PackedHash::make_dated() {
+  if (header().dated()) return 0;
   resize(sizeof(Header), 0, sizeof(Deadlines));
-  header().dated = 1;
+  header().set_dated();
   deadlines() = {kNoExpiry, kNoExpiry};
   return sizeof(Deadlines);
 }
@@ -172,41 +275,58 @@ void PackedHash::update_earliest(int64_t before, int64_t after) {
 }
 
 void PackedHash::append(Slice name, Slice value, int64_t deadline) {
-  const Part parts[] = {Part::of_deadline(deadline), Part(name), Part(value)};
-  CHECK(!parts[1].lies_in(*this) && !parts[2].lies_in(*this));
-  if (deadline != kNoExpiry) make_dated();
-  uint8_t* to = resize(end(), 0, parts[0].size() + parts[1].size() + parts[2].size());
-  for (const Part& part : parts) to = part.write(to);
-  header().count++;
-  update_earliest(kNoExpiry, deadline);
+  const Part name_part(name), value_part(value);
+  CHECK(!name_part.lies_in(*this) && !value_part.lies_in(*this));
+  if (shares_names() &&
+      (own_bytes() + value_part.size() > kMaxSharingBytes || !extend_shared_names(name_part)))
+    unshare_names();
+  const bool named = !shares_names();
+  const size_t size = (named ? name_part.size() : 0) + value_part.size();
+  uint8_t* to;
+  if (deadline == kNoExpiry) {
+    to = resize(own_bytes(), 0, size);
+  } else {
+    const Part deadline_part = Part::of_deadline(deadline);
+    make_dated();
+    update_earliest(kNoExpiry, deadline);
+    to = deadline_part.write(resize(own_bytes(), 0, deadline_part.size() + size));
+  }
+  if (named) {
+    to = name_part.write(to);
+    header().recount(0, 1);
+  }
+  value_part.write(to);
 }
 
-void PackedHash::set_value(Pos at, Slice value) {
+PackedHash::Pos PackedHash::set_value(Pos at, Slice value) {
   const Part part(value);
   CHECK(!part.lies_in(*this));
-  at = skip(name_at(at));
-  part.write(resize(at, skip(at) - at, part.size()));
+  if (shares_names() && own_bytes() + part.size() > kMaxSharingBytes) at = unshare_names(at);
+  const uint32_t old = value_at(at);
+  part.write(resize(old, skip(p_, old) - old, part.size()));
+  return at;
 }
 
 void PackedHash::set_deadline(Pos at, int64_t deadline) {
   const int64_t before = this->deadline(at);
   if (before == deadline) return;
-  at += make_dated();
+  const uint32_t record = at.record + make_dated();
   const Part part = Part::of_deadline(deadline);
-  part.write(resize(at, name_at(at) - at, part.size()));
+  part.write(resize(record, after_deadline(record) - record, part.size()));
   update_earliest(before, deadline);
 }
 
 void PackedHash::erase(Pos at) {
+  if (shares_names()) at = unshare_names(at);
   const int64_t before = deadline(at);
-  resize(at, next(at) - at, 0);
-  header().count--;
+  resize(at.record, next(at).record - at.record, 0);
+  header().recount(1, 0);
   update_earliest(before, kNoExpiry);
 }
 
 void PackedHash::set_filed_ms(int64_t ms) {
-  CHECK(header().dated || ms == kNoExpiry);
-  if (header().dated) deadlines().filed_ms = ms;
+  CHECK(header().dated() || ms == kNoExpiry);
+  if (header().dated()) deadlines().filed_ms = ms;
 }
 
 }  // namespace kvasir

@@ -4,6 +4,9 @@
 //   | Header 8 | Deadlines 16, once a field has had one | record ... |
 //   record: | deadline, if any | name | value |
 //
+// Hashes with the same names in the same order can share them (shared_names.h). Their records then have no
+// name, and the Header points to the list of names.
+//
 // Each part of a record starts with a head byte:
 //
 //   0..231     text of that length           248   text, length u16
@@ -22,6 +25,7 @@
 #include <limits>
 
 #include "base/slice.h"
+#include "types/hash/shared_names.h"
 #include "types/listpack.h"
 #include "types/type.h"
 
@@ -29,8 +33,12 @@ namespace kvasir {
 
 class PackedHashView {
  public:
-  // The offset of a record.
-  using Pos = uint32_t;
+  // The position of a field.
+  struct Pos {
+    uint32_t record;    // offset in the hash
+    uint32_t name = 0;  // offset in the shared names, if there are any
+    bool operator==(const Pos& other) const { return record == other.record; }
+  };
   static constexpr int64_t kNever = std::numeric_limits<int64_t>::max();
   static constexpr size_t kMaxBytes = size_t{1} << 30;
 
@@ -42,36 +50,80 @@ class PackedHashView {
   explicit PackedHashView(const void* data) : p_(static_cast<uint8_t*>(const_cast<void*>(data))) {}
 
   [[nodiscard]] const void* address() const { return p_; }
-  [[nodiscard]] size_t size() const { return header().count; }
-  [[nodiscard]] size_t bytes() const { return header().bytes; }
+  [[nodiscard]] size_t size() const { return shares_names() ? names()->count() : header().count(); }
+  [[nodiscard]] bool shares_names() const { return header().shared(); }
+  // The size with the names, shared or not, so that sharing never decides a hash's encoding.
+  [[nodiscard]] size_t bytes() const { return own_bytes() + (shares_names() ? names()->bytes() : 0); }
+  // The bytes at address().
+  [[nodiscard]] uint32_t own_bytes() const { return header().bytes(); }
+  // Allocated bytes, with this hash's part of shared names.
+  [[nodiscard]] size_t footprint() const;
   // Whether `more` bytes of text may be added.
   [[nodiscard]] bool fits(size_t more) const { return more <= kMaxBytes && bytes() + more <= kMaxBytes; }
-  [[nodiscard]] bool has_deadlines() const { return header().dated && deadlines().earliest != kNoExpiry; }
+  [[nodiscard]] bool has_deadlines() const { return header().dated() && deadlines().earliest != kNoExpiry; }
   // kNever if no field has a deadline.
   [[nodiscard]] int64_t earliest() const { return has_deadlines() ? deadlines().earliest : kNever; }
   // The deadline under which the keyspace's expiry index holds the hash; see hash_filed_ms() in hash.h.
-  [[nodiscard]] int64_t filed_ms() const { return header().dated ? deadlines().filed_ms : kNoExpiry; }
+  [[nodiscard]] int64_t filed_ms() const { return header().dated() ? deadlines().filed_ms : kNoExpiry; }
 
-  [[nodiscard]] Pos begin() const { return sizeof(Header) + (header().dated ? sizeof(Deadlines) : 0); }
-  [[nodiscard]] Pos end() const { return header().bytes; }
+  [[nodiscard]] Pos begin() const {
+    return {static_cast<uint32_t>(sizeof(Header) + (header().dated() ? sizeof(Deadlines) : 0))};
+  }
+  [[nodiscard]] Pos end() const { return {own_bytes()}; }
   // end() if no field has that name.
   [[nodiscard]] Pos find(Slice name) const;
-  [[nodiscard]] Pos next(Pos at) const { return skip(skip(name_at(at))); }
+  [[nodiscard]] Pos next(Pos at) const {
+    return {skip(p_, value_at(at)), shares_names() ? skip(names()->data(), at.name) : 0};
+  }
   [[nodiscard]] int64_t deadline(Pos at) const {
-    return is_deadline(p_[at]) ? integer(at, p_[at] - kDeadline + 1) : kNoExpiry;
+    const unsigned head = p_[at.record];
+    return is_deadline(head) ? integer(p_ + at.record, head - kDeadline + 1) : kNoExpiry;
+  }
+  [[gnu::always_inline]] void read_value(Pos at, ListpackItem* out) const {
+    read_item(p_, value_at(at), out);
   }
   // Reads the record at `at`, and returns next(at).
-  Pos read(Pos at, Record* out) const {
+  [[gnu::always_inline]] Pos read(Pos at, Record* out) const {
     out->deadline = deadline(at);
-    return read_item(read_item(name_at(at), &out->name), &out->value);
+    at.record = after_deadline(at.record);
+    if (shares_names()) {
+      at.name = read_item(names()->data(), at.name, &out->name);
+    } else {
+      at.record = read_item(p_, at.record, &out->name);
+    }
+    return {read_item(p_, at.record, &out->value), at.name};
   }
 
  protected:
   static constexpr unsigned kInteger = 232, kDeadline = 240, kText16 = 248, kText32 = 249;
 
-  struct Header {
-    uint32_t bytes;
-    uint32_t count : 31, dated : 1;
+  // From the highest bit:  | shared 0 | dated | count 30            | bytes 32 |
+  //                        | shared 1 | dated | address of names 48 | bytes 14 |
+  class Header {
+   public:
+    static constexpr unsigned kSharedSizeBits = 14;
+
+    Header(size_t count, size_t bytes, bool dated) : word_((dated ? kDated : 0) | count << 32 | bytes) {}
+    Header(const SharedNames* names, size_t bytes, bool dated)
+        : word_(kShared | (dated ? kDated : 0) | reinterpret_cast<uintptr_t>(names) << kSharedSizeBits |
+                bytes) {}
+
+    [[nodiscard]] bool shared() const { return (word_ & kShared) != 0; }
+    [[nodiscard]] bool dated() const { return (word_ & kDated) != 0; }
+    [[nodiscard]] uint32_t bytes() const {
+      return static_cast<uint32_t>(shared() ? word_ % (1U << kSharedSizeBits) : word_);
+    }
+    [[nodiscard]] size_t count() const { return word_ % kDated >> 32; }
+    [[nodiscard]] SharedNames* names() const {
+      return reinterpret_cast<SharedNames*>(word_ % kDated >> kSharedSizeBits);
+    }
+    void set_dated() { word_ |= kDated; }
+    void resize(size_t removed, size_t added) { word_ += added - removed; }
+    void recount(size_t removed, size_t added) { word_ += (added - removed) << 32; }
+
+   private:
+    static constexpr uint64_t kShared = uint64_t{1} << 63, kDated = uint64_t{1} << 62;
+    uint64_t word_;
   };
   struct Deadlines {
     int64_t filed_ms;
@@ -82,39 +134,48 @@ class PackedHashView {
   [[nodiscard]] Deadlines& deadlines() const { return *reinterpret_cast<Deadlines*>(p_ + sizeof(Header)); }
 
   static bool is_deadline(unsigned head) { return (head & ~7U) == kDeadline; }
-  [[nodiscard]] Pos name_at(Pos at) const { return is_deadline(p_[at]) ? at + 2 + (p_[at] & 7U) : at; }
-  // The position after the name or value at `at`.
-  [[nodiscard]] Pos skip(Pos at) const {
-    const unsigned head = p_[at];
-    if (head < kInteger) return at + 1 + head;
+  [[nodiscard]] SharedNames* names() const { return header().names(); }
+  [[nodiscard]] uint32_t after_deadline(uint32_t record) const {
+    return is_deadline(p_[record]) ? record + 2 + (p_[record] & 7U) : record;
+  }
+  [[nodiscard, gnu::always_inline]] uint32_t value_at(Pos at) const {
+    return shares_names() ? after_deadline(at.record) : skip(p_, after_deadline(at.record));
+  }
+
+  // These read a part at offset `at` of a hash or of shared names, and return the offset after it.
+  [[gnu::always_inline]] static uint32_t skip(const uint8_t* base, uint32_t at) {
+    const unsigned head = base[at];
+    if (head < kInteger) [[likely]]
+      return at + 1 + head;
     ListpackItem unused;
-    return head < kDeadline ? at + 2 + (head & 7U) : read_item(at, &unused);
+    return read_item(base, at, &unused);
   }
-  // The signed number in the `size` bytes after the head at `at`.
-  [[nodiscard]] int64_t integer(Pos at, unsigned size) const {
-    // Loads the eight bytes that end with the number. They lie inside the allocation, because the Header
-    // comes first.
-    int64_t word;
-    memcpy(&word, p_ + at + 1 + size - sizeof word, sizeof word);
-    return word >> (64 - 8 * size);
-  }
-  Pos read_item(Pos at, ListpackItem* out) const {
-    const unsigned head = p_[at];
+  [[gnu::always_inline]] static uint32_t read_item(const uint8_t* base, uint32_t at, ListpackItem* out) {
+    const unsigned head = base[at];
     out->is_int = head >= kInteger && head < kDeadline;
     if (out->is_int) {
-      out->number = integer(at, head - kInteger + 1);
+      out->number = integer(base + at, head - kInteger + 1);
       return at + 2 + (head & 7U);
     }
     uint32_t size = head;
     if (head >= kText16) [[unlikely]] {
       const unsigned width = head == kText16 ? 2 : 4;
-      size = static_cast<uint32_t>(integer(at, width)) & (head == kText16 ? 0xffffU : 0xffffffffU);
+      size = static_cast<uint32_t>(integer(base + at, width)) & (head == kText16 ? 0xffffU : 0xffffffffU);
       at += width;
     }
-    out->text = {reinterpret_cast<const char*>(p_) + at + 1, size};
+    out->text = {reinterpret_cast<const char*>(base) + at + 1, size};
     return at + 1 + size;
   }
+  // The signed number in the `size` bytes after `head`.
+  static int64_t integer(const uint8_t* head, unsigned size) {
+    // Loads the eight bytes that end with the number. They lie inside the allocation, because the Header or
+    // the SharedNames object comes first.
+    int64_t word;
+    memcpy(&word, head + 1 + size - sizeof word, sizeof word);
+    return word >> (64 - 8 * size);
+  }
 
+  class Stride;
   struct Part;
   uint8_t* p_;
 };
@@ -132,10 +193,17 @@ class PackedHash : public PackedHashView {
   static size_t cost(Slice text);
 
   [[nodiscard]] void* data() const { return p_; }
+  // May run on any thread.
+  void destroy() const;
+
+  // Offers the names for sharing, and drops them from the records if they are accepted. Adding or removing a
+  // field can end the sharing, so call this after the last of several changes.
+  void share_names();
 
   // The texts must not point into this hash. Precondition of append(): the name is new.
   void append(Slice name, Slice value, int64_t deadline);
-  void set_value(Pos at, Slice value);
+  // Returns the new position of the field.
+  Pos set_value(Pos at, Slice value);
   void set_deadline(Pos at, int64_t deadline);
   void erase(Pos at);
   // Removes up to `max` fields whose deadline is before `time`, and returns their number. Each is passed to
@@ -146,10 +214,18 @@ class PackedHash : public PackedHashView {
   void set_filed_ms(int64_t ms);
 
  private:
+  // Names and values cannot take a hash with shared names past this size. The rest of the Header's range is
+  // left for deadlines.
+  static constexpr size_t kMaxSharingBytes = size_t{1} << (Header::kSharedSizeBits - 1);
+
+  // Copies shared names back into the records. Returns the new position of the field at `at`.
+  Pos unshare_names(Pos at = {0});
+  // Changes to the shared names that are the present ones followed by `name`. False if there are none.
+  bool extend_shared_names(const Part& name);
   // Replaces `old_size` bytes at `at` by `new_size` bytes, which the caller writes to the returned address.
-  uint8_t* resize(Pos at, size_t old_size, size_t new_size);
+  uint8_t* resize(uint32_t at, size_t old_size, size_t new_size);
   // Adds the Deadlines if they are missing. Returns how far the records have moved.
-  Pos make_dated();
+  uint32_t make_dated();
   // Call after a field's deadline has changed. `before` and `after` may be kNoExpiry.
   void update_earliest(int64_t before, int64_t after);
   void find_earliest();
@@ -162,21 +238,24 @@ template <class F>
 size_t PackedHash::erase_due(int64_t time, size_t max, F&& removed) {
   if (earliest() >= time) return 0;
   size_t n = 0;
-  Pos to = begin();
-  for (Pos at = to, after; at != end(); at = after) {
+  const bool shared = shares_names();
+  if (shared) unshare_names();
+  uint32_t to = begin().record;
+  for (Pos at = begin(), after = at; at != end(); at = after) {
     Record record;
     after = read(at, &record);
     if (n < max && record.deadline != kNoExpiry && record.deadline < time) {
       removed(record);
       n++;
     } else {
-      if (to != at) memmove(p_ + to, p_ + at, after - at);
-      to += after - at;
+      if (to != at.record) memmove(p_ + to, p_ + at.record, after.record - at.record);
+      to += after.record - at.record;
     }
   }
-  header().count -= n;
-  resize(to, end() - to, 0);
+  header().recount(n, 0);
+  resize(to, own_bytes() - to, 0);
   find_earliest();
+  if (shared) share_names();
   return n;
 }
 

@@ -1,0 +1,55 @@
+// A list of field names that packed hashes (packed_hash.h) share: immutable, reference-counted, and freed
+// with the last of them.
+//
+// A list is created only after the same names have been offered several times, so names that do not repeat
+// take no memory here. The tables that find and count lists are caches of a fixed size: a collision costs
+// sharing, never correctness or time. A list belongs to one MemoryAccount, and no other account finds it.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+
+#include "base/slice.h"
+
+namespace kvasir {
+
+class MemoryAccount;
+
+class SharedNames {
+ public:
+  static constexpr size_t kMaxCount = 64;
+  static constexpr size_t kMinBytes = 16, kMaxBytes = 2048;
+  // A list is created by this offer of its names.
+  static constexpr unsigned kOffers = 8;
+
+  // A filter that takes constant time: whether another hash with `count` fields has recently been asked about
+  // with the same `name`. `identity` tells hashes apart, so that rewriting one key does not count.
+  static bool may_repeat(Slice name, size_t count, uint64_t identity);
+  // Returns a new reference to the list with these encoded names, or nullptr.
+  static SharedNames* find(Slice names);
+  // As find(), but counts a miss, and creates the list at the last of kOffers.
+  static SharedNames* offer(Slice names, size_t count);
+
+  void retain() { references_.fetch_add(1, std::memory_order_relaxed); }
+  // May be called on any thread.
+  void release();
+
+  [[nodiscard]] size_t count() const { return count_; }
+  [[nodiscard]] uint32_t bytes() const { return bytes_; }
+  [[nodiscard]] const uint8_t* data() const { return reinterpret_cast<const uint8_t*>(this + 1); }
+  // One hash's part of the list's memory.
+  [[nodiscard]] size_t footprint_per_hash() const;
+
+ private:
+  SharedNames(Slice names, size_t count, uint32_t fingerprint);
+  static SharedNames* find(Slice names, uint32_t fingerprint);
+  [[nodiscard]] uint64_t references() const { return references_.load(std::memory_order_relaxed); }
+
+  std::atomic<uint64_t> references_{1};
+  const MemoryAccount* const account_;
+  const uint32_t fingerprint_;
+  const uint16_t count_, bytes_;
+};
+
+}  // namespace kvasir
