@@ -1,0 +1,139 @@
+/** The requests whose instructions are counted, and the states of the server in which they run. */
+import { encode, infoField, type RespClient } from '../servers/resp.js';
+import { BenchServer, describeProgram } from '../servers/server.js';
+import { type ProfiledServer, waitFor } from './callgrind.js';
+
+const DEPTH = 32;
+const KEYS = 10_000;
+const VALUE = 'v'.repeat(64);
+
+export interface Row {
+  name: string;
+  /** Request number `i`. The numbers go on from the warm-up to the count. */
+  request(i: number): string[];
+  /** The number of requests to count; the default suits short commands. */
+  requests?: number;
+  /** Runs even if the row is not selected, because later rows build on it. */
+  prepare?(client: RespClient, server: ProfiledServer): Promise<unknown>;
+}
+
+/** Rows that run in order on one server. */
+export interface Series {
+  parameters: string[];
+  rows: Row[];
+}
+
+/** Sends requests number `from` to `from + count` in pipelines. */
+export async function send(
+  client: RespClient,
+  request: Row['request'],
+  from: number,
+  count: number,
+): Promise<void> {
+  for (let sent = 0; sent < count; sent += DEPTH) {
+    const batch = Array.from({ length: Math.min(DEPTH, count - sent) }, (_, i) =>
+      encode(request(from + sent + i)),
+    );
+    await client.exchange(batch.join(''), batch.length);
+  }
+}
+
+export function waitForField(
+  client: RespClient,
+  command: string[],
+  name: string,
+  value: string,
+): Promise<boolean> {
+  return waitFor(
+    name,
+    async () => infoField(await client.command(...command), name)?.includes(value) === true,
+  );
+}
+
+const key = (prefix: string, i: number): string => `${prefix}:${`${i % KEYS}`.padStart(12, '0')}`;
+const ten = (words: (j: number) => string[]): string[] =>
+  Array.from({ length: 10 }, (_, j) => words(j)).flat();
+/** One of ten elements, a different one each time that a key comes round. */
+const element = (i: number): string => `field${(i + Math.floor(i / KEYS)) % 10}`;
+const fill = (request: Row['request']) => (client: RespClient) => send(client, request, 0, KEYS);
+const get = (i: number): string[] => ['GET', key('key', i)];
+const set = (i: number): string[] => ['SET', key('key', i), VALUE];
+const setExpiring = (i: number): string[] => ['SET', key('ttl', i), VALUE, 'EX', '86400'];
+const hashOf = (name: string, prefix: string): string[] => [
+  'HSET',
+  name,
+  ...ten((j) => [`${prefix}${j}`, 'some value']),
+];
+const HLLS = ['hll:0', 'hll:1', 'hll:2'];
+
+const STANDALONE: Row[] = [
+  { name: 'GET', request: get, prepare: fill(set) },
+  { name: 'SET', request: set },
+  { name: 'SET with EX', request: setExpiring, prepare: fill(setExpiring) },
+  { name: 'GET and SET in turn', request: (i) => (i % 2 === 0 ? get(i) : set(i)) },
+  { name: 'MGET of 10', request: (i) => ['MGET', ...ten((j) => [key('key', 10 * i + j)])], requests: 32_000 },
+  {
+    name: 'HGET',
+    request: (i) => ['HGET', key('hash', i), element(i)],
+    prepare: fill((i) => hashOf(key('hash', i), 'field')),
+  },
+  { name: 'HSET', request: (i) => ['HSET', key('hash', i), element(i), 'next value'] },
+  { name: 'HSET of 10, new key', request: (i) => hashOf(`same:${i}`, 'field'), requests: 16_000 },
+  {
+    name: 'HSET of 10, new names',
+    request: (i) => hashOf(`other:${i}`, `f${100_000 + i}`),
+    requests: 16_000,
+  },
+  { name: 'LPUSH', request: (i) => ['LPUSH', key('list', i), VALUE] },
+  { name: 'ZADD', request: (i) => ['ZADD', key('zset', i), `${(i * 7919) % 1009}`, element(i)] },
+  {
+    name: 'PFCOUNT of 3',
+    request: () => ['PFCOUNT', ...HLLS],
+    requests: 1600,
+    prepare: fill((i) => ['PFADD', HLLS[i % 3]!, ...ten((j) => [`${i}:${j}`])]),
+  },
+  { name: 'PFMERGE of 3', request: () => ['PFMERGE', 'hll', ...HLLS], requests: 1600 },
+  {
+    name: 'SET, AOF',
+    request: set,
+    async prepare(client) {
+      await client.command('FLUSHALL', 'SYNC');
+      await fill(set)(client);
+      await client.command('CONFIG', 'SET', 'appendonly', 'yes');
+      await waitForField(client, ['INFO'], 'aof_rewrite_in_progress', '0');
+    },
+  },
+  {
+    name: 'SET, AOF and replica',
+    request: set,
+    async prepare(client, { path, port }) {
+      await BenchServer.start(describeProgram('replica', path), 0, ['--replicaof', '127.0.0.1', `${port}`]);
+      await waitForField(client, ['INFO'], 'slave0', 'state=online');
+    },
+  },
+  { name: 'GET, AOF and replica', request: get },
+  {
+    name: 'SET, replica',
+    request: set,
+    prepare: (client) => client.command('CONFIG', 'SET', 'appendonly', 'no'),
+  },
+  { name: 'SET with EX, replica', request: setExpiring, prepare: fill(setExpiring) },
+];
+
+const CLUSTER: Row[] = [
+  {
+    name: 'GET, cluster',
+    request: get,
+    async prepare(client) {
+      await client.command('CLUSTER', 'ADDSLOTSRANGE', '0', '16383');
+      await waitForField(client, ['CLUSTER', 'INFO'], 'cluster_state', 'ok');
+      await fill(set)(client);
+    },
+  },
+  { name: 'SET, cluster', request: set },
+];
+
+export const SERIES: readonly Series[] = [
+  { parameters: [], rows: STANDALONE },
+  { parameters: ['--cluster-enabled', 'yes'], rows: CLUSTER },
+];
