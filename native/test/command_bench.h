@@ -147,12 +147,11 @@ class CommandBench {
     if (changes > 0 && !p.rewritten() && !p.suppressed()) {
       for (const std::string& w : words) append(w, false);
     }
-    for (const Propagation::Item& item : p.items()) {
-      size_t at = 0;
-      for (size_t i = 0; i < item.sizes.size(); at += item.sizes[i++]) {
-        append(Slice(item.bytes.data() + at, item.sizes[i]), i == 0);
-      }
-    }
+    const auto append_all = [&](std::span<const Slice> argv) {
+      for (const Slice& word : argv) append(word, &word == argv.data());
+    };
+    if (p.rewritten()) append_all(p.replacement());
+    for (const Propagation::Item& item : p.items()) append_all(item.argv());
     return out;
   }
 };

@@ -18,11 +18,7 @@ struct Bench : CommandBench {
     std::string out;
     for (const Propagation::Item& item : propagation.items_before()) {
       out += out.empty() ? "" : " | ";
-      size_t at = 0;
-      for (const uint32_t size : item.sizes) {
-        out += (at == 0 ? "" : " ") + item.bytes.substr(at, size);
-        at += size;
-      }
+      for (const Slice& word : item.argv()) out += (&word == item.argv().data() ? "" : " ") + word.str();
     }
     return out;
   }

@@ -273,7 +273,7 @@ TEST(requests_that_begin_as_the_one_before) {
                                                            "get",
                                                            "another key",
                                                        });
-  const std::string ping = multibulk({"ping"}), set = multibulk({"set", "k", std::string(100, 'v')});
+  const std::string ping = multibulk({"ping"}), set = multibulk({"set", "k", std::string(1000, 'v')});
   CHECK_EQ(alike({get, other, get}), 2);
   CHECK_EQ(alike({get, other, get}, false), 0);
   // What comes between has been forgotten, whatever it was.
@@ -294,6 +294,24 @@ TEST(requests_that_begin_as_the_one_before) {
     driver.end_turn();
   }
   CHECK_EQ(driver.alike, 1);
+}
+
+// Byte by byte, a request takes none of the fast paths.
+TEST(fast_paths_agree_on_every_byte_of_a_length_line) {
+  for (const size_t size : {0, 9, 10, 99, 100, 999}) {
+    const std::string request = multibulk({"get", std::string(size, '1')});
+    for (size_t at = request.find("get") + 3, stop = at + 8; at < stop; at++) {
+      for (int byte = 0; byte < 256; byte++) {
+        std::string changed = request;
+        changed[at] = static_cast<char>(byte);
+        const std::string stream = multibulk({"get", "a key"}) + changed;
+        ParserDriver driver(limits());
+        driver.read(stream.data(), stream.size());
+        int reads = 0;
+        CHECK(driver.parsed() == parse(stream, limits(), [&reads] { return ++reads < 50 ? 1 : 500; }));
+      }
+    }
+  }
 }
 
 TEST(a_shape_is_that_of_a_long_last_argument) {

@@ -91,7 +91,7 @@ TEST(large_pops_come_in_batches) {
   for (const int n : {1025, 1600}) {
     b.run("SPOP s " + std::to_string(n));
     CHECK_EQ(b.propagation.items().size(), size_t{2});
-    CHECK_EQ(b.propagation.items()[0].sizes.size(), size_t{1026});
+    CHECK_EQ(b.propagation.items()[0].argv().size(), size_t{1026});
     CHECK_EQ(b.changes, static_cast<uint64_t>(n));
   }
   CHECK_EQ(b.run("SCARD s"), ":375");

@@ -72,6 +72,7 @@ std::vector<std::string> CommandsBinding::load(const std::vector<NativeCommand>&
         continue;
       }
       c->handler = it->second;
+      c->only_accesses_keys = c->declares_only_keys();
       handlers.erase(it);
     }
     by_id[declared.id] = core.table.add(std::move(c));

@@ -321,7 +321,7 @@ struct Totals {
   int64_t small, large, active_slabs, slabs;
 };
 
-Totals totals_of(const MemoryAccount& account) {
+[[gnu::always_inline]] inline Totals totals_of(const MemoryAccount& account) {
   Totals sum{account.small_bytes, account.large_bytes, 0, 0};
   const auto add = [&sum](const Heap* h) {
     sum.small += h->used.load(std::memory_order_relaxed);

@@ -49,7 +49,7 @@ inline uint16_t crc16(const Slice& s) {
 
 // 0..16383. Only the hash tag counts if there is one: the text between the first '{' and the next '}', unless
 // empty.
-inline unsigned key_slot(const Slice& key) {
+[[gnu::noinline]] inline unsigned key_slot(const Slice& key) {
   Slice hashed = key;
   if (key.size != 0) {
     if (const auto* open = static_cast<const char*>(memchr(key.data, '{', key.size))) {

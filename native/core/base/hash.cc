@@ -4,18 +4,18 @@
 
 namespace kvasir {
 
-namespace hash_detail {
-
-HashSeed seed = [] {
+namespace {
+hash_detail::SipState seeded_state = [] {
   HashSeed s;
   random_bytes(&s, sizeof(s));
-  return s;
+  return hash_detail::SipState(s);
 }();
+}  // namespace
 
-uint64_t sip12_long(const char* p, size_t n) { return sip12(p, n, seed); }
+[[gnu::flatten, gnu::noinline]] uint64_t hash_detail::seeded_sip12(const char* p, size_t n) {
+  return sip12(p, n, seeded_state);
+}
 
-}  // namespace hash_detail
-
-void set_hash_seed(const HashSeed& s) { hash_detail::seed = s; }
+void set_hash_seed(const HashSeed& s) { seeded_state = hash_detail::SipState(s); }
 
 }  // namespace kvasir

@@ -20,8 +20,6 @@ namespace hash_detail {
 
 static_assert(std::endian::native == std::endian::little, "blocks are read little-endian");
 
-extern HashSeed seed;
-
 inline uint64_t load64(const char* p) {
   uint64_t v;
   memcpy(&v, p, 8);
@@ -76,31 +74,37 @@ struct SipState {
   }
 };
 
-inline uint64_t sip12(const char* p, size_t n, const HashSeed& s) {
-  SipState st(s);
-  const uint64_t length = static_cast<uint64_t>(n) << 56;
-  for (; n >= 8; p += 8, n -= 8) st.block(load64(p));
-  st.block(load_tail(p, n) | length);
+[[gnu::always_inline]] inline uint64_t sip12(const char* p, size_t n, SipState st) {
+  uint64_t last = static_cast<uint64_t>(n) << 56;
+  if (n < 8) {
+    last |= load_tail(p, n);
+  } else {
+    const char* const last_word = p + n - 8;
+    // Two shifts, because one of 64 bits is undefined.
+    last |= load64(last_word) >> 8 >> (~n % 8 * 8);
+    do {
+      st.block(load64(p));
+      p += 8;
+    } while (p <= last_word);
+  }
+  st.block(last);
   return st.finish();
 }
 
-uint64_t sip12_long(const char* p, size_t n);
+// Hashes with the process's seed.
+uint64_t seeded_sip12(const char* p, size_t n);
 
 }  // namespace hash_detail
-
-inline constexpr size_t kHashInlineMax = 32;
 
 // The seed is random from the start of the process; a configured one has to be set before the first table
 // exists.
 void set_hash_seed(const HashSeed& seed);
 
-inline uint64_t hash_bytes(const Slice& s) {
-  if (s.size > kHashInlineMax) [[unlikely]]
-    return hash_detail::sip12_long(s.data, s.size);
-  return hash_detail::sip12(s.data, s.size, hash_detail::seed);
+[[gnu::always_inline]] inline uint64_t hash_bytes(const Slice& s) {
+  return hash_detail::seeded_sip12(s.data, s.size);
 }
 inline uint64_t hash_bytes(const Slice& s, const HashSeed& seed) {
-  return hash_detail::sip12(s.data, s.size, seed);
+  return hash_detail::sip12(s.data, s.size, hash_detail::SipState(seed));
 }
 
 // Returns `known` if it is nonzero, and otherwise computes the hash.

@@ -8,6 +8,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <cstring>
 
 #include "base/slice.h"
 
@@ -47,12 +48,22 @@ inline constexpr std::array<char, 200> kTwoDigits = [] {
 inline const char* two_digits(unsigned v) { return &detail::kTwoDigits[2 * v]; }
 
 unsigned decimal_digits(uint64_t v);
-size_t format_u64(char* out, uint64_t v);
+[[gnu::noinline]] size_t format_u64(char* out, uint64_t v);
 size_t format_i64(char* out, int64_t v);
 // Writes the RESP length line "<type><v>CRLF": at most kInt64Chars + 3 bytes.
 inline size_t format_length_line(char* out, char type, uint64_t v) {
   out[0] = type;
-  const size_t n = 1 + format_u64(out + 1, v);
+  // Most lengths have one or two digits.
+  size_t n;
+  if (v < 10) {
+    out[1] = static_cast<char>('0' + v);
+    n = 2;
+  } else if (v < 100) {
+    memcpy(out + 1, two_digits(static_cast<unsigned>(v)), 2);
+    n = 3;
+  } else {
+    n = 1 + format_u64(out + 1, v);
+  }
   out[n] = '\r';
   out[n + 1] = '\n';
   return n + 2;

@@ -152,33 +152,26 @@ class Dict {
   [[nodiscard]] Slot find_slot(const Slice& key, uint64_t h) { return locate(key, h); }
 
   // Prefetching in two stages, for batches: issue stage 1 for all keys, then stage 2 for all, then the
-  // lookups. Stage 1: the bucket. Stage 2 (reads the bucket): the elements that match, or the child if none
+  // lookups. Stage 1: the bucket. Stage 2 (reads the bucket): the element that matches, or the child if none
   // does.
-  void prefetch_bucket(uint64_t h) const {
-    if (table_[0] != nullptr) kvasir::prefetch(bucket_of(table_of(h), h));
+  [[gnu::always_inline]] void prefetch_bucket(uint64_t h) const {
+    if (table_[0] != nullptr) kvasir::prefetch(chain_of(h).top);
   }
-  void prefetch_elem(uint64_t h) const {
+  [[gnu::always_inline]] void prefetch_elem(uint64_t h) const {
     if (table_[0] == nullptr) return;
-    const unsigned t = table_of(h);
-    const Bucket* b = bucket_of(t, h);
-    const uint64_t extra = extra_of(h, extra_base(exp_[t]));
-    bool any = false;
+    const auto [b, extra, t] = chain_of(h);
     for (unsigned m = b->match(tag_of(h)); m != 0; m &= m - 1) {
-      const uint64_t word = b->slots[lowest(m)];
-      if ((word & ~dict::kAddressMask) != extra) continue;
-      prefetch(elem_of(word));
-      any = true;
+      const uint64_t bits = b->slots[lowest(m)] ^ extra;
+      if (bits >> dict::kAddressBits == 0) return prefetch(std::bit_cast<Elem>(bits));
     }
-    if (!any && b->chained()) kvasir::prefetch(b->child());
+    if (b->chained()) kvasir::prefetch(b->child());
   }
 
   // Returns the element that most likely has this hash, or none if the chain's first bucket has no candidate.
   // Reads only the bucket.
   [[nodiscard]] ConstElem guess(uint64_t h) const {
     if (table_[0] == nullptr) return Elem{};
-    const unsigned t = table_of(h);
-    const Bucket* b = bucket_of(t, h);
-    const uint64_t extra = extra_of(h, extra_base(exp_[t]));
+    const auto [b, extra, t] = chain_of(h);
     for (unsigned m = b->match(tag_of(h)); m != 0; m &= m - 1) {
       const uint64_t word = b->slots[lowest(m)];
       if ((word & ~dict::kAddressMask) == extra) return elem_of(word);
@@ -201,9 +194,7 @@ class Dict {
   // insert_at().
   [[nodiscard]] Slot find_or_prepare(const Slice& key, uint64_t h, InsertPoint* at) {
     before_insert();
-    const unsigned t = table_of(h);
-    Bucket* const top = bucket_of(t, h);
-    const uint64_t extra = extra_of(h, extra_base(exp_[t]));
+    const auto [top, extra, t] = chain_of(h);
     at->bucket_ = nullptr;
     at->hash_ = h;
     at->table_ = static_cast<uint8_t>(t);
@@ -562,11 +553,22 @@ class Dict {
   static constexpr size_t kGrowAbove = 100, kGrowAboveHard = 500;
   static constexpr size_t kShrinkBelow = 13, kShrinkBelowHard = 3;
 
-  [[nodiscard]] Slot locate(const Slice& key, uint64_t h) const {
+  // Where the elements with a hash are, and the hash bits that their slot words have.
+  struct Chain {
+    Bucket* top;
+    uint64_t extra;
+    unsigned table;
+  };
+  [[nodiscard, gnu::always_inline]] Chain chain_of(uint64_t h) const {
+    const uint64_t index = h & mask(0);
+    if (index >= cursor_) [[likely]]
+      return {table_[0] + index, extra_of(h, extra_base(exp_[0])), 0};
+    return {bucket_of(1, h), extra_of(h, extra_base(exp_[1])), 1};
+  }
+
+  [[nodiscard, gnu::flatten]] Slot locate(const Slice& key, uint64_t h) const {
     if (table_[0] == nullptr) return {};
-    const unsigned t = table_of(h);
-    Bucket* const top = bucket_of(t, h);
-    const uint64_t extra = extra_of(h, extra_base(exp_[t]));
+    const auto [top, extra, t] = chain_of(h);
     for (Bucket* b = top;;) {
       for (unsigned m = b->match(tag_of(h)); m != 0; m &= m - 1) {
         const unsigned pos = lowest(m);
@@ -598,15 +600,16 @@ class Dict {
   static uint8_t tag_of(uint64_t h) { return static_cast<uint8_t>(h >> 56); }
   static unsigned lowest(unsigned m) { return static_cast<unsigned>(__builtin_ctz(m)); }
 
-  static constexpr unsigned extra_base(unsigned exp) { return exp < 8 ? 0 : exp < 24 ? 8 : 24; }
+  static constexpr unsigned extra_base(unsigned exp) { return dict::kSizes.extra_base[exp]; }
   // The hash bits [base, base + 16) in the place where a slot word has them.
   static uint64_t extra_of(uint64_t h, unsigned base) { return h >> base << dict::kAddressBits; }
   // The low base + 16 bits of the hash of an element in bucket `index`.
   static uint64_t known_hash(uint64_t word, size_t index, unsigned base) {
     return (index & ((uint64_t{1} << base) - 1)) | (word >> dict::kAddressBits << base);
   }
-  static bool holds(uint64_t word, uint64_t extra, const Slice& key) {
-    return (word & ~dict::kAddressMask) == extra && same_bytes(Traits::key(elem_of(word)), key);
+  [[gnu::always_inline]] static bool holds(uint64_t word, uint64_t extra, const Slice& key) {
+    const uint64_t bits = word ^ extra;
+    return bits >> dict::kAddressBits == 0 && same_bytes(Traits::key(std::bit_cast<Elem>(bits)), key);
   }
   static void prefetch(Elem e) {
     if constexpr (requires { Traits::prefetch(e); }) {
@@ -649,7 +652,7 @@ class Dict {
       }
     }
   }
-  [[nodiscard]] uint64_t mask(unsigned t) const { return (uint64_t{1} << exp_[t]) - 1; }
+  [[nodiscard]] uint64_t mask(unsigned t) const { return dict::kSizes.mask[exp_[t]]; }
   [[nodiscard]] unsigned table_of(uint64_t h) const { return (h & mask(0)) < cursor_ ? 1 : 0; }
   [[nodiscard]] Bucket* bucket_of(unsigned t, uint64_t h) const { return &table_[t][h & mask(t)]; }
   [[nodiscard]] size_t first_bucket(unsigned t) const { return t == 0 ? cursor_ : 0; }

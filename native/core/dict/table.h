@@ -17,6 +17,21 @@ inline constexpr size_t kMapThreshold = size_t{1} << 20;
 // The unit in which a mapped array is returned to the OS: one huge page.
 inline constexpr size_t kDiscardBytes = size_t{2} << 20;
 
+// For an array of 2^exp buckets: the mask of an index, and the first hash bit that slot words store (dict.h).
+// A lookup takes fewer instructions than computing them.
+struct Sizes {
+  uint64_t mask[64];
+  uint8_t extra_base[64];
+};
+inline constexpr Sizes kSizes = [] {
+  Sizes sizes{};
+  for (unsigned exp = 0; exp < 64; exp++) {
+    sizes.mask[exp] = (uint64_t{1} << exp) - 1;
+    sizes.extra_base[exp] = exp < 8 ? 0 : exp < 24 ? 8 : 24;
+  }
+  return sizes;
+}();
+
 // A zeroed, cache-line-aligned array of `buckets` (a power of two). Returns nullptr when out of memory.
 Bucket* table_try_alloc(size_t buckets);
 void table_free(Bucket* table, size_t buckets);

@@ -24,17 +24,6 @@ const Slice kExecCommand[] = {{"EXEC", 4}};
 
 Slice delete_command(bool lazy) { return lazy ? Slice("UNLINK", 6) : Slice("DEL", 3); }
 
-std::vector<Slice> arguments_of(const Propagation::Item& item) {
-  std::vector<Slice> argv;
-  argv.reserve(item.sizes.size());
-  const char* at = item.bytes.data();
-  for (const uint32_t size : item.sizes) {
-    argv.emplace_back(at, size);
-    at += size;
-  }
-  return argv;
-}
-
 }  // namespace
 
 Propagator::Propagator(Core* core, const Parts& parts) : core_(*core), parts_(parts) {}
@@ -42,7 +31,8 @@ Propagator::Propagator(Core* core, const Parts& parts) : core_(*core), parts_(pa
 bool Propagator::has_readers() const { return parts_.stream.active() || parts_.exports.any(); }
 
 template <class Append>
-void Propagator::append_for(Execution& execution, const Append& append_effects) {
+[[gnu::always_inline]] inline void Propagator::append_for(Execution& execution,
+                                                          const Append& append_effects) {
   const ReplicationLog& stream = parts_.stream;
   const uint64_t before = stream.offset();
   const int stream_db = stream.database();
@@ -57,20 +47,31 @@ void Propagator::append_for(Execution& execution, const Append& append_effects) 
 void Propagator::propagate(const Call& call, bool changed) {
   const Propagation& p = call.effects;
   Execution& execution = call.execution;
+  if (!changed || p.has_items() || p.suppressed() || p.forced() || call.command.replica_needs != 0 ||
+      execution.depth != 0 || execution.group != nullptr) [[unlikely]]
+    return propagate_effects(call, changed);
+  const std::span<const Slice> argv = p.rewritten() ? p.replacement() : call.argv;
+  append_for(execution, [&] { append(call.client.db, argv, execution.targets); });
+}
+
+void Propagator::propagate_effects(const Call& call, bool changed) {
+  const Propagation& p = call.effects;
+  Execution& execution = call.execution;
   const ReplicationLog& stream = parts_.stream;
   const bool unread = p.replicas_only() && stream.readers() == (parts_.aof.active() ? 1U : 0U);
   const bool itself = (changed || (p.forced() && !unread)) && !p.suppressed() && !p.rewritten();
-  const size_t count = p.items_before().size() + p.items().size() + (itself ? 1 : 0);
+  const size_t count = p.items_before().size() + p.items().size() + (itself || p.rewritten() ? 1 : 0);
   if (count == 0) return;
   const int db = call.client.db;
   const uint8_t targets = execution.targets;
   if (call.command.replica_needs != 0) [[unlikely]]
     note_needs(call, call.command.replica_needs);
   const auto each_effect = [&](const auto& visit) {
-    for (const auto& item : p.items_before()) visit(item.db, arguments_of(item), targets);
+    for (const auto& item : p.items_before()) visit(item.db(), item.argv(), targets);
     if (itself)
       visit(db, call.argv, p.replicas_only() ? static_cast<uint8_t>(targets & kToReplicas) : targets);
-    for (const auto& item : p.items()) visit(db, arguments_of(item), targets);
+    if (p.rewritten()) visit(db, p.replacement(), targets);
+    for (const auto& item : p.items()) visit(db, item.argv(), targets);
   };
   if (count == 1 && execution.depth == 0 && execution.group == nullptr) [[likely]] {
     append_for(execution, [&] {
@@ -84,13 +85,13 @@ void Propagator::propagate(const Call& call, bool changed) {
 
 EffectGroup& Propagator::group_of(Execution& execution) {
   if (execution.group == nullptr)
-    execution.group = spare_group_ != nullptr ? std::move(spare_group_) : std::make_unique<EffectGroup>();
+    execution.group = spare_group_ != nullptr ? spare_group_.release() : new EffectGroup;
   return *execution.group;
 }
 
 void Propagator::commit(Execution& execution) {
   CHECK(execution.group != nullptr);
-  std::unique_ptr<EffectGroup> group = std::move(execution.group);
+  std::unique_ptr<EffectGroup> group(std::exchange(execution.group, nullptr));
   const bool wrapped = group->size() > 1;
   append_for(execution, [&] {
     if (wrapped) append(-1, kMultiCommand, kToAll);

@@ -73,6 +73,8 @@ class Propagator {
   void note_time();
 
  private:
+  // propagate() for any command but a top-level write with a single effect.
+  [[gnu::noinline]] void propagate_effects(const Call& call, bool changed);
   EffectGroup& group_of(Execution& execution);
   void apply_role(bool replica);
   // `targets` holds ReplicateTo bits.

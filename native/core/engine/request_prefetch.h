@@ -13,15 +13,15 @@ class RequestPrefetch {
   explicit RequestPrefetch(Keyspace* keyspace) : keyspace_(*keyspace) {}
 
   // Stage 1: prefetches the hash bucket of the request's first key in database `db`.
-  void bucket(const Pending& p, int db) {
+  [[gnu::always_inline]] void bucket(const Pending& p, int db) {
     if (p.hash != 0) keyspace_.db(db).prefetch_bucket(KeyRef({}, p.hash, p.slot));
   }
-  void entry(const Pending& p, int db) {
+  [[gnu::always_inline]] void entry(const Pending& p, int db) {
     if (p.hash != 0) keyspace_.db(db).prefetch_entry(KeyRef({}, p.hash, p.slot));
   }
   // Stage 3: notes the part of a collection that the command will read, for the next run_values() to
   // prefetch.
-  void add_value(Pending* p, int db) {
+  [[gnu::always_inline]] void add_value(Pending* p, int db) {
     const Command* c = p->command;
     if (c == nullptr || c->element < 0 || p->hash == 0) return;
     const auto at = static_cast<uint32_t>(c->element);

@@ -26,12 +26,15 @@ struct EntryTraits {
     const size_t limit = MemoryAccount::current().table_growth_limit;
     return limit == 0 || used_memory() + bytes <= limit;
   }
-  static Slice key(Elem e) { return e->key(); }
+  [[gnu::always_inline]] static Slice key(Elem e) { return e->key(); }
   static uint64_t hash(Slice key) { return hash_bytes(key); }
-  // An entry starts anywhere in a cache line. Two lines usually hold the header, the key and a short value.
+  // Enough for the header, the key and a short value. An entry starts anywhere in a cache line, so these
+  // bytes lie in two or three.
+  static constexpr size_t kPrefetchedBytes = 96;
   static void prefetch(const Entry* e) {
     kvasir::prefetch(e);
     kvasir::prefetch(reinterpret_cast<const char*>(e) + 64);
+    kvasir::prefetch(reinterpret_cast<const char*>(e) + kPrefetchedBytes - 1);
   }
 };
 using EntryDict = Dict<EntryTraits>;
@@ -160,7 +163,7 @@ class Database {
   }
   // The slots that scan() has skipped as sparse since the last call, some more than once.
   std::vector<int> take_sparse_slots() { return std::exchange(sparse_, {}); }
-  void prefetch_bucket(const KeyRef& k) const {
+  [[gnu::always_inline]] void prefetch_bucket(const KeyRef& k) const {
     if (const SlotDicts* d = slot(k.slot)) d->keys.prefetch_bucket(k.hash);
   }
   // The key's likely entry, without comparing keys; nullptr if finding it needs a longer search.
@@ -168,7 +171,7 @@ class Database {
     const SlotDicts* d = slot(k.slot);
     return d == nullptr ? nullptr : d->keys.guess(k.hash);
   }
-  void prefetch_entry(const KeyRef& k) const {
+  [[gnu::always_inline]] void prefetch_entry(const KeyRef& k) const {
     if (const SlotDicts* d = slot(k.slot)) d->keys.prefetch_elem(k.hash);
   }
 

@@ -59,8 +59,9 @@ class Entry {
   void set_encoding(Encoding e) { encoding_ = static_cast<uint8_t>(e); }
 
   [[nodiscard, gnu::always_inline]] Slice key() const {
-    const char* p = body() + ((flags_ & kExpires) ? 8 : 0) + ((flags_ & kWord) ? 8 : 0);
-    if (flags_ & kLongKey) {
+    const char* p = body() + size_t{flags_ & kExpires} * 8 + (flags_ & kWord);
+    static_assert(kExpires == 1 && kWord == 8);
+    if (flags_ & kLongKey) [[unlikely]] {
       uint32_t n;
       memcpy(&n, p, 4);
       return {p + 4, n};

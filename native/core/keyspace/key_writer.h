@@ -53,7 +53,7 @@ class KeyWriter {
   [[nodiscard]] bool exists() const { return entry_ != nullptr; }
   // nullptr if the key does not exist. Use view() for a collection, which may have moved since edit().
   [[nodiscard]] const Entry* entry() const { return entry_; }
-  [[nodiscard]] CollectionView view() const {
+  [[nodiscard, gnu::always_inline]] CollectionView view() const {
     return (pending_ & kStore) != 0 ? CollectionView(collection_) : entry()->collection();
   }
   [[nodiscard]] int64_t expire_ms() const { return exists() ? entry_->expire_ms() : kNoExpiry; }
@@ -63,7 +63,7 @@ class KeyWriter {
 
   // --- editing ---
   // The collection of an existing key. It may be moved or converted through this reference.
-  Collection& edit() {
+  [[gnu::always_inline]] Collection& edit() {
     DCHECK(exists() && entry_->type() != Type::kString);
     if ((pending_ & kStore) == 0) {
       collection_ = entry_->collection();
@@ -123,16 +123,16 @@ class KeyWriter {
   }
 
   // --- declaring: `count` is added to rdb_changes_since_last_save; 0 declares that nothing changed ---
-  void changed(uint32_t event_class, const char* event, uint64_t count = 1) {
+  [[gnu::always_inline]] void changed(uint32_t event_class, const char* event, uint64_t count = 1) {
     changed_without_event(count);
     if (count > 0) add_event(event_class, event);
   }
-  void changed_without_event(uint64_t count = 1) {
+  [[gnu::always_inline]] void changed_without_event(uint64_t count = 1) {
     changed_metadata(count);
     if (count > 0) inform_observers();
   }
   // A change that is saved and propagated, but that WATCH and tracking ignore: consumer groups.
-  void changed_metadata(uint64_t count = 1) {
+  [[gnu::always_inline]] void changed_metadata(uint64_t count = 1) {
     declare(count > 0);
     if (count > 0) ks_.count_changes(count);
   }
@@ -146,7 +146,7 @@ class KeyWriter {
   void unchanged() { declare(false); }
 
   // Queues a further keyspace event. Events are sent in order, before the "del" of an emptied collection.
-  void add_event(uint32_t event_class, const char* event) {
+  [[gnu::always_inline]] void add_event(uint32_t event_class, const char* event) {
     if ((event_class & ks_.interest_notify) != 0) [[unlikely]]
       queue_event(event_class, event);
   }

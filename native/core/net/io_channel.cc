@@ -98,9 +98,8 @@ void IoChannel::add_request(const Request& request, const IoSettings& settings) 
   if (request.argc == 0) return;
   Pending& pending = input_.requests.emplace_back();
   pending.request = request;
-  pending.look_up(*settings.commands, last_command_);
+  pending.look_up(*settings.commands, nullptr);
   pending.hash_first_key(settings.clustered);
-  last_command_ = pending.command;
 }
 
 void IoChannel::send(IoReports* reports) {

@@ -92,7 +92,6 @@ class IoChannel : public std::enable_shared_from_this<IoChannel> {
   RequestParser* parser_;
   StrRef received_;  // holds the arguments of the requests that arrived in one read
   ArgArena args_{kArgChunk};
-  const Command* last_command_ = nullptr;
   bool readable_ = true;  // TLS may hold input that epoll does not report
   bool ended_ = false;
   bool may_read_ = false, may_send_ = false;

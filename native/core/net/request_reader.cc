@@ -261,7 +261,7 @@ void RequestReader::read_shaped(Connection& c) {
   switch (c.parser.adopt(p, shape, value.get(), got, limits, &args_, &item.pending.request)) {
     case RequestParser::Adopted::kRequest:
       static_cast<void>(value.take());
-      parts_.dispatcher.prepare(&item.pending, c.last_command);
+      parts_.dispatcher.prepare(&item.pending, nullptr);
       queue_.push_back(item);
       c.turn_requests++;
       if (more > 0) {
@@ -310,9 +310,16 @@ void RequestReader::parse(Connection& c, const char* p, const char* end) {
     // Built in place: a copy would stall on the preceding stores.
     QueuedRequest& item = queue_.emplace_back(c);
     Request& request = item.pending.request;
-    const ParseResult r = limits.authenticated && c.parser.parse_alike(&p, end, &args_, &request)
-                              ? ParseResult::kRequest
-                              : c.parser.parse(&p, end, limits, &args_, &request);
+    if (limits.authenticated && c.parser.parse_alike(&p, end, &args_, &request)) [[likely]] {
+      parts_.dispatcher.prepare(&item.pending, c.last_parsed);
+      c.last_parsed = item.pending.command;
+      c.turn_requests++;
+      continue;
+    }
+    // A copy, so that `p` can stay in a register.
+    const char* cursor = p;
+    const ParseResult r = c.parser.parse(&cursor, end, limits, &args_, &request);
+    p = cursor;
     if (r == ParseResult::kError) {
       item.state = QueuedRequest::State::kProtocolError;
       c.parser.keep(p, static_cast<size_t>(end - p));
@@ -323,7 +330,7 @@ void RequestReader::parse(Connection& c, const char* p, const char* end) {
       if (r == ParseResult::kMore) break;
       continue;
     }
-    parts_.dispatcher.prepare(&item.pending, c.last_parsed);
+    parts_.dispatcher.prepare(&item.pending, nullptr);
     c.last_parsed = item.pending.command;
     c.turn_requests++;
     // Shapes are not predicted for pipelines (see read_shaped()).
@@ -347,7 +354,6 @@ void RequestReader::parse(Connection& c, const char* p, const char* end) {
 void RequestReader::parse_rest(Connection& c) {
   Core& core = parts_.core;
   const RequestParser::Limits limits = limits_of(core, c);
-  const Command* hint = c.last_command;
   c.has_unparsed = false;
   compacting_.push_back(c.handle);
   while (true) {
@@ -362,8 +368,7 @@ void RequestReader::parse_rest(Connection& c) {
       if (r == ParseResult::kMore) break;
       continue;
     }
-    parts_.dispatcher.prepare(&item.pending, hint);
-    hint = item.pending.command;
+    parts_.dispatcher.prepare(&item.pending, nullptr);
     c.turn_requests++;
     if (c.parser.pending().size == 0 && c.turn_requests == 1 && item.pending.request.bufs != nullptr) {
       record_shape(c, item.pending.request);

@@ -4,6 +4,7 @@
 
 #include "base/alloc.h"
 #include "base/check.h"
+#include "base/copy.h"
 #include "base/numbers.h"
 
 namespace kvasir {
@@ -64,18 +65,44 @@ void ReplicationLog::write_bulk(Slice s) {
   write("\r\n", 2);
 }
 
-uint64_t ReplicationLog::append(int db, std::span<const Slice> argv) {
-  if (!active()) return offset_;
-  if (db >= 0 && db != db_) {
-    db_ = db;
-    char number[kInt64Chars];
-    write_header('*', 2);
-    write_bulk({"SELECT", 6});
-    write_bulk({number, format_i64(number, db)});
-  }
-  const uint64_t begin = offset_;
+void ReplicationLog::write_across_blocks(std::span<const Slice> argv) {
   write_header('*', argv.size());
   for (const Slice& s : argv) write_bulk(s);
+}
+
+void ReplicationLog::select(int db) {
+  db_ = db;
+  char number[kInt64Chars];
+  const Slice argv[] = {{"SELECT", 6}, {number, format_i64(number, db)}};
+  write_across_blocks(argv);
+}
+
+inline bool ReplicationLog::write_in_tail(std::span<const Slice> argv) {
+  constexpr size_t kMaxFraming = kInt64Chars + 5;  // a length line and a CRLF
+  if (tail_->cap - tail_->used < kMaxFraming) return false;
+  char* const start = tail_->data + tail_->used;
+  const char* const limit = tail_->data + tail_->cap - kMaxFraming;
+  char* to = start + format_length_line(start, '*', argv.size());
+  for (const Slice s : argv) {
+    if (static_cast<ptrdiff_t>(s.size) > limit - to) return false;
+    to += format_length_line(to, '$', s.size);
+    copy_short(to, s.data, s.size);
+    to += s.size;
+    *to++ = '\r';
+    *to++ = '\n';
+  }
+  tail_->used += static_cast<uint32_t>(to - start);
+  offset_ += static_cast<uint64_t>(to - start);
+  return true;
+}
+
+[[gnu::flatten]] uint64_t ReplicationLog::append(int db, std::span<const Slice> argv) {
+  if (!active()) return offset_;
+  if (db != db_ && db >= 0) [[unlikely]]
+    select(db);
+  const uint64_t begin = offset_;
+  if (!write_in_tail(argv)) [[unlikely]]
+    write_across_blocks(argv);
   return begin;
 }
 

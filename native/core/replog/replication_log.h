@@ -59,6 +59,10 @@ class ReplicationLog {
   // several blocks.
   static constexpr uint32_t kMaxBlockBytes = 1 << 20;
 
+  [[gnu::noinline]] void select(int db);
+  // Appends the command if it surely fits into the last block.
+  bool write_in_tail(std::span<const Slice> argv);
+  [[gnu::noinline]] void write_across_blocks(std::span<const Slice> argv);
   void write(const char* p, size_t n);
   void write_header(char type, size_t n);
   void write_bulk(Slice s);

@@ -313,7 +313,9 @@ ParseResult RequestParser::parse(const char** cursor, const char* end, const Lim
   if (static_cast<size_t>(n) > kFastArgs) return ParseResult::kMore;
 
   Slice* argv = args->reserve(static_cast<size_t>(n));
-  for (int64_t i = 0; i < n; i++) {
+  const char* const after_short = short_arguments(p - 2, end, argv, argv + n);
+  if (after_short != nullptr) p = after_short;
+  for (int64_t i = 0; after_short == nullptr && i < n; i++) {
     int64_t len;
     const ParseResult r = bulk_length(&p, end, limits, &len);
     if (r != ParseResult::kRequest) return r;

@@ -96,6 +96,43 @@ inline const char* short_length(const char* p, const char* end, int64_t* v) {
   return p + 5;
 }
 
+// Fast path for the arguments [arg, last) of a request, if each has fewer than 1,000 bytes. `p` is at the
+// CRLF before the first. Returns the position after the request, or nullptr if the general parser is needed.
+[[gnu::always_inline]] inline const char* short_arguments(const char* p, const char* end, Slice* arg,
+                                                          const Slice* last) {
+  // Eight bytes hold that CRLF and the length line. XOR with "\r\n$0\r\n", or its like for two or three
+  // digits, leaves only the values of the digits.
+  constexpr uint64_t kOneDigit = 0x0a0d30240a0d, kTwoDigits = 0x0a0d3030240a0d,
+                     kThreeDigits = 0x0a0d303030240a0d;
+  ptrdiff_t at = p - end;
+  for (; arg != last; arg++) {
+    uint64_t line;
+    if (at > -8) return nullptr;
+    memcpy(&line, end + at, sizeof line);
+    size_t size;
+    if (end[at + 5] == '\r') {
+      const uint64_t digits = std::rotr((line ^ kTwoDigits) << 8, 32);
+      const uint64_t tens = digits & 0xff, ones = digits >> 8;
+      if (tens - 1 > 8 || ones > 9) return nullptr;
+      size = tens * 10 + ones;
+      at += 7;
+    } else if (end[at + 5] == '\n') {
+      size = std::rotr((line ^ kOneDigit) << 16, 40);
+      if (size > 9) return nullptr;
+      at += 6;
+    } else {
+      const uint64_t digits = std::rotr(line ^ kThreeDigits, 24);
+      const uint64_t hundreds = digits & 0xff, tens = digits >> 8 & 0xff, ones = digits >> 16;
+      if (hundreds - 1 > 8 || tens > 9 || ones > 9) return nullptr;
+      size = (hundreds * 10 + tens) * 10 + ones;
+      at += 8;
+    }
+    *arg = {end + at, size};
+    at += static_cast<ptrdiff_t>(size);
+  }
+  return at <= -2 && memcmp(end + at, "\r\n", 2) == 0 ? end + at + 2 : nullptr;
+}
+
 // The bytes of a request up to the end of its first argument. In a pipeline they usually repeat.
 class RequestHead {
  public:
@@ -195,22 +232,15 @@ class RequestParser {
   // Fast path for a complete, short request with the same command and argument count as the last one from
   // parse(). False: nothing was consumed, and the caller falls back to parse(). Only for authenticated
   // clients.
-  bool parse_alike(const char** cursor, const char* end, ArgArena* args, Request* out) {
+  [[gnu::always_inline]] bool parse_alike(const char** cursor, const char* end, ArgArena* args,
+                                          Request* out) {
     const char* p = *cursor;
     if (!head_.begins(p, end)) return false;
     const uint32_t argc = head_.argc();
     Slice* const argv = args->reserve(argc);
     argv[0] = head_.name(p);
-    p += head_.size();
-    for (uint32_t i = 1; i < argc; i++) {
-      int64_t n;
-      if (p == end || *p != '$' || (p = short_length(p, end, &n)) == nullptr || end - p < n + 2 ||
-          p[n] != '\r' || p[n + 1] != '\n') {
-        return false;
-      }
-      argv[i] = {p, static_cast<size_t>(n)};
-      p += n + 2;
-    }
+    p = short_arguments(p + head_.size() - 2, end, argv + 1, argv + argc);
+    if (p == nullptr) return false;
     args->commit(argc);
     out->argv = argv;
     out->argc = argc;

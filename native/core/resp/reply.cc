@@ -112,7 +112,7 @@ void Reply::verbatim(Slice text, const char format[3]) {
   }
   char* p = begin(text.size + 32);
   if (p == nullptr) return;
-  size_t n = head(p, '=', text.size + 4);
+  size_t n = format_length_line(p, '=', text.size + 4);
   memcpy(p + n, format, 3);
   p[n + 3] = ':';
   n += 4;
@@ -126,7 +126,7 @@ void Reply::verbatim(Slice text, const char format[3]) {
 void Reply::end_header(Output::Mark m, char type, int64_t n) {
   char* p = begin(24);
   if (p == nullptr) return;
-  const size_t len = head(p, type, static_cast<uint64_t>(n));
+  const size_t len = format_length_line(p, type, static_cast<uint64_t>(n));
   arena_->commit(len);
   out_->fill(m, p, len);
   written_ += len;

@@ -56,7 +56,7 @@ class Reply {
   [[gnu::noinline]] void error(Slice text);
   void errorf(const char* format, ...) __attribute__((format(printf, 2, 3)));
 
-  void integer(int64_t v) {
+  [[gnu::flatten]] void integer(int64_t v) {
     if (v >= 0 && v <= 9) {
       char small[4] = {':', static_cast<char>('0' + v), '\r', '\n'};
       raw({small, 4});
@@ -71,10 +71,10 @@ class Reply {
     end(p, n);
   }
 
-  void bulk(Slice s) {
+  [[gnu::flatten]] void bulk(Slice s) {
     char* p = begin(s.size + 25);
     if (p == nullptr) return;
-    size_t n = head(p, '$', s.size);
+    size_t n = format_length_line(p, '$', s.size);
     copy_short(p + n, s.data, s.size);
     n += s.size;
     memcpy(p + n, "\r\n", 2);
@@ -121,7 +121,7 @@ class Reply {
   [[nodiscard]] ReplyArena& arena() const { return *arena_; }
 
  private:
-  char* begin(size_t n) {
+  [[gnu::always_inline]] char* begin(size_t n) {
     if (muted) return nullptr;
     if (!arena_->has_room(n)) [[unlikely]]
       return begin_chunk(n);
@@ -133,27 +133,10 @@ class Reply {
     out_->add_turn(p, n);
     written_ += n;
   }
-  // "<type><n>\r\n" at p; returns its length.
-  static size_t head(char* p, char type, uint64_t n) {
-    // Most lengths have one or two digits.
-    p[0] = type;
-    size_t len;
-    if (n < 10) {
-      p[1] = static_cast<char>('0' + n);
-      len = 2;
-    } else if (n < 100) {
-      memcpy(p + 1, two_digits(static_cast<unsigned>(n)), 2);
-      len = 3;
-    } else {
-      len = 1 + format_u64(p + 1, n);
-    }
-    memcpy(p + len, "\r\n", 2);
-    return len + 2;
-  }
   void header(char type, int64_t n) {
     char* p = begin(24);
     if (p == nullptr) return;
-    end(p, head(p, type, static_cast<uint64_t>(n)));
+    end(p, format_length_line(p, type, static_cast<uint64_t>(n)));
   }
   void end_header(Output::Mark m, char type, int64_t n);
   void line(char type, Slice s);

@@ -47,7 +47,7 @@ class ClusterMap {
   }
   // Whether every request for the slot is served here: we own it, it is not being migrated, and the cluster
   // is up.
-  [[nodiscard]] bool served(int slot) const { return served_.test(static_cast<size_t>(slot)); }
+  [[nodiscard]] bool served(int slot) const { return served_[static_cast<size_t>(slot)]; }
   [[nodiscard]] bool migrating(int slot) const { return state_.migrating.contains(slot); }
   [[nodiscard]] bool importing(int slot) const { return state_.importing.contains(slot); }
   [[nodiscard]] int target(int slot) const { return state_.migrating.at(slot); }

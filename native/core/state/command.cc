@@ -1,6 +1,7 @@
 #include "state/command.h"
 
 #include "base/check.h"
+#include "base/hash.h"
 #include "state/command_keys.h"
 #include "state/key_access.h"
 
@@ -12,14 +13,49 @@ uint32_t lone_key_flags(const Command& c) {
   const auto flags = static_cast<uint32_t>(c.key_specs[0]);
   return (flags & (kKeyNone | kKeyIncomplete | kKeyVariable)) == 0 ? flags : 0;
 }
+
+constexpr unsigned kCommandIndexBits = 10;
+constexpr size_t kCommandIndexSize = size_t{1} << kCommandIndexBits;
+
+// Up to eight bytes.
+uint64_t last_bytes_of(Slice name) {
+  return name.size < 8 ? hash_detail::load_tail(name.data, name.size) : hash_detail::load64(name.end() - 8);
+}
+
+size_t command_index_of(uint64_t last_bytes) {
+  // Case folding by masking bit 5 is wrong for non-letters, which is fine for a hash.
+  return (last_bytes & 0xdfdfdfdfdfdfdfdfU) * 0x9e3779b97f4a7c15U >> (64 - kCommandIndexBits);
+}
 }  // namespace
 
-CommandTable::CommandTable() : index_(1024, nullptr), mask_(1023) {}
+bool Command::declares_only_keys() const {
+  constexpr uint64_t kDataFlags =
+      kCmdWrite | kCmdReadonly | kCmdDenyoom | kCmdFast | kCmdModule | kCmdMayReplicate;
+  constexpr uint32_t kDataTraits = static_cast<uint32_t>(Trait::kConsumesData) |
+                                   static_cast<uint32_t>(Trait::kExposesData) |
+                                   static_cast<uint32_t>(Trait::kInspectsKey);
+  return first_key > 0 && (flags & (kCmdWrite | kCmdReadonly)) != 0 && (flags & ~kDataFlags) == 0 &&
+         (traits & ~kDataTraits) == 0;
+}
+
+CommandTable::CommandTable() : index_(kCommandIndexSize) {}
 
 void CommandTable::insert(Command* c) {
-  size_t i = name_hash({c->name.data(), c->name.size()}) & mask_;
-  while (index_[i] != nullptr) i = (i + 1) & mask_;
-  index_[i] = c;
+  const uint64_t last_bytes = last_bytes_of(c->name);
+  size_t i = command_index_of(last_bytes);
+  while (index_[i].command != nullptr) i = (i + 1) % kCommandIndexSize;
+  index_[i] = {last_bytes, c};
+}
+
+[[gnu::flatten]] Command* CommandTable::find(Slice name) const {
+  const uint64_t last_bytes = last_bytes_of(name);
+  for (size_t i = command_index_of(last_bytes);; i = (i + 1) % kCommandIndexSize) {
+    Command* const c = index_[i].command;
+    if (c == nullptr) return nullptr;
+    if (c->name.size() == name.size && same_word_nocase(index_[i].last_bytes, last_bytes) &&
+        (name.size <= 8 || equals_nocase(c->name, name)))
+      return c;
+  }
 }
 
 Command* CommandTable::add(std::unique_ptr<Command> c) {

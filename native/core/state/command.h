@@ -116,6 +116,8 @@ struct alignas(64) Command {
   Program program = Program::kNone;
   DbArgs db_args = DbArgs::kNone;
   bool is_container = false;
+  // It has a native handler that reads or writes keys, and changes no mode of its client or of the server.
+  bool only_accesses_keys = false;
 
   // INFO commandstats, latencystats
   alignas(64) uint64_t calls = 0, nsec = 0, rejected = 0, failed = 0;
@@ -137,6 +139,8 @@ struct alignas(64) Command {
   [[nodiscard]] bool accepts(size_t argc) const {
     return arity > 0 ? argc == static_cast<size_t>(arity) : argc >= static_cast<size_t>(-arity);
   }
+  // Whether the declaration allows only_accesses_keys.
+  [[nodiscard]] bool declares_only_keys() const;
   // The command always has exactly one key.
   [[nodiscard]] bool single_key() const {
     return first_key > 0 && last_key == first_key && (flags & kCmdMovableKeys) == 0;
@@ -149,34 +153,20 @@ class CommandTable {
   // Adds a command (top level first, subcommands after their container). Returns it.
   Command* add(std::unique_ptr<Command> c);
   // Case-insensitive; nullptr if unknown.
-  [[nodiscard]] Command* find(Slice name) const {
-    const uint64_t h = name_hash(name);
-    for (size_t i = h & mask_;; i = (i + 1) & mask_) {
-      Command* c = index_[i];
-      if (c == nullptr) return nullptr;
-      if (equals_nocase({c->name.data(), c->name.size()}, name)) return c;
-    }
-  }
+  [[nodiscard]] Command* find(Slice name) const;
   // Returns the container's subcommand with this name (argv[1]), or nullptr if it is unknown.
   static Command* find_sub(const Command* container, Slice name);
   [[nodiscard]] const std::vector<std::unique_ptr<Command>>& all() const { return all_; }
 
  private:
-  static uint64_t name_hash(Slice name) {
-    // Case folding by masking bit 5 is wrong for non-letters, which is fine for a hash.
-    uint64_t a = 0, b = 0;
-    const size_t n = name.size;
-    memcpy(&a, name.data, n < 8 ? n : 8);
-    if (n > 8) memcpy(&b, name.data + n - 8, 8);
-    a &= 0xdfdfdfdfdfdfdfdfULL;
-    b &= 0xdfdfdfdfdfdfdfdfULL;
-    uint64_t h = (a ^ (b * 0x9e3779b97f4a7c15ULL) ^ n) * 0xff51afd7ed558ccdULL;
-    return h ^ (h >> 32);
-  }
   void insert(Command* c);
   std::vector<std::unique_ptr<Command>> all_;
-  std::vector<Command*> index_;
-  size_t mask_;
+  // Open addressing. Most names have at most eight bytes, and are compared as one word.
+  struct Indexed {
+    uint64_t last_bytes = 0;
+    Command* command = nullptr;
+  };
+  std::vector<Indexed> index_;
 };
 
 }  // namespace kvasir

@@ -397,9 +397,11 @@ inline Database& Call::db() const { return core.keyspace.db(client.db); }
 inline KeyRef Call::key(int i) const {
   DCHECK(is_checked_and_routed(command, argv, i));
   const Slice k = arg(i);
-  const int slot = core.keyspace.clustered() ? static_cast<int>(key_slot(k)) : 0;
-  if (i == command.first_key && first_hash != 0) return {k, first_hash, slot};
-  return {k, hash_bytes(k), slot};
+  if (i == command.first_key && first_hash != 0) [[likely]] {
+    DCHECK(first_slot == core.keyspace.ref(k).slot);
+    return {k, first_hash, first_slot};
+  }
+  return {k, hash_bytes(k), core.keyspace.clustered() ? static_cast<int>(key_slot(k)) : 0};
 }
 
 }  // namespace kvasir

@@ -1,5 +1,9 @@
 #include "state/effects.h"
 
+#include <new>
+
+#include "base/copy.h"
+
 namespace kvasir {
 
 namespace {
@@ -9,40 +13,33 @@ constexpr size_t kEffectChunkBytes = 8 * 1024;
 // An empty group keeps room for this many arguments and chunks.
 constexpr size_t kKeptEffectSlots = 64;
 
-Propagation::Item make_item(std::span<const Slice> argv, int db = -1) {
-  Propagation::Item item{.bytes = {}, .sizes = {}, .db = db};
-  size_t bytes = 0;
-  for (const Slice& s : argv) bytes += s.size;
-  item.bytes.reserve(bytes);
-  item.sizes.reserve(argv.size());
-  for (const Slice& s : argv) {
-    item.bytes.append(s.data, s.size);
-    item.sizes.push_back(static_cast<uint32_t>(s.size));
-  }
-  return item;
-}
-
 }  // namespace
+
+[[gnu::flatten]] Propagation::Item::Item(std::span<const Slice> argv, int db) {
+  size_t bytes = sizeof(Header) + argv.size_bytes();
+  for (const Slice& s : argv) bytes += s.size;
+  header_ = new (::operator new(bytes)) Header{static_cast<uint32_t>(argv.size()), db};
+  auto* copy = reinterpret_cast<Slice*>(header_ + 1);
+  char* text = reinterpret_cast<char*>(copy + argv.size());
+  for (const Slice s : argv) {
+    new (copy++) Slice(text, s.size);
+    copy_short(text, s.data, s.size);
+    text += s.size;
+  }
+}
 
 void Propagation::DeleteItems::operator()(std::vector<Item>* items) const { delete items; }
 
 void Propagation::insert(size_t at, Item item) {
-  if (empty()) items_.reset(new std::vector<Item>());
+  if (!has_items()) items_.reset(new std::vector<Item>());
   items_->insert(items_->begin() + static_cast<ptrdiff_t>(at), std::move(item));
 }
 
-void Propagation::rewrite(std::span<const Slice> argv) {
-  if (rewritten_) {
-    (*items_)[before_] = make_item(argv);
-  } else {
-    insert(before_, make_item(argv));
-    rewritten_ = true;
-  }
-}
+void Propagation::rewrite(std::span<const Slice> argv) { replacement_ = Item(argv, -1); }
 
-void Propagation::also(std::span<const Slice> argv) { insert(all().size(), make_item(argv)); }
+void Propagation::also(std::span<const Slice> argv) { insert(all().size(), Item(argv, -1)); }
 
-void Propagation::before(int db, std::span<const Slice> argv) { insert(before_++, make_item(argv, db)); }
+void Propagation::before(int db, std::span<const Slice> argv) { insert(before_++, Item(argv, db)); }
 
 void EffectGroup::add(int db, std::span<const Slice> argv, uint8_t targets) {
   size_t bytes = sizeof(Header) + argv.size() * sizeof(size_t);

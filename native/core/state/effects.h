@@ -7,6 +7,7 @@
 #include <memory>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/slice.h"
@@ -19,10 +20,34 @@ enum ReplicateTo : uint8_t { kToNobody = 0, kToAof = 1, kToReplicas = 2, kToAll 
 // How one command is propagated. By default that is the command itself, if it changed the data set.
 class Propagation {
  public:
-  struct Item {
-    std::string bytes;            // the arguments, concatenated
-    std::vector<uint32_t> sizes;  // their lengths
-    int db = -1;                  // -1: the client's
+  // A copy of a command, in one allocation.
+  class Item {
+   public:
+    Item() = default;
+    Item(std::span<const Slice> argv, int db);
+    Item(Item&& other) noexcept : header_(std::exchange(other.header_, nullptr)) {}
+    Item& operator=(Item&& other) noexcept {
+      std::swap(header_, other.header_);
+      return *this;
+    }
+    [[gnu::always_inline]] ~Item() {
+      if (header_ != nullptr) ::operator delete(header_);
+    }
+
+    explicit operator bool() const { return header_ != nullptr; }
+    [[nodiscard]] std::span<const Slice> argv() const {
+      return {reinterpret_cast<const Slice*>(header_ + 1), header_->argc};
+    }
+    // -1: the client's.
+    [[nodiscard]] int db() const { return header_->db; }
+
+   private:
+    // The slices and their bytes follow.
+    struct alignas(Slice) Header {
+      uint32_t argc;
+      int db;
+    };
+    Header* header_ = nullptr;
   };
 
   // Replaces the command.
@@ -44,11 +69,14 @@ class Propagation {
   [[nodiscard]] bool suppressed() const { return suppressed_; }
   [[nodiscard]] bool forced() const { return forced_; }
   [[nodiscard]] bool replicas_only() const { return replicas_only_; }
-  [[nodiscard]] bool rewritten() const { return rewritten_; }
+  [[nodiscard]] bool rewritten() const { return static_cast<bool>(replacement_); }
+  // Precondition: rewritten().
+  [[nodiscard]] std::span<const Slice> replacement() const { return replacement_.argv(); }
   [[nodiscard]] std::span<const Item> items_before() const { return all().first(before_); }
-  // The rewritten command, if any, followed by the commands added with also().
+  // The commands added with also().
   [[nodiscard]] std::span<const Item> items() const { return all().subspan(before_); }
-  [[nodiscard]] bool empty() const { return items_ == nullptr; }
+  [[nodiscard]] bool has_items() const { return items_ != nullptr; }
+  [[nodiscard]] bool empty() const { return !has_items() && !rewritten(); }
 
  private:
   // The deleter is not inline, so that a command without items pays only for a null check.
@@ -56,13 +84,14 @@ class Propagation {
     void operator()(std::vector<Item>* items) const;
   };
   [[nodiscard]] std::span<const Item> all() const {
-    return empty() ? std::span<const Item>() : std::span<const Item>(*items_);
+    return !has_items() ? std::span<const Item>() : std::span<const Item>(*items_);
   }
   void insert(size_t at, Item item);
 
   std::unique_ptr<std::vector<Item>, DeleteItems> items_;
+  Item replacement_;
   uint32_t before_ = 0;  // the number of items that precede the command
-  bool suppressed_ = false, forced_ = false, replicas_only_ = false, rewritten_ = false;
+  bool suppressed_ = false, forced_ = false, replicas_only_ = false;
 };
 
 // The effects of one execution, held back until it ends. No reader of the replication log can therefore see

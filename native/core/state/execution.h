@@ -49,11 +49,11 @@ class Execution {
   const Origin origin;
   const bool out_of_memory;  // memory was above maxmemory when it was admitted
   bool changed = false;  // one of its commands changed the data set or must be in the AOF for another reason
-  uint8_t targets = kToAll;            // ReplicateTo bits: where its commands' effects go
-  int depth = 0;                       // of the innermost command: 0 at the top level
-  Call* call = nullptr;                // the innermost running command
-  size_t memory_at_start = 0;          // measured on demand (commands/memory_room.h)
-  std::unique_ptr<EffectGroup> group;  // created by the first effect that must be deferred
+  uint8_t targets = kToAll;      // ReplicateTo bits: where its commands' effects go
+  int depth = 0;                 // of the innermost command: 0 at the top level
+  Call* call = nullptr;          // the innermost running command
+  size_t memory_at_start = 0;    // measured on demand (commands/memory_room.h)
+  EffectGroup* group = nullptr;  // lent by the Propagator, from the first deferred effect until its commit()
 
  private:
   Core& core_;
@@ -85,6 +85,7 @@ struct Call {
   uint64_t first_hash;        // of argv[command.first_key], computed when the command was parsed; 0: none
   uint64_t element_hash = 0;  // of argument Command::element, if it was needed already
   bool has_readers = false;   // see propagating()
+  int first_slot = 0;         // valid with first_hash
   // Bit i hides argument i in logs; bit 63 hides argument 63 and all later ones.
   mutable uint64_t redacted_args = 0;
   mutable Propagation effects{};

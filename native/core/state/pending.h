@@ -19,16 +19,14 @@ struct Pending {
   uint64_t element_hash = 0;   // of argument Command::element; 0: not known
 
   [[nodiscard]] std::span<const Slice> args() const { return {request.argv, request.argc}; }
-  // These two may run on any thread. `hint` is the client's last command, which most clients send again.
+  // These two may run on any thread. `hint` is the command of the previous request, for Request::alike.
   [[gnu::always_inline]] inline void look_up(const CommandTable& table, const Command* hint);
   [[gnu::always_inline]] inline void hash_first_key(bool clustered);
 };
 
 inline void Pending::look_up(const CommandTable& table, const Command* hint) {
-  const Slice& name = request.argv[0];
-  const bool repeated = hint != nullptr && hint->parent == nullptr &&
-                        (request.alike || equals_nocase({hint->name.data(), hint->name.size()}, name));
-  command = repeated ? const_cast<Command*>(hint) : table.find(name);
+  const bool repeated = request.alike && hint != nullptr && hint->parent == nullptr;
+  command = repeated ? const_cast<Command*>(hint) : table.find(request.argv[0]);
   if (command == nullptr || !command->is_container || request.argc < 2) return;
   // Keeps the container if the subcommand is unknown, to distinguish that from an unknown command.
   if (Command* sub = CommandTable::find_sub(command, request.argv[1])) command = sub;
@@ -38,11 +36,12 @@ inline void Pending::hash_first_key(bool clustered) {
   hash = 0;
   if (command == nullptr) return;
   int first = command->first_key;
-  // A script's first key, if it has any: EVALSHA digest numkeys key ...
-  if (command->program != Program::kNone && request.argc > 3 && !(request.argv[2] == Slice("0", 1)))
-      [[unlikely]]
+  if (first <= 0) [[unlikely]] {
+    // A script's first key, if it has any: EVALSHA digest numkeys key ...
+    if (command->program == Program::kNone || request.argc <= 3 || request.argv[2] == Slice("0", 1)) return;
     first = 3;
-  if (first <= 0 || static_cast<uint32_t>(first) >= request.argc) return;
+  }
+  if (static_cast<uint32_t>(first) >= request.argc) return;
   const Slice& key = request.argv[first];
   hash = hash_bytes(key);
   if (clustered) slot = static_cast<int>(key_slot(key));

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/copy.h"
 #include "base/numbers.h"
 
 namespace kvasir {
@@ -56,7 +57,7 @@ Entry* make_entry(Slice key, const NewValue& v, int64_t deadline_ms) {
 bool overwrite_in_place(Core& core, Entry* e, const NewValue& v) {
   if (e->embedded()) {
     if (!v.embeds() || !embedded_fits(e, v.bytes.size)) return false;
-    if (v.bytes.size != 0) memcpy(e->embedded_data(), v.bytes.data, v.bytes.size);
+    copy_short(e->embedded_data(), v.bytes.data, v.bytes.size);
     e->set_embedded_size(v.bytes.size);
     return true;
   }
