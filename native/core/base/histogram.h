@@ -35,7 +35,9 @@ class LogHistogram {
 
   // Values are clamped to [kLeast, kMost].
   [[gnu::always_inline]] void record(int64_t v) {
-    const size_t i = index_of(std::clamp(v, kLeast, kMost));
+    if (v < kLeast || v > kMost) [[unlikely]]
+      v = v < kLeast ? kLeast : kMost;
+    const size_t i = index_of(v);
     uint64_t*& segment = segments_[i / kHalf];
     if (segment == nullptr) [[unlikely]]
       segment = static_cast<uint64_t*>(mem_calloc(kHalf * sizeof(uint64_t)));

@@ -142,6 +142,18 @@ Admission::Admission(Core* core, const Parts& parts) : core_(*core), parts_(part
   return false;
 }
 
+bool Admission::is_open() const {
+  return core_.migration == nullptr && !core_.is_replica() && (!is_in_group(core_) || leads_group(core_)) &&
+         core_.settings.maxmemory_clients == 0 && !disk_failed() && core_.enough_good_replicas() &&
+         core_.keyspace.mode.load == ServerMode::Load::kNone && core_.busy == nullptr &&
+         core_.pauses.scope() == PauseScope::kNone && !gates_writes_;
+}
+
+bool Admission::is_open_to(const Client& c) const {
+  return c.user != nullptr && (c.flags.authenticated || !core_.settings.auth_required) &&
+         c.transaction == nullptr && !c.flags.pubsub && !c.flags.monitor && !c.flags.replica;
+}
+
 Verdict Admission::check(Client& c, const Pending& p, Origin origin) {
   if (p.command == nullptr || (p.command->is_container && p.request.argc > 1)) [[unlikely]] {
     refuse_unknown(c, p);
@@ -156,8 +168,7 @@ Verdict Admission::check(Client& c, const Pending& p, Origin origin) {
   if (core_.migration != nullptr && waits_for_migration(core_, c, p)) [[unlikely]]
     return Verdict::kPostponed;
   if (core_.keyspace.clustered() && from_client && !c.flags.fake) {
-    const bool served = p.hash != 0 && cmd.single_key() && core_.cluster.served(p.slot);
-    if (!served && refuse_other_slot(c, p)) return Verdict::kRefused;
+    if (!has_one_served_key(p) && refuse_other_slot(c, p)) return Verdict::kRefused;
   }
 
   // A script has the flags that it declares, and EXEC the union of its queued commands' flags.

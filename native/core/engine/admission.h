@@ -47,6 +47,21 @@ class Admission {
 
   // May evict keys and clients, to get below the memory limits.
   Verdict check(Client& c, const Pending& p, Origin origin);
+  // Whether no mode of the server, or of the client, can refuse or postpone a command that only accesses
+  // keys. A new condition in check() belongs in one of these, or in check_request().
+  [[nodiscard]] bool is_open() const;
+  [[nodiscard]] bool is_open_to(const Client& c) const;
+  // check() for such a command while both hold. What is left depends on the request itself or on the data.
+  [[gnu::always_inline]] Verdict check_request(Client& c, const Pending& p) {
+    if (!p.command->accepts(p.request.argc) || c.user->restricted || core_.settings.maxmemory != 0 ||
+        core_.keyspace.hold().holder != nullptr || (core_.keyspace.clustered() && !has_one_served_key(p)))
+        [[unlikely]] {
+      return check(c, p, Origin::kClient);
+    }
+    DCHECK(check(c, p, Origin::kClient) == Verdict::kAdmitted);
+    c.last_command = p.command;
+    return Verdict::kAdmitted;
+  }
 
   // Whether a save or an AOF write has failed. Writes are then refused until the disk works again.
   [[nodiscard]] bool disk_failed() const;
@@ -58,6 +73,9 @@ class Admission {
   void export_begun() { gates_writes_ = true; }
 
  private:
+  [[nodiscard, gnu::always_inline]] bool has_one_served_key(const Pending& p) const {
+    return p.hash != 0 && p.command->single_key() && core_.cluster.served(p.slot);
+  }
   // These return true if they have refused the request. `flags` are the command's, or those of the script or
   // transaction that it runs.
   bool refuse_invalid(Client& c, const Pending& p);

@@ -32,8 +32,9 @@ class CommandStats {
   CommandStats(Core* core, const Parts& parts);
 
   // Counts a command after its handler has returned. A command that has blocked is counted when its wait
-  // ends. Defined in command_stats_inl.h.
-  [[gnu::always_inline]] inline void count_call(const Call& call, CommandCost cost);
+  // ends. Defined in command_stats_inl.h. For kPlain, see DispatchBatch.
+  template <bool kPlain>
+  [[gnu::always_inline]] inline void count_call(const Call& call, bool changed, CommandCost cost);
   // Counts a blocked command that has been answered without running again.
   void count_ended_wait(Client& c, uint64_t run_ns);
   // Counts the errors replied since the last call, as failures of the command if one is given.

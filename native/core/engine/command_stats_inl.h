@@ -8,11 +8,12 @@
 
 namespace kvasir {
 
-inline void CommandStats::count_call(const Call& call, CommandCost cost) {
+template <bool kPlain>
+inline void CommandStats::count_call(const Call& call, bool changed, CommandCost cost) {
   Client& c = call.client;
   Command& cmd = call.command;
   const Settings& s = core_.settings;
-  if (c.resumed != nullptr) [[unlikely]]
+  if (!kPlain && c.resumed != nullptr) [[unlikely]]
     cost.ns += c.resumed->run_ns;
   if (c.blocked != Blocked::kNo) [[unlikely]] {
     if (c.blocked == Blocked::kKeys) c.waits->run_ns = cost.ns;
@@ -27,7 +28,7 @@ inline void CommandStats::count_call(const Call& call, CommandCost cost) {
   const uint64_t us = cost.ns / 1000;
   cmd.calls++;
   cmd.nsec += cost.ns;
-  if (core_.slot_stats.on() && call.execution.depth == 0) [[unlikely]] {
+  if (!kPlain && core_.slot_stats.on() && call.execution.depth == 0) [[unlikely]] {
     core_.slot_stats.add(core_.slot_stats.slot, {.cpu_us = us, .bytes_out = cost.reply_bytes});
   }
   if (s.latency_tracking) cmd.histogram.record(static_cast<int64_t>(cost.ns));
@@ -35,7 +36,8 @@ inline void CommandStats::count_call(const Call& call, CommandCost cost) {
     count_errors(c, &cmd);
   c.commands++;
   core_.counters.commands_processed++;
-  parts_.load.after_command(core_.counters.commands_processed, cost.ns);
+  parts_.load.after_command(core_.counters.commands_processed, cost.ns,
+                            !kPlain || changed || cost.reply_bytes > Client::kExemptOutput);
   // Compared as unsigned numbers, so that a limit of -1 is never reached.
   if (us >= static_cast<uint64_t>(s.commandlog_execution_slower_than_us) ||
       cost.request_bytes >= static_cast<uint64_t>(s.commandlog_request_larger_than) ||

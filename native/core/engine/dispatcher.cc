@@ -29,30 +29,53 @@ namespace {
 constexpr uint64_t kLongExecutionNs = 500'000;
 
 // Ends what lasts for one request. CLIENT CACHING and ASKING last for a whole transaction.
+template <bool kPlain = false>
 [[gnu::always_inline]] inline void end_request(Client& c, const Command* command) {
   if (!c.resumable.empty()) [[unlikely]]
     c.resumable.clear();
-  if (c.tracking != nullptr) [[unlikely]]
+  if (!kPlain && c.tracking != nullptr) [[unlikely]]
     Tracking::command_done(c, command);
-  if (c.flags.asking && c.transaction == nullptr) [[unlikely]]
+  if (!kPlain && c.flags.asking && c.transaction == nullptr) [[unlikely]]
     c.flags.asking = command != nullptr && command->has(Trait::kSetsAsking);
 }
 }  // namespace
 
 Dispatcher::Dispatcher(Core* core, const Parts& parts) : core_(*core), parts_(parts) {}
 
-[[gnu::always_inline]] inline uint64_t Dispatcher::run_call(Execution& execution, Client& c, Pending& p) {
+// Each test that kPlain leaves out must be false while these two hold.
+bool Dispatcher::is_server_plain() const {
+  return !core_.call_observers.any() && core_.tracking.clients() == 0 && !core_.slot_stats.on() &&
+         parts_.admission.is_open();
+}
+
+bool Dispatcher::is_client_plain(const Client& c) const {
+  const ClientFlags& f = c.flags;
+  return !f.primary && !f.slot_import && !f.no_touch && !f.import_source && !f.asking && !f.reply_off &&
+         !f.reply_skip && !f.reply_skip_next && c.tracking == nullptr && c.resumed == nullptr &&
+         parts_.admission.is_open_to(c);
+}
+
+[[gnu::flatten]] bool Dispatcher::classify(const Client& c, DispatchBatch* batch) const {
+  const bool plain = (batch->plain_client_ != nullptr || is_server_plain()) && is_client_plain(c);
+  (plain ? batch->plain_client_ : batch->other_client_) = &c;
+  return plain;
+}
+
+template <bool kPlain>
+inline uint64_t Dispatcher::run_call(Execution& execution, Client& c, Pending& p) {
   Command& cmd = *p.command;
   Keyspace& ks = core_.keyspace;
-  ks.no_touch = c.flags.no_touch;
-  ks.ignore_expiry = execution.origin == Origin::kPrimary || execution.origin == Origin::kSlotImport ||
-                     (c.flags.import_source && ks.import_mode && !ks.mode.replica);
-  const bool has_readers =
-      parts_.propagator.has_readers() && !execution.is_replay() && execution.targets != kToNobody;
-  Call call{core_, execution, c, cmd, p.args(), p.request.bufs, p.hash, p.element_hash, has_readers};
+  if constexpr (!kPlain) {
+    ks.no_touch = c.flags.no_touch;
+    ks.ignore_expiry = execution.origin == Origin::kPrimary || execution.origin == Origin::kSlotImport ||
+                       (c.flags.import_source && ks.import_mode && !ks.mode.replica);
+  }
+  const bool has_readers = parts_.propagator.has_readers() &&
+                           (kPlain || (!execution.is_replay() && execution.targets != kToNobody));
+  Call call{core_, execution, c, cmd, p.args(), p.request.bufs, p.hash, p.element_hash, has_readers, p.slot};
   Call* const outer = std::exchange(execution.call, &call);
   // Not copied from `call`: one wide load after two narrow stores would cause a store-forwarding stall.
-  const std::span<const Slice> outer_argv = c.argv;
+  const std::span<const Slice> outer_argv = kPlain ? std::span<const Slice>() : c.argv;
   c.argv = p.args();
   const uint64_t written = c.reply.written();
   ks.changed = false;
@@ -63,14 +86,15 @@ Dispatcher::Dispatcher(Core* core, const Parts& parts) : core_(*core), parts_(pa
   const bool changed = std::exchange(ks.changed, false);
   c.argv = outer_argv;
   execution.call = outer;
-  if (execution.origin == Origin::kFile) [[unlikely]]
+  if (!kPlain && execution.origin == Origin::kFile) [[unlikely]]
     return 0;
 
-  execution.changed |= changed || (call.effects.forced() && !call.effects.replicas_only());
+  if constexpr (!kPlain)
+    execution.changed |= changed || (call.effects.forced() && !call.effects.replicas_only());
   if (has_readers && (changed || call.effects.forced() || !call.effects.empty()))
     parts_.propagator.propagate(call, changed && (!c.waiting() || c.blocked == Blocked::kSlices));
   const uint64_t ns = ticks_to_ns(core_.last_ticks - start);
-  if (core_.call_observers.any()) [[unlikely]] {
+  if (!kPlain && core_.call_observers.any()) [[unlikely]] {
     if (core_.call_observers.has(CallObservers::kMonitors) && c.resumed == nullptr && !c.sliced.queued &&
         !core_.is_loading() && (cmd.flags & (kCmdSkipMonitor | kCmdAdmin)) == 0) {
       core_.monitors.feed(c, call.argv, call.redacted_args);
@@ -78,16 +102,18 @@ Dispatcher::Dispatcher(Core* core, const Parts& parts) : core_(*core), parts_(pa
     if (core_.call_observers.has(CallObservers::kHotKeys)) core_.hot_keys.observe(call);
   }
   // A tracking client has read the keys that its script reads, not those that the script declares.
-  if (execution.client.tracking != nullptr && (cmd.flags & (kCmdReadonly | kCmdSkipMonitor)) == kCmdReadonly)
-      [[unlikely]] {
+  if (!kPlain && execution.client.tracking != nullptr &&
+      (cmd.flags & (kCmdReadonly | kCmdSkipMonitor)) == kCmdReadonly) [[unlikely]] {
     core_.tracking.remember(execution.client, cmd, call.argv);
   }
-  parts_.stats.count_call(
-      call, {.ns = ns, .request_bytes = p.request.wire_bytes, .reply_bytes = c.reply.written() - written});
+  parts_.stats.count_call<kPlain>(
+      call, changed,
+      {.ns = ns, .request_bytes = p.request.wire_bytes, .reply_bytes = c.reply.written() - written});
   return ns;
 }
 
-[[gnu::always_inline]] inline bool Dispatcher::run(Client& c, Pending& p, Origin origin, bool out_of_memory) {
+template <bool kPlain>
+inline bool Dispatcher::run(Client& c, Pending& p, Origin origin, bool out_of_memory) {
   bool changed;
   uint64_t ns;
   {
@@ -95,7 +121,7 @@ Dispatcher::Dispatcher(Core* core, const Parts& parts) : core_(*core), parts_(pa
     // A file may be replayed inside a command (DEBUG LOADAOF), and that command then sends the pushes.
     const bool owns_pushes = origin != Origin::kFile || core_.pushes.current() == nullptr;
     if (owns_pushes) core_.pushes.begin(&c);
-    ns = run_call(execution, c, p);
+    ns = run_call<kPlain>(execution, c, p);
     if (execution.group != nullptr) parts_.propagator.commit(execution);
     if (owns_pushes) {
       if (core_.pushes.unfinished) [[unlikely]]
@@ -110,31 +136,33 @@ Dispatcher::Dispatcher(Core* core, const Parts& parts) : core_(*core), parts_(pa
   return changed;
 }
 
-[[gnu::always_inline]] inline Dispatcher::Result Dispatcher::admit_and_dispatch(Client& c, Pending& p,
-                                                                                Origin origin) {
-  c.reply.muted = c.flags.reply_off || c.flags.reply_skip || origin != Origin::kClient;
+template <bool kPlain>
+inline Dispatcher::Result Dispatcher::admit_and_dispatch(Client& c, Pending& p, Origin origin) {
+  c.reply.muted = !kPlain && (c.flags.reply_off || c.flags.reply_skip || origin != Origin::kClient);
   // A command that is rerun with its task's answer has already done its work, so it skips admission.
   const bool answered = c.resumed != nullptr && c.task != nullptr;
-  const Verdict verdict = answered ? Verdict::kAdmitted : parts_.admission.check(c, p, origin);
+  const Verdict verdict = kPlain     ? parts_.admission.check_request(c, p)
+                          : answered ? Verdict::kAdmitted
+                                     : parts_.admission.check(c, p, origin);
   if (verdict == Verdict::kRefused) return {Executed::kDone, false};
   if (verdict == Verdict::kPostponed) {
     c.blocked = Blocked::kPostponed;
     return {Executed::kPostponed, false};
   }
-  if (core_.slot_stats.on()) [[unlikely]]
+  if (!kPlain && core_.slot_stats.on()) [[unlikely]]
     core_.slot_stats.slot = std::max(slot_of_request(c, p), SlotStats::kNoSlot);
   bool changed = false;
-  if (c.transaction != nullptr && !p.command->has(Trait::kSkipsQueue)) {
+  if (!kPlain && c.transaction != nullptr && !p.command->has(Trait::kSkipsQueue)) {
     queue(c, p);
   } else {
     if (core_.commits.enabled && HeldReplies::exposes_data(*p.command)) [[unlikely]] {
       // The EXEC of a refused transaction runs nothing.
       if (c.transaction == nullptr || !c.transaction->refused) c.flags.exposes_data = true;
     }
-    changed = run(c, p, origin, verdict == Verdict::kAdmittedOutOfMemory);
+    changed = run<kPlain>(c, p, origin, verdict == Verdict::kAdmittedOutOfMemory);
     if (c.waiting()) return {Executed::kBlocked, changed};
   }
-  if (core_.slot_stats.on()) [[unlikely]]
+  if (!kPlain && core_.slot_stats.on()) [[unlikely]]
     parts_.stats.count_slot_request(*p.command, p.request.wire_bytes);
   return {Executed::kDone, changed};
 }
@@ -154,6 +182,22 @@ Executed Dispatcher::execute(Client& c, Pending& p) {
   end_request(c, p.command);
   if (core_.waiting.any_ready()) [[unlikely]]
     parts_.waits.serve_ready();
+  return how;
+}
+
+Executed Dispatcher::execute_plain(Client& c, Pending& p, DispatchBatch* batch) {
+  DCHECK(core_.execution == nullptr && is_server_plain() && is_client_plain(c));
+  DCHECK(!core_.keyspace.no_touch && !core_.keyspace.ignore_expiry && c.argv.empty());
+  const Executed how = admit_and_dispatch<true>(c, p, Origin::kClient).how;
+  if (how != Executed::kDone) [[unlikely]] {
+    batch->reset();
+    return how;
+  }
+  end_request<true>(c, p.command);
+  if (core_.waiting.any_ready()) [[unlikely]] {
+    batch->reset();
+    parts_.waits.serve_ready();
+  }
   return how;
 }
 

@@ -22,6 +22,24 @@ enum class Executed : uint8_t {
   kBlocked,    // the client waits: the request must be kept for Client::rerun()
 };
 
+// What the dispatcher has decided for a series of requests, between which nothing else runs.
+//
+// A request is *plain* if its command only accesses keys, and neither the server nor the client is in a mode
+// that needs attention: a pause, MONITOR, tracking, a transaction and the like. Such a command cannot start
+// one, so the modes are tested once, and plain requests run the same code as others with those tests compiled
+// out.
+class DispatchBatch {
+ public:
+  // Call when anything but Dispatcher::execute() may have changed a mode.
+  void reset() { plain_client_ = nullptr; }
+
+ private:
+  friend class Dispatcher;
+  const Client* plain_client_ = nullptr;  // if set, this client and the server are in no special mode
+  const Client* other_client_ =
+      nullptr;  // not tested again in this batch, since any request may take the full path
+};
+
 class Dispatcher {
  public:
   struct Parts {
@@ -44,6 +62,14 @@ class Dispatcher {
   // Follows prepare() for a request from a file or another server; see json::find_logged().
   void prepare_logged(Pending* p) const;
   Executed execute(Client& c, Pending& p);
+  [[gnu::always_inline]] Executed execute(Client& c, Pending& p, DispatchBatch* batch) {
+    if (p.command != nullptr && p.command->only_accesses_keys &&
+        (&c == batch->plain_client_ || (&c != batch->other_client_ && classify(c, batch)))) [[likely]] {
+      return execute_plain(c, p, batch);
+    }
+    batch->reset();
+    return execute(c, p);
+  }
   // Call when the client's blocked request has been answered without running again.
   static void wait_ended(Client& c);
   // Runs a well-formed command from a file, without checks, statistics or propagation.
@@ -58,15 +84,23 @@ class Dispatcher {
     Executed how;
     bool changed;  // Execution::changed
   };
-  Result admit_and_dispatch(Client& c, Pending& p, Origin origin);
+  [[nodiscard]] bool is_server_plain() const;
+  [[nodiscard]] bool is_client_plain(const Client& c) const;
+  // Notes in the batch whether the client's requests can be plain, and returns that.
+  bool classify(const Client& c, DispatchBatch* batch) const;
+  Executed execute_plain(Client& c, Pending& p, DispatchBatch* batch);
+  template <bool kPlain = false>
+  [[gnu::always_inline]] inline Result admit_and_dispatch(Client& c, Pending& p, Origin origin);
   // Runs a request from the primary or from the source of a slot import. An error means that this server's
   // data differs from the sender's.
   [[gnu::noinline]] Executed execute_replicated(Client& c, Pending& p);
   void queue(Client& c, Pending& p);
   // Runs a request in a new execution. Returns Execution::changed.
-  bool run(Client& c, Pending& p, Origin origin, bool out_of_memory);
+  template <bool kPlain = false>
+  [[gnu::always_inline]] inline bool run(Client& c, Pending& p, Origin origin, bool out_of_memory);
   // Runs one command of the execution. Returns its duration in nanoseconds.
-  uint64_t run_call(Execution& execution, Client& c, Pending& p);
+  template <bool kPlain = false>
+  [[gnu::always_inline]] inline uint64_t run_call(Execution& execution, Client& c, Pending& p);
   // Sends the pushes (state/push.h) that the execution caused for its own client, and checks the output
   // limits of the other receivers.
   void finish_pushes();

@@ -48,9 +48,12 @@ class LoadSamples {
   void sample_memory();
   // Updates the peak and returns the current used_memory().
   size_t note_used();
-  // Catches peaks between crons. Fast commands allocate little, so most of them skip the check.
-  void after_command(uint64_t commands_processed, uint64_t duration_ns) {
-    if (duration_ns >= kQuickCommandNs || commands_processed % kCommandsPerPeakCheck == 0) note_used();
+  // Catches peaks between crons. Fast commands and reads with short replies allocate little, so most of them
+  // skip the check.
+  [[gnu::always_inline]] void after_command(uint64_t commands_processed, uint64_t duration_ns,
+                                            bool may_allocate) {
+    if ((duration_ns >= kQuickCommandNs && may_allocate) || commands_processed % kCommandsPerPeakCheck == 0)
+      note_used();
   }
   // CONFIG RESETSTAT
   void reset_rates();

@@ -13,7 +13,10 @@ namespace {
 
 // prefetch_bytes() runs this many requests ahead. Prefetching a whole batch would cause more cache misses
 // than a CPU can overlap.
-constexpr size_t kBytesLookahead = 2;
+constexpr ptrdiff_t kBytesLookahead = 2;
+// Up to these sizes of a SET and of a GET's reply, prefetch_entries() covers about the whole entry.
+constexpr size_t kShortRequestBytes = EntryTraits::kPrefetchedBytes + 20;
+constexpr size_t kShortReplyBytes = EntryTraits::kPrefetchedBytes - 16;
 constexpr size_t kBatchWithoutPrefetch = 16;
 // Requests whose prefetches are issued in a row. A TLB miss stalls other instructions but not other
 // prefetches, so a group shares that wait. Much larger groups exceed the misses that a CPU can overlap.
@@ -72,53 +75,73 @@ void RequestRunner::run_batches(const ReplyArena& replies, const std::function<v
       static_cast<size_t>(std::max<int64_t>(1, parts_.core.settings.prefetch_batch_max_size));
   const bool prefetching = max_batch > 1 && running_.size() > 1;
   const size_t batch = prefetching ? max_batch : kBatchWithoutPrefetch;
+  const std::span<QueuedRequest> all(running_);
+  const auto part = [all](size_t from, size_t count) {
+    return from < all.size() ? all.subspan(from, std::min(count, all.size() - from)) : all.last(0);
+  };
   if (prefetching) {
-    prefetch_buckets(0, 2 * batch);
-    prefetch_entries(0, batch);
+    prefetch_buckets(part(0, 2 * batch));
+    prefetch_entries(part(0, batch));
   }
-  for (size_t i = 0; i < running_.size(); i += batch) {
-    const size_t end = std::min(i + batch, running_.size());
-    if (prefetching) {
-      parts_.core.counters.prefetch_batches++;
-      for (size_t j = i; j < end; j++) {
-        parts_.prefetch.add_value(&running_[j].pending, running_[j].db);
+  DispatchBatch decisions;
+  const auto deliver_replies = [&] {
+    deliver();
+    decisions.reset();
+  };
+  for (size_t i = 0; i < all.size(); i += batch) {
+    const size_t end = std::min(i + batch, all.size());
+    const bool with_bytes = prefetching && (prefetch_values(part(i, batch)) || had_long_replies_);
+    const auto replies_before = reinterpret_cast<uintptr_t>(replies.position());
+    for (size_t j = i; j < end; j += kPrefetchGroup) {
+      const size_t group = std::min(kPrefetchGroup, end - j);
+      if (prefetching && j + batch < all.size()) {
+        if (j + 2 * batch < all.size()) prefetch_buckets(part(j + 2 * batch, group));
+        prefetch_entries(part(j + batch, group));
       }
-      parts_.prefetch.run_values();
-    }
-    for (size_t j = i; j < end; j++) {
-      if (prefetching && (j - i) % kPrefetchGroup == 0) {
-        const size_t group_end = std::min(j + kPrefetchGroup, end);
-        prefetch_buckets(j + 2 * batch, group_end + 2 * batch);
-        prefetch_entries(j + batch, group_end + batch);
+      for (QueuedRequest& item : all.subspan(j, group)) {
+        if (with_bytes && &all.back() - &item >= kBytesLookahead) prefetch_bytes((&item)[kBytesLookahead]);
+        running_item_ = &item;
+        run(item, &decisions);
+        if (replies.crowded()) [[unlikely]]
+          deliver_replies();
       }
-      if (prefetching && j + kBytesLookahead < running_.size()) prefetch_bytes(running_[j + kBytesLookahead]);
-      running_at_ = j;
-      run(running_[j]);
-      if (replies.crowded()) deliver();
     }
-    if (replica_feed_.flush_due()) deliver();
+    // A change of the arena's chunk gives an arbitrary difference, and at worst a useless prefetch.
+    had_long_replies_ =
+        reinterpret_cast<uintptr_t>(replies.position()) - replies_before > (end - i) * kShortReplyBytes;
+    if (replica_feed_.flush_due()) deliver_replies();
   }
 }
 
-void RequestRunner::prefetch_buckets(size_t from, size_t end) {
-  end = std::min(end, running_.size());
-  for (; from < end; from++) {
-    const QueuedRequest& item = running_[from];
+void RequestRunner::prefetch_buckets(std::span<const QueuedRequest> items) {
+  for (const QueuedRequest& item : items) {
     parts_.prefetch.bucket(item.pending, item.db);
     if (item.from_io_thread)
       prefetch_range(item.pending.request.argv, item.pending.request.argc * sizeof(Slice));
   }
 }
 
-void RequestRunner::prefetch_entries(size_t from, size_t end) {
-  end = std::min(end, running_.size());
-  uint64_t entries = 0;
-  for (; from < end; from++) {
-    const Pending& p = running_[from].pending;
-    entries += p.hash != 0 ? 1 : 0;
-    parts_.prefetch.entry(p, running_[from].db);
+void RequestRunner::prefetch_entries(std::span<const QueuedRequest> items) {
+  uint64_t entries = items.size();
+  for (const QueuedRequest& item : items) {
+    if (item.pending.hash == 0) [[unlikely]]
+      entries--;
+    parts_.prefetch.entry(item.pending, item.db);
   }
   parts_.core.counters.prefetch_entries += entries;
+}
+
+// Returns whether the size or origin of a request calls for prefetch_bytes().
+bool RequestRunner::prefetch_values(std::span<QueuedRequest> items) {
+  parts_.core.counters.prefetch_batches++;
+  bool needs_bytes = false;
+  for (QueuedRequest& item : items) {
+    parts_.prefetch.add_value(&item.pending, item.db);
+    if (item.from_io_thread || item.pending.request.wire_bytes > kShortRequestBytes) [[unlikely]]
+      needs_bytes = true;
+  }
+  parts_.prefetch.run_values();
+  return needs_bytes;
 }
 
 // Prefetches the arguments, and the part of a string value that prefetch_entries() does not cover.
@@ -132,8 +155,8 @@ void RequestRunner::prefetch_bytes(const QueuedRequest& item) {
 
 void RequestRunner::run_remaining_except(const Connection* busy) {
   std::vector<QueuedRequest> others;
-  for (size_t i = running_at_ + 1; i < running_.size(); i++) {
-    QueuedRequest& item = running_[i];
+  for (QueuedRequest& item : running_) {
+    if (&item <= running_item_) continue;
     const Connection* const c = item.connection.get();
     if (c == nullptr || c == busy || c->is_replication_source() || c->flags.slot_export ||
         item.state == QueuedRequest::State::kDone) {
@@ -146,27 +169,35 @@ void RequestRunner::run_remaining_except(const Connection* busy) {
     item.pending = {};
     item.from_io_thread = false;
   }
-  for (QueuedRequest& item : others) run(item);
+  for (QueuedRequest& item : others) run_alone(item);
 }
 
 void RequestRunner::run_queued_while_busy() {
   while (reader_.has_requests()) {
     std::vector<QueuedRequest> items;
     reader_.swap_queue(&items);
-    for (QueuedRequest& item : items) run(item);
+    for (QueuedRequest& item : items) run_alone(item);
   }
 }
 
-void RequestRunner::run(QueuedRequest& item) {
+void RequestRunner::run_alone(QueuedRequest& item) {
+  DispatchBatch decisions;
+  run(item, &decisions);
+}
+
+inline void RequestRunner::run(QueuedRequest& item, DispatchBatch* decisions) {
   using State = QueuedRequest::State;
   Connection* const c = item.connection.get();
   if (item.state == State::kRequest) [[likely]] {
     if (c != nullptr) [[likely]] {
-      execute(*c, item.pending);
+      execute(*c, item.pending, decisions);
     } else {
       item.pending.request.release_buffers();
     }
-  } else if (c != nullptr && item.state == State::kResume) {
+    return;
+  }
+  decisions->reset();
+  if (c != nullptr && item.state == State::kResume) {
     run_resumed(*c);
   } else if (c != nullptr && item.state == State::kProtocolError) {
     // The protocol error must follow the replies to the saved requests. It is detected again when the
@@ -180,7 +211,7 @@ void RequestRunner::run(QueuedRequest& item) {
 }
 
 // Drops the request and returns false if the connection is ending.
-bool RequestRunner::begin_request(Connection& c, Pending& p) {
+inline bool RequestRunner::begin_request(Connection& c, Pending& p) {
   DCHECK(!c.closing);
   connections_.touch(c);
   // Set again, because the cached clock was stale when the request was read.
@@ -190,15 +221,16 @@ bool RequestRunner::begin_request(Connection& c, Pending& p) {
   return false;
 }
 
-[[gnu::always_inline]] inline Executed RequestRunner::dispatch(Connection& c, Pending& p) {
+[[gnu::always_inline]] inline Executed RequestRunner::dispatch(Connection& c, Pending& p,
+                                                               DispatchBatch* decisions) {
   if (connections_.abandoned().delays(c, p)) [[unlikely]] {
     c.blocked = Blocked::kPostponed;
     return Executed::kPostponed;
   }
-  return parts_.dispatcher.execute(c, p);
+  return parts_.dispatcher.execute(c, p, decisions);
 }
 
-void RequestRunner::execute(Connection& c, Pending& p) {
+inline void RequestRunner::execute(Connection& c, Pending& p, DispatchBatch* decisions) {
   if (c.turn_requests > 0) c.turn_requests--;
   if (!begin_request(c, p)) return;
   if (c.suspended || c.half_closed) [[unlikely]] {
@@ -208,7 +240,7 @@ void RequestRunner::execute(Connection& c, Pending& p) {
     }
     if (reject_if_half_closed(c, p)) return;
   }
-  const Executed how = dispatch(c, p);
+  const Executed how = dispatch(c, p, decisions);
   if (how != Executed::kDone) [[unlikely]] {
     suspend(c, p, how);
     return;
@@ -242,7 +274,7 @@ bool RequestRunner::reject_if_half_closed(Connection& c, Pending& p) {
     if (c.flags.output_dropped) parts_.client_limits.enforce_output_limit(c);
     if (c.flags.replica && !c.flags.monitor && !c.out.empty()) replica_feed_.close_if_replied(c);
   }
-  if (!c.out.empty() || c.flags.close_after_reply) writer_.queue_flush(c);
+  if (!c.flush_queued && (!c.out.empty() || c.flags.close_after_reply)) writer_.queue_flush(c);
   parts_.client_limits.client_changed(c);
   // Checked now, so that a pipeline cannot pile up replies beyond the output limit before the turn ends.
   if (c.out.bytes() > Client::kExemptOutput || parts_.core.settings.enforce_reply_list) {
@@ -317,7 +349,8 @@ void RequestRunner::run_saved(Connection& c) {
     return;
   }
   if (begin_request(c, p) && !reject_if_half_closed(c, p)) {
-    const Executed how = dispatch(c, p);
+    DispatchBatch decisions;
+    const Executed how = dispatch(c, p, &decisions);
     if (how != Executed::kDone) {
       suspend(c, p, how);
       return;

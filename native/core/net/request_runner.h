@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <span>
 #include <vector>
 
 #include "engine/client_limits.h"
@@ -55,13 +56,15 @@ class RequestRunner {
 
  private:
   void run_batches(const ReplyArena& replies, const std::function<void()>& deliver);
-  void prefetch_buckets(size_t from, size_t end);
-  void prefetch_entries(size_t from, size_t end);
-  void prefetch_bytes(const QueuedRequest& item);
-  void run(QueuedRequest& item);
-  bool begin_request(Connection& c, Pending& p);
-  Executed dispatch(Connection& c, Pending& p);
-  void execute(Connection& c, Pending& p);
+  void prefetch_buckets(std::span<const QueuedRequest> items);
+  void prefetch_entries(std::span<const QueuedRequest> items);
+  [[gnu::noinline]] bool prefetch_values(std::span<QueuedRequest> items);
+  [[gnu::noinline]] void prefetch_bytes(const QueuedRequest& item);
+  void run_alone(QueuedRequest& item);
+  [[gnu::always_inline]] inline void run(QueuedRequest& item, DispatchBatch* decisions);
+  [[gnu::always_inline]] inline bool begin_request(Connection& c, Pending& p);
+  Executed dispatch(Connection& c, Pending& p, DispatchBatch* decisions);
+  [[gnu::always_inline]] inline void execute(Connection& c, Pending& p, DispatchBatch* decisions);
   void run_resumed(Connection& c);
   void run_saved(Connection& c);
   bool reject_if_half_closed(Connection& c, Pending& p);
@@ -82,7 +85,8 @@ class RequestRunner {
   ReplyWriter& writer_;
   ReplicaFeed& replica_feed_;
   std::vector<QueuedRequest> running_;
-  size_t running_at_ = 0;  // index of the executing request
+  const QueuedRequest* running_item_ = nullptr;  // in running_
+  bool had_long_replies_ = false;                // in the last batch
   std::vector<ConnectionHandle> postponed_;
 };
 
