@@ -90,8 +90,20 @@ const SHAPES: readonly Shape[] = [
     commands: (i) => [['HSET', key('user', i), ...times(10, (j) => [`field${j}`, text(i, j, 4, 16)])]],
   },
   {
+    name: 'hash-unique',
+    title: 'That hash with names of 7 B that no other key has',
+    keys: 100_000,
+    commands: (i) => [
+      [
+        'HSET',
+        key('user', i),
+        ...times(10, (j) => [`f${(2_000_000 + i).toString(36)}${j}`, text(i, j, 4, 16)]),
+      ],
+    ],
+  },
+  {
     name: 'hash-ttl',
-    title: 'Hash of 5 such fields, each with a TTL',
+    title: 'Hash of 5 fields with values of 4 to 16 B, each with a TTL',
     keys: 100_000,
     commands: (i) => [
       [

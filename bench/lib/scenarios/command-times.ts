@@ -6,6 +6,8 @@ const BITMAPS = [
   { label: '1m', text: '1 MB', bytes: 1 << 20, target: 0.65, calls: 10_000 },
   { label: '256m', text: '256 MB', bytes: 256 << 20, target: 0.95, calls: 50 },
 ];
+/** Kernel sets that are measured on request, where the processor has them. */
+const OTHER_SETS = { 'sse4.2': 'SSE4.2', avx512bw: 'AVX-512 BW', neon: 'NEON' };
 export const HLLS = Array.from({ length: 10 }, (_, i) => `visitors:${i}`);
 /** Elements per HyperLogLog: enough for the dense encoding. */
 const VISITORS = 100_000;
@@ -57,6 +59,14 @@ export function commandTimeScenarios(avx512: boolean): CommandTimeScenario[] {
       calls: 20_000,
     },
     {
+      name: 'pfcount-3',
+      title: 'PFCOUNT of 3 dense keys',
+      command: 'pfcount',
+      send: ['PFCOUNT', ...HLLS.slice(0, 3)],
+      target: 0.5,
+      calls: 20_000,
+    },
+    {
       name: 'pfcount-10',
       title: 'PFCOUNT of 10 dense keys',
       command: 'pfcount',
@@ -86,6 +96,12 @@ export function commandTimeScenarios(avx512: boolean): CommandTimeScenario[] {
       section: 'Time inside the command, Kvasir with AVX2',
       target: () => 1,
     },
+    ...Object.entries(OTHER_SETS).map(([kernels, title]) => ({
+      kernels,
+      suffix: `-${kernels.replace('.', '')}`,
+      section: `Time inside the command, Kvasir with ${title}`,
+      target: () => null,
+    })),
   ];
   return sets.flatMap(({ kernels, suffix, section, target }) =>
     list.map(
@@ -95,7 +111,7 @@ export function commandTimeScenarios(avx512: boolean): CommandTimeScenario[] {
         section,
         title,
         target: target(own),
-        standard: true,
+        standard: !(kernels in OTHER_SETS),
         command,
         work: { send, keyspace: 1, valueSize: 0 },
         calls,

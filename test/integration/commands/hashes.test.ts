@@ -322,3 +322,19 @@ test('wrong types and arguments', async () => {
     new RespError('ERR value is out of range'),
   );
 });
+
+test('hashes with the same field names store them once, also after a reload', async () => {
+  const fields = Array.from({ length: 10 }, (_, i) => [`a rather long field name ${i}`, `value ${i}`]).flat();
+  const keys = Array.from({ length: 200 }, (_, i) => `record:${100 + i}`);
+  const meanUsage = async (some: string[]) => {
+    const sizes = await client.pipeline(some.map((key) => ['MEMORY', 'USAGE', key]));
+    return sizes.map(Number).reduce((a, b) => a + b) / some.length;
+  };
+  await client.pipeline(keys.map((key) => ['HSET', key, ...fields]));
+  const unshared = await meanUsage(['record:100']);
+  expect(await meanUsage(keys)).toBeLessThan(unshared / 2);
+  expect(await client.raw('DUMP', 'record:299')).toEqual(await client.raw('DUMP', 'record:100'));
+  await client.send('DEBUG', 'RELOAD');
+  expect(await meanUsage(keys)).toBeLessThan(unshared / 2);
+  expect(await client.pipeline(keys.map((key) => ['HGETALL', key]))).toEqual(keys.map(() => fields));
+});
