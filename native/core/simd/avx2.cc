@@ -152,30 +152,35 @@ KVASIR_TARGET inline __m256i load_pairs(const uint8_t* block) {
 template <bool kAtEdge>
 [[gnu::always_inline]] KVASIR_TARGET inline void merge_pass(uint8_t* raw, const uint8_t* const* dense,
                                                             size_t n, size_t at) {
-  const __m256i first_bits = _mm256_set1_epi32(0x03f0003f), second_bits = _mm256_slli_epi16(first_bits, 6);
-  __m256i first[kBlocksPerPass] = {}, second[kBlocksPerPass] = {};
+  // With __m256i, GCC keeps each maximum in two registers.
+  using Lanes = uint16_t __attribute__((vector_size(32)));
+  const auto first_bits = reinterpret_cast<Lanes>(_mm256_set1_epi32(0x03f0003f));
+  Lanes first[kBlocksPerPass] = {}, second[kBlocksPerPass] = {};
   for (size_t s = 0; s < n; s++) {
 #pragma GCC unroll 4
     for (size_t b = 0; b < kBlocksPerPass; b++) {
-      const __m256i pairs = load_pairs<kAtEdge>(dense[s] + at + b * kBlockBytes);
-      first[b] = _mm256_max_epu16(first[b], pairs & first_bits);
-      second[b] = _mm256_max_epu16(second[b], pairs & second_bits);
+      const auto pairs = reinterpret_cast<Lanes>(load_pairs<kAtEdge>(dense[s] + at + b * kBlockBytes));
+      const Lanes x = pairs & first_bits, y = pairs & (first_bits << 6), most_x = first[b],
+                  most_y = second[b];
+      first[b] = x > most_x ? x : most_x;
+      second[b] = y > most_y ? y : most_y;
     }
   }
-  const __m256i align_lanes = _mm256_set1_epi32(0x00010010);
+  const auto align_lanes = reinterpret_cast<Lanes>(_mm256_set1_epi32(0x00010010));
 #pragma GCC unroll 4
   for (size_t b = 0; b < kBlocksPerPass; b++) {
-    const __m256i low = _mm256_srli_epi16(_mm256_mullo_epi16(first[b], align_lanes), 4);
-    const __m256i high = _mm256_srli_epi16(_mm256_mullo_epi16(second[b], align_lanes), 2);
-    store(raw + 32 * b, _mm256_max_epu8(load(raw + 32 * b), low | high));
+    const Lanes bytes = first[b] * align_lanes >> 4 | second[b] * align_lanes >> 2;
+    store(raw + 32 * b, _mm256_max_epu8(load(raw + 32 * b), reinterpret_cast<__m256i>(bytes)));
   }
 }
 
 KVASIR_TARGET void hll_merge(uint8_t* raw, const uint8_t* const* dense, size_t n) {
-  for (size_t at = 0; at < kHllDenseBytes; at += kPassBytes, raw += 32 * kBlocksPerPass) {
-    const bool at_edge = at == 0 || at + kPassBytes == kHllDenseBytes;
-    at_edge ? merge_pass<true>(raw, dense, n, at) : merge_pass<false>(raw, dense, n, at);
-  }
+  if (n == 0) return;
+  constexpr size_t kLastPass = kHllDenseBytes - kPassBytes, kPassRegisters = 32 * kBlocksPerPass;
+  merge_pass<true>(raw, dense, n, 0);
+  for (size_t at = kPassBytes; at < kLastPass; at += kPassBytes)
+    merge_pass<false>(raw += kPassRegisters, dense, n, at);
+  merge_pass<true>(raw + kPassRegisters, dense, n, kLastPass);
 }
 
 KVASIR_TARGET void hll_pack(uint8_t* dense, const uint8_t* raw) {

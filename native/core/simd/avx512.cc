@@ -63,6 +63,56 @@ KVASIR_TARGET uint64_t popcount(const uint8_t* p, size_t n) {
   return counter.total();
 }
 
+KVASIR_TARGET size_t prefix_of(const uint8_t* p, size_t n, uint8_t value) {
+  const __m512i all = _mm512_set1_epi8(static_cast<char>(value));
+  size_t i = 0;
+  for (; i + 256 <= n; i += 256) {
+    const __m512i x =
+        _mm512_or_si512(_mm512_xor_si512(load(p + i), all), _mm512_xor_si512(load(p + i + 64), all));
+    const __m512i y =
+        _mm512_or_si512(_mm512_xor_si512(load(p + i + 128), all), _mm512_xor_si512(load(p + i + 192), all));
+    const __m512i other = _mm512_or_si512(x, y);
+    if (_mm512_test_epi64_mask(other, other) != 0) break;
+  }
+  for (; i + 64 <= n; i += 64) {
+    const __mmask64 other = _mm512_cmpneq_epi8_mask(load(p + i), all);
+    if (other != 0) return i + static_cast<size_t>(__builtin_ctzll(other));
+  }
+  if (i == n) return n;
+  const __mmask64 rest = first(n - i);
+  const __mmask64 other = _mm512_mask_cmpneq_epi8_mask(rest, _mm512_maskz_loadu_epi8(rest, p + i), all);
+  return other == 0 ? n : i + static_cast<size_t>(__builtin_ctzll(other));
+}
+
+struct And {
+  KVASIR_TARGET static __m512i apply(__m512i x, __m512i y) { return _mm512_and_si512(x, y); }
+};
+struct Or {
+  KVASIR_TARGET static __m512i apply(__m512i x, __m512i y) { return _mm512_or_si512(x, y); }
+};
+struct Xor {
+  KVASIR_TARGET static __m512i apply(__m512i x, __m512i y) { return _mm512_xor_si512(x, y); }
+};
+
+template <class Op>
+KVASIR_TARGET void combine(uint8_t* out, const uint8_t* a, const uint8_t* b, size_t n) {
+  size_t i = 0;
+  for (; i + 64 <= n; i += 64) store(out + i, Op::apply(load(a + i), load(b + i)));
+  if (i == n) return;
+  const __mmask64 rest = first(n - i);
+  _mm512_mask_storeu_epi8(
+      out + i, rest, Op::apply(_mm512_maskz_loadu_epi8(rest, a + i), _mm512_maskz_loadu_epi8(rest, b + i)));
+}
+
+KVASIR_TARGET void bit_not(uint8_t* out, const uint8_t* a, size_t n) {
+  const __m512i ones = _mm512_set1_epi8(-1);
+  size_t i = 0;
+  for (; i + 64 <= n; i += 64) store(out + i, _mm512_xor_si512(load(a + i), ones));
+  if (i == n) return;
+  const __mmask64 rest = first(n - i);
+  _mm512_mask_storeu_epi8(out + i, rest, _mm512_xor_si512(_mm512_maskz_loadu_epi8(rest, a + i), ones));
+}
+
 constexpr __mmask64 kPacked64 = 0x0000ffffffffffff;  // 64 dense registers: 48 bytes
 constexpr size_t kLastBlock = simd::kHllDenseBytes - 48;
 
@@ -208,9 +258,8 @@ KVASIR_TARGET void hll_count_raw(const uint8_t* raw, uint32_t* histogram) {
 
 }  // namespace
 
-const Kernels kAvx512 = {"avx512",         popcount,          avx512bw::prefix_of, avx512bw::bit_and,
-                         avx512bw::bit_or, avx512bw::bit_xor, avx512bw::bit_not,   hll_merge,
-                         hll_pack,         hll_count_dense,   hll_count_raw,       &kAvx512Distances};
+const Kernels kAvx512 = {"avx512", popcount,  prefix_of, combine<And>,    combine<Or>,   combine<Xor>,
+                         bit_not,  hll_merge, hll_pack,  hll_count_dense, hll_count_raw, &kAvx512Distances};
 
 }  // namespace kvasir::simd
 #endif

@@ -46,14 +46,4 @@ void hll_count_dense(const uint8_t* dense, uint32_t* histogram);
 void hll_count_raw(const uint8_t* raw, uint32_t* histogram);
 }  // namespace portable
 
-#ifdef KVASIR_X86
-namespace avx512bw {
-size_t prefix_of(const uint8_t* p, size_t n, uint8_t value);
-void bit_and(uint8_t* out, const uint8_t* a, const uint8_t* b, size_t n);
-void bit_or(uint8_t* out, const uint8_t* a, const uint8_t* b, size_t n);
-void bit_xor(uint8_t* out, const uint8_t* a, const uint8_t* b, size_t n);
-void bit_not(uint8_t* out, const uint8_t* a, size_t n);
-}  // namespace avx512bw
-#endif
-
 }  // namespace kvasir::simd
