@@ -11,7 +11,7 @@ namespace kvasir {
 
 // Copies up to 64 bytes without a call or a loop, as a front and a back piece that may overlap. Source and
 // destination must not overlap.
-inline void copy_short(char* to, const char* from, size_t n) {
+[[gnu::always_inline]] inline void copy_short(char* to, const char* from, size_t n) {
   DCHECK(n == 0 || to + n <= from || from + n <= to);
   const auto two_of = [&](auto piece) {
     constexpr size_t kSize = decltype(piece)::value;

@@ -16,7 +16,7 @@ std::shared_ptr<MemoryAccount> MemoryAccount::create() {
 }
 
 // Never destroyed: other threads may free memory while the process exits.
-MemoryAccount& MemoryAccount::process_default() {
+[[gnu::noinline]] MemoryAccount& MemoryAccount::process_default() {
   static const auto* const account = new std::shared_ptr<MemoryAccount>(new MemoryAccount(nullptr));
   return **account;
 }

@@ -169,7 +169,7 @@ class Dict {
 
   // Returns the element that most likely has this hash, or none if the chain's first bucket has no candidate.
   // Reads only the bucket.
-  [[nodiscard]] ConstElem guess(uint64_t h) const {
+  [[nodiscard, gnu::always_inline]] ConstElem guess(uint64_t h) const {
     if (table_[0] == nullptr) return Elem{};
     const auto [b, extra, t] = chain_of(h);
     for (unsigned m = b->match(tag_of(h)); m != 0; m &= m - 1) {
@@ -192,7 +192,7 @@ class Dict {
 
   // Returns the slot of the element with this key. If there is none, sets *at to the position for
   // insert_at().
-  [[nodiscard]] Slot find_or_prepare(const Slice& key, uint64_t h, InsertPoint* at) {
+  [[nodiscard, gnu::always_inline]] Slot find_or_prepare(const Slice& key, uint64_t h, InsertPoint* at) {
     before_insert();
     const auto [top, extra, t] = chain_of(h);
     at->bucket_ = nullptr;
@@ -665,14 +665,18 @@ class Dict {
     return static_cast<unsigned>(std::bit_width(least - 1));
   }
 
-  void before_insert() {
+  [[gnu::always_inline]] void before_insert() {
+    if (table_[0] == nullptr || table_[1] != nullptr || used_[0] >= capacity(exp_[0])) [[unlikely]]
+      resize_for_insert();
+  }
+  [[gnu::noinline]] void resize_for_insert() {
     if (table_[0] == nullptr) {
       table_[0] = dict::child_alloc(0);  // a single bucket serves as an array of size one
       exp_[0] = 0;
       count_arrays(1);
     } else if (table_[1] != nullptr) {
       if (paused_ == 0) step(kChainsPerOp, kEmptiesPerOp);
-    } else if (used_[0] >= capacity(exp_[0])) [[unlikely]] {
+    } else {
       grow_if_needed(used_[0] + 1);
     }
   }

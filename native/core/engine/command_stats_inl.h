@@ -25,11 +25,10 @@ inline void CommandStats::count_call(const Call& call, bool changed, CommandCost
     }
     return;
   }
-  const uint64_t us = cost.ns / 1000;
   cmd.calls++;
   cmd.nsec += cost.ns;
   if (!kPlain && core_.slot_stats.on() && call.execution.depth == 0) [[unlikely]] {
-    core_.slot_stats.add(core_.slot_stats.slot, {.cpu_us = us, .bytes_out = cost.reply_bytes});
+    core_.slot_stats.add(core_.slot_stats.slot, {.cpu_us = cost.ns / 1000, .bytes_out = cost.reply_bytes});
   }
   if (s.latency_tracking) cmd.histogram.record(static_cast<int64_t>(cost.ns));
   if (c.reply.errors() != 0) [[unlikely]]
@@ -38,15 +37,17 @@ inline void CommandStats::count_call(const Call& call, bool changed, CommandCost
   core_.counters.commands_processed++;
   parts_.load.after_command(core_.counters.commands_processed, cost.ns,
                             !kPlain || changed || cost.reply_bytes > Client::kExemptOutput);
-  // Compared as unsigned numbers, so that a limit of -1 is never reached.
-  if (us >= static_cast<uint64_t>(s.commandlog_execution_slower_than_us) ||
+  // Compared as unsigned numbers, so that a limit of -1 is never reached. A shift is cheaper than a division
+  // by 1000, and log_command() compares exactly.
+  if (cost.ns / 512 >= static_cast<uint64_t>(s.commandlog_execution_slower_than_us) ||
       cost.request_bytes >= static_cast<uint64_t>(s.commandlog_request_larger_than) ||
       cost.reply_bytes >= static_cast<uint64_t>(s.commandlog_reply_larger_than)) [[unlikely]] {
     // A script's commands are logged under the client that called it.
     log_command(call.execution.client, cmd, call.argv, call.redacted_args, cost);
   }
   if (s.latency_monitor_threshold_ms > 0) {
-    parts_.latency.sample((cmd.flags & kCmdFast) != 0 ? "fast-command" : "command", static_cast<int64_t>(us));
+    parts_.latency.sample((cmd.flags & kCmdFast) != 0 ? "fast-command" : "command",
+                          static_cast<int64_t>(cost.ns / 1000));
   }
 }
 

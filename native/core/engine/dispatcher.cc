@@ -92,7 +92,7 @@ inline uint64_t Dispatcher::run_call(Execution& execution, Client& c, Pending& p
   if constexpr (!kPlain)
     execution.changed |= changed || (call.effects.forced() && !call.effects.replicas_only());
   if (has_readers && (changed || call.effects.forced() || !call.effects.empty()))
-    parts_.propagator.propagate(call, changed && (!c.waiting() || c.blocked == Blocked::kSlices));
+    parts_.propagator.propagate(call, p.request, changed && (!c.waiting() || c.blocked == Blocked::kSlices));
   const uint64_t ns = ticks_to_ns(core_.last_ticks - start);
   if (!kPlain && core_.call_observers.any()) [[unlikely]] {
     if (core_.call_observers.has(CallObservers::kMonitors) && c.resumed == nullptr && !c.sliced.queued &&

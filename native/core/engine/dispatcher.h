@@ -32,6 +32,8 @@ class DispatchBatch {
  public:
   // Call when anything but Dispatcher::execute() may have changed a mode.
   void reset() { plain_client_ = nullptr; }
+  // Whether the request that has just been executed was plain, and no mode can have changed since.
+  [[nodiscard]] bool was_plain() const { return plain_client_ != nullptr; }
 
  private:
   friend class Dispatcher;

@@ -83,7 +83,7 @@ void LoadSamples::sample_memory() {
       std::clamp(m.held + m.large + tables, memory_.active, std::max(memory_.rss, memory_.active));
 }
 
-size_t LoadSamples::note_used() {
+[[gnu::flatten, gnu::noinline]] size_t LoadSamples::note_used() {
   const size_t used = used_memory();
   peak_ = std::max(peak_, used);
   return used;

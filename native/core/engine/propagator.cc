@@ -44,14 +44,16 @@ template <class Append>
     parts_.stats.count_slot_replication(stream.offset() - before, stream_db);
 }
 
-void Propagator::propagate(const Call& call, bool changed) {
+void Propagator::propagate(const Call& call, const Request& request, bool changed) {
   const Propagation& p = call.effects;
   Execution& execution = call.execution;
   if (!changed || p.has_items() || p.suppressed() || p.forced() || call.command.replica_needs != 0 ||
       execution.depth != 0 || execution.group != nullptr) [[unlikely]]
     return propagate_effects(call, changed);
   const std::span<const Slice> argv = p.rewritten() ? p.replacement() : call.argv;
-  append_for(execution, [&] { append(call.client.db, argv, execution.targets); });
+  append_for(execution, [&] {
+    append(call.client.db, argv, execution.targets, p.rewritten() ? Slice() : request.encoded());
+  });
 }
 
 void Propagator::propagate_effects(const Call& call, bool changed) {
@@ -163,7 +165,7 @@ void Propagator::record_control(std::span<const Slice> argv) {
   record(-1, argv);
 }
 
-void Propagator::append(int db, std::span<const Slice> argv, uint8_t targets) {
+void Propagator::append(int db, std::span<const Slice> argv, uint8_t targets, Slice encoded) {
   AofWriter& aof = parts_.aof;
   ReplicationLog& stream = parts_.stream;
   if (targets == kToNobody) return;
@@ -179,7 +181,7 @@ void Propagator::append(int db, std::span<const Slice> argv, uint8_t targets) {
     if (aof.active()) aof.insert(db, argv);
     return;
   }
-  const uint64_t begin = stream.append(db, argv);
+  const uint64_t begin = encoded.empty() ? stream.append(db, argv) : stream.append_encoded(db, encoded);
   core_.replication.count_command();
   if (aof.active() && targets != kToReplicas) aof.append(begin, db);
 }

@@ -39,7 +39,7 @@ class Propagator {
   // encoded.
   [[nodiscard]] bool has_readers() const;
   // Records the effects of a command that has returned.
-  void propagate(const Call& call, bool changed);
+  void propagate(const Call& call, const Request& request, bool changed);
   // Appends the execution's group, in MULTI/EXEC if it has several effects.
   void commit(Execution& execution);
 
@@ -77,8 +77,8 @@ class Propagator {
   [[gnu::noinline]] void propagate_effects(const Call& call, bool changed);
   EffectGroup& group_of(Execution& execution);
   void apply_role(bool replica);
-  // `targets` holds ReplicateTo bits.
-  void append(int db, std::span<const Slice> argv, uint8_t targets);
+  // `targets` holds ReplicateTo bits. `encoded` is the command in RESP, or empty.
+  void append(int db, std::span<const Slice> argv, uint8_t targets, Slice encoded = {});
   // Calls append_effects(), and attributes what it appends to the execution's client and slot.
   template <class Append>
   void append_for(Execution& execution, const Append& append_effects);

@@ -167,7 +167,7 @@ class Database {
     if (const SlotDicts* d = slot(k.slot)) d->keys.prefetch_bucket(k.hash);
   }
   // The key's likely entry, without comparing keys; nullptr if finding it needs a longer search.
-  [[nodiscard]] const Entry* guess(const KeyRef& k) const {
+  [[nodiscard, gnu::always_inline]] const Entry* guess(const KeyRef& k) const {
     const SlotDicts* d = slot(k.slot);
     return d == nullptr ? nullptr : d->keys.guess(k.hash);
   }
@@ -231,11 +231,14 @@ class Database {
   }
   [[nodiscard]] SlotDicts* mutable_slot(int s) { return const_cast<SlotDicts*>(slot(s)); }
   [[gnu::cold]] void create_directory();
-  SlotDicts& slot_for_insert(int s) {
-    if (!clustered_) return *single_;
+  [[gnu::always_inline]] SlotDicts& slot_for_insert(int s) {
+    SlotDicts* const d = mutable_slot(s);
+    return d != nullptr ? *d : create_slot(s);
+  }
+  [[gnu::noinline]] SlotDicts& create_slot(int s) {
     if (slots_.empty()) create_directory();
     auto& p = slots_[static_cast<size_t>(s)];
-    if (!p) p = std::make_unique<SlotDicts>(usage_.get());
+    p = std::make_unique<SlotDicts>(usage_.get());
     return *p;
   }
   [[nodiscard, gnu::always_inline]] EntrySlot find_slot(const KeyRef& k, KeyIndex i = KeyIndex::kAll) {
@@ -250,7 +253,7 @@ class Database {
     if (clustered_) inserted(KeyIndex::kAll, k.slot);
   }
   // Finds the entry, or the position for insert_at(), in one probe.
-  [[nodiscard]] EntrySlot find_or_prepare(const KeyRef& k, EntryInsertPoint* room) {
+  [[nodiscard, gnu::always_inline]] EntrySlot find_or_prepare(const KeyRef& k, EntryInsertPoint* room) {
     return slot_for_insert(k.slot).keys.find_or_prepare(k.key, k.hash, room);
   }
   void insert_at(const KeyRef& k, const EntryInsertPoint& room, Entry* e) {

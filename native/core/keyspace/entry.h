@@ -59,8 +59,9 @@ class Entry {
   void set_encoding(Encoding e) { encoding_ = static_cast<uint8_t>(e); }
 
   [[nodiscard, gnu::always_inline]] Slice key() const {
-    const char* p = body() + size_t{flags_ & kExpires} * 8 + (flags_ & kWord);
-    static_assert(kExpires == 1 && kWord == 8);
+    // Counts the set bits among the two lowest.
+    static_assert((kExpires | kWord) == 3);
+    const char* p = body() + (size_t{flags_ & 3U} + 1) / 2 * 8;
     if (flags_ & kLongKey) [[unlikely]] {
       uint32_t n;
       memcpy(&n, p, 4);
@@ -115,8 +116,10 @@ class Entry {
   }
   void set_pointer(void* p) { set_word(reinterpret_cast<uint64_t>(p)); }
   // Precondition: the type is not kString.
-  [[nodiscard]] CollectionView collection() const { return {encoding(), pointer<void>()}; }
-  [[nodiscard]] Collection collection() { return {encoding(), pointer<void>()}; }
+  [[nodiscard, gnu::always_inline]] CollectionView collection() const {
+    return {encoding(), pointer<void>()};
+  }
+  [[nodiscard, gnu::always_inline]] Collection collection() { return {encoding(), pointer<void>()}; }
   void set_collection(const Collection& c) {
     set_encoding(c.encoding);
     set_pointer(c.data);
@@ -151,7 +154,7 @@ class Entry {
 
  private:
   // Exactly one of kEmbedded, kWord and kNarrowInt is set.
-  static constexpr unsigned kExpires = 1, kEmbedded = 2, kLongKey = 4, kWord = 8, kNarrowInt = 16;
+  static constexpr unsigned kExpires = 1, kWord = 2, kLongKey = 4, kEmbedded = 8, kNarrowInt = 16;
   static constexpr unsigned kSizeBits = 11, kSizeMask = (1U << kSizeBits) - 1;
   static_assert(kMaxEmbedded <= kSizeMask);
 
@@ -176,7 +179,7 @@ class Entry {
   uint32_t lru_walk_;  // lru 24 | walk 8
   uint8_t type_ : 4, encoding_ : 4;
   uint8_t key_size_;  // 0 if the key is long
-  uint16_t embedded_size_ : kSizeBits, flags_ : 16 - kSizeBits;
+  uint16_t flags_ : 16 - kSizeBits, embedded_size_ : kSizeBits;
 };
 static_assert(sizeof(Entry) == 8);
 

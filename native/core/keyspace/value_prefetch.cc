@@ -15,7 +15,8 @@ void prefetch_lines(const void* at, size_t bytes) {
 
 }  // namespace
 
-void ValuePrefetch::add(const Database& db, const KeyRef& key, Slice element, uint64_t* hash) {
+[[gnu::flatten]] void ValuePrefetch::add(const Database& db, const KeyRef& key, Slice element,
+                                         uint64_t* hash) {
   if (size_ == kMost) return;
   const Entry* e = db.guess(key);
   if (e == nullptr) return;
@@ -25,8 +26,8 @@ void ValuePrefetch::add(const Database& db, const KeyRef& key, Slice element, ui
   const bool hashed = c.encoding == Encoding::kHashtable || c.encoding == Encoding::kSkiplist;
   if (hashed && element.data != nullptr) *hash = hash_bytes(element);
   // The CPU's prefetcher takes over once it sees sequential reads.
-  prefetch_lines(c.data, hashed ? 2 * kLine : 4 * kLine);
-  if (ops->prefetch != nullptr) items_[size_++] = {ops, c, *hash};
+  hashed ? prefetch_lines(c.data, 2 * kLine) : prefetch_lines(c.data, 4 * kLine);
+  if (ops->prefetch != nullptr && c.encoding != Encoding::kPackedListpack) items_[size_++] = {ops, c, *hash};
 }
 
 void ValuePrefetch::run() {

@@ -245,7 +245,7 @@ inline void RequestRunner::execute(Connection& c, Pending& p, DispatchBatch* dec
     suspend(c, p, how);
     return;
   }
-  finish_request(c, p);
+  decisions->was_plain() ? finish_request<true>(c, p) : finish_request(c, p);
   if (c.has_unparsed && !c.closing) [[unlikely]]
     reader_.parse_rest(c);
 }
@@ -267,15 +267,16 @@ bool RequestRunner::reject_if_half_closed(Connection& c, Pending& p) {
   return true;
 }
 
-[[gnu::always_inline]] inline void RequestRunner::finish_request(Connection& c, Pending& p) {
+template <bool kPlain>
+inline void RequestRunner::finish_request(Connection& c, Pending& p) {
   p.request.release_buffers();
-  advance_reply_skip(c);
-  if (c.flags.replica || c.flags.output_dropped) [[unlikely]] {
+  if constexpr (!kPlain) advance_reply_skip(c);
+  if ((!kPlain && c.flags.replica) || c.flags.output_dropped) [[unlikely]] {
     if (c.flags.output_dropped) parts_.client_limits.enforce_output_limit(c);
     if (c.flags.replica && !c.flags.monitor && !c.out.empty()) replica_feed_.close_if_replied(c);
   }
   if (!c.flush_queued && (!c.out.empty() || c.flags.close_after_reply)) writer_.queue_flush(c);
-  parts_.client_limits.client_changed(c);
+  if constexpr (!kPlain) parts_.client_limits.client_changed(c);
   // Checked now, so that a pipeline cannot pile up replies beyond the output limit before the turn ends.
   if (c.out.bytes() > Client::kExemptOutput || parts_.core.settings.enforce_reply_list) {
     parts_.client_limits.enforce_output_limit(c);

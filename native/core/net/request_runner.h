@@ -68,7 +68,8 @@ class RequestRunner {
   void run_resumed(Connection& c);
   void run_saved(Connection& c);
   bool reject_if_half_closed(Connection& c, Pending& p);
-  void finish_request(Connection& c, Pending& p);
+  template <bool kPlain = false>
+  [[gnu::always_inline]] inline void finish_request(Connection& c, Pending& p);
   void report_protocol_error(Connection& c);
   void suspend(Connection& c, Pending& p, Executed how);
   void end_suspension(Connection& c);

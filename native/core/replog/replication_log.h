@@ -35,6 +35,13 @@ class ReplicationLog {
   // Appends a command for database `db`, preceded by a SELECT if the log has another one selected. -1: the
   // command needs no database, like MULTI and EXEC. Returns the offset of the command itself.
   uint64_t append(int db, std::span<const Slice> argv);
+  // The same for a command that is encoded already. Precondition: active().
+  [[gnu::always_inline]] uint64_t append_encoded(int db, Slice command) {
+    if (db != db_ && db >= 0) [[unlikely]]
+      select(db);
+    write(command.data, command.size);
+    return offset_ - command.size;
+  }
   // Appends a primary's bytes verbatim, so that chained replicas get them unchanged. `db` is the database
   // that is selected after them.
   void append_raw(Slice bytes, int db);

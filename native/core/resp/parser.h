@@ -70,6 +70,10 @@ struct Request {
   bool alike = false;       // came from parse_alike()
   uint64_t wire_bytes = 0;  // encoded size
 
+  // The request as it arrived, if that is known to be canonical RESP in one piece. Otherwise empty.
+  [[nodiscard]] Slice encoded() const {
+    return alike ? Slice(argv[argc - 1].end() + 2 - wire_bytes, wire_bytes) : Slice();
+  }
   // Releases the arguments that have a StrBuf of their own.
   void release_buffers() const {
     if (bufs == nullptr) [[likely]]
@@ -140,38 +144,33 @@ class RequestHead {
   void set(const char* p, const char* end, const Slice* argv, uint32_t argc) {
     static_assert(std::endian::native == std::endian::little);
     const auto size = static_cast<size_t>(argv[0].end() + 2 - p);
-    size_ = size <= kMost && end - p >= kMost ? static_cast<uint32_t>(size) : 0;
-    if (size_ == 0) return;
-    name_at_ = static_cast<uint32_t>(argv[0].data - p);
+    if (size > kMost || end - p < kMost) return forget();
+    size_ = static_cast<uint32_t>(size);
+    name_size_ = static_cast<uint32_t>(argv[0].size);
     argc_ = argc;
-    bytes_ = load(p);
     // A head has at least 10 bytes, so the shift is below 64.
     rest_mask_ = ~uint64_t{0} >> 8 * (kMost - size);
+    first_ = load(p);
+    rest_ = load(p + 8) & rest_mask_;
   }
-  void forget() { size_ = 0; }
+  void forget() { *this = {}; }
   [[nodiscard]] bool begins(const char* p, const char* end) const {
-    if (end - p < kMost || size_ == 0) return false;
-    const Words w = load(p);
-    return w.first == bytes_.first && ((w.rest ^ bytes_.rest) & rest_mask_) == 0;
+    return end - p >= kMost && load(p) == first_ && (load(p + 8) & rest_mask_) == rest_;
   }
   [[nodiscard]] uint32_t size() const { return size_; }
   [[nodiscard]] uint32_t argc() const { return argc_; }
   // The command name in a request at p that begins with this head.
-  [[nodiscard]] Slice name(const char* p) const { return {p + name_at_, size_ - 2 - name_at_}; }
+  [[nodiscard]] Slice name(const char* p) const { return {p + size_ - 2 - name_size_, name_size_}; }
 
  private:
   static constexpr int kMost = 16;
-  struct Words {
-    uint64_t first = 0, rest = 0;
-  };
-  static Words load(const char* p) {
-    Words w;
-    memcpy(&w, p, sizeof w);
-    return w;
+  static uint64_t load(const char* p) {
+    uint64_t word;
+    memcpy(&word, p, sizeof word);
+    return word;
   }
-  Words bytes_;
-  uint64_t rest_mask_ = 0;
-  uint32_t size_ = 0, name_at_ = 0, argc_ = 0;
+  uint64_t first_ = 0, rest_ = 1, rest_mask_ = 0;  // these values match nothing
+  uint32_t size_ = 0, name_size_ = 0, argc_ = 0;
 };
 
 enum class ParseError : uint8_t {

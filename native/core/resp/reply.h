@@ -5,6 +5,7 @@
 // After a refusal the rest is dropped, and the handler runs to its end.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <string>
@@ -84,8 +85,9 @@ class Reply {
   // short.
   [[gnu::noinline]] void bulk(const StrBuf* buf, Slice s);
   void bulk_integer(int64_t v) {
-    char tmp[24];
-    bulk({tmp, format_i64(tmp, v)});
+    char tmp[kInt64Chars];
+    // The bound keeps GCC from warning about the branches of copy_short() for longer strings.
+    bulk({tmp, std::min(format_i64(tmp, v), sizeof tmp)});
   }
 
   void null() { raw(resp == 2 ? Slice("$-1\r\n", 5) : Slice("_\r\n", 3)); }

@@ -50,6 +50,11 @@ class Propagation {
     Header* header_ = nullptr;
   };
 
+  Propagation() = default;
+  Propagation(Propagation&&) = default;
+  Propagation& operator=(Propagation&&) = default;
+  [[gnu::always_inline]] ~Propagation() = default;
+
   // Replaces the command.
   void rewrite(std::span<const Slice> argv);
   void rewrite(std::initializer_list<Slice> argv) { rewrite(std::span(argv.begin(), argv.size())); }
@@ -81,7 +86,7 @@ class Propagation {
  private:
   // The deleter is not inline, so that a command without items pays only for a null check.
   struct DeleteItems {
-    void operator()(std::vector<Item>* items) const;
+    [[gnu::noinline]] void operator()(std::vector<Item>* items) const;
   };
   [[nodiscard]] std::span<const Item> all() const {
     return !has_items() ? std::span<const Item>() : std::span<const Item>(*items_);

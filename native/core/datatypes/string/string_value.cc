@@ -89,6 +89,24 @@ void name_encoding(Entry* e, bool had_deadline, bool has_deadline) {
   e->set_encoding(gains ? Entry::string_encoding_once_expiring(stored, value, key) : stored);
 }
 
+[[gnu::noinline]] void store_any_string(const Call& call, KeyWriter& key, int value_arg,
+                                        int64_t deadline_ms) {
+  const NewValue v(call, value_arg);
+  const Entry* old = key.entry();
+  const bool had = old != nullptr && is_volatile(old);
+  const bool has = deadline_ms != kNoExpiry;
+  Entry* e;
+  if (old != nullptr && old->type() == Type::kString && (!has || old->has_expiry_slot()) &&
+      overwrite_in_place(call.core, key.edit_string(), v)) {
+    if (had || has) key.set_expire(deadline_ms);
+    e = key.edit_string();
+  } else {
+    e = make_entry(key.name(), v, deadline_ms);
+    key.set(e);
+  }
+  name_encoding(e, had, has);
+}
+
 }  // namespace
 
 bool reply_value_of(const Call& call, const KeyRef& k) {
@@ -105,20 +123,16 @@ bool reply_value_of(const Call& call, const KeyRef& k) {
 }
 
 void store_string(const Call& call, KeyWriter& key, int value_arg, int64_t deadline_ms) {
-  const NewValue v(call, value_arg);
-  const Entry* old = key.entry();
-  const bool had = old != nullptr && is_volatile(old);
-  const bool has = deadline_ms != kNoExpiry;
-  Entry* e;
-  if (old != nullptr && old->type() == Type::kString && (!has || old->has_expiry_slot()) &&
-      overwrite_in_place(call.core, key.edit_string(), v)) {
-    if (had || has) key.set_expire(deadline_ms);
-    e = key.edit_string();
-  } else {
-    e = make_entry(key.name(), v, deadline_ms);
-    key.set(e);
-  }
-  name_encoding(e, had, has);
+  const Slice value = call.arg(value_arg);
+  const Entry* const old = key.entry();
+  // Text that replaces text of the same length changes nothing of the entry's layout.
+  const bool same_layout = old != nullptr && old->embedded() && !old->has_expiry_slot() &&
+                           deadline_ms == kNoExpiry && old->embedded_value().size == value.size &&
+                           (value.size > kInt64Chars || (value.size > 0 && value[0] > '9'));
+  if (!same_layout) return store_any_string(call, key, value_arg, deadline_ms);
+  Entry* const e = key.edit_string();
+  e->set_encoding(Entry::string_encoding(value.size, key.name().size, false));
+  copy_short(e->embedded_data(), value.data, value.size);
 }
 
 char* resize_string(KeyWriter& key, size_t size) {

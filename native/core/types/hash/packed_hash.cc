@@ -57,11 +57,8 @@ struct PackedHashView::Part {
   }
   // Returns the address after the last byte written.
   [[gnu::always_inline]] uint8_t* write(uint8_t* to) const {
-    if (head_size == 1) {
-      *to++ = head[0];
-    } else {
-      to = copy_packed(to, head, head_size);
-    }
+    *to++ = head[0];
+    for (unsigned i = 1; i < head_size; i++) *to++ = head[i];
     return copy_packed(to, text.data, text.size);
   }
   [[nodiscard, gnu::always_inline]] bool is_stored_at(const uint8_t* at) const {
@@ -303,7 +300,8 @@ PackedHash::Pos PackedHash::set_value(Pos at, Slice value) {
   CHECK(!part.lies_in(*this));
   if (shares_names() && own_bytes() + part.size() > kMaxSharingBytes) at = unshare_names(at);
   const uint32_t old = value_at(at);
-  part.write(resize(old, skip(p_, old) - old, part.size()));
+  const size_t old_size = skip(p_, old) - old;
+  part.write(old_size == part.size() ? p_ + old : resize(old, old_size, part.size()));
   return at;
 }
 
