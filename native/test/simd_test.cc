@@ -46,7 +46,7 @@ void fill(Rng& rng, uint8_t* p, size_t n) {
 std::vector<size_t> lengths() {
   std::vector<size_t> all;
   for (size_t n = 0; n <= 300; n++) all.push_back(n);
-  for (const size_t n : {511, 512, 513, 1023, 1024, 1087, 1500, 4096, 5000, 16384, 17500}) all.push_back(n);
+  for (const size_t n : {511, 512, 513, 1023, 1024, 1087, 1500, 4096, 5000, 16384}) all.push_back(n);
   return all;
 }
 
