@@ -35,14 +35,15 @@ class LogHistogram {
 
   // Values are clamped to [kLeast, kMost].
   [[gnu::always_inline]] void record(int64_t v) {
-    if (v < kLeast || v > kMost) [[unlikely]]
-      v = v < kLeast ? kLeast : kMost;
-    const size_t i = index_of(v);
-    uint64_t*& segment = segments_[i / kHalf];
-    if (segment == nullptr) [[unlikely]]
-      segment = static_cast<uint64_t*>(mem_calloc(kHalf * sizeof(uint64_t)));
-    segment[i % kHalf]++;
     count_++;
+    if (v >= kLeast && v <= kMost) [[likely]] {
+      const size_t i = index_of(v);
+      if (uint64_t* const segment = segments_[i / kHalf]) [[likely]] {
+        segment[i % kHalf]++;
+        return;
+      }
+    }
+    record_rare(v);
   }
 
   [[nodiscard]] uint64_t count() const { return count_; }
@@ -97,6 +98,13 @@ class LogHistogram {
   static constexpr size_t kSegments = detail::histogram_shift<kBits>(kMost) + 2;
   static constexpr size_t kCounters = kSegments * kHalf;
 
+  // For a value out of range, or the first of its segment.
+  [[gnu::cold, gnu::noinline]] void record_rare(int64_t v) {
+    const size_t i = index_of(std::clamp(v, kLeast, kMost));
+    uint64_t*& segment = segments_[i / kHalf];
+    if (segment == nullptr) segment = static_cast<uint64_t*>(mem_calloc(kHalf * sizeof(uint64_t)));
+    segment[i % kHalf]++;
+  }
   static size_t index_of(int64_t v) {
     const unsigned shift = detail::histogram_shift<kBits>(v);
     return (static_cast<size_t>(shift) << kBits) + (static_cast<uint64_t>(v) >> shift);

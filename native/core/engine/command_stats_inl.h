@@ -34,8 +34,7 @@ inline void CommandStats::count_call(const Call& call, bool changed, CommandCost
   if (c.reply.errors() != 0) [[unlikely]]
     count_errors(c, &cmd);
   c.commands++;
-  core_.counters.commands_processed++;
-  parts_.load.after_command(core_.counters.commands_processed, cost.ns,
+  parts_.load.after_command(++core_.counters.commands_processed, cost.ns,
                             !kPlain || changed || cost.reply_bytes > Client::kExemptOutput);
   // Compared as unsigned numbers, so that a limit of -1 is never reached. A shift is cheaper than a division
   // by 1000, and log_command() compares exactly.
@@ -43,9 +42,10 @@ inline void CommandStats::count_call(const Call& call, bool changed, CommandCost
       cost.request_bytes >= static_cast<uint64_t>(s.commandlog_request_larger_than) ||
       cost.reply_bytes >= static_cast<uint64_t>(s.commandlog_reply_larger_than)) [[unlikely]] {
     // A script's commands are logged under the client that called it.
-    log_command(call.execution.client, cmd, call.argv, call.redacted_args, cost);
+    log_command(call.execution.client, cmd, call.argv, call.redacted_args,
+                {cost.ns, cost.request_bytes, cost.reply_bytes});
   }
-  if (s.latency_monitor_threshold_ms > 0) {
+  if (s.latency_monitor_threshold_ms > 0) [[unlikely]] {
     parts_.latency.sample((cmd.flags & kCmdFast) != 0 ? "fast-command" : "command",
                           static_cast<int64_t>(cost.ns / 1000));
   }

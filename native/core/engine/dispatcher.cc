@@ -81,7 +81,7 @@ inline uint64_t Dispatcher::run_call(Execution& execution, Client& c, Pending& p
   ks.changed = false;
   const uint64_t start = core_.last_ticks;
   cmd.handler(call);
-  core_.last_ticks = ticks();
+  const uint64_t end = core_.last_ticks = ticks();
   // Cleared, so that a command is not credited with the changes of those that ran inside it.
   const bool changed = std::exchange(ks.changed, false);
   c.argv = outer_argv;
@@ -93,7 +93,7 @@ inline uint64_t Dispatcher::run_call(Execution& execution, Client& c, Pending& p
     execution.changed |= changed || (call.effects.forced() && !call.effects.replicas_only());
   if (has_readers && (changed || call.effects.forced() || !call.effects.empty()))
     parts_.propagator.propagate(call, p.request, changed && (!c.waiting() || c.blocked == Blocked::kSlices));
-  const uint64_t ns = ticks_to_ns(core_.last_ticks - start);
+  const uint64_t ns = ticks_to_ns(end - start);
   if (!kPlain && core_.call_observers.any()) [[unlikely]] {
     if (core_.call_observers.has(CallObservers::kMonitors) && c.resumed == nullptr && !c.sliced.queued &&
         !core_.is_loading() && (cmd.flags & (kCmdSkipMonitor | kCmdAdmin)) == 0) {

@@ -107,11 +107,11 @@ class Entry {
   void set_buffer(StrBuf* b) { set_word(reinterpret_cast<uint64_t>(b)); }
   [[nodiscard]] bool has_buffer() const { return type() == Type::kString && !embedded() && !is_int(); }
   template <class T>
-  [[nodiscard]] const T* pointer() const {
+  [[nodiscard, gnu::always_inline]] const T* pointer() const {
     return reinterpret_cast<const T*>(word());
   }
   template <class T>
-  [[nodiscard]] T* pointer() {
+  [[nodiscard, gnu::always_inline]] T* pointer() {
     return reinterpret_cast<T*>(word());
   }
   void set_pointer(void* p) { set_word(reinterpret_cast<uint64_t>(p)); }

@@ -290,13 +290,16 @@ class Keyspace : public AccessContext {
     EntrySlot slot = db.find_or_prepare(k, room);
     if (!slot) return slot;
     if (expired(*slot.get())) [[unlikely]] {
-      expire_for_write(db, k);
-      slot = db.find_or_prepare(k, room);
+      slot = expire_and_prepare(db, k, room);
       if (!slot) return slot;
     }
     changing(db, k, slot.get());
     if (!no_touch) touch(slot.get());
     return slot;
+  }
+  [[gnu::noinline]] EntrySlot expire_and_prepare(Database& db, const KeyRef& k, EntryInsertPoint* room) {
+    expire_for_write(db, k);
+    return db.find_or_prepare(k, room);
   }
   // Inserts a missing key and indexes its deadline. Takes e.
   void add(Database& db, const KeyRef& k, const EntryInsertPoint& room, Entry* e);

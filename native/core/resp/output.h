@@ -50,7 +50,7 @@ class ReplyArena {
     return *shared_;
   }
   // The first chunk has overflowed: the replies should be sent now, while they are still in cache.
-  [[nodiscard]] bool crowded() const { return current_ > 0 || (shared_ && shared_->crowded()); }
+  [[nodiscard]] bool crowded() const { return current_ > 0 || (shared_ && shared_->current_ > 0); }
   // Start of a new turn: everything handed out becomes invalid.
   void reset();
   // A position for rewind(), which invalidates everything reserved after it. It does not cover shared().

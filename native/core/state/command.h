@@ -120,7 +120,8 @@ struct alignas(64) Command {
   bool only_accesses_keys = false;
 
   // INFO commandstats, latencystats
-  alignas(64) uint64_t calls = 0, nsec = 0, rejected = 0, failed = 0;
+  alignas(64) uint64_t calls = 0;
+  uint64_t nsec = 0, rejected = 0, failed = 0;
   LatencyHistogram histogram;
 
   // I/O threads read these, so they do not share a cache line with the statistics.

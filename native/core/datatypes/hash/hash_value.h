@@ -18,7 +18,7 @@ inline FoundHash read_hash(const Call& call, int key_arg) {
 // A writer for the hash under argument 1, with the clock by which its fields expire.
 class HashWriter : public KeyWriter {
  public:
-  explicit HashWriter(const Call& call, Lookup lookup = Lookup::kWrite)
+  [[gnu::always_inline]] explicit HashWriter(const Call& call, Lookup lookup = Lookup::kWrite)
       : KeyWriter(call.ks(), call.db(), call.key(1), lookup),
         call_(call),
         clock_(call.ks().field_clock()),
@@ -45,8 +45,9 @@ class HashWriter : public KeyWriter {
     return {call_.arg(arg), call_.bufs == nullptr ? nullptr : call_.bufs[arg]};
   }
   // Here and in remove_field(), the bytes of `field` must outlive the writer.
-  HashStored set_field(Slice field, const HashInput& value, int64_t deadline = kNoExpiry, bool keep = false,
-                       uint64_t hash = 0) {
+  [[gnu::always_inline]] HashStored set_field(Slice field, const HashInput& value,
+                                              int64_t deadline = kNoExpiry, bool keep = false,
+                                              uint64_t hash = 0) {
     const HashStored stored =
         hash_set(&edit(), call_.core.settings.encodings, field, value, deadline, keep, clock_, hash);
     if (stored == HashStored::kAdded) last_added_or_removed_ = field;

@@ -27,7 +27,7 @@ struct Digits {
 
 [[gnu::flatten]] void get_command(Call& call) { reply_value_of(call, call.key(1)); }
 
-void mget_command(Call& call) {
+[[gnu::flatten]] void mget_command(Call& call) {
   Keyspace& ks = call.ks();
   Database& db = call.db();
   call.reply().array(call.argc() - 1);
@@ -155,15 +155,16 @@ void set_generic(Call& call, int value_arg, const SetOptions& options, int64_t d
   key.changed(kNotifyString, "set");
 }
 
+[[gnu::noinline]] void set_with_options(Call& call) {
+  SetOptions options;
+  int64_t deadline_ms;
+  if (!parse_set_options(call, OptionsOf::kSet, 3, call.argc(), &options)) return;
+  if (!parse_deadline(call, options, &deadline_ms)) return;
+  set_generic(call, 2, options, deadline_ms, SetReply::kStatus);
+}
+
 void set_command(Call& call) {
-  if (call.argc() > 3) {
-    SetOptions options;
-    int64_t deadline_ms;
-    if (!parse_set_options(call, OptionsOf::kSet, 3, call.argc(), &options)) return;
-    if (!parse_deadline(call, options, &deadline_ms)) return;
-    set_generic(call, 2, options, deadline_ms, SetReply::kStatus);
-    return;
-  }
+  if (call.argc() > 3) return set_with_options(call);
   overwrite_string(call, call.key(1), 2);
   call.reply().ok();
 }

@@ -57,8 +57,11 @@ struct PackedHashView::Part {
   }
   // Returns the address after the last byte written.
   [[gnu::always_inline]] uint8_t* write(uint8_t* to) const {
-    *to++ = head[0];
-    for (unsigned i = 1; i < head_size; i++) *to++ = head[i];
+    if (head_size == 1) [[likely]] {
+      *to++ = head[0];
+    } else {
+      for (unsigned i = 0; i < head_size; i++) *to++ = head[i];
+    }
     return copy_packed(to, text.data, text.size);
   }
   [[nodiscard, gnu::always_inline]] bool is_stored_at(const uint8_t* at) const {
