@@ -2,31 +2,34 @@
  * Connects the control plane (control-plane.ts) to a server's sockets, files, data and replication. Its decisions reach the
  * data plane as a slot map (native/core/state/cluster_map.h), against which it checks requests.
  */
+
 import { type LookupAddress, lookup } from 'node:dns';
 import { monotonicMs } from '../base/clock.js';
 import type { ErrorBoundary } from '../base/error-boundary.js';
 import type { Log } from '../base/log.js';
 import { ServerError } from '../base/server-error.js';
 import type { Config } from '../config/config.js';
-import type { Primary } from '../controller/node/primary.js';
 import type { NativeServer } from '../native/addon.js';
 import type { SlotFields } from '../native/rdb.js';
 import type { AppendOnlyFile } from '../persistence/aof.js';
 import type { Rdb } from '../persistence/rdb.js';
 import type { Replication } from '../replication/replication.js';
+import type { ShardHost } from '../shard/host.js';
 import { configuredKeys } from './bus-password.js';
 import type { PeerTls } from './bus-sockets.js';
 import { BusSockets } from './bus-sockets.js';
 import { ControlPlane, type PlaneHost, type TopologyWorld } from './control-plane.js';
 import { ControllerFile } from './controller-file.js';
 import { DataFiles } from './data-files.js';
-import { dataPlane, flushData } from './data-plane.js';
+import { dataPlane } from './data-plane.js';
 import type { Level, PrimaryAddress } from './gossip/world.js';
 import { listenOnAll } from './listen.js';
 import { ClusterMapWriter } from './map.js';
 import { Migrations } from './migration/migrations.js';
 import { migrationWorld } from './migration-world.js';
 import { NodesFile, NodesFileError } from './nodes-file.js';
+import { flushData } from './server-core.js';
+import { type Hosted, serverHost } from './server-host.js';
 import { busPortOf, HIGHEST_PORT, isTopologyParameter, topologySettings } from './settings.js';
 import { Ticker } from './ticker.js';
 import type { Topology, TopologySettings } from './topology.js';
@@ -83,6 +86,7 @@ export class Cluster {
   readonly migrations: Migrations;
   readonly ticker: Ticker;
   readonly dataFiles: DataFiles;
+  readonly host: ShardHost;
   #wasPrimary: boolean;
   #restored = false;
   /** Changes of the replication role that the bus has made during the load at start-up. */
@@ -92,9 +96,6 @@ export class Cluster {
   #mapUpdateDeferred = false;
   /** Whether the core was last told to refuse reads in spite of cluster-allow-reads-when-down. */
   #withholdsReads = false;
-  #settling = false;
-  #urgentTimer: NodeJS.Timeout | undefined;
-  #closed = false;
   #wallOffset = 0;
   /** The bus keeps this port when the ports for clients change. 0: not listening yet. */
   #boundPort = 0;
@@ -123,8 +124,9 @@ export class Cluster {
     );
     this.#map = new ClusterMapWriter(native);
     const world = this.#world();
+    this.host = serverHost({ ...deps, dataFiles: this.dataFiles }, this.#hosted(world));
     this.#plane = this.#fatalOnFileError(
-      () => new ControlPlane(world, this.#host(world), this.#settings(), saved),
+      () => new ControlPlane(world, this.#planeHost(world), this.#settings(), saved),
     );
     this.#sockets = new BusSockets(this.#plane, () => this.#settleSoon(), deps.tls, deps.boundary, {
       keys: () => configuredKeys(config),
@@ -145,11 +147,11 @@ export class Cluster {
         swept: () => this.migrations.swept(),
         slotsLeaving: deps.slotsLeaving,
         proceed: () => {
-          if (!this.#closed) this.migrations.proceed();
+          if (!this.host.isClosed) this.migrations.proceed();
         },
       }),
     );
-    this.settle();
+    this.host.start();
     config.onApply('dir', () => this.#moveNodesConf());
     config.onChange((names) => {
       if (this.dataFiles.configured(names)) {
@@ -159,13 +161,13 @@ export class Cluster {
       }
       if (names.includes('cluster-allow-reads-when-down')) this.#pushReadsWhenDown();
       if (names.includes('cluster-bus-password')) this.#sockets.enforcePassword();
-      if (!names.some(isTopologyParameter)) return;
-      this.#plane.configured(this.#settings());
-      // The bus itself changes parameters when it switches primaries, so this may run inside the bus. Defer
-      // settle() to avoid re-entering it.
-      this.#settleSoon();
-      // The core commits by the new minimum from the end of this turn on, so it needs the replicas to wait for now.
-      if (this.isControlled && names.includes('min-replicas-to-write')) this.#decide();
+      if (names.some(isTopologyParameter)) {
+        this.#plane.configured(this.#settings());
+        // The bus itself changes parameters when it switches primaries, so this may run inside the bus. Defer
+        // settle() to avoid re-entering it.
+        this.#settleSoon();
+      }
+      this.host.configured(names);
     });
   }
 
@@ -190,8 +192,7 @@ export class Cluster {
   keepFiles(): void {
     if (this.#file !== null) return;
     this.#file = this.#nodesFile();
-    this.#plane.controller?.node.store.invalidate();
-    this.#plane.controller?.node.store.save();
+    this.#plane.controller?.node.rewriteFile();
     this.save();
   }
 
@@ -222,9 +223,7 @@ export class Cluster {
    * new node ID. Returns an error, if any.
    */
   #moveNodesConf(): string | undefined {
-    // This save removes `durability` from the file in the old directory. Its failure is ignored, so that
-    // `dir` can be moved off a broken disk.
-    this.save();
+    this.host.leaveDirectory();
     try {
       if (!this.#file?.moveTo(this.#deps.config.directory.path)) return undefined;
     } catch (error) {
@@ -232,8 +231,7 @@ export class Cluster {
       return error.message;
     }
     this.dataFiles.nodesConfMoved();
-    this.#plane.controller?.node.store.invalidate();
-    if (this.#plane.controller?.node.store.save() === false) return "error saving the controller's file";
+    if (this.#plane.controller?.node.rewriteFile() === false) return "error saving the controller's file";
     const error = this.save();
     return error === null ? undefined : `error saving the cluster node config: ${error}`;
   }
@@ -252,11 +250,11 @@ export class Cluster {
       );
     }
     await listenOnAll(config, port, 'cluster', (host) => this.#sockets.listen(host, port));
-    if (this.#closed) return this.#sockets.end();
+    if (this.host.isClosed) return this.#sockets.end();
     this.#boundPort = port;
     // Ephemeral ports are known only now.
     this.#plane.configured(this.#settings());
-    this.settle();
+    this.host.settle();
     // A voter takes part while its data load.
     this.ticker.start();
   }
@@ -267,10 +265,11 @@ export class Cluster {
     this.dataFiles.limitToLoadedOffset();
     for (const change of this.#deferred.splice(0)) change();
     this.configureReplica();
+    this.host.loaded(this.dataFiles.verdict);
     this.migrations.restored();
     this.#plane.loaded(this.dataFiles.assessLoad());
     this.dataFiles.update();
-    this.settle();
+    this.host.settle();
   }
 
   /**
@@ -294,8 +293,8 @@ export class Cluster {
   #tick(skipped: number): void {
     this.#deps.boundary.run('the cluster cron', 'continue', () => this.#plane.tick(skipped));
     if (this.#restored) this.dataFiles.update();
-    this.settle();
-    if (this.#mapUpdateDeferred && !this.#closed) this.#writeMap();
+    this.host.settle();
+    if (this.#mapUpdateDeferred && !this.host.isClosed) this.#writeMap();
     this.migrations.tick();
   }
 
@@ -322,37 +321,6 @@ export class Cluster {
     if (this.#restored) this.migrations.restored();
   }
 
-  /** The hooks with which a shutdown lets a node of a durable cluster give up its duties first. */
-  readonly departure = {
-    begin: (failover: boolean): void => {
-      if (failover) this.#switchToAnyMember();
-      this.#setStopping(true);
-    },
-    isDone: (): boolean => !this.#primary?.isSwitching && (this.#plane.controller?.node.hasLeft ?? true),
-    isNeeded: (): boolean => this.#plane.controller?.node.holdsOnlyVote ?? false,
-    cancel: (): void => this.#setStopping(false),
-  };
-
-  /** Null unless the controller has made this node a primary. */
-  get #primary(): Primary | null {
-    const stance = this.#plane.controller?.node.role.stance;
-    return stance?.kind === 'primary' ? stance.primary : null;
-  }
-
-  /** cluster-replica-no-failover rules out only a failover that nobody has asked for. */
-  #switchToAnyMember(): void {
-    const primary = this.#primary;
-    const [member] = primary?.inSyncReplicas ?? [];
-    if (member !== undefined && primary!.successor === undefined) primary!.switchTo(member);
-  }
-
-  #setStopping(isStopping: boolean): void {
-    const { controller } = this.#plane;
-    if (controller === null) return;
-    controller.node.isStopping = isStopping;
-    this.#settleSoon();
-  }
-
   /** Why a load balancer should not send requests here, or null. */
   get notReadyReason(): string | null {
     if (this.#plane.controller?.node.isLeaving) return 'cannot write its files';
@@ -368,6 +336,7 @@ export class Cluster {
     log.notice('Saving the cluster configuration file before exiting.');
     if (this.#restored) this.dataFiles.shutDown();
     this.save();
+    this.host.stopped();
     // Close the bus now: the successor would take an answer to its ping to mean that we have restarted.
     if (handOver) this.close();
   }
@@ -393,9 +362,8 @@ export class Cluster {
   }
 
   close(): void {
-    this.#closed = true;
+    this.host.close();
     this.ticker.stop();
-    clearTimeout(this.#urgentTimer);
     this.#sockets.end();
   }
 
@@ -405,7 +373,7 @@ export class Cluster {
    */
   order<T>(run: (topology: Topology) => T): T {
     const result = run(this.topology);
-    this.#decide();
+    this.host.decide();
     this.#settleSoon();
     return result;
   }
@@ -415,27 +383,6 @@ export class Cluster {
     const failure = this.#file?.save(this.topology.nodesConfBytes(this.dataFiles.durability), fsync) ?? null;
     if (failure === null) this.dataFiles.saved();
     return failure;
-  }
-
-  settle(): void {
-    this.#decide();
-    if (!this.#closed) this.#sockets.flush();
-    this.ticker.wakeIfBusy();
-    clearTimeout(this.#urgentTimer);
-    const { urgentIn } = this.topology;
-    if (urgentIn !== null && !this.#closed)
-      this.#urgentTimer = setTimeout(
-        this.#deps.boundary.wrap('the cluster bus', 'continue', () => this.settle()),
-        urgentIn,
-      ).unref();
-  }
-
-  /**
-   * Runs the bus's pending work. An exception stops the server, because the slot map or nodes.conf might then
-   * contradict what the bus tells other nodes.
-   */
-  #decide(): void {
-    if (!this.#closed) this.#deps.boundary.run('a cluster state change', 'stop', () => this.#applyChanges());
   }
 
   #applyChanges(): void {
@@ -483,14 +430,7 @@ export class Cluster {
 
   #settleSoon(): void {
     this.replies.invalidate(this.topology.slotsVersion);
-    if (this.#settling || this.#closed) return;
-    this.#settling = true;
-    setImmediate(
-      this.#deps.boundary.wrap('the cluster bus', 'continue', () => {
-        this.#settling = false;
-        this.settle();
-      }),
-    );
+    this.host.settleSoon();
   }
 
   // ------------------------------------------------------------------ events from the native core
@@ -531,25 +471,41 @@ export class Cluster {
 
   // ------------------------------------------------------------------ the control plane's world
 
-  #host(world: TopologyWorld): PlaneHost {
-    const { log, replication } = this.#deps;
+  #hosted(world: TopologyWorld): Hosted {
+    return {
+      tasks: { timer: 'the cluster bus', decision: 'a cluster state change' },
+      node: () => this.#plane.controller?.node ?? null,
+      settle: () => this.#applyChanges(),
+      wakeIn: () => this.topology.urgentIn,
+      saveConf: () => this.save() === null,
+      flush: () => {
+        this.#sockets.flush();
+        this.ticker.wakeIfBusy();
+      },
+      pauseWrites: (paused) => (paused ? world.pauseWrites(Number.POSITIVE_INFINITY) : world.resumeWrites()),
+    };
+  }
+
+  #planeHost(world: TopologyWorld): PlaneHost {
+    const { log, native, replication } = this.#deps;
     const file = new ControllerFile(
       () => this.#file?.path ?? null,
       (text) => log.warning(text),
     );
     const lazy = { migrations: () => this.migrations, topology: () => this.topology };
     return {
-      data: dataPlane({ ...this.#deps, ...lazy, dataFiles: this.dataFiles, world }),
+      data: dataPlane({ native, ...lazy, data: this.host.data, world }),
       read: () => file.read(),
       rewrite: (saved) => file.rewrite(saved),
       append: (change, sync) => file.append(change, sync),
       remove: () => file.remove(),
-      trySaveNodes: () => this.save() === null,
-      settle: () => this.settle(),
+      saveNodesWithin: (delay) => this.host.saveConfWithin(delay),
+      settle: () => this.host.settle(),
       settleSoon: () => this.#settleSoon(),
       hasMigrations: () => this.migrations.importing || this.migrations.exporting,
       topologyChanged: () => {
         this.replies = new TopologyReplies(this.topology.views);
+        this.host.forgetLoad();
         replication.durable.configure();
       },
     };
@@ -626,7 +582,7 @@ export class Cluster {
 
   #resolve(id: string, hostname: string): void {
     const done = (error: Error | null, found: LookupAddress[]): void => {
-      if (this.#closed) return;
+      if (this.host.isClosed) return;
       this.#plane.resolved(id, error === null ? found.map(({ address }) => address) : []);
       this.#settleSoon();
     };

@@ -1,10 +1,9 @@
-/** The controller's file on disk (controller/file-format.ts). It lies beside nodes.conf, whose lock covers it. */
-import { closeSync, constants, fdatasyncSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { toPath } from '../base/bytes.js';
-import { errorCode, strerror } from '../base/errno.js';
-import { replaceTextFile } from '../base/text-file.js';
+/** The controller's file on disk (src/controller/file-format.ts). It lies beside nodes.conf, whose lock covers it. */
+
+import { strerror } from '../base/errno.js';
 import { encodeChange, encodeSaved } from '../controller/file-format.js';
 import type { Saved, SavedChange } from '../controller/node/saved.js';
+import { type Disk, LOCAL_DISK } from '../shard/disk.js';
 import { NodesFileError } from './nodes-file.js';
 
 /** The file is rewritten when its changes exceed both this and its first line, in bytes. */
@@ -21,6 +20,7 @@ export class ControllerFile {
   constructor(
     private readonly nodesConf: () => string | null,
     private readonly warn: (text: string) => void,
+    private readonly disk: Disk = LOCAL_DISK,
   ) {}
 
   get #path(): string | null {
@@ -31,9 +31,8 @@ export class ControllerFile {
   /** @throws NodesFileError */
   read(): Buffer | null {
     try {
-      return readFileSync(toPath(this.#path!));
+      return this.disk.read(this.#path!);
     } catch (error) {
-      if (errorCode(error) === 'ENOENT') return null;
       throw new NodesFileError(`Loading the controller's state from ${this.#path}: ${strerror(error)}`);
     }
   }
@@ -43,7 +42,7 @@ export class ControllerFile {
     this.#room = MIN_CHANGES;
     if (path === null) return true;
     const bytes = encodeSaved(saved);
-    const failure = replaceTextFile(path, bytes, { temporary: `${path}.tmp` });
+    const failure = this.disk.replace(path, bytes);
     if (failure !== null && !this.#isFailing)
       this.warn(`Could not ${failure.step} ${path}: ${failure.reason}`);
     this.#isFailing = failure !== null;
@@ -61,28 +60,15 @@ export class ControllerFile {
     }
     const bytes = encodeChange(change, sync);
     this.#room -= bytes.length;
-    if (this.#room < 0 || path !== this.#written) return false;
-    try {
-      // Without O_CREAT, so that a file that was deleted is written whole again.
-      const fd = openSync(toPath(path), constants.O_WRONLY | constants.O_APPEND);
-      try {
-        writeFileSync(fd, bytes);
-        if (sync) fdatasyncSync(fd);
-      } finally {
-        closeSync(fd);
-      }
-      return true;
-    } catch {
-      // The rewrite that follows reports the error.
-      return false;
-    }
+    // The rewrite that follows a failure reports the error, or restores a file that was deleted.
+    return this.#room >= 0 && path === this.#written && this.disk.append(path, bytes, sync);
   }
 
   remove(): void {
     const path = this.#path;
     this.#written = null;
     try {
-      if (path !== null) rmSync(toPath(path), { force: true });
+      if (path !== null) this.disk.remove(path);
     } catch (error) {
       this.warn(`Could not remove ${path}: ${strerror(error)}`);
     }

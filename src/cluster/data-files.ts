@@ -1,7 +1,9 @@
 /**
- * Tracks how complete this node's data and files are, and which offset they may report. After a restart, that decides whose
- * data the shard keeps (gossip/failover/recovery.ts). nodes.conf records the state as the variable `durability` (durability.ts).
+ * Keeps the variable `durability` (durability.ts), and the offset that a node reports under gossip. After a restart, those
+ * decide whose data a shard keeps there (gossip/failover/recovery.ts). The controller has its own record (src/shard/copy.ts),
+ * and reads the variable only for files that the record does not describe.
  */
+
 import type { Config } from '../config/config.js';
 import type { NativeServer } from '../native/addon.js';
 import type { ReplicationFields } from '../native/rdb.js';
@@ -9,6 +11,7 @@ import type { AppendOnlyFile } from '../persistence/aof.js';
 import type { Rdb } from '../persistence/rdb.js';
 import { newId } from '../replication/history.js';
 import type { Replication } from '../replication/replication.js';
+import type { Verdict } from '../shard/recover.js';
 import {
   cleanShutdown,
   DURABILITY_PARAMETERS,
@@ -61,8 +64,6 @@ export class DataFiles {
    * controller has taken over, a complete copy must still beat a primary that has started empty.
    */
   #leastOffset = 0;
-  /** The offset of the loaded data under the controller, until this node has led or synchronized. */
-  #copyOffset: number | null = null;
   #trusted = false;
   #isSavePending = false;
   /** The final state is recorded. Timers may still fire before the process ends. */
@@ -124,40 +125,24 @@ export class DataFiles {
       this.#loadedOffset = this.#offsetLimit = Math.min(this.#offsetLimit, secondOffset - 1);
   }
 
+  /** What the previous run, or a standalone server since, has recorded of the loaded files. */
+  get verdict(): Verdict {
+    if (this.#durability === OTHER_SHARD || this.#durability === USED_STANDALONE) return this.#durability;
+    return this.assessLoad().intact ? 'complete' : 'incomplete';
+  }
+
   assessLoad(): LoadedData {
-    const { aof, config, native, rdb, replication, isControlled } = this.#deps;
+    const { aof, config, native, rdb, isControlled } = this.#deps;
     const loadedFile = aof.foundAtStart || rdb.loader.foundAtStart;
     // An empty file may be the only copy that has the last deletions.
     const found = (isControlled() && loadedFile) || native.cluster.hasKeys();
     // A node of a group that has no AOF loads its RDB file instead, for which the record of an AOF does not vouch.
     const isSubstitute = config.bool('appendonly') && rdb.loader.foundAtStart;
     const complete = !isSubstitute && isComplete(this.#durability, config, loadedFile, found);
-    const fromAof = config.bool('appendonly') && !isSubstitute;
     const intact = complete && found;
-    if (isControlled()) {
-      const recorded = fromAof ? native.aof.loadedOffset() : -1;
-      // The core starts at 0 after an AOF, and would record that lower offset in it.
-      if (recorded >= 0) native.replication.setOffset(recorded);
-      const inRdb = !replication.following
-        ? this.#loadedOffset
-        : intact
-          ? replication.history.offset
-          : replication.clusterOffset;
-      this.#copyOffset = this.#durability === OTHER_SHARD ? 0 : fromAof ? Math.max(0, recorded) : inRdb;
-    }
     const least = Number(config.bool('durable-replication') && !isControlled() && found);
     if (intact) this.#leastOffset = least;
-    const isPrefix = fromAof && this.#durability !== USED_STANDALONE;
-    return { outdatedAt: complete ? null : Math.max(least, this.#loadedOffset), intact, isPrefix };
-  }
-
-  /** The offset by which the controller compares copies. */
-  get copyOffset(): number {
-    const { history, following, replicaSide } = this.#deps.replication;
-    if (replicaSide.discarded) return 0;
-    if (this.#copyOffset !== null && this.#unconfirmed) return this.#copyOffset;
-    this.#copyOffset = null;
-    return following ? replicaSide.offset : history.offset;
+    return { outdatedAt: complete ? null : Math.max(least, this.#loadedOffset), intact };
   }
 
   /** A replica has not synchronized yet, or a restarted primary has not compared offsets yet. */
@@ -193,7 +178,6 @@ export class DataFiles {
   shardChanged(): void {
     this.#durability = OTHER_SHARD;
     this.#offsetLimit = this.#leastOffset = 0;
-    this.#copyOffset = null;
   }
 
   /** A full sync is about to replace the data. */
@@ -243,16 +227,19 @@ export class DataFiles {
     return restarted;
   }
 
+  /** After the final save: the file that the next start loads has every write. */
+  get hasEveryWrite(): boolean {
+    const { aof, config, rdb } = this.#deps;
+    return config.bool('appendonly') ? aof.hasBase && aof.stats.writeOk : rdb.isCurrent && !this.#rdbRenamed;
+  }
+
   /** Called after the final save. The caller saves nodes.conf. */
   shutDown(): void {
-    const { aof, config, native, rdb } = this.#deps;
-    const saved = config.bool('appendonly')
-      ? aof.hasBase && aof.stats.writeOk
-      : rdb.isCurrent && !this.#rdbRenamed;
+    const { config, native } = this.#deps;
     this.update();
     this.#isShutDown = true;
     if (this.#trusted) this.#durability = cleanShutdown(config, false);
     else if (this.#durability !== OTHER_SHARD)
-      this.#durability = saved ? cleanShutdown(config, native.cluster.hasKeys()) : null;
+      this.#durability = this.hasEveryWrite ? cleanShutdown(config, native.cluster.hasKeys()) : null;
   }
 }

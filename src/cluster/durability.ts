@@ -1,6 +1,8 @@
 /** Tells at startup whether the data files hold every acknowledged write. nodes.conf records it as the variable `durability`. */
+
 import { readFileSync } from 'node:fs';
 import type { Config } from '../config/config.js';
+import { NO_RETENTION, type Retention } from '../shard/copy.js';
 
 /** The files may hold the data and the offset of another history: of a previous shard, or of writes that a failover lost. */
 export const OTHER_SHARD = 'other-shard';
@@ -9,26 +11,37 @@ export const USED_STANDALONE = 'used-standalone';
 /** The AOF survives a power loss. */
 const AOF_SYNCED = 'aof-synced';
 
-let bootId: string | undefined;
+let knownBootId: string | undefined;
 
-/**
- * The `durability` value for an AOF that is written but not synced. It survives a crash of the process, so it
- * is complete unless the kernel has restarted. Null if a kernel restart cannot be detected.
- */
-function aofWritten(): string | null {
+/** Null if a restart of the kernel cannot be detected. */
+export function bootId(): string | null {
   try {
-    bootId ??= readFileSync('/proc/sys/kernel/random/boot_id', 'latin1').trim();
-    return `aof-written:${bootId}`;
+    knownBootId ??= readFileSync('/proc/sys/kernel/random/boot_id', 'latin1').trim();
+    return knownBootId;
   } catch {
     return null;
   }
 }
 
+const aofWritten = (boot: string): string => `aof-written:${boot}`;
+
+/** What an AOF that has its base retains with these settings. */
+export function retentionOf(config: Config): Retention {
+  if (!config.bool('appendonly')) return NO_RETENTION;
+  if (config.choice('appendfsync') === 'always' && !config.bool('no-appendfsync-on-rewrite'))
+    return { kind: 'synced' };
+  const boot = bootId();
+  return boot === null ? NO_RETENTION : { kind: 'written', boot };
+}
+
 /** The `durability` value to record while the server runs. Null: a crash loses writes. */
 export function runningDurability(config: Config): string | null {
-  if (!config.bool('appendonly')) return null;
-  const synced = config.choice('appendfsync') === 'always' && !config.bool('no-appendfsync-on-rewrite');
-  return synced ? AOF_SYNCED : aofWritten();
+  const retention = retentionOf(config);
+  return retention.kind === 'synced'
+    ? AOF_SYNCED
+    : retention.kind === 'written'
+      ? aofWritten(retention.boot)
+      : null;
 }
 
 /**
@@ -52,7 +65,9 @@ export function isComplete(
   if (recorded === cleanShutdown(config, false)) return true;
   if (recorded === cleanShutdown(config, true)) return loaded;
   const loadedAof = found && config.bool('appendonly');
-  return recorded !== null && loadedAof && (recorded === AOF_SYNCED || recorded === aofWritten());
+  return (
+    recorded !== null && loadedAof && (recorded === AOF_SYNCED || recorded === aofWritten(bootId() ?? ''))
+  );
 }
 
 export const DURABILITY_PARAMETERS = ['appendonly', 'appendfsync', 'no-appendfsync-on-rewrite'];

@@ -1,6 +1,6 @@
 /**
  * What the server, slot migration and the CLUSTER commands use of a cluster's control plane. Gossip (gossip/topology.ts) and
- * the controller (controller/topology.ts) implement it, and control-plane.ts changes between them.
+ * the controller (durable/topology.ts) implement it, and control-plane.ts changes between them.
  */
 import type { ClusterStatus } from '../replication/durable-replication.js';
 import type { PrimaryNode } from '../replication/replica-types.js';
@@ -20,6 +20,8 @@ export interface TopologySettings extends BusSettings {
   readonly minReplicas: number;
   /** The only address that the server listens on; '' if there are several. */
   readonly boundIp: string;
+  /** machine-name */
+  readonly machine: string;
 }
 
 /** Socket events. An address is '' if the socket does not report it. */
@@ -68,11 +70,6 @@ export interface LoadedData {
   readonly outdatedAt: number | null;
   /** The files are there, and have every write that the last process acknowledged. */
   readonly intact: boolean;
-  /**
-   * The data are a prefix of the node's last history. That holds for an AOF, unless a standalone server has used it. An RDB
-   * file may be older than the last full sync.
-   */
-  readonly isPrefix: boolean;
 }
 
 export interface Topology {

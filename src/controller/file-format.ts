@@ -1,8 +1,10 @@
 /** The controller's file: a complete record on the first line, then one change on each (docs/internals/formats.md). */
+
 import { createHash } from 'node:crypto';
 import { parseAs } from './guards.js';
 import { replay, type Saved, type SavedChange } from './node/saved.js';
 import { isSaved, isSavedChange } from './shapes.js';
+import { restoreLocal, storeLocal } from './stored-copy.js';
 
 const FORMAT = 'controller-1';
 const SYNCED = 'synced';
@@ -12,18 +14,18 @@ function checksum(text: string): string {
   return createHash('sha256').update(text).digest('hex').slice(0, 16);
 }
 
-function line(tag: string, value: Saved | SavedChange): Buffer {
+function line(tag: string, value: object): Buffer {
   const text = `${tag} ${JSON.stringify(value)}`;
   return Buffer.from(`${checksum(text)} ${text}\n`);
 }
 
 export function encodeSaved(saved: Saved): Buffer {
-  return line(FORMAT, saved);
+  return line(FORMAT, { ...saved, local: storeLocal(saved.local) });
 }
 
 export function encodeChange({ local, applied, log }: SavedChange, sync: boolean): Buffer {
   return line(sync ? SYNCED : WRITTEN, {
-    local,
+    local: local && storeLocal(local),
     applied,
     log: log && { vote: log.vote, entries: log.entries },
   });
@@ -46,8 +48,8 @@ export function decodeSaved(bytes: Buffer): { saved: Saved; isDamaged: boolean }
   for (const one of rest) {
     const change = one && parseAs(isSavedChange, one.json);
     if (change === null) break;
-    changes.push(change);
+    changes.push({ ...change, local: change.local && restoreLocal(change.local) });
   }
   const isDamaged = rest.slice(changes.length).some((one) => one?.tag === SYNCED);
-  return { saved: replay(saved, changes), isDamaged };
+  return { saved: replay({ ...saved, local: restoreLocal(saved.local) }, changes), isDamaged };
 }

@@ -25,6 +25,11 @@ export function nullable<T>(guard: Guard<T>): Guard<T | null> {
   return either(oneOf(null), guard);
 }
 
+/** A field that earlier releases do not write. */
+export function optional<T>(guard: Guard<T>): Guard<T | undefined> {
+  return either(oneOf(undefined), guard);
+}
+
 export function list<T>(guard: Guard<T>): Guard<readonly T[]> {
   return (value): value is T[] => Array.isArray(value) && value.every(guard);
 }

@@ -13,6 +13,7 @@ import {
   list,
   nullable,
   oneOf,
+  optional,
   pair,
   partial,
   record,
@@ -22,7 +23,7 @@ import {
 } from './guards.js';
 import type { Change, Command, Member } from './metadata/changes.js';
 import type { Founder, Rank } from './metadata/cluster-rules.js';
-import type { Report } from './metadata/election.js';
+import type { Deadlock, Report } from './metadata/election.js';
 import type {
   Contact,
   Description,
@@ -38,8 +39,9 @@ import type {
 } from './metadata/state.js';
 import { findInconsistency } from './metadata/verify.js';
 import type { Envelope, Message } from './node/messages.js';
-import type { Copy, Local, Saved, SavedChange } from './node/saved.js';
+import type { Saved, SavedChange } from './node/saved.js';
 import type { Base, RaftBody, RaftMessage, SavedLog, Vote } from './raft/types.js';
+import { type StoredLocal, storedRecordFields } from './stored-copy.js';
 
 const count = integer();
 const port = integer(0, 65_535);
@@ -79,6 +81,7 @@ const description = record<Description>({
   leaving: isBoolean,
   noFailover: isBoolean,
   priority: count,
+  machine: optional(anyText),
 });
 
 export const isFounder = record<Founder>({ id: isId, process: isId, description });
@@ -206,6 +209,15 @@ const raftBody = where(
 
 const rank = record<Rank>({ cluster: isId, createdAt: count, used: isBoolean });
 
+const deadlock = record<Deadlock>({
+  shard: isId,
+  term: count,
+  absent: ids,
+  best: nullable(isId),
+  isComplete: isBoolean,
+  needsConsent: isBoolean,
+});
+
 const message = tagged<Message>({
   raft: {
     raft: record<RaftMessage<Patch>>({ from: voter, to: voter, term: count, body: raftBody }),
@@ -216,7 +228,7 @@ const message = tagged<Message>({
     report: record<Report>({ stoppedIn: count, term: count, offset: count, complete: isBoolean }),
   },
   request: { change },
-  update: { entries, image: nullable(image), offsets: list(pair(isId, count)) },
+  update: { entries, image: nullable(image), offsets: list(pair(isId, count)), deadlock: optional(deadlock) },
   redirect: { leader: nullable(isId) },
   moved: { voters: list(contact) },
   'cut-off': { leader: isId },
@@ -241,20 +253,25 @@ export const isEnvelope = record<Envelope>({
   to: idOrNone,
   ip,
   busPort: port,
+  group: optional(anyText),
   message,
 });
 
-const local = record<Local>({
+const local = record<StoredLocal>({
   node: isId,
   file: isId,
   processes: ids,
-  copy: record<Copy>({ shard: isId, term: count, since: count, complete: isBoolean }),
   inherited: nullable(shard),
+  ...storedRecordFields,
 });
 
-export const isSaved = record<Saved>({ local, image, log: record<SavedLog<Patch>>({ vote, base, entries }) });
+export const isSaved = record<Omit<Saved, 'local'> & { local: StoredLocal }>({
+  local,
+  image,
+  log: record<SavedLog<Patch>>({ vote, base, entries }),
+});
 
-export const isSavedChange = record<SavedChange>({
+export const isSavedChange = record<Omit<SavedChange, 'local'> & { local: StoredLocal | null }>({
   local: nullable(local),
   applied: entries,
   log: nullable(record({ vote, entries })),

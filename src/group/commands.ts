@@ -1,4 +1,5 @@
 /** SENTINEL, GROUP and FAILOVER on a node of a group. */
+
 import { asciiLower } from '../base/bytes.js';
 import type { Log } from '../base/log.js';
 import { ErrorReply, NULL_ARRAY, OK, type Reply, SYNTAX_ERROR } from '../base/reply.js';
@@ -9,12 +10,13 @@ import { holdersOf, type NodeRecord } from '../controller/metadata/state.js';
 import type { Address } from '../replication/replica-types.js';
 import type { FailoverTarget } from '../replication/replication.js';
 import { clientAddress, type Transport } from './addresses.js';
-import { inGroupTerms, type Member } from './member.js';
+import type { Member } from './member.js';
 import { Newcomer } from './newcomer.js';
 import type { GroupPlane } from './plane.js';
 import { dataShard } from './roster.js';
 import { SentinelReplies } from './sentinel.js';
 import { obstacleOf } from './status.js';
+import { describeRefusal } from './texts.js';
 
 const NO_SUCH_GROUP = new ErrorReply('ERR No such master with that name');
 const NO_REPLICA = 'No suitable replica to promote';
@@ -28,7 +30,7 @@ export interface CommandHost {
 
 type Outcome = Reply | Promise<Reply>;
 
-const refuse = (text: string): Reply => new ErrorReply(`ERR ${inGroupTerms(text)}`);
+const refuse = (text: string): Reply => new ErrorReply(`ERR ${describeRefusal(text)}`);
 
 export class GroupCommands {
   /** GROUP LEAVE waits for the node's removal. */

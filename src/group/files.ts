@@ -14,6 +14,8 @@ export interface Found {
   readonly identity: Identity | null;
   /** See cluster/durability.ts. */
   readonly durability: string | null;
+  /** The group's name. Release 0.3 stored none. */
+  readonly name: string | null;
 }
 
 export class GroupFiles {
@@ -44,10 +46,10 @@ export class GroupFiles {
 
   /** @throws NodesFileError */
   open(): Found {
-    if (this.#file === null) return { saved: null, identity: null, durability: null };
+    if (this.#file === null) return { saved: null, identity: null, durability: null, name: null };
     const text = this.#file.open() ?? '';
     const [, node, cluster, durability] =
-      /^node ([0-9a-f]{40}) log ([0-9a-f]{40})(?: durability (\S+))?\n/.exec(text) ?? [];
+      /^node ([0-9a-f]{40}) log ([0-9a-f]{40})(?: durability (\S+))?\r?\n/.exec(text) ?? [];
     if (node === undefined && text !== '')
       throw new NodesFileError(`${this.#file.path} is damaged, or is not the file of a group. Remove it.`);
     const identity = node === undefined ? null : { node, cluster: cluster! };
@@ -61,13 +63,21 @@ export class GroupFiles {
       this.log.warning(
         "The controller's file is missing or damaged. Fetching the state from the other nodes.",
       );
-    return { saved: isUsable ? decoded.saved : null, identity, durability: durability ?? null };
+    return {
+      saved: isUsable ? decoded.saved : null,
+      identity,
+      durability: durability ?? null,
+      name: /^group (\S+)\s*$/m.exec(text)?.[1] ?? null,
+    };
   }
 
   /** Returns false on failure. A newcomer has no identity. */
   save(identity: Identity | null, durability: string | null): boolean {
     const rest = durability === null ? '' : ` durability ${durability}`;
-    const text = identity === null ? '' : `node ${identity.node} log ${identity.cluster}${rest}\n`;
+    const text =
+      identity === null
+        ? ''
+        : `node ${identity.node} log ${identity.cluster}${rest}\ngroup ${this.config.str('failover-group')}\n`;
     return (this.#file?.save(text, true) ?? null) === null;
   }
 

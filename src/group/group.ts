@@ -2,6 +2,7 @@
  * Connects a group's control plane (plane.ts) to a server's sockets, files, data and replication. Its decisions reach the data
  * plane as a map without slots (native/core/engine/group.h). The server loads this folder only if `failover-group` is set.
  */
+import { check } from '../base/check.js';
 import { monotonicMs } from '../base/clock.js';
 import type { InfoField } from '../base/info-field.js';
 import { ServerError } from '../base/server-error.js';
@@ -9,37 +10,36 @@ import { SLOTS } from '../base/slots.js';
 import { BusSockets } from '../cluster/bus-sockets.js';
 import type { ClusterDependencies } from '../cluster/cluster.js';
 import { DataFiles } from '../cluster/data-files.js';
-import { replicationPlane } from '../cluster/data-plane.js';
 import { listenOnAll } from '../cluster/listen.js';
 import { NodesFileError } from '../cluster/nodes-file.js';
+import { type Hosted, serverHost } from '../cluster/server-host.js';
 import { busPortOf, HIGHEST_PORT } from '../cluster/settings.js';
 import { findParameter } from '../config/config.js';
 import { joinPath } from '../config/directory.js';
-import { NO_WRITABLE_REPLICAS } from '../config/group.js';
+import { groupFileName, NO_WRITABLE_REPLICAS } from '../config/group.js';
 import { durableStatus } from '../controller/status.js';
 import { hasData } from '../persistence/file-contents.js';
 import type { ClusterStatus } from '../replication/durable-replication.js';
 import type { PrimaryNode } from '../replication/replica-types.js';
 import type { Standby } from '../replication/replication.js';
+import type { ShardHost } from '../shard/host.js';
 import { clientAddress } from './addresses.js';
 import { Announcer } from './announcer.js';
 import { busKeys, explainRefusal, type PasswordsOf, stalePasswordWarning } from './bus-keys.js';
 import { GroupCommands } from './commands.js';
 import { GroupFiles } from './files.js';
 import { digestOf, holdingsOf, holdsData, versionOf } from './holdings.js';
-import { inGroupTerms } from './member.js';
 import { GroupPlane } from './plane.js';
 import { PrimaryPort } from './primary-port.js';
 import { isWitness } from './roster.js';
 import { groupSettings } from './settings.js';
 import type { Holdings } from './standing.js';
 import { groupFields, obstacleOf } from './status.js';
+import { GROUP_TERMS } from './texts.js';
 import type { GroupSettings, GroupWorld } from './world.js';
 
-const TASK = 'the group';
 /** Added to the monotonic clock, because the controller treats time 0 as long ago. */
 const CLOCK_START = 2 ** 40;
-const RETRY_SAVE = 1000;
 const NO_OWNERS = new Int16Array(SLOTS).fill(-1);
 const TRANSPORTS = [false, true].flatMap((tls) => [false, true].map((ipv6) => ({ tls, ipv6 })));
 
@@ -47,12 +47,17 @@ export interface GroupDependencies extends Omit<ClusterDependencies, 'port' | 'f
   passwordsOf: PasswordsOf;
 }
 
+/**
+ * `holding`: a newcomer whose data stay as the other nodes were told. `ordinary`: a newcomer that has been a replica, or was sent
+ * REPLICAOF NO ONE, and works as any server does. `left`: after GROUP LEAVE.
+ */
+type Membership = 'holding' | 'ordinary' | 'member' | 'left';
+
 export class Group {
   readonly plane: GroupPlane;
   readonly dataFiles: DataFiles;
   readonly commands: GroupCommands;
-  /** After GROUP LEAVE the server is an ordinary one. */
-  hasLeft = false;
+  readonly host: ShardHost;
   readonly #deps: GroupDependencies;
   readonly #files: GroupFiles;
   readonly #sockets: BusSockets;
@@ -63,16 +68,9 @@ export class Group {
   #settings: GroupSettings;
   #busPort = 0;
   #isLoaded = false;
-  #isClosed = false;
-  #isSettling = false;
-  #timer: NodeJS.Timeout | undefined;
-  /** When to write group.conf; null: it is current. */
-  #saveAt: number | null = null;
-  #isSaveFailing = false;
   #map = '';
-  /** A newcomer that has been a replica, or was sent REPLICAOF NO ONE, works as an ordinary server. Any other holds its data. */
-  #isOrdinary = false;
-  #isHolding = false;
+  /** Set by #enter() alone. */
+  #membership: Membership = 'ordinary';
   #digest: { readonly version: string; readonly value: string } | null = null;
   /** The version of the data that an operator has given up. */
   #givenUp: string | null = null;
@@ -84,11 +82,12 @@ export class Group {
     const { boundary, config, log, native } = deps;
     this.#settings = groupSettings(config, 0);
     this.#files = new GroupFiles(config, native, log);
-    const { saved, identity, durability } = this.#openFiles();
+    const { saved, identity, durability, name } = this.#openFiles();
+    this.#checkName(name);
     const topology = () => ({
       recovering: this.plane.member?.node.role.hasBegun === false,
       view: { myself: { isReplica: this.isReplica } },
-      commands: { saveConfig: () => this.#saveSoon() },
+      commands: { saveConfig: () => this.host.saveConfWithin(0) },
     });
     this.#wasMember = identity !== null;
     // A member that has lost the controller's file still reports the offset of its data.
@@ -98,6 +97,7 @@ export class Group {
       { ...deps, topology, isControlled, isStoreFailing, isRestored: () => this.#isLoaded },
       durability,
     );
+    this.host = serverHost({ ...deps, dataFiles: this.dataFiles }, this.#hosted());
     this.plane = new GroupPlane(this.#world(), saved, identity);
     const keys = () => busKeys(config, deps.passwordsOf);
     this.#sockets = new BusSockets(this.plane.links, () => this.settleSoon(), deps.tls, boundary, {
@@ -127,9 +127,8 @@ export class Group {
       if (names.includes('replicaof')) this.#deriveReplicaOf();
       if (names.includes('bind')) for (const port of this.#ports) port.rebind();
       this.#settings = groupSettings(config, this.#busPort);
-      if (this.isControlled && this.dataFiles.configured(names)) this.#save();
-      // The core commits by the new minimum from the end of this turn on, so it needs the replicas to wait for now.
-      if (names.includes('min-replicas-to-write') && this.#isLoaded) this.#decide();
+      if (this.isControlled && this.dataFiles.configured(names)) this.host.saveConf();
+      this.host.configured(names);
       this.settleSoon();
     });
   }
@@ -144,6 +143,17 @@ export class Group {
         `Each node of a group needs a dir of its own. ${error.message}`,
       );
     }
+  }
+
+  /** A copied directory would take the seat of its original, and lead its clients to that group. */
+  #checkName(stored: string | null): void {
+    if (stored === null || stored === this.#settings.name) return;
+    const file = groupFileName(this.#deps.config);
+    throw new ServerError(
+      'ERR_KVASIR_CONFIG',
+      `This directory belongs to the group ${stored}, not ${this.#settings.name}. To start a new group from a copy of its data, remove ` +
+        `${file} and ${file}.controller. To rename the group, stop all its nodes and change the name in each ${file}.`,
+    );
   }
 
   #checkKind(): void {
@@ -169,8 +179,7 @@ export class Group {
       config.assign('replicaof', ...(primary?.ip ? [primary.ip, String(port)] : ['no', 'one']));
     }
     this.#deriveReplicaOf();
-    this.#isOrdinary = config.value('replicaof') !== null;
-    this.#writeMap();
+    this.#enter(store !== undefined ? 'member' : config.value('replicaof') === null ? 'holding' : 'ordinary');
     if (store !== undefined) config.derive('durable-replication', 'yes');
     replication.replicaSide.configure();
   }
@@ -194,11 +203,11 @@ export class Group {
       this.#ports.push(port);
       await port.listen(config.int(name));
     }
-    if (this.#isClosed) return this.close();
+    if (this.host.isClosed) return this.close();
     this.#busPort = busPort;
     this.#settings = groupSettings(config, busPort);
     // A voter takes part while its data load.
-    this.#settle();
+    this.host.start();
   }
 
   /** Called once the data have been loaded at start-up. @throws ServerError */
@@ -206,8 +215,11 @@ export class Group {
     if (!this.isControlled && !this.#wasMember) this.#checkEmptiness();
     this.#isLoaded = true;
     this.dataFiles.limitToLoadedOffset();
-    this.plane.loaded(this.dataFiles.assessLoad());
-    this.#settle();
+    this.host.loaded(this.dataFiles.verdict, this.#wasMember);
+    this.plane.loaded();
+    // The file of release 0.3 lacks the name.
+    if (this.isControlled) this.host.saveConfWithin(0);
+    this.host.settle();
   }
 
   /** An empty newcomer takes any group's data, and the sync removes its RDB file. */
@@ -222,30 +234,17 @@ export class Group {
     throw new ServerError('ERR_KVASIR_LOAD', problem);
   }
 
-  /** The hooks with which a shutdown lets a member give up its duties first. */
-  readonly departure = {
-    begin: (): void => this.#setStopping(true),
-    isDone: (): boolean => this.plane.member?.node.hasLeft ?? true,
-    isNeeded: (): boolean => this.plane.member?.node.holdsOnlyVote ?? false,
-    cancel: (): void => this.#setStopping(false),
-  };
-
-  #setStopping(isStopping: boolean): void {
-    if (this.plane.member !== null) this.plane.member.node.isStopping = isStopping;
-    this.settleSoon();
-  }
-
   /** Called after the final save. */
   shutDown(): void {
     if (!this.#isLoaded || !this.isControlled) return;
     this.dataFiles.shutDown();
-    this.#save();
+    this.host.saveConf();
+    this.host.stopped();
     this.close();
   }
 
   close(): void {
-    this.#isClosed = true;
-    clearTimeout(this.#timer);
+    this.host.close();
     this.#sockets.end();
     for (const port of this.#ports) port.close();
   }
@@ -254,9 +253,7 @@ export class Group {
   release(): void {
     const { config, log } = this.#deps;
     log.notice(`Left group ${this.#settings.name}. Remove the failover-* parameters before the next start.`);
-    this.hasLeft = this.#isOrdinary = true;
-    this.#hold();
-    this.#writeMap();
+    this.#enter('left');
     this.#files.controller.remove();
     this.#save();
     // An ordinary server does not derive these at the next start.
@@ -272,14 +269,23 @@ export class Group {
   /** A newcomer has obeyed REPLICAOF. */
   roleChosen(): void {
     const { replication } = this.#deps;
-    this.#isOrdinary = true;
     this.#givenUp = replication.following ? versionOf(replication) : null;
-    this.#digest = null;
-    this.#hold();
-    this.#writeMap();
+    this.#enter('ordinary');
   }
 
   // ------------------------------------------------------------------ queries
+
+  get hasLeft(): boolean {
+    return this.#membership === 'left';
+  }
+
+  get #isOrdinary(): boolean {
+    return this.#membership === 'ordinary' || this.hasLeft;
+  }
+
+  get #isHolding(): boolean {
+    return this.#membership === 'holding';
+  }
 
   /** This node is a member. */
   get isControlled(): boolean {
@@ -308,10 +314,7 @@ export class Group {
 
   get durableStatus(): ClusterStatus | null {
     const { member } = this.plane;
-    if (member === null) return null;
-    const status = durableStatus(member.node);
-    const reason = status.reason && inGroupTerms(status.reason);
-    return { ...status, reason };
+    return member && durableStatus(member.node, GROUP_TERMS);
   }
 
   /** Whether to refuse syncs, because one could replace a replica's data with older data. */
@@ -390,54 +393,48 @@ export class Group {
   // ------------------------------------------------------------------ pending work
 
   settleSoon(): void {
-    if (this.#isSettling || this.#isClosed || this.#busPort === 0) return;
-    this.#isSettling = true;
-    setImmediate(
-      this.#deps.boundary.wrap(TASK, 'continue', () => {
-        this.#isSettling = false;
-        this.#settle();
-      }),
-    );
+    this.host.settleSoon();
   }
 
-  #settle(): void {
-    this.#decide();
-    clearTimeout(this.#timer);
-    if (this.#isClosed) return;
-    this.#sockets.enforcePassword();
-    this.#warnOfStalePassword();
-    this.#sockets.flush();
-    const settle = this.#deps.boundary.wrap(TASK, 'continue', () => this.settleSoon());
-    this.#timer = setTimeout(settle, this.plane.wakeIn).unref();
+  #hosted(): Hosted {
+    return {
+      tasks: { timer: 'the group', decision: 'a change of the group' },
+      node: () => this.plane.member?.node ?? null,
+      settle: () => this.#applyChanges(),
+      wakeIn: () => this.plane.wakeIn,
+      saveConf: () => this.#save(),
+      flush: () => {
+        this.#sockets.enforcePassword();
+        this.#warnOfStalePassword();
+        this.#sockets.flush();
+      },
+      pauseWrites: (paused) => this.#pauseWrites(paused),
+    };
   }
 
-  /** An exception stops the server, because its role might then contradict what it tells other nodes. */
-  #decide(): void {
-    if (this.#isClosed || this.#busPort === 0) return;
-    this.#deps.boundary.run('a change of the group', 'stop', () => {
-      this.#hold();
-      this.plane.settle();
-      if (this.hasLeft) return;
-      const { member } = this.plane;
-      if (this.#isLoaded && member !== null) this.dataFiles.update();
-      if (this.#saveAt !== null && monotonicMs() >= this.#saveAt) this.#save();
-      this.#writeMap();
-      if (member !== null) this.#announcer.update(member);
-      const primary = member?.primary?.description;
-      for (const port of this.#ports)
-        port.leadTo(
-          primary?.ip ? { host: primary.ip, port: port.isTls ? primary.tlsPort : primary.tcpPort } : null,
-        );
-    });
+  #applyChanges(): void {
+    this.plane.settle();
+    if (this.hasLeft) return;
+    const { member } = this.plane;
+    if (this.#isLoaded && member !== null) this.dataFiles.update();
+    this.#writeMap();
+    if (member !== null) this.#announcer.update(member);
+    const primary = member?.primary?.description;
+    for (const port of this.#ports)
+      port.leadTo(
+        primary?.ip ? { host: primary.ip, port: port.isTls ? primary.tlsPort : primary.tcpPort } : null,
+      );
   }
 
-  /** Stops expiry, so that the data of a newcomer stay as the other nodes were told. */
-  #hold(): void {
-    const isHolding = !this.isControlled && !this.#isOrdinary;
-    if (isHolding === this.#isHolding) return;
-    this.#isHolding = isHolding;
+  /** Derives the routing and the pause of writes, which also stops expiry. */
+  #enter(membership: Membership): void {
+    check(!this.hasLeft, 'a server that has left its group stays out');
+    check((membership === 'member') === this.isControlled, 'only a member follows the controller');
+    const wasHolding = this.#isHolding;
+    this.#membership = membership;
     this.#digest = null;
-    this.#pauseWrites(isHolding);
+    if (this.#isHolding !== wasHolding) this.#pauseWrites(this.#isHolding);
+    this.#writeMap();
   }
 
   #pauseWrites(paused: boolean): void {
@@ -468,24 +465,18 @@ export class Group {
 
   // ------------------------------------------------------------------ files
 
-  #saveSoon(): void {
-    this.#saveAt = 0;
-    this.settleSoon();
-  }
-
   #save(): boolean {
     const store = this.plane.member?.node.store;
     const identity = store === undefined ? null : { node: store.id, cluster: store.state.header.cluster };
-    this.#isSaveFailing = !this.#files.save(identity, this.dataFiles.durability);
-    this.#saveAt = this.#isSaveFailing ? monotonicMs() + RETRY_SAVE : null;
-    if (!this.#isSaveFailing) this.dataFiles.saved();
-    return !this.#isSaveFailing;
+    const isSaved = this.#files.save(identity, this.dataFiles.durability);
+    if (isSaved) this.dataFiles.saved();
+    return isSaved;
   }
 
   /** Otherwise a server started in the new `dir` would be a newcomer with data. Returns an error, if any. */
   #moveFiles(): string | undefined {
     if (this.hasLeft) return undefined;
-    this.#save();
+    this.host.leaveDirectory();
     try {
       if (!this.#files.moveTo(this.#deps.config.directory.path)) return undefined;
     } catch (error) {
@@ -503,9 +494,7 @@ export class Group {
   }
 
   #saveAll(): boolean {
-    const store = this.plane.member?.node.store;
-    store?.invalidate();
-    return store?.save() !== false && this.#save();
+    return this.plane.member?.node.rewriteFile() !== false && this.host.saveConf();
   }
 
   // ------------------------------------------------------------------ the control plane's world
@@ -530,9 +519,6 @@ export class Group {
   #world(): GroupWorld {
     const { config, log, replication } = this.#deps;
     const { controller } = this.#files;
-    const data = replicationPlane({ ...this.#deps, dataFiles: this.dataFiles }, (paused) =>
-      this.#pauseWrites(paused),
-    );
     const settings = () => this.#settings;
     return {
       now: () => CLOCK_START + monotonicMs(),
@@ -542,7 +528,7 @@ export class Group {
       get settings() {
         return settings();
       },
-      data: { ...data, canWriteFiles: () => !this.#isSaveFailing && data.canWriteFiles() },
+      data: this.host.data,
       holdings: (withDigest) => this.#holdings(withDigest),
       connect: (link, host, port) => this.#sockets.connect(link, host, port, config.str('bind-source-addr')),
       send: (link, bytes) => this.#sockets.send(link, bytes),
@@ -550,15 +536,14 @@ export class Group {
       rewrite: (saved) => controller.rewrite(saved),
       append: (change, sync) => controller.append(change, sync),
       joined: () => {
-        this.#hold();
-        this.#save();
-        this.#writeMap();
+        this.#enter('member');
+        this.host.saveConf();
         this.#deriveReplicaOf();
         config.derive('durable-replication', 'yes');
         replication.durable.configure();
       },
       left: () => {
-        this.#isOrdinary = false;
+        this.#enter('holding');
         if (!config.wasLoaded('durable-replication')) config.derive('durable-replication', 'no');
         this.commands.left();
       },

@@ -39,6 +39,10 @@ export class GroupLinks implements BusLinks {
     this.world.close(link);
   }
 
+  abort(link: Link): void {
+    this.#end(link, 'failed');
+  }
+
   abortAll(): void {
     for (const link of [...this.#open.keys()]) this.#end(link, 'failed');
   }

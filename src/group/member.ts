@@ -1,4 +1,5 @@
 /** A member of a group: a node of the controller, with the duties that only groups have. */
+
 import { encodeFrame } from '../cluster/durable/frames.js';
 import type { Link } from '../cluster/view/node.js';
 import type { NodeRecord } from '../controller/metadata/state.js';
@@ -7,10 +8,13 @@ import type { Envelope, Message } from '../controller/node/messages.js';
 import type { Primary } from '../controller/node/primary.js';
 import type { Saved } from '../controller/node/saved.js';
 import type { ControllerSettings, ControllerWorld, DataPlane } from '../controller/node/world.js';
+import { describeNotice } from '../controller/texts.js';
 import type { PrimaryNode } from '../replication/replica-types.js';
+import { NO_RETENTION } from '../shard/copy.js';
 import type { GroupLinks } from './links.js';
 import { dataShard, replacedNode, whyFailoverIsManual } from './roster.js';
 import type { Standing } from './standing.js';
+import { GROUP_TERMS } from './texts.js';
 import type { GroupWorld } from './world.js';
 
 /** The longest that the first writes of a new group wait for its other nodes, in ms. */
@@ -23,6 +27,7 @@ const REFUSED: readonly Message['type'][] = ['meet', 'met', 'join', 'gossip'];
 const nothing = (): void => {};
 
 const NO_SLOTS = {
+  flushesForeignCopy: false,
   deleteKeys: nothing,
   finishDeleting: nothing,
   mayLeaveShard: () => false,
@@ -41,25 +46,16 @@ const NO_DATA: DataPlane = {
   follow: nothing,
   detach: nothing,
   link: () => 'down',
-  fullSyncs: () => 0,
+  files: { retention: () => NO_RETENTION, marks: () => [] },
   reconnect: nothing,
-  present: () => false,
+  startAcknowledging: nothing,
+  stopAcknowledging: nothing,
   pauseWrites: nothing,
   progress: () => ({ committed: 0, lastWrite: 0 }),
   replicas: () => [],
   require: nothing,
   abandonReplies: nothing,
 };
-
-/** The controller's texts name the commands of a cluster. */
-export function inGroupTerms(text: string): string {
-  return text
-    .replace(/CLUSTER (REPLICATE|RESET)/g, 'GROUP RESET')
-    .replaceAll('CLUSTER FAILOVER', 'GROUP FAILOVER')
-    .replace('the cluster configuration file', 'group.conf and group.conf.controller')
-    .replace(/ If all its nodes are lost, use kvasir cluster .*/, '')
-    .replace(/\b(cluster|shard(?: [0-9a-f]{40})?)\b/g, (word) => (word.length > 7 ? 'the group' : 'group'));
-}
 
 export class Member {
   readonly node: ControllerNode;
@@ -84,8 +80,9 @@ export class Member {
     const host: ControllerWorld = {
       now: () => world.now(),
       random: (below) => world.random(below),
-      log: (level, text) => {
-        if (!isWitness || !text.startsWith('Leading shard')) world.log(level, inGroupTerms(text));
+      log: (level, text) => world.log(level, text),
+      report: (notice) => {
+        if (!isWitness || notice.type !== 'became-primary') world.log(...describeNotice(notice, GROUP_TERMS));
       },
       get settings() {
         return settings();
@@ -96,12 +93,12 @@ export class Member {
             ...world.data,
             ...NO_SLOTS,
             pauseWrites,
-            // No flush: a group has one shard, so data that have not been replaced yet are a copy of its own.
             // Replicas are about to join, and an election among them compares offsets.
-            lead: () => world.data.lead({ flush: false, hasReplicas: true }),
+            lead: ({ flush }) => world.data.lead({ flush, hasReplicas: true }),
           },
       connect: (address, port) => links.connect(address, port),
-      send: (link, envelope) => links.send(link as Link, encodeFrame(envelope)),
+      send: (link, envelope) =>
+        links.send(link as Link, encodeFrame({ ...envelope, group: world.settings.name })),
       close: (link) => links.close(link as Link),
       rewrite: (whole) => world.rewrite(whole),
       append: (change, sync) => world.append(change, sync),
@@ -112,15 +109,14 @@ export class Member {
 
   /** Null unless this node is the group's primary. */
   get leading(): Primary | null {
-    const { stance } = this.node.role;
-    return stance.kind === 'primary' && !this.world.settings.isWitness ? stance.primary : null;
+    return this.world.settings.isWitness ? null : this.node.role.leading;
   }
 
   /** Whether this node may answer reads, and as the primary writes. */
   get isServing(): boolean {
     const { isServing, store } = this.node;
     if (!isServing || this.world.settings.isWitness) return false;
-    return store.local.copy.complete || this.world.data.link() === 'synced';
+    return store.copy.kind === 'complete' || this.world.data.link() === 'synced';
   }
 
   /** The primary to which this node sends clients; null while it does not know of one that serves. */
@@ -136,17 +132,7 @@ export class Member {
   }
 
   get primaryNode(): PrimaryNode {
-    const { role, session, store } = this.node;
-    const { stance } = role;
-    if (stance.kind !== 'replica') return { id: '', confirmedByBus: false, isDetached: true };
-    const id = stance.replica.primary;
-    return {
-      id,
-      idCommand: 'SENTINEL',
-      confirmedByBus: session.isConnected && store.state.nodes.get(id)?.health === 'up',
-      isDetached: !this.world.data.canWriteFiles(),
-      permitFullSync: () => role.permitFullSync(),
-    };
+    return { ...this.node.primaryNode, idCommand: 'SENTINEL' };
   }
 
   get refusesSyncs(): boolean {

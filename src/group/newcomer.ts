@@ -10,6 +10,7 @@ import { formatPeer } from '../config/peers.js';
 import { type Founder, found } from '../controller/metadata/cluster-rules.js';
 import type { Image } from '../controller/metadata/state.js';
 import type { Saved } from '../controller/node/saved.js';
+import { asPartial, type Copy } from '../shard/copy.js';
 import type { Discovery } from './discovery.js';
 import {
   type Answer,
@@ -107,8 +108,9 @@ export class Newcomer {
     // have the newest copy. Other data count as another shard's until they are replaced.
     const isReplica = holdings.follows !== null && isCopyOfGroup(holdings, members);
     const wasMember = this.id === this.former?.node && image.header.cluster === this.former.cluster;
-    const shard = isReplica || wasMember ? saved.local.copy.shard : this.id;
-    return { ...saved, local: { ...saved.local, copy: { shard, term: 0, since: 0, complete: false } } };
+    const copy: Copy =
+      isReplica || wasMember ? asPartial(saved.local.copy) : { kind: 'foreign', shard: this.id };
+    return { ...saved, local: { ...saved.local, copy } };
   }
 
   #form(myself: Founder, holdings: Holdings): Saved | Obstacle {

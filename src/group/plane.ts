@@ -1,4 +1,5 @@
 /** The control plane of a node in a group: first a newcomer, then a member. It has no sockets, files or clocks of its own (world.ts). */
+
 import { isIP } from 'node:net';
 import { acceptable, isLoopback } from '../base/announced.js';
 import { randomId } from '../base/node-id.js';
@@ -6,7 +7,7 @@ import { decodeFrame, encodeFrame, frameKind } from '../cluster/durable/frames.j
 import type { Link } from '../cluster/view/node.js';
 import { formatPeer } from '../config/peers.js';
 import type { Founder } from '../controller/metadata/cluster-rules.js';
-import type { LoadedFiles } from '../controller/node/registration.js';
+import type { Envelope } from '../controller/node/messages.js';
 import type { Saved } from '../controller/node/saved.js';
 import type { ControllerSettings } from '../controller/node/world.js';
 import { Discovery } from './discovery.js';
@@ -35,7 +36,9 @@ export class GroupPlane {
   readonly #process: string;
   /** The ID of the controller's file that a newcomer will write. */
   #file: string;
-  #loaded: LoadedFiles | null = null;
+  #isLoaded = false;
+  /** The last other name of this group that a node has sent. */
+  #otherName: string | undefined;
   #rival = '';
   #listsOnlyItself = false;
   /** The last value of #settings, with what it was derived from. */
@@ -76,9 +79,9 @@ export class GroupPlane {
     return this.member?.node.session.isConnected !== true;
   }
 
-  loaded(files: LoadedFiles): void {
-    this.#loaded = this.world.settings.isWitness ? { intact: true, isPrefix: true } : files;
-    this.member?.node.loaded(this.#loaded);
+  loaded(): void {
+    this.#isLoaded = true;
+    this.member?.node.loaded(false);
   }
 
   /** Ends a batch of events and runs the pending work. Messages may leave only afterwards. */
@@ -109,7 +112,7 @@ export class GroupPlane {
     member.node.store.save();
     world.joined();
     if (isFounder && !holdings.isServing) member.openWith(world.settings.peers.length);
-    member.node.loaded(this.#loaded!);
+    member.node.loaded(false);
   }
 
   #reviewPeers({ node }: Member): void {
@@ -169,7 +172,7 @@ export class GroupPlane {
   /** Null while they are not known. */
   get #holdings(): Holdings | null {
     const { phase } = this;
-    return this.#loaded && this.world.holdings(phase instanceof Newcomer && phase.needsDigest);
+    return this.#isLoaded ? this.world.holdings(phase instanceof Newcomer && phase.needsDigest) : null;
   }
 
   #standing(withImage: boolean): Standing {
@@ -195,8 +198,22 @@ export class GroupPlane {
     const envelope = frameKind(bytes) === 'controller' ? decodeFrame(bytes) : null;
     if (standing !== null) this.#receivedStanding(link, standing);
     else if (envelope === null) this.links.invalidFrame(link);
+    else if ((envelope.group ?? this.world.settings.name) !== this.world.settings.name)
+      this.#refuseOtherGroup(link, envelope);
     else if (this.member !== null) this.member.received(link, envelope);
     else this.#answerAsNewcomer(link);
+  }
+
+  /** A copy of a member's directory has its IDs, so only the name tells it from that member. */
+  #refuseOtherGroup(link: Link, { cluster, group }: Envelope): void {
+    if (cluster === this.member?.node.store.state.header.cluster && group !== this.#otherName) {
+      this.#otherName = group;
+      this.world.log(
+        'warning',
+        `Refusing ${link.peerIp}: it has the files of a member, but calls the group ${JSON.stringify(group)}.`,
+      );
+    }
+    this.links.abort(link);
   }
 
   /** The answer shows that the node which the sender expects here is gone. */

@@ -1,28 +1,34 @@
 /** The section Group of INFO. */
+
 import { escapeListValue } from '../base/bytes.js';
 import type { InfoField } from '../base/info-field.js';
 import type { Config } from '../config/config.js';
-import { durableStatus } from '../controller/status.js';
+import { siteOf } from '../controller/metadata/domains.js';
+import { describeWait } from '../controller/texts.js';
 import { clientAddress, PLAIN } from './addresses.js';
-import { inGroupTerms, Member } from './member.js';
+import { Member } from './member.js';
 import type { GroupPlane } from './plane.js';
 import { dataShard, isVoter, isWitness, whyFailoverIsManual } from './roster.js';
+import { GROUP_TERMS } from './texts.js';
 
 /** Why this node knows of no primary that serves, or null. */
 export function obstacleOf({ phase }: GroupPlane): string | null {
   if (!(phase instanceof Member)) return phase.obstacle.reason;
   if (phase.primary !== null) return null;
-  const { reason } = durableStatus(phase.node);
-  if (reason !== null) return inGroupTerms(reason);
-  return phase.node.session.isConnected
+  const wait = phase.node.waits.current;
+  return wait === null
     ? 'the primary is down, and no replica that is in sync can take over'
-    : 'waiting for a majority of voters';
+    : describeWait(wait, GROUP_TERMS).reason;
 }
 
 export function groupFields(plane: GroupPlane, config: Config): InfoField[] {
   const { phase } = plane;
   const obstacle = obstacleOf(plane);
-  const isError = phase instanceof Member ? phase.node.role.stance.kind === 'apart' : phase.obstacle.isError;
+  const wait = plane.member?.node.waits.current ?? null;
+  const isError =
+    phase instanceof Member
+      ? phase.node.role.stance.kind === 'apart' || wait?.type === 'consent'
+      : phase.obstacle.isError;
   const trouble = isError ? 'error' : phase instanceof Member ? 'down' : 'forming';
   const fields: InfoField[] = [
     ['group_name', config.str('failover-group')],
@@ -30,6 +36,7 @@ export function groupFields(plane: GroupPlane, config: Config): InfoField[] {
     ['group_state', obstacle === null ? 'ok' : trouble],
   ];
   if (obstacle !== null) fields.push(['group_reason', obstacle]);
+  if (wait !== null) fields.push(['group_advice', describeWait(wait, GROUP_TERMS).advice]);
   if (!(phase instanceof Member)) return fields;
   const { session, store } = phase.node;
   const { state } = store;
@@ -55,6 +62,8 @@ export function groupFields(plane: GroupPlane, config: Config): InfoField[] {
       in_sync: Number(shard?.inSync.includes(node.id)),
       voter: Number(isVoter(state, node)),
       offset: node.id === store.id ? phase.node.role.report.offset : (session.offsets.get(node.id) ?? 0),
+      zone: escapeListValue(siteOf(node).zone),
+      machine: escapeListValue(siteOf(node).machine),
     };
     fields.push([
       `group_node${i}`,

@@ -2,7 +2,8 @@
 
 import type { Link } from '../cluster/view/node.js';
 import type { Peer } from '../config/peers.js';
-import type { ControllerSettings, ControllerWorld, ReplicationPlane } from '../controller/node/world.js';
+import type { ControllerSettings, ControllerWorld } from '../controller/node/world.js';
+import type { ReplicationPlane } from '../shard/core.js';
 import type { Holdings } from './standing.js';
 
 export interface GroupSettings

@@ -20,6 +20,20 @@ export type BaseFormat = 'rdb' | 'aof';
 /** `new`: this server has just locked the directory. `busy`: another server holds the lock. */
 export type Claim = 'held' | 'new' | 'busy' | 'failed';
 
+export interface AofPaths {
+  readonly base: Buffer | null;
+  /** The base's sequence number. */
+  readonly sequence: number;
+  readonly increments: readonly Buffer[];
+}
+
+export interface BaseWatcher {
+  /** A manifest with these files is about to replace one with another base. */
+  installing(paths: AofPaths): void;
+  /** That manifest is durable. */
+  installed(): void;
+}
+
 /** The maximum size of an RDB file without keys, in bytes. */
 const EMPTY_RDB_MAX = 96;
 
@@ -38,6 +52,7 @@ export class AofStore {
   readonly tempTag: string;
   /** The size of all files after the last rewrite. */
   baseSize = 0;
+  baseWatcher: BaseWatcher | null = null;
   readonly #config: Config;
   readonly #log: Log;
   readonly #native: NativeServer;
@@ -79,6 +94,16 @@ export class AofStore {
   /** The size of all files. */
   get size(): number {
     return this.#closedSize + this.#native.aof.state().size;
+  }
+
+  /** Null unless this server holds the AOF. */
+  get paths(): AofPaths | null {
+    return this.#root === null ? null : this.#pathsOf(this.#manifest);
+  }
+
+  #pathsOf({ base, increments }: Manifest): AofPaths {
+    const pathOf = ({ name }: { name: string }) => this.files.absolute(this.files.inside(name));
+    return { base: base && pathOf(base), sequence: base?.seq ?? 0, increments: increments.map(pathOf) };
   }
 
   /** `dir` has changed since the last claim. */
@@ -366,11 +391,14 @@ export class AofStore {
    * not synced still takes effect, so that its files are kept and their names are not reused.
    */
   #commit(manifest: Manifest): boolean {
+    const watcher = manifest.base?.name === this.#manifest.base?.name ? null : this.baseWatcher;
+    watcher?.installing(this.#pathsOf(manifest));
     // The entries of new files must reach the disk before a manifest that names them.
     const outcome = this.files.syncDirectory() ? this.files.writeManifest(manifest) : 'failed';
     if (outcome === 'failed') return false;
     this.#manifest = manifest;
     this.#manifestSynced = outcome === 'synced';
+    if (this.#manifestSynced) watcher?.installed();
     return this.#manifestSynced;
   }
 

@@ -23,7 +23,7 @@ import {
   type RdbPart,
 } from './aof-load.js';
 import type { AofFile } from './aof-manifest.js';
-import { type AofObserver, AofStore, type BaseFormat } from './aof-store.js';
+import { type AofObserver, type AofPaths, AofStore, type BaseFormat, type BaseWatcher } from './aof-store.js';
 import { error, monotonicSeconds, type ReplyEffect, replyOf, status } from './effects.js';
 import { hasData, sizeOf } from './file-contents.js';
 import {
@@ -81,6 +81,8 @@ export interface AofStats {
 export class AppendOnlyFile {
   /** start() has loaded files. */
   foundAtStart = false;
+  /** They ended within a command or transaction. */
+  wasTornAtStart = false;
   readonly #deps: AofDependencies;
   readonly #store: AofStore;
   #state: RewriteState = INITIAL;
@@ -123,6 +125,14 @@ export class AppendOnlyFile {
       pendingSyncs: writer.pendingSyncs,
       delayedSyncs: writer.delayedSyncs,
     };
+  }
+
+  get paths(): AofPaths | null {
+    return this.#store.paths;
+  }
+
+  watchBase(watcher: BaseWatcher): void {
+    this.#store.baseWatcher = watcher;
   }
 
   /** CONFIG RESETSTAT */
@@ -194,6 +204,7 @@ export class AppendOnlyFile {
     if (loaded.outcome === 'failed') throw new AofFatal();
     store.baseSize = loaded.baseSize;
     this.foundAtStart = loaded.outcome !== 'missing';
+    this.wasTornAtStart = loaded.outcome === 'truncated';
     const rdb = joinPath(config.directory.path, config.str('dbfilename'));
     if (this.foundAtStart) {
       const seconds = ((performance.now() - began) / 1000).toFixed(3);

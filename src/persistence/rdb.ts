@@ -101,6 +101,11 @@ export class Rdb {
     return !this.#replaced && this.#unsaved === 0;
   }
 
+  /** The file that the next start would load. */
+  get path(): Buffer {
+    return toPath(this.#file.path);
+  }
+
   get #unsaved(): number {
     return this.#deps.native.stats.counters().dirty;
   }

@@ -27,6 +27,9 @@ export interface DurableStatus {
   /** Null unless a controller runs the cluster. `leader` is null while no majority of the voters is reachable. */
   readonly controller: {
     readonly voters: readonly string[];
+    readonly wantedVoters: number;
+    /** What holds this node or its shard up, and the safest way to end that. */
+    readonly wait: { readonly reason: string; readonly advice: string } | null;
     readonly leader: string | null;
     readonly generation: number;
     /** What an election knows of this node's data. */
@@ -213,9 +216,11 @@ export class DurableReplication {
     if (!this.#following()) fields.push(['durable_in_sync_replicas', status.inSyncReplicas]);
     if (status.inSync !== null) fields.push(['durable_in_sync', status.inSync ? 1 : 0]);
     if (status.controller !== null) {
-      const { voters, leader, generation, copy } = status.controller;
+      const { voters, wantedVoters, wait, leader, generation, copy } = status.controller;
+      if (wait !== null) fields.push(['durable_waiting_for', wait.reason], ['durable_advice', wait.advice]);
       fields.push(
         ['durable_voters', voters.join(',')],
+        ['durable_wanted_voters', wantedVoters],
         ['durable_leader', leader ?? ''],
         ['durable_majority', leader === null ? 0 : 1],
         ['durable_generation', generation],

@@ -54,6 +54,11 @@ export function tickIsDue({ primary, tickedAt }: ReplicaState, now: number): boo
   return primary !== null && now - tickedAt >= 1000;
 }
 
+/** A whole snapshot has arrived, so the sync can finish without the primary. */
+export function isLoadingSnapshot({ phase, stage, data }: ReplicaState): boolean {
+  return (phase === 'transfer' || data !== null) && (stage === 'installing' || stage === 'loading');
+}
+
 export function replicaStep(
   state: ReplicaState,
   event: ReplicaEvent,

@@ -15,10 +15,11 @@ import type { DebugPause } from './debug-pause.js';
 import type { History } from './history.js';
 import { PrimaryLinks } from './primary-links.js';
 import { RdbReceiver, type TransferProgress } from './rdb-receiver.js';
-import { NOT_A_REPLICA, replicaStep, tickIsDue } from './replica-core.js';
+import { isLoadingSnapshot, NOT_A_REPLICA, replicaStep, tickIsDue } from './replica-core.js';
 import type {
   Address,
   LoadMode,
+  Position,
   PrimaryNode,
   ReplicaEffect,
   ReplicaEnvironment,
@@ -46,7 +47,9 @@ export interface ReplicaDependencies {
   /** Disconnects this server's own replicas and frees the backlog. */
   forgetHistory: () => void;
   /** Called before a full sync changes the data or the files. */
-  discardsData: () => void;
+  discardsData: (snapshot: Position) => void;
+  /** Called when it has replaced the data, before the AOF follows. */
+  snapshotLoaded: (snapshot: Position) => void;
   roleChanged: (replica: boolean) => void;
   /** A FAILOVER is promoting the primary that we connect to. */
   failingOver: () => boolean;
@@ -65,6 +68,8 @@ export interface ReplicaStatus {
   readonly syncError: string | null;
 }
 
+const NO_POSITION: Position = { id: '', offset: 0 };
+
 export class ReplicaSide implements ReplicaEnvironment {
   #state: ReplicaState = NOT_A_REPLICA;
   readonly #deps: ReplicaDependencies;
@@ -76,6 +81,8 @@ export class ReplicaSide implements ReplicaEnvironment {
   /** The database that the primary had selected when its link was opened or closed. */
   #db = 0;
   #discarded = false;
+  /** The position of the last snapshot that has begun to replace the data. */
+  #snapshot = NO_POSITION;
   /** The number of full syncs that have been loaded. */
   fullSyncs = 0;
 
@@ -114,6 +121,10 @@ export class ReplicaSide implements ReplicaEnvironment {
   /** A full sync has discarded the data, and none has finished since. The replica must not be promoted. */
   get discarded(): boolean {
     return this.#discarded;
+  }
+
+  get isLoadingSnapshot(): boolean {
+    return isLoadingSnapshot(this.#state);
   }
 
   /** Milliseconds since the primary last sent something or the link was lost. Infinity: no link yet, or diverged. */
@@ -307,7 +318,8 @@ export class ReplicaSide implements ReplicaEnvironment {
         this.#receiver.receive(effect);
         break;
       case 'prepare-load':
-        this.#deps.discardsData();
+        this.#snapshot = this.#state.start ?? NO_POSITION;
+        this.#deps.discardsData(this.#snapshot);
         aof.stopForSync();
         this.#deps.rdb.cancelForFullSync();
         break;
@@ -341,6 +353,7 @@ export class ReplicaSide implements ReplicaEnvironment {
           effect.position?.id ?? randomBytes(20).toString('hex'),
           Math.max(0, effect.position?.offset ?? 0),
         );
+        this.#deps.snapshotLoaded(this.#snapshot);
         break;
       case 'rename':
         history.rename(effect.id);

@@ -26,7 +26,7 @@ import { History } from './history.js';
 import { lagOf, replicationInfo, STAGE_NAMES } from './info.js';
 import { PrimarySide, replicaName } from './primary-side.js';
 import { ReplicaSide } from './replica-side.js';
-import type { PrimaryNode } from './replica-types.js';
+import type { Position, PrimaryNode } from './replica-types.js';
 
 /** A node of a group that follows no primary, and is none itself. */
 export type Standby = { readonly kind: 'waiting' } | { readonly kind: 'witness'; readonly group: string };
@@ -49,7 +49,8 @@ export interface ReplicationDependencies {
   /** Called before a full sync replaces the data. */
   dataReplaced: () => void;
   /** Called before `dataReplaced`, and before the full sync changes any file. */
-  discardsData: () => void;
+  discardsData: (snapshot: Position) => void;
+  snapshotLoaded: (snapshot: Position) => void;
   clusterStatus: () => ClusterStatus | null;
   /** A controller runs the cluster. */
   isControlled: () => boolean;
@@ -122,6 +123,7 @@ export class Replication {
         deps.dataReplaced();
       },
       discardsData: deps.discardsData,
+      snapshotLoaded: deps.snapshotLoaded,
       roleChanged: (replica) => {
         if (replica) this.primarySide.acks.failAll();
         else this.#loadedSyncFile = false;

@@ -15,6 +15,7 @@ import type { Log } from '../base/log.js';
 import { ServerError } from '../base/server-error.js';
 import { nextIteration, sleep } from '../base/timers.js';
 import { Cluster } from '../cluster/cluster.js';
+import { beginSnapshot } from '../cluster/server-host.js';
 import type { CommandTable } from '../commands/registry.js';
 import type { Config } from '../config/config.js';
 import { deriveGroupTls } from '../config/group.js';
@@ -438,8 +439,10 @@ export class Server implements ServerContext {
       jobs: this.#snapshots,
       rewriting: () => this.aof.rewriting,
       history: () => {
-        const files = this.group?.isControlled ? this.group.dataFiles : this.cluster?.dataFiles;
-        return files === undefined ? this.replication.fields() : files.filePosition();
+        const own = () =>
+          this.cluster === null ? this.replication.fields() : this.cluster.dataFiles.filePosition();
+        const node = this.cluster ?? this.group;
+        return node === null ? own() : beginSnapshot(node, own);
       },
       slots,
       librariesLoaded: () => this.programs.functions.adopt(),
@@ -470,7 +473,12 @@ export class Server implements ServerContext {
         this.#host.onRoleChange?.();
       },
       dataReplaced: () => this.cluster?.migrations.resynchronised(),
-      discardsData: () => (this.cluster ?? this.group)?.dataFiles.discardsData(),
+      discardsData: ({ id, offset }) => {
+        const node = this.cluster ?? this.group;
+        node?.dataFiles.discardsData();
+        node?.host.snapshotArriving(id, offset);
+      },
+      snapshotLoaded: ({ id, offset }) => (this.cluster ?? this.group)?.host.snapshotLoaded(id, offset),
       clusterStatus: () => this.cluster?.topology.durableStatus ?? this.group?.durableStatus ?? null,
       isControlled: () => (this.cluster ?? this.group)?.isControlled ?? false,
       group: () => this.group,
@@ -523,7 +531,7 @@ export class Server implements ServerContext {
       requestTick: () => this.#loop.scheduleCron(),
       isLoading: () => this.loading,
       timeoutMs: () => this.config.int('shutdown-timeout') * 1000,
-      departure: () => (this.cluster ?? this.group)?.departure ?? null,
+      departure: () => (this.cluster ?? this.group)?.host.departure ?? null,
       drain: this.replication.drain,
       steps: [
         (flags) =>

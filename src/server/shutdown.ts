@@ -11,20 +11,10 @@ import type { Log } from '../base/log.js';
 import type { ShutdownFlags } from '../config/shutdown-flags.js';
 import type { ShutdownControl, ShutdownOutcome } from '../handlers/context.js';
 import type { ReplicaDrain } from '../replication/replication.js';
+import type { Departure } from '../shard/host.js';
 
 /** Runs synchronously. Returns null, or the reason why ending now is unsafe. `report` publishes progress. */
 export type ShutdownStep = (flags: ShutdownFlags, report: (status: string) => void) => string | null;
-
-/** Lets a node of a durable cluster hand its duties to other nodes. */
-export interface Departure {
-  /** `failover`: SHUTDOWN FAILOVER. */
-  begin(failover: boolean): void;
-  isDone(): boolean;
-  /** The other node cannot decide anything until this one is done. The wait then lasts up to `shutdown-timeout`. */
-  isNeeded(): boolean;
-  /** Undoes `begin`: the shutdown does not happen. */
-  cancel(): void;
-}
 
 export interface ShutdownHooks {
   log: Log;
@@ -54,6 +44,8 @@ export class Shutdown implements ShutdownControl {
   #deadline: number | null = null;
   /** The wait is for the departure, and that for replicas is yet to come. */
   #isDeparting = false;
+  /** When `shutdown-timeout` ends. The departure and the wait for replicas share it. */
+  #timeoutAt = 0;
   #flags: ShutdownFlags = NO_FLAGS;
   /** Clients blocked in SHUTDOWN, to be told if it fails. */
   #waiting: (() => void)[] = [];
@@ -87,7 +79,7 @@ export class Shutdown implements ShutdownControl {
     const { now, drain } = this.#hooks;
     if (this.#isDeparting) {
       const departure = this.#hooks.departure?.();
-      const deadline = this.#deadline! + (departure?.isNeeded() ? this.#hooks.timeoutMs() : 0);
+      const deadline = Math.max(this.#deadline!, departure?.isNeeded() ? this.#timeoutAt : 0);
       if (now() >= deadline || departure?.isDone()) this.#drain();
     } else if (this.#deadline !== null) {
       if (now() >= this.#deadline || drain.inSync()) this.#finish();
@@ -110,6 +102,7 @@ export class Shutdown implements ShutdownControl {
         : `User requested shutdown... (user request from '${client}')`,
     );
     onRequested();
+    this.#timeoutAt = now() + this.#hooks.timeoutMs();
     const departure = flags.has('now') ? null : this.#hooks.departure?.();
     departure?.begin(flags.has('failover'));
     if (departure?.isDone() !== false) return this.#drain();
@@ -119,10 +112,10 @@ export class Shutdown implements ShutdownControl {
   }
 
   #drain(): ShutdownOutcome {
-    const { log, now, timeoutMs, drain } = this.#hooks;
+    const { log, timeoutMs, drain } = this.#hooks;
     this.#isDeparting = false;
     if (!this.#flags.has('now') && timeoutMs() !== 0 && !drain.inSync()) {
-      this.#deadline = now() + timeoutMs();
+      this.#deadline = this.#timeoutAt;
       drain.begin();
       log.notice('Waiting for replicas before shutting down.');
       return 'draining';

@@ -25,6 +25,7 @@
 #define CANDIDATE_KEEPS_DATA 21 /* nor does a candidate */
 #define JOINER_KEEPS_DATA 22    /* nor does a replica that has acknowledged in this term */
 #define RENEW_UNDER_PRIMARY 23  /* a new incarnation for a full sync needs another node as the primary */
+#define WAIT_FOR_LEAVERS 24     /* a member that has left stays a candidate, so nothing commits until it is dropped */
 
 #define NOBODY 3
 #define COUNT(set) (IN(0, set) + IN(1, set) + IN(2, set))
@@ -61,6 +62,7 @@ byte pledged;    /* replicas that have acknowledged in their term and incarnatio
 byte acked[3];   /* for a primary: the replicas that have acknowledged the write */
 byte joining[3]; /* for a primary: the replicas that it has asked to add */
 byte leaving[3]; /* for a primary: the members that it has asked to remove; empty under WAIT_FOR_REMOVAL */
+byte stopped;    /* members that have left and stay candidates; empty under WAIT_FOR_LEAVERS */
 byte lostFiles;  /* restarts with incomplete files */
 byte givenUp;    /* copies that members and candidates gave up for a full sync */
 
@@ -131,11 +133,13 @@ inline ask(wanted) {
   (request.term == agreed.term -> request.version == agreed.version || !RULE(REQUEST_VERSION) : !RULE(REQUEST_TERM)) && \
   (SAME_INCARNATION(0) && SAME_INCARNATION(1) && SAME_INCARNATION(2) || !RULE(REQUEST_INCARNATION)))
 
-inline changeSet() {
+/* `keeps`: the removed members are stopping. They stay candidates, like the earlier ones, whatever the minimum is. */
+inline changeSet(keeps) {
   append();
   agreed.version++;
-  agreed.candidates = (COUNT(request.members) <= minimum && RULE(KEEP_CANDIDATES) ->
+  agreed.candidates = (keeps || COUNT(request.members) <= minimum && RULE(KEEP_CANDIDATES) ->
     (agreed.candidates | agreed.members) & ~request.members : 0);
+  stopped = (keeps && !RULE(WAIT_FOR_LEAVERS) -> stopped | agreed.members & ~request.members : stopped);
   agreed.members = request.members;
   clear(request);
   printf("entry %d: the set is %d, the candidates are %d\n", last, agreed.members, agreed.candidates)
@@ -191,7 +195,7 @@ inline restart(losesFiles) {
 #define REQUIRED(p) (((RULE(WAIT_FOR_MEMBERS) -> view(p).members & ~leaving[p] : 0) | \
   (RULE(WAIT_FOR_JOINERS) -> joining[p] : 0)) & ~BIT(p))
 #define COMMITS(p) (LEADS(p) && IN(p, holders) && (REQUIRED(p) & ~acked[p]) == 0 && \
-  (view(p).candidates == 0 || !RULE(WAIT_FOR_CANDIDATES)) && \
+  ((view(p).candidates & ~stopped) == 0 || !RULE(WAIT_FOR_CANDIDATES)) && \
   (COUNT(view(p).members) > minimum || !RULE(WAIT_FOR_MINIMUM)))
 
 /* Commits as early as possible, and forgets what can no longer matter. */
@@ -233,7 +237,7 @@ inline check() {
 inline forget() {
   for (i : 0 .. 6) { clear(history[i]) }
   for (i : 0 .. 2) { applied[i] = 0; stopLeading(i) }
-  clear(request);
+  clear(request); stopped = 0;
   entries = 0; last = 0; written = 0; shown = 0; holders = 0; incomplete = 0; pledged = 0; lostFiles = 0; givenUp = 0
 }
 
@@ -287,7 +291,8 @@ active proctype shard() {
        d_step { restart(other) }
 
     /* The leader of the log. */
-    :: d_step { request.members != 0 && request.primary == n -> changeSet() }
+    :: d_step { request.members != 0 && request.primary == n -> changeSet(false) }
+    :: d_step { request.members != 0 && request.primary == n && (agreed.members & ~request.members) != 0 -> changeSet(true) }
     :: entries > 0 && agreed.primary != n && MAY_LEAD ->
        /* An election, a recovery or a planned switch. The members that do not stay become candidates. */
        if

@@ -5,6 +5,7 @@ import { decodeSaved } from '../../controller/file-format.js';
 import { type Founder, found } from '../../controller/metadata/cluster-rules.js';
 import type { Saved } from '../../controller/node/saved.js';
 import { EMPTY_LOG } from '../../controller/raft/types.js';
+import { asPartial, type Copy } from '../../shard/copy.js';
 import type { BusWorld } from '../gossip/world.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import type { ClusterNode } from '../view/node.js';
@@ -46,7 +47,7 @@ export function resumeSaved(world: World, bytes: Buffer | null, view: SavedClust
     randomId: () => randomId(world),
   });
   const saved = firstSaved(image, founderOf(myself), true);
-  const local = { ...saved.local, processes: [], copy: { ...saved.local.copy, complete: false } };
+  const local = { ...saved.local, processes: [], copy: asPartial(saved.local.copy), files: null };
   if (table.count === 1) return { ...saved, local };
   // Any node's state is newer than this one.
   const header = { ...image.header, generation: { number: 0, id: '' } };
@@ -64,7 +65,7 @@ export function loneSaved(
   const epoch = hard ? 0 : currentEpoch;
   const image = found({ cluster: randomId(world), createdAt: unixNow(world), epoch }, founder, [shard]);
   const saved = firstSaved(image, founder, true);
-  const copy = myself.isReplica ? { ...saved.local.copy, shard: myself.shardId } : saved.local.copy;
+  const copy: Copy = myself.isReplica ? { kind: 'foreign', shard: myself.shardId } : saved.local.copy;
   const { ip, tcpPort, tlsPort, busPort, announced } = founder.description;
   const role = {
     flags: Flag.myself | Flag.primary,

@@ -6,6 +6,7 @@ import type { Saved } from '../../controller/node/saved.js';
 import { TICK } from '../../controller/node/timing.js';
 import type { ControllerSettings, ControllerWorld, DataPlane } from '../../controller/node/world.js';
 import { durableStatus } from '../../controller/status.js';
+import { describeNotice, type Terms } from '../../controller/texts.js';
 import type { ClusterStatus } from '../../replication/durable-replication.js';
 import type { PrimaryNode } from '../../replication/replica-types.js';
 import type { BusDebug } from '../gossip/context.js';
@@ -26,14 +27,25 @@ import { Projection } from './projection.js';
 const SAVE_DELAY = 1000;
 const SAVE_DELAY_PER_NODE = 15;
 
+const CLUSTER_TERMS: Terms = {
+  deployment: 'cluster',
+  unit: 'shard',
+  nameOf: (shard) => `shard ${shard}`,
+  failover: 'CLUSTER FAILOVER',
+  reset: 'CLUSTER RESET',
+  discard: 'CLUSTER REPLICATE',
+  files: 'the cluster configuration file',
+  noFailover: 'cluster-replica-no-failover',
+};
+
 /** What the controller needs of a server beyond what gossip does. */
 export interface ControllerHost extends Pick<ControllerWorld, 'rewrite' | 'append'>, Turns {
   readonly data: DataPlane;
   /** The contents of the controller's file; null if there is none. */
   read(): Buffer | null;
   remove(): void;
-  /** Returns false if nodes.conf could not be written. */
-  trySaveNodes(): boolean;
+  /** Writes nodes.conf within this many ms. */
+  saveNodesWithin(delay: number): void;
 }
 
 export function controllerSettings(settings: TopologySettings): ControllerSettings {
@@ -49,6 +61,7 @@ export function controllerSettings(settings: TopologySettings): ControllerSettin
       durable: settings.wantsController === true,
       noFailover: settings.replicaNoFailover,
       priority: settings.replicaPriority,
+      ...(settings.machine && { machine: settings.machine }),
     },
   };
 }
@@ -75,9 +88,6 @@ export class ControllerTopology implements Topology {
   readonly #nodesConf: NodesConfWriter;
   #settings: TopologySettings;
   #controllerSettings: ControllerSettings;
-  /** When to write nodes.conf; null: it is current. */
-  #saveAt: number | null = null;
-  #isSaveFailing = false;
   #isMapStale = true;
   #tickedAt = 0;
 
@@ -110,10 +120,8 @@ export class ControllerTopology implements Topology {
       get settings() {
         return settings();
       },
-      data: {
-        ...host.data,
-        canWriteFiles: () => !this.#isSaveFailing && host.data.canWriteFiles(),
-      },
+      report: (notice) => world.log(...describeNotice(notice, CLUSTER_TERMS)),
+      data: host.data,
       connect: (address, port) => this.links.connect(address, port),
       send: (link, envelope) => this.links.send(link as Link, envelope),
       close: (link) => this.links.close(link as Link),
@@ -140,26 +148,17 @@ export class ControllerTopology implements Topology {
   }
 
   get primaryNode(): PrimaryNode {
-    const { role, session, store } = this.node;
-    const { stance } = role;
-    if (stance.kind !== 'replica') return { id: '', confirmedByBus: false, isDetached: true };
-    const id = stance.replica.primary;
-    return {
-      id,
-      confirmedByBus: session.isConnected && store.state.nodes.get(id)?.health === 'up',
-      isDetached: this.#isSaveFailing || !this.host.data.canWriteFiles(),
-      permitFullSync: () => role.permitFullSync(),
-    };
+    return this.node.primaryNode;
   }
 
   get durableStatus(): ClusterStatus {
-    return durableStatus(this.node);
+    return durableStatus(this.node, CLUSTER_TERMS);
   }
 
   get idleTicks(): number {
     const { wakeIn } = this.node;
     if (wakeIn <= TICK) return 0;
-    const dueAt = Math.min(this.world.now() + wakeIn, this.#saveAt ?? Number.POSITIVE_INFINITY);
+    const dueAt = this.world.now() + wakeIn;
     return Math.max(0, Math.ceil((dueAt - this.#tickedAt) / TICK) - 1);
   }
 
@@ -178,7 +177,7 @@ export class ControllerTopology implements Topology {
   }
 
   loaded(data: LoadedData): void {
-    this.node.loaded(data);
+    this.node.loaded(data.intact);
   }
 
   tick(): void {
@@ -187,7 +186,7 @@ export class ControllerTopology implements Topology {
   }
 
   saveNow(): void {
-    this.#saveAt = 0;
+    this.host.saveNodesWithin(0);
     this.#isMapStale = true;
   }
 
@@ -196,10 +195,9 @@ export class ControllerTopology implements Topology {
     const [wasUp, wasPrimary] = [view.up, this.isPrimary];
     node.settle();
     this.links.publisher.proceed();
-    const now = world.now();
     if (view.refresh(this.#settings.requireFullCoverage)) {
       this.links.dropForgotten();
-      this.#saveAt ??= now + SAVE_DELAY + SAVE_DELAY_PER_NODE * view.table.count;
+      this.host.saveNodesWithin(SAVE_DELAY + SAVE_DELAY_PER_NODE * view.table.count);
       this.#isMapStale = true;
     }
     if (this.#isMapStale) this.slotsVersion++;
@@ -207,9 +205,6 @@ export class ControllerTopology implements Topology {
       world.log(view.up ? 'notice' : 'warning', `Cluster state changed: ${view.up ? 'ok' : 'fail'}`);
     if (this.#isMapStale || view.up !== wasUp || this.isPrimary !== wasPrimary) world.slotsChanged();
     this.#isMapStale = false;
-    if (this.#saveAt === null || now < this.#saveAt) return;
-    this.#isSaveFailing = !this.host.trySaveNodes();
-    this.#saveAt = this.#isSaveFailing ? now + SAVE_DELAY : null;
   }
 
   publish(channel: Uint8Array, message: Uint8Array, sharded: boolean): void {

@@ -50,7 +50,7 @@ export type Change =
       readonly shard: string;
       readonly version: number;
       readonly replicas: readonly Member[];
-      /** Nothing commits with so few replicas, so removed members stay candidates. */
+      /** Removed members become candidates, and candidates stay. Also set while a member that has stopped remains electable. */
       readonly belowMinimum: boolean;
     }
   /** A new incarnation, before a full sync. */

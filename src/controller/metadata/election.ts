@@ -1,17 +1,12 @@
 /** Chooses a shard's primary from what its nodes report about their data. */
+import type { Rank } from '../../shard/copy.js';
 import type { Draft } from './draft.js';
 import { beginTerm } from './shard-rules.js';
-import { holdersOf, type NodeRecord, type ShardRecord } from './state.js';
+import { holdersOf, type Metadata, type NodeRecord, type ShardRecord } from './state.js';
 
-export interface Report {
+export interface Report extends Rank {
   /** The term without a primary for which the node has stopped replicating; 0: none. */
   readonly stoppedIn: number;
-  /** The last term in which the node has led or acknowledged; 0 if its data may be from an earlier one. */
-  readonly term: number;
-  /** The replication offset of its data; 0 if they belong to no history of this shard. */
-  readonly offset: number;
-  /** The data have every write that the node has acknowledged. */
-  readonly complete: boolean;
 }
 
 /** The report of the process that the node's record names, if the node is up. */
@@ -20,7 +15,7 @@ export type ReportOf = (node: NodeRecord) => Report | undefined;
 /** How long the shard has been without a primary: `brief` is long enough for a node that is up to report. */
 export type Waited = 'no' | 'brief' | 'timeout';
 
-interface Copy extends Report {
+interface Contender extends Report {
   readonly node: NodeRecord;
 }
 
@@ -38,7 +33,7 @@ export function needsFailover(draft: Draft, shard: ShardRecord, reportOf: Report
 }
 
 /** `copies` are in order of their offsets. A deposed primary's may be the highest, so a later term comes first. */
-function newestOf(copies: readonly Copy[]): Copy[] {
+function newestOf(copies: readonly Contender[]): Contender[] {
   const lastTerm = Math.max(0, ...copies.filter(({ offset }) => offset > 0).map(({ term }) => term));
   const latest = copies.filter(({ term }) => term === 0 || term >= lastTerm);
   // At the same offset, a copy without a term may be from another history.
@@ -49,7 +44,7 @@ function newestOf(copies: readonly Copy[]): Copy[] {
 export function elect(draft: Draft, shard: ShardRecord, reportOf: ReportOf, waited: Waited): void {
   const nodes = shard.nodes.map((id) => draft.nodes.get(id)!);
   const copies = nodes
-    .flatMap((node): Copy[] => {
+    .flatMap((node): Contender[] => {
       const report = reportOf(node);
       return report?.stoppedIn === shard.term ? [{ ...report, node }] : [];
     })
@@ -63,7 +58,7 @@ export function elect(draft: Draft, shard: ShardRecord, reportOf: ReportOf, wait
   if (waited === 'no' && silent.some(({ health }) => health === 'up')) return;
 
   // A leaving node serves reads at least.
-  const mayLead = ({ node }: Copy) =>
+  const mayLead = ({ node }: Contender) =>
     isWilling(node, shard) || (waited === 'timeout' && node.id === shard.primary);
   const members = copies.filter(({ node, complete }) => complete && shard.inSync.includes(node.id));
   const member = members.find(mayLead);
@@ -79,7 +74,7 @@ export function elect(draft: Draft, shard: ShardRecord, reportOf: ReportOf, wait
     .filter((copy) => copy.complete && holders.includes(copy.node.id))
     .sort((a, b) => b.term - a.term);
   const [best] = complete;
-  let choices: Copy[];
+  let choices: Contender[];
   if (best !== undefined) {
     // Files that were rolled back look complete. A copy that is further along in the same history has all their writes.
     choices = copies.filter(({ term, offset }) => term >= best.term && offset >= best.offset);
@@ -94,4 +89,51 @@ export function elect(draft: Draft, shard: ShardRecord, reportOf: ReportOf, wait
   }
   const winner = choices.find(mayLead);
   if (winner !== undefined) beginTerm(draft, shard, winner.node.id, []);
+}
+
+/** Why a shard gets no primary in its term. */
+export interface Deadlock {
+  readonly shard: string;
+  readonly term: number;
+  /** The nodes whose data are awaited. */
+  readonly absent: readonly string[];
+  /** The running node with the best copy. */
+  readonly best: string | null;
+  /** That copy has every committed write. */
+  readonly isComplete: boolean;
+  /** It would be elected, but may not be promoted automatically. */
+  readonly needsConsent: boolean;
+}
+
+export function lacksPrimary({ nodes }: Metadata, shard: ShardRecord): boolean {
+  return !shard.led || nodes.get(shard.primary)!.health !== 'up';
+}
+
+/** Explains why elect() waits. Null if the shard has a primary, or is about to get one. */
+export function findDeadlock(state: Metadata, shard: ShardRecord, reportOf: ReportOf): Deadlock | null {
+  if (!lacksPrimary(state, shard)) return null;
+  const copies = shard.nodes
+    .flatMap((id): Contender[] => {
+      const node = state.nodes.get(id)!;
+      const report = reportOf(node);
+      return report === undefined ? [] : [{ ...report, node }];
+    })
+    .sort((a, b) => b.offset - a.offset);
+  const holders = holdersOf(shard);
+  const complete = copies.filter((copy) => copy.complete && holders.includes(copy.node.id));
+  const isComplete = complete.length > 0;
+  const awaited = isComplete || shard.led ? holders : shard.nodes;
+  const absent = awaited.filter((id) => !copies.some(({ node }) => node.id === id));
+  const choices = (isComplete ? complete : newestOf(copies)).map(({ node }) => node);
+  const willing = choices.find(({ id, description }) => !description.noFailover || id === shard.primary);
+  if (willing !== undefined && (absent.length === 0 || shard.inSync.includes(willing.id))) return null;
+  const needsConsent = willing === undefined && (isComplete || absent.length === 0);
+  return {
+    shard: shard.id,
+    term: shard.term,
+    absent,
+    best: (willing ?? choices[0])?.id ?? null,
+    isComplete,
+    needsConsent,
+  };
 }

@@ -5,7 +5,7 @@ import { beginTerm, endTerm, newShard, without } from './shard-rules.js';
 import { holdersOf, type NodeRecord } from './state.js';
 
 export const MAX_FORGOTTEN = 64;
-const LAST_COPY =
+export const LAST_COPY =
   'Only this node may have all acknowledged writes of its shard. Wait until another one is in sync, or give up those writes with ' +
   'CLUSTER FAILOVER TAKEOVER on a replica first. If all its nodes are lost, use kvasir cluster fix --with-unreachable-primaries.';
 

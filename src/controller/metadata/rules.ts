@@ -17,7 +17,7 @@ import {
 } from './slot-rules.js';
 import type { NodeRecord } from './state.js';
 
-const UNCONFIRMED = 'This shard has not reported since CLUSTER FAILOVER TAKEOVER. Try again.';
+export const UNCONFIRMED = 'This shard has not reported since CLUSTER FAILOVER TAKEOVER. Try again.';
 
 export function decide(draft: Draft, { node, process, change }: Request): Refusal {
   const sender = draft.nodes.get(node);

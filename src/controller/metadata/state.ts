@@ -23,6 +23,8 @@ export interface Description extends BusAddress {
   readonly noFailover: boolean;
   /** cluster-replica-priority; lower is preferred. */
   readonly priority: number;
+  /** machine-name, if it is set. */
+  readonly machine?: string | undefined;
 }
 
 /** `gone`: its process is known to be dead. `failed`: it has been silent for the node timeout. */
@@ -60,7 +62,7 @@ export interface ShardRecord {
   readonly epoch: number;
   /** The nodes that have every committed write in memory. It includes the primary while `led`. */
   readonly inSync: readonly string[];
-  /** Former members of `inSync`, without which nothing has been committed. They may have restarted since. */
+  /** Nodes that left `inSync` after the last commit. Each had every committed write, and can be elected if its files still do. */
   readonly candidates: readonly string[];
   readonly slots: Slots;
   /** Slots that an entry has given to another shard. The primary deletes their keys, and no others. */
@@ -216,6 +218,11 @@ function writeRecords<Record extends { readonly id: string }>(
     else if ('id' in write) records.set(write.id, write);
     else if (records.has(write[0])) records.set(write[0], { ...records.get(write[0])!, ...write[1] });
   }
+}
+
+/** Names a node to an operator. */
+export function addressOf({ description: { ip, tcpPort, tlsPort } }: NodeRecord): string {
+  return `${ip}:${tcpPort || tlsPort}`;
 }
 
 export function voterKey(node: string, file: string): string {

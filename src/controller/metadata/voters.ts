@@ -1,9 +1,16 @@
-/** Chooses the voters: one, three or five, spread over zones, hosts and shards. */
-import { isLedBy, type Metadata, type NodeRecord, nodeOfVoter, voterKey } from './state.js';
+/** Chooses the voters: one, three or five, spread over failure domains (domains.ts) and shards. */
+import { shareDomain, siteOf, voterCount } from './domains.js';
+import { type Image, isLedBy, type Metadata, type NodeRecord, nodeOfVoter, voterKey } from './state.js';
 
-const MOST_VOTERS = 5;
+/** The costs of a voter. Each outweighs all below it. */
+const LOST = 1_000_000;
+/** It gives its zone or machine a majority. */
+const FATAL_ZONE = 100_000;
+const FATAL_MACHINE = 10_000;
+const LEAVING = 1000;
+/** For each other voter there. */
 const SAME_ZONE = 100;
-const SAME_HOST = 10;
+const SAME_MACHINE = 10;
 const SAME_SHARD = 1;
 
 export type VoterStep =
@@ -69,14 +76,14 @@ function wantedVoters(
   isLost: IsLive,
 ): NodeRecord[] {
   const spare = [...state.nodes.values()].filter((node) => !current.includes(node) && isFit(node));
-  const available = Math.min(MOST_VOTERS, current.length + spare.length);
-  if (available < 3) return soleVoter(state, [...current, ...spare]);
+  const size = voterCount([...current, ...spare].map(siteOf));
+  if (size === 1) return soleVoter(state, [...current, ...spare]);
 
-  const size = available === MOST_VOTERS && !crowdOneZone([...current, ...spare]) ? MOST_VOTERS : 3;
   const lost = current.filter(isLost);
   const cost = (node: NodeRecord, chosen: readonly NodeRecord[]): number =>
-    chosen.reduce((sum, other) => sum + (other === node ? 0 : closeness(node, other)), 0) +
-    (lost.includes(node) ? MOST_VOTERS * 2 * SAME_ZONE : 0);
+    placementCost(node, chosen, size) +
+    (lost.includes(node) ? LOST : 0) +
+    (node.description.leaving ? LEAVING : 0);
   const cheapest = (choices: readonly NodeRecord[], chosen: readonly NodeRecord[]) => {
     const costs = choices.map((node) => cost(node, chosen));
     return choices[costs.indexOf(costs.reduce((a, b) => Math.min(a, b)))]!;
@@ -101,14 +108,27 @@ function wantedVoters(
   return chosen;
 }
 
-/** Whether any five of the nodes have their majority in one zone, although three need not. */
-function crowdOneZone(nodes: readonly NodeRecord[]): boolean {
-  const counts = new Map<string, number>();
-  for (const { description } of nodes) {
-    const zone = description.announced.availabilityZone;
-    counts.set(zone, Math.min(2, (counts.get(zone) ?? 0) + 1));
-  }
-  return counts.size >= 3 && [...counts.values()].reduce((a, b) => a + b) < MOST_VOTERS;
+const voterCounts = new WeakMap<Image, number>();
+
+/** The number of voters that the leader aims at while all nodes run. */
+export function wantedVoterCount({ image }: Metadata): number {
+  if (!voterCounts.has(image)) voterCounts.set(image, voterCount(image.nodes.map(siteOf)));
+  return voterCounts.get(image)!;
+}
+
+/** Whether the leader will give this voter's vote to another node when it leaves. */
+export function isVoteMovable({ nodes, voters }: Metadata, voter: NodeRecord, isFit: IsLive): boolean {
+  // A change is under way.
+  if (voters.length % 2 === 0) return true;
+  const others = voters.flatMap((key) => nodes.get(nodeOfVoter(key)) ?? []).filter((node) => node !== voter);
+  const limit = placementCost(voter, others, voters.length) + LEAVING;
+  return [...nodes.values()].some(
+    (node) =>
+      node !== voter &&
+      !others.includes(node) &&
+      isFit(node) &&
+      placementCost(node, others, voters.length) < limit,
+  );
 }
 
 /** A majority of two would need both, so a primary votes alone, preferably one with slots. */
@@ -122,11 +142,17 @@ function soleVoter(state: Metadata, choices: readonly NodeRecord[]): NodeRecord[
   return [...choices].sort((a, b) => merit(b) - merit(a)).slice(0, 1);
 }
 
-function closeness({ description: a, shard }: NodeRecord, other: NodeRecord): number {
-  const b = other.description;
-  return (
-    (a.announced.availabilityZone === b.announced.availabilityZone ? SAME_ZONE : 0) +
-    (a.ip === b.ip ? SAME_HOST : 0) +
-    (shard === other.shard ? SAME_SHARD : 0)
-  );
+/** The cost of `node` beside the `chosen` voters, of `size` in all. */
+function placementCost(node: NodeRecord, chosen: readonly NodeRecord[], size: number): number {
+  const site = siteOf(node);
+  let [inZone, onMachine, inShard] = [0, 0, 0];
+  for (const other of chosen) {
+    if (other === node) continue;
+    const theirs = siteOf(other);
+    inZone += Number(shareDomain(site, theirs, 'zone'));
+    onMachine += Number(shareDomain(site, theirs, 'machine'));
+    inShard += Number(node.shard === other.shard);
+  }
+  const fatal = (2 * (inZone + 1) > size ? FATAL_ZONE : 0) + (2 * (onMachine + 1) > size ? FATAL_MACHINE : 0);
+  return fatal + inZone * SAME_ZONE + onMachine * SAME_MACHINE + inShard * SAME_SHARD;
 }

@@ -7,7 +7,8 @@ import type { ControllerWorld } from './world.js';
 
 export const NO_MAJORITY =
   'The controller has no reachable majority of voters. The change may still take effect when it has one.';
-const NOT_A_MEMBER = 'This node was removed from the cluster. Use CLUSTER RESET.';
+export const NOT_A_MEMBER = 'This node was removed from the cluster. Use CLUSTER RESET.';
+export const TOO_MANY_COMMANDS = 'Too many cluster commands wait for the controller.';
 const MAX_QUEUED = 20_000;
 
 interface Queued {
@@ -36,7 +37,7 @@ export class CommandQueue {
   add(build: () => Command, done: (refusal: Refusal) => void): void {
     if (this.isEmpty) this.#progressAt = this.world.now();
     if (this.#queue.length < MAX_QUEUED) this.#queue.push({ build, done, sent: null });
-    else done('Too many cluster commands wait for the controller.');
+    else done(TOO_MANY_COMMANDS);
   }
 
   failAll(refusal: string): void {

@@ -42,7 +42,7 @@ export class Consensus {
   received(connection: Connection, { raft, image }: MessageOf<'raft'>): void {
     const { store } = this;
     if (store.isFailing || raft.to !== store.raft.key) return;
-    // A former voter's log has stopped, but its state shows what a candidate from an old directory lacks.
+    // A former voter's log has stopped, but its state shows what a voter that campaigns from an old directory lacks.
     if (raft.body.type === 'vote' && raft.body.lastIndex < store.state.index) return;
     if (raft.body.type === 'snapshot') {
       if (image === null || image.index < raft.body.base.index) return;

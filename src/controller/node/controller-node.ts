@@ -2,18 +2,23 @@
  * One node of a durable cluster (docs/internals/controller.md). It has no sockets, files or clocks of its own (world.ts). The
  * host reports connections and messages, and calls settle() after each batch of them and when `wakeIn` says.
  */
+
 import { check } from '../../base/check.js';
+import type { PrimaryNode } from '../../replication/replica-types.js';
+import { NO_RANK } from '../../shard/copy.js';
+import type { CopyKeeper } from '../../shard/copy-keeper.js';
+import type { HostedNode } from '../../shard/host.js';
 import type { Report } from '../metadata/election.js';
-import { nodeOfVoter } from '../metadata/state.js';
 import type { RaftHost } from '../raft/types.js';
 import { CommandQueue } from './command-queue.js';
 import { Consensus } from './consensus.js';
+import { NodeDeparture } from './departure.js';
 import { Meeting } from './meeting.js';
 import type { Envelope } from './messages.js';
 import { Moves } from './moves.js';
 import { Operations } from './operations.js';
 import { LOOPBACK, Peers } from './peers.js';
-import { type LoadedFiles, Registration } from './registration.js';
+import { Registration } from './registration.js';
 import { ReplicaMigration } from './replica-migration.js';
 import { Role } from './role.js';
 import { type Closing, Router } from './router.js';
@@ -21,6 +26,7 @@ import type { Saved } from './saved.js';
 import { Session } from './session.js';
 import { Store } from './store.js';
 import { electionTimeout, TICK } from './timing.js';
+import { Waits } from './waits.js';
 import type { Connection, ControllerWorld, Ending } from './world.js';
 
 /** The shortest interval of settle() while writers wait for a change of role, in ms. It grows with the time since that change. */
@@ -31,9 +37,9 @@ const WATCHFUL = 1000;
 /** A call that is later than this, in ms, shows a stall of this process. */
 const STALL = 300;
 const MAX_ROUNDS = 100_000;
-const NO_REPORT: Report = { stoppedIn: 0, term: 0, offset: 0, complete: false };
+const NO_REPORT: Report = { stoppedIn: 0, ...NO_RANK };
 
-export class ControllerNode {
+export class ControllerNode implements HostedNode {
   readonly store: Store;
   readonly session: Session;
   readonly role: Role;
@@ -44,8 +50,8 @@ export class ControllerNode {
   readonly peers: Peers;
   /** Set once the host must replace this node. */
   ending: Ending | null = null;
-  /** The server is about to stop. */
-  isStopping = false;
+  readonly departure: NodeDeparture;
+  readonly waits: Waits;
   readonly #registration: Registration;
   readonly #consensus: Consensus;
   readonly #router: Router;
@@ -82,6 +88,8 @@ export class ControllerNode {
     this.meeting = meeting;
     this.moves = new Moves(world, store, session);
     this.operations = new Operations(world, parts, end);
+    this.departure = new NodeDeparture(world, store, session, role);
+    this.waits = new Waits(world, parts);
     this.#consensus = consensus;
     this.#registration = registration;
     this.#router = new Router(world, { ...parts, operations: this.operations }, end);
@@ -102,31 +110,34 @@ export class ControllerNode {
 
   /** This node is stopping, or cannot write its files. */
   get isLeaving(): boolean {
-    return this.isStopping || this.store.isFailing || !this.world.data.canWriteFiles();
+    return this.departure.isStopping || this.store.isFailing || !this.world.data.canWriteFiles();
   }
 
-  /** This node has given up all that another one can take: the primary role, its place in the set, and the leadership. */
-  get hasLeft(): boolean {
-    const { id, myself, myShard, raft, state, isRegistered } = this.store;
+  get copy(): CopyKeeper {
+    return this.store.copy;
+  }
+
+  get shard(): string {
+    return this.store.myself?.shard ?? this.store.local.copy.shard;
+  }
+
+  get following(): HostedNode['following'] {
     const { stance } = this.role;
-    if (!isRegistered || state.nodes.size === 1) return true;
-    // The leadership may be on its way to another voter.
-    if (!this.session.isConnected) return this.world.now() - this.session.heardAt > 5 * TICK;
-    if (!myself!.description.leaving) return false;
-    if (stance.kind === 'primary' && stance.primary.successor !== undefined) return false;
-    if (stance.kind === 'replica' && myShard!.inSync.includes(id)) return false;
-    const isFit = (node: string) => {
-      const record = state.nodes.get(node);
-      return node !== id && record?.health === 'up' && !record.description.leaving;
-    };
-    if (state.nodes.size > 2) return !raft.isLeader || !raft.voters.map(nodeOfVoter).some(isFit);
-    return stance.kind !== 'replica' || !isFit(myShard!.primary) || !state.voters.includes(raft.key);
+    return stance.kind === 'replica' ? { shard: stance.replica.shard, term: stance.replica.term } : null;
   }
 
-  /** Of two nodes, the other one is the primary, and has no majority without us yet. */
-  get holdsOnlyVote(): boolean {
-    const { raft, state } = this.store;
-    return state.nodes.size === 2 && this.role.stance.kind === 'replica' && state.voters.includes(raft.key);
+  /** What replication must know before it connects or syncs. */
+  get primaryNode(): PrimaryNode {
+    const { role, session, store } = this;
+    const { stance } = role;
+    if (stance.kind !== 'replica') return { id: '', confirmedByBus: false, isDetached: true };
+    const id = stance.replica.primary;
+    return {
+      id,
+      confirmedByBus: session.isConnected && store.state.nodes.get(id)?.health === 'up',
+      isDetached: !stance.replica.mayReplicate,
+      permitFullSync: () => role.permitFullSync(),
+    };
   }
 
   /** Whether requests may be served or redirected from our state. */
@@ -148,7 +159,7 @@ export class ControllerNode {
     const isChanging =
       (stance.kind === 'primary' && stance.primary.isBusy) ||
       (stance.kind === 'replica' && stance.replica.isBusy);
-    if (stance.kind === 'primary' && stance.primary.pausesWrites) return URGENT;
+    if (role.leading?.pausesWrites || role.leading?.keepsStoppedMembers) return URGENT;
     const isBusy = this.meeting.isBusy || this.operations.isBusy;
     const isWatchful =
       !this.session.isAtRest ||
@@ -168,8 +179,14 @@ export class ControllerNode {
 
   // ------------------------------------------------------------------ events
 
-  loaded(files: LoadedFiles): void {
-    this.#registration.loaded(files);
+  /** See Registration. */
+  loaded(isIntact: boolean): void {
+    this.#registration.loaded(isIntact);
+  }
+
+  rewriteFile(): boolean {
+    this.store.invalidate();
+    return this.store.save();
   }
 
   closed(connection: Connection, how: Closing): void {
@@ -201,6 +218,7 @@ export class ControllerNode {
       for (const connection of peers.expired()) this.#router.close(connection);
       this.#replicaMigration.helpOrphans();
       this.#consensus.keepLinks();
+      if (this.#registration.isLoaded) this.waits.update();
     }
     store.raft.tick();
     for (let round = 0; this.ending === null; round++) {

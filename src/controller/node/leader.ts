@@ -2,10 +2,18 @@
  * The duties of the log's leader. It decides one batch at a time against the committed state: the nodes' health, their
  * requests, and the failovers that follow.
  */
+import { countOf, SLOTS } from '../../base/slots.js';
 import type { Request } from '../metadata/changes.js';
 import { markUsedIfServing, mayReturnToGossip } from '../metadata/cluster-rules.js';
 import { Draft } from '../metadata/draft.js';
-import { elect, needsFailover, type ReportOf, type Waited } from '../metadata/election.js';
+import {
+  type Deadlock,
+  elect,
+  findDeadlock,
+  needsFailover,
+  type ReportOf,
+  type Waited,
+} from '../metadata/election.js';
 import { decide } from '../metadata/rules.js';
 import { endTerm } from '../metadata/shard-rules.js';
 import { type ShardRecord, voterKey } from '../metadata/state.js';
@@ -14,7 +22,7 @@ import type { Envelope, MessageOf } from './messages.js';
 import type { Peers } from './peers.js';
 import type { Store } from './store.js';
 import { Subscribers } from './subscribers.js';
-import { answerTimeout, decisionInterval, failureTimeout, TICK } from './timing.js';
+import { answerTimeout, decisionInterval, failureTimeout, isLarge, TICK } from './timing.js';
 import { VoterReview } from './voter-review.js';
 import type { Connection, ControllerWorld } from './world.js';
 
@@ -55,7 +63,7 @@ export class Leader {
     this.#subscribers.answer(
       connection,
       { node: from, process, index: message.index },
-      this.#offsetsFor(from),
+      { offsets: this.#offsetsFor(from), deadlock: this.#deadlockFor(from) },
     );
   }
 
@@ -161,6 +169,18 @@ export class Leader {
     const waited = now - this.#leaderless.get(id)!.since;
     if (waited > failureTimeout(this.world.settings.nodeTimeout)) return 'timeout';
     return waited > REPORT_TIMEOUT ? 'brief' : 'no';
+  }
+
+  /** A witness has a shard without slots, and is told about the one that has them all. */
+  #deadlockFor(id: string): Deadlock | undefined {
+    const { state } = this.store;
+    const own = state.shardOf(id);
+    const whole =
+      own?.slots.length === 0 &&
+      !isLarge(state) &&
+      [...state.shards.values()].find(({ slots }) => countOf(slots) === SLOTS);
+    const shard = whole || own;
+    return (shard && findDeadlock(state, shard, (node) => this.liveness.reportOf(node))) ?? undefined;
   }
 
   #offsetsFor(id: string): [string, number][] {

@@ -1,7 +1,7 @@
 /** The messages between the nodes of a durable cluster. An answer returns on the connection of its question. */
 import type { Change } from '../metadata/changes.js';
 import type { Rank } from '../metadata/cluster-rules.js';
-import type { Report } from '../metadata/election.js';
+import type { Deadlock, Report } from '../metadata/election.js';
 import type { BusAddress, Contact, Generation, Image, LogEntry, Patch } from '../metadata/state.js';
 import type { RaftMessage } from '../raft/types.js';
 
@@ -17,6 +17,8 @@ export type Message =
       readonly entries: readonly LogEntry[];
       readonly image: Image | null;
       readonly offsets: readonly (readonly [node: string, offset: number])[];
+      /** In the answer to a heartbeat: why the shard has no primary. */
+      readonly deadlock?: Deadlock | undefined;
     }
   | { readonly type: 'redirect'; readonly leader: string | null }
   /** Precedes a redirect. After a change of all addresses, the voters find each other through any node that knows them. */
@@ -51,5 +53,7 @@ export interface Envelope extends BusAddress {
   readonly process: string;
   /** The node that the sender expects at this address; '' for any. */
   readonly to: string;
+  /** The name of the sender's group. Clusters and release 0.3 send none. */
+  readonly group?: string | undefined;
   readonly message: Message;
 }

@@ -1,12 +1,15 @@
 /** A primary during one term: it keeps the shard's in-sync set, tells the core which replicas to wait for, and hands the role over. */
+
 import { check } from '../../base/check.js';
 import { contains, type Slots } from '../../base/slots.js';
 import { type InSyncPolicy, InSyncSet, NO_CLIENT } from '../../replication/in-sync-set.js';
+import type { ReplicaConnection } from '../../shard/core.js';
 import type { Member } from '../metadata/changes.js';
 import type { NodeRecord, ShardRecord } from '../metadata/state.js';
 import type { Session } from './session.js';
+import { StoppedMembers } from './stopped-members.js';
 import type { Store } from './store.js';
-import type { ControllerWorld, ReplicaConnection } from './world.js';
+import type { ControllerWorld } from './world.js';
 
 /** A replica normally reconnects within a second. One that stays away for longer than this, in ms, leaves the set early. */
 const RECONNECT_TIMEOUT = 2000;
@@ -15,6 +18,8 @@ const SHORTEST_LEASE = 2500;
 /** How long a switch waits for the other members, once its target has the whole log, in ms. */
 const SWITCH_PATIENCE = 50;
 const RETRY_SWITCH = 1000;
+/** How long the first commit of a term waits for a member that is stopping, which stays electable only if it takes part. */
+const FIRST_COMMIT_PATIENCE = 100;
 const TERMS_PER_INCARNATION = 2 ** 20;
 
 /** Identifies a replica's data in its acknowledgements. One from another incarnation or term does not count. */
@@ -41,6 +46,10 @@ export class Primary {
   #slots: Slots;
   #switch: { readonly to: string; readonly until: number; pausedAt: number | null } | null = null;
   #switchNotBefore = 0;
+  readonly #stopped = new StoppedMembers();
+  readonly #began: { readonly at: number; readonly offset: number };
+  /** A write would have to wait until the members that have stopped are dropped. */
+  keepsStoppedMembers = false;
 
   constructor(
     private readonly world: ControllerWorld,
@@ -49,6 +58,7 @@ export class Primary {
   ) {
     this.#recorded = this.#others(store.myShard!);
     this.#slots = store.myShard!.slots;
+    this.#began = { at: world.now(), offset: world.data.offset() };
     this.#inSync = new InSyncSet(this.#keys(this.#recorded), world.now());
   }
 
@@ -71,7 +81,12 @@ export class Primary {
 
   /** Whether writers or a replica wait for update(). */
   get isBusy(): boolean {
-    return this.isSwitching || this.#inSync.joining.length > 0 || this.#links.size < this.#recorded.length;
+    return (
+      this.isSwitching ||
+      this.#awaitsFirstCommit ||
+      this.#inSync.joining.length > 0 ||
+      this.#links.size < this.#recorded.length
+    );
   }
 
   /** No write waits for a replica, so none can be late. */
@@ -93,7 +108,24 @@ export class Primary {
   }
 
   isCommitted(offset: number): boolean {
-    return this.world.data.progress().committed >= offset;
+    if (this.world.data.progress().committed >= offset) return true;
+    this.#stopped.drop();
+    return false;
+  }
+
+  /** Whether a running replica is about to join: it replicates already, or it has yet to connect. */
+  expectsReplica(stage: 'online' | 'connecting'): boolean {
+    const { id, myShard, state } = this.store;
+    const connections = this.world.data.replicas();
+    return myShard!.nodes.some((other) => {
+      const { health, description } = state.nodes.get(other)!;
+      if (other === id || health !== 'up' || description.leaving || this.inSyncReplicas.includes(other))
+        return false;
+      const connection = connections.findLast(({ nodeId }) => nodeId === other);
+      return stage === 'online'
+        ? connection?.online && connection.silentMs < SHORTEST_LEASE
+        : connection === undefined;
+    });
   }
 
   switchTo(to: string, timeout = this.world.settings.manualFailoverTimeout): void {
@@ -107,8 +139,10 @@ export class Primary {
   }
 
   update(shard: ShardRecord, isLeaving: boolean): void {
-    this.#updateSet(shard);
+    this.#updateSet(shard, isLeaving);
     this.#deleteCededKeys(shard);
+    // A target that has begun to stop too will never take over.
+    if (this.store.state.nodes.get(this.#switch?.to ?? '')?.description.leaving) this.#switch = null;
     if (isLeaving && this.#switch === null && this.world.now() >= this.#switchNotBefore) {
       const successor = this.successor;
       if (successor !== undefined) this.switchTo(successor.id);
@@ -142,7 +176,7 @@ export class Primary {
     return ids.map((id) => keyOf(this.store.state.nodes.get(id)!)).sort();
   }
 
-  #updateSet(shard: ShardRecord): void {
+  #updateSet(shard: ShardRecord, isLeaving: boolean): void {
     const { store, world } = this;
     const { data, settings } = world;
     const connections = data.replicas();
@@ -170,9 +204,12 @@ export class Primary {
       this.#inSync.confirm(recorded);
     }
     const wanted = this.#inSync.members;
-    const belowMinimum = wanted.length < settings.minReplicas;
+    const wantedIds = wanted.map((key) => memberOf(key).id);
+    this.keepsStoppedMembers =
+      this.#stopped.keep(store.state, shard, wantedIds, world.now(), isLeaving) && this.isAtRest;
+    const keepsCandidates = wanted.length < settings.minReplicas || this.keepsStoppedMembers;
     const hasCandidates = shard.candidates.length > 0;
-    if (this.#askedAt !== null || wanted.join() !== recorded.join() || (hasCandidates && !belowMinimum)) {
+    if (this.#askedAt !== null || wanted.join() !== recorded.join() || (hasCandidates && !keepsCandidates)) {
       const { id, version } = shard;
       this.#askedAt = version;
       this.session.ask({
@@ -180,7 +217,7 @@ export class Primary {
         shard: id,
         version,
         replicas: wanted.map(memberOf),
-        belowMinimum,
+        belowMinimum: keepsCandidates,
       });
     }
 
@@ -192,6 +229,11 @@ export class Primary {
     data.require(required, Math.min(this.#inSync.copies, others.length));
   }
 
+  get #awaitsFirstCommit(): boolean {
+    const { at, offset } = this.#began;
+    return this.world.now() - at < FIRST_COMMIT_PATIENCE && this.world.data.progress().committed < offset;
+  }
+
   #policy(shard: ShardRecord, connections: readonly ReplicaConnection[]): InSyncPolicy {
     const { nodeTimeout } = this.world.settings;
     return {
@@ -200,8 +242,8 @@ export class Primary {
       isGone: (key) => {
         const { id, incarnation } = memberOf(key);
         const node = this.store.state.nodes.get(id);
-        if (node?.shard !== shard.id || node.incarnation !== incarnation || node.description.leaving)
-          return true;
+        if (node?.shard !== shard.id || node.incarnation !== incarnation) return true;
+        if (node.description.leaving) return !this.#awaitsFirstCommit;
         const link = this.#links.get(id);
         if (link !== undefined) return node.health === 'failed' && link.silentMs >= SHORTEST_LEASE;
         return node.health !== 'up' || connections.some(({ nodeId, online }) => nodeId === id && !online);

@@ -1,20 +1,16 @@
 /** Gets this process its start entry, and keeps the node's record equal to its description. */
+
 import { isDeepStrictEqual } from 'node:util';
 import { isLoopback } from '../../base/announced.js';
+import { asPartial } from '../../shard/copy.js';
 import { Draft } from '../metadata/draft.js';
 import { lastRecordOf, prospectOf } from '../metadata/return-rules.js';
-import type { Description } from '../metadata/state.js';
+import { addressOf, type Description, type NodeRecord } from '../metadata/state.js';
 import type { Session } from './session.js';
 import type { Store } from './store.js';
 import type { Connection, ControllerWorld } from './world.js';
 
 const MAX_PROCESSES = 64;
-
-/** See LoadedData in ../../topology.ts. */
-export interface LoadedFiles {
-  readonly intact: boolean;
-  readonly isPrefix: boolean;
-}
 
 export class Registration {
   /** The data have been loaded. Until then the node only votes. */
@@ -33,17 +29,14 @@ export class Registration {
     private readonly session: Session,
   ) {}
 
-  loaded({ intact, isPrefix }: LoadedFiles): void {
+  /** `isIntact` matters only to a node that began to follow the log after its start: the files had every acknowledged write. */
+  loaded(isIntact: boolean): void {
     const { store } = this;
     const { copy, processes } = store.local;
     this.isLoaded = true;
+    if (!store.copy.isLoaded) store.copy.loaded(store.isRegistered || isIntact ? copy : asPartial(copy));
     if (store.isRegistered) return;
-    const complete = copy.complete && intact;
-    const term = intact || isPrefix ? copy.term : 0;
-    store.update({
-      processes: [...processes, store.process].slice(-MAX_PROCESSES),
-      copy: { ...copy, term, complete },
-    });
+    store.update({ processes: [...processes, store.process].slice(-MAX_PROCESSES) });
     store.save();
   }
 
@@ -91,11 +84,9 @@ export class Registration {
       if (isDeepStrictEqual(description, myself.description)) this.#described!.equals = myself.description;
       else session.ask({ type: 'describe', description });
     } else if (session.isConnected && (!isUnconfirmed || isTakingOver)) {
-      // Another process has held our node ID since this file was written, and may have acknowledged more.
-      if (local.copy.complete && !local.processes.includes(myself.process))
-        store.update({ copy: { ...local.copy, complete: false } });
+      if (!local.processes.includes(myself.process)) store.copy.apply({ type: 'superseded' });
       session.ask({ type: 'start', description, replaces: myself.incarnation, takesOver: isUnconfirmed });
-      this.#warnOfTwin(myself.description);
+      this.#warnOfTwin(myself);
     }
   }
 
@@ -110,15 +101,11 @@ export class Registration {
     else if (prospect === 'never' && store.local.inherited !== null) store.update({ inherited: null });
   }
 
-  #warnOfTwin({ ip, tcpPort, tlsPort }: Description): void {
+  #warnOfTwin(twin: NodeRecord): void {
     const { world } = this;
     this.#askedAt ??= world.now();
     if (this.#hasWarned || world.now() - this.#askedAt <= 2 * world.settings.nodeTimeout) return;
     this.#hasWarned = true;
-    world.log(
-      'warning',
-      `Another process holds this node's ID, at ${ip}:${tcpPort || tlsPort}. Not serving until it stops. ` +
-        'To use this directory as a copy, remove the cluster configuration file.',
-    );
+    world.report({ type: 'twin', address: addressOf(twin) });
   }
 }

@@ -12,7 +12,7 @@ const LAST_RETRY = 1000;
 
 export class Replica {
   #address = '';
-  #hasPresented = false;
+  #hasAcknowledged = false;
   #needsIncarnation = false;
   #retryDelay = FIRST_RETRY;
   #retryAt = 0;
@@ -22,17 +22,27 @@ export class Replica {
     private readonly store: Store,
     private readonly session: Session,
     readonly primary: string,
+    readonly shard: string,
+    readonly term: number,
   ) {}
 
-  get isBusy(): boolean {
-    return !this.#hasPresented || this.#needsIncarnation || this.world.data.link() !== 'synced';
+  /** A replica that cannot log a write of its primary would have to exit. */
+  get mayReplicate(): boolean {
+    return this.world.data.canWriteFiles() && this.store.copy.mayAppend;
   }
 
-  /** `isCandidate`: an entry that promotes us may be on its way. So may one that adds us, once we have acknowledged. */
-  permitFullSync(isCandidate: boolean): boolean {
+  get isBusy(): boolean {
+    return !this.#hasAcknowledged || this.#needsIncarnation || this.world.data.link() !== 'synced';
+  }
+
+  /**
+   * Refuses a full sync while this node could still be elected, because the sync discards its data. That includes the time
+   * in which a request to promote it, or to add it to the in-sync set, may still be accepted.
+   */
+  permitFullSync({ promotionRequested }: { promotionRequested: boolean }): boolean {
     const { id, myShard } = this.store;
     this.#needsIncarnation =
-      isCandidate || this.#hasPresented || myShard === undefined || holdersOf(myShard).includes(id);
+      promotionRequested || this.#hasAcknowledged || myShard === undefined || holdersOf(myShard).includes(id);
     return !this.#needsIncarnation;
   }
 
@@ -47,21 +57,20 @@ export class Replica {
     if (address !== this.#address) {
       this.#address = address;
       this.#retryAt = now + FIRST_RETRY;
-      data.follow({ host: ip, port }, store.local.copy.shard !== shard.id);
+      data.follow({ host: ip, port }, store.copy.kind === 'foreign');
     }
     const link = data.link();
     // A candidate cannot mark its copy complete before it joins, because it could be elected before it has caught up.
     this.#needsIncarnation ||=
-      link === 'synced' && !store.local.copy.complete && shard.candidates.includes(store.id);
+      link === 'synced' && store.copy.kind !== 'complete' && holdersOf(shard).includes(store.id);
     if (this.#needsIncarnation) this.session.ask({ type: 'renew', incarnation, term: shard.term });
-    // A replica that cannot log a write of its primary would have to exit.
-    if (!data.canWriteFiles()) {
+    if (!this.mayReplicate) {
       if (link !== 'down') data.detach();
       return;
     }
     if (link === 'synced') {
       this.#retryDelay = FIRST_RETRY;
-      if (!this.#hasPresented && !this.#needsIncarnation) this.#present(incarnation, shard);
+      if (!this.#hasAcknowledged && !this.#needsIncarnation) this.#acknowledge(incarnation, shard);
     } else if (
       link === 'down' &&
       !this.#needsIncarnation &&
@@ -74,18 +83,18 @@ export class Replica {
     }
   }
 
-  /** An election compares the terms of copies, so ours is on disk before it counts in this term. */
-  #present(incarnation: number, shard: ShardRecord): void {
+  /** The copy is saved as complete first, because the node may crash before it learns that it has joined. */
+  #acknowledge(incarnation: number, shard: ShardRecord): void {
     const { store } = this;
-    const { id, term } = shard;
     const { data } = this.world;
-    const { copy } = store.local;
-    if (copy.shard !== id || copy.term !== term)
-      store.update({ copy: { ...copy, shard: id, term, since: data.offset() } });
-    // We can become a holder only by joining with every write, and may crash before we see that entry.
-    if (!copy.complete && !holdersOf(shard).includes(store.id))
-      store.update({ copy: { ...store.local.copy, complete: true } });
-    if (!store.save()) return;
-    this.#hasPresented = data.present(copyIdOf(incarnation, term));
+    const lineage = { shard: shard.id, term: shard.term, since: data.offset() };
+    const saved = store.copy.apply({
+      type: 'synced',
+      lineage,
+      isElectable: holdersOf(shard).includes(store.id),
+    });
+    if (saved === null) return;
+    data.startAcknowledging(copyIdOf(incarnation, shard.term), saved);
+    this.#hasAcknowledged = true;
   }
 }

@@ -1,6 +1,9 @@
 /** Makes the server what the state says: its shard's primary, a replica, or neither. */
+
+import { NO_RANK, rankOf } from '../../shard/copy.js';
 import type { Report } from '../metadata/election.js';
 import { holdersOf, isLedBy, type ShardRecord } from '../metadata/state.js';
+import type { Exclusion } from './notices.js';
 import { Primary } from './primary.js';
 import { Replica } from './replica.js';
 import type { Session } from './session.js';
@@ -11,15 +14,9 @@ export type Stance =
   /** Without our start entry, or in a term without a primary. `term` is 0 for the former. */
   | { readonly kind: 'waiting'; readonly term: number }
   /** Outside the cluster's shards. The node serves no slot and keeps its keys. */
-  | { readonly kind: 'apart'; readonly reason: string }
+  | { readonly kind: 'apart'; readonly reason: Exclusion }
   | { readonly kind: 'primary'; readonly primary: Primary }
   | { readonly kind: 'replica'; readonly replica: Replica };
-
-const REMOVED =
-  'this node was removed from the cluster; CLUSTER RESET makes it a new one, and `kvasir import` reads its files';
-const CONFLICT =
-  'this primary was elected on the other side of a CLUSTER FAILOVER TAKEOVER; send it CLUSTER FAILOVER TAKEOVER to ' +
-  'keep its data, or CLUSTER REPLICATE to discard them';
 
 export class Role {
   stance: Stance = { kind: 'waiting', term: 0 };
@@ -34,9 +31,7 @@ export class Role {
   #mayLackWrites = false;
   #isStranded = false;
   /** The incarnation in which we have asked to be promoted. */
-  #candidacy = 0;
-  /** While we have another shard's data: the number of full syncs after which they are this shard's. */
-  #firstSync: { readonly shard: string; readonly term: number; readonly count: number } | null = null;
+  #promotionAskedIn = 0;
 
   constructor(
     private readonly world: ControllerWorld,
@@ -44,15 +39,17 @@ export class Role {
     private readonly session: Session,
   ) {}
 
+  /** Null unless this node is its shard's primary. */
+  get leading(): Primary | null {
+    return this.stance.kind === 'primary' ? this.stance.primary : null;
+  }
+
   get report(): Report {
     const { data } = this.world;
-    const { copy } = this.store.local;
+    const { local, myself } = this.store;
     const stoppedIn = this.stance.kind === 'waiting' ? this.stance.term : 0;
-    if (copy.shard !== this.store.myself?.shard || data.hasDiverged())
-      return { stoppedIn, term: 0, offset: 0, complete: false };
-    const { complete } = copy;
-    const offset = data.offset();
-    return { stoppedIn, term: complete || offset >= copy.since ? copy.term : 0, offset, complete };
+    const counts = local.copy.shard === myself?.shard && !data.hasDiverged();
+    return { stoppedIn, ...(counts ? rankOf(local.copy, data.offset()) : NO_RANK) };
   }
 
   /** Called once the data are loaded. */
@@ -60,19 +57,22 @@ export class Role {
     const { store } = this;
     const { myself, myShard: shard } = store;
     const { cluster, generation, successor } = store.state.header;
-    this.#noteFirstSync();
+    store.copy.updateRetention();
+    if (store.isRegistered) store.copy.assignTo(shard!.id);
     if (myself === undefined || shard === undefined) {
-      this.#stayApart(REMOVED);
+      this.#stayApart('removed');
     } else if (!store.isRegistered) {
       this.#wait(0);
     } else if (shard.unconfirmed.length > 0 || (successor !== null && successor !== 'gossip')) {
       // The record is about to be replaced. Until then the last one holds.
       if (this.#key === '') this.#wait(0);
     } else if (this.#conflictsWith(shard)) {
-      this.#stayApart(CONFLICT);
+      this.#stayApart('conflict');
+    } else if (this.#isLoadingSnapshotOf(shard)) {
+      // A change of role would discard the snapshot, which may be all that is left of the data.
     } else if (!shard.led) {
       this.#wait(shard.term);
-      this.#mayLackWrites = !store.local.copy.complete || !holdersOf(shard).includes(store.id);
+      this.#mayLackWrites = store.copy.kind !== 'complete' || !holdersOf(shard).includes(store.id);
     } else {
       const key = `${cluster} ${generation.id} ${shard.id} ${shard.term} ${myself.incarnation}`;
       if (key !== this.#key) this.#begin(key, shard);
@@ -80,13 +80,19 @@ export class Role {
       else if (this.stance.kind === 'replica') this.stance.replica.update(myself, shard);
       this.#warnIfStranded(shard);
     }
-    if (store.isRegistered) this.#noteMembership(shard!);
+    const { leading, stance } = this;
+    this.#pause(
+      stance.kind === 'waiting' || (leading !== null && (leading.pausesWrites || !store.copy.mayAppend)),
+    );
+  }
+
+  #isLoadingSnapshotOf({ id }: ShardRecord): boolean {
     const { stance } = this;
-    this.#pause(stance.kind === 'waiting' || (stance.kind === 'primary' && stance.primary.pausesWrites));
+    return stance.kind === 'replica' && stance.replica.shard === id && this.world.data.link() === 'loading';
   }
 
   keepData(): void {
-    this.#candidacy = this.store.myself?.incarnation ?? 0;
+    this.#promotionAskedIn = this.store.myself?.incarnation ?? 0;
   }
 
   /** Whether a full sync may discard the data now. If not, the node asks for a new incarnation, in which it may. */
@@ -94,7 +100,9 @@ export class Role {
     const { stance, store } = this;
     return (
       stance.kind === 'replica' &&
-      stance.replica.permitFullSync(this.#candidacy === store.myself?.incarnation)
+      stance.replica.permitFullSync({
+        promotionRequested: this.#promotionAskedIn === store.myself?.incarnation,
+      })
     );
   }
 
@@ -106,7 +114,7 @@ export class Role {
   /** The host replaces this node. */
   end(): void {
     this.#pause(false);
-    this.world.data.present(0);
+    this.world.data.stopAcknowledging();
   }
 
   #pause(paused: boolean): void {
@@ -129,7 +137,7 @@ export class Role {
     if (key === this.#key) return false;
     this.#key = key;
     this.since = this.world.now();
-    this.world.data.present(0);
+    this.world.data.stopAcknowledging();
     return true;
   }
 
@@ -139,11 +147,11 @@ export class Role {
     this.world.data.detach();
   }
 
-  #stayApart(reason: string): void {
+  #stayApart(reason: Exclusion): void {
     if (!this.#change(reason)) return;
     const { data } = this.world;
     this.stance = { kind: 'apart', reason };
-    this.world.log('warning', `Not serving: ${reason}.`);
+    this.world.report({ type: 'excluded', reason });
     data.detach();
     // The operator must be able to look at the keys and to delete them.
     data.abandonReplies();
@@ -154,44 +162,26 @@ export class Role {
     const { session, store, world } = this;
     this.#change(key);
     this.hasBegun = true;
-    if (shard.primary !== store.id) {
-      world.log('notice', `Following ${shard.primary} in term ${shard.term} of shard ${shard.id}.`);
-      this.#expectFirstSync(shard);
+    const { id, primary, term } = shard;
+    if (primary !== store.id) {
+      world.report({ type: 'became-replica', shard: id, term, primary });
       world.data.detach();
-      this.stance = { kind: 'replica', replica: new Replica(world, store, session, shard.primary) };
+      this.stance = { kind: 'replica', replica: new Replica(world, store, session, primary, id, term) };
       return;
     }
-    world.log('notice', `Leading shard ${shard.id} in term ${shard.term}.`);
+    world.report({ type: 'became-primary', shard: id, term });
     if (this.stance.kind === 'waiting' && this.#mayLackWrites && shard.slots.length > 0)
-      world.log(
-        'warning',
-        'No copy with all acknowledged writes has survived. The shard continues from the data of this node.',
-      );
-    this.#firstSync = null;
-    const isForeign = store.local.copy.shard !== shard.id;
+      world.report({ type: 'writes-lost' });
+    const isForeign = store.copy.kind === 'foreign';
+    const flush = isForeign && world.data.flushesForeignCopy;
     if (isForeign) world.data.abandonReplies();
-    world.data.lead({ flush: isForeign, hasReplicas: shard.nodes.length > 1 });
-    store.update({ copy: { shard: shard.id, term: shard.term, since: world.data.offset(), complete: true } });
-    store.save();
+    world.data.lead({ flush, hasReplicas: shard.nodes.length > 1 });
+    store.copy.apply({
+      type: 'promoted',
+      lineage: { shard: id, term, since: world.data.offset() },
+      hasFlushed: flush,
+    });
     this.stance = { kind: 'primary', primary: new Primary(world, store, session) };
-  }
-
-  #expectFirstSync({ id, term }: ShardRecord): void {
-    const { data } = this.world;
-    if (this.#firstSync?.shard === id) return;
-    const count = data.fullSyncs() + 1;
-    this.#firstSync = this.store.local.copy.shard === id ? null : { shard: id, term, count };
-  }
-
-  /** The primary may be gone before we can acknowledge. The data are then incomplete, but may be all that is left. */
-  #noteFirstSync(): void {
-    const first = this.#firstSync;
-    const { data } = this.world;
-    if (first === null || data.fullSyncs() < first.count) return;
-    this.#firstSync = null;
-    const { shard, term } = first;
-    if (this.store.local.copy.shard !== shard)
-      this.store.update({ copy: { shard, term, since: data.offset(), complete: false } });
   }
 
   #warnIfStranded(shard: ShardRecord): void {
@@ -203,11 +193,5 @@ export class Role {
         'Currently unable to failover: I am not in the in-sync set, and may lack acknowledged writes.',
       );
     this.#isStranded = isStranded;
-  }
-
-  #noteMembership({ inSync }: ShardRecord): void {
-    const { id, local } = this.store;
-    if (!local.copy.complete && inSync.includes(id))
-      this.store.update({ copy: { ...local.copy, complete: true } });
   }
 }

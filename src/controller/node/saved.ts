@@ -1,26 +1,15 @@
 /** What a node of a durable cluster keeps on disk: a complete record, followed by changes. */
+import type { CopyRecord } from '../../shard/copy.js';
 import { type Image, type LogEntry, Metadata, type Patch, type ShardRecord } from '../metadata/state.js';
 import { EMPTY_LOG, type SavedLog, type Vote } from '../raft/types.js';
 
-/** What the node's data are. */
-export interface Copy {
-  readonly shard: string;
-  /** See Report. */
-  readonly term: number;
-  /** The offset that the data had when `term` was recorded. Data that end before it are from an earlier term. */
-  readonly since: number;
-  /** False from a start with incomplete files until the node is in sync, or replicates without being a candidate. */
-  readonly complete: boolean;
-}
-
 /** The facts that only this node knows. */
-export interface Local {
+export interface Local extends CopyRecord {
   readonly node: string;
   /** See Description. */
   readonly file: string;
   /** The processes that have run on this file and that the log may name. Another one means that the file is an old copy. */
   readonly processes: readonly string[];
-  readonly copy: Copy;
   /** Our last record of our shard in an earlier generation, until the current one is known to continue it. */
   readonly inherited: ShardRecord | null;
 }

@@ -1,6 +1,6 @@
 /** A node's link with the controller's leader: it finds the leader, sends heartbeats and requests, and applies updates. */
 import type { Change } from '../metadata/changes.js';
-import type { Report } from '../metadata/election.js';
+import { type Deadlock, lacksPrimary, type Report } from '../metadata/election.js';
 import { nodeOfVoter } from '../metadata/state.js';
 import type { MessageOf } from './messages.js';
 import type { Peers } from './peers.js';
@@ -18,6 +18,7 @@ export class Session {
   heardAt = Number.NEGATIVE_INFINITY;
   /** The replication offsets that the leader has passed on, by node. */
   offsets: ReadonlyMap<string, number> = new Map();
+  #deadlock: Deadlock | undefined;
   #isAnswered = false;
   #askedAt: number | null = null;
   #heartbeatAt = 0;
@@ -57,6 +58,15 @@ export class Session {
   /** The leader has answered, or its answer is not late yet. */
   get isAtRest(): boolean {
     return this.isConnected && !this.#isOverdue(RETRY);
+  }
+
+  /** Why our shard has no primary, by the leader's last answer. */
+  get deadlock(): Deadlock | null {
+    const { state } = this.store;
+    const shard = state.shards.get(this.#deadlock?.shard ?? '');
+    return shard !== undefined && shard.term === this.#deadlock!.term && lacksPrimary(state, shard)
+      ? this.#deadlock!
+      : null;
   }
 
   get dueAt(): number {
@@ -120,7 +130,11 @@ export class Session {
     if (to !== undefined) this.peers.send(to, { type: 'heartbeat', index: store.state.index, report });
   }
 
-  received(connection: Connection, from: string, { entries, image, offsets }: MessageOf<'update'>): void {
+  received(
+    connection: Connection,
+    from: string,
+    { entries, image, offsets, deadlock }: MessageOf<'update'>,
+  ): void {
     const { store, world } = this;
     if (image !== null) store.advanceTo(image);
     if (!store.apply(entries)) {
@@ -136,7 +150,9 @@ export class Session {
     this.#attempts = 0;
     this.heardAt = world.now();
     this.#leaderNamed();
-    if (offsets.length > 0) this.offsets = new Map(offsets);
+    if (offsets.length === 0) return;
+    this.offsets = new Map(offsets);
+    this.#deadlock = deadlock;
   }
 
   redirected(from: string, leader: string | null): void {

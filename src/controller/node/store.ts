@@ -1,5 +1,8 @@
 /** This node's copy of the state, its Raft log and its local facts, and their file. */
+
 import { randomId } from '../../base/node-id.js';
+import type { CopyRecord } from '../../shard/copy.js';
+import { CopyKeeper, type RecordStore } from '../../shard/copy-keeper.js';
 import {
   type Image,
   type LogEntry,
@@ -20,8 +23,9 @@ const RETRY_SAVE = 1000;
 export class Store {
   state: Metadata;
   raft: Raft<Patch>;
+  readonly copy: CopyKeeper;
   #local: Local;
-  #savedLocal: Local | null = null;
+  #savedLocal: Local;
   #applied: LogEntry[] = [];
   #needsRewrite = true;
   /** When the last save failed; null if it succeeded. */
@@ -35,7 +39,16 @@ export class Store {
     saved: Saved,
   ) {
     this.state = new Metadata(saved.image);
-    this.#local = saved.local;
+    this.#local = this.#savedLocal = saved.local;
+    const records: RecordStore = {
+      current: () => this.#local,
+      saved: () => this.#savedLocal,
+      set: (record) => {
+        this.#local = { ...this.#local, ...record };
+      },
+      save: () => this.save(),
+    };
+    this.copy = new CopyKeeper(records, world.data.files);
     this.raft = this.#newRaft(saved.log);
   }
 
@@ -70,7 +83,7 @@ export class Store {
     return this.#failedAt !== null;
   }
 
-  update(fields: Partial<Local>): void {
+  update(fields: Partial<Omit<Local, keyof CopyRecord>>): void {
     this.#local = { ...this.#local, ...fields };
   }
 

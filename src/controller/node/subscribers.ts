@@ -9,7 +9,7 @@ import type { Store } from './store.js';
 import { isLarge } from './timing.js';
 import type { Connection } from './world.js';
 
-type Offsets = MessageOf<'update'>['offsets'];
+type News = Pick<MessageOf<'update'>, 'offsets' | 'deadlock'>;
 
 interface Subscriber {
   readonly node: string;
@@ -35,9 +35,9 @@ export class Subscribers {
   }
 
   /** Answers a heartbeat. `first` describes the sender if the connection is new. */
-  answer(connection: Connection, first: Subscriber, offsets: Offsets): void {
+  answer(connection: Connection, first: Subscriber, news: News): void {
     if (!this.#all.has(connection)) this.#all.set(connection, first);
-    this.#send(connection, this.#all.get(connection)!, offsets);
+    this.#send(connection, this.#all.get(connection)!, news);
   }
 
   /** Returns the process that was subscribed. */
@@ -69,7 +69,7 @@ export class Subscribers {
     this.#askers.clear();
     for (const [connection, subscriber] of this.#all)
       if (subscriber.index < state.index && (concerned?.has(subscriber.node) ?? true))
-        this.#send(connection, subscriber, []);
+        this.#send(connection, subscriber, { offsets: [] });
     return true;
   }
 
@@ -95,13 +95,13 @@ export class Subscribers {
     return concerned;
   }
 
-  #send(connection: Connection, subscriber: Subscriber, offsets: Offsets): void {
+  #send(connection: Connection, subscriber: Subscriber, news: News): void {
     const { raft, state } = this.store;
     // A sole voter's entry counts as committed before it is saved, and is applied only afterwards.
     const entries =
       raft.committedAfter(subscriber.index)?.filter(({ index }) => index <= state.index) ?? null;
     const image = entries === null ? state.image : null;
     subscriber.index = image?.index ?? entries?.at(-1)?.index ?? subscriber.index;
-    this.peers.reply(connection, { type: 'update', entries: entries ?? [], image, offsets });
+    this.peers.reply(connection, { type: 'update', entries: entries ?? [], image, ...news });
   }
 }

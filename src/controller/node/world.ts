@@ -1,9 +1,10 @@
 /** What a node of a durable cluster needs from its host. No method re-enters the node: results come later, through `ControllerNode`. */
 
 import type { Slots } from '../../base/slots.js';
-import type { CommitProgress } from '../../replication/in-sync-set.js';
+import type { ReplicationPlane } from '../../shard/core.js';
 import type { BusAddress, Description, Patch } from '../metadata/state.js';
 import type { Envelope } from './messages.js';
+import type { Notice } from './notices.js';
 import type { Saved, SavedChange } from './saved.js';
 
 /** Times are in ms. */
@@ -25,52 +26,9 @@ export interface Connection {
   readonly localIp: string;
 }
 
-export interface ReplicaConnection {
-  readonly client: number;
-  readonly nodeId: string;
-  /** See copyIdOf(); 0: the replica has sent none. */
-  readonly copyId: number;
-  /** False during a full sync. */
-  readonly online: boolean;
-  readonly ackOffset: number;
-  readonly silentMs: number;
-}
-
-/** The server's data and replication. */
-export interface ReplicationPlane {
-  /** The replication offset of the data; 0 if they belong to no history. */
-  offset(): number;
-  hasKeys(): boolean;
-  /** As a replica, we have failed to apply a write. */
-  hasDiverged(): boolean;
-  canWriteFiles(): boolean;
-
-  /** Becomes a primary whose commits are suspended. `flush`: the data belong to another shard. */
-  lead(how: { readonly flush: boolean; readonly hasReplicas: boolean }): void;
-  /** Opens a new link. `unrelated`: the data belong to another shard. */
-  follow(primary: { readonly host: string; readonly port: number }, unrelated: boolean): void;
-  /** Closes the link to the primary, or suspends commits. */
-  detach(): void;
-  /** `synced`: the link is up, and a restart would load the data that came over it. */
-  link(): 'down' | 'syncing' | 'synced';
-  /** The number of full syncs that this process has loaded. */
-  fullSyncs(): number;
-  reconnect(): void;
-  /** Puts this ID into our acknowledgements. False: not yet, because a restart would not recognise the copy. */
-  present(copyId: number): boolean;
-  /** Also stops expiry and eviction, so that the offset stands still. */
-  pauseWrites(paused: boolean): void;
-
-  progress(): CommitProgress;
-  /** In order of arrival. */
-  replicas(): readonly ReplicaConnection[];
-  /** See DurableBinding in src/native/durable.ts. */
-  require(clients: readonly number[], copies: number): void;
-  /** Closes the clients whose replies wait for a commit. */
-  abandonReplies(): void;
-}
-
 export interface DataPlane extends ReplicationPlane {
+  /** Whether a promotion deletes a foreign copy. In a group that is a copy of the group's data, which no sync has confirmed. */
+  readonly flushesForeignCopy: boolean;
   /** Deletes the keys of those slots that are not being imported. */
   deleteKeys(slots: Slots): void;
   /** Completes those deletions at once. */
@@ -97,6 +55,7 @@ export interface ControllerWorld {
   /** An integer in [0, below). */
   random(below: number): number;
   log(level: 'verbose' | 'notice' | 'warning', text: string): void;
+  report(notice: Notice): void;
   readonly settings: ControllerSettings;
   readonly data: DataPlane;
 

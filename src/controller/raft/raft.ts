@@ -39,7 +39,7 @@ interface Leading {
 
 type Role =
   | { readonly name: 'follower'; readonly leader: string | null }
-  | { readonly name: 'candidate'; readonly kind: VoteKind; readonly votes: Set<string> }
+  | { readonly name: 'campaigner'; readonly kind: VoteKind; readonly votes: Set<string> }
   | Leading;
 
 type Body<Data, Type> = Extract<RaftBody<Data>, { type: Type }>;
@@ -277,7 +277,7 @@ export class Raft<Data> {
   #campaign(kind: VoteKind): void {
     const term = this.term + 1;
     if (kind !== 'pre') this.#vote = { term, votedFor: this.key };
-    this.#role = { name: 'candidate', kind, votes: new Set() };
+    this.#role = { name: 'campaigner', kind, votes: new Set() };
     this.#delayCampaign();
     const { lastIndex, lastTerm } = this.#log;
     for (const key of this.voters)
@@ -300,7 +300,7 @@ export class Raft<Data> {
 
   #countVote(from: string, term: number, { pre, granted }: Body<Data, 'voted'>): void {
     const role = this.#role;
-    if (role.name !== 'candidate' || !granted || pre !== (role.kind === 'pre')) return;
+    if (role.name !== 'campaigner' || !granted || pre !== (role.kind === 'pre')) return;
     if (term !== this.term + (pre ? 1 : 0)) return;
     role.votes.add(from);
     if (!this.#isMajority((key) => role.votes.has(key))) return;

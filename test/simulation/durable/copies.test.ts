@@ -1,10 +1,23 @@
 /** When a node may discard its data, and what it reports about them after a restart. */
+
 import { describe, expect, test } from 'vitest';
 import { decodeSaved } from '../../../src/controller/file-format.js';
 import { STALE } from '../../../src/controller/metadata/changes.js';
 import { copyOf, emptyDirectory } from './data.js';
 import type { Host } from './host.js';
-import { asks, cluster, commits, depose, failOver, hold, join, restart, SLOT, stepUntil } from './script.js';
+import {
+  asks,
+  cluster,
+  commits,
+  depose,
+  failOver,
+  hold,
+  join,
+  rebootUnsynced,
+  restart,
+  SLOT,
+  stepUntil,
+} from './script.js';
 import type { Simulation } from './simulation.js';
 
 const lengthOf = ({ server }: Host) => server.lists.get(SLOT)?.length ?? 0;
@@ -69,25 +82,17 @@ describe('a restarted primary', () => {
     const { simulation, primary, replica } = withOutdatedReplica();
     hold(simulation, ({ from }, to) => from === primary.id || to === primary);
     primary.crash();
-    Object.assign(primary.directory, { aof: null, isIntact: false });
+    primary.directory.aof = null;
     simulation.network.heal();
     primary.start();
     simulation.run(3000);
     expect([primary.stance, primary.server.serves(SLOT), lengthOf(replica)]).toEqual(['waiting', false, 1]);
   });
 
-  test('keeps no term for an incomplete RDB file, which may be from any earlier one', () => {
-    const { primary } = cluster(1, 1);
-    restart(primary);
-    primary.node.loaded({ intact: false, isPrefix: false });
-    expect(primary.node.role.report).toMatchObject({ term: 0, complete: false });
-  });
-
   test('remembers that its files were incomplete, also if it crashes at once', () => {
     const { simulation, primary, replica } = cluster(3, 1);
     replica.crash();
-    primary.crash();
-    primary.directory.isIntact = false;
+    rebootUnsynced(primary);
     simulation.separate([primary]);
     for (let i = 0; i < 2; i++) {
       restart(primary);
@@ -137,8 +142,7 @@ test.each(['primary', 'replica'])('a %s of a later term beats a longer log of an
 describe('when no copy is complete', () => {
   /** Restarts the nodes with incomplete files, and returns the one that is elected. */
   function electedAmong(simulation: Simulation, hosts: Host[]): Host {
-    for (const host of hosts) host.crash();
-    for (const host of hosts) host.directory.isIntact = false;
+    rebootUnsynced(...hosts.filter(({ process }) => process !== null));
     simulation.network.heal();
     for (const host of hosts) host.start();
     simulation.until('the election', () => hosts.some(({ stance }) => stance === 'primary'));
@@ -150,7 +154,7 @@ describe('when no copy is complete', () => {
     const { simulation, append, groups, primary } = cluster(3, 2);
     append(primary);
     append(primary);
-    primary.crash();
+    rebootUnsynced(primary);
     const others = groups[0]!.slice(1);
     simulation.until('the failover', () => others.some(({ stance }) => stance === 'primary'));
     simulation.run(4000);
@@ -166,7 +170,7 @@ describe('when no copy is complete', () => {
     const { simulation, primary, others } = afterFailover();
     const cut = others.find(({ stance }) => stance === role)!;
     const lost = others.find((host) => host !== cut)!;
-    for (const host of others) host.crash();
+    rebootUnsynced(...others);
     keepFirstWrite(cut);
     lost.directory.aof = null;
     expect(electedAmong(simulation, [primary, ...others]).name).toBe(primary.name);
@@ -184,7 +188,7 @@ describe('when no copy is complete', () => {
     const successor = others.find(({ stance }) => stance === 'primary')!;
     const cut = others.find((host) => host !== successor)!;
     append(successor);
-    cut.crash();
+    rebootUnsynced(cut);
     keepFirstWrite(cut);
     expect(electedAmong(simulation, groups[0]!).name).toBe(successor.name);
     simulation.verify();
@@ -238,8 +242,7 @@ test('an incomplete candidate that joins after a partial sync and crashes replac
   const { simulation, append, primary, replica } = cluster(3, 1, { minReplicas: 1 });
   depose(simulation, primary, replica);
   const isMember = () => primary.node.store.myShard!.inSync.includes(replica.id);
-  replica.crash();
-  replica.directory.isIntact = false;
+  rebootUnsynced(replica);
   simulation.until('the removal', () => !isMember());
   const request = hold(simulation, (envelope) => asks(envelope, 'set-in-sync'));
   replica.start();

@@ -1,9 +1,10 @@
 /** Scripted faults in a simulated durable cluster, and a few random runs. */
+
 import { describe, expect, test } from 'vitest';
 import { copyOf } from './data.js';
 import type { Host } from './host.js';
 import { Scenario } from './scenario.js';
-import { asks, cluster, depose, migrate, SLOT } from './script.js';
+import { asks, cluster, depose, migrate, rebootUnsynced, SLOT } from './script.js';
 
 describe('failover', () => {
   test('a crashed primary is replaced within 2 s, also when it led the controller', () => {
@@ -64,9 +65,9 @@ describe('failover', () => {
   test('files that a power loss cut stay incomplete through a second, clean restart', () => {
     const { simulation, append, primary, replica } = cluster(3, 1);
     append(primary);
+    rebootUnsynced(primary);
     for (const host of simulation.hosts) host.crash();
     primary.directory.aof!.changes.length = 0;
-    primary.directory.isIntact = false;
     primary.start();
     simulation.run(200);
     primary.crash();

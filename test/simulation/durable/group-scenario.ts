@@ -31,7 +31,7 @@ export function addNode(
 /** Puts data into a directory, as a server outside the group would have left them. */
 export function seed(host: Host, values: readonly number[]): void {
   const base = { lists: new Map([[SLOTS_IN_USE[0]!, values]]), imports: [], offset: 0 };
-  host.directory = { ...emptyDirectory(), aof: { base, changes: [] }, isIntact: true };
+  host.directory = { ...emptyDirectory(), aof: { id: 'seed', base, changes: [], synced: 0 } };
 }
 
 export class GroupScenario extends Scenario {
@@ -114,6 +114,8 @@ export class GroupScenario extends Scenario {
     return {
       'rolled-back directory': shared['rolled-back directory']!,
       'lost controller file': shared['lost controller file']!,
+      'another program': shared['another program']!,
+      'rolling restart': shared['rolling restart']!,
       'copied directory': () => {
         if (!hasMajority) return;
         const twin = addNode(simulation, isWitness, host.persistence);

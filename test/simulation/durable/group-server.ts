@@ -28,11 +28,7 @@ function groupWorld(server: SimServer): GroupWorld {
   const { now, random, log, connect, send, close } = topologyWorld(server);
   const { data, rewrite, append } = planeHost(server);
   let cached: { from: unknown; group: unknown; settings: GroupSettings } | undefined;
-  const saveIdentity = () => {
-    const store = server.plane.controller?.node.store;
-    if (!host.isDiskFull)
-      host.directory.nodesConf = store ? `${store.id} ${store.state.header.cluster} myself` : null;
-  };
+  const saveIdentity = () => server.shard.saveConf();
   return {
     ...{ now, random, log, connect, send, close, data, rewrite, append },
     unixNow: () => 0,
@@ -78,7 +74,7 @@ function asControlPlane(plane: GroupPlane) {
         isPrimary: Boolean(member?.leading),
         refusesSyncs: member?.refusesSyncs ?? true,
         primaryNode: member?.primaryNode ?? { id: '', confirmedByBus: false, isDetached: true },
-        urgentIn: wakeIn < 50 ? wakeIn : null,
+        urgentIn: wakeIn,
       };
     },
     idleTicks: 0,
@@ -104,6 +100,11 @@ export class GroupServer extends SimServer {
     const [node, cluster] = nodesConf?.split(' ') ?? [];
     const saved = decoded?.isDamaged === false ? decoded.saved : null;
     return asControlPlane(new GroupPlane(groupWorld(this), saved, node ? { node, cluster: cluster! } : null));
+  }
+
+  protected override get confText() {
+    const store = this.group.member?.node.store;
+    return store ? `${store.id} ${store.state.header.cluster} myself` : null;
   }
 
   protected override createMigrations() {

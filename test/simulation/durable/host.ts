@@ -3,20 +3,29 @@
 import { NOTHING_ANNOUNCED } from '../../../src/base/announced.js';
 import { DEFAULT_SETTINGS } from '../../../src/cluster/gossip/world.js';
 import type { Outcome, TopologyCommands, TopologySettings } from '../../../src/cluster/topology.js';
+import { decodeSaved } from '../../../src/controller/file-format.js';
 import type { GroupSettings } from '../../../src/group/world.js';
-import { emptyDirectory, type Persistence } from './data.js';
+import { Shutdown } from '../../../src/server/shutdown.js';
+import { recover } from '../../../src/shard/recover.js';
+import { type Directory, emptyDirectory, examine, type Persistence } from './data.js';
 import { GroupServer } from './group-server.js';
-import { BUS_PORT, PORT, SimServer } from './server.js';
+import { BUS_PORT, PORT, ProcessEnded, SimServer } from './server.js';
 import type { Simulation } from './simulation.js';
 import type { Machine } from './sockets.js';
 
-const LONGEST_DEPARTURE = 1000;
+const SHUTDOWN_TIMEOUT = 10_000;
 
 export class Host implements Machine {
   directory = emptyDirectory();
   process: SimServer | null = null;
   isPowered = true;
   isDiskFull = false;
+  /** The kernel's boot ID. */
+  boot = '0';
+  /** Called before and after each disk call, and may end the process there. */
+  onDiskCall: (() => void) | null = null;
+  /** The longest time that the load of a received snapshot takes. */
+  syncLoadMs = 50;
   settings: TopologySettings;
   /** Set on a node of a group. */
   group: Pick<GroupSettings, 'name' | 'peers' | 'isWitness'> | null = null;
@@ -33,7 +42,7 @@ export class Host implements Machine {
     public persistence: Persistence,
   ) {
     const { durable, ...shared } = simulation.settings;
-    const own = { tcpPort: PORT, busPort: BUS_PORT, announced: NOTHING_ANNOUNCED, boundIp: '' };
+    const own = { tcpPort: PORT, busPort: BUS_PORT, announced: NOTHING_ANNOUNCED, boundIp: '', machine: '' };
     this.settings = { ...DEFAULT_SETTINGS, ...shared, ...own, wantsController: durable };
     this.loadMode = simulation.random.pick(['file', 'direct']);
     simulation.network.machines.set(ip, this);
@@ -72,22 +81,80 @@ export class Host implements Machine {
     this.#end((socket) => socket.abandon());
     this.isPowered = false;
     directory.controller?.splice(directory.controllerSynced + simulation.random.below(3));
-    if (this.persistence !== 'everysec' || directory.aof === null) return;
-    directory.aof.changes.length = Math.max(0, directory.aof.changes.length - simulation.random.below(30));
-    directory.isIntact = false;
+    directory.controllerSynced = directory.controller?.length ?? 0;
+    this.boot = `${Number(this.boot) + 1}`;
+    const { aof } = directory;
+    if (aof === null) return;
+    aof.changes.splice(Math.max(aof.synced, aof.changes.length - simulation.random.below(30)));
+    aof.synced = aof.changes.length;
   }
 
-  /** SIGTERM. `done` is called once the process has ended. */
-  stop(done: () => void = () => {}): void {
-    const { server, simulation } = this;
-    const until = server.now + LONGEST_DEPARTURE;
-    const proceed = () => {
-      const node = server.plane.controller?.node;
-      if (node !== undefined) node.isStopping = true;
-      if (node?.hasLeft === false && server.now < until) server.after(20, proceed);
-      else simulation.clock.after(0, () => this.process === server && done());
+  /** Returns false if the disk is full. @throws ProcessEnded */
+  diskCall(change: (directory: Directory) => unknown): boolean {
+    const interrupt = () => {
+      this.onDiskCall?.();
+      if (this.process === null) throw new ProcessEnded();
     };
-    server.deliver(proceed);
+    if (this.isDiskFull) return false;
+    interrupt();
+    change(this.directory);
+    interrupt();
+    return true;
+  }
+
+  /** What the node would make of its files if it started now. */
+  get recovered() {
+    const { boot, directory, persistence } = this;
+    const local = directory.controller && decodeSaved(Buffer.concat(directory.controller))?.saved.local;
+    return (
+      local &&
+      recover(local, local.copy.shard, { file: examine(directory, persistence), boot, verdict: 'incomplete' })
+    );
+  }
+
+  /** Another program loads the files of the stopped node, overwrites a slot, and saves. */
+  runOtherProgram(slot: number, how: 'append' | 'rewrite'): void {
+    const { directory } = this;
+    const { aof, rdb } = directory;
+    const id = this.simulation.random.id();
+    const snapshot = { lists: new Map([[slot, [0]]]), imports: [], offset: 0 };
+    if (rdb !== null)
+      directory.rdb = { id, seal: id, snapshot: { ...snapshot, offset: rdb.snapshot.offset + 1 } };
+    if (aof !== null && how === 'rewrite') directory.aof = { id, base: snapshot, changes: [], synced: 0 };
+    else if (aof !== null)
+      aof.synced = aof.changes.push({ change: { kind: 'set', slot, values: [0] }, offset: null });
+  }
+
+  /** SIGTERM. `done` ends the process. The stop is refused if no file has every write, and `mayLoseData` denies that. */
+  stop(done = () => this.crash(), mayLoseData = () => true): void {
+    const { server } = this;
+    const nothing = () => {};
+    if (server.shutdown?.draining) return;
+    const save = () => {
+      server.files.finalSave();
+      const isRecorded = server.files.isFinal && server.plane.controller?.node.store.isFailing !== true;
+      return isRecorded || mayLoseData() ? null : 'Error trying to save the DB';
+    };
+    const shutdown = new Shutdown({
+      log: { notice: (text) => server.log(text), warning: (text) => server.log(text) },
+      now: () => server.now,
+      isLoading: () => !server.isLoaded,
+      timeoutMs: () => SHUTDOWN_TIMEOUT,
+      departure: () => server.shard.departure,
+      drain: { inSync: () => true, begin: nothing, cancel: nothing, report: nothing },
+      steps: [save],
+      ...{ requestTick: nothing, onRequested: nothing, onStatus: nothing },
+      commit: () => {
+        server.shard.stopped();
+        done();
+      },
+    });
+    const proceed = () => {
+      shutdown.tick();
+      if (shutdown.draining) server.after(20, proceed);
+    };
+    server.shutdown = shutdown;
+    server.deliver(() => shutdown.request(new Set(), null) === 'draining' && proceed());
   }
 
   /** Starts on another address next time. */

@@ -2,7 +2,7 @@
  * Replication on a simulated server. It runs the real state machines of both sides (replica-core.ts, primary-core.ts), and stands
  * in for the native core: the log, acknowledgements and the commit offset (native/core/engine/committer.cc).
  */
-import type { ReplicaConnection } from '../../../src/controller/node/world.js';
+
 import {
   NO_REPLICAS,
   type PrimaryEffect,
@@ -15,6 +15,7 @@ import type {
   ReplicaEnvironment,
   ReplicaEvent,
 } from '../../../src/replication/replica-types.js';
+import type { ReplicaConnection } from '../../../src/shard/core.js';
 import type { Change, Snapshot } from './data.js';
 import { PORT, type SimServer } from './server.js';
 import type { Socket } from './sockets.js';
@@ -106,6 +107,15 @@ export class SimReplication {
       if (feed.held !== null) feed.held.push(change);
       else if (feed.stage === 'online') this.server.send(feed.socket, { change });
     }
+  }
+
+  /** After the load at the start. `id`: the history that the data continue. */
+  resume(id: string | null, offset: number): void {
+    this.offset = offset;
+    if (id === null) return;
+    this.id = id;
+    if (this.following) this.step({ type: 'restored' });
+    else this.#rename(this.server.simulation.random.id());
   }
 
   suspend(): void {
@@ -298,6 +308,7 @@ export class SimReplication {
         this.#acknowledged = '';
         break;
       case 'disconnect':
+        this.#received = null;
         this.#disconnect();
         break;
       case 'close-primary':
@@ -305,10 +316,14 @@ export class SimReplication {
         this.step({ type: 'gone', broken: false });
         break;
       case 'prepare-load':
-        server.stopAof();
+        server.shard.snapshotArriving(this.#replica.start!.id, this.#replica.start!.offset);
+        server.files.stopAof();
         break;
       case 'install':
-        this.step({ type: 'installed', ok: true });
+        this.step({
+          type: 'installed',
+          ok: server.files.installRdb(this.#replica.start!.id, this.#received!),
+        });
         break;
       case 'load':
         this.#load();
@@ -329,6 +344,7 @@ export class SimReplication {
         this.id = effect.position!.id;
         this.offset = effect.position!.offset;
         this.suspend();
+        server.shard.snapshotLoaded(this.id, this.offset);
         break;
       case 'rename':
         this.#rename(effect.id);
@@ -345,7 +361,7 @@ export class SimReplication {
         this.suspend();
         break;
       case 'restart-aof':
-        server.rewriteAof();
+        server.files.rewriteSoon();
         break;
     }
   }
@@ -409,8 +425,14 @@ export class SimReplication {
   }
 
   #load(): void {
-    this.server.load(this.#received!);
-    this.step({ type: 'loaded', outcome: 'ok' });
+    const { server } = this;
+    const snapshot = this.#received!;
+    const { syncLoadMs } = server.host;
+    server.after(server.simulation.random.between(syncLoadMs / 2, syncLoadMs), () => {
+      if (this.#received !== snapshot) return;
+      server.load(snapshot);
+      this.step({ type: 'loaded', outcome: 'ok' });
+    });
   }
 
   #acknowledge(ack: Ack): void {

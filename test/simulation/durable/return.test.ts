@@ -1,7 +1,8 @@
 /** Nodes that the state lacks, because they were forgotten or a new generation has never known them. */
+
 import { expect, test } from 'vitest';
 import type { Host } from './host.js';
-import { asks, cluster, depose, failOver, hold, join, migrate, SLOT } from './script.js';
+import { asks, cluster, depose, failOver, hold, join, migrate, rebootUnsynced, SLOT } from './script.js';
 
 const forget = (by: Host, host: Host) => by.order((commands) => commands.forget(host.id, 'test'));
 
@@ -110,8 +111,7 @@ test('a shard that the founder of a generation has missed keeps its slots and it
 test('the only complete copy is not forgotten beside a replica that has lost its files', () => {
   const { simulation, groups, primary, replica } = cluster(3, 1);
   primary.crash();
-  replica.crash();
-  replica.directory.isIntact = false;
+  rebootUnsynced(replica);
   replica.start();
   simulation.run(3 * simulation.settings.nodeTimeout);
   expect(simulation.outcomeOf(forget(groups[1]![0]!, primary))).toMatch(/^Only this node/);

@@ -5,7 +5,7 @@
  */
 import { decodeSaved } from '../../../src/controller/file-format.js';
 import { holdersOf } from '../../../src/controller/metadata/state.js';
-import { copyOf, type Directory, type Persistence } from './data.js';
+import { copyOf, type Directory, hasAof, type Persistence } from './data.js';
 import type { Host } from './host.js';
 import { SLOTS_IN_USE } from './ledger.js';
 import { Simulation } from './simulation.js';
@@ -45,6 +45,7 @@ export class Scenario {
     }
     this.#isWriting = false;
     simulation.verify();
+    this.#loseForGood();
     return { acknowledged: simulation.ledger.acknowledged, faults: this.#faults };
   }
 
@@ -60,7 +61,7 @@ export class Scenario {
   protected persistence(replicas: number): Persistence {
     return replicas === 0
       ? 'always'
-      : this.simulation.random.pick(['always', 'everysec', 'everysec', 'none']);
+      : this.simulation.random.pick(['always', 'everysec', 'everysec', 'rdb', 'none']);
   }
 
   #write(): void {
@@ -80,10 +81,14 @@ export class Scenario {
     simulation.network.heal();
     for (const host of simulation.hosts) {
       host.isDiskFull = false;
+      host.onDiskCall = null;
       host.process?.thaw();
     }
-    // A planned stop may still be under way.
     simulation.run(1100);
+    simulation.until(
+      'the planned stops',
+      () => !simulation.hosts.some(({ process }) => process?.shutdown?.draining),
+    );
     for (const host of simulation.hosts) host.start();
     simulation.untilSettled();
     simulation.ledger.verify();
@@ -104,16 +109,20 @@ export class Scenario {
       ?.shards.find(({ nodes }) => nodes.includes(host.id));
     return hosts.some((other) => {
       if (other === host || shard === undefined || !holdersOf(shard).includes(other.id)) return false;
-      // On a full disk, the file of a node that has restarted without its data still says that they are complete.
-      if (other.process?.isLoaded && other.process.plane.controller?.node.store.local.copy.complete === false)
-        return false;
-      return saved(other)?.local.copy.complete && (other.process?.isLoaded || other.directory.isIntact);
+      const running = other.process?.isLoaded ? other.process.plane.controller?.node.copy.kind : undefined;
+      if (running === undefined) return other.recovered?.copy.kind === 'complete';
+      return running === 'complete' && saved(other)?.local.copy.kind === 'complete';
     });
   }
 
+  /** Whether the guarantee covers this end of the process. It promises the AOF of a node that can write its files. */
+  #mayEnd(host: Host, how: 'crash' | 'losePower'): boolean {
+    const keepsWrites = how === 'crash' ? hasAof(host.persistence) : host.persistence === 'always';
+    return keepsWrites || this.#isDispensable(host);
+  }
+
   #crash(host: Host): void {
-    if (host.persistence !== 'none' || this.#isDispensable(host)) host.crash();
-    else if (host.process?.plane.controller) host.node.isStopping = false;
+    if (this.#mayEnd(host, 'crash')) host.crash();
   }
 
   #inject(): void {
@@ -123,27 +132,52 @@ export class Scenario {
     const host = leader !== undefined && random.chance(0.25) ? leader : random.pick(hosts);
     const other = random.pick(hosts);
     const server = host.process;
-    const restart = () =>
-      simulation.clock.after(random.pick([1, 50, 1000, 4000]), () => hosts.includes(host) && host.start());
+    const restart = (one = host) =>
+      simulation.clock.after(
+        random.pick([1, 50, 1000, 4000]),
+        () => simulation.hosts.includes(one) && one.start(),
+      );
+    const stop = (one: Host) =>
+      one.process &&
+      one.stop(
+        () => {
+          one.crash();
+          restart(one);
+        },
+        () => this.#isDispensable(one),
+      );
     const faults: Record<string, () => unknown> = {
       crash: () => {
         this.#crash(host);
         restart();
       },
       'power loss': () => {
-        if (host.persistence === 'always' || this.#isDispensable(host)) host.losePower();
+        if (this.#mayEnd(host, 'losePower')) host.losePower();
         restart();
       },
       'all crash': () => {
         for (const one of hosts) this.#crash(one);
         for (const one of hosts) simulation.clock.after(random.below(3000), () => one.start());
       },
-      stop: () =>
-        server &&
-        host.stop(() => {
-          this.#crash(host);
+      stop: () => stop(host),
+      'all stop': () => {
+        for (const one of hosts) simulation.clock.after(random.below(300), () => stop(one));
+      },
+      save: () =>
+        server?.isLoaded && server.deliver(() => server.files.saveRdb() || server.files.rewriteSoon()),
+      'end between disk calls': () => {
+        const how = random.pick(['crash', 'losePower'] as const);
+        let calls = random.below(random.pick([8, 40]));
+        faults[random.pick(['crash', 'stop', 'save', 'failover'])]!();
+        host.onDiskCall = () => {
+          if (calls-- > 0) return;
+          host.onDiskCall = null;
+          if (!this.#mayEnd(host, how)) return;
+          this.note(`${how} at a disk call`, host);
+          host[how]();
           restart();
-        }),
+        };
+      },
       freeze: () => {
         server?.freeze();
         simulation.clock.after(random.pick([100, 1500, 5000]), () => server?.thaw());
@@ -180,7 +214,9 @@ export class Scenario {
       },
       ...this.operatorFaults(host),
     };
-    const likelier = ['migration with a fault', 'crash'].filter((fault) => fault in faults);
+    const likelier = ['migration with a fault', 'crash', 'end between disk calls'].filter(
+      (fault) => fault in faults,
+    );
     const name = random.pick([...Object.keys(faults), ...likelier]);
     this.note(name, host, other);
     faults[name]!();
@@ -267,7 +303,7 @@ export class Scenario {
       removal: () => peers > settings.minReplicas && this.#remove(host),
       'forgotten last copy': () => {
         const other = hosts.find((one) => one !== host);
-        if (peers > 0 || hosts.length < 3 || host.persistence === 'none' || host.server.lists.size === 0)
+        if (peers > 0 || hosts.length < 3 || !hasAof(host.persistence) || host.server.lists.size === 0)
           return;
         host.crash();
         simulation.run(2 * settings.nodeTimeout);
@@ -281,6 +317,20 @@ export class Scenario {
         host.directory = backup;
         this.backups.delete(host);
         host.start();
+      },
+      'another program': () => {
+        const shard = hosts.filter((one) => simulation.shardOf(host)!.nodes.includes(one.id));
+        if (!shard.some((one) => one !== host && hasAof(one.persistence))) return;
+        for (const one of shard) one.crash();
+        host.runOtherProgram(random.pick(SLOTS_IN_USE), random.pick(['append', 'rewrite']));
+        for (const one of shard) one.start();
+      },
+      'rolling restart': () => {
+        for (const one of hosts.filter(({ persistence }) => persistence !== 'none').slice(0, 4)) {
+          this.#stopAndWait(one);
+          one.start();
+          simulation.untilSettled();
+        }
       },
       'copied directory': () => {
         if (hosts.length < 3) return;
@@ -312,6 +362,62 @@ export class Scenario {
         this.backups.clear();
       },
     };
+  }
+
+  #stopAndWait(host: Host): void {
+    const { server } = host;
+    host.stop();
+    this.simulation.until('the stop', () => !server.isAlive);
+  }
+
+  /** Some nodes never return, perhaps after all have stopped. They are a minority of the voters, and each shard keeps a copy. */
+  #loseForGood(): void {
+    const { simulation } = this;
+    const { hosts, ledger, random, settings } = simulation;
+    const { voters } = simulation.state!;
+    const how = random.pick([
+      'lost nodes',
+      'lost nodes after a crash of all',
+      'lost node after a stop of all',
+    ]);
+    const isClean = how.includes('stop');
+    const keepsCopy = ({ persistence }: Host) =>
+      how === 'lost nodes' || hasAof(persistence) || (isClean && persistence === 'rdb');
+    const lost: Host[] = [];
+    // A stop moves votes and roles, so only the loss of one node is sure to be tolerable.
+    for (const host of random.sample(hosts, isClean ? 1 : hosts.length)) {
+      const { nodes, slots } = simulation.shardOf(host)!;
+      const left = nodes
+        .map((id) => simulation.hostOf(id))
+        .filter((one) => one !== host && !lost.includes(one));
+      const lostVotes = [host, ...lost].filter(({ node }) => isClean || voters.includes(node.store.raft.key));
+      if (2 * lostVotes.length < voters.length && (slots.length === 0 || left.length > settings.minReplicas))
+        lost.push(host);
+    }
+    if (!hosts.every(keepsCopy)) return;
+    this.note(how, ...lost);
+    simulation.hosts = hosts.filter((host) => !lost.includes(host));
+    if (isClean) {
+      // Restarts that earlier faults have scheduled would come in between.
+      simulation.run(4000);
+      for (const host of hosts) simulation.clock.after(random.below(300), () => host.stop());
+      simulation.until('the stops', () => hosts.every(({ process }) => process === null));
+    }
+    for (const host of lost) host.losePower();
+    for (const host of how === 'lost nodes' ? [] : simulation.hosts) {
+      host.crash();
+      host.start();
+    }
+    for (const slot of SLOTS_IN_USE) {
+      const replies: { answered: boolean }[] = [];
+      simulation.until(`a write to slot ${slot} without the lost nodes`, () => {
+        const owner = simulation.hosts.find(({ server }) => server.serves(slot));
+        if (owner !== undefined) replies.push(ledger.send(owner, slot, 'append'));
+        simulation.run(100);
+        return replies.some(({ answered }) => answered);
+      });
+    }
+    ledger.verify();
   }
 
   #switchMode(durable: boolean): void {

@@ -87,3 +87,20 @@ export function stepUntil(simulation: Simulation, goal: string, holds: () => boo
     simulation.run(0.05);
   }
 }
+
+/** Crashes the nodes after their AOFs have ceased to be synced, and reboots their hosts. The files happen to keep every write. */
+export function rebootUnsynced(...hosts: Host[]): void {
+  for (const host of hosts) {
+    host.persistence = 'everysec';
+    host.server.deliver(() => host.server.shard.configured(['appendfsync']));
+    host.crash();
+    host.boot += '1';
+  }
+}
+
+export function stop(simulation: Simulation, ...hosts: Host[]): void {
+  for (const host of hosts) {
+    host.stop();
+    simulation.until('the stop', () => host.process === null);
+  }
+}

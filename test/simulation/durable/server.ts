@@ -1,15 +1,20 @@
-/** One simulated process: the real control plane and slot migration, called as src/cluster/cluster.ts calls them. */
+/** One simulated process: the real host, control plane and slot migration, on a simulated clock, disk, network and core. */
+
 import { ControlPlane } from '../../../src/cluster/control-plane.js';
 import { Migrations } from '../../../src/cluster/migration/migrations.js';
 import type { Link } from '../../../src/cluster/view/node.js';
 import { parseNodesConf } from '../../../src/cluster/view/nodes-conf.js';
+import type { Shutdown } from '../../../src/server/shutdown.js';
+import { ShardHost } from '../../../src/shard/host.js';
+import type { LoadedFile } from '../../../src/shard/recover.js';
 import { applyTo, type Change, type Lists, type Snapshot } from './data.js';
+import { SimFiles } from './files.js';
 import type { Host } from './host.js';
 import { SimMigration } from './migration.js';
 import { type Ack, SimReplication } from './replication.js';
 import type { Simulation } from './simulation.js';
 import type { Endpoint, Socket, SocketHandler } from './sockets.js';
-import { planeHost, topologyWorld } from './worlds.js';
+import { planeHost, simulatedCore, topologyWorld } from './worlds.js';
 
 export const PORT = 6379;
 export const MIGRATION_PORT = 6380;
@@ -26,6 +31,9 @@ export interface Request {
   readonly answer: (list: readonly number[]) => void;
 }
 
+/** Unwinds the turn of a process that has ended in the middle of it. */
+export class ProcessEnded extends Error {}
+
 export class SimServer implements Endpoint {
   readonly sockets = new Set<Socket>();
   readonly ip: string;
@@ -41,20 +49,19 @@ export class SimServer implements Endpoint {
   isMapStale = true;
   /** The slots of the last import that has refused flushes. */
   unflushable: readonly number[] = [];
-  /** The offset of the loaded data, until this process has led or synchronized. */
-  loadedOffset: number | null = null;
-  /** False from the start of a full sync until the AOF has its data. */
-  isAofCurrent = true;
+  readonly files = new SimFiles(this);
+  readonly shard: ShardHost;
+  loadedFile: LoadedFile | null = null;
+  shutdown: Shutdown | null = null;
   readonly #migration: SimMigration;
   #frozen: (() => void)[] | null = null;
   #outbox: [Socket, unknown][] = [];
-  #unwritten: { change: Change; offset: number }[] = [];
   #logged = 0;
   readonly #sweeping = new Set<number>();
   #postponed: Request[] = [];
   #held: { request: Request; list: readonly number[]; offset: number }[] = [];
   #wasPrimary = false;
-  #urgentAt = 0;
+  #timerAt = 0;
   #skipped = 0;
 
   constructor(
@@ -63,11 +70,49 @@ export class SimServer implements Endpoint {
   ) {
     this.ip = host.ip;
     this.replication = new SimReplication(this);
+    this.shard = this.#createHost();
     this.plane = this.createPlane();
     this.#migration = new SimMigration(this);
     this.migrations = this.createMigrations(this.#migration);
-    this.after(0, () => this.#tick());
+    this.after(0, () => {
+      this.shard.start();
+      this.#tick();
+    });
     this.after(simulation.random.between(1, host.loadMs), () => this.#loadFiles());
+  }
+
+  /** Every turn settles, so a timer only has to cause one. */
+  #createHost(): ShardHost {
+    const setTimer = (delay: number | null) => {
+      // Coarser than the server's timer, which keeps runs short.
+      const at = this.now + Math.max(delay ?? 0, 10);
+      if (delay === null || (this.#timerAt > this.now && this.#timerAt <= at)) return;
+      this.#timerAt = at;
+      this.after(at - this.now, () => {});
+    };
+    return new ShardHost(
+      {
+        clock: { now: () => this.now, soon: (work) => this.after(0, work), setTimer },
+        core: simulatedCore(this),
+        saveConf: () => this.saveConf(),
+        flush: () => {},
+        guard: (work) => work(),
+      },
+      {
+        node: () => this.plane.controller?.node ?? null,
+        settle: () => this.#applyChanges(),
+        wakeIn: () => this.plane.topology.urgentIn,
+      },
+    );
+  }
+
+  saveConf(): boolean {
+    const nodesConf = this.confText;
+    return this.host.diskCall((directory) => Object.assign(directory, { nodesConf }));
+  }
+
+  protected get confText(): string | null {
+    return this.plane.topology.nodesConfBytes(null).toString('latin1');
   }
 
   protected createPlane(): ControlPlane {
@@ -98,10 +143,6 @@ export class SimServer implements Endpoint {
     return !this.isLoaded || this.plane.topology.refusesSyncs;
   }
 
-  get canWriteAof(): boolean {
-    return this.#unwritten.length === 0 || !this.host.isDiskFull;
-  }
-
   log(text: string): void {
     this.simulation.log(this.host, text);
   }
@@ -114,8 +155,12 @@ export class SimServer implements Endpoint {
       this.#frozen.push(event);
       return;
     }
-    event();
-    if (this.isAlive) this.#endTurn();
+    try {
+      event();
+      if (this.isAlive) this.#endTurn();
+    } catch (error) {
+      if (!(error instanceof ProcessEnded)) throw error;
+    }
   }
 
   after(delay: number, event: () => void): void {
@@ -142,6 +187,10 @@ export class SimServer implements Endpoint {
   }
 
   settle(): void {
+    this.shard.settle();
+  }
+
+  #applyChanges(): void {
     const { migrations, plane } = this;
     plane.settle();
     if (this.isMapStale) {
@@ -157,9 +206,7 @@ export class SimServer implements Endpoint {
     const { replication, simulation } = this;
     this.settle();
     for (const request of this.#postponed.splice(0)) this.request(request);
-    if (!this.host.isDiskFull && this.isAofCurrent)
-      this.host.directory.aof?.changes.push(...this.#unwritten.splice(0));
-    if (this.#unwritten.length === 0) this.#logged = replication.offset;
+    if (this.files.flush()) this.#logged = replication.offset;
     replication.persisted(this.#logged, simulation.settings.minReplicas);
     this.#held = this.#held.filter(({ request, list, offset }) => {
       if (offset > replication.committed) return this.now - request.sentAt < MAX_HOLD;
@@ -167,12 +214,6 @@ export class SimServer implements Endpoint {
       return false;
     });
     for (const [socket, what] of this.#outbox.splice(0)) socket.send(what);
-    const { urgentIn } = this.plane.topology;
-    if (urgentIn !== null && this.now >= this.#urgentAt) {
-      // Coarser than the server's timer, which keeps runs short.
-      this.#urgentAt = this.now + Math.max(urgentIn, 10);
-      this.after(this.#urgentAt - this.now, () => {});
-    }
     simulation.turnEnded(this);
   }
 
@@ -236,7 +277,7 @@ export class SimServer implements Endpoint {
         this.#postponed.push(request);
         return;
       }
-      if (!this.canWriteAof) return;
+      if (!this.files.canWrite) return;
       this.write({ kind: 'append', slot, value });
     }
     this.#held.push({ request, list: this.lists.get(slot) ?? [], offset: this.replication.lastWrite });
@@ -249,14 +290,13 @@ export class SimServer implements Endpoint {
   write(change: Change): void {
     applyTo(this.lists, change);
     this.replication.record(change);
-    if (this.host.persistence !== 'none' && this.isAofCurrent && change.kind !== 'ping')
-      this.#unwritten.push({ change, offset: this.replication.offset });
+    this.files.append(change, this.replication.offset);
     this.#migration.written(change);
   }
 
   /** A change from our primary. A replica that cannot log a write exits. */
   replay(change: Change): void {
-    if (!this.canWriteAof && change.kind !== 'ping') {
+    if (!this.files.canWrite && change.kind !== 'ping') {
       this.simulation.exited(this.host);
       return;
     }
@@ -293,50 +333,25 @@ export class SimServer implements Endpoint {
     this.migrations.adopt(imports);
   }
 
-  /** The old files stay, and a restart would load them. */
-  stopAof(): void {
-    this.isAofCurrent = this.host.persistence === 'none';
-    this.host.directory.isIntact = false;
-    this.#unwritten = [];
-  }
-
-  rewriteAof(): void {
-    if (this.host.persistence === 'none') return;
-    this.after(this.simulation.random.between(1, 100), () => {
-      if (this.replication.state.aofStopped) return;
-      if (this.host.isDiskFull) this.rewriteAof();
-      else this.#writeBase();
-    });
-  }
-
-  #writeBase(): void {
-    Object.assign(this.host.directory, { aof: { base: this.snapshot(), changes: [] }, isIntact: true });
-    this.#unwritten = [];
-    this.isAofCurrent = true;
-  }
-
   #loadFiles(): void {
-    const { host, plane, replication } = this;
-    const { aof, isIntact } = host.directory;
+    const { files, host, plane, replication } = this;
+    const { aof, nodesConf, rdb } = host.directory;
     const { primary } = plane.topology.view.myself;
     if (primary !== null && !replication.following)
       replication.step({ type: 'configured', primary: { host: primary.ip, port: PORT } });
-    if (aof !== null) {
-      this.load(aof.base);
-      for (const { change } of aof.changes) {
-        applyTo(this.lists, change);
-        if (change.kind === 'command') this.#migration.track(change.argv);
-      }
-      replication.offset = aof.changes.at(-1)?.offset ?? aof.base.offset;
+    this.loadedFile = files.current;
+    const format = this.loadedFile?.mark.format;
+    if (format !== undefined) this.load(format === 'aof' ? aof!.base : rdb!.snapshot);
+    for (const { change } of format === 'aof' ? aof!.changes : []) {
+      applyTo(this.lists, change);
+      if (change.kind === 'command') this.#migration.track(change.argv);
     }
-    replication.suspend();
-    this.loadedOffset = replication.offset;
+    files.open();
     this.isLoaded = true;
+    // The variable `durability` vouches for nothing here, so the node has only its own record.
+    this.shard.loaded('incomplete', host.group !== null && nodesConf !== null);
+    replication.suspend();
     this.migrations.restored();
-    plane.loaded({ outdatedAt: isIntact ? null : replication.offset, intact: isIntact, isPrefix: true });
-    if (host.persistence === 'none') return;
-    if (aof === null) this.#writeBase();
-    // The variable `durability` is written to nodes.conf only while the controller's file can be.
-    host.directory.isIntact = !host.isDiskFull;
+    plane.loaded({ outdatedAt: replication.offset, intact: false });
   }
 }

@@ -11,6 +11,7 @@ import {
   type ShardRecord,
 } from '../../../src/controller/metadata/state.js';
 import { findInconsistency } from '../../../src/controller/metadata/verify.js';
+import { wantedVoterCount } from '../../../src/controller/metadata/voters.js';
 import type { Envelope } from '../../../src/controller/node/messages.js';
 import { Clock } from '../clock.js';
 import { Random } from '../random.js';
@@ -171,16 +172,17 @@ export class Simulation {
     for (const host of hosts) {
       const node = host.process?.plane.controller?.node;
       if (!node?.session.isConnected || !node.store.isRegistered) return `${host.name} is not registered`;
+      if (node.isLeaving || node.store.myself!.description.leaving) return `${host.name} is leaving`;
       if (node.store.state.index !== state.index) return `${host.name} lags`;
       const shard = node.store.myShard!;
       if (!shard.led || !shard.inSync.includes(host.id) || host.stance === 'apart')
         return `${host.name} is not in sync`;
-      if (!node.store.local.copy.complete || node.store.myself!.health !== 'up')
+      if (node.copy.kind !== 'complete' || node.store.myself!.health !== 'up')
         return `${host.name} is not complete`;
       if (!host.server.migrations.isIdle && host.server.migrations.jobs.some(({ ended }) => !ended))
         return `${host.name} migrates`;
     }
-    const wanted = hosts.length >= 5 ? 5 : hosts.length >= 3 ? 3 : 1;
+    const wanted = wantedVoterCount(state);
     const voters = hosts.filter(({ node }) => state.voters.includes(node.store.raft.key));
     if (voters.length !== wanted || state.voters.length !== wanted) return 'the voters are incomplete';
     const unserved = SLOTS_IN_USE.find(
@@ -232,7 +234,7 @@ export class Simulation {
     if (store === undefined) return;
     const { raft, state } = store;
     // Its primary may add it at any moment, and a crash may keep it from learning that.
-    if (server.replication.copyId !== 0 && !store.local.copy.complete)
+    if (server.replication.copyId !== 0 && store.copy.kind !== 'complete')
       throw new Error('a replica acknowledges with a copy marked incomplete');
     // A node that is alone shares its log with no other process.
     const log = `${state.header.cluster} ${state.nodes.size === 1 ? store.process : state.header.generation.id}`;

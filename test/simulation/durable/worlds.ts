@@ -1,21 +1,19 @@
-/** What the control plane needs of a simulated server. The real counterparts are src/cluster/cluster.ts and data-plane.ts. */
+/** What the control plane needs of a simulated server. The real counterparts are src/cluster/cluster.ts and server-core.ts. */
 
 import type { SlotRange } from '../../../src/base/slots.js';
 import type { PlaneHost, TopologyWorld } from '../../../src/cluster/control-plane.js';
-import { encodeChange, encodeSaved } from '../../../src/controller/file-format.js';
+import { ControllerFile } from '../../../src/cluster/controller-file.js';
 import type { DataPlane } from '../../../src/controller/node/world.js';
+import { isLoadingSnapshot } from '../../../src/replication/replica-core.js';
+import type { ShardCore } from '../../../src/shard/core.js';
+import { hasAof } from './data.js';
+import { simulatedDisk } from './files.js';
 import type { SimServer } from './server.js';
 import type { Socket } from './sockets.js';
 
 function slotsWithKeys(server: SimServer, ranges: readonly SlotRange[]): number[] {
   const isInRange = (slot: number) => ranges.some(([first, last]) => first <= slot && slot <= last);
   return [...server.lists.keys()].filter((slot) => isInRange(slot) && !server.migrations.isImporting(slot));
-}
-
-function saveNodes(server: SimServer): boolean {
-  if (server.host.isDiskFull) return false;
-  server.host.directory.nodesConf = server.plane.topology.nodesConfBytes(null).toString('latin1');
-  return true;
 }
 
 function offsetOf({ replication }: SimServer): number {
@@ -58,7 +56,7 @@ export function topologyWorld(server: SimServer): TopologyWorld {
     keysInSlot: (slot) => (server.lists.has(slot) ? 1 : 0),
     slotsWithKeys: (ranges) => slotsWithKeys(server, ranges),
     hasKeys: () => server.lists.size > 0,
-    saveNodes: () => saveNodes(server),
+    saveNodes: () => server.saveConf(),
     slotsChanged: changed,
     stateChanged: changed,
     replicate: (primary, unrelated) => {
@@ -76,38 +74,57 @@ export function topologyWorld(server: SimServer): TopologyWorld {
   };
 }
 
-function dataPlane(server: SimServer): DataPlane {
-  const { replication } = server;
+export function simulatedCore(server: SimServer): ShardCore {
+  const { files, host, replication } = server;
   return {
-    offset: () => (replication.discarded ? 0 : (server.loadedOffset ?? offsetOf(server))),
+    bootId: () => host.boot,
+    loadedFile: () => server.loadedFile,
+    retention: () => files.retention,
+    aofMark: () => (hasAof(host.persistence) ? (files.current?.mark ?? null) : null),
+    finalSeal: () => (files.isFinal ? files.current!.seal : null),
+    newId: () => server.simulation.random.id(),
+    resume: (file, point) => replication.resume(point?.id ?? null, point?.offset ?? file?.offset ?? 0),
+    position: () =>
+      replication.discarded || offsetOf(server) !== replication.offset
+        ? null
+        : { id: replication.id, offset: replication.offset, db: 0 },
+    hasReplicated: () =>
+      replication.discarded || replication.state.phase === 'connected' || replication.state.downSince !== 0,
+    offset: () => (replication.discarded ? 0 : offsetOf(server)),
     // The core does not count the hidden keys of an import.
     hasKeys: () =>
       [...server.lists.keys()].some((slot) => !server.migrations.isImporting(slot)) ||
       server.migrations.hasImportedKeys,
     hasDiverged: () => server.hasDiverged,
-    canWriteFiles: () => server.canWriteAof,
+    canWriteFiles: () => files.canWrite,
     lead: ({ flush }) => {
       replication.step({ type: 'unfollow' });
-      server.loadedOffset = null;
-      if (flush) server.write({ kind: 'flush' });
+      if (flush) {
+        server.write({ kind: 'flush' });
+        files.flush(true);
+      }
       replication.suspend();
     },
-    follow: (primary, unrelated) => {
-      if (unrelated) server.loadedOffset = null;
+    follow: (primary, unrelated, loadedAt) => {
+      if (!replication.following && loadedAt?.offset === replication.offset) replication.id = loadedAt.id;
       replication.step({ type: 'follow', primary, handingOver: false, unrelated });
     },
     detach: () => (replication.following ? replication.step({ type: 'detach' }) : replication.suspend()),
     link: () => {
       const { phase } = replication.state;
-      if (phase === 'connected') server.loadedOffset = null;
+      if (isLoadingSnapshot(replication.state)) return 'loading';
       if (phase === 'connect' || phase === 'none') return 'down';
-      return phase === 'connected' && server.isAofCurrent ? 'synced' : 'syncing';
+      return phase === 'connected' && files.isOnDisk ? 'synced' : 'syncing';
     },
-    fullSyncs: () => replication.fullSyncs,
     reconnect: () => replication.step({ type: 'reconnect' }),
-    present: (copyId) => {
+    startAcknowledging: (copyId) => {
       replication.copyId = copyId;
-      return true;
+      // Its primary may add it at any moment, and a crash may keep it from learning that.
+      if (hasAof(host.persistence) && host.recovered?.copy.kind !== 'complete')
+        throw new Error('a replica acknowledges with files that a restart would not find complete');
+    },
+    stopAcknowledging: () => {
+      replication.copyId = 0;
     },
     pauseWrites: (paused) => pause(server, paused),
     progress: () => ({ committed: replication.committed, lastWrite: replication.lastWrite }),
@@ -116,6 +133,13 @@ function dataPlane(server: SimServer): DataPlane {
       replication.required = clients;
     },
     abandonReplies: () => server.abandonReplies(),
+  };
+}
+
+function dataPlane(server: SimServer): DataPlane {
+  return {
+    ...server.shard.data,
+    flushesForeignCopy: true,
     deleteKeys: (slots) => server.sweep(slotsWithKeys(server, slots)),
     finishDeleting: () => server.finishSweeps(),
     mayLeaveShard: () => !server.migrations.importing,
@@ -125,30 +149,23 @@ function dataPlane(server: SimServer): DataPlane {
 }
 
 export function planeHost(server: SimServer): PlaneHost {
-  const { host } = server;
+  const file = new ControllerFile(
+    () => 'nodes.conf',
+    (text) => server.log(text),
+    simulatedDisk(server.host),
+  );
   return {
     data: dataPlane(server),
-    read: () => host.directory.controller && Buffer.concat(host.directory.controller),
-    rewrite: (saved) => {
-      if (!host.isDiskFull)
-        Object.assign(host.directory, { controller: [encodeSaved(saved)], controllerSynced: 1 });
-      return !host.isDiskFull;
-    },
-    append: (change, sync) => {
-      const { directory } = host;
-      if (host.isDiskFull || directory.controller === null || directory.controller.length > 150) return false;
-      directory.controller.push(encodeChange(change, sync));
-      if (sync) directory.controllerSynced = directory.controller.length;
-      return true;
-    },
-    remove: () => {
-      host.directory.controller = null;
-    },
-    trySaveNodes: () => saveNodes(server),
+    read: () => file.read(),
+    rewrite: (saved) => file.rewrite(saved),
+    append: (change, sync) => file.append(change, sync),
+    remove: () => file.remove(),
+    saveNodesWithin: (delay) => server.shard.saveConfWithin(delay),
     settle: () => server.settle(),
     settleSoon: () => server.after(0, () => {}),
     hasMigrations: () => server.migrations.importing || server.migrations.exporting,
     topologyChanged: () => {
+      server.shard.forgetLoad();
       // Without a controller the simulated primary replicates asynchronously.
       if (server.plane.controller === null) server.replication.required = [];
     },

@@ -1,0 +1,81 @@
+/** What a node that stops still waits for. It has announced that it is leaving, and the primary and the leader do the rest. */
+import type { Departure } from '../../shard/host.js';
+import { type NodeRecord, nodeOfVoter } from '../metadata/state.js';
+import { isVoteMovable } from '../metadata/voters.js';
+import type { Role } from './role.js';
+import type { Session } from './session.js';
+import type { Store } from './store.js';
+import { TICK } from './timing.js';
+import type { ControllerWorld } from './world.js';
+
+/** `brief`: waiting would spare the others a short delay. `needed`: it would keep a shard served, or a majority. */
+type Duties = 'none' | 'brief' | 'needed';
+
+const isFit = (node: NodeRecord | undefined): boolean => node?.health === 'up' && !node.description.leaving;
+
+export class NodeDeparture implements Departure {
+  /** The server is about to stop. */
+  isStopping = false;
+
+  constructor(
+    private readonly world: ControllerWorld,
+    private readonly store: Store,
+    private readonly session: Session,
+    private readonly role: Role,
+  ) {}
+
+  begin(failover: boolean): void {
+    const { leading } = this.role;
+    const [member] = leading?.inSyncReplicas ?? [];
+    this.isStopping = true;
+    // A replica that may not be promoted rules out only a failover that no operator has asked for.
+    if (failover && member !== undefined && leading!.successor === undefined) leading!.switchTo(member);
+  }
+
+  cancel(): void {
+    this.isStopping = false;
+  }
+
+  isDone(): boolean {
+    return this.#duties === 'none';
+  }
+
+  isNeeded(): boolean {
+    return this.#duties === 'needed';
+  }
+
+  get #duties(): Duties {
+    const { session, store, world } = this;
+    const { id, myself, myShard, state } = store;
+    if (!store.isRegistered || state.nodes.size === 1) return 'none';
+    // The leadership may be on its way to another voter.
+    if (!session.isConnected && world.now() - session.heardAt > 5 * TICK) return 'none';
+    const voters = state.voters.map((key) => state.nodes.get(nodeOfVoter(key)));
+    const isMajority = (counts: (node: NodeRecord | undefined) => boolean) =>
+      2 * voters.filter(counts).length > voters.length;
+    if (this.#hasRoleToHandOver || this.#hasVoteToHandOver)
+      return isMajority((node) => node?.health === 'up') ? 'needed' : 'brief';
+    if (!myself!.description.leaving || this.role.leading?.expectsReplica('connecting')) return 'brief';
+    if (store.raft.isLeader && state.nodes.size > 2 && voters.some(isFit)) return 'brief';
+    if (this.role.stance.kind !== 'replica') return 'none';
+    // Without a majority the primary cannot drop a candidate, so its writers get a moment to have that done first.
+    const blocksWrites =
+      myShard!.candidates.includes(id) && isFit(state.nodes.get(myShard!.primary)) && !isMajority(isFit);
+    return myShard!.inSync.includes(id) || blocksWrites ? 'brief' : 'none';
+  }
+
+  get #hasRoleToHandOver(): boolean {
+    const { leading } = this.role;
+    return (
+      leading !== null &&
+      (leading.isSwitching || leading.successor !== undefined || leading.expectsReplica('online'))
+    );
+  }
+
+  get #hasVoteToHandOver(): boolean {
+    const { myself, myShard, raft, state } = this.store;
+    if (!state.voters.includes(raft.key)) return false;
+    if (state.nodes.size > 2) return isVoteMovable(state, myself!, isFit);
+    return this.role.stance.kind === 'replica' && isFit(state.nodes.get(myShard!.primary));
+  }
+}

@@ -1,0 +1,134 @@
+/** A simulated server's disk and data files. The real counterparts are src/shard/disk.ts and src/persistence. */
+import { NO_RETENTION, type Retention, rdbMark } from '../../../src/shard/copy.js';
+import type { Disk } from '../../../src/shard/disk.js';
+import { type Change, examine, hasAof, type Snapshot } from './data.js';
+import type { Host } from './host.js';
+import type { SimServer } from './server.js';
+
+/** Holds the controller's file. */
+export function simulatedDisk(host: Host): Disk {
+  return {
+    read: () => host.directory.controller && Buffer.concat(host.directory.controller),
+    replace: (_, bytes) =>
+      host.diskCall((directory) => Object.assign(directory, { controller: [bytes], controllerSynced: 1 }))
+        ? null
+        : { step: 'write', reason: 'No space left on device' },
+    append: (_, bytes, sync) => {
+      const { controller } = host.directory;
+      if (controller === null || controller.length > 150 || !host.diskCall(() => controller.push(bytes)))
+        return false;
+      return (
+        !sync ||
+        host.diskCall((directory) => Object.assign(directory, { controllerSynced: controller.length }))
+      );
+    },
+    remove: () => {
+      host.directory.controller = null;
+    },
+  };
+}
+
+export class SimFiles {
+  /** The AOF is on, and has the present data as far as they are written. */
+  hasBase = false;
+  /** After the final save: the data file has every write. */
+  isFinal = false;
+  #unwritten: { change: Change; offset: number }[] = [];
+
+  constructor(private readonly server: SimServer) {}
+
+  get #host(): Host {
+    return this.server.host;
+  }
+
+  get current() {
+    return examine(this.#host.directory, this.#host.persistence);
+  }
+
+  get canWrite(): boolean {
+    return this.#unwritten.length === 0 || !this.#host.isDiskFull;
+  }
+
+  /** A restart would load the data of the last full sync, if it loads any. */
+  get isOnDisk(): boolean {
+    return this.hasBase || !hasAof(this.#host.persistence);
+  }
+
+  get retention(): Retention {
+    const { boot, persistence } = this.#host;
+    return !this.hasBase
+      ? NO_RETENTION
+      : persistence === 'always'
+        ? { kind: 'synced' }
+        : { kind: 'written', boot };
+  }
+
+  append(change: Change, offset: number): void {
+    if (this.hasBase && change.kind !== 'ping') this.#unwritten.push({ change, offset });
+  }
+
+  /** Returns whether all changes are written. */
+  flush(sync = this.#host.persistence === 'always'): boolean {
+    const { aof } = this.#host.directory;
+    if (!this.hasBase) return true;
+    if (this.#unwritten.length > 0)
+      this.#host.diskCall(() => aof!.changes.push(...this.#unwritten.splice(0)));
+    if (sync && aof!.synced < aof!.changes.length)
+      this.#host.diskCall(() => Object.assign(aof!, { synced: aof!.changes.length }));
+    return this.#unwritten.length === 0;
+  }
+
+  /** At the start. */
+  open(): void {
+    if (!hasAof(this.#host.persistence)) return;
+    this.hasBase = this.#host.directory.aof !== null;
+    if (this.hasBase) this.flush(true);
+    else if (!this.#writeBase()) this.rewriteSoon();
+  }
+
+  /** The old files stay, and a restart would load them. */
+  stopAof(): void {
+    this.hasBase = false;
+    this.#unwritten = [];
+  }
+
+  rewriteSoon(): void {
+    const { server } = this;
+    if (!hasAof(this.#host.persistence)) return;
+    server.after(server.simulation.random.between(1, 100), () => {
+      if (!server.replication.state.aofStopped && !this.#writeBase()) this.rewriteSoon();
+    });
+  }
+
+  #writeBase(): boolean {
+    const { server } = this;
+    if (this.#host.isDiskFull) return false;
+    const aof = { id: server.simulation.random.id(), base: server.snapshot(), changes: [], synced: 0 };
+    server.shard.fileWritten({ format: 'aof', id: aof.id, length: 0 });
+    this.#host.diskCall((directory) => Object.assign(directory, { aof }));
+    this.#unwritten = [];
+    server.shard.aofInstalled();
+    this.hasBase = true;
+    return true;
+  }
+
+  saveRdb(): boolean {
+    const { server } = this;
+    if (this.#host.persistence !== 'rdb' || !server.isLoaded || server.replication.discarded) return false;
+    const { id = '', offset = 0 } = server.shard.position ?? {};
+    server.shard.fileWritten(rdbMark(id));
+    return this.installRdb(id, { ...server.snapshot(), offset });
+  }
+
+  installRdb(id: string, snapshot: Snapshot): boolean {
+    const rdb = { id, snapshot, seal: this.server.simulation.random.id() };
+    return (
+      this.#host.persistence !== 'rdb' ||
+      this.#host.diskCall((directory) => Object.assign(directory, { rdb }))
+    );
+  }
+
+  finalSave(): void {
+    this.isFinal = !this.#host.isDiskFull && (this.hasBase ? this.flush(true) : this.saveRdb());
+  }
+}
