@@ -10,6 +10,10 @@ const MOST_VOTERS = 5;
 export interface ControllerState {
   /** Node IDs. */
   readonly voters: readonly string[];
+  /** How many the controller aims at. Null from release 0.3, which does not say. */
+  readonly wantedVoters: number | null;
+  /** What holds the node or its shard up, with the way to end that. */
+  readonly wait: string | null;
   /** Null while no majority of the voters is reachable. */
   readonly leader: string | null;
   /** Grows with each CLUSTER FAILOVER TAKEOVER that had no majority. */
@@ -21,13 +25,16 @@ export function parseController(info: Fields): ControllerState | null {
   if (info.durable_voters === undefined) return null;
   return {
     voters: info.durable_voters.split(',').filter((id) => id !== ''),
+    wantedVoters: info.durable_wanted_voters === undefined ? null : Number(info.durable_wanted_voters),
+    wait:
+      info.durable_waiting_for === undefined ? null : `${info.durable_waiting_for}. ${info.durable_advice}`,
     leader: info.durable_majority === '1' ? info.durable_leader! : null,
     generation: Number(info.durable_generation),
   };
 }
 
 /** The best informed of the nodes' reports: of the newest generation, and from a node that reaches the leader. */
-export function newestReport(reports: readonly (ControllerState | null)[]): ControllerState | null {
+export function newestReport<Report extends Pick<ControllerState, 'generation' | 'leader' | 'voters'>>(reports: readonly (Report | null)[]): Report | null {
   const [newest] = reports
     .filter((report) => report !== null)
     .sort(
@@ -47,7 +54,7 @@ export async function readController(members: readonly Member[]): Promise<Contro
   return newestReport(replies.map((reply) => parseController(parseInfo(String(reply)))));
 }
 
-/** The number of voters that the controller keeps in a cluster of that many nodes. */
+/** The most voters that the controller keeps in a cluster of that many nodes. */
 export function votersFor(nodes: number): number {
   if (nodes < MIN_VOTERS_FOR_FAILOVER) return 1;
   return nodes < MOST_VOTERS ? MIN_VOTERS_FOR_FAILOVER : MOST_VOTERS;

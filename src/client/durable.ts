@@ -1,6 +1,6 @@
 /** The state of `durable-replication` on the nodes of a cluster, as INFO reports it. */
 import { parseInfo } from '../base/info-text.js';
-import { type ControllerState, parseController, votersFor } from './controller.js';
+import { type ControllerState, MIN_VOTERS_FOR_FAILOVER, parseController, votersFor } from './controller.js';
 import type { Member } from './view.js';
 
 export interface DurableState {
@@ -85,10 +85,13 @@ export function syncProblems(nodes: readonly DurableNode[]): string[] {
 
 /** The reason why the controller does not yet have its leader and all the voters that `nodes` can give it, or null. */
 export function awaitedVoters(nodes: readonly DurableNode[]): string | null {
-  const wanted = votersFor(nodes.length);
   for (const { name, controller } of nodes) {
     if (controller === null) continue;
     if (controller.leader === null) return `${name} does not reach a majority of the voters`;
+    const wanted = Math.min(
+      votersFor(nodes.length),
+      Math.max(MIN_VOTERS_FOR_FAILOVER, controller.wantedVoters ?? Infinity),
+    );
     const voters = nodes.filter(({ id }) => controller.voters.includes(id));
     // A change of voters passes through an even number.
     if (voters.length < wanted || controller.voters.length % 2 === 0)

@@ -1,6 +1,8 @@
 /** A group as the section Group of INFO describes it. */
+
 import { type Fields, infoRows } from '../base/info-text.js';
-import { votersFor } from './controller.js';
+import { type Site, voterCount } from '../controller/metadata/domains.js';
+import type { Placement } from './exposures.js';
 
 export interface GroupNode {
   readonly id: string;
@@ -13,6 +15,7 @@ export interface GroupNode {
   readonly inSync: boolean;
   readonly isVoter: boolean;
   readonly offset: number;
+  readonly site: Site;
 }
 
 export interface GroupState {
@@ -20,6 +23,8 @@ export interface GroupState {
   /** ok, forming, down or error */
   readonly state: string;
   readonly reason: string | null;
+  /** The safest way to end what the node waits for. */
+  readonly advice: string | null;
   /** Why failover is manual. */
   readonly manual: string | null;
   /** Null while this node knows of no primary that serves. */
@@ -42,12 +47,14 @@ export function parseGroup(info: Fields): GroupState | null {
       inSync: row.in_sync === '1',
       isVoter: row.voter === '1',
       offset: Number(row.offset),
+      site: { zone: row.zone ?? '', machine: row.machine ?? row.ip! },
     }),
   );
   return {
     name: info.group_name,
     state: info.group_state!,
     reason: info.group_reason ?? null,
+    advice: info.group_advice ?? null,
     manual: info.group_failover_reason ?? null,
     primary: nodes.find(({ id }) => id === info.group_primary) ?? null,
     term: Number(info.group_term ?? 0),
@@ -67,10 +74,23 @@ export function problemsOf({ reason, nodes, hasMajority }: GroupState): string[]
   return problems;
 }
 
+const sitesOf = (nodes: readonly GroupNode[]): Site[] => nodes.map(({ site }) => site);
+
+export function placementOf({ nodes }: GroupState): Placement {
+  const copies = sitesOf(nodes.filter(({ role }) => role !== 'witness'));
+  return {
+    all: sitesOf(nodes),
+    voters: sitesOf(nodes.filter(({ isVoter }) => isVoter)),
+    shards: [{ name: 'the data', copies, remedy: 'Run a data node elsewhere.' }],
+  };
+}
+
 /** The group has `count` nodes and all its voters, and no problem. */
 export function isComplete(group: GroupState, count: number): boolean {
   const voters = group.nodes.filter(({ isVoter }) => isVoter).length;
   return (
-    group.nodes.length >= count && voters === votersFor(group.nodes.length) && problemsOf(group).length === 0
+    group.nodes.length >= count &&
+    voters === voterCount(sitesOf(group.nodes)) &&
+    problemsOf(group).length === 0
   );
 }

@@ -12,7 +12,7 @@ import { compareSettings } from '../../client/settings.js';
 import { ClusterView, type Member } from '../../client/view.js';
 import { SLOTS } from '../../cluster/wire/wire.js';
 import type { Context } from './context.js';
-import { repairPlacement, showPlacement } from './placement.js';
+import { repairPlacement, showExposures, showPlacement } from './placement.js';
 import { showDurable } from './show-durable.js';
 
 export interface CheckOptions {
@@ -36,7 +36,8 @@ export function runCheck(context: Context, seed: Address, options: CheckOptions)
     const moves = await showPlacement(context, view);
     const isSound =
       errors.length === 0 && strays.length === 0 && settingsMatch && durabilityProblems.length === 0;
-    if (!options.repairPlacement || moves.length === 0) return isSound;
+    if (!options.repairPlacement || moves.length === 0)
+      return (await showExposures(context, view, moves)) && isSound;
     if (!isSound || view.absent.length > 0)
       throw new ToolError(
         'No replica was moved. Every node must answer, and the cluster must have no errors.',

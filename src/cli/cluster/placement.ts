@@ -1,15 +1,23 @@
 /** Where the nodes run, and whether replicas would be safer with other primaries: `check` and its --repair-placement. */
+
+import { readController } from '../../client/controller.js';
 import { ToolError } from '../../client/errors.js';
+import { describeExposures } from '../../client/exposures.js';
 import { readSetting } from '../../client/info.js';
 import { counted } from '../../client/node-state.js';
 import { peerAddress } from '../../client/peer-address.js';
 import type { ClusterView, Member } from '../../client/view.js';
+import { domainOf, type Site } from '../../controller/metadata/domains.js';
 import type { Context } from './context.js';
 import { improvePlaces, type Sites } from './plan-replicas.js';
 import { waitForDurability, waitForReplicas, waitForSync } from './waiting.js';
 
 /** Automatic replica migration may undo a move while a shard has no replica. The move is then repeated. */
 const MAX_PASSES = 3;
+
+interface NodeSites extends Sites<Member> {
+  readonly siteOf: (node: Member) => Site;
+}
 
 export interface Move {
   readonly replica: Member;
@@ -22,23 +30,18 @@ export interface Move {
  * @param peers as for peerAddress()
  * @throws NodeError
  */
-export async function readSites(
-  nodes: readonly Member[],
-  peers: readonly Member[] = [],
-): Promise<Sites<Member>> {
-  const hosts = new Map<string, string>();
-  const zones = new Map<string, string>();
+export async function readSites(nodes: readonly Member[], peers: readonly Member[] = []): Promise<NodeSites> {
+  const sites = new Map<string, Site>();
   const read = async (node: Member): Promise<void> => {
     const zone = (await readSetting(node.connection, 'availability-zone')) ?? '';
-    const name =
+    const machine =
       (await readSetting(node.connection, 'machine-name')) || (await peerAddress(node, peers)).host;
-    // Hosts in different zones may have the same name.
-    const host = JSON.stringify([zone, name]);
-    hosts.set(node.id, host);
-    zones.set(host, zone);
+    sites.set(node.id, { zone, machine });
   };
   await Promise.all(nodes.map(read));
-  return { hostOf: ({ id }) => hosts.get(id)!, zoneOf: (host) => zones.get(host)! };
+  const siteOf = ({ id }: Member) => sites.get(id)!;
+  const zones = new Map([...sites.values()].map((site) => [domainOf(site, 'machine'), site.zone]));
+  return { siteOf, hostOf: (node) => domainOf(siteOf(node), 'machine'), zoneOf: (host) => zones.get(host)! };
 }
 
 /** The moves that spread the shards best. Each shard keeps its number of replicas. */
@@ -89,6 +92,30 @@ export async function showPlacement({ report }: Context, view: ClusterView): Pro
       `Moving ${counted(moves.length, 'replica')} would spread the shards better. Run "kvasir cluster check --repair-placement".`,
     );
   return moves;
+}
+
+/** Returns false if a durable cluster would not survive a loss that it could. `moves` are those of showPlacement(). */
+export async function showExposures(
+  { report }: Context,
+  view: ClusterView,
+  moves: readonly Move[],
+): Promise<boolean> {
+  const { members } = view;
+  const controller = view.absent.length === 0 ? await readController(members) : null;
+  if (controller === null) return true;
+  const { siteOf } = await readSites(members, members);
+  const shards = view.primaries
+    .filter((primary) => primary.slots.count > 0 && moves.some(({ to }) => to === primary))
+    .map((primary) => ({
+      name: `the shard of ${primary.name}`,
+      copies: [primary, ...view.replicasOf(primary.id)].map(siteOf),
+      remedy: 'Run "kvasir cluster check --repair-placement".',
+    }));
+  const voters = members.filter(({ id }) => controller.voters.includes(id)).map(siteOf);
+  const { errors, warnings } = describeExposures({ all: members.map(siteOf), voters, shards });
+  for (const text of warnings) report.warning(text);
+  for (const text of errors) report.error(text);
+  return errors.length === 0;
 }
 
 /** Moves one replica at a time, and waits for its sync. @throws ToolError */

@@ -73,6 +73,7 @@ async function showController(
       (node.controller.leader === null || node.controller.generation < generation)
     )
       report.warning(`${node.name} does not reach the controller's leader.`);
+    else if (node.controller?.wait) report.warning(`${node.name}: ${node.controller.wait}.`);
   }
   // A node that loads its data is reported as not in force, and its copy cannot be compared yet.
   if (view.absent.length === 0 || (await isAnyLoading(view))) return [];

@@ -1,9 +1,11 @@
 /** `kvasir group status` */
+
 import { parseInfo } from '../../base/info-text.js';
 import { formatAddress } from '../../client/address.js';
 import { Connection } from '../../client/connection.js';
 import { ToolError } from '../../client/errors.js';
-import { type GroupNode, type GroupState, parseGroup, problemsOf } from '../../client/group.js';
+import { describeExposures } from '../../client/exposures.js';
+import { type GroupNode, type GroupState, parseGroup, placementOf, problemsOf } from '../../client/group.js';
 import type { Endpoint } from '../access.js';
 import type { Report } from '../cluster/screen.js';
 
@@ -36,8 +38,11 @@ export async function runStatus(report: Report, endpoint: Endpoint): Promise<boo
       `${describeNode(node)}${node.role === 'witness' ? '' : `, offset ${node.offset}`}, ID ${node.id}`,
     );
   warnIfManual(report, group);
-  const problems = problemsOf(group);
+  const { errors, warnings } = describeExposures(placementOf(group));
+  for (const warning of warnings) report.warning(warning);
+  const problems = [...problemsOf(group), ...errors];
   for (const problem of problems) report.error(problem);
+  if (group.advice !== null) report.line(`${group.advice}.`);
   if (problems.length === 0) report.ok('Every node is up and in sync.');
   return problems.length === 0;
 }

@@ -24,7 +24,11 @@ export function GroupCard({ info }: { info: Fields }): VNode | null {
   const nodes = infoRows(info, 'group_node').map(([, node]) => node);
   return (
     <Card title={`Group ${info.group_name}`}>
-      {info.group_reason !== undefined && <Notice tone="bad">No primary: {info.group_reason}.</Notice>}
+      {info.group_reason !== undefined && (
+        <Notice tone="bad">
+          No primary: {info.group_reason}. {info.group_advice}
+        </Notice>
+      )}
       {info.group_failover === 'manual' && (
         <Notice tone="warn">Failover is manual: {info.group_failover_reason}.</Notice>
       )}

@@ -243,7 +243,7 @@ export class ControllerNode implements HostedNode {
     this.session.update(isLoaded ? role.report : NO_REPORT);
     if (isLoaded) {
       this.#registration.update(isLeaving, this.operations.isTakingOver);
-      this.meeting.update();
+      if (!this.operations.isResetting) this.meeting.update();
       if (role.stance.kind === 'primary') this.moves.update();
       this.#replicaMigration.followLastSlots();
       this.operations.update(() => this.#registration.describe(isLeaving));

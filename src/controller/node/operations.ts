@@ -34,6 +34,11 @@ export class Operations {
     private readonly end: (ending: Ending) => void,
   ) {}
 
+  /** A MEET from before CLUSTER RESET must not bring the node back. */
+  get isResetting(): boolean {
+    return this.#reset !== null;
+  }
+
   get isBusy(): boolean {
     return (this.#takeover ?? this.#reset) !== null || !this.parts.commands.isEmpty;
   }

@@ -84,7 +84,7 @@ export class Router {
     switch (message.type) {
       case 'meet':
       case 'met':
-        if (registration.isLoaded) meeting.met(connection, envelope, message.rank);
+        if (registration.isLoaded && !operations.isResetting) meeting.met(connection, envelope, message.rank);
         return true;
       case 'join':
         meeting.join(connection, message.image);

@@ -7,7 +7,7 @@ import { type Description, nodeOfVoter } from '../metadata/state.js';
 import type { Peers } from './peers.js';
 import type { Session } from './session.js';
 import type { Store } from './store.js';
-import { commandTimeout } from './timing.js';
+import { commandTimeout, electionTimeout } from './timing.js';
 import type { ControllerWorld } from './world.js';
 
 /** How long other nodes have to answer, in ms. */
@@ -36,10 +36,14 @@ export class Takeover {
   /** Returns true once the request can be made. */
   update(description: Description): boolean {
     const { store, world } = this;
-    if (store.myself === undefined || this.session.heardAt > this.#began) return true;
+    if (store.myself === undefined) return true;
     const { voters } = store.state;
     const hasMajority =
       voters.filter((key) => this.#answered.has(nodeOfVoter(key))).length * 2 > voters.length;
+    const { heardAt, isConnected } = this.session;
+    // A leader that has lost its majority goes on answering until it notices.
+    if (isConnected && heardAt > this.#began)
+      return hasMajority || heardAt > this.#began + 3 * electionTimeout(world.settings.nodeTimeout);
     // A majority that answers will elect a leader.
     if (world.now() - this.#began < (hasMajority ? commandTimeout(world.settings.nodeTimeout) : SURVEY))
       return false;

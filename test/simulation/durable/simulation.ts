@@ -69,6 +69,7 @@ export class Simulation {
       (id) => this.hosts.find((one) => one.id === id)?.name ?? id.slice(0, 6),
     );
     this.lines.push(`${Math.floor(this.clock.now - 2 ** 40)} ${host?.name ?? '**'} ${named}`);
+    if (process.env.KVASIR_SIMULATION_LOG) process.stderr.write(`${this.lines.at(-1)}\n`);
   }
 
   newIp(): string {

@@ -31,7 +31,9 @@ test.each(['reachable', 'cut off'])(
     const third = join(simulation, primary);
     simulation.untilSettled();
     primary.server.deliver(() => primary.node.store.raft.transferTo(third.node.store.raft.key));
-    simulation.until('the new leader', () => replica.node.session.leader === third.id);
+    simulation.until('the new leader', () =>
+      [primary, replica].every(({ node }) => node.session.isConnected && node.session.leader === third.id),
+    );
     const twin = simulation.addHost();
     twin.directory = backup;
     if (leaderIs === 'cut off') {

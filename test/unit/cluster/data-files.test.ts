@@ -1,7 +1,6 @@
 /** What a node says about its files and its offset. After a restart, that decides whose data the shard keeps. */
 import { describe, expect, test } from 'vitest';
 import { DataFiles } from '../../../src/cluster/data-files.js';
-import { replicationPlane } from '../../../src/cluster/data-plane.js';
 import { OTHER_SHARD, USED_STANDALONE } from '../../../src/cluster/durability.js';
 
 const SYNCED = 'aof-synced';
@@ -44,8 +43,6 @@ function server(saved: string | null = SYNCED, settings: Record<string, unknown>
     },
     native: {
       cluster: { hasKeys: () => state.hasKeys },
-      aof: { loadedOffset: () => 50 },
-      replication: { setOffset: (offset: number) => (replication.history.offset = offset) },
     },
     ...{ aof, rdb, replication },
     topology: () => state.topology,
@@ -67,36 +64,6 @@ function server(saved: string | null = SYNCED, settings: Record<string, unknown>
 }
 
 describe('under the controller', () => {
-  test("a copy has its AOF's offset until it has synchronized, and the core continues from that", () => {
-    const { state, files, synchronize } = server();
-    expect(files.assessLoad().intact).toBe(true);
-    expect([files.copyOffset, state.replication.history.offset]).toEqual([50, 50]);
-    synchronize(70);
-    expect(files.copyOffset).toBe(70);
-  });
-
-  test.each([OTHER_SHARD, null])('a copy recorded as %s counts only once its new state is saved', (saved) => {
-    const { state, files } = server(saved);
-    const presented: number[] = [];
-    const native = { durable: { setCopyId: (id: number) => presented.push(id) } };
-    const plane = replicationPlane({ ...state, native, dataFiles: files } as never, () => {});
-    state.replication.replicaSide.dataAge = 0;
-    plane.present(7);
-    expect([presented, files.durability]).toEqual([[], SYNCED]);
-    expect(plane.present(7)).toBe(false);
-    files.saved();
-    expect([plane.present(7), presented]).toEqual([true, [7]]);
-  });
-
-  test('a copy ID is withdrawn while a save is pending', () => {
-    const { state, files } = server(null);
-    const presented: number[] = [];
-    const native = { durable: { setCopyId: (id: number) => presented.push(id) } };
-    files.update();
-    replicationPlane({ ...state, native, dataFiles: files } as never, () => {}).present(0);
-    expect([files.isSavePending, presented]).toEqual([true, [0]]);
-  });
-
   test.each([
     [SYNCED, null],
     [OTHER_SHARD, OTHER_SHARD],
@@ -127,34 +94,17 @@ describe('under the controller', () => {
     expect(files.assessLoad().intact).toBe(false);
   });
 
-  test('an RDB file that stands in for a missing AOF has its own offset, and is not complete', () => {
+  test('an RDB file that stands in for a missing AOF is not complete', () => {
     const { state, files } = server();
     state.aof.foundAtStart = false;
     state.rdb.loader.foundAtStart = true;
-    state.replication.clusterOffset = 30;
-    expect(files.assessLoad()).toMatchObject({ intact: false, isPrefix: false });
-    expect(files.copyOffset).toBe(30);
+    expect(files.verdict).toBe('incomplete');
   });
 
   test('a clean shutdown without keys does not vouch for files that are gone', () => {
     const { state, files } = server('clean-shutdown-aof-empty');
     state.hasKeys = state.aof.foundAtStart = false;
     expect(files.assessLoad().intact).toBe(false);
-  });
-
-  test.each<[string, string, (one: ReturnType<typeof server>) => unknown]>([
-    ['files of another shard', OTHER_SHARD, () => {}],
-    ['data of the previous shard', SYNCED, ({ files }) => files.shardChanged()],
-    [
-      'data that a full sync has discarded',
-      SYNCED,
-      ({ state }) => (state.replication.replicaSide.discarded = true),
-    ],
-  ])('%s have no offset', (_, saved, event) => {
-    const one = server(saved);
-    one.files.assessLoad();
-    event(one);
-    expect(one.files.copyOffset).toBe(0);
   });
 
   test('DEBUG RESTART does not vouch for files that lack writes', () => {

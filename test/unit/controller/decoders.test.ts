@@ -1,7 +1,9 @@
 /** The decoders of the controller's messages and file, on valid, torn, damaged and mistyped input. */
+
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { describe, expect, test } from 'vitest';
 import { ControllerFile } from '../../../src/cluster/controller-file.js';
 import { decodeFrame, encodeFrame, frameKind } from '../../../src/cluster/durable/frames.js';
@@ -12,6 +14,7 @@ import { found } from '../../../src/controller/metadata/cluster-rules.js';
 import type { LogEntry, ShardRecord } from '../../../src/controller/metadata/state.js';
 import type { Envelope, Message } from '../../../src/controller/node/messages.js';
 import { replay, type SavedChange } from '../../../src/controller/node/saved.js';
+import { storeLocal } from '../../../src/controller/stored-copy.js';
 import { frameOf, placesIn } from '../../simulation/durable/senseless-messages.js';
 import { Random } from '../../simulation/random.js';
 import { temporaryDirectory } from '../../support/tool-process.js';
@@ -210,15 +213,23 @@ describe('the file', () => {
   });
 
   test('refuses fields of a wrong type, and another format, despite a valid checksum', () => {
-    for (const saved of mistyped(SAVED)) expect(decodeSaved(encodeSaved(saved))).toBeNull();
+    const decode = (format, value) => {
+      const text = `${format} ${JSON.stringify(value)}`;
+      return decodeSaved(
+        Buffer.from(`${createHash('sha256').update(text).digest('hex').slice(0, 16)} ${text}\n`),
+      );
+    };
+    const stored = { ...SAVED, local: storeLocal(SAVED.local) };
+    expect(decode('controller-1', stored)).not.toBeNull();
+    for (const saved of mistyped(stored))
+      if (!isDeepStrictEqual(saved?.local, { ...stored.local, files: undefined }))
+        expect(decode('controller-1', saved)).toBeNull();
     const wrong = { ...CHANGES[0]!, applied: [entry(-1)] };
     expect(decodeSaved(Buffer.concat([LINES[0]!, encodeChange(wrong, true)]))).toEqual({
       saved: SAVED,
       isDamaged: true,
     });
-    const text = `controller-2 ${JSON.stringify(SAVED)}`;
-    const sum = createHash('sha256').update(text).digest('hex').slice(0, 16);
-    expect(decodeSaved(Buffer.from(`${sum} ${text}\n`))).toBeNull();
+    expect(decode('controller-2', stored)).toBeNull();
   });
 
   describe('on disk', () => {

@@ -90,7 +90,7 @@ describe('joining a group', () => {
 
   test("keeps the data of a member that has lost the controller's file as an incomplete copy", () => {
     const saved = newcomer(data('i', 5), { node: 'a', cluster }).hear([member]);
-    expect(saved!.local.copy).toEqual({ shard: 'B', term: 0, since: 0, complete: false });
+    expect(saved!.local.copy).toEqual({ kind: 'partial', shard: 'B', term: 0, since: 0 });
   });
 
   test.each([

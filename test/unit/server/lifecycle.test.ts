@@ -307,7 +307,7 @@ describe('supervision', () => {
 
 test.each([
   [false, 1000],
-  [true, 11_000],
+  [true, 10_000],
 ])('a departure that another node needs (%s) lasts up to %d ms', (isNeeded, longest) => {
   const departure = { begin: () => {}, isDone: () => false, isNeeded: () => isNeeded, cancel: () => {} };
   let hasExited = false;
