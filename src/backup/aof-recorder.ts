@@ -68,7 +68,8 @@ export class AofRecorder implements Recorder {
   }
 
   #startChain(): void {
-    const files = this.#context.aof.paths;
+    const { aof } = this.#context;
+    const files = aof.hasBase ? aof.paths : null;
     if (files === null) return;
     const baseFormat = files.base?.toString().endsWith('.rdb') ? 'rdb' : 'aof';
     const chain = this.#context.startChain({ baseFormat, snapshotIntervalMs: null });

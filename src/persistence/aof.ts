@@ -22,7 +22,6 @@ import {
   loadAofNow,
   type RdbPart,
 } from './aof-load.js';
-import type { AofFile } from './aof-manifest.js';
 import { type AofObserver, type AofPaths, AofStore, type BaseFormat, type BaseWatcher } from './aof-store.js';
 import { error, monotonicSeconds, type ReplyEffect, replyOf, status } from './effects.js';
 import { hasData, sizeOf } from './file-contents.js';
@@ -127,10 +126,6 @@ export class AppendOnlyFile {
     };
   }
 
-  get paths(): AofPaths | null {
-    return this.#store.paths;
-  }
-
   watchBase(watcher: BaseWatcher): void {
     this.#store.baseWatcher = watcher;
   }
@@ -154,12 +149,9 @@ export class AppendOnlyFile {
     return this.#state.mode === 'waiting' && this.#state.lastOk;
   }
 
-  /** The files that restore the current data. Null unless `hasBase`. */
-  get paths(): { base: Buffer | null; increments: Buffer[] } | null {
-    if (!this.hasBase) return null;
-    const { files, manifest } = this.#store;
-    const pathOf = ({ name }: AofFile): Buffer => files.absolute(files.inside(name));
-    return { base: manifest.base && pathOf(manifest.base), increments: manifest.increments.map(pathOf) };
+  /** The files of the manifest. They restore the current data only if `hasBase`. */
+  get paths(): AofPaths | null {
+    return this.#store.paths;
   }
 
   observe(observer: AofObserver | null): void {

@@ -36,6 +36,8 @@ interface Route extends Destination {
   dialled?: BusAddress;
   /** The process that has answered on the connection. */
   process: string | null;
+  /** The node's process that we have last heard from. A new one ends the backoff. */
+  lastProcess?: string;
   /** The connections in a row that got no answer. It selects the next address. */
   failures: number;
   notBefore: number;
@@ -122,7 +124,7 @@ export class Peers {
     const own = this.#outbound.get(connection);
     if (own !== undefined) {
       if (own.node === '' && own.address !== null) this.learn(from, own.address);
-      own.process = process;
+      own.process = own.lastProcess = process;
       own.askedAt = null;
       return;
     }
@@ -130,15 +132,18 @@ export class Peers {
     const record = this.store.state.nodes.get(from);
     if (record === undefined) return;
     this.learn(from, { ip: ip || connection.peerIp, busPort });
-    // Our connection may lead to a dead process, or to a copy of the node.
     const route = this.#routes.get(from);
-    if (
-      route?.connection &&
-      route.process !== null &&
-      route.process !== process &&
-      record.process === process
-    )
+    if (route === undefined) return;
+    // Our connection may lead to a dead process, or to a copy of the node.
+    const isNew = route.process === null && route.lastProcess !== process;
+    const isReplaced = route.process !== null && route.process !== process && record.process === process;
+    if (route.connection !== null && (isReplaced || (isNew && route.lastProcess !== undefined)))
       this.close(route.connection);
+    if (isNew) {
+      route.failures = this.#learned.has(from) ? 1 : 0;
+      route.notBefore = 0;
+    }
+    route.lastProcess = process;
   }
 
   /** The node may be at this address. If it does not answer at its recorded one, that is tried next. */

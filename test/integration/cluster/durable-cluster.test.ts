@@ -102,7 +102,11 @@ describe('a cluster with durable-replication', () => {
     await append(primary, 'a');
     signal(replica, 'SIGSTOP');
     await crash(primary);
-    await shows(primary, 'durable_reason', 'waiting for an in-sync replica to take over');
+    await shows(
+      primary,
+      'durable_reason',
+      `waiting for 127.0.0.1:${replica.server.port}, which may have newer data`,
+    );
     expect(((await primary.client.send('GET', KEY)) as RespError).message).toMatch(/^CLUSTERDOWN/);
     expect(((await primary.client.send('FLUSHALL')) as RespError).message).toMatch(/^CLUSTERDOWN/);
     expect(await primary.client.send('PUBLISH', 'news', 'x')).toBe(0);
@@ -118,7 +122,11 @@ describe('a cluster with durable-replication', () => {
     signal(replica, 'SIGSTOP');
     await shows(primary, 'durable_in_sync_replicas', 0);
     await crash(primary);
-    await shows(primary, 'durable_reason', 'waiting for an in-sync replica to take over');
+    await shows(
+      primary,
+      'durable_reason',
+      `waiting for 127.0.0.1:${replica.server.port}, which may have newer data`,
+    );
     signal(replica, 'SIGCONT');
     await holds(replica, ['a']);
   });
