@@ -52,6 +52,8 @@ export class Acl {
   readonly #subscribable = new Map<string, string>();
   #requirepass: string;
   #requirepassWins = false;
+  /** The configuration has a `user default` line. */
+  #hasDefaultLine = false;
 
   constructor(options: AclOptions) {
     this.#options = options;
@@ -71,6 +73,27 @@ export class Acl {
     if (password === this.#requirepass && !user.flags.includes('nopass')) return;
     this.#requirepass = password;
     this.#put(this.#withRequirepass(user.clone()));
+    this.#warnOfStoredPassword();
+  }
+
+  #warnOfStoredPassword(): void {
+    const { config, log } = this.#options;
+    const hasFile = config.str('aclfile') !== '';
+    if (this.#requirepassWins || !(hasFile || this.#hasDefaultLine)) return;
+    log.warning(
+      `A stored 'user default' line overrides requirepass at the next start. Run ${hasFile ? 'ACL SAVE' : 'CONFIG REWRITE'} to keep the new password.`,
+    );
+  }
+
+  /** The default user is what `requirepass` alone makes it. */
+  get #isDefaultImplied(): boolean {
+    const implied = this.#withRequirepass(User.standard(this.#context));
+    return this.#users.get(DEFAULT_USER)!.describe() === implied.describe();
+  }
+
+  /** Anyone may run any command. */
+  get isUnrestricted(): boolean {
+    return this.#requirepass === '' && this.#isDefaultImplied;
   }
 
   #withRequirepass(user: User): User {
@@ -106,6 +129,7 @@ export class Acl {
     const [conflict] = findConflicts(declared, file);
     if (conflict !== undefined) throw new AclFatal(conflict);
     this.#requirepassWins = declared.requirepassWins ?? false;
+    this.#hasDefaultLine = declared.users.some(({ name }) => name === DEFAULT_USER);
     this.#roles = this.#build('role', declared.roles, (name) => new Role(name, this.#context));
     const users = this.#build('user', declared.users, (name) => new User(name, this.#context));
     for (const user of users.values()) {
@@ -269,6 +293,20 @@ export class Acl {
   readonly lines = {
     users: (): string[] => this.all().map((user) => user.describe()),
     roles: (): string[] => this.allRoles().map((role) => role.describe()),
+  };
+
+  /**
+   * The lines for CONFIG REWRITE. A node of a group adds no `user default` line that only repeats `requirepass`, because it
+   * would override a later edit of that. A line that exists may be in an included file, so it is always written.
+   */
+  readonly configLines = {
+    ...this.lines,
+    users: (): string[] => {
+      this.#hasDefaultLine ||= this.#options.config.str('failover-group') === '' || !this.#isDefaultImplied;
+      return this.all()
+        .filter(({ name }) => name !== DEFAULT_USER || this.#hasDefaultLine)
+        .map((user) => user.describe());
+    },
   };
 
   fileText(): string {

@@ -27,7 +27,7 @@ export function configSetCommand({ server, client }: CommandCall, args: string[]
 }
 
 export function configRewriteCommand({ server }: CommandCall): Reply {
-  return configRewrite(server.config, server.acl.lines);
+  return configRewrite(server.config, server.acl.configLines);
 }
 
 export function configResetStatCommand({ server }: CommandCall): Reply {

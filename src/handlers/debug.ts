@@ -99,7 +99,7 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
   'config-rewrite-force-all': {
     argc: [2, 2],
     run: ({ server }) => {
-      const error = rewriteConfig(server.config, { ...server.acl.lines, force: true });
+      const error = rewriteConfig(server.config, { ...server.acl.configLines, force: true });
       return error === null ? OK : new ErrorReply(`ERR CONFIG-REWRITE-FORCE-ALL failed: ${error}`);
     },
     help: `CONFIG-REWRITE-FORCE-ALL
@@ -416,7 +416,7 @@ function restart(gracefully: boolean, help: string): Subcommand {
       const delay = args[2] === undefined ? 0 : integer(args[2]);
       if (delay === undefined) return NOT_AN_INTEGER;
       if (gracefully && server.config.file !== null) {
-        const error = rewriteConfig(server.config, server.acl.lines);
+        const error = rewriteConfig(server.config, server.acl.configLines);
         if (error !== null) {
           server.log.warning(`Can't restart: configuration rewrite process failed: ${error}`);
           return NOT_RESTARTED;

@@ -1,6 +1,8 @@
 /** The password of the bus, in groups and in durable clusters. */
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { connect } from 'node:tls';
 import { expect, onTestFinished, test } from 'vitest';
 import { parseInfo } from '../../../src/base/info-text.js';
@@ -164,4 +166,28 @@ test('without a plain port, the bus and replication use TLS, so a node needs a c
   onTestFinished(() => void bus.destroy());
   await once(bus, 'secureConnect');
   expect(bus.authorized).toBe(true);
+});
+
+test('CONFIG REWRITE does not pin the old password, and keeps a default user with rules of its own', async () => {
+  const node = await GroupNode.create();
+  const file = join(node.directory, 'kvasir.conf');
+  const restartWith = async (password: string) => {
+    await node.kill();
+    await node.start(groupOptions([node]));
+    node.password = password;
+    expect(await node.send('AUTH', password)).toBe('OK');
+  };
+  node.config = file;
+  writeFileSync(file, 'requirepass old\n');
+  await restartWith('old');
+  expect(await node.send('CONFIG', 'REWRITE')).toBe('OK');
+  writeFileSync(file, readFileSync(file, 'utf8').replace(/requirepass .*/, 'requirepass new'));
+  await restartWith('new');
+  expect(await node.send('AUTH', 'old')).not.toBe('OK');
+
+  await node.send('ACL', 'SETUSER', 'default', '>second');
+  await node.send('CONFIG', 'REWRITE');
+  await restartWith('second');
+  await node.send('CONFIG', 'SET', 'requirepass', 'third');
+  await node.process!.logged(/Run CONFIG REWRITE to keep the new password/);
 });
