@@ -8,6 +8,8 @@ export interface GroupNode {
   readonly id: string;
   readonly host: string;
   readonly port: number;
+  /** `port`, unless the node has a TLS port beside it. */
+  readonly tlsPort: number;
   /** primary, replica or witness */
   readonly role: string;
   /** up, gone or failed */
@@ -42,6 +44,7 @@ export function parseGroup(info: Fields): GroupState | null {
       id: row.id!,
       host: row.ip!,
       port: Number(row.port),
+      tlsPort: Number(row.tls_port ?? row.port),
       role: row.role!,
       health: row.health!,
       inSync: row.in_sync === '1',

@@ -1,16 +1,21 @@
 /** Declares the `kvasir group …` commands. */
 import { type Command, Option } from 'commander';
+import type { Address } from '../../client/address.js';
 import {
   type AccessOptions,
   addAccessOptions,
+  type Endpoint,
   endpointOf,
   parseServer,
   withAskedPassword,
 } from '../access.js';
-import { count, port, positive } from '../arguments.js';
+import { address, count, port, positive } from '../arguments.js';
 import type { StartOptions } from '../cluster/local/layout.js';
 import { processScreen, Report, type Screen } from '../cluster/screen.js';
 import { runTool } from '../exit-code.js';
+import { runCall } from './call.js';
+import { runFailover } from './failover.js';
+import { type RestartOptions, runRestart } from './restart.js';
 import { runStatus } from './status.js';
 
 export function addGroupCommand(program: Command, screen: Screen = processScreen): void {
@@ -42,14 +47,46 @@ export function addGroupCommand(program: Command, screen: Screen = processScreen
       ),
     );
 
-  addAccessOptions(
-    group.command('status').description('show the nodes; exit with 1 if one is down or not in sync'),
-  )
+  const add = (name: string, description: string) =>
+    addAccessOptions(group.command(name).description(description)).option(
+      '--timeout <ms>',
+      'timeout for connecting and for the reply',
+      positive,
+      10_000,
+    );
+  const run = (server: string, given: AccessOptions, tool: (seed: Endpoint) => Promise<boolean>) =>
+    runTool(screen.err, async () =>
+      tool(endpointOf(await withAskedPassword({ ...parseServer(server), ...given }))),
+    );
+
+  add('status', 'show the nodes; exit with 1 if one is down or not in sync')
     .argument('[host:port]', 'any node, or its URL', '127.0.0.1:6379')
-    .option('--timeout <ms>', 'timeout for connecting and for the reply', positive, 10_000)
-    .action((server: string, given: AccessOptions) =>
-      runTool(screen.err, async () =>
-        runStatus(report, endpointOf(await withAskedPassword({ ...parseServer(server), ...given }))),
-      ),
+    .action((server: string, given: AccessOptions) => run(server, given, (seed) => runStatus(report, seed)));
+
+  add('failover', 'hand the primary role to a replica, without losing a write')
+    .argument('<host:port>', 'any node, or its URL')
+    .option('--to <host:port>', 'the replica to promote (default: the best one)', address)
+    .action((server: string, { to, ...given }: AccessOptions & { to?: Address }) =>
+      run(server, given, (seed) => runFailover(report, seed, to)),
+    );
+
+  add('restart', 'restart the nodes one by one, the primary last and after a switchover')
+    .argument('<host:port>', 'any node, or its URL')
+    .requiredOption(
+      '--command <command>',
+      'shell command that restarts a node; {host}, {port}, {id} and {pid} are replaced',
+    )
+    .option('--wait <seconds>', 'how long the command, and then the node, may take', positive, 600)
+    .option('-y, --yes', 'do not ask for confirmation')
+    .option('--dry-run', 'only show the plan')
+    .action((server: string, given: AccessOptions & RestartOptions) =>
+      run(server, given, (seed) => runRestart(report, seed, given)),
+    );
+
+  add('call', 'run a command on every node')
+    .argument('<host:port>', 'any node, or its URL')
+    .argument('<command...>', 'the command; put -- before it if an argument starts with a dash')
+    .action((server: string, words: string[], given: AccessOptions) =>
+      run(server, given, (seed) => runCall(report, seed, words)),
     );
 }

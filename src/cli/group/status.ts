@@ -2,21 +2,44 @@
 
 import { parseInfo } from '../../base/info-text.js';
 import { formatAddress } from '../../client/address.js';
-import { Connection } from '../../client/connection.js';
+import { type Argument, Connection, type Value } from '../../client/connection.js';
 import { ToolError } from '../../client/errors.js';
 import { describeExposures } from '../../client/exposures.js';
 import { type GroupNode, type GroupState, parseGroup, placementOf, problemsOf } from '../../client/group.js';
 import type { Endpoint } from '../access.js';
 import type { Report } from '../cluster/screen.js';
 
-/** @throws ToolError */
-export async function readGroup({ address, access }: Endpoint): Promise<GroupState> {
+/** Uses a new connection, because a failover closes those of the primary. @throws NodeError */
+export async function ask({ address, access }: Endpoint, ...args: Argument[]): Promise<Value> {
   const connection = await Connection.open(address, access);
-  const info = await connection.ask(['INFO', 'group']).finally(() => connection.close());
-  const group = parseGroup(parseInfo(`${info}`));
+  return connection.ask(args).finally(() => connection.close());
+}
+
+/** @throws ToolError */
+export async function readGroup(endpoint: Endpoint): Promise<GroupState> {
+  const group = parseGroup(parseInfo(`${await ask(endpoint, 'INFO', 'group')}`));
   if (group === null)
-    throw new ToolError(`${connection.name} is not in a group. Start it with --failover-group.`);
+    throw new ToolError(
+      `${formatAddress(endpoint.address)} is not in a group. Start it with --failover-group.`,
+    );
   return group;
+}
+
+/** The group, and how to reach each node, by its ID. @throws ToolError */
+export async function readMembers(
+  seed: Endpoint,
+): Promise<{ group: GroupState; endpoints: Map<string, Endpoint> }> {
+  const group = await readGroup(seed);
+  if (group.nodes.length === 0)
+    throw new ToolError(`${formatAddress(seed.address)} is not in the group yet: ${group.reason}.`);
+  const { access } = seed;
+  const endpoints = new Map(
+    group.nodes.map(({ id, host, port, tlsPort }) => [
+      id,
+      { address: { host, port: access.tls ? tlsPort : port }, access },
+    ]),
+  );
+  return { group, endpoints };
 }
 
 export function describeNode(node: GroupNode): string {

@@ -7,6 +7,7 @@ import { parse } from 'yaml';
 import { packageRoot } from '../../../src/base/package-root.js';
 import { Config } from '../../../src/config/config.js';
 import { loadConfig, parseArguments } from '../../../src/config/file.js';
+import { startGroup } from '../../support/group.js';
 import { httpClient } from '../../support/http.js';
 import { Kubernetes, PASSWORD } from '../../support/kubernetes.js';
 import { freePort } from '../../support/kvasir.js';
@@ -99,6 +100,46 @@ test('kvasir group start runs a group, and keeps its data and shape', async () =
     code: 1,
     stderr: expect.stringContaining('holds a group with --replicas 1'),
   });
+});
+
+test('kvasir group failover switches, and kvasir group call reaches every node', async () => {
+  const [primary, seed, target] = await startGroup();
+  const run = (tool: string, ...args: string[]) =>
+    new ToolProcess([...KVASIR, 'group', tool, seed!.address, ...args]).exited;
+  expect(await run('failover', '--to', primary!.address)).toMatchObject({ code: 1 });
+  expect(await run('failover', '--to', target!.address)).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining(`${target!.address} is the primary`),
+  });
+  expect(await target!.send('SET', 'a', 1)).toBe('OK');
+  expect(await run('call', 'PING')).toMatchObject({ code: 0 });
+  await primary!.kill();
+  expect(await run('call', 'CONFIG', 'SET', 'hz', '11')).toMatchObject({
+    code: 1,
+    stdout: expect.stringContaining(primary!.address),
+  });
+  for (const node of [seed, target]) expect(await node!.send('CONFIG', 'GET', 'hz')).toEqual(['hz', '11']);
+});
+
+test('kvasir group restart restarts the primary last, and refuses a group with a node down', async () => {
+  const nodes = await startGroup(3, '--save', '');
+  const primary = nodes[0]!;
+  const restart = () =>
+    new ToolProcess([...KVASIR, 'group', 'restart', primary.address, '--yes', '--command', 'kill {pid}'])
+      .exited;
+  await primary.send('SET', 'a', 1);
+  const order: unknown[] = [];
+  const supervised = nodes.map(async (node) => {
+    await node.process!.exited;
+    if (node.log.includes('Received SIGTERM')) await node.start();
+    order.push(node);
+  });
+  expect(await restart()).toMatchObject({ code: 0, stdout: expect.stringContaining('is the primary') });
+  await Promise.all(supervised);
+  expect(order[2]).toBe(primary);
+  expect(await primary.send('GET', 'a')).toBe('1');
+  await nodes[1]!.kill();
+  expect(await restart()).toMatchObject({ code: 1, stdout: '' });
 });
 
 test('the StatefulSet forms a group, which outlives new addresses and a lost volume', async () => {
