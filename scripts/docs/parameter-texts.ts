@@ -206,6 +206,9 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
     'failover-witness': 'Kvasir only. Vote, but hold no data.',
     'failover-port': "Kvasir only. Port that leads to the primary's `port`; 0 for none.",
     'failover-tls-port': "Kvasir only. Port that leads to the primary's `tls-port`; 0 for none.",
+    'failover-sentinel-port':
+      'Kvasir only. Port on which the node is a Sentinel, without access to data; 0 for none.',
+    'failover-sentinel-password': 'Kvasir only. Password of `failover-sentinel-port`; empty for none.',
   },
   Cluster: {
     'cluster-enabled': 'Run as a cluster node.',

@@ -2,7 +2,13 @@
 
 import type { Config } from './config.js';
 
-const GROUP_ONLY = ['failover-peers', 'failover-witness', 'failover-port', 'failover-tls-port'] as const;
+const GROUP_ONLY = [
+  'failover-peers',
+  'failover-witness',
+  'failover-port',
+  'failover-tls-port',
+  'failover-sentinel-port',
+] as const;
 
 /** A former primary would go on acknowledging its clients' writes, and a replica with other data could be promoted. */
 export const NO_WRITABLE_REPLICAS = 'failover-group cannot be combined with replica-read-only no';

@@ -333,6 +333,8 @@ export const parameters = [
   bool('failover-witness', false, IMMUTABLE | HIDDEN),
   int('failover-port', 0, 65535, 0, IMMUTABLE | HIDDEN),
   int('failover-tls-port', 0, 65535, 0, IMMUTABLE | HIDDEN),
+  int('failover-sentinel-port', 0, 65535, 0, IMMUTABLE | HIDDEN),
+  bytes('failover-sentinel-password', null, SENSITIVE | HIDDEN),
   special('failover-peers', peerList, HIDDEN),
   text('failover-group', null, IMMUTABLE | HIDDEN, { valid: groupName }),
 

@@ -17,7 +17,7 @@ const MAX_NODES = 16;
 const RESERVED_OPTIONS: readonly string[] = [
   ...FILE_OPTIONS,
   ...['port', 'tls-port', 'cluster-port', 'unixsocket', 'bind', 'cluster-enabled', 'replicaof'],
-  ...['failover-group', 'failover-peers', 'failover-witness', 'failover-tls-port'],
+  ...['failover-group', 'failover-peers', 'failover-witness', 'failover-tls-port', 'failover-sentinel-port'],
 ];
 
 /** All other options go to every node, except `http-port` and `failover-port`, which go to the first. */

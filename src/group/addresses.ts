@@ -1,6 +1,7 @@
 /** The address of a node that a client is told. */
 import { isIP } from 'node:net';
 import type { Config } from '../config/config.js';
+import { integer, record } from '../controller/guards.js';
 import type { NodeRecord } from '../controller/metadata/state.js';
 import type { Address } from '../replication/replica-types.js';
 
@@ -26,6 +27,14 @@ export function clientAddress(
     host: name || (ipv6 ? announced.clientIpv6 : announced.clientIpv4) || ip,
     port: tls ? secure || plain : plain || secure,
   };
+}
+
+/** A group's addition to a node's description, which the controller passes on unread. */
+const hasSentinelPort = record<{ sentinelPort: number }>({ sentinelPort: integer(1, 65535) });
+
+export function sentinelAddress(config: Config, node: NodeRecord, transport: Transport): Address {
+  const { host, port } = clientAddress(config, node, transport);
+  return { host, port: hasSentinelPort(node.description) ? node.description.sentinelPort : port };
 }
 
 /** For messages that have no single client. */

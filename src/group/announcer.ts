@@ -9,7 +9,7 @@ import { dataShard } from './roster.js';
 export class Announcer {
   /** "host port" of the last primary; '' before the first. */
   #primary = '';
-  /** Whether each replica, by "host port", was in sync. */
+  /** Whether each replica, by "host port", counted as up. */
   #replicas = new Map<string, boolean>();
 
   constructor(
@@ -17,11 +17,11 @@ export class Announcer {
     private readonly publish: (channel: string, message: string) => void,
   ) {}
 
-  update({ node, primary }: Member): void {
+  update({ node, readers, announcedPrimary: primary }: Member): void {
     if (primary === null) return;
     const name = this.config.str('failover-group');
     const { state } = node.store;
-    const { nodes, inSync } = dataShard(state)!;
+    const { nodes } = dataShard(state)!;
     // A message has one port for all subscribers. As with Sentinel, it is the one on which the nodes replicate.
     const transport = { ...PLAIN, tls: this.config.bool('tls-replication') };
     const addressOf = (one: NodeRecord) => {
@@ -32,7 +32,7 @@ export class Announcer {
     const known = this.#replicas;
     const others = nodes.filter((id) => id !== primary.id);
     this.#primary = now;
-    this.#replicas = new Map(others.map((id) => [addressOf(state.nodes.get(id)!), inSync.includes(id)]));
+    this.#replicas = new Map(others.map((id) => [addressOf(state.nodes.get(id)!), readers.has(id)]));
     if (before === '') return;
     if (before !== now) this.publish('+switch-master', `${name} ${before} ${now}`);
     for (const [address, isUp] of this.#replicas) {

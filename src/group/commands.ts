@@ -13,8 +13,8 @@ import { clientAddress, type Transport } from './addresses.js';
 import type { Member } from './member.js';
 import { Newcomer } from './newcomer.js';
 import type { GroupPlane } from './plane.js';
-import { dataShard } from './roster.js';
-import { SentinelReplies } from './sentinel.js';
+import { dataShard, hasSuccessor } from './roster.js';
+import { SentinelReplies, sentinelInfo, UNKNOWN_PRIMARY } from './sentinel.js';
 import { obstacleOf } from './status.js';
 import { describeRefusal } from './texts.js';
 
@@ -42,16 +42,29 @@ export class GroupCommands {
     private readonly log: Log,
   ) {}
 
+  /** Null: close the connection. */
+  sentinelOnDataPort(args: readonly string[], client: Transport): Reply {
+    const port = this.config.int('failover-sentinel-port');
+    // StackExchange.Redis takes a server that lists primaries for a Sentinel.
+    if (port !== 0 && /^(masters|primaries)$/i.test(args[1]!))
+      return new ErrorReply(`ERR This is a data port. The Sentinel port is ${port}.`);
+    const reply = this.sentinel(args, client);
+    return reply === UNKNOWN_PRIMARY ? null : reply;
+  }
+
+  sentinelInfo(sections: readonly string[], client: Transport): Reply {
+    return sentinelInfo(this.config, this.host.plane.id, this.#repliesFor(client), sections);
+  }
+
   sentinel(args: readonly string[], client: Transport): Reply {
     const { member, id } = this.host.plane;
     const subcommand = asciiLower(args[1]!);
-    const primary = this.host.isStalled ? null : (member?.primary ?? null);
-    const replies = member && new SentinelReplies(this.config, member, primary, client);
+    const replies = this.#repliesFor(client);
     if (subcommand === 'myid') return id;
     if (subcommand === 'masters' || subcommand === 'primaries')
       return replies === null ? [] : [replies.primary()];
     const isOurs = args[2] === this.config.str('failover-group');
-    if (subcommand.startsWith('get-')) return isOurs && replies !== null ? replies.address() : NULL_ARRAY;
+    if (subcommand.startsWith('get-')) return isOurs ? (replies?.address() ?? UNKNOWN_PRIMARY) : NULL_ARRAY;
     if (!isOurs) return NO_SUCH_GROUP;
     if (member === null || replies === null) return this.#notAMember;
     switch (subcommand) {
@@ -126,6 +139,14 @@ export class GroupCommands {
     if (this.#isLeaving) this.host.release();
   }
 
+  #repliesFor(client: Transport): SentinelReplies | null {
+    const { isStalled, plane } = this.host;
+    const { member } = plane;
+    return (
+      member && new SentinelReplies(this.config, member, isStalled ? null : member.announcedPrimary, client)
+    );
+  }
+
   get #notAMember(): Reply {
     return new ErrorReply(`ERR This node is not in the group yet: ${obstacleOf(this.host.plane)}.`);
   }
@@ -147,13 +168,8 @@ export class GroupCommands {
     const { primary, leading } = member;
     if (!session.isConnected) return new ErrorReply('NOQUORUM A failover needs a majority of the voters.');
     if (leading?.isSwitching) return new ErrorReply('INPROG Failover already in progress');
-    const isFit = (id: string) => {
-      const { health, description } = store.state.nodes.get(id)!;
-      return id !== primary?.id && health === 'up' && !description.noFailover && !description.leaving;
-    };
-    const hasSuccessor =
-      leading === null ? dataShard(store.state)!.inSync.some(isFit) : leading.successor !== undefined;
-    if (primary === null || !hasSuccessor) return new ErrorReply(`NOGOODSLAVE ${NO_REPLICA}`);
+    const canSwitch = leading === null ? hasSuccessor(store.state) : leading.successor !== undefined;
+    if (primary === null || !canSwitch) return new ErrorReply(`NOGOODSLAVE ${NO_REPLICA}`);
     if (leading !== null) leading.switchTo(leading.successor!.id);
     else peers.send(primary.id, { type: 'switch-over' });
     this.host.settleSoon();

@@ -32,6 +32,7 @@ import { digestOf, holdingsOf, holdsData, versionOf } from './holdings.js';
 import { GroupPlane } from './plane.js';
 import { PrimaryPort } from './primary-port.js';
 import { isWitness } from './roster.js';
+import { SentinelPort } from './sentinel-port.js';
 import { groupSettings } from './settings.js';
 import type { Holdings } from './standing.js';
 import { groupFields, obstacleOf } from './status.js';
@@ -45,6 +46,8 @@ const TRANSPORTS = [false, true].flatMap((tls) => [false, true].map((ipv6) => ({
 
 export interface GroupDependencies extends Omit<ClusterDependencies, 'port' | 'fatal' | 'slotsLeaving'> {
   passwordsOf: PasswordsOf;
+  /** Anyone may run any command. */
+  isUnrestricted(): boolean;
 }
 
 /**
@@ -63,6 +66,7 @@ export class Group {
   readonly #sockets: BusSockets;
   readonly #announcer: Announcer;
   readonly #ports: PrimaryPort[] = [];
+  #sentinelPort: SentinelPort | null = null;
   /** The directory was a member's at the start. */
   readonly #wasMember: boolean;
   #settings: GroupSettings;
@@ -110,6 +114,7 @@ export class Group {
       log.notice(`${channel} ${message}`);
       const bytes = Buffer.from(channel + message, 'latin1');
       native.cluster.publish(bytes, 0, channel.length, bytes.length, false);
+      this.#sentinelPort?.publish(channel, message);
     });
     this.#checkKind();
     if (!config.wasLoaded('repl-diskless-sync-delay')) config.derive('repl-diskless-sync-delay', '0');
@@ -125,7 +130,7 @@ export class Group {
       if (this.hasLeft) return;
       if (names.includes('requirepass')) this.#followPassword(true);
       if (names.includes('replicaof')) this.#deriveReplicaOf();
-      if (names.includes('bind')) for (const port of this.#ports) port.rebind();
+      if (names.includes('bind')) for (const port of [...this.#ports, this.#sentinelPort]) port?.rebind();
       this.#settings = groupSettings(config, this.#busPort);
       if (this.isControlled && this.dataFiles.configured(names)) this.host.saveConf();
       this.host.configured(names);
@@ -203,6 +208,11 @@ export class Group {
       this.#ports.push(port);
       await port.listen(config.int(name));
     }
+    if (config.int('failover-sentinel-port') !== 0) {
+      const isProtected = () => this.#isProtected && config.str('failover-sentinel-password') === '';
+      this.#sentinelPort = new SentinelPort({ ...this.#deps, commands: this.commands, isProtected });
+      await this.#sentinelPort.listen(config.int('failover-sentinel-port'));
+    }
     if (this.host.isClosed) return this.close();
     this.#busPort = busPort;
     this.#settings = groupSettings(config, busPort);
@@ -246,7 +256,7 @@ export class Group {
   close(): void {
     this.host.close();
     this.#sockets.end();
-    for (const port of this.#ports) port.close();
+    for (const port of [...this.#ports, this.#sentinelPort]) port?.close();
   }
 
   /** Makes a newcomer an ordinary server for good. */
@@ -263,6 +273,8 @@ export class Group {
     config.assign('failover-witness', 'no');
     config.assign('failover-port', '0');
     config.assign('failover-tls-port', '0');
+    config.assign('failover-sentinel-port', '0');
+    config.assign('failover-sentinel-password', '');
     this.close();
   }
 
@@ -352,8 +364,7 @@ export class Group {
     if (member === null) return this.#isOrdinary ? null : 'not in a group yet';
     if (member.node.isLeaving) return 'cannot write its files';
     if (member.primary === null) return obstacleOf(this.plane) ?? 'no primary';
-    const { id, myShard } = member.node.store;
-    return myShard!.inSync.includes(id) ? null : 'syncing';
+    return this.#settings.isWitness || this.isPrimary || member.readers.has(this.plane.id) ? null : 'syncing';
   }
 
   infoFields(): InfoField[] {
@@ -419,7 +430,7 @@ export class Group {
     if (this.#isLoaded && member !== null) this.dataFiles.update();
     this.#writeMap();
     if (member !== null) this.#announcer.update(member);
-    const primary = member?.primary?.description;
+    const primary = member?.announcedPrimary?.description;
     for (const port of this.#ports)
       port.leadTo(
         primary?.ip ? { host: primary.ip, port: port.isTls ? primary.tlsPort : primary.tcpPort } : null,

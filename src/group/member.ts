@@ -7,12 +7,14 @@ import { ControllerNode } from '../controller/node/controller-node.js';
 import type { Envelope, Message } from '../controller/node/messages.js';
 import type { Primary } from '../controller/node/primary.js';
 import type { Saved } from '../controller/node/saved.js';
+import { failureTimeout } from '../controller/node/timing.js';
 import type { ControllerSettings, ControllerWorld, DataPlane } from '../controller/node/world.js';
 import { describeNotice } from '../controller/texts.js';
 import type { PrimaryNode } from '../replication/replica-types.js';
 import { NO_RETENTION } from '../shard/copy.js';
 import type { GroupLinks } from './links.js';
-import { dataShard, replacedNode, whyFailoverIsManual } from './roster.js';
+import { Readers } from './readers.js';
+import { dataShard, hasSuccessor, replacedNode, usableVoters, whyFailoverIsManual } from './roster.js';
 import type { Standing } from './standing.js';
 import { GROUP_TERMS } from './texts.js';
 import type { GroupWorld } from './world.js';
@@ -59,6 +61,12 @@ const NO_DATA: DataPlane = {
 
 export class Member {
   readonly node: ControllerNode;
+  readonly readers = new Readers(
+    () => this.world.now(),
+    (id) => this.#mayBeLinked(id),
+  );
+  /** When the primary last sent something on the bus. */
+  #primaryHeardAt = Number.NEGATIVE_INFINITY;
   /** While a new group waits for its nodes: how many it expects, and until when. */
   #opening: { readonly nodes: number; readonly until: number } | null = null;
   #isPausedByRole = false;
@@ -119,16 +127,45 @@ export class Member {
     return store.copy.kind === 'complete' || this.world.data.link() === 'synced';
   }
 
-  /** The primary to which this node sends clients; null while it does not know of one that serves. */
+  /** Null until this node has its role, and while it does not know of a primary that serves. */
   get primary(): NodeRecord | null {
     const { session, store } = this.node;
     const shard = dataShard(store.state);
     if (!store.isRegistered || !shard?.led) return null;
     const primary = store.state.nodes.get(shard.primary)!;
     if (primary.id === store.id) return this.leading?.hasLease ? primary : null;
-    const isLinked = this.node.role.stance.kind === 'replica' && this.world.data.link() === 'synced';
+    // The replication link outlives a partition by repl-timeout.
+    const isHeard =
+      this.world.now() - this.#primaryHeardAt <= failureTimeout(this.world.settings.nodeTimeout);
+    const isLinked =
+      isHeard && this.node.role.stance.kind === 'replica' && this.world.data.link() === 'synced';
     const isInformed = this.world.now() - session.heardAt <= this.world.settings.nodeTimeout;
     return primary.health === 'up' && (session.isConnected || isInformed || isLinked) ? primary : null;
+  }
+
+  /** The primary to which this node sends clients. It learns that from the controller even while it loads its data. */
+  get announcedPrimary(): NodeRecord | null {
+    const { session, store } = this.node;
+    if (store.isRegistered) return this.primary;
+    const shard = dataShard(store.state);
+    if (!session.isConnected || store.myself === undefined || !shard?.led) return null;
+    const primary = store.state.nodes.get(shard.primary)!;
+    return primary.id !== store.id && primary.health === 'up' ? primary : null;
+  }
+
+  /** Why the group would not survive the loss of its primary now, or null. */
+  get failoverObstacle(): string | null {
+    const { session, store } = this.node;
+    const { state } = store;
+    const lasting = whyFailoverIsManual(state);
+    if (lasting !== null) return lasting;
+    if (!session.isConnected) return 'no majority of voters answers';
+    const primary = this.announcedPrimary;
+    if (primary === null) return 'the group has no primary';
+    const left = usableVoters(state).filter(({ id }) => id !== primary.id).length;
+    if (2 * left <= state.voters.length)
+      return `the loss of the primary would leave ${left} of ${state.voters.length} voters`;
+    return hasSuccessor(state) ? null : 'no replica that may be promoted is up and in sync';
   }
 
   get primaryNode(): PrimaryNode {
@@ -145,11 +182,16 @@ export class Member {
     this.#applyPause();
   }
 
+  heardFrom(id: string): void {
+    if (id === this.node.store.myShard?.primary) this.#primaryHeardAt = this.world.now();
+  }
+
   received(link: Link, envelope: Envelope): void {
     const { node } = this;
     const { cluster, from, message } = envelope;
     if (REFUSED.includes(message.type)) return;
     node.received(link, envelope);
+    this.heardFrom(from);
     if (message.type !== 'switch-over' || cluster !== node.store.state.header.cluster) return;
     const successor = this.leading?.successor;
     if (successor === undefined || !node.store.state.nodes.has(from) || this.leading!.isSwitching) return;
@@ -174,6 +216,7 @@ export class Member {
   settle(): void {
     this.#forgetReplacedNode();
     this.node.settle();
+    this.readers.update(this.node.store.state);
     this.#proceedOpening();
     this.#warnIfManual();
   }
@@ -182,6 +225,13 @@ export class Member {
     this.#opening = null;
     this.node.end();
     this.#applyPause();
+  }
+
+  /** Only the two ends of a replication link know its state. */
+  #mayBeLinked(id: string): boolean {
+    const { data } = this.world;
+    if (id === this.node.store.id) return data.link() === 'synced';
+    return this.leading === null || data.replicas().some(({ nodeId, online }) => online && nodeId === id);
   }
 
   #applyPause(): void {

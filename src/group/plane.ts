@@ -238,6 +238,7 @@ export class GroupPlane {
     if (theirs.joins === cluster) {
       member.admit(theirs);
     } else if (theirs.cluster === cluster && id !== store.id) {
+      member.heardFrom(id);
       peers.learn(id, { ip: description.ip || link.peerIp, busPort: description.busPort });
     } else if (
       peer !== undefined &&

@@ -2,88 +2,36 @@
  * `failover-port` and `failover-tls-port`: relay each connection to the current primary. The bytes pass unchanged, so the
  * primary itself checks passwords, ACLs and TLS certificates.
  */
-import { connect, createServer, isIP, type Server, type Socket } from 'node:net';
-import type { ErrorBoundary } from '../base/error-boundary.js';
+import { connect, isIP, type Socket } from 'node:net';
 import { useRealTicks, withRealTicks } from '../base/real-ticks.js';
-import { listenOnAll } from '../cluster/listen.js';
-import type { Config } from '../config/config.js';
 import type { Address } from '../replication/replica-types.js';
+import {
+  DENIED,
+  FAREWELL,
+  hangUp,
+  isLoopback,
+  Listener,
+  type PortDependencies,
+  plainIp,
+  TOO_MANY,
+} from './listener.js';
 
-const TASK = 'the port that leads to the primary';
-/** How long the last replies of a former primary may take, in ms. */
-const FAREWELL = 250;
 /** How much of a waiting client's input is read, in bytes. The end of its connection shows only after its input. */
 const READ_AHEAD = 64 * 1024;
-const DENIED =
-  '-DENIED Running in protected mode because protected mode is enabled and no password is set for the default user.\r\n';
 const NO_PRIMARY = '-MASTERDOWN The group has no primary that this node can reach.\r\n';
-const TOO_MANY = '-ERR max number of clients reached\r\n';
 
-export interface PrimaryPortDependencies {
-  readonly config: Config;
-  readonly boundary: ErrorBoundary;
-  /** Protected mode is in effect. */
-  isProtected(): boolean;
-}
-
-const plainIp = (address: string | undefined): string => (address ?? '').replace(/^::ffff:/, '');
-const isLoopback = (ip: string): boolean => ip.startsWith('127.') || ip === '::1';
-
-export class PrimaryPort {
-  #servers: Server[] = [];
+export class PrimaryPort extends Listener {
   #target: Address | null = null;
-  #port = 0;
-  /** The last opening of the listeners. */
-  #opening: Promise<unknown> = Promise.resolve();
-  #isClosed = false;
   /** Each client that is relayed, with its connection to the primary. */
   readonly #relayed = new Map<Socket, Socket>();
   /** Each client that waits for a primary, with the function that ends its wait. */
   readonly #waiting = new Map<Socket, () => void>();
 
   constructor(
-    private readonly deps: PrimaryPortDependencies,
+    deps: PortDependencies,
     readonly isTls: boolean,
-  ) {}
-
-  /** @throws ServerError */
-  listen(port: number): Promise<void> {
-    this.#port = port;
-    const opened = this.#opening.then(() => this.#open());
-    this.#opening = opened.catch(() => {});
-    return opened;
-  }
-
-  /** Moves the listeners to the addresses in `bind`. Connections stay. */
-  rebind(): void {
-    this.listen(this.#port).catch(() =>
-      this.deps.config.log(
-        'warning',
-        `Port ${this.#port} does not lead to the primary at every address of bind.`,
-      ),
-    );
-  }
-
-  async #open(): Promise<void> {
-    const { boundary, config } = this.deps;
-    const port = this.#port;
-    this.#stopListening();
-    await listenOnAll(config, port, 'failover', async (host) => {
-      if (this.#isClosed) return null;
-      const server = createServer({ noDelay: true, allowHalfOpen: true, keepAlive: true }, (client) =>
-        boundary.run(
-          TASK,
-          () => client.destroy(),
-          () => this.#accept(useRealTicks(client)),
-        ),
-      );
-      this.#servers.push(server.unref());
-      return new Promise((resolve) => {
-        server.on('error', resolve);
-        for (const event of ['listening', 'close']) server.once(event, () => resolve(null));
-        withRealTicks(() => server.listen({ host, port, ipv6Only: host.includes(':') }));
-      });
-    });
+  ) {
+    super(deps, 'the port that leads to the primary');
   }
 
   /** Ends the connections with a former primary, and connects the clients that wait. */
@@ -95,17 +43,12 @@ export class PrimaryPort {
     if (target !== null) for (const client of this.#waiting.keys()) this.#relay(client, target);
   }
 
-  close(): void {
-    this.#isClosed = true;
-    this.#stopListening();
+  override close(): void {
+    super.close();
     for (const client of [...this.#relayed.keys(), ...this.#waiting.keys()]) client.destroy();
   }
 
-  #stopListening(): void {
-    for (const server of this.#servers.splice(0)) server.close();
-  }
-
-  #accept(client: Socket): void {
+  protected accept(client: Socket): void {
     const { config } = this.deps;
     client.unref().on('error', () => client.destroy());
     if (!isLoopback(plainIp(client.remoteAddress)) && this.deps.isProtected()) {
@@ -148,8 +91,7 @@ export class PrimaryPort {
   /** A TLS client cannot read a reply before its handshake. */
   #refuse(client: Socket, error: string): void {
     this.#waiting.get(client)?.();
-    client.resume().end(this.isTls ? '' : error);
-    setTimeout(() => client.destroy(), FAREWELL).unref();
+    hangUp(client, this.isTls ? '' : error);
   }
 
   #relay(client: Socket, { host, port }: Address): void {

@@ -19,7 +19,7 @@ export function isVoter({ voters }: Metadata, { id, description }: NodeRecord): 
   return voters.includes(voterKey(id, description.file));
 }
 
-/** Why no other node would take over if the primary's host were lost, or null. */
+/** Why no other node would take over from a lost primary even if all were healthy, or null. */
 export function whyFailoverIsManual(state: Metadata): string | null {
   const shard = dataShard(state);
   if (state.voters.length < 3) return 'the group has fewer than three voters';
@@ -27,6 +27,21 @@ export function whyFailoverIsManual(state: Metadata): string | null {
   return others.some((id) => !state.nodes.get(id)!.description.noFailover)
     ? null
     : 'the group has no replica that may be promoted';
+}
+
+const isUsable = ({ health, description }: NodeRecord): boolean => health === 'up' && !description.leaving;
+
+export function usableVoters(state: Metadata): NodeRecord[] {
+  return [...state.nodes.values()].filter((node) => isVoter(state, node) && isUsable(node));
+}
+
+/** A replica could be promoted now. */
+export function hasSuccessor(state: Metadata): boolean {
+  const { inSync, primary } = dataShard(state)!;
+  return inSync.some((id) => {
+    const node = state.nodes.get(id)!;
+    return id !== primary && isUsable(node) && !node.description.noFailover;
+  });
 }
 
 /** A node that is down, has no write that others lack, and whose address or name now belongs to another node. */

@@ -1,10 +1,16 @@
 /** The replies to the SENTINEL subcommands that only read. Every node of the group counts as a Sentinel. */
-import { ErrorReply, NULL_ARRAY, type Reply, Status } from '../base/reply.js';
+
+import { asciiLower } from '../base/bytes.js';
+import { ErrorReply, NullArray, type Reply, Status, Verbatim } from '../base/reply.js';
+import { KVASIR_VERSION, REDIS_VERSION, VALKEY_VERSION } from '../base/version.js';
 import type { Config } from '../config/config.js';
 import type { NodeRecord } from '../controller/metadata/state.js';
-import { clientAddress, type Transport } from './addresses.js';
+import { clientAddress, sentinelAddress, type Transport } from './addresses.js';
 import type { Member } from './member.js';
-import { dataShard, isVoter, whyFailoverIsManual } from './roster.js';
+import { dataShard, usableVoters } from './roster.js';
+
+/** The connection is closed instead, where possible. Some clients believe a null reply, and ask no other node. */
+export const UNKNOWN_PRIMARY = new NullArray();
 
 type Fields = Record<string, string | number>;
 
@@ -29,9 +35,8 @@ export class SentinelReplies {
     return this.#state.nodes.get(dataShard(this.#state)!.primary)!;
   }
 
-  /** Null makes a client ask the next node. */
   address(): Reply {
-    if (this.serving === null) return NULL_ARRAY;
+    if (this.serving === null) return UNKNOWN_PRIMARY;
     const { host, port } = clientAddress(this.config, this.serving, this.client);
     return [host, `${port}`];
   }
@@ -52,15 +57,27 @@ export class SentinelReplies {
     });
   }
 
-  /** A replica that is not in sync counts as down, so that clients do not read from it. */
+  /** The group's line in INFO. */
+  summary(): string {
+    const { host, port } = clientAddress(this.config, this.#recorded, this.client);
+    return [
+      `name=${this.config.str('failover-group')}`,
+      `status=${this.serving === null ? 'odown' : 'ok'}`,
+      `address=${host}:${port}`,
+      `slaves=${dataShard(this.#state)!.nodes.length - 1}`,
+      `sentinels=${this.#state.nodes.size}`,
+    ].join();
+  }
+
+  /** A replica from which clients should not read counts as down. */
   replicas(): Reply {
-    const { nodes, inSync, primary } = dataShard(this.#state)!;
+    const { nodes, primary } = dataShard(this.#state)!;
     const { host, port } = clientAddress(this.config, this.#recorded, this.client);
     return nodes
       .filter((id) => id !== primary)
       .map((id) => {
         const node = this.#state.nodes.get(id)!;
-        const isUp = node.health === 'up' && inSync.includes(id);
+        const isUp = this.member.readers.has(id);
         return mapOf({
           ...this.#instance(node, isUp ? 'slave' : 'slave,s_down'),
           'role-reported': 'slave',
@@ -80,18 +97,14 @@ export class SentinelReplies {
         mapOf({
           ...this.#instance(node, node.health === 'up' ? 'sentinel' : 'sentinel,s_down,disconnected'),
           name: node.id,
+          port: sentinelAddress(this.config, node, this.client).port,
         }),
       );
   }
 
   quorum(): Reply {
-    const state = this.#state;
-    const usable = [...state.nodes.values()].filter(
-      (node) => isVoter(state, node) && node.health === 'up',
-    ).length;
-    const problem = this.member.node.session.isConnected
-      ? whyFailoverIsManual(state)
-      : 'no majority of voters answers';
+    const usable = usableVoters(this.#state).length;
+    const problem = this.member.failoverObstacle;
     return problem === null
       ? new Status(`OK ${usable} usable Sentinels. Quorum and failover authorization can be reached`)
       : new ErrorReply(`NOQUORUM Failover is not automatic: ${problem}.`);
@@ -108,4 +121,39 @@ export class SentinelReplies {
       'down-after-milliseconds': this.config.int('cluster-node-timeout'),
     };
   }
+}
+
+/** INFO on `failover-sentinel-port`. A newcomer has no `replies`. */
+export function sentinelInfo(
+  config: Config,
+  id: string,
+  replies: SentinelReplies | null,
+  wanted: readonly string[],
+): Reply {
+  const sections: Record<string, Fields> = {
+    Server: {
+      redis_version: REDIS_VERSION,
+      server_name: 'valkey',
+      valkey_version: VALKEY_VERSION,
+      kvasir_version: KVASIR_VERSION,
+      redis_mode: 'sentinel',
+      server_mode: 'sentinel',
+      run_id: id,
+      tcp_port: config.int('failover-sentinel-port'),
+    },
+    Sentinel: {
+      sentinel_masters: Number(replies !== null),
+      sentinel_tilt: 0,
+      ...(replies && { master0: replies.summary() }),
+    },
+  };
+  const names = wanted.length === 0 ? ['default'] : wanted.map(asciiLower);
+  const texts = Object.entries(sections)
+    .filter(([title]) =>
+      [asciiLower(title), 'default', 'all', 'everything'].some((name) => names.includes(name)),
+    )
+    .map(([title, fields]) =>
+      [`# ${title}`, ...Object.entries(fields).map((field) => field.join(':')), ''].join('\r\n'),
+    );
+  return new Verbatim('txt', texts.join('\r\n'));
 }

@@ -11,6 +11,7 @@ export function groupSettings(config: Config, busPort: number): GroupSettings {
   const { announced, noFailover } = settings.description;
   const priority = config.int('replica-priority');
   const [host, port] = [config.str('replica-announce-ip'), config.int('replica-announce-port')];
+  const sentinelPort = config.int('failover-sentinel-port');
   const isTls = config.bool('tls-replication');
   return {
     ...settings,
@@ -20,6 +21,7 @@ export function groupSettings(config: Config, busPort: number): GroupSettings {
     description: {
       ...settings.description,
       durable: true,
+      ...(sentinelPort !== 0 && { sentinelPort }),
       priority,
       noFailover: noFailover || priority === 0,
       announced: {

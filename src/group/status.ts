@@ -8,7 +8,7 @@ import { describeWait } from '../controller/texts.js';
 import { clientAddress, PLAIN } from './addresses.js';
 import { Member } from './member.js';
 import type { GroupPlane } from './plane.js';
-import { dataShard, isVoter, isWitness, whyFailoverIsManual } from './roster.js';
+import { dataShard, isVoter, isWitness } from './roster.js';
 import { GROUP_TERMS } from './texts.js';
 
 /** Why this node knows of no primary that serves, or null. */
@@ -41,7 +41,7 @@ export function groupFields(plane: GroupPlane, config: Config): InfoField[] {
   const { session, store } = phase.node;
   const { state } = store;
   const shard = dataShard(state);
-  const manual = whyFailoverIsManual(state);
+  const manual = phase.failoverObstacle;
   fields.push(['group_failover', manual === null ? 'automatic' : 'manual']);
   if (manual !== null) fields.push(['group_failover_reason', manual]);
   fields.push(
@@ -64,6 +64,9 @@ export function groupFields(plane: GroupPlane, config: Config): InfoField[] {
       offset: node.id === store.id ? phase.node.role.report.offset : (session.offsets.get(node.id) ?? 0),
       zone: escapeListValue(siteOf(node).zone),
       machine: escapeListValue(siteOf(node).machine),
+      ...(node.description.tlsPort !== 0 && {
+        tls_port: clientAddress(config, node, { ...PLAIN, tls: true }).port,
+      }),
     };
     fields.push([
       `group_node${i}`,

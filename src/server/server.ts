@@ -513,7 +513,19 @@ export class Server implements ServerContext {
       return user?.isOpen ? null : user?.enabled ? user.passwords : [];
     };
     const tls = () => this.tls.peer;
-    this.#group = new Group({ boundary, config, log, native, aof, rdb, replication, tls, passwordsOf });
+    const isUnrestricted = () => acl.isUnrestricted;
+    this.#group = new Group({
+      boundary,
+      config,
+      log,
+      native,
+      aof,
+      rdb,
+      replication,
+      tls,
+      passwordsOf,
+      isUnrestricted,
+    });
     this.#group.configure();
   }
 

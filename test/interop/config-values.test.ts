@@ -283,6 +283,8 @@ const unknownToValkey = [
   'failover-peers',
   'failover-port',
   'failover-tls-port',
+  'failover-sentinel-port',
+  'failover-sentinel-password',
   'failover-witness',
   'durable-replication',
   'durable-replication-buffer-limit',

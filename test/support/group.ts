@@ -140,6 +140,22 @@ export async function startGroup(count = 3, ...options: string[]): Promise<Group
   return settled(nodes);
 }
 
+/** Each node gets a port for `parameter`. Returns the nodes, the primary first, and their ports. */
+export async function startWith(
+  parameter: string,
+  options: (node: GroupNode) => Promise<string[]> | string[] = () => [],
+) {
+  const all = await groupNodes(3);
+  const ports = new Map<GroupNode, number>();
+  for (const node of all) ports.set(node, await freePort());
+  await Promise.all(
+    all.map(async (node) =>
+      node.start(groupOptions(all, parameter, `${ports.get(node)}`, ...(await options(node)))),
+    ),
+  );
+  return { nodes: (await settled(all)) as [GroupNode, GroupNode, GroupNode], ports };
+}
+
 /** The text of an error reply. */
 export function errorOf(reply: RespValue): string {
   return (reply as { message?: string } | null)?.message ?? `no error: ${reply}`;

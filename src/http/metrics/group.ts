@@ -15,7 +15,7 @@ export function addGroup(metrics: Exposition, info: Fields): void {
   if (group.nodes.length === 0) return;
   gauge(
     'failover_automatic',
-    'The group has the voters and replicas to fail over by itself.',
+    'The group would survive the loss of its primary now.',
   )(Number(group.manual === null));
   gauge('term', 'Grows at each failover.')(group.term);
   const up = gauge('node_up', 'A node of the group is running.');

@@ -1,4 +1,5 @@
 /** How clients find a group's primary: SENTINEL, redirects, closed connections, the HTTP probe and failover-port. */
+import { randomBytes } from 'node:crypto';
 import { networkInterfaces } from 'node:os';
 import { expect, onTestFinished, test } from 'vitest';
 import { Certificates } from '../../support/certificates.js';
@@ -11,9 +12,11 @@ import {
   primaryAmong,
   settled,
   startGroup,
+  startWith,
 } from '../../support/group.js';
 import { httpClient } from '../../support/http.js';
 import { freePort } from '../../support/kvasir.js';
+import { KvasirProcess } from '../../support/kvasir-process.js';
 import { RespClient, type RespValue } from '../../support/resp-client.js';
 import { detectingClient } from '../../support/sentinel-client.js';
 
@@ -26,22 +29,6 @@ const outsideIp = Object.values(networkInterfaces())
 function fieldsOf(reply: RespValue): Record<string, string> {
   const words = reply as string[];
   return Object.fromEntries(words.flatMap((word, i) => (i % 2 === 0 ? [[word, words[i + 1]!]] : [])));
-}
-
-/** Each node gets a port for `parameter`. Returns the nodes, the primary first, and their ports. */
-async function startWith(
-  parameter: string,
-  options: (node: GroupNode) => Promise<string[]> | string[] = () => [],
-) {
-  const all = await groupNodes(3);
-  const ports = new Map<GroupNode, number>();
-  for (const node of all) ports.set(node, await freePort());
-  await Promise.all(
-    all.map(async (node) =>
-      node.start(groupOptions(all, parameter, `${ports.get(node)}`, ...(await options(node)))),
-    ),
-  );
-  return { nodes: (await settled(all)) as Three, ports };
 }
 
 test('every node answers as a Sentinel, and announces a switch', async () => {
@@ -146,7 +133,7 @@ test('a primary that reaches no other node stops serving', async () => {
   await writer.closed();
   expect(errorOf(await primary.send('GET', 'a'))).toMatch(/^MASTERDOWN/);
   expect(await primary.info()).toMatchObject({ role: 'slave', group_state: 'down' });
-  expect(await primary.send('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', NAME)).toBeNull();
+  await expect(primary.send('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', NAME)).rejects.toThrow(/closed/);
   for (const node of others) node.signal('SIGCONT');
   expect(await (await settled([primary, ...others]))[0]!.send('GET', 'a')).toBe('1');
 });
@@ -210,6 +197,38 @@ test.skipIf(outsideIp === undefined)('failover-port does not make a remote clien
   expect(errorOf(await (await from(outsideIp!)).readReply())).toMatch(/^DENIED/);
   await primary.send('CONFIG', 'SET', 'protected-mode', 'no');
   expect(errorOf(await (await from(outsideIp!)).send('DEBUG', 'SLEEP', 0))).toMatch(/not allowed/);
+});
+
+test('a node that loads its data leads clients to the primary', async () => {
+  const { nodes, ports } = await startWith('--failover-port');
+  const [primary, node] = nodes;
+  await primary.send('MSET', ...Array.from({ length: 2000 }, (_, i) => [i, randomBytes(1100)]).flat());
+  await node.send('SAVE');
+  await node.kill('SIGTERM');
+  const slowly = ['--key-load-delay', '25000', '--loading-process-events-interval-bytes', '1024'];
+  node.process = await KvasirProcess.launch(
+    node.directory,
+    ['--cluster-port', `${node.busPort}`, ...node.options, ...slowly],
+    { port: node.port },
+  );
+  await expect
+    .poll(() => node.send('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', NAME))
+    .toEqual(['127.0.0.1', `${primary.port}`]);
+  expect(await (await RespClient.connect({ port: ports.get(node)! })).send('SET', 'a', 1)).toBe('OK');
+  expect(errorOf(await node.send('GET', 'a'))).toMatch(/^(LOADING|MASTERDOWN)/);
+  expect((await node.info()).loading).toBe('1');
+});
+
+test('a node that knows no primary closes the connection, on both ports', async () => {
+  const nodes = await groupNodes(2);
+  const sentinelPort = await freePort();
+  await nodes[0]!.start(groupOptions(nodes, '--failover-sentinel-port', `${sentinelPort}`));
+  for (const port of [nodes[0]!.port, sentinelPort]) {
+    const client = await RespClient.connect({ port });
+    client.write(`PING\r\nSENTINEL GET-MASTER-ADDR-BY-NAME ${NAME}\r\nPING\r\n`);
+    expect(await client.readReply()).toBe('PONG');
+    await expect(client.readReply()).rejects.toThrow(/closed/);
+  }
 });
 
 test('failover-port follows bind', async () => {

@@ -57,7 +57,13 @@ const DEFAULT_SHAPES: Record<Kind, Shape> = {
 const MAX_NODES = 256;
 const BUS_PORT_OFFSET = 10_000;
 /** The first node gets the given port, and each further node gets the next higher one. */
-const PORT_PARAMETERS = ['cluster-port', 'http-port', 'failover-port', 'failover-tls-port'];
+const PORT_PARAMETERS = [
+  'cluster-port',
+  'http-port',
+  'failover-port',
+  'failover-tls-port',
+  'failover-sentinel-port',
+];
 /**
  * Parameters that the user cannot give, because the supervisor sets them or each node needs its own value.
  */
