@@ -1,5 +1,5 @@
 /**
- * Runs the manifests of deploy/kubernetes on plain processes. Arguments, environment, probes and hooks come from the manifests.
+ * Runs the manifests of deploy/kubernetes, or those of the chart, on plain processes, with their arguments, environment, probes and hooks.
  * A pod is a loopback address, which changes at every start; ports and mount paths are replaced by free ones.
  */
 import { cpSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
@@ -21,12 +21,16 @@ const MANIFESTS = join(packageRoot, 'deploy/kubernetes');
 /** The objects of a kustomization, with its JSON patches applied. */
 export function loadObjects(folder: string) {
   const read = (name: string) => readFileSync(join(MANIFESTS, folder, name), 'utf8');
-  const { resources, patches = [] } = parse(read('kustomization.yaml'));
+  const { resources, patches = [], configMapGenerator = [] } = parse(read('kustomization.yaml'));
   const objects = resources.flatMap((name: string) =>
     name.endsWith('.yaml')
       ? parseAllDocuments(read(name)).map((document) => document.toJS())
       : loadObjects(join(folder, name)),
   );
+  for (const { name, files } of configMapGenerator) {
+    const data = Object.fromEntries(files.map((file: string) => [file, read(file)]));
+    objects.push({ kind: 'ConfigMap', metadata: { name }, data });
+  }
   for (const { path: file, target } of patches) {
     const object = objects.find(
       ({ kind, metadata }) => kind === target.kind && metadata.name === target.name,
@@ -59,7 +63,7 @@ export class Kubernetes {
   #addresses = 1;
 
   static async create(
-    folder: 'cluster' | 'tls' | 'group',
+    source: 'cluster' | 'tls' | 'group' | readonly object[],
     parameters: readonly string[] = [],
   ): Promise<Kubernetes> {
     const ports = {
@@ -68,23 +72,25 @@ export class Kubernetes {
       http: await freePort(),
       primary: await freePort(),
     };
-    return new Kubernetes(folder, ports, parameters);
+    return new Kubernetes(typeof source === 'string' ? loadObjects(source) : source, ports, parameters);
   }
 
   private constructor(
-    private readonly folder: string,
+    objects: ReturnType<typeof loadObjects>,
     readonly ports: Readonly<Record<string, number>>,
     /** Further server arguments of every pod. */
     private readonly parameters: readonly string[],
   ) {
-    const objects = loadObjects(folder);
     this.#set = objects.find(({ kind }) => kind === 'StatefulSet');
     this.#job = objects.find(({ kind }) => kind === 'Job');
-    cpSync(
-      join(MANIFESTS, folder === 'tls' ? 'cluster' : folder, 'kvasir.conf'),
+    const config: string = objects.find(({ kind }) => kind === 'ConfigMap').data['kvasir.conf'];
+    const volumes: string[] = this.#set.spec.template.spec.volumes.map(({ name }) => name);
+    for (const name of volumes) mkdirSync(join(this.#directory, name));
+    writeFileSync(
       join(this.#directory, 'config/kvasir.conf'),
+      config.replace(/(?<=port )6380$/m, `${ports.primary}`),
     );
-    if (folder === 'tls') {
+    if (volumes.includes('tls')) {
       const certificates = new Certificates();
       onTestFinished(() => certificates.remove());
       certificates.issue('tls', { names: `DNS:*.${this.#set.spec.serviceName}.${NAMESPACE}.svc` });
@@ -121,7 +127,6 @@ export class Kubernetes {
     const network = ['bind', 'http-bind', 'bind-source-addr'].flatMap((name) => [`--${name}`, ip]);
     const { client, bus, http } = this.ports;
     const ports = ['--port', client!, '--cluster-port', bus!, '--http-port', http!];
-    if (this.folder === 'group') ports.push('--failover-port', this.ports.primary!);
     const [file, ...options] = this.#localize(container, args).map((word) =>
       word.replace(/-nodes:\d+$/, `$&@${bus}`),
     );
@@ -207,11 +212,11 @@ export class Kubernetes {
   }
 
   /** A client that has logged in. With TLS it verifies the pod's name. */
-  async connect(ordinal: number): Promise<RespClient> {
+  async connect(ordinal: number, portName = 'client'): Promise<RespClient> {
     const tls = this.#certificates && { ...this.#certificates.client(), servername: this.hostname(ordinal) };
     const client = await RespClient.connect({
       host: this.pods.get(ordinal)!.ip,
-      port: this.ports.client,
+      port: this.ports[portName],
       tls,
     });
     await client.send('AUTH', Buffer.from(PASSWORD));

@@ -1,12 +1,13 @@
+# Generated from deploy/helm/kvasir by "npm run manifests". Copy deploy/kubernetes to adapt it.
 # Creates the cluster. On later runs it adds the pods that are new or have lost their volume.
 apiVersion: batch/v1
 kind: Job
 metadata:
   name: kvasir-form
 spec:
-  backoffLimit: 10
   # Once the Job is deleted, the next "kubectl apply" runs it again.
   ttlSecondsAfterFinished: 120
+  backoffLimit: 10
   template:
     metadata:
       labels:
@@ -37,7 +38,7 @@ spec:
           env:
             - name: KVASIR_PASSWORD
               valueFrom:
-                secretKeyRef: { name: kvasir, key: password }
+                secretKeyRef: { name: "kvasir", key: "password" }
           resources:
             requests: { cpu: 100m, memory: 128Mi }
             limits: { memory: 256Mi }

@@ -1,31 +1,4 @@
-# The name of each pod. Nodes must find each other before they are ready.
-apiVersion: v1
-kind: Service
-metadata:
-  name: kvasir-nodes
-spec:
-  clusterIP: None
-  publishNotReadyAddresses: true
-  selector:
-    app.kubernetes.io/name: kvasir
-  ports:
-    - { name: client, port: 6379, targetPort: client }
-    - { name: http, port: 9121, targetPort: http }
----
-# Any ready node: the first address of a cluster client, and the console.
-apiVersion: v1
-kind: Service
-metadata:
-  name: kvasir
-spec:
-  # The console's requests must stay on one node.
-  sessionAffinity: ClientIP
-  selector:
-    app.kubernetes.io/name: kvasir
-  ports:
-    - { name: client, port: 6379, targetPort: client }
-    - { name: http, port: 9121, targetPort: http }
----
+# Generated from deploy/helm/kvasir by "npm run manifests". Copy deploy/kubernetes to adapt it.
 # The cluster bus has no password unless cluster-bus-password is set, so only the nodes may reach it.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -46,3 +19,31 @@ spec:
         - podSelector:
             matchLabels:
               app.kubernetes.io/name: kvasir
+---
+# The name of each pod. Nodes must find each other before they are ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: kvasir-nodes
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/name: kvasir
+  ports:
+    - { name: client, port: 6379, targetPort: client }
+    - { name: http, port: 9121, targetPort: http }
+---
+# Any ready node, for clients and the console.
+apiVersion: v1
+kind: Service
+metadata:
+  name: kvasir
+spec:
+  # The console's requests must stay on one node.
+  sessionAffinity: ClientIP
+  selector:
+    app.kubernetes.io/name: kvasir
+  ports:
+    - { name: client, port: 6379, targetPort: client }
+    - { name: http, port: 9121, targetPort: http }

@@ -1,9 +1,22 @@
+# Generated from deploy/helm/kvasir by "npm run manifests". Copy deploy/kubernetes to adapt it.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: kvasir
+spec:
+  maxUnavailable: 1
+  # A pod that is not ready does not hold up the drain of its machine.
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: kvasir
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: kvasir
 spec:
-  # Keep the list of nodes in form.yaml equal to this.
+  # The Job in form.yaml must list this many nodes.
   replicas: 6
   serviceName: kvasir-nodes
   # No pod is ready without the others, so they must start together. Updates still go one pod at a time.
@@ -18,7 +31,7 @@ spec:
       labels:
         app.kubernetes.io/name: kvasir
     spec:
-      # Covers the preStop hook and the final save.
+      # Covers a primary's handover and the final save.
       terminationGracePeriodSeconds: 600
       # Makes the pause container PID 1. The kernel discards a signal to PID 1 that has no handler.
       shareProcessNamespace: true
@@ -62,7 +75,7 @@ spec:
           env:
             - name: KVASIR_PASSWORD
               valueFrom:
-                secretKeyRef: { name: kvasir, key: password }
+                secretKeyRef: { name: "kvasir", key: "password" }
             - name: POD_NAME
               valueFrom:
                 fieldRef: { fieldPath: metadata.name }
@@ -97,10 +110,19 @@ spec:
           lifecycle:
             preStop:
               exec:
-                command: [kvasir, cluster, hand-over, 'localhost:6379', --wait=240, --timeout=3000]
+                command:
+                  - kvasir
+                  - cluster
+                  - hand-over
+                  - localhost:6379
+                  - --wait=240
+                  - --timeout=3000
           resources:
-            requests: { cpu: 500m, memory: 1536Mi }
-            limits: { memory: 1536Mi }
+            limits:
+              memory: 1536Mi
+            requests:
+              cpu: 500m
+              memory: 1536Mi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -121,15 +143,3 @@ spec:
         resources:
           requests:
             storage: 8Gi
----
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: kvasir
-spec:
-  maxUnavailable: 1
-  # A pod that is not ready does not hold up the drain of its machine.
-  unhealthyPodEvictionPolicy: AlwaysAllow
-  selector:
-    matchLabels:
-      app.kubernetes.io/name: kvasir

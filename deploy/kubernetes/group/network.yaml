@@ -1,3 +1,4 @@
+# Generated from deploy/helm/kvasir by "npm run manifests". Copy deploy/kubernetes to adapt it.
 # The name of each pod. Nodes must find each other before they are ready.
 apiVersion: v1
 kind: Service
@@ -12,7 +13,7 @@ spec:
     - { name: client, port: 6379, targetPort: client }
     - { name: http, port: 9121, targetPort: http }
 ---
-# Any ready node. Port 6379 leads to the primary, and 26379 is for clients in Sentinel mode.
+# Any ready node, for clients and the console.
 apiVersion: v1
 kind: Service
 metadata:
@@ -23,6 +24,7 @@ spec:
   selector:
     app.kubernetes.io/name: kvasir
   ports:
+    # Port 6379 leads to the primary, and 26379 is for clients in Sentinel mode.
     - { name: primary, port: 6379, targetPort: primary }
     - { name: sentinel, port: 26379, targetPort: client }
     - { name: http, port: 9121, targetPort: http }

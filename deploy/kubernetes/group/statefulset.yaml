@@ -1,3 +1,14 @@
+# Generated from deploy/helm/kvasir by "npm run manifests". Copy deploy/kubernetes to adapt it.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: kvasir
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: kvasir
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -18,7 +29,7 @@ spec:
       labels:
         app.kubernetes.io/name: kvasir
     spec:
-      # Covers the final save. A primary that is stopped first hands over its role.
+      # Covers a primary's handover and the final save.
       terminationGracePeriodSeconds: 600
       # Makes the pause container PID 1. The kernel discards a signal to PID 1 that has no handler.
       shareProcessNamespace: true
@@ -55,7 +66,7 @@ spec:
           env:
             - name: KVASIR_PASSWORD
               valueFrom:
-                secretKeyRef: { name: kvasir, key: password }
+                secretKeyRef: { name: "kvasir", key: "password" }
             - name: POD_NAME
               valueFrom:
                 fieldRef: { fieldPath: metadata.name }
@@ -82,8 +93,11 @@ spec:
             timeoutSeconds: 2
             failureThreshold: 3
           resources:
-            requests: { cpu: 500m, memory: 1536Mi }
-            limits: { memory: 1536Mi }
+            limits:
+              memory: 1536Mi
+            requests:
+              cpu: 500m
+              memory: 1536Mi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -104,13 +118,3 @@ spec:
         resources:
           requests:
             storage: 8Gi
----
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: kvasir
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels:
-      app.kubernetes.io/name: kvasir

@@ -1,0 +1,47 @@
+{{/* YAML reads yes and no as booleans, and Helm would print a large number with an exponent. */}}
+{{- define "kvasir.parameterValue" -}}
+{{- if kindIs "bool" . }}{{ ternary "yes" "no" . }}
+{{- else if and (kindIs "string" .) . }}{{ . }}
+{{- else }}{{ toJson . }}
+{{- end -}}
+{{- end -}}
+
+{{- define "kvasir.config" -}}
+# The parameters of every node. docs/configuration.md lists them all.
+{{- if eq .Values.mode "cluster" }}
+cluster-enabled yes
+
+# A pod keeps its name and changes its address, so clients are redirected by name.
+cluster-preferred-endpoint-type hostname
+
+# A failover after a crash loses no acknowledged write. Each write waits for the replica.
+durable-replication yes
+
+# A restarted pod is not ready before it has synchronized.
+repl-diskless-sync-delay 0
+
+# For a primary whose preStop hook has failed.
+shutdown-on-sigterm failover
+{{- else if eq .Values.mode "group" }}
+failover-group {{ .Values.group.name }}
+
+# The Service "{{ include "kvasir.name" . }}" uses this port, which leads to the primary.
+failover-{{ if .Values.tls.existingSecret }}tls-{{ end }}port 6380
+
+# A pod keeps its name and changes its address, so Sentinel clients are told names.
+cluster-preferred-endpoint-type hostname
+
+# How long a lost host holds up writes.
+cluster-node-timeout 5000
+{{- end }}
+
+# Only users who may run ACL SETUSER can load JavaScript libraries.
+js-functions-enabled admin
+
+# Keep maxmemory at about two thirds of the pod's memory limit.
+{{- range $name, $value := .Values.config }}
+{{- range kindIs "slice" $value | ternary $value (list $value) }}
+{{ $name }} {{ include "kvasir.parameterValue" . }}
+{{- end }}
+{{- end }}
+{{- end -}}

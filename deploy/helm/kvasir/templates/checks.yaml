@@ -1,0 +1,18 @@
+{{- if and .Values.backup.s3 .Values.backup.existingClaim }}
+{{- fail "Set only one of backup.s3 and backup.existingClaim." }}
+{{- end }}
+{{- if and .Values.backup.existingSecret (not .Values.backup.s3) }}
+{{- fail "backup.existingSecret needs backup.s3." }}
+{{- end }}
+
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "kvasir.name" .) }}
+{{- $layout := include "kvasir.layout" $ }}
+{{- $installed := dig "annotations" "kvasir/layout" $layout .metadata }}
+{{- if ne $installed $layout }}
+{{- fail (printf "An upgrade cannot change '%s' into '%s'. Install a second release, and copy the data with kvasir import." $installed $layout) }}
+{{- end }}
+{{- $pods := include "kvasir.pods" $ | int }}
+{{- if and (lt $pods (int .spec.replicas)) (ne $pods (int $.Values.confirmScaleDownTo)) }}
+{{- fail (printf "This upgrade removes pods, which may hold slots or votes. Follow docs/helm.md, then set confirmScaleDownTo=%d." $pods) }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,68 @@
+# docs/helm.md explains how to install and change a release.
+
+# "server", "group" or "cluster". It cannot change after the installation.
+mode: group
+group:
+  # The name that Sentinel clients ask for.
+  name: main
+  nodes: 3
+cluster:
+  shards: 3
+  replicasPerShard: 1
+# An upgrade that removes pods is refused, unless this is the number of pods that remain.
+confirmScaleDownTo: 0
+
+image:
+  # Required: the image's name in your registry. No image is published.
+  repository: ''
+  # The chart's appVersion by default.
+  tag: ''
+imagePullSecrets: []
+
+auth:
+  # The Secret with the default user's password. By default it has the StatefulSet's name.
+  existingSecret: ''
+  passwordKey: password
+
+tls:
+  # A Secret with ca.crt, tls.crt and tls.key. It turns on TLS for every port.
+  existingSecret: ''
+
+# Server parameters, as in a configuration file. A list repeats the parameter.
+config:
+  # About two thirds of the memory limit.
+  maxmemory: 1gb
+
+resources:
+  requests: { cpu: 500m, memory: 1536Mi }
+  limits: { memory: 1536Mi }
+
+# Kubernetes refuses to change these in an existing StatefulSet.
+persistence:
+  size: 8Gi
+  storageClass: ''
+
+# Set either s3 or existingClaim.
+backup:
+  # s3://bucket/prefix
+  s3: ''
+  # A Secret with variables for S3, such as AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION.
+  existingSecret: ''
+  # A PersistentVolumeClaim that all pods can write to. It is mounted at /backups.
+  existingClaim: ''
+
+# Lets a drain take one pod of a group or cluster at a time.
+disruptionBudget: true
+# "preferred", "required" or "none".
+spreadOverZones: preferred
+
+# A PrometheusRule with the alert rules. It needs the Prometheus Operator.
+alerts:
+  enabled: false
+  labels: {}
+
+podAnnotations: {}
+# These also apply to the cluster's Job.
+serviceAccountName: ''
+nodeSelector: {}
+tolerations: []
