@@ -1,0 +1,58 @@
+# Makes a draft release from a tag. docs/releasing.md explains how to publish it.
+name: Release
+
+on:
+  push:
+    tags: ['v*']
+
+permissions:
+  contents: read
+
+jobs:
+  checks:
+    uses: ./.github/workflows/checks.yaml
+
+  build:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    # A newer toolchain could make the addons need newer system libraries.
+    container: node:20-bookworm
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - name: Install the toolchains
+        run: |
+          apt-get update
+          apt-get install -y --no-install-recommends cmake g++-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user-static
+          micromamba create -y -p /opt/tools --override-channels -c conda-forge zig=0.15 kubernetes-helm=4
+      - name: Build and try the release
+        run: |
+          chown -R root: . "$HOME"
+          PATH="$PATH:/opt/tools/bin" npm run release -- --tag "$GITHUB_REF_NAME"
+      - uses: actions/upload-artifact@v4
+        with:
+          name: release
+          path: build-release
+          if-no-files-found: error
+
+  draft:
+    needs: [checks, build]
+    runs-on: ubuntu-24.04
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/download-artifact@v5
+        with:
+          name: release
+      - name: Create the draft
+        env:
+          GH_TOKEN: ${{ github.token }}
+          GH_REPO: ${{ github.repository }}
+        run: |
+          sha256sum --check SHA256SUMS
+          gh release create "$GITHUB_REF_NAME" --draft --verify-tag --generate-notes ./*.tgz SHA256SUMS
