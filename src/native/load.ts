@@ -71,7 +71,7 @@ export function loadAddon(root = packageRoot): unknown {
   if (FOREIGN_RUNTIME !== undefined) {
     throw new AddonError(
       `The Kvasir server needs Node.js: ${FOREIGN_RUNTIME} lacks the libuv functions that it uses. Run this program with ` +
-        `node, or start "npx kvasir server" as a separate process and connect to it from ${FOREIGN_RUNTIME}.`,
+        `node, or start "node_modules/.bin/kvasir server" as a separate process and connect to it from ${FOREIGN_RUNTIME}.`,
     );
   }
   if (Object.isFrozen(Error))

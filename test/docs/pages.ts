@@ -10,6 +10,7 @@ const FENCED = /^```(\w*).*\n([\s\S]*?)^```$/gm;
 export const PAGES = [
   'README.md',
   'ARCHITECTURE.md',
+  'SECURITY.md',
   ...['docs', 'bench/results'].flatMap((folder) =>
     readdirSync(join(packageRoot, folder), { recursive: true, encoding: 'utf8' })
       .filter((name) => name.endsWith('.md'))

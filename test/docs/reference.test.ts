@@ -1,6 +1,7 @@
 /** The generated pages are current. `npm run docs` runs this file with --update, which rewrites them. */
 
 import { expect, test } from 'vitest';
+import { lossesPage } from '../../scripts/docs/losses.js';
 import { PARAMETER_TEXTS } from '../../scripts/docs/parameter-texts.js';
 import { commandsPage, compatibilityPage, configurationPage } from '../../scripts/docs/reference.js';
 import { NOT_APPLICABLE_PARAMETERS } from '../../src/config/not-applicable.js';
@@ -18,6 +19,7 @@ test.each([
   ['commands.md', commandsPage],
   ['compatibility.md', compatibilityPage],
   ['configuration.md', configurationPage],
+  ['reference/losses.md', lossesPage],
 ])('docs/%s is what `npm run docs` writes', async (file, generate) => {
   await expect(generate()).toMatchFileSnapshot(`../../docs/${file}`);
 });

@@ -13,7 +13,7 @@ const PROGRAM = `
 
 test.each(['Bun', 'Deno'])('under %s, starting a server fails with the remedy', async (name) => {
   const env = { NODE_OPTIONS: `--import=data:text/javascript,process.versions.${name.toLowerCase()}=1` };
-  const remedy = `The Kvasir server needs Node.js: ${name} lacks .* "npx kvasir server" .*\n`;
+  const remedy = `The Kvasir server needs Node.js: ${name} lacks .* "node_modules/.bin/kvasir server" .*\n`;
   const embedded = new ToolProcess([process.execPath, '--input-type=module', '-e', PROGRAM], env);
   const standalone = new ToolProcess([...KVASIR, 'server', '--port', 0], env);
   const cluster = new ToolProcess([...KVASIR, 'cluster', 'start', '--dir', temporaryDirectory()], env);

@@ -1,0 +1,118 @@
+/** Generates docs/reference/losses.md from the tables that the benchmarks have written. */
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { packageRoot } from '../../src/base/package-root.js';
+
+/** Cells by the title of their column. */
+type Row = Record<string, string>;
+
+interface Table {
+  readonly heading: string;
+  readonly rows: readonly Row[];
+}
+
+/** The results do not mark every loss. An unmarked one is listed if the costs differ by more than this factor. */
+const MARGIN = 1.05;
+const ROWS_PER_TABLE = 12;
+/** Columns of costs in the form "Kvasir / Valkey". */
+const PAIRED_COSTS = /^(CPU µs\/req|First reply, ms|CPU time, ms|Resident when idle, MiB)$/;
+
+const INTRODUCTION = `# Where Kvasir loses
+
+<!-- Generated from the benchmark results by \`npm run docs\`. -->
+
+This page lists the results that are marked as losses. It adds those where Kvasir's CPU time, start-up, features, large clusters or test kit are over ${Math.round((MARGIN - 1) * 100)}% behind a peer.
+Each heading links to the command and the hardware. [Benchmarks](../benchmarks.md#where-kvasir-loses) gives the causes, and covers resident memory.
+
+K, V and R stand for Kvasir, Valkey and Redis. Figures that are separated by slashes come in that order, and a ratio divides Kvasir by its peer.
+Higher is better for requests a second (req/s), and lower for the rest. Rounds scatter by 20% or more, so a ratio near 1 may be a tie.
+`;
+
+const labelOf = (row: Row): string => Object.values(row)[0]!;
+const cellsOf = (line: string): string[] =>
+  line
+    .split(/(?<!\\)\|/)
+    .slice(1, -1)
+    .map((cell) => cell.trim());
+const exceeds = (a = '', b = ''): boolean => Number.parseFloat(a) > MARGIN * Number.parseFloat(b);
+
+function* tablesOf(page: string): Generator<Table> {
+  let heading = '';
+  for (const [text, title] of readFileSync(join(packageRoot, page), 'utf8').matchAll(
+    /^#+ (.*)|(?:^\|.*\n?)+/gm,
+  )) {
+    if (title !== undefined) {
+      heading = title;
+      continue;
+    }
+    const [columns, , ...lines] = text.trim().split('\n').map(cellsOf);
+    yield {
+      heading,
+      rows: lines.map((cells) => Object.fromEntries(columns!.map((column, n) => [column, cells[n] ?? '']))),
+    };
+  }
+}
+
+/** For tables whose rows hold both Kvasir and its peers. */
+function lossesInRow(row: Row): string[] {
+  const isLoss = ([column, cell]: [string, string]): boolean => {
+    // In costs.md the mark means a missed target, which may still be a win.
+    if ('operation' in row) return column === 'ratio' && exceeds(cell.replace('▼', ''), '1');
+    if (cell.includes('▼')) return true;
+    const [ours, ...peers] = cell.split(' / ');
+    if (PAIRED_COSTS.test(column)) return peers.some((peer) => exceeds(ours, peer));
+    return 'Measure' in row && column.endsWith('÷ Valkey') && exceeds(cell, '1');
+  };
+  return Object.entries(row)
+    .filter(isLoss)
+    .map(
+      ([column, cell]) =>
+        `${column === 'ratio' && row.metric ? `${row.metric} K ÷ V` : column}: ${cell.replace('▼ ', '')}`,
+    );
+}
+
+/** The table of features has a row for each server. The first figure of a cell is the one with the feature on. */
+function featureLosses(row: Row, { rows }: Table): string[] {
+  const peer = rows.find(({ Feature, Server }) => Feature === row.Feature && Server === 'Valkey');
+  if (row.Server !== 'Kvasir' || peer === undefined) return [];
+  return ['k req/s on / off', 'p99 ms', 'CPU µs/req'].flatMap((column) => {
+    const [ours, theirs] = [row, peer].map((cells) => cells[column]!.split(' / ')[0]);
+    const loses = column.includes('req/s') ? exceeds(theirs, ours) : exceeds(ours, theirs);
+    return loses ? [`${column.replace(' on / off', '')}: ${ours} / ${theirs}`] : [];
+  });
+}
+
+/** Compares a peer's times with those of the first row, which is Kvasir's plain reset. */
+function testKitLosses(peer: Row, { rows: [ours] }: Table): string[] {
+  if (!('Server and reset' in peer) || labelOf(peer).startsWith('Kvasir')) return [];
+  return Object.keys(peer)
+    .filter((column) => exceeds(ours![column], peer[column]))
+    .map((column) => `${column}: Kvasir ${ours![column]} against ${peer[column]}`);
+}
+
+function sections(page: string, lossesOf: (row: Row, table: Table) => string[], title?: string): string[] {
+  return [...tablesOf(page)].flatMap((table) => {
+    const lines = table.rows.flatMap((row) => {
+      const losses = lossesOf(row, table);
+      return losses.length > 0 ? [`| ${labelOf(row)} | ${losses.join('; ')} |\n`] : [];
+    });
+    if (lines.length === 0) return [];
+    const shown = lines.length > 2 * ROWS_PER_TABLE ? lines.slice(0, ROWS_PER_TABLE) : lines;
+    const rest = shown === lines ? '' : `\nThe results have ${lines.length - shown.length} more such rows.\n`;
+    return [
+      `## [${title ?? table.heading}](../../${page})\n\n| Case | Loss |\n|---|---|\n${shown.join('')}${rest}`,
+    ];
+  });
+}
+
+export function lossesPage(): string {
+  const results = readdirSync(join(packageRoot, 'bench/results')).filter((name) => name.endsWith('.md'));
+  return [
+    INTRODUCTION,
+    ...[...new Set(['latest.md', ...results.sort()])].flatMap((name) =>
+      sections(`bench/results/${name}`, lossesInRow),
+    ),
+    ...sections('docs/benchmarks.md', featureLosses, 'Features, switched on in both servers'),
+    ...sections('docs/testing.md', testKitLosses, 'The test kit'),
+  ].join('\n');
+}
