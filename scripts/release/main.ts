@@ -15,8 +15,9 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { findProgram, root } from '../native.mjs';
 
+/** npm runs its scripts in the package's root. */
+const root = process.cwd();
 const OUTPUT = join(root, 'build-release');
 const CHART = 'deploy/helm/kvasir';
 const PROGRAMS = ['git', 'npm', 'helm', 'cmake', 'g++', 'strip', 'aarch64-linux-gnu-g++', 'zig'];
@@ -38,10 +39,15 @@ function run(cwd: string, [program, ...args]: [string, ...string[]], env: NodeJS
 const git = (...args: string[]): string =>
   execFileSync('git', args, { cwd: root, encoding: 'utf8' }).trimEnd();
 
+const findProgram = (name: string): string | undefined =>
+  process.env.PATH?.split(':')
+    .map((folder) => join(folder, name))
+    .find(existsSync);
+
 function checkPreconditions(version: string, tag: string | undefined): void {
   if (tag !== undefined && tag !== `v${version}`)
     throw new Error(`The tag ${tag} does not name version ${version}.`);
-  const missing = PROGRAMS.filter((name) => findProgram(name) === null);
+  const missing = PROGRAMS.filter((name) => findProgram(name) === undefined);
   if (missing.length > 0)
     throw new Error(`A release needs ${missing.join(', ')} on the PATH. See docs/releasing.md.`);
   const changes = git('status', '--porcelain');
