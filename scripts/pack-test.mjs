@@ -165,7 +165,8 @@ function stage(dir) {
     cwd: root,
   });
   for (const file of files.split('\0')) {
-    if (file !== '' && existsSync(join(root, file))) cpSync(join(root, file), join(dir, file));
+    if (file !== '' && existsSync(join(root, file)))
+      cpSync(join(root, file), join(dir, file), { recursive: true, verbatimSymlinks: true });
   }
   const git = (...args) =>
     execute('git', ['-c', 'user.name=test', '-c', 'user.email=', ...args], { cwd: dir });
