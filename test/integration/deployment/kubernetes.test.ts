@@ -162,6 +162,15 @@ test('a node that loads or synchronizes is alive but not ready, and is not promo
   await cluster.send(primary, 'CONFIG', 'SET', 'repl-diskless-sync-delay', 1000);
   application.begin();
   await application.progress();
+  // The replica needs a full sync only once the backlog has moved past its offset.
+  const offsetOf = async (field: string) =>
+    Number(
+      new RegExp(`${field}:(\\d+)`).exec(String(await cluster.send(primary, 'INFO', 'replication')))![1],
+    );
+  const missed = await offsetOf('master_repl_offset');
+  await cluster.send(primary, 'CONFIG', 'SET', 'repl-backlog-size', '16kb');
+  for (const tag of TAGS) await cluster.send(primary, 'SET', `{${tag}}filler`, 'x'.repeat(1 << 20));
+  await expect.poll(() => offsetOf('repl_backlog_first_byte_offset')).toBeGreaterThan(missed);
   cluster.start(5, '--key-load-delay', '20000', '--loading-process-events-interval-bytes', '1024');
   await expect.poll(probes).toEqual(['ok', 'loading']);
   await cluster.send(5, 'CONFIG', 'SET', 'key-load-delay', 0);
