@@ -442,10 +442,12 @@ export class Group {
     check(!this.hasLeft, 'a server that has left its group stays out');
     check((membership === 'member') === this.isControlled, 'only a member follows the controller');
     const wasHolding = this.#isHolding;
+    const wasMember = this.#membership === 'member';
     this.#membership = membership;
     this.#digest = null;
     if (this.#isHolding !== wasHolding) this.#pauseWrites(this.#isHolding);
-    this.#writeMap();
+    // A primary that leaves is released before the plane has settled, and must not close its clients in between.
+    if (!wasMember) this.#writeMap();
   }
 
   #pauseWrites(paused: boolean): void {

@@ -16,6 +16,8 @@ export class GroupNode {
   options: readonly string[] = [];
   /** The configuration file. */
   config: string | undefined;
+  /** The server of another release. */
+  program: string | undefined;
   #log = '';
 
   private constructor(
@@ -52,6 +54,7 @@ export class GroupNode {
     const all = ['--cluster-port', `${this.busPort}`, ...options];
     this.process = await KvasirProcess.launch(this.directory, all, {
       port: this.port,
+      ...(this.program && { program: this.program }),
       ...(this.config && { config: this.config }),
     });
     await this.process.ready();

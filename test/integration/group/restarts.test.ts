@@ -1,0 +1,55 @@
+/** What a group's directories count for after a stop, a crash or an upgrade. */
+import { cpSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { GroupNode, groupNodes, groupOptions, settled, startGroup } from '../../support/group.js';
+
+const AOF = ['--appendonly', 'yes'];
+const LOSS = /No copy with all acknowledged writes/;
+
+function copyFixture(name: string, { directory }: GroupNode) {
+  cpSync(new URL(`../../fixtures/release-0.3.0/${name}`, import.meta.url), directory, { recursive: true });
+}
+
+async function holdsFixture(node: GroupNode) {
+  await expect.poll(() => node.send('INCR', 'counter')).toBe(42);
+  expect(await node.send('VSIM', 'vectors', 'VALUES', 2, 1, 0)).toEqual(['east']);
+  expect(node.log).not.toMatch(LOSS);
+}
+
+test.each(['stopped', 'killed'])('a group of release 0.3.0 that was %s opens whole', async (how) => {
+  const nodes = await groupNodes(2);
+  for (const [i, node] of nodes.entries()) copyFixture(`group-${how}/${i}`, node);
+  await Promise.all(nodes.map((node) => node.start(groupOptions(nodes, ...AOF))));
+  await holdsFixture((await settled(nodes))[0]!);
+});
+
+test.each(['stopped', 'killed'])(
+  'a durable cluster of release 0.3.0 that was %s opens whole',
+  async (how) => {
+    const node = await GroupNode.create();
+    copyFixture(`cluster-${how}`, node);
+    await node.start([...AOF, '--cluster-enabled', 'yes', '--durable-replication', 'yes']);
+    await holdsFixture(node);
+  },
+);
+
+test('a rolling restart with an AOF needs no full sync', async () => {
+  const nodes = await startGroup(3, ...AOF);
+  for (const [i, node] of nodes.entries()) {
+    expect(await (await settled(nodes))[0]!.send('INCR', 'a')).toBe(i + 1);
+    await node.kill('SIGTERM');
+    await node.start();
+  }
+  for (const node of await settled(nodes)) {
+    expect(await node.send('GET', 'a')).toBe('3');
+    expect(node.process!.log).toMatch(/Successful partial resynchronization/);
+    expect(node.process!.log).not.toMatch(/Full resync/);
+  }
+});
+
+test('a directory does not start under the name of another group', async () => {
+  const [node] = (await startGroup(1)) as [GroupNode];
+  await node.kill('SIGTERM');
+  await expect(node.start([...node.options, '--failover-group', 'staging'])).rejects.toThrow();
+  expect(node.log).toMatch(/belongs to the group main, not staging/);
+});
