@@ -1,8 +1,10 @@
 /** Decides which sockets of the bus need a password (bus-password.ts), and closes those that may not use it. */
+
 import type { Socket } from 'node:net';
 import { monotonicMs } from '../base/clock.js';
 import type { ErrorBoundary } from '../base/error-boundary.js';
 import { type BusKeys, type ChannelEnds, PasswordChannel } from './bus-password.js';
+import { writePaced } from './paced-writes.js';
 
 const TASK = 'a cluster bus link';
 /** The shortest interval between warnings, in ms. Nodes reconnect many times a second. */
@@ -37,7 +39,7 @@ export class BusAccess {
     const isShutOut = isInbound && this.rules.isProtected?.() === true && !LOOPBACK.test(peer);
     const allowsNone = own.allowsNone && !isShutOut;
     const isPlain = allowsNone && (own.keys.length === 0 || this.#withoutPassword.has(destination ?? ''));
-    const write = (bytes: Buffer) => void socket.write(bytes);
+    const write = (bytes: Buffer) => writePaced(socket, bytes);
     const channel = isPlain
       ? null
       : new PasswordChannel(isInbound, { ...own, allowsNone }, { ...ends, write });
@@ -78,7 +80,7 @@ export class BusAccess {
   write(socket: Socket, bytes: Buffer): void {
     const channel = this.#channels.get(socket);
     if (channel) channel.send(bytes);
-    else socket.write(bytes);
+    else writePaced(socket, bytes);
   }
 
   buffered(socket: Socket): number {

@@ -16,6 +16,7 @@ import type { ErrorBoundary } from '../base/error-boundary.js';
 import { useRealTicks, withRealTicks } from '../base/real-ticks.js';
 import { BusAccess, type BusAccessRules } from './bus-access.js';
 import { Handshakes } from './handshakes.js';
+import { unsentBytes } from './paced-writes.js';
 import { SendQueue } from './send-queue.js';
 import type { BusLinks } from './topology.js';
 import { connectionId, MAX_CONNECTIONS, UnknownPeers } from './unknown-peers.js';
@@ -257,7 +258,7 @@ export class BusSockets {
   buffered(link: Link): number {
     const socket = link.handle as Socket | null;
     let bytes = this.#outgoing.bytesFor(link);
-    if (socket !== null) bytes += socket.writableLength + this.#access.buffered(socket);
+    if (socket !== null) bytes += unsentBytes(socket) + this.#access.buffered(socket);
     else for (const early of this.#queuedBeforeConnect.get(link) ?? []) bytes += early.length;
     return bytes;
   }
@@ -269,7 +270,7 @@ export class BusSockets {
   /** The unsent bytes of all links. */
   get memory(): number {
     let { bytes } = this.#outgoing;
-    for (const socket of this.#sockets) bytes += socket.writableLength;
+    for (const socket of this.#sockets) bytes += unsentBytes(socket);
     return bytes;
   }
 

@@ -13,6 +13,8 @@ import { lightMessage } from './frames.js';
 const IDLE = 60_000;
 /** The wait before a new connection after one has failed, in ms. Messages are dropped meanwhile. */
 const BACKOFF = 100;
+/** Between warnings about the same node, in ms. */
+const WARNING_INTERVAL = 60_000;
 const NODES_PER_TURN = 64;
 /** In bytes. A larger message is a batch of its own. */
 const MAX_BATCH = 64 * 2 ** 20;
@@ -29,7 +31,7 @@ interface Outlet {
   address: string;
   usedAt: number;
   notBefore: number;
-  /** The unsent bytes at the last tick, and when they were last none or fewer than before. */
+  /** The unsent bytes at the last tick plus those added since, and when some last left or none waited. */
   buffered: number;
   drainedAt: number;
 }
@@ -40,6 +42,7 @@ export class Publisher {
   readonly #outlets = new Map<ClusterNode, Outlet>();
   /** The messages for other shards that have come since the round began. */
   readonly #waiting: Buffer[] = [];
+  readonly #warnedAt = new WeakMap<ClusterNode, number>();
   #round: Round | null = null;
 
   /** `greeting` makes the first message of a link. */
@@ -87,16 +90,33 @@ export class Publisher {
   }
 
   #send(node: ClusterNode, type: number, bytes: Buffer, messages: number): void {
-    const link = node.is(Flag.myself | Flag.noaddr | Flag.fail) ? null : this.#linkTo(node);
-    if (link === null) return;
+    if (node.is(Flag.myself)) return;
+    const link = node.is(Flag.noaddr | Flag.fail) ? null : this.#linkTo(node);
+    if (link === null) {
+      this.#dropped(node, bytes.length, 'it is unreachable');
+      return;
+    }
+    const outlet = this.#outlets.get(node)!;
+    if (outlet.buffered === 0) outlet.drainedAt = this.world.now();
+    outlet.buffered += bytes.length;
     this.stats.countSent(type, bytes.length, messages);
     this.world.send(link, bytes);
+  }
+
+  #dropped(node: ClusterNode, bytes: number, reason: string): void {
+    const now = this.world.now();
+    this.stats.publishBytesDropped += bytes;
+    if (bytes === 0 || now - (this.#warnedAt.get(node) ?? -Infinity) < WARNING_INTERVAL) return;
+    this.#warnedAt.set(node, now);
+    this.world.log('warning', `Dropping published messages for node ${node.id}, because ${reason}.`);
   }
 
   /** Returns false if the link is not ours. */
   lost(link: Link): boolean {
     const outlet = link.node === null ? undefined : this.#outlets.get(link.node);
     if (outlet?.link !== link) return false;
+    this.#dropped(link.node!, outlet.buffered, 'its link has closed');
+    outlet.buffered = 0;
     outlet.link = null;
     outlet.notBefore = link.up ? 0 : this.world.now() + BACKOFF;
     return true;
@@ -120,7 +140,8 @@ export class Publisher {
         this.stats.linksOverLimit++;
       }
       const isGone = node.failed || node.position < 0 || address !== addressOf(node);
-      if (!isOverLimit && !isStalled && !isGone && world.now() - usedAt < IDLE) continue;
+      if (!isOverLimit && !isStalled && !isGone && (buffered > 0 || world.now() - usedAt < IDLE)) continue;
+      this.#dropped(node, buffered, isGone ? 'it is unreachable' : 'its link does not keep up');
       this.#outlets.delete(node);
       if (link === null) continue;
       link.closed = true;
