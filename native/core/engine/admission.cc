@@ -189,9 +189,6 @@ Verdict Admission::check(Client& c, const Pending& p, Origin origin) {
       case GroupRoute::kRedirect:
         redirect(c, p, group_redirect(core_, c));
         return Verdict::kRefused;
-      case GroupRoute::kDisconnect:
-        c.flags.close_after_reply = true;
-        return Verdict::kRefused;
       case GroupRoute::kUnavailable:
         reject(c, p, kNotServing);
         return Verdict::kRefused;
@@ -317,6 +314,7 @@ bool Admission::refuse_on_disk_error(Client& c, const Pending& p, uint64_t flags
 
 bool Admission::refuse_on_replica(Client& c, const Pending& p, uint64_t flags) {
   if ((flags & kCmdWrite) != 0 && core_.keyspace.replica_read_only) {
+    dismiss_from_group(core_, c);
     return reject(c, p, "READONLY You can't write against a read only replica.");
   }
   if (core_.primary_alive) return false;

@@ -1,34 +1,37 @@
 #include "engine/group.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
 #include "state/core.h"
+#include "state/pubsub.h"
 
 namespace kvasir {
 
 namespace {
 
-// The write offset of a client that chose this node as the primary, but has not written. No write ends there.
-constexpr uint64_t kWouldWrite = 1;
-
 // The connection of an embedded server's call() cannot move to another node. It has no user.
 bool is_embedder(const Client& c) { return c.user == nullptr; }
 
-// A client in Sentinel mode looks for the primary again only when its connection ends. One that has not
-// written may be a reader, a subscriber or an operator, so it stays until it tries to write.
-void dismiss_writers(Core& core) {
+// It uses this node as a Sentinel, and waits to be told the next primary.
+bool awaits_sentinel_events(const Client& c) {
+  if (c.subscriptions == nullptr || c.subscriptions->total() == 0) return false;
+  const auto& channels = c.subscriptions->of(TopicKind::kChannel);
+  return channels.size() == c.subscriptions->total() && std::ranges::all_of(channels, [](const auto& one) {
+           return one.first->name.starts_with('+') || one.first->name.starts_with('-');
+         });
+}
+
+void dismiss_clients(Core& core) {
   std::vector<Client*> waiting;
   for (const auto& [id, c] : core.clients) {
-    if (c->flags.replica || c->flags.primary || c->flags.fake || c->flags.capa_redirect || is_embedder(*c))
-      continue;
-    const bool waits = c->blocked == Blocked::kKeys || c->blocked == Blocked::kReplicas;
-    if (waits && !c->flags.readonly) {
+    // A command such as SHUTDOWN or GROUP LEAVE may have caused the demotion, and has yet to be answered.
+    if (c->last_command == nullptr || c->blocked == Blocked::kTask || awaits_sentinel_events(*c)) continue;
+    if (!dismiss_from_group(core, *c)) continue;
+    if (c->waiting()) {
       waiting.push_back(c);
-    } else if (c->write_offset <= kWouldWrite) {
-      c->write_offset = kWouldWrite;
-    } else if (c->blocked == Blocked::kNo) {
-      c->flags.close_after_reply = true;
+    } else {
       c->output_added();
     }
   }
@@ -36,6 +39,14 @@ void dismiss_writers(Core& core) {
 }
 
 }  // namespace
+
+bool dismiss_from_group(const Core& core, Client& c) {
+  const bool replicates = c.flags.replica || c.flags.primary;
+  if (!is_in_group(core) || replicates || c.flags.fake || c.flags.capa_redirect || is_embedder(c))
+    return false;
+  c.flags.close_after_reply = true;
+  return true;
+}
 
 GroupRoute route_in_group(const Core& core, const Client& c, uint64_t flags) {
   const ClusterMap& map = core.cluster;
@@ -45,9 +56,6 @@ GroupRoute route_in_group(const Core& core, const Client& c, uint64_t flags) {
     const bool needs_primary = (flags & kCmdWrite) != 0 || (reads && !(c.flags.readonly && map.up()));
     const bool has_primary = map.state().primary != ClusterMap::kNobody && !map.primary();
     if (needs_primary) return has_primary ? GroupRoute::kRedirect : GroupRoute::kUnavailable;
-  } else if (may_write && c.write_offset != 0 && !is_embedder(c) &&
-             (core.keyspace.replica_read_only || !map.up())) {
-    return GroupRoute::kDisconnect;
   }
   return map.up() || !(may_write || reads) ? GroupRoute::kHere : GroupRoute::kUnavailable;
 }
@@ -60,11 +68,7 @@ std::string group_redirect(const Core& core, const Client& c) {
 void apply_group_state(Core& core, ClusterMap::State state) {
   const bool led = leads_group(core);
   core.cluster.set(std::move(state));
-  if (led == leads_group(core) || !is_in_group(core)) return;
-  if (led) return dismiss_writers(core);
-  for (const auto& [id, c] : core.clients) {
-    if (c->write_offset == kWouldWrite) c->write_offset = 0;
-  }
+  if (led && !leads_group(core)) dismiss_clients(core);
 }
 
 }  // namespace kvasir

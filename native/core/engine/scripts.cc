@@ -6,6 +6,7 @@
 #include "engine/admission.h"
 #include "engine/command_stats.h"
 #include "engine/dispatcher.h"
+#include "engine/group.h"
 #include "engine/redirect.h"
 #include "state/acl.h"
 #include "state/core.h"
@@ -143,6 +144,7 @@ std::string Scripts::state_error(const Execution& execution) const {
   if ((flags_ & kProgramNoWrites) == 0) {
     if (read_only_) return "ERR Can not execute a script with write flag using *_ro command.";
     if (core_.is_replica() && core_.keyspace.replica_read_only && !replaying) {
+      dismiss_from_group(core_, execution.client);
       return "READONLY Can not run script with write flag on readonly replica";
     }
   }
@@ -247,6 +249,7 @@ std::string Scripts::refusal(const Pending& p, std::span<const Slice> argv) {
   if (read_only_ && (cmd->flags & (kCmdWrite | kCmdMayReplicate)) != 0) return kReadOnly;
   if ((cmd->flags & kCmdWrite) != 0 && !replaying) {
     if (core_.is_replica() && core_.keyspace.replica_read_only) {
+      dismiss_from_group(core_, execution_->client);
       return "READONLY You can't write against a read only replica.";
     }
     // A script that has already written is allowed to finish.

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "engine/command_stats.h"
+#include "engine/group.h"
 #include "engine/propagator.h"
 #include "state/core.h"
 
@@ -121,6 +122,8 @@ void Waits::reject_for_demotion() {
   for (Client* c : blocked) {
     if (c->blocked == Blocked::kKeys && c->flags.capa_redirect) {
       reject(*c, "REDIRECT " + core_.primary_address);
+    } else if (dismiss_from_group(core_, *c)) {
+      core_.hooks->close(*c);
     } else {
       c->flags.close_after_reply = true;
       reject(*c,

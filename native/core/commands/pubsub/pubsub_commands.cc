@@ -3,6 +3,7 @@
 #include "commands/handlers.h"
 #include "state/core.h"
 #include "state/events.h"
+#include "state/sentinel_channels.h"
 
 namespace kvasir {
 
@@ -88,6 +89,11 @@ void publish_command(Call& call) {
   // The message reaches the cluster bus as a JavaScript string, whose limit is just below 512 MB.
   if (call.ks().clustered() && call.arg(1).size + call.arg(2).size > (511 << 20)) {
     return call.reply().error("ERR channel and message must not exceed 511 MB together in cluster mode");
+  }
+  const bool in_group = call.core.cluster.state().myself != ClusterMap::kNobody && !call.ks().clustered();
+  if (!kSharded && in_group && is_sentinel_channel({call.arg(1).data, call.arg(1).size})) {
+    if (call.is_replay()) return call.reply().integer(0);
+    return call.reply().error("ERR Only the group itself publishes on the channels of Sentinel");
   }
   StrBuf* const buf = call.bufs == nullptr ? nullptr : call.bufs[2];
   const size_t receivers = call.core.pubsub.publish(call.arg(1), call.arg(2), buf, kSharded);
