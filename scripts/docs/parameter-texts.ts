@@ -100,7 +100,7 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
     hz: 'Housekeeping runs per second, kept between 1 and 500.',
     'availability-zone': 'Zone name reported to clients. The cluster tools spread each shard over zones.',
     'machine-name':
-      'Kvasir only. The machine of a node that has an address of its own, as a pod does. The cluster tools spread each shard over machines.',
+      'Kvasir only. The machine of a node that has an address of its own, as a pod does. The cluster tools spread each shard over machines, and the controller its voters.',
     'extended-redis-compatibility': 'Identify as Redis in HELLO and INFO.',
     'reported-redis-version':
       'Kvasir only. The Redis version in INFO and HELLO, for libraries that choose features by it. It changes no command.',
@@ -186,6 +186,10 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
       'Kvasir only. Acknowledge a write only when a [failover cannot lose it](guarantees.md#durable-replication).',
     'durable-replication-buffer-limit':
       'Kvasir only. Held replies and uncommitted writes at which waiting clients are no longer read.',
+    'durable-replica-max-lag':
+      'Kvasir only. In a group or durable cluster, the milliseconds that a replica may lag behind the quickest before it [leaves the in-sync set](guarantees.md#a-slow-replica); 0 for no limit.',
+    'durable-replica-timeout':
+      'Kvasir only. Milliseconds that a write waits for any connected replica, even the last; 0 or more than `cluster-node-timeout` for that timeout.',
     'min-replicas-to-write': 'Refuse writes with fewer healthy replicas.',
     'min-replicas-max-lag': 'Seconds since its last acknowledgement for which a replica is healthy.',
     'replica-read-only': "Refuse clients' writes on a replica.",

@@ -34,7 +34,9 @@ export function parseController(info: Fields): ControllerState | null {
 }
 
 /** The best informed of the nodes' reports: of the newest generation, and from a node that reaches the leader. */
-export function newestReport<Report extends Pick<ControllerState, 'generation' | 'leader' | 'voters'>>(reports: readonly (Report | null)[]): Report | null {
+export function newestReport<Report extends Pick<ControllerState, 'generation' | 'leader' | 'voters'>>(
+  reports: readonly (Report | null)[],
+): Report | null {
   const [newest] = reports
     .filter((report) => report !== null)
     .sort(

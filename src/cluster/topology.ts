@@ -18,6 +18,8 @@ import type { BusStats } from './wire/stats.js';
 export interface TopologySettings extends BusSettings {
   /** min-replicas-to-write */
   readonly minReplicas: number;
+  readonly replicaMaxLag: number;
+  readonly replicaTimeout: number;
   /** The only address that the server listens on; '' if there are several. */
   readonly boundIp: string;
   /** machine-name */

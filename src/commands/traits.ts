@@ -34,6 +34,8 @@ export const COMMAND_TRAIT = {
   takesChannels: 1 << 15,
   /** All of its arguments are channel patterns that the user needs a permission for. */
   takesPatterns: 1 << 16,
+  /** Its reply depends only on its declared keys, so it waits only for their changes to be committed (key-reads.ts). */
+  readsOnlyKeys: 1 << 17,
 } as const;
 
 export type CommandTrait = keyof typeof COMMAND_TRAIT;

@@ -1,7 +1,7 @@
 // The table of parameters: every name that Valkey 9.1.2 knows, with its range, default and traits. Facts from config.c
 // and server.h of that release. Grouped by subject; within a group by type and name.
 //
-// Kvasir's own: busy-poll-us, command-slice-threshold, cluster-bus-password, durable-replication*, failover-*, import-mode-client, io-uring,
+// Kvasir's own: busy-poll-us, command-slice-threshold, cluster-bus-password, durable-*, failover-*, import-mode-client, io-uring,
 // js-functions-enabled and script-memory-limit (docs/scripting.md).
 //
 // A few exist only so that a configuration file or a client written for Valkey finds them (rdma-*, jemalloc-bg-thread,
@@ -312,6 +312,8 @@ export const parameters = [
   choice('repl-compression', replCompressions, 'no', HIDDEN),
   choice('repl-diskless-load', disklessLoads, 'disabled', DEBUG | DENY_LOADING),
   int('durable-replication-buffer-limit', 64 * 1024, INT64_MAX, 32 * MB, HIDDEN, { unit: 'memory' }),
+  int('durable-replica-max-lag', 0, INT_MAX, 50, HIDDEN),
+  int('durable-replica-timeout', 0, INT_MAX, 0, HIDDEN),
   int('min-replicas-max-lag', 0, INT_MAX, 10, 0, { alias: 'min-slaves-max-lag' }),
   int('min-replicas-to-write', 0, INT_MAX, 0, 0, { alias: 'min-slaves-to-write' }),
   int('repl-backlog-size', 1, INT64_MAX, 10 * MB, 0, {

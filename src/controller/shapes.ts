@@ -224,6 +224,7 @@ const message = tagged<Message>({
     image: nullable(image),
   },
   heartbeat: {
+    timeout: optional(integer(0, Number.MAX_VALUE)),
     index: count,
     report: record<Report>({ stoppedIn: count, term: count, offset: count, complete: isBoolean }),
   },

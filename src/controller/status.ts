@@ -30,6 +30,7 @@ export function durableStatus(node: ControllerNode, terms: Terms): ClusterStatus
       voters: voters.map(nodeOfVoter),
       wantedVoters: wantedVoterCount(store.state),
       wait,
+      replicas: role.leading && { removals: role.leading.removals, lags: role.leading.lags },
       leader: session.isConnected ? session.leader : null,
       generation: header.generation.number,
       copy: role.report,

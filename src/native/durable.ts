@@ -28,4 +28,6 @@ export interface DurableBinding {
   setCopyId(id: Uint64): void;
   setPrimaryAnnounces(announces: boolean): void;
   setMaxHoldMs: Setter<number, 'engine.committer.max_hold_ms'>;
+  /** The event `replica-copy` comes at this interval while a write waits for its commit; 0: never. */
+  setAlarmMs: Setter<number, 'engine.committer.alarm_ms'>;
 }

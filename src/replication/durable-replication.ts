@@ -7,7 +7,7 @@ import type { Log } from '../base/log.js';
 import type { Config } from '../config/config.js';
 import type { NativeServer } from '../native/addon.js';
 import type { ReplicaInfo } from '../native/replication.js';
-import { InSyncSet } from './in-sync-set.js';
+import { ackTimeout, alarmInterval, InSyncSet } from './in-sync-set.js';
 import { replicaName } from './primary-side.js';
 
 /** How long replies may be held in addition to two node timeouts, in ms. */
@@ -32,6 +32,8 @@ export interface DurableStatus {
     readonly wait: { readonly reason: string; readonly advice: string } | null;
     readonly leader: string | null;
     readonly generation: number;
+    /** Null except on a primary. `lags`: how far each replica is behind the quickest, in ms by node ID. */
+    readonly replicas: { readonly removals: number; readonly lags: ReadonlyMap<string, number> } | null;
     /** What an election knows of this node's data. */
     readonly copy: { readonly term: number; readonly offset: number };
   } | null;
@@ -77,7 +79,13 @@ function assignKeys(replicas: readonly ReplicaInfo[], old: ReadonlyMap<number, s
   return keys;
 }
 
-const PARAMETERS = ['durable-replication', 'cluster-node-timeout', 'replica-ignore-disk-write-errors'];
+const PARAMETERS = [
+  'durable-replication',
+  'durable-replica-max-lag',
+  'durable-replica-timeout',
+  'cluster-node-timeout',
+  'replica-ignore-disk-write-errors',
+];
 
 export class DurableReplication {
   readonly #deps: DurableDependencies;
@@ -116,6 +124,8 @@ export class DurableReplication {
     );
     native.durable.setEnabled(this.enabled);
     native.durable.setMaxHoldMs(this.#maxHoldMs);
+    const maxLag = isControlled() ? config.int('durable-replica-max-lag') : 0;
+    native.durable.setAlarmMs(alarmInterval(maxLag, config.int('durable-replica-timeout')));
     this.update();
   }
 
@@ -156,7 +166,12 @@ export class DurableReplication {
     const reconnectTimeout = config.bool('cluster-enabled')
       ? Math.min(timeout, GOSSIP_RECONNECT_TIMEOUT)
       : timeout;
-    const policy = { timeout, reconnectTimeout, isGone: () => false, mayJoin: () => true };
+    const policy = {
+      timeout: ackTimeout(timeout, config.int('durable-replica-timeout')),
+      reconnectTimeout,
+      isGone: () => false,
+      mayJoin: () => true,
+    };
     const progress = native.durable.stats();
     check(progress.committed <= native.replication.offset(), 'a primary commits nothing beyond its log');
     inSync.update(now, progress, links, policy);
@@ -215,6 +230,11 @@ export class DurableReplication {
     if (status.reason !== null) fields.push(['durable_reason', status.reason]);
     if (!this.#following()) fields.push(['durable_in_sync_replicas', status.inSyncReplicas]);
     if (status.inSync !== null) fields.push(['durable_in_sync', status.inSync ? 1 : 0]);
+    const replicas = status.controller?.replicas;
+    if (replicas) {
+      const lags = [...replicas.lags].map(([id, lag]) => `${id}=${Math.round(lag)}`);
+      fields.push(['durable_replica_removals', replicas.removals], ['durable_replica_lag_ms', lags.join()]);
+    }
     if (status.controller !== null) {
       const { voters, wantedVoters, wait, leader, generation, copy } = status.controller;
       if (wait !== null) fields.push(['durable_waiting_for', wait.reason], ['durable_advice', wait.advice]);

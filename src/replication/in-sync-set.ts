@@ -40,6 +40,17 @@ const MAX_JOIN_LAG = 1000;
  */
 const MAX_UPDATE_GAP = 1500;
 
+/** The policy's `timeout`, from cluster-node-timeout and durable-replica-timeout. */
+export function ackTimeout(nodeTimeout: number, replicaTimeout: number): number {
+  return Math.min(nodeTimeout, replicaTimeout || Infinity);
+}
+
+/** The interval at which the core wakes a primary whose commit is late; 0: never. A limit of 0 is off. */
+export function alarmInterval(...limits: number[]): number {
+  const shortest = Math.min(...limits.filter((limit) => limit > 0));
+  return shortest === Infinity ? 0 : Math.ceil(shortest / 4);
+}
+
 interface Entry {
   state: 'catching-up' | 'joining' | 'member' | 'leaving';
   client: number;

@@ -286,6 +286,8 @@ const unknownToValkey = [
   'failover-sentinel-port',
   'failover-sentinel-password',
   'failover-witness',
+  'durable-replica-max-lag',
+  'durable-replica-timeout',
   'durable-replication',
   'durable-replication-buffer-limit',
   'snapshot-memory-limit',

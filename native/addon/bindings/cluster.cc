@@ -41,6 +41,8 @@ void ClusterBinding::set_map(const ClusterMapState& map) {
   state.myself = map.myself;
   state.primary = map.primary;
   state.up = map.up;
+  if (core.commits.enabled && state.owners != core.cluster.state().owners)
+    engine.held.changed_keys.mark_all();
   if (core.keyspace.clustered())
     apply_cluster_state(core, engine.waits, engine.sweeper, std::move(state));
   else

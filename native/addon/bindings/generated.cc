@@ -1540,6 +1540,7 @@ constexpr Method<BindingContext> kDurableBinding[] = {
   {"setCopyId", invoke_method<&DurableBinding::set_copy_id>},
   {"setPrimaryAnnounces", invoke_method<&DurableBinding::set_primary_announces>},
   {"setMaxHoldMs", invoke_method<&DurableBinding::set_max_hold_ms>},
+  {"setAlarmMs", invoke_method<&DurableBinding::set_alarm_ms>},
 };
 
 constexpr Method<BindingContext> kInfoBinding[] = {

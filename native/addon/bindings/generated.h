@@ -215,6 +215,7 @@ struct DurableBinding : BindingContext {
   void set_copy_id(uint64_t id);
   void set_primary_announces(bool announces);
   void set_max_hold_ms(int64_t value) { assign(engine.committer.max_hold_ms, value); }
+  void set_alarm_ms(int64_t value) { assign(engine.committer.alarm_ms, value); }
 };
 
 struct InfoBinding : BindingContext {

@@ -99,6 +99,7 @@ void ReplicationBinding::stop_recording() {
 void ReplicationBinding::set_offset(int64_t offset) {
   core.replication.set_offset(offset);
   core.commits.restart(core.replication.offset());
+  engine.held.changed_keys.reset();
 }
 
 void ReplicationBinding::clear_failures() {
@@ -118,6 +119,7 @@ void ReplicationBinding::identify_primary(bool knows_version, bool full_sync) {
 void ReplicationBinding::shift(int64_t bytes) {
   core.replication.shift(bytes);
   core.commits.restart(core.replication.offset());
+  engine.held.changed_keys.reset();
 }
 
 void ReplicationBinding::attach(uint64_t client, bool old_protocol) {

@@ -10,6 +10,7 @@
 #include "engine/propagator.h"
 #include "persist/aof_writer.h"
 #include "state/core.h"
+#include "state/events.h"
 
 namespace kvasir {
 
@@ -33,6 +34,7 @@ void Committer::set_enabled(bool enabled) {
   core_.commits.announcement_requested = !enabled;
   core_.replication.ack_due = core_.is_replica();
   core_.commits.restart(core_.replication.offset());
+  parts_.held.changed_keys.reset();
   suspend();
   parts_.aof.note_offset();
   parts_.held.release();
@@ -47,6 +49,8 @@ void Committer::suspend() {
   if (core_.commits.committed() >= log_end) core_.commits.restart(log_end);
   core_.commits.mark_written(log_end);
   core_.commits.awaited = logged_ = polled_ = -1;
+  alarm_at_us_ = 0;
+  parts_.held.changed_keys.mark_all();
 }
 
 void Committer::require(std::vector<uint64_t> replicas, int64_t copies) {
@@ -65,6 +69,7 @@ void Committer::data_replaced() {
   parts_.held.abandon_all("a full sync replaces the data");
   if (!has_topology(core_)) core_.commits.primary_announces = false;
   core_.commits.restart(core_.replication.offset());
+  parts_.held.changed_keys.reset();
   suspend();
 }
 
@@ -85,6 +90,8 @@ int64_t Committer::acknowledgeable() const {
 void Committer::run() {
   if (parts_.aof.waiting() == 0) logged_ = core_.replication.offset();
   if (!core_.is_replica() && !suspended_) commit_acknowledged();
+  time_oldest_write();
+  parts_.held.changed_keys.stamp();
   parts_.held.release();
   if (core_.is_replica()) {
     request_announcement();
@@ -112,6 +119,23 @@ void Committer::commit_acknowledged() {
   }
   core_.commits.commit(offset);
   if (must_poll && std::exchange(polled_, last_write) != last_write) parts_.propagator.request_acks();
+}
+
+void Committer::time_oldest_write() {
+  const int64_t committed = core_.commits.committed();
+  const int64_t last_write = core_.commits.last_write(core_.replication.offset());
+  const uint64_t now_us = core_.mono_us;
+  if (committed >= last_write || alarm_ms == 0 || suspended_ || core_.is_replica() || core_.busy != nullptr) {
+    alarm_at_us_ = 0;
+  } else if (alarm_at_us_ == 0 || committed >= timed_write_) {
+    timed_write_ = last_write;
+    timed_since_us_ = now_us;
+    alarm_at_us_ = now_us + alarm_ms * 1000;
+  } else if (now_us >= alarm_at_us_) {
+    // The interval grows, so that a long wait costs little.
+    alarm_at_us_ = now_us + std::max(alarm_ms * 1000, (now_us - timed_since_us_) / 16);
+    core_.hooks->emit(ReplicaCopyEvent{});
+  }
 }
 
 // Sends the announcement as the argument of REPLCONF GETACK. Valkey and Redis replicas ignore that argument.

@@ -41,6 +41,8 @@ class Committer {
   // Called after the AOF was written, while durable-replication is on.
   void run();
   void cron();
+  // When run() must be called although no input has come; 0: never.
+  [[nodiscard]] uint64_t due_us() const { return alarm_at_us_; }
   // On a replica: the next run() has to ask the primary for its commit offset.
   [[nodiscard]] bool has_unrequested_wait() const;
   // Answers a replica that waits for a commit offset while durable-replication is off.
@@ -52,10 +54,13 @@ class Committer {
   // required replicas.
   uint64_t copy_id = 0;
   uint64_t max_hold_ms = 0;
+  // The control plane is woken at this interval while a write waits for its commit; 0: never.
+  uint64_t alarm_ms = 0;
 
  private:
   [[nodiscard]] bool requires_too_few() const;
   void commit_acknowledged();
+  void time_oldest_write();
   void announce(Slice value);
   void announce_commit();
   void request_announcement();
@@ -66,6 +71,9 @@ class Committer {
   std::vector<uint64_t> required_;
   int64_t logged_ = -1;  // with the AOF on, the offset up to which it has been written
   int64_t polled_ = -1;  // the last write for which REPLCONF GETACK was sent
+  int64_t timed_write_ = -1;
+  uint64_t timed_since_us_ = 0;
+  uint64_t alarm_at_us_ = 0;
 };
 
 }  // namespace kvasir

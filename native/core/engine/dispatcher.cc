@@ -155,7 +155,7 @@ inline Dispatcher::Result Dispatcher::admit_and_dispatch(Client& c, Pending& p, 
   if (!kPlain && c.transaction != nullptr && !p.command->has(Trait::kSkipsQueue)) {
     queue(c, p);
   } else {
-    if (core_.commits.enabled && HeldReplies::exposes_data(*p.command)) [[unlikely]] {
+    if (core_.commits.enabled && parts_.held.exposes_data(*p.command, p.args())) [[unlikely]] {
       // The EXEC of a refused transaction runs nothing.
       if (c.transaction == nullptr || !c.transaction->refused) c.flags.exposes_data = true;
     }

@@ -11,6 +11,7 @@ namespace kvasir {
 class Admission;
 class ClientLimits;
 class CommandStats;
+class HeldReplies;
 class PrimaryStream;
 class Propagator;
 class Scripts;
@@ -47,6 +48,7 @@ class Dispatcher {
   struct Parts {
     Admission& admission;
     ClientLimits& client_limits;
+    HeldReplies& held;
     PrimaryStream& primary_stream;
     Propagator& propagator;
     Scripts& scripts;

@@ -65,7 +65,8 @@ class Engine final : public Executor, private AofListener {
   RequestPrefetch prefetch{&core.keyspace};
   Admission admission{&core,
                       {aof, client_limits, eviction, exports, propagator, scripts, sliced, stats, throttle}};
-  Dispatcher dispatcher{&core, {admission, client_limits, primary_stream, propagator, scripts, stats, waits}};
+  Dispatcher dispatcher{&core,
+                        {admission, client_limits, held, primary_stream, propagator, scripts, stats, waits}};
   CommandStats stats{&core, {commandlog, latency, load, stream}};
   Propagator propagator{&core, {aof, committer, dispatcher, exports, stats, stream, sweeper}};
   PrimaryStream primary_stream{&core, {aof, committer, propagator, stream}};

@@ -24,7 +24,8 @@ uint64_t output_end(const Client& c) { return c.net_out + c.out.bytes(); }
 
 }  // namespace
 
-bool HeldReplies::exposes_data(const Command& command) {
+bool HeldReplies::exposes_data(const Command& command, std::span<const Slice> argv) const {
+  if (command.has(Trait::kReadsOnlyKeys)) return !changed_keys.are_committed(command, argv);
   if ((command.flags & (kCmdWrite | kCmdReadonly)) != 0) return true;
   // The replies of PUBLISH and SPUBLISH are not held: Sentinel publishes and pings on the same connection,
   // and would treat a held reply as a failure.
@@ -137,6 +138,14 @@ void HeldReplies::abandon_older_than(uint64_t age_us) {
   };
   if (std::ranges::any_of(clients_, [&](const Client* c) { return is_old(*c); }))
     abandon_if("they have waited too long", is_old);
+}
+
+void HeldReplies::abandon_one_ended() {
+  const auto ended =
+      std::ranges::find_if(clients_, [](const Client* c) { return c->flags.close_after_reply; });
+  if (ended == clients_.end()) return;
+  stats.abandoned++;
+  core_.hooks->close(**ended);
 }
 
 void HeldReplies::forget(Client& c) {

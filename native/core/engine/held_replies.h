@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "engine/changed_keys.h"
 #include "state/core.h"
 
 namespace kvasir {
@@ -18,10 +19,10 @@ class HeldReplies {
     uint64_t abandoned = 0;  // connections closed
   };
 
-  explicit HeldReplies(Core* core) : core_(*core) {}
+  explicit HeldReplies(Core* core) : changed_keys(core), core_(*core) {}
 
-  // Whether this command's reply can expose data.
-  static bool exposes_data(const Command& command);
+  // Whether this request's reply can expose data that are not committed.
+  [[nodiscard]] bool exposes_data(const Command& command, std::span<const Slice> argv) const;
 
   // Replies are being held, or will be after a write.
   [[nodiscard]] bool in_use() const { return core_.commits.enabled || !clients_.empty(); }
@@ -33,6 +34,8 @@ class HeldReplies {
   void abandon_all(const char* reason);
   void abandon_writers(const char* reason);
   void abandon_older_than(uint64_t age_us);
+  // Closes one client that is only kept for its held replies, to make room for a new one.
+  void abandon_one_ended();
   void forget(Client& c);
 
   // Held replies and uncommitted log together exceed durable-replication-buffer-limit.
@@ -43,6 +46,7 @@ class HeldReplies {
   [[nodiscard]] size_t clients() const { return clients_.size(); }
   [[nodiscard]] uint64_t bytes() const { return bytes_; }
   Stats stats;
+  ChangedKeys changed_keys;
 
  private:
   [[nodiscard]] bool has_uncommitted(const Client& c) const;

@@ -112,6 +112,7 @@ Connection* ConnectionTable::admit(int fd, ListenerKind kind, bool loopback) {
   Socket socket(fd);
   const Subnets& subnets = core.settings.priority_subnets;
   const bool priority = !subnets.empty() && subnets.contains(peer_of(fd).ip);
+  if (is_at_maxclients(core, priority)) engine_->held.abandon_one_ended();
   const bool at_maxclients = is_at_maxclients(core, priority);
   if (at_maxclients || is_reserved_descriptor(core, fd, priority)) {
     if (!at_maxclients && !std::exchange(logged_open_files_limit_, true)) {

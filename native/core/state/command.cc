@@ -31,9 +31,9 @@ size_t command_index_of(uint64_t last_bytes) {
 bool Command::declares_only_keys() const {
   constexpr uint64_t kDataFlags =
       kCmdWrite | kCmdReadonly | kCmdDenyoom | kCmdFast | kCmdModule | kCmdMayReplicate;
-  constexpr uint32_t kDataTraits = static_cast<uint32_t>(Trait::kConsumesData) |
-                                   static_cast<uint32_t>(Trait::kExposesData) |
-                                   static_cast<uint32_t>(Trait::kInspectsKey);
+  constexpr uint32_t kDataTraits =
+      static_cast<uint32_t>(Trait::kConsumesData) | static_cast<uint32_t>(Trait::kExposesData) |
+      static_cast<uint32_t>(Trait::kInspectsKey) | static_cast<uint32_t>(Trait::kReadsOnlyKeys);
   return first_key > 0 && (flags & (kCmdWrite | kCmdReadonly)) != 0 && (flags & ~kDataFlags) == 0 &&
          (traits & ~kDataTraits) == 0;
 }

@@ -68,6 +68,20 @@ export function nextVoterStep(
   return changed === undefined ? null : { type: 'change', voters: changed };
 }
 
+/** A replica that can leave its in-sync set early should not lead, because its removal would wait for itself. */
+export function betterLeader(state: Metadata, leader: string, isLive: IsLive): string | undefined {
+  const isRemovable = (id: string) => {
+    const shard = state.shardOf(id);
+    return shard !== undefined && shard.nodes.length > 2 && !isLedBy(shard, id);
+  };
+  if (!isRemovable(nodeOfVoter(leader))) return undefined;
+  return state.voters.find((key) => {
+    const node = state.nodes.get(nodeOfVoter(key));
+    if (node === undefined || keyOf(node) !== key) return false;
+    return !isRemovable(node.id) && !node.description.leaving && isLive(node);
+  });
+}
+
 function wantedVoters(
   state: Metadata,
   current: NodeRecord[],

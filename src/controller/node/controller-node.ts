@@ -168,6 +168,7 @@ export class ControllerNode implements HostedNode {
     const dueAt = Math.min(
       store.raft.dueAt,
       this.session.dueAt,
+      role.leading?.dueAt ?? Number.POSITIVE_INFINITY,
       this.#consensus.leader?.dueAt ?? Number.POSITIVE_INFINITY,
       isBusy ? now + TICK : isWatchful ? this.#settledAt + WATCHFUL : Number.POSITIVE_INFINITY,
       isChanging

@@ -20,6 +20,8 @@ interface Process {
   /** The last entry that it has applied. */
   index: number;
   connection: Connection | null;
+  /** Its own node timeout, from which its heartbeats and its lease derive; 0 if that is unknown. */
+  timeout: number;
   probeAt: number;
   probes: number;
   isDead: boolean;
@@ -44,7 +46,7 @@ export class Liveness {
   }
 
   /** Returns true if the heartbeat may allow a new decision. */
-  heard(id: string, connection: Connection, { report, index }: MessageOf<'heartbeat'>): boolean {
+  heard(id: string, connection: Connection, { report, index, timeout = 0 }: MessageOf<'heartbeat'>): boolean {
     const process = this.#of(id);
     const old = process.report;
     const wasLate = this.#isLate(process);
@@ -54,6 +56,7 @@ export class Liveness {
       heardAt: this.world.now(),
       report,
       index,
+      timeout,
       connection,
       isDead: false,
       probes: 0,
@@ -81,8 +84,9 @@ export class Liveness {
 
   healthOf(node: NodeRecord): Health {
     if (node.process === this.store.process) return 'up';
-    const { heardAt, report, connection, isDead } = this.#of(node.process);
-    if (this.world.now() - heardAt > failureTimeout(this.world.settings.nodeTimeout)) return 'failed';
+    const process = this.#of(node.process);
+    const { heardAt, report, connection, isDead } = process;
+    if (this.world.now() - heardAt > failureTimeout(this.#timeoutOf(process))) return 'failed';
     const hasLeft = node.description.leaving && report !== null && connection === null;
     const isOurPredecessor = node.id === this.store.id && this.store.state.nodes.size === 1;
     if (isDead || hasLeft || isOurPredecessor) return node.health === 'failed' ? 'failed' : 'gone';
@@ -118,7 +122,7 @@ export class Liveness {
         this.#dueBy(this.#lateAt(process) + 1);
         continue;
       }
-      if (health !== 'failed') this.#dueBy(process.heardAt + failureTimeout(nodeTimeout) + 1);
+      if (health !== 'failed') this.#dueBy(process.heardAt + failureTimeout(this.#timeoutOf(process)) + 1);
       if (now >= process.probeAt && description.ip !== '') {
         process.probeAt =
           now + Math.min(searchInterval(store.state, 0) * ++process.probes, heartbeatInterval(nodeTimeout));
@@ -134,8 +138,12 @@ export class Liveness {
     this.dueAt = Math.min(this.dueAt, Math.max(time, this.world.now() + TICK / 2));
   }
 
-  #lateAt({ heardAt }: Process): number {
-    return heardAt + LATE * heartbeatInterval(this.world.settings.nodeTimeout) + TICK;
+  #timeoutOf({ timeout }: Process): number {
+    return Math.max(timeout, this.world.settings.nodeTimeout);
+  }
+
+  #lateAt(process: Process): number {
+    return process.heardAt + LATE * heartbeatInterval(this.#timeoutOf(process)) + TICK;
   }
 
   #isLate(process: Process): boolean {
@@ -146,7 +154,16 @@ export class Liveness {
     let process = this.#processes.get(id);
     if (process === undefined) {
       const heardAt = this.world.now();
-      process = { heardAt, report: null, index: 0, connection: null, probeAt: 0, probes: 0, isDead: false };
+      process = {
+        heardAt,
+        report: null,
+        index: 0,
+        timeout: 0,
+        connection: null,
+        probeAt: 0,
+        probes: 0,
+        isDead: false,
+      };
       this.#processes.set(id, process);
     }
     return process;

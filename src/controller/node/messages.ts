@@ -8,8 +8,13 @@ import type { RaftMessage } from '../raft/types.js';
 export type Message =
   /** `image` comes with a snapshot. */
   | { readonly type: 'raft'; readonly raft: RaftMessage<Patch>; readonly image: Image | null }
-  /** To the leader, which answers `update`. Another node answers `redirect`. `index`: the last applied entry. */
-  | { readonly type: 'heartbeat'; readonly index: number; readonly report: Report }
+  /** To the leader, which answers `update`. Another node answers `redirect`. `index`: the last applied entry. `timeout`: the sender's node timeout. */
+  | {
+      readonly type: 'heartbeat';
+      readonly index: number;
+      readonly report: Report;
+      readonly timeout?: number | undefined;
+    }
   | { readonly type: 'request'; readonly change: Change }
   /** Committed entries, or the whole state. `offsets`: the replication offsets of some nodes, for CLUSTER SHARDS. */
   | {

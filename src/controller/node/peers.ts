@@ -49,6 +49,8 @@ const isSame = (a: BusAddress, b: BusAddress | undefined): boolean =>
   a.ip === b?.ip && a.busPort === b.busPort;
 
 export class Peers {
+  /** When a node last told us that it cannot reach the leader. */
+  cutOffAt = Number.NEGATIVE_INFINITY;
   /** By node ID, or by node ID and address. */
   readonly #routes = new Map<string, Route>();
   readonly #outbound = new Map<Connection, Route>();

@@ -2,11 +2,12 @@
 
 import { check } from '../../base/check.js';
 import { contains, type Slots } from '../../base/slots.js';
-import { type InSyncPolicy, InSyncSet, NO_CLIENT } from '../../replication/in-sync-set.js';
+import { ackTimeout, type InSyncPolicy, InSyncSet, NO_CLIENT } from '../../replication/in-sync-set.js';
 import type { ReplicaConnection } from '../../shard/core.js';
 import type { Member } from '../metadata/changes.js';
 import type { NodeRecord, ShardRecord } from '../metadata/state.js';
 import type { Session } from './session.js';
+import { SlowReplicas, type WatchedReplica } from './slow-replicas.js';
 import { StoppedMembers } from './stopped-members.js';
 import type { Store } from './store.js';
 import type { ControllerWorld } from './world.js';
@@ -47,6 +48,9 @@ export class Primary {
   #switch: { readonly to: string; readonly until: number; pausedAt: number | null } | null = null;
   #switchNotBefore = 0;
   readonly #stopped = new StoppedMembers();
+  readonly #slow = new SlowReplicas();
+  /** How often a replica has left the in-sync set in this term. */
+  removals = 0;
   readonly #began: { readonly at: number; readonly offset: number };
   /** A write would have to wait until the members that have stopped are dropped. */
   keepsStoppedMembers = false;
@@ -65,6 +69,16 @@ export class Primary {
   /** The members that are connected. */
   get inSyncReplicas(): string[] {
     return this.#recorded.filter((id) => this.#links.has(id));
+  }
+
+  /** How far each connected replica is behind the quickest, in ms. */
+  get lags(): Map<string, number> {
+    const nodes = [...this.#links.keys()].flatMap((id) => this.store.state.nodes.get(id) ?? []);
+    return new Map(nodes.map((node) => [node.id, this.#slow.lagOf(keyOf(node))]));
+  }
+
+  get dueAt(): number {
+    return this.#slow.dueAt;
   }
 
   get isBelowMinimum(): boolean {
@@ -191,7 +205,16 @@ export class Primary {
         this.#links.set(node.id, connection);
     }
     const links = [...this.#links].map(([id, link]) => ({ ...link, key: keyOf(store.state.nodes.get(id)!) }));
-    this.#inSync.update(world.now(), data.progress(), links, this.#policy(shard, connections));
+    const progress = data.progress();
+    const policy = this.#policy(shard, connections);
+    this.#slow.update(
+      world.now(),
+      progress.lastWrite,
+      store.myself!,
+      this.#watched(shard, isLeaving),
+      settings,
+    );
+    this.#inSync.update(world.now(), progress, links, policy);
 
     const others = this.#others(shard);
     this.#logChanges(others);
@@ -223,10 +246,29 @@ export class Primary {
 
     const { required } = this.#inSync;
     check(required.length >= others.length, 'a primary waits for every member');
+    if (required.length === 0) {
+      // A replica that was removed early gets the time that it would have had as the last member.
+      const isOwed = (key: string) =>
+        world.now() - (this.#slow.neededSince(key) ?? -Infinity) < policy.timeout && !policy.isGone(key);
+      required.push(...links.filter(({ key }) => isOwed(key)).map(({ client }) => client));
+    }
     // Below the minimum the core commits nothing anyway, and it closes the writers that wait.
     const isBlocked = hasCandidates || others.length < settings.minReplicas;
     if (isBlocked && required.length >= settings.minReplicas) required.push(NO_CLIENT);
     data.require(required, Math.min(this.#inSync.copies, others.length));
+  }
+
+  #watched(shard: ShardRecord, isLeaving: boolean): WatchedReplica[] {
+    const { members, joining } = this.#inSync;
+    return shard.nodes
+      .filter((id) => id !== this.store.id)
+      .map((id) => {
+        const node = this.store.state.nodes.get(id)!;
+        const key = keyOf(node);
+        const state = members.includes(key) ? 'member' : joining.includes(key) ? 'joining' : 'outside';
+        const isWanted = id === this.#switch?.to || (isLeaving && this.successor === undefined);
+        return { key, node, state, ackOffset: this.#links.get(id)?.ackOffset ?? null, isWanted };
+      });
   }
 
   get #awaitsFirstCommit(): boolean {
@@ -235,14 +277,15 @@ export class Primary {
   }
 
   #policy(shard: ShardRecord, connections: readonly ReplicaConnection[]): InSyncPolicy {
-    const { nodeTimeout } = this.world.settings;
+    const { nodeTimeout, replicaTimeout } = this.world.settings;
     return {
-      timeout: nodeTimeout,
+      timeout: ackTimeout(nodeTimeout, replicaTimeout),
       reconnectTimeout: Math.min(nodeTimeout, RECONNECT_TIMEOUT),
       isGone: (key) => {
         const { id, incarnation } = memberOf(key);
         const node = this.store.state.nodes.get(id);
         if (node?.shard !== shard.id || node.incarnation !== incarnation) return true;
+        if (this.#slow.excluded.has(key)) return true;
         if (node.description.leaving) return !this.#awaitsFirstCommit;
         const link = this.#links.get(id);
         if (link !== undefined) return node.health === 'failed' && link.silentMs >= SHORTEST_LEASE;
@@ -256,8 +299,9 @@ export class Primary {
   #logChanges(members: readonly string[]): void {
     for (const id of members)
       if (!this.#recorded.includes(id)) this.world.log('notice', `Replica ${id} is in sync.`);
-    for (const id of this.#recorded)
-      if (!members.includes(id)) this.world.log('warning', `Replica ${id} is no longer in sync.`);
+    const removed = this.#recorded.filter((id) => !members.includes(id));
+    for (const id of removed) this.world.log('warning', `Replica ${id} is no longer in sync.`);
+    this.removals += removed.length;
   }
 
   /** The entry may be accepted after we have given up. That loses nothing, because it needs the target to be a member. */

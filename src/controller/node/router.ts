@@ -142,6 +142,7 @@ export class Router {
         session.redirected(from, message.leader);
         break;
       case 'cut-off':
+        peers.cutOffAt = this.world.now();
         if (leader !== null) leader.yieldTo(from);
         else if (session.isConnected && session.leader === message.leader)
           peers.send(message.leader, message);

@@ -127,7 +127,8 @@ export class Session {
     if (this.leader !== null) this.#askedAt ??= now;
     const searchPause = searchInterval(store.state, this.#attempts);
     this.#heartbeatAt = now + (this.isConnected ? heartbeatInterval(nodeTimeout) : searchPause);
-    if (to !== undefined) this.peers.send(to, { type: 'heartbeat', index: store.state.index, report });
+    if (to !== undefined)
+      this.peers.send(to, { type: 'heartbeat', index: store.state.index, report, timeout: nodeTimeout });
   }
 
   received(

@@ -1,6 +1,6 @@
 /** The leader's changes of the voters. Raft needs a connection to each, so a node must answer on one before it is added. */
 import { type NodeRecord, nodeOfVoter } from '../metadata/state.js';
-import { keyOf, nextVoterStep } from '../metadata/voters.js';
+import { betterLeader, keyOf, nextVoterStep } from '../metadata/voters.js';
 import type { Liveness } from './liveness.js';
 import type { Peers } from './peers.js';
 import type { Store } from './store.js';
@@ -10,9 +10,13 @@ import type { ControllerWorld } from './world.js';
 const INTERVAL = 1000;
 /** After so many answer timeouts, a node that has not answered is tried again. */
 const RETRY_AFTER = 6;
+/** Between attempts to give the leadership to a primary, and how long it stays with a voter that a cut-off node has chosen. */
+const HANDOVER_INTERVAL = 30_000;
+const CUT_OFF_HOLD = 600_000;
 
 export class VoterReview {
   #dueAt = 0;
+  #handOverAt: number;
   /** When each node that has yet to answer was first probed. */
   readonly #probedAt = new Map<string, number>();
 
@@ -21,7 +25,9 @@ export class VoterReview {
     private readonly store: Store,
     private readonly peers: Peers,
     private readonly liveness: Liveness,
-  ) {}
+  ) {
+    this.#handOverAt = world.now() + INTERVAL;
+  }
 
   /** A review visits every node, so in a large cluster it keeps to its interval. */
   hurry(): void {
@@ -47,11 +53,25 @@ export class VoterReview {
       (node) => this.liveness.isLive(node),
       (node) => this.#isCutOff(node),
     );
+    if (step === null) this.#handOverToPrimary(now);
     if (step?.type === 'transfer') raft.transferTo(step.to);
     if (step?.type !== 'change') return;
     const added = step.voters.find((key) => !state.voters.includes(key));
     if (added === undefined || this.#reaches(state.nodes.get(nodeOfVoter(added))!))
       raft.changeVoters(step.voters);
+  }
+
+  #handOverToPrimary(now: number): void {
+    const { raft, state } = this.store;
+    const { nodeTimeout, replicaMaxLag } = this.world.settings;
+    if (replicaMaxLag === 0 || now < Math.max(this.#handOverAt, this.peers.cutOffAt + CUT_OFF_HOLD)) return;
+    // Nothing is decided during a transfer, so its target must be answering.
+    const answers = (node: NodeRecord) =>
+      this.liveness.isLive(node) && raft.silenceOf(keyOf(node)) < electionTimeout(nodeTimeout) / 2;
+    const to = betterLeader(state, raft.key, answers);
+    if (to === undefined) return;
+    this.#handOverAt = now + HANDOVER_INTERVAL;
+    raft.transferTo(to);
   }
 
   #reaches({ id, process }: NodeRecord): boolean {

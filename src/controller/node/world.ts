@@ -14,6 +14,9 @@ export interface ControllerSettings {
   readonly nodeTimeout: number;
   readonly manualFailoverTimeout: number;
   readonly minReplicas: number;
+  /** durable-replica-max-lag and durable-replica-timeout; 0: none. */
+  readonly replicaMaxLag: number;
+  readonly replicaTimeout: number;
   readonly tlsReplication: boolean;
   readonly allowReplicaMigration: boolean;
   readonly migrationBarrier: number;

@@ -16,6 +16,10 @@ export function addDurable(metrics: Exposition, info: Fields): void {
   const replica = gauge('replica_in_sync', 'A connected replica is in sync.');
   for (const [, row] of infoRows(info, 'slave'))
     replica(row.in_sync, { slave_ip: row.ip, slave_port: row.port });
+  const lag = gauge('replica_lag_seconds', 'How far a replica is behind the quickest one.');
+  for (const [, id, ms] of (info.durable_replica_lag_ms ?? '').matchAll(/(\w+)=(\d+)/g))
+    lag(Number(ms) / 1000, { node_id: id });
+  counter('replica_removals', 'Replicas that have left the in-sync set.')(info.durable_replica_removals);
   gauge('commit_offset_bytes', 'Replication offset that is committed.')(info.durable_commit_offset);
   gauge('held_clients', 'Clients whose replies wait for a commit.')(info.durable_held_clients);
   gauge('held_bytes', 'Size of the replies that wait for a commit.')(info.durable_held_bytes);

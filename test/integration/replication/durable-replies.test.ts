@@ -106,6 +106,55 @@ describe('durable-replication outside a cluster', () => {
     expect(await tracker.send('PING')).toBe('PONG');
   });
 
+  test('a read waits only for the changes that it could show', async () => {
+    const { server, admin, stall, resume } = await shard(1, '--enable-debug-command', 'yes');
+    await admin.send('DEBUG', 'SET-ACTIVE-EXPIRE', 0);
+    const [writer, reader] = [await server.connect(), await server.connect()];
+    // What comes before the stall, the change, the read, and whether the change concerns all keys.
+    const cases: [string, string, string, boolean?][] = [
+      ['PING', 'SET k 1', 'MGET calm k'],
+      ['SET k 1', 'DEL k', 'EXISTS k'],
+      ['SET k 1', 'EXPIRE k 100', 'TTL k'],
+      ['SET j 1', 'RENAME j k', 'GET j'],
+      ['SET k 1', 'MOVE k 1', 'GET k'],
+      ['SET k 1 PX 20;DEBUG SLEEP 0.03', 'GET k', 'TYPE k'],
+      ['HSET k f 1', 'HEXPIRE k 100 FIELDS 1 f', 'HTTL k FIELDS 1 f'],
+      ['PING', 'MULTI;ZADD k 1 a;EXEC', 'ZUNION 2 j k'],
+      ['PING', "EVAL server.call('SET','k',1) 0", 'GET k'],
+      ['PING', 'XGROUP CREATE k g $ MKSTREAM', 'EXISTS k'],
+      ['XADD k 1 f v;XGROUP CREATE k g 0', 'XREADGROUP GROUP g c STREAMS k >', 'XPENDING k g'],
+      ['JSON.SET k $ 1', 'JSON.NUMINCRBY k $ 1', 'JSON.GET k'],
+      ['BF.ADD k a', 'BF.ADD k b', 'BF.EXISTS k b'],
+      ['PING', 'SET k 1', 'DBSIZE'],
+      ['PING', 'FLUSHDB', 'GET calm', true],
+      ['PING', 'SWAPDB 0 1', 'GET calm', true],
+    ];
+    const parse = (text: string) => text.split(';').map((command) => command.split(' '));
+    for (const [before, change, read, concernsAll] of cases) {
+      await writer.pipeline(parse(`FLUSHALL;SET calm 1;${before}`));
+      stall();
+      const written = writer.pipeline(parse(change));
+      await shows(admin, 'durable_held_clients', 1);
+      if (!concernsAll) expect(await reader.send('GET', 'calm')).toBe('1');
+      const shown = reader.pipeline(parse(read));
+      await expect.poll(() => infoField(admin, 'durable_held_clients'), { message: change }).toBe('2');
+      resume();
+      await Promise.all([written, shown]);
+    }
+  });
+
+  test('clients that have closed while their replies are held do not fill maxclients', async () => {
+    const { server, admin, stall } = await shard(1, '--maxclients', '6');
+    stall();
+    for (let i = 1; i <= 10; i++) {
+      const client = await server.connect();
+      client.send('SET', i, 1).catch(() => {});
+      await expect.poll(() => admin.send('INFO', 'keyspace')).toContain(`keys=${i},`);
+      client.close();
+    }
+    expect(await infoField(admin, 'rejected_connections')).toBe('0');
+  });
+
   test('answers the EXEC of a refused transaction while a write waits', async () => {
     const { server, admin, stall } = await shard(1, '--cluster-node-timeout', '600000');
     stall();

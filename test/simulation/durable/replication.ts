@@ -3,6 +3,7 @@
  * in for the native core: the log, acknowledgements and the commit offset (native/core/engine/committer.cc).
  */
 
+import { alarmInterval } from '../../../src/replication/in-sync-set.js';
 import {
   NO_REPLICAS,
   type PrimaryEffect,
@@ -74,6 +75,7 @@ export class SimReplication {
   readonly #events: ReplicaEvent[] = [];
   #isStepping = false;
   #ticks = 0;
+  #isTiming = false;
 
   constructor(private readonly server: SimServer) {
     this.id = server.simulation.random.id();
@@ -132,7 +134,18 @@ export class SimReplication {
     } else if (this.required !== null && this.required.length >= minReplicas) {
       const acks = this.required.map((client) => this.#feeds.get(client)?.ackOffset ?? -1);
       this.committed = Math.max(this.committed, Math.min(logged, ...acks));
+      if (!this.#isTiming) this.#timeWrite(this.lastWrite, this.server.now);
     }
+  }
+
+  /** Gives the control plane turns while this write waits. */
+  #timeWrite(offset: number, since: number): void {
+    const { server } = this;
+    const { replicaMaxLag, replicaTimeout } = server.simulation.settings;
+    const interval = alarmInterval(replicaMaxLag, replicaTimeout);
+    this.#isTiming = interval > 0 && this.required !== null && this.committed < offset;
+    if (this.#isTiming)
+      server.after(Math.max(interval, (server.now - since) / 16), () => this.#timeWrite(offset, since));
   }
 
   /** Called ten times a second. */

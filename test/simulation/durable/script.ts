@@ -28,6 +28,9 @@ export function migrate(source: Host, target: Host): void {
 
 /** Moves the leadership away, so that the host's requests cross the network. */
 export function depose(simulation: Simulation, ...hosts: Host[]): void {
+  // Otherwise a replica would give it back to its primary.
+  for (const host of simulation.hosts)
+    if (host.process !== null) host.node.peers.cutOffAt = simulation.clock.now;
   while (hosts.includes(simulation.leader!)) {
     const leader = simulation.leader!;
     const to = simulation.hosts.find(

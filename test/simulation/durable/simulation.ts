@@ -25,6 +25,8 @@ export interface SimSettings {
   readonly nodeTimeout: number;
   readonly manualFailoverTimeout: number;
   readonly minReplicas: number;
+  readonly replicaMaxLag: number;
+  readonly replicaTimeout: number;
   readonly allowReplicaMigration: boolean;
   readonly requireFullCoverage: boolean;
   readonly durable: boolean;
@@ -34,6 +36,8 @@ const DEFAULTS: SimSettings = {
   nodeTimeout: 2000,
   manualFailoverTimeout: 1000,
   minReplicas: 0,
+  replicaMaxLag: 50,
+  replicaTimeout: 0,
   allowReplicaMigration: false,
   requireFullCoverage: false,
   durable: true,

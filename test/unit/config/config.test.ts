@@ -275,7 +275,7 @@ describe('the process title', () => {
 
 it("finds Kvasir's own parameters only by a pattern that starts with their family", () => {
   const names = (pattern: string) => [...new Config().get([pattern]).keys()];
-  expect(names('DURABLE*')).toEqual(['durable-replication', 'durable-replication-buffer-limit']);
+  expect(names('DURABLE-REPLICATION*')).toEqual(['durable-replication', 'durable-replication-buffer-limit']);
   expect(names('failover-*port')).toEqual(['failover-port', 'failover-sentinel-port', 'failover-tls-port']);
   expect(names('*durable*')).toEqual([]);
   expect(names('*')).not.toContain('durable-replication');

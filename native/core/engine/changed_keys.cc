@@ -1,0 +1,61 @@
+#include "engine/changed_keys.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "base/hash.h"
+#include "state/command_keys.h"
+
+namespace kvasir {
+
+namespace {
+
+constexpr uint32_t kChangeEntries = 1 << 14;
+
+std::array<uint32_t, 2> change_entries_of(Slice key) {
+  const uint64_t hash = hash_bytes(key);
+  return {static_cast<uint32_t>(hash % kChangeEntries), static_cast<uint32_t>((hash >> 32) % kChangeEntries)};
+}
+
+}  // namespace
+
+ChangedKeys::ChangedKeys(Core* core)
+    : KeyObserver(&core->keyspace.observers, kObserveChanges | kObservePresence), core_(*core) {}
+
+void ChangedKeys::reset() {
+  offsets_ = std::vector<int64_t>(core_.commits.enabled ? kChangeEntries : 0, -1);
+  marked_.clear();
+  mark_all();
+  set_observing(core_.commits.enabled);
+}
+
+void ChangedKeys::mark(Slice key) {
+  for (const uint32_t entry : change_entries_of(key)) {
+    if (std::exchange(offsets_[entry], kUnstamped) != kUnstamped) marked_.push_back(entry);
+  }
+  // A read that deletes an expired key or field shows that deletion.
+  if (core_.execution != nullptr) core_.execution->client.flags.exposes_data = true;
+}
+
+void ChangedKeys::stamp() {
+  // A script, or a command that runs in slices, may log its changes only at its end.
+  if (core_.execution != nullptr || core_.busy != nullptr || core_.keyspace.hold().holder != nullptr) return;
+  const int64_t offset = core_.commits.last_write(core_.replication.offset());
+  for (const uint32_t entry : marked_) offsets_[entry] = offset;
+  marked_.clear();
+  if (floor_ == kUnstamped) floor_ = offset;
+}
+
+bool ChangedKeys::are_committed(const Command& command, std::span<const Slice> argv) const {
+  const int64_t committed = core_.commits.committed();
+  if (floor_ > committed || core_.keyspace.hold().holder != nullptr) return false;
+  int64_t last_change = floor_;
+  each_key(command, argv, [&](int index) {
+    const auto [first, second] = change_entries_of(argv[static_cast<size_t>(index)]);
+    last_change = std::max(last_change, std::min(offsets_[first], offsets_[second]));
+  });
+  return last_change <= committed;
+}
+
+}  // namespace kvasir

@@ -1,0 +1,15 @@
+/** Chooses the commands with the trait `readsOnlyKeys`. A command that is left out only waits longer under durable-replication. */
+import type { CommandGroup } from './spec.js';
+
+/** Every change that their read-only commands can show is reported to the keyspace's observers. */
+const GROUPS: readonly CommandGroup[] = ['string', 'bitmap', 'hash', 'list', 'set', 'sorted-set', 'geo'];
+/** XINFO, XPENDING and DUMP also show consumer groups, whose changes are not reported. SORT_RO reads other keys. */
+const OTHERS = [
+  ...['exists', 'type', 'ttl', 'pttl', 'expiretime', 'pexpiretime'],
+  ...['xlen', 'xrange', 'xrevrange', 'json.get', 'json.type', 'bf.exists', 'bf.mexists'],
+];
+
+/** For a read-only command that has keys. */
+export function readsOnlyKeys(group: CommandGroup, fullName: string): boolean {
+  return GROUPS.includes(group) || OTHERS.includes(fullName.toLowerCase());
+}

@@ -1,0 +1,44 @@
+/** Whom a group stops waiting for or serving: a slow replica, and the clients of a node that is not the primary. */
+import { expect, test } from 'vitest';
+import { errorOf, type GroupNode, primaryAmong, startGroup } from '../../support/group.js';
+
+type Two = [GroupNode, GroupNode];
+
+test('writes go on without a frozen replica, long before the node timeout', async () => {
+  const [primary, replica] = (await startGroup(3, '--cluster-node-timeout', '600000')) as Two;
+  replica.signal('SIGSTOP');
+  expect(await primary.send('INCR', 'a')).toBe(1);
+  const info = await primary.info();
+  expect(info.durable_in_sync_replicas).toBe('1');
+  expect(Number(info.durable_replica_removals)).toBeGreaterThan(0);
+});
+
+test('a demotion closes readers, subscribers and blocked clients without an error', async () => {
+  const [primary, replica] = (await startGroup(2)) as Two;
+  const [reader, subscriber, worker, watcher] = await Promise.all([1, 2, 3, 4].map(() => primary.connect()));
+  await reader!.send('GET', 'a');
+  await subscriber!.send('SUBSCRIBE', 'news');
+  await watcher!.send('SUBSCRIBE', '+switch-master');
+  const ends = Promise.allSettled([subscriber!.readReply(), worker!.send('BRPOP', 'jobs', 0)]);
+  await expect.poll(async () => (await primary.info()).blocked_clients).toBe('1');
+  expect(errorOf(await primary.send('PUBLISH', '+switch-master', 'forged'))).toMatch(/Only the group/);
+  expect(await primary.send('FAILOVER')).toBe('OK');
+  await primaryAmong([replica]);
+  expect(`${await watcher!.readReply()}`).toMatch(new RegExp(` ${replica.port}$`));
+  expect((await ends).map(({ status }) => status)).toEqual(['rejected', 'rejected']);
+  await expect(reader!.send('PING')).rejects.toThrow();
+});
+
+test('a replica closes a client that it has answered READONLY', async () => {
+  const [, replica] = (await startGroup(2)) as Two;
+  const script = "return server.call('SET', 'a', 1)";
+  for (const write of [
+    ['SET', 'a', 1],
+    ['EVAL', script, 0],
+    ['EVAL', `#!lua\n${script}`, 0],
+  ]) {
+    const client = await replica.connect();
+    expect(errorOf(await client.send(...write))).toMatch(/^READONLY/);
+    await expect(client.send('PING')).rejects.toThrow();
+  }
+});
