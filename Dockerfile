@@ -10,8 +10,11 @@ COPY package.json package-lock.json ./
 RUN npm ci --ignore-scripts --no-audit --no-fund
 COPY . .
 ARG KVASIR_COMMIT
+# The image has the optional S3 client, in the version of the lock file.
 RUN npm run build \
   && strip --strip-debug build/Release/kvasir.node \
+  && npm pkg set 'dependencies.@aws-sdk/client-s3=*' \
+  && npm pkg delete devDependencies.@aws-sdk/client-s3 peerDependencies.@aws-sdk/client-s3 \
   && npm prune --omit=dev --ignore-scripts --no-audit --no-fund
 
 FROM ${NODE_IMAGE}
