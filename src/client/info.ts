@@ -1,6 +1,6 @@
 /** Queries with INFO and CONFIG GET. */
 import { type Fields, parseInfo } from '../base/info-text.js';
-import { SLOTS } from '../cluster/wire/wire.js';
+import { SLOTS } from '../base/slots.js';
 import type { Requester } from './connection.js';
 import { NodeError } from './errors.js';
 

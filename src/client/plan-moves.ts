@@ -1,5 +1,5 @@
 /** Plans slot moves: resharding a given number of slots, and rebalancing by weights. */
-import { SLOTS } from '../cluster/wire/wire.js';
+import { SLOTS } from '../base/slots.js';
 import { type Move, type NodeState, slotSet } from './node-state.js';
 import { shares } from './plan-shares.js';
 

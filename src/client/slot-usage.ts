@@ -1,6 +1,7 @@
 /** Measures the keys, memory or load of every slot on its primary. The results are indexed by slot. */
+
+import { SLOTS } from '../base/slots.js';
 import { sleep } from '../base/timers.js';
-import { SLOTS } from '../cluster/wire/wire.js';
 import type { Requester, Value } from './connection.js';
 import { ToolError } from './errors.js';
 import { countKeys, keysByDatabase } from './keys.js';

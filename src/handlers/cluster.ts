@@ -11,6 +11,7 @@ import {
   SYNTAX_ERROR,
   Verbatim,
 } from '../base/reply.js';
+import { SLOTS } from '../base/slots.js';
 import type { Cluster } from '../cluster/cluster.js';
 import type { Refusal } from '../cluster/gossip/commands.js';
 import { RECOVERING } from '../cluster/gossip/failover/recovery.js';
@@ -20,7 +21,6 @@ import { Pending } from '../cluster/pending.js';
 import { BUS_PORT_OFFSET, HIGHEST_PORT } from '../cluster/settings.js';
 import type { Outcome, TopologyCommands } from '../cluster/topology.js';
 import type { SetSlot } from '../cluster/view/open-slots.js';
-import { SLOTS } from '../cluster/wire/wire.js';
 import { parseInteger } from '../config/numbers.js';
 import type { CommandCall, TsHandler } from './context.js';
 

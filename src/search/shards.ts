@@ -3,13 +3,13 @@
  * it serves at that instant and names them; the others are asked for again. See docs/internals/search.md.
  */
 import { ReplyError } from '../base/reply-reader.js';
+import { SLOTS, type SlotRange } from '../base/slots.js';
 import type { Argument, Value } from '../client/connection.js';
 import { NodeError } from '../client/errors.js';
 import type { ClusterView } from '../cluster/view/cluster-view.js';
 import type { ClusterNode } from '../cluster/view/node.js';
-import { ranges, type SlotRange } from '../cluster/view/slot-set.js';
+import { ranges } from '../cluster/view/slot-set.js';
 import { redirectAddress } from '../cluster/view/views.js';
-import { SLOTS } from '../cluster/wire/wire.js';
 import { Attempts } from './attempts.js';
 import type { IsWanted, Links } from './links.js';
 import { encodeNumber } from './records.js';

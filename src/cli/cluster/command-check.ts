@@ -1,6 +1,7 @@
 /** `kvasir cluster check` and `kvasir cluster info`: list the nodes and their problems. */
 
 import { productOf } from '../../base/product.js';
+import { SLOTS } from '../../base/slots.js';
 import type { Address } from '../../client/address.js';
 import { runningMigrations } from '../../client/atomic.js';
 import { type Findings, findings } from '../../client/check.js';
@@ -10,7 +11,6 @@ import { countKeys, totalKeys } from '../../client/keys.js';
 import { counted, formatSlots, shortId } from '../../client/node-state.js';
 import { compareSettings } from '../../client/settings.js';
 import { ClusterView, type Member } from '../../client/view.js';
-import { SLOTS } from '../../cluster/wire/wire.js';
 import type { Context } from './context.js';
 import { repairPlacement, showExposures, showPlacement } from './placement.js';
 import { showDurable } from './show-durable.js';

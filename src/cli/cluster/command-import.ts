@@ -2,6 +2,7 @@
 
 import { parseInfo } from '../../base/info-text.js';
 import { ReplyError } from '../../base/reply-reader.js';
+import { SLOTS } from '../../base/slots.js';
 import type { Address } from '../../client/address.js';
 import type { Requester, Value } from '../../client/connection.js';
 import { NodeError } from '../../client/errors.js';
@@ -11,7 +12,6 @@ import { counted } from '../../client/node-state.js';
 import { ReconnectingConnection } from '../../client/reconnecting.js';
 import { dataMemory, describeFit, fits, roomOf } from '../../client/room.js';
 import { ClusterView } from '../../client/view.js';
-import { SLOTS } from '../../cluster/wire/wire.js';
 import { quote } from '../../config/quoting.js';
 import {
   type AccessOptions,

@@ -1,4 +1,6 @@
 /** `kvasir cluster rebalance`: evens out slots, keys, memory or load. */
+
+import { SLOTS } from '../../base/slots.js';
 import type { Address } from '../../client/address.js';
 import { ToolError } from '../../client/errors.js';
 import { counted, type Move, type NodeState } from '../../client/node-state.js';
@@ -6,7 +8,6 @@ import { type RebalanceGoals, rebalancePlan } from '../../client/plan-moves.js';
 import { isOffTarget, usagePlan } from '../../client/plan-usage.js';
 import { keysPerSlot, loadPerSlot, memoryPerSlot } from '../../client/slot-usage.js';
 import type { ClusterView } from '../../client/view.js';
-import { SLOTS } from '../../cluster/wire/wire.js';
 import type { Context } from './context.js';
 import { type PlanOptions, runPlan } from './run-plan.js';
 

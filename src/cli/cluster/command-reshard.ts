@@ -1,10 +1,11 @@
 /** `kvasir cluster reshard`: moves a number of slots to one primary. */
+
+import { SLOTS } from '../../base/slots.js';
 import type { Address } from '../../client/address.js';
 import { ToolError } from '../../client/errors.js';
 import { counted } from '../../client/node-state.js';
 import { reshardPlan } from '../../client/plan-moves.js';
 import type { ClusterView, Member } from '../../client/view.js';
-import { SLOTS } from '../../cluster/wire/wire.js';
 import { integer } from '../arguments.js';
 import { showNodes } from './command-check.js';
 import type { Context } from './context.js';

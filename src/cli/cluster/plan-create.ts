@@ -1,5 +1,5 @@
 /** Plans a new cluster: its primaries, their slots and their replicas. */
-import { SLOTS } from '../../cluster/wire/wire.js';
+import { SLOTS } from '../../base/slots.js';
 import { placeReplicas, sharedHosts } from './plan-replicas.js';
 
 export interface CreatePlan<N> {

@@ -5,10 +5,11 @@
 import { existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
+import type { SlotRange } from '../../base/slots.js';
 import { ToolError } from '../../client/errors.js';
 import { formatSlots, type Move, slotSet } from '../../client/node-state.js';
 import type { ClusterView } from '../../client/view.js';
-import { type SlotRange, SlotSet, validSlot } from '../../cluster/view/slot-set.js';
+import { SlotSet, validSlot } from '../../cluster/view/slot-set.js';
 import { readText } from '../read-text.js';
 import { writeFiles } from '../write-files.js';
 

@@ -1,4 +1,4 @@
-import { countOf, SLOTS, type SlotRange } from '../../base/slots.js';
+import { SLOTS, type SlotRange } from '../../base/slots.js';
 import { BITMAP_BYTES } from '../wire/wire.js';
 
 const NOTHING = Buffer.alloc(0);
@@ -210,5 +210,3 @@ export function bitmapHas(bitmap: Uint8Array, slot: number): boolean {
 export function validSlot(slot: number): boolean {
   return Number.isInteger(slot) && slot >= 0 && slot < SLOTS;
 }
-
-export { countOf, type SlotRange };

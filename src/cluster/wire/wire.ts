@@ -5,7 +5,6 @@
 
 import { SLOTS } from '../../base/slots.js';
 
-export { SLOTS };
 export const BITMAP_BYTES = SLOTS / 8;
 export const ID_BYTES = 40;
 /** The size of an IP field, which holds text followed by at least one NUL. */

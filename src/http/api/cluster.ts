@@ -1,13 +1,13 @@
 /** Reports the nodes, migrations and slot load of a cluster. */
 
 import { type Fields, keyCount, parseInfo } from '../../base/info-text.js';
+import { SLOTS } from '../../base/slots.js';
 import type { Migration } from '../../client/atomic.js';
 import { newestReport } from '../../client/controller.js';
 import { parseDurableState } from '../../client/durable.js';
 import { stateOf } from '../../client/node-state.js';
 import type { NodeLine } from '../../client/nodes-text.js';
 import { ranges } from '../../cluster/view/slot-set.js';
-import { SLOTS } from '../../cluster/wire/wire.js';
 import { toHttpError } from '../errors.js';
 import { END_STATES, readMigrations } from '../migrations.js';
 import { listOf, recordOf } from '../replies.js';

@@ -2,7 +2,7 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
-import { SLOTS } from '../../../../src/cluster/wire/wire.js';
+import { SLOTS } from '../../../../src/base/slots.js';
 import { RespClient } from '../../servers/resp.js';
 import { freePort } from '../../servers/server.js';
 import type { HostRequest } from './host-process.js';

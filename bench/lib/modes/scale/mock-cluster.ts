@@ -6,6 +6,7 @@ import { randomBytes, randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
 import { NOTHING_ANNOUNCED } from '../../../../src/base/announced.js';
+import { SLOTS } from '../../../../src/base/slots.js';
 import { SlotSet } from '../../../../src/cluster/view/slot-set.js';
 import { writeCounts, writeHeader } from '../../../../src/cluster/wire/codec.js';
 import { encodeExtensions } from '../../../../src/cluster/wire/extensions.js';
@@ -18,7 +19,6 @@ import {
   Gossip,
   MessageFlag,
   MessageType,
-  SLOTS,
 } from '../../../../src/cluster/wire/wire.js';
 
 const HOST = '127.0.0.1';

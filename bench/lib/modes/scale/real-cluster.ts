@@ -1,7 +1,7 @@
 /** A cluster of real processes on this host: how long it takes to form, what it costs when idle, and how soon it recovers. */
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { SLOTS } from '../../../../src/cluster/wire/wire.js';
+import { SLOTS } from '../../../../src/base/slots.js';
 import { named } from '../../filter.js';
 import { sampleRounds } from '../../load/rounds.js';
 import type { ModeSettings } from '../../options.js';

@@ -1,9 +1,9 @@
 /** Reads a directory that `kvasir cluster backup` or `valkey-cli --cluster backup` has written. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { SLOTS } from '../../../base/slots.js';
 import { ToolError } from '../../../client/errors.js';
 import { validSlot } from '../../../cluster/view/slot-set.js';
-import { SLOTS } from '../../../cluster/wire/wire.js';
 import { openAddon } from '../../../native/addon.js';
 import type { DataRecord } from '../../../native/import.js';
 import type { KeyName } from '../../import/deployment.js';
