@@ -62,6 +62,10 @@ export class Archiver {
     this.#schedule();
   }
 
+  get isStalled(): boolean {
+    return this.#publisher.isStalled;
+  }
+
   infoFields(): InfoField[] {
     const { config } = this.#deps;
     const since = this.#primarySince;

@@ -47,6 +47,10 @@ export class Publisher {
     this.#uploader = new Uploader(location);
   }
 
+  get isStalled(): boolean {
+    return this.#uploader.isStalled;
+  }
+
   startChain(header: ChainHeader): Chain | null {
     if (monotonicMs() < this.#setbacks.until) return null;
     const open = this.#chains.filter(({ isClosed }) => !isClosed);

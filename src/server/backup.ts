@@ -22,6 +22,8 @@ export class Backup {
   #current: { destination: string; archiver: Archiver } | null = null;
   /** Resolves when all earlier archivers have closed. */
   #closing: Promise<unknown> = Promise.resolve();
+  /** Includes the closed ones whose thread was stalled. */
+  readonly #archivers = new Set<Archiver>();
   #isStopped = false;
 
   constructor(server: BackedUpServer) {
@@ -64,6 +66,12 @@ export class Backup {
       isDatasetInconsistent,
     };
     this.#current = { destination, archiver: new Archiver(toUtf8(location), deps) };
+    this.#archivers.add(this.#current.archiver);
+  }
+
+  /** An upload thread may never end. */
+  get isStalled(): boolean {
+    return [...this.#archivers].some(({ isStalled }) => isStalled);
   }
 
   tick(): void {
@@ -85,7 +93,10 @@ export class Backup {
   #closeArchiver(orderly: boolean): void {
     if (this.#current === null) return;
     if (orderly) this.tick();
-    const closed = this.#current.archiver.close(orderly ? LAST_UPLOAD_MS : 0);
+    const { archiver } = this.#current;
+    const closed = archiver.close(orderly ? LAST_UPLOAD_MS : 0).finally(() => {
+      if (!archiver.isStalled) this.#archivers.delete(archiver);
+    });
     this.#server.boundary.watch('the backup', 'continue', closed);
     this.#closing = Promise.allSettled([this.#closing, closed]);
     this.#current = null;

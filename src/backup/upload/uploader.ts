@@ -1,13 +1,17 @@
 /** The main thread's handle on an upload thread (worker.ts). */
 import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
+import { monotonicMs } from '../../base/clock.js';
 import { packageRoot } from '../../base/package-root.js';
 import type { Request, Result } from './protocol.js';
+
+const STALL_MS = 1000;
 
 export class Uploader {
   readonly #worker: Worker;
   readonly #pending = new Map<number, (result: Result) => void>();
   #nextId = 0;
+  #busySince = 0;
   /** The result of every request once the thread has ended. */
   #ended: Result | null = null;
 
@@ -29,10 +33,16 @@ export class Uploader {
     return this.#ended !== null;
   }
 
+  /** The thread may be in a call to a hung mount, which close() cannot interrupt. */
+  get isStalled(): boolean {
+    return this.#pending.size > 0 && monotonicMs() - this.#busySince > STALL_MS;
+  }
+
   /** Never rejects. */
   send(request: Request): Promise<Result> {
     return new Promise((resolve) => {
       if (this.#ended !== null) return resolve(this.#ended);
+      if (this.#pending.size === 0) this.#busySince = monotonicMs();
       this.#pending.set(++this.#nextId, resolve);
       this.#worker.postMessage([this.#nextId, request]);
     });

@@ -179,6 +179,11 @@ function hostServer(
   // Signal handlers, Node itself and preloaded modules run outside the ErrorBoundary. Their errors must not
   // end the process and lose the data.
   process.on('uncaughtException', (error) => server.boundary.report('the process', 'continue', error));
+  // Node waits for its threads at exit, even for one on a hung mount. An exec ends them, and keeps the exit code.
+  process.on('exit', (code) => {
+    if (server.backup.isStalled)
+      openAddon().execute(process.execPath, [process.execPath, '-e', `process.exit(${code})`]);
+  });
   installSignalHandlers(server, () => {
     server.rdb.close();
     process.exit(1);

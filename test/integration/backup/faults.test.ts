@@ -220,3 +220,14 @@ test.skipIf(promtool === undefined)(
     });
   },
 );
+
+test('a hung mount does not keep the process from exiting', async () => {
+  const store = new TestStore();
+  const { client, server } = await startServer([...store.options, '--backup-upload-interval-ms', '600000']);
+  await expect.poll(() => backupInfo(client)).toMatchObject({ backup_state: 'ok' });
+  // Opening a FIFO without a reader blocks.
+  execFileSync('mkfifo', [join(store.path, store.chains[0]!, 'manifest.json.tmp')]);
+  client.send('SHUTDOWN').catch(() => {});
+  expect(await server.exit()).toEqual([0, null]);
+  expect(server.log).toContain('The backup stopped before the store had the last writes.');
+});
