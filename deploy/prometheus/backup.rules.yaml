@@ -9,7 +9,7 @@ groups:
           severity: critical
         annotations:
           summary: The newest restorable data of {{ $labels.instance }} are {{ $value | humanizeDuration }} old.
-          description: INFO backup has the last error.
+          description: INFO backup has the last error. In a cluster, also look for a slot that a migration has left open.
       - alert: KvasirBackupError
         expr: time() - kvasir_backup_last_error_timestamp_seconds < 4000
         labels:

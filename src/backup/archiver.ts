@@ -128,6 +128,7 @@ export class Archiver {
     this.#run ??= this.#startRun(origin);
     const run = this.#run;
     const claim = shard.claim();
+    this.#status.setSlotsOpen(shard.hasOpenSlots());
     const wasStopped = origin.kind !== 'server' && elapsedMs > LONGEST_STALL_MS;
     if (wasStopped || JSON.stringify(claim) !== JSON.stringify(run.tenure?.claim))
       run.tenure = claim && { claim, since: now };

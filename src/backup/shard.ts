@@ -8,6 +8,8 @@ export interface BackupShard {
   origin(): Origin;
   /** Null while another node may have taken over. It leaves out slots of which this node has only some keys. */
   claim(): Claim | null;
+  /** A key-by-key migration has a slot open, so the deployment cannot be restored to this time. */
+  hasOpenSlots(): boolean;
   /** The IDs of the other cluster nodes. */
   peers(): string[];
   /** The replication offset at which the last write ends. */

@@ -23,6 +23,8 @@ const seconds = (ms: number): number => Math.floor(ms / 1000);
 export class BackupStatus {
   heldBytes = 0;
   #restorable = 0;
+  /** The value of `#restorable` when a slot was opened; null while none is open. */
+  #beforeOpenSlots: number | null = null;
   #gaps = 0;
   #lastError = { text: '', time: 0 };
   /** When the present failure was last logged; null while the backup works. */
@@ -42,6 +44,11 @@ export class BackupStatus {
     if (!isHealthy || this.#failureLoggedAt === null) return;
     this.#failureLoggedAt = null;
     this.#log?.notice('The backup works again.');
+  }
+
+  /** Uploads leave out the open slots, so they do not lower the backup's age. */
+  setSlotsOpen(areOpen: boolean): void {
+    this.#beforeOpenSlots = areOpen ? (this.#beforeOpenSlots ?? this.#restorable) : null;
   }
 
   failed(text: string): void {
@@ -78,7 +85,7 @@ export class BackupStatus {
       ['backup_last_error', fromUtf8(this.#lastError.text).replace(/[\r\n]/g, ' ')],
     ];
     if (duty === null) return [['backup_state', 'standby'], ...history];
-    const ageMs = Math.max(0, this.now() - Math.max(this.#restorable, duty.since));
+    const ageMs = Math.max(0, this.now() - Math.max(this.#beforeOpenSlots ?? this.#restorable, duty.since));
     const progress =
       this.#restorable < duty.since ? 'starting' : ageMs > 2 * duty.intervalMs + LATE_MS ? 'late' : 'ok';
     return [

@@ -35,6 +35,11 @@ export function backupShard(server: ServerContext): BackupShard {
         (store?.state.header.generation.number ?? 0) * TERMS_PER_GENERATION + (store?.myShard?.term ?? 0);
       return { term, slots: ALL_SLOTS, assigned: ALL_SLOTS };
     },
+    hasOpenSlots: () => {
+      if (cluster === null) return false;
+      const { myself, table } = cluster.topology.view;
+      return [...table.migrating.keys(), ...table.importing.keys()].some((slot) => myself.slots.has(slot));
+    },
     peers: () => {
       const view = cluster?.topology.view;
       return view?.table.nodes.filter((node) => node !== view.myself).map((node) => node.id) ?? [];

@@ -90,6 +90,7 @@ test('a cluster comes back in any shape, with each slot from its owner at the ti
   await low.client.send('CLUSTER', 'SETSLOT', 7365, 'MIGRATING', high.id);
   await both();
   await expect(store.query({ at: await both() })).rejects.toThrow('does not cover slots 7365 at');
+  await expect.poll(async () => Number((await backupInfo(low.client)).backup_age_seconds)).toBeGreaterThan(1);
 
   const reads = ['GET b', 'GET c', 'GET {b}gone', 'FCALL answer 0'];
   expect(await store.query({ at: before }, ...reads, 'FT.SEARCH books run NOCONTENT')).toEqual([
