@@ -21,6 +21,7 @@ import { openAddon } from '../../native/addon.js';
 import type { DataRecord } from '../../native/import.js';
 import { type AccessOptions, type Endpoint, endpointOf, parseServer, withAskedPassword } from '../access.js';
 import type { Report } from '../cluster/screen.js';
+import { readMembers } from '../group/status.js';
 import { Deployment } from '../import/deployment.js';
 import { Findings } from '../import/findings.js';
 import { libraryName } from '../import/library.js';
@@ -96,11 +97,15 @@ async function fillTarget(name: string, job: Job): Promise<void> {
 }
 
 /** Any member stands for its group. */
-function findPrimary(endpoint: Endpoint): Promise<Endpoint> {
-  return Deployment.use(endpoint, async ({ info }) => {
-    if (info.group_name === undefined || info.master_host === undefined) return endpoint;
-    return { ...endpoint, address: { host: info.master_host, port: Number(info.master_port) } };
-  });
+async function findPrimary(endpoint: Endpoint): Promise<Endpoint> {
+  const isPrimaryOrNoMember = await Deployment.use(
+    endpoint,
+    async ({ info }) => info.group_name === undefined || info.role === 'master',
+  );
+  if (isPrimaryOrNoMember) return endpoint;
+  const { group, endpoints } = await readMembers(endpoint);
+  if (group.primary === null) throw new ToolError(`Cannot restore to the group: ${group.reason}.`);
+  return endpoints.get(group.primary.id)!;
 }
 
 async function writeDirectory(dir: string, job: Job): Promise<void> {

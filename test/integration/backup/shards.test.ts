@@ -2,7 +2,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { codeBlocks, readPage } from '../../docs/pages.js';
 import { backedUp, backupInfo, TestStore } from '../../support/backup.js';
 import { type Member, meet, startCluster, startMember } from '../../support/cluster.js';
-import { primaryAmong, settled, startGroup } from '../../support/group.js';
+import { GroupNode, groupOptions, primaryAmong, settled, startGroup } from '../../support/group.js';
 import { KVASIR, ToolProcess } from '../../support/tool-process.js';
 
 const LIBRARY = "#!lua name=lib\nserver.register_function('answer', function() return 42 end)";
@@ -129,4 +129,20 @@ test('nodes without an AOF take new snapshots when they become one cluster', asy
   };
   await meet(...(await Promise.all([start(1, 0, 'b'), start(2, 8192, 'a')])));
   await expect.poll(() => store.query({}, 'MGET a b'), { interval: 500 }).toEqual([['a', 'b']]);
+});
+
+test('a restore finds the primary through a witness', async () => {
+  const store = new TestStore();
+  const [primary, witness] = [await GroupNode.create(), await GroupNode.create()];
+  const options = groupOptions([primary, witness]);
+  await Promise.all([
+    primary.start([...options, ...store.options]),
+    witness.start([...options, '--failover-witness', 'yes']),
+  ]);
+  await expect.poll(() => primary.send('SET', 'k', 'kept')).toBe('OK');
+  await expect.poll(() => witness.send('INFO', 'group')).toContain('group_state:ok');
+  const at = await backedUp(primary);
+  await primary.send('DEL', 'k');
+  await store.restore(witness.address, { at });
+  expect(await primary.send('GET', 'k')).toBe('kept');
 });
