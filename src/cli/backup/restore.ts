@@ -31,7 +31,14 @@ import { Transfer } from '../import/transfer.js';
 import { Writer } from '../import/writer.js';
 import { AOF_DIRECTORY, createAof, type ReplayContext, replay } from './replay.js';
 import { countKeys, type ScratchServer, withScratchDirectory, withScratchServer } from './scratch.js';
-import { onlyDeployment, openArchive, type SelectOptions, selectPieces } from './select.js';
+import {
+  flushedDatabases,
+  onlyDeployment,
+  openArchive,
+  requireOnlyFlush,
+  type SelectOptions,
+  selectPieces,
+} from './select.js';
 
 export interface RestoreOptions extends SelectOptions, AccessOptions {
   readonly dir?: string;
@@ -64,7 +71,10 @@ export async function restore(
   if (match !== undefined && flush)
     throw new ToolError('--flush would also delete the keys that --match leaves out. Use --replace.');
   const archive = await openArchive(source, options);
-  const pieces = selectPieces(archive, onlyDeployment(archive), options, report);
+  const chains = onlyDeployment(archive);
+  const pieces = selectPieces(archive, chains, options, report);
+  if (options.beforeFlush && options.at === undefined && (flush || replace))
+    requireOnlyFlush(chains, pieces[0]!);
   const job = { store: archive.store, pieces, options, config, report };
   await (dir === undefined ? fillTarget(target!, job) : writeDirectory(dir, job));
 }
@@ -80,12 +90,18 @@ async function fillTarget(name: string, job: Job): Promise<void> {
   const endpoint = endpointOf(await withAskedPassword({ ...server, ...options }));
   // A wrong address or password shows before the download.
   await findPrimary(endpoint);
+  const databases = options.beforeFlush && !options.flush ? flushedDatabases(job.pieces[0]!) : null;
+  if (databases !== null) report.line(`Restoring only database ${databases.join(' and ')}.`);
   await withScratchDirectory(tmpdir(), async (scratch) => {
-    const file = await replayAll(job, scratch);
+    const file = await replayAll(job, scratch, databases);
     const fill = async (target: Deployment): Promise<void> => {
       await target.addPrimariesWithoutSlots();
       const keys = await preflight(file, target, options, report);
       if (keys === 0 && options.match !== undefined) throw new ToolError(NO_MATCH);
+      if (keys === 0 && options.beforeFlush)
+        throw new ToolError(
+          'That flush deleted no keys. Use --at with the time of an earlier one, without --before-flush. Nothing was written.',
+        );
       await new Transfer(file, target, keys, { ...options, follow: false }, report).run(
         new AbortController().signal,
       );
@@ -171,7 +187,11 @@ function installFiles(rdb: string, scratch: string, dir: string): void {
   syncDirectory(Buffer.from(dir));
 }
 
-async function replayAll(job: Job, scratch: string): Promise<RdbFile> {
+async function replayAll(
+  job: Job,
+  scratch: string,
+  databases: readonly number[] | null = null,
+): Promise<RdbFile> {
   const patterns = job.options.match?.map((pattern) => fromUtf8(pattern));
   const libraries = new Map<string | undefined, string>();
   const selections: RdbSelection[] = [];
@@ -179,7 +199,8 @@ async function replayAll(job: Job, scratch: string): Promise<RdbFile> {
     const path = await replay(piece, { ...job, scratch }, ({ save }) => save());
     const slots = new SlotSet();
     for (const [first, last] of piece.slots) slots.addRange(first, last);
-    const keeps = ({ kind, key, data }: DataRecord): boolean => {
+    const keeps = ({ kind, db, key, data }: DataRecord): boolean => {
+      if (databases !== null && (kind === 'library' || !databases.includes(db))) return false;
       if (kind === 'key')
         return (
           slots.has(openAddon().keySlot(key)) &&

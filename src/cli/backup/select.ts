@@ -144,6 +144,30 @@ function planBeforeFlush(chains: readonly Manifest[], time: number, report: Repo
   };
 }
 
+/**
+ * Refuses a `piece` of --before-flush unless only its flush can be meant. A restore with --flush adds a flush, and one
+ * that came just before a crash is in no manifest.
+ */
+export function requireOnlyFlush(chains: readonly Manifest[], { chain, time }: Piece): void {
+  const hasOthers = chains.some(({ flushes }) => flushes.some(({ second }) => second * 1000 !== time));
+  const wasInterrupted = chains.some(
+    ({ run, spans }) => run !== chain.run && spans.some(({ to }) => to > chain.spans.at(-1)!.to),
+  );
+  if (!hasOthers && !wasInterrupted) return;
+  const doubt = wasInterrupted
+    ? 'A restart or failover came after this flush, and a flush in its gap is not listed.'
+    : 'The backup has several flushes.';
+  throw new ToolError(
+    `${doubt} See "kvasir backup list", and add --at ${formatTime(time)} if this is the one to undo. Nothing was written.`,
+  );
+}
+
+/** The databases that were emptied just after a `piece` of --before-flush. Null for FLUSHALL. */
+export function flushedDatabases({ chain, span }: Piece): number[] | null {
+  const databases = chain.flushes.filter(({ offset }) => offset === span.end).map(({ db }) => db);
+  return databases.every((db) => db !== null) ? databases : null;
+}
+
 function explainRefusal(
   plan: Exclude<Plan, { kind: 'covered' }>,
   timeline: Timeline,

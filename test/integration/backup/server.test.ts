@@ -233,3 +233,35 @@ test('renamed commands need the configuration file, because a manifest does not 
   await expect(store.query({})).rejects.toThrow('add --config');
   expect(await store.query({ config }, 'GET k')).toEqual(['1']);
 });
+
+test('undoing a FLUSHDB leaves the other databases, and a second flush needs --at', async () => {
+  const store = new TestStore();
+  const { client, address } = await startServer(store.options);
+  const run = (text: string) => client.pipeline(text.split(', ').map((command) => command.split(' ')));
+  await backedUp(client);
+  await run('SET k old, SELECT 3, SET k flushed, FLUSHDB, SELECT 0, SET k new');
+  await backedUp(client);
+  await store.restore(address, { beforeFlush: true, replace: true });
+  expect(await run('GET k, SELECT 3, GET k')).toEqual(['new', 'OK', 'flushed']);
+  await run('FLUSHALL, FLUSHALL, SET k since');
+  const at = await backedUp(client);
+  const options = { beforeFlush: true, flush: true };
+  await expect(store.restore(address, options)).rejects.toThrow('several flushes');
+  await expect(store.restore(address, { ...options, at })).rejects.toThrow('deleted no keys');
+  expect(await client.send('GET', 'k')).toBe('since');
+});
+
+test('a flush from before a crash needs --at, because a later one may not be listed', async () => {
+  const store = new TestStore();
+  const options = [...store.options, '--dir', temporaryDirectory()];
+  const first = await startServer(options);
+  await backedUp(first.client);
+  await first.client.pipeline([['SET', 'k', 'old'], ['FLUSHALL']]);
+  const at = await backedUp(first.client);
+  await first.server.kill();
+  const { client, address } = await startServer(options);
+  await backedUp(client);
+  await expect(store.restore(address, { beforeFlush: true, replace: true })).rejects.toThrow('not listed');
+  await store.restore(address, { beforeFlush: true, replace: true, at });
+  expect(await client.send('GET', 'k')).toBe('old');
+});
