@@ -36,7 +36,10 @@ export function addBackupCommand(program: Command): void {
       )
       .option('--before-flush', 'stop just before the last FLUSHALL or FLUSHDB, or the last up to --at')
       .option('--chain <name>', "use only this chain, and so only one shard's keys")
-      .option('--config <file>', "take the rename-command lines of the server's configuration file");
+      .option(
+        '--config <file>',
+        "take the rename-command lines and file names of the server's configuration file",
+      );
 
   subcommand('list', 'show the times that can be restored, and the flushes among them')
     .option('--chains', 'also show the chains')

@@ -6,8 +6,9 @@ import { listParts, readParts } from '../../backup/archive/chain-reader.js';
 import { isBasePart, type Part } from '../../backup/archive/manifest.js';
 import type { Piece } from '../../backup/archive/timeline.js';
 import type { Store } from '../../backup/store/store.js';
-import { fromUtf8 } from '../../base/bytes.js';
+import { fromUtf8, toUtf8 } from '../../base/bytes.js';
 import { parseInfo } from '../../base/info-text.js';
+import { ToolError } from '../../client/errors.js';
 import { splitWords } from '../../config/quoting.js';
 import { infoText } from '../../observability/info.js';
 import { Manifest as AofManifest } from '../../persistence/aof-manifest.js';
@@ -15,25 +16,36 @@ import type { Report } from '../cluster/screen.js';
 import { readText } from '../read-text.js';
 import { type ScratchServer, withScratchServer } from './scratch.js';
 
-export const AOF_DIRECTORY = 'appendonlydir';
-const AOF_NAME = 'appendonly.aof';
+const DEFAULT_NAMES = {
+  dbfilename: 'dump.rdb',
+  appenddirname: 'appendonlydir',
+  appendfilename: 'appendonly.aof',
+};
+
+export type FileNames = typeof DEFAULT_NAMES;
 
 export interface ReplayContext {
   readonly store: Store;
   /** A directory that the caller removes. */
   readonly scratch: string;
-  /** The server's configuration file, for its rename-command lines. */
+  /** The server's configuration file, for its rename-command lines and file names. */
   readonly config: string | undefined;
   readonly report: Report;
 }
 
 /** Creates an AOF with a manifest and an empty increment. The caller creates the base. */
-export function createAof(directory: string, baseFormat: 'rdb' | 'aof'): { base: string; increment: string } {
-  const manifest = AofManifest.empty.withBase(AOF_NAME, baseFormat).withIncrement(AOF_NAME);
-  const folder = join(directory, AOF_DIRECTORY);
-  const [base, increment] = manifest.files.map(({ name }) => join(folder, name)) as [string, string];
+export function createAof(
+  directory: string,
+  baseFormat: 'rdb' | 'aof',
+  { appenddirname, appendfilename } = DEFAULT_NAMES,
+): { base: string; increment: string } {
+  const manifest = AofManifest.empty
+    .withBase(fromUtf8(appendfilename), baseFormat)
+    .withIncrement(fromUtf8(appendfilename));
+  const folder = join(directory, appenddirname);
+  const [base, increment] = manifest.files.map(({ name }) => join(folder, toUtf8(name))) as [string, string];
   mkdirSync(folder, { mode: 0o700 });
-  writeFileSync(join(folder, `${AOF_NAME}.manifest`), manifest.format(), { mode: 0o600, flush: true });
+  writeFileSync(join(folder, `${appendfilename}.manifest`), manifest.format(), { mode: 0o600, flush: true });
   writeFileSync(increment, '', { mode: 0o600 });
   return { base, increment };
 }
@@ -72,15 +84,30 @@ export async function replay<T>(
       return work(scratch);
     },
   );
-  rmSync(join(directory, AOF_DIRECTORY), { recursive: true });
+  rmSync(join(directory, DEFAULT_NAMES.appenddirname), { recursive: true });
   return result;
 }
 
-function renamedCommands(file: string): string[][] {
-  const lines = fromUtf8(readText(file))
+function configLines(file: string): string[][] {
+  return fromUtf8(readText(file))
     .split('\n')
     .map((line) => splitWords(line) ?? []);
-  return lines.filter(([name, , to]) => name?.toLowerCase() === 'rename-command' && Boolean(to));
+}
+
+/** The names under which a server with this configuration file looks for its data. @throws ToolError */
+export function fileNames(config: string | undefined): FileNames {
+  const names = { ...DEFAULT_NAMES };
+  for (const [word = '', value = ''] of config === undefined ? [] : configLines(config)) {
+    const name = word.toLowerCase();
+    if (!Object.hasOwn(names, name)) continue;
+    if (/^\.{0,2}$|\//.test(value)) throw new ToolError(`${name} in ${config} is not a file name.`);
+    names[name as keyof FileNames] = toUtf8(value);
+  }
+  return names;
+}
+
+function renamedCommands(file: string): string[][] {
+  return configLines(file).filter(([name, , to]) => name?.toLowerCase() === 'rename-command' && Boolean(to));
 }
 
 /** The offset at which the piece's log ends. */

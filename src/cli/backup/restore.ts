@@ -29,7 +29,7 @@ import { preflight } from '../import/preflight.js';
 import { RdbFile, type RdbSelection } from '../import/rdb-file.js';
 import { Transfer } from '../import/transfer.js';
 import { Writer } from '../import/writer.js';
-import { AOF_DIRECTORY, createAof, type ReplayContext, replay } from './replay.js';
+import { createAof, type FileNames, fileNames, type ReplayContext, replay } from './replay.js';
 import { countKeys, type ScratchServer, withScratchDirectory, withScratchServer } from './scratch.js';
 import {
   flushedDatabases,
@@ -127,6 +127,7 @@ async function findPrimary(endpoint: Endpoint): Promise<Endpoint> {
 async function writeDirectory(dir: string, job: Job): Promise<void> {
   const { pieces, options, report } = job;
   const { chain, time } = pieces[0]!;
+  const names = fileNames(job.config);
   const existed = existsSync(dir);
   mkdirSync(dir, { recursive: true, mode: 0o700 });
   requireEmpty(dir);
@@ -135,7 +136,7 @@ async function writeDirectory(dir: string, job: Job): Promise<void> {
       const keys = countKeys(server);
       if (keys === 0 && options.match !== undefined) throw new ToolError(NO_MATCH);
       report.step('Saving');
-      installFiles(server.save(), scratch, dir);
+      installFiles(server.save(), scratch, dir, names);
       return keys;
     };
     if (chain.kind !== 'cluster' && options.match === undefined)
@@ -161,6 +162,8 @@ async function writeDirectory(dir: string, job: Job): Promise<void> {
     if (!existed && readdirSync(dir).length === 0) rmdirSync(dir);
     throw error;
   }
+  const settings = Object.entries(names).map((words) => words.join(' '));
+  report.line(`A server finds them with ${settings.join(', ')}.`);
   report.line('Keys whose TTL has passed since then expire when a server loads them.');
 }
 
@@ -171,8 +174,8 @@ function requireEmpty(dir: string, except = ''): void {
 }
 
 /** The RDB file is also the base of an AOF, so that a server finds the data whatever `appendonly` says. */
-function installFiles(rdb: string, scratch: string, dir: string): void {
-  const { base } = createAof(scratch, 'rdb');
+function installFiles(rdb: string, scratch: string, dir: string, names: FileNames): void {
+  const { base } = createAof(scratch, 'rdb', names);
   chmodSync(rdb, 0o600);
   try {
     linkSync(rdb, base);
@@ -182,8 +185,8 @@ function installFiles(rdb: string, scratch: string, dir: string): void {
   }
   syncDirectory(Buffer.from(dirname(base)));
   requireEmpty(dir, basename(scratch));
-  renameSync(dirname(base), join(dir, AOF_DIRECTORY));
-  renameSync(rdb, join(dir, 'dump.rdb'));
+  renameSync(dirname(base), join(dir, names.appenddirname));
+  renameSync(rdb, join(dir, names.dbfilename));
   syncDirectory(Buffer.from(dir));
 }
 

@@ -265,3 +265,16 @@ test('a flush from before a crash needs --at, because a later one may not be lis
   await store.restore(address, { beforeFlush: true, replace: true, at });
   expect(await client.send('GET', 'k')).toBe('old');
 });
+
+test('a restored directory has the file names of the configuration', async () => {
+  const store = new TestStore();
+  const [dir, config] = [temporaryDirectory(), join(temporaryDirectory(), 'kvasir.conf')];
+  writeFileSync(config, 'dbfilename my.rdb\nappenddirname logs\nappendfilename "my é.aof"\n');
+  const { client } = await startServer(store.options, { config });
+  await client.send('SET', 'k', 'kept');
+  await backedUp(client);
+  await store.restore(undefined, { dir, config });
+  expect(readdirSync(dir).sort()).toEqual(['logs', 'my.rdb']);
+  const restored = await startServer(['--dir', dir, '--appendonly', 'yes'], { config });
+  expect(await restored.client.send('GET', 'k')).toBe('kept');
+});
