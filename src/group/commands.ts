@@ -127,8 +127,7 @@ export class GroupCommands {
           ? 'FAILOVER requires connected replicas.'
           : 'FAILOVER target HOST and PORT is not a replica.',
       );
-    if (!leading.inSyncReplicas.includes(successor.id))
-      return refuse('FAILOVER target replica is not online.');
+    if (!leading.isLinked(successor.id)) return refuse('FAILOVER target replica is not online.');
     this.log.notice(`FAILOVER requested to node ${successor.id}.`);
     leading.switchTo(successor.id, timeout ?? undefined);
     return OK;

@@ -159,7 +159,7 @@ export class ControllerNode implements HostedNode {
     const isChanging =
       (stance.kind === 'primary' && stance.primary.isBusy) ||
       (stance.kind === 'replica' && stance.replica.isBusy);
-    if (role.leading?.pausesWrites || role.leading?.keepsStoppedMembers) return URGENT;
+    if (role.leading?.pausesWrites || (role.leading?.keepsStoppedMembers && !this.isLeaving)) return URGENT;
     const isBusy = this.meeting.isBusy || this.operations.isBusy;
     const isWatchful =
       !this.session.isAtRest ||

@@ -53,15 +53,24 @@ export class NodeDeparture implements Departure {
     const voters = state.voters.map((key) => state.nodes.get(nodeOfVoter(key)));
     const isMajority = (counts: (node: NodeRecord | undefined) => boolean) =>
       2 * voters.filter(counts).length > voters.length;
-    if (this.#hasRoleToHandOver || this.#hasVoteToHandOver)
+    const blocksWrites = voters.includes(myself) && !isMajority(isFit) && this.#hasCandidatesToDrop;
+    if (this.#hasRoleToHandOver || this.#hasVoteToHandOver || blocksWrites)
       return isMajority((node) => node?.health === 'up') ? 'needed' : 'brief';
     if (!myself!.description.leaving || this.role.leading?.expectsReplica('connecting')) return 'brief';
     if (store.raft.isLeader && state.nodes.size > 2 && voters.some(isFit)) return 'brief';
-    if (this.role.stance.kind !== 'replica') return 'none';
-    // Without a majority the primary cannot drop a candidate, so its writers get a moment to have that done first.
-    const blocksWrites =
-      myShard!.candidates.includes(id) && isFit(state.nodes.get(myShard!.primary)) && !isMajority(isFit);
-    return myShard!.inSync.includes(id) || blocksWrites ? 'brief' : 'none';
+    return this.role.stance.kind === 'replica' && myShard!.inSync.includes(id) ? 'brief' : 'none';
+  }
+
+  /** A primary that stays commits nothing until it has dropped its candidates, and that needs a majority. */
+  get #hasCandidatesToDrop(): boolean {
+    const { nodes, shards } = this.store.state;
+    return [...shards.values()].some(
+      ({ led, primary, inSync, candidates }) =>
+        led &&
+        candidates.length > 0 &&
+        inSync.length > this.world.settings.minReplicas &&
+        isFit(nodes.get(primary)),
+    );
   }
 
   get #hasRoleToHandOver(): boolean {

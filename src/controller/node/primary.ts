@@ -18,6 +18,8 @@ const RECONNECT_TIMEOUT = 2000;
 const SHORTEST_LEASE = 2500;
 /** How long a switch waits for the other members, once its target has the whole log, in ms. */
 const SWITCH_PATIENCE = 50;
+/** How long a primary that stops waits for its successor to answer before it tries another, in ms. */
+const ANSWER_PATIENCE = 300;
 const RETRY_SWITCH = 1000;
 /** How long the first commit of a term waits for a member that is stopping, which stays electable only if it takes part. */
 const FIRST_COMMIT_PATIENCE = 100;
@@ -35,6 +37,17 @@ function memberOf(key: string): Member {
   return { id: id!, incarnation: Number(incarnation) };
 }
 
+interface Switch {
+  readonly to: string;
+  readonly since: number;
+  readonly until: number;
+  /** The end of the log when it began. */
+  readonly offset: number;
+  /** The target has been running since then. In an idle shard, a frozen replica has the whole log too. */
+  target: 'unasked' | 'asked' | 'running';
+  pausedAt: number | null;
+}
+
 export class Primary {
   readonly #inSync: InSyncSet;
   /** The shard's version in our last request, while that can still be accepted. */
@@ -45,8 +58,10 @@ export class Primary {
   #links = new Map<string, ReplicaConnection>();
   #ceded = '';
   #slots: Slots;
-  #switch: { readonly to: string; readonly until: number; pausedAt: number | null } | null = null;
+  #switch: Switch | null = null;
   #switchNotBefore = 0;
+  /** The last target of a switch, if it has not answered. */
+  #silent: string | null = null;
   readonly #stopped = new StoppedMembers();
   readonly #slow = new SlowReplicas();
   /** How often a replica has left the in-sync set in this term. */
@@ -143,8 +158,20 @@ export class Primary {
   }
 
   switchTo(to: string, timeout = this.world.settings.manualFailoverTimeout): void {
-    const until = this.world.now() + timeout;
-    if (this.#switch?.to !== to) this.#switch = { to, until, pausedAt: null };
+    const since = this.world.now();
+    if (this.#switch?.to === to) return;
+    const offset = this.world.data.offset();
+    this.#switch = { to, since, until: since + timeout, offset, target: 'unasked', pausedAt: null };
+  }
+
+  answered(node: string): void {
+    if (this.#silent === node) this.#silent = null;
+    if (this.#switch?.to === node) this.#switch.target = 'running';
+  }
+
+  /** A replica outside the in-sync set joins it when a switch needs it. */
+  isLinked(node: string): boolean {
+    return this.#links.has(node);
   }
 
   /** A request that has been sent may still be accepted. */
@@ -157,7 +184,11 @@ export class Primary {
     this.#deleteCededKeys(shard);
     // A target that has begun to stop too will never take over.
     if (this.store.state.nodes.get(this.#switch?.to ?? '')?.description.leaving) this.#switch = null;
-    if (isLeaving && this.#switch === null && this.world.now() >= this.#switchNotBefore) {
+    if (this.#switch?.target === 'asked' && this.world.now() - this.#switch.since > ANSWER_PATIENCE)
+      this.#silent = this.#switch.to;
+    const needsTarget =
+      this.#switch === null || (this.#switch.target === 'asked' && this.#switch.to === this.#silent);
+    if (isLeaving && needsTarget && this.world.now() >= this.#switchNotBefore) {
       const successor = this.successor;
       if (successor !== undefined) this.switchTo(successor.id);
     }
@@ -169,7 +200,11 @@ export class Primary {
     return this.inSyncReplicas
       .flatMap((id) => this.store.state.nodes.get(id) ?? [])
       .filter(({ health, description }) => health === 'up' && !description.leaving && !description.noFailover)
-      .sort((a, b) => a.description.priority - b.description.priority)[0];
+      .sort(
+        (a, b) =>
+          Number(a.id === this.#silent) - Number(b.id === this.#silent) ||
+          a.description.priority - b.description.priority,
+      )[0];
   }
 
   #deleteCededKeys({ slots, ceded }: ShardRecord): void {
@@ -266,7 +301,9 @@ export class Primary {
         const node = this.store.state.nodes.get(id)!;
         const key = keyOf(node);
         const state = members.includes(key) ? 'member' : joining.includes(key) ? 'joining' : 'outside';
-        const isWanted = id === this.#switch?.to || (isLeaving && this.successor === undefined);
+        const isWanted =
+          (id === this.#switch?.to && this.#switch.target === 'running') ||
+          (isLeaving && this.successor === undefined);
         return { key, node, state, ackOffset: this.#links.get(id)?.ackOffset ?? null, isWanted };
       });
   }
@@ -304,6 +341,19 @@ export class Primary {
     this.removals += removed.length;
   }
 
+  #checkTarget(pending: Switch): void {
+    if (pending.target === 'unasked') {
+      pending.target = 'asked';
+      this.session.probe(pending.to);
+    }
+    const link = this.#links.get(pending.to);
+    if (link === undefined) return;
+    // The probe may be lost. Silence is counted in whole seconds.
+    const hasAcknowledged =
+      link.ackOffset > pending.offset || this.world.now() - pending.since > link.silentMs + 1000;
+    if (hasAcknowledged) this.answered(pending.to);
+  }
+
   /** The entry may be accepted after we have given up. That loses nothing, because it needs the target to be a member. */
   #proceedSwitch({ id, term }: ShardRecord): void {
     const { world } = this;
@@ -311,11 +361,12 @@ export class Primary {
     if (pending === null) return;
     const now = world.now();
     const link = this.inSyncReplicas.includes(pending.to) ? this.#links.get(pending.to) : undefined;
+    this.#checkTarget(pending);
     if (now >= pending.until) {
       world.log('warning', 'Manual failover timed out.');
       this.#switch = null;
       this.#switchNotBefore = now + RETRY_SWITCH;
-    } else if (link === undefined || !this.session.isConnected) {
+    } else if (link === undefined || pending.target !== 'running' || !this.session.isConnected) {
       pending.pausedAt = null;
     } else if (pending.pausedAt === null) {
       // The role pauses writes after this call. Until then the offset may still move.

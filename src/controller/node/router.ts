@@ -99,6 +99,7 @@ export class Router {
       case 'present':
         if (store.state.nodes.get(from)?.process !== process) consensus.leader?.vacated(from);
         else consensus.leader?.answered(from);
+        this.parts.role.leading?.answered(from);
         return true;
       case 'gossip': {
         const address = peers.destinationOf(connection)?.address;
@@ -155,6 +156,7 @@ export class Router {
         if (role.stance.kind === 'primary' && store.myShard?.nodes.includes(from)) {
           this.world.log('notice', `Manual failover requested by replica ${from}.`);
           role.stance.primary.switchTo(from);
+          role.stance.primary.answered(from);
         }
         break;
       case 'abort-migration':

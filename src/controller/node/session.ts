@@ -86,6 +86,11 @@ export class Session {
     return true;
   }
 
+  /** The node answers `present` if it is running. */
+  probe(node: string): void {
+    this.peers.send(node, { type: 'probe' });
+  }
+
   follow(leader: string | null): void {
     if (leader === this.leader) return;
     this.leader = leader;

@@ -11,6 +11,9 @@ test('writes go on without a frozen replica, long before the node timeout', asyn
   const info = await primary.info();
   expect(info.durable_in_sync_replicas).toBe('1');
   expect(Number(info.durable_replica_removals)).toBeGreaterThan(0);
+  replica.signal('SIGCONT');
+  expect(await primary.send('FAILOVER', 'TO', '127.0.0.1', replica.port)).toBe('OK');
+  await primaryAmong([replica]);
 });
 
 test('a demotion closes readers, subscribers and blocked clients without an error', async () => {

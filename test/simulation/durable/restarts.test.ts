@@ -302,3 +302,12 @@ describe('a node says what it waits for', () => {
     expect(primary.node.waits.current).toEqual({ type: 'replicas', absent: [address(replica)] });
   });
 });
+
+test.each([0, 6000])('an idle primary keeps serving when its replicas stop %d ms apart', (apart) => {
+  const { simulation, nodes, primary } = shardWith('always');
+  for (const host of nodes.slice(1)) {
+    stop(simulation, host);
+    simulation.run(apart);
+  }
+  expect(commits(simulation, primary)).toBe(true);
+});

@@ -113,3 +113,11 @@ test('a leader with a lower node timeout fails no healthy node', () => {
   simulation.run(20_000);
   expect(simulation.state!.index).toBe(index);
 });
+
+test('an idle primary that stops does not hand over to a frozen replica', () => {
+  const { simulation, primary, slow, other } = shard();
+  const frozen = simulation.hostOf(primary.node.role.leading!.successor!.id);
+  frozen.server.freeze();
+  primary.stop();
+  simulation.until('the switch', () => (frozen === slow ? other : slow).stance === 'primary', 1000);
+});
