@@ -91,6 +91,11 @@ export class Acl {
     return this.#users.get(DEFAULT_USER)!.describe() === implied.describe();
   }
 
+  /** The next start would set a retired password, whatever `requirepass` the file has. */
+  get #isArgumentOutdated(): boolean {
+    return (this.#options.config.passwordArgument ?? this.#requirepass) !== this.#requirepass;
+  }
+
   /** Anyone may run any command. */
   get isUnrestricted(): boolean {
     return this.#requirepass === '' && this.#isDefaultImplied;
@@ -302,7 +307,9 @@ export class Acl {
   readonly configLines = {
     ...this.lines,
     users: (): string[] => {
-      this.#hasDefaultLine ||= this.#options.config.str('failover-group') === '' || !this.#isDefaultImplied;
+      const { config } = this.#options;
+      this.#hasDefaultLine ||=
+        config.str('failover-group') === '' || !this.#isDefaultImplied || this.#isArgumentOutdated;
       return this.all()
         .filter(({ name }) => name !== DEFAULT_USER || this.#hasDefaultLine)
         .map((user) => user.describe());

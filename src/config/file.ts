@@ -176,6 +176,7 @@ export function loadConfig(config: Config, sources: Sources, directives: Directi
   }
   text.add(COMMAND_LINE, `\n${options}`);
   new Loader(config, directives).load(text, 0);
+  if (stdin || /^requirepass\s/im.test(options)) config.passwordArgument = config.str('requirepass');
 }
 
 /**

@@ -513,7 +513,7 @@ export class Server implements ServerContext {
       return user?.isOpen ? null : user?.enabled ? user.passwords : [];
     };
     const tls = () => this.tls.peer;
-    const isUnrestricted = () => acl.isUnrestricted;
+    const isUnrestricted = () => acl.isUnrestricted && this.commands.currentName('sentinel') === 'sentinel';
     this.#group = new Group({
       boundary,
       config,

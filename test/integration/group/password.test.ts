@@ -191,3 +191,18 @@ test('CONFIG REWRITE does not pin the old password, and keeps a default user wit
   await node.send('CONFIG', 'SET', 'requirepass', 'third');
   await node.process!.logged(/Run CONFIG REWRITE to keep the new password/);
 });
+
+test('CONFIG REWRITE keeps a new password in force against an old argument', async () => {
+  const node = await GroupNode.create();
+  node.config = join(node.directory, 'kvasir.conf');
+  writeFileSync(node.config, '');
+  await node.start(groupOptions([node], '--requirepass', 'old'));
+  node.password = 'old';
+  await node.send('CONFIG', 'SET', 'requirepass', 'new');
+  node.password = 'new';
+  expect(await node.send('CONFIG', 'REWRITE')).toBe('OK');
+  await node.kill();
+  await node.start();
+  expect(await node.send('AUTH', 'new')).toBe('OK');
+  expect(await node.send('AUTH', 'old')).not.toBe('OK');
+});

@@ -80,3 +80,10 @@ test('with tls-cluster, the port checks certificates and names the TLS port', as
   await node!.send('CONFIG', 'SET', 'tls-auth-clients', 'no');
   expect(await ask(null)).toHaveLength(2);
 });
+
+test('the port starts no failover for a stranger if SENTINEL is renamed', async () => {
+  const port = await freePort();
+  await startGroup(1, '--failover-sentinel-port', `${port}`, '--rename-command', 'SENTINEL', 'secret');
+  const client = await RespClient.connect({ port });
+  expect(errorOf(await client.send('SENTINEL', 'FAILOVER', NAME))).toMatch(/^NOPERM/);
+});
