@@ -39,7 +39,7 @@ export class BusAccess {
     const isShutOut = isInbound && this.rules.isProtected?.() === true && !LOOPBACK.test(peer);
     const allowsNone = own.allowsNone && !isShutOut;
     const isPlain = allowsNone && (own.keys.length === 0 || this.#withoutPassword.has(destination ?? ''));
-    const write = (bytes: Buffer) => writePaced(socket, bytes);
+    const write = (bytes: Buffer) => writePaced(socket, bytes, this.boundary);
     const channel = isPlain
       ? null
       : new PasswordChannel(isInbound, { ...own, allowsNone }, { ...ends, write });
@@ -80,7 +80,7 @@ export class BusAccess {
   write(socket: Socket, bytes: Buffer): void {
     const channel = this.#channels.get(socket);
     if (channel) channel.send(bytes);
-    else writePaced(socket, bytes);
+    else writePaced(socket, bytes, this.boundary);
   }
 
   buffered(socket: Socket): number {

@@ -3,6 +3,7 @@
  * look like a stalled one.
  */
 import type { Socket } from 'node:net';
+import type { ErrorBoundary } from '../base/error-boundary.js';
 
 const PIECE = 256 * 1024;
 
@@ -15,7 +16,7 @@ interface Backlog {
 
 const backlogs = new WeakMap<Socket, Backlog>();
 
-export function writePaced(socket: Socket, bytes: Buffer): void {
+export function writePaced(socket: Socket, bytes: Buffer, boundary: ErrorBoundary): void {
   const running = backlogs.get(socket);
   if (running === undefined && socket.writableLength + bytes.length <= PIECE) {
     socket.write(bytes);
@@ -25,14 +26,14 @@ export function writePaced(socket: Socket, bytes: Buffer): void {
   for (let at = 0; at < bytes.length; at += PIECE) backlog.pieces.push(bytes.subarray(at, at + PIECE));
   backlog.bytes += bytes.length;
   backlogs.set(socket, backlog);
-  if (running === undefined) proceed(socket, backlog);
+  if (running === undefined) proceed(socket, backlog, boundary);
 }
 
 export function unsentBytes(socket: Socket): number {
   return socket.writableLength + (backlogs.get(socket)?.bytes ?? 0);
 }
 
-function proceed(socket: Socket, backlog: Backlog): void {
+function proceed(socket: Socket, backlog: Backlog, boundary: ErrorBoundary): void {
   while (
     backlog.bytes > 0 &&
     !(socket.writableNeedDrain && socket.writableLength >= PIECE) &&
@@ -46,6 +47,8 @@ function proceed(socket: Socket, backlog: Backlog): void {
     backlog.pieces = backlog.pieces.slice(backlog.next);
     backlog.next = 0;
   }
-  if (backlog.bytes > 0 && socket.writable) socket.once('drain', () => proceed(socket, backlog));
+  const [resume, close] = [() => proceed(socket, backlog, boundary), () => socket.destroy()];
+  if (backlog.bytes > 0 && socket.writable)
+    socket.once('drain', boundary.wrap('a cluster bus link', close, resume));
   else backlogs.delete(socket);
 }

@@ -556,7 +556,7 @@ export class Server implements ServerContext {
       onRequested: () => host.onShutdownRequested?.(),
       onStatus: (status) => host.onShutdownStatus?.(status),
       commit: (flags) => {
-        void this.backup.stop(true);
+        this.boundary.watch('the backup', 'continue', this.backup.stop(true));
         this.cluster?.leave(flags.has('failover'));
         this.group?.shutDown();
         this.#end(null);

@@ -15,7 +15,7 @@ test('a large write shows its progress, and later writes stay behind it', async 
     },
   }) as Socket;
   const writes = [10, 3_000_000, 5, 300_000].map((length) => randomBytes(length));
-  for (const bytes of writes) writePaced(socket, bytes);
+  for (const bytes of writes) writePaced(socket, bytes, { wrap: (_task, _recovery, work) => work });
   for (let left = unsentBytes(socket); left > 0; left = unsentBytes(socket)) {
     finish();
     await setImmediate();

@@ -48,6 +48,7 @@ function server(isOn = true) {
         stats: () => state.stats,
         setEnabled: (enabled: boolean) => (state.enabled = enabled),
         setMaxHoldMs: () => {},
+        setAlarmMs: () => {},
         setPrimaryAnnounces: (announces: boolean) => (state.announces = announces),
         require: (clients: number[]) => (state.required = clients),
       },
