@@ -1,6 +1,8 @@
 /** What the real server tells the controller about its data. The simulator has a model of this (durable/worlds.ts). */
+
 import { expect, test } from 'vitest';
 import { dataPlane } from '../../../src/cluster/data-plane.js';
+import { serverCore } from '../../../src/cluster/server-core.js';
 
 const nothing = () => {};
 
@@ -8,7 +10,7 @@ function server() {
   const state = { hasKeys: true, hasHiddenKeys: false, recordsFrom: null as number | null };
   const aof = { hasBase: true, stats: { writeOk: true } };
   const rdb = { stopsWrites: false };
-  const plane = dataPlane({
+  const deps = {
     config: { bool: (name: string) => name === 'appendonly' },
     native: {
       cluster: { hasKeys: () => state.hasKeys },
@@ -23,7 +25,8 @@ function server() {
     replication: { history: { offset: 0 }, replicaSide: { phase: 'connected', unfollow: nothing } },
     dataFiles: { distrustOldFile: nothing },
     world: { hasKeys: () => state.hasKeys || state.hasHiddenKeys },
-  } as never);
+  };
+  const plane = dataPlane({ ...deps, data: serverCore(deps as never, nothing) } as never);
   return { state, aof, rdb, plane };
 }
 

@@ -14,21 +14,22 @@ test.each([
   const table = new NodeTable(false);
   const [myself, other] = [Flag.myself, 0].map((flags, i) => new ClusterNode(`${i}`, `shard ${i}`, flags, 0));
   for (const node of [myself!, other!]) table.add(node);
-  const state = { now: 0, isClosed: false };
+  const state = { now: 0, isClosed: false, warnings: 0 };
   const world = {
     now: () => state.now,
+    log: () => state.warnings++,
     connect: () => {},
     send: () => {},
     buffered: () => 100_000 + growth * state.now,
     close: () => Object.assign(state, { isClosed: true }),
   } as unknown as BusWorld;
-  const publisher = new Publisher(world, { table, myself } as ClusterView, new BusStats(), () =>
-    Buffer.alloc(0),
-  );
+  const stats = new BusStats();
+  const publisher = new Publisher(world, { table, myself } as ClusterView, stats, () => Buffer.alloc(0));
   for (; state.now < 2000; state.now += 100) {
     publisher.publish(Buffer.from('channel'), Buffer.from('message'), false);
     publisher.proceed();
     publisher.tick(0, 1000);
   }
   expect(state.isClosed).toBe(isClosed);
+  expect([state.warnings, stats.publishBytesDropped > 0]).toEqual([Number(isClosed), isClosed]);
 });
