@@ -58,7 +58,7 @@ export function recover(record: CopyRecord, shard: string, start: Start): Recove
   const result = { copy, resume, offset: resume?.offset ?? file.offset, isRecognised: recognised !== null };
   if (copy.kind !== 'partial') return result;
   // An old sync file would bring deleted keys back.
-  if (file.isSyncFile) return { ...result, offset: 0 };
+  if (file.isSyncFile) return { ...result, copy: { ...copy, term: 0 }, offset: 0 };
   // Data without an offset rank below all others, but above none.
   return result.offset === 0 && file.hasKeys ? { ...result, copy: { ...copy, term: 0 }, offset: 1 } : result;
 }

@@ -82,7 +82,7 @@ test('every node answers as a Sentinel, and announces a switch', async () => {
   for (const node of nodes) expect((await node.info()).sync_full).toBe(node === primary ? '2' : '0');
 });
 
-test('a demoted primary closes its writers, and redirects the clients that asked for it', async () => {
+test('a demoted primary closes its clients, and redirects the clients that asked for it', async () => {
   const [primary, target] = (await startGroup()) as Three;
   const [writer, idle, blocked, redirected, admin] = await Promise.all(
     [1, 2, 3, 4, 5].map(() => primary.connect()),
@@ -107,9 +107,10 @@ test('a demoted primary closes its writers, and redirects the clients that asked
   await blocked!.closed();
   expect(errorOf(await redirected!.send('SET', 'b', 2))).toBe(`REDIRECT ${target.address}`);
   await expect.poll(() => idle!.send('GET', 'a')).toBe('1');
-  idle!.write('SET a 2\r\n');
+  expect(errorOf(await idle!.send('SET', 'a', 2))).toMatch(/^READONLY/);
   await idle!.closed();
-  expect(await admin!.send('ROLE')).toMatchObject({ 0: 'slave', 2: target.port });
+  await admin!.closed();
+  expect(await primary.send('ROLE')).toMatchObject({ 0: 'slave', 2: target.port });
   expect(await target.send('MGET', 'a', 'b')).toEqual(['1', '1']);
 });
 
