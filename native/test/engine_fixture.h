@@ -29,7 +29,7 @@ class EngineFixture {
       for (const Trait trait : traits) c->traits |= static_cast<uint32_t>(trait);
       engine.core.table.add(std::move(c));
     };
-    add("set", -3, kCmdWrite, 1);
+    add("set", -3, kCmdWrite | kCmdDenyoom, 1);
     add("get", 2, kCmdReadonly, 1);
     add("select", 2, 0, 0);
     add("ping", -1, 0, 0, {Trait::kChecksHealth, Trait::kServesSubscriber});

@@ -63,7 +63,7 @@ test.each([false, true])('check reports and repairs a bad placement (durable: %s
   await setAll('machine-name', (i) => machines[i]!);
   const before = await pairs(servers);
   const warning = `${addressOf(servers[3]!)} is on the same host as its primary ${addressOf(servers[0]!)}`;
-  expect(await check()).toMatchObject({ code: 0, stdout: expect.stringContaining(warning) });
+  expect(await check()).toMatchObject({ code: Number(isDurable), stdout: expect.stringContaining(warning) });
   expect((await check('--repair-placement', '--dry-run')).stdout.match(/becomes a replica/g)).toHaveLength(2);
   await setAll('min-replicas-to-write', () => 1);
   expect(await check('--repair-placement')).toMatchObject({

@@ -127,6 +127,8 @@ describe('a shard with durable-replication', () => {
     'closes the readers that wait on a replica at CLUSTER %s',
     async (how) => {
       const [primary, stalled] = await start(1);
+      // Otherwise the write would be committed without the stalled replica.
+      await primary.client.send('CONFIG', 'SET', 'durable-replica-max-lag', 0);
       const replica = await startMember('--durable-replication', 'yes');
       members.push(replica);
       await meet(replica, primary);
