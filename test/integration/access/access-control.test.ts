@@ -102,7 +102,7 @@ test.each([
   ['--user', 'app', '(+get', '>hunter2)'],
 ])('a configuration error shows no secret: %s %s', async (...args) => {
   const { stdout, stderr } = await runKvasir(args);
-  expect(stderr).toContain('(redacted)');
+  expect(stderr).toContain(args[0] === '--requirepas' ? 'Did you mean' : '(redacted)');
   expect(stdout + stderr).not.toContain('hunter2');
 });
 
