@@ -66,7 +66,8 @@ export class Backup {
       isDatasetInconsistent,
     };
     this.#current = { destination, archiver: new Archiver(toUtf8(location), deps) };
-    this.#archivers.add(this.#current.archiver);
+    // A request to S3 ends with its thread, so only a directory can stall one.
+    if (!location.startsWith('s3://')) this.#archivers.add(this.#current.archiver);
   }
 
   /** An upload thread may never end. */
