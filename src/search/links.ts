@@ -17,6 +17,9 @@ import type { NativeServer } from '../native/addon.js';
 
 /** A request waits behind those on its connection, so a busy node gets several. */
 const MAX_LINKS_PER_NODE = 8;
+/** Any query may turn out to be long, so each has a link to itself. They are more than a shard runs in slices at once. */
+const MAX_QUERY_LINKS_PER_NODE = 40;
+const MAX_WAITING_QUERIES = 80_000;
 /** Beyond this number, no node gets a second connection. */
 const MAX_SPARE_LINKS = 1024;
 const MAX_PENDING_PER_LINK = 10_000;
@@ -32,9 +35,6 @@ export const ABANDONED = 'The query was cancelled because its connection was clo
 /** Whether the answer to a query is still of use. Once it is not, its link is closed, which ends the query on the shard. */
 export type IsWanted = () => boolean;
 
-/** The link was closed to end the query at its head. */
-class LinkCancelled extends Error {}
-
 export interface LinkDependencies {
   readonly config: Config;
   readonly native: NativeServer;
@@ -49,15 +49,23 @@ interface Link {
   pending: number;
   /** When it was last seen to work. */
   activeAt: number;
-  /** Those that are pending, oldest first. */
-  readonly queries: IsWanted[];
-  isCancelled: boolean;
+  /** The query that is pending. */
+  query: IsWanted | undefined;
+}
+
+interface WaitingQuery {
+  readonly query: IsWanted;
+  readonly resolve: (link: Link) => void;
+  readonly reject: (error: unknown) => void;
 }
 
 /** The links to one database of one node, either for queries or for all other requests, which must not be cancelled. */
 interface Pool {
   readonly node: ClusterNode;
+  readonly db: number;
   readonly links: Set<Link>;
+  /** The queries that wait for a free link, oldest first. */
+  readonly waiting: Set<WaitingQuery>;
   isProbing: boolean;
 }
 
@@ -81,16 +89,13 @@ export class Links {
 
   /** For a request that may run twice. @throws ReplyError, or NodeError if the node does not answer. */
   async ask(node: ClusterNode, db: number, request: readonly Argument[], query?: IsWanted): Promise<Value> {
-    for (let hasLostLink = false; ; ) {
+    for (let hasLostLink = false; ; hasLostLink = true) {
       try {
         return await this.askOnce(node, db, request, query);
       } catch (error) {
-        if (!(error instanceof LinkCancelled)) {
-          // The node may have closed an idle connection.
-          if (!(error instanceof ConnectionLostError) || hasLostLink) throw error;
-          hasLostLink = true;
-        }
         if (query?.() === false) throw new ReplyError(ABANDONED);
+        // The node may have closed an idle connection.
+        if (!(error instanceof ConnectionLostError) || hasLostLink) throw error;
       }
     }
   }
@@ -114,9 +119,8 @@ export class Links {
     requests: readonly (readonly Argument[])[],
     query?: IsWanted,
   ): Promise<Value[]> {
-    const link = this.#choose(node, db, query === undefined ? 'other' : 'queries');
-    if (query !== undefined) link.queries.push(query);
-    if (link.pending++ === 0) link.activeAt = monotonicMs();
+    const pool = this.#pool(node, db, query === undefined ? 'other' : 'queries');
+    const link = query === undefined ? this.#share(pool) : await this.#reserve(pool, query);
     try {
       const connection = await link.connection;
       const replies = await Promise.all(requests.map((request) => connection.request(request, 0)));
@@ -124,12 +128,11 @@ export class Links {
       if (replies.some((reply) => reply instanceof ReplyError && ACCESS_ERRORS.includes(reply.code)))
         connection.close();
       return replies;
-    } catch (error) {
-      throw link.isCancelled ? new LinkCancelled() : error;
     } finally {
-      link.queries.shift();
+      link.query = undefined;
       link.pending--;
       link.activeAt = monotonicMs();
+      this.#serveWaiting(pool);
     }
   }
 
@@ -151,34 +154,72 @@ export class Links {
     for (const pool of this.#pools.values()) closeAll(pool);
   }
 
-  #choose(node: ClusterNode, db: number, use: 'queries' | 'other'): Link {
+  #pool(node: ClusterNode, db: number, use: 'queries' | 'other'): Pool {
     const key = `${node.id} ${db} ${use} ${formatAddress(this.#addressOf(node))}`;
-    const pool = this.#pools.get(key) ?? { node, links: new Set<Link>(), isProbing: false };
+    const pool = this.#pools.get(key) ?? { node, db, links: new Set(), waiting: new Set(), isProbing: false };
+    this.#pools.set(key, pool);
+    return pool;
+  }
+
+  /** The least busy link, which is a new one if all are busy and the pool may grow. */
+  #choose(pool: Pool, mostLinks: number): Link {
     let best: Link | undefined;
     for (const link of pool.links) if (best === undefined || link.pending < best.pending) best = link;
-    const mayGrow = pool.links.size < MAX_LINKS_PER_NODE && this.#count < MAX_SPARE_LINKS;
-    if (best !== undefined && best.pending >= MAX_PENDING_PER_LINK)
-      throw new ReplyError(`TRYAGAIN Too many search requests wait for node ${node.id}`);
-    if (best !== undefined && (best.pending === 0 || !mayGrow)) return best;
+    const mayGrow = pool.links.size < mostLinks && this.#count < MAX_SPARE_LINKS;
+    return best !== undefined && (best.pending === 0 || !mayGrow) ? best : this.#addLink(pool);
+  }
 
+  #share(pool: Pool): Link {
+    const link = this.#choose(pool, MAX_LINKS_PER_NODE);
+    if (link.pending >= MAX_PENDING_PER_LINK) throw tooManyRequests(pool);
+    return occupy(link);
+  }
+
+  #reserve(pool: Pool, query: IsWanted): Promise<Link> {
+    if (pool.waiting.size >= MAX_WAITING_QUERIES) throw tooManyRequests(pool);
+    return new Promise((resolve, reject) => {
+      pool.waiting.add({ query, resolve, reject });
+      this.#serveWaiting(pool);
+    });
+  }
+
+  #serveWaiting(pool: Pool): void {
+    // Each node gets its share of the spare links.
+    const mostLinks = Math.min(
+      MAX_QUERY_LINKS_PER_NODE,
+      Math.max(MAX_LINKS_PER_NODE, MAX_SPARE_LINKS / this.#pools.size),
+    );
+    for (const one of pool.waiting) {
+      const link = this.#choose(pool, mostLinks);
+      if (link.pending > 0) return;
+      pool.waiting.delete(one);
+      one.resolve(occupy(link, one.query));
+    }
+  }
+
+  #addLink(pool: Pool): Link {
     const link: Link = {
-      connection: this.#open(node, db),
+      connection: this.#open(pool.node, pool.db),
       pending: 0,
       activeAt: 0,
-      queries: [],
-      isCancelled: false,
+      query: undefined,
     };
     const remove = (): void => {
-      if (!pool.links.delete(link)) return;
-      this.#count--;
-      if (pool.links.size === 0) this.#pools.delete(key);
+      if (pool.links.delete(link)) this.#count--;
     };
-    link.connection.then((connection) => {
-      connection.onClose = remove;
-      if (connection.failure !== null) remove();
-    }, remove);
+    link.connection.then(
+      (connection) => {
+        connection.onClose = remove;
+        if (connection.failure !== null) remove();
+      },
+      (error: unknown) => {
+        remove();
+        // Each of them would otherwise wait for a connection attempt of its own.
+        for (const { reject } of pool.waiting) reject(error);
+        pool.waiting.clear();
+      },
+    );
     pool.links.add(link);
-    this.#pools.set(key, pool);
     this.#count++;
     this.#timer ??= setInterval(
       this.#deps.boundary.wrap('the links for search', 'continue', () => this.#check()),
@@ -246,11 +287,16 @@ export class Links {
   #check(): void {
     const now = monotonicMs();
     const { myself } = this.#deps.view();
-    for (const pool of this.#pools.values()) {
+    for (const [key, pool] of this.#pools) {
+      if (pool.links.size === 0 && pool.waiting.size === 0) this.#pools.delete(key);
+      for (const one of pool.waiting) {
+        if (one.query()) continue;
+        pool.waiting.delete(one);
+        one.reject(new ReplyError(ABANDONED));
+      }
       if (pool.node.failed && pool.node !== myself) closeAll(pool);
       for (const link of pool.links) {
-        link.isCancelled ||= link.queries[0]?.() === false;
-        if (link.isCancelled) closeLink(link);
+        if (link.query?.() === false) closeLink(link);
         if (link.pending === 0 && now - link.activeAt > IDLE_MS) closeLink(link);
         if (link.pending > 0 && now - link.activeAt > this.patienceMs && pool.node !== myself)
           this.#deps.boundary.watch('the links for search', 'continue', this.#probe(pool));
@@ -277,6 +323,16 @@ export class Links {
       pool.isProbing = false;
     }
   }
+}
+
+function tooManyRequests({ node }: Pool): ReplyError {
+  return new ReplyError(`TRYAGAIN Too many search requests wait for node ${node.id}`);
+}
+
+function occupy(link: Link, query?: IsWanted): Link {
+  link.query = query;
+  if (link.pending++ === 0) link.activeAt = monotonicMs();
+  return link;
 }
 
 function closeLink({ connection }: Link): void {

@@ -111,6 +111,7 @@ const UNRELATED_CHANGES = [
   'FT.ALIASADD alias i',
   'FT.ALIASDEL alias',
   'FT.DROPINDEX other',
+  'FUNCTION FLUSH',
 ];
 
 test('only a change of its own index waits for a query', async () => {
@@ -176,7 +177,7 @@ test.each([
   expect(((await reply) as string[][])[2]).toHaveLength(2 * LARGE_HASH);
 });
 
-test('in a cluster, the shards end a query whose client has gone', async () => {
+test('in a cluster, long queries hold up no others, and end when their clients have gone', async () => {
   const members = await startShards(2);
   onTestFinished(async () => {
     for (const { server } of members) await server.kill();
@@ -186,17 +187,18 @@ test('in a cluster, the shards end a query whose client has gone', async () => {
   await must(client, CREATE);
   await writeEverywhere(clients, [words('HSET d{a} g x'), words('HSET d{b} g x')]);
   for (const how of ['close', 'kill']) {
-    // They are more than the links to a shard, so the short query shares one with them.
     const queries = [];
     for (let i = 0; i < 9; i++) queries.push(await startEndless(server));
-    await untilBlocked(clients[1]!, 8);
-    const short = (await connect(server)).send(...words('FT.SEARCH i * LIMIT 0 0'));
+    await untilBlocked(clients[1]!, 9);
+    // These are more than the links to a shard, and none waits behind a long query.
+    const readers = await Promise.all(Array.from({ length: 60 }, () => connect(server)));
+    const totals = await Promise.all(readers.map((one) => one.send(...words('FT.SEARCH i * LIMIT 0 0'))));
+    expect(totals).toEqual(readers.map(() => [2]));
     await must(client, ...UNRELATED_CHANGES.filter((change) => change.includes('other')));
     for (const { reader, id } of queries) {
       if (how === 'close') reader.socket.destroy();
       else await must(client, `CLIENT KILL ID ${id}`);
     }
-    expect(await short).toEqual([2]);
     for (const one of clients) await untilBlocked(one, 0);
   }
 });

@@ -23,9 +23,9 @@ struct SideHit {
 };
 using SideHits = Vector<SideHit>;
 
-SideHits best_of_side(const Fusion& fusion, const Query& query, const Index& index, const Scope* scope,
+SideHits best_of_side(const Fusion& fusion, const Query& query, const KeyView& view, const Scope* scope,
                       Work& work) {
-  const Hits hits(query, index, work, fusion.window, scope);
+  const Hits hits(query, view.index(), work, fusion.window, scope, view.overlay());
   const auto less = [&](const SideHit& a, const SideHit& b) {
     work.spend();
     return a < b;
@@ -64,8 +64,8 @@ double similarity_of(double distance, vec::Metric metric) {
 
 void write_fusion_part(const Fusion& fusion, const KeyView& view, const Scope* scope, Work& work,
                        PartWriter& out) {
-  const SideHits sides[] = {best_of_side(fusion, fusion.text.query, view.index(), scope, work),
-                            best_of_side(fusion, fusion.vector.query, view.index(), scope, work)};
+  const SideHits sides[] = {best_of_side(fusion, fusion.text.query, view, scope, work),
+                            best_of_side(fusion, fusion.vector.query, view, scope, work)};
   Ids ids;
   for (const SideHits& side : sides) std::ranges::transform(side, std::back_inserter(ids), &SideHit::id);
   view.release_index(ids, work);

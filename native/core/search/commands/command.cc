@@ -80,6 +80,22 @@ void run_in_slices(const Call& call, LiveIndex& index, uint64_t deadline_us, con
   call.core.executor->start_query(call, {view.snapshot(), std::move(job)});
 }
 
+void wait_for_index(const Call& call, LiveIndex& index, uint64_t deadline_us, Catalog::Wait purpose) {
+  if (mono_us() >= deadline_us) fail(kTimeoutError);
+  keep_start(call);
+  call.core.search->wait(call.client, index, deadline_us, purpose);
+}
+
+// Like make_current(), but a pinned index gets a current overlay instead.
+bool prepare_for_query(const Call& call, LiveIndex& index, uint64_t deadline_us) {
+  if (!index.pinned() || index.is_current())
+    return make_current(call, index, deadline_us, Catalog::Wait::kToQuery);
+  if (!may_wait(call)) return index.catch_up_overlay(UINT64_MAX) || make_current(call, index, deadline_us);
+  if (index.catch_up_overlay(mono_us() + kCatchUpUs)) return true;
+  wait_for_index(call, index, deadline_us, Catalog::Wait::kToQuery);
+  return false;
+}
+
 void require_prefixes(const Call& call, std::span<const std::string> prefixes, uint8_t access) {
   const Client& client = call.client;
   if (call.is_replay() ||
@@ -145,16 +161,14 @@ bool may_wait(const Call& call) {
          !flags.close_asap;
 }
 
-bool make_current(const Call& call, LiveIndex& index, uint64_t deadline_us) {
+bool make_current(const Call& call, LiveIndex& index, uint64_t deadline_us, Catalog::Wait purpose) {
   Catalog& catalog = *call.core.search;
   if (index.is_current()) return true;
   const bool is_current = may_wait(call) ? index.catch_up(mono_us() + kCatchUpUs) : catalog.complete(index);
   catalog.schedule(index);
   if (is_current) return true;
   require_indexing_room(call, index);
-  if (mono_us() >= deadline_us) fail(kTimeoutError);
-  keep_start(call);
-  catalog.wait(call.client, index, deadline_us);
+  wait_for_index(call, index, deadline_us, purpose);
   return false;
 }
 
@@ -199,14 +213,13 @@ Query SharedOptions::parse(Slice text, LiveIndex& index) const {
 
 bool run_query(const Call& call, LiveIndex& index, size_t timeout_ms, const QueryBody& body) {
   const uint64_t deadline_us = deadline_of(call, timeout_ms);
-  if (!make_current(call, index, deadline_us)) return false;
-  const KeyView view(&call.ks(), index);
+  if (!prepare_for_query(call, index, deadline_us)) return false;
   Slicing how = Slicing::kWhole;
   if (const auto threshold = static_cast<uint64_t>(call.core.settings.slice_threshold);
       threshold > 0 && may_wait(call)) {
     try {
       Work work(std::min<uint64_t>(threshold, INT32_MAX) * kStepsPerElement, deadline_us);
-      body(view, work, call.reply());
+      body(KeyView(&call.ks(), index), work, call.reply());
       return true;
     } catch (const OverBudget&) {
       if (mono_us() >= deadline_us) fail(kTimeoutError);
@@ -214,7 +227,7 @@ bool run_query(const Call& call, LiveIndex& index, size_t timeout_ms, const Quer
       how = call.core.executor->request_query(call, index.name, deadline_us);
     }
   }
-  if (how == Slicing::kSliced && index.needs_time_to_link()) {
+  if (how == Slicing::kSliced && !index.admits_reader()) {
     call.core.search->wait(call.client, index, deadline_us, Catalog::Wait::kToPin);
     return false;
   }
@@ -222,13 +235,13 @@ bool run_query(const Call& call, LiveIndex& index, size_t timeout_ms, const Quer
     run_in_slices(call, index, deadline_us, body);
   } else if (how == Slicing::kWhole) {
     Work work(Work::kUnlimited, deadline_us);
-    body(view, work, call.reply());
+    body(KeyView(&call.ks(), index), work, call.reply());
   }
   return how != Slicing::kQueued;
 }
 
 void run_without_waiting(const Call& call, LiveIndex& index, const QueryBody& body) {
-  catch_up_briefly(call, index);
+  if (!catch_up_briefly(call, index)) index.catch_up_overlay(mono_us() + kCatchUpUs);
   Work work;
   body(KeyView(&call.ks(), index), work, call.reply());
 }

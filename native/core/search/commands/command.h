@@ -40,7 +40,8 @@ bool catch_up_briefly(const Call& call, LiveIndex& index);
 // Whether the command may end without a reply and run again later.
 bool may_wait(const Call& call);
 // Makes the index current. False: that takes a while, and the client now waits; the handler must return.
-bool make_current(const Call& call, LiveIndex& index, uint64_t deadline_us = Work::kUnlimited);
+bool make_current(const Call& call, LiveIndex& index, uint64_t deadline_us = Work::kUnlimited,
+                  Catalog::Wait purpose = Catalog::Wait::kToRead);
 
 // The options that FT.SEARCH, FT.AGGREGATE and FT.HYBRID share.
 struct SharedOptions {
@@ -56,8 +57,8 @@ struct SharedOptions {
 // abandoned, by an exception from Work, and started again, so it must not spend work once it has begun to
 // reply.
 using QueryBody = std::function<void(const KeyView& view, Work& work, Reply& reply)>;
-// Runs the body on the current index: now if it turns out to be short, and otherwise in slices. False: the
-// client waits, and its command will run again.
+// Runs the body on the current documents: now if it turns out to be short, and otherwise in slices. False:
+// the client waits, and its command will run again.
 bool run_query(const Call& call, LiveIndex& index, size_t timeout_ms, const QueryBody& body);
 // Runs the body now and in one piece, on an index that may not be current.
 void run_without_waiting(const Call& call, LiveIndex& index, const QueryBody& body);

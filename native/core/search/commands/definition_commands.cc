@@ -205,6 +205,7 @@ Handler definition_handler(std::span<const Slice> argv) {
 
 std::optional<std::vector<const LiveIndex*>> indexes_changed_by(const Catalog& catalog, Slice name,
                                                                 std::span<const Slice> argv) {
+  if (name.view().starts_with("function|")) return std::vector<const LiveIndex*>();
   // FT._SHARDWRITE DECIDE | APPLY version counter command ...
   if (name == "ft._shardwrite" && argv.size() > 5) {
     argv = argv.subspan(4);

@@ -248,15 +248,17 @@ class InfoCommand final : public QueryCommand {
     is_search = false;
   }
 
-  void answer(const KeyView& /*view*/, Work& /*work*/, Reply& reply) const override {
-    InfoWriter(reply, live_, IndexStatistics(live_), cursors_).write();
+  void answer(const KeyView& view, Work& /*work*/, Reply& reply) const override {
+    IndexStatistics statistics(live_);
+    if (view.overlay() != nullptr) statistics.documents = view.overlay()->documents();
+    InfoWriter(reply, live_, statistics, cursors_).write();
   }
 
   void write_part(const KeyView& view, const Scope* scope, Work& work, PartWriter& out) const override {
     Query all;
     all.filter = Clause(Clause::Kind::kAll);
     IndexStatistics statistics(live_);
-    statistics.documents = Hits(all, view.index(), work, 0, scope).total();
+    statistics.documents = Hits(all, view.index(), work, 0, scope, view.overlay()).total();
     statistics.write_part(out);
   }
 

@@ -201,8 +201,8 @@ class Search {
         view_(view),
         work_(work),
         wanted_(wanted),
-        hits_(request.query, view.index(), work, request.sort_by && wanted_ > 0 ? Hits::kAll : wanted_,
-              scope) {}
+        hits_(request.query, view.index(), work, request.sort_by && wanted_ > 0 ? Hits::kAll : wanted_, scope,
+              view.overlay()) {}
 
   void run(Reply& reply) {
     Vector<Ranked> page = rank();

@@ -149,7 +149,9 @@ void reply_part(const Call& call, SlotClaim claim) {
   // An index that is being built reports its progress at once, and its documents may include hidden ones.
   const bool at_once =
       command && !command->is_search && !catch_up_briefly(call, *index) && index->is_indexing();
-  if (!at_once && !make_current(call, *index, deadline_of(call, timeout_ms))) return;
+  // The lists of keys come from the index itself.
+  const bool may_use_overlay = command && coverage->open.empty();
+  if (!at_once && !may_use_overlay && !make_current(call, *index, deadline_of(call, timeout_ms))) return;
   const bool is_whole = at_once || coverage->has_all_keys(call.db());
   const auto body = [command, coverage, is_whole,
                      listed = list_small_slots(*coverage, call.db(), index->index())](

@@ -275,7 +275,8 @@ bool Catalog::run_slice() {
     const uint64_t until_us = mono_us() + kIndexingSliceUs;
     for (const Waiter& waiter : waiters_) {
       if (waiter.index == nullptr || mono_us() >= until_us) continue;
-      waiter.index->catch_up(until_us);
+      const bool uses_overlay = waiter.purpose != Wait::kToRead && waiter.index->pinned();
+      uses_overlay ? waiter.index->catch_up_overlay(until_us) : waiter.index->catch_up(until_us);
       schedule(*waiter.index);
     }
     for (size_t n = scheduled_.size(); n > 0 && mono_us() < until_us; n--) {
@@ -309,7 +310,8 @@ void Catalog::wake_waiters() {
   const auto is_due = [&](const Waiter& w) {
     if (w.index == nullptr || now_us >= w.deadline_us || !core_.clients.contains(w.client_id)) return true;
     if (w.index->refused_key()) return true;
-    return w.index->is_current() && (w.purpose == Wait::kToRead || !w.index->needs_time_to_link());
+    if (w.purpose == Wait::kToPin && !w.index->admits_reader()) return false;
+    return w.index->is_current() || (w.purpose != Wait::kToRead && w.index->current_overlay() != nullptr);
   };
   // A command that runs again may drop an index or wait again, so the due waiters are removed first.
   const auto first_due = std::stable_partition(waiters_.begin(), waiters_.end(), std::not_fn(is_due));

@@ -39,8 +39,11 @@ class Catalog final : private KeyObserver {
     uint64_t failures = 0;
   };
 
-  // kToPin: also until the index has had its time for linking vectors.
-  enum class Wait : uint8_t { kToRead, kToPin };
+  enum class Wait : uint8_t {
+    kToRead,   // until the index itself is current
+    kToQuery,  // or until it has a current overlay
+    kToPin,    // and until a sliced query may start
+  };
 
   explicit Catalog(Core* core);
   virtual ~Catalog();

@@ -44,21 +44,26 @@ class IdTable {
     return kNoId;
   }
 
-  Id add(T* item) {
-    while (open_page_ < pages_.size() && pages_[open_page_] && pages_[open_page_]->used == kPerPage)
-      open_page_++;
-    if (open_page_ == pages_.size()) pages_.emplace_back();
+  // The lowest free id from `from` on.
+  [[nodiscard]] Id next_free(size_t from) const {
+    while (contains(from)) from += pages_[from / kPerPage]->used < kPerPage ? 1 : kPerPage - from % kPerPage;
+    return static_cast<Id>(from);
+  }
+
+  // Takes the `preferred` id if that is free.
+  Id add(T* item, Id preferred = kNoId) {
+    const Id id = preferred != kNoId && !contains(preferred) ? preferred : lowest_free();
+    if (id >= end()) pages_.resize(id / kPerPage + 1);
     CHECK(end() < kIdLimit);
-    std::unique_ptr<Page>& page = pages_[open_page_];
+    std::unique_ptr<Page>& page = pages_[id / kPerPage];
     if (!page) {
       page = std::make_unique<Page>();
       used_pages_++;
     }
-    while (page->items[page->first_free] != nullptr) page->first_free++;
-    page->items[page->first_free] = item;
+    page->items[id % kPerPage] = item;
     page->used++;
     size_++;
-    return static_cast<Id>(open_page_ * kPerPage + page->first_free);
+    return id;
   }
 
   void remove(Id id) {
@@ -81,6 +86,19 @@ class IdTable {
     uint32_t first_free = 0;  // no lower item is free
     std::array<T*, kPerPage> items = {};
   };
+
+  [[nodiscard]] bool contains(size_t id) const {
+    return id < end() && pages_[id / kPerPage] && (*this)[static_cast<Id>(id)] != nullptr;
+  }
+  Id lowest_free() {
+    for (; open_page_ < pages_.size() && pages_[open_page_]; open_page_++) {
+      Page& page = *pages_[open_page_];
+      if (page.used == kPerPage) continue;
+      while (page.items[page.first_free] != nullptr) page.first_free++;
+      return static_cast<Id>(open_page_ * kPerPage + page.first_free);
+    }
+    return static_cast<Id>(open_page_ * kPerPage);
+  }
 
   Vector<std::unique_ptr<Page>> pages_;
   size_t open_page_ = 0;  // no lower page has room

@@ -95,7 +95,7 @@ IndexBytes Index::bytes() const {
   return n;
 }
 
-bool Index::update(Slice key, const Entry* e, int64_t now_ms, size_t room) {
+bool Index::update(Slice key, const Entry* e, int64_t now_ms, size_t room, Id preferred) {
   // A server that is over its limit still accepts writes that remove part of a value.
   constexpr size_t kLeastRoomForEdit = 1 << 20;
   Document* document = by_key_.find(key, hash_bytes(key));
@@ -116,6 +116,7 @@ bool Index::update(Slice key, const Entry* e, int64_t now_ms, size_t room) {
   for (size_t field = 0; field < fields_.size(); field++) {
     if (!differs(document, field)) continue;
     Document* const fresh = build(key, document);
+    fresh->id = preferred;
     replace(std::exchange(document, fresh), fresh);
     break;
   }
@@ -243,7 +244,7 @@ void Index::append_tags(size_t i, std::vector<Id>* out) {
 
 // Either may be nullptr. Takes `fresh`, which has the values in values_, and frees `old`.
 void Index::replace(Document* old, Document* fresh) {
-  const Id id = old != nullptr ? old->id : documents_.add(fresh);
+  const Id id = old != nullptr ? old->id : documents_.add(fresh, fresh->id);
   if (fresh != nullptr) fresh->id = id;
   bool text_changed = false;
   for (size_t field = 0; field < fields_.size(); field++) {
@@ -345,9 +346,12 @@ void Index::set_deadline(Document* document, int64_t deadline) {
   if (deadline != kNoExpiry) deadlines_.insert(deadline_key(*document), {});
 }
 
-const Document* Index::first_expired(int64_t now_ms) const {
+const Document* Index::first_expired(int64_t now_ms, const Document* after) const {
   if (deadlines_.empty()) return nullptr;
-  const Document& first = document(deadlines_.first().key().document);
+  const auto at = after == nullptr ? deadlines_.first()
+                                   : deadlines_.at_or_after({deadline_key(*after).number, after->id + 1});
+  if (!at) return nullptr;
+  const Document& first = document(at.key().document);
   return first.deadline < now_ms ? &first : nullptr;
 }
 

@@ -54,6 +54,8 @@ class Index {
   // These translate between documents and the nodes of a field's graph.
   [[nodiscard]] std::span<const Id> nodes_of(size_t field, const Document& document) const;
   [[nodiscard]] Id document_of(size_t field, vec::Id node) const;
+  // Ids of words(), sorted. `document` may be nullptr.
+  [[nodiscard]] std::vector<Id> distinct_words(const Document* document) const;
   // The sum of Document::length.
   [[nodiscard]] uint64_t total_length() const { return total_length_; }
   [[nodiscard]] const IndexingErrors& errors() const { return errors_; }
@@ -64,12 +66,13 @@ class Index {
   void extend(Schema schema);
   // Makes the index agree with a key as it is at `now_ms`. `e` is nullptr if the key does not exist. A key
   // with an invalid value is left out. Returns false, and changes nothing, if that would take more than about
-  // `room` bytes.
-  bool update(Slice key, const Entry* e, int64_t now_ms, size_t room);
+  // `room` bytes. A new document gets the `preferred` id if that is free.
+  bool update(Slice key, const Entry* e, int64_t now_ms, size_t room, Id preferred = kNoId);
   // Whether update() would have nothing to do.
   bool agrees_with(Slice key, const Entry* e, int64_t now_ms);
-  // A document that must be updated because something in it has expired, or nullptr.
-  [[nodiscard]] const Document* first_expired(int64_t now_ms) const;
+  // A document that must be updated because something in it has expired, or nullptr. With `after`, which is
+  // an earlier result, the next one.
+  [[nodiscard]] const Document* first_expired(int64_t now_ms, const Document* after = nullptr) const;
 
   // Vectors that are not linked into their graphs yet. Queries find them by a scan.
   [[nodiscard]] size_t unlinked_vectors() const;
@@ -98,7 +101,6 @@ class Index {
   void replace_nodes(size_t field, const Document* old, const Document* fresh);
   void replace(Document* old, Document* fresh);
   void replace_field(size_t field, Id id, const Document* old, const Document* fresh);
-  [[nodiscard]] std::vector<Id> distinct_words(const Document* document) const;
   void set_deadline(Document* document, int64_t deadline);
 
   Schema schema_;

@@ -24,16 +24,26 @@ void LiveIndex::note_change(Slice key) {
 
 void LiveIndex::note_stale(Slice key, const Entry* e) {
   constexpr size_t kBytesPerStaleKey = 96;
-  size_t& bytes = stale_keys_[String(key.data, key.size)];
-  if (!pinned() || e != nullptr || bytes > 0) return;
+  auto& [name, stale] = *stale_keys_.try_emplace(String(key.data, key.size)).first;
+  if (!pinned()) return;
+  const Document* const document = index_.find(key);
+  if (document != nullptr) {
+    stale.id = document->id;
+  } else if (stale.id == kNoId) {
+    stale.id = index_.documents().next_free(pin_.next_id);
+    pin_.next_id = size_t{stale.id} + 1;
+  }
+  if (stale_keys_.size() > kMaxOverlaidKeys) pin_.overlays.clear();
+  for (LiveOverlay& one : pin_.overlays) one.unread.try_emplace(stale.id, name.data(), name.size());
+  size_t& bytes = stale.bytes;
+  if (e != nullptr || bytes > 0) return;
   bytes = kBytesPerStaleKey + key.size;
-  if (index_.find(key) != nullptr) bytes += index_.bytes().total() / index_.documents().size();
+  if (document != nullptr) bytes += index_.bytes().total() / index_.documents().size();
   retained_bytes_ += bytes;
   retained->documents += bytes;
 }
 
-void LiveIndex::update(Slice key, const Entry* e) {
-  if (restoring_ || is_being_written(e)) return note_stale(key, e);
+void LiveIndex::note_expiry(const Entry* e) {
   const int64_t now_ms = keyspace_.now_ms;
   if (e != nullptr && e->type() == schema().key_type) {
     const FieldClock clock{.hidden_before = now_ms};
@@ -44,15 +54,21 @@ void LiveIndex::update(Slice key, const Entry* e) {
       expired_until_ms_ = std::max(expired_until_ms_, now_ms - 1);
     }
   }
+}
+
+void LiveIndex::update(Slice key, const Entry* e, Id preferred) {
+  if (restoring_ || is_being_written(e)) return note_stale(key, e);
+  const int64_t now_ms = keyspace_.now_ms;
+  note_expiry(e);
   if (pinned()) {
-    if (!index_.agrees_with(key, e, now_ms)) note_stale(key, e);
+    if (stale_keys_.contains(key.view()) || !index_.agrees_with(key, e, now_ms)) note_stale(key, e);
     return;
   }
   // Expiry changes a document although its key has not been written.
   for (IndexReader* const reader : readers_) {
     if (e != nullptr) reader->before_change(keyspace_.db(db), *e);
   }
-  if (index_.update(key, e, now_ms, room())) return;
+  if (index_.update(key, e, now_ms, room(), preferred)) return;
   note_stale(key, e);
   refused_key_ = key.str();
 }
@@ -97,6 +113,7 @@ bool LiveIndex::is_current() const {
 bool LiveIndex::catch_up(uint64_t until_us) {
   refused_key_.reset();
   while (!is_current()) {
+    pin_.is_awaited = pinned();
     if (pinned() || !step() || refused_key_) return false;
     if (mono_us() >= until_us) return is_current();
   }
@@ -122,11 +139,12 @@ bool LiveIndex::step() {
         expired ? index_.first_expired(keyspace_.now_ms)->key().str() : std::string(stale->first);
     const Entry* const e = find(key);
     if (is_being_written(e)) return false;
-    if (const size_t bytes = expired ? 0 : stale_keys_.extract(stale).mapped(); bytes > 0) {
+    const auto [bytes, id] = expired ? StaleKey() : stale_keys_.extract(stale).mapped();
+    if (bytes > 0) {
       retained_bytes_ -= bytes;
       retained->documents -= bytes;
     }
-    update(key, e);
+    update(key, e, id);
   }
   return true;
 }
@@ -199,6 +217,7 @@ void LiveIndex::add_reader(IndexReader* reader) {
 
 void LiveIndex::unpin() {
   if (--pins_ > 0) return;
+  pin_ = {};
   const uint64_t now_us = mono_us();
   linking_until_us_ = now_us + (now_us - pinned_at_us_);
 }

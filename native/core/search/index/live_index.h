@@ -2,8 +2,8 @@
 //
 // A write updates the index at once, unless the index is pinned by a sliced query, the key's value is still
 // being written, or memory is short. Such keys are noted as stale. Expiry changes no key, so it is applied
-// before each query. A query runs only after catch_up() has returned true, and therefore sees every earlier
-// write.
+// before each query. A query runs only after catch_up() or catch_up_overlay() has returned true, and
+// therefore sees every earlier write.
 #pragma once
 
 #include <cstdint>
@@ -15,6 +15,7 @@
 
 #include "keyspace/keyspace.h"
 #include "search/index/index.h"
+#include "search/index/overlay.h"
 #include "search/index/prefix_table.h"
 #include "search/index/saved_graph.h"
 
@@ -44,6 +45,8 @@ class IndexReader : public KeyReader {
  public:
   // Whether it still needs the index not to change.
   [[nodiscard]] virtual bool pins() const = 0;
+  // nullptr if the index was current when the query began.
+  [[nodiscard]] virtual const Overlay* overlay() const = 0;
 };
 
 class LiveIndex : public Counted {
@@ -92,6 +95,15 @@ class LiveIndex : public Counted {
   [[nodiscard]] const std::vector<IndexReader*>& readers() const { return readers_; }
   [[nodiscard]] bool has_readers() const { return !readers_.empty(); }
   [[nodiscard]] bool pinned() const { return pins_ > 0; }
+  // The overlay with which the pinned index agrees with the keyspace, or nullptr. It does not change while
+  // the caller has it.
+  [[nodiscard]] std::shared_ptr<const Overlay> current_overlay() const;
+  // Works towards one until mono_us() reaches `until_us`, and returns whether there is one.
+  bool catch_up_overlay(uint64_t until_us);
+  // Whether a sliced query may start, once the index or an overlay is current.
+  [[nodiscard]] bool admits_reader() const {
+    return !needs_time_to_link() && (is_current() || admits_overlay_reader());
+  }
   // Unlinked vectors make queries long, and long queries keep them from being linked. So while there are
   // many, the index should stay unpinned for as long as it was last pinned.
   [[nodiscard]] bool needs_time_to_link() const;
@@ -117,28 +129,52 @@ class LiveIndex : public Counted {
   bool used_dialect[4] = {};
 
  private:
+  struct StaleKey {
+    size_t bytes = 0;  // its share of RetainedBytes::documents
+    Id id = kNoId;     // of its document, if it changed while the index was pinned
+  };
+  struct LiveOverlay {
+    std::shared_ptr<Overlay> overlay;
+    // The keys that it has yet to read. They point into stale_keys_.
+    std::map<Id, Slice, std::less<>, Allocator<std::pair<const Id, Slice>>> unread;
+
+    [[nodiscard]] bool is_in_use() const { return overlay.use_count() > 1; }
+  };
+  // What lasts until the index is unpinned.
+  struct PinState {
+    std::vector<LiveOverlay> overlays;
+    size_t next_id = 0;                      // stale keys have taken the free ids below it
+    const Document* last_expired = nullptr;  // the expired documents up to this one are stale
+    bool is_awaited = false;                 // catch_up() has failed
+  };
+
   [[nodiscard]] bool is_being_written(const Entry* e) const {
     return e != nullptr && e == keyspace_.hold().target;
   }
   [[nodiscard]] const Entry* find(Slice key) const { return keyspace_.db(db).find(keyspace_.ref(key)); }
   [[nodiscard]] bool clock_went_back() const { return keyspace_.now_ms <= expired_until_ms_; }
   [[nodiscard]] bool is_scanning() const { return scan_ != nullptr && !scan_->done; }
-  void update(Slice key, const Entry* e);
+  void update(Slice key, const Entry* e, Id preferred = kNoId);
+  void note_expiry(const Entry* e);
   void note_stale(Slice key, const Entry* e);
   bool step();
   void scan_step();
+  [[nodiscard]] bool can_use_overlay() const;
+  [[nodiscard]] bool admits_overlay_reader() const;
+  LiveOverlay& writable_overlay();
+  bool overlay_step();
 
   Keyspace& keyspace_;
   Index index_;
   std::vector<IndexReader*> readers_;
   size_t pins_ = 0;
+  PinState pin_;
   uint64_t pinned_at_us_ = 0, linking_until_us_ = 0;
   std::shared_ptr<KeyScan> scan_;
   std::vector<GraphRestorer> restorers_;
   bool restoring_ = false;  // restorers_.back() has begun
-  // Each with its share of RetainedBytes::documents.
-  std::map<String, size_t, std::less<>, Allocator<std::pair<const String, size_t>>> stale_keys_;
-  size_t retained_bytes_ = 0;               // the sum of those
+  std::map<String, StaleKey, std::less<>, Allocator<std::pair<const String, StaleKey>>> stale_keys_;
+  size_t retained_bytes_ = 0;               // the sum of their bytes
   std::optional<std::string> refused_key_;  // one of the stale keys
   // The latest deadline that has hidden something from the index.
   int64_t expired_until_ms_ = INT64_MIN;

@@ -16,39 +16,45 @@ Neighbors in_order_of_id(const std::vector<vec::Neighbor>& found, Work& work) {
 
 }  // namespace
 
-Hits::Hits(const Query& query, const Index& index, Work& work, size_t wanted, const Scope* scope)
-    : query_(query), index_(index), work_(work), scorer_(query.scorer, index) {
+Hits::Layer::Layer(const Query& query, const Index& of, const Overlay* overlay, Work& work)
+    : index(of), scorer(query.scorer, of, overlay) {
   for (const VectorSearch& range : query.vector_ranges)
-    ranges_.push_back(in_order_of_id(find_within_radius(index, range, work), work));
-  matcher_ = make_matcher(query.filter, index, ranges_, work);
-  const auto collect = [&] {
-    Ids ids = matcher_->collect();
-    if (scope == nullptr) return ids;
-    const ScopeFilter filter(*scope, index, work);
-    std::erase_if(ids, [&](Id id) { return !filter.contains(id); });
-    return ids;
-  };
-  const bool is_all = scope == nullptr && query.filter.kind == Clause::Kind::kAll;
-  const bool unfiltered = is_all || (scope == nullptr && query.filter.kind == Clause::Kind::kOptional);
+    ranges.push_back(in_order_of_id(find_within_radius(index, range, work), work));
+  matcher = make_matcher(query.filter, index, ranges, work);
+}
+
+// Merges the sorted lists that find(const Layer&) returns.
+template <class F>
+auto Hits::from_all_layers(const F& find) const {
+  auto found = find(main_);
+  if (!changed_) return found;
+  const auto more = find(*changed_);
+  const auto middle = found.insert(found.end(), more.begin(), more.end());
+  std::inplace_merge(found.begin(), middle, found.end(), [&](const auto& a, const auto& b) {
+    work_.spend();
+    return a < b;
+  });
+  return found;
+}
+
+Hits::Hits(const Query& query, const Index& index, Work& work, size_t wanted, const Scope* scope,
+           const Overlay* overlay)
+    : query_(query), work_(work), scope_(scope), overlay_(overlay), main_(query, index, overlay, work) {
+  if (overlay != nullptr) changed_ = std::make_unique<Layer>(query, overlay->index(), overlay, work);
   if (query.nearest) {
     const VectorSearch& search = *query.nearest;
-    const Ids candidates = unfiltered ? Ids() : collect();
-    if (search.count == 0 || (!unfiltered && candidates.empty())) return;
-    const std::vector<vec::Neighbor> found =
-        find_nearest(index, search, unfiltered ? nullptr : &candidates, work);
+    std::vector<vec::Neighbor> found =
+        from_all_layers([&](const Layer& layer) { return nearest_in(layer, search); });
+    found.resize(std::min(found.size(), search.count));
     for (const vec::Neighbor neighbor : found) ids_.push_back(neighbor.id);
     nearest_ = in_order_of_id(found, work);
     total_ = ids_.size();
-  } else if (is_all && !has_scores()) {
-    const IdTable<Document>& documents = index.documents();
-    for (Id id = documents.next(0); id != kNoId && ids_.size() < wanted;
-         id = documents.next(size_t{id} + 1)) {
-      work.spend();
-      ids_.push_back(id);
-    }
-    total_ = documents.size();
+  } else if (scope == nullptr && query.filter.kind == Clause::Kind::kAll && !has_scores()) {
+    ids_ = from_all_layers([&](const Layer& layer) { return first_documents(layer, wanted); });
+    ids_.resize(std::min(ids_.size(), wanted));
+    total_ = overlay != nullptr ? overlay->documents() : index.documents().size();
   } else {
-    ids_ = collect();
+    ids_ = from_all_layers([&](const Layer& layer) { return collect(layer); });
     total_ = ids_.size();
   }
   if (query.scorer != Scorer::Kind::kBm25StdNorm || ids_.empty()) return;
@@ -58,9 +64,44 @@ Hits::Hits(const Query& query, const Index& index, Work& work, size_t wanted, co
   }
 }
 
+Ids Hits::collect(const Layer& layer) const {
+  Ids ids = layer.matcher->collect();
+  if (changed_) {
+    std::erase_if(ids, [&](Id id) {
+      work_.spend();
+      return &layer_of(id) != &layer;
+    });
+  }
+  if (scope_ == nullptr) return ids;
+  const ScopeFilter filter(*scope_, layer.index, work_);
+  std::erase_if(ids, [&](Id id) { return !filter.contains(id); });
+  return ids;
+}
+
+Ids Hits::first_documents(const Layer& layer, size_t wanted) const {
+  const IdTable<Document>& documents = layer.index.documents();
+  Ids ids;
+  for (Id id = documents.next(0); id != kNoId && ids.size() < wanted; id = documents.next(size_t{id} + 1)) {
+    work_.spend();
+    if (&layer_of(id) == &layer) ids.push_back(id);
+  }
+  return ids;
+}
+
+std::vector<vec::Neighbor> Hits::nearest_in(const Layer& layer, const VectorSearch& search) const {
+  if (search.count == 0) return {};
+  const Clause::Kind kind = query_.filter.kind;
+  if (scope_ == nullptr && (kind == Clause::Kind::kAll || kind == Clause::Kind::kOptional))
+    return find_nearest(layer.index, search, nullptr, work_, &layer == &main_ ? overlay_ : nullptr);
+  const Ids candidates = collect(layer);
+  if (candidates.empty()) return {};
+  return find_nearest(layer.index, search, &candidates, work_);
+}
+
 WordSet Hits::words() const {
   WordSet words;
-  matcher_->list_words(&words);
+  main_.matcher->list_words(&words);
+  if (changed_) changed_->matcher->list_words(&words);
   return words;
 }
 
@@ -76,8 +117,9 @@ double Hits::score(size_t position) const {
   if (position < scores_.size()) return scores_[position];
   const Id id = ids_[position];
   if (!has_scores()) return 0;
-  double score = scorer_.total(matcher_->score(id, scorer_), index_.document(id), work_);
-  if (scorer_.prefers_near_words()) score /= matcher_->spread(id);
+  const Layer& layer = layer_of(id);
+  double score = layer.scorer.total(layer.matcher->score(id, layer.scorer), layer.index.document(id), work_);
+  if (layer.scorer.prefers_near_words()) score /= layer.matcher->spread(id);
   // Nested weights can overflow, and then be multiplied by 0.
   return std::isnan(score) ? 0 : score;
 }
@@ -85,7 +127,7 @@ double Hits::score(size_t position) const {
 std::optional<float> Hits::distance(const VectorSearch& search, Id id) const {
   const bool is_nearest = query_.nearest && &search == &*query_.nearest;
   const Neighbors& found =
-      is_nearest ? nearest_ : ranges_[static_cast<size_t>(&search - query_.vector_ranges.data())];
+      is_nearest ? nearest_ : layer_of(id).ranges[static_cast<size_t>(&search - query_.vector_ranges.data())];
   const auto it = std::ranges::lower_bound(found, id, {}, &vec::Neighbor::id);
   return it != found.end() && it->id == id ? std::optional(it->distance) : std::nullopt;
 }

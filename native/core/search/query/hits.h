@@ -14,15 +14,15 @@ class Hits {
 
   // The caller needs at most the first `wanted` ids. Without a scope, all documents count. All arguments must
   // outlive this object.
-  Hits(const Query& query, const Index& index, Work& work, size_t wanted = kAll,
-       const Scope* scope = nullptr);
+  Hits(const Query& query, const Index& index, Work& work, size_t wanted = kAll, const Scope* scope = nullptr,
+       const Overlay* overlay = nullptr);
 
   [[nodiscard]] size_t total() const { return total_; }
   // With KNN nearest first, otherwise ascending.
   [[nodiscard]] const Ids& ids() const { return ids_; }
   // Whether scores can differ.
   [[nodiscard]] bool has_scores() const {
-    return matcher_->has_words() || query_.scorer == Scorer::Kind::kDocscore;
+    return main_.matcher->has_words() || query_.scorer == Scorer::Kind::kDocscore;
   }
   // `position` is one in ids(). Reads the index, unless keep_scores() has been called.
   [[nodiscard]] double score(size_t position) const;
@@ -33,13 +33,32 @@ class Hits {
   [[nodiscard]] std::optional<float> distance(const VectorSearch& search, Id id) const;
 
  private:
+  // The query, bound to one index.
+  struct Layer {
+    Layer(const Query& query, const Index& of, const Overlay* overlay, Work& work);
+
+    const Index& index;
+    const Scorer scorer;
+    std::vector<Neighbors> ranges;
+    std::unique_ptr<Matcher> matcher;
+  };
+
+  [[nodiscard]] const Layer& layer_of(Id id) const {
+    return changed_ && overlay_->replaces(id) ? *changed_ : main_;
+  }
+  [[nodiscard]] Ids collect(const Layer& layer) const;
+  [[nodiscard]] Ids first_documents(const Layer& layer, size_t wanted) const;
+  [[nodiscard]] std::vector<vec::Neighbor> nearest_in(const Layer& layer, const VectorSearch& search) const;
+  template <class F>
+  auto from_all_layers(const F& find) const;
+
   const Query& query_;
-  const Index& index_;
   Work& work_;
-  const Scorer scorer_;
-  std::vector<Neighbors> ranges_;
+  const Scope* const scope_;
+  const Overlay* const overlay_;
+  const Layer main_;
+  std::unique_ptr<const Layer> changed_;  // of the overlay
   Neighbors nearest_;
-  std::unique_ptr<Matcher> matcher_;
   Ids ids_;
   Vector<double> scores_;
   size_t total_ = 0;

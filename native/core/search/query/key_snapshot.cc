@@ -20,7 +20,8 @@ void KeySnapshot::open(size_t most_bytes, std::function<void()> on_unpin) {
 
 void KeySnapshot::narrow_to(std::span<const Id> ids, Work& work) {
   if (!pins()) return;
-  needed_.resize(ids.empty() ? 0 : live_.index().documents().end());
+  const size_t overlaid_end = overlay_ != nullptr ? overlay_->index().documents().end() : 0;
+  needed_.resize(ids.empty() ? 0 : std::max(live_.index().documents().end(), overlaid_end));
   for (const Id id : ids) {
     work.spend();
     needed_[id] = true;
@@ -37,6 +38,7 @@ void KeySnapshot::unpin() {
 void KeySnapshot::close() {
   if (pins()) unpin();
   phase_ = Phase::kClosed;
+  overlay_.reset();
   // The index may be dropped from here on.
   RetainedBytes& retained = *live_.retained;
   live_.remove_reader(this);
@@ -49,8 +51,12 @@ void KeySnapshot::close() {
 
 Id KeySnapshot::id_to_copy(Slice key) const {
   if (phase_ == Phase::kClosed || lacks_copies_) return kNoId;
-  const Document* const found = live_.index().find(key);
-  if (found == nullptr || copies_.contains(found->id)) return kNoId;
+  const Document* found = overlay_ != nullptr ? overlay_->index().find(key) : nullptr;
+  if (found == nullptr) {
+    found = live_.index().find(key);
+    if (found == nullptr || is_overlaid(found->id)) return kNoId;
+  }
+  if (copies_.contains(found->id)) return kNoId;
   return pins() || (found->id < needed_.size() && needed_[found->id]) ? found->id : kNoId;
 }
 
@@ -100,7 +106,8 @@ void KeySnapshot::require_complete() const {
 
 const Document* KeySnapshot::document(Id id) const {
   require_complete();
-  return copies_.contains(id) ? nullptr : &live_.index().document(id);
+  if (copies_.contains(id)) return nullptr;
+  return &(is_overlaid(id) ? overlay_->index() : live_.index()).document(id);
 }
 
 const Entry& KeySnapshot::entry(Id id) const {

@@ -32,7 +32,10 @@ class KeySnapshot final : public IndexReader {
 
   // As constructed, it serves a query that runs in one piece.
   KeySnapshot(Keyspace* keyspace, LiveIndex* live)
-      : keyspace_(*keyspace), db_(keyspace->db(live->db)), live_(*live) {}
+      : keyspace_(*keyspace),
+        db_(keyspace->db(live->db)),
+        live_(*live),
+        overlay_(live->is_current() ? nullptr : live->current_overlay()) {}
   KeySnapshot(const KeySnapshot&) = delete;
   KeySnapshot& operator=(const KeySnapshot&) = delete;
 
@@ -55,6 +58,7 @@ class KeySnapshot final : public IndexReader {
   static bool is_large(const Entry& e);
 
   [[nodiscard]] bool pins() const override { return phase_ == Phase::kPinning; }
+  [[nodiscard]] const Overlay* overlay() const override { return overlay_.get(); }
   [[nodiscard]] const Entry* source() const override { return source_; }
   void before_change(const Database& db, const Entry& e) override;
   bool delays_write(Slice key) override;
@@ -67,6 +71,7 @@ class KeySnapshot final : public IndexReader {
     size_t bytes;
   };
 
+  [[nodiscard]] bool is_overlaid(Id id) const { return overlay_ != nullptr && overlay_->replaces(id); }
   // The key's document if the query may read it and has no copy; otherwise kNoId.
   [[nodiscard]] Id id_to_copy(Slice key) const;
   void copy(Id id, const Entry& e);
@@ -76,6 +81,7 @@ class KeySnapshot final : public IndexReader {
   Keyspace& keyspace_;
   const Database& db_;
   LiveIndex& live_;
+  std::shared_ptr<const Overlay> overlay_;
   Phase phase_ = Phase::kClosed;
   std::function<void()> on_unpin_;
   Vector<bool> needed_;  // by id, once narrowed

@@ -19,6 +19,8 @@ class KeyView {
   [[nodiscard]] const Schema& schema() const { return index_.schema(); }
   // Must not be used after release_index().
   [[nodiscard]] const Index& index() const { return index_; }
+  // What has changed since index() was pinned, or nullptr.
+  [[nodiscard]] const Overlay* overlay() const { return snapshot_->overlay(); }
   // Lets the index change again. Only these documents can be read from now on.
   void release_index(std::span<const Id> ids, Work& work) const { snapshot_->narrow_to(ids, work); }
 

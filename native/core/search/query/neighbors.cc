@@ -13,6 +13,18 @@ class ListedIds final : public vec::Filter {
   const Ids& ids_;
 };
 
+class UnchangedNodes final : public vec::Filter {
+ public:
+  UnchangedNodes(const Index& index, size_t field, const Overlay& overlay)
+      : index_(index), field_(field), overlay_(overlay) {}
+  bool accepts(vec::Id id) override { return !overlay_.replaces(index_.document_of(field_, id)); }
+
+ private:
+  const Index& index_;
+  const size_t field_;
+  const Overlay& overlay_;
+};
+
 // The graph yields by itself, but cannot be stopped, so its work is spent beforehand.
 std::vector<vec::Neighbor> search_graph(const vec::Graph& graph, const vec::Query& query, Work& work) {
   constexpr size_t kDistancesPerCandidate = 12, kBytesPerDistanceStep = 256;
@@ -67,7 +79,7 @@ void to_documents(const Index& index, size_t field, std::vector<vec::Neighbor>* 
 }  // namespace
 
 std::vector<vec::Neighbor> find_nearest(const Index& index, const VectorSearch& search, const Ids* candidates,
-                                        Work& work) {
+                                        Work& work, const Overlay* overlay) {
   Ids nodes;
   if (candidates != nullptr && index.schema().fields[search.field].vector.multiple) {
     for (const Id id : *candidates) {
@@ -81,9 +93,12 @@ std::vector<vec::Neighbor> find_nearest(const Index& index, const VectorSearch& 
   vec::Query query{
       .vector = search.vector.data(), .count = search.count, .effort = search.effort, .exact = search.exact};
   std::optional<ListedIds> filter;
+  std::optional<UnchangedNodes> unchanged;
   if (candidates != nullptr) {
     query.filter = &filter.emplace(*candidates);
     query.candidates = *candidates;
+  } else if (overlay != nullptr) {
+    query.filter = &unchanged.emplace(index, search.field, *overlay);
   }
   for (;; query.count *= 4) {
     std::vector<vec::Neighbor> found = search_graph(*index.field(search.field).graph, query, work);

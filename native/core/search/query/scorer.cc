@@ -23,11 +23,27 @@ Scorer::Kind Scorer::parse(Slice name) {
   fail("No such scorer " + excerpt(name));
 }
 
-Scorer::Scorer(Kind kind, const Index& index)
+Scorer::Scorer(Kind kind, const Index& index, const Overlay* overlay)
     : kind_(kind),
       index_(index),
-      documents_(static_cast<double>(index.documents().size())),
-      average_length_(static_cast<double>(index.total_length()) / std::max(documents_, 1.0)) {}
+      overlay_(overlay),
+      documents_(static_cast<double>(overlay != nullptr ? overlay->documents() : index.documents().size())),
+      average_length_(
+          static_cast<double>(overlay != nullptr ? overlay->total_length() : index.total_length()) /
+          std::max(documents_, 1.0)) {}
+
+size_t Scorer::documents_with(const Term& word) const {
+  return overlay_ != nullptr ? overlay_->documents_with(word.text()) : word.documents.size();
+}
+
+size_t Scorer::documents_with_inflections(Slice stem) const {
+  if (overlay_ != nullptr) return overlay_->documents_with_inflections(stem);
+  TermList words;
+  index_.words().inflections_of(stem, &words);
+  size_t sum = 0;
+  for (const Term* word : words) sum += word->documents.size();
+  return sum;
+}
 
 double Scorer::rarity(size_t containing) const {
   const double n = std::min(static_cast<double>(containing), documents_);

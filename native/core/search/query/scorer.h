@@ -1,7 +1,7 @@
 // The formulas that turn the words of a document into its score. docs/search.md lists them.
 #pragma once
 
-#include "search/index/index.h"
+#include "search/index/overlay.h"
 
 namespace kvasir::search {
 
@@ -22,7 +22,11 @@ class Scorer {
   // Throws Error.
   static Kind parse(Slice name);
 
-  Scorer(Kind kind, const Index& index);
+  // With an overlay, `index` is its own or the pinned one, and the statistics are those of both.
+  Scorer(Kind kind, const Index& index, const Overlay* overlay);
+
+  [[nodiscard]] size_t documents_with(const Term& word) const;
+  [[nodiscard]] size_t documents_with_inflections(Slice stem) const;
 
   // The inverse document frequency of a term that this many documents have.
   [[nodiscard]] double rarity(size_t containing) const;
@@ -44,6 +48,7 @@ class Scorer {
 
   const Kind kind_;
   const Index& index_;
+  const Overlay* const overlay_;
   const double documents_, average_length_;
 };
 

@@ -117,10 +117,8 @@ class WordMatcher final : public TermMatcher {
     index.words().expand(pattern, work, &terms);
     if (stemmed && stemmed_fields > 0) {
       written_ = terms.empty() ? kFirstStopWord : terms.front()->id;
-      const size_t before = terms.size();
       const std::string stem = stem_of(pattern.text);
       index.words().inflections_of(stem, &terms);
-      for (size_t i = before; i < terms.size(); i++) inflected_documents_ += terms[i]->documents.size();
       if (const Term* root = index.words().find(stem)) terms.push_back(root);
       if (stemmed_fields < std::ssize(fields)) {
         only_unstemmed_ = written_;
@@ -161,6 +159,7 @@ class WordMatcher final : public TermMatcher {
         sum = scorer.either(sum, scorer.term(rarity_of(position, scorer), frequency, document));
       frequency = 0;
     }
+    if (inflections == 0) return sum;
     return scorer.either(sum, scorer.term(rarity_of(terms_.size(), scorer), inflections, document));
   }
 
@@ -177,13 +176,13 @@ class WordMatcher final : public TermMatcher {
     rarities_.resize(terms_.size() + 1);
     if (rarities_[position] == 0)
       rarities_[position] =
-          scorer.rarity(position < terms_.size() ? terms_[position]->documents.size() : inflected_documents_);
+          scorer.rarity(position < terms_.size() ? scorer.documents_with(*terms_[position])
+                                                 : scorer.documents_with_inflections(stem_));
     return rarities_[position];
   }
 
   std::string stem_;  // empty: the word is not stemmed
   Id written_ = kNoId;
-  size_t inflected_documents_ = 0;
   Vector<double> rarities_;                  // 0: not computed yet
   Vector<std::pair<size_t, double>> found_;  // positions in terms_, with the weight of the field
 };
