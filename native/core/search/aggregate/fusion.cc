@@ -1,5 +1,6 @@
 #include "search/aggregate/fusion.h"
 
+#include <cmath>
 #include <map>
 
 #include "search/query/best.h"
