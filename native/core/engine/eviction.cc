@@ -218,9 +218,10 @@ int64_t Eviction::evict_key(const EvictionSampler::Pick& pick) {
   // A search index lets go of the key only now, and may have the last reference to its vectors.
   const int64_t with_indexes = counted();
   key.finish();
-  const int64_t freed_in_indexes = std::max<int64_t>(with_indexes - counted(), 0);
+  pick.db->free_slot_if_empty(pick.slot);
+  const int64_t freed_afterwards = std::max<int64_t>(with_indexes - counted(), 0);
   parts_.propagator.record_delete(pick.db->id(), pick.key, lazy);
-  return freed + freed_in_indexes;
+  return freed + freed_afterwards;
 }
 
 }  // namespace kvasir

@@ -1,5 +1,6 @@
 #include "keyspace/database.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace kvasir {
@@ -11,6 +12,43 @@ Database::Database(int id, bool clustered) : id_(id), clustered_(clustered) {
 void Database::create_directory() {
   slots_.resize(kSlots);
   for (auto& bits : taken_) bits.resize(kSlots / 64);
+  allocated_.resize(kSlots / 64);
+}
+
+SlotDirectory Database::take_directory() {
+  for (auto& bits : taken_) bits = std::vector<uint64_t>();
+  allocated_ = std::vector<uint64_t>();
+  return std::exchange(slots_, SlotDirectory());
+}
+
+SlotDicts& Database::create_slot(int s) {
+  if (slots_.empty()) create_directory();
+  allocated_[static_cast<size_t>(s) / 64] |= 1ULL << (s % 64);
+  auto& dicts = slots_[static_cast<size_t>(s)];
+  dicts = std::make_unique<CountedSlotDicts>(usage_.get());
+  return *dicts;
+}
+
+void Database::free_slot_if_empty(int s) {
+  if (slots_.empty()) return;
+  auto& dicts = slots_[static_cast<size_t>(s)];
+  if (dicts == nullptr || !dicts->keys.empty()) return;
+  if (std::ranges::any_of(dicts->scans, [](const DictScan* scan) { return scan != nullptr; })) return;
+  DCHECK(dicts->expires.empty() && dicts->dated_hashes == 0);
+  dicts.reset();
+  allocated_[static_cast<size_t>(s) / 64] &= ~(1ULL << (s % 64));
+}
+
+void Database::free_empty_slots() {
+  if (slots_.empty()) return;
+  const std::vector<uint64_t>& with_keys = taken_[static_cast<size_t>(KeyIndex::kAll)];
+  uint64_t remaining = 0;
+  for (size_t word = 0; word < allocated_.size(); word++) {
+    for (uint64_t rest = allocated_[word] & ~with_keys[word]; rest != 0; rest &= rest - 1)
+      free_slot_if_empty(static_cast<int>(word * 64) + __builtin_ctzll(rest));
+    remaining |= allocated_[word];
+  }
+  if (remaining == 0) take_directory();
 }
 
 int Database::next_slot(KeyIndex i, int s) const {
@@ -56,8 +94,7 @@ Database::Contents Database::detach() {
   dated_hashes_ = hidden_keys_ = hidden_expires_ = 0;
   collections_ = {};
   if (clustered_) {
-    c.slots.swap(slots_);
-    for (auto& bits : taken_) bits = std::vector<uint64_t>();
+    c.slots = take_directory();
   } else {
     c.single = std::exchange(single_, std::make_unique<SlotDicts>(usage_.get()));
   }
@@ -79,6 +116,7 @@ void Database::swap(Database& other) noexcept {
   std::swap(single_, other.single_);
   std::swap(slots_, other.slots_);
   std::swap(taken_, other.taken_);
+  std::swap(allocated_, other.allocated_);
   std::swap(avg_ttl_ms, other.avg_ttl_ms);
   std::swap(expire_cursor, other.expire_cursor);
 }

@@ -81,9 +81,17 @@ struct SlotDicts {
   std::array<DictScan*, Entry::kWalkBits> scans = {};
 };
 
-// The dicts of each slot in cluster mode. Empty until the first write, so that an unused database takes no
+// In cluster mode there can be 16384 of them for each database, so they count in used_memory.
+struct CountedSlotDicts final : SlotDicts {
+  using SlotDicts::SlotDicts;
+  static void* operator new(size_t size) { return mem_alloc(size); }
+  static void operator delete(void* p) { mem_free(p); }
+};
+
+// The dicts of each slot in cluster mode. Empty while no slot has any, so that an unused database takes no
 // memory for it.
-using SlotDirectory = std::vector<std::unique_ptr<SlotDicts>, CountedAllocator<std::unique_ptr<SlotDicts>>>;
+using SlotDirectory =
+    std::vector<std::unique_ptr<CountedSlotDicts>, CountedAllocator<std::unique_ptr<CountedSlotDicts>>>;
 
 class Database {
  public:
@@ -96,12 +104,19 @@ class Database {
   [[nodiscard]] size_t all_keys() const { return keys_; }
   [[nodiscard]] size_t all_expires() const { return expires_; }
 
-  // nullptr when the slot has no keys and never had (cluster mode).
+  // May be nullptr for a slot without keys (cluster mode). Do not keep the pointer beyond the command or
+  // slice.
   [[nodiscard]] const SlotDicts* slot(int s) const {
     return slots_.empty() ? single_.get() : slots_[static_cast<size_t>(s)].get();
   }
   // The slots from this number on have no dicts.
   [[nodiscard]] int slot_count() const { return slots_.empty() ? 1 : kSlots; }
+
+  // Cluster mode: frees the dicts of a slot that has no keys, unless a snapshot still has to scan them. Must
+  // not be called while a command runs.
+  void free_slot_if_empty(int s);
+  // The same for all slots. The directory is freed with the last of them.
+  void free_empty_slots();
 
   [[nodiscard]] const TableUsage& table_usage() const { return *usage_; }
   // Bytes of the per-slot pointer table.
@@ -231,16 +246,12 @@ class Database {
   }
   [[nodiscard]] SlotDicts* mutable_slot(int s) { return const_cast<SlotDicts*>(slot(s)); }
   [[gnu::cold]] void create_directory();
+  SlotDirectory take_directory();
   [[gnu::always_inline]] SlotDicts& slot_for_insert(int s) {
     SlotDicts* const d = mutable_slot(s);
     return d != nullptr ? *d : create_slot(s);
   }
-  [[gnu::noinline]] SlotDicts& create_slot(int s) {
-    if (slots_.empty()) create_directory();
-    auto& p = slots_[static_cast<size_t>(s)];
-    p = std::make_unique<SlotDicts>(usage_.get());
-    return *p;
-  }
+  [[gnu::noinline]] SlotDicts& create_slot(int s);
   [[nodiscard, gnu::always_inline]] EntrySlot find_slot(const KeyRef& k, KeyIndex i = KeyIndex::kAll) {
     SlotDicts* d = mutable_slot(k.slot);
     return d == nullptr ? EntrySlot() : d->dict(i).find_slot(k.key, k.hash);
@@ -307,7 +318,8 @@ class Database {
   std::unique_ptr<SlotDicts> single_;
   SlotDirectory slots_;
   std::vector<uint64_t> taken_[2];
-  std::vector<uint64_t> hidden_;  // a bit for every slot that is hidden; empty until one is
+  std::vector<uint64_t> hidden_;     // a bit for every slot that is hidden; empty until one is
+  std::vector<uint64_t> allocated_;  // a bit for every slot that has dicts
   static constexpr size_t kMaxSparseSlots = 1024;
   std::vector<int> sparse_;
   std::array<size_t, kMaxTypes> collections_ = {};

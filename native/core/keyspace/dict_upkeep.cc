@@ -26,6 +26,7 @@ bool DictUpkeep::maintain(Database& db, int slot, bool rehash, uint64_t end) {
 }
 
 void DictUpkeep::run(bool rehash, int64_t hz) {
+  for (int i = 0; i < ks_.databases(); i++) ks_.db(i).free_empty_slots();
   const uint64_t end = mono_us() + 10000 / static_cast<uint64_t>(std::max<int64_t>(1, hz));
   int slots = kSlotsPerIdleRun;
   for (int i = 0; i < ks_.databases(); i++) {

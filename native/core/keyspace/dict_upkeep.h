@@ -11,8 +11,8 @@ namespace kvasir {
 class DictUpkeep {
  public:
   explicit DictUpkeep(Keyspace* ks) : ks_(*ks) {}
-  // Runs for at most 1 % of the cron period, over a bounded number of dicts. Sparse dicts that the expiry
-  // cycle has skipped come first. rehash: the activerehashing setting.
+  // Frees the dicts of empty slots. Then runs for at most 1 % of the cron period, over a bounded number of
+  // dicts. Sparse dicts that the expiry cycle has skipped come first. rehash: the activerehashing setting.
   void run(bool rehash, int64_t hz);
 
  private:

@@ -40,8 +40,11 @@ FlushedDatabase::FlushedDatabase(Database::Contents&& taken, SnapshotMemory* mem
   size.add(contents.hash_deadlines.bytes());
   if (contents.single != nullptr) unmeasured_.push_back(contents.single.get());
   for (const auto& dicts : contents.slots) {
-    if (dicts != nullptr) unmeasured_.push_back(dicts.get());
+    if (dicts == nullptr) continue;
+    unmeasured_.push_back(dicts.get());
+    size.add(mem_usable(dicts.get()));
   }
+  if (!contents.slots.empty()) size.add(mem_usable(contents.slots.data()));
 }
 
 FlushedDatabase::~FlushedDatabase() { lazyfree_contents(std::move(contents)); }

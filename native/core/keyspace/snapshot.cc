@@ -44,9 +44,9 @@ bool scan_dict(DictScan& scan, uint64_t until_us, const Visit& visit, const Paus
 }
 
 bool belongs_to(const DictRef& ref, const Database::Contents& contents) {
-  const auto& dicts =
-      contents.slots.empty() ? contents.single : contents.slots[static_cast<size_t>(ref.slot)];
-  return dicts != nullptr && ref.dicts == dicts.get();
+  const SlotDicts* const dicts =
+      contents.slots.empty() ? contents.single.get() : contents.slots[static_cast<size_t>(ref.slot)].get();
+  return dicts != nullptr && ref.dicts == dicts;
 }
 
 template <class List>

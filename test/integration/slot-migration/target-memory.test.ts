@@ -59,3 +59,33 @@ test.skipIf(SANITIZED)(
     expect(await memory(many, 'used_memory')).toBeLessThan(empty + 1e6);
   },
 );
+
+const inManySlots = (command: string, ...args: (string | number)[]) =>
+  Array.from({ length: 10_000 }, (_, i) => [command, `key:${i}`, ...args]);
+
+test("a slot's tables are counted, and freed with its last key", async () => {
+  const [node] = await start(1);
+  const empty = await memory(node, 'used_memory');
+  const growth = async () => (await memory(node, 'used_memory')) - empty;
+  await node.client.pipeline(inManySlots('SET', 1));
+  expect(await growth()).toBeGreaterThan(1.5e6);
+  await node.client.pipeline(inManySlots('PEXPIRE', 1));
+  await expect.poll(growth).toBeLessThan(300_000);
+  await node.client.pipeline(inManySlots('SET', 1, 'XX'));
+  await expect.poll(growth).toBeLessThan(300_000);
+});
+
+test('the tables of emptied slots do not fill a small cache', async () => {
+  const [node] = await start(1, '--maxmemory-policy', 'allkeys-lru');
+  await node.client.send('CONFIG', 'SET', 'maxmemory', (await memory(node, 'used_memory')) + 1e6);
+  expect(new Set(await node.client.pipeline(inManySlots('SET', 1, 'EX', 9000)))).toEqual(new Set(['OK']));
+  expect(await node.client.send('DBSIZE')).toBeGreaterThan(1000);
+});
+
+test('a save keeps the keys of slots that are emptied meanwhile', async () => {
+  const [{ client }] = await start(1, '--rdb-key-save-delay', '1000');
+  await client.pipeline([...inManySlots('SET', 1), ['BGSAVE'], ...inManySlots('DEL')]);
+  await client.send('CONFIG', 'SET', 'rdb-key-save-delay', 0);
+  await expect.poll(() => infoField(client, 'rdb_bgsave_in_progress')).toBe('0');
+  expect(await client.pipeline([['DEBUG', 'RELOAD', 'NOSAVE'], ['DBSIZE']])).toEqual(['OK', 10_000]);
+});
