@@ -39,7 +39,8 @@ describe("Valkey's dialect", () => {
     ['[1,2,3]', '$[9:-9:-2]', '[3,1]'],
     ['[{"a":1},{"a":2}]', '$[?(@.a\n\t== 1\r)].a', '[1]'],
     ['{"a":{"b":1}}', '$.a\n.b', /^SYNTAXERR/],
-    ['{"$a":1,"a":2}', '$a', /^SYNTAXERR/],
+    ['{"$a":1,"a":2}', '$a', '[2]'],
+    ['{"a":{"b":[1]}}', '$a.b[0]', '[1]'],
     // One pair of parentheses has valkey-json's rules, and any other filter those of RFC 9535.
     ['{"a":1,"b":2}', '$[?(@.a==1)]', '[{"a":1,"b":2}]'],
     ['{"a":1,"b":2}', '$[?@<2]', '[1]'],

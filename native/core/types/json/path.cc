@@ -18,12 +18,7 @@ class Path::Parser {
         corrects_(path->syntax_ == Syntax::kValkey) {}
 
   void run() {
-    if (take('$')) {
-      // valkey-json reads $a as the member "a", and Redis as the member "$a".
-      if (corrects_ && at_name() && peek() != '*') return static_cast<void>(fail());
-    } else if (peek() == '.' && peek(1) != '.' && peek(1) != '*') {
-      at_++;
-    }
+    if (!take('$') && peek() == '.' && peek(1) != '.' && peek(1) != '*') at_++;
     if (at_ < end_) path_.segments_.reserve(4);
     if (segments(&path_.segments_, true) && at_ < end_) fail();
   }
