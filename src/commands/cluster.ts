@@ -137,6 +137,7 @@ export const clusterCommands = group('cluster', [
         categories: ['keyspace'],
         arguments: [integer('slot'), optional(oneof('flush-type', [token('ASYNC'), token('SYNC')]))],
         replicaNeeds: ['valkey-9'],
+        traits: ['writesUnnamedKeys'],
         handler: native('cluster|flushslot'),
       }),
 

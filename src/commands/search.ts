@@ -178,6 +178,7 @@ const COMMANDS = [
     arity: -2,
     flags: ['write'],
     categories: ['search', 'dangerous'],
+    traits: ['writesUnnamedKeys'],
     arguments: [INDEX, flag('DD')],
   }),
 

@@ -96,6 +96,7 @@ export const serverCommands = group('server', [
     arguments: [
       optional(oneof('flush-type', [token('ASYNC', { since: '4.0.0' }), token('SYNC', { since: '6.2.0' })])),
     ],
+    traits: ['writesUnnamedKeys'],
     handler: native('flushall'),
   }),
 
@@ -114,6 +115,7 @@ export const serverCommands = group('server', [
     arguments: [
       optional(oneof('flush-type', [token('ASYNC', { since: '4.0.0' }), token('SYNC', { since: '6.2.0' })])),
     ],
+    traits: ['writesUnnamedKeys'],
     handler: native('flushdb'),
   }),
 
@@ -296,6 +298,7 @@ export const serverCommands = group('server', [
     categories: ['dangerous', 'keyspace'],
     dbArgs: 'swapdb',
     arguments: [integer('index1'), integer('index2')],
+    traits: ['writesUnnamedKeys'],
     handler: native('swapdb'),
   }),
 

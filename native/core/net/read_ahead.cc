@@ -31,7 +31,11 @@ bool consumes_data(const Command& command) {
 size_t ReadAhead::buffer_limit(const Connection& c) const {
   if (c.is_replication_link() || c.needs_authentication(core_.settings.auth_required)) return 0;
   const bool paused = c.blocked == Blocked::kPostponed && core_.pauses.scope() != PauseScope::kNone;
-  return paused || waits_for_keys_or_replicas(c) ? SIZE_MAX : kThrottledReadAhead;
+  if (paused || waits_for_keys_or_replicas(c)) return SIZE_MAX;
+  if (!c.ended) return kThrottledReadAhead;
+  // No writer is left to slow down, and AbandonedWrites needs the keys of all that it has sent.
+  return std::clamp(static_cast<size_t>(core_.settings.client_query_buffer_limit) / 2, kThrottledReadAhead,
+                    kMaxProbeBytes);
 }
 
 void ReadAhead::read(Connection& c) {
@@ -57,6 +61,7 @@ void ReadAhead::fill(Connection& c, size_t limit) {
   DCHECK(c.channel == nullptr);
   connections_.touch(c);
   c.input_deferred = true;
+  const bool had_eof = c.read_eof;
   while (!c.read_eof && c.buffered_bytes < limit) {
     char bytes[kReadSize];
     const ssize_t n = c.socket.receive(bytes, sizeof bytes);
@@ -88,8 +93,8 @@ void ReadAhead::fill(Connection& c, size_t limit) {
   // A replication link resumes from its offset, so its unexecuted input is not lost.
   if (c.is_replication_link()) return connections_.close(c);
   c.input_deferred = true;
+  if (!c.half_closed || c.read_eof != had_eof) connections_.abandoned().add(c);
   if (c.peer_gone || c.socket.take_error() != 0) return connections_.lose_peer(c);
-  if (!c.half_closed) connections_.abandoned().add(c);
   c.half_closed = true;
 }
 

@@ -250,17 +250,28 @@ inline void RequestRunner::execute(Connection& c, Pending& p, DispatchBatch* dec
     reader_.parse_rest(c);
 }
 
-// A half-closed client (read_ahead.h) may be gone, so it must not pop or claim data. Returns true if the
-// request has been answered.
+// A half-closed client (read_ahead.h) may be gone, so it must not pop or claim data, nor undo later writes.
+// Returns true if the request has been answered.
 bool RequestRunner::reject_if_half_closed(Connection& c, Pending& p) {
-  if (!c.half_closed || !request_consumes_data(c, p)) return false;
+  if (!c.half_closed) return false;
+  const bool is_overtaken = connections_.abandoned().is_overtaken(c, p);
+  if (!is_overtaken && !request_consumes_data(c, p)) return false;
+  if (is_overtaken) {
+    parts_.core.log(
+        LogLevel::kWarning,
+        "Refused the delayed '%s' of the closed connection %s, because it could undo later writes.",
+        p.command->fullname.c_str(), c.peer_address().c_str());
+  }
   if (c.transaction != nullptr) {
     c.transaction->refused = true;
     return false;
   }
   c.reply.muted = c.flags.reply_off || c.flags.reply_skip;
   c.reply.error(
-      "ERR Command not executed: it takes data, and the client closed its connection while waiting");
+      is_overtaken
+          ? "ERR Command not executed: it could undo later writes, and the client closed its connection "
+            "while waiting"
+          : "ERR Command not executed: it takes data, and the client closed its connection while waiting");
   p.command->rejected++;
   parts_.stats.count_errors(c, nullptr);
   finish_request(c, p);

@@ -71,6 +71,7 @@ enum class Trait : uint32_t {
   kTakesChannels = 1 << 15,
   kTakesPatterns = 1 << 16,
   kReadsOnlyKeys = 1 << 17,
+  kWritesUnnamedKeys = 1 << 18,
 };
 
 // Whether a command runs a script (engine/scripts.h) and, if so, whether its first argument is source code, a

@@ -229,6 +229,78 @@ describe.each(['1', '3'])('with io-threads %s', (threads) => {
     });
   });
 
+  describe('a client that half-closes behind a stalled command', () => {
+    const blocked = (count: number) =>
+      expect.poll(() => admin.send('INFO', 'clients'), FAST_POLL).toContain(`blocked_clients:${count}\r\n`);
+
+    /** Returns a function that ends the stall, and gives the replies to `commands`. */
+    async function abandon(commands: RespArgument[][], { cutOff = '', user = 'default' } = {}) {
+      await admin.send('FLUSHALL');
+      const client = await server.connect();
+      await client.send('AUTH', user, 'any');
+      const wait = await states.find((state) => state.survivesReset)!.begin();
+      client.write([wait.command, ...commands].map((command) => encodeCommand(command)).join('') + cutOff);
+      await once(client.socket.end(), 'finish');
+      await blocked(2);
+      return async () => {
+        await wait.release();
+        const replies = [await client.readReply()];
+        while (replies.length <= commands.length) replies.push(await client.readReply());
+        return replies.slice(1);
+      };
+    }
+
+    const LIBRARY = "#!lua name=late\nredis.register_function('late', function() end)";
+    test.each([
+      { name: 'FLUSHALL', commands: [['FLUSHALL']], last: REFUSED },
+      { name: 'SWAPDB', commands: [['SWAPDB', 0, 1]], last: REFUSED },
+      { name: 'a script without keys', commands: [['EVAL', "redis.call('DEL', 'later')", 0]], last: REFUSED },
+      {
+        name: 'a transaction',
+        commands: [['MULTI'], ['FLUSHDB'], ['EXEC']],
+        last: { message: expect.stringMatching(/^EXECABORT/) },
+      },
+      { name: 'FUNCTION LOAD', commands: [['FUNCTION', 'LOAD', LIBRARY]], last: 'late' },
+      { name: 'a long value', commands: [['SET', 'long', 'x'.repeat(100_000)]], last: 'OK' },
+      { name: 'half a request', commands: [['PING']], cutOff: '*3\r\n$3\r\nSET', last: 'PONG' },
+    ])('neither stops nor undoes other writes with $name', async ({ commands, cutOff, last }) => {
+      const finish = await abandon([...commands, ['INCR', 'written']], { cutOff });
+      expect(await admin.send('SET', 'later', 1)).toBe('OK');
+      expect((await finish()).slice(-2)).toMatchObject([last, 1]);
+      expect(await admin.send('GET', 'later')).toBe('1');
+    });
+
+    test('still flushes if no write has gone ahead', async () => {
+      const finish = await abandon([['FLUSHALL']]);
+      expect(await finish()).toEqual(['OK']);
+    });
+
+    test('holds no key that its user may not write', async () => {
+      await admin.send('ACL', 'SETUSER', 'tenant', 'on', 'nopass', '~moving', '+@all');
+      const finish = await abandon([['SET', 'later', 0]], { user: 'tenant' });
+      expect(await admin.send('SET', 'later', 1)).toBe('OK');
+      expect(await finish()).toMatchObject([{ message: expect.stringMatching(/^NOPERM/) }]);
+    });
+
+    test.each([
+      { name: 'many arguments', values: Array<string>(2000).fill('old') },
+      { name: 'long arguments', values: Array<string>(2).fill('x'.repeat(40_000)) },
+    ])('keeps a write with $name ahead of a later one', async ({ values }) => {
+      await admin.send('FLUSHALL');
+      const [client, next] = await Promise.all([server.connect(), server.connect()]);
+      const wait = await states.find((state) => state.survivesReset)!.begin();
+      client.write(encodeCommand(wait.command));
+      await blocked(2);
+      client.write(encodeCommand(['RPUSH', 'order', ...values]));
+      await once(client.socket.end(), 'finish');
+      await blocked(2);
+      const later = next.send('RPUSH', 'order', 'new');
+      await Promise.race([later, blocked(3)]);
+      await wait.release();
+      expect(await later).toBe(values.length + 1);
+    });
+  });
+
   test('a postponed transaction that takes data is discarded after a half-close', async () => {
     await admin.pipeline([['FLUSHALL'], ['RPUSH', 'jobs', 'a']]);
     const client = await server.connect();
