@@ -34,6 +34,15 @@ export interface RdbChunk {
   surplus: number;
 }
 
+/** What MEMORY USAGE would report for a key with the default settings. */
+export interface PayloadMemory {
+  bytes: number;
+  /** The encoded field names of a hash that can share them with other hashes. Otherwise empty. */
+  names: string;
+  /** Replaces `bytes` once the names are shared. */
+  bytesIfShared: number;
+}
+
 export interface ImportBinding {
   /** Without `payloads`, the records of keys have no data. */
   createRdbReader(payloads: boolean): Opaque<object>;
@@ -49,8 +58,8 @@ export interface ImportBinding {
    * means that none remains. Undefined for a payload that cannot be converted.
    */
   payloadDigest(payload: Buffer, nowMs: number): string | undefined;
-  /** What MEMORY USAGE would report for the key with the default settings. Undefined for a payload that cannot be converted. */
-  payloadMemory(payload: Buffer, key: string): number | undefined;
+  /** Undefined for a payload that cannot be converted. */
+  payloadMemory(payload: Buffer, key: string): PayloadMemory | undefined;
   /** A payload for FUNCTION RESTORE that holds one library. */
   libraryPayload(source: Buffer): Buffer;
   keySlot(key: string): number;

@@ -1431,6 +1431,23 @@ Napi::Value to_js(Napi::Env env, const RdbChunk& value) {
 }
 
 template <>
+Napi::Value to_js(Napi::Env env, const PayloadMemory& value) {
+  return make_object(env, "("
+    "_bytes,"
+    "_names,"
+    "_bytes_if_shared,"
+  ") => ({"
+    "'bytes': _bytes,"
+    "'names': _names,"
+    "'bytesIfShared': _bytes_if_shared,"
+  "})", {
+    field_to_js(env, value.bytes),
+    field_to_js(env, value.names),
+    field_to_js(env, value.bytes_if_shared),
+  });
+}
+
+template <>
 ThreadKind from_js(const Napi::Value& value) {
   const std::string name = latin1_bytes(value);
   if (name == "main") return ThreadKind::kMain;

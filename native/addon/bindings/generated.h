@@ -811,6 +811,12 @@ struct RdbChunk {
   Number surplus;
 };
 
+struct PayloadMemory {
+  Number bytes;
+  std::string names;
+  Number bytes_if_shared;
+};
+
 struct ImportBinding : ModuleContext {
   Napi::Value create_rdb_reader(bool payloads);
   RdbChunk push_rdb(const Napi::Value& reader, const Napi::Buffer<char>& bytes);
@@ -818,7 +824,7 @@ struct ImportBinding : ModuleContext {
   std::variant<Napi::Buffer<char>, std::string> convert_payload(const Napi::Buffer<char>& payload, const std::string& key, uint64_t db);
   std::optional<Napi::Buffer<char>> payload_commands(const Napi::Buffer<char>& payload, const std::string& key);
   std::optional<std::string> payload_digest(const Napi::Buffer<char>& payload, int64_t now_ms);
-  std::optional<Number> payload_memory(const Napi::Buffer<char>& payload, const std::string& key);
+  std::optional<PayloadMemory> payload_memory(const Napi::Buffer<char>& payload, const std::string& key);
   Napi::Buffer<char> library_payload(const Napi::Buffer<char>& source);
   Number key_slot(const std::string& key);
 };

@@ -168,10 +168,18 @@ std::optional<std::string> ImportBinding::payload_digest(const Bytes& payload, i
   return std::string(digest.begin(), digest.end());
 }
 
-std::optional<Number> ImportBinding::payload_memory(const Bytes& payload, const std::string& key) {
+std::optional<PayloadMemory> ImportBinding::payload_memory(const Bytes& payload, const std::string& key) {
   const auto entry = decode_payload(payload, key).entry;
   if (!entry) return std::nullopt;
-  return Number(value_bytes(*entry, SIZE_MAX));
+  const size_t bytes = value_bytes(*entry, SIZE_MAX);
+  if (entry->type() != Type::kHash || entry->collection().encoding == Encoding::kHashtable)
+    return PayloadMemory{.bytes = bytes, .names = std::string(), .bytes_if_shared = bytes};
+  const PackedHash hash(entry->collection().data);
+  const std::string names = hash.sharable_names();
+  const size_t shell = bytes - hash.footprint();
+  return PayloadMemory{.bytes = shell + mem_good_size(hash.bytes()),
+                       .names = names,
+                       .bytes_if_shared = shell + mem_good_size(hash.bytes() - names.size())};
 }
 
 Bytes ImportBinding::library_payload(const Bytes& source) {

@@ -23,7 +23,7 @@ async function keyBytes(source: Requester, key: string): Promise<number> {
     source.ask(['DUMP', key]),
   ]);
   if (typeof dump !== 'string') return 0;
-  const decoded = openAddon().payloadMemory(Buffer.from(dump, 'latin1'), key) ?? dump.length;
+  const decoded = openAddon().payloadMemory(Buffer.from(dump, 'latin1'), key)?.bytes ?? dump.length;
   return Math.max(decoded, typeof usage === 'number' ? usage : 0);
 }
 

@@ -1,9 +1,9 @@
 /** Estimates whether the keys fit below the `maxmemory` of each target shard. */
 import { describeFit, describeRoom, fits, type Room, roomOf } from '../../client/room.js';
 import { Config } from '../../config/config.js';
-import { openAddon } from '../../native/addon.js';
 import type { DataRecord } from '../../native/import.js';
 import { Deployment, type KeyName, type Shard } from './deployment.js';
+import { KeySizes } from './key-sizes.js';
 import { hasExpired, NO_DEADLINE } from './key-state.js';
 import type { Source } from './source.js';
 
@@ -27,6 +27,8 @@ interface Budget {
   readonly sameEncodings: boolean;
   /** The databases in which --replace may overwrite keys. */
   readonly occupied: ReadonlySet<number>;
+  readonly isKvasir: boolean;
+  readonly sizes: KeySizes;
   needed: number;
 }
 
@@ -49,9 +51,12 @@ export class Capacity {
       const databases = (await shard.databases()).map(([db]) => db);
       const room = roomOf(shard.name, await shard.info('memory'), flush && databases.length > 0);
       if (room.free === Infinity) continue;
+      const isKvasir = (await shard.info('server')).kvasir_version !== undefined;
       budgets.set(shard, {
         room,
-        sameEncodings: await hasDefaultEncodings(shard),
+        sameEncodings: isKvasir && (await hasDefaultEncodings(shard)),
+        isKvasir,
+        sizes: new KeySizes(),
         occupied: new Set(flush ? [] : databases),
         needed: 0,
       });
@@ -65,7 +70,8 @@ export class Capacity {
     const shard = target.shardOf(record.key);
     const budget = this.budgets.get(shard);
     if (budget === undefined || hasExpired(record.deadline, target.now())) return;
-    let bytes = record.data.length > 0 ? openAddon().payloadMemory(record.data, record.key) : undefined;
+    const size = budget.sizes.add(record);
+    let bytes = budget.isKvasir ? size?.bytes : size?.unshared;
     if (bytes === undefined && source instanceof Deployment) {
       this.#rough = true;
       bytes = await memoryUsage(source.shardOf(record.key), record);
@@ -101,7 +107,6 @@ async function memoryUsage(shard: Shard, { db, key }: KeyName): Promise<number |
 }
 
 async function hasDefaultEncodings(shard: Shard): Promise<boolean> {
-  if ((await shard.info('server')).kvasir_version === undefined) return false;
   const defaults = [...new Config().get(ENCODING_SETTINGS)];
   const same = await Promise.all(
     defaults.map(async ([name, value]) => (await shard.setting(name)) === value),

@@ -178,6 +178,18 @@ void PackedHash::destroy() const {
   mem_free(p_);
 }
 
+std::string PackedHash::sharable_names() const {
+  if (shares_names()) return {reinterpret_cast<const char*>(names()->data()), names()->bytes()};
+  if (size() > SharedNames::kMaxCount || own_bytes() > kMaxSharingBytes) return {};
+  std::string list;
+  for (Pos at = begin(); at != end(); at = next(at)) {
+    const uint32_t name = after_deadline(at.record);
+    list.append(reinterpret_cast<const char*>(p_) + name, skip(p_, name) - name);
+  }
+  if (list.size() < SharedNames::kMinBytes || list.size() > SharedNames::kMaxBytes) list.clear();
+  return list;
+}
+
 void PackedHash::share_names() {
   if (shares_names() || size() > SharedNames::kMaxCount || own_bytes() > kMaxSharingBytes) return;
   uint8_t list[kMaxSharingBytes], rest[kMaxSharingBytes];

@@ -23,6 +23,7 @@
 #include <cstdint>
 #include <cstring>
 #include <limits>
+#include <string>
 
 #include "base/slice.h"
 #include "types/hash/shared_names.h"
@@ -199,6 +200,9 @@ class PackedHash : public PackedHashView {
   // Offers the names for sharing, and drops them from the records if they are accepted. Adding or removing a
   // field can end the sharing, so call this after the last of several changes.
   void share_names();
+  // The encoded names that the hash shares, or would share with others like it. Empty if it cannot share
+  // them.
+  [[nodiscard]] std::string sharable_names() const;
 
   // The texts must not point into this hash. Precondition of append(): the name is new.
   void append(Slice name, Slice value, int64_t deadline);

@@ -5,7 +5,10 @@ import { type Room, roomOf } from '../../../client/room.js';
 import { openAddon } from '../../../native/addon.js';
 import type { DataRecord } from '../../../native/import.js';
 import type { Shard } from '../../import/deployment.js';
+import type { KeySizes } from '../../import/key-sizes.js';
 
+/** No larger value shares names, so it need not be decoded. */
+const MAX_SHARING_PAYLOAD = 16_384;
 const RDB_TYPE_STRING = 0;
 const RDB_LZF_STRING = 0xc3;
 /**
@@ -18,12 +21,13 @@ const COLLECTION_FACTOR = 8;
 const commandBytes = ({ key, data }: DataRecord): number =>
   openAddon().payloadCommands(data, key)?.length ?? data.length;
 
-/** A low estimate of a key's memory. */
-export function minKeyBytes(record: DataRecord): number {
+/** A low estimate of a key's memory. `sizes` belongs to the key's shard. */
+export function minKeyBytes(record: DataRecord, sizes: KeySizes): number {
   const { key, data } = record;
-  return data[0] === RDB_TYPE_STRING && data[1] === RDB_LZF_STRING
-    ? commandBytes(record)
-    : key.length + data.length;
+  const inFile = key.length + data.length;
+  if (data[0] === RDB_TYPE_STRING) return data[1] === RDB_LZF_STRING ? commandBytes(record) : inFile;
+  // A hash that shares its field names can be smaller than in the file.
+  return data.length > MAX_SHARING_PAYLOAD ? inFile : Math.min(inFile, sizes.add(record)?.bytes ?? inFile);
 }
 
 /** A high estimate of a key's memory. */

@@ -7,6 +7,7 @@ import type { ClusterView } from '../../../client/view.js';
 import type { DataRecord } from '../../../native/import.js';
 import type { Deployment, Shard } from '../../import/deployment.js';
 import { Findings } from '../../import/findings.js';
+import { KeySizes } from '../../import/key-sizes.js';
 import { compareStates, describeKey, hasExpired, readKey } from '../../import/key-state.js';
 import { libraryName } from '../../import/library.js';
 import { lacksEngine } from '../../import/preflight.js';
@@ -27,6 +28,7 @@ export interface Demand {
   keys: number;
   /** A low estimate of the memory needed for the keys that the shard does not have yet. */
   bytes: number;
+  readonly sizes: KeySizes;
 }
 
 export class Survey {
@@ -45,7 +47,7 @@ export class Survey {
     private readonly target: Deployment,
     private readonly options: RestoreOptions,
   ) {
-    for (const shard of target.shards) this.demands.set(shard, { keys: 0, bytes: 0 });
+    for (const shard of target.shards) this.demands.set(shard, { keys: 0, bytes: 0, sizes: new KeySizes() });
   }
 
   /** @throws ToolError that lists every obstacle */
@@ -101,7 +103,7 @@ export class Survey {
       const demand = this.demands.get(target.shardOf(record.key))!;
       demand.keys++;
       const present = occupied.has(record.db) ? await readKey(target, record) : null;
-      if (!present?.data) demand.bytes += minKeyBytes(record);
+      if (!present?.data) demand.bytes += minKeyBytes(record, demand.sizes);
       // An equal key is no conflict, so an interrupted restore can be repeated.
       else if (compareStates(record, present, target.now()) !== null)
         conflicts.add(`Key ${describeKey(record)} exists with another value or TTL.`);
