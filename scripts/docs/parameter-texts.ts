@@ -217,6 +217,8 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
   Cluster: {
     'cluster-enabled': 'Run as a cluster node.',
     'cluster-databases': 'Numbered databases in cluster mode.',
+    'shared-users':
+      'Kvasir only. The nodes of a group or durable cluster [share their users and roles](shared-users.md).',
     'cluster-bus-password':
       'Kvasir only. [Passwords](group.md#passwords) of which a node needs one to use the bus. `nopass` also admits nodes without.',
     'cluster-port': 'Bus port; 0 for the client port plus 10000.',

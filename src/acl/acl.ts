@@ -14,7 +14,7 @@ import type { Config } from '../config/config.js';
 import type { CompiledUser } from '../native/acl.js';
 import type { NativeServer } from '../native/addon.js';
 import { type Declaration, type Declared, findConflicts } from './declarations.js';
-import { parseAclFile, writeAclFile } from './file.js';
+import { applyLine, parseAclFile, writeAclFile } from './file.js';
 import { AclLog, type Refusal } from './log.js';
 import { checkRoleName, Role } from './role.js';
 import { hasSpaces, joinSelectors, RULE_ERRORS } from './rules.js';
@@ -32,8 +32,14 @@ export interface AclOptions {
   config: Config;
   log: Log;
   commands: CommandTable;
-  native: NativeServer;
+  native: Pick<NativeServer, 'acl'>;
 }
+
+/** The user as which nodes log in to each other while users are shared. Only the data plane has it. */
+export const NODE_USER = '@node';
+
+/** A draft has no data plane. */
+const NO_DATA_PLANE: AclOptions['native'] = { acl: { setUser: () => {}, removeUser: () => {} } };
 
 const byName = (a: User | Role, b: User | Role) => (a.name < b.name ? -1 : 1);
 
@@ -54,6 +60,8 @@ export class Acl {
   #requirepassWins = false;
   /** The configuration has a `user default` line. */
   #hasDefaultLine = false;
+  #isLocked = false;
+  #hasNodeUser = false;
 
   constructor(options: AclOptions) {
     this.#options = options;
@@ -65,13 +73,14 @@ export class Acl {
   /**
    * Makes `requirepass` the default user's only password, or sets `nopass` if `requirepass` is empty. Does
    * nothing if the value is unchanged, so that passwords added by ACL rules stay, unless the user has
-   * `nopass`.
+   * `nopass`. `isShared`: the controller has changed the user already.
    */
-  followPassword(): void {
+  followPassword(isShared = false): void {
     const password = this.#options.config.str('requirepass');
     const user = this.#users.get(DEFAULT_USER)!;
     if (password === this.#requirepass && !user.flags.includes('nopass')) return;
     this.#requirepass = password;
+    if (isShared) return;
     this.#put(this.#withRequirepass(user.clone()));
     this.#warnOfStoredPassword();
   }
@@ -98,7 +107,7 @@ export class Acl {
 
   /** Anyone may run any command. */
   get isUnrestricted(): boolean {
-    return this.#requirepass === '' && this.#isDefaultImplied;
+    return !this.#isLocked && this.#requirepass === '' && this.#isDefaultImplied;
   }
 
   #withRequirepass(user: User): User {
@@ -267,7 +276,7 @@ export class Acl {
       return `Error loading ACLs, opening file '${file}': ${strerror(error)}`;
     }
     const error = this.replace(text, file);
-    if (error === null) this.#reconcileRequirepass();
+    if (error === null && !this.#isDraft) this.#reconcileRequirepass();
     return error;
   }
 
@@ -278,12 +287,83 @@ export class Acl {
     const { users, roles } = parsed;
     this.#roles = roles;
     if (!users.has(DEFAULT_USER))
-      users.set(DEFAULT_USER, this.#withRequirepass(User.standard(this.#context)));
+      users.set(
+        DEFAULT_USER,
+        this.#isDraft ? this.#users.get(DEFAULT_USER)! : this.#withRequirepass(User.standard(this.#context)),
+      );
     for (const name of [...this.#users.keys()]) {
       if (!users.has(name)) this.remove(name);
     }
     for (const user of users.values()) this.#put(user);
     return null;
+  }
+
+  /** A copy on which to try a change of shared users. It ignores `requirepass`, which may be a retired password. */
+  draft(): Acl {
+    const draft = new Acl({ ...this.#options, native: NO_DATA_PLANE });
+    draft.#users = new Map(this.#users);
+    draft.#roles = new Map(this.#roles);
+    return draft;
+  }
+
+  get #isDraft(): boolean {
+    return this.#options.native === NO_DATA_PLANE;
+  }
+
+  /**
+   * Replaces all users and roles by the result of some node's fileLines(). Returns those with rules that this release does
+   * not know. They grant nothing, because the unknown rule may be a restriction.
+   */
+  install(lines: readonly string[]): string[] {
+    const unreadable: string[] = [];
+    const read = <T extends User | Role>(
+      kind: string,
+      present: Map<string, T>,
+      create: (name: string) => T,
+    ) => {
+      const subjects = new Map<string, T>();
+      for (const line of lines.filter((one) => one.startsWith(kind))) {
+        const [, name = '', ...rules] = line.split(' ');
+        const isUnchanged = line === `${kind} ${present.get(name)?.describe()}`;
+        const subject = isUnchanged ? present.get(name)! : create(name);
+        const isValid =
+          (isUnchanged || applyLine(subject, rules, '') === '') &&
+          !(subject instanceof User && subject.missingRole(this.#roles));
+        if (!isValid) unreadable.push(`${kind} ${name}`);
+        subjects.set(name, isValid ? subject : create(name));
+      }
+      return subjects;
+    };
+    const oldRoles = this.#roles;
+    this.#roles = read('role', oldRoles, (name) => new Role(name, this.#context));
+    const users = read('user', this.#users, (name) => new User(name, this.#context));
+    for (const name of [...this.#users.keys()]) if (!users.has(name)) this.remove(name);
+    for (const user of users.values()) {
+      const hasNewRole = user.roles.some((name) => this.#roles.get(name) !== oldRoles.get(name));
+      if (hasNewRole || user !== this.#users.get(user.name)) this.#put(user);
+    }
+    return unreadable;
+  }
+
+  /** Only NODE_USER can log in. */
+  get isLocked(): boolean {
+    return this.#isLocked;
+  }
+
+  setLocked(isLocked: boolean): void {
+    if (isLocked === this.#isLocked) return;
+    this.#isLocked = isLocked;
+    for (const user of this.all()) this.#put(user);
+  }
+
+  /** Without passwords, NODE_USER is disabled, and its connections stay. */
+  setNodePasswords(passwords: readonly string[]): void {
+    if (passwords.length === 0 && !this.#hasNodeUser) return;
+    this.#hasNodeUser = passwords.length > 0;
+    const user = new User(NODE_USER, this.#context);
+    for (const rule of [this.#hasNodeUser ? 'on' : 'off', '+@all', '~*', '&*']) user.apply(rule);
+    for (const password of passwords) user.apply(`>${password}`);
+    this.#options.native.acl.setUser(user.compile());
   }
 
   /** Writes the ACL file. Returns false on failure, and logs the reason. */
@@ -317,10 +397,10 @@ export class Acl {
   };
 
   fileText(): string {
-    return `${this.#fileLines().join('\n')}\n`;
+    return `${this.fileLines().join('\n')}\n`;
   }
 
-  #fileLines(): string[] {
+  fileLines(): string[] {
     return [
       ...this.lines.roles().map((line) => `role ${line}`),
       ...this.lines.users().map((line) => `user ${line}`),
@@ -329,7 +409,7 @@ export class Acl {
 
   /** The lines of ACL LIST. Valkey shows the pattern `%RW~*` as `~*`; only the files have to tell them apart. */
   list(): string[] {
-    return this.#fileLines().map((line) => line.replace(/(?<!^\w+)( \(?)%RW~\*(?= )/g, '$1~*'));
+    return this.fileLines().map((line) => line.replace(/(?<!^\w+)( \(?)%RW~\*(?= )/g, '$1~*'));
   }
 
   #path(file: string): string {
@@ -338,7 +418,7 @@ export class Acl {
 
   #put(user: User): void {
     this.#users.set(user.name, user);
-    const compiled = user.compile(this.#roles);
+    const compiled = { ...user.compile(this.#roles), enabled: user.enabled && !this.#isLocked };
     if (user.roles.length > 0 || this.#subscribable.has(user.name)) this.#revokeSubscriptions(user, compiled);
     this.#options.native.acl.setUser(compiled);
   }

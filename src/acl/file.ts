@@ -70,7 +70,8 @@ function addRole(
   return applyLine(role, args, `${place}: Error in role '${name}'`);
 }
 
-function applyLine(subject: User | Role, args: readonly string[], place: string): string {
+/** Returns the errors of the rules, or ''. */
+export function applyLine(subject: User | Role, args: readonly string[], place: string): string {
   const rules = joinSelectors(args);
   if (typeof rules === 'number') return `${place}: Unmatched parenthesis in selector definition. `;
   let errors = '';

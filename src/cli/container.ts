@@ -46,6 +46,7 @@ export function inContainer(start: ServerStart): ServerStart {
     options: `daemonize no\n${start.options}`,
     complete: (setup) => {
       applyPassword(setup, fromUtf8(process.env.KVASIR_PASSWORD ?? ''), start.options.split('\n'));
+      applyBusPassword(setup.config, fromUtf8(process.env.KVASIR_BUS_PASSWORD ?? ''));
       deriveHttpBind(setup.config);
       requireAccess(setup);
       requireNoIgnoredData(setup);
@@ -81,6 +82,12 @@ function applyPassword({ config, acl }: ServerSetup, password: string, options: 
     config.str('primaryauth') === config.str('requirepass');
   if (!config.wasLoaded('primaryauth') || repeatsRequirepass) config.derive('primaryauth', password);
   if (!isArgument) config.assign('requirepass', password);
+}
+
+/** Spaces separate the passwords of a rotation. */
+function applyBusPassword(config: Config, passwords: string): void {
+  if (passwords !== '' && !config.wasLoaded('cluster-bus-password'))
+    config.derive('cluster-bus-password', ...passwords.split(/[ \r\n]+/));
 }
 
 /**

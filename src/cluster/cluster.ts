@@ -9,6 +9,7 @@ import type { ErrorBoundary } from '../base/error-boundary.js';
 import type { Log } from '../base/log.js';
 import { ServerError } from '../base/server-error.js';
 import type { Config } from '../config/config.js';
+import type { UsersHost } from '../controller/node/users-host.js';
 import type { NativeServer } from '../native/addon.js';
 import type { SlotFields } from '../native/rdb.js';
 import type { AppendOnlyFile } from '../persistence/aof.js';
@@ -65,6 +66,7 @@ export interface ClusterDependencies {
   aof: AppendOnlyFile;
   rdb: Rdb;
   replication: Replication;
+  users: UsersHost;
   /** The port that clients of this server connect to; 0: none. */
   port: () => number;
   /** The TLS options for connections to other nodes; null for plain TCP. */
@@ -495,6 +497,7 @@ export class Cluster {
     const lazy = { migrations: () => this.migrations, topology: () => this.topology };
     return {
       data: dataPlane({ native, ...lazy, data: this.host.data, world }),
+      users: this.#deps.users,
       read: () => file.read(),
       rewrite: (saved) => file.rewrite(saved),
       append: (change, sync) => file.append(change, sync),

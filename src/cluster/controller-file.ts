@@ -1,7 +1,7 @@
 /** The controller's file on disk (src/controller/file-format.ts). It lies beside nodes.conf, whose lock covers it. */
 
 import { strerror } from '../base/errno.js';
-import { encodeChange, encodeSaved } from '../controller/file-format.js';
+import { encodeChange, encodeSaved, hasUsers } from '../controller/file-format.js';
 import type { Saved, SavedChange } from '../controller/node/saved.js';
 import { type Disk, LOCAL_DISK } from '../shard/disk.js';
 import { NodesFileError } from './nodes-file.js';
@@ -42,7 +42,7 @@ export class ControllerFile {
     this.#room = MIN_CHANGES;
     if (path === null) return true;
     const bytes = encodeSaved(saved);
-    const failure = this.disk.replace(path, bytes);
+    const failure = this.disk.replace(path, bytes, hasUsers(saved));
     if (failure !== null && !this.#isFailing)
       this.warn(`Could not ${failure.step} ${path}: ${failure.reason}`);
     this.#isFailing = failure !== null;
@@ -58,6 +58,8 @@ export class ControllerFile {
       this.#room -= TYPICAL_CHANGE;
       return this.#room >= 0;
     }
+    // Only a rewrite gives the file the format and the mode for users.
+    if (change.log?.entries.some(({ data }) => data?.users)) return false;
     const bytes = encodeChange(change, sync);
     this.#room -= bytes.length;
     // The rewrite that follows a failure reports the error, or restores a file that was deleted.

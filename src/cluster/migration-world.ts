@@ -87,10 +87,10 @@ export function migrationWorld(deps: MigrationDependencies): MigrationWorld {
       return config.int('slot-migration-max-failover-repl-bytes');
     },
     get user() {
-      return config.str('primaryuser') || null;
+      return config.nodeLogin?.user || config.str('primaryuser') || null;
     },
     get password() {
-      return config.str('primaryauth') || null;
+      return config.nodeLogin?.password || config.str('primaryauth') || null;
     },
     connect: ({ id, host, port }) => {
       deps.slotsLeaving(known(id)!);

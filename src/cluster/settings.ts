@@ -20,6 +20,7 @@ const PARAMETERS = new Set([
   'durable-replication',
   'min-replicas-to-write',
   'repl-ping-replica-period',
+  'shared-users',
 ]);
 
 export function isTopologyParameter(name: string): boolean {
@@ -64,6 +65,7 @@ export function topologySettings(
     replicaMaxLag: config.int('durable-replica-max-lag'),
     replicaTimeout: config.int('durable-replica-timeout'),
     machine: config.str('machine-name'),
+    sharesUsers: config.bool('shared-users'),
     boundIp: boundIp(config),
     manualFailoverTimeout: config.int('cluster-manual-failover-timeout'),
     blacklistTtl: config.int('cluster-blacklist-ttl') * 1000,

@@ -24,6 +24,7 @@ export interface TopologySettings extends BusSettings {
   readonly boundIp: string;
   /** machine-name */
   readonly machine: string;
+  readonly sharesUsers: boolean;
 }
 
 /** Socket events. An address is '' if the socket does not report it. */

@@ -292,6 +292,9 @@ export class Config implements ValidationContext {
   /** `requirepass`, if the command line has set it, or standard input may have. */
   passwordArgument: string | null = null;
 
+  /** Replaces `primaryuser` and `primaryauth` while users are shared. */
+  nodeLogin: { readonly user: string; readonly password: string } | null = null;
+
   /** Whether the start-up configuration has given the parameter a value. */
   wasLoaded(name: ParameterName): boolean {
     return this.#loadedNames.has(name);

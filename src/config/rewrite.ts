@@ -42,6 +42,8 @@ export interface RewriteOptions {
   roles?(): Iterable<string>;
   /** Writes parameters at their default too. */
   force?: boolean;
+  /** Leaves the lines of parameters as they are. */
+  onlyAcl?: boolean;
 }
 
 class Lines {
@@ -136,7 +138,7 @@ function rewriteAcl(lines: Lines, directive: 'user' | 'role', declarations: Iter
 }
 
 function rewriteAll(config: Config, lines: Lines, options: RewriteOptions): void {
-  for (const parameter of parameters) {
+  for (const parameter of options.onlyAcl ? [] : parameters) {
     const rewritten = linesOf(config, parameter);
     if (rewritten === null) continue;
     // Even a default value needs a line, to override an included file. The `dir` line is not moved, because

@@ -7,6 +7,8 @@ import { isSaved, isSavedChange } from './shapes.js';
 import { restoreLocal, storeLocal } from './stored-copy.js';
 
 const FORMAT = 'controller-1';
+/** A file with shared users. Release 0.3 must not read it, because it would drop them. */
+const FORMAT_WITH_USERS = 'controller-2';
 const SYNCED = 'synced';
 const WRITTEN = 'written';
 
@@ -19,8 +21,13 @@ function line(tag: string, value: object): Buffer {
   return Buffer.from(`${checksum(text)} ${text}\n`);
 }
 
+/** Whether the file has password hashes. */
+export function hasUsers({ image, log }: Saved): boolean {
+  return image.users !== undefined || log.entries.some(({ data }) => data?.users);
+}
+
 export function encodeSaved(saved: Saved): Buffer {
-  return line(FORMAT, { ...saved, local: storeLocal(saved.local) });
+  return line(hasUsers(saved) ? FORMAT_WITH_USERS : FORMAT, { ...saved, local: storeLocal(saved.local) });
 }
 
 export function encodeChange({ local, applied, log }: SavedChange, sync: boolean): Buffer {
@@ -42,7 +49,8 @@ function split(text: string): { tag: string; json: string } | null {
  */
 export function decodeSaved(bytes: Buffer): { saved: Saved; isDamaged: boolean } | null {
   const [first, ...rest] = bytes.toString().split('\n').map(split);
-  const saved = first?.tag === FORMAT ? parseAs(isSaved, first.json) : null;
+  const saved =
+    first?.tag === FORMAT || first?.tag === FORMAT_WITH_USERS ? parseAs(isSaved, first.json) : null;
   if (saved === null) return null;
   const changes: SavedChange[] = [];
   for (const one of rest) {

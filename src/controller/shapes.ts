@@ -35,8 +35,10 @@ import type {
   NodeRecord,
   Patch,
   ShardRecord,
+  Users,
   Write,
 } from './metadata/state.js';
+import type { UsersSummary } from './metadata/user-rules.js';
 import { findInconsistency } from './metadata/verify.js';
 import type { Envelope, Message } from './node/messages.js';
 import type { Saved, SavedChange } from './node/saved.js';
@@ -82,6 +84,7 @@ const description = record<Description>({
   noFailover: isBoolean,
   priority: count,
   machine: optional(anyText),
+  sharesUsers: optional(isBoolean),
 });
 
 export const isFounder = record<Founder>({ id: isId, process: isId, description });
@@ -97,6 +100,8 @@ const nodeFields: Fields<NodeRecord> = {
   merges: count,
   command: count,
   refusal: nullable(anyText),
+  usersOffer: optional(anyText),
+  usersVersion: optional(count),
 };
 const node = record(nodeFields);
 
@@ -133,8 +138,21 @@ const header = record<Header>({
   successor: nullable(either(oneOf('gossip'), contact)),
 });
 
+const userLines = where(list(text((line) => /^(user|role) [^\n]*$/.test(line))), (lines) =>
+  lines.some((line) => line.startsWith('user default ')),
+);
+const users = record<Users>({ version: count, author: idOrNone, lines: userLines });
+
 export const image = where(
-  record<Image>({ index: count, voters, header, nodes: list(node), shards: list(shard), moves: list(move) }),
+  record<Image>({
+    index: count,
+    voters,
+    header,
+    nodes: list(node),
+    shards: list(shard),
+    moves: list(move),
+    users: optional(users),
+  }),
   (value) => findInconsistency(value) === null,
 );
 
@@ -149,6 +167,7 @@ const patch = record<Patch>({
   nodes: writes(nodeFields),
   shards: writes(shardFields),
   moves: writes(moveFields),
+  users: optional(nullable(users)),
 });
 
 const entries = where(
@@ -167,6 +186,8 @@ const command = tagged<Command>({
   'take-over': { incarnation: count },
   'set-epoch': { epoch: count },
   'bump-epoch': {},
+  'offer-users': { lines: userLines },
+  'set-users': { lines: userLines, replaces: anyText },
 });
 
 const change = tagged<Change>({
@@ -189,6 +210,7 @@ const change = tagged<Change>({
   dissolve: { into: contact },
   absorb: { id: isId, image },
   confirm: { shard },
+  'users-saved': { version: count },
   command: { number: count, command },
 });
 
@@ -207,7 +229,12 @@ const raftBody = where(
   (body) => body.type !== 'append' || (body.entries[0]?.index ?? body.prevIndex + 1) === body.prevIndex + 1,
 );
 
-const rank = record<Rank>({ cluster: isId, createdAt: count, used: isBoolean });
+const rank = record<Rank>({
+  cluster: isId,
+  createdAt: count,
+  used: isBoolean,
+  users: optional(record<UsersSummary>({ digest: anyText, isNew: isBoolean })),
+});
 
 const deadlock = record<Deadlock>({
   shard: isId,
@@ -243,6 +270,8 @@ const message = tagged<Message>({
   gossip: { ended: nullable(isId) },
   'switch-to-me': {},
   'switch-over': {},
+  'want-users': {},
+  users: { lines: userLines },
   'abort-migration': { name: anyText, reason: anyText },
 });
 
@@ -255,6 +284,7 @@ export const isEnvelope = record<Envelope>({
   ip,
   busPort: port,
   group: optional(anyText),
+  format: optional(count),
   message,
 });
 

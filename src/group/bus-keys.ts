@@ -17,6 +17,7 @@ export function busKeys(config: Config, passwordsOf: PasswordsOf): BusKeys {
 
 /** Null unless this node logs in with a password that it would refuse itself. */
 export function stalePasswordWarning(config: Config, passwordsOf: PasswordsOf): string | null {
+  if (config.nodeLogin !== null) return null;
   const [user, own] = [config.str('primaryuser') || 'default', config.str('primaryauth')];
   const accepted = passwordsOf(user);
   if (own === '' || accepted === null || accepted.includes(hashOf(own))) return null;

@@ -36,7 +36,7 @@ import { SentinelPort } from './sentinel-port.js';
 import { groupSettings } from './settings.js';
 import type { Holdings } from './standing.js';
 import { groupFields, obstacleOf } from './status.js';
-import { GROUP_TERMS } from './texts.js';
+import { describeRefusal, GROUP_TERMS } from './texts.js';
 import type { GroupSettings, GroupWorld } from './world.js';
 
 /** Added to the monotonic clock, because the controller treats time 0 as long ago. */
@@ -268,6 +268,7 @@ export class Group {
     this.#save();
     // An ordinary server does not derive these at the next start.
     for (const name of ['primaryauth', 'replicaof', 'tls-replication'] as const) config.retain(name);
+    config.assign('shared-users', 'no');
     config.assign('failover-group', '');
     config.assign('failover-peers');
     config.assign('failover-witness', 'no');
@@ -402,6 +403,8 @@ export class Group {
   }
 
   // ------------------------------------------------------------------ pending work
+
+  readonly describeRefusal = describeRefusal;
 
   settleSoon(): void {
     this.host.settleSoon();
@@ -542,6 +545,7 @@ export class Group {
         return settings();
       },
       data: this.host.data,
+      users: this.#deps.users,
       holdings: (withDigest) => this.#holdings(withDigest),
       connect: (link, host, port) => this.#sockets.connect(link, host, port, config.str('bind-source-addr')),
       send: (link, bytes) => this.#sockets.send(link, bytes),

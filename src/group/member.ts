@@ -95,6 +95,7 @@ export class Member {
       get settings() {
         return settings();
       },
+      users: world.users,
       data: isWitness
         ? NO_DATA
         : {

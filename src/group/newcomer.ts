@@ -93,6 +93,8 @@ export class Newcomer {
     const refusal = isAgreed ? null : refuseJoining(this.#name, holdings, members);
     if (refusal !== null) return refusal;
     const images = members.flatMap(({ standing }) => standing.image ?? []);
+    if (!myself.description.sharesUsers && images.some(({ users }) => users !== undefined))
+      return { reason: 'the group shares its users, so this node needs shared-users yes', isError: true };
     if (images.some(({ header }) => header.forgotten.includes(this.id))) this.id = randomId(this.world);
     const image = images.find(({ nodes }) => nodes.some(({ id }) => id === this.id));
     if (image !== undefined) return this.#admitted(image, myself, holdings, members);

@@ -13,7 +13,8 @@ export interface GroupSettings
   readonly isWitness: boolean;
 }
 
-export interface GroupWorld extends Pick<ControllerWorld, 'now' | 'random' | 'log' | 'rewrite' | 'append'> {
+export interface GroupWorld
+  extends Pick<ControllerWorld, 'now' | 'random' | 'log' | 'rewrite' | 'append' | 'users'> {
   /** Unix time in ms. */
   unixNow(): number;
   readonly settings: GroupSettings;

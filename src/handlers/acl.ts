@@ -5,6 +5,7 @@ import type { Selector } from '../acl/selector.js';
 import { DEFAULT_USER } from '../acl/user.js';
 import { asciiLower } from '../base/bytes.js';
 import { Double, ErrorReply, MapReply, OK, type Reply, SetReply } from '../base/reply.js';
+import type { AclChange } from '../cluster/shared-users.js';
 import { ACL_CATEGORY_NAMES } from '../commands/spec.js';
 import { parseInteger } from '../config/numbers.js';
 import type { CommandCall } from './context.js';
@@ -27,6 +28,10 @@ function redactFrom({ server }: CommandCall, args: readonly string[], first: num
   for (let i = first; i < args.length; i++) server.native.commands.redact(i);
 }
 
+function changeUsers({ server, client }: CommandCall, run: AclChange): Reply | Promise<Reply> {
+  return server.users.change(client.mayBlock, run);
+}
+
 /** ACL CAT [category] */
 export function aclCat({ server }: CommandCall, args: string[]): Reply {
   if (args.length > 3) return wrongArguments(args[1]!);
@@ -40,18 +45,17 @@ export function aclCat({ server }: CommandCall, args: string[]): Reply {
 }
 
 /** ACL SETUSER username [rule ...] */
-export function aclSetuser(call: CommandCall, args: string[]): Reply {
+export function aclSetuser(call: CommandCall, args: string[]): Reply | Promise<Reply> {
   redactFrom(call, args, 2);
-  const error = call.server.acl.set(args[2]!, args.slice(3));
-  return error === null ? OK : new ErrorReply(`ERR ${error}`);
+  return changeUsers(call, (acl) => acl.set(args[2]!, args.slice(3)));
 }
 
 /** ACL DELUSER username [username ...] */
-export function aclDeluser(call: CommandCall, args: string[]): Reply {
+export function aclDeluser(call: CommandCall, args: string[]): Reply | Promise<Reply> {
   redactFrom(call, args, 2);
   const names = args.slice(2);
   if (names.includes(DEFAULT_USER)) return new ErrorReply("ERR The 'default' user cannot be removed");
-  return names.filter((name) => call.server.acl.remove(name)).length;
+  return changeUsers(call, (acl) => names.filter((name) => acl.remove(name)).length);
 }
 
 function selectorFields(selector: Selector): [Reply, Reply][] {
@@ -84,17 +88,15 @@ export function aclGetuser(call: CommandCall, args: string[]): Reply {
 }
 
 /** ACL SETROLE rolename [rule ...] */
-export function aclSetrole(call: CommandCall, args: string[]): Reply {
+export function aclSetrole(call: CommandCall, args: string[]): Reply | Promise<Reply> {
   redactFrom(call, args, 2);
-  const error = call.server.acl.setRole(args[2]!, args.slice(3));
-  return error === null ? OK : new ErrorReply(`ERR ${error}`);
+  return changeUsers(call, (acl) => acl.setRole(args[2]!, args.slice(3)));
 }
 
 /** ACL DELROLE rolename [rolename ...] */
-export function aclDelrole(call: CommandCall, args: string[]): Reply {
+export function aclDelrole(call: CommandCall, args: string[]): Reply | Promise<Reply> {
   redactFrom(call, args, 2);
-  const removed = call.server.acl.removeRoles(args.slice(2));
-  return typeof removed === 'number' ? removed : new ErrorReply(`ERR ${removed}`);
+  return changeUsers(call, (acl) => acl.removeRoles(args.slice(2)));
 }
 
 /** ACL GETROLE rolename */
@@ -129,10 +131,9 @@ export function aclUsers({ server }: CommandCall): Reply {
   return server.acl.all().map((user) => user.name);
 }
 
-export function aclLoad({ server }: CommandCall): Reply {
-  if (server.config.str('aclfile') === '') return NO_FILE;
-  const errors = server.acl.load();
-  return errors === null ? OK : new ErrorReply(`ERR ${errors}`);
+export function aclLoad(call: CommandCall): Reply | Promise<Reply> {
+  if (call.server.config.str('aclfile') === '') return NO_FILE;
+  return changeUsers(call, (acl) => acl.load());
 }
 
 export function aclSave({ server }: CommandCall): Reply {

@@ -1,8 +1,9 @@
 /** CONFIG, as handlers of the command table. */
 
-import { OK, type Reply } from '../base/reply.js';
+import { DEFAULT_USER } from '../acl/user.js';
+import { ErrorReply, OK, type Reply } from '../base/reply.js';
 import { configGet, configRewrite, configSet } from '../config/commands.js';
-import { isSensitive } from '../config/config.js';
+import { findParameter, isSensitive } from '../config/config.js';
 import { configInfo } from '../config/info.js';
 import type { CommandCall } from './context.js';
 
@@ -14,16 +15,26 @@ export function configInfoCommand(_call: CommandCall, args: string[]): Reply {
   return configInfo(args.slice(2));
 }
 
-export function configSetCommand({ server, client }: CommandCall, args: string[]): Reply {
+export function configSetCommand({ server, client }: CommandCall, args: string[]): Reply | Promise<Reply> {
   // Secrets must not show in COMMANDLOG and MONITOR, whether the command succeeds or not.
   for (let i = 2; i + 1 < args.length; i += 2) {
     if (isSensitive(args[i]!)) server.native.commands.redact(i + 1);
   }
   const loading = server.native.rdb.loading();
-  return configSet(server.config, args.slice(2), {
-    loading: loading.active || loading.aside,
-    local: client.local,
-  });
+  const set = () =>
+    configSet(server.config, args.slice(2), {
+      loading: loading.active || loading.aside,
+      local: client.local,
+    });
+  const setsPassword = args.some((name, i) => i % 2 === 0 && findParameter(name)?.name === 'requirepass');
+  if (!setsPassword || !server.users.isControlled || args.length % 2 !== 0) return set();
+  // The other parameters could not be undone if the controller refused the password.
+  if (args.length > 4)
+    return new ErrorReply('ERR With shared users, set requirepass in a CONFIG SET of its own');
+  const rules = ['resetpass', args[3] === '' ? 'nopass' : `>${args[3]}`];
+  const changed = server.users.change(client.mayBlock, (acl) => acl.set(DEFAULT_USER, rules));
+  const finish = (reply: Reply) => (reply === OK ? set() : reply);
+  return changed instanceof Promise ? changed.then(finish) : finish(changed);
 }
 
 export function configRewriteCommand({ server }: CommandCall): Reply {

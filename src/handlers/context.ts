@@ -6,6 +6,7 @@ import type { Acl } from '../acl/acl.js';
 import type { Log } from '../base/log.js';
 import type { Reply, RespVersion } from '../base/reply.js';
 import type { Cluster } from '../cluster/cluster.js';
+import type { SharedUsers } from '../cluster/shared-users.js';
 import type { CommandTable } from '../commands/registry.js';
 import type { ShutdownFlags } from '../config/shutdown-flags.js';
 import type { Group } from '../group/group.js';
@@ -40,6 +41,7 @@ export interface ServerContext extends CommandTableContext, ObservedServer {
   /** Stops the server, gracefully or as in a crash, and restarts it after a delay. False: it failed, and the server keeps running. */
   readonly restart: (gracefully: boolean, delayMs: number) => boolean;
   readonly acl: Acl;
+  readonly users: SharedUsers;
   readonly aof: AppendOnlyFile;
   readonly rdb: Rdb;
   readonly replication: Replication;

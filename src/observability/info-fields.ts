@@ -62,6 +62,12 @@ export const infoSections: readonly InfoSection[] = [
     fields: ({ group }) => formatFields(group?.infoFields() ?? []),
   },
   {
+    names: ['users'],
+    title: 'Users',
+    inUse: ({ users }) => users?.isInUse === true,
+    fields: ({ users }) => formatFields(users?.infoFields() ?? []),
+  },
+  {
     names: ['backup'],
     title: 'Backup',
     inUse: ({ config }) => config.str('backup-to') !== '',

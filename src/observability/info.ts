@@ -15,6 +15,7 @@ const DEFAULT_SECTIONS: ReadonlySet<string> = new Set([
   'errorstats',
   'cluster',
   'group',
+  'users',
   'backup',
   'search',
   'keyspace',

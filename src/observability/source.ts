@@ -20,6 +20,7 @@ export interface ObservedServer {
   readonly programs: Pick<Programs, 'scripts' | 'functions' | 'retained'>;
   readonly cluster: Pick<Cluster, 'topology' | 'linkCount' | 'linkMemory' | 'migrations'> | null;
   readonly group?: Pick<Group, 'infoFields'> | null;
+  readonly users?: { readonly isInUse: boolean; infoFields(): InfoField[] };
   readonly backup?: { infoFields(): InfoField[] };
   readonly uptimeMs: number;
   /** The bound TCP port; 0: none. */

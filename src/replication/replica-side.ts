@@ -204,11 +204,11 @@ export class ReplicaSide implements ReplicaEnvironment {
   }
 
   get user(): string | null {
-    return this.#deps.config.str('primaryuser') || null;
+    return this.#deps.config.nodeLogin?.user || this.#deps.config.str('primaryuser') || null;
   }
 
   get password(): string | null {
-    return this.#deps.config.str('primaryauth') || null;
+    return this.#deps.config.nodeLogin?.password || this.#deps.config.str('primaryauth') || null;
   }
 
   readonly version = REPLICA_VERSION;

@@ -264,8 +264,8 @@ export class Links {
 
   async #greet(connection: Connection, node: ClusterNode, db: number): Promise<void> {
     const { config, view } = this.#deps;
-    const user = config.str('primaryuser');
-    const password = config.str('primaryauth') || config.str('requirepass');
+    const user = config.nodeLogin?.user || config.str('primaryuser');
+    const password = config.nodeLogin?.password || config.str('primaryauth') || config.str('requirepass');
     const requests: Argument[][] = [];
     // If AUTH fails, the node may still accept the default user. Its error could quote the password.
     if (node !== view().myself && password !== '') requests.push(['AUTH', ...(user ? [user] : []), password]);

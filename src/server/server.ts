@@ -16,6 +16,7 @@ import { ServerError } from '../base/server-error.js';
 import { nextIteration, sleep } from '../base/timers.js';
 import { Cluster } from '../cluster/cluster.js';
 import { beginSnapshot } from '../cluster/server-host.js';
+import { SharedUsers } from '../cluster/shared-users.js';
 import type { CommandTable } from '../commands/registry.js';
 import type { Config } from '../config/config.js';
 import { deriveGroupTls } from '../config/group.js';
@@ -64,6 +65,7 @@ export class Server implements ServerContext {
   readonly restart: ServerContext['restart'];
   readonly native: NativeServer;
   readonly acl: Acl;
+  readonly users: SharedUsers;
   readonly aof: AppendOnlyFile;
   readonly rdb: Rdb;
   readonly replication: Replication;
@@ -125,6 +127,7 @@ export class Server implements ServerContext {
       this.backup = new Backup(this);
       this.acl = new Acl({ config, log, commands, native });
       this.acl.start(acl);
+      this.users = this.#createUsers();
       if (config.bool('cluster-enabled')) {
         this.cluster = this.#createCluster();
         this.search = this.#createSearch(this.cluster);
@@ -137,7 +140,6 @@ export class Server implements ServerContext {
     this.#loop.hz = config.int('hz');
     config.onChange((names) => {
       if (names.includes('hz')) this.#loop.hz = config.int('hz');
-      if (names.includes('requirepass')) this.acl.followPassword();
     });
     this.replication.durable.configure();
     if (config.str('failover-group') === '') this.replication.replicaSide.configure();
@@ -206,6 +208,8 @@ export class Server implements ServerContext {
   async #listenAndLoad({ ephemeralPort = false, skipLoad = false }: StartOptions): Promise<void> {
     const { config, log } = this;
     if (config.str('failover-group') !== '') await this.#createGroup(ephemeralPort);
+    // The controller's file may have shared users although the parameter is off.
+    this.users.check();
     if (config.str('backup-to') !== '') await this.backup.configure();
     // Starts before the client listeners, because there must be no await between opening those and starting the load.
     if (!this.ended && config.int('http-port') !== 0) {
@@ -486,6 +490,17 @@ export class Server implements ServerContext {
     });
   }
 
+  #createUsers(): SharedUsers {
+    const { acl, config, log } = this;
+    return new SharedUsers({
+      acl,
+      config,
+      log,
+      settleSoon: () => (this.cluster ?? this.group)?.host.settleSoon(),
+      describeRefusal: (refusal) => this.#group?.describeRefusal(refusal) ?? refusal,
+    });
+  }
+
   #createCluster(): Cluster {
     const { config, log, native, aof, rdb, replication } = this;
     return new Cluster({
@@ -496,6 +511,7 @@ export class Server implements ServerContext {
       aof,
       rdb,
       replication,
+      users: this.users,
       port: () => this.port,
       tls: () => this.tls.peer,
       fatal: () => this.#fail('ERR_KVASIR_FATAL', 'The cluster configuration file cannot be written.'),
@@ -524,6 +540,7 @@ export class Server implements ServerContext {
       replication,
       tls,
       passwordsOf,
+      users: this.users,
       isUnrestricted,
     });
     this.#group.configure();

@@ -7,8 +7,12 @@ import { replaceTextFile } from '../base/text-file.js';
 export interface Disk {
   /** Null if there is no such file. @throws on any other error */
   read(path: string): Buffer | null;
-  /** Replaces the file atomically and durably. Returns the failure, or null. */
-  replace(path: string, bytes: Buffer): { readonly step: string; readonly reason: string } | null;
+  /** Replaces the file atomically and durably. Only the owner may read a secret one. Returns the failure, or null. */
+  replace(
+    path: string,
+    bytes: Buffer,
+    isSecret: boolean,
+  ): { readonly step: string; readonly reason: string } | null;
   /** Returns false on failure, or if there is no such file. */
   append(path: string, bytes: Buffer, sync: boolean): boolean;
   /** @throws unless the file is gone afterwards */
@@ -24,7 +28,11 @@ export const LOCAL_DISK: Disk = {
       throw error;
     }
   },
-  replace: (path, bytes) => replaceTextFile(path, bytes, { temporary: `${path}.tmp` }),
+  replace: (path, bytes, isSecret) =>
+    replaceTextFile(path, bytes, {
+      temporary: `${path}.tmp${isSecret ? '-private' : ''}`,
+      mode: isSecret ? 0o600 : 0o644,
+    }),
   append(path, bytes, sync) {
     try {
       const fd = openSync(toPath(path), constants.O_WRONLY | constants.O_APPEND);

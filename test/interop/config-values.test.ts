@@ -279,6 +279,7 @@ const unknownToValkey = [
   'busy-poll-us',
   'command-slice-threshold',
   'cluster-bus-password',
+  'shared-users',
   'failover-group',
   'failover-peers',
   'failover-port',

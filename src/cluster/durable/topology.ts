@@ -39,7 +39,7 @@ const CLUSTER_TERMS: Terms = {
 };
 
 /** What the controller needs of a server beyond what gossip does. */
-export interface ControllerHost extends Pick<ControllerWorld, 'rewrite' | 'append'>, Turns {
+export interface ControllerHost extends Pick<ControllerWorld, 'rewrite' | 'append' | 'users'>, Turns {
   readonly data: DataPlane;
   /** The contents of the controller's file; null if there is none. */
   read(): Buffer | null;
@@ -61,6 +61,7 @@ export function controllerSettings(settings: TopologySettings): ControllerSettin
       durable: settings.wantsController === true,
       noFailover: settings.replicaNoFailover,
       priority: settings.replicaPriority,
+      ...(settings.sharesUsers && { sharesUsers: true }),
       ...(settings.machine && { machine: settings.machine }),
     },
   };
@@ -122,6 +123,7 @@ export class ControllerTopology implements Topology {
       },
       report: (notice) => world.log(...describeNotice(notice, CLUSTER_TERMS)),
       data: host.data,
+      users: host.users,
       connect: (address, port) => this.links.connect(address, port),
       send: (link, envelope) => this.links.send(link as Link, envelope),
       close: (link) => this.links.close(link as Link),

@@ -1,6 +1,6 @@
 /** What a node can ask the controller for. rules.ts decides each. */
 import type { Slots } from '../../base/slots.js';
-import type { Contact, Description, Image, ShardRecord } from './state.js';
+import type { Contact, Description, Image, ShardRecord, UserLines } from './state.js';
 
 /** Why a change was refused, as the reply to a command without its `ERR ` prefix; null if it was accepted. */
 export type Refusal = string | null;
@@ -23,7 +23,10 @@ export type Command =
   | { readonly type: 'force'; readonly incarnation: number; readonly complete: boolean }
   | { readonly type: 'take-over'; readonly incarnation: number }
   | { readonly type: 'set-epoch'; readonly epoch: number }
-  | { readonly type: 'bump-epoch' };
+  | { readonly type: 'bump-epoch' }
+  | { readonly type: 'offer-users'; readonly lines: UserLines }
+  /** `replaces`: the digest of the users that the sender has changed. */
+  | { readonly type: 'set-users'; readonly lines: UserLines; readonly replaces: string };
 
 /** A node repeats a change until it sees the result, so each is idempotent or names the version that it assumes. */
 export type Change =
@@ -72,6 +75,7 @@ export type Change =
   | { readonly type: 'absorb'; readonly id: string; readonly image: Image }
   /** The sender's last record of its shard in an earlier generation. */
   | { readonly type: 'confirm'; readonly shard: ShardRecord }
+  | { readonly type: 'users-saved'; readonly version: number }
   | { readonly type: 'command'; readonly number: number; readonly command: Command };
 
 export type ChangeOf<Type extends Change['type']> = Extract<Change, { type: Type }>;

@@ -16,6 +16,7 @@ import {
   type NodeRecord,
   voterKey,
 } from './state.js';
+import type { UsersSummary } from './user-rules.js';
 
 export interface Founder {
   readonly id: string;
@@ -66,7 +67,9 @@ export function found(
 }
 
 /** What decides which of two clusters absorbs the other. */
-export type Rank = Pick<Header, 'cluster' | 'createdAt' | 'used'>;
+export type Rank = Pick<Header, 'cluster' | 'createdAt' | 'used'> & {
+  readonly users?: UsersSummary | undefined;
+};
 
 /** Whether `ours` ends when it meets `theirs`. The order has no cycles, because a cluster that has ended cannot become used. */
 export function yieldsTo(ours: Rank, theirs: Rank): boolean {
@@ -111,6 +114,7 @@ function next({ number, id }: Generation): Generation {
 /** The node starts outside the in-sync set. A delayed copy of the request does not bring a removed node back. */
 export function admit(draft: Draft, { id, process, description, shard }: ChangeOf<'admit'>): Refusal {
   if (draft.nodes.get(id) !== undefined) return null;
+  if (draft.users !== null && !description.sharesUsers) return STALE;
   const existing = draft.shards.get(shard);
   if (draft.header.forgotten.includes(id) || existing?.unconfirmed.length) return STALE;
   if (draft.nodes.all.length === 1)
@@ -134,7 +138,8 @@ export function absorb(draft: Draft, { image }: ChangeOf<'absorb'>): Refusal {
   const assigned = assignedSlots(draft);
   const epochs = new Set(draft.shards.all.map(({ epoch }) => epoch));
   draft.header = { ...draft.header, epoch: Math.max(draft.header.epoch, image.header.epoch) };
-  for (const node of image.nodes) draft.nodes.put({ ...node, merges: node.merges + 1 });
+  for (const { usersOffer, usersVersion, ...node } of image.nodes)
+    draft.nodes.put({ ...node, merges: node.merges + 1 });
   for (const shard of image.shards) {
     const epoch = epochs.has(shard.epoch) ? draft.nextEpoch() : shard.epoch;
     draft.shards.put({ ...shard, epoch, slots: subtract(shard.slots, assigned) });

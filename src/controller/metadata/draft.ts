@@ -1,5 +1,5 @@
 /** Collects the effects of a batch of changes on top of the committed state, which stays untouched. */
-import type { Header, Metadata, Move, NodeRecord, Patch, ShardRecord, Write } from './state.js';
+import type { Header, Metadata, Move, NodeRecord, Patch, ShardRecord, Users, Write } from './state.js';
 
 class Overlay<Record extends { readonly id: string }> {
   readonly #changes = new Map<string, Record | null>();
@@ -45,15 +45,22 @@ class Overlay<Record extends { readonly id: string }> {
 
 export class Draft {
   header: Header;
+  users: Users | null;
   readonly nodes: Overlay<NodeRecord>;
   readonly shards: Overlay<ShardRecord>;
   readonly moves: Overlay<Move>;
 
   constructor(private readonly base: Metadata) {
     this.header = base.header;
+    this.users = base.users;
     this.nodes = new Overlay(base.nodes);
     this.shards = new Overlay(base.shards);
     this.moves = new Overlay(base.moves);
+  }
+
+  /** The index of the entry that this becomes. */
+  get index(): number {
+    return this.base.index + 1;
   }
 
   write({ nodes, shards, moves }: Patch): void {
@@ -91,6 +98,7 @@ export class Draft {
   get patch(): Patch | null {
     const header = this.header === this.base.header ? null : this.header;
     const [nodes, shards, moves] = [this.nodes.changes, this.shards.changes, this.moves.changes];
+    if (this.users !== this.base.users) return { header, nodes, shards, moves, users: this.users };
     if (header === null && nodes.length + shards.length + moves.length === 0) return null;
     return { header, nodes, shards, moves };
   }

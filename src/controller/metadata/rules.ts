@@ -16,6 +16,7 @@ import {
   setEpoch,
 } from './slot-rules.js';
 import type { NodeRecord } from './state.js';
+import { offerUsers, setUsers, usersSaved } from './user-rules.js';
 
 export const UNCONFIRMED = 'This shard has not reported since CLUSTER FAILOVER TAKEOVER. Try again.';
 
@@ -53,6 +54,8 @@ export function decide(draft: Draft, { node, process, change }: Request): Refusa
       return dissolve(draft, change);
     case 'absorb':
       return absorb(draft, change);
+    case 'users-saved':
+      return usersSaved(draft, sender, change);
     case 'command': {
       if (change.number <= sender.command) return STALE;
       const refusal = decideCommand(draft, sender, change.command);
@@ -82,6 +85,10 @@ export function decideCommand(draft: Draft, sender: NodeRecord, command: Command
       return takeOver(draft, sender, command);
     case 'set-epoch':
       return setEpoch(draft, sender, command);
+    case 'offer-users':
+      return offerUsers(draft, sender, command);
+    case 'set-users':
+      return setUsers(draft, sender, command);
     case 'bump-epoch':
       return bumpEpoch(draft, sender);
   }

@@ -25,6 +25,8 @@ export interface Description extends BusAddress {
   readonly priority: number;
   /** machine-name, if it is set. */
   readonly machine?: string | undefined;
+  /** It has shared-users on. */
+  readonly sharesUsers?: boolean | undefined;
 }
 
 /** `gone`: its process is known to be dead. `failed`: it has been silent for the node timeout. */
@@ -46,6 +48,10 @@ export interface NodeRecord {
   /** The last command of `process` that was decided, and why it was refused. */
   readonly command: number;
   readonly refusal: string | null;
+  /** The users with which the node would begin to share (user-rules.ts). */
+  readonly usersOffer?: string | undefined;
+  /** The version of the shared users that it has saved. */
+  readonly usersVersion?: number | undefined;
 }
 
 export interface ShardRecord {
@@ -107,6 +113,17 @@ export interface Header {
   readonly successor: 'gossip' | Contact | null;
 }
 
+/** The lines of an ACL file, in the order of ACL LIST. */
+export type UserLines = readonly string[];
+
+export interface Users {
+  /** The index of the entry that made them. */
+  readonly version: number;
+  /** The node that asked for the last change; '' if there was none. */
+  readonly author: string;
+  readonly lines: UserLines;
+}
+
 /** A new record, the changed fields of an existing one, or the ID of a removed one. */
 export type Write<Record> = Record | readonly [id: string, fields: Partial<Record>] | string;
 
@@ -115,6 +132,8 @@ export interface Patch {
   readonly nodes: readonly Write<NodeRecord>[];
   readonly shards: readonly Write<ShardRecord>[];
   readonly moves: readonly Write<Move>[];
+  /** Null ends the sharing. */
+  readonly users?: Users | null | undefined;
 }
 
 export type LogEntry = Entry<Patch>;
@@ -127,6 +146,7 @@ export interface Image {
   readonly nodes: readonly NodeRecord[];
   readonly shards: readonly ShardRecord[];
   readonly moves: readonly Move[];
+  readonly users?: Users | undefined;
 }
 
 export class Metadata {
@@ -136,6 +156,8 @@ export class Metadata {
   readonly nodes = new Map<string, NodeRecord>();
   readonly shards = new Map<string, ShardRecord>();
   readonly moves = new Map<string, Move>();
+  /** Null unless users are shared. */
+  users: Users | null = null;
   /** The slots of all shards. */
   assigned: Slots = [];
   #image: Image | null = null;
@@ -157,6 +179,7 @@ export class Metadata {
       nodes: [...nodes.values()],
       shards: [...shards.values()],
       moves: [...moves.values()],
+      ...(this.users && { users: this.users }),
     };
     return this.#image;
   }
@@ -171,7 +194,8 @@ export class Metadata {
     return true;
   }
 
-  write({ header, nodes, shards, moves }: Patch): void {
+  write({ header, nodes, shards, moves, users }: Patch): void {
+    if (users !== undefined) this.users = users;
     this.#image = null;
     this.header = header ?? this.header;
     writeRecords(this.nodes, nodes);

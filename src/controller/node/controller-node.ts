@@ -26,6 +26,7 @@ import type { Saved } from './saved.js';
 import { Session } from './session.js';
 import { Store } from './store.js';
 import { electionTimeout, TICK } from './timing.js';
+import { UserSync } from './user-sync.js';
 import { Waits } from './waits.js';
 import type { Connection, ControllerWorld, Ending } from './world.js';
 
@@ -52,6 +53,7 @@ export class ControllerNode implements HostedNode {
   ending: Ending | null = null;
   readonly departure: NodeDeparture;
   readonly waits: Waits;
+  readonly users: UserSync;
   readonly #registration: Registration;
   readonly #consensus: Consensus;
   readonly #router: Router;
@@ -90,9 +92,10 @@ export class ControllerNode implements HostedNode {
     this.operations = new Operations(world, parts, end);
     this.departure = new NodeDeparture(world, store, session, role);
     this.waits = new Waits(world, parts);
+    this.users = new UserSync(world, parts);
     this.#consensus = consensus;
     this.#registration = registration;
-    this.#router = new Router(world, { ...parts, operations: this.operations }, end);
+    this.#router = new Router(world, { ...parts, operations: this.operations, users: this.users }, end);
     this.#replicaMigration = new ReplicaMigration(world, store, role, commands);
   }
 
@@ -160,7 +163,7 @@ export class ControllerNode implements HostedNode {
       (stance.kind === 'primary' && stance.primary.isBusy) ||
       (stance.kind === 'replica' && stance.replica.isBusy);
     if (role.leading?.pausesWrites || (role.leading?.keepsStoppedMembers && !this.isLeaving)) return URGENT;
-    const isBusy = this.meeting.isBusy || this.operations.isBusy;
+    const isBusy = this.meeting.isBusy || this.operations.isBusy || this.users.isBusy;
     const isWatchful =
       !this.session.isAtRest ||
       this.isLeaving !== store.myself?.description.leaving ||
@@ -201,6 +204,7 @@ export class ControllerNode implements HostedNode {
   /** The host replaces this node. */
   end(): void {
     this.role.end();
+    this.users.end();
     this.operations.failAll(this.ending);
   }
 
@@ -249,6 +253,7 @@ export class ControllerNode implements HostedNode {
       this.#replicaMigration.followLastSlots();
       this.operations.update(() => this.#registration.describe(isLeaving));
     }
+    this.users.update();
     this.#consensus.leader?.update();
     if (isLoaded && store.state.header.successor === 'gossip' && store.myself !== undefined)
       this.ending ??= { kind: 'gossip' };

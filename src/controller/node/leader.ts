@@ -17,6 +17,7 @@ import {
 import { decide } from '../metadata/rules.js';
 import { endTerm } from '../metadata/shard-rules.js';
 import { type ShardRecord, voterKey } from '../metadata/state.js';
+import { reviewUsers } from '../metadata/user-rules.js';
 import { Liveness } from './liveness.js';
 import type { Envelope, MessageOf } from './messages.js';
 import type { Peers } from './peers.js';
@@ -151,6 +152,7 @@ export class Leader {
       decide(draft, request);
     }
     if (draft.header.successor === null) markUsedIfServing(draft);
+    reviewUsers(draft);
     for (const id of this.#leaderless.keys())
       if (draft.shards.get(id) === undefined) this.#leaderless.delete(id);
     const reportOf: ReportOf = (node) => this.liveness.reportOf(node);

@@ -1,6 +1,7 @@
 /** CLUSTER MEET. Of two clusters that meet, one without keys ends its log, and the other absorbs its last state. */
 import { hasAbsorbed, type Rank, yieldsTo } from '../metadata/cluster-rules.js';
 import type { BusAddress, Contact, Image } from '../metadata/state.js';
+import { refuseMerge, summarizeUsers } from '../metadata/user-rules.js';
 import type { Envelope } from './messages.js';
 import type { Peers } from './peers.js';
 import type { Session } from './session.js';
@@ -60,7 +61,7 @@ export class Meeting {
 
   get #rank(): Rank {
     const { cluster, createdAt, used } = this.store.state.header;
-    return { cluster, createdAt, used };
+    return { cluster, createdAt, used, users: summarizeUsers(this.store.state) };
   }
 
   get #deadline(): number {
@@ -98,6 +99,9 @@ export class Meeting {
     if (store.state.nodes.size === 1 && store.state.header.used !== world.data.hasKeys()) return;
     const ours = this.#rank;
     if (envelope.message.type === 'meet') this.peers.reply(connection, { type: 'met', rank: ours });
+    const refusal = yieldsTo(ours, theirs)
+      ? refuseMerge(ours.users, theirs.users)
+      : refuseMerge(theirs.users, ours.users);
     if (theirs.cluster === ours.cluster) {
       if (store.state.nodes.has(envelope.from)) done();
     } else if (ours.used && theirs.used) {
@@ -107,6 +111,9 @@ export class Meeting {
         `Not merging with the cluster of ${nameOf(contact)}: both clusters have had keys, or all slots. Empty one node at a time, ` +
           'and send it CLUSTER RESET first.',
       );
+    } else if (refusal !== null) {
+      done();
+      world.log('warning', `Not merging with the cluster of ${nameOf(contact)}: ${refusal}.`);
     } else if (yieldsTo(ours, theirs)) {
       const { rank = theirs } = this.#wish ?? {};
       if (rank.cluster === theirs.cluster || !yieldsTo(theirs, rank))
@@ -167,7 +174,8 @@ export class Meeting {
       session.ask({ type: 'mark-used', used: hasKeys });
       return;
     }
-    const wish = this.#wish;
+    const wish =
+      this.#wish && refuseMerge(this.#rank.users, this.#wish.rank.users) === null ? this.#wish : null;
     if (wish !== null && now < wish.until && yieldsTo(header, wish.rank) && !nodes.has(wish.into.id))
       session.ask({ type: 'dissolve', into: wish.into });
     else this.#wish = null;

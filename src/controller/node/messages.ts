@@ -2,7 +2,15 @@
 import type { Change } from '../metadata/changes.js';
 import type { Rank } from '../metadata/cluster-rules.js';
 import type { Deadlock, Report } from '../metadata/election.js';
-import type { BusAddress, Contact, Generation, Image, LogEntry, Patch } from '../metadata/state.js';
+import type {
+  BusAddress,
+  Contact,
+  Generation,
+  Image,
+  LogEntry,
+  Patch,
+  UserLines,
+} from '../metadata/state.js';
 import type { RaftMessage } from '../raft/types.js';
 
 export type Message =
@@ -46,9 +54,15 @@ export type Message =
   | { readonly type: 'switch-to-me' }
   /** SENTINEL FAILOVER, from any node of a group to its primary. */
   | { readonly type: 'switch-over' }
+  /** Before users are shared, to name those that differ. */
+  | { readonly type: 'want-users' }
+  | { readonly type: 'users'; readonly lines: UserLines }
   | { readonly type: 'abort-migration'; readonly name: string; readonly reason: string };
 
 export type MessageOf<Type extends Message['type']> = Extract<Message, { type: Type }>;
+
+/** The newest format of the state that this release keeps. 2 adds shared users. */
+export const FORMAT = 2;
 
 /** The address is the sender's. Its `ip` is '' if the receiver should take that of the connection. */
 export interface Envelope extends BusAddress {
@@ -60,5 +74,7 @@ export interface Envelope extends BusAddress {
   readonly to: string;
   /** The name of the sender's group. Clusters and release 0.3 send none. */
   readonly group?: string | undefined;
+  /** FORMAT, from a node that follows a log. Release 0.3 sends none. */
+  readonly format?: number | undefined;
   readonly message: Message;
 }

@@ -1,6 +1,6 @@
 /** Connections to other nodes, opened on demand and closed when idle. A message that cannot be sent is dropped. */
 import type { BusAddress, Contact } from '../metadata/state.js';
-import type { Envelope, Message } from './messages.js';
+import { type Envelope, FORMAT, type Message } from './messages.js';
 import type { Store } from './store.js';
 import { answerTimeout, isLarge } from './timing.js';
 import type { Connection, ControllerWorld } from './world.js';
@@ -261,6 +261,6 @@ export class Peers {
     const { id: from, process, state } = this.store;
     const { cluster, generation } = state.header;
     const { ip, busPort } = this.world.settings.description;
-    return { cluster, generation, from, process, to, ip, busPort, message };
+    return { cluster, generation, from, process, to, ip, busPort, format: FORMAT, message };
   }
 }

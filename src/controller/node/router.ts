@@ -10,6 +10,7 @@ import type { Role } from './role.js';
 import type { Session } from './session.js';
 import type { Store } from './store.js';
 import { isLarge } from './timing.js';
+import type { UserSync } from './user-sync.js';
 import type { Connection, ControllerWorld, Ending } from './world.js';
 
 /** `refused`: nothing listens at the address. `ended`: the far end has closed an established connection. */
@@ -24,6 +25,7 @@ interface Parts {
   readonly role: Role;
   readonly meeting: Meeting;
   readonly operations: Operations;
+  readonly users: UserSync;
 }
 
 export class Router {
@@ -62,6 +64,7 @@ export class Router {
       return;
     }
     peers.heard(connection, envelope);
+    if (this.parts.users.refuses(envelope)) return;
     if (to !== '' && to !== store.id) {
       peers.reply(connection, { type: 'present' });
       return;
@@ -158,6 +161,12 @@ export class Router {
           role.stance.primary.switchTo(from);
           role.stance.primary.answered(from);
         }
+        break;
+      case 'want-users':
+        this.parts.users.answerComparison(connection);
+        break;
+      case 'users':
+        this.parts.users.compare(from, message.lines);
         break;
       case 'abort-migration':
         this.world.data.migrationAborted(from, message.name, message.reason);

@@ -28,6 +28,8 @@ export class Store {
   #savedLocal: Local;
   #applied: LogEntry[] = [];
   #needsRewrite = true;
+  /** The entries up to here are dropped from the log early. */
+  #obsoleteIndex = 0;
   /** When the last save failed; null if it succeeded. */
   #failedAt: number | null = null;
 
@@ -101,9 +103,22 @@ export class Store {
     for (const entry of fresh) {
       if (!this.state.apply(entry)) return false;
       this.#applied.push(entry);
+      if (entry.data?.users !== undefined) this.#usersChanged(entry.index);
       this.world.stateChanged(entry.data ?? { header: null, nodes: [], shards: [], moves: [] });
     }
     return true;
+  }
+
+  /** Each entry about users has them all, so the log keeps only the last one. The rewrite also syncs them. */
+  #usersChanged(index: number): void {
+    this.#obsoleteIndex = index - 1;
+    this.#needsRewrite = true;
+    this.announceUsers();
+  }
+
+  /** Gives the server the users of the state, unless that only stands in for a lost file. */
+  announceUsers(): void {
+    if (this.state.index > 0) this.world.users.follow(this.state.users?.lines ?? null);
   }
 
   /** Takes a later state of the same log. */
@@ -150,7 +165,7 @@ export class Store {
       this.#needsRewrite ||
       !world.append({ local, applied, log: unsaved }, mustSync)
     ) {
-      raft.compact(this.state.index - this.keptEntries);
+      raft.compact(Math.max(this.state.index - this.keptEntries, this.#obsoleteIndex));
       this.#needsRewrite = !world.rewrite({ local: this.#local, image: this.state.image, log: raft.image });
       this.#failedAt = this.#needsRewrite ? world.now() : null;
       if (this.#needsRewrite) return false;
@@ -168,7 +183,7 @@ export class Store {
 
   #replace(image: Image): void {
     this.state = new Metadata(image);
-    this.#needsRewrite = true;
+    this.#usersChanged(image.users?.version ?? 0);
     this.world.stateChanged(null);
   }
 

@@ -2,7 +2,7 @@
  * Sends the committed entries from the leader to the nodes. In a large cluster only the nodes that an entry concerns get it at
  * once. The others get all new entries in the answer to their next heartbeat, so their work does not grow with the rate of entries.
  */
-import { idOf, type LogEntry, type Move } from '../metadata/state.js';
+import { changes, idOf, type LogEntry, type Move } from '../metadata/state.js';
 import type { MessageOf } from './messages.js';
 import type { Peers } from './peers.js';
 import type { Store } from './store.js';
@@ -73,14 +73,18 @@ export class Subscribers {
     return true;
   }
 
-  #concernedBy(entries: readonly LogEntry[]): Set<string> {
-    const { moves, nodes, shards } = this.store.state;
+  /** Null for all nodes. */
+  #concernedBy(entries: readonly LogEntry[]): Set<string> | null {
+    const { moves, nodes, shards, users } = this.store.state;
     const concerned = new Set(this.#askers);
     const addShard = (id: string | undefined) => {
       for (const node of shards.get(id ?? '')?.nodes ?? []) concerned.add(node);
     };
     for (const { data } of entries) {
       if (data === null) continue;
+      if (data.users !== undefined) return null;
+      if (users !== null && data.nodes.some((write) => changes(write, 'usersVersion')))
+        concerned.add(users.author);
       for (const id of data.nodes.map(idOf)) {
         concerned.add(id);
         addShard(nodes.get(id)?.shard);

@@ -6,6 +6,7 @@ import type { BusAddress, Description, Patch } from '../metadata/state.js';
 import type { Envelope } from './messages.js';
 import type { Notice } from './notices.js';
 import type { Saved, SavedChange } from './saved.js';
+import type { UsersHost } from './users-host.js';
 
 /** Times are in ms. */
 export interface ControllerSettings {
@@ -61,6 +62,7 @@ export interface ControllerWorld {
   report(notice: Notice): void;
   readonly settings: ControllerSettings;
   readonly data: DataPlane;
+  readonly users: UsersHost;
 
   /** Messages may be sent at once. `ControllerNode.closed` reports a failure. */
   connect(host: string, port: number): Connection;

@@ -31,6 +31,7 @@ function groupWorld(server: SimServer): GroupWorld {
   const saveIdentity = () => server.shard.saveConf();
   return {
     ...{ now, random, log, connect, send, close, data, rewrite, append },
+    users: server.users,
     unixNow: () => 0,
     get settings() {
       if (cached?.from !== host.settings || cached.group !== host.group)
@@ -79,6 +80,7 @@ function asControlPlane(plane: GroupPlane) {
     },
     idleTicks: 0,
     tick: nothing,
+    configured: nothing,
     settle: () => plane.settle(),
     loaded: plane.loaded.bind(plane),
     accepted: links.accepted.bind(links),

@@ -33,6 +33,8 @@ export class Host implements Machine {
   /** The longest time that a load at start-up takes. */
   loadMs = 50;
   bytesSent = 0;
+  /** The users of the configuration file. */
+  configuredUsers: readonly string[] = ['user default on'];
   readonly published: string[] = [];
 
   constructor(

@@ -24,19 +24,25 @@ export class Scenario {
   #isWriting = true;
 
   constructor(seed: number) {
-    this.simulation = new Simulation(seed, { minReplicas: seed % 4 === 0 ? 1 : 0, durable: seed % 5 !== 0 });
+    this.simulation = new Simulation(seed, {
+      minReplicas: seed % 4 === 0 ? 1 : 0,
+      durable: seed % 5 !== 0,
+      sharesUsers: seed % 3 === 1,
+    });
   }
 
   run(rounds = 3): Result {
     const { simulation } = this;
     const { random } = simulation;
     this.form();
+    if (simulation.settings.sharesUsers) simulation.users.share(true);
     this.#write();
     for (let round = 0; round < rounds; round++) {
       // A directory from when the node was alone reaches no other node, which is a limit of the guarantee (sole-voter.test.ts).
       for (const host of simulation.hosts)
         if (random.chance(0.5) && simulation.hosts.length > 1) this.backups.set(host, copyOf(host.directory));
       for (let left = 4 + random.below(8); left > 0; left--) {
+        this.#changeUsers();
         this.#inject();
         simulation.run(random.pick([5, 30, 200, 700, 2500]) * random.between(0.5, 1.5));
       }
@@ -70,6 +76,14 @@ export class Scenario {
     this.simulation.clock.after(REQUEST_INTERVAL, () => this.#write());
   }
 
+  /** Several nodes change the users at once, just before a fault. */
+  #changeUsers(): void {
+    const { hosts, random, settings, users } = this.simulation;
+    if (!settings.sharesUsers) return;
+    for (const host of hosts) if (host.process?.users.isShared && random.chance(0.5)) users.change(host);
+    this.simulation.run(random.below(20));
+  }
+
   protected note(fault: string, ...hosts: Host[]): void {
     this.#faults[fault] = (this.#faults[fault] ?? 0) + 1;
     this.simulation.log(null, `${fault} ${hosts.map(({ name }) => name).join(' ')}`);
@@ -92,6 +106,7 @@ export class Scenario {
     for (const host of simulation.hosts) host.start();
     simulation.untilSettled();
     simulation.ledger.verify();
+    if (simulation.settings.sharesUsers) simulation.users.verify();
   }
 
   // ------------------------------------------------------------------ faults
@@ -359,6 +374,7 @@ export class Scenario {
         if (random.chance(0.5)) this.#migrate();
         this.#switchMode(false);
         this.#switchMode(true);
+        if (settings.sharesUsers) simulation.users.share(true);
         this.backups.clear();
       },
     };

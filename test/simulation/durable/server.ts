@@ -14,6 +14,7 @@ import { SimMigration } from './migration.js';
 import { type Ack, SimReplication } from './replication.js';
 import type { Simulation } from './simulation.js';
 import type { Endpoint, Socket, SocketHandler } from './sockets.js';
+import { SimUsers } from './users.js';
 import { planeHost, simulatedCore, topologyWorld } from './worlds.js';
 
 export const PORT = 6379;
@@ -50,6 +51,7 @@ export class SimServer implements Endpoint {
   /** The slots of the last import that has refused flushes. */
   unflushable: readonly number[] = [];
   readonly files = new SimFiles(this);
+  readonly users = new SimUsers(() => this.host);
   readonly shard: ShardHost;
   loadedFile: LoadedFile | null = null;
   shutdown: Shutdown | null = null;

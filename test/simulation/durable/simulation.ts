@@ -20,6 +20,7 @@ import { Host } from './host.js';
 import { Ledger, SLOTS_IN_USE } from './ledger.js';
 import { BUS_PORT, PORT, type SimServer } from './server.js';
 import { Network } from './sockets.js';
+import { UserLedger } from './users.js';
 
 export interface SimSettings {
   readonly nodeTimeout: number;
@@ -30,6 +31,7 @@ export interface SimSettings {
   readonly allowReplicaMigration: boolean;
   readonly requireFullCoverage: boolean;
   readonly durable: boolean;
+  readonly sharesUsers: boolean;
 }
 
 const DEFAULTS: SimSettings = {
@@ -41,6 +43,7 @@ const DEFAULTS: SimSettings = {
   allowReplicaMigration: false,
   requireFullCoverage: false,
   durable: true,
+  sharesUsers: false,
 };
 
 export class Simulation {
@@ -49,6 +52,7 @@ export class Simulation {
   readonly network: Network;
   readonly settings: SimSettings;
   readonly ledger = new Ledger(this);
+  readonly users = new UserLedger(this);
   hosts: Host[] = [];
   readonly lines: string[] = [];
   /** Decides about each controller message before a node receives it. `deliver` may be called later, or never. */
@@ -215,6 +219,7 @@ export class Simulation {
     this.run(1000);
     this.untilSettled();
     this.ledger.verify();
+    if (this.settings.sharesUsers) this.users.verify();
     for (const host of this.hosts) {
       const primary = this.hostOf(this.shardOf(host)!.primary).server;
       const text = ({ lists }: SimServer) => JSON.stringify([...lists].sort(([a], [b]) => a - b));
@@ -255,6 +260,7 @@ export class Simulation {
     const text = JSON.stringify([
       image.header,
       image.voters,
+      image.users,
       ...[image.nodes, image.shards, image.moves].map((all) => [...all].sort(byId)),
     ]);
     const known = this.#states.get(`${log} ${state.index}`);

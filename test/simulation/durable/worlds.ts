@@ -156,6 +156,7 @@ export function planeHost(server: SimServer): PlaneHost {
   );
   return {
     data: dataPlane(server),
+    users: server.users,
     read: () => file.read(),
     rewrite: (saved) => file.rewrite(saved),
     append: (change, sync) => file.append(change, sync),

@@ -229,7 +229,7 @@ describe('the file', () => {
       saved: SAVED,
       isDamaged: true,
     });
-    expect(decode('controller-2', stored)).toBeNull();
+    expect(decode('controller-3', stored)).toBeNull();
   });
 
   describe('on disk', () => {
