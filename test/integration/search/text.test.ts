@@ -65,3 +65,17 @@ test.each([
   ]);
   expect(await s.client.send(...words(`FT.SEARCH j fox ${options}`))).toMatchObject(failsWith('need RETURN'));
 });
+
+test.each(['w0', 'w29', 'w7|w9|w11|w20', 'w1*', '-absent'])(
+  'no fragment for %s is longer than LEN',
+  async (query) => {
+    const text = Array.from({ length: 30 }, (_, i) => `w${i}`).join(' ');
+    await must(s.client, 'FT.CREATE i SCHEMA t TEXT', ['HSET', 'd', 't', text]);
+    for (const length of [1, 2, 5, 20]) {
+      const [reply] = await must(s.client, `FT.SEARCH i ${query} SUMMARIZE LEN ${length} SEPARATOR |`);
+      const fragments = (reply as string[][])[2]![1]!.split('|');
+      expect(fragments[0]).toMatch(/^w/);
+      expect(fragments.filter((one) => words(one).length > length)).toEqual([]);
+    }
+  },
+);

@@ -40,10 +40,10 @@ class MarkedText {
     return std::move(out_);
   }
 
-  // The best fragments, in the order of the text. A text without a match gives its first words.
+  // The best fragments, in the order of the text. A text without a match gives one fragment from its start.
   String summary(const Highlighter::Summary& options) {
     Vector<Fragment> best = fragments(options.words);
-    if (best.empty()) write({0, std::min(words_.size(), options.words * options.fragments)});
+    if (best.empty()) write({0, std::min(words_.size(), options.words)});
     sort_in_steps(best, work_, [](const Fragment& a, const Fragment& b) {
       return std::pair(b.terms, a.first) < std::pair(a.terms, b.first);
     });
