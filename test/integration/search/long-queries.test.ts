@@ -17,6 +17,7 @@ const ENDLESS = [
 ];
 const LARGE_HASH = 100_000;
 const MAX_RUNNING = 32;
+const LINKS_TO_A_SHARD = 40;
 
 async function connect(server: RunningKvasir) {
   const client = await server.connect();
@@ -201,4 +202,19 @@ test('in a cluster, long queries hold up no others, and end when their clients h
     }
     for (const one of clients) await untilBlocked(one, 0);
   }
+});
+
+test('in a cluster, a query that waits for a link is answered when the queries before it are cancelled', async () => {
+  const { server, client } = (await startShards(1))[0]!;
+  onTestFinished(() => server.kill());
+  await must(client, CREATE, 'HSET d g x');
+  const queries = [];
+  for (let i = 0; i <= LINKS_TO_A_SHARD; i++) queries.push(await startEndless(server));
+  await untilBlocked(client, queries.length + LINKS_TO_A_SHARD);
+  const queued = (await connect(server)).send(...words('FT.SEARCH i * NOCONTENT'));
+  await untilBlocked(client, queries.length + LINKS_TO_A_SHARD + 1);
+  // The first has a link, and the last waits for one.
+  await must(client, `CLIENT KILL ID ${queries.pop()!.id}`, `CLIENT KILL ID ${queries.shift()!.id}`);
+  expect(await queued).toEqual([1, 'd']);
+  await untilBlocked(client, 2 * queries.length);
 });
