@@ -211,7 +211,11 @@ const COMMANDS = [
     ],
   }),
 
-  ft('info', { summary: 'Gives the definition and the statistics of an index.', arity: 2 }),
+  ft('info', {
+    summary: 'Gives the definition and the statistics of an index.',
+    arity: -2,
+    arguments: [INDEX, optional(choice('scope', 'LOCAL PRIMARY'))],
+  }),
 
   ft('search', {
     summary: 'Finds the documents that match a query.',

@@ -2,44 +2,52 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { infoField } from '../../support/replication.js';
 import type { RespArgument } from '../../support/resp-client.js';
-import { floats, indexInfo, must, randomNumbers, searchServer, words } from '../../support/search.js';
-import { poll } from '../../support/search-cluster.js';
+import {
+  failsWith,
+  floats,
+  indexInfo,
+  must,
+  randomNumbers,
+  searchServer,
+  words,
+} from '../../support/search.js';
+import { poll, startShards } from '../../support/search-cluster.js';
 
 const s = searchServer();
 const SCHEMA =
   'PREFIX 1 d SCHEMA ballast TEXT t TEXT g TAG INDEXMISSING n NUMERIC v VECTOR HNSW 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2';
 const WORDS = words('chair chairs run runs running oak lamp');
-const MAX_OVERLAID_KEYS = 16_384;
+const MANY_KEYS = 20_000;
 
-async function connect() {
-  const client = await s.server.connect();
+async function connect(on = s) {
+  const client = await on.server.connect();
   onTestFinished(() => client.close());
   return client;
 }
 
-const untilBlocked = (count: number) =>
-  poll(() => infoField(s.client, 'blocked_clients', 'clients')).toBe(`${count}`);
+const untilBlocked = (count: number, on = s) =>
+  poll(() => infoField(on.client, 'blocked_clients', 'clients')).toBe(`${count}`);
 
 /** Starts a query on the index `i` that goes on finding its documents. The result ends it. */
-async function pin(blocked = 1) {
-  const reader = await connect();
+async function pin(blocked = 1, on = s) {
+  const reader = await connect(on);
   const id = await reader.send('CLIENT', 'ID');
   // Each phrase almost matches at every word of the ballast.
   const phrases = Array(8).fill(`"${'x '.repeat(1000)}y"`);
   reader.send('FT.SEARCH', 'i', phrases.join('|'), 'DIALECT', 2).catch(() => {});
-  await untilBlocked(blocked);
-  return () => must(s.client, `CLIENT KILL ID ${id}`);
+  await untilBlocked(blocked, on);
+  return () => must(on.client, `CLIENT KILL ID ${id}`);
 }
 
-const create = (threshold: number) =>
+const create = (threshold: number, on = s) =>
   must(
-    s.client,
+    on.client,
     `CONFIG SET command-slice-threshold ${threshold}`,
     'DEBUG SET-ACTIVE-EXPIRE 0',
     `FT.CREATE i ${SCHEMA}`,
     ...Array.from({ length: 8 }, (_, i) => [
       'HSET',
-      `dballast${i}`,
+      `d{b}ballast${i}`,
       'n',
       -1 - i,
       'ballast',
@@ -168,12 +176,84 @@ test('a later long query keeps its point in time while the index catches up', as
   expect(await sum).toEqual([1, ['g', 'x', 'sum', '10000']]);
 });
 
-test('after too many changes, a query waits and then sees them', async () => {
+test('after many changes, a query waits neither for the long one nor for the index to catch up', async () => {
+  const random = randomNumbers(7);
   await create(8000);
+  await must(
+    s.client,
+    `FT.CREATE current ${SCHEMA}`,
+    ...writes(random, 150, 80),
+    'FT.SEARCH current * NOCONTENT',
+  );
   const end = await pin();
-  await must(s.client, forKeys(MAX_OVERLAID_KEYS + 1, '"HSET", "d" .. i, "g", "x"'));
-  const total = (await connect()).send(...words('FT.SEARCH i @g:{x} LIMIT 0 0'));
-  await untilBlocked(2);
+  // The index catches up in the order of the keys, so these come between those of writes().
+  await must(
+    s.client,
+    forKeys(MANY_KEYS, '"HSET", "d5-" .. i, "g", "x", "n", 9 + i'),
+    ...writes(random, 100, 120),
+  );
+  const search = 'FT.SEARCH i @g:{x} LIMIT 0 0';
+  const searchInTransaction = async () => {
+    const replies = await must(s.client, 'MULTI', 'INFO search', search, 'INFO search', 'EXEC');
+    const [before, total, after] = replies.at(-1) as unknown[];
+    expect(total).toEqual([MANY_KEYS]);
+    expect(after, 'the query has indexed nothing').toBe(before);
+  };
+  expect(await must(s.client, search)).toEqual([[MANY_KEYS]]);
+  await searchInTransaction();
+  await untilBlocked(1);
+  await must(s.client, 'CONFIG SET command-slice-threshold 0');
   await end();
-  expect(await total).toEqual([MAX_OVERLAID_KEYS + 1]);
+  for (let round = 0; round < 8; round++) {
+    await must(s.client, ...writes(random, 25, 160));
+    await searchInTransaction();
+    expect(await answers('i')).toEqual(await answers('current'));
+  }
 });
+
+test('without memory to index the writes, a transaction gets an error and the long query goes on', async () => {
+  await create(8000);
+  await pin();
+  await must(s.client, 'SETRANGE filler 20000000 x', 'HSET d g x', 'MULTI', 'CONFIG SET maxmemory 1');
+  await must(
+    s.client,
+    'FT.SEARCH i @g:{x} NOCONTENT',
+    'CONFIG SET maxmemory 0',
+    'FT.SEARCH i @g:{x} NOCONTENT',
+  );
+  expect(await s.client.send('EXEC')).toMatchObject([
+    'OK',
+    failsWith('OOM The index is incomplete'),
+    'OK',
+    [1, 'd'],
+  ]);
+  await untilBlocked(1);
+});
+
+test.each([10, 10_010])(
+  'a query does not wait while a slot of %i documents moves key by key',
+  async (count) => {
+    const members = await startShards(2);
+    onTestFinished(async () => {
+      for (const { server } of members) await server.kill();
+    });
+    const [source, target] = [members[0]!, members[1]!];
+    const slot = await source.client.send('CLUSTER', 'KEYSLOT', 'b');
+    await create(8000, source);
+    await must(source.client, ...Array.from({ length: count }, (_, i) => `HSET d{b}${i} g x`));
+    // Both the client and the request to this node's own shard are blocked.
+    await pin(2, source);
+    await must(target.client, `CLUSTER SETSLOT ${slot} IMPORTING ${source.id}`);
+    const migrate = (key: string) => `MIGRATE 127.0.0.1 ${target.server.port} ${key} 0 60000`;
+    await must(
+      source.client,
+      'HSET d{b}new g x',
+      `CLUSTER SETSLOT ${slot} MIGRATING ${target.id}`,
+      migrate('d{b}0'),
+      migrate('d{b}1'),
+      `${migrate('d{b}new')} COPY`,
+    );
+    expect(await must(target.client, 'FT.SEARCH i @g:{x} LIMIT 0 0')).toEqual([[count + 1]]);
+    await untilBlocked(2, source);
+  },
+);

@@ -43,7 +43,7 @@ class RowSource {
         reported_(query.reported()),
         view_(view),
         work_(work),
-        hits_(query, view.index(), work, Hits::kAll, scope, view.overlay()) {
+        hits_(query, view, work, Hits::kAll, scope) {
     bool reads_keys = false;
     for (const Step& step : aggregation.steps) {
       const auto* const load = std::get_if<LoadStep>(&step);

@@ -26,7 +26,7 @@ using SideHits = Vector<SideHit>;
 
 SideHits best_of_side(const Fusion& fusion, const Query& query, const KeyView& view, const Scope* scope,
                       Work& work) {
-  const Hits hits(query, view.index(), work, fusion.window, scope, view.overlay());
+  const Hits hits(query, view, work, fusion.window, scope);
   const auto less = [&](const SideHit& a, const SideHit& b) {
     work.spend();
     return a < b;

@@ -86,13 +86,14 @@ void wait_for_index(const Call& call, LiveIndex& index, uint64_t deadline_us, Ca
   call.core.search->wait(call.client, index, deadline_us, purpose);
 }
 
-// Like make_current(), but a pinned index gets a current overlay instead.
-bool prepare_for_query(const Call& call, LiveIndex& index, uint64_t deadline_us) {
-  if (!index.pinned() || index.is_current())
-    return make_current(call, index, deadline_us, Catalog::Wait::kToQuery);
-  if (!may_wait(call)) return index.catch_up_overlay(UINT64_MAX) || make_current(call, index, deadline_us);
-  if (index.catch_up_overlay(mono_us() + kCatchUpUs)) return true;
-  wait_for_index(call, index, deadline_us, Catalog::Wait::kToQuery);
+// For a query that cannot wait. It fails for lack of memory, because the alternative is to run the queries
+// that pin the index to their end, while no other client is served.
+bool complete_overlay(const Call& call, LiveIndex& index) {
+  if (index.catch_up_overlay(UINT64_MAX)) return true;
+  if (call.ks().hold().target != nullptr) call.ks().hold().holder->complete_command();
+  if (index.catch_up_overlay(UINT64_MAX)) return true;
+  if (index.pinned() && index.can_use_overlay())
+    fail("OOM The index is incomplete: 'maxmemory' leaves no room to index the writes during a long query");
   return false;
 }
 
@@ -172,10 +173,28 @@ bool make_current(const Call& call, LiveIndex& index, uint64_t deadline_us, Cata
   return false;
 }
 
+bool prepare_for_query(const Call& call, LiveIndex& index, uint64_t deadline_us) {
+  if (index.can_use_overlay() && !index.is_current()) {
+    if (may_wait(call) ? index.catch_up_overlay(mono_us() + kCatchUpUs) : complete_overlay(call, index))
+      return true;
+    if (may_wait(call) && index.pinned()) {
+      wait_for_index(call, index, deadline_us, Catalog::Wait::kToQuery);
+      return false;
+    }
+  }
+  return make_current(call, index, deadline_us, Catalog::Wait::kToQuery);
+}
+
+bool accept_consistency_option(Arguments& args) {
+  return args.accept("ALLSHARDS") || args.accept("SOMESHARDS") || args.accept("CONSISTENT") ||
+         args.accept("INCONSISTENT");
+}
+
 bool SharedOptions::accept(Arguments& args) {
   args.refuse({"EXPANDER", "PAYLOAD"});
   if (args.accept("DIALECT")) {
     query.dialect = args.integer(1, 4);
+    has_dialect = true;
   } else if (args.accept("PARAMS")) {
     for (Arguments list = args.list(kMaxListed); !list.done();) {
       if (list.left() == 1) fail("Parameters must be specified in PARAM VALUE pairs");
@@ -201,14 +220,26 @@ bool SharedOptions::accept(Arguments& args) {
     if (!args.accept("STRING")) fail_unsupported("FORMAT " + excerpt(args.next()));
   } else {
     // The total is always exact.
-    return args.accept("WITHCOUNT") || args.accept("WITHOUTCOUNT");
+    return args.accept("WITHCOUNT") || args.accept("WITHOUTCOUNT") || accept_consistency_option(args);
   }
   return true;
 }
 
 Query SharedOptions::parse(Slice text, LiveIndex& index) const {
-  index.used_dialect[query.dialect - 1] = true;
-  return parse_query(text, index.schema(), query);
+  const auto parse_with = [&](const QueryOptions& options) {
+    Query parsed = parse_query(text, index.schema(), options);
+    index.used_dialect[options.dialect - 1] = true;
+    return parsed;
+  };
+  try {
+    return parse_with(query);
+  } catch (const Error&) {
+    if (has_dialect || query.dialect != 1 || query.parameters.empty()) throw;
+  }
+  // Clients of valkey-search, which has only dialect 2, send vector queries without naming it.
+  QueryOptions second = query;
+  second.dialect = 2;
+  return parse_with(second);
 }
 
 bool run_query(const Call& call, LiveIndex& index, size_t timeout_ms, const QueryBody& body) {

@@ -42,11 +42,19 @@ bool may_wait(const Call& call);
 // Makes the index current. False: that takes a while, and the client now waits; the handler must return.
 bool make_current(const Call& call, LiveIndex& index, uint64_t deadline_us = Work::kUnlimited,
                   Catalog::Wait purpose = Catalog::Wait::kToRead);
+// Like make_current(), but a current overlay will do.
+bool prepare_for_query(const Call& call, LiveIndex& index, uint64_t deadline_us);
+
+// Whether the client is Valkey GLIDE. It expects valkey-search's replies, which are arrays in RESP3 too.
+inline bool is_glide(const Call& call) { return call.client.lib_name.starts_with("Glide"); }
+// Consumes an option by which valkey-search allows or forbids a partial answer. Ours are always whole.
+bool accept_consistency_option(Arguments& args);
 
 // The options that FT.SEARCH, FT.AGGREGATE and FT.HYBRID share.
 struct SharedOptions {
   QueryOptions query;
   size_t timeout_ms = 0;  // 0: none
+  bool has_dialect = false;
 
   // False: the next argument is none of them.
   bool accept(Arguments& args);

@@ -63,12 +63,37 @@ void ask_cluster(const Call& call, const char* operation, const ClusterAnswer& p
   call.core.hooks->upcall(request);
 }
 
+// GLIDE converts the replies of these commands, and fails unless they have the shapes of RESP2.
+bool needs_resp2_shape(const Call& call) {
+  const std::string& name = call.command.fullname;
+  return is_glide(call) && (name == "ft.search" || name == "ft.aggregate" || name == "ft.info");
+}
+
+class Resp2Scope {
+ public:
+  explicit Resp2Scope(Reply& reply) : reply_(reply), resp_(reply.resp) { reply.resp = 2; }
+  ~Resp2Scope() { reply_.resp = resp_; }
+  Resp2Scope(const Resp2Scope&) = delete;
+  Resp2Scope& operator=(const Resp2Scope&) = delete;
+
+ private:
+  Reply& reply_;
+  const decltype(Reply::resp) resp_;
+};
+
+QueryBody shaped_for_client(const Call& call, QueryBody body) {
+  if (!needs_resp2_shape(call)) return body;
+  return [body = std::move(body)](const KeyView& view, Work& work, Reply& reply) {
+    const Resp2Scope scope(reply);
+    body(view, work, reply);
+  };
+}
+
 void answer_here(const Call& call, QueryCommandParser parse) {
   LiveIndex& index = open_index(call);
   const std::shared_ptr<const QueryCommand> command = parse(call, index);
-  const auto body = [command](const KeyView& view, Work& work, Reply& reply) {
-    command->answer(view, work, reply);
-  };
+  const QueryBody body = shaped_for_client(
+      call, [command](const KeyView& view, Work& work, Reply& reply) { command->answer(view, work, reply); });
   if (!command->is_search) return run_without_waiting(call, index, body);
   if (run_query(call, index, command->timeout_ms, body)) index.uses++;
 }
@@ -89,11 +114,13 @@ void run_query_command(Call& call, QueryCommandParser parse) {
     if (answer.exists() || error.reply.starts_with("NOPERM")) throw;
     return ask_cluster(call, "sync", answer, call.argv.first(1));
   }
+  if (command->is_local) return answer_here(call, parse);
   if (!answer.has_parts(*index)) return ask_cluster(call, "query", answer, call.argv, command->timeout_ms);
-  const auto body = [command, answer](const KeyView& view, Work& work, Reply& reply) {
-    view.release_index({}, work);
-    command->merge(answer.parts(), work, reply);
-  };
+  const QueryBody body =
+      shaped_for_client(call, [command, answer](const KeyView& view, Work& work, Reply& reply) {
+        view.release_index({}, work);
+        command->merge(answer.parts(), work, reply);
+      });
   if (!command->is_search) return run_without_waiting(call, *index, body);
   if (!run_query(call, *index, command->timeout_ms, body)) return answer.keep(call);
   index->uses++;

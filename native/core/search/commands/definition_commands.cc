@@ -92,7 +92,7 @@ void drop_command(Call& call) {
 void list_command(Call& call) {
   if (!has_cluster_definitions(call)) return;
   const Catalog::Indexes& indexes = call.core.search->indexes(call.client.db);
-  call.reply().set(std::ssize(indexes));
+  is_glide(call) ? call.reply().array(std::ssize(indexes)) : call.reply().set(std::ssize(indexes));
   for (const auto& [name, index] : indexes) write_name(call.reply(), name);
 }
 

@@ -258,7 +258,7 @@ class InfoCommand final : public QueryCommand {
     Query all;
     all.filter = Clause(Clause::Kind::kAll);
     IndexStatistics statistics(live_);
-    statistics.documents = Hits(all, view.index(), work, 0, scope, view.overlay()).total();
+    statistics.documents = Hits(all, view, work, 0, scope).total();
     statistics.write_part(out);
   }
 
@@ -276,7 +276,19 @@ class InfoCommand final : public QueryCommand {
 }  // namespace
 
 std::shared_ptr<const QueryCommand> parse_info(const Call& call, LiveIndex& index) {
-  return std::make_shared<InfoCommand>(index, call.core.search->cursors);
+  auto command = std::make_shared<InfoCommand>(index, call.core.search->cursors);
+  for (Arguments args(call.argv.subspan(2)); !args.done();) {
+    if (args.accept("LOCAL")) {
+      command->is_local = true;
+    } else if (args.accept("PRIMARY")) {
+      command->is_local = false;
+    } else if (args.accept("CLUSTER")) {
+      fail("The CLUSTER option is not valid here, because replicas are not asked. Use PRIMARY or LOCAL");
+    } else if (!accept_consistency_option(args)) {
+      args.fail_unknown();
+    }
+  }
+  return command;
 }
 
 void register_info_command(HandlerMap& map) { map["ft.info"] = guarded<query_command<parse_info>>; }

@@ -28,6 +28,8 @@ class QueryCommand {
   size_t timeout_ms = 0;  // 0: none
   // False: the command does not wait until the index is current, and is not counted as a use of it.
   bool is_search = true;
+  // In a cluster too, it concerns only this node.
+  bool is_local = false;
 };
 
 // Parses the call's arguments, of which the first names `index`. Throws Error.

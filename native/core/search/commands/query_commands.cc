@@ -71,6 +71,8 @@ class SearchParser {
     } else if (args.accept("LIMIT")) {
       request_.offset = args.integer(0, INT64_MAX);
       request_.count = args.integer(0, INT64_MAX);
+    } else if (args.accept("COUNT")) {
+      request_.count = 0;
     } else if (args.accept("SORTBY")) {
       if (sort_name_) fail("Multiple SORTBY steps are not allowed");
       const std::string_view name = args.next().view();
@@ -201,8 +203,7 @@ class Search {
         view_(view),
         work_(work),
         wanted_(wanted),
-        hits_(request.query, view.index(), work, request.sort_by && wanted_ > 0 ? Hits::kAll : wanted_, scope,
-              view.overlay()) {}
+        hits_(request.query, view, work, request.sort_by && wanted_ > 0 ? Hits::kAll : wanted_, scope) {}
 
   void run(Reply& reply) {
     Vector<Ranked> page = rank();

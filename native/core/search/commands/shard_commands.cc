@@ -67,7 +67,15 @@ Coverage cover(const Call& call, Slice ranges, SlotClaim claim) {
 // For each open slot, its documents as strings of persist/search_record.h.
 using KeysBySlot = std::map<unsigned, std::string>;
 
-std::optional<KeysBySlot> list_small_slots(const Coverage& coverage, const Database& db, const Index& index) {
+bool has_document(const Index& index, const Overlay* overlay, Slice key) {
+  const Document* const document = index.find(key);
+  if (overlay == nullptr) return document != nullptr;
+  return (document != nullptr && !overlay->replaces(document->id)) || overlay->index().find(key) != nullptr;
+}
+
+std::optional<KeysBySlot> list_small_slots(const Coverage& coverage, const Database& db,
+                                           const LiveIndex& live) {
+  const std::shared_ptr<const Overlay> overlay = live.current_overlay();
   KeysBySlot keys;
   size_t count = 0;
   for (const auto& [slot, target] : coverage.open) {
@@ -79,21 +87,25 @@ std::optional<KeysBySlot> list_small_slots(const Coverage& coverage, const Datab
     uint64_t cursor = 0;
     do {
       cursor = dicts->keys.scan(cursor, [&](const Entry* e) {
-        if (index.find(e->key()) != nullptr) put_string(e->key(), &list);
+        if (has_document(live.index(), overlay.get(), e->key())) put_string(e->key(), &list);
       });
     } while (cursor != 0);
   }
   return keys;
 }
 
-KeysBySlot list_open_slots(const Coverage& coverage, const Index& index, Work& work) {
+KeysBySlot list_open_slots(const Coverage& coverage, const KeyView& view, Work& work) {
   KeysBySlot keys;
-  const IdTable<Document>& documents = index.documents();
-  for (Id id = documents.next(0); id != kNoId; id = documents.next(size_t{id} + 1)) {
-    work.spend(Work::kLookupSteps);
-    const Slice key = documents[id]->key();
-    if (const unsigned slot = key_slot(key); coverage.open.contains(slot)) put_string(key, &keys[slot]);
-  }
+  const auto add = [&](const IdTable<Document>& documents, const Overlay* overlay) {
+    for (Id id = documents.next(0); id != kNoId; id = documents.next(size_t{id} + 1)) {
+      work.spend(Work::kLookupSteps);
+      if (overlay != nullptr && overlay->replaces(id)) continue;
+      const Slice key = documents[id]->key();
+      if (const unsigned slot = key_slot(key); coverage.open.contains(slot)) put_string(key, &keys[slot]);
+    }
+  };
+  add(view.index().documents(), view.overlay());
+  if (view.overlay() != nullptr) add(view.overlay()->index().documents(), nullptr);
   return keys;
 }
 
@@ -115,10 +127,11 @@ void write_share(Reply& reply, const Coverage& coverage, KeysBySlot keys, Slice 
 void write_some_keys(const KeyView& view, const Scope* scope, Work& work, PartWriter& out) {
   Query all;
   all.filter = Clause(Clause::Kind::kAll);
-  const Hits hits(all, view.index(), work, kListedKeys, scope);
+  const Hits hits(all, view, work, kListedKeys, scope);
   out.number(hits.total() > kListedKeys ? 1 : 0);
+  Arena arena;
   for (const Id id : std::span(hits.ids()).first(std::min(kListedKeys, hits.total())))
-    out.string(view.index().document(id).key());
+    out.string(view.key(id, arena));
 }
 
 // nullptr for FT.DROPINDEX, whose part is that of write_some_keys().
@@ -149,15 +162,12 @@ void reply_part(const Call& call, SlotClaim claim) {
   // An index that is being built reports its progress at once, and its documents may include hidden ones.
   const bool at_once =
       command && !command->is_search && !catch_up_briefly(call, *index) && index->is_indexing();
-  // The lists of keys come from the index itself.
-  const bool may_use_overlay = command && coverage->open.empty();
-  if (!at_once && !may_use_overlay && !make_current(call, *index, deadline_of(call, timeout_ms))) return;
+  if (!at_once && !prepare_for_query(call, *index, deadline_of(call, timeout_ms))) return;
   const bool is_whole = at_once || coverage->has_all_keys(call.db());
-  const auto body = [command, coverage, is_whole,
-                     listed = list_small_slots(*coverage, call.db(), index->index())](
+  const auto body = [command, coverage, is_whole, listed = list_small_slots(*coverage, call.db(), *index)](
                         const KeyView& view, Work& work, Reply& reply) {
     // The command may release the index.
-    KeysBySlot open_keys = listed ? *listed : list_open_slots(*coverage, view.index(), work);
+    KeysBySlot open_keys = listed ? *listed : list_open_slots(*coverage, view, work);
     PartWriter part(work);
     const Scope* const scope = is_whole ? nullptr : &coverage->scope;
     command ? command->write_part(view, scope, work, part) : write_some_keys(view, scope, work, part);

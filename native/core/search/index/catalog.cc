@@ -275,7 +275,7 @@ bool Catalog::run_slice() {
     const uint64_t until_us = mono_us() + kIndexingSliceUs;
     for (const Waiter& waiter : waiters_) {
       if (waiter.index == nullptr || mono_us() >= until_us) continue;
-      const bool uses_overlay = waiter.purpose != Wait::kToRead && waiter.index->pinned();
+      const bool uses_overlay = waiter.purpose != Wait::kToRead && waiter.index->can_use_overlay();
       uses_overlay ? waiter.index->catch_up_overlay(until_us) : waiter.index->catch_up(until_us);
       schedule(*waiter.index);
     }

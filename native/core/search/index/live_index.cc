@@ -19,21 +19,20 @@ void LiveIndex::note_change(Slice key) {
   if (!scan_->begun && index_.documents().size() == 0) return;
   const size_t unlinked = index_.unlinked_vectors();
   update(key, find(key));
+  if (pinned()) return keep_overlay_close();
   if (restorers_.empty() && index_.unlinked_vectors() > unlinked) index_.link_vectors(kMaxUnlinkedVectors);
 }
 
 void LiveIndex::note_stale(Slice key, const Entry* e) {
   constexpr size_t kBytesPerStaleKey = 96;
   auto& [name, stale] = *stale_keys_.try_emplace(String(key.data, key.size)).first;
-  if (!pinned()) return;
+  if (!has_pin_state()) return;
   const Document* const document = index_.find(key);
   if (document != nullptr) {
     stale.id = document->id;
   } else if (stale.id == kNoId) {
-    stale.id = index_.documents().next_free(pin_.next_id);
-    pin_.next_id = size_t{stale.id} + 1;
+    stale.id = reserve_id();
   }
-  if (stale_keys_.size() > kMaxOverlaidKeys) pin_.overlays.clear();
   for (LiveOverlay& one : pin_.overlays) one.unread.try_emplace(stale.id, name.data(), name.size());
   size_t& bytes = stale.bytes;
   if (e != nullptr || bytes > 0) return;
@@ -41,6 +40,33 @@ void LiveIndex::note_stale(Slice key, const Entry* e) {
   if (document != nullptr) bytes += index_.bytes().total() / index_.documents().size();
   retained_bytes_ += bytes;
   retained->documents += bytes;
+}
+
+Id LiveIndex::reserve_id() {
+  const Id id = index_.documents().next_free(pin_.next_id);
+  pin_.next_id = size_t{id} + 1;
+  return id;
+}
+
+// The index is about to read the key. Returns the id for a new document, or kNoId if any will do.
+Id LiveIndex::take_stale(Slice key) {
+  const auto stale = stale_keys_.find(key.view());
+  if (stale == stale_keys_.end())
+    return has_pin_state() && index_.find(key) == nullptr ? reserve_id() : kNoId;
+  const StaleKey taken = stale->second;
+  for (LiveOverlay& one : pin_.overlays) {
+    CHECK(!one.is_in_use());
+    one.unread.erase(taken.id);
+    one.overlay->withdraw(key, taken.id);
+  }
+  if (taken.bytes > 0) {
+    retained_bytes_ -= taken.bytes;
+    retained->documents -= taken.bytes;
+  }
+  if (refused_key_ == key.view()) refused_key_.reset();
+  stale_keys_.erase(stale);
+  if (stale_keys_.empty()) pin_ = {};
+  return taken.id;
 }
 
 void LiveIndex::note_expiry(const Entry* e) {
@@ -56,7 +82,7 @@ void LiveIndex::note_expiry(const Entry* e) {
   }
 }
 
-void LiveIndex::update(Slice key, const Entry* e, Id preferred) {
+void LiveIndex::update(Slice key, const Entry* e) {
   if (restoring_ || is_being_written(e)) return note_stale(key, e);
   const int64_t now_ms = keyspace_.now_ms;
   note_expiry(e);
@@ -68,6 +94,7 @@ void LiveIndex::update(Slice key, const Entry* e, Id preferred) {
   for (IndexReader* const reader : readers_) {
     if (e != nullptr) reader->before_change(keyspace_.db(db), *e);
   }
+  const Id preferred = take_stale(key);
   if (index_.update(key, e, now_ms, room(), preferred)) return;
   note_stale(key, e);
   refused_key_ = key.str();
@@ -75,6 +102,7 @@ void LiveIndex::update(Slice key, const Entry* e, Id preferred) {
 
 void LiveIndex::rescan(std::shared_ptr<KeyScan> scan) {
   CHECK(!scan->begun);
+  if (!pinned()) pin_ = {};
   if (is_scanning()) scan_->members.remove(this, schema().prefixes);
   scan_ = std::move(scan);
   scan_->members.add(this, schema().prefixes);
@@ -84,6 +112,7 @@ void LiveIndex::detach() {
   CHECK(!has_readers());
   if (is_scanning()) scan_->members.remove(this, schema().prefixes);
   scan_.reset();
+  pin_ = {};
   retained->documents -= retained_bytes_;
 }
 
@@ -139,12 +168,7 @@ bool LiveIndex::step() {
         expired ? index_.first_expired(keyspace_.now_ms)->key().str() : std::string(stale->first);
     const Entry* const e = find(key);
     if (is_being_written(e)) return false;
-    const auto [bytes, id] = expired ? StaleKey() : stale_keys_.extract(stale).mapped();
-    if (bytes > 0) {
-      retained_bytes_ -= bytes;
-      retained->documents -= bytes;
-    }
-    update(key, e, id);
+    update(key, e);
   }
   return true;
 }
@@ -217,7 +241,7 @@ void LiveIndex::add_reader(IndexReader* reader) {
 
 void LiveIndex::unpin() {
   if (--pins_ > 0) return;
-  pin_ = {};
+  keep_one_overlay();
   const uint64_t now_us = mono_us();
   linking_until_us_ = now_us + (now_us - pinned_at_us_);
 }
@@ -227,7 +251,7 @@ bool LiveIndex::needs_time_to_link() const {
 }
 
 bool LiveIndex::defrag(Relocator& relocator) {
-  if (pinned() || restoring_) return false;
+  if (has_pin_state() || restoring_) return false;
   if (const Id id = index_.documents().next(defrag_document_); id != kNoId) {
     index_.defrag(id, find(index_.document(id).key()), relocator);
     defrag_document_ = size_t{id} + 1;

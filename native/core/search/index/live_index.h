@@ -95,7 +95,10 @@ class LiveIndex : public Counted {
   [[nodiscard]] const std::vector<IndexReader*>& readers() const { return readers_; }
   [[nodiscard]] bool has_readers() const { return !readers_.empty(); }
   [[nodiscard]] bool pinned() const { return pins_ > 0; }
-  // The overlay with which the pinned index agrees with the keyspace, or nullptr. It does not change while
+  // Whether queries can read the stale keys from an overlay: while the index is pinned, and while it catches
+  // up afterwards.
+  [[nodiscard]] bool can_use_overlay() const;
+  // The overlay with which the index agrees with the keyspace, or nullptr. It does not change while
   // the caller has it.
   [[nodiscard]] std::shared_ptr<const Overlay> current_overlay() const;
   // Works towards one until mono_us() reaches `until_us`, and returns whether there is one.
@@ -131,16 +134,19 @@ class LiveIndex : public Counted {
  private:
   struct StaleKey {
     size_t bytes = 0;  // its share of RetainedBytes::documents
-    Id id = kNoId;     // of its document, if it changed while the index was pinned
+    Id id = kNoId;     // of its document, if it changed while has_pin_state()
   };
+  using StaleKeys = std::map<String, StaleKey, std::less<>, Allocator<std::pair<const String, StaleKey>>>;
   struct LiveOverlay {
     std::shared_ptr<Overlay> overlay;
     // The keys that it has yet to read. They point into stale_keys_.
     std::map<Id, Slice, std::less<>, Allocator<std::pair<const Id, Slice>>> unread;
+    // A new overlay has also yet to read the stale keys from here on.
+    StaleKeys::const_iterator backlog;
 
     [[nodiscard]] bool is_in_use() const { return overlay.use_count() > 1; }
   };
-  // What lasts until the index is unpinned.
+  // What lasts until the index is unpinned, or with an overlay until it has no stale key.
   struct PinState {
     std::vector<LiveOverlay> overlays;
     size_t next_id = 0;                      // stale keys have taken the free ids below it
@@ -154,14 +160,19 @@ class LiveIndex : public Counted {
   [[nodiscard]] const Entry* find(Slice key) const { return keyspace_.db(db).find(keyspace_.ref(key)); }
   [[nodiscard]] bool clock_went_back() const { return keyspace_.now_ms <= expired_until_ms_; }
   [[nodiscard]] bool is_scanning() const { return scan_ != nullptr && !scan_->done; }
-  void update(Slice key, const Entry* e, Id preferred = kNoId);
+  [[nodiscard]] bool has_pin_state() const { return pinned() || !pin_.overlays.empty(); }
+  void update(Slice key, const Entry* e);
   void note_expiry(const Entry* e);
   void note_stale(Slice key, const Entry* e);
+  Id reserve_id();
+  Id take_stale(Slice key);
   bool step();
   void scan_step();
-  [[nodiscard]] bool can_use_overlay() const;
   [[nodiscard]] bool admits_overlay_reader() const;
+  LiveOverlay* best_free_overlay();
   LiveOverlay& writable_overlay();
+  void keep_overlay_close();
+  void keep_one_overlay();
   bool overlay_step();
 
   Keyspace& keyspace_;
@@ -173,7 +184,7 @@ class LiveIndex : public Counted {
   std::shared_ptr<KeyScan> scan_;
   std::vector<GraphRestorer> restorers_;
   bool restoring_ = false;  // restorers_.back() has begun
-  std::map<String, StaleKey, std::less<>, Allocator<std::pair<const String, StaleKey>>> stale_keys_;
+  StaleKeys stale_keys_;
   size_t retained_bytes_ = 0;               // the sum of their bytes
   std::optional<std::string> refused_key_;  // one of the stale keys
   // The latest deadline that has hidden something from the index.

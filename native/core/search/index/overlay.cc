@@ -15,6 +15,19 @@ bool Overlay::update(Slice key, const Entry* e, int64_t now_ms, size_t room, Id 
   return true;
 }
 
+void Overlay::withdraw(Slice key, Id id) {
+  if (!replaces(id)) return;
+  index_.update(key, nullptr, 0, SIZE_MAX);
+  replaced_[id] = false;
+  if (const Document* const old = pinned_.find(key)) {
+    replaced_documents_--;
+    replaced_length_ -= old->length;
+    for (const Id word : pinned_.distinct_words(old)) {
+      if (--replaced_by_word_[word] == 0) replaced_by_word_.erase(word);
+    }
+  }
+}
+
 size_t Overlay::documents() const {
   return pinned_.documents().size() - replaced_documents_ + index_.documents().size();
 }
@@ -34,14 +47,13 @@ size_t Overlay::documents_with(Slice word) const {
   return (old != nullptr ? unchanged_documents(*old) : 0) + (fresh != nullptr ? fresh->documents.size() : 0);
 }
 
-size_t Overlay::documents_with_inflections(Slice stem) const {
-  TermList old, fresh;
-  pinned_.words().inflections_of(stem, &old);
+void Overlay::inflections_of(Slice stem, TermList* out) const {
+  pinned_.words().inflections_of(stem, out);
+  TermList fresh;
   index_.words().inflections_of(stem, &fresh);
-  size_t sum = 0;
-  for (const Term* word : old) sum += unchanged_documents(*word);
-  for (const Term* word : fresh) sum += word->documents.size();
-  return sum;
+  for (const Term* word : fresh) {
+    if (pinned_.words().find(word->text()) == nullptr) out->push_back(word);
+  }
 }
 
 }  // namespace kvasir::search

@@ -19,17 +19,19 @@ class Overlay : public Counted {
   // Whether the pinned index is out of date for this id. index() has the document, if it exists.
   [[nodiscard]] bool replaces(Id id) const { return id < replaced_.size() && replaced_[id]; }
 
-  // The rest may be called only while the index is pinned.
+  // The rest may be called only while the replaced documents stay as they are in the pinned index.
 
   // Like Index::update().
   bool update(Slice key, const Entry* e, int64_t now_ms, size_t room, Id id);
+  // Undoes the updates of a key, which the other index is about to read itself.
+  void withdraw(Slice key, Id id);
 
   // Statistics of both indexes together.
   [[nodiscard]] size_t documents() const;
   [[nodiscard]] uint64_t total_length() const;
   [[nodiscard]] size_t documents_with(Slice word) const;
-  // The sum of that over Terms::inflections_of().
-  [[nodiscard]] size_t documents_with_inflections(Slice stem) const;
+  // Like Terms::inflections_of(). A word that both indexes have is listed once.
+  void inflections_of(Slice stem, TermList* out) const;
 
  private:
   [[nodiscard]] size_t unchanged_documents(const Term& pinned_word) const;

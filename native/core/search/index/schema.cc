@@ -4,6 +4,7 @@
 #include <array>
 #include <limits>
 
+#include "search/index/stemmer.h"
 #include "search/limits.h"
 #include "types/json/document.h"
 
@@ -99,6 +100,8 @@ bool accept_field_option(Arguments& args, Field* field) {
     field->index_empty = true;
   } else if ((text || tag) && args.accept("WITHSUFFIXTRIE")) {
     field->suffix_trie = true;
+  } else if (text && args.accept("NOSUFFIXTRIE")) {
+    field->suffix_trie = false;
   } else if (text && args.accept("NOSTEM")) {
     field->stemmed = false;
   } else if (text && args.accept("WEIGHT")) {
@@ -146,7 +149,7 @@ Schema::Schema(Arguments args) {
   std::vector<Slice> score_source;
   while (!args.accept("SCHEMA")) {
     if (args.done()) fail("No schema found");
-    args.refuse({"FILTER", "LANGUAGE_FIELD", "PAYLOAD_FIELD", "TEMPORARY", "SKIPINITIALSCAN"});
+    args.refuse({"FILTER", "LANGUAGE_FIELD", "PAYLOAD_FIELD", "TEMPORARY", "SKIPINITIALSCAN", "PUNCTUATION"});
     if (args.accept("ON")) {
       key_type = args.accept("JSON") ? kJson : Type::kHash;
       if (!is_json() && !args.accept("HASH")) args.fail_option("Expected HASH or JSON");
@@ -158,6 +161,11 @@ Schema::Schema(Arguments args) {
       for (Arguments list = args.list(kMaxStopWords); !list.done();)
         words.push_back(normal_form(list.next()));
       stop_words = StopWords(std::move(words));
+    } else if (args.accept("NOSTOPWORDS")) {
+      stop_words = StopWords(std::vector<std::string>());
+    } else if (args.accept("MINSTEMSIZE")) {
+      if (args.integer(0, INT32_MAX) != kShortestStemmedWord)
+        fail_unsupported("MINSTEMSIZE other than " + std::to_string(kShortestStemmedWord));
     } else if (args.accept("LANGUAGE")) {
       require_english(args.next());
     } else if (args.accept("SCORE")) {
@@ -179,7 +187,7 @@ Schema::Schema(Arguments args) {
       options.push_back("NOFIELDS");
     } else if (args.accept("INDEXALL")) {
       if (!args.accept("ENABLE") && !args.accept("DISABLE")) args.fail_option("Expected ENABLE or DISABLE");
-    } else {
+    } else if (!args.accept("WITHOFFSETS")) {
       args.fail_unknown();
     }
   }

@@ -7,6 +7,9 @@
 
 namespace kvasir::search {
 
+// Shorter and longer words are found only as they are written.
+inline constexpr size_t kShortestStemmedWord = 4, kLongestStemmedWord = 256;
+
 // `word` is in lower case.
 std::string stem_of(Slice word);
 

@@ -10,9 +10,6 @@ namespace kvasir::search {
 
 namespace {
 
-// Shorter and longer words are found only as they are written.
-constexpr size_t kShortestStemmedWord = 4, kLongestStemmedWord = 256;
-
 void destroy_term(Term* term) {
   term->~Term();
   mem_free(term);

@@ -37,10 +37,13 @@ auto Hits::from_all_layers(const F& find) const {
   return found;
 }
 
-Hits::Hits(const Query& query, const Index& index, Work& work, size_t wanted, const Scope* scope,
-           const Overlay* overlay)
-    : query_(query), work_(work), scope_(scope), overlay_(overlay), main_(query, index, overlay, work) {
-  if (overlay != nullptr) changed_ = std::make_unique<Layer>(query, overlay->index(), overlay, work);
+Hits::Hits(const Query& query, const KeyView& view, Work& work, size_t wanted, const Scope* scope)
+    : query_(query),
+      work_(work),
+      scope_(scope),
+      overlay_(view.overlay()),
+      main_(query, view.index(), overlay_, work) {
+  if (overlay_ != nullptr) changed_ = std::make_unique<Layer>(query, overlay_->index(), overlay_, work);
   if (query.nearest) {
     const VectorSearch& search = *query.nearest;
     std::vector<vec::Neighbor> found =
@@ -52,7 +55,7 @@ Hits::Hits(const Query& query, const Index& index, Work& work, size_t wanted, co
   } else if (scope == nullptr && query.filter.kind == Clause::Kind::kAll && !has_scores()) {
     ids_ = from_all_layers([&](const Layer& layer) { return first_documents(layer, wanted); });
     ids_.resize(std::min(ids_.size(), wanted));
-    total_ = overlay != nullptr ? overlay->documents() : index.documents().size();
+    total_ = overlay_ != nullptr ? overlay_->documents() : view.index().documents().size();
   } else {
     ids_ = from_all_layers([&](const Layer& layer) { return collect(layer); });
     total_ = ids_.size();

@@ -3,6 +3,7 @@
 
 #include <optional>
 
+#include "search/query/key_view.h"
 #include "search/query/matcher.h"
 #include "search/query/scope.h"
 
@@ -14,8 +15,7 @@ class Hits {
 
   // The caller needs at most the first `wanted` ids. Without a scope, all documents count. All arguments must
   // outlive this object.
-  Hits(const Query& query, const Index& index, Work& work, size_t wanted = kAll, const Scope* scope = nullptr,
-       const Overlay* overlay = nullptr);
+  Hits(const Query& query, const KeyView& view, Work& work, size_t wanted, const Scope* scope);
 
   [[nodiscard]] size_t total() const { return total_; }
   // With KNN nearest first, otherwise ascending.

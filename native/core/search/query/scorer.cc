@@ -37,11 +37,10 @@ size_t Scorer::documents_with(const Term& word) const {
 }
 
 size_t Scorer::documents_with_inflections(Slice stem) const {
-  if (overlay_ != nullptr) return overlay_->documents_with_inflections(stem);
   TermList words;
-  index_.words().inflections_of(stem, &words);
+  overlay_ != nullptr ? overlay_->inflections_of(stem, &words) : index_.words().inflections_of(stem, &words);
   size_t sum = 0;
-  for (const Term* word : words) sum += word->documents.size();
+  for (const Term* word : words) sum += documents_with(*word);
   return sum;
 }
 
