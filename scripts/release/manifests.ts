@@ -25,7 +25,8 @@ export const parseObjects = (text: string) =>
 
 /** Kustomize sets the image's tag and tracks the configuration itself. It has no revisions to name a Job by. */
 function renderPlain(values: object, template: string): string {
-  const text = render(values, `--show-only=templates/${template}`)
+  // A rolling update could not introduce the bus password that shared users need.
+  const text = render({ ...values, auth: { sharedUsers: false } }, `--show-only=templates/${template}`)
     .replace(/^# Source: .*\n/gm, '')
     .replace(/^---\n/, '')
     .replace(/\n+---/g, '\n---')

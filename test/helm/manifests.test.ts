@@ -43,6 +43,7 @@ test.each([
   [{ config: { port: 7000 } }, "'port'"],
   [{ backup: { s3: 's3://a', existingClaim: 'b' } }, 'only one of'],
   [{ backup: { existingSecret: 'a' } }, 'needs backup.s3'],
+  [{ config: { 'cluster-bus-password': 'a' } }, 'Put it into the Secret'],
 ])('%j is refused', (values, message) => {
   expect(() => render(values)).toThrow(message);
 });

@@ -39,7 +39,10 @@ test.each([
     .poll(async () => (await pods.exec(0, ['kvasir', 'backup', 'list', '/backups/']).exited).stdout)
     .toMatch(/restorable +\d/);
 
+  await (await pods.connect(0, 'client')).send('ACL', 'SETUSER', 'app');
   expect(await (mode === 'cluster' ? pods.delete(0) : pods.kill(0, 'SIGTERM'))).toBe(0);
   pods.start(0);
   expect(await increment()).toBe(2);
+  for (const ordinal of mode === 'server' ? [] : pods.ordinals)
+    expect(await (await pods.connect(ordinal, 'client')).send('ACL', 'USERS')).toEqual(['app', 'default']);
 });

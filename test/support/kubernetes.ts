@@ -241,7 +241,7 @@ export class Kubernetes {
   }
 
   #environment(container, fields: Record<string, string>): Record<string, string> {
-    const values = { ...fields, 'metadata.namespace': NAMESPACE, password: PASSWORD };
+    const values = { ...fields, 'metadata.namespace': NAMESPACE, password: PASSWORD, 'bus-password': 'bus' };
     const declared = container.env.map(({ name, valueFrom: { fieldRef, secretKeyRef } }) => [
       name,
       values[fieldRef?.fieldPath ?? secretKeyRef.key],

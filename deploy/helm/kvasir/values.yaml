@@ -23,6 +23,10 @@ auth:
   # The Secret with the default user's password. By default it has the StatefulSet's name.
   existingSecret: ''
   passwordKey: password
+  # The nodes of a group or cluster share their users. It cannot change after the installation.
+  sharedUsers: true
+  # The key of the same Secret with the password of the bus, which shared users need.
+  busPasswordKey: bus-password
 
 tls:
   # A Secret with ca.crt, tls.crt and tls.key. It turns on TLS for every port.

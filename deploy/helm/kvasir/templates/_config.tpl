@@ -34,6 +34,11 @@ cluster-preferred-endpoint-type hostname
 # How long a lost host holds up writes.
 cluster-node-timeout 5000
 {{- end }}
+{{- if include "kvasir.sharesUsers" . }}
+
+# A change of users on one pod reaches all. This file and the Secret only supply the first users.
+shared-users yes
+{{- end }}
 
 # Only users who may run ACL SETUSER can load JavaScript libraries.
 js-functions-enabled admin

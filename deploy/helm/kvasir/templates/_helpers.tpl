@@ -19,11 +19,16 @@
 :{{ .Values.image.tag | default .Chart.AppVersion -}}
 {{- end -}}
 
+{{- define "kvasir.sharesUsers" -}}
+{{- if and .Values.auth.sharedUsers (ne .Values.mode "server") }}yes{{ end -}}
+{{- end -}}
+
 {{/* What a rolling update cannot change. */}}
 {{- define "kvasir.layout" -}}
 {{- .Values.mode -}}
 {{- if eq .Values.mode "group" }} {{ .Values.group.name }}{{ end -}}
 {{- if and .Values.tls.existingSecret (ne .Values.mode "server") }} with TLS{{ end -}}
+{{- if and (not .Values.auth.sharedUsers) (ne .Values.mode "server") }} without shared users{{ end -}}
 {{- end -}}
 
 {{- define "kvasir.password" -}}

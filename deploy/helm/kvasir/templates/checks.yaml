@@ -4,6 +4,9 @@
 {{- if and .Values.backup.existingSecret (not .Values.backup.s3) }}
 {{- fail "backup.existingSecret needs backup.s3." }}
 {{- end }}
+{{- if and (include "kvasir.sharesUsers" .) (hasKey .Values.config "cluster-bus-password") }}
+{{- fail "With auth.sharedUsers, cluster-bus-password grants every command. Put it into the Secret, under auth.busPasswordKey." }}
+{{- end }}
 
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "kvasir.name" .) }}
 {{- $layout := include "kvasir.layout" $ }}

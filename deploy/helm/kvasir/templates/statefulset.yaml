@@ -103,6 +103,11 @@ spec:
           {{- end }}
           env:
             {{- include "kvasir.password" . | nindent 12 }}
+            {{- if include "kvasir.sharesUsers" . }}
+            - name: KVASIR_BUS_PASSWORD
+              valueFrom:
+                secretKeyRef: { name: {{ .Values.auth.existingSecret | default $name | quote }}, key: {{ quote .Values.auth.busPasswordKey }} }
+            {{- end }}
             {{- if ne .Values.mode "server" }}
             - name: POD_NAME
               valueFrom:
