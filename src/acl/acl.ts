@@ -129,7 +129,7 @@ export class Acl {
       return;
     }
     log.warning(
-      `WARNING: requirepass has no effect, because a 'user default' line overrides it.${user.isOpen ? ' Clients need no password.' : ''}`,
+      `WARNING: requirepass has no effect, because a 'user default' line overrides it.${user.isOpen ? ' Clients need no password.' : ''} Remove that line, or put the password into it.`,
     );
   }
 
@@ -381,15 +381,13 @@ export class Acl {
   };
 
   /**
-   * The lines for CONFIG REWRITE. A node of a group adds no `user default` line that only repeats `requirepass`, because it
+   * The lines for CONFIG REWRITE. It adds no `user default` line that only repeats `requirepass`, because it
    * would override a later edit of that. A line that exists may be in an included file, so it is always written.
    */
   readonly configLines = {
     ...this.lines,
     users: (): string[] => {
-      const { config } = this.#options;
-      this.#hasDefaultLine ||=
-        config.str('failover-group') === '' || !this.#isDefaultImplied || this.#isArgumentOutdated;
+      this.#hasDefaultLine ||= !this.#isDefaultImplied || this.#isArgumentOutdated;
       return this.all()
         .filter(({ name }) => name !== DEFAULT_USER || this.#hasDefaultLine)
         .map((user) => user.describe());

@@ -168,29 +168,32 @@ test('without a plain port, the bus and replication use TLS, so a node needs a c
   expect(bus.authorized).toBe(true);
 });
 
-test('CONFIG REWRITE does not pin the old password, and keeps a default user with rules of its own', async () => {
-  const node = await GroupNode.create();
-  const file = join(node.directory, 'kvasir.conf');
-  const restartWith = async (password: string) => {
-    await node.kill();
-    await node.start(groupOptions([node]));
-    node.password = password;
-    expect(await node.send('AUTH', password)).toBe('OK');
-  };
-  node.config = file;
-  writeFileSync(file, 'requirepass old\n');
-  await restartWith('old');
-  expect(await node.send('CONFIG', 'REWRITE')).toBe('OK');
-  writeFileSync(file, readFileSync(file, 'utf8').replace(/requirepass .*/, 'requirepass new'));
-  await restartWith('new');
-  expect(await node.send('AUTH', 'old')).not.toBe('OK');
+test.each(['group', 'server'])(
+  'CONFIG REWRITE in a %s does not pin the old password, and keeps a default user with rules of its own',
+  async (kind) => {
+    const node = await GroupNode.create();
+    const file = join(node.directory, 'kvasir.conf');
+    const restartWith = async (password: string) => {
+      await node.kill();
+      await node.start(kind === 'group' ? groupOptions([node]) : []);
+      node.password = password;
+      expect(await node.send('AUTH', password)).toBe('OK');
+    };
+    node.config = file;
+    writeFileSync(file, 'requirepass old\n');
+    await restartWith('old');
+    expect(await node.send('CONFIG', 'REWRITE')).toBe('OK');
+    writeFileSync(file, readFileSync(file, 'utf8').replace(/requirepass .*/, 'requirepass new'));
+    await restartWith('new');
+    expect(await node.send('AUTH', 'old')).not.toBe('OK');
 
-  await node.send('ACL', 'SETUSER', 'default', '>second');
-  await node.send('CONFIG', 'REWRITE');
-  await restartWith('second');
-  await node.send('CONFIG', 'SET', 'requirepass', 'third');
-  await node.process!.logged(/Run CONFIG REWRITE to keep the new password/);
-});
+    await node.send('ACL', 'SETUSER', 'default', '>second');
+    await node.send('CONFIG', 'REWRITE');
+    await restartWith('second');
+    await node.send('CONFIG', 'SET', 'requirepass', 'third');
+    await node.process!.logged(/Run CONFIG REWRITE to keep the new password/);
+  },
+);
 
 test('CONFIG REWRITE keeps a new password in force against an old argument', async () => {
   const node = await GroupNode.create();
