@@ -106,6 +106,16 @@ test.each(RUNNERS)(
   },
 );
 
+test("subtests of node:test start from their parent's data", async () => {
+  const file = join(createFolder(), 'subtests.js');
+  const source = readFileSync(join(import.meta.dirname, 'subtests.ts'), 'utf8');
+  writeFileSync(file, transformSync(source, { loader: 'ts' }).code);
+  const { stdout } = await promisify(execFile)(process.execPath, ['--test-reporter=tap', file]).catch(
+    (error) => error,
+  );
+  expect(stdout).toContain('# pass 9\n# fail 0');
+});
+
 test('the recipes compile under strict', async () => {
   const cwd = createFolder();
   writeFileSync(join(cwd, 'app.ts'), APP);

@@ -1,6 +1,6 @@
 /**
- * Tells useServer() when a `describe` block below it begins and ends. No runner has a hook for that, so each block gets a
- * before-all hook ahead of its own, and an after-all hook. How they are added depends on the runner.
+ * Tells useServer() when a `describe` block below it begins and ends. No runner has a hook for that, so each block gets
+ * hooks around its own. How they are added depends on the runner.
  */
 import { createHook, executionAsyncResource } from 'node:async_hooks';
 import type { Hook } from './types.js';
@@ -21,7 +21,7 @@ interface VitestTask {
 }
 
 interface Vitest {
-  readonly TestRunner?: { getSuiteHooks?(suite: VitestTask): Record<'beforeAll' | 'afterAll', unknown[]> };
+  readonly TestRunner?: { getSuiteHooks?(suite: VitestTask): { aroundAll: unknown[] } };
 }
 
 function attachToVitest(args: readonly unknown[], { enter, leave }: BlockHooks): boolean {
@@ -31,10 +31,16 @@ function attachToVitest(args: readonly unknown[], { enter, leave }: BlockHooks):
   if (hooksOf === undefined || suite?.tasks === undefined) return false;
   const below = ({ tasks = [] }: VitestTask): VitestTask[] =>
     tasks.flatMap((task) => (task.tasks === undefined ? [] : [task, ...below(task)]));
-  for (const block of below(suite)) {
-    hooksOf(block).beforeAll.unshift(enter);
-    hooksOf(block).afterAll.push(leave);
-  }
+  // It encloses the block's own hooks, in whatever order the configuration runs those.
+  const around = async (runBlock: () => Promise<void>) => {
+    try {
+      await enter();
+      await runBlock();
+    } finally {
+      await leave();
+    }
+  };
+  for (const block of below(suite)) hooksOf(block).aroundAll.unshift(around);
   return true;
 }
 

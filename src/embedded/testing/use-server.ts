@@ -38,7 +38,10 @@ export function useServer(hooks: TestHooks, options: ServerOptions = {}): TestSe
     mode = blocks.attach(begin, [...arguments]) ? 'by-block' : 'by-test';
     await ready;
   });
-  beforeEach(() => fixtures.establish());
+  // Only node:test has subtests. Other runners take a declared parameter for something else.
+  const beginNodeTest = (...[context]: { signal?: AbortSignal }[]) =>
+    fixtures.beginTest(mode === 'by-block' ? context?.signal : undefined);
+  beforeEach(given.before === undefined ? () => fixtures.beginTest() : beginNodeTest);
   // Where blocks cannot be watched, whatever is stored between two tests joins the fixture.
   afterEach?.(async () => (mode === 'by-test' ? fixtures.reopen() : undefined));
   afterAll(async () => {

@@ -302,6 +302,16 @@ describe('useServer', () => {
     expect([server.url, await server.call('INCR', 'fixture')]).toEqual([url, 2]);
     if (n === 2) await server.close();
   });
+
+  describe.each(['one', 'two'])('in block %s', (name) => {
+    vitest.aroundAll(async (runBlock) => {
+      await server.call('RPUSH', 'around', name);
+      await runBlock();
+    });
+    test('keeps what aroundAll has stored', async () => {
+      expect(await server.call('LPOP', 'around', 9)).toEqual([name]);
+    });
+  });
 });
 
 test.each([false, true])(
