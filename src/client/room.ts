@@ -16,6 +16,10 @@ export interface Need {
   readonly high: number;
 }
 
+/** What MEMORY USAGE leaves out: a key's share of a hash table, and in a cluster the smallest tables of a slot that has keys. */
+export const KEY_OVERHEAD_BYTES = 16;
+export const SLOT_OVERHEAD_BYTES = 224;
+
 /** The memory that counts against maxmemory. `info` has INFO's memory section, here and below. */
 const countedMemory = (info: Fields): number =>
   Number(info.used_memory ?? 0) - Number(info.mem_not_counted_for_evict ?? 0);

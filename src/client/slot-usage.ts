@@ -5,6 +5,7 @@ import { sleep } from '../base/timers.js';
 import type { Requester, Value } from './connection.js';
 import { ToolError } from './errors.js';
 import { countKeys, keysByDatabase } from './keys.js';
+import { KEY_OVERHEAD_BYTES, SLOT_OVERHEAD_BYTES } from './room.js';
 import type { Member } from './view.js';
 
 /** Bounds the requests in flight to one node. */
@@ -25,7 +26,7 @@ export async function keysPerSlot(primaries: readonly Member[]): Promise<Float64
 }
 
 /**
- * Bytes, by MEMORY USAGE of at most `samples` keys in each slot and database, scaled to its number of keys.
+ * Bytes, by MEMORY USAGE of at most `samples` keys in each slot and database, scaled to its number of keys, plus its tables.
  * @param onSlots called with the number of slots that have just been measured
  */
 export async function memoryPerSlot(
@@ -65,7 +66,7 @@ async function slotBytes(connection: Requester, slot: number, samples: number): 
     // A key that is gone replies with null.
     for (const size of await connection.askAll(requests)) sum += Number(size);
   }
-  return Math.round((sum * count) / keys.length);
+  return Math.round((sum * count) / keys.length) + count * KEY_OVERHEAD_BYTES + SLOT_OVERHEAD_BYTES;
 }
 
 /** Microseconds of CPU time that commands use within `seconds`. @throws ToolError if a primary does not count it */

@@ -1,14 +1,22 @@
 /** Estimates whether the keys fit below the `maxmemory` of each target shard. */
-import { describeFit, describeRoom, fits, type Room, roomOf } from '../../client/room.js';
+import { SLOTS } from '../../base/slots.js';
+import {
+  describeFit,
+  describeRoom,
+  fits,
+  KEY_OVERHEAD_BYTES,
+  type Room,
+  roomOf,
+  SLOT_OVERHEAD_BYTES,
+} from '../../client/room.js';
 import { Config } from '../../config/config.js';
+import { openAddon } from '../../native/addon.js';
 import type { DataRecord } from '../../native/import.js';
 import { Deployment, type KeyName, type Shard } from './deployment.js';
 import { KeySizes } from './key-sizes.js';
 import { hasExpired, NO_DEADLINE } from './key-state.js';
 import type { Source } from './source.js';
 
-/** A key's share of the hash table, which MEMORY USAGE leaves out. */
-const KEY_OVERHEAD_BYTES = 16;
 /** The memory for a key's expiry time and its entry in the expiry index. */
 const DEADLINE_BYTES = 28;
 /** The range of the actual memory use, as multiples of the estimate. */
@@ -29,6 +37,8 @@ interface Budget {
   readonly occupied: ReadonlySet<number>;
   readonly isKvasir: boolean;
   readonly sizes: KeySizes;
+  /** In a cluster, the slots of each database whose tables are in `needed`. */
+  readonly tables: Set<number>;
   needed: number;
 }
 
@@ -58,6 +68,7 @@ export class Capacity {
         isKvasir,
         sizes: new KeySizes(),
         occupied: new Set(flush ? [] : databases),
+        tables: new Set(),
         needed: 0,
       });
     }
@@ -80,6 +91,10 @@ export class Capacity {
     const replaced = budget.occupied.has(record.db) ? ((await memoryUsage(shard, record)) ?? 0) : 0;
     const overhead = KEY_OVERHEAD_BYTES + (record.deadline === NO_DEADLINE ? 0 : DEADLINE_BYTES);
     budget.needed += (bytes ?? 0) + (replaced > 0 ? -replaced : overhead);
+    if (!target.clustered || budget.occupied.has(record.db)) return;
+    const table = record.db * SLOTS + openAddon().keySlot(record.key);
+    if (!budget.tables.has(table)) budget.needed += SLOT_OVERHEAD_BYTES;
+    budget.tables.add(table);
   }
 
   /** A message for each shard on which the keys do not fit, or may not. */

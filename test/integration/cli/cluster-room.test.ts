@@ -46,6 +46,14 @@ test('the room is shown, refused if it is lacking, and made by a cache', async (
   expect(await target.client.send('DBSIZE')).toBeGreaterThan(700);
 });
 
+test('the room for small keys includes their tables', async () => {
+  const { source, target, reshard } = await start([]);
+  await source.client.pipeline(Array.from({ length: 20_000 }, (_, i) => ['SET', i, 1]));
+  const used = Number(await infoField(target.client, 'used_memory', 'memory'));
+  await target.client.send('CONFIG', 'SET', 'maxmemory', used + 800_000);
+  expect(await reshard(8000)).toMatch(/^exit 1.*The keys do not fit.*Nothing was moved/s);
+});
+
 test.each([
   { hardening: ['--rename-command', 'CONFIG', ''], remedy: 'is renamed or missing' },
   {
