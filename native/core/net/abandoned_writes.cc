@@ -1,6 +1,7 @@
 #include "net/abandoned_writes.h"
 
 #include <algorithm>
+#include <iterator>
 #include <string>
 
 #include "state/acl.h"
@@ -16,6 +17,7 @@ constexpr uint64_t kEveryKey = 0;
 constexpr uint64_t kNoKey = 1;
 // How long a connection that runs no command may hold up every writer.
 constexpr uint64_t kMaxStallUs = 250'000;
+constexpr uint64_t kStallCheckUs = 50'000;
 
 void add_written_keys(const Command* command, std::span<const Slice> argv, std::vector<uint64_t>* out) {
   if (command == nullptr || !command->accepts(argv.size())) return;
@@ -90,7 +92,7 @@ std::vector<uint64_t> keys_left_by(const Core& core, const Connection& c) {
 void AbandonedWrites::add(Connection& c) {
   if (c.is_replication_link() || c.needs_authentication(core_.settings.auth_required)) return;
   if (c.end_order == 0) c.end_order = ++last_order_;
-  ended_.try_emplace(c.end_order, Ended{c.handle, {}});
+  ended_.try_emplace(c.end_order, Ended{c.handle, {}, {}});
   unindexed_.insert(c.end_order);
 }
 
@@ -109,9 +111,15 @@ bool AbandonedWrites::index(uint64_t order) {
   return is_complete;
 }
 
-bool AbandonedWrites::is_written_before(uint64_t key, uint64_t order) const {
-  const auto first = writes_.lower_bound({key, 0});
-  return first != writes_.end() && first->first == key && first->second < order;
+uint64_t AbandonedWrites::last_writer_of(uint64_t key, uint64_t order) const {
+  const auto after = writes_.lower_bound({key, order});
+  return after != writes_.begin() && std::prev(after)->first == key ? std::prev(after)->second : 0;
+}
+
+uint64_t AbandonedWrites::last_writer(uint64_t order) const {
+  const auto found = std::find_if(std::make_reverse_iterator(ended_.lower_bound(order)), ended_.rend(),
+                                  [](const auto& entry) { return !entry.second.keys.empty(); });
+  return found == ended_.rend() ? 0 : found->first;
 }
 
 bool AbandonedWrites::has_stalled(Ended& ended) const {
@@ -124,24 +132,25 @@ bool AbandonedWrites::has_stalled(Ended& ended) const {
     return false;
   }
   // A client that keeps retrying must not stop the writers anew with each connection.
-  if (std::ranges::any_of(ended_, [](const auto& entry) { return entry.second.overtaken; })) return true;
+  if (overtaken_ > 0) return true;
   if (std::exchange(ended.stalled_at_command, c->commands) != c->commands || ended.stalled_since_us == 0)
     ended.stalled_since_us = core_.mono_us;
   return core_.mono_us - ended.stalled_since_us >= kMaxStallUs;
 }
 
-bool AbandonedWrites::waits_for_every_key(uint64_t order) {
-  while (is_written_before(kEveryKey, order)) {
+void AbandonedWrites::overtake_stalled(uint64_t order) {
+  while (last_writer_of(kEveryKey, order) != 0) {
     Ended& ended = ended_.at(writes_.begin()->second);
     if (!has_stalled(ended)) {
-      retry_at_us_ = std::min<uint64_t>(retry_at_us_, core_.mono_us + kMaxStallUs);
-      return true;
+      awaits_stall_ = true;
+      return;
     }
     ended.overtaken = true;
+    overtaken_++;
+    release_waiters(ended);
     std::erase(ended.keys, kEveryKey);
     writes_.erase(writes_.begin());
   }
-  return false;
 }
 
 bool AbandonedWrites::is_overtaken(const Connection& c, const Pending& p) const {
@@ -156,28 +165,50 @@ bool AbandonedWrites::conflicts(const Connection& c, const Pending& p) {
   const std::vector<uint64_t> keys = keys_written_by(c, p);
   if (keys.empty()) return false;
   const uint64_t order = c.end_order == 0 ? UINT64_MAX : c.end_order;
-  std::erase_if(unindexed_, [&](uint64_t other) { return other < order && index(other); });
-  const auto is_taken = [&](uint64_t key) {
-    if (key != kEveryKey) return is_written_before(key, order);
-    return std::any_of(ended_.begin(), ended_.lower_bound(order),
-                       [](const auto& entry) { return !entry.second.keys.empty(); });
-  };
-  const bool waits = waits_for_every_key(order) || std::ranges::any_of(keys, is_taken);
-  has_postponed_ |= waits;
-  return waits;
+  for (auto other = unindexed_.begin(); other != unindexed_.end() && *other < order;)
+    other = index(*other) ? unindexed_.erase(other) : std::next(other);
+  // Nobody waits for the write of an ended connection, so that is no reason to refuse another.
+  if (c.end_order == 0) overtake_stalled(order);
+  uint64_t last = last_writer_of(kEveryKey, order);
+  for (const uint64_t key : keys)
+    last = std::max(last, key == kEveryKey ? last_writer(order) : last_writer_of(key, order));
+  if (last != 0) ended_.at(last).waiters.push_back(c.handle);
+  return last != 0;
 }
 
-bool AbandonedWrites::remove_finished() {
-  const size_t removed = std::erase_if(ended_, [&](const auto& entry) {
-    const Connection* const c = entry.second.connection.get();
-    if (c != nullptr && !c->flags.close_after_reply) return false;
-    for (const uint64_t key : entry.second.keys) writes_.erase({key, entry.first});
-    unindexed_.erase(entry.first);
-    return true;
-  });
-  if (removed == 0 && core_.mono_us < retry_at_us_) return false;
-  retry_at_us_ = UINT64_MAX;
-  return std::exchange(has_postponed_, false);
+void AbandonedWrites::release_waiters(Ended& ended) {
+  released_.insert(released_.end(), ended.waiters.begin(), ended.waiters.end());
+  ended.waiters.clear();
+}
+
+void AbandonedWrites::forget(uint64_t order) {
+  auto entry = ended_.extract(order);
+  if (entry.empty()) return;
+  Ended& ended = entry.mapped();
+  for (const uint64_t key : ended.keys) writes_.erase({key, order});
+  unindexed_.erase(order);
+  if (ended.overtaken) overtaken_--;
+  release_waiters(ended);
+}
+
+// Finds what no event reports: a stall, and a connection that only waits for its replies to be read.
+void AbandonedWrites::sweep() {
+  sweep_at_us_ = core_.mono_us + kStallCheckUs;
+  const bool retries_all = std::exchange(awaits_stall_, false);
+  for (auto next = ended_.begin(); next != ended_.end();) {
+    auto& [order, ended] = *next++;
+    const Connection* const c = ended.connection.get();
+    if (c == nullptr || c->flags.close_after_reply) {
+      forget(order);
+    } else if (retries_all) {
+      release_waiters(ended);
+    }
+  }
+}
+
+std::vector<ConnectionHandle> AbandonedWrites::take_released() {
+  if (core_.mono_us >= sweep_at_us_) sweep();
+  return std::exchange(released_, {});
 }
 
 }  // namespace kvasir

@@ -233,6 +233,7 @@ void ConnectionTable::close(Connection& c) {
   engine_->core.client_memory.forget(c);
   if (c.suspended) engine_->core.blocked_clients--;
   c.suspended = false;
+  abandoned_.remove(c);
   engine_->forget(c);
   events_.stop_watching(c);
   handler_->on_close(c);

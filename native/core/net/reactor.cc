@@ -243,7 +243,7 @@ void Reactor::finish_turn() {
   const bool poll = stats_.active() && !io_threads_.active();
   poller_->allow_busy_poll(poll ? static_cast<uint32_t>(engine_->core.settings.busy_poll_us) : 0);
   stats_.end_turn();
-  if (connections_.abandoned().release()) runner_.resume_postponed();
+  if (!connections_.abandoned().is_idle()) runner_.resume_after_abandoned();
   if (engine_->admission.refresh_pauses()) runner_.resume_postponed();
   if (cron_due()) run_cron();
   wake_for_deadlines();

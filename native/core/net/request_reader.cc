@@ -219,6 +219,7 @@ void RequestReader::handle_eof(Connection& c) {
     return;
   }
   c.flags.close_after_reply = true;
+  connections_.abandoned().remove(c);
   c.output_added();
 }
 

@@ -225,7 +225,8 @@ inline bool RequestRunner::begin_request(Connection& c, Pending& p) {
                                                                DispatchBatch* decisions) {
   if (connections_.abandoned().delays(c, p)) [[unlikely]] {
     c.blocked = Blocked::kPostponed;
-    return Executed::kPostponed;
+    // AbandonedWrites resumes it, so it stays out of postponed_.
+    return Executed::kBlocked;
   }
   return parts_.dispatcher.execute(c, p, decisions);
 }
@@ -344,7 +345,7 @@ void RequestRunner::suspend(Connection& c, Pending& p, Executed how) {
     }
     postponed_.push_back(c.handle);
     if (c.resumed != nullptr) c.postponed_wait = *c.resumed;
-  } else if (c.waits != nullptr) {
+  } else if (c.waits != nullptr && c.blocked != Blocked::kPostponed) {
     for (const auto& [i, value] : c.waits->new_args) c.saved.front().set_arg(i, value);
   }
   // The poller is edge-triggered and will not repeat these events.
@@ -418,6 +419,12 @@ void RequestRunner::end_suspension(Connection& c) {
   c.suspended = false;
   parts_.core.blocked_clients--;
   if (std::exchange(c.input_deferred, false) || !c.buffered.empty()) events_.mark_unread(c);
+}
+
+void RequestRunner::resume_after_abandoned() {
+  for (const ConnectionHandle handle : connections_.abandoned().take_released()) {
+    if (Connection* const c = handle.get()) resume(*c);
+  }
 }
 
 void RequestRunner::resume_postponed() {

@@ -53,6 +53,8 @@ class RequestRunner {
   // Resumes a blocked client whose request has been answered.
   void unblocked(Connection& c);
   void resume_postponed();
+  // Retries the requests that AbandonedWrites has released.
+  void resume_after_abandoned();
 
  private:
   void run_batches(const ReplyArena& replies, const std::function<void()>& deliver);

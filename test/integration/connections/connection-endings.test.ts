@@ -3,9 +3,11 @@
  * input pending. The waiting command must consume no data, and after a half-close the client's other writes
  * must run and be answered.
  */
+
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { parseInfo } from '../../../src/base/info-text.js';
 import { Certificates } from '../../support/certificates.js';
 import { ENDINGS, type Ending, type Endpoints } from '../../support/endings.js';
 import { freePort, type RunningKvasir, startKvasir } from '../../support/kvasir.js';
@@ -299,6 +301,28 @@ describe.each(['1', '3'])('with io-threads %s', (threads) => {
       await wait.release();
       expect(await later).toBe(values.length + 1);
     });
+  });
+
+  test('clients that gave up during a pause cost about the same, whether or not they wrote one key', async () => {
+    const CLIENTS = 1000;
+    const cpu = async () => {
+      const info = parseInfo(String(await admin.send('INFO', 'cpu')));
+      return Number(info.used_cpu_user_main_thread) + Number(info.used_cpu_sys_main_thread);
+    };
+    const cost = async (keyOf: (i: number) => string) => {
+      await admin.pipeline([['FLUSHALL'], ['CLIENT', 'PAUSE', 600_000, 'WRITE']]);
+      const before = await cpu();
+      for (let i = 0; i < CLIENTS; i++) {
+        const client = await server.connect();
+        await once(client.socket.end(encodeCommand(['INCR', keyOf(i)])), 'finish');
+      }
+      await expect.poll(() => admin.send('INFO', 'clients')).toContain(`blocked_clients:${CLIENTS}\r\n`);
+      await admin.send('CLIENT', 'UNPAUSE');
+      return { count: await admin.send('INCR', keyOf(0)), seconds: (await cpu()) - before };
+    };
+    const [shared, apart] = [await cost(() => 'hot'), await cost(String)];
+    expect([shared.count, apart.count]).toEqual([CLIENTS + 1, 2]);
+    expect(shared.seconds / apart.seconds).toBeLessThan(5);
   });
 
   test('a postponed transaction that takes data is discarded after a half-close', async () => {
