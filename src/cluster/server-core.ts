@@ -77,6 +77,7 @@ function resume(
     history.resume(point.id, point.offset);
     history.branch();
   }
+  if (point?.past) history.restore(point.past, point.offset);
 }
 
 /** The controller changes roles only once the data are loaded. */
@@ -95,7 +96,14 @@ export function serverCore(deps: CoreDependencies, pauseWrites: (paused: boolean
     resume: (file, point) => resume(deps, file, point),
     position: () => {
       const fields = replication.fields();
-      return fields && { id: fields.replicationId, offset: fields.replicationOffset, db: fields.streamDb };
+      return (
+        fields && {
+          id: fields.replicationId,
+          offset: fields.replicationOffset,
+          db: fields.streamDb,
+          past: history.past,
+        }
+      );
     },
     hasReplicated: () => replicaSide.discarded || replicaSide.dataAge !== Infinity,
     offset: () => (replicaSide.discarded ? 0 : replication.following ? replicaSide.offset : history.offset),
@@ -121,6 +129,7 @@ export function serverCore(deps: CoreDependencies, pauseWrites: (paused: boolean
       if (!replication.following && loadedAt?.offset === history.offset) {
         replicaSide.restored(loadedAt.id, loadedAt.offset, loadedAt.db);
         history.clearSecondId();
+        if (loadedAt.past) history.restore(loadedAt.past, loadedAt.offset);
       }
       if (unrelated) {
         dataFiles.shardChanged();
@@ -156,5 +165,7 @@ export function serverCore(deps: CoreDependencies, pauseWrites: (paused: boolean
       })),
     require: (clients, copies) => native.durable.require(clients, copies),
     abandonReplies: () => native.durable.abandonReplies(),
+    setLease: (ms) => native.durable.setLease(Math.floor(ms ?? -1)),
+    requestAcks: () => native.replication.requestAcks(),
   };
 }

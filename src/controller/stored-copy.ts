@@ -1,5 +1,7 @@
 /** The record of the copy as the controller's file has it. Release 0.3 wrote `copy` in this form, and no `files`. */
+
 import { isNodeId } from '../base/node-id.js';
+import type { Past } from '../replication/history.js';
 import type { Copy, CopyRecord, FileMark, Lineage, ResumePoint, Retention } from '../shard/copy.js';
 import {
   either,
@@ -53,7 +55,8 @@ const file = record<StoredFile>({
   length: count,
   holds: nullable(copy),
 });
-const resume = record<ResumePoint>({ id: text(), offset: count, db: count });
+const past = record<Past>({ ancestors: list(record({ id: text(), offset: count })), tail: text() });
+const resume = record<ResumePoint>({ id: text(), offset: count, db: count, past: optional(past) });
 type Kind<Name> = Extract<Retention, { kind: Name }>;
 const retention = either(
   either(record<Kind<'none'>>({ kind: oneOf('none') }), record<Kind<'synced'>>({ kind: oneOf('synced') })),

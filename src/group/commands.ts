@@ -110,26 +110,26 @@ export class GroupCommands {
     const { leading } = member;
     this.host.settleSoon();
     if (wanted === null) {
-      if (!leading?.isSwitching) return refuse('No failover in progress.');
-      leading.abortSwitch();
+      if (!leading?.switchover.isPending) return refuse('No failover in progress.');
+      leading.switchover.abort();
       return OK;
     }
     if (leading === null) return refuse('FAILOVER is not valid when server is a replica.');
-    if (leading.isSwitching) return refuse('FAILOVER already in progress.');
+    if (leading.switchover.isPending) return refuse('FAILOVER already in progress.');
     if (wanted.force)
       return refuse('FAILOVER FORCE could lose writes. Send the replica GROUP FAILOVER TAKEOVER.');
     if (!member.node.session.isConnected) return refuse('FAILOVER needs a majority of the voters.');
     const { target, timeout } = wanted;
-    const [successor] = target === null ? [leading.successor] : this.#nodesAt(member, target);
+    const [successor] = target === null ? [leading.switchover.successor] : this.#nodesAt(member, target);
     if (successor === undefined)
       return refuse(
         target === null
           ? 'FAILOVER requires connected replicas.'
           : 'FAILOVER target HOST and PORT is not a replica.',
       );
-    if (!leading.isLinked(successor.id)) return refuse('FAILOVER target replica is not online.');
+    if (leading.linkOf(successor.id) === undefined) return refuse('FAILOVER target replica is not online.');
     this.log.notice(`FAILOVER requested to node ${successor.id}.`);
-    leading.switchTo(successor.id, timeout ?? undefined);
+    leading.switchover.begin(successor.id, timeout ?? undefined);
     return OK;
   }
 
@@ -166,10 +166,11 @@ export class GroupCommands {
     const { peers, session, store } = member.node;
     const { primary, leading } = member;
     if (!session.isConnected) return new ErrorReply('NOQUORUM A failover needs a majority of the voters.');
-    if (leading?.isSwitching) return new ErrorReply('INPROG Failover already in progress');
-    const canSwitch = leading === null ? hasSuccessor(store.state) : leading.successor !== undefined;
+    if (leading?.switchover.isPending) return new ErrorReply('INPROG Failover already in progress');
+    const canSwitch =
+      leading === null ? hasSuccessor(store.state) : leading.switchover.successor !== undefined;
     if (primary === null || !canSwitch) return new ErrorReply(`NOGOODSLAVE ${NO_REPLICA}`);
-    if (leading !== null) leading.switchTo(leading.successor!.id);
+    if (leading !== null) leading.switchover.begin(leading.switchover.successor!.id);
     else peers.send(primary.id, { type: 'switch-over' });
     this.host.settleSoon();
     return OK;

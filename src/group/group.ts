@@ -2,6 +2,7 @@
  * Connects a group's control plane (plane.ts) to a server's sockets, files, data and replication. Its decisions reach the data
  * plane as a map without slots (native/core/engine/group.h). The server loads this folder only if `failover-group` is set.
  */
+
 import { check } from '../base/check.js';
 import { monotonicMs } from '../base/clock.js';
 import type { InfoField } from '../base/info-field.js';
@@ -9,6 +10,7 @@ import { ServerError } from '../base/server-error.js';
 import { SLOTS } from '../base/slots.js';
 import { BusSockets } from '../cluster/bus-sockets.js';
 import type { ClusterDependencies } from '../cluster/cluster.js';
+import { attemptConnection } from '../cluster/connection-attempt.js';
 import { DataFiles } from '../cluster/data-files.js';
 import { listenOnAll } from '../cluster/listen.js';
 import { NodesFileError } from '../cluster/nodes-file.js';
@@ -356,7 +358,7 @@ export class Group {
   }
 
   get isSwitching(): boolean {
-    return this.plane.member?.leading?.isSwitching ?? false;
+    return this.plane.member?.leading?.switchover.isPending ?? false;
   }
 
   /** Why a load balancer should not send requests here, or null. */
@@ -550,6 +552,7 @@ export class Group {
       connect: (link, host, port) => this.#sockets.connect(link, host, port, config.str('bind-source-addr')),
       send: (link, bytes) => this.#sockets.send(link, bytes),
       close: (link) => this.#sockets.close(link),
+      attemptConnection: (host, port) => attemptConnection(host, port, config.str('bind-source-addr')),
       rewrite: (saved) => controller.rewrite(saved),
       append: (change, sync) => controller.append(change, sync),
       joined: () => {

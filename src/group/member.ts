@@ -57,6 +57,8 @@ const NO_DATA: DataPlane = {
   replicas: () => [],
   require: nothing,
   abandonReplies: nothing,
+  setLease: nothing,
+  requestAcks: nothing,
 };
 
 export class Member {
@@ -109,6 +111,7 @@ export class Member {
       send: (link, envelope) =>
         links.send(link as Link, encodeFrame({ ...envelope, group: world.settings.name })),
       close: (link) => links.close(link as Link),
+      attemptConnection: (address, port) => world.attemptConnection(address, port),
       rewrite: (whole) => world.rewrite(whole),
       append: (change, sync) => world.append(change, sync),
       stateChanged: nothing,
@@ -134,7 +137,7 @@ export class Member {
     const shard = dataShard(store.state);
     if (!store.isRegistered || !shard?.led) return null;
     const primary = store.state.nodes.get(shard.primary)!;
-    if (primary.id === store.id) return this.leading?.hasLease ? primary : null;
+    if (primary.id === store.id) return this.leading?.lease.mayServe ? primary : null;
     // The replication link outlives a partition by repl-timeout.
     const isHeard =
       this.world.now() - this.#primaryHeardAt <= failureTimeout(this.world.settings.nodeTimeout);
@@ -194,10 +197,11 @@ export class Member {
     node.received(link, envelope);
     this.heardFrom(from);
     if (message.type !== 'switch-over' || cluster !== node.store.state.header.cluster) return;
-    const successor = this.leading?.successor;
-    if (successor === undefined || !node.store.state.nodes.has(from) || this.leading!.isSwitching) return;
+    const successor = this.leading?.switchover.successor;
+    if (successor === undefined || !node.store.state.nodes.has(from) || this.leading!.switchover.isPending)
+      return;
     this.world.log('notice', `Manual failover requested through node ${from}.`);
-    this.leading!.switchTo(successor.id);
+    this.leading!.switchover.begin(successor.id);
   }
 
   /** A newcomer repeats its request until our answer shows it in the state. */

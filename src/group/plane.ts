@@ -14,6 +14,7 @@ import { Discovery } from './discovery.js';
 import { GroupLinks } from './links.js';
 import { Member } from './member.js';
 import { Newcomer } from './newcomer.js';
+import { PeerNames } from './peer-names.js';
 import { decodeStanding, encodeStanding, type Holdings, type Standing } from './standing.js';
 import type { GroupSettings, GroupWorld, Identity } from './world.js';
 
@@ -36,6 +37,7 @@ export class GroupPlane {
   readonly #process: string;
   /** The ID of the controller's file that a newcomer will write. */
   #file: string;
+  readonly #names: PeerNames;
   #isLoaded = false;
   /** The last other name of this group that a node has sent. */
   #otherName: string | undefined;
@@ -57,6 +59,7 @@ export class GroupPlane {
       received: (link, bytes) => this.#received(link, bytes),
       closed: (link, how) => this.discovery.closed(link) || this.member?.node.closed(link, how),
     });
+    this.#names = new PeerNames(this.links, () => encodeStanding(this.#standing(false)));
     this.discovery = new Discovery(world, this.links, this.#process);
     this.phase = saved === null ? new Newcomer(world, this.discovery, former) : this.#member(saved);
   }
@@ -198,8 +201,15 @@ export class GroupPlane {
     const envelope = frameKind(bytes) === 'controller' ? decodeFrame(bytes) : null;
     if (standing !== null) this.#receivedStanding(link, standing);
     else if (envelope === null) this.links.invalidFrame(link);
-    else if ((envelope.group ?? this.world.settings.name) !== this.world.settings.name)
-      this.#refuseOtherGroup(link, envelope);
+    else this.#receivedEnvelope(link, envelope);
+  }
+
+  #receivedEnvelope(link: Link, envelope: Envelope): void {
+    const { name } = this.world.settings;
+    const isOurLog = envelope.cluster === this.member?.node.store.state.header.cluster;
+    const group = envelope.group ?? (isOurLog ? this.#names.of(link, envelope) : name);
+    if (group === null) this.links.abort(link);
+    else if (group !== name) this.#refuseOtherGroup(link, { ...envelope, group });
     else if (this.member !== null) this.member.received(link, envelope);
     else this.#answerAsNewcomer(link);
   }
@@ -226,6 +236,7 @@ export class GroupPlane {
   #receivedStanding(link: Link, theirs: Standing): void {
     const { member } = this;
     const peer = this.discovery.answered(link, theirs);
+    this.#names.heard(theirs);
     const isOurGroup = theirs.group === this.world.settings.name;
     if (isOurGroup && theirs.node.process !== this.#process) this.discovery.learnAddress(link);
     // A newcomer that has not loaded its data must not look empty.

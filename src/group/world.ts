@@ -14,7 +14,10 @@ export interface GroupSettings
 }
 
 export interface GroupWorld
-  extends Pick<ControllerWorld, 'now' | 'random' | 'log' | 'rewrite' | 'append' | 'users'> {
+  extends Pick<
+    ControllerWorld,
+    'now' | 'random' | 'log' | 'rewrite' | 'append' | 'users' | 'attemptConnection'
+  > {
   /** Unix time in ms. */
   unixNow(): number;
   readonly settings: GroupSettings;

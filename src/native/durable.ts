@@ -24,6 +24,8 @@ export interface DurableBinding {
   require(replicas: readonly ClientId[], copies: number): void;
   /** Closes the clients whose replies wait for a commit. */
   abandonReplies(): void;
+  /** After so many ms, a primary holds every reply that shows data; -1: never. */
+  setLease(ms: number): void;
   /** The ID of this replica's data in its acknowledgements; 0: none. */
   setCopyId(id: Uint64): void;
   setPrimaryAnnounces(announces: boolean): void;

@@ -86,6 +86,8 @@ export interface ReplicationBinding {
   replicas(): ReplicaInfo[];
   /** Also works for a client that has only sent REPLCONF so far. */
   describe(client: ClientId): ReplicaInfo | undefined;
+  /** The end of the backlog, up to this many bytes. */
+  tail(bytes: number): string;
   recordFrom(offset: number): void;
   stopRecording(): void;
   setOffset(offset: number): void;

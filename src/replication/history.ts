@@ -7,14 +7,30 @@
 import { randomBytes } from 'node:crypto';
 import type { Log } from '../base/log.js';
 import type { NativeServer } from '../native/addon.js';
+import type { Position } from './replica-types.js';
 
 /** The second ID when there is none. */
 export const NO_ID = '0'.repeat(40);
+
+const MAX_ANCESTORS = 8;
+const TAIL_BYTES = 32 * 1024;
+
+/** What a clean stop keeps, so that the nodes that stopped a little earlier need no full sync. */
+export interface Past {
+  /** The histories that this one continues, each up to its offset. */
+  readonly ancestors: readonly Position[];
+  /** The end of the log, in base64. */
+  readonly tail: string;
+}
 
 export class History {
   #id = newId();
   #secondId = NO_ID;
   #secondOffset = -1;
+  /** The histories before the second one. */
+  #earlier: readonly Position[] = [];
+  /** The end of the log before the last restart. */
+  #tail: { readonly bytes: string; readonly end: number } | null = null;
   readonly #native: NativeServer;
   readonly #log: Log;
 
@@ -42,6 +58,36 @@ export class History {
     return this.#native.replication.offset();
   }
 
+  get #ancestors(): readonly Position[] {
+    const second = { id: this.#secondId, offset: this.#secondOffset - 1 };
+    return second.id === NO_ID ? this.#earlier : [...this.#earlier, second].slice(-MAX_ANCESTORS);
+  }
+
+  /** Whether the data at this position are an earlier state of ours. */
+  descendsFrom({ id, offset }: Position): boolean {
+    return this.#ancestors.some((ancestor) => ancestor.id === id && offset <= ancestor.offset);
+  }
+
+  /** The log from this offset up to the last restart; '' if that is not kept. */
+  tailFrom(offset: number): string {
+    const tail = this.#tail;
+    const isKept = tail !== null && offset < tail.end && tail.end - offset <= tail.bytes.length;
+    return isKept ? tail.bytes.slice(offset - tail.end) : '';
+  }
+
+  get past(): Past {
+    const recent = this.#native.replication.tail(TAIL_BYTES);
+    const older = this.#tail?.end === this.offset - recent.length ? this.#tail.bytes : '';
+    const tail = Buffer.from((older + recent).slice(-TAIL_BYTES), 'latin1').toString('base64');
+    return { ancestors: this.#ancestors, tail };
+  }
+
+  /** `end`: the offset at which the server stopped. */
+  restore({ ancestors, tail }: Past, end: number): void {
+    this.#earlier = ancestors;
+    this.#tail = { bytes: Buffer.from(tail, 'base64').toString('latin1'), end };
+  }
+
   /** Starts a new history, with which no replica can continue. */
   renew(): void {
     this.#id = newId();
@@ -51,6 +97,8 @@ export class History {
   clearSecondId(): void {
     this.#secondId = NO_ID;
     this.#secondOffset = -1;
+    this.#earlier = [];
+    this.#tail = null;
   }
 
   /** Continues the history under a new ID, after a promotion. */
@@ -71,6 +119,7 @@ export class History {
 
   /** Continues the history under `id`, and keeps the current ID as the second one. */
   rename(id: string): void {
+    this.#earlier = this.#ancestors;
     this.#secondId = this.#id;
     // PSYNC names the first byte that the replica lacks.
     this.#secondOffset = this.offset + 1;

@@ -9,16 +9,21 @@ export interface PsyncRequest {
   offset: number;
 }
 
-/** Positions the client in the backlog and returns the number of bytes that follow, or logs why not and returns null. */
+/**
+ * Positions the client in the backlog, or logs why not and returns null. `tail` must be sent first, and `follows` counts it too.
+ * `isDurable`: a node of a durable shard may resume from further back than Valkey's two IDs and backlog reach.
+ */
 export function seekBacklog(
   { native, history, log }: { native: NativeServer; history: History; log: Log },
   client: number,
   name: string,
   { id, offset }: PsyncRequest,
-): number | null {
+  isDurable: boolean,
+): { tail: string; follows: number } | null {
   const same = id.toLowerCase() === history.id;
   const second = id.toLowerCase() === history.secondId;
-  if (!same && !(second && offset <= history.secondOffset)) {
+  const isAncestor = isDurable && history.descendsFrom({ id, offset: offset - 1 });
+  if (!same && !isAncestor && !(second && offset <= history.secondOffset)) {
     if (id[0] === '?') {
       log.notice(`Full resync requested by replica ${name}`);
     } else if (!second) {
@@ -35,7 +40,8 @@ export function seekBacklog(
     return null;
   }
   const state = native.replication.state();
-  const follows = state.recording ? native.replication.feedFrom(client, offset - 1) : -1;
+  const tail = isDurable ? history.tailFrom(offset - 1) : '';
+  const follows = state.recording ? native.replication.feedFrom(client, offset - 1 + tail.length) : -1;
   if (follows < 0) {
     const why = state.recording
       ? `Replica request was ${id}:${offset}, and I can only reply with the range [${state.firstOffset + 1}, ` +
@@ -50,5 +56,5 @@ export function seekBacklog(
     }
     return null;
   }
-  return follows;
+  return { tail, follows: tail.length + follows };
 }

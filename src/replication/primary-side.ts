@@ -187,10 +187,13 @@ export class PrimarySide {
   /** Returns false if the replica needs a full sync. */
   #tryPartialSync(client: number, link: ReplicaInfo, name: string, wanted: PsyncRequest): boolean {
     const { native, history, log } = this.#deps;
-    const follows = seekBacklog(this.#deps, client, name, wanted);
-    if (follows === null) return false;
+    const isDurable = this.#deps.config.bool('durable-replication') && link.nodeId !== '';
+    const found = seekBacklog(this.#deps, client, name, wanted, isDurable);
+    if (found === null) return false;
+    const { tail, follows } = found;
     native.replication.attach(client, false);
     native.replication.send(client, link.psync2 ? `+CONTINUE ${history.id}\r\n` : '+CONTINUE\r\n');
+    if (tail !== '') native.replication.send(client, tail);
     native.replication.setStage(client, link.rdbClientId > 0 ? 'bg-transfer' : 'online', false);
     if (link.rdbClientId > 0) this.waitingForPsync.onPsync(link.rdbClientId, name);
     log.notice(

@@ -2,7 +2,9 @@
  * What a node's data and data files are worth in an election (docs/internals/copy.md). The record changes only through
  * nextRecord(), which is pure. The controller's file stores it.
  */
+
 import { check } from '../base/check.js';
+import type { Past } from '../replication/history.js';
 
 /** Places data in their shard's history. */
 export interface Lineage {
@@ -40,6 +42,7 @@ export interface ResumePoint {
   readonly offset: number;
   /** The database that the replication log has selected there. */
   readonly db: number;
+  readonly past?: Past | undefined;
 }
 
 /** When the data files have every acknowledged write. */

@@ -51,6 +51,10 @@ export interface ReplicationPlane {
   require(clients: readonly number[], copies: number): void;
   /** Closes the clients whose replies wait for a commit. */
   abandonReplies(): void;
+  /** After so many ms, a primary holds every reply that shows data; null: never. */
+  setLease(ms: number | null): void;
+  /** Advances the log by a command that changes nothing, which the replicas acknowledge at once. */
+  requestAcks(): void;
 }
 
 export interface ShardCore extends Omit<ReplicationPlane, 'files' | 'follow'> {

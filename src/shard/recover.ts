@@ -75,8 +75,11 @@ function recognise(
   const known = files.known.find((one) => isSameFile(one, file.mark));
   if (known === undefined || (file.hasPlainTail && file.mark.length > known.length)) return null;
   if (known.holds !== null) return { copy: known.holds, resume: file.resume };
-  if (retention.kind === 'stopped')
-    return retention.seal === file.seal ? { copy, resume: file.resume ?? retention.resume } : null;
+  if (retention.kind === 'stopped') {
+    const { resume, seal } = retention;
+    const isSamePoint = file.resume?.id === resume?.id && file.resume?.offset === resume?.offset;
+    return seal === file.seal ? { copy, resume: isSamePoint ? resume : (file.resume ?? resume) } : null;
+  }
   return { copy: isWhole(file.mark, known, retention, boot) ? copy : asPartial(copy), resume: file.resume };
 }
 

@@ -83,3 +83,17 @@ test.each([
   expect(await primary.send('DBSIZE')).toBe(KEYS + 1);
   expect(history.faults('list', (await primary.send('LRANGE', 'list', 0, -1)) as string[])).toEqual([]);
 });
+
+test('a directory of release 0.3.0 does not join its group under another name', async () => {
+  const nodes = await groupNodes(3);
+  for (const node of nodes) node.program = `${process.env.KVASIR_RELEASE_0_3}/bin/kvasir-server`;
+  await formGroup(nodes);
+  const primary = await whole(nodes);
+  const copy = nodes.find((node) => node !== primary)!;
+  await copy.kill();
+  copy.program = undefined;
+  await copy.start(groupOptions([copy], ...AOF, '--failover-group', 'staging'));
+  await expect.poll(() => copy.log).toMatch(/has the files of a member, but calls the group "main"/);
+  expect((await copy.info()).group_state).not.toBe('ok');
+  expect((await primary.info()).durable_in_sync_replicas).toBe('1');
+});

@@ -28,8 +28,13 @@ void DurableBinding::require(const std::vector<uint64_t>& replicas, int64_t copi
 }
 
 void DurableBinding::abandon_replies() {
-  engine.held.abandon_all("this server has left its shard");
+  engine.held.abandon_all("this server no longer serves its shard");
   reactor.poller().wake();
+}
+
+void DurableBinding::set_lease(int64_t ms) {
+  engine.held.lease_ends_us = ms < 0 ? 0 : mono_us() + static_cast<uint64_t>(ms) * 1000;
+  if (engine.held.clients() > 0) reactor.poller().wake();
 }
 
 void DurableBinding::set_copy_id(uint64_t id) {

@@ -212,6 +212,7 @@ struct DurableBinding : BindingContext {
   void suspend();
   void require(const std::vector<uint64_t>& replicas, int64_t copies);
   void abandon_replies();
+  void set_lease(int64_t ms);
   void set_copy_id(uint64_t id);
   void set_primary_announces(bool announces);
   void set_max_hold_ms(int64_t value) { assign(engine.committer.max_hold_ms, value); }
@@ -611,6 +612,7 @@ struct ReplicationBinding : BindingContext {
   Number offset();
   std::vector<ReplicaInfo> replicas();
   std::optional<ReplicaInfo> describe(uint64_t client);
+  std::string tail(int64_t bytes);
   void record_from(int64_t offset);
   void stop_recording();
   void set_offset(int64_t offset);

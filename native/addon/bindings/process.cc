@@ -159,8 +159,8 @@ std::string ProcessBinding::execute(const Utf8& path, const std::vector<Utf8>& w
   argv.reserve(words.size() + 1);
   for (const Utf8& word : words) argv.push_back(const_cast<char*>(word.text.c_str()));
   argv.push_back(nullptr);
-  // Nothing but the standard streams is inherited.
-  for (int fd = 3; fd < 65536; fd++) ::close(fd);
+  // Nothing but the standard streams is inherited. Other threads use their descriptors until the exec.
+  for (int fd = 3; fd < 65536; fd++) fcntl(fd, F_SETFD, FD_CLOEXEC);
   // Node has marked the standard streams close-on-exec, so clear that flag.
   for (int fd = 0; fd < 3; fd++) fcntl(fd, F_SETFD, 0);
   execv(path.text.c_str(), argv.data());

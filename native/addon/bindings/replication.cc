@@ -78,6 +78,16 @@ std::optional<ReplicaInfo> ReplicationBinding::describe(uint64_t client) {
   return describe_replica(core.replication, *c);
 }
 
+std::string ReplicationBinding::tail(int64_t bytes) {
+  std::string text;
+  if (!core.replication.recording()) return text;
+  const int64_t length = std::min(bytes, core.replication.length());
+  const auto reader = core.replication.reader_from(core.replication.offset() - length);
+  for (iovec part{}; reader->pending() > 0 && reader->peek(&part, 1) == 1; reader->consume(part.iov_len))
+    text.append(static_cast<const char*>(part.iov_base), part.iov_len);
+  return text;
+}
+
 void ReplicationBinding::record_from(int64_t offset) {
   // A primary without a backlog has not recorded the offsets of its clients' latest writes.
   if (!core.is_replica()) core.replication.replaced_at = 0;

@@ -39,8 +39,8 @@ void ChangedKeys::mark(Slice key) {
 }
 
 void ChangedKeys::stamp() {
-  // A script, or a command that runs in slices, may log its changes only at its end.
-  if (core_.execution != nullptr || core_.busy != nullptr || core_.keyspace.hold().holder != nullptr) return;
+  // A script logs its changes only at its end.
+  if (core_.execution != nullptr || core_.busy != nullptr) return;
   const int64_t offset = core_.commits.last_write(core_.replication.offset());
   for (const uint32_t entry : marked_) offsets_[entry] = offset;
   marked_.clear();
@@ -49,7 +49,7 @@ void ChangedKeys::stamp() {
 
 bool ChangedKeys::are_committed(const Command& command, std::span<const Slice> argv) const {
   const int64_t committed = core_.commits.committed();
-  if (floor_ > committed || core_.keyspace.hold().holder != nullptr) return false;
+  if (floor_ > committed) return false;
   int64_t last_change = floor_;
   each_key(command, argv, [&](int index) {
     const auto [first, second] = change_entries_of(argv[static_cast<size_t>(index)]);

@@ -25,7 +25,8 @@ uint64_t output_end(const Client& c) { return c.net_out + c.out.bytes(); }
 }  // namespace
 
 bool HeldReplies::exposes_data(const Command& command, std::span<const Slice> argv) const {
-  if (command.has(Trait::kReadsOnlyKeys)) return !changed_keys.are_committed(command, argv);
+  if (command.has(Trait::kReadsOnlyKeys))
+    return lacks_lease(core_.mono_us) || !changed_keys.are_committed(command, argv);
   if ((command.flags & (kCmdWrite | kCmdReadonly)) != 0) return true;
   // The replies of PUBLISH and SPUBLISH are not held: Sentinel publishes and pings on the same connection,
   // and would treat a held reply as a failure.
@@ -43,13 +44,18 @@ void HeldReplies::examine(Client& c) {
   std::vector<HeldOutput::Part>& parts = c.held.parts;
   const uint64_t begin = std::max(c.held.examined, c.net_out);
   c.held.examined = output_end(c);
+  // The process may have stalled since the turn began, so this reads the clock.
+  const bool may_be_stale = lacks_lease(mono_us());
+  if (may_be_stale && c.last_command != nullptr && c.last_command->has(Trait::kReadsOnlyKeys))
+    c.flags.exposes_data = true;
   if (core_.holds_replies() && c.flags.exposes_data && !replicates(c) && begin < c.held.examined) {
     const int64_t offset =
         core_.busy != nullptr ? kUnresolved : commits.last_write(core_.replication.offset());
-    if (offset > (parts.empty() ? commits.committed() : parts.back().offset)) {
+    if (parts.empty() ? may_be_stale || offset > commits.committed() : offset > parts.back().offset) {
       if (parts.empty()) clients_.push_back(&c);
       parts.push_back({begin, offset, core_.mono_us});
       has_unresolved_ |= offset == kUnresolved;
+      awaits_lease_ |= may_be_stale;
     }
   }
   c.flags.exposes_data = false;
@@ -67,10 +73,12 @@ void HeldReplies::release() {
       if (last.offset == kUnresolved) last.offset = last_write;
     }
   }
-  if (!clients_.empty() && (resolves || committed != released_offset_ || committed >= last_write)) {
+  if (!clients_.empty() &&
+      (resolves || awaits_lease_ || committed != released_offset_ || committed >= last_write)) {
     const uint64_t now_us = mono_us();
+    awaits_lease_ = lacks_lease(now_us);
     std::erase_if(clients_, [&](Client* c) {
-      if (release_parts(*c, committed, now_us)) c->output_added();
+      if (!awaits_lease_ && release_parts(*c, committed, now_us)) c->output_added();
       return c->held.parts.empty();
     });
   }

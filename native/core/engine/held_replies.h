@@ -1,4 +1,5 @@
 // Holds back replies that expose data until the preceding writes are committed (state/commit_offsets.h).
+// They also wait while a primary has no lease (src/controller/node/lease.ts).
 // Output stays in the client's buffer, so the limits on client memory apply to it.
 #pragma once
 
@@ -47,8 +48,13 @@ class HeldReplies {
   [[nodiscard]] uint64_t bytes() const { return bytes_; }
   Stats stats;
   ChangedKeys changed_keys;
+  // From then on another node may have been elected; 0: never.
+  uint64_t lease_ends_us = 0;
 
  private:
+  [[nodiscard]] bool lacks_lease(uint64_t now_us) const {
+    return lease_ends_us != 0 && now_us >= lease_ends_us && core_.commits.enabled && !core_.is_replica();
+  }
   [[nodiscard]] bool has_uncommitted(const Client& c) const;
   [[nodiscard]] bool has_uncommitted_write(const Client& c) const;
   void examine(Client& c);
@@ -61,6 +67,7 @@ class HeldReplies {
   uint64_t bytes_ = 0;
   int64_t released_offset_ = -1;
   bool has_unresolved_ = false;  // a part has the offset kUnresolved
+  bool awaits_lease_ = false;    // a part may wait for the lease alone
   bool over_limit_ = false;
 };
 

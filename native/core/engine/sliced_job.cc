@@ -14,6 +14,7 @@ SlicedJob::SlicedJob(const Call& call, std::function<void(Reply&)> body)
   reply_.muted = c.reply.muted;
   if (call.execution.origin != Origin::kClient) return;
   client_ = &c;
+  exposes_data_ = c.flags.exposes_data;
   c.blocked = Blocked::kSlices;
   reply_.set_limit([this](size_t bytes) {
     if (client_ == nullptr) return false;
@@ -56,7 +57,7 @@ void SlicedJob::deliver_reply() {
   if (c.flags.output_dropped) return;
   c.output_backlog += out_.bytes();
   c.out.splice(out_);
-  if (core_.commits.enabled) c.flags.exposes_data = true;
+  if (exposes_data_) c.flags.exposes_data = true;
   // Tracks the keys again, because the tracking table may have dropped them while the command ran.
   const SavedRequest* const request = c.blocked_in();
   if (c.tracking != nullptr && request != nullptr && (c.last_command->flags & kCmdReadonly) != 0)

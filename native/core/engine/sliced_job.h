@@ -44,6 +44,7 @@ class SlicedJob {
   TimeSlice slice_;
   Fiber fiber_;
   uint64_t run_ns_ = 0;
+  bool exposes_data_ = false;  // decided when the command took effect
 };
 
 }  // namespace kvasir

@@ -3,7 +3,7 @@
 import { acceptable } from '../../base/announced.js';
 import { ControllerNode } from '../../controller/node/controller-node.js';
 import type { Saved } from '../../controller/node/saved.js';
-import { TICK } from '../../controller/node/timing.js';
+import { pulseInterval, TICK } from '../../controller/node/timing.js';
 import type { ControllerSettings, ControllerWorld, DataPlane } from '../../controller/node/world.js';
 import { durableStatus } from '../../controller/status.js';
 import { describeNotice, type Terms } from '../../controller/texts.js';
@@ -39,7 +39,9 @@ const CLUSTER_TERMS: Terms = {
 };
 
 /** What the controller needs of a server beyond what gossip does. */
-export interface ControllerHost extends Pick<ControllerWorld, 'rewrite' | 'append' | 'users'>, Turns {
+export interface ControllerHost
+  extends Pick<ControllerWorld, 'rewrite' | 'append' | 'users' | 'attemptConnection'>,
+    Turns {
   readonly data: DataPlane;
   /** The contents of the controller's file; null if there is none. */
   read(): Buffer | null;
@@ -62,6 +64,7 @@ export function controllerSettings(settings: TopologySettings): ControllerSettin
       noFailover: settings.replicaNoFailover,
       priority: settings.replicaPriority,
       ...(settings.sharesUsers && { sharesUsers: true }),
+      pulse: pulseInterval(settings.nodeTimeout),
       ...(settings.machine && { machine: settings.machine }),
     },
   };
@@ -127,6 +130,7 @@ export class ControllerTopology implements Topology {
       connect: (address, port) => this.links.connect(address, port),
       send: (link, envelope) => this.links.send(link as Link, envelope),
       close: (link) => this.links.close(link as Link),
+      attemptConnection: (address, port) => host.attemptConnection(address, port),
       rewrite: (saved) => host.rewrite(saved),
       append: (change, sync) => host.append(change, sync),
       stateChanged: (patch) => {

@@ -55,6 +55,7 @@ export type Change =
       readonly replicas: readonly Member[];
       /** Removed members become candidates, and candidates stay. Also set while a member that has stopped remains electable. */
       readonly belowMinimum: boolean;
+      readonly slow?: readonly string[] | undefined;
     }
   /** A new incarnation, before a full sync. */
   | { readonly type: 'renew'; readonly incarnation: number; readonly term: number }

@@ -64,7 +64,8 @@ export function setInSync(draft: Draft, sender: NodeRecord, change: ChangeOf<'se
   }
   const inSync = [sender.id, ...new Set(change.replicas.map(({ id }) => id))];
   const candidates = change.belowMinimum ? without(holdersOf(shard), ...inSync) : [];
-  draft.updateShard(shard.id, { inSync, candidates });
+  const { slow = [] } = change;
+  draft.updateShard(shard.id, { inSync, candidates, ...((slow.length > 0 || shard.slow) && { slow }) });
   return null;
 }
 

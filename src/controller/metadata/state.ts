@@ -27,6 +27,8 @@ export interface Description extends BusAddress {
   readonly machine?: string | undefined;
   /** It has shared-users on. */
   readonly sharesUsers?: boolean | undefined;
+  /** The interval of its pulses, in ms. Release 0.3 neither sends nor answers them. */
+  readonly pulse?: number | undefined;
 }
 
 /** `gone`: its process is known to be dead. `failed`: it has been silent for the node timeout. */
@@ -70,6 +72,8 @@ export interface ShardRecord {
   readonly inSync: readonly string[];
   /** Nodes that left `inSync` after the last commit. Each had every committed write, and can be elected if its files still do. */
   readonly candidates: readonly string[];
+  /** The replicas that left `inSync` early because they lagged. A primary without other members waits for them. */
+  readonly slow?: readonly string[] | undefined;
   readonly slots: Slots;
   /** Slots that an entry has given to another shard. The primary deletes their keys, and no others. */
   readonly ceded: Slots;
@@ -264,6 +268,13 @@ export function compareGenerations(a: Generation, b: Generation): number {
 /** The members of the in-sync set and the candidates: the nodes that have acknowledged every committed write. */
 export function holdersOf({ inSync, candidates }: ShardRecord): string[] {
   return [...inSync, ...candidates];
+}
+
+/** A primary exchanges pulses with each other holder. */
+export function pulsePartnersOf(shard: ShardRecord, node: string): string[] {
+  const holders = holdersOf(shard);
+  if (node === shard.primary) return holders.filter((id) => id !== node);
+  return holders.includes(node) ? [shard.primary] : [];
 }
 
 export function isLedBy(shard: ShardRecord, node: string): boolean {

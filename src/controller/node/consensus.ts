@@ -1,5 +1,6 @@
 /** Drives this node's Raft log: saves it, sends its messages, applies what is committed, and starts and ends the leader's duties. */
 import { nodeOfVoter } from '../metadata/state.js';
+import type { Hosts } from './hosts.js';
 import { Leader } from './leader.js';
 import type { MessageOf } from './messages.js';
 import type { Peers } from './peers.js';
@@ -20,6 +21,7 @@ export class Consensus {
     private readonly store: Store,
     private readonly session: Session,
     private readonly peers: Peers,
+    private readonly hosts: Hosts,
   ) {
     this.#startedAt = world.now();
   }
@@ -70,6 +72,14 @@ export class Consensus {
       if (node !== id) this.peers.send(node, { type: 'present' });
   }
 
+  /** Starts an election early if the leader's host is lost. */
+  watchLeader(): void {
+    const { raft, state } = this.store;
+    const leader =
+      raft.leader === null || raft.isLeader ? undefined : state.nodes.get(nodeOfVoter(raft.leader));
+    if (leader !== undefined && this.hosts.watch(leader, raft.leaderHeardAt) === 'lost') raft.leaderDied();
+  }
+
   /** The node is dead, or says that it does not lead. */
   notLeading(node: string): void {
     const { raft } = this.store;
@@ -101,7 +111,7 @@ export class Consensus {
     if (raft.isLeader && this.leader === null) {
       if (store.state.nodes.size > 1) world.log('notice', `Leading the controller in term ${raft.term}.`);
       const silentSince = Math.max(raft.leaderHeardAt, this.session.heardAt, this.#startedAt);
-      this.#leader = new Leader(world, store, peers, raft.term, silentSince);
+      this.#leader = new Leader(world, store, peers, this.hosts, raft.term, silentSince);
     }
   }
 

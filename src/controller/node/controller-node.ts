@@ -13,6 +13,7 @@ import type { RaftHost } from '../raft/types.js';
 import { CommandQueue } from './command-queue.js';
 import { Consensus } from './consensus.js';
 import { NodeDeparture } from './departure.js';
+import { Hosts } from './hosts.js';
 import { Meeting } from './meeting.js';
 import type { Envelope } from './messages.js';
 import { Moves } from './moves.js';
@@ -25,7 +26,7 @@ import { type Closing, Router } from './router.js';
 import type { Saved } from './saved.js';
 import { Session } from './session.js';
 import { Store } from './store.js';
-import { electionTimeout, TICK } from './timing.js';
+import { electionTimeout, pulseInterval, TICK } from './timing.js';
 import { UserSync } from './user-sync.js';
 import { Waits } from './waits.js';
 import type { Connection, ControllerWorld, Ending } from './world.js';
@@ -57,6 +58,7 @@ export class ControllerNode implements HostedNode {
   readonly #registration: Registration;
   readonly #consensus: Consensus;
   readonly #router: Router;
+  readonly #hosts: Hosts;
   readonly #replicaMigration: ReplicaMigration;
   /** The state changes only in settle(), so that the host never sees it differ from its views or the server's role. */
   readonly #events: (() => void)[] = [];
@@ -75,13 +77,14 @@ export class ControllerNode implements HostedNode {
     };
     const store = new Store(world, this.#raftHost(), process, saved);
     const peers = new Peers(world, store);
-    const session = new Session(world, store, peers);
-    const consensus = new Consensus(world, store, session, peers);
+    const hosts = new Hosts(world);
+    const session = new Session(world, store, peers, hosts);
+    const consensus = new Consensus(world, store, session, peers, hosts);
     const registration = new Registration(world, store, session);
-    const role = new Role(world, store, session);
+    const role = new Role(world, store, { session, peers, hosts });
     const commands = new CommandQueue(world, store, session);
     const meeting = new Meeting(world, store, session, peers, end);
-    const parts = { store, peers, session, consensus, registration, role, commands, meeting };
+    const parts = { store, peers, hosts, session, consensus, registration, role, commands, meeting };
     this.store = store;
     this.peers = peers;
     this.session = session;
@@ -94,6 +97,7 @@ export class ControllerNode implements HostedNode {
     this.waits = new Waits(world, parts);
     this.users = new UserSync(world, parts);
     this.#consensus = consensus;
+    this.#hosts = hosts;
     this.#registration = registration;
     this.#router = new Router(world, { ...parts, operations: this.operations, users: this.users }, end);
     this.#replicaMigration = new ReplicaMigration(world, store, role, commands);
@@ -105,6 +109,7 @@ export class ControllerNode implements HostedNode {
       now: () => world.now(),
       random: (below) => world.random(below),
       electionTimeout: () => electionTimeout(world.settings.nodeTimeout),
+      longestHeartbeat: () => pulseInterval(world.settings.nodeTimeout),
       mayCampaign: () => this.#consensus.mayCampaign,
     };
   }
@@ -147,7 +152,7 @@ export class ControllerNode implements HostedNode {
   get isServing(): boolean {
     const { stance } = this.role;
     if (this.meeting.isMerging || !this.store.isRegistered) return false;
-    if (stance.kind === 'primary') return stance.primary.hasLease;
+    if (stance.kind === 'primary') return stance.primary.lease.mayServe;
     return (
       stance.kind === 'replica' ||
       (stance.kind === 'waiting' && this.store.myShard!.primary !== this.store.id)
@@ -162,7 +167,8 @@ export class ControllerNode implements HostedNode {
     const isChanging =
       (stance.kind === 'primary' && stance.primary.isBusy) ||
       (stance.kind === 'replica' && stance.replica.isBusy);
-    if (role.leading?.pausesWrites || (role.leading?.keepsStoppedMembers && !this.isLeaving)) return URGENT;
+    if (role.leading?.switchover.pausesWrites || (role.leading?.keepsStoppedMembers && !this.isLeaving))
+      return URGENT;
     const isBusy = this.meeting.isBusy || this.operations.isBusy || this.users.isBusy;
     const isWatchful =
       !this.session.isAtRest ||
@@ -171,6 +177,7 @@ export class ControllerNode implements HostedNode {
     const dueAt = Math.min(
       store.raft.dueAt,
       this.session.dueAt,
+      this.#hosts.dueAt,
       role.leading?.dueAt ?? Number.POSITIVE_INFINITY,
       this.#consensus.leader?.dueAt ?? Number.POSITIVE_INFINITY,
       isBusy ? now + TICK : isWatchful ? this.#settledAt + WATCHFUL : Number.POSITIVE_INFINITY,
@@ -205,6 +212,7 @@ export class ControllerNode implements HostedNode {
   end(): void {
     this.role.end();
     this.users.end();
+    this.#hosts.end();
     this.operations.failAll(this.ending);
   }
 
@@ -225,6 +233,8 @@ export class ControllerNode implements HostedNode {
       this.#consensus.keepLinks();
       if (this.#registration.isLoaded) this.waits.update();
     }
+    if (this.#hosts.update()) this.#consensus.leader?.hurry();
+    this.#consensus.watchLeader();
     store.raft.tick();
     for (let round = 0; this.ending === null; round++) {
       check(round < MAX_ROUNDS, 'a node settles');
@@ -245,7 +255,7 @@ export class ControllerNode implements HostedNode {
     const { isLeaving, role, store } = this;
     const { isLoaded } = this.#registration;
     if (isLoaded) role.update(isLeaving);
-    this.session.update(isLoaded ? role.report : NO_REPORT);
+    this.session.update(isLoaded ? role.report : NO_REPORT, role.watchHosts());
     if (isLoaded) {
       this.#registration.update(isLeaving, this.operations.isTakingOver);
       if (!this.operations.isResetting) this.meeting.update();

@@ -29,7 +29,8 @@ export class NodeDeparture implements Departure {
     const [member] = leading?.inSyncReplicas ?? [];
     this.isStopping = true;
     // A replica that may not be promoted rules out only a failover that no operator has asked for.
-    if (failover && member !== undefined && leading!.successor === undefined) leading!.switchTo(member);
+    if (failover && member !== undefined && leading!.switchover.successor === undefined)
+      leading!.switchover.begin(member);
   }
 
   cancel(): void {
@@ -77,7 +78,9 @@ export class NodeDeparture implements Departure {
     const { leading } = this.role;
     return (
       leading !== null &&
-      (leading.isSwitching || leading.successor !== undefined || leading.expectsReplica('online'))
+      (leading.switchover.isPending ||
+        leading.switchover.successor !== undefined ||
+        leading.expectsReplica('online'))
     );
   }
 

@@ -18,6 +18,7 @@ import { decide } from '../metadata/rules.js';
 import { endTerm } from '../metadata/shard-rules.js';
 import { type ShardRecord, voterKey } from '../metadata/state.js';
 import { reviewUsers } from '../metadata/user-rules.js';
+import type { Hosts } from './hosts.js';
 import { Liveness } from './liveness.js';
 import type { Envelope, MessageOf } from './messages.js';
 import type { Peers } from './peers.js';
@@ -49,22 +50,24 @@ export class Leader {
     private readonly world: ControllerWorld,
     private readonly store: Store,
     peers: Peers,
+    hosts: Hosts,
     readonly term: number,
     silentSince: number,
   ) {
     this.#since = world.now();
     this.#subscribers = new Subscribers(store, peers);
-    this.liveness = new Liveness(world, store, peers, silentSince);
+    this.liveness = new Liveness(world, store, peers, hosts, silentSince);
     this.#voters = new VoterReview(world, store, peers, this.liveness);
   }
 
   heartbeat(connection: Connection, { from, process }: Envelope, message: MessageOf<'heartbeat'>): void {
     const mayEnd = this.store.state.nodes.get(from)?.description.durable === false;
-    if (this.liveness.heard(process, connection, message) || mayEnd) this.#hurry();
+    if (this.liveness.heard(process, connection, message) || mayEnd) this.hurry();
+    const confirmedAt = Math.max(0, Math.floor((message.sentAt ?? 0) - this.store.raft.majoritySilence));
     this.#subscribers.answer(
       connection,
       { node: from, process, index: message.index },
-      { offsets: this.#offsetsFor(from), deadlock: this.#deadlockFor(from) },
+      { offsets: this.#offsetsFor(from), deadlock: this.#deadlockFor(from), confirmedAt },
     );
   }
 
@@ -117,7 +120,7 @@ export class Leader {
   update(): void {
     const { raft, state } = this.store;
     const now = this.world.now();
-    if (this.#subscribers.update()) this.#hurry();
+    if (this.#subscribers.update()) this.hurry();
     if (!raft.isReady || state.index !== raft.lastIndex || state.header.successor !== null) return;
     if (now < this.#decidedAt + decisionInterval(state)) return;
     if (now >= this.#reviewAt || this.#requests.length > 0) {
@@ -130,7 +133,7 @@ export class Leader {
     this.#voters.update();
   }
 
-  #hurry(): void {
+  hurry(): void {
     this.#reviewAt = 0;
     this.#voters.hurry();
   }

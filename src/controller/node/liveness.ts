@@ -1,10 +1,11 @@
 /** The leader's knowledge of the other processes: their heartbeats and reports, and what answers at their addresses. */
 import type { Report } from '../metadata/election.js';
-import type { Health, NodeRecord } from '../metadata/state.js';
-import type { MessageOf } from './messages.js';
+import { type Health, type NodeRecord, pulsePartnersOf } from '../metadata/state.js';
+import type { Hosts } from './hosts.js';
+import type { MessageOf, Suspect } from './messages.js';
 import type { Peers } from './peers.js';
 import type { Store } from './store.js';
-import { failureTimeout, heartbeatInterval, searchInterval, TICK } from './timing.js';
+import { failureTimeout, heartbeatInterval, LEASE_PULSES, searchInterval, TICK } from './timing.js';
 import type { Connection, ControllerWorld } from './world.js';
 
 /** The time that nodes get to find a new leader, in ms, however long they have been silent. */
@@ -12,6 +13,7 @@ const GRACE = 2000;
 /** A node that has missed so many heartbeats is probed. */
 const LATE = 1.5;
 const LONGEST_REST = 1000;
+const NO_SUSPECTS: readonly Suspect[] = [];
 
 interface Process {
   heardAt: number;
@@ -22,6 +24,7 @@ interface Process {
   connection: Connection | null;
   /** Its own node timeout, from which its heartbeats and its lease derive; 0 if that is unknown. */
   timeout: number;
+  suspects: readonly Suspect[];
   probeAt: number;
   probes: number;
   isDead: boolean;
@@ -38,6 +41,7 @@ export class Liveness {
     private readonly world: ControllerWorld,
     private readonly store: Store,
     private readonly peers: Peers,
+    private readonly hosts: Hosts,
     silentSince: number,
   ) {
     const timeout = failureTimeout(world.settings.nodeTimeout);
@@ -46,17 +50,26 @@ export class Liveness {
   }
 
   /** Returns true if the heartbeat may allow a new decision. */
-  heard(id: string, connection: Connection, { report, index, timeout = 0 }: MessageOf<'heartbeat'>): boolean {
+  heard(
+    id: string,
+    connection: Connection,
+    { report, index, timeout = 0, suspects = NO_SUSPECTS }: MessageOf<'heartbeat'>,
+  ): boolean {
     const process = this.#of(id);
     const old = process.report;
     const wasLate = this.#isLate(process);
     const isNews =
-      wasLate || process.isDead || old?.stoppedIn !== report.stoppedIn || old.complete !== report.complete;
+      wasLate ||
+      process.isDead ||
+      old?.stoppedIn !== report.stoppedIn ||
+      old.complete !== report.complete ||
+      `${suspects}` !== `${process.suspects}`;
     Object.assign(process, {
       heardAt: this.world.now(),
       report,
       index,
       timeout,
+      suspects,
       connection,
       isDead: false,
       probes: 0,
@@ -117,6 +130,7 @@ export class Liveness {
     for (const { id, process: processId, description, health } of store.state.nodes.values()) {
       recorded.add(processId);
       const process = this.#of(processId);
+      if (!this.#isLate(process)) for (const [suspect] of process.suspects) this.#examine(suspect);
       if (processId === store.process) continue;
       if (!this.#isLate(process)) {
         this.#dueBy(this.#lateAt(process) + 1);
@@ -132,6 +146,25 @@ export class Liveness {
     }
     for (const [id, { connection }] of this.#processes)
       if (connection === null && !recorded.has(id)) this.#processes.delete(id);
+  }
+
+  /** A node is gone if its host is lost to us and to all its partners that report, and we have not just renewed its lease. */
+  #examine(id: string): void {
+    const { state } = this.store;
+    const node = state.nodes.get(id);
+    if (node?.health !== 'up' || node.process === this.store.process) return;
+    const process = this.#of(node.process);
+    if (process.isDead || this.hosts.watch(node, process.heardAt) !== 'lost') return;
+    this.#dueBy(this.world.now() + TICK);
+    const partners = pulsePartnersOf(state.shardOf(id)!, id)
+      .map((other) => state.nodes.get(other)!)
+      .filter((other) => this.isLive(other));
+    const hasLostIt = (other: NodeRecord) =>
+      this.#of(other.process).suspects.some(([suspect, verdict]) => suspect === id && verdict === 'lost');
+    const mayHaveLease = this.world.now() - process.heardAt <= LEASE_PULSES * node.description.pulse!;
+    if (mayHaveLease || partners.length === 0 || !partners.every(hasLostIt)) return;
+    this.world.log('warning', `The host of node ${id} accepts no connection. Marking the node as gone.`);
+    process.isDead = true;
   }
 
   #dueBy(time: number): void {
@@ -160,6 +193,7 @@ export class Liveness {
         index: 0,
         timeout: 0,
         connection: null,
+        suspects: NO_SUSPECTS,
         probeAt: 0,
         probes: 0,
         isDead: false,

@@ -13,6 +13,9 @@ import type {
 } from '../metadata/state.js';
 import type { RaftMessage } from '../raft/types.js';
 
+/** A node of the sender's shard whose host it probes, or has found lost. */
+export type Suspect = readonly [node: string, verdict: 'silent' | 'lost'];
+
 export type Message =
   /** `image` comes with a snapshot. */
   | { readonly type: 'raft'; readonly raft: RaftMessage<Patch>; readonly image: Image | null }
@@ -22,6 +25,9 @@ export type Message =
       readonly index: number;
       readonly report: Report;
       readonly timeout?: number | undefined;
+      /** On the sender's clock. */
+      readonly sentAt?: number | undefined;
+      readonly suspects?: readonly Suspect[] | undefined;
     }
   | { readonly type: 'request'; readonly change: Change }
   /** Committed entries, or the whole state. `offsets`: the replication offsets of some nodes, for CLUSTER SHARDS. */
@@ -32,12 +38,17 @@ export type Message =
       readonly offsets: readonly (readonly [node: string, offset: number])[];
       /** In the answer to a heartbeat: why the shard has no primary. */
       readonly deadlock?: Deadlock | undefined;
+      /** In the answer to a heartbeat: when the leader last had a majority, on the receiver's clock. */
+      readonly confirmedAt?: number | undefined;
     }
   | { readonly type: 'redirect'; readonly leader: string | null }
   /** Precedes a redirect. After a change of all addresses, the voters find each other through any node that knows them. */
   | { readonly type: 'moved'; readonly voters: readonly Contact[] }
   /** To a voter that names a leader which the sender cannot reach. The voter passes it on, to be made the leader. */
   | { readonly type: 'cut-off'; readonly leader: string }
+  /** From a primary to its electable nodes. Those that still follow it send the time back. */
+  | { readonly type: 'pulse'; readonly sentAt: number }
+  | { readonly type: 'echo'; readonly sentAt: number }
   /** From the leader to a silent node's address. The envelope of `present` tells which process is there. */
   | { readonly type: 'probe' }
   | { readonly type: 'present' }

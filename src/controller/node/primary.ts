@@ -1,26 +1,20 @@
-/** A primary during one term: it keeps the shard's in-sync set, tells the core which replicas to wait for, and hands the role over. */
+/** A primary during one term: it keeps the shard's in-sync set, tells the core which replicas to wait for, and holds the lease. */
 
 import { check } from '../../base/check.js';
 import { contains, type Slots } from '../../base/slots.js';
 import { ackTimeout, type InSyncPolicy, InSyncSet, NO_CLIENT } from '../../replication/in-sync-set.js';
 import type { ReplicaConnection } from '../../shard/core.js';
 import type { Member } from '../metadata/changes.js';
-import type { NodeRecord, ShardRecord } from '../metadata/state.js';
-import type { Session } from './session.js';
+import type { ShardRecord } from '../metadata/state.js';
+import { type Contacts, Lease, LONGEST_ACK_GAP } from './lease.js';
 import { SlowReplicas, type WatchedReplica } from './slow-replicas.js';
 import { StoppedMembers } from './stopped-members.js';
 import type { Store } from './store.js';
+import { Switchover } from './switchover.js';
 import type { ControllerWorld } from './world.js';
 
 /** A replica normally reconnects within a second. One that stays away for longer than this, in ms, leaves the set early. */
 const RECONNECT_TIMEOUT = 2000;
-/** An idle replica acknowledges once a second, and its silence is counted in whole seconds. */
-const SHORTEST_LEASE = 2500;
-/** How long a switch waits for the other members, once its target has the whole log, in ms. */
-const SWITCH_PATIENCE = 50;
-/** How long a primary that stops waits for its successor to answer before it tries another, in ms. */
-const ANSWER_PATIENCE = 300;
-const RETRY_SWITCH = 1000;
 /** How long the first commit of a term waits for a member that is stopping, which stays electable only if it takes part. */
 const FIRST_COMMIT_PATIENCE = 100;
 const TERMS_PER_INCARNATION = 2 ** 20;
@@ -37,33 +31,19 @@ function memberOf(key: string): Member {
   return { id: id!, incarnation: Number(incarnation) };
 }
 
-interface Switch {
-  readonly to: string;
-  readonly since: number;
-  readonly until: number;
-  /** The end of the log when it began. */
-  readonly offset: number;
-  /** The target has been running since then. In an idle shard, a frozen replica has the whole log too. */
-  target: 'unasked' | 'asked' | 'running';
-  pausedAt: number | null;
-}
-
 export class Primary {
+  readonly switchover: Switchover;
+  readonly lease: Lease;
   readonly #inSync: InSyncSet;
   /** The shard's version in our last request, while that can still be accepted. */
   #askedAt: number | null = null;
   #recorded: readonly string[];
-  #candidates: readonly string[] = [];
   /** The connections of replicas that have acknowledged in this term, by node. */
   #links = new Map<string, ReplicaConnection>();
   #ceded = '';
   #slots: Slots;
-  #switch: Switch | null = null;
-  #switchNotBefore = 0;
-  /** The last target of a switch, if it has not answered. */
-  #silent: string | null = null;
   readonly #stopped = new StoppedMembers();
-  readonly #slow = new SlowReplicas();
+  readonly #slow: SlowReplicas;
   /** How often a replica has left the in-sync set in this term. */
   removals = 0;
   readonly #began: { readonly at: number; readonly offset: number };
@@ -73,8 +53,12 @@ export class Primary {
   constructor(
     private readonly world: ControllerWorld,
     private readonly store: Store,
-    private readonly session: Session,
+    private readonly contacts: Contacts,
   ) {
+    const { nodes, slow = [] } = store.myShard!;
+    this.switchover = new Switchover(world, store, contacts.session, this);
+    this.lease = new Lease(world, contacts);
+    this.#slow = new SlowReplicas(this.#keys(slow.filter((id) => nodes.includes(id))));
     this.#recorded = this.#others(store.myShard!);
     this.#slots = store.myShard!.slots;
     this.#began = { at: world.now(), offset: world.data.offset() };
@@ -93,25 +77,17 @@ export class Primary {
   }
 
   get dueAt(): number {
-    return this.#slow.dueAt;
+    return Math.min(this.#slow.dueAt, this.lease.dueAt);
   }
 
   get isBelowMinimum(): boolean {
     return this.#recorded.length < this.world.settings.minReplicas;
   }
 
-  get isSwitching(): boolean {
-    return this.#switch !== null;
-  }
-
-  get pausesWrites(): boolean {
-    return (this.#switch?.pausedAt ?? null) !== null;
-  }
-
   /** Whether writers or a replica wait for update(). */
   get isBusy(): boolean {
     return (
-      this.isSwitching ||
+      this.switchover.isPending ||
       this.#awaitsFirstCommit ||
       this.#inSync.joining.length > 0 ||
       this.#links.size < this.#recorded.length
@@ -122,18 +98,6 @@ export class Primary {
   get isAtRest(): boolean {
     const { committed, lastWrite } = this.world.data.progress();
     return committed >= lastWrite;
-  }
-
-  /** False once another node may have been elected without our knowledge. */
-  get hasLease(): boolean {
-    const lease = Math.max(this.world.settings.nodeTimeout, SHORTEST_LEASE);
-    if (this.world.now() - this.session.heardAt <= lease) return true;
-    const electable = [
-      ...this.#recorded,
-      ...this.#candidates,
-      ...this.#inSync.members.map((key) => memberOf(key).id),
-    ];
-    return electable.every((id) => (this.#links.get(id)?.silentMs ?? Number.POSITIVE_INFINITY) <= lease);
   }
 
   isCommitted(offset: number): boolean {
@@ -152,59 +116,25 @@ export class Primary {
         return false;
       const connection = connections.findLast(({ nodeId }) => nodeId === other);
       return stage === 'online'
-        ? connection?.online && connection.silentMs < SHORTEST_LEASE
+        ? connection?.online && connection.silentMs < LONGEST_ACK_GAP
         : connection === undefined;
     });
   }
 
-  switchTo(to: string, timeout = this.world.settings.manualFailoverTimeout): void {
-    const since = this.world.now();
-    if (this.#switch?.to === to) return;
-    const offset = this.world.data.offset();
-    this.#switch = { to, since, until: since + timeout, offset, target: 'unasked', pausedAt: null };
-  }
-
-  answered(node: string): void {
-    if (this.#silent === node) this.#silent = null;
-    if (this.#switch?.to === node) this.#switch.target = 'running';
-  }
-
-  /** A replica outside the in-sync set joins it when a switch needs it. */
-  isLinked(node: string): boolean {
-    return this.#links.has(node);
-  }
-
-  /** A request that has been sent may still be accepted. */
-  abortSwitch(): void {
-    this.#switch = null;
+  linkOf(node: string): ReplicaConnection | undefined {
+    return this.#links.get(node);
   }
 
   update(shard: ShardRecord, isLeaving: boolean): void {
     this.#updateSet(shard, isLeaving);
     this.#deleteCededKeys(shard);
-    // A target that has begun to stop too will never take over.
-    if (this.store.state.nodes.get(this.#switch?.to ?? '')?.description.leaving) this.#switch = null;
-    if (this.#switch?.target === 'asked' && this.world.now() - this.#switch.since > ANSWER_PATIENCE)
-      this.#silent = this.#switch.to;
-    const needsTarget =
-      this.#switch === null || (this.#switch.target === 'asked' && this.#switch.to === this.#silent);
-    if (isLeaving && needsTarget && this.world.now() >= this.#switchNotBefore) {
-      const successor = this.successor;
-      if (successor !== undefined) this.switchTo(successor.id);
-    }
-    this.#proceedSwitch(shard);
-  }
-
-  /** The member that should take over when this node leaves. */
-  get successor(): NodeRecord | undefined {
-    return this.inSyncReplicas
-      .flatMap((id) => this.store.state.nodes.get(id) ?? [])
-      .filter(({ health, description }) => health === 'up' && !description.leaving && !description.noFailover)
-      .sort(
-        (a, b) =>
-          Number(a.id === this.#silent) - Number(b.id === this.#silent) ||
-          a.description.priority - b.description.priority,
-      )[0];
+    this.switchover.update(shard, isLeaving);
+    const asked = this.#inSync.members.map((key) => memberOf(key).id);
+    const electable = new Set([...this.#recorded, ...shard.candidates, ...asked]);
+    this.lease.update(
+      [...electable].flatMap((id) => this.store.state.nodes.get(id) ?? []),
+      this.#links,
+    );
   }
 
   #deleteCededKeys({ slots, ceded }: ShardRecord): void {
@@ -254,7 +184,6 @@ export class Primary {
     const others = this.#others(shard);
     this.#logChanges(others);
     this.#recorded = others;
-    this.#candidates = shard.candidates;
     const recorded = this.#keys(others);
     if (this.#askedAt !== shard.version) {
       // No request of ours can be accepted any more, so only the recorded members can be elected.
@@ -270,27 +199,33 @@ export class Primary {
     if (this.#askedAt !== null || wanted.join() !== recorded.join() || (hasCandidates && !keepsCandidates)) {
       const { id, version } = shard;
       this.#askedAt = version;
-      this.session.ask({
+      this.contacts.session.ask({
         type: 'set-in-sync',
         shard: id,
         version,
         replicas: wanted.map(memberOf),
         belowMinimum: keepsCandidates,
+        slow: this.#slow.onProbation.map((key) => memberOf(key).id),
       });
     }
 
     const { required } = this.#inSync;
     check(required.length >= others.length, 'a primary waits for every member');
-    if (required.length === 0) {
-      // A replica that was removed early gets the time that it would have had as the last member.
-      const isOwed = (key: string) =>
-        world.now() - (this.#slow.neededSince(key) ?? -Infinity) < policy.timeout && !policy.isGone(key);
-      required.push(...links.filter(({ key }) => isOwed(key)).map(({ client }) => client));
-    }
+    if (required.length === 0) required.push(...this.#owedClients(policy));
     // Below the minimum the core commits nothing anyway, and it closes the writers that wait.
     const isBlocked = hasCandidates || others.length < settings.minReplicas;
     if (isBlocked && required.length >= settings.minReplicas) required.push(NO_CLIENT);
     data.require(required, Math.min(this.#inSync.copies, others.length));
+  }
+
+  /** A replica that was removed early gets the time that it would have had as the last member. */
+  #owedClients(policy: InSyncPolicy): number[] {
+    return this.#slow.onProbation.flatMap((key) => {
+      const link = this.#links.get(memberOf(key).id);
+      const waited = this.world.now() - (this.#slow.neededSince(key) ?? -Infinity);
+      const isOwed = waited < (link === undefined ? policy.reconnectTimeout : policy.timeout);
+      return isOwed && !policy.isGone(key) ? [link?.client ?? NO_CLIENT] : [];
+    });
   }
 
   #watched(shard: ShardRecord, isLeaving: boolean): WatchedReplica[] {
@@ -301,9 +236,7 @@ export class Primary {
         const node = this.store.state.nodes.get(id)!;
         const key = keyOf(node);
         const state = members.includes(key) ? 'member' : joining.includes(key) ? 'joining' : 'outside';
-        const isWanted =
-          (id === this.#switch?.to && this.#switch.target === 'running') ||
-          (isLeaving && this.successor === undefined);
+        const isWanted = this.switchover.needs(id) || (isLeaving && this.switchover.successor === undefined);
         return { key, node, state, ackOffset: this.#links.get(id)?.ackOffset ?? null, isWanted };
       });
   }
@@ -324,12 +257,13 @@ export class Primary {
         if (node?.shard !== shard.id || node.incarnation !== incarnation) return true;
         if (this.#slow.excluded.has(key)) return true;
         if (node.description.leaving) return !this.#awaitsFirstCommit;
+        if (node.health !== 'up' && this.contacts.hosts.verdictOn(node) === 'lost') return true;
         const link = this.#links.get(id);
-        if (link !== undefined) return node.health === 'failed' && link.silentMs >= SHORTEST_LEASE;
+        if (link !== undefined) return node.health === 'failed' && link.silentMs >= LONGEST_ACK_GAP;
         return node.health !== 'up' || connections.some(({ nodeId, online }) => nodeId === id && !online);
       },
       // Without a majority, a new member could not be removed again.
-      mayJoin: () => this.session.isConnected,
+      mayJoin: () => this.contacts.session.isConnected,
     };
   }
 
@@ -339,42 +273,5 @@ export class Primary {
     const removed = this.#recorded.filter((id) => !members.includes(id));
     for (const id of removed) this.world.log('warning', `Replica ${id} is no longer in sync.`);
     this.removals += removed.length;
-  }
-
-  #checkTarget(pending: Switch): void {
-    if (pending.target === 'unasked') {
-      pending.target = 'asked';
-      this.session.probe(pending.to);
-    }
-    const link = this.#links.get(pending.to);
-    if (link === undefined) return;
-    // The probe may be lost. Silence is counted in whole seconds.
-    const hasAcknowledged =
-      link.ackOffset > pending.offset || this.world.now() - pending.since > link.silentMs + 1000;
-    if (hasAcknowledged) this.answered(pending.to);
-  }
-
-  /** The entry may be accepted after we have given up. That loses nothing, because it needs the target to be a member. */
-  #proceedSwitch({ id, term }: ShardRecord): void {
-    const { world } = this;
-    const pending = this.#switch;
-    if (pending === null) return;
-    const now = world.now();
-    const link = this.inSyncReplicas.includes(pending.to) ? this.#links.get(pending.to) : undefined;
-    this.#checkTarget(pending);
-    if (now >= pending.until) {
-      world.log('warning', 'Manual failover timed out.');
-      this.#switch = null;
-      this.#switchNotBefore = now + RETRY_SWITCH;
-    } else if (link === undefined || pending.target !== 'running' || !this.session.isConnected) {
-      pending.pausedAt = null;
-    } else if (pending.pausedAt === null) {
-      // The role pauses writes after this call. Until then the offset may still move.
-      pending.pausedAt = now;
-    } else if (link.ackOffset >= world.data.offset()) {
-      const { committed, lastWrite } = world.data.progress();
-      if (committed >= lastWrite || now - pending.pausedAt >= SWITCH_PATIENCE)
-        this.session.ask({ type: 'switch', shard: id, term, to: pending.to });
-    }
   }
 }

@@ -2,11 +2,12 @@
 
 import { NO_RANK, rankOf } from '../../shard/copy.js';
 import type { Report } from '../metadata/election.js';
-import { holdersOf, isLedBy, type ShardRecord } from '../metadata/state.js';
+import { holdersOf, isLedBy, pulsePartnersOf, type ShardRecord } from '../metadata/state.js';
+import type { Contacts } from './lease.js';
+import type { Suspect } from './messages.js';
 import type { Exclusion } from './notices.js';
 import { Primary } from './primary.js';
 import { Replica } from './replica.js';
-import type { Session } from './session.js';
 import type { Store } from './store.js';
 import type { ControllerWorld } from './world.js';
 
@@ -36,7 +37,7 @@ export class Role {
   constructor(
     private readonly world: ControllerWorld,
     private readonly store: Store,
-    private readonly session: Session,
+    private readonly contacts: Contacts,
   ) {}
 
   /** Null unless this node is its shard's primary. */
@@ -50,6 +51,18 @@ export class Role {
     const stoppedIn = this.stance.kind === 'waiting' ? this.stance.term : 0;
     const counts = local.copy.shard === myself?.shard && !data.hasDiverged();
     return { stoppedIn, ...(counts ? rankOf(local.copy, data.offset()) : NO_RANK) };
+  }
+
+  /** Watches the hosts with which this node exchanges pulses, and returns those that the leader should hear of. */
+  watchHosts(): Suspect[] {
+    const { id, myShard, state } = this.store;
+    if (!myShard?.led || (this.stance.kind !== 'primary' && this.stance.kind !== 'replica')) return [];
+    const suspects: Suspect[] = [];
+    for (const other of pulsePartnersOf(myShard, id)) {
+      const verdict = this.contacts.hosts.watch(state.nodes.get(other)!);
+      if (verdict !== 'alive') suspects.push([other, verdict]);
+    }
+    return suspects;
   }
 
   /** Called once the data are loaded. */
@@ -82,7 +95,8 @@ export class Role {
     }
     const { leading, stance } = this;
     this.#pause(
-      stance.kind === 'waiting' || (leading !== null && (leading.pausesWrites || !store.copy.mayAppend)),
+      stance.kind === 'waiting' ||
+        (leading !== null && (leading.switchover.pausesWrites || !store.copy.mayAppend)),
     );
   }
 
@@ -114,6 +128,7 @@ export class Role {
   /** The host replaces this node. */
   end(): void {
     this.#pause(false);
+    this.world.data.setLease(null);
     this.world.data.stopAcknowledging();
   }
 
@@ -155,18 +170,22 @@ export class Role {
     data.detach();
     // The operator must be able to look at the keys and to delete them.
     data.abandonReplies();
+    data.setLease(null);
     data.require([], 0);
   }
 
   #begin(key: string, shard: ShardRecord): void {
-    const { session, store, world } = this;
+    const { contacts, store, world } = this;
     this.#change(key);
     this.hasBegun = true;
     const { id, primary, term } = shard;
     if (primary !== store.id) {
       world.report({ type: 'became-replica', shard: id, term, primary });
       world.data.detach();
-      this.stance = { kind: 'replica', replica: new Replica(world, store, session, primary, id, term) };
+      this.stance = {
+        kind: 'replica',
+        replica: new Replica(world, store, contacts.session, primary, id, term),
+      };
       return;
     }
     world.report({ type: 'became-primary', shard: id, term });
@@ -181,7 +200,7 @@ export class Role {
       lineage: { shard: id, term, since: world.data.offset() },
       hasFlushed: flush,
     });
-    this.stance = { kind: 'primary', primary: new Primary(world, store, session) };
+    this.stance = { kind: 'primary', primary: new Primary(world, store, contacts) };
   }
 
   #warnIfStranded(shard: ShardRecord): void {

@@ -1,6 +1,7 @@
 /** Passes each message, and the end of each connection, to the parts of the node that it concerns. */
 import { compareGenerations, type Image, nodeOfVoter } from '../metadata/state.js';
 import type { Consensus } from './consensus.js';
+import type { Hosts } from './hosts.js';
 import type { Meeting } from './meeting.js';
 import type { Envelope } from './messages.js';
 import type { Operations } from './operations.js';
@@ -19,6 +20,7 @@ export type Closing = 'refused' | 'failed' | 'ended';
 interface Parts {
   readonly store: Store;
   readonly peers: Peers;
+  readonly hosts: Hosts;
   readonly session: Session;
   readonly consensus: Consensus;
   readonly registration: Registration;
@@ -65,6 +67,10 @@ export class Router {
     }
     peers.heard(connection, envelope);
     if (this.parts.users.refuses(envelope)) return;
+    // A node may lead the controller before its new process is recorded.
+    const isLeading =
+      message.type === 'update' || (message.type === 'raft' && message.raft.body.type === 'append');
+    this.parts.hosts.heard((isLeading && store.state.nodes.get(from)?.process) || envelope.process);
     if (to !== '' && to !== store.id) {
       peers.reply(connection, { type: 'present' });
       return;
@@ -102,7 +108,7 @@ export class Router {
       case 'present':
         if (store.state.nodes.get(from)?.process !== process) consensus.leader?.vacated(from);
         else consensus.leader?.answered(from);
-        this.parts.role.leading?.answered(from);
+        this.parts.role.leading?.switchover.answered(from);
         return true;
       case 'gossip': {
         const address = peers.destinationOf(connection)?.address;
@@ -151,6 +157,13 @@ export class Router {
         else if (session.isConnected && session.leader === message.leader)
           peers.send(message.leader, message);
         break;
+      case 'pulse':
+        if (role.stance.kind === 'replica' && role.stance.replica.primary === from)
+          peers.reply(connection, { type: 'echo', sentAt: message.sentAt });
+        break;
+      case 'echo':
+        role.leading?.lease.echoed(from, message.sentAt);
+        break;
       case 'probe':
         peers.reply(connection, { type: 'present' });
         if (from !== store.id) session.suggest(from);
@@ -158,8 +171,8 @@ export class Router {
       case 'switch-to-me':
         if (role.stance.kind === 'primary' && store.myShard?.nodes.includes(from)) {
           this.world.log('notice', `Manual failover requested by replica ${from}.`);
-          role.stance.primary.switchTo(from);
-          role.stance.primary.answered(from);
+          role.stance.primary.switchover.begin(from);
+          role.stance.primary.switchover.answered(from);
         }
         break;
       case 'want-users':

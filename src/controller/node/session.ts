@@ -2,7 +2,8 @@
 import type { Change } from '../metadata/changes.js';
 import { type Deadlock, lacksPrimary, type Report } from '../metadata/election.js';
 import { nodeOfVoter } from '../metadata/state.js';
-import type { MessageOf } from './messages.js';
+import type { Hosts } from './hosts.js';
+import type { MessageOf, Suspect } from './messages.js';
 import type { Peers } from './peers.js';
 import type { Store } from './store.js';
 import { answerTimeout, electionTimeout, heartbeatInterval, RETRY, searchInterval, TICK } from './timing.js';
@@ -10,12 +11,16 @@ import type { Connection, ControllerWorld } from './world.js';
 
 /** Every so many attempts to find the leader ask any node, because the voters that we know may be long gone. */
 const ASK_ANY_NODE = 4;
+/** How long other nodes must name a leader whose host we cannot reach, before we say that we are cut off. In ms. */
+const CUT_OFF_AFTER = 1000;
 
 export class Session {
   /** The node that we take for the leader. */
   leader: string | null = null;
   /** When a leader last answered. */
   heardAt = Number.NEGATIVE_INFINITY;
+  /** When a leader with a majority last knew that this process runs. */
+  confirmedAt = Number.NEGATIVE_INFINITY;
   /** The replication offsets that the leader has passed on, by node. */
   offsets: ReadonlyMap<string, number> = new Map();
   #deadlock: Deadlock | undefined;
@@ -25,6 +30,7 @@ export class Session {
   #attempts = 0;
   /** The leader that has left our last heartbeats unanswered. */
   #unreachable: string | null = null;
+  #lostLeaderNamedAt: number | null = null;
   #reported = '';
   /** When another node last named a leader, and the nodes that have since named none or were not running. */
   #leaderNamedAt: number;
@@ -36,6 +42,7 @@ export class Session {
     private readonly world: ControllerWorld,
     private readonly store: Store,
     private readonly peers: Peers,
+    private readonly hosts: Hosts,
   ) {
     this.#leaderNamedAt = world.now();
   }
@@ -107,12 +114,17 @@ export class Session {
     this.#heartbeatAt = this.#attempts = 0;
   }
 
+  /** Asks the leader for a later `confirmedAt`. */
+  renew(): void {
+    if (this.isConnected) this.#heartbeatAt = 0;
+  }
+
   /** Takes a hint from another node, unless our leader answers. */
   suggest(leader: string): void {
     if (!this.isConnected || this.#isOverdue(RETRY)) this.follow(leader);
   }
 
-  update(report: Report): void {
+  update(report: Report, suspects: readonly Suspect[]): void {
     const { store, world } = this;
     const now = world.now();
     const { nodeTimeout } = world.settings;
@@ -121,25 +133,33 @@ export class Session {
       this.#leaderNamedAt = now;
       this.follow(null);
     }
+    if (this.#isLost(this.leader)) this.follow(null);
     if (store.raft.leader !== null) this.follow(nodeOfVoter(store.raft.leader));
     for (const [key, { at }] of this.#requests) if (now - at > 2 * RETRY) this.#requests.delete(key);
 
     const index = world.settings.description.durable ? 0 : store.state.index;
-    const news = `${report.stoppedIn} ${report.complete} ${store.isRegistered} ${index}`;
+    const news = `${report.stoppedIn} ${report.complete} ${store.isRegistered} ${index} ${suspects}`;
     if (now < this.#heartbeatAt && (news === this.#reported || this.leader === null)) return;
     this.#reported = news;
     const to = this.leader ?? this.#nextContact();
     if (this.leader !== null) this.#askedAt ??= now;
     const searchPause = searchInterval(store.state, this.#attempts);
     this.#heartbeatAt = now + (this.isConnected ? heartbeatInterval(nodeTimeout) : searchPause);
-    if (to !== undefined)
-      this.peers.send(to, { type: 'heartbeat', index: store.state.index, report, timeout: nodeTimeout });
+    if (to === undefined) return;
+    this.peers.send(to, {
+      type: 'heartbeat',
+      index: store.state.index,
+      report,
+      timeout: nodeTimeout,
+      sentAt: Math.floor(now),
+      ...(suspects.length > 0 && { suspects }),
+    });
   }
 
   received(
     connection: Connection,
     from: string,
-    { entries, image, offsets, deadlock }: MessageOf<'update'>,
+    { entries, image, offsets, deadlock, confirmedAt }: MessageOf<'update'>,
   ): void {
     const { store, world } = this;
     if (image !== null) store.advanceTo(image);
@@ -152,13 +172,15 @@ export class Session {
     if (this.leader === null) this.follow(from);
     if (from !== this.leader) return;
     this.#isAnswered = true;
-    this.#askedAt = this.#unreachable = null;
+    this.#askedAt = this.#unreachable = this.#lostLeaderNamedAt = null;
     this.#attempts = 0;
     this.heardAt = world.now();
     this.#leaderNamed();
     if (offsets.length === 0) return;
     this.offsets = new Map(offsets);
     this.#deadlock = deadlock;
+    // A leader of release 0.3 gives no time, and replaces a primary only after the node timeout.
+    this.confirmedAt = Math.max(this.confirmedAt, Math.min(confirmedAt ?? Infinity, this.heardAt));
   }
 
   redirected(from: string, leader: string | null): void {
@@ -167,7 +189,13 @@ export class Session {
     else this.#leaderNamed();
     // We may be a copy of the sole voter, and must keep asking often enough to know that it still leads.
     if (leader === this.store.id) this.#attempts = 0;
-    if (leader !== null && leader === this.#unreachable) this.peers.send(from, { type: 'cut-off', leader });
+    const now = this.world.now();
+    const isLost = this.#isLost(leader);
+    if (isLost) this.#lostLeaderNamedAt ??= now;
+    const isCutOff =
+      leader === this.#unreachable || (isLost && now - this.#lostLeaderNamedAt! > CUT_OFF_AFTER);
+    if (leader !== null && isCutOff) this.peers.send(from, { type: 'cut-off', leader });
+    if (isLost) return;
     // Our state is older than the leader's membership, so it has no address for it.
     if (leader !== null && !this.store.state.nodes.has(leader)) this.peers.send(from, { type: 'want-state' });
     // Two nodes that name each other must not be asked in a tight loop.
@@ -195,6 +223,12 @@ export class Session {
   /** After a stall of this process, the answer may be waiting to be read. */
   excuseSilence(): void {
     if (this.#askedAt !== null) this.#askedAt = this.world.now();
+  }
+
+  /** Keeps a lost host watched, and starts no watch. */
+  #isLost(id: string | null): boolean {
+    const node = this.store.state.nodes.get(id ?? '');
+    return node !== undefined && this.hosts.verdictOn(node) === 'lost' && this.hosts.watch(node) === 'lost';
   }
 
   #leaderNamed(): void {

@@ -43,6 +43,17 @@ export class SlowReplicas {
   #watches = new Map<string, Watch>();
   #updatedAt = 0;
 
+  /** `removed`: the keys of those that an earlier primary has removed early. */
+  constructor(removed: readonly string[]) {
+    for (const key of removed)
+      this.#watches.set(key, { mark: -1, lag: 0, probation: { until: 0, neededSince: null } });
+  }
+
+  /** The keys of those that were removed early. */
+  get onProbation(): string[] {
+    return [...this.#watches].filter(([, { probation }]) => probation !== null).map(([key]) => key);
+  }
+
   /** How far the replica is behind the quickest one, in ms. */
   lagOf(key: string): number {
     return this.#watches.get(key)?.lag ?? 0;
@@ -87,9 +98,10 @@ export class SlowReplicas {
         if (isSlow) this.excluded.add(key);
       }
       const { probation } = watch;
-      if (probation === null || ackOffset === null) continue;
-      if (watch.lag >= CALM * limit) probation.until = until;
+      if (probation === null) continue;
       probation.neededSince = isSpare() ? null : (probation.neededSince ?? now);
+      if (ackOffset === null) continue;
+      if (watch.lag >= CALM * limit) probation.until = until;
       if (probation.neededSince === null && now < probation.until) this.excluded.add(key);
       const isTiming = watch.mark >= 0 && watch.lag < limit;
       this.dueAt = Math.min(this.dueAt, now + (isTiming ? limit / 4 : limit / 2));

@@ -9,7 +9,7 @@ import type { Store } from './store.js';
 import { isLarge } from './timing.js';
 import type { Connection } from './world.js';
 
-type News = Pick<MessageOf<'update'>, 'offsets' | 'deadlock'>;
+type News = Pick<MessageOf<'update'>, 'offsets' | 'deadlock' | 'confirmedAt'>;
 
 interface Subscriber {
   readonly node: string;

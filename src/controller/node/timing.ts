@@ -49,3 +49,14 @@ export function searchInterval(state: Metadata, attempts: number): number {
   const backoff = Math.min(TICK * (1 + Math.floor(attempts / 10)), 1000);
   return Math.max(backoff, Math.min(state.nodes.size, 2000));
 }
+
+/** Between a primary's pulses to its members. It is the unit of the times below, and grows with a timeout above the default. */
+export function pulseInterval(nodeTimeout: number): number {
+  return clamp(nodeTimeout / 60, 250, 3_600_000);
+}
+
+/** In pulses: the silence after which a node's host is probed, and how long it has to accept a connection. */
+export const SILENT_PULSES = 2;
+export const PROBE_PULSES = 6;
+/** In pulses. A lease ends before its primary can be found lost. */
+export const LEASE_PULSES = SILENT_PULSES + PROBE_PULSES - 1;

@@ -30,6 +30,13 @@ export interface Connection {
   readonly localIp: string;
 }
 
+/** A TCP connection that carries nothing. */
+export interface ConnectionAttempt {
+  /** Also true if it failed for a local reason, which says nothing about the far host. */
+  readonly isAccepted: boolean;
+  close(): void;
+}
+
 export interface DataPlane extends ReplicationPlane {
   /** Whether a promotion deletes a foreign copy. In a group that is a copy of the group's data, which no sync has confirmed. */
   readonly flushesForeignCopy: boolean;
@@ -69,6 +76,7 @@ export interface ControllerWorld {
   /** Messages leave after the next settle(). */
   send(connection: Connection, envelope: Envelope): void;
   close(connection: Connection): void;
+  attemptConnection(host: string, port: number): ConnectionAttempt;
 
   /** Replaces the node's file atomically and durably. Returns false on failure. */
   rewrite(saved: Saved): boolean;

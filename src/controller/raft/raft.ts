@@ -119,6 +119,12 @@ export class Raft<Data> {
     return follower === undefined ? 0 : this.host.now() - follower.heardAt;
   }
 
+  /** As the leader: for how long no majority has answered. */
+  get majoritySilence(): number {
+    const silences = this.voters.map((key) => this.silenceOf(key)).sort((a, b) => a - b);
+    return silences[Math.floor(silences.length / 2)] ?? 0;
+  }
+
   /** When tick() next has work. */
   get dueAt(): number {
     if (this.#role.name === 'leader')
@@ -347,7 +353,7 @@ export class Raft<Data> {
       return;
     }
     if (role.transfer !== null && now >= role.transfer.until) role.transfer = null;
-    role.heartbeatAt = now + timeout / HEARTBEATS_PER_TIMEOUT;
+    role.heartbeatAt = now + Math.min(timeout / HEARTBEATS_PER_TIMEOUT, this.host.longestHeartbeat());
     for (const key of role.followers.keys()) this.#replicate(role, key);
   }
 

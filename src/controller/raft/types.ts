@@ -74,5 +74,7 @@ export interface RaftHost {
   random(below: number): number;
   /** A follower campaigns after one to two times this much silence, in ms. */
   electionTimeout(): number;
+  /** The longest interval of the leader's heartbeats, in ms. */
+  longestHeartbeat(): number;
   mayCampaign(): boolean;
 }

@@ -1,7 +1,14 @@
 /** What a group's directories count for after a stop, a crash or an upgrade. */
 import { cpSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { GroupNode, groupNodes, groupOptions, settled, startGroup } from '../../support/group.js';
+import {
+  GroupNode,
+  groupNodes,
+  groupOptions,
+  primaryAmong,
+  settled,
+  startGroup,
+} from '../../support/group.js';
 
 const AOF = ['--appendonly', 'yes'];
 const LOSS = /No copy with all acknowledged writes/;
@@ -52,4 +59,21 @@ test('a directory does not start under the name of another group', async () => {
   await node.kill('SIGTERM');
   await expect(node.start([...node.options, '--failover-group', 'staging'])).rejects.toThrow();
   expect(node.log).toMatch(/belongs to the group main, not staging/);
+});
+
+test.each([
+  ['an AOF', AOF],
+  ['RDB files', ['--save', '3600 1']],
+])('nodes with %s that stop at different offsets and terms need no full sync', async (_, options) => {
+  const nodes = await startGroup(3, ...options);
+  const [first, ...others] = nodes as [GroupNode, GroupNode, GroupNode];
+  expect(await first.send('INCR', 'a')).toBe(1);
+  await first.kill('SIGTERM');
+  expect(await (await primaryAmong(others)).send('INCR', 'a')).toBe(2);
+  await Promise.all(others.map((node) => node.kill('SIGTERM')));
+  await Promise.all(nodes.map((node) => node.start()));
+  for (const node of await settled(nodes)) {
+    expect(await node.send('GET', 'a')).toBe('2');
+    expect(node.process!.log).not.toMatch(/Full resync/);
+  }
 });

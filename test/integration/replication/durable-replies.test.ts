@@ -143,6 +143,20 @@ describe('durable-replication outside a cluster', () => {
     }
   });
 
+  test('a read that runs in slices waits only for its own key', async () => {
+    const { server, admin, stall, resume } = await shard(1, '--command-slice-threshold', '100');
+    const elements = Array.from({ length: 2000 }, (_, i) => `${i}`);
+    for (const key of ['quiet', 'trimmed']) await admin.send('RPUSH', key, ...elements, 'last');
+    stall();
+    const removed = (await server.connect()).send('LREM', 'trimmed', 0, 'last');
+    await shows(admin, 'durable_held_clients', 1);
+    expect(await admin.send('LRANGE', 'quiet', 0, -2)).toEqual(elements);
+    const read = (await server.connect()).send('LRANGE', 'trimmed', 0, -1);
+    await shows(admin, 'durable_held_clients', 2);
+    resume();
+    expect(await Promise.all([removed, read])).toEqual([1, elements]);
+  });
+
   test('clients that have closed while their replies are held do not fill maxclients', async () => {
     const { server, admin, stall } = await shard(1, '--maxclients', '6');
     stall();

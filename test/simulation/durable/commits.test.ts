@@ -147,7 +147,7 @@ describe('a planned failover', () => {
     const reply = simulation.ledger.send(primary, SLOT, 'append');
     primary.server.deliver(() => {
       const { stance } = primary.node.role;
-      if (stance.kind === 'primary') stance.primary.switchTo(replica.id);
+      if (stance.kind === 'primary') stance.primary.switchover.begin(replica.id);
     });
     simulation.run(500);
     simulation.network.heal();

@@ -58,6 +58,8 @@ export class SimReplication {
   fullSyncs = 0;
   committed = -1;
   lastWrite = 0;
+  /** The last offset at which every key counts as changed. */
+  allChangedAt = 0;
   /** Null while commits are suspended. */
   required: readonly number[] | null = null;
   #second = { id: '', offset: -1 };
@@ -123,7 +125,7 @@ export class SimReplication {
   suspend(): void {
     this.required = null;
     this.committed = Math.min(this.committed, this.offset - 1);
-    this.lastWrite = this.offset;
+    this.lastWrite = this.allChangedAt = this.offset;
   }
 
   /** Ends a turn. `logged`: the offset up to which the AOF is written. */

@@ -1,6 +1,8 @@
 /** Runs the random scenario for a range of seeds: `npm run test:durable -- [group] FIRST [LAST]`. A single seed prints its log. */
+
 import { GroupScenario } from './group-scenario.js';
 import { Scenario } from './scenario.js';
+import { runSingleFault } from './single-fault.js';
 
 const isGroup = process.argv[2] === 'group';
 const [first = 1, last = first] = process.argv.slice(isGroup ? 3 : 2).map(Number);
@@ -12,6 +14,7 @@ for (let seed = first; seed <= last; seed++) {
   let failure: Error | null = null;
   try {
     const result = scenario.run();
+    runSingleFault(isGroup ? 'group' : 'cluster', seed);
     acknowledged += result.acknowledged;
     for (const [fault, count] of Object.entries(result.faults)) totals[fault] = (totals[fault] ?? 0) + count;
   } catch (error) {

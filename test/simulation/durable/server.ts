@@ -48,6 +48,7 @@ export class SimServer implements Endpoint {
   /** As a replica, it has failed to apply a write. */
   hasDiverged = false;
   isMapStale = true;
+  leaseEndsAt = Infinity;
   /** The slots of the last import that has refused flushes. */
   unflushable: readonly number[] = [];
   readonly files = new SimFiles(this);
@@ -59,6 +60,8 @@ export class SimServer implements Endpoint {
   #frozen: (() => void)[] | null = null;
   #outbox: [Socket, unknown][] = [];
   #logged = 0;
+  /** The offset of the last change of each slot (native/core/engine/changed_keys.h). */
+  readonly #changedAt = new Map<number, number>();
   readonly #sweeping = new Set<number>();
   #postponed: Request[] = [];
   #held: { request: Request; list: readonly number[]; offset: number }[] = [];
@@ -211,7 +214,8 @@ export class SimServer implements Endpoint {
     if (this.files.flush()) this.#logged = replication.offset;
     replication.persisted(this.#logged, simulation.settings.minReplicas);
     this.#held = this.#held.filter(({ request, list, offset }) => {
-      if (offset > replication.committed) return this.now - request.sentAt < MAX_HOLD;
+      if (offset > replication.committed || this.now >= this.leaseEndsAt)
+        return this.now - request.sentAt < MAX_HOLD;
       request.answer(list);
       return false;
     });
@@ -282,7 +286,8 @@ export class SimServer implements Endpoint {
       if (!this.files.canWrite) return;
       this.write({ kind: 'append', slot, value });
     }
-    this.#held.push({ request, list: this.lists.get(slot) ?? [], offset: this.replication.lastWrite });
+    const offset = Math.max(this.replication.allChangedAt, this.#changedAt.get(slot) ?? 0);
+    this.#held.push({ request, list: this.lists.get(slot) ?? [], offset });
   }
 
   abandonReplies(): void {
@@ -292,6 +297,8 @@ export class SimServer implements Endpoint {
   write(change: Change): void {
     applyTo(this.lists, change);
     this.replication.record(change);
+    if ('slot' in change) this.#changedAt.set(change.slot, this.replication.offset);
+    else if (change.kind !== 'ping') this.replication.allChangedAt = this.replication.offset;
     this.files.append(change, this.replication.offset);
     this.#migration.written(change);
   }
@@ -330,6 +337,7 @@ export class SimServer implements Endpoint {
 
   load({ lists, imports }: Snapshot): void {
     this.migrations.replaced();
+    this.#changedAt.clear();
     this.lists.clear();
     for (const [slot, values] of lists) this.lists.set(slot, values);
     this.migrations.adopt(imports);

@@ -64,6 +64,18 @@ test('a write waits for the removed replica when the other one has died', () => 
   expect(commits(simulation, primary, 3000)).toBe(true);
 });
 
+test('a successor waits for the replica that its predecessor has removed early', () => {
+  const { simulation, groups, primary, replica } = cluster(3, 2, { nodeTimeout: 15_000 });
+  const other = groups[0]![2]!;
+  depose(simulation, primary, replica, other);
+  stall(replica, 2000);
+  expect(commits(simulation, primary, 150)).toBe(true);
+  primary.crash();
+  simulation.until('the failover', () => other.stance === 'primary');
+  expect(commits(simulation, other, 500)).toBe(false);
+  expect(commits(simulation, other, 2000)).toBe(true);
+});
+
 test('the removed replica can be the target of a switch', () => {
   const { simulation, slow, waits } = shard();
   stall(slow, 300);
@@ -116,7 +128,7 @@ test('a leader with a lower node timeout fails no healthy node', () => {
 
 test('an idle primary that stops does not hand over to a frozen replica', () => {
   const { simulation, primary, slow, other } = shard();
-  const frozen = simulation.hostOf(primary.node.role.leading!.successor!.id);
+  const frozen = simulation.hostOf(primary.node.role.leading!.switchover.successor!.id);
   frozen.server.freeze();
   primary.stop();
   simulation.until('the switch', () => (frozen === slow ? other : slow).stance === 'primary', 1000);

@@ -27,6 +27,7 @@ export interface Machine {
 
 const FIN = Symbol('fin');
 const SYN_RETRY = 1000;
+const RETRANSMIT = 200;
 
 export class Socket {
   handler!: SocketHandler;
@@ -101,6 +102,9 @@ export class Network {
   /** Addresses that get no new connections, as behind a firewall. They can still open their own. */
   readonly firewalled = new Set<string>();
   maxDelay = 2;
+  /** The share of packets that have to be sent again. */
+  loss = 0;
+  attempts = 0;
   readonly #cuts = new Set<string>();
 
   constructor(
@@ -109,7 +113,9 @@ export class Network {
   ) {}
 
   delay(): number {
-    return this.random.between(0.1, this.maxDelay);
+    let delay = this.random.between(0.1, this.maxDelay);
+    for (let timeout = RETRANSMIT; this.#losesPacket(); timeout *= 2) delay += timeout;
+    return delay;
   }
 
   /** In one direction. */
@@ -129,14 +135,32 @@ export class Network {
     for (const socket of stalled) socket.flush();
   }
 
+  /** The kernel accepts for a frozen process too. */
+  attemptConnection(from: string, ip: string) {
+    const attempt = { isAccepted: false, close: () => {} };
+    this.attempts++;
+    this.clock.after(this.delay() + this.delay(), () => {
+      attempt.isAccepted =
+        !this.#blocks(from, ip) && Boolean(this.machines.get(ip)?.process) && !this.#losesPacket();
+    });
+    return attempt;
+  }
+
+  #blocks(from: string, ip: string): boolean {
+    return this.firewalled.has(ip) || this.isCut(from, ip) || this.isCut(ip, from);
+  }
+
+  #losesPacket(): boolean {
+    return this.loss > 0 && this.random.chance(this.loss);
+  }
+
   connect(from: Endpoint, ip: string, port: number, handler: SocketHandler): Socket {
     const socket = new Socket(this, from, ip);
     socket.handler = handler;
     const syn = () => {
       const machine = this.machines.get(ip);
       if (socket.isClosed) return;
-      const isCut = this.firewalled.has(ip) || this.isCut(from.ip, ip) || this.isCut(ip, from.ip);
-      if (!machine?.isPowered || isCut) {
+      if (!machine?.isPowered || this.#blocks(from.ip, ip)) {
         this.clock.after(SYN_RETRY, syn);
         return;
       }

@@ -133,6 +133,10 @@ export function simulatedCore(server: SimServer): ShardCore {
       replication.required = clients;
     },
     abandonReplies: () => server.abandonReplies(),
+    setLease: (ms) => {
+      server.leaseEndsAt = server.now + (ms ?? Infinity);
+    },
+    requestAcks: () => server.isPaused || replication.record({ kind: 'ping' }),
   };
 }
 
@@ -157,6 +161,7 @@ export function planeHost(server: SimServer): PlaneHost {
   return {
     data: dataPlane(server),
     users: server.users,
+    attemptConnection: (ip) => server.simulation.network.attemptConnection(server.ip, ip),
     read: () => file.read(),
     rewrite: (saved) => file.rewrite(saved),
     append: (change, sync) => file.append(change, sync),

@@ -2,6 +2,7 @@
  * A cluster round: one run of a cluster through several episodes (periods of faults under load). After each
  * episode, the data are read (a checkpoint) and compared with the replies that the clients have recorded.
  */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Random } from '../../interop/differential/random.js';
 import { Finding } from '../walk/process.js';
@@ -11,9 +12,10 @@ import { Faults, Inconclusive } from './faults.js';
 import { describeCounts, type Loss, noCounts, type SlotData } from './history.js';
 import { JobQueue, QUEUE_NAME, QUEUE_PREFIX, type Verdicts } from './job-queue.js';
 import type { RoundResult } from './launch.js';
-import { drawPlan, type RoundSettings } from './plan.js';
+import { drawPlan, isDurable, type RoundSettings } from './plan.js';
 import { Searches } from './searches.js';
 import { type Checkpoint, settle, type View } from './settle.js';
+import { runSingleFault } from './single-fault.js';
 import { Workload } from './workload.js';
 
 /** The workloads' hash tags. Each shard initially owns two of them. */
@@ -93,6 +95,10 @@ export class ClusterRound {
     this.#queue = new JobQueue(cluster, this.#counts, await slotOf(QUEUE_NAME));
     if (this.settings.mode !== 'valkey') this.#searches = new Searches(cluster, this.#workloads[0]!.database);
     this.#checkpoint = await this.#settle();
+    if (isDurable(this.settings.mode)) {
+      await runSingleFault(cluster, this.#random, this.#random.pick(this.#checkpoint.view.primaries));
+      this.#checkpoint = await this.#settle();
+    }
     this.#queue.open();
     do {
       await this.#runEpisode(new Random(faultSeed, this.#episodes));

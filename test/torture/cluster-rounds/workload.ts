@@ -151,7 +151,7 @@ export class Workload {
   }
 
   /**
-   * Runs three clients until `stop`: a writer on the owner's host, a writer that reaches every node, and a
+   * Runs four clients until `stop`: a writer and a reader on the owner's host, a writer that reaches every node, and a
    * consumer at a random location.
    */
   async run(owner: Node, stop: AbortSignal): Promise<void> {
@@ -166,6 +166,7 @@ export class Workload {
     };
     await Promise.all([
       repeat(owner, (client) => this.#operate(client)),
+      repeat(owner, (client) => this.#readKey(client)),
       repeat(undefined, (client) => this.#operate(client)),
       repeat(random.pick([undefined, owner, random.pick(cluster.nodes)]), (client) => this.#pop(client)),
     ]);
@@ -253,6 +254,16 @@ export class Workload {
         `${this.tag}: ${client.node.name} shows half a transfer: the balances are ${balances}`,
       );
     this.history.sightings.push({ ...result.witness, start, values });
+  }
+
+  /** Unlike a transaction, this read is answered at once if its key has no uncommitted change. */
+  async #readKey(client: Client): Promise<void> {
+    const start = Math.max(0, this.#length - READ_LENGTH);
+    const result = await client.send([['LRANGE', this.#log, start, -1]], false);
+    this.#note(`key read from ${start}`, result);
+    if (result.outcome !== 'acknowledged') return;
+    this.counts.reads++;
+    this.history.sightings.push({ ...result.witness, start, values: result.reply as string[] });
   }
 
   async #change(client: Client, what: string, commands: readonly Command[]): Promise<Result> {

@@ -61,6 +61,7 @@ export class RaftGroup {
       now: () => this.now,
       random: () => 0,
       electionTimeout: () => ELECTION_TIMEOUT,
+      longestHeartbeat: () => Infinity,
       mayCampaign: () => this.mayCampaign,
     };
     this.#servers.set(key, new Raft(key, saved, host));

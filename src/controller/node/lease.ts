@@ -1,0 +1,104 @@
+/**
+ * The time for which a primary knows that no other node has been elected. It sends pulses to the electable nodes, whose echoes
+ * extend the lease. While one is silent, the leader extends it instead. The lease bounds stale reads; no write depends on it.
+ */
+import type { ReplicaConnection } from '../../shard/core.js';
+import type { NodeRecord } from '../metadata/state.js';
+import type { Hosts } from './hosts.js';
+import type { Peers } from './peers.js';
+import type { Session } from './session.js';
+import { LEASE_PULSES, pulseInterval, SILENT_PULSES } from './timing.js';
+import type { ControllerWorld } from './world.js';
+
+/** An idle replica acknowledges once a second, and its silence is counted in whole seconds. In ms. */
+export const LONGEST_ACK_GAP = 2500;
+/** How long after its lease a primary that reaches nobody keeps its clients, in pulses. A new leader may be on its way. */
+const ISOLATED_PULSES = 5;
+
+/** A node's means to reach the others. */
+export interface Contacts {
+  readonly session: Session;
+  readonly peers: Peers;
+  readonly hosts: Hosts;
+}
+
+interface Follower {
+  /** It still followed this primary at that time. */
+  confirmedAt: number;
+  /** An acknowledgement beyond `offset` confirms the time `at`. */
+  mark: { readonly offset: number; readonly at: number } | null;
+}
+
+export class Lease {
+  /** False once clients should look for another primary. */
+  mayServe = true;
+  dueAt = Infinity;
+  readonly #followers = new Map<string, Follower>();
+  #endsAt: number | null = null;
+  #pulseAt = 0;
+
+  constructor(
+    private readonly world: ControllerWorld,
+    private readonly contacts: Contacts,
+  ) {}
+
+  echoed(node: string, sentAt: number): void {
+    const follower = this.#followers.get(node);
+    if (follower !== undefined && sentAt <= this.world.now())
+      follower.confirmedAt = Math.max(follower.confirmedAt, sentAt);
+  }
+
+  update(electable: readonly NodeRecord[], links: ReadonlyMap<string, ReplicaConnection>): void {
+    const { hosts, session } = this.contacts;
+    const { data, settings } = this.world;
+    const now = this.world.now();
+    const pulse = pulseInterval(settings.nodeTimeout);
+    // A node of release 0.3 reports no lost host, so it is elected only after the node timeout.
+    const nodes = electable.filter(({ description }) => description.pulse !== undefined);
+    this.#track(nodes, links, now);
+    if (now >= this.#pulseAt && nodes.length > 0) this.#sendPulses(links, now, pulse);
+    this.dueAt = nodes.length > 0 ? this.#pulseAt : Infinity;
+
+    const rivals = nodes.filter(({ description }) => !description.noFailover);
+    const confirmedAt = Math.min(...rivals.map(({ id }) => this.#followers.get(id)!.confirmedAt));
+    const endsAt = Math.max(confirmedAt, session.confirmedAt) + LEASE_PULSES * pulse;
+    if (endsAt !== this.#endsAt) data.setLease(endsAt === Infinity ? null : Math.max(0, endsAt - now));
+    this.#endsAt = endsAt;
+
+    const isIsolated =
+      now >= endsAt + ISOLATED_PULSES * pulse && nodes.every((node) => hosts.verdictOn(node) === 'lost');
+    const timeout = Math.max(settings.nodeTimeout, LONGEST_ACK_GAP);
+    const isTimedOut =
+      now - session.heardAt > timeout &&
+      electable.some(({ id }) => (links.get(id)?.silentMs ?? Infinity) > timeout);
+    if (isIsolated && this.mayServe) data.abandonReplies();
+    this.mayServe = !isIsolated && !isTimedOut;
+  }
+
+  #track(nodes: readonly NodeRecord[], links: ReadonlyMap<string, ReplicaConnection>, now: number): void {
+    for (const { id } of nodes)
+      if (!this.#followers.has(id)) this.#followers.set(id, { confirmedAt: now, mark: null });
+    for (const [id, follower] of this.#followers) {
+      if (!nodes.some((node) => node.id === id)) this.#followers.delete(id);
+      if (follower.mark === null || (links.get(id)?.ackOffset ?? -1) <= follower.mark.offset) continue;
+      this.echoed(id, follower.mark.at);
+      follower.mark = null;
+    }
+  }
+
+  #sendPulses(links: ReadonlyMap<string, ReplicaConnection>, now: number, pulse: number): void {
+    const { peers, session } = this.contacts;
+    const { data } = this.world;
+    this.#pulseAt = now + pulse;
+    for (const [id, follower] of this.#followers) {
+      peers.send(id, { type: 'pulse', sentAt: Math.floor(now) });
+      if (now - follower.confirmedAt <= SILENT_PULSES * pulse) continue;
+      if (now - session.confirmedAt > pulse) session.renew();
+      // Replication may work while the bus does not.
+      if (follower.mark !== null || !links.has(id) || now - session.confirmedAt <= SILENT_PULSES * pulse)
+        continue;
+      follower.mark = { offset: data.offset(), at: now };
+      data.requestAcks();
+    }
+  }
+}

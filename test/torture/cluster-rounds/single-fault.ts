@@ -1,0 +1,106 @@
+/**
+ * One fault in a healthy durable shard with the default node timeout. Writes must resume within a bound, and a primary that is
+ * cut off must not show the removal of a key that its successor still has.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Random } from '../../interop/differential/random.js';
+import { type RespArgument, RespClient, type RespValue } from '../../support/resp-client.js';
+import { Finding } from '../walk/process.js';
+import { BARRIER_KEYS, type Cluster, type Node } from './cluster.js';
+import { PORT, partition } from './network.js';
+
+const DEFAULT_NODE_TIMEOUT = 15_000;
+/** Added to each target, in ms, because the nodes may share a few cores. The sum stays far below the node timeout. */
+const ALLOWANCE = 2000;
+const TARGETS = { 'frozen replica': 150, 'lost replica': 3000, 'lost primary': 3000 };
+
+type Command = RespArgument[];
+
+/** Eviction comes last, because it takes every key that has a TTL. */
+const REMOVALS: Record<string, (key: string) => Command[]> = {
+  expiry: (key) => [['PEXPIRE', key, 1]],
+  transaction: (key) => [['MULTI'], ['DEL', key], ['EXEC']],
+  script: (key) => [['EVAL', "return redis.call('DEL', KEYS[1])", 1, key]],
+  eviction: () => [['CONFIG', 'SET', 'maxmemory-policy', 'volatile-random', 'maxmemory', 1]],
+};
+
+/** The last reply; undefined if the connection ends first. */
+async function ask({ address }: Node, ...commands: Command[]): Promise<RespValue | undefined> {
+  const client = await RespClient.connect({ host: address, port: PORT, timeoutMs: 2 * DEFAULT_NODE_TIMEOUT });
+  const replies = await client.pipeline(commands).catch(() => []);
+  client.close();
+  return replies.at(-1);
+}
+
+/** Returns the node that has acknowledged a write, and how long that took. */
+async function awaitWrite(
+  nodes: readonly Node[],
+  key: string,
+): Promise<{ node: Node | undefined; ms: number }> {
+  const began = Date.now();
+  for (; Date.now() - began < 2 * DEFAULT_NODE_TIMEOUT; await sleep(20))
+    for (const node of nodes)
+      if ((await ask(node, ['SET', key, 1])) === 'OK') return { node, ms: Date.now() - began };
+  return { node: undefined, ms: Date.now() - began };
+}
+
+/** Returns the reads that follow the removals. */
+async function removeKeys(
+  primary: Node,
+  prefix: string,
+): Promise<[string, Promise<RespValue | undefined>][]> {
+  const reads: [string, Promise<RespValue | undefined>][] = [];
+  for (const [name, commands] of Object.entries(REMOVALS)) {
+    void ask(primary, ...commands(prefix + name));
+    await sleep(50);
+    reads.push([prefix + name, ask(primary, ['GET', prefix + name])]);
+  }
+  await sleep(50);
+  await ask(primary, ['CONFIG', 'SET', 'maxmemory-policy', 'noeviction', 'maxmemory', 0]);
+  return reads;
+}
+
+export async function runSingleFault(cluster: Cluster, random: Random, primary: Node): Promise<void> {
+  const setTimeouts = (ms: number) =>
+    Promise.all(cluster.nodes.map((node) => ask(node, ['CONFIG', 'SET', 'cluster-node-timeout', ms])));
+  const prefix = `${BARRIER_KEYS[primary.shard]}-`;
+  const keys = Object.keys(REMOVALS).map((name) => prefix + name);
+  const shard = cluster.shard(primary.shard).filter(({ isWitness }) => !isWitness);
+  await setTimeouts(DEFAULT_NODE_TIMEOUT);
+  for (const key of keys) await ask(primary, ['SET', key, 'kept', 'EX', 3600]);
+  const info = `${await ask(primary, ['INFO'])}`;
+  const replicas = shard.filter((node) => node !== primary);
+  // The target for a frozen replica assumes a responsive leader, and a second replica.
+  const replica = replicas.find(({ id }) => !info.includes(`durable_leader:${id}`)) ?? replicas[0]!;
+  const fault = random.pick([
+    'lost primary',
+    replicas.length > 1 ? 'frozen replica' : 'lost replica',
+  ] as const);
+  const victim = fault === 'lost primary' ? primary : replica;
+
+  let heal = () => victim.process.signal('SIGCONT');
+  if (fault === 'frozen replica') {
+    victim.process.signal('SIGSTOP');
+  } else {
+    const others = cluster.nodes.filter((node) => node !== victim);
+    heal = partition(
+      others.flatMap(({ host }) => [
+        { from: host, to: victim.host },
+        { from: victim.host, to: host },
+      ]),
+    );
+  }
+  const [{ node, ms }, reads] = await Promise.all([
+    awaitWrite(victim === primary ? replicas : [primary], prefix),
+    victim === primary ? removeKeys(primary, prefix) : [],
+  ]);
+  cluster.note(`${fault} ${victim.name}: no write for ${ms} ms`);
+  if (node === undefined || ms > TARGETS[fault] + ALLOWANCE)
+    throw new Finding(`a ${fault} has stopped writes for ${ms} ms`);
+  heal();
+  for (const [key, read] of reads)
+    if ((await read) === null && (await ask(node, ['GET', key])) !== null)
+      throw new Finding(`${primary.name} has shown ${key} as removed, but ${node.name} has it`);
+  await ask(node, ['DEL', prefix, ...keys]);
+  await setTimeouts(cluster.plan.nodeTimeoutMs);
+}
