@@ -37,7 +37,7 @@ Compares Kvasir with Valkey: the server on one core, the load on another, altern
   --processes        measure a cluster of processes in both modes beside Valkey instead; --only kvasir,durable leaves Valkey out
   --nodes N          the nodes of those, half of them replicas (2000 and 100)
   --durable          measure durable-replication beside asynchronous replication and Valkey's WAIT instead
-  --group            measure failovers and SET of a group beside Valkey with Sentinel instead; the failovers need root
+  --group            measure faults, GET and SET of a group beside Valkey with Sentinel and etcd instead; needs root
   --access           measure TLS, new connections, ACL rules and functions instead
   --console          measure the cost of an open console and of scrapes instead, with --saved-keys keys
   --memory           measure the memory of sessions, counters, hashes and sorted sets beside Valkey and Redis instead

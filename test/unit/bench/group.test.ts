@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { faultRow } from '../../../bench/lib/modes/group/main.js';
 import { outcomeOf } from '../../../bench/lib/modes/group/outcome.js';
+import { longestWaits } from '../../../bench/lib/modes/group/wait-trial.js';
 
 const writes = (prefix: string, times: number[]) =>
   times.map((time) => ({ key: `${prefix}${time}`, server: '', time }));
@@ -19,4 +20,9 @@ test('a row has the median pause and the total loss, so that no round hides one'
   const row = faultRow('crash', outcomes);
   expect(Number(row['ms without writes'])).toBe(20);
   expect(row).toMatchObject({ 'acknowledged writes': '300', lost: '7' });
+});
+
+test('a wait counts where it began, also if it began before the window or has not ended', () => {
+  expect(longestWaits([0, 970, 1010, 1020, 1110, 1350], 1000, 1420)).toEqual([90, 240, 0, 70, 0]);
+  expect(longestWaits([0], 1000, 1050)).toEqual([1050]);
 });

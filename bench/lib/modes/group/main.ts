@@ -1,11 +1,5 @@
 /** Compares a failover group with Valkey and three Sentinels: what each fault costs the clients, and the rate of SET. */
-import { execFile } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
-import { namespaceObstacle, UNSHARE_ARGUMENTS } from '../../../../test/torture/cluster-rounds/network.js';
+import { namespaceObstacle } from '../../../../test/torture/cluster-rounds/network.js';
 import { named } from '../../filter.js';
 import { sampleRounds } from '../../load/rounds.js';
 import type { ModeSettings } from '../../options.js';
@@ -18,25 +12,12 @@ import {
   versions,
 } from '../../report/format.js';
 import { median } from '../../report/stats.js';
+import { launchTrial } from './launch.js';
 import type { Outcome } from './outcome.js';
 import { CLIENTS, throughputRows } from './throughput.js';
-import { FAULTS, type Trial } from './trial.js';
+import { FAULTS, type Fault } from './trial.js';
+import { DEFAULT_NODE_TIMEOUT_MS, readParagraphs, SHORT_TIMEOUT_MS, waitParagraphs } from './waits.js';
 import { POLL_MS } from './writer.js';
-
-const TIMEOUT_MS = 5000;
-
-async function launchTrial(trial: Omit<Trial, 'folder'>): Promise<Outcome> {
-  const folder = mkdtempSync(join(tmpdir(), 'kvasir-bench-'));
-  const main = fileURLToPath(new URL('trial-process.js', import.meta.url));
-  const args = [...UNSHARE_ARGUMENTS, process.execPath, main, JSON.stringify({ ...trial, folder })];
-  const { stdout } = await promisify(execFile)('unshare', args).catch(({ stderr }) => {
-    throw new Error(
-      `the ${trial.fault} of ${serverName(trial.program.id)}, with logs in ${folder}:\n${stderr}`,
-    );
-  });
-  rmSync(folder, { recursive: true });
-  return JSON.parse(stdout);
-}
 
 export function faultRow(title: string, outcomes: readonly Outcome[]): Record<string, string> {
   const pauses = outcomes.map(({ pauseMs }) => pauseMs);
@@ -50,17 +31,12 @@ export function faultRow(title: string, outcomes: readonly Outcome[]): Record<st
   };
 }
 
-async function faultRows(faults: readonly Trial['fault'][], { programs, cores, rounds }: ModeSettings) {
-  const obstacle = namespaceObstacle();
-  if (obstacle !== undefined)
-    throw new Error(
-      `the faults need root, iproute2 and network namespaces, but --only set does not: ${obstacle}`,
-    );
+async function faultRows(faults: readonly Fault[], { programs, cores, rounds }: ModeSettings) {
   const rows: Record<string, string>[] = [];
   for (const fault of faults) {
     process.stderr.write(`${fault}\n`);
     const outcomes = await sampleRounds(programs, rounds, (program) =>
-      launchTrial({ program, fault, cores, timeoutMs: TIMEOUT_MS }),
+      launchTrial('failover', { program, cores, timeoutMs: SHORT_TIMEOUT_MS, appendfsync: null }, fault),
     );
     rows.push(...programs.map(({ id }, i) => faultRow(`${fault}: ${serverName(id)}`, outcomes[i]!)));
   }
@@ -70,20 +46,42 @@ async function faultRows(faults: readonly Trial['fault'][], { programs, cores, r
 export async function groupBench(settings: ModeSettings): Promise<void> {
   const { programs, only, keys, valueSize, rounds, seconds, folder } = settings;
   const parts = named(
-    [...FAULTS, 'set'].map((name) => ({ name })),
+    ['waits', 'false-alarms', 'get', ...FAULTS, 'set'].map((name) => ({ name })),
     only,
   ).map(({ name }) => name);
   const faults = FAULTS.filter((fault) => parts.includes(fault));
+  const obstacle = parts.some((part) => part !== 'set') ? namespaceObstacle() : undefined;
+  if (obstacle !== undefined)
+    throw new Error(
+      `the faults need root, iproute2 and network namespaces, but --only set does not: ${obstacle}`,
+    );
   const page = [
-    '# A group beside Valkey with Sentinel',
+    '# A group beside Valkey with Sentinel, and etcd',
     `${provenance(`--group --rounds ${rounds} --seconds ${seconds}`)}; ${versions(programs)}. ` +
-      'One primary with two replicas, without persistence; medians of alternating rounds.',
+      'One primary with two replicas; medians of alternating rounds.',
   ];
+  if (parts.includes('waits')) page.push(...(await waitParagraphs(settings)));
+  if (parts.includes('false-alarms')) {
+    const program = programs.find(({ id }) => id === 'kvasir')!;
+    const setup = {
+      program,
+      cores: settings.cores,
+      timeoutMs: DEFAULT_NODE_TIMEOUT_MS,
+      appendfsync: 'everysec',
+    } as const;
+    page.push(
+      '## False alarms',
+      markdownTable(await launchTrial('false-alarms', setup, undefined)),
+      'One run of a group with default timeouts and an AOF, under writes. A replica that restarts is always removed.',
+    );
+  }
+  if (parts.includes('get')) page.push(...(await readParagraphs(settings)));
   if (faults.length > 0)
     page.push(
+      '## Failovers, without persistence',
       markdownTable(await faultRows(faults, settings)),
       'Each round starts three hosts in network namespaces. Valkey has a Sentinel on each, with a quorum of 2. ' +
-        `\`cluster-node-timeout\` and \`down-after-milliseconds\` are ${TIMEOUT_MS}, Sentinel's \`failover-timeout\` is ${2 * TIMEOUT_MS}, ` +
+        `\`cluster-node-timeout\` and \`down-after-milliseconds\` are ${SHORT_TIMEOUT_MS}, Sentinel's \`failover-timeout\` is ${2 * SHORT_TIMEOUT_MS}, ` +
         'and `min-replicas-to-write` is 0. The switchover is `SENTINEL FAILOVER COORDINATED`. The crash is SIGKILL and the freeze SIGSTOP, ' +
         "of the primary's process. The partition cuts off its host.",
       `Two clients set one new key at a time, and ask every Sentinel for the primary every ${POLL_MS} ms. The time without writes is the longest gap ` +
@@ -92,6 +90,7 @@ export async function groupBench(settings: ModeSettings): Promise<void> {
     );
   if (parts.includes('set'))
     page.push(
+      '## Pipelined SET, without persistence',
       markdownTable(await throughputRows(settings)),
       `The replicas share a core with the ${CLIENTS} clients of kvasir-load. ${keys} keys with values of ${valueSize} B. ` +
         'The group replies once both replicas have a write; Valkey does not wait for them.',

@@ -1,6 +1,22 @@
 /** The process of one trial. Its argument and its output are JSON. Its servers end with it, because it has a PID namespace. */
-import { runTrial } from './trial.js';
+import { addHost, createRouter } from '../../../../test/torture/cluster-rounds/network.js';
+import { falseAlarmTrial } from './false-alarms.js';
+import { HOSTS, OUTSIDE } from './hosts.js';
+import { readTrial } from './reads.js';
+import { failoverTrial } from './trial.js';
+import { waitTrial } from './wait-trial.js';
+
+const TRIALS = {
+  failover: failoverTrial,
+  waits: waitTrial,
+  reads: readTrial,
+  'false-alarms': falseAlarmTrial,
+};
+export type Trials = typeof TRIALS;
 
 process.stdin.on('end', () => process.exit(1)).resume();
-const outcome = await runTrial(JSON.parse(process.argv[2]!));
+createRouter();
+for (const host of [...HOSTS, OUTSIDE]) addHost(host);
+const [name, setup, argument] = JSON.parse(process.argv[2]!);
+const outcome = await TRIALS[name as keyof Trials](setup, argument as never);
 process.stdout.write(JSON.stringify(outcome), () => process.exit(0));
