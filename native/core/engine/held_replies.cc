@@ -25,8 +25,9 @@ uint64_t output_end(const Client& c) { return c.net_out + c.out.bytes(); }
 }  // namespace
 
 bool HeldReplies::exposes_data(const Command& command, std::span<const Slice> argv) const {
+  // The process may have stalled since the turn began, so this reads the clock.
   if (command.has(Trait::kReadsOnlyKeys))
-    return lacks_lease(core_.mono_us) || !changed_keys.are_committed(command, argv);
+    return lacks_lease(mono_us()) || !changed_keys.are_committed(command, argv);
   if ((command.flags & (kCmdWrite | kCmdReadonly)) != 0) return true;
   // The replies of PUBLISH and SPUBLISH are not held: Sentinel publishes and pings on the same connection,
   // and would treat a held reply as a failure.
@@ -44,13 +45,10 @@ void HeldReplies::examine(Client& c) {
   std::vector<HeldOutput::Part>& parts = c.held.parts;
   const uint64_t begin = std::max(c.held.examined, c.net_out);
   c.held.examined = output_end(c);
-  // The process may have stalled since the turn began, so this reads the clock.
-  const bool may_be_stale = lacks_lease(mono_us());
-  if (may_be_stale && c.last_command != nullptr && c.last_command->has(Trait::kReadsOnlyKeys))
-    c.flags.exposes_data = true;
   if (core_.holds_replies() && c.flags.exposes_data && !replicates(c) && begin < c.held.examined) {
     const int64_t offset =
         core_.busy != nullptr ? kUnresolved : commits.last_write(core_.replication.offset());
+    const bool may_be_stale = lacks_lease(mono_us());
     if (parts.empty() ? may_be_stale || offset > commits.committed() : offset > parts.back().offset) {
       if (parts.empty()) clients_.push_back(&c);
       parts.push_back({begin, offset, core_.mono_us});

@@ -34,7 +34,7 @@ export class Lease {
   mayServe = true;
   dueAt = Infinity;
   readonly #followers = new Map<string, Follower>();
-  #endsAt: number | null = null;
+  #holdsFrom: number | null = null;
   #pulseAt = 0;
 
   constructor(
@@ -62,17 +62,20 @@ export class Lease {
     const rivals = nodes.filter(({ description }) => !description.noFailover);
     const confirmedAt = Math.min(...rivals.map(({ id }) => this.#followers.get(id)!.confirmedAt));
     const endsAt = Math.max(confirmedAt, session.confirmedAt) + LEASE_PULSES * pulse;
-    if (endsAt !== this.#endsAt) data.setLease(endsAt === Infinity ? null : Math.max(0, endsAt - now));
-    this.#endsAt = endsAt;
-
     const isIsolated =
       now >= endsAt + ISOLATED_PULSES * pulse && nodes.every((node) => hosts.verdictOn(node) === 'lost');
     const timeout = Math.max(settings.nodeTimeout, LONGEST_ACK_GAP);
     const isTimedOut =
       now - session.heardAt > timeout &&
       electable.some(({ id }) => (links.get(id)?.silentMs ?? Infinity) > timeout);
-    if (isIsolated && this.mayServe) data.abandonReplies();
-    this.mayServe = !isIsolated && !isTimedOut;
+    const mayServe = !isIsolated && !isTimedOut;
+    if (this.mayServe && !mayServe && now >= endsAt) data.abandonReplies();
+    this.mayServe = mayServe;
+    // A node that does not serve refuses reads, unless cluster-allow-reads-when-down asks for stale ones.
+    const holdsFrom = mayServe ? endsAt : Infinity;
+    if (holdsFrom !== this.#holdsFrom)
+      data.setLease(holdsFrom === Infinity ? null : Math.max(0, holdsFrom - now));
+    this.#holdsFrom = holdsFrom;
   }
 
   #track(nodes: readonly NodeRecord[], links: ReadonlyMap<string, ReplicaConnection>, now: number): void {
