@@ -29,7 +29,7 @@ const replyOf = (result: ReturnType<AclChange>): Reply =>
   typeof result === 'string' ? new ErrorReply(`ERR ${result}`) : (result ?? OK);
 
 /** A password of NODE_USER. AUTH sends it, so it must not reveal the password of the bus. */
-const nodePassword = (busPassword: string): string => hashOf(`${NODE_USER} ${busPassword}`);
+export const nodePassword = (busPassword: string): string => hashOf(`${NODE_USER} ${busPassword}`);
 
 export class SharedUsers implements UsersHost {
   readonly #deps: SharedUsersDependencies;

@@ -65,42 +65,59 @@ test.each([{ replicas: -1 }, { name: '' }, { name: 'a b' }, { port: 1 }, { witne
   (options) => expect(createGroup(options)).rejects.toThrow(TypeError),
 );
 
-test('kvasir group start runs a group, and keeps its data and shape', async () => {
-  const ports = async () => {
-    for (;;) {
-      const [a, b, c] = [await freePort(), await freePort(), await freePort()];
-      if (b === a + 1 && c === a + 2) return a;
-    }
-  };
-  const [directory, port, busPort] = [temporaryDirectory(), await ports(), await ports()];
-  const run = (...args: (string | number)[]) =>
-    new ToolProcess([...KVASIR, 'group', 'start', '--dir', directory, ...args]);
-  const increment = async (tool: ToolProcess) => {
-    await tool.printed('Ctrl+C stops it');
-    const client = await RespClient.connect({
-      port: Number(/kvasir cli -h \S+ -p (\d+)/.exec(tool.stdout)![1]),
+test.each(['no', 'yes'])(
+  'kvasir group start runs a group, and keeps its data and shape, with shared-users %s',
+  async (shared) => {
+    const ports = async () => {
+      for (;;) {
+        const [a, b, c] = [await freePort(), await freePort(), await freePort()];
+        if (b === a + 1 && c === a + 2) return a;
+      }
+    };
+    const users = shared === 'yes' ? ['--shared-users', 'yes', '--cluster-bus-password', 'bus'] : [];
+    const [directory, port, busPort] = [temporaryDirectory(), await ports(), await ports()];
+    const run = (...args: (string | number)[]) =>
+      new ToolProcess([...KVASIR, 'group', 'start', '--dir', directory, ...args]);
+    const increment = async (tool: ToolProcess) => {
+      await tool.printed('Ctrl+C stops it');
+      const client = await RespClient.connect({
+        port: Number(/kvasir cli -h \S+ -p (\d+)/.exec(tool.stdout)![1]),
+      });
+      const [, count] = await client.pipeline([
+        ['AUTH', 'secret'],
+        ['INCR', 'a'],
+      ]);
+      expect(await tool.kill('SIGTERM')).toMatchObject({
+        code: 0,
+        stdout: expect.stringMatching(/witness, voter, pid.*Group stopped/s),
+      });
+      return count;
+    };
+    expect(
+      await increment(
+        run(
+          '-p',
+          port,
+          '-a',
+          'secret',
+          '--replicas',
+          1,
+          '--witnesses',
+          1,
+          '--',
+          '--cluster-port',
+          busPort,
+          ...users,
+        ),
+      ),
+    ).toBe(1);
+    expect(await increment(run())).toBe(2);
+    expect(await run('--replicas', 2).exited).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('holds a group with --replicas 1'),
     });
-    const [, count] = await client.pipeline([
-      ['AUTH', 'secret'],
-      ['INCR', 'a'],
-    ]);
-    expect(await tool.kill('SIGTERM')).toMatchObject({
-      code: 0,
-      stdout: expect.stringMatching(/witness, voter, pid.*Group stopped/s),
-    });
-    return count;
-  };
-  expect(
-    await increment(
-      run('-p', port, '-a', 'secret', '--replicas', 1, '--witnesses', 1, '--', '--cluster-port', busPort),
-    ),
-  ).toBe(1);
-  expect(await increment(run())).toBe(2);
-  expect(await run('--replicas', 2).exited).toMatchObject({
-    code: 1,
-    stderr: expect.stringContaining('holds a group with --replicas 1'),
-  });
-});
+  },
+);
 
 test('kvasir group failover switches, and kvasir group call reaches every node', async () => {
   const [primary, seed, target] = await startGroup();

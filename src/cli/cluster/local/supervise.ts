@@ -1,7 +1,9 @@
 /** Runs the nodes of a local cluster or group until a signal arrives. */
+import { NODE_USER } from '../../../acl/acl.js';
 import { monotonicMs } from '../../../base/clock.js';
 import type { Access } from '../../../client/connection.js';
 import { counted } from '../../../client/node-state.js';
+import { nodePassword } from '../../../cluster/shared-users.js';
 import { openAddon } from '../../../native/addon.js';
 import type { Report } from '../screen.js';
 import {
@@ -57,7 +59,7 @@ export async function superviseNodes(
     await saveManifest(options.dir, manifest);
     const { layout } = nodes[0]!;
     const tls = manifest.tls ? supervisorTls(layout.directory, layout.overrides) : null;
-    const access = { user: null, password: parameterValue(manifest, 'requirepass'), timeoutMs: WAIT_MS, tls };
+    const access = { ...loginOf(manifest), timeoutMs: WAIT_MS, tls };
     await bringUp({ manifest, nodes, access });
   };
   try {
@@ -70,6 +72,14 @@ export async function superviseNodes(
   for (const { name, logFile } of failed) report.error(`${name} did not shut down cleanly. See ${logFile}`);
   if (failed.length === 0) report.ok(`${kind === 'group' ? 'Group' : 'Cluster'} stopped.`);
   return failed.length === 0;
+}
+
+/** With shared users, the saved password may be retired, and a new node of a group does not accept it yet. */
+function loginOf(manifest: Manifest): Pick<Access, 'user' | 'password'> {
+  const [busPassword] = parameterValue(manifest, 'cluster-bus-password')?.split(' ') ?? [];
+  return busPassword && parameterValue(manifest, 'shared-users')?.toLowerCase() === 'yes'
+    ? { user: NODE_USER, password: nodePassword(busPassword) }
+    : { user: null, password: parameterValue(manifest, 'requirepass') };
 }
 
 /** Resolves at the first signal. A later SIGINT calls `force`. */
