@@ -9,7 +9,7 @@ const COMMANDS = new Set(['FT.CREATE', 'FT.ALTER', 'FT.ALIASADD']);
 export class IndexCopier {
   /** Every shard of a source repeats the definitions. */
   readonly #seen = new Set<string>();
-  /** The indexes that were created here. The target's own are left as they are. */
+  /** The indexes that were created here. The target's own keep their definitions, and get the aliases that are free. */
   readonly #created = new Set<string>();
   #last: Promise<unknown> = Promise.resolve();
 
@@ -30,11 +30,14 @@ export class IndexCopier {
     if (!COMMANDS.has(command) || this.#seen.has(`${db} ${record}`)) return;
     this.#seen.add(`${db} ${record}`);
     const name = words[command === 'FT.ALIASADD' ? 2 : 1];
-    if (command !== 'FT.CREATE' && !this.#created.has(`${db} ${name}`)) return;
+    const wasSkipped = command !== 'FT.CREATE' && !this.#created.has(`${db} ${name}`);
+    if (wasSkipped && command === 'FT.ALTER') return;
     // Any node of a cluster defines an index for all.
     const reply = (await this.target.hasDatabase(db))
       ? await this.target.shards[0]!.request(words, db)
       : new ReplyError('the target lacks the database');
+    // The failure of FT.CREATE has been reported.
+    if (wasSkipped) return;
     if (reply instanceof ReplyError)
       this.warn(
         `${command} failed for search index ${JSON.stringify(name)} of database ${db}: ${reply.message}`,
