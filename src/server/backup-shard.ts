@@ -1,7 +1,7 @@
 /** Describes a server, a member of a group or a cluster node to its backup. */
 
 import { ALL_SLOTS, type Claim } from '../backup/archive/manifest.js';
-import { serverId } from '../backup/server-id.js';
+import { ServerId } from '../backup/server-id.js';
 import type { BackupShard } from '../backup/shard.js';
 import { SLOTS, type SlotRange, subtract, union } from '../base/slots.js';
 import type { Cluster } from '../cluster/cluster.js';
@@ -13,7 +13,7 @@ const TERMS_PER_GENERATION = 2 ** 32;
 export function backupShard(server: ServerContext): BackupShard {
   const { cluster, config, native, replication } = server;
   const groupStore = () => server.group?.plane.member?.node.store;
-  let id: string | undefined;
+  const serverId = new ServerId(config);
   return {
     isPrimary: () => {
       if (replication.following) return false;
@@ -24,8 +24,7 @@ export function backupShard(server: ServerContext): BackupShard {
       if (cluster !== null) return { kind: 'cluster', id: cluster.topology.view.myself.id };
       const store = groupStore();
       if (store !== undefined) return { kind: 'group', id: store.state.header.cluster };
-      id ??= serverId(config);
-      return { kind: 'server', id };
+      return { kind: 'server', id: serverId.get() };
     },
     claim: () => {
       if (cluster !== null) return clusterClaim(cluster);

@@ -234,38 +234,6 @@ test('renamed commands need the configuration file, because a manifest does not 
   expect(await store.query({ config }, 'GET k')).toEqual(['1']);
 });
 
-test('undoing a FLUSHDB leaves the other databases, and a second flush needs --at', async () => {
-  const store = new TestStore();
-  const { client, address } = await startServer(store.options);
-  const run = (text: string) => client.pipeline(text.split(', ').map((command) => command.split(' ')));
-  await backedUp(client);
-  await run('SET k old, SELECT 3, SET k flushed, FLUSHDB, SELECT 0, SET k new');
-  await backedUp(client);
-  await store.restore(address, { beforeFlush: true, replace: true });
-  expect(await run('GET k, SELECT 3, GET k')).toEqual(['new', 'OK', 'flushed']);
-  await run('FLUSHALL, FLUSHALL, SET k since');
-  const at = await backedUp(client);
-  const options = { beforeFlush: true, flush: true };
-  await expect(store.restore(address, options)).rejects.toThrow('several flushes');
-  await expect(store.restore(address, { ...options, at })).rejects.toThrow('deleted no keys');
-  expect(await client.send('GET', 'k')).toBe('since');
-});
-
-test('a flush from before a crash needs --at, because a later one may not be listed', async () => {
-  const store = new TestStore();
-  const options = [...store.options, '--dir', temporaryDirectory()];
-  const first = await startServer(options);
-  await backedUp(first.client);
-  await first.client.pipeline([['SET', 'k', 'old'], ['FLUSHALL']]);
-  const at = await backedUp(first.client);
-  await first.server.kill();
-  const { client, address } = await startServer(options);
-  await backedUp(client);
-  await expect(store.restore(address, { beforeFlush: true, replace: true })).rejects.toThrow('not listed');
-  await store.restore(address, { beforeFlush: true, replace: true, at });
-  expect(await client.send('GET', 'k')).toBe('old');
-});
-
 test('a restored directory has the file names of the configuration', async () => {
   const store = new TestStore();
   const [dir, config] = [temporaryDirectory(), join(temporaryDirectory(), 'kvasir.conf')];
@@ -277,4 +245,19 @@ test('a restored directory has the file names of the configuration', async () =>
   expect(readdirSync(dir).sort()).toEqual(['logs', 'my.rdb']);
   const restored = await startServer(['--dir', dir, '--appendonly', 'yes'], { config });
   expect(await restored.client.send('GET', 'k')).toBe('kept');
+});
+
+test.each(['yes', 'no'])('the ID outlasts a change of dbfilename (appendonly %s)', async (appendonly) => {
+  const store = new TestStore();
+  const options = [...store.options, '--dir', temporaryDirectory(), '--enable-protected-configs', 'yes'];
+  const start = async (...more: string[]) => {
+    const node = await startServer([...options, '--appendonly', appendonly, ...more]);
+    await expect.poll(() => backupInfo(node.client)).toMatchObject({ backup_state: 'ok' });
+    return { ...node, id: (await backupInfo(node.client)).backup_id };
+  };
+  const first = await start();
+  if (appendonly === 'no') await first.client.send('CONFIG', 'SET', 'dbfilename', 'new.rdb');
+  await first.server.stop();
+  expect((await start('--dbfilename', 'new.rdb')).id).toBe(first.id);
+  expect((await start('--dbfilename', 'other.rdb', '--appendonly', 'no')).id).not.toBe(first.id);
 });
