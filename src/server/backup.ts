@@ -17,6 +17,9 @@ interface BackedUpServer extends ServerContext {
   readonly loading: boolean;
 }
 
+/** Sockets are polled between two check phases, but not between a command and the first. */
+const serveClients = (): Promise<void> => nextIteration().then(nextIteration);
+
 export class Backup {
   readonly #server: BackedUpServer;
   #current: { destination: string; archiver: Archiver } | null = null;
@@ -39,12 +42,15 @@ export class Backup {
   async configure(): Promise<void> {
     const server = this.#server;
     const { aof, boundary, config, log, native, rdb } = server;
+    // Each import and the start of the thread take a few milliseconds, so clients are served in between.
+    await serveClients();
+    await import('node:worker_threads');
+    await serveClients();
     const [{ Archiver }, { backupShard }] = await Promise.all([
       import('../backup/archiver.js'),
       import('./backup-shard.js'),
     ]);
-    // Loading the code and starting the thread each take a few milliseconds, so clients are served in between.
-    await nextIteration();
+    await serveClients();
     const destination = config.str('backup-to');
     if (this.#isStopped || destination === this.#current?.destination) return;
     this.#closeArchiver(true);
