@@ -96,7 +96,7 @@ export async function bundle(root: string): Promise<void> {
       format: 'esm',
     },
     {
-      entryPoints: { index: 'index.js', 'backup-tools': 'cli/backup/tools.js' },
+      entryPoints: ['index.js'],
       outdir: 'bundle',
       outExtension: { '.js': '.cjs' },
       format: 'cjs',
@@ -113,6 +113,10 @@ export async function bundle(root: string): Promise<void> {
     },
     programOptions('kvasir-server', ['acorn']),
     programOptions('kvasir', ['commander']),
+    {
+      ...programOptions('backup-tools', ['acorn', 'commander']),
+      entryPoints: { 'backup-tools': 'cli/backup/tools.js' },
+    },
   ];
   await Promise.all(
     builds.map((options) => build({ ...COMMON, absWorkingDir: join(root, 'dist'), ...options })),

@@ -170,10 +170,10 @@ export class AppendOnlyFile {
 
   /**
    * With `appendonly yes`, locks and loads the files and opens the last one for writing. If there are none, `loadRdb` loads
-   * the RDB file, whose data become the first base.
+   * the RDB file, whose data become the first base. With `readOnly`, the AOF stays off after the load.
    * @throws ServerError, after logging why.
    */
-  async start(loadRdb: (() => Promise<void>) | null = null): Promise<void> {
+  async start(loadRdb: (() => Promise<void>) | null = null, { readOnly = false } = {}): Promise<void> {
     const { config, log, rewriteNow } = this.#deps;
     const store = this.#store;
     const enabled = config.bool('appendonly');
@@ -207,6 +207,7 @@ export class AppendOnlyFile {
     } else if (hasData(rdb)) {
       this.#warnOfIgnoredRdb();
     }
+    if (readOnly) return;
     const format = this.#baseFormat();
     store.openAtStart(format, (path) => rewriteNow(path, format));
     this.#state = { ...this.#state, mode: 'on' };

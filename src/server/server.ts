@@ -52,6 +52,8 @@ export interface StartOptions {
   readonly ephemeralPort?: boolean;
   /** Start empty without looking for data files. */
   readonly skipLoad?: boolean;
+  /** Load the AOF, but neither sync nor continue it. For a temporary server. */
+  readonly readOnlyAof?: boolean;
 }
 
 export class Server implements ServerContext {
@@ -205,7 +207,11 @@ export class Server implements ServerContext {
     return this.ended;
   }
 
-  async #listenAndLoad({ ephemeralPort = false, skipLoad = false }: StartOptions): Promise<void> {
+  async #listenAndLoad({
+    ephemeralPort = false,
+    skipLoad = false,
+    readOnlyAof = false,
+  }: StartOptions): Promise<void> {
     const { config, log } = this;
     if (config.str('failover-group') !== '') await this.#createGroup(ephemeralPort);
     // The controller's file may have shared users although the parameter is off.
@@ -231,7 +237,7 @@ export class Server implements ServerContext {
     config.logNotApplicable();
     log.notice('Server initialized');
     if (bus === null) disownData(config, this.native, log);
-    if (!skipLoad) await this.#load();
+    if (!skipLoad) await this.#load(readOnlyAof);
     if (this.ended) return;
     bus?.loaded();
     // Delete the keys that expired while the server was down, before the first client can turn active expiry off.
@@ -248,7 +254,7 @@ export class Server implements ServerContext {
     }
   }
 
-  async #load(): Promise<void> {
+  async #load(readOnlyAof: boolean): Promise<void> {
     const loadRdb = async () => {
       this.cluster?.configureReplica();
       this.replication.restoring();
@@ -257,7 +263,7 @@ export class Server implements ServerContext {
     };
     if (!this.config.bool('appendonly')) await loadRdb();
     // A node that ignored its RDB file would count as empty, and the group's first sync would overwrite the file.
-    await this.aof.start(this.group === null ? null : loadRdb);
+    await this.aof.start(this.group === null ? null : loadRdb, { readOnly: readOnlyAof });
   }
 
   /** Ends the server as a crash would: nothing is saved, and no pending reply or cluster vote is sent. */

@@ -5,6 +5,7 @@ import type { Command } from 'commander';
 import { packageRoot } from '../../base/package-root.js';
 import { addAccessOptions } from '../access.js';
 import { positive } from '../arguments.js';
+import { compileCached } from '../launch/code-cache.js';
 import type { ListOptions } from './list.js';
 import type { RestoreOptions } from './restore.js';
 import type { VerifyOptions } from './verify.js';
@@ -44,10 +45,13 @@ export function addBackupCommand(program: Command): void {
   subcommand('list', 'show the times that can be restored, and the flushes among them')
     .option('--chains', 'also show the chains')
     .option('--json', 'print JSON')
-    .action((source: string, options: ListOptions) => loadTools().runList(source, options));
+    .action((source: string, options: ListOptions) =>
+      withTools('list', ({ runList }) => runList(source, options)),
+    );
 
   loadingSubcommand('verify', 'check the files of a backup, and load it').action(
-    (source: string, options: VerifyOptions) => loadTools().runVerify(source, options),
+    (source: string, options: VerifyOptions) =>
+      withTools('load', ({ runVerify }) => runVerify(source, options)),
   );
 
   const restore = loadingSubcommand(
@@ -66,11 +70,18 @@ export function addBackupCommand(program: Command): void {
     .option('--timeout <ms>', 'timeout for connecting to the target and for each reply', positive, 60_000)
     .addHelpText('after', HELP)
     .action((source: string, target: string | undefined, options: RestoreOptions) =>
-      loadTools().runRestore(source, target, options),
+      withTools('load', ({ runRestore }) => runRestore(source, target, options)),
     );
   addAccessOptions(restore.optionsGroup('Connection to the target:'));
 }
 
-function loadTools(): typeof import('./tools.js') {
-  return createRequire(import.meta.url)(join(packageRoot, 'dist/bundle/backup-tools.cjs'));
+/** `use` names the code cache. A run that fails leaves none, because it may have compiled little. */
+async function withTools(
+  use: 'list' | 'load',
+  run: (tools: typeof import('./tools.js')) => Promise<void>,
+): Promise<void> {
+  const file = join(packageRoot, 'dist/bundle/backup-tools.js');
+  const { script, saveCache } = compileCached(file, use);
+  await run(script.runInThisContext()(createRequire(file), file));
+  if (!process.exitCode) saveCache();
 }

@@ -61,7 +61,6 @@ export async function replay<T>(
   const lines = Object.entries({
     appendonly: 'yes',
     'aof-load-truncated': 'no',
-    'auto-aof-rewrite-percentage': '0',
   });
   const renames = config === undefined ? [] : renamedCommands(config);
   const directory = mkdtempSync(join(context.scratch, 'chain-'));

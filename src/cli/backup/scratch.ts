@@ -85,7 +85,7 @@ export async function withScratchServer<T>(
   };
   try {
     server.native.testing.setClock(true, time, 0);
-    await server.start({ ephemeralPort: true });
+    await server.start({ ephemeralPort: true, readOnlyAof: true });
     const endpoint = {
       address: { host: '127.0.0.1', port: server.port },
       access: { user: null, password, timeoutMs: 0 },
