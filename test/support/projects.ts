@@ -14,7 +14,7 @@ const CHANGES_PROCESS = /\bvi\.|process\.chdir/;
 /** `npm test` without arguments leaves out the paths that start with a key, except for the files listed with it. */
 const LONG_TESTS: Record<string, string[]> = {
   'test/interop/': [],
-  'test/integration/backup/': ['server'],
+  'test/integration/backup/': ['flushes', 'server'],
   'test/integration/cli/': ['durable-tools', 'shell'],
   'test/integration/cluster/': ['cluster', 'durable-cluster'],
   'test/integration/deployment/': [],

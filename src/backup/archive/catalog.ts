@@ -1,12 +1,16 @@
 /** Finds the chains in a store, and the deployments that wrote them. */
-import { BackupError, inParallel, type Store } from '../store/store.js';
+import { BackupError, DeniedError, inParallel, type Store } from '../store/store.js';
 import { CHAIN_FILE, CHAIN_NAME, decodeManifest, MANIFEST, type Manifest } from './manifest.js';
 
 export interface Catalog {
   /** The chains of each deployment, oldest first. */
   readonly deployments: readonly (readonly Manifest[])[];
-  /** Chains without a readable manifest. They could be any deployment's. */
-  readonly unreadable: readonly { readonly name: string; readonly problem: string }[];
+  /** Chains without a readable manifest. They could be any deployment's. A private one is another user's. */
+  readonly unreadable: readonly {
+    readonly name: string;
+    readonly problem: string;
+    readonly isPrivate?: boolean;
+  }[];
 }
 
 /** @throws BackupError */
@@ -16,7 +20,14 @@ export async function readCatalog(store: Store): Promise<Catalog> {
   const names = (await store.folders()).filter((name) => CHAIN_NAME.test(name));
   await inParallel(names, 8, async (name) => {
     const path = `${name}/${MANIFEST}`;
-    const bytes = await store.read(path);
+    const bytes = await store.read(path).catch((error: unknown) => {
+      if (error instanceof DeniedError) return error;
+      throw error;
+    });
+    if (bytes instanceof DeniedError) {
+      unreadable.push({ name, problem: bytes.message, isPrivate: true });
+      return;
+    }
     if (bytes === null) {
       // A manifest is written before the first part, and removed after the last.
       const files = await store.files(name);

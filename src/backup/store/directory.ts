@@ -16,7 +16,7 @@ import {
 import { dirname, join, resolve } from 'node:path';
 import { errorCode, strerror } from '../../base/errno.js';
 import { syncDirectory } from '../../base/sync-directory.js';
-import { BackupError, type Store } from './store.js';
+import { BackupError, DeniedError, type Store } from './store.js';
 
 export class DirectoryStore implements Store {
   readonly location: string;
@@ -80,7 +80,8 @@ export class DirectoryStore implements Store {
       return access(absolute);
     } catch (error) {
       if (errorCode(error) === 'ENOENT') return null;
-      throw new BackupError(`Cannot ${verb} ${absolute}: ${strerror(error)}`);
+      const message = `Cannot ${verb} ${absolute}: ${strerror(error)}`;
+      throw errorCode(error) === 'EACCES' ? new DeniedError(message) : new BackupError(message);
     }
   }
 }

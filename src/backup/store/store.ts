@@ -3,6 +3,9 @@
 /** An expected failure. Its message is for the user, and holds no credential. */
 export class BackupError extends Error {}
 
+/** This user may not use the file. */
+export class DeniedError extends BackupError {}
+
 /** A path is `FOLDER/FILE`. Every method throws BackupError. */
 export interface Store {
   /** The directory or URL, without a final slash. */

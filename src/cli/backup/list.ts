@@ -18,7 +18,9 @@ export async function list(source: string, options: ListOptions, report: Report)
   const { deployments, unreadable } = await openArchive(source, options);
   if (options.json) report.line(JSON.stringify(deployments.map(summarize), null, 2));
   else for (const chains of deployments) print(chains, options, report);
-  if (unreadable.length > 0) throw new ToolError(unreadable.map(({ problem }) => problem).join('\n'));
+  const problems = unreadable.map(({ problem }) => problem).join('\n');
+  if (unreadable.some(({ isPrivate }) => !isPrivate)) throw new ToolError(problems);
+  if (problems !== '') report.screen.err(`${problems}\n`);
 }
 
 function summarize(chains: readonly Manifest[]) {

@@ -11,9 +11,11 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
+import { ALL_SLOTS } from '../../backup/archive/manifest.js';
 import type { Piece } from '../../backup/archive/timeline.js';
 import { fromUtf8 } from '../../base/bytes.js';
 import { globMatch } from '../../base/glob.js';
+import { subtract } from '../../base/slots.js';
 import { syncDirectory } from '../../base/sync-directory.js';
 import { ToolError } from '../../client/errors.js';
 import { SlotSet } from '../../cluster/view/slot-set.js';
@@ -35,7 +37,7 @@ import {
   flushedDatabases,
   onlyDeployment,
   openArchive,
-  requireOnlyFlush,
+  requireNamedFlush,
   type SelectOptions,
   selectPieces,
 } from './select.js';
@@ -73,8 +75,11 @@ export async function restore(
   const archive = await openArchive(source, options);
   const chains = onlyDeployment(archive);
   const pieces = selectPieces(archive, chains, options, report);
-  if (options.beforeFlush && options.at === undefined && (flush || replace))
-    requireOnlyFlush(chains, pieces[0]!);
+  if (flush && options.chain !== undefined && subtract(ALL_SLOTS, pieces[0]!.slots).length > 0)
+    throw new ToolError(
+      '--flush would also delete the keys of the other shards, which --chain leaves out. Use --replace.',
+    );
+  if (options.beforeFlush && (flush || replace)) requireNamedFlush(pieces[0]!, options.at);
   const job = { store: archive.store, pieces, options, config, report };
   await (dir === undefined ? fillTarget(target!, job) : writeDirectory(dir, job));
 }
@@ -101,6 +106,10 @@ async function fillTarget(name: string, job: Job): Promise<void> {
       if (keys === 0 && options.beforeFlush)
         throw new ToolError(
           'That flush deleted no keys. Use --at with the time of an earlier one, without --before-flush. Nothing was written.',
+        );
+      if (keys === 0 && options.flush)
+        throw new ToolError(
+          'The backup has no keys at that time, so --flush would only empty the target. See "kvasir backup list". Nothing was written.',
         );
       await new Transfer(file, target, keys, { ...options, follow: false }, report).run(
         new AbortController().signal,

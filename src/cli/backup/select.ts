@@ -88,18 +88,20 @@ export function selectPieces(
   if (time !== Infinity) report.line(`'${options.at}' is ${describeTime(time)}.`);
   const timeline = new Timeline(chains);
   const plan = options.beforeFlush ? planBeforeFlush(chains, time, report) : timeline.plan(time);
-  const problems = archive.unreadable
-    .filter(({ name }) => startOfChain(name) <= time)
-    .map(({ problem }) => problem);
+  const unreadable = archive.unreadable.filter(({ name }) => startOfChain(name) <= time);
+  const problems = unreadable.map(({ problem }) => problem);
+  const areForeign = unreadable.every(({ isPrivate }) => isPrivate);
   if (plan.kind !== 'covered')
     throw new ToolError([...problems, ...explainRefusal(plan, timeline, time)].join('\n'));
   const times = plan.pieces.map((piece) => piece.time);
   const [oldest, newest] = [Math.min(...times), Math.max(...times)];
-  if (problems.length > 0 && oldest !== time)
+  if (problems.length > 0 && oldest !== time && !(areForeign && options.deployment !== undefined))
     throw new ToolError(
       [
         ...problems,
-        'That chain may have newer data. Give --at a time that other chains cover, or move its folder away.',
+        areForeign
+          ? "That chain may have newer data. If it is another deployment's, name yours with --deployment."
+          : 'That chain may have newer data. Give --at a time that other chains cover, or move its folder away.',
       ].join('\n'),
     );
   for (const problem of problems) report.warning(problem);
@@ -123,18 +125,23 @@ function planBeforeFlush(chains: readonly Manifest[], time: number, report: Repo
     throw new ToolError(
       'Each shard of a cluster has its own flushes. Give --at the time of the first in "kvasir backup list".',
     );
+  // The flushes of one second count as one, because --at cannot tell them apart.
   const last = chains
-    .flatMap((chain) => chain.flushes.map((flush) => ({ chain, flush, until: chain.spans.at(-1)!.to })))
-    .filter(({ flush }) => flush.second * 1000 <= time)
-    .sort((a, b) => a.flush.second - b.flush.second || a.until - b.until)
+    .flatMap((chain) => {
+      const second = chain.flushes.findLast((flush) => flush.second * 1000 <= time)?.second;
+      const [flush, ...later] = chain.flushes.filter((one) => one.second === second);
+      return flush === undefined ? [] : [{ chain, flush, later, until: chain.spans.at(-1)!.to }];
+    })
+    .sort((a, b) => a.flush.second - b.flush.second || a.later.length - b.later.length || a.until - b.until)
     .at(-1);
   if (last === undefined)
     throw new ToolError(`The backup has no flush${time === Infinity ? '' : ' up to that time'}.`);
-  const { chain, flush } = last;
+  const { chain, flush, later } = last;
   const to = flush.second * 1000;
   report.line(
     `Stopping just before the ${flush.db === null ? 'FLUSHALL' : 'FLUSHDB'} at ${describeTime(to)}.`,
   );
+  if (later.length > 0) report.line(`It is the first of ${later.length + 1} flushes in that second.`);
   const span = chain.spans.find(({ end }) => end > flush.offset)!;
   return {
     kind: 'covered',
@@ -145,26 +152,22 @@ function planBeforeFlush(chains: readonly Manifest[], time: number, report: Repo
 }
 
 /**
- * Refuses a `piece` of --before-flush unless only its flush can be meant. A restore with --flush adds a flush, and one
- * that came just before a crash is in no manifest.
+ * Refuses a `piece` of --before-flush unless `at` is the second of its flush. The last flush in a backup may not be the one
+ * that is meant: that one may be in a gap or wait for its upload, and a restore with --flush adds another.
  */
-export function requireOnlyFlush(chains: readonly Manifest[], { chain, time }: Piece): void {
-  const hasOthers = chains.some(({ flushes }) => flushes.some(({ second }) => second * 1000 !== time));
-  const wasInterrupted = chains.some(
-    ({ run, spans }) => run !== chain.run && spans.some(({ to }) => to > chain.spans.at(-1)!.to),
-  );
-  if (!hasOthers && !wasInterrupted) return;
-  const doubt = wasInterrupted
-    ? 'A restart or failover came after this flush, and a flush in its gap is not listed.'
-    : 'The backup has several flushes.';
+export function requireNamedFlush({ time }: Piece, at = 'latest'): void {
+  if (parseTime(at, Date.now()) === time) return;
   throw new ToolError(
-    `${doubt} See "kvasir backup list", and add --at ${formatTime(time)} if this is the one to undo. Nothing was written.`,
+    '--replace and --flush need the time of the flush, because one in a gap or after the last upload is not listed. ' +
+      `See "kvasir backup list", and give --at ${formatTime(time)} if this is the one to undo. Nothing was written.`,
   );
 }
 
-/** The databases that were emptied just after a `piece` of --before-flush. Null for FLUSHALL. */
-export function flushedDatabases({ chain, span }: Piece): number[] | null {
-  const databases = chain.flushes.filter(({ offset }) => offset === span.end).map(({ db }) => db);
+/** The databases that were emptied in the second of a `piece` of --before-flush. Null for FLUSHALL. */
+export function flushedDatabases({ chain, time }: Piece): number[] | null {
+  const databases = [
+    ...new Set(chain.flushes.filter(({ second }) => second * 1000 === time).map(({ db }) => db)),
+  ];
   return databases.every((db) => db !== null) ? databases : null;
 }
 

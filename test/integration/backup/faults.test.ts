@@ -12,7 +12,7 @@ import {
   TestStore,
 } from '../../support/backup.js';
 import { findOnPath, startHttpServer } from '../../support/http.js';
-import { ToolProcess, temporaryDirectory } from '../../support/tool-process.js';
+import { KVASIR, ToolProcess, temporaryDirectory } from '../../support/tool-process.js';
 
 const RULES = join(packageRoot, 'deploy/prometheus/backup.rules.yaml');
 const promtool = findOnPath('promtool');
@@ -230,4 +230,23 @@ test('a hung mount does not keep the process from exiting', async () => {
   client.send('SHUTDOWN').catch(() => {});
   expect(await server.exit()).toEqual([0, null]);
   expect(server.log).toContain('The backup stopped before the store had the last writes.');
+});
+
+test("another user's chain does not keep the tools from the others", async () => {
+  const store = new TestStore();
+  const { client } = await startServer(store.options);
+  await backedUp(client);
+  mkdirSync(join(store.path, '20200101T000000Z-0123456789ab'), { mode: 0 });
+  const asUser = process.geteuid!() === 0 ? ['setpriv', '--bounding-set=-dac_override,-dac_read_search'] : [];
+  const tool = (...args: string[]) => new ToolProcess([...asUser, ...KVASIR, 'backup', ...args]).finish();
+  expect(await tool('list', store.path)).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining('restorable'),
+    stderr: expect.stringContaining('Permission denied'),
+  });
+  const restore = ['restore', store.path, '--dir', temporaryDirectory()];
+  expect(await tool(...restore)).toMatchObject({ code: 1, stderr: expect.stringContaining('--deployment') });
+  expect(await tool(...restore, '--deployment', (await backupInfo(client)).backup_id!)).toMatchObject({
+    code: 0,
+  });
 });

@@ -30,6 +30,7 @@ test('the manual leads from a FLUSHALL on a group to its data', async () => {
   const script = codeBlocks(section, 'sh')
     .join('')
     .replaceAll('/mnt/backups', store.path)
+    .replaceAll('2026-03-07T14:05:31Z', (await store.list())[0]!.flushes[0]!.time)
     .replaceAll('a.internal:6379', replica!.address);
   const result = await new ToolProcess([
     'sh',
@@ -145,4 +146,15 @@ test('a restore finds the primary through a witness', async () => {
   await primary.send('DEL', 'k');
   await store.restore(witness.address, { at });
   expect(await primary.send('GET', 'k')).toBe('kept');
+});
+
+test("one shard's chain does not flush the other shards", async () => {
+  const store = new TestStore();
+  const [low, high] = (await cluster(2, store.options)) as [Member, Member];
+  await low.client.send('SET', 'b', 1);
+  await high.client.send('SET', 'a', 1);
+  await backedUp(low.client, high.client);
+  const options = { chain: store.chains[0]!, flush: true };
+  await expect(store.restore(`127.0.0.1:${low.server.port}`, options)).rejects.toThrow('other shards');
+  expect([await low.client.send('GET', 'b'), await high.client.send('GET', 'a')]).toEqual(['1', '1']);
 });
