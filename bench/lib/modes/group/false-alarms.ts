@@ -71,7 +71,7 @@ export async function falseAlarmTrial(setup: Setup): Promise<Record<string, stri
     await untilComplete();
   };
 
-  await measure('A script of 10 s on the primary', () => runBusyScript(primary, LONG_MS / 1000));
+  await measure('A script of 10 s on the primary', () => runBusyScript(primary, LONG_MS));
   await measure('SAVE of a million keys on the primary', () => ask(primary, PORT, 'SAVE'));
   await measure('A replica restarts and loads them', () => restart(true));
   await measure('A replica restarts empty, and needs a full sync', () => restart(false));

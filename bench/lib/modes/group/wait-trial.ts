@@ -18,11 +18,16 @@ export type WaitFault = keyof typeof WAIT_FAULTS;
 export type Waits = Readonly<Record<'writes' | 'reads', readonly number[]>>;
 export const BUCKET_MS = 100;
 export const LEAD_MS = 500;
+const DEFAULT_BUSY_THRESHOLD_MS = 5000;
 
-/** Keeps the server busy for so many seconds of CPU time. */
-export function runBusyScript(host: number, seconds: number): Promise<string> {
-  const script = `local ends = os.clock() + ${seconds} while os.clock() < ends do end return 1`;
-  return ask(host, PORT, 'EVAL_RO', script, '0');
+/** A script has no clock but CPU time, so it is killed, which a server allows only after busy-reply-threshold. */
+export async function runBusyScript(host: number, ms: number): Promise<void> {
+  if (ms < DEFAULT_BUSY_THRESHOLD_MS) await ask(host, PORT, 'CONFIG', 'SET', 'busy-reply-threshold', `${ms}`);
+  const ended = ask(host, PORT, 'EVAL_RO', 'while true do end', '0').catch(({ message }) => message);
+  await sleep(ms);
+  // Sentinel may kill it first.
+  await ask(host, PORT, 'SCRIPT', 'KILL').catch(() => {});
+  if (!(await ended).includes('killed')) throw new Error(await ended);
 }
 
 /** `times`: those of a client's replies. */
@@ -60,7 +65,7 @@ export async function waitTrial(setup: Setup, fault: WaitFault): Promise<Waits> 
   if (fault === 'stalls')
     for (let i = 0; i < 5; i++) await stall(store.servers[replica]!, 300).then(() => sleep(400));
   else if (fault === 'freeze') await stall(store.servers[replica]!, 4000);
-  else if (fault === 'script') await runBusyScript(replica, 2);
+  else if (fault === 'script') await runBusyScript(replica, 2000);
   else cutOff(store.primary);
   const ended = performance.now();
   await until('a write after the fault', async () => writes.at(-1)!.time > ended + BUCKET_MS);
