@@ -15,11 +15,21 @@ type Node = Pick<RespClient, 'send'>;
 
 export const backupOptions = (destination: string): string[] => [
   ...['--backup-to', destination, '--backup-upload-interval-ms', '100'],
-  ...['--appendonly', 'yes', '--enable-debug-command', 'yes'],
+  ...['--appendonly', 'yes', '--enable-debug-command', 'yes', '--repl-diskless-sync-delay', '0'],
 ];
 
 export const backupTool = (args: readonly (string | number)[], env: NodeJS.ProcessEnv = {}) =>
   new ToolProcess([...KVASIR, 'backup', ...args], env).finish();
+
+/** Runs the command that a restore has printed to undo it, and returns the output. */
+export async function undoRestore(output: string): Promise<string> {
+  const command = /^ {2}kvasir (backup restore .*)/m.exec(output)![1];
+  const result = await new ToolProcess(['sh', '-c', `${KVASIR.join(' ')} ${command}`], {
+    TMPDIR: temporaryDirectory(),
+  }).finish();
+  expect(result, result.stderr).toMatchObject({ code: 0 });
+  return result.stdout;
+}
 
 export const backupInfo = async (node: Node): Promise<Fields> =>
   parseInfo(`${await node.send('INFO', 'backup')}`);
@@ -83,7 +93,9 @@ export class TestStore {
   }
 
   restore(target: string | undefined, options: Partial<RestoreOptions>): Promise<string> {
-    return outputOf((report) => restore(this.path, target, { timeout: 60_000, ...options }, report));
+    const savesTarget = (options.flush || options.replace) && options.undo !== false;
+    const defaults = { timeout: 60_000, ...(savesTarget && { undoDir: this.#root }) };
+    return outputOf((report) => restore(this.path, target, { ...defaults, ...options }, report));
   }
 
   /** Restores to a directory, and returns the replies of a server that starts there. */

@@ -67,6 +67,11 @@ export function addBackupCommand(program: Command): void {
     )
     .option('--replace', 'overwrite keys and function libraries that the target already has')
     .option('--flush', 'first delete all keys and search indexes of the target, in all databases')
+    .option(
+      '--undo-dir <directory>',
+      "where --replace and --flush first save the target's data (default: TMPDIR)",
+    )
+    .option('--no-undo', "do not save the target's data")
     .option('--timeout <ms>', 'timeout for connecting to the target and for each reply', positive, 60_000)
     .addHelpText('after', HELP)
     .action((source: string, target: string | undefined, options: RestoreOptions) =>

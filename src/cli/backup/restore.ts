@@ -41,12 +41,15 @@ import {
   type SelectOptions,
   selectPieces,
 } from './select.js';
+import { isUndoCopy, saveUndoCopy } from './undo.js';
 
 export interface RestoreOptions extends SelectOptions, AccessOptions {
   readonly dir?: string;
   readonly match?: readonly string[];
   readonly replace?: boolean;
   readonly flush?: boolean;
+  readonly undo?: boolean;
+  readonly undoDir?: string;
   readonly config?: string;
 }
 
@@ -72,12 +75,19 @@ export async function restore(
     );
   if (match !== undefined && flush)
     throw new ToolError('--flush would also delete the keys that --match leaves out. Use --replace.');
+  if (options.undoDir !== undefined && (options.undo === false || !(flush || replace)))
+    throw new ToolError('--undo-dir is for a restore with --flush or --replace, and without --no-undo.');
   const archive = await openArchive(source, options);
   const chains = onlyDeployment(archive);
   const pieces = selectPieces(archive, chains, options, report);
   if (flush && options.chain !== undefined && subtract(ALL_SLOTS, pieces[0]!.slots).length > 0)
     throw new ToolError(
       '--flush would also delete the keys of the other shards, which --chain leaves out. Use --replace.',
+    );
+  const unflushed = pieces.reduce((left, { slots }) => subtract(left, slots), pieces[0]!.span.assigned);
+  if (options.beforeFlush && (flush || dir !== undefined) && unflushed.length > 0)
+    throw new ToolError(
+      '--flush and --dir need all shards, but only some were flushed in that second. Use --at without --before-flush.',
     );
   if (options.beforeFlush && (flush || replace)) requireNamedFlush(pieces[0]!, options.at);
   const job = { store: archive.store, pieces, options, config, report };
@@ -95,10 +105,12 @@ async function fillTarget(name: string, job: Job): Promise<void> {
   const endpoint = endpointOf(await withAskedPassword({ ...server, ...options }));
   // A wrong address or password shows before the download.
   await findPrimary(endpoint);
-  const databases = options.beforeFlush && !options.flush ? flushedDatabases(job.pieces[0]!) : null;
-  if (databases !== null) report.line(`Restoring only database ${databases.join(' and ')}.`);
   await withScratchDirectory(tmpdir(), async (scratch) => {
-    const file = await replayAll(job, scratch, databases);
+    const file = await replayAll(
+      job,
+      scratch,
+      options.beforeFlush && !options.flush ? flushedDatabases : undefined,
+    );
     const fill = async (target: Deployment): Promise<void> => {
       await target.addPrimariesWithoutSlots();
       const keys = await preflight(file, target, options, report);
@@ -107,10 +119,12 @@ async function fillTarget(name: string, job: Job): Promise<void> {
         throw new ToolError(
           'That flush deleted no keys. Use --at with the time of an earlier one, without --before-flush. Nothing was written.',
         );
-      if (keys === 0 && options.flush)
+      if (keys === 0 && options.flush && !isUndoCopy(job.pieces[0]!.chain))
         throw new ToolError(
           'The backup has no keys at that time, so --flush would only empty the target. See "kvasir backup list". Nothing was written.',
         );
+      if (overwrites && options.undo !== false)
+        await saveUndoCopy(target, { parent: options.undoDir ?? tmpdir(), scratch }, report);
       await new Transfer(file, target, keys, { ...options, follow: false }, report).run(
         new AbortController().signal,
       );
@@ -202,13 +216,15 @@ function installFiles(rdb: string, scratch: string, dir: string, names: FileName
 async function replayAll(
   job: Job,
   scratch: string,
-  databases: readonly number[] | null = null,
+  databasesOf: (piece: Piece) => readonly number[] | null = () => null,
 ): Promise<RdbFile> {
   const patterns = job.options.match?.map((pattern) => fromUtf8(pattern));
   const libraries = new Map<string | undefined, string>();
   const selections: RdbSelection[] = [];
   for (const piece of job.pieces) {
     const path = await replay(piece, { ...job, scratch }, ({ save }) => save());
+    const databases = databasesOf(piece);
+    if (databases !== null) job.report.line(`Restoring only database ${databases.join(' and ')}.`);
     const slots = new SlotSet();
     for (const [first, last] of piece.slots) slots.addRange(first, last);
     const keeps = ({ kind, db, key, data }: DataRecord): boolean => {

@@ -5,7 +5,7 @@ import { formatTime, type Manifest, startOfChain } from '../../backup/archive/ma
 import { type Piece, type Plan, Timeline } from '../../backup/archive/timeline.js';
 import { openStore } from '../../backup/store/open.js';
 import type { Store } from '../../backup/store/store.js';
-import type { Slots } from '../../base/slots.js';
+import { type Slots, subtract } from '../../base/slots.js';
 import { ToolError } from '../../client/errors.js';
 import { backupDestination } from '../../config/validate.js';
 import type { Report } from '../cluster/screen.js';
@@ -120,35 +120,44 @@ export function selectPieces(
   return plan.pieces;
 }
 
+/** In a cluster, the plan has only the shards that were flushed in the second of the last flush. */
 function planBeforeFlush(chains: readonly Manifest[], time: number, report: Report): Plan {
-  if (chains[0]!.kind === 'cluster' && chains.length > 1)
-    throw new ToolError(
-      'Each shard of a cluster has its own flushes. Give --at the time of the first in "kvasir backup list".',
-    );
   // The flushes of one second count as one, because --at cannot tell them apart.
-  const last = chains
+  const candidates = chains
     .flatMap((chain) => {
       const second = chain.flushes.findLast((flush) => flush.second * 1000 <= time)?.second;
       const [flush, ...later] = chain.flushes.filter((one) => one.second === second);
       return flush === undefined ? [] : [{ chain, flush, later, until: chain.spans.at(-1)!.to }];
     })
     .sort((a, b) => a.flush.second - b.flush.second || a.later.length - b.later.length || a.until - b.until)
-    .at(-1);
+    .reverse();
+  const [last] = candidates;
   if (last === undefined)
     throw new ToolError(`The backup has no flush${time === Infinity ? '' : ' up to that time'}.`);
-  const { chain, flush, later } = last;
+  const { flush, later } = last;
   const to = flush.second * 1000;
   report.line(
     `Stopping just before the ${flush.db === null ? 'FLUSHALL' : 'FLUSHDB'} at ${describeTime(to)}.`,
   );
   if (later.length > 0) report.line(`It is the first of ${later.length + 1} flushes in that second.`);
-  const span = chain.spans.find(({ end }) => end > flush.offset)!;
-  return {
-    kind: 'covered',
-    pieces: [
-      { chain, span: { ...span, to, end: flush.offset }, slots: span.slots, time: to, isSpanEnd: true },
-    ],
-  };
+  const pieces: Piece[] = [];
+  const notTaken = (all: Slots): Slots => pieces.reduce((left, { slots }) => subtract(left, slots), all);
+  for (const {
+    chain,
+    flush: { second, offset },
+  } of candidates) {
+    if (second !== flush.second) break;
+    const span = chain.spans.find(({ end }) => end > offset)!;
+    const slots = notTaken(span.slots);
+    if (slots.length > 0 || pieces.length === 0)
+      pieces.push({ chain, span: { ...span, to, end: offset }, slots, time: to, isSpanEnd: true });
+  }
+  const others = notTaken(pieces[0]!.span.assigned);
+  if (others.length > 0)
+    report.warning(
+      `Leaving out ${formatSlots(others)}, which have no flush in that second. If "kvasir backup list" shows theirs at another time, repeat this with that time.`,
+    );
+  return { kind: 'covered', pieces };
 }
 
 /**

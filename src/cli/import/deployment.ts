@@ -1,6 +1,7 @@
 /** A standalone server or the primaries of a cluster, as the source or the target of an import. */
 import { type Fields, infoRows, parseInfo } from '../../base/info-text.js';
 import { BUFFER_REPLIES, type CommandReply, ReplyError } from '../../base/reply-reader.js';
+import { SLOTS, type Slots, union } from '../../base/slots.js';
 import { type Address, formatAddress } from '../../client/address.js';
 import { type Access, type Argument, Connection } from '../../client/connection.js';
 import { NodeError, ToolError } from '../../client/errors.js';
@@ -54,7 +55,10 @@ export class Shard {
   readsTouchKeys = true;
   #db = 0;
 
-  private constructor(readonly connection: Connection<Reply>) {
+  private constructor(
+    readonly address: Address,
+    readonly connection: Connection<Reply>,
+  ) {
     this.name = connection.name;
     // Keeps the server's `timeout` from closing the connection. The next request reports a failure.
     const keepalive = setInterval(() => this.request(['PING']).catch(() => {}), KEEPALIVE_MS);
@@ -64,7 +68,7 @@ export class Shard {
   }
 
   static async open(address: Address, access: Access): Promise<Shard> {
-    const shard = new Shard(await Connection.openWith(address, access, BUFFER_REPLIES));
+    const shard = new Shard(address, await Connection.openWith(address, access, BUFFER_REPLIES));
     shard.readsTouchKeys = await shard.refuses(['CLIENT', 'NO-TOUCH', 'ON']);
     return shard;
   }
@@ -273,6 +277,14 @@ export class Deployment {
 
   owns(shard: Shard, key: string): boolean {
     return this.#owners === null || this.#owners[openAddon().keySlot(key)] === shard;
+  }
+
+  slotsOf(shard: Shard): Slots {
+    if (this.#owners === null) return [[0, SLOTS - 1]];
+    return union(
+      this.#owners.flatMap((owner, slot): Slots => (owner === shard ? [[slot, slot]] : [])),
+      [],
+    );
   }
 
   shardOf(key: string): Shard {

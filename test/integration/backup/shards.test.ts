@@ -1,9 +1,9 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { codeBlocks, readPage } from '../../docs/pages.js';
-import { backedUp, backupInfo, TestStore } from '../../support/backup.js';
+import { backedUp, backupInfo, TestStore, undoRestore } from '../../support/backup.js';
 import { type Member, meet, startCluster, startMember } from '../../support/cluster.js';
 import { GroupNode, groupOptions, primaryAmong, settled, startGroup } from '../../support/group.js';
-import { KVASIR, ToolProcess } from '../../support/tool-process.js';
+import { KVASIR, ToolProcess, temporaryDirectory } from '../../support/tool-process.js';
 
 const LIBRARY = "#!lua name=lib\nserver.register_function('answer', function() return 42 end)";
 
@@ -32,11 +32,9 @@ test('the manual leads from a FLUSHALL on a group to its data', async () => {
     .replaceAll('/mnt/backups', store.path)
     .replaceAll('2026-03-07T14:05:31Z', (await store.list())[0]!.flushes[0]!.time)
     .replaceAll('a.internal:6379', replica!.address);
-  const result = await new ToolProcess([
-    'sh',
-    '-ec',
-    `kvasir() { ${KVASIR.join(' ')} "$@"; }\n${script}`,
-  ]).finish();
+  const result = await new ToolProcess(['sh', '-ec', `kvasir() { ${KVASIR.join(' ')} "$@"; }\n${script}`], {
+    TMPDIR: temporaryDirectory(),
+  }).finish();
   expect(result).toMatchObject({ code: 0, stdout: expect.stringMatching(/^ {2}FLUSHALL .*Copied 1 keys/ms) });
   expect(await replica!.send('FT.SEARCH', 'books', 'run', 'NOCONTENT')).toEqual([1, 'book']);
   expect(await replica!.send('GET', 'since')).toBe('kept');
@@ -157,4 +155,44 @@ test("one shard's chain does not flush the other shards", async () => {
   const options = { chain: store.chains[0]!, flush: true };
   await expect(store.restore(`127.0.0.1:${low.server.port}`, options)).rejects.toThrow('other shards');
   expect([await low.client.send('GET', 'b'), await high.client.send('GET', 'a')]).toEqual(['1', '1']);
+});
+
+test("undoing a cluster's FLUSHDB leaves the other databases and shards, and can be undone", async () => {
+  const store = new TestStore();
+  const [low, high] = (await cluster(2, [...store.options, '--cluster-databases', '2'])) as [Member, Member];
+  const address = `127.0.0.1:${low.server.port}`;
+  const everywhere = async (command: string, ...args: string[]): Promise<unknown[]> => {
+    const replies = [];
+    for (const db of [0, 1])
+      for (const [{ client }, key] of [
+        [low, 'b'],
+        [high, 'a'],
+      ] as const)
+        replies.push(
+          (
+            await client.pipeline([
+              ['SELECT', db],
+              [command, key, ...args],
+            ])
+          )[1],
+        );
+    return replies;
+  };
+  const flush = async (...members: Member[]): Promise<string[]> => {
+    await everywhere('SET', 'old');
+    await Promise.all(members.map(({ client }) => client.send('FLUSHDB')));
+    await everywhere('SET', 'new');
+    await backedUp(low.client, high.client);
+    return [...new Set((await store.list())[0]!.flushes.slice(-members.length).map(({ time }) => time))];
+  };
+  await backedUp(low.client, high.client);
+  const options = { beforeFlush: true, replace: true, at: (await flush(low))[0]! };
+  await expect(store.restore(address, { ...options, flush: true })).rejects.toThrow('need all shards');
+  expect(await store.restore(address, options)).toContain('Leaving out slots 8192-16383');
+  expect(await everywhere('GET')).toEqual(['new', 'new', 'old', 'new']);
+  const outputs = [];
+  for (const at of await flush(low, high)) outputs.push(await store.restore(address, { ...options, at }));
+  expect(await everywhere('GET')).toEqual(['new', 'new', 'old', 'old']);
+  await undoRestore(outputs[0]!);
+  expect(await everywhere('GET')).toEqual(['new', 'new', 'new', 'new']);
 });
