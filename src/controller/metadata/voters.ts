@@ -68,17 +68,17 @@ export function nextVoterStep(
   return changed === undefined ? null : { type: 'change', voters: changed };
 }
 
-/** A replica that can leave its in-sync set early should not lead, because its removal would wait for itself. */
+/** A replica should not lead: when it stalls, its removal and its primary's lease would wait for it. */
 export function betterLeader(state: Metadata, leader: string, isLive: IsLive): string | undefined {
-  const isRemovable = (id: string) => {
+  const isReplica = (id: string) => {
     const shard = state.shardOf(id);
-    return shard !== undefined && shard.nodes.length > 2 && !isLedBy(shard, id);
+    return shard !== undefined && shard.nodes.length > 1 && !isLedBy(shard, id);
   };
-  if (!isRemovable(nodeOfVoter(leader))) return undefined;
+  if (!isReplica(nodeOfVoter(leader))) return undefined;
   return state.voters.find((key) => {
     const node = state.nodes.get(nodeOfVoter(key));
     if (node === undefined || keyOf(node) !== key) return false;
-    return !isRemovable(node.id) && !node.description.leaving && isLive(node);
+    return !isReplica(node.id) && !node.description.leaving && isLive(node);
   });
 }
 

@@ -7,7 +7,7 @@ import type { NodeRecord } from '../metadata/state.js';
 import type { Hosts } from './hosts.js';
 import type { Peers } from './peers.js';
 import type { Session } from './session.js';
-import { LEASE_PULSES, pulseInterval, SILENT_PULSES } from './timing.js';
+import { failureTimeout, LEASE_PULSES, pulseInterval, SILENT_PULSES } from './timing.js';
 import type { ControllerWorld } from './world.js';
 
 /** An idle replica acknowledges once a second, and its silence is counted in whole seconds. In ms. */
@@ -24,10 +24,15 @@ export interface Contacts {
 
 interface Follower {
   /** It still followed this primary at that time. */
-  confirmedAt: number;
+  echoedAt: number;
+  /** Like `echoedAt`, by an acknowledgement. The node may find our host lost meanwhile, so this ends with its link. */
+  acknowledgedAt: number;
   /** An acknowledgement beyond `offset` confirms the time `at`. */
   mark: { readonly offset: number; readonly at: number } | null;
 }
+
+const lastConfirmation = ({ echoedAt, acknowledgedAt }: Follower): number =>
+  Math.max(echoedAt, acknowledgedAt);
 
 export class Lease {
   /** False once clients should look for another primary. */
@@ -35,7 +40,7 @@ export class Lease {
   dueAt = Infinity;
   readonly #followers = new Map<string, Follower>();
   #holdsFrom: number | null = null;
-  #pulseAt = 0;
+  #pulsedAt = -Infinity;
 
   constructor(
     private readonly world: ControllerWorld,
@@ -45,7 +50,7 @@ export class Lease {
   echoed(node: string, sentAt: number): void {
     const follower = this.#followers.get(node);
     if (follower !== undefined && sentAt <= this.world.now())
-      follower.confirmedAt = Math.max(follower.confirmedAt, sentAt);
+      follower.echoedAt = Math.max(follower.echoedAt, sentAt);
   }
 
   update(electable: readonly NodeRecord[], links: ReadonlyMap<string, ReplicaConnection>): void {
@@ -56,11 +61,11 @@ export class Lease {
     // A node of release 0.3 reports no lost host, so it is elected only after the node timeout.
     const nodes = electable.filter(({ description }) => description.pulse !== undefined);
     this.#track(nodes, links, now);
-    if (now >= this.#pulseAt && nodes.length > 0) this.#sendPulses(links, now, pulse);
-    this.dueAt = nodes.length > 0 ? this.#pulseAt : Infinity;
+    if (now >= this.#pulsedAt + pulse && nodes.length > 0) this.#sendPulses(links, now, pulse);
+    this.dueAt = nodes.length > 0 ? this.#pulsedAt + pulse : Infinity;
 
     const rivals = nodes.filter(({ description }) => !description.noFailover);
-    const confirmedAt = Math.min(...rivals.map(({ id }) => this.#followers.get(id)!.confirmedAt));
+    const confirmedAt = Math.min(...rivals.map(({ id }) => lastConfirmation(this.#followers.get(id)!)));
     const endsAt = Math.max(confirmedAt, session.confirmedAt) + LEASE_PULSES * pulse;
     const isIsolated =
       now >= endsAt + ISOLATED_PULSES * pulse && nodes.every((node) => hosts.verdictOn(node) === 'lost');
@@ -79,12 +84,20 @@ export class Lease {
   }
 
   #track(nodes: readonly NodeRecord[], links: ReadonlyMap<string, ReplicaConnection>, now: number): void {
+    const mayCountAsFailed =
+      now - this.contacts.session.heardAt > failureTimeout(this.world.settings.nodeTimeout);
     for (const { id } of nodes)
-      if (!this.#followers.has(id)) this.#followers.set(id, { confirmedAt: now, mark: null });
+      if (!this.#followers.has(id))
+        this.#followers.set(id, { echoedAt: now, acknowledgedAt: -Infinity, mark: null });
     for (const [id, follower] of this.#followers) {
       if (!nodes.some((node) => node.id === id)) this.#followers.delete(id);
+      // A replica closes its link before it reports to an election.
+      if (!links.has(id)) {
+        follower.acknowledgedAt = -Infinity;
+        if (mayCountAsFailed) follower.echoedAt = -Infinity;
+      }
       if (follower.mark === null || (links.get(id)?.ackOffset ?? -1) <= follower.mark.offset) continue;
-      this.echoed(id, follower.mark.at);
+      follower.acknowledgedAt = follower.mark.at;
       follower.mark = null;
     }
   }
@@ -92,10 +105,10 @@ export class Lease {
   #sendPulses(links: ReadonlyMap<string, ReplicaConnection>, now: number, pulse: number): void {
     const { peers, session } = this.contacts;
     const { data } = this.world;
-    this.#pulseAt = now + pulse;
+    this.#pulsedAt = now;
     for (const [id, follower] of this.#followers) {
       peers.send(id, { type: 'pulse', sentAt: Math.floor(now) });
-      if (now - follower.confirmedAt <= SILENT_PULSES * pulse) continue;
+      if (now - lastConfirmation(follower) <= SILENT_PULSES * pulse) continue;
       if (now - session.confirmedAt > pulse) session.renew();
       // Replication may work while the bus does not.
       if (follower.mark !== null || !links.has(id) || now - session.confirmedAt <= SILENT_PULSES * pulse)

@@ -69,7 +69,10 @@ export class VoterReview {
     const answers = (node: NodeRecord) =>
       this.liveness.isLive(node) && raft.silenceOf(keyOf(node)) < electionTimeout(nodeTimeout) / 2;
     const to = betterLeader(state, raft.key, answers);
-    if (to === undefined) return;
+    // The next leader would begin a silent primary's timeout again.
+    const isBeingTimed = (node: NodeRecord) =>
+      node.health === 'up' && !this.liveness.isLive(node) && state.shardOf(node.id)?.primary === node.id;
+    if (to === undefined || [...state.nodes.values()].some(isBeingTimed)) return;
     this.#handOverAt = now + HANDOVER_INTERVAL;
     raft.transferTo(to);
   }

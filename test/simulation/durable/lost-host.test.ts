@@ -51,6 +51,14 @@ describe.each(['group', 'cluster'] as const)('a %s', (kind) => {
     expect(reply.answered).toBe(false);
   });
 
+  test('answers no read on a replaced primary that had lost only the bus', () => {
+    const { simulation, primary, replicas } = steadyShard(kind);
+    simulation.network.firewalled.add(primary.ip);
+    simulation.filter = (to, { from }) => (to === primary || from === primary.id ? 'taken' : 'pass');
+    simulation.until('the election', () => replicas.some(({ stance }) => stance === 'primary'));
+    expect(simulation.ledger.send(primary, SLOT, 'read').answered).toBe(false);
+  });
+
   test('reads without a wait beside a frozen member', () => {
     const { simulation, primary, replicas } = steadyShard(kind);
     replicas[0].server.freeze();
@@ -86,6 +94,41 @@ test('a primary keeps its clients while both replicas are busy', () => {
   expect(primary.server.serves(SLOT)).toBe(true);
   for (const { server } of replicas) server.thaw();
   simulation.until('the reply', () => reply.answered, 500);
+});
+
+test('a replaced primary that reached only its replica answers no read', () => {
+  const { simulation, primary, replica } = cluster(3, 1);
+  depose(simulation, primary, replica);
+  simulation.filter = (_, { message }) => (message.type === 'cut-off' ? 'taken' : 'pass');
+  simulation.separate(
+    [primary],
+    simulation.hosts.filter((host) => host !== primary && host !== replica),
+  );
+  simulation.until('the election', () => replica.stance === 'primary');
+  expect(primary.server.serves(SLOT) && simulation.ledger.send(primary, SLOT, 'read').answered).toBe(false);
+});
+
+test('a frozen primary that led the controller is replaced after the node timeout', () => {
+  const { simulation, primary, replicas } = steadyShard('cluster');
+  expect(simulation.leader).toBe(primary);
+  primary.server.freeze();
+  simulation.until('the election', () => replicas.some(({ stance }) => stance === 'primary'), 16_000);
+});
+
+test('the only replica gives up the leadership, so that reads do not wait when it freezes', () => {
+  const { simulation, replica } = cluster(3, 1, { nodeTimeout: 15_000 });
+  const { node, server } = simulation.leader!;
+  server.deliver(() => node.store.raft.transferTo(replica.node.store.raft.key));
+  simulation.until('the transfer', () => simulation.leader === replica);
+  simulation.run(3000);
+  replica.server.freeze();
+  expect(longestOutage(simulation, SLOT, 4000, 'read')).toBeLessThan(11);
+});
+
+test('reads do not wait after the node timeout is lowered', () => {
+  const { simulation } = cluster(3, 1, { nodeTimeout: 1_200_000 });
+  for (const host of simulation.hosts) host.configure({ nodeTimeout: 15_000 });
+  expect(longestOutage(simulation, SLOT, 4000, 'read')).toBeLessThan(21);
 });
 
 test('a stall of the probers does not count as time without an answer', () => {

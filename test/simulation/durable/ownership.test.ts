@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import type { Envelope } from '../../../src/controller/node/messages.js';
 import type { Host } from './host.js';
-import { hold } from './script.js';
+import { depose, hold } from './script.js';
 import { Simulation } from './simulation.js';
 
 const SLOT = 100;
@@ -12,14 +12,7 @@ function cluster() {
   const simulation = new Simulation(1, {});
   const groups = simulation.form(3, 1);
   const [source, target] = [groups[0]![0]!, groups[1]![0]!];
-  const other = simulation.hosts.find(
-    (host) =>
-      host !== source && host !== target && simulation.state!.voters.includes(host.node.store.raft.key),
-  )!;
-  const leader = simulation.leader!;
-  leader.server.deliver(() => leader.node.store.raft.transferTo(other.node.store.raft.key));
-  simulation.run(200);
-  simulation.untilSettled();
+  depose(simulation, source, target);
   const append = (host: Host) => {
     const reply = simulation.ledger.send(host, SLOT, 'append');
     simulation.until('the reply', () => reply.answered);
