@@ -28,7 +28,13 @@ const LONG_TESTS: Record<string, string[]> = {
   'test/integration/search/cluster-changes.': [],
   'test/integration/server/': ['commandlog', 'info', 'monitor', 'program', 'shutdown'],
   'test/integration/slot-migration/': ['migrate', 'slot-migration-faults'],
-  'test/simulation/': ['durable/commits', 'durable/copies', 'durable/durable', 'simulation'],
+  'test/simulation/': [
+    'durable/commits',
+    'durable/copies',
+    'durable/durable',
+    'durable/lost-host',
+    'simulation',
+  ],
 };
 
 function isLong(file: string): boolean {
