@@ -3,10 +3,16 @@ import { expect, test } from 'vitest';
 import { Simulation } from './simulation.js';
 
 test('entries reach the shards that they concern at once, and the others with their next heartbeat', () => {
-  const simulation = new Simulation(1, { nodeTimeout: 15_000 });
+  const simulation = new Simulation(1, { nodeTimeout: 15_000, sharesUsers: true });
   const groups = simulation.form(34, 1);
   const isVoter = ({ node }: (typeof groups)[0][0]) => simulation.state!.voters.includes(node.store.raft.key);
   const [primary, replica] = groups.find((hosts) => !hosts.some(isVoter))!;
+  // A change of users concerns all nodes.
+  const change = simulation.users.change(replica!);
+  simulation.until('the reply', () => 'refusal' in change);
+  expect(change.refusal).toBeNull();
+  expect(replica!.node.users.lagging).toEqual([]);
+  simulation.users.verify();
   simulation.run(3000);
   // An election must not wait for new connections.
   const voters = simulation.hosts.filter(isVoter);

@@ -13,19 +13,16 @@ function change(simulation: Simulation, host: Host) {
 const logged = (simulation: Simulation, text: string) =>
   simulation.until(text, () => simulation.lines.some((line) => line.includes(text)));
 
-test.each([2, 33])(
-  'all nodes of %d shards have a change at its reply, and keep it through a power loss',
-  (shards) => {
-    const { simulation, replica } = cluster(shards, 1, { sharesUsers: true });
-    expect(change(simulation, replica)).toBeNull();
-    expect(replica.node.users.lagging).toEqual([]);
-    for (const host of simulation.hosts) {
-      host.losePower();
-      host.start();
-      expect(host.server.users.lines()).toContain('user u1 on');
-    }
-  },
-);
+test('all nodes have a change at its reply, and keep it through a power loss', () => {
+  const { simulation, replica } = cluster(2, 1, { sharesUsers: true });
+  expect(change(simulation, replica)).toBeNull();
+  expect(replica.node.users.lagging).toEqual([]);
+  for (const host of simulation.hosts) {
+    host.losePower();
+    host.start();
+    expect(host.server.users.lines()).toContain('user u1 on');
+  }
+});
 
 test('a node that cannot save a change applies it, and is listed until it can', () => {
   const { simulation, primary, replica } = cluster(1, 2, { sharesUsers: true });
