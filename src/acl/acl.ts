@@ -200,6 +200,20 @@ export class Acl {
     return this.#users.get(name);
   }
 
+  /** Whether the user has the command, by its own rules or by a role. */
+  allows(name: string, commandName: string): boolean {
+    const command = this.#options.commands.declared(commandName)!;
+    const selectors = this.#users.get(name)?.allSelectors(this.#roles) ?? [];
+    return selectors.some((selector) => selector.allows(command));
+  }
+
+  closeClientsOf(name: string): void {
+    const user = this.#users.get(name);
+    if (user === undefined) return;
+    this.#options.native.acl.removeUser(name);
+    this.#put(user);
+  }
+
   /** All users, sorted by name. */
   all(): User[] {
     return [...this.#users.values()].sort(byName);
@@ -285,12 +299,15 @@ export class Acl {
     const parsed = parseAclFile(text, file, this.#context);
     if (typeof parsed === 'string') return parsed;
     const { users, roles } = parsed;
-    this.#roles = roles;
     if (!users.has(DEFAULT_USER))
       users.set(
         DEFAULT_USER,
         this.#isDraft ? this.#users.get(DEFAULT_USER)! : this.#withRequirepass(User.standard(this.#context)),
       );
+    const missing = users.get(DEFAULT_USER)!.missingRole(roles);
+    if (missing !== undefined)
+      return `The default user holds the role '${missing}'. Define that role or the default user in ${file}`;
+    this.#roles = roles;
     for (const name of [...this.#users.keys()]) {
       if (!users.has(name)) this.remove(name);
     }

@@ -238,6 +238,10 @@ export class Selector {
     });
   }
 
+  allows({ id }: Command): boolean {
+    return this.#commands[id] === 1;
+  }
+
   get commandRules(): string {
     return [this.#futureCommands ? '+@all' : '-@all', ...this.#rules].join(' ');
   }

@@ -1,22 +1,28 @@
 /** `shared-users` on a server: connects its ACL, its files and the login between nodes to the controller (docs/shared-users.md). */
 import { type Acl, AclFatal, NODE_USER } from '../acl/acl.js';
 import { differingSubjects, listSubjects } from '../acl/lines.js';
+import { demotesAdministrator, revokesLogin } from '../acl/revocation.js';
+import { DEFAULT_USER } from '../acl/user.js';
 import type { InfoField } from '../base/info-field.js';
 import type { Log } from '../base/log.js';
 import { ErrorReply, OK, type Reply } from '../base/reply.js';
 import type { Config } from '../config/config.js';
 import { rewriteConfig } from '../config/rewrite.js';
 import type { UserLines } from '../controller/metadata/state.js';
+import { USERS_CHANGED } from '../controller/metadata/user-rules.js';
 import type { UsersController, UsersHost } from '../controller/node/users-host.js';
 import { configuredKeys, hashOf } from './bus-password.js';
 
 const RESERVED = `The user name ${NODE_USER} is reserved while shared-users is on`;
+const PROTECTED =
+  'Without a password for the default user, protected mode would refuse the nodes on other hosts. First set protected-mode no on every node';
 const CANNOT_WAIT = new ErrorReply('ERR Shared users cannot be changed inside MULTI');
 
 export interface SharedUsersDependencies {
   readonly acl: Acl;
   readonly config: Config;
   readonly log: Log;
+  isConnected(client: number): boolean;
   settleSoon(): void;
   /** Words a refusal of the controller for this kind of deployment. */
   describeRefusal(refusal: string): string;
@@ -28,6 +34,8 @@ export type AclChange = (acl: Acl) => number | string | null;
 const replyOf = (result: ReturnType<AclChange>): Reply =>
   typeof result === 'string' ? new ErrorReply(`ERR ${result}`) : (result ?? OK);
 
+const isDefaultNopass = (acl: Acl): boolean => acl.get(DEFAULT_USER)!.flags.includes('nopass');
+
 /** A password of NODE_USER. AUTH sends it, so it must not reveal the password of the bus. */
 export const nodePassword = (busPassword: string): string => hashOf(`${NODE_USER} ${busPassword}`);
 
@@ -37,8 +45,12 @@ export class SharedUsers implements UsersHost {
   readonly #configured: UserLines;
   #controller: UsersController | null = null;
   #shared: UserLines | null = null;
+  /** This node has left a controller that shares its users, and follows none. */
+  #hasLeft = false;
   /** The shared users and roles whose rules this release cannot read. */
   #unreadable: readonly string[] = [];
+  /** The users that have lost a login since the last call of caughtUp(). */
+  readonly #revoked = new Set<string>();
 
   /** @throws AclFatal */
   constructor(deps: SharedUsersDependencies) {
@@ -63,7 +75,13 @@ export class SharedUsers implements UsersHost {
 
   /** Changes of users go through the controller. */
   get isControlled(): boolean {
-    return this.#deps.acl.isLocked || this.#controller?.takesEdits === true;
+    return this.#awaitsUsers || this.#controller?.takesEdits === true;
+  }
+
+  /** After GROUP RESET a node joins again, and the shared users would then undo a local change. */
+  get #awaitsUsers(): boolean {
+    const { acl, config } = this.#deps;
+    return acl.isLocked || (this.#hasLeft && config.bool('shared-users'));
   }
 
   /** @throws AclFatal if the server must not start. */
@@ -83,17 +101,23 @@ export class SharedUsers implements UsersHost {
   }
 
   /** Runs a command that changes users or roles. `run` may be called several times, on copies of the ACL. */
-  change(mayBlock: boolean, run: AclChange): Reply | Promise<Reply> {
-    const { acl, describeRefusal, settleSoon } = this.#deps;
-    if (acl.isLocked) return new ErrorReply('ERR This node has not received the shared users yet');
+  change(
+    client: { readonly id: number; readonly mayBlock: boolean },
+    run: AclChange,
+  ): Reply | Promise<Reply> {
+    const { acl, config, describeRefusal, settleSoon } = this.#deps;
+    if (this.#awaitsUsers) return new ErrorReply('ERR This node has not received the shared users yet');
     if (!this.isControlled && !this.isInUse) return replyOf(run(acl));
     let result: ReturnType<AclChange> = null;
+    const mayBeRevoked = this.#watchRights(client.id);
     const plan = (): UserLines | string => {
       if (this.#unreadable.length > 0)
         return `This release cannot read ${listSubjects(this.#unreadable)}. Change users on a newer node`;
       const draft = acl.draft();
       result = run(draft);
       if (typeof result === 'string') return result;
+      if (mayBeRevoked() && draft.fileText() !== acl.fileText()) return USERS_CHANGED;
+      if (config.bool('protected-mode') && isDefaultNopass(draft) && !isDefaultNopass(acl)) return PROTECTED;
       return draft.get(NODE_USER) === undefined ? draft.fileLines() : RESERVED;
     };
     if (!this.isControlled) {
@@ -102,13 +126,23 @@ export class SharedUsers implements UsersHost {
       this.keep(lines);
       return replyOf(result);
     }
-    if (!mayBlock) return CANNOT_WAIT;
+    if (!client.mayBlock) return CANNOT_WAIT;
     return new Promise((resolve) => {
       const done = (refusal: string | null) =>
         resolve(replyOf(refusal === null ? result : describeRefusal(refusal)));
       this.#controller!.edit({ plan, done });
       settleSoon();
     });
+  }
+
+  /**
+   * The core checks a command when it arrives, but other changes may come first. Returns whether those may have revoked the
+   * client. Only the core knows the client's user, so the demotion of any administrator counts.
+   */
+  #watchRights(client: number): () => boolean {
+    const { acl, isConnected } = this.#deps;
+    const [shared, before] = [this.#shared, acl.draft()];
+    return () => this.#shared !== shared && (!isConnected(client) || demotesAdministrator(before, acl));
   }
 
   infoFields(): InfoField[] {
@@ -132,6 +166,7 @@ export class SharedUsers implements UsersHost {
 
   attach(controller: UsersController | null): void {
     this.#controller = controller;
+    this.#hasLeft = controller === null && this.#shared !== null;
     if (controller === null) this.#release();
     // A node that has lost the controller's file gets no call of follow() until it has fetched the state.
     else this.#lock();
@@ -141,6 +176,11 @@ export class SharedUsers implements UsersHost {
     if (lines === null) this.#release();
     else this.#adopt(lines);
     this.#deps.acl.setLocked(false);
+  }
+
+  caughtUp(wasAbsent: boolean): void {
+    if (wasAbsent) for (const name of this.#revoked) this.#deps.acl.closeClientsOf(name);
+    this.#revoked.clear();
   }
 
   keep(lines: UserLines): void {
@@ -158,12 +198,14 @@ export class SharedUsers implements UsersHost {
   }
 
   #adopt(lines: UserLines): void {
-    const { log } = this.#deps;
+    const { acl, log } = this.#deps;
+    const before = this.#shared === null ? [] : acl.all();
     const outdated = (shared: UserLines) => differingSubjects(this.#configured, shared);
     const reported = new Set(this.#shared === null ? [] : outdated(this.#shared));
     if (this.#shared === null) log.notice('Users and roles are shared between the nodes.');
     this.#shared = lines;
     this.keep(lines);
+    for (const user of before) if (revokesLogin(user, acl.get(user.name))) this.#revoked.add(user.name);
     this.#updateLogin();
     const subjects = outdated(lines).filter((subject) => !reported.has(subject));
     if (subjects.length > 0)
@@ -177,6 +219,7 @@ export class SharedUsers implements UsersHost {
     if (this.#shared === null) return;
     this.#shared = null;
     this.#unreadable = [];
+    this.#revoked.clear();
     this.#updateLogin();
     const failure = this.#store();
     const { log } = this.#deps;

@@ -29,7 +29,7 @@ function redactFrom({ server }: CommandCall, args: readonly string[], first: num
 }
 
 function changeUsers({ server, client }: CommandCall, run: AclChange): Reply | Promise<Reply> {
-  return server.users.change(client.mayBlock, run);
+  return server.users.change(client, run);
 }
 
 /** ACL CAT [category] */

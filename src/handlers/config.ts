@@ -32,7 +32,7 @@ export function configSetCommand({ server, client }: CommandCall, args: string[]
   if (args.length > 4)
     return new ErrorReply('ERR With shared users, set requirepass in a CONFIG SET of its own');
   const rules = ['resetpass', args[3] === '' ? 'nopass' : `>${args[3]}`];
-  const changed = server.users.change(client.mayBlock, (acl) => acl.set(DEFAULT_USER, rules));
+  const changed = server.users.change(client, (acl) => acl.set(DEFAULT_USER, rules));
   const finish = (reply: Reply) => (reply === OK ? set() : reply);
   return changed instanceof Promise ? changed.then(finish) : finish(changed);
 }

@@ -36,6 +36,6 @@ export interface CompiledUser {
 export interface AclBinding {
   /** Also closes subscribers that have lost access to their channels. */
   setUser(compiled: CompiledUser): void;
-  /** Also closes the user's clients. */
+  /** Also closes the user's clients. The default user only loses its clients. */
   removeUser(name: string): void;
 }

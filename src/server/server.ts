@@ -502,6 +502,7 @@ export class Server implements ServerContext {
       acl,
       config,
       log,
+      isConnected: (client) => this.native.reactor.describeClient(client) !== '',
       settleSoon: () => (this.cluster ?? this.group)?.host.settleSoon(),
       describeRefusal: (refusal) => this.#group?.describeRefusal(refusal) ?? refusal,
     });

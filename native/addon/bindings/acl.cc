@@ -43,6 +43,18 @@ void AclBinding::set_user(const CompiledUser& compiled) {
   core.users.set(core, std::move(user));
 }
 
-void AclBinding::remove_user(const std::string& name) { core.users.remove(core, name); }
+void AclBinding::remove_user(const std::string& name) {
+  const User& standard = core.users.standard();
+  if (name != standard.name) {
+    core.users.remove(core, name);
+    return;
+  }
+  // The default user always exists, and only loses the clients that have logged in.
+  std::vector<Client*> ended;
+  for (const auto& [id, c] : core.clients) {
+    if (c->user == &standard && c->flags.authenticated) ended.push_back(c);
+  }
+  for (Client* c : ended) core.hooks->close(*c);
+}
 
 }  // namespace kvasir::js

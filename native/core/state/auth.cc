@@ -40,7 +40,10 @@ bool authenticate(Core& core, Client& c, Slice name, Slice password) {
 void authenticate_by_certificate(Core& core, Client& c, std::span<const std::string> names) {
   for (const std::string& name : names) {
     User* user = core.users.find(name);
-    if (user != nullptr && user->enabled) return set_user(c, user, true);
+    if (user == nullptr || !user->enabled) continue;
+    // The login between nodes (NODE_USER in src/acl/acl.ts) has all rights, and always needs its password.
+    if (name == "@node" && !user->passwords.empty()) continue;
+    return set_user(c, user, true);
   }
   acl_certificate_denied(core, c, names.empty() ? Slice("") : Slice(names.front()));
 }

@@ -16,6 +16,7 @@ import { fits } from '../metadata/verify.js';
 import { Raft } from '../raft/raft.js';
 import { EMPTY_LOG, type RaftHost, type SavedLog } from '../raft/types.js';
 import { type Local, type Saved, savedFrom } from './saved.js';
+import { isLarge } from './timing.js';
 import type { ControllerWorld } from './world.js';
 
 const RETRY_SAVE = 1000;
@@ -104,6 +105,7 @@ export class Store {
       if (!this.state.apply(entry)) return false;
       this.#applied.push(entry);
       if (entry.data?.users !== undefined) this.#usersChanged(entry.index);
+      this.#reviewLogins();
       this.world.stateChanged(entry.data ?? { header: null, nodes: [], shards: [], moves: [] });
     }
     return true;
@@ -114,6 +116,17 @@ export class Store {
     this.#obsoleteIndex = index - 1;
     this.#needsRewrite = true;
     this.announceUsers();
+  }
+
+  get #isAbsent(): boolean {
+    return !this.isRegistered || this.myself!.health !== 'up';
+  }
+
+  /** A change of users came in time if the log has this node's report of it before any sign of its absence. */
+  #reviewLogins(): void {
+    const { users } = this.state;
+    if (users !== null && (this.#isAbsent || this.myself!.usersVersion === users.version))
+      this.world.users.caughtUp(this.#isAbsent);
   }
 
   /** Gives the server the users of the state, unless that only stands in for a lost file. */
@@ -182,8 +195,11 @@ export class Store {
   }
 
   #replace(image: Image): void {
+    // Only in a large cluster does a node that is up skip entries as a matter of course.
+    const wasAbsent = this.#isAbsent || !isLarge(this.state);
     this.state = new Metadata(image);
     this.#usersChanged(image.users?.version ?? 0);
+    if (wasAbsent || this.#isAbsent) this.world.users.caughtUp(true);
     this.world.stateChanged(null);
   }
 

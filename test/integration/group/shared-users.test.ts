@@ -185,6 +185,8 @@ test('an embedded group shares its users', async () => {
   onTestFinished(() => group.close());
   await group.call('ACL', 'SETUSER', 'app');
   for (const server of group.servers) expect(await server.call('ACL', 'USERS')).toEqual(['app', 'default']);
+  await Promise.all(group.servers.map((server, i) => server.call('ACL', 'SETUSER', `u${i}`)));
+  expect(await group.call('ACL', 'USERS')).toEqual(['app', 'default', 'u0', 'u1', 'u2']);
 });
 
 test.each([

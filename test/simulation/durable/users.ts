@@ -25,6 +25,9 @@ export class SimUsers implements UsersHost {
     this.isShared = lines !== null;
   }
 
+  /** Simulated clients do not log in. */
+  caughtUp(): void {}
+
   keep(lines: UserLines): void {
     this.#lines = lines;
   }

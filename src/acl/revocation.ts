@@ -1,0 +1,22 @@
+/** What a change of users takes away. */
+import type { Acl } from './acl.js';
+import type { User } from './user.js';
+
+const USER_COMMANDS = ['acl|setuser', 'acl|deluser', 'acl|setrole', 'acl|delrole', 'acl|load', 'config|set'];
+
+/** Whether `after` refuses a login that `before` accepted. */
+export function revokesLogin(before: User, after: User | undefined): boolean {
+  if (!before.enabled || after?.isOpen) return false;
+  if (!after?.enabled || before.isOpen) return true;
+  const kept = new Set(after.passwords);
+  return before.passwords.some((hash) => !kept.has(hash));
+}
+
+/** Whether a user that still exists has lost a command that changes users. */
+export function demotesAdministrator(before: Acl, after: Acl): boolean {
+  return after
+    .all()
+    .some(({ name }) =>
+      USER_COMMANDS.some((command) => before.allows(name, command) && !after.allows(name, command)),
+    );
+}
