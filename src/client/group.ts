@@ -2,6 +2,7 @@
 
 import { type Fields, infoRows } from '../base/info-text.js';
 import { type Site, voterCount } from '../controller/metadata/domains.js';
+import type { Address } from './address.js';
 import type { Placement } from './exposures.js';
 
 export interface GroupNode {
@@ -22,6 +23,8 @@ export interface GroupNode {
 
 export interface GroupState {
   readonly name: string;
+  /** The ID of the node that reports. */
+  readonly myId: string;
   /** ok, forming, down or error */
   readonly state: string;
   readonly reason: string | null;
@@ -55,6 +58,7 @@ export function parseGroup(info: Fields): GroupState | null {
   );
   return {
     name: info.group_name,
+    myId: info.group_node_id!,
     state: info.group_state!,
     reason: info.group_reason ?? null,
     advice: info.group_advice ?? null,
@@ -64,6 +68,10 @@ export function parseGroup(info: Fields): GroupState | null {
     hasMajority: info.group_majority === '1',
     nodes,
   };
+}
+
+export function addressOf({ host, port, tlsPort }: GroupNode, overTls: boolean): Address {
+  return { host, port: overTls ? tlsPort : port };
 }
 
 /** What keeps the group from surviving the loss of a node as well as it could. */

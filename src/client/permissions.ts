@@ -5,7 +5,7 @@ import type { Argument } from './connection.js';
 /** For such a refusal, a text like "CONFIG GET, which needs the permission +config|get". */
 export function describeRefusal(args: readonly Argument[], reply: unknown): string | null {
   if (!(reply instanceof ReplyError)) return null;
-  const words = args.slice(0, /^(CLIENT|CLUSTER|CONFIG|FUNCTION|MEMORY)$/.test(`${args[0]}`) ? 2 : 1);
+  const words = args.slice(0, /^(ACL|CLIENT|CLUSTER|CONFIG|FUNCTION|MEMORY)$/.test(`${args[0]}`) ? 2 : 1);
   if (reply.message.startsWith('ERR unknown command'))
     return `${words.join(' ')}, which is renamed or missing there`;
   if (!/^NOPERM .* command/.test(reply.message)) return null;

@@ -1,26 +1,61 @@
-/** Compares the settings that the nodes of a cluster should share. */
+/** Compares the settings that the nodes of a cluster or group should share. */
 
+import { type ComparedNode, compareDefinitions, describeDifference } from './differences.js';
+import { NodeError } from './errors.js';
 import { readSetting } from './info.js';
 import { configuredDatabases } from './keys.js';
 import type { Member } from './view.js';
 
-/** With unequal values, nodes cannot talk to each other or hold each other's data. */
-const MUST_MATCH = ['cluster-databases', 'tls-cluster'];
-/** With unequal values, behaviour changes when a slot moves or a replica is promoted. */
-const SHOULD_MATCH = [
+interface SharedSettings {
+  /** With unequal values, nodes cannot talk to each other or hold each other's data. */
+  readonly must: readonly string[];
+  /** With unequal values, behaviour changes when a slot moves or a replica is promoted. */
+  readonly should: readonly string[];
+}
+
+const COMMON = [
+  'appendfsync',
   'appendonly',
   'cluster-node-timeout',
-  'cluster-require-full-coverage',
   'maxmemory-policy',
+  'min-replicas-to-write',
+  'notify-keyspace-events',
   'proto-max-bulk-len',
 ];
+const SHARED = {
+  cluster: {
+    must: ['cluster-databases', 'tls-cluster'],
+    should: [...COMMON, 'cluster-require-full-coverage'],
+  },
+  group: { must: ['databases', 'tls-cluster'], should: [...COMMON, 'maxmemory'] },
+} satisfies Record<string, SharedSettings>;
+/** The others apply only to data. */
+const OF_WITNESSES = ['cluster-node-timeout', 'tls-cluster'];
+
+type Deployment = keyof typeof SHARED;
 
 export interface SettingFindings {
   readonly errors: readonly string[];
   readonly warnings: readonly string[];
 }
 
-export async function compareSettings(members: readonly Member[]): Promise<SettingFindings> {
+/** Every difference in settings, users and libraries. A node that fails meanwhile is named among them. */
+export async function compareNodes(
+  nodes: readonly ComparedNode[],
+  deployment: Deployment,
+): Promise<string[]> {
+  const { errors, warnings } = await compareSettings(nodes, deployment).catch((error: unknown) => {
+    if (!(error instanceof NodeError)) throw error;
+    return { errors: [], warnings: [`Settings not compared: ${error.message}`] };
+  });
+  return [...errors, ...warnings, ...(await compareDefinitions(nodes))];
+}
+
+/** @throws NodeError */
+export async function compareSettings(
+  members: readonly ComparedNode[],
+  deployment: Deployment = 'cluster',
+): Promise<SettingFindings> {
   if (members.length < 2) return { errors: [], warnings: [] };
   const timeouts = await Promise.all(
     members.map(({ connection }) => readSetting(connection, 'cluster-node-timeout')),
@@ -30,12 +65,12 @@ export async function compareSettings(members: readonly Member[]): Promise<Setti
   const readable = members.filter((member) => !unreadable.includes(member));
   const differences = async (names: readonly string[]) =>
     (await Promise.all(names.map((name) => difference(readable, name)))).filter((text) => text !== null);
-  const warnings = await differences(SHOULD_MATCH);
+  const warnings = await differences(SHARED[deployment].should);
   if (unreadable.length > 0)
     warnings.push(
       `Settings not compared: CONFIG GET is refused by ${unreadable.map(({ name }) => name).join(' ')}`,
     );
-  return { errors: await differences(MUST_MATCH), warnings };
+  return { errors: await differences(SHARED[deployment].must), warnings };
 }
 
 /** Slots may move to a shard with more databases, but not to one with fewer. Null if `shard` can take those of `from`. */
@@ -53,13 +88,12 @@ export async function databaseProblem(
 /** The value on a server that predates the parameter, or was built without it. */
 const IMPLIED: Readonly<Record<string, string>> = { 'cluster-databases': '1', 'tls-cluster': 'no' };
 
-async function difference(members: readonly Member[], setting: string): Promise<string | null> {
+async function difference(nodes: readonly ComparedNode[], setting: string): Promise<string | null> {
+  const members = nodes.filter(({ isWitness }) => !isWitness || OF_WITNESSES.includes(setting));
   const values = await Promise.all(members.map(({ connection }) => readSetting(connection, setting)));
-  const groups = new Map<string, string[]>();
-  for (const [i, { name }] of members.entries()) {
+  const known = members.flatMap(({ name }, i) => {
     const value = values[i] ?? IMPLIED[setting];
-    if (value !== undefined) groups.set(value, [...(groups.get(value) ?? []), name]);
-  }
-  if (groups.size < 2) return null;
-  return `${setting} differs: ${[...groups].map(([value, names]) => `${value} on ${names.join(' ')}`).join('; ')}`;
+    return value === undefined ? [] : [[name, value] as const];
+  });
+  return describeDifference(setting, known);
 }

@@ -4,7 +4,13 @@ import { encodeUtf8 } from './bytes.js';
 
 const STORAGE_KEY = 'kvasir-authorization';
 const TIMEOUT_MS = 15_000;
-const WRITES: readonly string[] = ['replace', 'delete', 'expire', 'command'] satisfies (keyof Api)[];
+const WRITES: readonly string[] = [
+  'replace',
+  'delete',
+  'expire',
+  'command',
+  'switch-over',
+] satisfies (keyof Api)[];
 
 /** Dispatched on `window` when the user has signed in or out. */
 export const USER_CHANGED = 'kvasir-user-changed';

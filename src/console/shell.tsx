@@ -1,4 +1,5 @@
 /** The frame around the screens: navigation, the connection state and the choice of a node. */
+
 import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { SessionInfo } from '../http/api/contract.js';
@@ -12,6 +13,7 @@ import { CommandScreen, type Transcript } from './command/screen.js';
 import { Button } from './components/controls.js';
 import { Badge, Notice } from './components/feedback.js';
 import { Brand } from './components/layout.js';
+import { MemberPicker, useMembers } from './group/members.js';
 import { useQuery, useWindowEvent } from './hooks.js';
 import { KeysScreen } from './keys/screen.js';
 import { MemoryScreen } from './memory/screen.js';
@@ -38,7 +40,9 @@ export function Shell({ session, onSignIn }: { session: SessionInfo; onSignIn: (
     (name) => session.clustered || name !== 'cluster',
   );
   const screen = names.find((name) => location.hash === `#${name}`) ?? 'overview';
-  const [node, setNode] = useState('');
+  const [picked, setPicked] = useState('');
+  const members = useMembers();
+  const node = picked || (members.find(({ isServingPrimary }) => isServingPrimary)?.id ?? '');
   const [transcript, setTranscript] = useState<Transcript>({ db: 0, entries: [] });
   // Polled on every screen, so that the charts have no gaps.
   const history = useQuery<History>(
@@ -57,7 +61,11 @@ export function Shell({ session, onSignIn }: { session: SessionInfo; onSignIn: (
   );
   const { error } = needsHeartbeat ? heartbeat : history;
   const offline = error?.status === 0 || error?.status === 502;
-  const picker = session.clustered && <NodePicker node={node} onChange={setNode} />;
+  const picker = session.clustered ? (
+    <NodePicker node={node} onChange={setPicked} />
+  ) : (
+    members.length > 0 && <MemberPicker members={members} picked={picked} onChange={setPicked} />
+  );
   useEffect(() => {
     document.title = `${SCREENS[screen]} · ${session.address} · Kvasir`;
   }, [screen]);
@@ -85,7 +93,7 @@ export function Shell({ session, onSignIn }: { session: SessionInfo; onSignIn: (
       <main class="stack">
         {offline && <Notice tone="bad">Connection lost. Reconnecting…</Notice>}
         <div class={offline ? 'stack offline' : 'stack'}>
-          {screen === 'overview' && <OverviewScreen history={history} picker={picker} />}
+          {screen === 'overview' && <OverviewScreen history={history} members={members} picker={picker} />}
           {screen === 'cluster' && <ClusterScreen />}
           {screen === 'keys' && <KeysScreen />}
           {screen === 'search' && <SearchScreen />}

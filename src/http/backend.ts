@@ -10,8 +10,8 @@ export interface Backend {
   address(): Address;
   /** Opens a client connection. The service resets and authenticates it before each use. */
   connect(): Promise<Socket>;
-  /** The client address of a node in the server's cluster. */
-  peerAddress(node: NodeLine): Address | null;
+  /** The client address of a node in the server's cluster or group. */
+  peerAddress(node: Pick<NodeLine, 'id' | 'address'>): Address | null;
   peerTls(): ConnectionOptions | null;
   /** Names that the Host header may have, besides `localhost` and IP addresses. */
   allowedHosts(): readonly string[];
@@ -36,5 +36,6 @@ export interface Backend {
   notReadyReason?(): string | null;
   /** 'primary' or 'replica' if the server is ready as one; otherwise what it is instead. */
   role?(): string;
+  isInGroup?(): boolean;
   addMetrics?(metrics: Exposition): void;
 }

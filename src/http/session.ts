@@ -1,6 +1,10 @@
 /** The connections of one HTTP request, each authenticated with that request's credentials. */
+
+import { parseInfo } from '../base/info-text.js';
+import { ReplyError } from '../base/reply-reader.js';
 import type { Address } from '../client/address.js';
 import type { Connection, Value } from '../client/connection.js';
+import { addressOf, type GroupState, parseGroup } from '../client/group.js';
 import { type NodeLine, parseNodes } from '../client/nodes-text.js';
 import type { CommandTable } from '../commands/registry.js';
 import { CLIENT_NAME } from './api/contract.js';
@@ -13,6 +17,10 @@ import type { Credentials } from './request.js';
 interface Login {
   readonly connection: Connection;
   readonly hello: Readonly<Record<string, Value>>;
+}
+
+interface Peer extends Pick<NodeLine, 'id' | 'address'> {
+  readonly isMyself: boolean;
 }
 
 async function logIn(
@@ -47,6 +55,7 @@ export class Session {
   readonly #peers = new Map<string, Promise<Connection>>();
   readonly #acquired: Connection[];
   #nodes: NodeLine[] | undefined;
+  #group: Promise<GroupState | null> | undefined;
 
   private constructor(
     private readonly backend: Backend,
@@ -99,20 +108,48 @@ export class Session {
     return this.#nodes;
   }
 
+  /** The group as the server knows it. Null outside a group, and for a user who may not run INFO. */
+  async group(): Promise<GroupState | null> {
+    if (this.clustered || this.backend.isInGroup?.() === false) return null;
+    this.#group ??= this.home.request(['INFO', 'group']).then((reply) => {
+      if (reply instanceof ReplyError && reply.code === 'BUSY') throw new HttpError(503, reply.message);
+      return parseGroup(parseInfo(String(reply)));
+    });
+    return this.#group;
+  }
+
+  /** Where keys are read and written outside a cluster: on a group's primary, or else on the server itself. */
+  async dataNode(): Promise<string> {
+    return (await this.group())?.primary?.id ?? '';
+  }
+
   /**
    * Connects to a node, or with '' to the server itself. An HTTP request names a node only by id, so it
-   * cannot make the service connect to a host outside the cluster.
+   * cannot make the service connect to a host outside the cluster or group.
    */
   async connect(id: string): Promise<Connection> {
     if (id === '') return this.home;
-    const node = (await this.nodes()).find((candidate) => candidate.id === id);
-    if (node === undefined) throw new HttpError(404, 'The cluster has no node with this id.');
-    if (node.flags.has('myself')) return this.home;
+    const node = await this.#findPeer(id);
+    if (node === undefined)
+      throw new HttpError(404, `The ${this.clustered ? 'cluster' : 'group'} has no node with this id.`);
+    if (node.isMyself) return this.home;
     if (!this.#peers.has(id)) this.#peers.set(id, this.#connectPeer(node));
     return this.#peers.get(id)!;
   }
 
-  async #connectPeer({ id, address }: NodeLine): Promise<Connection> {
+  async #findPeer(id: string): Promise<Peer | undefined> {
+    const group = await this.group();
+    if (group === null) {
+      const line = (await this.nodes()).find((candidate) => candidate.id === id);
+      return line && { ...line, isMyself: line.flags.has('myself') };
+    }
+    const node = group.nodes.find((candidate) => candidate.id === id);
+    if (node === undefined) return undefined;
+    const address = addressOf(node, this.backend.peerTls() !== null);
+    return { id, address: this.backend.peerAddress({ id, address }), isMyself: id === group.myId };
+  }
+
+  async #connectPeer({ id, address }: Peer): Promise<Connection> {
     if (address === null) throw new HttpError(502, `The address of node ${id} is not known.`);
     try {
       const { connection } = await logIn(this.pool, address, this.credentials);

@@ -72,7 +72,9 @@ function createBackend(server: HttpDependencies): Backend {
     // The port in CLUSTER NODES is the one for plain-text clients. Choose the port by `tls-cluster` instead,
     // as a slot migration does.
     peerAddress({ id }): Address | null {
-      const node = cluster?.topology.view.table.find(id);
+      const node =
+        cluster?.topology.view.table.find(id) ??
+        server.group?.plane.member?.node.store.state.nodes.get(id)?.description;
       return node?.ip ? { host: node.ip, port: tls.peer === null ? node.tcpPort : node.tlsPort } : null;
     },
     peerTls: () => tls.peer?.client ?? null,
@@ -88,6 +90,7 @@ function createBackend(server: HttpDependencies): Backend {
     admit: (socket, user) => admit(server, socket, user),
     needsPassword: (user = DEFAULT_USER) => !isNopass(server, user),
     notReadyReason: () => notReadyReason(server),
+    isInGroup: () => server.group !== null,
     role: () => roleOf(server),
   };
 }

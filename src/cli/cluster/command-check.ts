@@ -5,6 +5,7 @@ import { SLOTS } from '../../base/slots.js';
 import type { Address } from '../../client/address.js';
 import { runningMigrations } from '../../client/atomic.js';
 import { type Findings, findings } from '../../client/check.js';
+import { compareDefinitions } from '../../client/differences.js';
 import { ToolError } from '../../client/errors.js';
 import { readInfo, reportsFailure } from '../../client/info.js';
 import { countKeys, totalKeys } from '../../client/keys.js';
@@ -31,6 +32,7 @@ export function runCheck(context: Context, seed: Address, options: CheckOptions)
     }
     const strays = options.searchMultipleOwners ? await showStraySlots(context, view) : [];
     const settingsMatch = await showSettings(context, view.members);
+    for (const text of await compareDefinitions(view.members)) context.report.warning(text);
     const durabilityProblems = await showDurable(context, view);
     for (const text of durabilityProblems) context.report.error(text);
     const moves = await showPlacement(context, view);

@@ -59,7 +59,7 @@ export function addGroupCommand(program: Command, screen: Screen = processScreen
       tool(endpointOf(await withAskedPassword({ ...parseServer(server), ...given }))),
     );
 
-  add('status', 'show the nodes; exit with 1 if one is down or not in sync')
+  add('status', 'show the nodes and what differs between them; exit with 1 if one is down or not in sync')
     .argument('[host:port]', 'any node, or its URL', '127.0.0.1:6379')
     .action((server: string, given: AccessOptions) => run(server, given, (seed) => runStatus(report, seed)));
 

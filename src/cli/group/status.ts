@@ -3,9 +3,18 @@
 import { parseInfo } from '../../base/info-text.js';
 import { formatAddress } from '../../client/address.js';
 import { type Argument, Connection, type Value } from '../../client/connection.js';
-import { ToolError } from '../../client/errors.js';
+import type { ComparedNode } from '../../client/differences.js';
+import { NodeError, ToolError } from '../../client/errors.js';
 import { describeExposures } from '../../client/exposures.js';
-import { type GroupNode, type GroupState, parseGroup, placementOf, problemsOf } from '../../client/group.js';
+import {
+  addressOf,
+  type GroupNode,
+  type GroupState,
+  parseGroup,
+  placementOf,
+  problemsOf,
+} from '../../client/group.js';
+import { compareNodes } from '../../client/settings.js';
 import type { Endpoint } from '../access.js';
 import type { Report } from '../cluster/screen.js';
 
@@ -34,10 +43,7 @@ export async function readMembers(
     throw new ToolError(`${formatAddress(seed.address)} is not in the group yet: ${group.reason}.`);
   const { access } = seed;
   const endpoints = new Map(
-    group.nodes.map(({ id, host, port, tlsPort }) => [
-      id,
-      { address: { host, port: access.tls ? tlsPort : port }, access },
-    ]),
+    group.nodes.map((node) => [node.id, { address: addressOf(node, Boolean(access.tls)), access }]),
   );
   return { group, endpoints };
 }
@@ -52,6 +58,28 @@ export function warnIfManual(report: Report, { manual }: GroupState): void {
   if (manual !== null) report.warning(`Failover is manual: ${manual}.`);
 }
 
+async function findDifferences({ nodes }: GroupState, { access }: Endpoint): Promise<string[]> {
+  const running = nodes.filter(({ health }) => health === 'up');
+  if (running.length < 2) return [];
+  const failures: string[] = [];
+  const open = async (node: GroupNode): Promise<ComparedNode[]> => {
+    try {
+      const connection = await Connection.open(addressOf(node, Boolean(access.tls)), access);
+      return [{ name: formatAddress(node), connection, isWitness: node.role === 'witness' }];
+    } catch (error) {
+      if (!(error instanceof NodeError)) throw error;
+      failures.push(`${formatAddress(node)} was not compared: ${error.detail}`);
+      return [];
+    }
+  };
+  const opened = (await Promise.all(running.map(open))).flat();
+  try {
+    return [...(await compareNodes(opened, 'group')), ...failures];
+  } finally {
+    for (const { connection } of opened) connection.close();
+  }
+}
+
 /** Returns false if the group has a problem. */
 export async function runStatus(report: Report, endpoint: Endpoint): Promise<boolean> {
   const group = await readGroup(endpoint);
@@ -62,7 +90,7 @@ export async function runStatus(report: Report, endpoint: Endpoint): Promise<boo
     );
   warnIfManual(report, group);
   const { errors, warnings } = describeExposures(placementOf(group));
-  for (const warning of warnings) report.warning(warning);
+  for (const warning of [...warnings, ...(await findDifferences(group, endpoint))]) report.warning(warning);
   const problems = [...problemsOf(group), ...errors];
   for (const problem of problems) report.error(problem);
   if (group.advice !== null) report.line(`${group.advice}.`);

@@ -3,6 +3,7 @@ import { useMemo, useState } from 'preact/hooks';
 import type { ClusterStatus, ControllerStatus, SlotRange } from '../../http/api/contract.js';
 import { call } from '../api.js';
 import { Button } from '../components/controls.js';
+import { DifferencesCard } from '../components/differences.js';
 import { Loaded, Notice } from '../components/feedback.js';
 import { Heading } from '../components/layout.js';
 import { formatCount, plural } from '../format.js';
@@ -119,6 +120,7 @@ export function ClusterScreen(): VNode {
             />
             {migrationList('Migrations in progress', true)}
             <Shards nodes={nodes} controller={controller} />
+            {nodes.length > 1 && <DifferencesCard />}
             {migrationList('Recent migrations', false)}
             {readOnlyReason && <p class="muted">{readOnlyReason}</p>}
             {migrations === null && <p class="muted">Listing migrations needs CLUSTER GETSLOTMIGRATIONS.</p>}

@@ -1,6 +1,8 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { type Fields, keyCount } from '../../base/info-text.js';
 import { productOf } from '../../base/product.js';
+import type { GroupMember } from '../../http/api/contract.js';
+import { DifferencesCard } from '../components/differences.js';
 import { Empty, Loaded, Notice } from '../components/feedback.js';
 import { Card, Facts, Heading } from '../components/layout.js';
 import { type Column, Table } from '../components/table.js';
@@ -12,6 +14,7 @@ import {
   formatPercent,
   formatSeconds,
 } from '../format.js';
+import { SwitchOver } from '../group/switch-over.js';
 import type { Query } from '../hooks.js';
 import { Chart } from './chart.js';
 import { GroupCard } from './group.js';
@@ -115,9 +118,11 @@ function Dashboard({ info, points, latency, commands }: History): VNode {
 
 export function OverviewScreen({
   history,
+  members,
   picker,
 }: {
   history: Query<History>;
+  members: readonly GroupMember[];
   picker: ComponentChildren;
 }): VNode {
   const info = history.data?.info;
@@ -129,8 +134,10 @@ export function OverviewScreen({
         detail={info && `${role}, ${productOf(info)}, up ${formatSeconds(Number(info.uptime_in_seconds))}`}
       >
         {picker}
+        {members.length > 1 && <SwitchOver members={members} />}
       </Heading>
       <Loaded query={history}>{(data) => <Dashboard {...data} />}</Loaded>
+      {members.length > 1 && <DifferencesCard />}
     </>
   );
 }

@@ -49,6 +49,12 @@ export interface Api {
   'sample-sources'(input: { db: number }): SampleSource[];
   /** With `random`, keys are drawn with RANDOMKEY instead of SCAN, and may repeat. */
   sample(input: { node: NodeId; db: number; lfu: boolean; random: boolean; cursor: string }): SamplePage;
+  /** Null outside a group. */
+  group(input: None): GroupMember[] | null;
+  /** Returns once `to` is the group's primary. */
+  'switch-over'(input: { to: NodeId }): null;
+  /** One sentence for each user, library or setting that differs between the nodes. */
+  differences(input: None): Bytes[];
   nodes(input: None): ClusterNode[];
   cluster(input: { migrations: boolean }): ClusterStatus;
   'slot-load'(input: None): SlotLoad;
@@ -275,6 +281,16 @@ export interface SearchPage {
   readonly total: number;
   readonly hits: SearchHit[];
   readonly next: string | null;
+}
+
+export interface GroupMember {
+  readonly id: NodeId;
+  readonly name: string;
+  /** primary, replica or witness */
+  readonly role: string;
+  readonly isServingPrimary: boolean;
+  /** A replica that is up and in sync. */
+  readonly canTakeOver: boolean;
 }
 
 export interface ClusterNode {

@@ -3,7 +3,9 @@ import type { Session } from '../session.js';
 import { clusterStatus, listNodes, slotLoad } from './cluster.js';
 import { runCommand } from './command.js';
 import type { Api } from './contract.js';
+import { listDifferences } from './differences.js';
 import { deleteKey, readElement, replaceElement, setTtl } from './edits.js';
+import { listMembers, switchOver } from './group.js';
 import type { Endpoint, Input } from './input.js';
 import { listDatabases, scanKeys } from './keys.js';
 import { cancelMigrations, migrate, planMove, planRebalance } from './moves.js';
@@ -26,6 +28,8 @@ const READING: ReadonlySet<string> = new Set<keyof Api>([
   'search',
   'sample-sources',
   'sample',
+  'group',
+  'differences',
   'nodes',
   'cluster',
   'slot-load',
@@ -50,6 +54,9 @@ const ENDPOINTS: { [Name in keyof Api]: Endpoint<Name> } = {
   search: searchIndex,
   'sample-sources': sampleSources,
   sample: sampleKeys,
+  group: listMembers,
+  'switch-over': switchOver,
+  differences: listDifferences,
   nodes: listNodes,
   cluster: clusterStatus,
   'slot-load': slotLoad,

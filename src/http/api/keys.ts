@@ -27,14 +27,14 @@ export async function openDatabase(session: Session, id: NodeId, db: number): Pr
 
 /** Opens the database on the node that owns the key. */
 export async function openKey(session: Session, key: Bytes, db: number): Promise<Connection> {
-  if (!session.clustered) return openDatabase(session, '', db);
+  if (!session.clustered) return openDatabase(session, await session.dataNode(), db);
   const slot = Number(await session.home.ask(['CLUSTER', 'KEYSLOT', key]));
   const owner = (await session.nodes()).find(({ slots }) => slots.has(slot));
   return openDatabase(session, owner?.id ?? '', db);
 }
 
 export async function nodesWithKeys(session: Session): Promise<NodeId[]> {
-  if (!session.clustered) return [''];
+  if (!session.clustered) return [await session.dataNode()];
   return (await session.nodes()).filter(({ slots }) => slots.count > 0).map(({ id }) => id);
 }
 

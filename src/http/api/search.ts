@@ -18,7 +18,7 @@ const DISTANCE = '__console_distance';
 const QUERY_TIMEOUT_MS = 4000;
 
 export const listIndexes: Endpoint<'indexes'> = async (session, input) => {
-  const node = await openDatabase(session, '', input.number('db'));
+  const node = await openDatabase(session, await session.dataNode(), input.number('db'));
   const names = listOf(await node.ask(['FT._LIST'])).map(String);
   const described = names
     .slice(0, MAX_INDEXES)
@@ -137,7 +137,7 @@ export const searchIndex: Endpoint<'search'> = async (session, input) => {
   const index = input.requiredBytes('index');
   const filter = input.bytes('query') || '*';
   const offset = Number(input.bytes('cursor'));
-  const node = await openDatabase(session, '', input.number('db'));
+  const node = await openDatabase(session, await session.dataNode(), input.number('db'));
   const vectorFields = await vectorFieldsOf(node, index);
   const compared = vectorFields.filter(({ name }) => name === input.bytes('field'));
   const query = input.has('similarTo')

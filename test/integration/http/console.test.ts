@@ -1,7 +1,7 @@
 /** The console in Chromium, on a cluster of three shards. */
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
-import { createCluster } from 'kvasir';
+import { createCluster, createGroup } from 'kvasir';
 import { chromium } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { ClusterLoad, ioredisClient } from '../../support/cluster-clients.js';
@@ -69,6 +69,26 @@ describe.skipIf(!executablePath)('console', () => {
     };
     return { page, click, go, see, signIn, move };
   }
+
+  test('an operator switches a group over, and the console follows the primary', async () => {
+    const port = await freePort();
+    const group = await createGroup({ 'http-port': port, 'http-console-writes': 'yes' });
+    onTestFinished(() => group.close());
+    const [first, , third] = group.sentinels.map((node) => `${node.host}:${node.port}`);
+    await group.servers[1].call('ACL', 'SETUSER', 'stray');
+    const { page, click, see } = await open(port);
+    await see('user stray differs', 'Differences');
+    await click('Switch over');
+    await page.getByLabel('New primary').selectOption({ label: third });
+    await click('Switch');
+    await page.getByRole('dialog').waitFor({ state: 'detached' });
+    expect(await group.primary()).toBe(group.servers[2]);
+    const picker = page.getByLabel('Node', { exact: true });
+    await expect.poll(() => picker.textContent()).toContain(`Follow the primary (${third})`);
+    await see(/^Primary, /);
+    await picker.selectOption({ label: `${first} (replica)` });
+    await see(/^Replica, /);
+  });
 
   test('an administrator finds a key, cancels a move, and moves slots under load', async () => {
     await cluster.call('HSETEX', MARKUP, 'EX', 7000, 'FIELDS', 1, MARKUP, Buffer.from([0xff, 0, 65]));
