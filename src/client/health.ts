@@ -5,7 +5,7 @@
 import { findings } from './check.js';
 import { awaitedDurability, readDurableNodes } from './durable.js';
 import { readInfo, servesClients } from './info.js';
-import { isReachable } from './nodes-text.js';
+import { healthOf } from './nodes-text.js';
 import type { ClusterView, Member } from './view.js';
 
 /** The state of one wait for a healthy cluster. Call problem() repeatedly with fresh views. */
@@ -15,18 +15,38 @@ export class HealthCheck {
    * keep advancing the primary's offset.
    */
   readonly #offsets = new Map<string, number>();
+  /** The pairs of nodes that have been seen to talk. In a large cluster, some ping is always on its way. */
+  readonly #pairs = new Set<string>();
 
   /** The first problem, or null. @throws NodeError */
   async problem(view: ClusterView): Promise<string | null> {
     const [absent] = view.absent;
     if (absent !== undefined) return `${absent.name} does not answer: ${absent.reason}`;
-    const problem = findings(view.members, []).errors[0] ?? busProblem(view.members);
+    const problem =
+      findings(view.members, []).errors[0] ?? this.#busProblem(view.members) ?? roleProblem(view.members);
     if (problem !== null) return problem;
     const problems = await Promise.all([
       ...view.members.map(serviceProblem),
       ...view.primaries.map((primary) => this.#syncProblem(primary, view.replicasOf(primary.id))),
     ]);
     return problems.find((text) => text !== null) ?? awaitedDurability(await readDurableNodes(view.members));
+  }
+
+  #busProblem(members: readonly Member[]): string | null {
+    let problem: string | null = null;
+    for (const { name, lines, runId } of members) {
+      const healths = new Map(lines.map((line) => [line.id, healthOf(line)]));
+      for (const other of members) {
+        const [pair, health = 'down'] = [
+          `${name} ${other.name} ${runId} ${other.runId}`,
+          healths.get(other.id),
+        ];
+        if (health === 'up') this.#pairs.add(pair);
+        else if (health === 'down') this.#pairs.delete(pair);
+        if (!this.#pairs.has(pair)) problem ??= `${name} does not reach ${other.name}`;
+      }
+    }
+    return problem;
   }
 
   async #syncProblem(primary: Member, replicas: readonly Member[]): Promise<string | null> {
@@ -46,13 +66,12 @@ export class HealthCheck {
   }
 }
 
-function busProblem(members: readonly Member[]): string | null {
+function roleProblem(members: readonly Member[]): string | null {
   for (const { name, lines } of members) {
     const byId = new Map(lines.map((line) => [line.id, line]));
     for (const other of members) {
-      const line = byId.get(other.id);
-      if (line === undefined || !isReachable(line)) return `${name} does not reach ${other.name}`;
-      if (line.primaryId !== other.primaryId) return `${name} has not learned the role of ${other.name}`;
+      if (byId.get(other.id)?.primaryId !== other.primaryId)
+        return `${name} has not learned the role of ${other.name}`;
     }
   }
   const primaries = new Set(members.filter(({ replica }) => !replica).map(({ id }) => id));

@@ -14,8 +14,10 @@ export interface NodeLine {
   readonly flags: ReadonlySet<string>;
   readonly primaryId: string | null;
   readonly epoch: number;
-  /** The queried node has a bus link to this node. */
-  readonly connected: boolean;
+  /** This node has answered the queried node's last ping, on a link that is still open. */
+  readonly hasAnswered: boolean;
+  /** The queried node has tried to ping this node, and has no connection to it. */
+  readonly hasFailedPing: boolean;
   readonly slots: SlotSet;
   /** Open slots, each with the ID of the other node. Reported only for the queried node itself. */
   readonly migrating: ReadonlyMap<number, string>;
@@ -34,13 +36,17 @@ export function isReplica(line: NodeLine): boolean {
   return line.flags.has('slave') || line.flags.has('replica');
 }
 
-/** Whether the queried node has a link to this node and does not suspect it of failing. */
-export function isReachable({ connected, flags }: NodeLine): boolean {
-  return connected && !['fail', 'fail?', 'noaddr'].some((flag) => flags.has(flag));
+/**
+ * The verdict of the queried node's failure detector. The link state is none: a link to a running node may be closed for a moment,
+ * and Valkey shows an attempt to connect as a link. Under a controller without a majority, verdicts do not change.
+ */
+export function healthOf({ hasAnswered, flags }: NodeLine): 'up' | 'down' | 'undecided' {
+  if (['fail', 'fail?', 'noaddr'].some((flag) => flags.has(flag))) return 'down';
+  return hasAnswered || flags.has('myself') ? 'up' : 'undecided';
 }
 
 function parseLine(line: string): NodeLine {
-  const [id, where, flags, primary, , , epoch, link, ...slotWords] = line.split(' ');
+  const [id, where, flags, primary, pingSent, , epoch, link, ...slotWords] = line.split(' ');
   if (id === undefined || where === undefined || flags === undefined || epoch === undefined) {
     throw new Error(`invalid line in CLUSTER NODES: ${line}`);
   }
@@ -68,7 +74,8 @@ function parseLine(line: string): NodeLine {
     flags: new Set(flags.split(',')),
     primaryId: primary === undefined || primary === '-' ? null : primary,
     epoch: Number(epoch),
-    connected: link === 'connected',
+    hasAnswered: pingSent === '0' && link === 'connected',
+    hasFailedPing: pingSent !== '0' && link !== 'connected',
     slots,
     migrating,
     importing,

@@ -7,7 +7,7 @@ import { type Address, formatAddress, parseAddress } from './address.js';
 import type { Access, Connection, Requester } from './connection.js';
 import { NodeError, ToolError } from './errors.js';
 import { type NodeState, shortId, slotSet, stateOf } from './node-state.js';
-import { isReachable, isReplica, type NodeLine, parseNodes } from './nodes-text.js';
+import { healthOf, isReplica, type NodeLine, parseNodes } from './nodes-text.js';
 import { ReconnectingConnection } from './reconnecting.js';
 
 /** A reachable node. */
@@ -114,9 +114,11 @@ export class ClusterView {
     return this.members.filter(({ replica, primaryId }) => replica && primaryId === id);
   }
 
-  /** A member whose bus link to the node works. */
+  /** A member that has not found the node to be down. If the node's port refuses this tool too, a failed ping is enough. */
   memberReaching(id: string): Member | undefined {
-    return this.members.find(({ lines }) => lines.some((line) => line.id === id && isReachable(line)));
+    const isRefused = this.absent.some((node) => node.id === id && node.reason.includes('ECONNREFUSED'));
+    const isDown = (line: NodeLine) => healthOf(line) === 'down' || (isRefused && line.hasFailedPing);
+    return this.members.find(({ lines }) => lines.some((line) => line.id === id && !isDown(line)));
   }
 
   member(id: string): Member {

@@ -2,13 +2,15 @@
  * The first step of `kvasir cluster fix` with several addresses: gives nodes that cannot reach each other
  * their current addresses.
  */
+
 import { monotonicMs } from '../../base/clock.js';
 import { sleep } from '../../base/timers.js';
 import { formatAddress } from '../../client/address.js';
 import type { Access } from '../../client/connection.js';
+import { mayElectLeader, readController } from '../../client/controller.js';
 import { ToolError } from '../../client/errors.js';
 import { counted } from '../../client/node-state.js';
-import { isReachable } from '../../client/nodes-text.js';
+import { healthOf } from '../../client/nodes-text.js';
 import { type PeerAddress, peerAddress } from '../../client/peer-address.js';
 import { ClusterView, idAt, type Member, ownLine } from '../../client/view.js';
 import { meet } from './command-create.js';
@@ -30,6 +32,13 @@ export async function fixAddresses(context: Context, members: readonly Member[])
   );
   const lostPeers = lostPeerFinder(context.access, addresses);
   let lost = await lostPeers(members);
+  // A pair that has been seen to talk stays found, although a later ping may be on its way.
+  const stillLost = async (): Promise<LostPeer[]> => {
+    await sleep(POLL_MS);
+    const now = new Set((await lostPeers((await ClusterView.of(members).refresh()).members)).map(keyOf));
+    return lost.filter((pair) => now.has(keyOf(pair)));
+  };
+  if (lost.length > 0) lost = await stillLost();
   if (lost.length === 0) return 'unchanged';
   report.step('Plan for reconnecting the nodes:');
   for (const member of members) {
@@ -48,8 +57,7 @@ export async function fixAddresses(context: Context, members: readonly Member[])
       );
     }
     for (const { node, peer } of lost) await meet(node, addresses.get(peer.id)!, peer.busPort);
-    await sleep(POLL_MS);
-    lost = await lostPeers((await ClusterView.of(members).refresh()).members);
+    lost = await stillLost();
   }
   report.ok("The nodes know each other's addresses.");
   return 'fixed';
@@ -66,26 +74,37 @@ function requireOneCluster([first, ...others]: readonly Member[]): void {
     throw new ToolError(`${outsider.name} is not in the cluster of ${first!.name}. Nothing was changed.`);
 }
 
+/** The nodes that reach no leader although enough voters run. Their CLUSTER NODES shows the health that was last recorded. */
+async function cutOffNodes(members: readonly Member[]): Promise<Member[]> {
+  const controllers = await Promise.all(members.map((member) => readController([member])));
+  return members.filter((_, i) => {
+    const controller = controllers[i];
+    return controller?.leader === null && mayElectLeader(ClusterView.of(members), controller);
+  });
+}
+
 interface LostPeer {
   readonly node: Member;
   readonly peer: Member;
 }
 
+const keyOf = ({ node, peer }: LostPeer): string => `${node.id} ${peer.id}`;
+
 /**
- * A node has lost a peer if the peer does not answer at the address that the node has for it. Link states and
- * failure flags lag by the node timeout, so they are used only where CLUSTER NODES hides that address.
+ * A node has lost a peer if the peer does not answer at the address that the node has for it. Where CLUSTER NODES hides
+ * that address, the node itself must have had an answer.
  */
 function lostPeerFinder(
   access: Access,
   addresses: ReadonlyMap<string, PeerAddress>,
 ): (members: readonly Member[]) => Promise<LostPeer[]> {
   const ids = new Map<string, Promise<string | null>>();
-  const isLost = async ({ node, peer }: LostPeer): Promise<boolean> => {
+  const isLost = async ({ node, peer }: LostPeer, isCutOff: boolean): Promise<boolean> => {
     const line = node.lines.find(({ id }) => id === peer.id);
     if (node === peer || line === undefined) return false;
     if (line.address === null || line.busPort !== peer.busPort) return true;
     const { host, hidden } = addresses.get(peer.id)!;
-    if (hidden) return !isReachable(line);
+    if (hidden) return isCutOff || healthOf(line) !== 'up';
     if (line.address.host === host && line.port === ownLine(peer).port) return false;
     const name = formatAddress(line.address);
     if (!ids.has(name)) ids.set(name, idAt(line.address, access));
@@ -93,7 +112,8 @@ function lostPeerFinder(
   };
   return async (members) => {
     const pairs = members.flatMap((node) => members.map((peer) => ({ node, peer })));
-    const lost = await Promise.all(pairs.map(isLost));
+    const cutOff = await cutOffNodes(members);
+    const lost = await Promise.all(pairs.map((pair) => isLost(pair, cutOff.includes(pair.node))));
     return pairs.filter((_, i) => lost[i]);
   };
 }

@@ -9,8 +9,8 @@ import { until } from './waiting.js';
 /** The reasons of a node that has accepted the connection: it is silent, or has replied with an error. */
 const ACCEPTS_CONNECTIONS = /^(no answer to |[A-Z]{3,} )/;
 const DEFAULT_NODE_TIMEOUT_MS = 15_000;
-/** A silent node is suspected one node timeout after a ping, which is sent up to half a timeout after its last answer. */
-const NODE_TIMEOUTS_TO_SUSPECT = 1.5;
+/** A silent node is suspected one node timeout after a ping, which is sent up to half a timeout after its last answer. The rest is margin. */
+const NODE_TIMEOUTS_TO_SUSPECT = 2;
 
 /**
  * The unreachable nodes that may have the keys of an open or uncovered slot: its owner, the target of its
@@ -55,16 +55,15 @@ export async function waitUntilLost(context: Context, view: ClusterView): Promis
   const suspectMs = NODE_TIMEOUTS_TO_SUSPECT * Number(setting ?? DEFAULT_NODE_TIMEOUT_MS);
   const waitMs = Math.min(context.waitMs, suspectMs);
   let now = view;
-  // An attempt to reconnect shows as a link for a moment, so wait for two views in a row without one.
-  await until({ ...context, waitMs }, view, async (first) => {
-    now = runningHolder(first) === null ? await view.refresh() : first;
+  await until({ ...context, waitMs }, view, (next) => {
+    now = next;
     return runningHolder(now) === null;
   });
   const problem = runningHolder(now);
   if (problem === null) return now;
   throw new ToolError(
     `${problem}, and it may have the newest keys. Nothing was changed. ` +
-      'Run this where it answers, or stop it and try again.',
+      'Run this where it answers, or stop it and try again after cluster-node-timeout.',
   );
 }
 

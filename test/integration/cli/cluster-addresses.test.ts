@@ -1,8 +1,10 @@
 /** `kvasir cluster` where operators, clients and peers reach a node at different addresses. */
+
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { type Member, nodesOf } from '../../support/cluster.js';
+import { groupNodes } from '../../support/group.js';
 import { addressOf, createCluster, route, slotCount, startNode, tool } from '../../support/tool-cluster.js';
 import { temporaryDirectory } from '../../support/tool-process.js';
 
@@ -95,4 +97,29 @@ test('backup and call reach each node once through an address that leads to any 
   expect(await fresh!.client.send('DBSIZE')).toBe(2);
   const output = await tool(0, 'call', (await balancer(...nodes)).address, 'CLUSTER', 'MYID');
   for (const { id } of nodes) expect(output).toContain(id);
+});
+
+test('fix reconnects a durable cluster whose stale records show every node as connected', async () => {
+  const nodes = await groupNodes(3);
+  const start = (host: string) =>
+    Promise.all(
+      nodes.map((node) => {
+        node.host = host;
+        const mode = '--cluster-enabled yes --durable-replication yes --appendonly yes';
+        return node.start(
+          `${mode} --bind ${host} --bind-source-addr ${host} --cluster-announce-client-ipv4 ${OUTSIDE}`.split(
+            ' ',
+          ),
+        );
+      }),
+    );
+  await start('127.0.0.1');
+  await tool(0, 'form', ...nodes.map(({ address }) => address));
+  for (const node of nodes) node.signal('SIGSTOP');
+  await Promise.all(nodes.map((node) => node.kill()));
+  await start('127.0.0.2');
+  expect(await tool(0, 'fix', ...nodes.map(({ address }) => address), '--yes')).toContain(
+    "know each other's addresses",
+  );
+  for (const node of nodes) expect((await node.info()).durable_majority).toBe('1');
 });
