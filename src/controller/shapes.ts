@@ -285,6 +285,8 @@ const message = tagged<Message>({
   'switch-over': {},
   'want-users': {},
   users: { lines: userLines },
+  'ask-serving': {},
+  serving: { term: integer() },
   'abort-migration': { name: anyText, reason: anyText },
 });
 

@@ -25,7 +25,8 @@ export function durableStatus(node: ControllerNode, terms: Terms): ClusterStatus
     mode: off !== undefined ? 'not-in-force' : reason !== null ? 'pending' : 'in-force',
     reason,
     inSyncReplicas: stance.kind === 'primary' ? stance.primary.inSyncReplicas : [],
-    inSync: store.myShard?.primary === store.id ? null : isMember,
+    // A node that is cut off would not learn of its removal.
+    inSync: store.myShard?.primary === store.id ? null : isMember && session.isInformed,
     controller: {
       voters: voters.map(nodeOfVoter),
       wantedVoters: wantedVoterCount(store.state),

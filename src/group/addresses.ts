@@ -1,9 +1,11 @@
 /** The address of a node that a client is told. */
+
 import { isIP } from 'node:net';
 import type { Config } from '../config/config.js';
 import { integer, record } from '../controller/guards.js';
 import type { NodeRecord } from '../controller/metadata/state.js';
 import type { Address } from '../replication/replica-types.js';
+import type { Instance } from './watch.js';
 
 export interface Transport {
   readonly tls: boolean;
@@ -32,9 +34,20 @@ export function clientAddress(
 /** A group's addition to a node's description, which the controller passes on unread. */
 const hasSentinelPort = record<{ sentinelPort: number }>({ sentinelPort: integer(1, 65535) });
 
-export function sentinelAddress(config: Config, node: NodeRecord, transport: Transport): Address {
+/** With the name by which Sentinel's replies and events know the instance. */
+export function instanceAddress(
+  config: Config,
+  { kind, node }: Instance,
+  transport: Transport,
+): Address & { readonly name: string } {
   const { host, port } = clientAddress(config, node, transport);
-  return { host, port: hasSentinelPort(node.description) ? node.description.sentinelPort : port };
+  if (kind === 'master') return { name: config.str('failover-group'), host, port };
+  if (kind === 'slave') return { name: `${host.includes(':') ? `[${host}]` : host}:${port}`, host, port };
+  return {
+    name: node.id,
+    host,
+    port: hasSentinelPort(node.description) ? node.description.sentinelPort : port,
+  };
 }
 
 /** For messages that have no single client. */

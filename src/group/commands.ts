@@ -17,6 +17,7 @@ import { dataShard, hasSuccessor } from './roster.js';
 import { SentinelReplies, sentinelInfo, UNKNOWN_PRIMARY } from './sentinel.js';
 import { obstacleOf } from './status.js';
 import { describeRefusal } from './texts.js';
+import { type Instance, watch } from './watch.js';
 
 const NO_SUCH_GROUP = new ErrorReply('ERR No such master with that name');
 const NO_REPLICA = 'No suitable replica to promote';
@@ -24,6 +25,7 @@ const NO_REPLICA = 'No suitable replica to promote';
 export interface CommandHost {
   readonly plane: GroupPlane;
   readonly isStalled: boolean;
+  readonly instances: readonly Instance[];
   settleSoon(): void;
   release(): void;
 }
@@ -139,11 +141,11 @@ export class GroupCommands {
   }
 
   #repliesFor(client: Transport): SentinelReplies | null {
-    const { isStalled, plane } = this.host;
+    const { instances, isStalled, plane } = this.host;
     const { member } = plane;
-    return (
-      member && new SentinelReplies(this.config, member, isStalled ? null : member.announcedPrimary, client)
-    );
+    if (member === null) return null;
+    const serving = isStalled || member.primaryCheck.isSilent ? null : member.announcedPrimary;
+    return new SentinelReplies(this.config, member, watch(member, instances), serving, client);
   }
 
   get #notAMember(): Reply {

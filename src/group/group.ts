@@ -39,6 +39,7 @@ import { groupSettings } from './settings.js';
 import type { Holdings } from './standing.js';
 import { groupFields, obstacleOf } from './status.js';
 import { describeRefusal, GROUP_TERMS } from './texts.js';
+import type { Instance } from './watch.js';
 import type { GroupSettings, GroupWorld } from './world.js';
 
 /** Added to the monotonic clock, because the controller treats time 0 as long ago. */
@@ -47,6 +48,7 @@ const NO_OWNERS = new Int16Array(SLOTS).fill(-1);
 const TRANSPORTS = [false, true].flatMap((tls) => [false, true].map((ipv6) => ({ tls, ipv6 })));
 
 export interface GroupDependencies extends Omit<ClusterDependencies, 'port' | 'fatal' | 'slotsLeaving'> {
+  readonly runId: string;
   passwordsOf: PasswordsOf;
   /** Anyone may run any command. */
   isUnrestricted(): boolean;
@@ -104,7 +106,7 @@ export class Group {
       durability,
     );
     this.host = serverHost({ ...deps, dataFiles: this.dataFiles }, this.#hosted());
-    this.plane = new GroupPlane(this.#world(), saved, identity);
+    this.plane = new GroupPlane(this.#world(), saved, identity, deps.runId);
     const keys = () => busKeys(config, deps.passwordsOf);
     this.#sockets = new BusSockets(this.plane.links, () => this.settleSoon(), deps.tls, boundary, {
       keys,
@@ -355,6 +357,10 @@ export class Group {
   /** A script keeps the control plane from running, so the group may have another primary by now. */
   get isStalled(): boolean {
     return this.#deps.native.scripts.calledBy() !== undefined;
+  }
+
+  get instances(): readonly Instance[] {
+    return this.#announcer.instances;
   }
 
   get isSwitching(): boolean {

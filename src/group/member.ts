@@ -13,6 +13,7 @@ import { describeNotice } from '../controller/texts.js';
 import type { PrimaryNode } from '../replication/replica-types.js';
 import { NO_RETENTION } from '../shard/copy.js';
 import type { GroupLinks } from './links.js';
+import { PrimaryCheck } from './primary-check.js';
 import { Readers } from './readers.js';
 import { dataShard, hasSuccessor, replacedNode, usableVoters, whyFailoverIsManual } from './roster.js';
 import type { Standing } from './standing.js';
@@ -63,6 +64,7 @@ const NO_DATA: DataPlane = {
 
 export class Member {
   readonly node: ControllerNode;
+  readonly primaryCheck: PrimaryCheck;
   readonly readers = new Readers(
     () => this.world.now(),
     (id) => this.#mayBeLinked(id),
@@ -117,6 +119,7 @@ export class Member {
       stateChanged: nothing,
     };
     this.node = new ControllerNode(host, process, saved);
+    this.primaryCheck = new PrimaryCheck(world, this.node);
   }
 
   /** Null unless this node is the group's primary. */
@@ -149,6 +152,11 @@ export class Member {
 
   /** The primary to which this node sends clients. It learns that from the controller even while it loads its data. */
   get announcedPrimary(): NodeRecord | null {
+    const primary = this.#recordedPrimary;
+    return primary !== null && this.primaryCheck.isConfirmed(primary) ? primary : null;
+  }
+
+  get #recordedPrimary(): NodeRecord | null {
     const { session, store } = this.node;
     if (store.isRegistered) return this.primary;
     const shard = dataShard(store.state);
@@ -166,6 +174,7 @@ export class Member {
     if (!session.isConnected) return 'no majority of voters answers';
     const primary = this.announcedPrimary;
     if (primary === null) return 'the group has no primary';
+    if (this.primaryCheck.isSilent) return 'the primary does not answer';
     const left = usableVoters(state).filter(({ id }) => id !== primary.id).length;
     if (2 * left <= state.voters.length)
       return `the loss of the primary would leave ${left} of ${state.voters.length} voters`;
@@ -196,6 +205,7 @@ export class Member {
     if (REFUSED.includes(message.type)) return;
     node.received(link, envelope);
     this.heardFrom(from);
+    this.primaryCheck.received(link, envelope);
     if (message.type !== 'switch-over' || cluster !== node.store.state.header.cluster) return;
     const successor = this.leading?.switchover.successor;
     if (successor === undefined || !node.store.state.nodes.has(from) || this.leading!.switchover.isPending)
@@ -224,6 +234,7 @@ export class Member {
     this.readers.update(this.node.store.state);
     this.#proceedOpening();
     this.#warnIfManual();
+    this.primaryCheck.update(this.primary?.id === this.node.store.id);
   }
 
   end(): void {

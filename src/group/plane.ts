@@ -52,8 +52,9 @@ export class GroupPlane {
     private readonly world: GroupWorld,
     saved: Saved | null,
     former: Identity | null,
+    process = randomId(world),
   ) {
-    this.#process = randomId(world);
+    this.#process = process;
     this.#file = randomId(world);
     this.links = new GroupLinks(world, {
       received: (link, bytes) => this.#received(link, bytes),
@@ -74,7 +75,11 @@ export class GroupPlane {
 
   /** The time until settle() next has work, in ms. */
   get wakeIn(): number {
-    const dueIn = Math.max(1, this.discovery.dueAt(this.#isSearching) - this.world.now());
+    const dueAt = Math.min(
+      this.discovery.dueAt(this.#isSearching),
+      this.member?.primaryCheck.dueAt ?? Infinity,
+    );
+    const dueIn = Math.max(1, dueAt - this.world.now());
     return Math.min(dueIn, this.member?.node.wakeIn ?? dueIn);
   }
 

@@ -35,6 +35,10 @@ export function usableVoters(state: Metadata): NodeRecord[] {
   return [...state.nodes.values()].filter((node) => isVoter(state, node) && isUsable(node));
 }
 
+export function majorityOf({ voters }: Metadata): number {
+  return Math.floor(voters.length / 2) + 1;
+}
+
 /** A replica could be promoted now. */
 export function hasSuccessor(state: Metadata): boolean {
   const { inSync, primary } = dataShard(state)!;

@@ -1,13 +1,15 @@
 /** The replies to the SENTINEL subcommands that only read. Every node of the group counts as a Sentinel. */
 
 import { asciiLower } from '../base/bytes.js';
-import { ErrorReply, NullArray, type Reply, Status, Verbatim } from '../base/reply.js';
+import { monotonicMs } from '../base/clock.js';
+import { ErrorReply, NullArray, type Reply, Status } from '../base/reply.js';
 import { KVASIR_VERSION, REDIS_VERSION, VALKEY_VERSION } from '../base/version.js';
 import type { Config } from '../config/config.js';
 import type { NodeRecord } from '../controller/metadata/state.js';
-import { clientAddress, sentinelAddress, type Transport } from './addresses.js';
+import { clientAddress, instanceAddress, type Transport } from './addresses.js';
 import type { Member } from './member.js';
-import { dataShard, usableVoters } from './roster.js';
+import { dataShard, majorityOf, usableVoters } from './roster.js';
+import type { Instance } from './watch.js';
 
 /** The connection is closed instead, where possible. Some clients believe a null reply, and ask no other node. */
 export const UNKNOWN_PRIMARY = new NullArray();
@@ -17,11 +19,14 @@ type Fields = Record<string, string | number>;
 const mapOf = (fields: Fields): Reply =>
   new Map(Object.entries(fields).map(([name, value]) => [name, `${value}`]));
 
+const ageOf = (time: number | null): number => (time === null ? 0 : Math.floor(monotonicMs() - time));
+
 export class SentinelReplies {
   /** `serving`: the primary to which clients are sent, if any. */
   constructor(
     private readonly config: Config,
     private readonly member: Member,
+    private readonly instances: readonly Instance[],
     private readonly serving: NodeRecord | null,
     private readonly client: Transport,
   ) {}
@@ -32,7 +37,13 @@ export class SentinelReplies {
 
   /** The last primary, if there is none now. */
   get #recorded(): NodeRecord {
-    return this.#state.nodes.get(dataShard(this.#state)!.primary)!;
+    return this.instances[0]!.node;
+  }
+
+  /** `odown`: a majority agrees that the primary is down. */
+  get #status(): 'ok' | 'sdown' | 'odown' {
+    if (this.serving !== null) return 'ok';
+    return this.#recorded.health === 'up' ? 'sdown' : 'odown';
   }
 
   address(): Reply {
@@ -42,18 +53,18 @@ export class SentinelReplies {
   }
 
   primary(): Reply {
-    const { nodes, voters } = this.#state;
+    const { nodes } = this.#state;
     const shard = dataShard(this.#state)!;
-    const flags = this.serving === null ? 'master,s_down,o_down' : 'master';
+    const primary = this.instances[0]!;
+    const downSince = this.serving === null ? (primary.downSince ?? monotonicMs()) : null;
     return mapOf({
-      ...this.#instance(this.#recorded, flags),
-      name: this.config.str('failover-group'),
-      'role-reported': 'master',
+      ...this.#describe({ ...primary, downSince }),
       'config-epoch': shard.term,
       'num-slaves': shard.nodes.length - 1,
       'num-other-sentinels': nodes.size - 1,
-      quorum: Math.floor(voters.length / 2) + 1,
+      quorum: majorityOf(this.#state),
       'failover-timeout': this.config.int('cluster-manual-failover-timeout'),
+      'parallel-syncs': shard.nodes.length - 1,
     });
   }
 
@@ -62,63 +73,89 @@ export class SentinelReplies {
     const { host, port } = clientAddress(this.config, this.#recorded, this.client);
     return [
       `name=${this.config.str('failover-group')}`,
-      `status=${this.serving === null ? 'odown' : 'ok'}`,
+      `status=${this.#status}`,
       `address=${host}:${port}`,
       `slaves=${dataShard(this.#state)!.nodes.length - 1}`,
       `sentinels=${this.#state.nodes.size}`,
     ].join();
   }
 
-  /** A replica from which clients should not read counts as down. */
+  /** Leaves out those with `replica-announced no`. */
   replicas(): Reply {
-    const { nodes, primary } = dataShard(this.#state)!;
     const { host, port } = clientAddress(this.config, this.#recorded, this.client);
-    return nodes
-      .filter((id) => id !== primary)
-      .map((id) => {
-        const node = this.#state.nodes.get(id)!;
-        const isUp = this.member.readers.has(id);
+    return this.instances
+      .filter(({ kind, node }) => kind === 'slave' && !('unlisted' in node.description))
+      .map((replica) => {
+        const { id, description } = replica.node;
         return mapOf({
-          ...this.#instance(node, isUp ? 'slave' : 'slave,s_down'),
-          'role-reported': 'slave',
-          'master-link-status': isUp ? 'ok' : 'err',
+          ...this.#describe(replica),
+          'master-link-down-time': ageOf(replica.downSince),
+          'master-link-status': replica.downSince === null ? 'ok' : 'err',
           'master-host': host,
           'master-port': port,
-          'slave-priority': node.description.noFailover ? 0 : node.description.priority,
+          'slave-priority': description.noFailover ? 0 : description.priority,
           'slave-repl-offset': this.member.node.session.offsets.get(id) ?? 0,
+          'replica-announced': 1,
         });
       });
   }
 
   sentinels(): Reply {
-    return [...this.#state.nodes.values()]
-      .filter(({ id }) => id !== this.member.node.store.id)
-      .map((node) =>
+    return this.instances
+      .filter(({ kind }) => kind === 'sentinel')
+      .map((sentinel) =>
         mapOf({
-          ...this.#instance(node, node.health === 'up' ? 'sentinel' : 'sentinel,s_down,disconnected'),
-          name: node.id,
-          port: sentinelAddress(this.config, node, this.client).port,
+          ...this.#describe(sentinel),
+          'last-hello-message': this.#silenceOf(sentinel),
+          'voted-leader': '?',
+          'voted-leader-epoch': 0,
         }),
       );
   }
 
   quorum(): Reply {
     const usable = usableVoters(this.#state).length;
-    const problem = this.member.failoverObstacle;
+    const problem =
+      this.member.failoverObstacle ??
+      (this.serving === null ? 'a script keeps this node from checking' : null);
     return problem === null
       ? new Status(`OK ${usable} usable Sentinels. Quorum and failover authorization can be reached`)
       : new ErrorReply(`NOQUORUM Failover is not automatic: ${problem}.`);
   }
 
-  #instance(node: NodeRecord, flags: string): Fields {
-    const { host, port } = clientAddress(this.config, node, this.client);
+  /** Nodes do not ping each other. What we know of one that is up is as old as the leader's last answer. */
+  #silenceOf({ downSince, since }: Instance): number {
+    if (downSince !== null) return ageOf(downSince);
+    return Math.min(Math.floor(this.member.node.session.silence), ageOf(since));
+  }
+
+  /** The fields that all kinds have, in Sentinel's order. */
+  #describe(instance: Instance): Fields {
+    const { kind, node, since, downSince } = instance;
+    const { name, host, port } = instanceAddress(this.config, instance, this.client);
+    const isDown = downSince !== null;
+    const isAgreed = kind === 'master' && this.#status === 'odown';
+    const flags = [isDown && 's_down', isAgreed && 'o_down', kind, node.health !== 'up' && 'disconnected'];
+    const silence = this.#silenceOf(instance);
     return {
-      name: `${host.includes(':') ? `[${host}]` : host}:${port}`,
+      name,
       ip: host,
       port,
-      runid: node.id,
-      flags,
+      runid: kind === 'sentinel' ? node.id : node.process,
+      flags: flags.filter(Boolean).join(),
+      'link-pending-commands': 0,
+      'link-refcount': 1,
+      'last-ping-sent': ageOf(downSince),
+      'last-ok-ping-reply': silence,
+      'last-ping-reply': silence,
+      ...(isDown && { 's-down-time': ageOf(downSince) }),
+      ...(isAgreed && { 'o-down-time': ageOf(downSince) }),
       'down-after-milliseconds': this.config.int('cluster-node-timeout'),
+      ...(kind !== 'sentinel' && {
+        'info-refresh': silence,
+        'role-reported': kind,
+        'role-reported-time': ageOf(since),
+      }),
     };
   }
 }
@@ -144,6 +181,11 @@ export function sentinelInfo(
     Sentinel: {
       sentinel_masters: Number(replies !== null),
       sentinel_tilt: 0,
+      sentinel_tilt_since_seconds: -1,
+      sentinel_total_tilt: 0,
+      sentinel_running_scripts: 0,
+      sentinel_scripts_queue_length: 0,
+      sentinel_simulate_failure_flags: 0,
       ...(replies && { master0: replies.summary() }),
     },
   };
@@ -155,5 +197,5 @@ export function sentinelInfo(
     .map(([title, fields]) =>
       [`# ${title}`, ...Object.entries(fields).map((field) => field.join(':')), ''].join('\r\n'),
     );
-  return new Verbatim('txt', texts.join('\r\n'));
+  return texts.join('\r\n');
 }

@@ -13,6 +13,12 @@ export function groupSettings(config: Config, busPort: number): GroupSettings {
   const [host, port] = [config.str('replica-announce-ip'), config.int('replica-announce-port')];
   const sentinelPort = config.int('failover-sentinel-port');
   const isTls = config.bool('tls-replication');
+  // The controller passes these on unread.
+  const additions = {
+    confirms: true,
+    ...(sentinelPort !== 0 && { sentinelPort }),
+    ...(!config.bool('replica-announced') && { unlisted: true }),
+  };
   return {
     ...settings,
     name: config.str('failover-group'),
@@ -21,7 +27,7 @@ export function groupSettings(config: Config, busPort: number): GroupSettings {
     description: {
       ...settings.description,
       durable: true,
-      ...(sentinelPort !== 0 && { sentinelPort }),
+      ...additions,
       priority,
       noFailover: noFailover || priority === 0,
       announced: {

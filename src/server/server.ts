@@ -538,6 +538,7 @@ export class Server implements ServerContext {
     const tls = () => this.tls.peer;
     const isUnrestricted = () => acl.isUnrestricted && this.commands.currentName('sentinel') === 'sentinel';
     this.#group = new Group({
+      runId: this.runId,
       boundary,
       config,
       log,

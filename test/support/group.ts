@@ -11,6 +11,7 @@ export const NAME = 'main';
 
 export class GroupNode {
   directory = mkdtempSync(join(tmpdir(), 'kvasir-group-'));
+  host = '127.0.0.1';
   process: KvasirProcess | null = null;
   password: string | null = null;
   options: readonly string[] = [];
@@ -37,7 +38,7 @@ export class GroupNode {
   }
 
   get address(): string {
-    return `127.0.0.1:${this.port}`;
+    return `${this.host}:${this.port}`;
   }
 
   get peer(): string {
@@ -76,7 +77,7 @@ export class GroupNode {
   }
 
   async connect(options: RespClientOptions = {}): Promise<RespClient> {
-    const client = await RespClient.connect({ port: this.port, ...options });
+    const client = await RespClient.connect({ host: this.host, port: this.port, ...options });
     if (this.password !== null) await client.send('AUTH', this.password);
     return client;
   }

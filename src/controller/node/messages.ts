@@ -68,6 +68,9 @@ export type Message =
   /** Before users are shared, to name those that differ. */
   | { readonly type: 'want-users' }
   | { readonly type: 'users'; readonly lines: UserLines }
+  /** In a group. The answer has the term in which its sender serves as the primary, or 0. */
+  | { readonly type: 'ask-serving' }
+  | { readonly type: 'serving'; readonly term: number }
   | { readonly type: 'abort-migration'; readonly name: string; readonly reason: string };
 
 export type MessageOf<Type extends Message['type']> = Extract<Message, { type: Type }>;

@@ -20,6 +20,7 @@ const UNANSWERED: readonly Message['type'][] = [
   'cut-off',
   'switch-to-me',
   'switch-over',
+  'serving',
   'abort-migration',
 ];
 

@@ -62,6 +62,16 @@ export class Session {
     return this.leader !== null && this.#isAnswered;
   }
 
+  /** The time since a leader last answered. */
+  get silence(): number {
+    return this.world.now() - this.heardAt;
+  }
+
+  /** Our state is current, or was within the node timeout. */
+  get isInformed(): boolean {
+    return this.isConnected || this.silence <= this.world.settings.nodeTimeout;
+  }
+
   /** The leader has answered, or its answer is not late yet. */
   get isAtRest(): boolean {
     return this.isConnected && !this.#isOverdue(RETRY);

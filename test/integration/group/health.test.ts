@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { packageRoot } from '../../../src/base/package-root.js';
-import { errorOf, NAME, settled, startWith } from '../../support/group.js';
+import { errorOf, NAME, settled, startGroup, startWith } from '../../support/group.js';
 import { findOnPath, httpClient } from '../../support/http.js';
 import { ToolProcess, temporaryDirectory } from '../../support/tool-process.js';
 
@@ -50,8 +50,22 @@ test('a replica that hears from no node fails its probes', async () => {
   const status = async (path: string) => (await http.get(path)).status;
   for (const node of nodes.slice(0, 2)) node.signal('SIGSTOP');
   for (const path of ['/readyz', '/replica']) await expect.poll(() => status(path)).toBe(503);
+  await expect.poll(async () => (await nodes[2].info()).durable_in_sync).toBe('0');
   for (const node of nodes) node.signal('SIGCONT');
   await expect.poll(() => status('/readyz')).toBe(200);
+});
+
+test('a node that has restarted names no primary and promises no failover on the strength of old records', async () => {
+  const nodes = await startGroup();
+  const [primary, replica] = nodes;
+  primary!.signal('SIGSTOP');
+  await replica!.kill();
+  await replica!.start();
+  await expect.poll(async () => (await replica!.info()).group_majority).toBe('1');
+  expect(errorOf(await replica!.send('SENTINEL', 'CKQUORUM', NAME))).toMatch(/^NOQUORUM/);
+  await expect(replica!.send('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', NAME)).rejects.toThrow();
+  primary!.signal('SIGCONT');
+  await expect.poll(() => replica!.send('SENTINEL', 'CKQUORUM', NAME)).toMatch(/^OK/);
 });
 
 test.skipIf(promtool === undefined)('the alerts fire for a lost node, and not for a restart', async () => {
