@@ -1,4 +1,5 @@
-/** Client libraries write to a group through five failovers. Every acknowledged write must be there afterwards. */
+/** Client libraries write to a group through failovers, a partition and a restart. Every acknowledged write must be there afterwards. */
+
 import { execFile } from 'node:child_process';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -7,10 +8,12 @@ import { Queue, Worker } from 'bullmq';
 import { Redis } from 'ioredis';
 import { createSentinel } from 'redis';
 import { expect, onTestFinished, test } from 'vitest';
-import { type GroupNode, groupNodes, groupOptions, NAME, primaryAmong, settled } from '../support/group.js';
+import { type GroupNode, NAME, primaryAmong, settled } from '../support/group.js';
 import { freePort } from '../support/kvasir.js';
-import { ToolProcess } from '../support/tool-process.js';
 import { findValkeyServer } from '../support/valkey.js';
+import { drop } from './firewall.js';
+import { startNodes } from './hosts.js';
+import { buildGoRedis, REDIS_PY, startHaproxy, startPrinter, startQueues } from './programs.js';
 
 const PAUSE_MS = 20;
 const ignore = () => {};
@@ -37,24 +40,20 @@ function ioredis(options: ConstructorParameters<typeof Redis>[0]): Redis {
   return client;
 }
 
-function program(command: string[], env: NodeJS.ProcessEnv = {}): () => string[] {
-  const process = new ToolProcess(command, env);
-  onTestFinished(async () => void (await process.kill('SIGKILL')));
-  return () => {
-    if (process.child.exitCode !== null) throw new Error(`${command[0]} has ended: ${process.stderr}`);
-    return process.stdout.match(/^\d+(?=\n)/gm) ?? [];
-  };
-}
-
-async function startWriters(nodes: readonly GroupNode[], primaryPorts: readonly number[]): Promise<Writers> {
-  const ports = nodes.map(({ port }) => `${port}`);
-  const sentinels = nodes.map(({ port }) => ({ host: '127.0.0.1', port }));
+async function startWriters(
+  nodes: readonly GroupNode[],
+  relayPort: number,
+  httpPort: number,
+): Promise<Writers> {
+  const goRedis = await buildGoRedis();
+  const sentinels = nodes.map(({ host, port }) => ({ host, port }));
+  const byProxy = ioredis({ host: '127.0.0.1', port: await startHaproxy(nodes, httpPort) });
   const bySentinel = ioredis({ name: NAME, sentinels });
   // The relay of a node that is down is replaced, as by a DNS name with several addresses.
   let relay = 0;
-  const byPort = ioredis({ port: primaryPorts[0] });
+  const byPort = ioredis({ host: nodes[0]!.host, port: relayPort });
   byPort.on('reconnecting', () => {
-    byPort.options.port = primaryPorts[++relay % primaryPorts.length];
+    byPort.options.host = nodes[++relay % nodes.length]!.host;
   });
   const nodeRedis = createSentinel({ name: NAME, sentinelRootNodes: sentinels }).on('error', ignore);
   await nodeRedis.connect();
@@ -74,68 +73,96 @@ async function startWriters(nodes: readonly GroupNode[], primaryPorts: readonly 
     'node-redis': repeat((number) => nodeRedis.sAdd('node-redis', number)),
     bullmq: repeat((number) => queue.add('job', number, { jobId: `job${number}`, attempts: 1000 })),
     'valkey-cli': repeat(async (number) => {
-      const port = primaryPorts[Number(number) % primaryPorts.length];
-      const { stdout } = await promisify(execFile)(cli, ['-p', `${port}`, 'SADD', 'valkey-cli', number]);
+      const { host } = nodes[Number(number) % nodes.length]!;
+      const { stdout } = await promisify(execFile)(cli, [
+        '-h',
+        host,
+        '-p',
+        `${relayPort}`,
+        'SADD',
+        'valkey-cli',
+        number,
+      ]);
       if (stdout !== '1\n') throw new Error(stdout);
     }),
-    'redis-py': program(['/usr/bin/python3', join(import.meta.dirname, 'writer.py'), NAME, ...ports]),
-    sidekiq: program(['sidekiq', '-c', '2', '-r', join(import.meta.dirname, 'jobs.rb')], {
-      GROUP: [NAME, ...ports].join(' '),
-    }),
+    haproxy: repeat((number) => byProxy.sadd('haproxy', number)),
+    'redis-py': startPrinter(REDIS_PY, sentinels),
+    'go-redis': startPrinter(goRedis, sentinels),
   };
 }
 
-test('clients lose nothing in five failovers', async () => {
-  const nodes = await groupNodes(3);
-  const primaryPorts = [await freePort(), await freePort(), await freePort()];
-  const options = ['--appendonly', 'yes', '--cluster-node-timeout', '3000', '--failover-port'];
-  await Promise.all(
-    nodes.map((node, i) => node.start(groupOptions(nodes, ...options, `${primaryPorts[i]}`))),
-  );
+test('clients lose nothing in five failovers, a partition and a restart of all nodes', async () => {
+  const [relayPort, httpPort] = [await freePort(), await freePort()];
+  const nodes = await startNodes('--failover-port', relayPort, '--http-port', httpPort);
   await settled(nodes);
-  const writers = Object.entries(await startWriters(nodes, primaryPorts));
-  const progress = async () => {
-    const before = writers.map(([, acknowledged]) => acknowledged().length);
+  const writers = Object.entries(await startWriters(nodes, relayPort, httpPort));
+  const queues = startQueues(nodes).map((queue) => ({ ...queue, added: repeat(queue.add), lost: 0 }));
+  const clients = [...writers, ...queues.map(({ name, done }) => [name, done] as const)];
+  const progress = async (message: string) => {
+    const before = clients.map(([, numbers]) => numbers().length);
     const stuck = () =>
-      writers.filter(([, acknowledged], i) => acknowledged().length < before[i]! + 5).map(([name]) => name);
-    await expect.poll(stuck).toEqual([]);
+      clients.filter(([, numbers], i) => numbers().length < before[i]! + 5).map(([name]) => name);
+    await expect.poll(stuck, { message }).toEqual([]);
   };
-  const faults: ((primary: GroupNode) => Promise<unknown>)[] = [
-    (primary) => primary.send('SENTINEL', 'FAILOVER', NAME),
-    (primary) => primary.kill(),
-    (primary) => primary.kill('SIGTERM'),
-    async (primary) => primary.signal('SIGSTOP'),
-    (primary) => primary.send('FAILOVER'),
-  ];
-  for (const fault of faults) {
-    await progress();
+  const stop = (signal: NodeJS.Signals) => async (primary: GroupNode) => {
+    await primary.kill(signal);
+    await progress(`after ${signal}`);
+    await primary.start();
+  };
+  const faults: Record<string, (primary: GroupNode, others: GroupNode[]) => Promise<unknown>> = {
+    'SENTINEL FAILOVER': (primary, others) =>
+      primary.send('SENTINEL', 'FAILOVER', NAME).then(() => primaryAmong(others)),
+    crash: stop('SIGKILL'),
+    shutdown: stop('SIGTERM'),
+    async freeze(primary, others) {
+      primary.signal('SIGSTOP');
+      await primaryAmong(others);
+      primary.signal('SIGCONT');
+    },
+    FAILOVER: (primary, others) => primary.send('FAILOVER').then(() => primaryAmong(others)),
+    // Clients still reach the former primary, and must leave it by themselves.
+    async partition({ host }, others) {
+      const rest = `{ ${others.map((node) => node.host).join()} }`;
+      const heal = drop(`ip saddr ${host} ip daddr ${rest}`, `ip saddr ${rest} ip daddr ${host}`);
+      await primaryAmong(others);
+      await progress('during the partition');
+      heal();
+    },
+    async restart() {
+      await Promise.all(nodes.map((node) => node.kill()));
+      await Promise.all(nodes.map((node) => node.start()));
+    },
+  };
+
+  await progress('at the start');
+  for (const [fault, cause] of Object.entries(faults)) {
     const [primary, ...others] = await settled(nodes);
-    await fault(primary!);
-    await primaryAmong(others);
-    if (primary!.process === null) await progress().then(() => primary!.start());
-    else primary!.signal('SIGCONT');
+    await cause(primary!, others);
+    await settled(nodes);
+    await progress(`after ${fault}`);
+    // These are the losses that lost-jobs.slow.ts shows with Valkey's Sentinel.
+    const cutsOffReplies = ['crash', 'freeze', 'partition', 'restart'].includes(fault);
+    for (const queue of queues) {
+      await expect.poll(() => queue.added().length).toBeGreaterThan(queue.added().length);
+      const added = queue.added();
+      await expect.poll(queue.done).toContain(added.at(-1));
+      const lost = without(added, queue.done()).length;
+      expect(lost - queue.lost, `jobs of ${queue.name} lost in ${fault}`).toBeLessThanOrEqual(
+        cutsOffReplies || queue.name === 'celery' ? 1 : 0,
+      );
+      queue.lost = lost;
+    }
   }
-  await progress();
 
   const [primary] = await settled(nodes);
   for (const [name, acknowledged] of writers) {
     const numbers = acknowledged();
-    const missing = async () => {
-      const stored = new Set((await primary!.send('SMEMBERS', name)) as string[]);
-      return numbers.filter((number) => !stored.has(number));
-    };
-    if (name !== 'sidekiq') await expect.poll(missing, { message: name }).toEqual([]);
-    else await expectJobsToHaveRun(primary!, numbers, missing);
+    const missing = async () => without(numbers, (await primary!.send('SMEMBERS', name)) as string[]);
+    await expect.poll(missing, { message: name }).toEqual([]);
   }
 });
 
-/**
- * Sidekiq takes a job with BRPOP, so it drops one whose reply a crash cuts off: at most one for each thread and failover.
- * It retries a job that has failed only much later.
- */
-async function expectJobsToHaveRun(primary: GroupNode, numbers: string[], missing: () => Promise<string[]>) {
-  await expect.poll(missing).not.toContain(numbers.at(-1));
-  const retries = (await primary.send('ZRANGE', 'retry', 0, -1)) as string[];
-  const later = retries.map((job) => `${JSON.parse(job).args[0]}`);
-  expect((await missing()).filter((number) => !later.includes(number)).length).toBeLessThanOrEqual(2 * 5);
+function without(numbers: readonly string[], found: readonly string[]): string[] {
+  const set = new Set(found);
+  return numbers.filter((number) => !set.has(number));
 }

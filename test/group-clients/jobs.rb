@@ -1,31 +1,25 @@
-# Loaded by Sidekiq. It queues jobs through Sentinel mode, and prints each one that is acknowledged. A job adds its number to a set.
+# Loaded by Sidekiq, a worker that prints each job's number. Otherwise queues each number on standard input, and prints the outcome.
 require 'sidekiq'
 
-name, *ports = ENV.fetch('GROUP').split
-sentinels = ports.map { |port| { host: '127.0.0.1', port: port.to_i } }
+name, *addresses = ENV.fetch('GROUP').split
+sentinels = addresses.map { |address| address.split(':') }.map { |host, port| { host: host, port: port.to_i } }
+Sidekiq.redis = { url: "redis://#{name}", sentinels: sentinels, role: :master }
+Sidekiq.logger.level = Logger::FATAL
+$stdout.sync = true
 
 class Record
   include Sidekiq::Worker
 
   def perform(number)
-    Sidekiq.redis { |redis| redis.sadd('sidekiq', [number]) }
+    $stdout.write "#{number}\n"
   end
 end
 
-Sidekiq.configure_server do |config|
-  config.redis = { url: "redis://#{name}", sentinels: sentinels, role: :master }
-  config.logger.level = Logger::FATAL
-  config.on(:startup) do
-    Thread.new do
-      (0..).each do |number|
-        Record.perform_async(number)
-        $stdout.puts number
-        $stdout.flush
-        sleep 0.02
-      rescue StandardError => e
-        warn e.message
-        sleep 0.1
-      end
-    end
+unless Sidekiq.server?
+  $stdin.each_line do |line|
+    Record.perform_async(line.to_i)
+    puts 'OK'
+  rescue StandardError => e
+    puts e.message.inspect
   end
 end
