@@ -20,6 +20,7 @@ import { describeRefusal } from './texts.js';
 import { type Instance, watch } from './watch.js';
 
 const NO_SUCH_GROUP = new ErrorReply('ERR No such master with that name');
+const CUT_OFF = new ErrorReply('NOQUORUM This node reaches neither a primary nor a majority. Ask another.');
 const NO_REPLICA = 'No suitable replica to promote';
 
 export interface CommandHost {
@@ -82,7 +83,8 @@ export class GroupCommands {
           ? SYNTAX_ERROR
           : this.#switchOver(member);
       default:
-        return replies.primary();
+        // node-redis stays with the first Sentinel that answers this, even if the answer is that the primary is down.
+        return replies.isCutOff ? CUT_OFF : replies.primary();
     }
   }
 

@@ -46,6 +46,10 @@ export class SentinelReplies {
     return this.#recorded.health === 'up' ? 'sdown' : 'odown';
   }
 
+  get isCutOff(): boolean {
+    return this.serving === null && !this.member.node.session.isConnected;
+  }
+
   address(): Reply {
     if (this.serving === null) return UNKNOWN_PRIMARY;
     const { host, port } = clientAddress(this.config, this.serving, this.client);

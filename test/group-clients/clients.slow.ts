@@ -119,9 +119,18 @@ test('clients lose nothing in five failovers, a partition and a restart of all n
       await primaryAmong(others);
       primary.signal('SIGCONT');
     },
-    FAILOVER: (primary, others) => primary.send('FAILOVER').then(() => primaryAmong(others)),
-    // Clients still reach the former primary, and must leave it by themselves.
+    async FAILOVER(primary, others) {
+      await primary.send('FAILOVER');
+      await primaryAmong(others);
+    },
+    async 'FAILOVER TO'(primary) {
+      const first = nodes[0]!;
+      if (primary !== first) await primary.send('FAILOVER', 'TO', first.host, first.port);
+      await primaryAmong([first]);
+    },
+    // Clients still reach the former primary, and must leave it by themselves. It is also the Sentinel that they ask first.
     async partition({ host }, others) {
+      expect(host).toBe(nodes[0]!.host);
       const rest = `{ ${others.map((node) => node.host).join()} }`;
       const heal = drop(`ip saddr ${host} ip daddr ${rest}`, `ip saddr ${rest} ip daddr ${host}`);
       await primaryAmong(others);

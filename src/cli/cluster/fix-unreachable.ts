@@ -68,11 +68,12 @@ export async function waitUntilLost(context: Context, view: ClusterView): Promis
 }
 
 function runningHolder(view: ClusterView): string | null {
-  for (const { id, name, reason } of absentHolders(view)) {
+  const problems = absentHolders(view).flatMap(({ id, name, reason }) => {
     const peer = view.memberReaching(id);
-    if (peer !== undefined) return `${name} does not answer (${reason}), but ${peer.name} still reaches it`;
-  }
-  return null;
+    if (peer === undefined) return [];
+    return `${name} does not answer (${reason}), but ${peer.name} has not found it to be down`;
+  });
+  return problems.join('; ') || null;
 }
 
 /**

@@ -80,7 +80,7 @@ test('client addresses that are out of reach do not stop form, and do not make f
   await tool(0, 'form', ...[a, b, c].map(addressOf), '--replicas', 1);
   expect(await nodesOf(c)).toContain('myself,slave');
   expect(await tool(1, 'fix', addressOf(a), '--with-unreachable-primaries', '--yes', '--wait', 1)).toContain(
-    'still reaches it',
+    'has not found it to be down',
   );
   expect([await slotCount(a), await slotCount(b)]).toEqual([8192, 8192]);
 });

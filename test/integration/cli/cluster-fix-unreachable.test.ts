@@ -39,7 +39,7 @@ test('a replica that only the tool cannot reach keeps its shard', async () => {
   await replica.client.send('CONFIG', 'SET', 'requirepass', 'rotated');
   await lost.server.kill();
   expect(await tool(1, 'fix', addressOf(other), ...FORCE, '--wait', 1)).toMatch(
-    new RegExp(`${addressOf(replica)} does not answer \\(NOAUTH.* still reaches it`),
+    new RegExp(`${addressOf(replica)} does not answer \\(NOAUTH.* has not found it to be down`),
   );
   expect(await slotCount(other)).toBe(8192);
 });

@@ -51,6 +51,7 @@ test('a replica that hears from no node fails its probes', async () => {
   for (const node of nodes.slice(0, 2)) node.signal('SIGSTOP');
   for (const path of ['/readyz', '/replica']) await expect.poll(() => status(path)).toBe(503);
   await expect.poll(async () => (await nodes[2].info()).durable_in_sync).toBe('0');
+  expect(errorOf(await nodes[2].send('SENTINEL', 'MASTER', NAME))).toMatch(/^NOQUORUM/);
   for (const node of nodes) node.signal('SIGCONT');
   await expect.poll(() => status('/readyz')).toBe(200);
 });

@@ -35,7 +35,7 @@ test('waits for the verdict, whatever the link does', async () => {
 });
 
 test('does not take a closed link for proof', async () => {
-  await expect(wait([UNLINKED, UNLINKED], -1)).rejects.toThrow('peer still reaches it');
+  await expect(wait([UNLINKED, UNLINKED], -1)).rejects.toThrow('peer has not found it to be down');
 });
 
 test('an attempt to connect is no answer', () => {
@@ -44,5 +44,5 @@ test('an attempt to connect is no answer', () => {
 
 test('a failed ping is enough only if the port refuses the tool too', async () => {
   expect((await wait([PING_FAILED], -1)).memberReaching('lost')).toBeUndefined();
-  await expect(wait([PING_FAILED, PING_FAILED], -1, 'NOAUTH')).rejects.toThrow('peer still reaches it');
+  await expect(wait([PING_FAILED, PING_FAILED], -1, 'NOAUTH')).rejects.toThrow('peer has not found it to be down');
 });
