@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { networkInterfaces } from 'node:os';
 import { onTestFinished } from 'vitest';
 
-const TABLE = 'table ip kvasir_test';
+const TABLE = `table ip kvasir_test_${process.pid}`;
 
 function nft(input: string): void {
   execFileSync('nft', [input]);

@@ -9,7 +9,8 @@ import { type RespArgument, RespClient, type RespValue } from '../support/resp-c
 import { ToolProcess, temporaryDirectory } from '../support/tool-process.js';
 import { findValkeyServer } from '../support/valkey.js';
 
-const IPS = ['127.0.0.11', '127.0.0.12', '127.0.0.13'];
+/** Each worker has its own, so that a partition hits no other test. */
+const IPS = [11, 12, 13].map((last) => `127.0.${process.env.VITEST_POOL_ID ?? 0}.${last}`);
 const DOWN_AFTER_MS = 3000;
 const FAILOVER_TIMEOUT_MS = 5000;
 

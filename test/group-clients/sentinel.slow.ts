@@ -115,8 +115,9 @@ async function observe(hosts: Host[]) {
     await expect.poll(async () => (await atRest(running)).server.host).toBe(primary.server.host);
     await observer.record(step, running);
   };
+  // The observer does not lead these: the leader of a coordinated failover publishes -sdown for a primary that was never down.
   const switchOver = () =>
-    expect.poll(() => ask(c.sentinel, 'SENTINEL', 'FAILOVER', NAME, 'COORDINATED')).toBe('OK');
+    expect.poll(() => ask(a.sentinel, 'SENTINEL', 'FAILOVER', NAME, 'COORDINATED')).toBe('OK');
 
   if ((await atRest(hosts)) !== a) await switchOver();
   await record('start', a);

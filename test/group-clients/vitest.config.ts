@@ -2,7 +2,7 @@
 import { defineConfig } from 'vitest/config';
 import { common } from '../../vitest.config.js';
 
-// The files share their loopback addresses and the firewall.
+// Each file starts many processes, which would make the others' nodes miss their timeouts.
 export default defineConfig({
   test: { ...common, fileParallelism: false, include: ['test/group-clients/*.slow.ts'] },
 });

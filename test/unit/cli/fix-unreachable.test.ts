@@ -44,5 +44,7 @@ test('an attempt to connect is no answer', () => {
 
 test('a failed ping is enough only if the port refuses the tool too', async () => {
   expect((await wait([PING_FAILED], -1)).memberReaching('lost')).toBeUndefined();
-  await expect(wait([PING_FAILED, PING_FAILED], -1, 'NOAUTH')).rejects.toThrow('peer has not found it to be down');
+  await expect(wait([PING_FAILED, PING_FAILED], -1, 'NOAUTH')).rejects.toThrow(
+    'peer has not found it to be down',
+  );
 });
