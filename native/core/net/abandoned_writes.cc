@@ -71,7 +71,7 @@ std::vector<uint64_t> keys_left_by(const Core& core, const Connection& c) {
   std::vector<uint64_t> keys;
   if (c.transaction != nullptr) add_transaction_keys(*c.transaction, &keys);
   // A write that the user may not run holds up nobody. Null once the user or database is uncertain.
-  const User* user = c.transaction == nullptr && c.turn_requests == 0 ? c.user : nullptr;
+  const User* user = c.transaction == nullptr ? c.user : nullptr;
   const auto add = [&](const Request& request) {
     if (request.argc == 0) return;
     Pending p{request};
@@ -100,7 +100,8 @@ bool AbandonedWrites::index(uint64_t order) {
   Ended& ended = ended_.at(order);
   const Connection* const c = ended.connection.get();
   if (c == nullptr) return true;
-  const bool is_complete = c->turn_requests == 0 && !c->parser_lent;
+  if (c->turn_requests > 0) return false;
+  const bool is_complete = !c->parser_lent;
   if (is_complete) {
     for (const uint64_t key : std::exchange(ended.keys, {})) writes_.erase({key, order});
   }
@@ -165,8 +166,15 @@ bool AbandonedWrites::conflicts(const Connection& c, const Pending& p) {
   const std::vector<uint64_t> keys = keys_written_by(c, p);
   if (keys.empty()) return false;
   const uint64_t order = c.end_order == 0 ? UINT64_MAX : c.end_order;
-  for (auto other = unindexed_.begin(); other != unindexed_.end() && *other < order;)
+  for (auto other = unindexed_.begin(); other != unindexed_.end() && *other < order;) {
+    const Connection* const earlier = ended_.at(*other).connection.get();
+    if (earlier != nullptr && earlier->turn_requests > 0) {
+      // Its requests in this turn's queue are out of reach, so try again when they have run.
+      released_.push_back(c.handle);
+      return true;
+    }
     other = index(*other) ? unindexed_.erase(other) : std::next(other);
+  }
   // Nobody waits for the write of an ended connection, so that is no reason to refuse another.
   if (c.end_order == 0) overtake_stalled(order);
   uint64_t last = last_writer_of(kEveryKey, order);
@@ -208,6 +216,8 @@ void AbandonedWrites::sweep() {
 
 std::vector<ConnectionHandle> AbandonedWrites::take_released() {
   if (core_.mono_us >= sweep_at_us_) sweep();
+  // In the next turn, more of their requests may be in the queue.
+  if (!released_.empty()) std::erase_if(unindexed_, [this](uint64_t order) { return index(order); });
   return std::exchange(released_, {});
 }
 

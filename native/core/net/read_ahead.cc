@@ -39,7 +39,7 @@ size_t ReadAhead::buffer_limit(const Connection& c) const {
 }
 
 void ReadAhead::read(Connection& c) {
-  DCHECK(c.suspended);
+  DCHECK(c.suspended || c.throttled);
   const size_t limit = buffer_limit(c);
   fill(c, std::min(limit, c.buffered_bytes + kReadAheadPerTurn));
   if (c.closing) return;
@@ -79,6 +79,7 @@ void ReadAhead::fill(Connection& c, size_t limit) {
     } else if (errno != EINTR) {
       core_.log(LogLevel::kVerbose, "Reading from client: %s", c.socket.error().c_str());
       c.read_eof = true;
+      connections_.abandoned().add(c);
       return connections_.lose_peer(c);
     }
   }

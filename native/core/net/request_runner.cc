@@ -335,7 +335,8 @@ void RequestRunner::suspend(Connection& c, Pending& p, Executed how) {
     c.suspended = true;
     parts_.core.blocked_clients++;
     io_threads_.recall(c);
-    if (c.ended || c.socket.ended()) connections_.abandoned().add(c);
+    // ReadAhead has added a connection that it has read to the end.
+    if (!c.read_eof && (c.ended || c.socket.ended())) connections_.abandoned().add(c);
   }
   c.saved.emplace_front(p.request);
   if (how == Executed::kPostponed) {

@@ -303,6 +303,21 @@ describe.each(['1', '3'])('with io-threads %s', (threads) => {
     });
   });
 
+  test('a write stays behind an abandoned one that is parsed in the same loop iteration', async () => {
+    const [client, next] = await Promise.all([server.connect(), server.connect()]);
+    const id = await client.send('CLIENT', 'ID');
+    await admin.pipeline([['FLUSHALL'], ['CLIENT', 'PAUSE', 600_000, 'WRITE']]);
+    client.write('SET first 1\r\nDEBUG LOG resumed\r\nDEBUG SLEEP 0.2\r\n');
+    await expect.poll(() => describeClient(id), FAST_POLL).toMatch(/ flags=b/);
+    await once(client.socket.end('RPUSH order old\r\n'), 'finish');
+    await expect.poll(() => describeClient(id), FAST_POLL).toMatch(/ qbuf=[1-9]/);
+    const from = server.log.length;
+    await admin.send('CLIENT', 'UNPAUSE');
+    await server.logged(/resumed/, from);
+    await next.send('RPUSH', 'order', 'new');
+    expect(await admin.send('LRANGE', 'order', 0, -1)).toEqual(['old', 'new']);
+  });
+
   test('clients that gave up during a pause cost about the same, whether or not they wrote one key', async () => {
     const CLIENTS = 1000;
     const cpu = async () => {

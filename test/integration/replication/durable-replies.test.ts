@@ -1,4 +1,5 @@
 /** Which replies wait with `durable-replication`, on a primary and its replicas outside a cluster. */
+import { once } from 'node:events';
 import { setImmediate } from 'node:timers/promises';
 import { afterEach, describe, expect, test } from 'vitest';
 import { parseInfo } from '../../../src/base/info-text.js';
@@ -203,6 +204,30 @@ describe('durable-replication outside a cluster', () => {
     expect(await keys()).toBeLessThan(200);
     resume();
     expect(new Set(await written)).toEqual(new Set(['OK']));
+  });
+
+  test.each([
+    ['one thread', []],
+    ['I/O threads', ['--io-threads', '2', '--io-threads-always-active', 'yes']],
+  ])('keeps the order of a writer that reconnects at the buffer limit, with %s', async (_, options) => {
+    const limit = ['--durable-replication-buffer-limit', '64kb'];
+    const { server, admin, stall, resume } = await shard(1, ...limit, ...options);
+    const first = await server.connect();
+    await first.send('RPUSH', 'jobs', 'job');
+    stall();
+    first.send('SET', 'large', 'x'.repeat(100_000)).catch(() => {});
+    await shows(admin, 'durable_held_clients', 1);
+    await once(first.socket.end('LPOP jobs\r\nRPUSH order old\r\n'), 'finish');
+    const second = await server.connect();
+    const written = second.send('RPUSH', 'order', 'new');
+    await expect
+      .poll(() => admin.send('INFO', 'everything'))
+      .toMatch(/^(blocked_clients:1|durable_held_clients:2)/m);
+    resume();
+    await written;
+    await first.closed();
+    expect(await second.send('LRANGE', 'order', 0, -1)).toEqual(['old', 'new']);
+    expect(await second.send('LLEN', 'jobs')).toBe(1);
   });
 
   test('goes on without a stalled replica, and takes it back', async () => {
