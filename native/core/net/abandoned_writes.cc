@@ -87,6 +87,12 @@ std::vector<uint64_t> keys_left_by(const Core& core, const Connection& c) {
   return keys;
 }
 
+// In a cluster, a command that changes an index waits for requests that its node sends, also to itself
+// (src/search/links.ts): the change, and ASKING with a deletion for each document of FT.DROPINDEX DD.
+bool is_part_of_index_change(const Connection& c, const Command& command) {
+  return command.fullname == "ft._shardwrite" || (c.user == nullptr && c.flags.asking);
+}
+
 }  // namespace
 
 void AbandonedWrites::add(Connection& c) {
@@ -164,7 +170,7 @@ bool AbandonedWrites::conflicts(const Connection& c, const Pending& p) {
   // A blocked client is served at once, or a later client would take the element that it was waiting for.
   if (p.command == nullptr || c.is_replication_link() || c.resumed != nullptr) return false;
   const std::vector<uint64_t> keys = keys_written_by(c, p);
-  if (keys.empty()) return false;
+  if (keys.empty() || is_part_of_index_change(c, *p.command)) return false;
   const uint64_t order = c.end_order == 0 ? UINT64_MAX : c.end_order;
   for (auto other = unindexed_.begin(); other != unindexed_.end() && *other < order;) {
     const Connection* const earlier = ended_.at(*other).connection.get();
