@@ -9,8 +9,9 @@
 namespace kvasir {
 
 inline bool is_sentinel_channel(std::string_view channel) {
-  constexpr std::array<std::string_view, 7> kChannels = {
-      "+switch-master", "+redirect-to-master", "+slave", "+sentinel", "+reboot", "+sdown", "-sdown"};
+  constexpr std::array<std::string_view, 10> kChannels = {
+      "+switch-master", "+redirect-to-master", "+slave", "+sentinel", "+reboot", "+sdown", "-sdown", "+odown",
+      "-odown",         "+new-epoch"};
   return std::ranges::find(kChannels, channel) != kChannels.end();
 }
 

@@ -24,7 +24,8 @@ test('a demotion closes readers, subscribers and blocked clients without an erro
   await watcher!.send('SUBSCRIBE', '+switch-master');
   const ends = Promise.allSettled([subscriber!.readReply(), worker!.send('BRPOP', 'jobs', 0)]);
   await expect.poll(async () => (await primary.info()).blocked_clients).toBe('1');
-  expect(errorOf(await primary.send('PUBLISH', '+switch-master', 'forged'))).toMatch(/Only the group/);
+  for (const channel of ['+switch-master', '+odown', '+new-epoch'])
+    expect(errorOf(await primary.send('PUBLISH', channel, 'forged'))).toMatch(/Only the group/);
   expect(await primary.send('FAILOVER')).toBe('OK');
   await primaryAmong([replica]);
   expect(`${await watcher!.readReply()}`).toMatch(new RegExp(` ${replica.port}$`));
