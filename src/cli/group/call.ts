@@ -11,16 +11,23 @@ import { readMembers } from './status.js';
 /** Returns false if a node failed or is unreachable. @throws ToolError */
 export async function runCall(report: Report, seed: Endpoint, words: readonly string[]): Promise<boolean> {
   let succeeded = true;
-  for (const { address, access } of (await readMembers(seed)).endpoints.values()) {
-    try {
-      const connection = await Connection.openWith(address, access, FRAMES);
-      const reply = await connection.ask(words.map(fromUtf8)).finally(() => connection.close());
-      report.line(`${connection.name}: ${formatRaw(reply, '\n', '')}`);
-    } catch (error) {
-      if (!(error instanceof NodeError)) throw error;
-      report.line(error.message);
-      succeeded = false;
-    }
-  }
+  const fail = (error: unknown): null => {
+    if (!(error instanceof NodeError)) throw error;
+    report.line(error.message);
+    succeeded = false;
+    return null;
+  };
+  // Log in everywhere first, because the command may change the password of all nodes.
+  const { endpoints } = await readMembers(seed);
+  const connections = await Promise.all(
+    [...endpoints.values()].map(({ address, access }) =>
+      Connection.openWith(address, access, FRAMES).catch(fail),
+    ),
+  );
+  for (const connection of connections)
+    await connection
+      ?.ask(words.map(fromUtf8))
+      .then((reply) => report.line(`${connection.name}: ${formatRaw(reply, '\n', '')}`), fail)
+      .finally(() => connection.close());
   return succeeded;
 }

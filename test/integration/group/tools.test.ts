@@ -198,3 +198,10 @@ test('the Compose file lists each of its services as a peer', () => {
     expect(config.value('failover-peers').map(({ host }) => host)).toEqual(Object.keys(services));
   }
 });
+
+test('kvasir group call changes the shared password with which it has logged in', async () => {
+  const shared = ['--shared-users', 'yes', '--cluster-bus-password', 'bus', '--requirepass', 'old'];
+  const [seed] = await startGroup(2, ...shared);
+  const call = ['group', 'call', '-a', 'old', seed!.address, 'CONFIG', 'SET', 'requirepass', 'new'];
+  expect(await new ToolProcess([...KVASIR, ...call]).exited).toMatchObject({ code: 0 });
+});
