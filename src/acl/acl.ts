@@ -62,6 +62,8 @@ export class Acl {
   #hasDefaultLine = false;
   #isLocked = false;
   #hasNodeUser = false;
+  /** Removed users that the data plane still has, without rights. */
+  readonly #retired = new Set<string>();
 
   constructor(options: AclOptions) {
     this.#options = options;
@@ -239,6 +241,21 @@ export class Acl {
     this.#subscribable.delete(name);
     this.#options.native.acl.removeUser(name);
     return true;
+  }
+
+  /** Removes a user, but leaves its clients connected, without rights, until dismiss(). */
+  retire(name: string): void {
+    if (!this.#users.has(name)) return;
+    const powerless = new User(name, this.#context);
+    powerless.apply('resetchannels');
+    this.#put(powerless);
+    this.#users.delete(name);
+    this.#retired.add(name);
+  }
+
+  /** Closes the clients of a user if it is retired. */
+  dismiss(name: string): void {
+    if (this.#retired.delete(name)) this.#options.native.acl.removeUser(name);
   }
 
   role(name: string): Role | undefined {
@@ -432,6 +449,7 @@ export class Acl {
   }
 
   #put(user: User): void {
+    this.dismiss(user.name);
     this.#users.set(user.name, user);
     const compiled = { ...user.compile(this.#roles), enabled: user.enabled && !this.#isLocked };
     if (user.roles.length > 0 || this.#subscribable.has(user.name)) this.#revokeSubscriptions(user, compiled);

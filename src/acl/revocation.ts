@@ -12,11 +12,7 @@ export function revokesLogin(before: User, after: User | undefined): boolean {
   return before.passwords.some((hash) => !kept.has(hash));
 }
 
-/** Whether a user that still exists has lost a command that changes users. */
-export function demotesAdministrator(before: Acl, after: Acl): boolean {
-  return after
-    .all()
-    .some(({ name }) =>
-      USER_COMMANDS.some((command) => before.allows(name, command) && !after.allows(name, command)),
-    );
+/** Whether the user has lost a command that changes users. */
+export function demotes(before: Acl, after: Acl, name: string): boolean {
+  return USER_COMMANDS.some((command) => before.allows(name, command) && !after.allows(name, command));
 }

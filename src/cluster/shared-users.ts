@@ -1,7 +1,7 @@
 /** `shared-users` on a server: connects its ACL, its files and the login between nodes to the controller (docs/shared-users.md). */
 import { type Acl, AclFatal, NODE_USER } from '../acl/acl.js';
 import { differingSubjects, listSubjects } from '../acl/lines.js';
-import { demotesAdministrator, revokesLogin } from '../acl/revocation.js';
+import { demotes, revokesLogin } from '../acl/revocation.js';
 import { DEFAULT_USER } from '../acl/user.js';
 import type { InfoField } from '../base/info-field.js';
 import type { Log } from '../base/log.js';
@@ -22,8 +22,11 @@ export interface SharedUsersDependencies {
   readonly acl: Acl;
   readonly config: Config;
   readonly log: Log;
-  isConnected(client: number): boolean;
+  /** The name of a client's user, or null once it has disconnected. */
+  userOf(client: number): string | null;
   settleSoon(): void;
+  /** Runs `work` once the core has had a turn to write the replies that have just resolved. */
+  afterReply(work: () => void): void;
   /** Words a refusal of the controller for this kind of deployment. */
   describeRefusal(refusal: string): string;
 }
@@ -51,6 +54,8 @@ export class SharedUsers implements UsersHost {
   #unreadable: readonly string[] = [];
   /** The users that have lost a login since the last call of caughtUp(). */
   readonly #revoked = new Set<string>();
+  /** By client: its user, which its waiting change deletes. The connection must last until the reply. */
+  readonly #resigning = new Map<number, string>();
 
   /** @throws AclFatal */
   constructor(deps: SharedUsersDependencies) {
@@ -109,7 +114,8 @@ export class SharedUsers implements UsersHost {
     if (this.#awaitsUsers) return new ErrorReply('ERR This node has not received the shared users yet');
     if (!this.isControlled && !this.isInUse) return replyOf(run(acl));
     let result: ReturnType<AclChange> = null;
-    const mayBeRevoked = this.#watchRights(client.id);
+    const user = this.#deps.userOf(client.id) ?? '';
+    const mayBeRevoked = this.#watchRights(client.id, user);
     const plan = (): UserLines | string => {
       if (this.#unreadable.length > 0)
         return `This release cannot read ${listSubjects(this.#unreadable)}. Change users on a newer node`;
@@ -118,6 +124,7 @@ export class SharedUsers implements UsersHost {
       if (typeof result === 'string') return result;
       if (mayBeRevoked() && draft.fileText() !== acl.fileText()) return USERS_CHANGED;
       if (config.bool('protected-mode') && isDefaultNopass(draft) && !isDefaultNopass(acl)) return PROTECTED;
+      if (this.isControlled && acl.get(user) && !draft.get(user)) this.#resigning.set(client.id, user);
       return draft.get(NODE_USER) === undefined ? draft.fileLines() : RESERVED;
     };
     if (!this.isControlled) {
@@ -128,21 +135,20 @@ export class SharedUsers implements UsersHost {
     }
     if (!client.mayBlock) return CANNOT_WAIT;
     return new Promise((resolve) => {
-      const done = (refusal: string | null) =>
+      const done = (refusal: string | null) => {
         resolve(replyOf(refusal === null ? result : describeRefusal(refusal)));
+        if (this.#resigning.delete(client.id)) this.#deps.afterReply(() => acl.dismiss(user));
+      };
       this.#controller!.edit({ plan, done });
       settleSoon();
     });
   }
 
-  /**
-   * The core checks a command when it arrives, but other changes may come first. Returns whether those may have revoked the
-   * client. Only the core knows the client's user, so the demotion of any administrator counts.
-   */
-  #watchRights(client: number): () => boolean {
-    const { acl, isConnected } = this.#deps;
+  /** The core checks a command when it arrives, but other changes may come first. Returns whether those have revoked the client. */
+  #watchRights(client: number, user: string): () => boolean {
+    const { acl, userOf } = this.#deps;
     const [shared, before] = [this.#shared, acl.draft()];
-    return () => this.#shared !== shared && (!isConnected(client) || demotesAdministrator(before, acl));
+    return () => this.#shared !== shared && (userOf(client) === null || demotes(before, acl, user));
   }
 
   infoFields(): InfoField[] {
@@ -178,13 +184,15 @@ export class SharedUsers implements UsersHost {
     this.#deps.acl.setLocked(false);
   }
 
-  caughtUp(wasAbsent: boolean): void {
-    if (wasAbsent) for (const name of this.#revoked) this.#deps.acl.closeClientsOf(name);
+  caughtUp(isLate: boolean): void {
+    if (isLate) for (const name of this.#revoked) this.#deps.acl.closeClientsOf(name);
     this.#revoked.clear();
   }
 
   keep(lines: UserLines): void {
     const { acl, log } = this.#deps;
+    for (const name of this.#resigning.values())
+      if (!lines.some((line) => line.startsWith(`user ${name} `))) acl.retire(name);
     this.#unreadable = acl.install(lines);
     if (this.#unreadable.length > 0)
       log.warning(
@@ -199,7 +207,7 @@ export class SharedUsers implements UsersHost {
 
   #adopt(lines: UserLines): void {
     const { acl, log } = this.#deps;
-    const before = this.#shared === null ? [] : acl.all();
+    const before = acl.all();
     const outdated = (shared: UserLines) => differingSubjects(this.#configured, shared);
     const reported = new Set(this.#shared === null ? [] : outdated(this.#shared));
     if (this.#shared === null) log.notice('Users and roles are shared between the nodes.');

@@ -103,6 +103,7 @@ const nodeFields: Fields<NodeRecord> = {
   refusal: nullable(anyText),
   usersOffer: optional(anyText),
   usersVersion: optional(count),
+  usersMissed: optional(count),
 };
 const node = record(nodeFields);
 
@@ -214,6 +215,7 @@ const change = tagged<Change>({
   absorb: { id: isId, image },
   confirm: { shard },
   'users-saved': { version: count },
+  'users-overdue': { version: count },
   command: { number: count, command },
 });
 

@@ -9,6 +9,7 @@
 
 import { randomBytes } from 'node:crypto';
 import { Acl } from '../acl/acl.js';
+import { userOfClient } from '../acl/client-user.js';
 import { monotonicMs } from '../base/clock.js';
 import { ErrorBoundary, type Outcome } from '../base/error-boundary.js';
 import type { Log } from '../base/log.js';
@@ -502,7 +503,9 @@ export class Server implements ServerContext {
       acl,
       config,
       log,
-      isConnected: (client) => this.native.reactor.describeClient(client) !== '',
+      userOf: (client) => userOfClient(this.native, config, client),
+      afterReply: (work) =>
+        setImmediate(() => setImmediate(this.boundary.wrap('a change of users', 'stop', work))),
       settleSoon: () => (this.cluster ?? this.group)?.host.settleSoon(),
       describeRefusal: (refusal) => this.#group?.describeRefusal(refusal) ?? refusal,
     });

@@ -77,6 +77,7 @@ export type Change =
   /** The sender's last record of its shard in an earlier generation. */
   | { readonly type: 'confirm'; readonly shard: ShardRecord }
   | { readonly type: 'users-saved'; readonly version: number }
+  | { readonly type: 'users-overdue'; readonly version: number }
   | { readonly type: 'command'; readonly number: number; readonly command: Command };
 
 export type ChangeOf<Type extends Change['type']> = Extract<Change, { type: Type }>;

@@ -138,7 +138,7 @@ export function absorb(draft: Draft, { image }: ChangeOf<'absorb'>): Refusal {
   const assigned = assignedSlots(draft);
   const epochs = new Set(draft.shards.all.map(({ epoch }) => epoch));
   draft.header = { ...draft.header, epoch: Math.max(draft.header.epoch, image.header.epoch) };
-  for (const { usersOffer, usersVersion, ...node } of image.nodes)
+  for (const { usersOffer, usersVersion, usersMissed, ...node } of image.nodes)
     draft.nodes.put({ ...node, merges: node.merges + 1 });
   for (const shard of image.shards) {
     const epoch = epochs.has(shard.epoch) ? draft.nextEpoch() : shard.epoch;

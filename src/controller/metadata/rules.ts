@@ -16,7 +16,7 @@ import {
   setEpoch,
 } from './slot-rules.js';
 import type { NodeRecord } from './state.js';
-import { offerUsers, setUsers, usersSaved } from './user-rules.js';
+import { offerUsers, setUsers, usersOverdue, usersSaved } from './user-rules.js';
 
 export const UNCONFIRMED = 'This shard has not reported since CLUSTER FAILOVER TAKEOVER. Try again.';
 
@@ -56,6 +56,8 @@ export function decide(draft: Draft, { node, process, change }: Request): Refusa
       return absorb(draft, change);
     case 'users-saved':
       return usersSaved(draft, sender, change);
+    case 'users-overdue':
+      return usersOverdue(draft, change);
     case 'command': {
       if (change.number <= sender.command) return STALE;
       const refusal = decideCommand(draft, sender, change.command);

@@ -54,6 +54,8 @@ export interface NodeRecord {
   readonly usersOffer?: string | undefined;
   /** The version of the shared users that it has saved. */
   readonly usersVersion?: number | undefined;
+  /** The last version that it did not save in time. */
+  readonly usersMissed?: number | undefined;
 }
 
 export interface ShardRecord {

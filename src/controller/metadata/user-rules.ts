@@ -38,8 +38,20 @@ export function setUsers(draft: Draft, sender: NodeRecord, command: CommandOf<'s
 }
 
 export function usersSaved(draft: Draft, sender: NodeRecord, { version }: ChangeOf<'users-saved'>): Refusal {
-  if (version !== draft.users?.version) return STALE;
-  if (sender.usersVersion !== version) draft.updateNode(sender.id, { usersVersion: version });
+  if (draft.users === null || version > draft.users.version) return STALE;
+  if ((sender.usersVersion ?? 0) < version) draft.updateNode(sender.id, { usersVersion: version });
+  return null;
+}
+
+/** The log says neither that the node has saved this version, nor that it has missed it. */
+export function isAwaited({ usersVersion = 0, usersMissed = 0 }: NodeRecord, version: number): boolean {
+  return Math.max(usersVersion, usersMissed) < version;
+}
+
+export function usersOverdue(draft: Draft, { version }: ChangeOf<'users-overdue'>): Refusal {
+  if (draft.users === null || version > draft.users.version) return STALE;
+  for (const node of draft.nodes.all)
+    if (isAwaited(node, version)) draft.updateNode(node.id, { usersMissed: draft.users.version });
   return null;
 }
 
@@ -47,7 +59,9 @@ export function usersSaved(draft: Draft, sender: NodeRecord, { version }: Change
 export function reviewUsers(draft: Draft): void {
   const nodes = draft.nodes.all;
   if (nodes.every(wantsSharing)) return;
-  if (!nodes.some(wantsSharing)) draft.users = null;
+  // A node that lacks the last change would keep its outdated users for good.
+  const isSaved = nodes.every(({ usersVersion }) => usersVersion === draft.users?.version);
+  if (isSaved && !nodes.some(wantsSharing)) draft.users = null;
   for (const { id, usersOffer } of nodes) if (usersOffer) draft.updateNode(id, { usersOffer: '' });
 }
 

@@ -16,7 +16,6 @@ import { fits } from '../metadata/verify.js';
 import { Raft } from '../raft/raft.js';
 import { EMPTY_LOG, type RaftHost, type SavedLog } from '../raft/types.js';
 import { type Local, type Saved, savedFrom } from './saved.js';
-import { isLarge } from './timing.js';
 import type { ControllerWorld } from './world.js';
 
 const RETRY_SAVE = 1000;
@@ -102,10 +101,11 @@ export class Store {
     )
       return false;
     for (const entry of fresh) {
+      const before = this.myself;
       if (!this.state.apply(entry)) return false;
       this.#applied.push(entry);
       if (entry.data?.users !== undefined) this.#usersChanged(entry.index);
-      this.#reviewLogins();
+      this.#reviewLogins(before);
       this.world.stateChanged(entry.data ?? { header: null, nodes: [], shards: [], moves: [] });
     }
     return true;
@@ -118,15 +118,13 @@ export class Store {
     this.announceUsers();
   }
 
-  get #isAbsent(): boolean {
-    return !this.isRegistered || this.myself!.health !== 'up';
-  }
-
-  /** A change of users came in time if the log has this node's report of it before any sign of its absence. */
-  #reviewLogins(): void {
+  /** Passes on the log's verdict on whether this node got the users in time. `before`: its previous record in the same log. */
+  #reviewLogins(before: NodeRecord | undefined): void {
     const { users } = this.state;
-    if (users !== null && (this.#isAbsent || this.myself!.usersVersion === users.version))
-      this.world.users.caughtUp(this.#isAbsent);
+    if (users === null) return;
+    const { myself } = this;
+    const isLate = before === undefined || myself === undefined || myself.usersMissed !== before.usersMissed;
+    if (isLate || myself.usersVersion === users.version) this.world.users.caughtUp(isLate);
   }
 
   /** Gives the server the users of the state, unless that only stands in for a lost file. */
@@ -136,7 +134,7 @@ export class Store {
 
   /** Takes a later state of the same log. */
   advanceTo(image: Image): void {
-    if (image.index > this.state.index) this.#replace(image);
+    if (image.index > this.state.index) this.#replace(image, this.state.index > 0 ? this.myself : undefined);
   }
 
   /** Takes the state of another cluster or generation, whose log is unrelated to ours. */
@@ -194,12 +192,10 @@ export class Store {
     if (this.#failedAt !== null) this.#failedAt = Number.NEGATIVE_INFINITY;
   }
 
-  #replace(image: Image): void {
-    // Only in a large cluster does a node that is up skip entries as a matter of course.
-    const wasAbsent = this.#isAbsent || !isLarge(this.state);
+  #replace(image: Image, before?: NodeRecord): void {
     this.state = new Metadata(image);
     this.#usersChanged(image.users?.version ?? 0);
-    if (wasAbsent || this.#isAbsent) this.world.users.caughtUp(true);
+    this.#reviewLogins(before);
     this.world.stateChanged(null);
   }
 

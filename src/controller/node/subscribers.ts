@@ -83,7 +83,10 @@ export class Subscribers {
     for (const { data } of entries) {
       if (data === null) continue;
       if (data.users !== undefined) return null;
-      if (users !== null && data.nodes.some((write) => changes(write, 'usersVersion')))
+      if (
+        users !== null &&
+        data.nodes.some((write) => changes(write, 'usersVersion') || changes(write, 'usersMissed'))
+      )
         concerned.add(users.author);
       for (const id of data.nodes.map(idOf)) {
         concerned.add(id);

@@ -2,8 +2,8 @@
 import { differingSubjects, listSubjects } from '../../acl/lines.js';
 import type { Command, Refusal } from '../metadata/changes.js';
 import { addressOf, type NodeRecord, type UserLines } from '../metadata/state.js';
-import { digestOf, offerOf, USERS_CHANGED, wantsSharing } from '../metadata/user-rules.js';
-import { type CommandQueue, NOT_A_MEMBER } from './command-queue.js';
+import { digestOf, isAwaited, offerOf, USERS_CHANGED, wantsSharing } from '../metadata/user-rules.js';
+import { type CommandQueue, NO_MAJORITY, NOT_A_MEMBER } from './command-queue.js';
 import type { Envelope, Message } from './messages.js';
 import type { Peers } from './peers.js';
 import type { Session } from './session.js';
@@ -12,7 +12,7 @@ import { commandTimeout, electionTimeout } from './timing.js';
 import type { UserEdit, UsersController } from './users-host.js';
 import type { Connection, ControllerWorld } from './world.js';
 
-/** The longest that a reply waits for the other nodes to save a change, in ms. */
+/** How long the nodes have to save a change, in ms. */
 const SAVE_WAIT = 2000;
 /** The interval of repeated offers and comparisons, in ms. */
 const REPEAT = 1000;
@@ -40,6 +40,8 @@ export class UserSync implements UsersController {
   #isAsking = false;
   /** Committed changes whose replies wait for the other nodes. */
   #committed: { readonly edit: UserEdit; readonly version: number; readonly until: number }[] = [];
+  /** The oldest version for which a node is awaited, and when that is overdue. */
+  #round: { readonly version: number; readonly until: number } | null = null;
   #repeatAt = 0;
   #difference: string | null = null;
   #wasShared: boolean;
@@ -52,6 +54,8 @@ export class UserSync implements UsersController {
     this.#wasShared = parts.store.state.users !== null;
     world.users.attach(this);
     parts.store.announceUsers();
+    // Until now, the server has admitted clients by its own users.
+    world.users.caughtUp(true);
   }
 
   get isBusy(): boolean {
@@ -84,6 +88,12 @@ export class UserSync implements UsersController {
 
   #lacking(version: number): NodeRecord[] {
     return this.#nodes.filter(({ usersVersion = 0 }) => usersVersion < version);
+  }
+
+  #awaited(version: number): NodeRecord[] {
+    return this.parts.store.state.users === null
+      ? []
+      : this.#nodes.filter((node) => isAwaited(node, version));
   }
 
   edit(edit: UserEdit): void {
@@ -132,11 +142,31 @@ export class UserSync implements UsersController {
     if (users === null) this.#offer();
     else if (store.myself!.usersVersion !== users.version && store.save())
       session.ask({ type: 'users-saved', version: users.version });
+    // The leader acts too, because the node that made the change may have died.
+    if (users !== null && (this.#committed.length > 0 || session.leader === store.id))
+      this.#chase(users.version);
+    else this.#round = null;
+  }
+
+  /** Has the log name the nodes that did not save a change in time. */
+  #chase(newest: number): void {
+    const now = this.world.now();
+    if (
+      this.#round === null ||
+      this.#round.version > newest ||
+      this.#awaited(this.#round.version).length === 0
+    )
+      this.#round = { version: newest, until: now + SAVE_WAIT };
+    const { version, until } = this.#round;
+    const awaited = this.#awaited(version);
+    if (awaited.length === 0) this.#round = null;
+    else if (now >= until || awaited.every(({ health }) => health !== 'up'))
+      this.parts.session.ask({ type: 'users-overdue', version });
   }
 
   end(): void {
     for (const edit of this.#edits.splice(0)) edit.done(ENDED);
-    for (const { edit } of this.#committed.splice(0)) edit.done(null);
+    for (const { edit } of this.#committed.splice(0)) edit.done(ENDED);
     this.world.users.attach(null);
   }
 
@@ -190,14 +220,16 @@ export class UserSync implements UsersController {
     const edit = this.#edits.shift()!;
     const { users } = this.parts.store.state;
     this.#progressAt = this.world.now();
+    const until = this.#progressAt + commandTimeout(this.world.settings.nodeTimeout);
     if (refusal !== null || users === null) edit.done(refusal);
-    else this.#committed.push({ edit, version: users.version, until: this.#progressAt + SAVE_WAIT });
+    else this.#committed.push({ edit, version: users.version, until });
   }
 
   #reply(): void {
     this.#committed = this.#committed.filter(({ edit, version, until }) => {
-      const waits = this.world.now() < until && this.#lacking(version).some(({ health }) => health === 'up');
-      if (!waits) edit.done(null);
+      const isSettled = this.#awaited(version).length === 0;
+      const waits = !isSettled && this.world.now() < until;
+      if (!waits) edit.done(isSettled ? null : NO_MAJORITY);
       return waits;
     });
   }

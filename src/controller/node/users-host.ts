@@ -26,8 +26,8 @@ export interface UsersHost {
   attach(controller: UsersController | null): void;
   /** Reports the users of the state, before that is saved. Null: it has none, and the server keeps those that it has. */
   follow(lines: UserLines | null): void;
-  /** Concerns the users reported since the last call. `wasAbsent`: they came late, so clients may have used a revoked login. */
-  caughtUp(wasAbsent: boolean): void;
+  /** Concerns the users reported since the last call. `isLate`: clients may have used a revoked login. */
+  caughtUp(isLate: boolean): void;
   /** Replaces users that are not shared. */
   keep(lines: UserLines): void;
 }

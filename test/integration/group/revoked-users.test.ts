@@ -127,3 +127,60 @@ test('ACL LOAD refuses a file that lacks a role of the default user', async () =
   expect(await node.send('ACL', 'SETUSER', 'default', 'resetroles')).toBe('OK');
   expect(await node.send('ACL', 'LOAD')).toBe('OK');
 });
+
+test('a node that stalls through a change, and stays up, closes the clients of a revoked password', async () => {
+  const nodes = (await startGroup(3, ...SHARED, '--cluster-node-timeout', '60000')) as Three;
+  const [primary, , stalled] = nodes;
+  await primary.send('ACL', 'SETUSER', 'app', 'on', '>old', '+@all');
+  const [kept, revoked] = [await logIn(primary, 'app'), await logIn(stalled, 'app')];
+  stalled.signal('SIGSTOP');
+  expect(await primary.send('ACL', 'SETUSER', 'app', '<old', '>new')).toBe('OK');
+  const login = revoked.send('AUTH', 'app', 'old').catch(() => null);
+  stalled.signal('SIGCONT');
+  await login;
+  await expect.poll(async () => (await stalled.info()).shared_users_lagging).toBe('');
+  await expect.poll(() => stalled.send('CLIENT', 'LIST')).not.toContain('user=app');
+  expect(await kept.send('PING')).toBe('PONG');
+});
+
+test('a replica that joins closes the clients that its own password has admitted', async () => {
+  const primary = await startAlone();
+  await primary.send('CONFIG', 'SET', 'requirepass', 'new');
+  primary.signal('SIGSTOP');
+  const joining = await GroupNode.create();
+  const source = ['--replicaof', primary.host, `${primary.port}`, '--primaryauth', 'new'];
+  await joining.start(groupOptions([primary], ...SHARED, ...source));
+  const revoked = await logIn(joining, 'default');
+  primary.signal('SIGCONT');
+  await expect.poll(() => joining.send('AUTH', 'new')).toBe('OK');
+  await expect(revoked.send('PING')).rejects.toThrow();
+});
+
+test('a client that deletes its own user gets the reply, and runs nothing more', async () => {
+  for (const node of await startGroup(3, ...SHARED)) {
+    await node.send('ACL', 'SETUSER', 'app', 'on', '>old', '+@all');
+    const [client, other] = [await logIn(node, 'app'), await logIn(node, 'app')];
+    const [reply, next] = await Promise.allSettled([
+      client.send('ACL', 'DELUSER', 'app'),
+      client.send('PING'),
+    ]);
+    expect(reply).toMatchObject({ value: 1 });
+    expect(next).not.toMatchObject({ value: 'PONG' });
+    for (const one of [client, other]) await expect.poll(() => one.send('PING').catch(() => null)).toBeNull();
+  }
+});
+
+test('sharing does not end before a node that is down has the last change', async () => {
+  const nodes = (await startGroup(3, ...SHARED)) as Three;
+  const [primary, replica, absent] = nodes;
+  await absent.send('CONFIG', 'SET', 'shared-users', 'no');
+  await absent.send('ACL', 'SETUSER', 'app', 'on', '>old');
+  await absent.kill();
+  expect(await primary.send('ACL', 'DELUSER', 'app')).toBe(1);
+  for (const node of [primary, replica]) await node.send('CONFIG', 'SET', 'shared-users', 'no');
+  await absent.start([...absent.options, '--shared-users', 'no']);
+  for (const node of nodes) {
+    await expect.poll(() => node.send('INFO', 'users')).toContain('shared_users:off');
+    expect(await node.send('ACL', 'USERS')).toEqual(['default']);
+  }
+});

@@ -90,3 +90,16 @@ test('users change again after a TAKEOVER, and the nodes that return follow', ()
   simulation.users.verify();
   expect(primary.server.users.lines()).toEqual(['user default on', 'user u1 on', 'user u3 on']);
 });
+
+test('only the node that a reply has not waited for closes its revoked clients', () => {
+  const { simulation, primary, replica } = cluster(1, 2, { sharesUsers: true, nodeTimeout: 60_000 });
+  depose(simulation, replica);
+  for (const { server } of simulation.hosts) server.users.timesLate = 0;
+  const messages = hold(simulation, (_, to) => to === replica);
+  expect(change(simulation, primary)).toBeNull();
+  expect(simulation.state!.nodes.get(replica.id)!.health).toBe('up');
+  messages.release();
+  simulation.verify();
+  const late = simulation.hosts.filter(({ server }) => server.users.timesLate > 0);
+  expect(late.map(({ id }) => id)).toEqual([replica.id]);
+});

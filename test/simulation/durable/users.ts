@@ -7,6 +7,8 @@ import type { Simulation } from './simulation.js';
 
 export class SimUsers implements UsersHost {
   isShared = false;
+  /** How often a server would have closed its revoked clients. */
+  timesLate = 0;
   #lines: UserLines | null = null;
 
   constructor(private readonly host: () => Host) {}
@@ -25,8 +27,9 @@ export class SimUsers implements UsersHost {
     this.isShared = lines !== null;
   }
 
-  /** Simulated clients do not log in. */
-  caughtUp(): void {}
+  caughtUp(isLate: boolean): void {
+    if (isLate) this.timesLate++;
+  }
 
   keep(lines: UserLines): void {
     this.#lines = lines;
