@@ -10,6 +10,7 @@ import { errorCode, strerror } from '../base/errno.js';
 import { type ReplaceStep, readTextFile, replaceTextFile } from '../base/text-file.js';
 import { openAddon } from '../native/addon.js';
 import { type Config, findParameter } from './config.js';
+import { findModule } from './modules.js';
 import { DEBUG, type Parameter, type RewrittenLine } from './parameter.js';
 import { parameters } from './parameters.js';
 import { quoteIfNeeded, splitWords } from './quoting.js';
@@ -99,6 +100,14 @@ class Lines {
     return this.#unused.has('include');
   }
 
+  /** Whether a `loadmodule` line selects `module-dialect redis`. */
+  get impliesRedisDialect(): boolean {
+    return (this.#unused.get('loadmodule') ?? []).some((at) => {
+      const module = findModule(splitWords(this.#lines[at]!)?.[1] ?? '');
+      return typeof module !== 'string' && module.isRedisDialect;
+    });
+  }
+
   /** Blanks the lines of an option that precede the last `include`, so that no included file overrides its new lines. */
   dropBeforeIncludes(option: string): void {
     const lastInclude = this.#unused.get('include')?.at(-1) ?? -1;
@@ -145,13 +154,13 @@ function rewriteAll(config: Config, lines: Lines, options: RewriteOptions): void
     // includes may be relative to it.
     const overrides = lines.hasIncludes && config.wasSet(parameter) && parameter.name !== 'dir';
     if (overrides) lines.dropBeforeIncludes(parameter.name);
-    const force = overrides || config.presets.has(parameter.name);
+    const overridesModule = parameter.name === 'module-dialect' && lines.impliesRedisDialect;
+    const force = overrides || overridesModule || config.presets.has(parameter.name);
     lines.rewrite(parameter.name, force ? rewritten.map(({ text }) => ({ text, force: true })) : rewritten);
   }
   const inAclFile = config.str('aclfile') !== '';
   rewriteAcl(lines, 'role', inAclFile ? [] : (options.roles?.() ?? []));
   rewriteAcl(lines, 'user', inAclFile ? [] : options.users());
-  lines.rewrite('loadmodule', []);
 }
 
 /** The text of the rewritten file, from the text of the old one. */

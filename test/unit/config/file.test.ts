@@ -279,6 +279,15 @@ describe('CONFIG REWRITE', () => {
     expect(rewrittenText(config, 'slaveof a 1\n', nobody)).toMatch(/^replicaof 127.0.0.1 7000\n/);
   });
 
+  it.each(['valkey', 'redis'])('keeps loadmodule lines, and module-dialect %s beside them', (dialect) => {
+    const modules = 'loadmodule /lib/rejson.so\nloadmodule /lib/libsearch.so threads 2\n';
+    const config = load([write('a.conf', modules)]);
+    config.assign('module-dialect', dialect);
+    const text = rewrittenText(config, modules, nobody);
+    expect(text).toContain(modules);
+    expect(load([write('a.conf', text)]).value('module-dialect')).toBe(dialect);
+  });
+
   it('can write all parameters, and the subset for a crash report', () => {
     const config = load([write('a.conf', '')]);
     const all = rewrittenText(config, '', { users: () => [], force: true });
