@@ -32,7 +32,14 @@ const FULL = process.argv.includes('--full');
  * The tools that check the package. They are not development dependencies, because every install from git
  * would then download them.
  */
-const CHECKERS = ['jest@30.5.2', '@sinonjs/fake-timers@15', 'publint@0.3.25', '@arethetypeswrong/cli@0.18.5'];
+const CHECKERS = [
+  'jest@30.5.2',
+  'mocha@10',
+  'jasmine@5',
+  '@sinonjs/fake-timers@15',
+  'publint@0.3.25',
+  '@arethetypeswrong/cli@0.18.5',
+];
 const CHECK_TIMEOUT_MS = 180_000;
 const NPM_INSTALL = ['install', '--no-audit', '--no-fund', '--prefer-offline'];
 

@@ -303,6 +303,11 @@ export class EmbeddedServer extends EventEmitter<{ listening: [Address]; close: 
         if (this.#run !== undefined) this.#run.frozen = frozen;
       },
       crash: () => this.#crash(),
+      closeAtOnce: async () => {
+        const run = this.#run;
+        if (run?.instance.endpoint !== undefined && !run.listened) await this.#track(run.instance.stop(true));
+        await this.close();
+      },
       restart: async () => {
         if (this.address === undefined) await this.listen(this.#lastListen);
       },

@@ -1,6 +1,6 @@
 /**
- * Runs the examples of docs/testing.md, and two longer files, in each runner, translated by the page's own table. scripts/pack-test.mjs names a
- * project with the installed package and Jest in KVASIR_INSTALLED_IN. Otherwise the checkout is used, without Jest.
+ * Runs the examples of docs/testing.md, and some longer files, in each runner, translated by the page's own table. scripts/pack-test.mjs names a
+ * project with the installed package, Jest, Mocha and Jasmine in KVASIR_INSTALLED_IN. Otherwise the checkout is used, without those three.
  */
 import { execFile } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -10,6 +10,7 @@ import { promisify } from 'node:util';
 import { transformSync } from 'esbuild';
 import { expect, onTestFinished, test } from 'vitest';
 import { packageRoot } from '../../src/base/package-root.js';
+import { freePort } from '../support/kvasir.js';
 import { TEST_MS, WAIT_MS } from '../support/timeouts.js';
 import { codeBlocks, readPage } from './pages.js';
 
@@ -17,8 +18,8 @@ const INSTALLED_IN = process.env.KVASIR_INSTALLED_IN;
 const page = readPage('docs/testing.md');
 const recipes = codeBlocks(page, 'js');
 const translations = [...page.matchAll(/^\| `(.*)` \| `(.*)` \| `(.*)` \|$/gm)].map((row) => row.slice(1));
-/** With the number of tests in each. */
-const LONGER_FILES = { 'shared-clients.ts': 16, 'block-fixtures.ts': 7 };
+/** With the number of tests in each, apart from one that is skipped. */
+const LONGER_FILES = { 'shared-clients.ts': 16, 'block-fixtures.ts': 7, 'block-servers.ts': 6 };
 const longer = Object.keys(LONGER_FILES).map((name) => readFileSync(join(import.meta.dirname, name), 'utf8'));
 const testCount = Object.values(LONGER_FILES).reduce(
   (a, b) => a + b,
@@ -39,7 +40,7 @@ const RUNNERS = [
       `--testTimeout=${WAIT_MS}`,
       `--hookTimeout=${WAIT_MS}`,
     ],
-    summary: `Tests  ${testCount} passed (${testCount})`,
+    summary: `Tests  ${testCount} passed | 1 skipped (${testCount + 1})`,
   },
   {
     name: 'Jest',
@@ -50,7 +51,7 @@ const RUNNERS = [
       '--rootDir=.',
       `--testTimeout=${WAIT_MS}`,
     ],
-    summary: `${testCount} passed, ${testCount} total`,
+    summary: `${testCount} passed, ${testCount + 1} total`,
   },
   {
     name: 'node:test',
@@ -95,6 +96,7 @@ test.each(RUNNERS)(
     const env = {
       ...Object.fromEntries(inherited),
       NO_COLOR: '1',
+      FIXED_PORT: `${await freePort()}`,
       SEED: process.env.SEED ?? `${column + 1}`,
     };
     const { stdout, stderr } = await promisify(execFile)(process.execPath, args, {
@@ -106,14 +108,32 @@ test.each(RUNNERS)(
   },
 );
 
-test("subtests of node:test start from their parent's data", async () => {
-  const file = join(createFolder(), 'subtests.js');
-  const source = readFileSync(join(import.meta.dirname, 'subtests.ts'), 'utf8');
+test.each([
+  ['subtests.ts', 9],
+  ['top-level.ts', 3],
+])('%s passes in node:test', async (name, count) => {
+  const file = join(createFolder(), 'file.js');
+  const source = readFileSync(join(import.meta.dirname, name), 'utf8');
   writeFileSync(file, transformSync(source, { loader: 'ts' }).code);
   const { stdout } = await promisify(execFile)(process.execPath, ['--test-reporter=tap', file]).catch(
     (error) => error,
   );
-  expect(stdout).toContain('# pass 9\n# fail 0');
+  expect(stdout).toContain(`# pass ${count}\n# fail 0`);
+});
+
+test.skipIf(INSTALLED_IN === undefined).each([
+  { name: 'mocha', suffix: '', flags: [`--timeout=${WAIT_MS}`], summary: 'passing' },
+  { name: 'jasmine', suffix: 'All', flags: ['--seed=1'], summary: 'specs, 0 failures' },
+])('fixtures belong to their blocks in $name', async ({ name, suffix, flags, summary }) => {
+  const cwd = createFolder();
+  const source = readFileSync(join(import.meta.dirname, 'block-fixtures.ts'), 'utf8')
+    .replace("import * as runner from 'vitest'", 'const runner = globalThis')
+    .replace(/(before|after)All/g, `$1${suffix}`)
+    .replaceAll('runner.test', 'runner.it');
+  writeFileSync(join(cwd, 'file.js'), transformSync(source, { loader: 'ts' }).code);
+  const args = [`${INSTALLED_IN}/node_modules/${name}/bin/${name}.js`, ...flags, 'file.js'];
+  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd }).catch((error) => error);
+  expect(stdout).toContain(`${LONGER_FILES['block-fixtures.ts']} ${summary}`);
 });
 
 test('the recipes compile under strict', async () => {

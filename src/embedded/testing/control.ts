@@ -21,6 +21,8 @@ export interface Control {
   setFrozen(frozen: boolean): Promise<void>;
   /** Ends the server without a word to clients or peers, and keeps its data and identity for restart(). */
   crash(): Promise<void>;
+  /** As close(), but frees the ports of a server that is serving even before its listen() has resolved. */
+  closeAtOnce(): Promise<void>;
   /** Starts a server that is not running, at its last address. */
   restart(): Promise<void>;
 }

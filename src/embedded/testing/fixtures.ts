@@ -12,7 +12,7 @@ export class Fixtures {
 
   constructor(
     private readonly server: EmbeddedServer,
-    private readonly ready: Promise<unknown>,
+    private readonly ready: () => Promise<unknown>,
   ) {}
 
   /** @param signal is aborted at the end of a test that may have subtests */
@@ -30,7 +30,7 @@ export class Fixtures {
       parent.isBlock = true;
       this.#nest();
     }
-    await this.ready;
+    await this.ready();
     // The last test may have closed the server.
     await controlOf(server).restart();
     await controlOf(server).ask('trackStreamFollowers');

@@ -1,16 +1,14 @@
 /** useServer(): a server for one test file, tied to the hooks of any test runner. */
-import { FILE_OPTIONS, invalidArgument } from '../options.js';
+import { invalidArgument } from '../options.js';
 import { EmbeddedServer } from '../server.js';
 import type { Address, ServerOptions } from '../types.js';
-import { watchBlocks } from './blocks.js';
-import { closeFinishedServers, closeWhenUnused } from './finished-servers.js';
+import { delayBeforeHooks, runningNodeRoot, watchBlocks } from './blocks.js';
 import { Fixtures } from './fixtures.js';
+import { ServerLifetime } from './server-lifetime.js';
 import type { Hook, TestHooks } from './types.js';
 
 /** A server that is listening whenever a test begins. */
 export type TestServer = EmbeddedServer & { readonly address: Address };
-
-const LISTENER_OPTIONS = ['port', 'tls-port', 'http-port', 'unixsocket'];
 
 /**
  * Starts a server whose clock follows fake timers. Each test starts from what the before-all hooks of its blocks have stored.
@@ -24,19 +22,24 @@ export function useServer(hooks: TestHooks, options: ServerOptions = {}): TestSe
       "useServer() takes the hooks of the test runner first: the module 'vitest', '@jest/globals' or 'node:test'.",
     );
   const server = new EmbeddedServer(options).unref();
-  const ready = Promise.all([start(server, options), options.worker || server.clock.followDate()]);
-  // The hook reports a failure.
-  ready.catch(() => {});
+  const lifetime = new ServerLifetime(server, options);
+  // The clock keeps its setting even if this run of the server ends meanwhile.
+  const following = options.worker || server.clock.followDate().catch(() => {});
+  let begun: Promise<unknown> | undefined;
+  const ready = () => (begun ??= Promise.all([lifetime.begin(), following]));
   const fixtures = new Fixtures(server, ready);
+  let nodeRoot: ReturnType<typeof runningNodeRoot>;
   let mode: 'idle' | 'by-block' | 'by-test' = 'idle';
   const blocks = watchBlocks(given, {
     enter: async () => (mode === 'by-block' ? fixtures.enterBlock() : undefined),
     leave: async () => (mode === 'by-block' ? fixtures.leaveBlock() : undefined),
   });
-  beforeAll(async function begin() {
+  beforeAll(async function begin(this: unknown) {
     // biome-ignore lint/complexity/noArguments: runners take a declared parameter for a callback or a list of fixtures
-    mode = blocks.attach(begin, [...arguments]) ? 'by-block' : 'by-test';
-    await ready;
+    mode = blocks.attach(begin, [...arguments], this) ? 'by-block' : 'by-test';
+    nodeRoot = runningNodeRoot();
+    if (nodeRoot !== undefined && server.address === undefined) delayBeforeHooks(nodeRoot, ready());
+    await ready();
   });
   // Only node:test has subtests. Other runners take a declared parameter for something else.
   const beginNodeTest = (...[context]: { signal?: AbortSignal }[]) =>
@@ -45,20 +48,11 @@ export function useServer(hooks: TestHooks, options: ServerOptions = {}): TestSe
   // Where blocks cannot be watched, whatever is stored between two tests joins the fixture.
   afterEach?.(async () => (mode === 'by-test' ? fixtures.reopen() : undefined));
   afterAll(async () => {
+    // node:test calls a file's after hooks when it first runs out of tests, but more may follow a top-level await.
+    if (nodeRoot !== undefined) return;
     mode = 'idle';
     blocks.close();
-    closeWhenUnused(server);
+    lifetime.finish();
   });
   return server as TestServer;
-}
-
-async function start(server: EmbeddedServer, options: ServerOptions): Promise<void> {
-  const sets = (names: readonly string[]) => names.some((name) => Reflect.get(options, name));
-  const closing = sets([...LISTENER_OPTIONS, ...FILE_OPTIONS]) ? closeFinishedServers() : [];
-  if (closing.length > 0 && sets(FILE_OPTIONS)) await Promise.all(closing);
-  await server.listen().catch(async (error) => {
-    if (closing.length === 0) throw error;
-    await Promise.all(closing);
-    await server.listen();
-  });
 }
