@@ -83,7 +83,7 @@ std::vector<uint64_t> keys_left_by(const Core& core, const Connection& c) {
   };
   for (const SavedRequest& request : c.saved) add(request.view());
   // A request that the end of the input has cut off never runs.
-  if (!c.parser_lent && !for_each_unparsed(c, add) && !c.read_eof) keys.push_back(kEveryKey);
+  if (!for_each_unparsed(c, add) && !c.read_eof) keys.push_back(kEveryKey);
   return keys;
 }
 
@@ -106,16 +106,13 @@ bool AbandonedWrites::index(uint64_t order) {
   Ended& ended = ended_.at(order);
   const Connection* const c = ended.connection.get();
   if (c == nullptr) return true;
-  if (c->turn_requests > 0) return false;
-  const bool is_complete = !c->parser_lent;
-  if (is_complete) {
-    for (const uint64_t key : std::exchange(ended.keys, {})) writes_.erase({key, order});
-  }
+  if (c->turn_requests > 0 || c->parser_lent) return false;
+  for (const uint64_t key : std::exchange(ended.keys, {})) writes_.erase({key, order});
   for (const uint64_t key : keys_left_by(core_, *c)) {
     if (key == kEveryKey && ended.overtaken) continue;
     if (writes_.emplace(key, order).second) ended.keys.push_back(key);
   }
-  return is_complete;
+  return true;
 }
 
 uint64_t AbandonedWrites::last_writer_of(uint64_t key, uint64_t order) const {
@@ -172,14 +169,12 @@ bool AbandonedWrites::conflicts(const Connection& c, const Pending& p) {
   const std::vector<uint64_t> keys = keys_written_by(c, p);
   if (keys.empty() || is_part_of_index_change(c, *p.command)) return false;
   const uint64_t order = c.end_order == 0 ? UINT64_MAX : c.end_order;
-  for (auto other = unindexed_.begin(); other != unindexed_.end() && *other < order;) {
-    const Connection* const earlier = ended_.at(*other).connection.get();
-    if (earlier != nullptr && earlier->turn_requests > 0) {
-      // Its requests in this turn's queue are out of reach, so try again when they have run.
-      released_.push_back(c.handle);
-      return true;
-    }
-    other = index(*other) ? unindexed_.erase(other) : std::next(other);
+  for (auto other = unindexed_.begin(); other != unindexed_.end() && *other < order;
+       other = unindexed_.erase(other)) {
+    if (index(*other)) continue;
+    // No write passes requests whose keys are unknown. It tries again in the next turn.
+    released_.push_back(c.handle);
+    return true;
   }
   // Nobody waits for the write of an ended connection, so that is no reason to refuse another.
   if (c.end_order == 0) overtake_stalled(order);
