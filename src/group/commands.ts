@@ -125,12 +125,15 @@ export class GroupCommands {
     if (!member.node.session.isConnected) return refuse('FAILOVER needs a majority of the voters.');
     const { target, timeout } = wanted;
     const [successor] = target === null ? [leading.switchover.successor] : this.#nodesAt(member, target);
-    if (successor === undefined)
+    const { id, myShard } = member.node.store;
+    if (successor === undefined && target === null)
       return refuse(
-        target === null
+        leading.inSyncReplicas.length === 0
           ? 'FAILOVER requires connected replicas.'
-          : 'FAILOVER target HOST and PORT is not a replica.',
+          : 'FAILOVER requires a replica that is up and has a replica-priority above 0, or a target.',
       );
+    if (successor === undefined || successor.id === id || successor.shard !== myShard!.id)
+      return refuse('FAILOVER target HOST and PORT is not a replica.');
     if (leading.linkOf(successor.id) === undefined) return refuse('FAILOVER target replica is not online.');
     this.log.notice(`FAILOVER requested to node ${successor.id}.`);
     leading.switchover.begin(successor.id, timeout ?? undefined);
@@ -212,7 +215,9 @@ export class GroupCommands {
     const { operations, role, session, store } = member.node;
     if (how !== 'force' && how !== 'takeover') return SYNTAX_ERROR;
     if (this.config.bool('failover-witness'))
-      return refuse('A witness has no data, and cannot be the primary.');
+      return refuse(
+        'A witness has no data, and cannot be the primary. If every data node is lost, restart it with an empty directory.',
+      );
     if (store.myShard === undefined) return refuse('This node was removed from the group.');
     if (member.leading !== null && session.isConnected) return refuse('This node is the primary already.');
     if (how === 'takeover') return this.#decided((done) => operations.takeOver(done));

@@ -1,13 +1,12 @@
 /** `kvasir cluster call` and `kvasir cluster set-timeout`: send the same request to many nodes. */
-import { fromUtf8 } from '../../base/bytes.js';
 import { ReplyError } from '../../base/reply-reader.js';
 import type { Address } from '../../client/address.js';
 import { Connection } from '../../client/connection.js';
 import { NodeError } from '../../client/errors.js';
 import type { NodeState } from '../../client/node-state.js';
 import { ClusterView, type Member, reopen } from '../../client/view.js';
-import { formatRaw } from '../shell/format.js';
 import { FRAMES, textOf } from '../shell/frame.js';
+import { callNodes, reportEach } from './call-nodes.js';
 import type { Context } from './context.js';
 
 export interface CallOptions {
@@ -24,18 +23,11 @@ export function runCall(
   const selected = ({ replica }: NodeState): boolean =>
     !(replica ? options.onlyPrimaries : options.onlyReplicas);
   context.report.step(`Calling ${words.join(' ')}`);
-  return onEachNode(context, seed, selected, async (member) => {
-    const connection = await reopen(
-      member,
-      (address) => Connection.openWith(address, context.access, FRAMES),
-      textOf,
-    );
-    try {
-      return formatRaw(await connection.ask(words.map(fromUtf8), 0), '\n', '').toString();
-    } finally {
-      connection.close();
-    }
-  });
+  const open = (address: Address) => Connection.openWith(address, context.access, FRAMES);
+  const targetOf = (member: Member) => ({ name: member.name, open: () => reopen(member, open, textOf) });
+  return onEachNode(context, seed, selected, (members) =>
+    callNodes(context.report, members.map(targetOf), words, 0),
+  );
 }
 
 export function runSetTimeout(context: Context, seed: Address, milliseconds: number): Promise<boolean> {
@@ -44,14 +36,15 @@ export function runSetTimeout(context: Context, seed: Address, milliseconds: num
     context,
     seed,
     () => true,
-    async ({ connection, name }) => {
-      await connection.ask(['CONFIG', 'SET', 'cluster-node-timeout', milliseconds]);
-      const saved = await connection.request(['CONFIG', 'REWRITE']);
-      if (!(saved instanceof ReplyError)) return 'OK';
-      if (saved.message.includes('without a config file'))
-        return 'OK until it restarts (no configuration file)';
-      throw new NodeError(name, `set, but not saved: ${saved.message}`);
-    },
+    (members) =>
+      reportEach(context.report, members, async ({ connection, name }) => {
+        await connection.ask(['CONFIG', 'SET', 'cluster-node-timeout', milliseconds]);
+        const saved = await connection.request(['CONFIG', 'REWRITE']);
+        if (!(saved instanceof ReplyError)) return 'OK';
+        if (saved.message.includes('without a config file'))
+          return 'OK until it restarts (no configuration file)';
+        throw new NodeError(name, `set, but not saved: ${saved.message}`);
+      }),
   );
 }
 
@@ -60,21 +53,13 @@ function onEachNode(
   { report, access, dryRun }: Context,
   seed: Address,
   selected: (node: NodeState) => boolean,
-  run: (member: Member) => Promise<string>,
+  run: (members: readonly Member[]) => Promise<boolean>,
 ): Promise<boolean> {
   return ClusterView.use(seed, access, async (view) => {
     const absent = view.absent.filter(selected);
-    let succeeded = absent.length === 0;
-    for (const member of view.members.filter(selected)) {
-      try {
-        report.line(`${member.name}: ${dryRun ? 'not sent' : await run(member)}`);
-      } catch (error) {
-        if (!(error instanceof NodeError)) throw error;
-        report.line(error.message);
-        succeeded = false;
-      }
-    }
+    const members = view.members.filter(selected);
+    const succeeded = await (dryRun ? reportEach(report, members, async () => 'not sent') : run(members));
     for (const { name, reason } of absent) report.line(`${name}: ${reason}`);
-    return succeeded;
+    return succeeded && absent.length === 0;
   });
 }

@@ -3,8 +3,10 @@ import { monotonicMs } from '../../base/clock.js';
 import { parseInfo } from '../../base/info-text.js';
 import { sleep } from '../../base/timers.js';
 import { formatAddress } from '../../client/address.js';
+import { Connection } from '../../client/connection.js';
 import { ToolError } from '../../client/errors.js';
 import { problemsOf } from '../../client/group.js';
+import { readSetting } from '../../client/info.js';
 import type { Endpoint } from '../access.js';
 import { expandCommand, runNodeCommand } from '../cluster/restart/node-command.js';
 import type { Report } from '../cluster/screen.js';
@@ -27,8 +29,10 @@ export async function runRestart(report: Report, seed: Endpoint, options: Restar
   if (command.trim() === '') throw new ToolError('--command is empty.');
   let members = await healthyMembers(seed);
   const { nodes, primary } = members.group;
-  if (!nodes.some(({ role }) => role === 'replica'))
-    throw new ToolError('The group has no replica to take over.');
+  const replicas = nodes.filter(({ role }) => role === 'replica').map(({ id }) => members.endpoints.get(id)!);
+  if (replicas.length === 0) throw new ToolError('The group has no replica to take over.');
+  if ((await readNumbers(replicas, 'replica-priority')).every((priority) => priority === 0))
+    throw new ToolError('The group has no replica to take over: all have replica-priority 0.');
   // During an upgrade, no replica must run an older version than its primary.
   const order = [...nodes.filter((node) => node !== primary), primary!];
   const describe = async (id: string) => {
@@ -43,6 +47,12 @@ export async function runRestart(report: Report, seed: Endpoint, options: Restar
     report.line(
       `  ${formatAddress(node)} (${node.role}): ${expandCommand(command, (await describe(node.id)).facts)}`,
     );
+  const minimums = await readNumbers(
+    [members.endpoints.get(primary!.id)!, ...replicas],
+    'min-replicas-to-write',
+  );
+  if (minimums.some((minimum) => minimum >= replicas.length))
+    report.warning('The group refuses writes while a data node is down: see min-replicas-to-write.');
   if (options.dryRun) return true;
   if (!options.yes && !(await report.confirm('Restart these nodes?'))) return false;
 
@@ -67,6 +77,16 @@ export async function runRestart(report: Report, seed: Endpoint, options: Restar
   }
   report.ok(`${order.length} nodes restarted.`);
   return true;
+}
+
+/** A parameter's value on each node, or NaN where CONFIG GET is refused. @throws NodeError */
+function readNumbers(endpoints: readonly Endpoint[], name: string): Promise<number[]> {
+  return Promise.all(
+    endpoints.map(async ({ address, access }) => {
+      const connection = await Connection.open(address, access);
+      return Number(await readSetting(connection, name).finally(() => connection.close()));
+    }),
+  );
 }
 
 /** @throws ToolError unless every node sees the same primary, and all nodes up and in sync */

@@ -14,6 +14,7 @@ import {
   placementOf,
   problemsOf,
 } from '../../client/group.js';
+import { readInfo } from '../../client/info.js';
 import { compareNodes } from '../../client/settings.js';
 import type { Endpoint } from '../access.js';
 import type { Report } from '../cluster/screen.js';
@@ -58,23 +59,44 @@ export function warnIfManual(report: Report, { manual }: GroupState): void {
   if (manual !== null) report.warning(`Failover is manual: ${manual}.`);
 }
 
-async function findDifferences({ nodes }: GroupState, { access }: Endpoint): Promise<string[]> {
-  const running = nodes.filter(({ health }) => health === 'up');
-  if (running.length < 2) return [];
-  const failures: string[] = [];
-  const open = async (node: GroupNode): Promise<ComparedNode[]> => {
-    try {
-      const connection = await Connection.open(addressOf(node, Boolean(access.tls)), access);
-      return [{ name: formatAddress(node), connection, isWitness: node.role === 'witness' }];
-    } catch (error) {
-      if (!(error instanceof NodeError)) throw error;
-      failures.push(`${formatAddress(node)} was not compared: ${error.detail}`);
-      return [];
-    }
-  };
-  const opened = (await Promise.all(running.map(open))).flat();
+type Contact = { readonly connection: Connection } | { readonly failure: string };
+
+/** The group's record of a node is not enough: it lags, and does not change at all without a majority. */
+async function contact(node: GroupNode, { access }: Endpoint): Promise<Contact> {
+  let connection: Connection | undefined;
   try {
-    return [...(await compareNodes(opened, 'group')), ...failures];
+    connection = await Connection.open(addressOf(node, Boolean(access.tls)), access);
+    if ((await readInfo(connection, 'group')).group_node_id === node.id) return { connection };
+    throw new NodeError(connection.name, 'another node answers there');
+  } catch (error) {
+    connection?.close();
+    if (!(error instanceof NodeError)) throw error;
+    return { failure: error.detail };
+  }
+}
+
+/** Contacts the nodes that count as up. Returns those that were not reached, and warnings of them and of what differs. */
+async function survey(
+  { nodes }: GroupState,
+  seed: Endpoint,
+): Promise<{ unreached: GroupNode[]; findings: string[] }> {
+  const running = nodes.filter(({ health }) => health === 'up');
+  const unreached: GroupNode[] = [];
+  const failures: string[] = [];
+  const opened: ComparedNode[] = [];
+  if (running.length < 2) return { unreached, findings: [] };
+  const contacts = await Promise.all(running.map((node) => contact(node, seed)));
+  for (const [i, node] of running.entries()) {
+    const [name, result] = [formatAddress(node), contacts[i]!];
+    if ('connection' in result) {
+      opened.push({ name, connection: result.connection, isWitness: node.role === 'witness' });
+    } else {
+      unreached.push(node);
+      failures.push(`${name} was not compared: ${result.failure}`);
+    }
+  }
+  try {
+    return { unreached, findings: [...(await compareNodes(opened, 'group')), ...failures] };
   } finally {
     for (const { connection } of opened) connection.close();
   }
@@ -84,13 +106,15 @@ async function findDifferences({ nodes }: GroupState, { access }: Endpoint): Pro
 export async function runStatus(report: Report, endpoint: Endpoint): Promise<boolean> {
   const group = await readGroup(endpoint);
   report.step(`Group ${group.name}, as ${formatAddress(endpoint.address)} sees it`);
-  for (const node of group.nodes)
-    report.line(
-      `${describeNode(node)}${node.role === 'witness' ? '' : `, offset ${node.offset}`}, ID ${node.id}`,
-    );
+  const { unreached, findings } = await survey(group, endpoint);
+  for (const node of group.nodes) {
+    const offset = node.role === 'witness' ? '' : `, offset ${node.offset}`;
+    const mark = unreached.includes(node) ? ' (not reached; its last known state)' : '';
+    report.line(`${describeNode(node)}${offset}, ID ${node.id}${mark}`);
+  }
   warnIfManual(report, group);
   const { errors, warnings } = describeExposures(placementOf(group));
-  for (const warning of [...warnings, ...(await findDifferences(group, endpoint))]) report.warning(warning);
+  for (const warning of [...warnings, ...findings]) report.warning(warning);
   const problems = [...problemsOf(group), ...errors];
   for (const problem of problems) report.error(problem);
   if (group.advice !== null) report.line(`${group.advice}.`);

@@ -7,7 +7,7 @@ import { parse } from 'yaml';
 import { packageRoot } from '../../../src/base/package-root.js';
 import { Config } from '../../../src/config/config.js';
 import { loadConfig, parseArguments } from '../../../src/config/file.js';
-import { startGroup } from '../../support/group.js';
+import { errorOf, NAME, startGroup } from '../../support/group.js';
 import { httpClient } from '../../support/http.js';
 import { Kubernetes, PASSWORD } from '../../support/kubernetes.js';
 import { freePort } from '../../support/kvasir.js';
@@ -27,6 +27,9 @@ test('createGroup() starts a group whose faults lose nothing, and which the tool
     code: 0,
     stdout: expect.stringMatching(/: primary, voter.*: witness, voter/s),
   });
+  await expect(first!.call('FAILOVER', 'TO', '127.0.0.1', group.sentinels[2]!.port)).rejects.toThrow(
+    'is not a replica',
+  );
   const { body } = await httpClient(httpPort).get('/metrics');
   expect(body).toContain('kvasir_group_state{group="orders",state="ok"} 1');
   expect(body.match(/^kvasir_group_node_in_sync\{.* 1$/gm)).toHaveLength(2);
@@ -123,7 +126,10 @@ test('kvasir group failover switches, and kvasir group call reaches every node',
   const [primary, seed, target] = await startGroup();
   const run = (tool: string, ...args: string[]) =>
     new ToolProcess([...KVASIR, 'group', tool, seed!.address, ...args]).exited;
-  expect(await run('failover', '--to', primary!.address)).toMatchObject({ code: 1 });
+  expect(await run('failover', '--to', primary!.address)).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('is not a replica'),
+  });
   expect(await run('failover', '--to', target!.address)).toMatchObject({
     code: 0,
     stdout: expect.stringContaining(`${target!.address} is the primary`),
@@ -136,6 +142,33 @@ test('kvasir group failover switches, and kvasir group call reaches every node',
     stdout: expect.stringContaining(primary!.address),
   });
   for (const node of [seed, target]) expect(await node!.send('CONFIG', 'GET', 'hz')).toEqual(['hz', '11']);
+});
+
+test('kvasir group status marks the nodes of a lost majority, whether dead or replaced', async () => {
+  const [dead, replaced, survivor] = await startGroup();
+  for (const node of [dead, replaced]) node!.signal('SIGSTOP');
+  for (const node of [dead, replaced]) await node!.kill();
+  replaced!.wipe();
+  await replaced!.start();
+  const { stdout } = await new ToolProcess([...KVASIR, 'group', 'status', survivor!.address]).exited;
+  expect(stdout.match(/^\S+(?=: .*not reached)/gm)?.sort()).toEqual(
+    [dead!.address, replaced!.address].sort(),
+  );
+  expect(stdout).toContain(`${replaced!.address} was not compared: another node answers there`);
+});
+
+test('kvasir group restart says beforehand that writes will stop, or that no replica may take over', async () => {
+  const [primary, replica] = await startGroup(2, '--min-replicas-to-write', '1');
+  const plan = () =>
+    new ToolProcess([...KVASIR, 'group', 'restart', primary!.address, '--dry-run', '--command', 'true'])
+      .exited;
+  expect(await plan()).toMatchObject({ code: 0, stdout: expect.stringContaining('refuses writes') });
+  await replica!.send('CONFIG', 'SET', 'replica-priority', 0);
+  expect(await plan()).toMatchObject({ code: 1, stderr: expect.stringContaining('replica-priority 0') });
+  await expect
+    .poll(() => primary!.send('SENTINEL', 'REPLICAS', NAME).then(String))
+    .toContain('slave-priority,0');
+  expect(errorOf(await primary!.send('FAILOVER'))).toContain('replica-priority');
 });
 
 test('kvasir group restart restarts the primary last, and refuses a group with a node down', async () => {
