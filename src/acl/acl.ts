@@ -39,7 +39,9 @@ export interface AclOptions {
 export const NODE_USER = '@node';
 
 /** A draft has no data plane. */
-const NO_DATA_PLANE: AclOptions['native'] = { acl: { setUser: () => {}, removeUser: () => {} } };
+const NO_DATA_PLANE: AclOptions['native'] = {
+  acl: { setUser: () => {}, removeUser: () => {}, userOf: () => undefined },
+};
 
 const byName = (a: User | Role, b: User | Role) => (a.name < b.name ? -1 : 1);
 

@@ -1,5 +1,5 @@
 /** Compiled ACL users: native/core/state/acl.h. */
-import type { Int } from './types.js';
+import type { ClientId, Int } from './types.js';
 
 /** Patterns are bytes. `access`: 1 read, 2 write, 3 both. */
 export interface CompiledKeyPattern {
@@ -38,4 +38,6 @@ export interface AclBinding {
   setUser(compiled: CompiledUser): void;
   /** Also closes the user's clients. The default user only loses its clients. */
   removeUser(name: string): void;
+  /** Undefined if the client has disconnected. An in-process client with all rights is `(superuser)`. */
+  userOf(client: ClientId): string | undefined;
 }

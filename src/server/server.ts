@@ -9,7 +9,6 @@
 
 import { randomBytes } from 'node:crypto';
 import { Acl } from '../acl/acl.js';
-import { userOfClient } from '../acl/client-user.js';
 import { monotonicMs } from '../base/clock.js';
 import { ErrorBoundary, type Outcome } from '../base/error-boundary.js';
 import type { Log } from '../base/log.js';
@@ -503,7 +502,7 @@ export class Server implements ServerContext {
       acl,
       config,
       log,
-      userOf: (client) => userOfClient(this.native, config, client),
+      userOf: (client) => this.native.acl.userOf(client) ?? null,
       afterReply: (work) =>
         setImmediate(() => setImmediate(this.boundary.wrap('a change of users', 'stop', work))),
       settleSoon: () => (this.cluster ?? this.group)?.host.settleSoon(),

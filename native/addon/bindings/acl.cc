@@ -43,6 +43,13 @@ void AclBinding::set_user(const CompiledUser& compiled) {
   core.users.set(core, std::move(user));
 }
 
+std::optional<std::string> AclBinding::user_of(uint64_t client) {
+  const auto found = core.clients.find(client);
+  if (found == core.clients.end()) return std::nullopt;
+  const User* const user = found->second->user;
+  return user == nullptr ? "(superuser)" : user->name;
+}
+
 void AclBinding::remove_user(const std::string& name) {
   const User& standard = core.users.standard();
   if (name != standard.name) {

@@ -1458,6 +1458,7 @@ ThreadKind from_js(const Napi::Value& value) {
 constexpr Method<BindingContext> kAclBinding[] = {
   {"setUser", invoke_method<&AclBinding::set_user>},
   {"removeUser", invoke_method<&AclBinding::remove_user>},
+  {"userOf", invoke_method<&AclBinding::user_of>},
 };
 
 constexpr Method<BindingContext> kAofBinding[] = {

@@ -36,6 +36,7 @@ struct CompiledUser {
 struct AclBinding : BindingContext {
   void set_user(const CompiledUser& compiled);
   void remove_user(const std::string& name);
+  std::optional<std::string> user_of(uint64_t client);
 };
 
 struct AofLockResult {
