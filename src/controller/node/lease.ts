@@ -53,13 +53,17 @@ export class Lease {
       follower.echoedAt = Math.max(follower.echoedAt, sentAt);
   }
 
-  update(electable: readonly NodeRecord[], links: ReadonlyMap<string, ReplicaConnection>): void {
+  update(
+    electable: readonly NodeRecord[],
+    links: ReadonlyMap<string, ReplicaConnection>,
+    hasPulses: boolean,
+  ): void {
     const { hosts, session } = this.contacts;
     const { data, settings } = this.world;
     const now = this.world.now();
     const pulse = pulseInterval(settings.nodeTimeout);
     // A node of release 0.3 reports no lost host, so it is elected only after the node timeout.
-    const nodes = electable.filter(({ description }) => description.pulse !== undefined);
+    const nodes = electable.filter(({ description }) => hasPulses && description.pulse !== undefined);
     this.#track(nodes, links, now);
     if (now >= this.#pulsedAt + pulse && nodes.length > 0) this.#sendPulses(links, now, pulse);
     this.dueAt = nodes.length > 0 ? this.#pulsedAt + pulse : Infinity;

@@ -11,6 +11,7 @@ import { SlowReplicas, type WatchedReplica } from './slow-replicas.js';
 import { StoppedMembers } from './stopped-members.js';
 import type { Store } from './store.js';
 import { Switchover } from './switchover.js';
+import { hasPulses } from './timing.js';
 import type { ControllerWorld } from './world.js';
 
 /** A replica normally reconnects within a second. One that stays away for longer than this, in ms, leaves the set early. */
@@ -134,6 +135,7 @@ export class Primary {
     this.lease.update(
       [...electable].flatMap((id) => this.store.state.nodes.get(id) ?? []),
       this.#links,
+      hasPulses(this.store.state, shard),
     );
   }
 

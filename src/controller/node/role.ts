@@ -9,6 +9,7 @@ import type { Exclusion } from './notices.js';
 import { Primary } from './primary.js';
 import { Replica } from './replica.js';
 import type { Store } from './store.js';
+import { hasPulses } from './timing.js';
 import type { ControllerWorld } from './world.js';
 
 export type Stance =
@@ -57,6 +58,7 @@ export class Role {
   watchHosts(): Suspect[] {
     const { id, myShard, state } = this.store;
     if (!myShard?.led || (this.stance.kind !== 'primary' && this.stance.kind !== 'replica')) return [];
+    if (!hasPulses(state, myShard)) return [];
     const suspects: Suspect[] = [];
     for (const other of pulsePartnersOf(myShard, id)) {
       const verdict = this.contacts.hosts.watch(state.nodes.get(other)!);
