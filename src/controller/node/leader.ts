@@ -88,6 +88,12 @@ export class Leader {
     this.#reviewAt = 0;
   }
 
+  /** A connection for probes has ended, and the last probe may have been lost with it. */
+  probeAgain(id: string): void {
+    const node = this.store.state.nodes.get(id);
+    if (node !== undefined && this.liveness.probeAgain(node)) this.#reviewAt = 0;
+  }
+
   answered(id: string): void {
     this.#voters.answered(id);
   }

@@ -90,6 +90,14 @@ export class Liveness {
     if (this.#isLate(process)) process.isDead = true;
   }
 
+  /** Returns false if the node needs no probe. */
+  probeAgain(node: NodeRecord): boolean {
+    const process = this.#of(node.process);
+    if (process.isDead || !this.#isLate(process)) return false;
+    process.probeAt = 0;
+    return true;
+  }
+
   excuseSilence(stall: number): void {
     for (const process of this.#processes.values())
       process.heardAt = Math.min(this.world.now(), process.heardAt + stall);

@@ -47,6 +47,7 @@ export class Router {
     const destination = peers.destinationOf(connection);
     if (how === 'ended' && destination?.address && destination.node === '' && !peers.hasAnswered(connection))
       meeting.metGossip(destination.address);
+    if (destination?.address && peers.hasAnswered(connection)) consensus.leader?.probeAgain(destination.node);
     peers.forget(connection);
     meeting.closed(connection);
     consensus.closed(connection);

@@ -151,3 +151,20 @@ test('writes go on within 3 s when the host of the only replica vanishes', () =>
   replica.losePower();
   expect(longestOutage(simulation, SLOT, 3500)).toBeLessThan(3000);
 });
+
+test('the leader probes again at once when its probe has met the end of an old connection', () => {
+  const { simulation, primary, replicas } = steadyShard('group');
+  const [replica] = replicas;
+  const { peers } = primary.node;
+  // Earlier probes' connections expire.
+  simulation.run(40_000);
+  primary.server.deliver(() =>
+    peers.sendTo(replica.node.store.myself!.description, replica.id, { type: 'probe' }),
+  );
+  simulation.run(10);
+  const probed = [...replica.server.sockets].at(-1)!;
+  replica.server.sockets.delete(probed);
+  replica.crash();
+  simulation.clock.after(10, () => probed.close());
+  expect(longestOutage(simulation, SLOT, 500)).toBeLessThan(60);
+});
