@@ -14,8 +14,9 @@ export async function visitGroup(cluster: Cluster, random: Random, durationMs: n
   guest.isWitness = random.chance(0.3);
   await cluster.start(guest);
   const other = random.pick(cluster.nodes);
-  const record = async () =>
-    parseGroup(await other.process.info('group'))!.nodes.find(({ id }) => id === guest.id);
+  // A primary that is demoted closes its clients, the control connection included.
+  const info = () => other.process.info('group').catch(() => other.process.info('group'));
+  const record = async () => parseGroup(await info())!.nodes.find(({ id }) => id === guest.id);
   await eventually(
     () => `${guest.name} does not join`,
     patienceMs,
