@@ -500,7 +500,7 @@ export class Cluster {
       data: dataPlane({ native, ...lazy, data: this.host.data, world }),
       users: this.#deps.users,
       attemptConnection: (host, port) =>
-        attemptConnection(host, port, this.#deps.config.str('bind-source-addr')),
+        attemptConnection(host, port, this.#deps.config.str('bind-source-addr'), this.#deps.boundary),
       read: () => file.read(),
       rewrite: (saved) => file.rewrite(saved),
       append: (change, sync) => file.append(change, sync),

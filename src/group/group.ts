@@ -558,7 +558,8 @@ export class Group {
       connect: (link, host, port) => this.#sockets.connect(link, host, port, config.str('bind-source-addr')),
       send: (link, bytes) => this.#sockets.send(link, bytes),
       close: (link) => this.#sockets.close(link),
-      attemptConnection: (host, port) => attemptConnection(host, port, config.str('bind-source-addr')),
+      attemptConnection: (host, port) =>
+        attemptConnection(host, port, config.str('bind-source-addr'), this.#deps.boundary),
       rewrite: (saved) => controller.rewrite(saved),
       append: (change, sync) => controller.append(change, sync),
       joined: () => {
