@@ -121,20 +121,25 @@ test.each([
   expect(stdout).toContain(`# pass ${count}\n# fail 0`);
 });
 
-test.skipIf(INSTALLED_IN === undefined).each([
+const INSTALLED_RUNNERS = [
   { name: 'mocha', suffix: '', flags: [`--timeout=${WAIT_MS}`], summary: 'passing' },
   { name: 'jasmine', suffix: 'All', flags: ['--seed=1'], summary: 'specs, 0 failures' },
-])('fixtures belong to their blocks in $name', async ({ name, suffix, flags, summary }) => {
-  const cwd = createFolder();
-  const source = readFileSync(join(import.meta.dirname, 'block-fixtures.ts'), 'utf8')
-    .replace("import * as runner from 'vitest'", 'const runner = globalThis')
-    .replace(/(before|after)All/g, `$1${suffix}`)
-    .replaceAll('runner.test', 'runner.it');
-  writeFileSync(join(cwd, 'file.js'), transformSync(source, { loader: 'ts' }).code);
-  const args = [`${INSTALLED_IN}/node_modules/${name}/bin/${name}.js`, ...flags, 'file.js'];
-  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd }).catch((error) => error);
-  expect(stdout).toContain(`${LONGER_FILES['block-fixtures.ts']} ${summary}`);
-});
+];
+
+test.each(INSTALLED_IN === undefined ? [] : INSTALLED_RUNNERS)(
+  'fixtures belong to their blocks in $name',
+  async ({ name, suffix, flags, summary }) => {
+    const cwd = createFolder();
+    const source = readFileSync(join(import.meta.dirname, 'block-fixtures.ts'), 'utf8')
+      .replace("import * as runner from 'vitest'", 'const runner = globalThis')
+      .replace(/(before|after)All/g, `$1${suffix}`)
+      .replaceAll('runner.test', 'runner.it');
+    writeFileSync(join(cwd, 'file.js'), transformSync(source, { loader: 'ts' }).code);
+    const args = [`${INSTALLED_IN}/node_modules/${name}/bin/${name}.js`, ...flags, 'file.js'];
+    const { stdout } = await promisify(execFile)(process.execPath, args, { cwd }).catch((error) => error);
+    expect(stdout).toContain(`${LONGER_FILES['block-fixtures.ts']} ${summary}`);
+  },
+);
 
 test('the recipes compile under strict', async () => {
   const cwd = createFolder();
