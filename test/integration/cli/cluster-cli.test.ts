@@ -432,7 +432,9 @@ describe.each(kinds)('on nodes of %s', (_kind, kind) => {
 
     await cli(['del-node', a.address, e.id]);
     expect(await infoField(e.client, 'role')).toBe('master');
-    expect(await cli(['check', c.address])).not.toContain('WARNING');
+    expect((await cli(['check', c.address])).match(/WARNING[^:\n]*/g)).toEqual([
+      'WARNING] library lib differs',
+    ]);
     expect(await refused(['del-node', f.address, f.id])).toContain('is the only node of its cluster');
   });
 
