@@ -46,6 +46,8 @@ import type { Base, RaftBody, RaftMessage, SavedLog, Vote } from './raft/types.j
 import { type StoredLocal, storedRecordFields } from './stored-copy.js';
 
 const count = integer();
+/** The indexes of later entries must stay safe integers. */
+const logIndex = integer(0, 2 ** 52);
 const port = integer(0, 65_535);
 const slot = integer(0, SLOTS - 1);
 const anyText = text();
@@ -148,7 +150,7 @@ const users = record<Users>({ version: count, author: idOrNone, lines: userLines
 
 export const image = where(
   record<Image>({
-    index: count,
+    index: logIndex,
     voters,
     header,
     nodes: list(node),
@@ -219,7 +221,7 @@ const change = tagged<Change>({
   command: { number: count, command },
 });
 
-const base = record<Base>({ index: count, term: count, voters });
+const base = record<Base>({ index: logIndex, term: count, voters });
 const vote = record<Vote>({ term: count, votedFor: nullable(voter) });
 
 const raftBody = where(

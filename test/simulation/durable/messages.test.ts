@@ -1,10 +1,11 @@
 /** Which messages a node of a durable cluster must not act on. */
+
 import { expect, test } from 'vitest';
-import { encodeFrame } from '../../../src/cluster/durable/frames.js';
+import { decodeFrame, encodeFrame } from '../../../src/cluster/durable/frames.js';
 import type { Image, Metadata, Patch } from '../../../src/controller/metadata/state.js';
 import type { Envelope, Message } from '../../../src/controller/node/messages.js';
 import { cluster, hold } from './script.js';
-import { runSenselessMessages } from './senseless-messages.js';
+import { frameOf, runSenselessMessages } from './senseless-messages.js';
 
 const STRANGER = 'f'.repeat(40);
 
@@ -108,4 +109,12 @@ test('what a removed node publishes, although it has not heard of its removal', 
 
 test.each([1, 2, 3, 4, 5, 6])('senseless messages with seed %i crash no node', (seed) => {
   expect(runSenselessMessages(seed)).toBeGreaterThan(0);
+});
+
+test('a state whose index leaves no room for later entries is refused', () => {
+  const { peers, store } = cluster(1, 0).primary.node;
+  const decodeAt = (index: number) =>
+    decodeFrame(frameOf(peers.envelope('', { type: 'state', image: { ...store.state.image, index } })));
+  expect(decodeAt(2 ** 40)).not.toBeNull();
+  expect(decodeAt(Number.MAX_SAFE_INTEGER)).toBeNull();
 });
