@@ -75,7 +75,7 @@ export class Lease {
       now >= endsAt + ISOLATED_PULSES * pulse && nodes.every((node) => hosts.verdictOn(node) === 'lost');
     const timeout = Math.max(settings.nodeTimeout, LONGEST_ACK_GAP);
     const isTimedOut =
-      now - session.heardAt > timeout &&
+      session.silence > timeout &&
       electable.some(({ id }) => (links.get(id)?.silentMs ?? Infinity) > timeout);
     const mayServe = !isIsolated && !isTimedOut;
     if (this.mayServe && !mayServe && now >= endsAt) data.abandonReplies();
@@ -88,8 +88,7 @@ export class Lease {
   }
 
   #track(nodes: readonly NodeRecord[], links: ReadonlyMap<string, ReplicaConnection>, now: number): void {
-    const mayCountAsFailed =
-      now - this.contacts.session.heardAt > failureTimeout(this.world.settings.nodeTimeout);
+    const mayCountAsFailed = this.contacts.session.silence > failureTimeout(this.world.settings.nodeTimeout);
     for (const { id } of nodes)
       if (!this.#followers.has(id))
         this.#followers.set(id, { echoedAt: now, acknowledgedAt: -Infinity, mark: null });
