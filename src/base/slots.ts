@@ -49,6 +49,12 @@ export function contains(all: Slots, part: Slots): boolean {
   return subtract(part, all).length === 0;
 }
 
+export function slotsIn(ranges: readonly SlotRange[]): number[] {
+  const slots: number[] = [];
+  for (const [first, last] of ranges) for (let slot = first; slot <= last; slot++) slots.push(slot);
+  return slots;
+}
+
 export function countOf(ranges: readonly SlotRange[]): number {
   let count = 0;
   for (const [first, last] of ranges) count += last - first + 1;

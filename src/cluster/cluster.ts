@@ -8,6 +8,7 @@ import { monotonicMs } from '../base/clock.js';
 import type { ErrorBoundary } from '../base/error-boundary.js';
 import type { Log } from '../base/log.js';
 import { ServerError } from '../base/server-error.js';
+import { subtract, union } from '../base/slots.js';
 import type { Config } from '../config/config.js';
 import type { UsersHost } from '../controller/node/users-host.js';
 import type { NativeServer } from '../native/addon.js';
@@ -45,10 +46,8 @@ const TICK = 100;
 const BUS_CLOCK_START = 2 ** 40;
 /** The minimum interval between log lines about tolerated nodes.conf write errors, in ms. */
 const SAVE_ERROR_PERIOD = 30_000;
-/** Log lines written per event loop iteration. Each takes 25 µs. */
-const LINES_PER_BATCH = 32;
-/** How long such lines wait, in ms, so that the writers that a migration has paused are redirected first. */
-const LINES_DELAY = 20;
+/** Of the slots that are deleted together, this many get a log line of their own. Clients wait meanwhile. */
+const MAX_SLOT_LINES = 3;
 /** Replicas of earlier versions do not know CLUSTER FAILOVER … REPLICAID. */
 const FIRST_VERSION_TO_HAND_OVER = 0x090000;
 
@@ -95,8 +94,6 @@ export class Cluster {
   /** Changes of the replication role that the bus has made during the load at start-up. */
   readonly #deferred: (() => void)[] = [];
   #mapChanged = false;
-  /** A change of the slot map waits for the next tick. */
-  #mapUpdateDeferred = false;
   /** Whether the core was last told to refuse reads in spite of cluster-allow-reads-when-down. */
   #withholdsReads = false;
   #wallOffset = 0;
@@ -290,14 +287,13 @@ export class Cluster {
   }
 
   #idleTicks(): number {
-    return this.migrations.isIdle && !this.#mapUpdateDeferred ? this.#plane.idleTicks : 0;
+    return this.migrations.isIdle ? this.#plane.idleTicks : 0;
   }
 
   #tick(skipped: number): void {
     this.#deps.boundary.run('the cluster cron', 'continue', () => this.#plane.tick(skipped));
     if (this.#restored) this.dataFiles.update();
     this.host.settle();
-    if (this.#mapUpdateDeferred && !this.host.isClosed) this.#writeMap();
     this.migrations.tick();
   }
 
@@ -394,8 +390,7 @@ export class Cluster {
     this.replies.invalidate(this.topology.slotsVersion);
     if (this.#mapChanged) {
       this.#mapChanged = false;
-      if (this.#map.mayWait(this.topology.view)) this.#mapUpdateDeferred = true;
-      else this.#writeMap();
+      this.#writeMap();
       this.#notifyMigrations();
     }
     this.migrations.topologySettled();
@@ -414,7 +409,6 @@ export class Cluster {
   }
 
   #writeMap(): void {
-    this.#mapUpdateDeferred = false;
     this.#map.write(this.topology.view, this.#deps.config.choice('cluster-preferred-endpoint-type'));
   }
 
@@ -546,7 +540,7 @@ export class Cluster {
       keysInSlot: (slot) => native.cluster.countKeys(slot),
       // Do not claim a slot because of the keys of an unfinished import. The import job deletes them.
       slotsWithKeys: (slots) =>
-        native.cluster.slotsWithKeys(slots.flat()).filter((slot) => !this.migrations.isImporting(slot)),
+        native.cluster.slotsWithKeys(subtract(union(slots, []), this.migrations.importedSlots).flat()),
       hasKeys: () => native.cluster.hasKeys() || (this.isControlled && this.migrations.hasImportedKeys),
       saveNodes: (fsync) => this.#save(fsync),
       slotsChanged: changed,
@@ -623,19 +617,11 @@ export class Cluster {
   }
 
   #logSlots(slots: readonly number[], line: (slot: number) => string): void {
-    this.#logInBatches(slots.slice(0, 1), line);
-    const logRest = () => this.#logInBatches(slots.slice(1), line);
-    if (slots.length > 1)
-      setTimeout(this.#deps.boundary.wrap('the log', 'continue', logRest), LINES_DELAY).unref();
-  }
-
-  /** Logs in batches, because a thousand lines would block the event loop for too long. */
-  #logInBatches(slots: readonly number[], line: (slot: number) => string): void {
     const { log } = this.#deps;
-    for (const slot of slots.slice(0, LINES_PER_BATCH)) log.notice(line(slot));
-    const rest = slots.slice(LINES_PER_BATCH);
+    for (const slot of slots.slice(0, MAX_SLOT_LINES)) log.notice(line(slot));
+    const rest = slots.slice(MAX_SLOT_LINES);
     if (rest.length > 0)
-      setImmediate(this.#deps.boundary.wrap('the log', 'continue', () => this.#logInBatches(rest, line)));
+      log.notice(`Deleting keys in ${rest.length} more dirty slot(s) from ${rest[0]} to ${rest.at(-1)}`);
   }
 
   #save(fsync: boolean): void {

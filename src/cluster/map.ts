@@ -1,6 +1,6 @@
 /** Writes the data plane's slot map: the owner of each slot, and its addresses for clients. */
 
-import { SLOTS } from '../base/slots.js';
+import { SLOTS, type Slots } from '../base/slots.js';
 import type { NativeServer } from '../native/addon.js';
 import type { ClusterView } from './view/cluster-view.js';
 import type { ClusterNode } from './view/node.js';
@@ -8,8 +8,7 @@ import { type Endpoint, redirectAddress } from './view/views.js';
 import { Flag } from './wire/wire.js';
 
 const NO_NODE = -1;
-/** With more nodes than this, writing the map is slow enough that only changes are written, or those in other shards are batched. */
-const MAX_NODES_WRITTEN_AT_ONCE = 200;
+const ALL_SLOTS: Slots = [[0, SLOTS - 1]];
 
 /** A node's position in the core's map, and the addresses that the map has there. */
 interface Place extends Pick<ClusterNode, 'ip' | 'tcpPort' | 'tlsPort' | 'announced'> {
@@ -26,39 +25,28 @@ export class ClusterMapWriter {
   readonly #native: NativeServer;
   /** By slot. */
   readonly #owners = new Int16Array(SLOTS);
-  /** servingState() at the last write. */
-  #serving: readonly unknown[] = [];
-  /** By ClusterNode.index. A large cluster keeps them between writes, because passing the addresses is most of the cost. */
+  /** By ClusterNode.index. They are kept between writes, because passing the addresses is most of the cost. */
   #places: Place[] = [];
-  /** The number of nodes in the core's map. */
+  /** The number of nodes in the core's map, including those that have gone or changed their address. */
   #count = 0;
-  #endpoint: Endpoint | null = null;
+  /** What every entry of the map depends on, as values that compare by identity. */
+  #basis: readonly unknown[] = [];
+  /** The fields of the last map other than its owners and nodes. */
+  #written = '';
 
   constructor(native: NativeServer) {
     this.#native = native;
   }
 
-  /** Whether the write may wait for the next tick: it would visit many nodes, and only the targets of redirects have changed. */
-  mayWait(view: ClusterView): boolean {
-    return view.takeChangedSlots === undefined && this.#concernsOnlyOthers(view);
-  }
-
-  #concernsOnlyOthers(view: ClusterView): boolean {
-    const { count, migrating, importing } = view.table;
-    if (count <= MAX_NODES_WRITTEN_AT_ONCE || migrating.size + importing.size > 0) return false;
-    return servingState(view).every((value, i) => value === this.#serving[i]);
-  }
-
-  write(view: ClusterView, endpoint: Endpoint): void {
-    const { table, myself } = view;
-    if (
-      table.count <= MAX_NODES_WRITTEN_AT_ONCE ||
-      endpoint !== this.#endpoint ||
-      this.#count > table.count
-    ) {
-      this.#endpoint = endpoint;
+  /** Visits only the slots that have changed, and does not call the core if the map is the same. */
+  write({ table, myself, up }: ClusterView, endpoint: Endpoint): void {
+    let changed: Slots = table.takeChangedSlots();
+    const basis = [table, myself.primary, endpoint];
+    if (this.#count > table.count || basis.some((value, i) => value !== this.#basis[i])) {
+      this.#basis = basis;
       this.#places = [];
       this.#count = 0;
+      changed = ALL_SLOTS;
     }
     const keptNodes = this.#count;
     const endpoints: string[] = [];
@@ -72,60 +60,34 @@ export class ClusterMapWriter {
       }
       return this.#count++;
     };
-    this.#fillOwners(view, keptNodes > 0, (node) =>
+    const placeOfOwner = (slot: number): number => {
+      const node = table.owner(slot);
+      if (node === null || (node === myself && table.isUnclaimed(slot))) return NO_NODE;
       // Clients cannot be redirected to a node without an address.
-      node === null || (node.is(Flag.noaddr) && node !== myself.primary) ? NO_NODE : place(node),
-    );
-    this.#serving = servingState(view);
-    const moving = (slots: ReadonlyMap<number, ClusterNode>) =>
-      [...slots].flatMap(([slot, node]) => [slot, place(node)]);
-    const migrating = moving(table.migrating);
-    const importing = moving(table.importing);
-    const primary = myself.isPrimary ? myself : myself.primary;
-    this.#native.cluster.setMap({
-      myself: place(myself),
-      primary: primary === null ? NO_NODE : place(primary),
-      up: view.up,
-      owners: this.#owners,
-      migrating,
-      importing,
-      keptNodes,
-      endpoints,
-    });
-  }
-
-  #fillOwners(view: ClusterView, keepsPlaces: boolean, placeOf: (node: ClusterNode | null) => number): void {
-    const { table, myself } = view;
-    const owners = this.#owners;
-    const changed = view.takeChangedSlots?.();
-    if (changed !== undefined && keepsPlaces && this.#concernsOnlyOthers(view)) {
-      for (const [first, last] of changed) {
-        for (let from = first, to = 0; from <= last; from = to + 1) {
-          to = table.endOfRun(from, last);
-          owners.fill(placeOf(table.owner(from)), from, to + 1);
-        }
-      }
-    } else {
-      owners.fill(NO_NODE);
-      for (const node of table.nodes) {
-        if (node.slots.count === 0) continue;
-        const at = placeOf(node);
-        for (const [first, last] of node.slots.cachedRanges()) owners.fill(at, first, last + 1);
+      return node.is(Flag.noaddr) && node !== myself.primary ? NO_NODE : place(node);
+    };
+    for (const [first, last] of changed) {
+      for (let from = first, to = 0; from <= last; from = to + 1) {
+        to = table.endOfRun(from, last);
+        this.#owners.fill(placeOfOwner(from), from, to + 1);
       }
     }
-    for (const slot of table.unclaimedOf(myself)) owners[slot] = NO_NODE;
+    const moving = (slots: ReadonlyMap<number, ClusterNode>) =>
+      [...slots].flatMap(([slot, node]) => [slot, place(node)]);
+    const primary = myself.isPrimary ? myself : myself.primary;
+    const map = {
+      myself: place(myself),
+      primary: primary === null ? NO_NODE : place(primary),
+      up,
+      owners: this.#owners,
+      migrating: moving(table.migrating),
+      importing: moving(table.importing),
+      keptNodes,
+      endpoints,
+    };
+    const written = `${map.myself} ${map.primary} ${up} ${map.migrating} ${map.importing}`;
+    if (changed.length === 0 && written === this.#written) return;
+    this.#written = written;
+    this.#native.cluster.setMap(map);
   }
-}
-
-/** The state that determines which requests this node serves, as values that compare by identity. */
-function servingState({ up, myself, table }: ClusterView): unknown[] {
-  return [
-    up,
-    myself.isPrimary,
-    myself.primary,
-    myself.slots.cachedRanges(),
-    myself.primary?.slots.cachedRanges(),
-    table.unclaimedOf(myself).join(),
-    table.migrating.size + table.importing.size,
-  ];
 }

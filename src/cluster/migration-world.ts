@@ -40,6 +40,7 @@ export function migrationWorld(deps: MigrationDependencies): MigrationWorld {
   };
   return {
     ownerOf: (slot) => topology().migration.ownerOf(slot),
+    endOfRun: (first, end) => topology().migration.endOfRun(first, end),
     get handover() {
       return topology().migration.handover;
     },

@@ -21,8 +21,8 @@ export function saveCost(nodes: number, fsync: boolean): number {
 }
 
 /**
- * The cost of updating the core's slot map, derived from the cost of writing one node's slots to it. A real
- * server batches the updates of a tick.
+ * The cost of updating the core's slot map, derived from the cost of writing one node's slots to it. It is an
+ * upper bound, because a real server writes only the slots that have changed.
  */
 export function slotMapCost(nodes: number): number {
   return 0.002 * nodes;

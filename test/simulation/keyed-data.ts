@@ -1,6 +1,7 @@
 /** Models a simulated node's data as keys in slots, with replication, blocked writers, deletion of lost slots, and migrations. */
+
+import { slotsIn } from '../../src/base/slots.js';
 import { Migrations } from '../../src/cluster/migration/migrations.js';
-import { slotsIn } from '../../src/cluster/migration/ranges.js';
 import type { DataWorld, NodeData } from './data.js';
 import { type Change, type DataSet, Keyspace } from './keyspace.js';
 import { type MigrationAcceptor, migrationWorld } from './migration-world.js';

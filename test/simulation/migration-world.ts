@@ -1,4 +1,5 @@
 /** Implements MigrationWorld (src/cluster/migration/world.ts) for simulated nodes. */
+import { slotsIn } from '../../src/base/slots.js';
 import { gossipMigration } from '../../src/cluster/gossip/migration.js';
 import type { GrantHandover, MigrationWorld, Peer } from '../../src/cluster/migration/world.js';
 import type { KeyedData } from './keyed-data.js';
@@ -128,11 +129,11 @@ export function migrationWorld(data: KeyedData): { world: MigrationWorld; accept
       ...handover,
       grant: (slots, target) => {
         handover.grant(slots, target);
-        simulation.ledger?.granted(node, slots);
+        simulation.ledger?.granted(node, slotsIn(slots));
       },
       take: (slots) => {
         handover.take(slots);
-        simulation.ledger?.took(node, slots);
+        simulation.ledger?.took(node, slotsIn(slots));
       },
     },
     now: () => node.now,

@@ -9,6 +9,7 @@ export function controllerMigration(node: ControllerNode, view: Projection, turn
   const { table, myself } = view;
   return {
     ownerOf: (slot) => table.owner(slot)?.id ?? null,
+    endOfRun: (first, end) => table.endOfRun(first, end),
     refusal: () => {
       if (node.isLeaving) return 'This node is stopping, or cannot write its files.';
       // The migration's entries in the log could not commit, and would hold all reads.

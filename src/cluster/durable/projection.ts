@@ -73,11 +73,6 @@ export class Projection implements ClusterView {
     return this.world.buffered(link);
   }
 
-  /** Complete, because every change of a node here calls setAddress(). */
-  takeChangedSlots(): Slots {
-    return this.table.takeChangedSlots();
-  }
-
   /** Our own line follows the configuration at once, without waiting for an entry. */
   configured({ tcpPort, tlsPort, busPort, announced }: OwnAddresses): void {
     const { myself, table } = this;

@@ -6,6 +6,7 @@ import { isIP } from 'node:net';
 import { MAX_ASSIGNED_EPOCH } from '../../controller/metadata/state.js';
 import { ClusterNode } from '../view/node.js';
 import { checkOpenSlot, type SetSlot } from '../view/open-slots.js';
+import { ranges } from '../view/slot-set.js';
 import { Flag } from '../wire/wire.js';
 import type { BusContext } from './context.js';
 import type { ManualSteps } from './failover/manual.js';
@@ -96,9 +97,9 @@ export class Commands {
     }
     for (const slot of slots) {
       table.importing.delete(slot);
-      context.setOwner(slot, owner);
       context.unsyncedSlots.add(slot);
     }
+    for (const [first, last] of ranges(slots)) context.setOwners(first, last, owner);
     context.changed('topology');
     return null;
   }
@@ -161,7 +162,8 @@ export class Commands {
       }
     }
     context.unsyncedSlots.add(slot);
-    context.changed('topology');
+    // Tools tell every primary of every slot. Only a change of our own shard is saved at once (shard-changes.ts).
+    context.changed('owner');
     return null;
   }
 
@@ -191,7 +193,7 @@ export class Commands {
     }
     if ((node !== myself && node !== myself.primary) || !table.importing.delete(slot)) return;
     if (node !== myself) return;
-    context.slots.serve([slot]);
+    context.slots.serve([[slot, slot]]);
     // No other node has agreed to this epoch. If another one picks the same, collision resolution separates them.
     if (context.bumpEpoch()) context.notice(`ConfigEpoch updated after importing slot ${slot}`);
   }

@@ -7,6 +7,7 @@
  * changes. What to sync and to broadcast is derived from what has changed (shard-changes.ts).
  */
 import { acceptable } from '../../base/announced.js';
+import type { Slots } from '../../base/slots.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import type { ClusterNode, Link } from '../view/node.js';
 import type { NodeTable } from '../view/node-table.js';
@@ -445,15 +446,15 @@ export class ClusterBus {
     context.currentEpoch = Math.max(context.currentEpoch, epoch);
   }
 
-  /** Takes granted slots (ascending) under a new epoch, and broadcasts the change. */
-  take(slots: Iterable<number>): void {
+  /** Takes granted slots under a new epoch, and broadcasts the change. */
+  take(slots: Slots): void {
     const context = this.#context;
     context.bumpEpoch();
     context.slots.serve(slots);
   }
 
   /** The replication log says that our primary has taken these slots with this epoch. */
-  applyPrimaryClaim(slots: readonly number[], epoch: number): void {
+  applyPrimaryClaim(slots: Slots, epoch: number): void {
     this.#claims.applyPrimaryClaim(slots, epoch);
   }
 

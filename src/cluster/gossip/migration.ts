@@ -11,6 +11,7 @@ export function gossipMigration(bus: ClusterBus, { settle, settleSoon }: Turns):
   const find = (id: string) => bus.commands.find(id);
   return {
     ownerOf: (slot) => bus.table.owner(slot)?.id ?? null,
+    endOfRun: (first, end) => bus.table.endOfRun(first, end),
     refusal: () => (bus.recovering ? RECOVERING : null),
     sameShard: (a, b) => find(a) !== undefined && find(a)?.shardId === find(b)?.shardId,
     isCommitted: () => true,

@@ -408,7 +408,7 @@ export class Receiver {
           // If the sender's successor has not claimed a slot, that slot moved to another shard while we were
           // down or unreachable, possibly under an epoch older than the sender's. Mark it unclaimed, so that
           // any claim wins. Valkey leaves such slots assigned to the replica forever.
-          for (const slot of sender.slots) context.table.unclaim(slot);
+          for (const [first, last] of sender.slots.cachedRanges()) context.table.unclaim(first, last);
         }
       } else {
         const slots = context.table.removeSlots(sender);

@@ -2,6 +2,7 @@
 
 import { WordBuffer } from '../view/gossip-records.js';
 import type { ClusterNode, Link } from '../view/node.js';
+import { writeBits } from '../view/slot-set.js';
 import { lightHeader, moduleBody, publishBody, updateBody, writeCounts, writeHeader } from '../wire/codec.js';
 import { type EncodedExtensions, type Extensions, encodeExtensions } from '../wire/extensions.js';
 import { BusStats } from '../wire/stats.js';
@@ -108,10 +109,11 @@ export class Sender {
    * has never seen us claim such a slot would delete the slot's keys when promoted.
    */
   #sendWithheld(link: Link): void {
-    const slots = [...this.context.slots.handovers, ...this.context.slots.inDoubt];
+    const { table, myself } = this.context;
+    const slots = [...this.context.slots.handovers, ...table.unclaimedRangesOf(myself)];
     if (slots.length === 0) return;
     const bitmap = Buffer.alloc(BITMAP_BYTES);
-    for (const slot of slots) bitmap[slot >> 3]! |= 1 << (slot & 7);
+    writeBits(bitmap, 0, slots, 1);
     const body = moduleBody(KVASIR_MODULE, KvasirEvent.withheld, bitmap);
     this.#send(link, MessageType.module, this.#full(MessageType.module, body, 0, link.node));
   }
@@ -190,7 +192,7 @@ export class Sender {
     if (about === context.myself) context.slots.writeClaims(slots, 0, this.#audience(receiver));
     else about.slots.writeTo(slots, 0);
     // Omit the slots that it no longer claims.
-    for (const slot of context.table.unclaimed) slots[slot >> 3]! &= ~(1 << (slot & 7));
+    writeBits(slots, 0, context.table.unclaimed.cachedRanges(), 0);
     this.#sendUpdate(receiver, about, slots);
   }
 

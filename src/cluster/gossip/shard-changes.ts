@@ -7,7 +7,6 @@
 
 import { type SlotRange, subtract } from '../../base/slots.js';
 import type { ClusterNode } from '../view/node.js';
-import { ranges } from '../view/slot-set.js';
 import { Flag } from '../wire/wire.js';
 import type { BusContext } from './context.js';
 
@@ -99,9 +98,15 @@ function shardState(context: BusContext): ShardState {
 /** The slots that the next primary of our shard would hold in doubt, as text. */
 function withheldSlots({ table, myself, slots }: BusContext): string {
   if (table.unclaimed.count === 0 && !slots.hasHandovers) return '';
-  const unclaimed = [...table.unclaimed].filter((slot) => table.owner(slot)?.shardId === myself.shardId);
+  const unclaimed: SlotRange[] = [];
+  for (const [first, last] of table.unclaimed.cachedRanges()) {
+    for (let from = first, to = 0; from <= last; from = to + 1) {
+      to = table.endOfRun(from, last);
+      if (table.owner(from)?.shardId === myself.shardId) unclaimed.push([from, to]);
+    }
+  }
   if (unclaimed.length === 0 && !slots.hasHandovers) return '';
-  return `${ranges(unclaimed)};${ranges(slots.handovers)}`;
+  return `${unclaimed};${slots.handovers}`;
 }
 
 function isSame(a: readonly unknown[], b: readonly unknown[]): boolean {

@@ -12,6 +12,7 @@
  */
 import { SHORTEST_GRANT } from '../gossip/slots/doubtful.js';
 import { type EndState, EPOCH, Job, type JobOrigin, LEASE, MOVE_CLOSED, syncSlots } from './job.js';
+import { ownersOf } from './ranges.js';
 import type { MigrationWorld, Peer } from './world.js';
 
 const MAX_REPLY_BYTES = 1024;
@@ -233,7 +234,7 @@ export class ExportJob extends Job {
     if (
       handover.kind === 'entry'
         ? !handover.isOpen(this.name)
-        : handover.offer(this.slots, this.target) !== null
+        : handover.offer(this.sortedRanges, this.target) !== null
     )
       return;
     this.#pauseEnd = Math.max(this.#pauseEnd, world.now() + SHORTEST_GRANT);
@@ -242,7 +243,7 @@ export class ExportJob extends Job {
       handover.complete(this.name);
       return;
     }
-    handover.grant(this.slots, this.target);
+    handover.grant(this.sortedRanges, this.target);
     this.sendControl('CAPA', EPOCH, `${handover.configEpoch()}`);
     this.sendControl('CAPA', LEASE, `${this.pauseLeft}`);
     this.sendControl('FAILOVER-GRANTED');
@@ -270,7 +271,7 @@ export class ExportJob extends Job {
 
   #offer(): string | null {
     const { handover } = this.world;
-    if (handover.kind === 'grant') return handover.offer(this.slots, this.target);
+    if (handover.kind === 'grant') return handover.offer(this.sortedRanges, this.target);
     return handover.isOpen(this.name) ? null : 'the controller has not opened the move';
   }
 
@@ -326,7 +327,7 @@ export class ExportJob extends Job {
   ownershipChanged(): void {
     const { world } = this;
     if (!this.inProgress) return;
-    const owners = new Set(this.slots.map((slot) => world.ownerOf(slot)));
+    const owners = ownersOf(this.ranges, world);
     if (owners.size === 1 && owners.has(world.myId) && world.primary) return;
     const [owner] = owners;
     const done =
@@ -369,7 +370,7 @@ export class ExportJob extends Job {
   /** Whether the target may still take slots that we list as ours. */
   get #mayLoseSlots(): boolean {
     const { world } = this;
-    return this.state === 'failover-granted' && this.slots.some((slot) => world.ownerOf(slot) === world.myId);
+    return this.state === 'failover-granted' && ownersOf(this.ranges, world).has(world.myId);
   }
 
   finish(state: EndState, message: string): void {
@@ -382,7 +383,7 @@ export class ExportJob extends Job {
     const { world, client } = this;
     this.message = message;
     this.#pauseEnd = 0;
-    if (state !== 'success' && world.handover.kind === 'grant') world.handover.revoke(this.slots);
+    if (state !== 'success' && world.handover.kind === 'grant') world.handover.revoke(this.sortedRanges);
     this.setState(state);
     if (this.link !== 0) world.closeLink(this.link);
     this.link = 0;

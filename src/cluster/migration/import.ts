@@ -13,6 +13,7 @@
 import { SHORTEST_GRANT } from '../gossip/slots/doubtful.js';
 import { ImportSafety } from './import-safety.js';
 import { type EndState, Job, type JobOrigin, MOVE_CLOSED, PROBE, TAKEN } from './job.js';
+import { ownersOf } from './ranges.js';
 import type { GrantHandover, ImportPhase, MigrationWorld } from './world.js';
 
 /** The time allowed for our claim to reach the source, in ms. */
@@ -195,7 +196,7 @@ export class ImportJob extends Job {
     const { world } = this;
     const { state, message } = this.#pendingEnd ?? { state: 'failed', message: MOVE_CLOSED };
     this.#pendingEnd = null;
-    if (this.slots.every((slot) => world.ownerOf(slot) === world.myId)) this.#succeed();
+    if ([...ownersOf(this.ranges, world)].every((owner) => owner === world.myId)) this.#succeed();
     else this.finish(state, message);
   }
 
@@ -229,7 +230,7 @@ export class ImportJob extends Job {
       return;
     }
     this.#taking = true;
-    handover.take(this.slots);
+    handover.take(this.sortedRanges);
     // This marker precedes every client write to the slots in the replication log. So a replica that
     // acknowledges such a write knows that the slots are ours.
     world.propagate(['CLUSTER', 'SYNCSLOTS', 'CAPA', TAKEN, this.name, `${handover.configEpoch()}`]);
@@ -268,8 +269,7 @@ export class ImportJob extends Job {
       this.proceed();
       return;
     }
-    for (const slot of this.slots) {
-      const owner = world.ownerOf(slot);
+    for (const owner of ownersOf(this.ranges, world)) {
       if (owner === this.source) continue;
       this.fail(
         owner === world.myId

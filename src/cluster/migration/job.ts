@@ -1,6 +1,6 @@
 /** One slot migration on its source, its target or a replica of the target, as listed by CLUSTER GETSLOTMIGRATIONS. */
-import type { SlotRange } from '../../base/slots.js';
-import { rangesText, slotsIn } from './ranges.js';
+import { type SlotRange, type Slots, slotsIn, union } from '../../base/slots.js';
+import { rangesText } from './ranges.js';
 import type { MigrationWorld } from './world.js';
 
 export type EndState = 'success' | 'failed' | 'cancelled';
@@ -82,7 +82,9 @@ export function syncSlots(...words: readonly string[]): string {
 export abstract class Job {
   readonly name: string;
   readonly operation: 'IMPORT' | 'EXPORT';
+  /** In the order of the command. */
   readonly ranges: readonly SlotRange[];
+  readonly sortedRanges: Slots;
   readonly slots: readonly number[];
   readonly target: string;
   readonly source: string;
@@ -110,6 +112,7 @@ export abstract class Job {
     this.name = origin.name;
     this.operation = origin.operation;
     this.ranges = origin.ranges;
+    this.sortedRanges = union(origin.ranges, []);
     this.slots = slotsIn(origin.ranges);
     this.target = origin.target;
     this.source = origin.source;

@@ -1,13 +1,13 @@
 /** All slot migrations of a node, newest first. Handles their commands, protocol messages, and server events. */
 
 import { asciiLower, cString } from '../../base/bytes.js';
-import type { SlotRange } from '../../base/slots.js';
+import { intersect, type SlotRange, type Slots, slotsIn, union } from '../../base/slots.js';
 import type { LinkStatus } from '../../native/events.js';
 import type { SlotImportRecord } from '../../native/rdb.js';
 import { type Credentials, ExportJob } from './export.js';
 import { FAILOVER, ImportJob } from './import.js';
 import { EPOCH, type Job, LEASE, PROBE, TAKEN } from './job.js';
-import { anyOverlap, parseRanges, slotsIn } from './ranges.js';
+import { anyOverlap, parseRanges, type SlotOwners } from './ranges.js';
 import type { MigrationWorld } from './world.js';
 
 /** null on success, otherwise the error text without the `ERR ` prefix (SYNTAX for a syntax error). */
@@ -15,6 +15,7 @@ export type Answer = string | null;
 
 export const SYNTAX = 'syntax error';
 const ID = 40;
+const ANY_OWNER: SlotOwners = { ownerOf: () => 'any', endOfRun: (_first, end) => end };
 
 /** One group of CLUSTER MIGRATESLOTS. */
 interface Order {
@@ -65,6 +66,17 @@ export class Migrations {
   get hasImportedKeys(): boolean {
     const hasKeys = (slot: number) => this.#world.countKeys(slot) > 0;
     return this.#jobs.some((job) => job instanceof ImportJob && job.inProgress && job.slots.some(hasKeys));
+  }
+
+  get importedSlots(): Slots {
+    return this.#slotsOf((job) => job instanceof ImportJob && !job.ended);
+  }
+
+  #slotsOf(isWanted: (job: Job) => boolean): Slots {
+    return union(
+      this.#jobs.filter(isWanted).flatMap((job) => job.ranges),
+      [],
+    );
   }
 
   isImporting(slot: number): boolean {
@@ -136,16 +148,13 @@ export class Migrations {
     const world = this.#world;
     // valkey-cli includes the terminating NUL in this argument.
     if (asciiLower(cString(args[at]!)) !== 'slotsrange') return { error: SYNTAX };
-    const parsed = parseRanges(args, at + 1, world.ownerOf);
+    const parsed = parseRanges(args, at + 1, world);
     if ('error' in parsed) return parsed;
     const { ranges, owner, next } = parsed;
     if (owner !== world.myId) return { error: 'Slots are not served by this node.' };
-    for (const [first, last] of ranges) {
-      for (let slot = first; slot <= last; slot++) {
-        const busy = this.#jobs.some((job) => job instanceof ExportJob && job.inProgress && job.has(slot));
-        if (busy) return { error: `I am already migrating slot ${slot}.` };
-      }
-    }
+    const exported = this.#slotsOf((job) => job instanceof ExportJob && job.inProgress);
+    const [busy] = ranges.flatMap((range) => intersect([range], exported));
+    if (busy !== undefined) return { error: `I am already migrating slot ${busy[0]}.` };
     if (anyOverlap(ranges, taken)) {
       return { error: 'Slot ranges in migrations overlap' };
     }
@@ -200,7 +209,7 @@ export class Migrations {
         at += 2;
       } else if (word === 'slotsrange') {
         if (slots !== null) return SYNTAX;
-        const parsed = parseRanges(args, at + 1, tracking ? () => 'any' : world.ownerOf);
+        const parsed = parseRanges(args, at + 1, tracking ? ANY_OWNER : world);
         if ('error' in parsed) return parsed.error;
         const busy = this.#jobs.filter(
           (job) => job instanceof ImportJob && !job.ended && anyOverlap(job.ranges, parsed.ranges),
@@ -277,7 +286,8 @@ export class Migrations {
     if (capability !== TAKEN || !/^\d{1,15}$/.test(epoch ?? '')) return;
     const job = this.#jobs.find((one) => one.name === name && one.state === 'occurring-on-primary');
     const { handover } = this.#world;
-    if (job !== undefined && handover.kind === 'grant') handover.applyPrimaryClaim(job.slots, Number(epoch));
+    if (job !== undefined && handover.kind === 'grant')
+      handover.applyPrimaryClaim(job.sortedRanges, Number(epoch));
   }
 
   /** Handles a message between source and target. `more`: the arguments after the subcommand. undefined: handled, no reply. */

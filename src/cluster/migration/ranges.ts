@@ -9,12 +9,6 @@ export function rangesText(ranges: readonly SlotRange[]): string {
   return ranges.map(([first, last]) => `${first}-${last}`).join(' ');
 }
 
-export function slotsIn(ranges: readonly SlotRange[]): number[] {
-  const slots: number[] = [];
-  for (const [first, last] of ranges) for (let slot = first; slot <= last; slot++) slots.push(slot);
-  return slots;
-}
-
 function overlap([a, b]: SlotRange, [c, d]: SlotRange): boolean {
   return a <= d && c <= b;
 }
@@ -29,8 +23,21 @@ function slotOf(text: string): number | null {
   return slot === null || slot < 0n || slot >= BigInt(SLOTS) ? null : Number(slot);
 }
 
-/** Returns the ID of the slot's owner as this node sees it; null if it is unassigned. */
-export type OwnerOf = (slot: number) => string | null;
+/** The owners of the slots as this node sees them. */
+export interface SlotOwners {
+  /** A node ID; null if the slot is unassigned. */
+  ownerOf(slot: number): string | null;
+  /** A slot from `first` to `end` up to which the owner stays the same. */
+  endOfRun(first: number, end: number): number;
+}
+
+export function ownersOf(ranges: readonly SlotRange[], owners: SlotOwners): Set<string | null> {
+  const found = new Set<string | null>();
+  for (const [first, last] of ranges)
+    for (let slot = first; slot <= last; slot = owners.endOfRun(slot, last) + 1)
+      found.add(owners.ownerOf(slot));
+  return found;
+}
 
 export type ParsedRanges =
   | { readonly ranges: SlotRange[]; readonly owner: string; readonly next: number }
@@ -38,7 +45,7 @@ export type ParsedRanges =
   | { readonly error: string };
 
 /** Parses slot pairs from args[at] up to the first non-numeric argument, whose index is `next`. All slots must have one owner. */
-export function parseRanges(args: readonly string[], at: number, ownerOf: OwnerOf): ParsedRanges {
+export function parseRanges(args: readonly string[], at: number, owners: SlotOwners): ParsedRanges {
   const ranges: SlotRange[] = [];
   let owner: string | null = null;
   let i = at;
@@ -51,8 +58,8 @@ export function parseRanges(args: readonly string[], at: number, ownerOf: OwnerO
     if (first > last) {
       return { error: `Start slot number ${first} is greater than end slot number ${last}.` };
     }
-    for (let slot = first; slot <= last; slot++) {
-      const one = ownerOf(slot);
+    for (let slot = first; slot <= last; slot = owners.endOfRun(slot, last) + 1) {
+      const one = owners.ownerOf(slot);
       if (one === null) return { error: `Slot ${slot} has no node served.` };
       owner ??= one;
       if (one !== owner) return { error: 'Requested slots span multiple shards' };

@@ -3,9 +3,9 @@
  * they say so: they report their results later, through `Migrations`.
  */
 
-import type { SlotRange } from '../../base/slots.js';
+import type { SlotRange, Slots } from '../../base/slots.js';
 import type { Level } from '../gossip/world.js';
-import type { OwnerOf } from './ranges.js';
+import type { SlotOwners } from './ranges.js';
 
 export interface Peer {
   readonly id: string;
@@ -51,16 +51,16 @@ export interface GrantHandover {
   /** Tells the target our epoch early, so that `offer` need not wait for it. */
   shareEpoch(target: string): void;
   /** Prepares a grant. Returns the reason why it must still wait, or null. */
-  offer(slots: readonly number[], target: string): string | null;
-  grant(slots: readonly number[], target: string): void;
+  offer(slots: Slots, target: string): string | null;
+  grant(slots: Slots, target: string): void;
   /** Ends an offer or a grant. */
-  revoke(slots: readonly number[]): void;
+  revoke(slots: Slots): void;
   /** Stops serving the slots, before it returns, until their owner is known (gossip/slots/doubtful.ts). */
   doubt(slots: readonly number[]): void;
   /** Takes ownership of the slots and broadcasts the change. */
-  take(slots: readonly number[]): void;
+  take(slots: Slots): void;
   /** The replication log says that our primary has taken these slots with this epoch. */
-  applyPrimaryClaim(slots: readonly number[], epoch: number): void;
+  applyPrimaryClaim(slots: Slots, epoch: number): void;
 }
 
 /**
@@ -76,8 +76,7 @@ export interface EntryHandover {
   hold(name: string): void;
 }
 
-export interface MigrationBus {
-  readonly ownerOf: OwnerOf;
+export interface MigrationBus extends SlotOwners {
   readonly handover: GrantHandover | EntryHandover;
   /** Why no migration can begin now, or null. */
   refusal(): string | null;

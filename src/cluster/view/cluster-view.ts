@@ -1,4 +1,3 @@
-import type { SlotRange } from '../../base/slots.js';
 import { SLOTS } from '../../base/slots.js';
 import type { ClusterNode, Link } from './node.js';
 import type { NodeTable } from './node-table.js';
@@ -13,8 +12,6 @@ export interface ClusterView {
   readonly isServing: boolean;
   /** The number of primaries that own slots. */
   readonly size: number;
-  /** The slots whose owners, or their addresses, may have changed since the last call. Absent if the view cannot tell. */
-  takeChangedSlots?(): readonly SlotRange[];
   readonly currentEpoch: number;
   /** Our current replication offset, or the one that another node last reported. */
   offsetOf(node: ClusterNode): number;

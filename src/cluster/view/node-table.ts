@@ -1,9 +1,9 @@
-import { SLOTS, type SlotRange } from '../../base/slots.js';
+import { intersect, SLOTS, type SlotRange, slotsIn } from '../../base/slots.js';
 import { Flag } from '../wire/wire.js';
 import { FailureReports } from './failure-reports.js';
 import { GossipRecords, type WordBuffer } from './gossip-records.js';
 import type { ClusterNode } from './node.js';
-import { bitmapHas, SlotSet } from './slot-set.js';
+import { rangesOf, SlotSet } from './slot-set.js';
 
 /**
  * This node's view of the cluster: the known nodes, slot owners, open (migrating or importing) slots, and the blacklist.
@@ -21,9 +21,10 @@ export class NodeTable {
   readonly #free: number[] = [];
   /** The owner's index + 1, by slot; 0: unassigned. */
   readonly #owners = new Uint16Array(SLOTS);
+  readonly #assigned = new SlotSet();
   /** Slots that their owner has stopped claiming, and that no other node claims yet. */
   readonly #unclaimed = new SlotSet();
-  /** Slots that setOwners() or setAddress() has touched; null until they are first taken. */
+  /** See takeChangedSlots(); null until they are first taken. */
   #changed: SlotSet | null = null;
   readonly #shards = new Map<string, ClusterNode[]>();
   readonly #blacklist = new Map<string, number>();
@@ -117,6 +118,15 @@ export class NodeTable {
     node.tlsPort = tlsPort;
     node.busPort = busPort;
     if (node.index >= 0) this.#record(node);
+    this.#addressChanged(node);
+  }
+
+  setAnnounced(node: ClusterNode, announced: ClusterNode['announced']): void {
+    node.announced = announced;
+    this.#addressChanged(node);
+  }
+
+  #addressChanged(node: ClusterNode): void {
     for (const [first, last] of node.slots.cachedRanges()) this.#changed?.addRange(first, last);
   }
 
@@ -245,10 +255,13 @@ export class NodeTable {
 
   /** Ascending. */
   unclaimedOf(node: ClusterNode): number[] {
-    const found: number[] = [];
-    if (this.#unclaimed.count === 0) return found;
-    for (const slot of this.#unclaimed) if (node.slots.has(slot)) found.push(slot);
-    return found;
+    return slotsIn(this.unclaimedRangesOf(node));
+  }
+
+  unclaimedRangesOf(node: ClusterNode): SlotRange[] {
+    return this.#unclaimed.count === 0
+      ? []
+      : intersect(this.#unclaimed.cachedRanges(), node.slots.cachedRanges());
   }
 
   /** The first of the slots whose owner claims it with an epoch greater than `epoch`. */
@@ -267,26 +280,23 @@ export class NodeTable {
    * unclaimed state.
    */
   endOfRun(first: number, end: number): number {
-    const owner = this.#owners[first]!;
-    const unclaimed = this.#unclaimed.has(first);
-    let last = first;
-    while (last < end && this.#owners[last + 1] === owner) {
-      if (this.#unclaimed.count > 0 && this.#unclaimed.has(last + 1) !== unclaimed) break;
-      last++;
-    }
-    return last;
+    const slots = this.owner(first)?.slots ?? this.#assigned;
+    return Math.min(end, slots.endOfRun(first), this.#unclaimed.endOfRun(first));
   }
 
   /** Marks slots that their owner no longer claims. Ranges are inclusive, here and below. */
   unclaim(first: number, last = first): void {
     this.#unclaimed.addRange(first, last);
+    this.#changed?.addRange(first, last);
   }
 
   /** Clears the unclaimed mark of the slots that their owner claims again. */
   reclaimSlots(owner: ClusterNode, bitmap: Uint8Array): void {
-    if (this.#unclaimed.count === 0) return;
-    for (const slot of this.#unclaimed) {
-      if (this.owner(slot) === owner && bitmapHas(bitmap, slot)) this.#unclaimed.delete(slot);
+    const unclaimed = this.unclaimedRangesOf(owner);
+    if (unclaimed.length === 0) return;
+    for (const [first, last] of intersect(unclaimed, rangesOf(bitmap))) {
+      this.#unclaimed.deleteRange(first, last);
+      this.#changed?.addRange(first, last);
     }
   }
 
@@ -300,13 +310,17 @@ export class NodeTable {
     this.#unclaimed.deleteRange(first, last);
     this.#changed?.addRange(first, last);
     this.#owners.fill(node === null ? 0 : node.index + 1, first, last + 1);
-    if (node === null) return;
+    if (node === null) {
+      this.#assigned.deleteRange(first, last);
+      return;
+    }
+    this.#assigned.addRange(first, last);
     // A primary that gets its first slots becomes a target for replica migration, if other primaries have replicas.
     if (node.slots.count === 0 && this.#anyReplicas()) node.flags |= Flag.migrateTo;
     node.slots.addRange(first, last);
   }
 
-  /** The slots that have got another owner, or whose owner has had its address set, since the last call. */
+  /** The slots whose owner, owner's address or unclaimed mark may have changed since the last call. */
   takeChangedSlots(): SlotRange[] {
     const changed: SlotRange[] = this.#changed?.ranges() ?? [[0, SLOTS - 1]];
     this.#changed = new SlotSet();

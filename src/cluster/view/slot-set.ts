@@ -1,181 +1,198 @@
-import { SLOTS, type SlotRange } from '../../base/slots.js';
+import { countOf, SLOTS, type SlotRange, type Slots, subtract } from '../../base/slots.js';
 import { BITMAP_BYTES } from '../wire/wire.js';
 
-const NOTHING = Buffer.alloc(0);
 const ZEROS = Buffer.alloc(BITMAP_BYTES);
-/** The scratch bitmap of missing() and surplus(). */
-const difference = Buffer.alloc(BITMAP_BYTES);
+// biome-ignore lint/suspicious/noControlCharactersInRegex: the text is a bitmap
+const UNIFORM_BYTES = /\x00+|\xff+/y;
+
+/** The bytes of a bitmap from its first slot to its last, and their offset in the full bitmap. */
+interface BitmapPart {
+  readonly base: number;
+  readonly bytes: Buffer;
+}
+
+const NO_BYTES: BitmapPart = { base: 0, bytes: Buffer.alloc(0) };
 
 /**
- * A set of slots. It stores only the bitmap bytes between its first and last slot: with a thousand primaries, each owns sixteen
- * adjacent slots, and every node keeps a thousand such sets.
+ * A set of slots, stored as ranges. Only the iterator visits each slot: topology changes are rare, so a long loop would run in the
+ * interpreter, and then start the optimizing compiler while clients wait.
  */
 export class SlotSet implements Iterable<number> {
-  #bytes: Buffer = NOTHING;
-  /** The offset of #bytes in the full bitmap. */
-  #base = 0;
+  /** Maximal and ascending. */
+  #ranges: SlotRange[] = [];
   #count = 0;
-  #cachedRanges: readonly SlotRange[] | undefined;
+  #cachedRanges: Slots | undefined;
+  #cachedBitmap: BitmapPart | undefined;
 
   get count(): number {
     return this.#count;
   }
 
   has(slot: number): boolean {
-    const byte = (slot >> 3) - this.#base;
-    return byte >= 0 && byte < this.#bytes.length && (this.#bytes[byte]! & (1 << (slot & 7))) !== 0;
+    const at = this.#search(slot);
+    return at < this.#ranges.length && this.#ranges[at]![0] <= slot;
+  }
+
+  /** The last slot up to which has() gives the same answer as for `slot`. */
+  endOfRun(slot: number): number {
+    const at = this.#search(slot);
+    if (at === this.#ranges.length) return SLOTS - 1;
+    const range = this.#ranges[at]!;
+    return range[0] <= slot ? range[1] : range[0] - 1;
   }
 
   /** Returns false if the slot was already in the set. */
   add(slot: number): boolean {
     if (this.has(slot)) return false;
-    const byte = slot >> 3;
-    this.#include(byte);
-    this.#bytes[byte - this.#base]! |= 1 << (slot & 7);
-    this.#changed(1);
+    this.addRange(slot, slot);
     return true;
   }
 
   /** Returns false if the slot was not in the set. */
   delete(slot: number): boolean {
     if (!this.has(slot)) return false;
-    this.#bytes[(slot >> 3) - this.#base]! &= ~(1 << (slot & 7));
-    this.#changed(-1);
-    if (this.#count === 0) this.#bytes = NOTHING;
+    this.deleteRange(slot, slot);
     return true;
   }
 
-  /** The range is inclusive. Works bytewise, because a failover moves thousands of slots at once in code that is still cold. */
+  /** The range is inclusive. */
   addRange(first: number, last: number): void {
-    this.#include(first >> 3);
-    this.#include(last >> 3);
-    const bytes = this.#bytes;
-    for (let byte = first >> 3; byte <= last >> 3; byte++) {
-      const at = byte - this.#base;
-      const before = bytes[at]!;
-      const after = before | maskOf(byte, first, last);
-      bytes[at] = after;
-      this.#changed(bitsOf(after ^ before));
-    }
+    const all = this.#ranges;
+    const from = this.#search(first - 1);
+    let to = from;
+    while (to < all.length && all[to]![0] <= last + 1) to++;
+    if (to === from) this.#replace(from, to, [[first, last]]);
+    else this.#replace(from, to, [[Math.min(first, all[from]![0]), Math.max(last, all[to - 1]![1])]]);
   }
 
   deleteRange(first: number, last: number): void {
-    const bytes = this.#bytes;
-    const from = Math.max(first >> 3, this.#base);
-    const to = Math.min(last >> 3, this.#base + bytes.length - 1);
-    for (let byte = from; byte <= to; byte++) {
-      const at = byte - this.#base;
-      const before = bytes[at]!;
-      const after = before & ~maskOf(byte, first, last);
-      bytes[at] = after;
-      this.#changed(-bitsOf(after ^ before));
-    }
-    if (this.#count === 0) this.#bytes = NOTHING;
+    const all = this.#ranges;
+    const from = this.#search(first);
+    let to = from;
+    while (to < all.length && all[to]![0] <= last) to++;
+    if (to === from) return;
+    const left: SlotRange[] = [];
+    if (all[from]![0] < first) left.push([all[from]![0], first - 1]);
+    if (all[to - 1]![1] > last) left.push([last + 1, all[to - 1]![1]]);
+    this.#replace(from, to, left);
   }
 
   /** Compares the set with a full 2048-byte bitmap. */
   equals(bitmap: Uint8Array): boolean {
-    const end = this.#base + this.#bytes.length;
+    const { base, bytes } = this.#bitmap;
+    const end = base + bytes.length;
     return (
-      this.#bytes.compare(bitmap, this.#base, end) === 0 &&
-      ZEROS.compare(bitmap, 0, this.#base, 0, this.#base) === 0 &&
+      bytes.compare(bitmap, base, end) === 0 &&
+      ZEROS.compare(bitmap, 0, base, 0, base) === 0 &&
       ZEROS.compare(bitmap, end, BITMAP_BYTES, end, BITMAP_BYTES) === 0
     );
   }
 
   /** The slots that are in a full bitmap but not in this set; ascending. */
   missing(bitmap: Uint8Array): SlotRange[] {
-    difference.set(bitmap);
-    const bytes = this.#bytes;
-    for (let at = 0; at < bytes.length; at++) difference[this.#base + at]! &= ~bytes[at]!;
-    return rangesOf(difference);
+    return subtract(rangesOf(bitmap), this.#ranges);
   }
 
   /** The slots that are in this set but not in a full bitmap; ascending. */
   surplus(bitmap: Uint8Array): SlotRange[] {
-    const bytes = this.#bytes;
-    for (let at = 0; at < bytes.length; at++) difference[at] = bytes[at]! & ~bitmap[this.#base + at]!;
-    return rangesOf(difference.subarray(0, bytes.length), this.#base);
+    return subtract(this.#ranges, rangesOf(bitmap));
   }
 
   /** Writes the whole bitmap, 2048 bytes. */
   writeTo(target: Uint8Array, at: number): void {
+    const { base, bytes } = this.#bitmap;
     target.fill(0, at, at + BITMAP_BYTES);
-    target.set(this.#bytes, at + this.#base);
+    target.set(bytes, at + base);
   }
 
-  [Symbol.iterator](): IterableIterator<number> {
-    return slotsOf(this.#bytes, this.#base);
+  *[Symbol.iterator](): IterableIterator<number> {
+    for (const [first, last] of this.cachedRanges()) for (let slot = first; slot <= last; slot++) yield slot;
   }
 
   /** The maximal ranges, in ascending order. */
   ranges(): SlotRange[] {
-    return rangesOf(this.#bytes, this.#base);
+    return this.#ranges.slice();
   }
 
   /** Like ranges(), but returns the same array until the set changes. */
-  cachedRanges(): readonly SlotRange[] {
+  cachedRanges(): Slots {
     this.#cachedRanges ??= this.ranges();
     return this.#cachedRanges;
   }
 
-  #changed(addedSlots: number): void {
-    this.#count += addedSlots;
-    this.#cachedRanges = undefined;
-  }
-
-  #include(byte: number): void {
-    const end = this.#base + this.#bytes.length;
-    if (this.#bytes.length === 0) {
-      this.#base = byte;
-      this.#bytes = Buffer.alloc(2);
-      if (byte === BITMAP_BYTES - 1) this.#base = byte - 1;
-      return;
+  /** The index of the first range that ends at `slot` or later. */
+  #search(slot: number): number {
+    let low = 0;
+    for (let high = this.#ranges.length; low < high; ) {
+      const middle = (low + high) >> 1;
+      if (this.#ranges[middle]![1] < slot) low = middle + 1;
+      else high = middle;
     }
-    if (byte >= this.#base && byte < end) return;
-    const base = Math.min(byte, this.#base);
-    // Slots are often added in sequence, so double the capacity.
-    const wanted = byte < this.#base ? end - base : Math.max(byte + 1 - base, 2 * this.#bytes.length);
-    const bytes = Buffer.alloc(Math.min(wanted, BITMAP_BYTES - base));
-    bytes.set(this.#bytes, this.#base - base);
-    this.#bytes = bytes;
-    this.#base = base;
+    return low;
+  }
+
+  #replace(from: number, to: number, added: SlotRange[]): void {
+    this.#count += countOf(added) - countOf(this.#ranges.slice(from, to));
+    // Most sets have one range, and an array that grows reserves room for seventeen.
+    if (to - from === this.#ranges.length) this.#ranges = added;
+    else this.#ranges.splice(from, to - from, ...added);
+    this.#cachedRanges = this.#cachedBitmap = undefined;
+  }
+
+  get #bitmap(): BitmapPart {
+    if (this.#cachedBitmap !== undefined) return this.#cachedBitmap;
+    if (this.#count === 0) return NO_BYTES;
+    const base = this.#ranges[0]![0] >> 3;
+    const bytes = Buffer.alloc((this.#ranges.at(-1)![1] >> 3) + 1 - base);
+    writeBits(bytes, -base, this.#ranges, 1);
+    this.#cachedBitmap = { base, bytes };
+    return this.#cachedBitmap;
   }
 }
 
-/** The bits of a byte of the bitmap that belong to a range. */
-function maskOf(byte: number, first: number, last: number): number {
-  let mask = 0xff;
-  if (byte === first >> 3) mask &= 0xff << (first & 7);
-  if (byte === last >> 3) mask &= 0xff >> (7 - (last & 7));
-  return mask;
+/** Sets or clears slots in the bitmap that begins at byte `at`. */
+export function writeBits(target: Uint8Array, at: number, slots: Slots, bit: 0 | 1): void {
+  const value = bit * 0xff;
+  const write = (byte: number, mask: number) => {
+    target[byte] = (target[byte]! & ~mask) | (value & mask);
+  };
+  for (const [first, last] of slots) {
+    const from = at + (first >> 3);
+    const to = at + (last >> 3);
+    const head = 0xff << (first & 7);
+    const tail = 0xff >> (7 - (last & 7));
+    if (from === to) {
+      write(from, head & tail);
+    } else {
+      write(from, head);
+      target.fill(value, from + 1, to);
+      write(to, tail);
+    }
+  }
 }
 
-/** How many bits of a byte are set. */
-function bitsOf(byte: number): number {
-  const pairs = byte - ((byte >> 1) & 0x55);
-  const fours = (pairs & 0x33) + ((pairs >> 2) & 0x33);
-  return (fours + (fours >> 4)) & 0x0f;
-}
-
-/** The maximal ranges, ascending, of a bitmap or of a part of one that begins at byte `base`. */
-export function rangesOf(bitmap: Uint8Array, base = 0): SlotRange[] {
+/** The maximal ranges of a bitmap, ascending. */
+export function rangesOf(bitmap: Uint8Array): SlotRange[] {
+  // Most bytes are 0x00 or 0xff, and a regular expression skips them in native code.
+  const text = Buffer.from(bitmap.buffer, bitmap.byteOffset, bitmap.length).toString('latin1');
   const found: SlotRange[] = [];
   let first = -1;
-  let slot = base << 3;
-  // Most bytes are 0x00 or 0xff.
-  for (let at = 0; at < bitmap.length; at++, slot += 8) {
-    const byte = bitmap[at]!;
-    if (byte === (first < 0 ? 0 : 0xff)) continue;
-    for (let bit = 0; bit < 8; bit++) {
-      const has = (byte & (1 << bit)) !== 0;
-      if (has && first < 0) first = slot + bit;
-      if (has || first < 0) continue;
-      found.push([first, slot + bit - 1]);
-      first = -1;
+  for (let at = 0; at < text.length; at++) {
+    const byte = text.charCodeAt(at);
+    if (byte === (first < 0 ? 0 : 0xff)) {
+      UNIFORM_BYTES.lastIndex = at;
+      UNIFORM_BYTES.test(text);
+      at = UNIFORM_BYTES.lastIndex - 1;
+      continue;
+    }
+    // The bits that differ from the one before them.
+    for (let edges = (byte ^ ((byte << 1) | (first < 0 ? 0 : 1))) & 0xff; edges !== 0; edges &= edges - 1) {
+      const slot = 8 * at + 31 - Math.clz32(edges & -edges);
+      if (first >= 0) found.push([first, slot - 1]);
+      first = first < 0 ? slot : -1;
     }
   }
-  if (first >= 0) found.push([first, slot - 1]);
+  if (first >= 0) found.push([first, 8 * text.length - 1]);
   return found;
 }
 
@@ -194,11 +211,11 @@ export function ranges(slots: Iterable<number>): SlotRange[] {
   return found;
 }
 
-/** The slots of a bitmap, or of the part of one that begins at byte `base`; ascending. */
-export function* slotsOf(bitmap: Uint8Array, base = 0): IterableIterator<number> {
+/** The slots of a bitmap, ascending. */
+export function* slotsOf(bitmap: Uint8Array): IterableIterator<number> {
   for (let byte = 0; byte < bitmap.length; byte++) {
     for (let bits = bitmap[byte]!; bits !== 0; bits &= bits - 1) {
-      yield ((base + byte) << 3) + (31 - Math.clz32(bits & -bits));
+      yield (byte << 3) + (31 - Math.clz32(bits & -bits));
     }
   }
 }

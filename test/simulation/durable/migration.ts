@@ -95,6 +95,7 @@ export class SimMigration {
     };
     return {
       ownerOf: (slot) => topology().migration.ownerOf(slot),
+      endOfRun: (first, end) => topology().migration.endOfRun(first, end),
       get handover() {
         return topology().migration.handover;
       },

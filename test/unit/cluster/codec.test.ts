@@ -417,6 +417,24 @@ describe('sets of slots', () => {
     }
   });
 
+  test('find their runs, and their differences from a bitmap', () => {
+    const random = new Random(2);
+    const all = Array.from({ length: 16384 }, (_, slot) => slot);
+    for (const longest of [1, 9, 40, 3000]) {
+      const [ours, theirs] = [slotSet(0), slotSet(16383)];
+      for (let i = 0; i < 12_000 / longest; i++) {
+        const first = random.below(16384 - longest);
+        (i % 2 === 0 ? ours : theirs).addRange(first, first + random.below(longest));
+      }
+      const bitmap = Buffer.alloc(2051).subarray(3);
+      theirs.writeTo(bitmap, 0);
+      expect(ours.missing(bitmap)).toEqual(ranges([...theirs].filter((slot) => !ours.has(slot))));
+      expect(ours.surplus(bitmap)).toEqual(ranges([...ours].filter((slot) => !theirs.has(slot))));
+      const ends = all.filter((slot) => slot === 16383 || ours.has(slot) !== ours.has(slot + 1));
+      expect([...new Set(all.map((slot) => ours.endOfRun(slot)))]).toEqual(ends);
+    }
+  });
+
   test('handle only the last slot, and no slot', () => {
     const set = slotSet(16383);
     const bitmap = Buffer.alloc(2048);

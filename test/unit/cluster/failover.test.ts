@@ -477,10 +477,10 @@ describe('a manual failover', () => {
   test('the replica does not claim slots that were granted to another node, and none are granted meanwhile', () => {
     const harness = Harness.up('a', CLUSTER);
     const target = harness.node('b');
-    harness.bus.handover.offer([1], target);
-    harness.bus.handover.grant([1], target);
+    harness.bus.handover.offer([[1, 1]], target);
+    harness.bus.handover.grant([[1, 1]], target);
     harness.receiveInbound('r', MessageType.mfstart);
-    expect(harness.bus.handover.offer([2], target)).toBe('a manual failover is in progress');
+    expect(harness.bus.handover.offer([[2, 2]], target)).toBe('a manual failover is in progress');
     const paused = () => harness.lastTo('r', 'ping').header!.messageFlags & MessageFlag.paused;
     expect(paused()).toBe(0);
     harness.pass(200);

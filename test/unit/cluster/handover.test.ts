@@ -18,7 +18,7 @@ function restarted(harness: Harness): Harness {
 }
 
 function offer(harness: Harness): string | null {
-  const obstacle = harness.bus.handover.offer([0], harness.node('b'));
+  const obstacle = harness.bus.handover.offer([[0, 0]], harness.node('b'));
   harness.bus.settle();
   return obstacle;
 }
@@ -32,7 +32,7 @@ test('a grant waits until the replica has seen the offer, which other shards do 
   expect(offer(harness)).toBeNull();
   harness.receiveInbound('c', MessageType.ping);
   expect(bitmapHas(harness.lastTo('c', 'pong').header!.slots, 0)).toBe(true);
-  harness.bus.handover.revoke([0]);
+  harness.bus.handover.revoke([[0, 0]]);
   expect(bitmapHas(harness.lastTo('r', 'pong').header!.slots, 0)).toBe(true);
 });
 

@@ -1,9 +1,9 @@
 /** A test harness for one bus with a manual clock. The other nodes exist only as the messages that a test sends for them. */
 
 import { NOTHING_ANNOUNCED } from '../../../src/base/announced.js';
+import { slotsIn } from '../../../src/base/slots.js';
 import { ClusterBus } from '../../../src/cluster/gossip/core.js';
 import { type BusSettings, type BusWorld, DEFAULT_SETTINGS } from '../../../src/cluster/gossip/world.js';
-import { slotsIn } from '../../../src/cluster/migration/ranges.js';
 import { WordBuffer } from '../../../src/cluster/view/gossip-records.js';
 import type { ClusterNode, Link } from '../../../src/cluster/view/node.js';
 import type { SavedCluster, SavedNode } from '../../../src/cluster/view/nodes-conf.js';

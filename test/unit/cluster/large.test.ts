@@ -79,7 +79,7 @@ describe('nodes.conf', () => {
 
 test('a new epoch is announced in one short message that all but our replicas share', () => {
   const harness = large();
-  harness.bus.take([5001]);
+  harness.bus.take([[5001, 5001]]);
   harness.bus.settle();
   const [b, c, replica] = ['b', 'c', 'd'].map((name) => harness.lastTo(name, 'pong'));
   expect(c!.bytes).toBe(b!.bytes);
@@ -123,32 +123,28 @@ test('a large cluster spreads out its FAIL messages, and omits those that anothe
   expect(sent()).toBe(3);
 });
 
-describe('the slot map', () => {
-  function mayWaitAfter(harness: Harness, change: (harness: Harness) => unknown): boolean {
-    const map = new ClusterMapWriter({ cluster: { setMap: () => {} } } as unknown as NativeServer);
-    map.write(harness.bus.view, 'ip');
-    change(harness);
-    return map.mayWait(harness.bus.view);
-  }
-  const move = (slot: number, to: string) => (harness: Harness) =>
-    harness.bus.table.setOwners(slot, slot, harness.node(to));
+test('SETSLOT is saved at once only if it concerns our shard', () => {
+  const harness = Harness.up('a', CLUSTER);
+  const assign = (slot: number) => {
+    harness.bus.commands.setSlot(slot, { action: 'node', id: id('c') }, false);
+    harness.bus.settle();
+  };
+  assign(6000);
+  assign(6001);
+  expect(harness.saves).toEqual([]);
+  harness.pass(1000);
+  expect(harness.saves.splice(0)).toContain(false);
+  assign(1);
+  expect(harness.saves).toEqual([false]);
+});
 
-  test('waits for a tick only for other shards of a large cluster', () => {
-    expect(mayWaitAfter(large(), move(6000, 'c'))).toBe(true);
-    expect(mayWaitAfter(Harness.up('a', CLUSTER), move(6000, 'c'))).toBe(false);
-  });
-
-  test.each(['a', 'd'])('never waits when the requests that node %s serves change', (myself) => {
-    const down = (harness: Harness) => {
-      harness.receiveInbound('c', MessageType.fail, { body: Buffer.from(id('b')) });
-      harness.bus.settle();
-    };
-    const open = (harness: Harness) => harness.bus.table.importing.set(6000, harness.node('b'));
-    for (const change of [move(1, 'c'), move(6000, 'a'), down, open])
-      expect(mayWaitAfter(large(myself), change)).toBe(false);
-  });
-
-  test('never waits when a slot of ours is in doubt', () => {
-    expect(mayWaitAfter(large(), ({ bus }) => bus.table.unclaim(1))).toBe(false);
-  });
+test("the slot map follows a change of another node's announced address", () => {
+  const { bus } = Harness.up('a', CLUSTER);
+  const passed: string[][] = [];
+  const setMap = ({ endpoints }: { endpoints: string[] }) => passed.push(endpoints);
+  const map = new ClusterMapWriter({ cluster: { setMap } } as unknown as NativeServer);
+  map.write(bus.view, 'hostname');
+  bus.table.setAnnounced(bus.table.owner(6000)!, { ...NOTHING_ANNOUNCED, hostname: 'b.example' });
+  map.write(bus.view, 'hostname');
+  expect(passed[1]).toEqual(Array(4).fill(expect.stringMatching(/^b\.example:/)));
 });

@@ -3,6 +3,7 @@
  * the server.
  */
 import { beforeEach, describe, expect, test } from 'vitest';
+import { slotsIn } from '../../../src/base/slots.js';
 import { syncSlots } from '../../../src/cluster/migration/job.js';
 import { Migrations } from '../../../src/cluster/migration/migrations.js';
 import { parseRanges } from '../../../src/cluster/migration/ranges.js';
@@ -136,6 +137,7 @@ class Node {
       find: (name) =>
         mockCluster.nodes.has(name) ? { id: name, nodename: '', host: 'h', port: 1 } : undefined,
       ownerOf: (slot) => mockCluster.owners.get(slot) ?? null,
+      endOfRun: (first) => first,
       refusal: () => null,
       handover: {
         kind: 'grant',
@@ -146,10 +148,10 @@ class Node {
         shareEpoch: () => {},
         rivalEpoch: () => this.rivalEpoch,
         doubt: () => done.push('doubt'),
-        grant: (slots, target) => done.push(`grant ${slots.join()} ${target[0]}`),
+        grant: (slots, target) => done.push(`grant ${slotsIn(slots).join()} ${target[0]}`),
         revoke: () => done.push('revoke'),
-        applyPrimaryClaim: (slots, epoch) => done.push(`primary took ${slots.join()} ${epoch}`),
-        take: (slots) => mockCluster.own(slots, this.name),
+        applyPrimaryClaim: (slots, epoch) => done.push(`primary took ${slotsIn(slots).join()} ${epoch}`),
+        take: (slots) => mockCluster.own(slotsIn(slots), this.name),
       },
       countKeys: () => 0,
       sameShard: (a, b) => a === b,
@@ -710,7 +712,7 @@ describe('atomic slot migration', () => {
 
 test('slot ranges are parsed and validated', () => {
   const owner = (slot: number) => (slot < 100 ? 'a' : slot < 200 ? 'b' : null);
-  const parse = (...args: string[]) => parseRanges(args, 0, owner);
+  const parse = (...args: string[]) => parseRanges(args, 0, { ownerOf: owner, endOfRun: (first) => first });
   expect(parse('1', '3', '5', '5', 'NODE')).toEqual({
     ranges: [
       [1, 3],

@@ -68,7 +68,7 @@ test.each<[string, (harness: Harness) => unknown]>([
   ['a replica of a replica', (h) => h.receive('s', MessageType.pong, { replicaOf: id('r') })],
   ['a manual failover', (h) => h.receiveInbound('r', MessageType.mfstart)],
   ['an unclaimed slot', (h) => h.receive('b', MessageType.pong, { slots: slotRange(5002, 10000) })],
-  ['an offered slot', (h) => h.bus.handover.offer([0], h.node('b'))],
+  ['an offered slot', (h) => h.bus.handover.offer([[0, 0]], h.node('b'))],
   ['a recovery', ({ bus }) => bus.loaded(0)],
 ])('a view with %s is not steady', (_, change) => {
   const harness = Harness.up('a', CLUSTER);
@@ -132,7 +132,9 @@ describe('a frozen node', () => {
     harness.receive('a', MessageType.pong, { slots: slotRange(1, 5000) });
     harness.pass(1000);
     expect([harness.bus.commands.bumpEpoch(), harness.bus.myself.configEpoch]).toEqual([FROZEN, 2]);
-    expect(harness.bus.handover.offer([5001], harness.node('c'))).toMatch(/changing to durable-replication/);
+    expect(harness.bus.handover.offer([[5001, 5001]], harness.node('c'))).toMatch(
+      /changing to durable-replication/,
+    );
     expect(harness.bus.handingOver).toBe(true);
     const colliding = frozen('a');
     colliding.node('b').configEpoch = 1;

@@ -133,7 +133,7 @@ describe('an UPDATE does not take back a slot that moved while we were away', ()
 
   test("when the replication log has our primary's next epoch", () => {
     const harness = Harness.up('r', CLUSTER);
-    harness.bus.applyPrimaryClaim([16383], 5);
+    harness.bus.applyPrimaryClaim([[16383, 16383]], 5);
     expect(updatesNewOwner(harness)).toBe(false);
   });
 

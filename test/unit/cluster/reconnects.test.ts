@@ -95,7 +95,7 @@ test('a node that lost its address is probed at its former bus port after a rest
 
 test.each(['RESET', 'FLUSHSLOTS'])('slots on offer do not come back after %s and a restart', (command) => {
   const harness = Harness.up('a', THIRDS);
-  harness.bus.handover.offer([5, 6], harness.node('b'));
+  harness.bus.handover.offer([[5, 6]], harness.node('b'));
   const { commands } = harness.bus;
   expect(command === 'RESET' ? commands.reset(false, 'me') : commands.flushSlots()).toBeNull();
   expect(restart(harness).myself.slots.count).toBe(0);

@@ -52,14 +52,14 @@ const ownerOf = (harness: Harness, slot: number) => harness.bus.table.owner(slot
 const fail = (harness: Harness, name: string) =>
   harness.receiveInbound('b', MessageType.fail, { body: Buffer.from(id(name)) });
 const offer = (harness: Harness, slot = 0, target = 'b') =>
-  harness.bus.handover.offer([slot], harness.node(target));
+  harness.bus.handover.offer([[slot, slot]], harness.node(target));
 /** Node a stops claiming slot 0. */
 const withhold = (harness: Harness) =>
   harness.receiveInbound('a', MessageType.ping, { slots: slotRange(1, 5000) });
 
 function grant(harness: Harness, target = 'b'): void {
   offer(harness, 0, target);
-  harness.bus.handover.grant([0], harness.node(target));
+  harness.bus.handover.grant([[0, 0]], harness.node(target));
 }
 
 function stall(harness: Harness): void {
@@ -104,7 +104,7 @@ describe('a claim without a newer epoch', () => {
 
   test('in the replication log does not override the bus', () => {
     const harness = start('r');
-    harness.bus.applyPrimaryClaim([5001], 1);
+    harness.bus.applyPrimaryClaim([[5001, 5001]], 1);
     expect(ownerOf(harness, 5001)).toBe('b');
   });
 });

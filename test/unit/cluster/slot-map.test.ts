@@ -11,9 +11,10 @@ import { Random } from '../../simulation/random.js';
 
 /** Keeps what the core would. */
 function newCore() {
-  const core = { addresses: [] as string[], passed: 0, owners: '', served: '' };
+  const core = { addresses: [] as string[], writes: 0, passed: 0, owners: '', served: '' };
   const setMap = ({ keptNodes, endpoints, owners, myself }: ClusterMapState) => {
     core.addresses = [...core.addresses.slice(0, keptNodes), ...endpoints.filter((_, i) => i % 4 === 0)];
+    core.writes++;
     core.passed = endpoints.length / 4;
     core.owners = Array.from(owners, (at) => core.addresses[at]).join();
     core.served = owners.map((at) => Number(at === myself)).join('');
@@ -32,28 +33,43 @@ function largeView() {
   };
   const nodes = Array.from({ length: 256 }, add);
   for (const [i, node] of nodes.slice(0, 128).entries()) table.setOwners(128 * i, 128 * i + 127, node);
-  const whole = { table, myself: nodes[0]!, up: true } as ClusterView;
+  const view = { table, myself: nodes[0]!, up: true } as ClusterView;
   const move = (node: ClusterNode) => table.setAddress(node, '10.0.0.2', ++port, 0, port);
-  return { table, add, move, whole, tracked: { ...whole, takeChangedSlots: () => table.takeChangedSlots() } };
+  return { table, add, move, view };
 }
 
 test('a failover in a large cluster passes only the new owner to the core', () => {
-  const { table, tracked } = largeView();
+  const { table, view } = largeView();
   const { core, writer } = newCore();
-  writer.write(tracked, 'ip');
+  writer.write(view, 'ip');
   table.setOwners(128, 255, table.nodes[200]!);
-  writer.write(tracked, 'ip');
+  writer.write(view, 'ip');
   expect(core.passed).toBe(1);
   expect(core.owners.split(',')[255]).toBe('10.0.0.1:201');
 });
 
-test.each(['tracked', 'whole'] as const)('a map that is kept between writes equals a new one: %s', (kind) => {
+test('an unchanged map is not passed to the core', () => {
+  const { table, view } = largeView();
+  const { core, writer } = newCore();
+  const writesAfter = (change: () => unknown) => {
+    change();
+    writer.write(view, 'ip');
+    return core.writes;
+  };
+  expect([writesAfter(() => {}), writesAfter(() => {})]).toEqual([1, 1]);
+  expect(writesAfter(() => table.migrating.set(1, table.nodes[1]!))).toBe(2);
+  expect(writesAfter(() => table.closeSlots())).toBe(3);
+  expect(writesAfter(() => Object.assign(view, { up: false }))).toBe(4);
+});
+
+test('a map that is kept between writes equals a new one', () => {
   const random = new Random(1);
-  const views = largeView();
-  const { table, add, move, whole } = views;
+  const { table, add, move, view } = largeView();
   const any = () => table.nodes[random.below(4) === 0 ? 0 : random.below(table.count)]!;
   const changes = [
     () => move(any()),
+    () => table.setAnnounced(any(), { ...view.myself.announced, clientPort: 1 + random.below(9999) }),
+    () => table.reclaimSlots(view.myself, Buffer.alloc(SLOTS / 8, random.below(256))),
     () => table.unclaim(random.below(128)),
     () => {
       table.delete(table.nodes[1 + random.below(table.count - 1)]!);
@@ -68,8 +84,8 @@ test.each(['tracked', 'whole'] as const)('a map that is kept between writes equa
   for (let step = 0; step < 150; step++) {
     for (let i = 0; i < 4; i++) changes[random.below(changes.length)]!();
     const fresh = newCore();
-    kept.writer.write(views[kind], 'ip');
-    fresh.writer.write(whole, 'ip');
+    kept.writer.write(view, 'ip');
+    fresh.writer.write(view, 'ip');
     expect([kept.core.owners, kept.core.served]).toEqual([fresh.core.owners, fresh.core.served]);
   }
 });

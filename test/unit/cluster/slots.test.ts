@@ -113,9 +113,21 @@ describe('a claim', () => {
     const harness = Harness.up('a', CLUSTER);
     harness.bus.take([]);
     expect(harness.myself.configEpoch).toBe(4);
-    harness.bus.handover.offer([1, 2, 3, 7], harness.node('b'));
-    harness.bus.handover.grant([1, 2, 3, 7], harness.node('b'));
-    harness.bus.handover.revoke([3]);
+    harness.bus.handover.offer(
+      [
+        [1, 3],
+        [7, 7],
+      ],
+      harness.node('b'),
+    );
+    harness.bus.handover.grant(
+      [
+        [1, 3],
+        [7, 7],
+      ],
+      harness.node('b'),
+    );
+    harness.bus.handover.revoke([[3, 3]]);
     harness.receive('c', MessageType.pong, { slots: slotRange(10002, 16383), configEpoch: 8 });
     harness.bus.take([]);
     expect(harness.myself.configEpoch).toBe(9);
@@ -128,7 +140,7 @@ describe('a claim', () => {
     harness.receive('b', MessageType.pong, { slots: slotRange(1, 3), configEpoch: 5 });
     expect(owners()).toEqual(['b', 'b', 'a']);
     // A grant applies only once.
-    harness.bus.take([1]);
+    harness.bus.take([[1, 1]]);
     harness.receive('b', MessageType.pong, { slots: slotRange(1, 2), configEpoch: 5 });
     expect(harness.bus.table.owner(1)).toBe(harness.myself);
     // The grant also applies to a replica that has replaced the target.
@@ -143,9 +155,9 @@ describe('a claim', () => {
       return slotsOf(harness.lastTo('b', 'pong').header!.slots).next().value;
     };
     harness.bus.take([]);
-    harness.bus.handover.offer([0], harness.node('b'));
-    harness.bus.handover.offer([0], harness.node('b'));
-    harness.bus.handover.grant([0], harness.node('b'));
+    harness.bus.handover.offer([[0, 0]], harness.node('b'));
+    harness.bus.handover.offer([[0, 0]], harness.node('b'));
+    harness.bus.handover.grant([[0, 0]], harness.node('b'));
     harness.bus.commands.bumpEpoch();
     harness.receive('c', MessageType.pong, { configEpoch: 9, currentEpoch: 9 });
     expect(claimed()).toBe(0);
@@ -153,7 +165,7 @@ describe('a claim', () => {
     expect(harness.myself.configEpoch).toBe(10);
     expect(claimed()).toBe(1);
     // The target did not take the slot.
-    harness.bus.handover.revoke([0]);
+    harness.bus.handover.revoke([[0, 0]]);
     harness.receive('c', MessageType.pong, { configEpoch: 11, currentEpoch: 11 });
     harness.bus.take([]);
     expect(claimed()).toBe(0);

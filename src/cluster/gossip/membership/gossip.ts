@@ -161,7 +161,7 @@ export class GossipReader {
     const known = node.announced;
     for (const key of Object.keys(announced) as (keyof Announced)[]) {
       if (known[key] === announced[key]) continue;
-      node.announced = announced;
+      this.context.table.setAnnounced(node, announced);
       this.context.changed('topology');
       return;
     }

@@ -44,7 +44,7 @@ export class CededImports {
       );
       table.importing.delete(slot);
     }
-    context.slots.serve(ceded.map(([slot]) => slot));
+    context.slots.serve(ceded.map(([slot]) => [slot, slot]));
     context.bumpEpoch();
   }
 

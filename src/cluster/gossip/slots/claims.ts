@@ -3,7 +3,7 @@
  * Also updates open slots, deletes the keys of lost slots, and changes our role if necessary.
  */
 
-import { countOf, type SlotRange } from '../../../base/slots.js';
+import { countOf, type SlotRange, type Slots, slotsIn } from '../../../base/slots.js';
 import type { ClusterNode } from '../../view/node.js';
 import { bitmapHas } from '../../view/slot-set.js';
 import { type BusContext, sameShard } from '../context.js';
@@ -40,17 +40,20 @@ export class Claims {
   }
 
   /** Applies a claim from the replication log, which may be ahead of the bus or far behind. Does not override a newer claim. */
-  applyPrimaryClaim(slots: readonly number[], epoch: number): void {
+  applyPrimaryClaim(slots: Slots, epoch: number): void {
     const { context } = this;
     const { table } = context;
     const { primary } = context.myself;
     if (primary === null) return;
     const isNewer = primary.configEpoch <= epoch;
-    for (const slot of slots) {
-      const owner = table.owner(slot);
-      if (owner === primary) continue;
-      if (owner === null || owner.configEpoch < epoch || (isNewer && table.isUnclaimed(slot)))
-        context.setOwner(slot, primary);
+    for (const [first, last] of slots) {
+      for (let from = first, to = 0; from <= last; from = to + 1) {
+        to = table.endOfRun(from, last);
+        const owner = table.owner(from);
+        if (owner === primary) continue;
+        if (owner === null || owner.configEpoch < epoch || (isNewer && table.isUnclaimed(from)))
+          context.setOwners(from, to, primary);
+      }
     }
     primary.configEpoch = Math.max(primary.configEpoch, epoch);
     context.currentEpoch = Math.max(context.currentEpoch, epoch);
@@ -117,7 +120,7 @@ class Claim {
     if (!this.#sameShard || old === null || old === claimer || old.configEpoch >= this.epoch) return;
     // A second primary in the shard, with slots of its own, has not replaced the old one.
     if (this.#lost === 0 && this.#claimed > 0) return;
-    const left = [...context.table.unclaimedOf(old), ...context.slots.handovers];
+    const left = [...context.table.unclaimedOf(old), ...slotsIn(context.slots.handovers)];
     for (const slot of left) {
       context.setOwnersUnclaimed(slot, slot, claimer);
       this.#lost++;
@@ -134,11 +137,10 @@ class Claim {
     const { migrating, importing } = table;
     const isOpen = (slot: number) => migrating.has(slot) || importing.has(slot);
     if (isOpen(first)) return first;
-    const runEnd = table.endOfRun(first, end);
-    if (!slots.hasHandovers && migrating.size + importing.size === 0) return runEnd;
-    const state = slots.stateOf(first);
+    const runEnd = slots.endOfRun(first, end);
+    if (migrating.size + importing.size === 0) return runEnd;
     let last = first;
-    while (last < runEnd && slots.stateOf(last + 1) === state && !isOpen(last + 1)) last++;
+    while (last < runEnd && !isOpen(last + 1)) last++;
     return last;
   }
 

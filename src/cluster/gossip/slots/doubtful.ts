@@ -5,6 +5,7 @@
  */
 
 import type { ClusterNode } from '../../view/node.js';
+import { ranges } from '../../view/slot-set.js';
 import { type BusContext, sameShard } from '../context.js';
 import { PingBarrier } from '../ping-barrier.js';
 import type { Sender } from '../sender.js';
@@ -87,6 +88,6 @@ export class DoubtfulSlots {
       context.currentEpoch++;
       context.bumpEpoch();
     }
-    context.slots.serve(slots);
+    context.slots.serve(ranges(slots));
   }
 }

@@ -9,6 +9,7 @@
  * A *grant* is the source's permission for the target to take the slots (cluster/migration/export.ts).
  */
 
+import type { Slots } from '../../../base/slots.js';
 import type { ClusterNode } from '../../view/node.js';
 import { MessageType } from '../../wire/wire.js';
 import type { BusContext } from '../context.js';
@@ -29,14 +30,14 @@ export class Handover {
   }
 
   /** Offers the slots. Returns the reason why they cannot be granted yet, or null. Call it repeatedly until it returns null. */
-  offer(slots: readonly number[], target: ClusterNode): string | null {
+  offer(slots: Slots, target: ClusterNode): string | null {
     const { context } = this;
     if (context.manual.pending) {
       this.revoke(slots);
       return 'a manual failover is in progress';
     }
     if (context.frozen) return 'the cluster is changing to durable-replication';
-    const states = new Set(slots.map((slot) => context.slots.stateOf(slot)?.kind));
+    const states = context.slots.kindsOf(slots);
     if (states.has(undefined)) return 'the slots are no longer owned by this node';
     if (states.has('in-doubt')) return 'the outcome of an earlier migration of these slots is unknown';
     if (states.has('served')) {
@@ -61,12 +62,12 @@ export class Handover {
   }
 
   /** From now on a claim from the target's shard is accepted, even if we get a newer epoch meanwhile. */
-  grant(slots: readonly number[], target: ClusterNode): void {
+  grant(slots: Slots, target: ClusterNode): void {
     this.context.slots.grant(slots, target);
   }
 
   /** Ends the offer and the grant. */
-  revoke(slots: readonly number[]): void {
+  revoke(slots: Slots): void {
     const { context } = this;
     if (!context.slots.revoke(slots)) return;
     this.sender.broadcastPong((node) => node.primary === context.myself);

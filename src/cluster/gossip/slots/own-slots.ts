@@ -10,9 +10,10 @@
  * A change of owner ends any state. handover.ts drives the upper row, and doubtful.ts the lower one.
  */
 import { check } from '../../../base/check.js';
+import { contains, overlaps, type Slots, subtract } from '../../../base/slots.js';
 import type { ClusterNode } from '../../view/node.js';
 import type { NodeTable } from '../../view/node-table.js';
-import { ranges } from '../../view/slot-set.js';
+import { ranges, SlotSet, writeBits } from '../../view/slot-set.js';
 
 export interface Grant {
   readonly kind: 'granted';
@@ -51,7 +52,9 @@ export class OwnSlots {
    * The offered and granted slots. A slot in doubt is stored in the table instead, as ours but unclaimed,
    * because the slot map, the CLUSTER replies and nodes.conf read it there.
    */
-  readonly #handovers = new Map<number, OwnSlot>();
+  readonly #handovers = new SlotSet();
+  /** Disjoint parts of #handovers. None is empty. */
+  #grants: { readonly grant: Grant; readonly slots: SlotSet }[] = [];
 
   constructor(private readonly host: Host) {}
 
@@ -59,17 +62,35 @@ export class OwnSlots {
   stateOf(slot: number): OwnSlot | null {
     const { table, myself } = this.host;
     if (!myself.slots.has(slot)) return null;
-    return table.isUnclaimed(slot) ? IN_DOUBT : (this.#handovers.get(slot) ?? SERVED);
+    if (table.isUnclaimed(slot)) return IN_DOUBT;
+    if (!this.#handovers.has(slot)) return SERVED;
+    return this.#grants.find(({ slots }) => slots.has(slot))?.grant ?? OFFERED;
+  }
+
+  /** The last slot, at most `end`, of the run from `first` that has one owner and one state. */
+  endOfRun(first: number, end: number): number {
+    let last = Math.min(this.host.table.endOfRun(first, end), this.#handovers.endOfRun(first));
+    for (const { slots } of this.#grants) last = Math.min(last, slots.endOfRun(first));
+    return last;
+  }
+
+  /** The states that occur among the slots; undefined for those that are not ours. */
+  kindsOf(slots: Slots): Set<OwnSlot['kind'] | undefined> {
+    const kinds = new Set<OwnSlot['kind'] | undefined>();
+    for (const [first, last] of slots)
+      for (let slot = first; slot <= last; slot = this.endOfRun(slot, last) + 1)
+        kinds.add(this.stateOf(slot)?.kind);
+    return kinds;
   }
 
   /** Whether any slot is offered or granted. */
   get hasHandovers(): boolean {
-    return this.#handovers.size > 0;
+    return this.#handovers.count > 0;
   }
 
   /** The offered and granted slots, ascending. */
-  get handovers(): number[] {
-    return [...this.#handovers.keys()].sort((a, b) => a - b);
+  get handovers(): Slots {
+    return this.#handovers.cachedRanges();
   }
 
   /** Ascending. */
@@ -79,84 +100,90 @@ export class OwnSlots {
 
   // ------------------------------------------------------------------ transitions
 
-  offer(slots: readonly number[]): void {
-    for (const slot of slots) {
-      const kind = this.stateOf(slot)?.kind;
+  offer(slots: Slots): void {
+    for (const kind of this.kindsOf(slots))
       check(kind === 'served' || kind === 'offered', 'only a slot that we serve is offered');
-      this.#handovers.set(slot, OFFERED);
-    }
+    for (const [first, last] of slots) this.#handovers.addRange(first, last);
   }
 
-  grant(slots: readonly number[], target: ClusterNode): void {
+  grant(slots: Slots, target: ClusterNode): void {
+    check(contains(this.handovers, slots), 'a slot is offered before it is granted');
     const grant: Grant = { kind: 'granted', target: target.id, epoch: this.host.myself.configEpoch };
-    for (const slot of slots) {
-      check(this.#handovers.has(slot), 'a slot is offered before it is granted');
-      this.#handovers.set(slot, grant);
+    const granted = new SlotSet();
+    for (const [first, last] of slots) {
+      this.#endGrants(first, last);
+      granted.addRange(first, last);
     }
+    this.#grants.push({ grant, slots: granted });
   }
 
   /** Ends offers and grants. Returns false if the slots had none. */
-  revoke(slots: readonly number[]): boolean {
-    const { size } = this.#handovers;
-    for (const slot of slots) this.#handovers.delete(slot);
-    return this.#handovers.size !== size;
+  revoke(slots: Slots): boolean {
+    const { count } = this.#handovers;
+    for (const [first, last] of slots) {
+      this.#handovers.deleteRange(first, last);
+      this.#endGrants(first, last);
+    }
+    return this.#handovers.count !== count;
+  }
+
+  #endGrants(first: number, last: number): void {
+    for (const { slots } of this.#grants) slots.deleteRange(first, last);
+    this.#grants = this.#grants.filter(({ slots }) => slots.count > 0);
   }
 
   /** Also takes the slots that are not ours yet. */
   holdInDoubt(slots: readonly number[]): void {
     const { host } = this;
-    for (const slot of slots) {
-      if (!host.myself.slots.has(slot)) host.setOwners(slot, slot, host.myself);
-      this.#handovers.delete(slot);
-      host.table.unclaim(slot);
+    for (const [first, last] of ranges(slots)) {
+      for (const [from, to] of subtract([[first, last]], host.myself.slots.cachedRanges()))
+        host.setOwners(from, to, host.myself);
+      this.revoke([[first, last]]);
+      host.table.unclaim(first, last);
     }
   }
 
   /** Takes slots that were imported or in doubt, and announces the claim to all nodes. */
-  serve(slots: Iterable<number>): void {
+  serve(slots: Slots): void {
     const { host } = this;
-    for (const [first, last] of ranges(slots)) host.setOwners(first, last, host.myself);
+    for (const [first, last] of slots) host.setOwners(first, last, host.myself);
     host.pendingWork.broadcast = true;
   }
 
   /** Called for every change of owner. The range is inclusive. */
   ownerChanged(first: number, last: number): void {
-    if (!this.hasHandovers) return;
-    for (let slot = first; slot <= last; slot++) this.#handovers.delete(slot);
+    if (this.hasHandovers) this.revoke([[first, last]]);
   }
 
   // ------------------------------------------------------------------ messages
 
   /** Writes the bitmap of the slots that we claim. */
   writeClaims(target: Uint8Array, at: number, audience: Audience): void {
-    const { myself } = this.host;
-    const omit = (slot: number) => {
-      target[at + (slot >> 3)]! &= ~(1 << (slot & 7));
-    };
+    const { table, myself } = this.host;
     myself.slots.writeTo(target, at);
-    for (const slot of this.inDoubt) omit(slot);
-    for (const [slot, state] of this.#handovers) {
+    writeBits(target, at, table.unclaimedRangesOf(myself), 0);
+    if (audience === 'our-replica') writeBits(target, at, this.handovers, 0);
+    for (const { grant, slots } of this.#grants) {
       // If our epoch has grown since the grant, because we imported other slots, our claim would take the
-      // slot back from the target.
-      const wouldWinBack = state.kind === 'granted' && state.epoch < myself.configEpoch;
-      if (wouldWinBack || audience === 'our-replica') omit(slot);
+      // slots back from the target.
+      if (grant.epoch < myself.configEpoch) writeBits(target, at, slots.cachedRanges(), 0);
     }
   }
 
   /** The value of MessageFlag.withholds. */
   withholdsFrom(audience: Audience): boolean {
-    for (const { kind } of this.#handovers.values())
-      if (kind === 'granted' || audience === 'our-replica') return true;
-    return this.inDoubt.length > 0;
+    if (audience === 'our-replica' ? this.hasHandovers : this.#grants.length > 0) return true;
+    return this.host.table.unclaimedRangesOf(this.host.myself).length > 0;
   }
 
   verify(): void {
     const { table, myself } = this.host;
-    for (const [slot, state] of this.#handovers) {
-      check(myself.slots.has(slot), 'an offered or granted slot is ours');
-      check(!table.isUnclaimed(slot), 'an offered or granted slot is not in doubt');
-      if (state.kind === 'granted')
-        check(state.epoch <= myself.configEpoch, 'our epoch never falls below a grant');
-    }
+    check(contains(myself.slots.cachedRanges(), this.handovers), 'an offered or granted slot is ours');
+    check(
+      !overlaps(table.unclaimed.cachedRanges(), this.handovers),
+      'an offered or granted slot is not in doubt',
+    );
+    for (const { grant } of this.#grants)
+      check(grant.epoch <= myself.configEpoch, 'our epoch never falls below a grant');
   }
 }
