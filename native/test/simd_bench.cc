@@ -51,8 +51,8 @@ int main() {
       hll::add(h, {reinterpret_cast<const char*>(&element), 8}, 3000);
     }
   }
-  std::printf("%-10s %10s %10s %10s %10s %10s %10s\n", "kernels", "count 64K", "count 1M", "and 64K",
-              "pfcount 1", "pfcount 10", "pfmerge 10");
+  std::printf("%-10s %10s %10s %10s %10s %10s %10s %10s\n", "kernels", "count 64K", "count 1M", "read 1M",
+              "and 64K", "pfcount 1", "pfcount 10", "pfmerge 10");
   for (const simd::Kernels* k : simd::available()) {
     simd::select(k->name);
     alignas(64) static uint8_t raw[hll::kRegisters];
@@ -65,6 +65,13 @@ int main() {
     };
     const double count64k = best_ns(200, [&] { sink = k->popcount(bits.data(), 1 << 16); });
     const double count1m = best_ns(20, [&] { sink = k->popcount(bits.data(), 1 << 20); });
+    // One load from each cache line of the same bytes shows what the cache can deliver.
+    const double read1m = best_ns(20, [&] {
+      const volatile uint8_t* const bytes = bits.data();
+      uint64_t sum = 0;
+      for (size_t at = 0; at < bits.size(); at += 64) sum += bytes[at];
+      sink = sum;
+    });
     const double and64k =
         best_ns(100, [&] { k->bit_and(out.data(), bits.data(), bits.data() + (1 << 19), 1 << 16); });
     const double one = best_ns(100, [&] {
@@ -80,8 +87,8 @@ int main() {
       merge_all();
       k->hll_pack(dense.data(), raw);
     });
-    std::printf("%-10s %10.0f %10.0f %10.0f %10.0f %10.0f %10.0f\n", k->name, count64k, count1m, and64k, one,
-                ten, merge);
+    std::printf("%-10s %10.0f %10.0f %10.0f %10.0f %10.0f %10.0f %10.0f\n", k->name, count64k, count1m,
+                read1m, and64k, one, ten, merge);
   }
   return 0;
 }

@@ -4,6 +4,8 @@
 #ifdef KVASIR_X86
 #include <immintrin.h>
 
+#include <cstring>
+
 #define KVASIR_TARGET __attribute__((target("avx2,popcnt")))
 
 namespace kvasir::simd {
@@ -47,7 +49,7 @@ struct Counter {
 
   KVASIR_TARGET Counter() { ones = twos = fours = eights = sixteens = _mm256_setzero_si256(); }
   // Counts the set bits of the 512 bytes at p.
-  KVASIR_TARGET inline void add(const uint8_t* p) {
+  [[gnu::always_inline]] KVASIR_TARGET inline void add(const uint8_t* p) {
     __m256i carry2[2], carry4[2], carry8[2];
     for (size_t h = 0; h < 2; h++) {
       for (size_t q = 0; q < 2; q++) {
@@ -69,13 +71,31 @@ struct Counter {
   }
 };
 
+constexpr size_t kMixedBytes = 512 + 128;
+constexpr size_t kPrefetchDistance = 2048;
+
+// Counts the kMixedBytes at p: 512 in `counter`, and the rest in the result. The scalar units count that rest
+// while the vector units are busy.
+KVASIR_TARGET inline uint64_t count_mixed(const uint8_t* p, Counter* counter) {
+  for (size_t at = 0; at < kMixedBytes; at += 64) __builtin_prefetch(p + kPrefetchDistance + at);
+  counter->add(p);
+  uint64_t bits = 0;
+#pragma GCC unroll 16
+  for (size_t at = 512; at < kMixedBytes; at += 8) {
+    uint64_t word = 0;
+    memcpy(&word, p + at, sizeof word);
+    bits += static_cast<uint64_t>(_mm_popcnt_u64(word));
+  }
+  return bits;
+}
+
 KVASIR_TARGET uint64_t popcount(const uint8_t* p, size_t n) {
   __m256i total = _mm256_setzero_si256();
-  uint64_t head_bits = 0;
+  uint64_t scalar_bits = 0;
   if (n >= 512) {
     // A load across cache lines costs double, so align first.
     const size_t head = -reinterpret_cast<uintptr_t>(p) & 31;
-    head_bits = kSse42.popcount(p, head);
+    scalar_bits = kSse42.popcount(p, head);
     p += head;
     n -= head;
     Counter counter;
@@ -88,11 +108,13 @@ KVASIR_TARGET uint64_t popcount(const uint8_t* p, size_t n) {
       p += kStreams * each;
       n -= kStreams * each;
     }
+    for (; n >= kPrefetchDistance + kMixedBytes; p += kMixedBytes, n -= kMixedBytes)
+      scalar_bits += count_mixed(p, &counter);
     for (; n >= 512; p += 512, n -= 512) counter.add(p);
     total = counter.total();
   }
   for (; n >= 32; p += 32, n -= 32) total = _mm256_add_epi64(total, count_lanes(load(p)));
-  return head_bits + sum_lanes(total) + kSse42.popcount(p, n);
+  return scalar_bits + sum_lanes(total) + kSse42.popcount(p, n);
 }
 
 KVASIR_TARGET size_t prefix_of(const uint8_t* p, size_t n, uint8_t value) {
