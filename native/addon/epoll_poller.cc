@@ -210,8 +210,10 @@ int EpollHub::timeout_ms(int ms) {
 // Waits for events, perhaps after busy polling. The timeout and the result are those of epoll_wait().
 int EpollHub::wait(int ms) {
   const uint32_t limit_us = alone() && pollers_[0] != nullptr ? pollers_[0]->busy_poll_us_ : 0;
-  return busy_poll_.wait(ms, limit_us,
-                         [this](int timeout) { return epoll_wait(epoll_, events_, kMaxEvents, timeout); });
+  const int n = busy_poll_.wait(
+      ms, limit_us, [this](int timeout) { return epoll_wait(epoll_, events_, kMaxEvents, timeout); });
+  if (n > 0) busy_poll_.note_client(events_[0].data.ptr);
+  return n;
 }
 
 // Passes the first `n` events to their targets. Returns true if Node's loop has work.

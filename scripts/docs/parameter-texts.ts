@@ -31,7 +31,7 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
     'command-slice-threshold':
       'Kvasir only. Number of elements from which a [long command](operating.md#long-commands) runs in slices, so that other clients are served meanwhile; 0 turns slicing off.',
     'busy-poll-us':
-      'Kvasir only. Microseconds for which a busy server polls for the next request before it sleeps; 0 saves CPU time and adds latency.',
+      'Kvasir only. Microseconds for which the server polls for the next request before it sleeps, if it has a few busy clients or is near saturation; 0 saves CPU time and adds latency.',
     'prefetch-batch-max-size': 'Commands whose keys are prefetched together; 0 for none.',
     'min-string-size-avoid-copy-reply': 'Bytes from which a string is sent without copying; 0 for never.',
     'min-string-size-avoid-copy-reply-threaded': 'The same when `io-threads` is above 1.',
