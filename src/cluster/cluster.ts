@@ -420,7 +420,7 @@ export class Cluster {
     if (isPrimary) new Set(this.topology.view.table.migrating.values()).forEach(this.#deps.slotsLeaving);
   }
 
-  /** A replica has presented its copy, or has disconnected. */
+  /** A replication link has come up or ended, or a replica has presented its copy. */
   replicasChanged(): void {
     if (this.isControlled) this.#settleSoon();
   }

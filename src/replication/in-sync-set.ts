@@ -148,7 +148,9 @@ export class InSyncSet {
   }
 
   #keys(state: Entry['state']): string[] {
-    return [...this.#entries].filter(([, entry]) => entry.state === state).map(([key]) => key);
+    const keys: string[] = [];
+    for (const [key, entry] of this.#entries) if (entry.state === state) keys.push(key);
+    return keys;
   }
 }
 

@@ -51,6 +51,8 @@ export interface ReplicaDependencies {
   /** Called when it has replaced the data, before the AOF follows. */
   snapshotLoaded: (snapshot: Position) => void;
   roleChanged: (replica: boolean) => void;
+  /** The link to the primary has begun to stream, or has ended. */
+  linkChanged: () => void;
   /** A FAILOVER is promoting the primary that we connect to. */
   failingOver: () => boolean;
   failoverAnswered: (accepted: boolean) => void;
@@ -276,8 +278,10 @@ export class ReplicaSide implements ReplicaEnvironment {
     try {
       for (let next = this.#events.shift(); next !== undefined; next = this.#events.shift()) {
         const { state, effects } = replicaStep(this.#state, next, monotonicMs(), this);
+        const isNewPhase = state.phase !== this.#state.phase;
         this.#state = state;
         for (const effect of effects) this.#apply(effect);
+        if (isNewPhase && (state.phase === 'connected' || state.phase === 'connect')) this.#deps.linkChanged();
       }
     } finally {
       this.#running = false;

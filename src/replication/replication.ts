@@ -51,6 +51,7 @@ export interface ReplicationDependencies {
   /** Called before `dataReplaced`, and before the full sync changes any file. */
   discardsData: (snapshot: Position) => void;
   snapshotLoaded: (snapshot: Position) => void;
+  linkChanged: () => void;
   clusterStatus: () => ClusterStatus | null;
   /** A controller runs the cluster. */
   isControlled: () => boolean;
@@ -124,6 +125,7 @@ export class Replication {
       },
       discardsData: deps.discardsData,
       snapshotLoaded: deps.snapshotLoaded,
+      linkChanged: deps.linkChanged,
       roleChanged: (replica) => {
         if (replica) this.primarySide.acks.failAll();
         else this.#loadedSyncFile = false;

@@ -328,15 +328,13 @@ export class Server implements ServerContext {
     'replica-sync-ack': ({ client }) => this.replication.primarySide.onSyncAck(client),
     'replica-ack': () => this.replication.primarySide.acks.onAck(),
     'replica-copy': () => {
-      this.cluster?.replicasChanged();
-      this.group?.settleSoon();
+      this.#replicationChanged();
       this.replication.durable.updateSoon();
     },
     'replica-file-sent': ({ client }) => this.replication.primarySide.onFileSent(client),
     'replica-gone': ({ client }) => {
       this.replication.primarySide.onReplicaGone(client);
-      this.cluster?.replicasChanged();
-      this.group?.settleSoon();
+      this.#replicationChanged();
     },
     'dataset-read': ({ replicas }) => {
       if (replicas > 0)
@@ -400,6 +398,11 @@ export class Server implements ServerContext {
       () => this.shutdown.tick(),
     );
     return this.#host.onCron?.() || this.shutdown.draining || replicating;
+  }
+
+  #replicationChanged(): void {
+    this.cluster?.replicasChanged();
+    this.group?.settleSoon();
   }
 
   // ------------------------------------------------------------------ composition
@@ -489,6 +492,7 @@ export class Server implements ServerContext {
         node?.host.snapshotArriving(id, offset);
       },
       snapshotLoaded: ({ id, offset }) => (this.cluster ?? this.group)?.host.snapshotLoaded(id, offset),
+      linkChanged: () => this.#replicationChanged(),
       clusterStatus: () => this.cluster?.topology.durableStatus ?? this.group?.durableStatus ?? null,
       isControlled: () => (this.cluster ?? this.group)?.isControlled ?? false,
       group: () => this.group,

@@ -164,12 +164,11 @@ export class ControllerNode implements HostedNode {
     const { role, store, world } = this;
     const { stance } = role;
     const now = world.now();
-    const isChanging =
-      (stance.kind === 'primary' && stance.primary.isBusy) ||
-      (stance.kind === 'replica' && stance.replica.isBusy);
+    const replica = stance.kind === 'replica' ? stance.replica : null;
+    const retryAt = replica?.retryAt ?? Number.POSITIVE_INFINITY;
     if (role.leading?.switchover.pausesWrites || (role.leading?.keepsStoppedMembers && !this.isLeaving))
       return URGENT;
-    const isBusy = this.meeting.isBusy || this.operations.isBusy || this.users.isBusy;
+    const isBusy = this.meeting.isBusy || this.operations.isBusy || this.users.isBusy || replica?.isBusy || role.leading?.lacksMember;
     const isWatchful =
       !this.session.isAtRest ||
       this.isLeaving !== store.myself?.description.leaving ||
@@ -181,7 +180,8 @@ export class ControllerNode implements HostedNode {
       role.leading?.dueAt ?? Number.POSITIVE_INFINITY,
       this.#consensus.leader?.dueAt ?? Number.POSITIVE_INFINITY,
       isBusy ? now + TICK : isWatchful ? this.#settledAt + WATCHFUL : Number.POSITIVE_INFINITY,
-      isChanging
+      retryAt > this.#settledAt ? retryAt : Number.POSITIVE_INFINITY,
+      role.leading?.isBusy
         ? now + Math.min(TICK, Math.floor((now - role.since) * URGENT_GROWTH))
         : Number.POSITIVE_INFINITY,
     );
@@ -247,13 +247,14 @@ export class ControllerNode implements HostedNode {
       if (envelopes.length === 0 && !hasUnsaved && index === store.state.index) break;
     }
     this.#consensus.advance();
-    this.#settledAt = world.now();
+    this.#settledAt = now;
     this.#expectedAt = world.now() + Math.max(this.wakeIn, TICK);
   }
 
   #act(): void {
     const { isLeaving, role, store } = this;
     const { isLoaded } = this.#registration;
+    this.session.beginRound();
     if (isLoaded) role.update(isLeaving);
     this.session.update(isLoaded ? role.report : NO_REPORT, role.watchHosts());
     if (isLoaded) {

@@ -17,6 +17,7 @@ export class Moves {
 
   /** Our slots that the target may own by now. They must not be served. */
   get heldSlots(): Slots {
+    if (this.#undecided.size === 0) return [];
     return union(
       [...this.#undecided].flatMap((id) => this.store.state.moves.get(id)?.slots ?? []),
       [],

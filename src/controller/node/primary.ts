@@ -90,9 +90,13 @@ export class Primary {
     return (
       this.switchover.isPending ||
       this.#awaitsFirstCommit ||
-      this.#inSync.joining.length > 0 ||
-      this.#links.size < this.#recorded.length
+      this.#inSync.joining.length > 0
     );
+  }
+
+  /** A member is not connected. The core reports its return. */
+  get lacksMember(): boolean {
+    return this.#links.size < this.#recorded.length;
   }
 
   /** No write waits for a replica, so none can be late. */
@@ -133,7 +137,7 @@ export class Primary {
     const asked = this.#inSync.members.map((key) => memberOf(key).id);
     const electable = new Set([...this.#recorded, ...shard.candidates, ...asked]);
     this.lease.update(
-      [...electable].flatMap((id) => this.store.state.nodes.get(id) ?? []),
+      [...electable].map((id) => this.store.state.nodes.get(id)).filter((node) => node !== undefined),
       this.#links,
       hasPulses(this.store.state, shard),
     );
@@ -171,7 +175,7 @@ export class Primary {
       )
         this.#links.set(node.id, connection);
     }
-    const links = [...this.#links].map(([id, link]) => ({ ...link, key: keyOf(store.state.nodes.get(id)!) }));
+    const links = [...this.#links].map(([id, { client, ackOffset }]) => ({ key: keyOf(store.state.nodes.get(id)!), client, ackOffset }));
     const progress = data.progress();
     const policy = this.#policy(shard, connections);
     this.#slow.update(

@@ -31,6 +31,11 @@ export class Replica {
     return this.world.data.canWriteFiles() && this.store.copy.mayAppend;
   }
 
+  /** When to connect again. The host reports each change of the link. */
+  get retryAt(): number {
+    return this.world.data.link() === 'down' ? this.#retryAt : Infinity;
+  }
+
   get isBusy(): boolean {
     return !this.#hasAcknowledged || this.#needsIncarnation || this.world.data.link() !== 'synced';
   }

@@ -37,6 +37,7 @@ export class Session {
   readonly #leaderless = new Set<string>();
   /** The last request of each kind. */
   readonly #requests = new Map<string, { readonly text: string; readonly at: number }>();
+  #repeatAt = Infinity;
 
   constructor(
     private readonly world: ControllerWorld,
@@ -87,7 +88,12 @@ export class Session {
   }
 
   get dueAt(): number {
-    return this.#requests.size > 0 ? this.world.now() + TICK : this.#heartbeatAt;
+    return Math.min(this.#repeatAt, this.#heartbeatAt);
+  }
+
+  /** Called before the node's parts ask again for what they still want. */
+  beginRound(): void {
+    this.#repeatAt = Infinity;
   }
 
   /** Callers repeat this until they see the result. It sends only what is new, or has had time to get lost, and returns true then. */
@@ -97,7 +103,9 @@ export class Session {
     const text = change.type === 'absorb' ? key : JSON.stringify(change);
     const now = this.world.now();
     const last = this.#requests.get(key);
-    if (this.leader === null || (last?.text === text && now - last.at < RETRY)) return false;
+    const isRecent = last?.text === text && now - last.at < RETRY;
+    this.#repeatAt = Math.min(this.#repeatAt, (isRecent ? last.at : now) + RETRY);
+    if (this.leader === null || isRecent) return false;
     this.#requests.set(key, { text, at: now });
     this.peers.send(this.leader, { type: 'request', change });
     return true;
