@@ -7,7 +7,14 @@ export function randomId(world: { random(below: number): number }): string {
   return id;
 }
 
-/** Forty characters of [0-9a-z]. */
+const IS_ID_CHARACTER = Uint8Array.from({ length: 128 }, (_, code) =>
+  Number(/[0-9a-z]/.test(String.fromCharCode(code))),
+);
+
+/** Forty characters of [0-9a-z]. A regular expression would mispredict a branch at every other one. */
 export function isNodeId(text: string): boolean {
-  return /^[0-9a-z]{40}$/.test(text);
+  if (text.length !== 40) return false;
+  let isValid = 1;
+  for (let i = 0; i < 40; i++) isValid &= IS_ID_CHARACTER[text.charCodeAt(i)] ?? 0;
+  return isValid === 1;
 }

@@ -22,12 +22,12 @@ export function either<A, B>(a: Guard<A>, b: Guard<B>): Guard<A | B> {
 }
 
 export function nullable<T>(guard: Guard<T>): Guard<T | null> {
-  return either(oneOf(null), guard);
+  return (value): value is T | null => value === null || guard(value);
 }
 
 /** A field that earlier releases do not write. */
 export function optional<T>(guard: Guard<T>): Guard<T | undefined> {
-  return either(oneOf(undefined), guard);
+  return (value): value is T | undefined => value === undefined || guard(value);
 }
 
 export function list<T>(guard: Guard<T>): Guard<readonly T[]> {

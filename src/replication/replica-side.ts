@@ -281,7 +281,8 @@ export class ReplicaSide implements ReplicaEnvironment {
         const isNewPhase = state.phase !== this.#state.phase;
         this.#state = state;
         for (const effect of effects) this.#apply(effect);
-        if (isNewPhase && (state.phase === 'connected' || state.phase === 'connect')) this.#deps.linkChanged();
+        if (isNewPhase && (state.phase === 'connected' || state.phase === 'connect'))
+          this.#deps.linkChanged();
       }
     } finally {
       this.#running = false;

@@ -1,13 +1,13 @@
 /** The controller's messages on the bus: JSON in MODULE messages with the light header. Other servers close a link that begins with one. */
 
 import { parseAs } from '../../controller/guards.js';
+import type { Image } from '../../controller/metadata/state.js';
 import type { Envelope } from '../../controller/node/messages.js';
 import { isEnvelope } from '../../controller/shapes.js';
 import { lightHeader, MODULE_HEADER, writeModuleHeader } from '../wire/codec.js';
 import { Field, KVASIR_MODULE, KvasirEvent, LIGHT, LIGHT_HEADER, MessageType } from '../wire/wire.js';
 
 const PAYLOAD_AT = LIGHT_HEADER + MODULE_HEADER;
-const COMMA = Buffer.from(',');
 
 /** `publisher`: the link carries only published messages from here on. */
 export type FrameKind = 'controller' | 'publisher';
@@ -19,28 +19,51 @@ export function lightMessage(type: number, body: Uint8Array): Buffer {
   return bytes;
 }
 
-/** The JSON of entries and states, which the leader sends to every node. They are immutable. */
+/** The JSON of entries, states and their records, which the leader sends to every node. They are immutable. */
 const encoded = new WeakMap<object, Buffer>();
 
-function sharedJson(value: object): Buffer {
+function shared<T extends object>(value: T, encode: (value: T) => Buffer): Buffer {
   let json = encoded.get(value);
   if (json === undefined) {
-    json = Buffer.from(JSON.stringify(value));
+    json = encode(value);
     encoded.set(value, json);
   }
   return json;
 }
 
+/** The JSON of an object to which more members follow. */
+const openObject = (value: object): string => `${JSON.stringify(value).slice(0, -1)},`;
+const laterElement = (value: object): Buffer => Buffer.from(`,${JSON.stringify(value)}`);
+
+function elements(values: readonly object[]): Buffer[] {
+  const parts = values.map((value) => shared(value, laterElement));
+  if (parts.length > 0) parts[0] = parts[0]!.subarray(1);
+  return parts;
+}
+
+/** Most records are those of the previous state. */
+function imageJson({ nodes, shards, ...rest }: Image): Buffer {
+  return Buffer.concat([
+    Buffer.from(`${openObject(rest)}"nodes":[`),
+    ...elements(nodes),
+    Buffer.from('],"shards":['),
+    ...elements(shards),
+    Buffer.from(']}'),
+  ]);
+}
+
 function jsonOf(envelope: Envelope): Buffer[] {
-  const { message, ...sender } = envelope;
-  if (message.type !== 'update' && message.type !== 'state') return [Buffer.from(JSON.stringify(envelope))];
-  const { image, entries, ...rest } = { entries: [], ...message };
-  const head = JSON.stringify({ ...sender, message: rest }).slice(0, -'}}'.length);
+  const { message } = envelope;
+  const entries = message.type === 'update' ? message.entries : [];
+  const image = message.type === 'update' || message.type === 'state' ? message.image : null;
+  if (image === null && entries.length === 0) return [Buffer.from(JSON.stringify(envelope))];
+  const sender = openObject({ ...envelope, message: undefined });
+  const rest = openObject({ ...message, image: undefined, entries: undefined });
   return [
-    Buffer.from(`${head},"image":`),
-    image === null ? Buffer.from('null') : sharedJson(image),
+    Buffer.from(`${sender}"message":${rest}"image":`),
+    image === null ? Buffer.from('null') : shared(image, imageJson),
     Buffer.from(',"entries":['),
-    ...entries.flatMap((entry, i) => (i === 0 ? [sharedJson(entry)] : [COMMA, sharedJson(entry)])),
+    ...elements(entries),
     Buffer.from(']}}'),
   ];
 }

@@ -2,12 +2,14 @@
 
 import { countOf, SLOTS, type Slots, subtract } from '../../base/slots.js';
 import {
+  changes,
   type Description,
   idOf,
   type Metadata,
   type NodeRecord,
   type Patch,
   type ShardRecord,
+  type Write,
 } from '../../controller/metadata/state.js';
 import type { ControllerNode } from '../../controller/node/controller-node.js';
 import type { BusWorld } from '../gossip/world.js';
@@ -17,6 +19,10 @@ import type { NodeTable } from '../view/node-table.js';
 import { Flag } from '../wire/wire.js';
 
 const HEALTH_FLAGS = { up: 0, gone: Flag.pfail, failed: Flag.fail } as const;
+
+/** The fields of a shard that the table has. */
+const SHOWN = ['nodes', 'primary', 'epoch', 'slots'] as const;
+const isShown = (write: Write<ShardRecord>): boolean => SHOWN.some((field) => changes(write, field));
 
 type OwnAddresses = Pick<Description, 'tcpPort' | 'tlsPort' | 'busPort' | 'announced'>;
 
@@ -92,32 +98,36 @@ export class Projection implements ClusterView {
 
   /** Returns whether the table has changed. */
   refresh(requireFullCoverage: boolean): boolean {
-    const { nodes, shards } = this.#state;
-    const { table } = this;
     const patches = this.#patches;
     this.#patches = [];
-    const nodeIds = patches?.flatMap((patch) => patch.nodes.map(idOf)) ?? [
-      ...table.nodes.map(idOf),
-      ...nodes.keys(),
-    ];
-    const shardIds = new Set(
-      patches?.flatMap((patch) => patch.shards.map(idOf)) ?? [...this.#served.keys(), ...shards.keys()],
-    );
-    const isChanged = nodeIds.length + shardIds.size > 0;
-    if (isChanged) {
-      for (const id of nodeIds) {
-        const record = nodes.get(id);
-        if (record !== undefined) shardIds.add(this.#writeNode(record).shardId);
-      }
-      for (const id of shardIds) if (shards.has(id)) this.#writeShard(shards.get(id)!);
-      this.#followOpenSlots();
-      for (const id of nodeIds) if (!nodes.has(id)) this.#removeNode(id);
-      for (const id of shardIds) this.#count(id);
-    }
+    const isChanged = patches?.length !== 0 && this.#write(patches);
     if (patches?.length !== 0) this.moves = this.#ownMoves;
     const isHeldChanged = this.#hold(this.node().moves.heldSlots, isChanged);
     this.up = this.node().isServing && this.size > 0 && (this.#servedInAll === SLOTS || !requireFullCoverage);
     return isChanged || isHeldChanged;
+  }
+
+  /** Returns whether the patches concern a node or shard. */
+  #write(patches: readonly Patch[] | null): boolean {
+    const { nodes, shards } = this.#state;
+    const nodeIds = patches === null ? [...this.table.nodes.map(idOf), ...nodes.keys()] : [];
+    const shardIds = new Set(patches === null ? [...this.#served.keys(), ...shards.keys()] : []);
+    for (const patch of patches ?? []) {
+      for (const write of patch.nodes) nodeIds.push(idOf(write));
+      for (const write of patch.shards) if (isShown(write)) shardIds.add(idOf(write));
+    }
+    const removed: string[] = [];
+    const recounted = new Set(shardIds);
+    for (const id of nodeIds) {
+      const record = nodes.get(id);
+      if (record === undefined) removed.push(id);
+      else recounted.add(this.#writeNode(record).shardId);
+    }
+    for (const id of shardIds) if (shards.has(id)) this.#writeShard(shards.get(id)!);
+    this.#followOpenSlots();
+    for (const id of removed) this.#removeNode(id);
+    for (const id of recounted) this.#count(id);
+    return patches?.some((patch) => patch.nodes.length + patch.shards.length > 0) ?? true;
   }
 
   get #ownMoves(): Set<string> {
@@ -145,7 +155,7 @@ export class Projection implements ClusterView {
     return node;
   }
 
-  #writeShard({ nodes, primary: primaryId, epoch, slots }: ShardRecord): void {
+  #writeShard({ nodes, primary: primaryId, epoch, slots }: Pick<ShardRecord, (typeof SHOWN)[number]>): void {
     const { table } = this;
     const primary = table.find(primaryId)!;
     for (const id of nodes) {

@@ -7,14 +7,21 @@ class Overlay<Record extends { readonly id: string }> {
   constructor(private readonly base: ReadonlyMap<string, Record>) {}
 
   get(id: string): Record | undefined {
-    return this.#changes.has(id) ? (this.#changes.get(id) ?? undefined) : this.base.get(id);
+    const changed = this.#changes.get(id);
+    return changed === undefined ? this.base.get(id) : (changed ?? undefined);
   }
 
   get all(): Record[] {
+    if (this.#changes.size === 0) return [...this.base.values()];
     const records: Record[] = [];
     for (const record of this.base.values()) if (!this.#changes.has(record.id)) records.push(record);
     for (const record of this.#changes.values()) if (record !== null) records.push(record);
     return records;
+  }
+
+  /** The new and changed records. */
+  get written(): Record[] {
+    return [...this.#changes.values()].filter((record) => record !== null);
   }
 
   put(record: Record): void {

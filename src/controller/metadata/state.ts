@@ -1,7 +1,7 @@
 /** The topology of a durable cluster: the result of the committed entries (docs/internals/controller.md). Records are immutable. */
 
 import type { Announced } from '../../base/announced.js';
-import { type Slots, subtract, union } from '../../base/slots.js';
+import { type SlotRange, type Slots, subtract, union } from '../../base/slots.js';
 import type { Entry } from '../raft/types.js';
 
 export interface BusAddress {
@@ -208,7 +208,8 @@ export class Metadata {
     const reassigned = shards.filter((write) => changes(write, 'slots')).map(idOf);
     const before = slotsOfShards(this.shards, reassigned);
     writeRecords(this.shards, shards);
-    this.assigned = union(subtract(this.assigned, before), slotsOfShards(this.shards, reassigned));
+    if (reassigned.length > 0)
+      this.assigned = union(subtract(this.assigned, before), slotsOfShards(this.shards, reassigned));
     writeRecords(this.moves, moves);
   }
 
@@ -229,14 +230,14 @@ export function changes<Record extends { readonly id: string }>(
   return typeof write === 'string' || 'id' in write || field in write[1];
 }
 
-export function slotsOfShards(
-  shards: { get(id: string): ShardRecord | undefined },
-  ids: readonly string[],
-): Slots {
-  return union(
-    ids.flatMap((id) => shards.get(id)?.slots ?? []),
-    [],
-  );
+export interface Records<Record> {
+  get(id: string): Record | undefined;
+}
+
+export function slotsOfShards(shards: Records<ShardRecord>, ids: readonly string[]): Slots {
+  const ranges: SlotRange[] = [];
+  for (const id of ids) ranges.push(...(shards.get(id)?.slots ?? []));
+  return union(ranges, []);
 }
 
 function writeRecords<Record extends { readonly id: string }>(

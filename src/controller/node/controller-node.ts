@@ -168,7 +168,12 @@ export class ControllerNode implements HostedNode {
     const retryAt = replica?.retryAt ?? Number.POSITIVE_INFINITY;
     if (role.leading?.switchover.pausesWrites || (role.leading?.keepsStoppedMembers && !this.isLeaving))
       return URGENT;
-    const isBusy = this.meeting.isBusy || this.operations.isBusy || this.users.isBusy || replica?.isBusy || role.leading?.lacksMember;
+    const isBusy =
+      this.meeting.isBusy ||
+      this.operations.isBusy ||
+      this.users.isBusy ||
+      replica?.isBusy ||
+      role.leading?.lacksMember;
     const isWatchful =
       !this.session.isAtRest ||
       this.isLeaving !== store.myself?.description.leaving ||

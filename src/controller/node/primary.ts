@@ -87,11 +87,7 @@ export class Primary {
 
   /** Whether writers or a replica wait for update(). */
   get isBusy(): boolean {
-    return (
-      this.switchover.isPending ||
-      this.#awaitsFirstCommit ||
-      this.#inSync.joining.length > 0
-    );
+    return this.switchover.isPending || this.#awaitsFirstCommit || this.#inSync.joining.length > 0;
   }
 
   /** A member is not connected. The core reports its return. */
@@ -175,7 +171,11 @@ export class Primary {
       )
         this.#links.set(node.id, connection);
     }
-    const links = [...this.#links].map(([id, { client, ackOffset }]) => ({ key: keyOf(store.state.nodes.get(id)!), client, ackOffset }));
+    const links = [...this.#links].map(([id, { client, ackOffset }]) => ({
+      key: keyOf(store.state.nodes.get(id)!),
+      client,
+      ackOffset,
+    }));
     const progress = data.progress();
     const policy = this.#policy(shard, connections);
     this.#slow.update(

@@ -92,14 +92,8 @@ export class Store {
   /** Skips the entries that are applied already. Returns false if some before them are missing, or one is invalid. */
   apply(entries: readonly LogEntry[]): boolean {
     const fresh = entries.filter(({ index }) => index > this.state.index);
-    if (
-      fresh.length > 0 &&
-      !fits(
-        this.state,
-        fresh.flatMap(({ data }) => data ?? []),
-      )
-    )
-      return false;
+    const patches = fresh.map(({ data }) => data).filter((data) => data !== null);
+    if (patches.length > 0 && !fits(this.state, patches)) return false;
     for (const entry of fresh) {
       const before = this.myself;
       if (!this.state.apply(entry)) return false;
