@@ -34,6 +34,8 @@ const MAX_QUEUED_REQUESTS = 10_000;
 const MAX_NODES_WITH_ALL_OFFSETS = 32;
 /** How long an election waits for the report of a node that is up, in ms. */
 const REPORT_TIMEOUT = 500;
+/** Between reviews of all nodes without a cause, in ms. They need no timer, because heartbeats wake the leader. */
+const REVIEW_INTERVAL = 1000;
 
 export class Leader {
   readonly liveness: Liveness;
@@ -133,7 +135,7 @@ export class Leader {
       this.#decidedAt = now;
       this.liveness.probe();
       const { patch } = this.#decideBatch();
-      this.#reviewAt = this.#leaderless.size > 0 ? now + TICK / 2 : this.liveness.dueAt;
+      this.#reviewAt = this.#leaderless.size > 0 ? now + TICK / 2 : Math.min(this.liveness.dueAt, now + REVIEW_INTERVAL);
       if (patch !== null) raft.propose(patch);
     }
     this.#voters.update();

@@ -12,7 +12,6 @@ import type { Connection, ControllerWorld } from './world.js';
 const GRACE = 2000;
 /** A node that has missed so many heartbeats is probed. */
 const LATE = 1.5;
-const LONGEST_REST = 1000;
 const NO_SUSPECTS: readonly Suspect[] = [];
 
 interface Process {
@@ -28,6 +27,8 @@ interface Process {
   probeAt: number;
   probes: number;
   isDead: boolean;
+  /** When probe() last found it in the state. */
+  recordedAt: number;
 }
 
 export class Liveness {
@@ -133,14 +134,14 @@ export class Liveness {
     const { store, world } = this;
     const now = world.now();
     const { nodeTimeout } = world.settings;
-    const recorded = new Set<string>();
-    this.dueAt = now + LONGEST_REST;
+    this.dueAt = Infinity;
     for (const { id, process: processId, description, health } of store.state.nodes.values()) {
-      recorded.add(processId);
       const process = this.#of(processId);
-      if (!this.#isLate(process)) for (const [suspect] of process.suspects) this.#examine(suspect);
+      const isLate = this.#isLate(process, now);
+      process.recordedAt = now;
+      if (!isLate) for (const [suspect] of process.suspects) this.#examine(suspect);
       if (processId === store.process) continue;
-      if (!this.#isLate(process)) {
+      if (!isLate) {
         this.#dueBy(this.#lateAt(process) + 1);
         continue;
       }
@@ -152,8 +153,10 @@ export class Liveness {
       }
       if (description.ip !== '') this.#dueBy(process.probeAt);
     }
-    for (const [id, { connection }] of this.#processes)
-      if (connection === null && !recorded.has(id)) this.#processes.delete(id);
+    this.dueAt = Math.max(this.dueAt, now + TICK / 2);
+    if (this.#processes.size === store.state.nodes.size) return;
+    for (const [id, { connection, recordedAt }] of this.#processes)
+      if (connection === null && recordedAt < now) this.#processes.delete(id);
   }
 
   /** A node is gone if its host is lost to us and to all its partners that report, and we have not just renewed its lease. */
@@ -176,7 +179,7 @@ export class Liveness {
   }
 
   #dueBy(time: number): void {
-    this.dueAt = Math.min(this.dueAt, Math.max(time, this.world.now() + TICK / 2));
+    this.dueAt = Math.min(this.dueAt, time);
   }
 
   #timeoutOf({ timeout }: Process): number {
@@ -187,8 +190,8 @@ export class Liveness {
     return process.heardAt + LATE * heartbeatInterval(this.#timeoutOf(process)) + TICK;
   }
 
-  #isLate(process: Process): boolean {
-    return process.connection === null || this.world.now() > this.#lateAt(process);
+  #isLate(process: Process, now = this.world.now()): boolean {
+    return process.connection === null || now > this.#lateAt(process);
   }
 
   #of(id: string): Process {
@@ -205,6 +208,7 @@ export class Liveness {
         probeAt: 0,
         probes: 0,
         isDead: false,
+        recordedAt: -Infinity,
       };
       this.#processes.set(id, process);
     }
