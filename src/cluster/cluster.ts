@@ -114,17 +114,17 @@ export class Cluster {
     const saved = this.#load();
     this.dataFiles = new DataFiles(
       {
-        ...deps,
         topology: () => this.topology,
         isControlled: () => this.isControlled,
         isStoreFailing: () => this.#plane.controller?.node.store.isFailing === true,
         isRestored: () => this.#restored,
+        ...deps,
       },
       saved?.durability ?? null,
     );
     this.#map = new ClusterMapWriter(native);
     const world = this.#world();
-    this.host = serverHost({ ...deps, dataFiles: this.dataFiles }, this.#hosted(world));
+    this.host = serverHost({ dataFiles: this.dataFiles, ...deps }, this.#hosted(world));
     this.#plane = this.#fatalOnFileError(
       () => new ControlPlane(world, this.#planeHost(world), this.#settings(), saved),
     );

@@ -17,8 +17,8 @@ export function dataPlane(deps: DataPlaneDependencies): DataPlane {
   const { native, world } = deps;
   const importing = () => deps.topology().view.table.importing;
   return {
-    ...deps.data,
     flushesForeignCopy: true,
+    ...deps.data,
     hasKeys: () => world.hasKeys(),
     deleteKeys: (slots) => {
       const withKeys = world.slotsWithKeys(slots).filter((slot) => !importing().has(slot));

@@ -61,11 +61,8 @@ export class ControllerLinks implements BusLinks {
   }
 
   accepted(peerIp: string, localIp: string, handle: unknown): Link {
-    return {
-      ...newLink({ node: null, inbound: true, createdAt: this.host.world.now(), peerIp }),
-      localIp,
-      handle,
-    };
+    const link = newLink({ node: null, inbound: true, createdAt: this.host.world.now(), peerIp });
+    return Object.assign(link, { localIp, handle });
   }
 
   linkUp(link: Link): void {

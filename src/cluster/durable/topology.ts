@@ -53,7 +53,6 @@ export interface ControllerHost
 export function controllerSettings(settings: TopologySettings): ControllerSettings {
   const { tcpPort, tlsPort, busPort } = settings;
   return {
-    ...settings,
     description: {
       ip: settings.ip || settings.boundIp,
       busPort,
@@ -67,6 +66,7 @@ export function controllerSettings(settings: TopologySettings): ControllerSettin
       pulse: pulseInterval(settings.nodeTimeout),
       ...(settings.machine && { machine: settings.machine }),
     },
+    ...settings,
   };
 }
 

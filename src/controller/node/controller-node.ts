@@ -99,7 +99,7 @@ export class ControllerNode implements HostedNode {
     this.#consensus = consensus;
     this.#hosts = hosts;
     this.#registration = registration;
-    this.#router = new Router(world, { ...parts, operations: this.operations, users: this.users }, end);
+    this.#router = new Router(world, { operations: this.operations, users: this.users, ...parts }, end);
     this.#replicaMigration = new ReplicaMigration(world, store, role, commands);
   }
 

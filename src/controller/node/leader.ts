@@ -135,7 +135,8 @@ export class Leader {
       this.#decidedAt = now;
       this.liveness.probe();
       const { patch } = this.#decideBatch();
-      this.#reviewAt = this.#leaderless.size > 0 ? now + TICK / 2 : Math.min(this.liveness.dueAt, now + REVIEW_INTERVAL);
+      this.#reviewAt =
+        this.#leaderless.size > 0 ? now + TICK / 2 : Math.min(this.liveness.dueAt, now + REVIEW_INTERVAL);
       if (patch !== null) raft.propose(patch);
     }
     this.#voters.update();

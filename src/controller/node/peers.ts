@@ -215,11 +215,12 @@ export class Peers {
     for (const route of this.#outbound.values()) if (route.askedAt !== null) route.askedAt = this.world.now();
   }
 
-  #route(key: string, destination: Destination): Route {
+  #route(key: string, { node, address }: Destination): Route {
     let route = this.#routes.get(key);
     if (route === undefined) {
       route = {
-        ...destination,
+        node,
+        address,
         connection: null,
         process: null,
         failures: 0,

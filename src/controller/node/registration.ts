@@ -60,7 +60,7 @@ export class Registration {
       last.result.leaving === leaving
     )
       return last.result;
-    this.#described = { from: description, result: { ...description, ip, file, leaving }, equals: null };
+    this.#described = { from: description, result: { file, leaving, ...description, ip }, equals: null };
     return this.#described.result;
   }
 
