@@ -152,7 +152,9 @@ export class Session {
       this.follow(null);
     }
     if (this.#isLost(this.leader)) this.follow(null);
-    if (store.raft.leader !== null) this.follow(nodeOfVoter(store.raft.leader));
+    const elected = store.raft.leader === null ? null : nodeOfVoter(store.raft.leader);
+    // Another voter must hear that we cannot reach the leader, before that takes us for failed.
+    if (elected !== null && (elected !== this.#unreachable || elected === store.id)) this.follow(elected);
     for (const [key, { at }] of this.#requests) if (now - at > 2 * RETRY) this.#requests.delete(key);
 
     const index = world.settings.description.durable ? 0 : store.state.index;
