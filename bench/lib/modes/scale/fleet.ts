@@ -10,7 +10,7 @@ import { ZONES, type Zone, zonesOf } from './zones.js';
 
 export const MOST_WITH_DEFAULT_TIMEOUTS = 500;
 export const nodeTimeoutMs = (nodes: number): number =>
-  nodes > MOST_WITH_DEFAULT_TIMEOUTS ? 240_000 : 15_000;
+  nodes > MOST_WITH_DEFAULT_TIMEOUTS ? 60_000 : 15_000;
 export const MOST_SERVERS_PER_PROCESS = 200;
 /**
  * The voters are chosen from the first nodes of each zone, and these get a process each. Node accepts one connection per
