@@ -48,6 +48,8 @@ const BUS_CLOCK_START = 2 ** 40;
 const SAVE_ERROR_PERIOD = 30_000;
 /** Of the slots that are deleted together, this many get a log line of their own. Clients wait meanwhile. */
 const MAX_SLOT_LINES = 3;
+/** The time that the core gets to redirect a migration's writers, in ms. A timer of 1 ms may fire at once. */
+const REDIRECT_TIME = 2;
 /** Replicas of earlier versions do not know CLUSTER FAILOVER … REPLICAID. */
 const FIRST_VERSION_TO_HAND_OVER = 0x090000;
 
@@ -94,6 +96,8 @@ export class Cluster {
   /** Changes of the replication role that the bus has made during the load at start-up. */
   readonly #deferred: (() => void)[] = [];
   #mapChanged = false;
+  /** See #afterLinkEvent(). */
+  #isRedirecting = false;
   /** Whether the core was last told to refuse reads in spite of cluster-allow-reads-when-down. */
   #withholdsReads = false;
   #wallOffset = 0;
@@ -128,7 +132,7 @@ export class Cluster {
     this.#plane = this.#fatalOnFileError(
       () => new ControlPlane(world, this.#planeHost(world), this.#settings(), saved),
     );
-    this.#sockets = new BusSockets(this.#plane, () => this.#settleSoon(), deps.tls, deps.boundary, {
+    this.#sockets = new BusSockets(this.#plane, () => this.#afterLinkEvent(), deps.tls, deps.boundary, {
       keys: () => configuredKeys(config),
       warn: (text) => log.warning(text),
     });
@@ -385,6 +389,7 @@ export class Cluster {
   }
 
   #applyChanges(): void {
+    this.#isRedirecting = false;
     this.#plane.settle();
     if (this.#withholdsReads !== this.#mayLackKeys) this.#pushReadsWhenDown();
     this.replies.invalidate(this.topology.slotsVersion);
@@ -423,6 +428,23 @@ export class Cluster {
   /** A replication link has come up or ended, or a replica has presented its copy. */
   replicasChanged(): void {
     if (this.isControlled) this.#settleSoon();
+  }
+
+  /**
+   * When the claim of a migration's target arrives, redirects the paused writers first, and saves nodes.conf afterwards. That is safe
+   * because the file already lists the slots as doubtful, and the core deletes no moved keys until the job has ended, after the save.
+   * Any other event ends the delay.
+   */
+  #afterLinkEvent(): void {
+    if (this.#isRedirecting || !this.migrations.hasHandedOver || !this.topology.isPrimary) {
+      this.#settleSoon();
+      return;
+    }
+    const { boundary } = this.#deps;
+    this.#isRedirecting = true;
+    this.replies.invalidate(this.topology.slotsVersion);
+    boundary.run('a cluster state change', 'stop', () => this.#writeMap());
+    setTimeout(boundary.wrap('the cluster bus', 'continue', this.host.settleSoon), REDIRECT_TIME).unref();
   }
 
   #settleSoon(): void {

@@ -104,7 +104,9 @@ bool Background::between_turns() {
   // A failover waits for the replica to reach the primary's offset, so the slot sweeper must not advance that
   // offset by deleting keys.
   const bool failing_over = core_.pauses.scope_of(PauseReason::kFailover) != PauseScope::kNone;
-  if (!failing_over && parts_.sweeper.run()) more = true;
+  // A handover ends when nodes.conf has the new owner. Until then a restart may take the slots back, and
+  // needs their keys.
+  if (!failing_over && !parts_.exports.any_handover() && parts_.sweeper.run()) more = true;
   if (parts_.exports.run()) more = true;
   if (snapshot_upkeep_.run(clients_us)) more = true;
   slices_ended_cpu_us_ = snapshot_upkeep_.unfinished() || !parts_.sliced.is_idle() ? thread_cpu_us() : 0;

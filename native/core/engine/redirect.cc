@@ -173,7 +173,8 @@ void apply_cluster_state(Core& core, Waits& waits, SlotSweeper& sweeper, Cluster
     // Compares owners by endpoint, because node indexes differ between states.
     const auto owner = [](const ClusterMap::State& s, size_t slot) {
       const int node = s.owners[slot];
-      return node == ClusterMap::kNobody ? std::string() : s.nodes[static_cast<size_t>(node)].plain;
+      return node == ClusterMap::kNobody ? std::string_view()
+                                         : std::string_view(s.nodes[static_cast<size_t>(node)].plain);
     };
     for (size_t slot = 0; slot < kSlotCount; slot++) {
       if (owner(core.cluster.state(), slot) != owner(state, slot))

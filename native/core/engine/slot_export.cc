@@ -46,6 +46,7 @@ struct SlotExports::Job {
   uint64_t id;     // of the client
   Client* client;  // nullptr: it is gone
   std::bitset<kSlotCount> slots;
+  int any_slot = 0;  // one of `slots`, which all move together
   std::string mark;
   // The snapshot and the walk exist until the whole snapshot has been given to the client.
   std::unique_ptr<ExportSnapshot> snapshot;
@@ -73,9 +74,10 @@ struct SlotExports::Job {
   uint64_t applied = 0;           // the target has applied everything up to here
   bool answers_probes = false;    // the target answers probes, so it runs Kvasir
 
-  bool gate = false;     // writes are postponed
-  bool closing = false;  // held to drain the backlog for the write pause
-  bool closed = false;   // held until end()
+  bool gate = false;        // writes are postponed
+  bool closing = false;     // held to drain the backlog for the write pause
+  bool closed = false;      // held until end()
+  bool redirected = false;  // the slots have left, and the postponed writes were retried
   bool awaiting_drain = false;
   int64_t limit = 0;  // the `limit` argument of await_low()
   // The target's last observed progress, and when it last advanced.
@@ -182,6 +184,7 @@ int SlotExports::begin(Client* client, const std::vector<int>& slots, std::strin
   job->mark = std::move(mark);
   for (const int slot : slots) {
     job->slots.set(static_cast<size_t>(slot));
+    job->any_slot = slot;
     job->keys += core_.keyspace.keys_in_slot(slot);
   }
   job->began_us = mono_us();
@@ -444,6 +447,11 @@ bool SlotExports::run() {
   // Closing a client removes its job from jobs_, so failed clients are closed after the iteration.
   std::vector<Client*> failed;
   for (const auto& job : jobs_) {
+    // Admission redirects a request before it tests the gate, so the writers need not wait for end().
+    if (job->closed && !job->redirected && !core_.cluster.in_shard(job->any_slot)) {
+      job->redirected = true;
+      opened_ = true;
+    }
     if (job->client == nullptr) continue;
     const uint64_t now = mono_us();
     if (step(*job, now + each)) more = true;

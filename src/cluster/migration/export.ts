@@ -323,19 +323,23 @@ export class ExportJob extends Job {
 
   // ------------------------------------------------------------------ completion
 
+  /** The target's shard has taken the slots. The job succeeds at the next ownershipChanged(), when that is on disk. */
+  get isHandedOver(): boolean {
+    if (this.state !== 'failover-granted') return false;
+    const { world, target } = this;
+    const [owner, ...others] = ownersOf(this.ranges, world);
+    return (
+      others.length === 0 && typeof owner === 'string' && (owner === target || world.sameShard(owner, target))
+    );
+  }
+
   /** Called after any change of slot ownership. */
   ownershipChanged(): void {
     const { world } = this;
     if (!this.inProgress) return;
     const owners = ownersOf(this.ranges, world);
     if (owners.size === 1 && owners.has(world.myId) && world.primary) return;
-    const [owner] = owners;
-    const done =
-      this.state === 'failover-granted' &&
-      owners.size === 1 &&
-      typeof owner === 'string' &&
-      (owner === this.target || world.sameShard(owner, this.target));
-    if (done) {
+    if (this.isHandedOver) {
       world.log('notice', `Slot migration ${this.description} slots are now owned by target node.`);
       this.#end('success', '');
       return;
@@ -374,9 +378,10 @@ export class ExportJob extends Job {
   }
 
   finish(state: EndState, message: string): void {
-    if (this.#mayLoseSlots) this.#pendingEnd ??= { state, message };
+    const { isHandedOver } = this;
+    if (isHandedOver || this.#mayLoseSlots) this.#pendingEnd ??= { state, message };
     else this.#end(state, message);
-    this.sendAbort(state, message);
+    if (!isHandedOver) this.sendAbort(state, message);
   }
 
   #end(state: EndState, message: string): void {

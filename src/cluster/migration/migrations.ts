@@ -58,6 +58,11 @@ export class Migrations {
     return this.#jobs.some((job) => job instanceof ExportJob && job.inProgress);
   }
 
+  /** See ExportJob.isHandedOver. */
+  get hasHandedOver(): boolean {
+    return this.#jobs.some((job) => job instanceof ExportJob && job.isHandedOver);
+  }
+
   get importing(): boolean {
     return this.#jobs.some((job) => job instanceof ImportJob && !job.ended);
   }

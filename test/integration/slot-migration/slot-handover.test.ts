@@ -2,6 +2,8 @@
  * Atomic slot migrations that the target refuses, or that are interrupted after the source has allowed the
  * target to take the slots (the grant).
  */
+import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { type Member, nodesOf, startCluster } from '../../support/cluster.js';
 import { infoField, linked, until } from '../../support/replication.js';
@@ -86,6 +88,25 @@ describe('after the grant', () => {
       );
     },
   );
+
+  test('the source deletes no key before nodes.conf has the new owner', async () => {
+    const [source, target] = await start(2);
+    const { client, server } = source;
+    await client.send('CONFIG', 'SET', 'appendonly', 'yes', 'appendfsync', 'always');
+    await server.logged(/Background AOF rewrite finished successfully/);
+    await client.send('SET', 'b', 'logged');
+    await grant(source, target);
+    const [, dir] = (await client.send('CONFIG', 'GET', 'dir')) as [string, string];
+    rmSync(join(dir, 'nodes.conf'));
+    mkdirSync(join(dir, 'nodes.conf'));
+    await holdTakeover(target, 0);
+    await server.logged(/can't update cluster config file/);
+    const folder = join(dir, 'appendonlydir');
+    const increments = readdirSync(folder).filter((name) => name.endsWith('.incr.aof'));
+    const aof = increments.map((name) => readFileSync(join(folder, name), 'latin1')).join('');
+    expect(aof).toContain('logged');
+    expect(aof).not.toMatch(/DEL|UNLINK/);
+  });
 
   test('a cancellation keeps writers waiting until the target has answered', async () => {
     const [source, target] = await start(2);

@@ -259,6 +259,21 @@ describe('atomic slot migration', () => {
     ]);
   });
 
+  test('succeeds if the connection closes between the claim and its save', () => {
+    target.migrations.debug.preventFailover = true;
+    begin('3', '4');
+    source.snapshotSent();
+    source.drained();
+    mockCluster.owners.set(3, B);
+    expect(source.migrations.hasHandedOver).toBe(false);
+    mockCluster.owners.set(4, B);
+    source.migrations.clientGone(1);
+    expect(source.migrations.hasHandedOver).toBe(true);
+    expect(source.done).not.toContain('open');
+    source.migrations.ownershipChanged();
+    expect(source.newest.state).toBe('success');
+  });
+
   describe("the target's shard", () => {
     const link = (ackOffset: number, online = true, name = C) => ({ id: name, online, ackOffset });
 
