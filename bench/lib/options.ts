@@ -31,6 +31,7 @@ Compares Kvasir with Valkey: the server on one core, the load on another, altern
   --threads          measure the main thread's busy time with and without I/O threads instead
   --migration        measure slot migration under load instead
   --tries N          migrations per write rate (20)
+  --rebalance        measure valkey-cli --cluster rebalance on 20 nodes instead
   --cluster          measure cluster mode instead
   --peers            measure elections for one real node among 1,999 mock peers instead
   --scale            measure durable clusters of 100, 500 and --nodes embedded servers instead; --only picks sizes
@@ -58,6 +59,7 @@ const MODES = [
   'features',
   'threads',
   'migration',
+  'rebalance',
   'cluster',
   'peers',
   'scale',
@@ -109,6 +111,7 @@ const FLAGS = {
   features: { type: 'boolean', default: false },
   threads: { type: 'boolean', default: false },
   migration: { type: 'boolean', default: false },
+  rebalance: { type: 'boolean', default: false },
   cluster: { type: 'boolean', default: false },
   peers: { type: 'boolean', default: false },
   scale: { type: 'boolean', default: false },

@@ -15,6 +15,7 @@ import { groupBench } from './group/main.js';
 import { jsonBench } from './json.js';
 import { memoryBench } from './memory.js';
 import { migrationBench } from './migration/main.js';
+import { rebalanceBench } from './migration/rebalance.js';
 import { redisLoadBench } from './redis-load.js';
 import { durableScaleBench } from './scale/durable-cluster.js';
 import { peersBench } from './scale/peers.js';
@@ -38,6 +39,7 @@ export const MODES: Readonly<Record<ModeName, Mode>> = {
     run: migrationBench,
     seconds: (s) => 100 + s.rounds * 130 + s.tries * 55 + Math.min(s.tries, 5) * 60,
   },
+  rebalance: { run: rebalanceBench, seconds: (s) => 20 + s.rounds * 10 },
   cluster: {
     run: (s) => clusterBench(s, requireBenchmark(s)),
     seconds: (s) => 50 + s.rounds * 34 * wholeSeconds(s.seconds),
