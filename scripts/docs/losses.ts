@@ -16,16 +16,21 @@ const MARGIN = 1.05;
 const ROWS_PER_TABLE = 12;
 /** Columns of costs in the form "Kvasir / Valkey". */
 const PAIRED_COSTS = /^(CPU µs\/req|First reply, ms|CPU time, ms|Resident when idle, MiB)$/;
+/** Titles of columns in which more is better, and in which less is. Others are not compared between rows. */
+const RATE = /\/s\b/;
+const COST = /\bms\b|µs|, s$|^B\/|^lost$/;
+const PEER = /^(Valkey|Redis|etcd|hnswlib|faiss)\b/;
 
 const INTRODUCTION = `# Where Kvasir loses
 
 <!-- Generated from the benchmark results by \`npm run docs\`. -->
 
-This page lists the results that are marked as losses. It adds those where Kvasir's CPU time, start-up, features, large clusters or test kit are over ${Math.round((MARGIN - 1) * 100)}% behind a peer.
+This page lists the results that are marked as losses. It adds those where Kvasir's CPU time, start-up, features, groups, vector search, large clusters or test kit are over ${Math.round((MARGIN - 1) * 100)}% behind a peer.
+Backups have no peer, so each of their rows is compared with the run of Kvasir that it names.
 Each heading links to the command and the hardware. [Benchmarks](../benchmarks.md#where-kvasir-loses) gives the causes, and covers resident memory.
 
 K, V and R stand for Kvasir, Valkey and Redis. Figures that are separated by slashes come in that order, and a ratio divides Kvasir by its peer.
-Higher is better for requests a second (req/s), and lower for the rest. Rounds scatter by 20% or more, so a ratio near 1 may be a tie.
+Higher is better for rates, such as requests a second (req/s), and lower for the rest. Rounds scatter by 20% or more, so a ratio near 1 may be a tie.
 `;
 
 const labelOf = (row: Row): string => Object.values(row)[0]!;
@@ -71,6 +76,59 @@ function lossesInRow(row: Row): string[] {
     );
 }
 
+/** Returns one loss that names every peer that is ahead, or none. Only the first figure of a cell counts. */
+function lossAgainst(measure: string, ours: string, peers: [name: string, cell: string][]): string[] {
+  const figure = (cell: string) => cell.split(' ')[0];
+  const ahead = peers
+    .filter(([, theirs]) => (RATE.test(measure) ? exceeds(theirs, ours) : exceeds(ours, theirs)))
+    .map(([name, theirs]) => `${figure(theirs)} (${name})`);
+  return ahead.length > 0 ? [`${measure}: ${figure(ours)} against ${ahead.join(' and ')}`] : [];
+}
+
+/** For tables with a column for each server and no ratio. The title of the first column is the measure. */
+function lossesBetweenColumns(row: Row): string[] {
+  const columns = Object.keys(row);
+  if (row.Kvasir === undefined || columns.some((column) => /÷|^ratio/.test(column))) return [];
+  const peers = Object.entries(row).filter(([column]) => PEER.test(column));
+  return lossAgainst(labelOf(row).includes('number of') ? 'Count' : columns[0]!, row.Kvasir, peers);
+}
+
+/** Splits a label such as "crash: Valkey". Quantized vectors are a scenario of their own. */
+function parseLabel(row: Row): { scenario: string; server: string } {
+  const parts = labelOf(row).split(': ');
+  const server = parts.pop()!;
+  if (server.endsWith(' Q8')) parts.push('Q8');
+  return { scenario: parts.join(': '), server };
+}
+
+/** For tables with a row for each server. */
+function lossesBetweenRows(row: Row, { rows }: Table): string[] {
+  const ours = parseLabel(row);
+  if (!ours.server.startsWith('Kvasir')) return [];
+  const peers = rows
+    .map((cells) => ({ cells, ...parseLabel(cells) }))
+    .filter(({ scenario, server }) => scenario === ours.scenario && PEER.test(server));
+  return Object.entries(row).flatMap(([column, cell]) => {
+    if (!RATE.test(column) && !COST.test(column)) return [];
+    const theirs = peers.map(({ server, cells }): [string, string] => [server, cells[column]!]);
+    return lossAgainst(column, cell, theirs);
+  });
+}
+
+/** For tables that compare a cost with that of another run of Kvasir. */
+function lossesToReference({ measured, reference, ratio }: Row): string[] {
+  return exceeds(measured, reference) ? [`${measured} against ${reference}; ratio: ${ratio}`] : [];
+}
+
+function resultLosses(row: Row, table: Table): string[] {
+  return [
+    ...lossesInRow(row),
+    ...lossesBetweenColumns(row),
+    ...lossesBetweenRows(row, table),
+    ...lossesToReference(row),
+  ];
+}
+
 /** The table of features has a row for each server. The first figure of a cell is the one with the feature on. */
 function featureLosses(row: Row, { rows }: Table): string[] {
   const peer = rows.find(({ Feature, Server }) => Feature === row.Feature && Server === 'Valkey');
@@ -110,7 +168,7 @@ export function lossesPage(): string {
   return [
     INTRODUCTION,
     ...[...new Set(['latest.md', ...results.sort()])].flatMap((name) =>
-      sections(`bench/results/${name}`, lossesInRow),
+      sections(`bench/results/${name}`, resultLosses),
     ),
     ...sections('docs/benchmarks.md', featureLosses, 'Features, switched on in both servers'),
     ...sections('docs/testing.md', testKitLosses, 'The test kit'),
