@@ -21,7 +21,10 @@ export function union(some: Slots, others: Slots): SlotRange[] {
 export function subtract(from: Slots, removed: Slots): SlotRange[] {
   const left: SlotRange[] = [];
   let next = 0;
-  for (let [first, last] of from) {
+  // Without destructuring, which runs the iterator protocol until V8 has optimized the function.
+  for (const range of from) {
+    let first = range[0];
+    const last = range[1];
     while (next < removed.length && removed[next]![1] < first) next++;
     for (let i = next; i < removed.length && removed[i]![0] <= last; i++) {
       if (removed[i]![0] > first) left.push([first, removed[i]![0] - 1]);
@@ -57,6 +60,6 @@ export function slotsIn(ranges: readonly SlotRange[]): number[] {
 
 export function countOf(ranges: readonly SlotRange[]): number {
   let count = 0;
-  for (const [first, last] of ranges) count += last - first + 1;
+  for (const range of ranges) count += range[1] - range[0] + 1;
   return count;
 }

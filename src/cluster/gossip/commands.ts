@@ -162,8 +162,6 @@ export class Commands {
       }
     }
     context.unsyncedSlots.add(slot);
-    // Tools tell every primary of every slot. Only a change of our own shard is saved at once (shard-changes.ts).
-    context.changed('owner');
     return null;
   }
 
@@ -177,7 +175,8 @@ export class Commands {
     if (world.keysInSlot(slot) === 0) table.migrating.delete(slot);
     const ours = context.myPrimary;
     const wasOurs = ours !== null && table.owner(slot) === ours;
-    context.setOwner(slot, node);
+    // Tools tell every primary of every slot, and the new owner's claim usually arrives first.
+    if (wasOurs || table.owner(slot) !== node || table.isUnclaimed(slot)) context.setOwner(slot, node);
     if (wasOurs && ours.slots.count === 0) {
       if (parts.roles.mayLeaveEmptyShard) {
         context.notice(

@@ -48,6 +48,8 @@ const WORK = {
   /** A node's role, or its PFAIL or FAIL flag. */
   status: ['saveLater', 'state'],
   owner: ['saveLater', 'state', 'slots'],
+  /** A new owner that changes neither the voters nor the coverage, so the state need not be evaluated. */
+  move: ['saveLater', 'slots'],
   /** A node's epoch, or which of its slots it claims. */
   claim: ['saveLater'],
 } as const satisfies Record<string, readonly (keyof PendingWork)[]>;
@@ -227,9 +229,12 @@ export class BusContext implements ClusterView {
 
   /** The range is inclusive. */
   setOwners(first: number, last: number, node: ClusterNode | null): void {
-    this.table.setOwners(first, last, node);
+    const { table } = this;
+    const former = table.endOfRun(first, last) === last ? table.owner(first) : null;
+    const hadSlots = servesSlots(node);
+    table.setOwners(first, last, node);
     this.slots.ownerChanged(first, last);
-    this.changed('owner');
+    this.changed(hadSlots && servesSlots(former) ? 'move' : 'owner');
   }
 
   /** Lists slots as a node's although it has not claimed them. */
@@ -248,6 +253,10 @@ export class BusContext implements ClusterView {
     this.notice(`New configEpoch set to ${myself.configEpoch}`);
     return true;
   }
+}
+
+function servesSlots(node: ClusterNode | null): boolean {
+  return node !== null && node.slots.count > 0 && !node.failed;
 }
 
 export function noPendingWork(): PendingWork {

@@ -171,10 +171,18 @@ export function writeBits(target: Uint8Array, at: number, slots: Slots, bit: 0 |
   }
 }
 
+/** A claim is compared with the table several times in a row. */
+let lastParsed: { readonly text: string; readonly ranges: Slots } = { text: '', ranges: [] };
+
 /** The maximal ranges of a bitmap, ascending. */
-export function rangesOf(bitmap: Uint8Array): SlotRange[] {
-  // Most bytes are 0x00 or 0xff, and a regular expression skips them in native code.
+export function rangesOf(bitmap: Uint8Array): Slots {
   const text = Buffer.from(bitmap.buffer, bitmap.byteOffset, bitmap.length).toString('latin1');
+  if (text !== lastParsed.text) lastParsed = { text, ranges: parseBitmap(text) };
+  return lastParsed.ranges;
+}
+
+/** Most bytes are 0x00 or 0xff, and a regular expression skips them in native code. */
+function parseBitmap(text: string): Slots {
   const found: SlotRange[] = [];
   let first = -1;
   for (let at = 0; at < text.length; at++) {

@@ -123,6 +123,23 @@ test('a large cluster spreads out its FAIL messages, and omits those that anothe
   expect(sent()).toBe(3);
 });
 
+test('a slot that moves between other shards changes the state if it changes the voters or the coverage', () => {
+  const harness = Harness.up('a', CLUSTER);
+  const { bus } = harness;
+  const assign = (slot: number, name: string) => {
+    bus.commands.setSlot(slot, { action: 'node', id: id(name) }, false);
+    bus.settle();
+    return [bus.view.size, bus.up];
+  };
+  bus.table.setOwners(5003, 10000, harness.node('c'));
+  expect(assign(5001, 'c')).toEqual([3, true]);
+  expect(assign(5002, 'c')).toEqual([2, true]);
+  expect(assign(5002, 'b')).toEqual([3, true]);
+  bus.commands.delSlots([6000]);
+  expect(assign(5001, 'b')).toEqual([3, false]);
+  expect(assign(6000, 'b')).toEqual([3, true]);
+});
+
 test('SETSLOT is saved at once only if it concerns our shard', () => {
   const harness = Harness.up('a', CLUSTER);
   const assign = (slot: number) => {

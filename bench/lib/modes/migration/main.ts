@@ -188,7 +188,7 @@ export async function migrationBench(settings: {
   const text = [
     `# ${MOVING_SLOTS} slots move while they are written to`,
     '',
-    `${provenance(`--migration --rounds ${rounds} --tries ${tries}`)}; the source on core ${cores[0]}, the target and the writers on core ${cores[1]}. ` +
+    `${provenance(`--migration${only.length > 0 ? ` --only ${only.join()}` : ''} --rounds ${rounds} --tries ${tries}`)}; the source on core ${cores[0]}, the target and the writers on core ${cores[1]}. ` +
       `Medians (range) of tries that alternate between the servers. Writers: ${CONNECTIONS} connections, SET to keys of these slots.`,
     '',
     markdownTable(summary),
