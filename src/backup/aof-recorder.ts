@@ -9,7 +9,6 @@ import type { Recorder, RecorderContext } from './recorder.js';
 /** A new chain starts when the log has grown by this factor and this size, which bounds the time of a restore. */
 const MAX_GROWTH = 4;
 const MIN_GROWTH_BYTES = 256 << 20;
-const MAX_SPANS = 200;
 const MAX_UNCOMMITTED = 100;
 
 export class AofRecorder implements Recorder {
@@ -62,9 +61,11 @@ export class AofRecorder implements Recorder {
     const [chain, successor] = this.#chains;
     if (chain === undefined) return true;
     if (successor !== undefined || chain.publications === 0 || chain.failures > 0) return false;
-    const { initialBytes, addedBytes, spans } = chain.size;
+    const { initialBytes, addedBytes } = chain.size;
     const isOld = monotonicMs() - chain.startedAt >= this.#context.config.int('backup-base-interval') * 1000;
-    return isOld || spans > MAX_SPANS || addedBytes > Math.max(MIN_GROWTH_BYTES, MAX_GROWTH * initialBytes);
+    return (
+      isOld || chain.hasTooManySpans || addedBytes > Math.max(MIN_GROWTH_BYTES, MAX_GROWTH * initialBytes)
+    );
   }
 
   #startChain(): void {

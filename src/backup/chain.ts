@@ -10,6 +10,8 @@ import type { Uploader } from './upload/uploader.js';
 
 const LONGEST_RETRY_DELAY_MS = 10_000;
 const SLOW_UPLOAD_MS = 2000;
+const FEW_SPANS = 200;
+const MAX_SPAN_BYTES = 2 << 20;
 
 /** A time in which the node has had the same claim. */
 export interface Tenure {
@@ -30,6 +32,8 @@ export class Chain {
   #files: Extent[] = [];
   #baseLength = 0;
   readonly #spans: Span[] = [];
+  /** The spans that can no longer change and that the upload thread has, their size as JSON, and its sum over all uploads. */
+  readonly #settled = { count: 0, bytes: 0, uploadedBytes: 0 };
   #first: { time: number; offset: number } | null = null;
   #hasNews = false;
   #publishing: Promise<Result> | null = null;
@@ -82,10 +86,16 @@ export class Chain {
     for (const peer of peers) this.#peers.add(peer);
   }
 
-  get size(): { initialBytes: number; addedBytes: number; spans: number } {
+  get size(): { initialBytes: number; addedBytes: number } {
     const first = this.#first?.offset ?? 0;
     const addedBytes = (this.#spans.at(-1)?.end ?? first) - first;
-    return { initialBytes: this.#baseLength + first, addedBytes, spans: this.#spans.length };
+    return { initialBytes: this.#baseLength + first, addedBytes };
+  }
+
+  /** Every manifest repeats all spans. A new chain is worth its base once that has cost as many bytes. */
+  get hasTooManySpans(): boolean {
+    const { count, bytes, uploadedBytes } = this.#settled;
+    return count >= FEW_SPANS && (uploadedBytes > this.size.initialBytes || bytes > MAX_SPAN_BYTES);
   }
 
   get isClosed(): boolean {
@@ -124,10 +134,16 @@ export class Chain {
       .filter(({ length }) => length > 0);
     this.#hasNews = false;
     this.#attemptedAt = monotonicMs();
+    const settled = this.#settled;
+    const keptSpans = settled.count;
+    const spans = this.#spans.slice(keptSpans);
+    for (const span of spans.slice(0, -1)) settled.bytes += JSON.stringify(span).length;
+    settled.count = this.#spans.length - 1;
     this.#publishing = this.uploader.send({
       type: 'publish',
       header: this.header,
-      coverage: { spans: this.#spans, peers: [...this.#peers], settings },
+      coverage: { spans, peers: [...this.#peers], settings },
+      keptSpans,
       extents,
       firstOffset: this.#first!.offset,
       closed: this.#closed,
@@ -137,6 +153,7 @@ export class Chain {
     if (result.kind === 'done') {
       this.failures = 0;
       this.publications++;
+      settled.uploadedBytes += settled.bytes;
       this.publishedTo = to;
       this.#release(({ stream, offset, length }) => stream === 'base' || offset + length <= end);
     } else {

@@ -26,6 +26,11 @@ export class DialectEvidence {
     if (status !== 'more') this.#selectsOfEarlierFiles += selects;
   }
 
+  /** The next file begins with a SELECT that its writer did not log. */
+  discountSelect(): void {
+    this.#selectsOfEarlierFiles--;
+  }
+
   get guessed(): boolean {
     return this.#selectsBeforeGuess >= 0;
   }

@@ -20,7 +20,15 @@ export type AofLoaded = 'ok' | 'truncated' | 'empty' | 'missing' | 'failed';
 /** The end offset of a file's RDB part, or null if it failed to load. */
 export type RdbPart = number | null;
 
+/**
+ * Supplies the last increment while it is loaded, from its start at each call. Each step replaces the file's contents by an added
+ * SELECT and the next whole commands and transactions.
+ */
+export type AofSections = () => AsyncIterator<void>;
+
 export interface AofLoadDependencies {
+  /** Only for loadAof(). */
+  readonly sections?: AofSections | undefined;
   readonly files: AofFiles;
   readonly log: Log;
   readonly native: NativeServer;
@@ -38,7 +46,7 @@ export interface AofLoadDependencies {
 /** How long commands are replayed before clients are served again, in microseconds. */
 const SLICE_US = 2000;
 
-/** A loading step waits for the next event loop iteration (undefined), or for the RDB part. */
+/** A loading step waits for the next event loop iteration (undefined), for the RDB part, or for a section (null: there is no more). */
 type Wait = undefined | Promise<RdbPart>;
 type Steps<T> = Generator<Wait, T, RdbPart | undefined>;
 
@@ -92,7 +100,7 @@ function* loadAll(manifest: Manifest, deps: AofLoadDependencies, now: boolean): 
     sizes.push(bytes);
   }
   const size = sizes.reduce((sum, bytes) => sum + bytes);
-  if (size === 0) return nothing('empty');
+  if (size === 0 && deps.sections === undefined) return nothing('empty');
   const baseSize = manifest.base === null ? 0 : sizes[0]!;
   const lastWithContents = sizes.findLastIndex((bytes) => bytes > 0);
   const read = (pass: Pass) => loadFiles(list, lastWithContents, deps, pass);
@@ -132,7 +140,8 @@ function* loadFiles(
     // disk. A base that has increments after it is always complete.
     const last = file.type === 'b' ? list.length === 1 : i >= lastWithContents;
     const began = performance.now();
-    outcome = yield* loadFile(file, deps, pass, last);
+    const sections = i === list.length - 1 ? deps.sections?.() : undefined;
+    outcome = yield* sections ? loadSections(file, sections, deps, pass) : loadFile(file, deps, pass, last);
     if (outcome === 'ok' || outcome === 'truncated') {
       const kind = file.type === 'b' ? 'base' : 'incr';
       deps.log.notice(`DB loaded from ${kind} file ${file.name}: ${seconds(began)} seconds`);
@@ -142,6 +151,19 @@ function* loadFiles(
     if (outcome === 'missing' || outcome === 'failed') return 'failed';
   }
   return outcome;
+}
+
+function* loadSections(
+  file: AofFile,
+  sections: AsyncIterator<void>,
+  deps: AofLoadDependencies,
+  pass: Pass,
+): Steps<AofLoaded> {
+  while ((yield sections.next().then(({ done }) => (done ? null : 0))) !== null) {
+    pass.evidence.discountSelect();
+    if ((yield* loadFile(file, deps, pass, false)) !== 'ok') return 'failed';
+  }
+  return 'ok';
 }
 
 function* loadFile(file: AofFile, deps: AofLoadDependencies, pass: Pass, last: boolean): Steps<AofLoaded> {

@@ -18,6 +18,7 @@ import { AofFatal, AofInaccessible } from './aof-files.js';
 import {
   type AofLoadDependencies,
   type AofLoadResult,
+  type AofSections,
   loadAof,
   loadAofNow,
   type RdbPart,
@@ -170,10 +171,10 @@ export class AppendOnlyFile {
 
   /**
    * With `appendonly yes`, locks and loads the files and opens the last one for writing. If there are none, `loadRdb` loads
-   * the RDB file, whose data become the first base. With `readOnly`, the AOF stays off after the load.
+   * the RDB file, whose data become the first base. With `sections`, the AOF stays off after the load.
    * @throws ServerError, after logging why.
    */
-  async start(loadRdb: (() => Promise<void>) | null = null, { readOnly = false } = {}): Promise<void> {
+  async start(loadRdb: (() => Promise<void>) | null = null, sections?: AofSections): Promise<void> {
     const { config, log, rewriteNow } = this.#deps;
     const store = this.#store;
     const enabled = config.bool('appendonly');
@@ -190,7 +191,7 @@ export class AppendOnlyFile {
     const began = performance.now();
     store.upgrade();
     store.recoverManifest();
-    const loaded = await loadAof(store.manifest, this.#loadDependencies(true));
+    const loaded = await loadAof(store.manifest, { ...this.#loadDependencies(true), sections });
     // If the server closed during the load, the lock is released and another server may own the files.
     if (this.#closed) return;
     if (loaded.outcome === 'failed') throw new AofFatal();
@@ -207,7 +208,7 @@ export class AppendOnlyFile {
     } else if (hasData(rdb)) {
       this.#warnOfIgnoredRdb();
     }
-    if (readOnly) return;
+    if (sections !== undefined) return;
     const format = this.#baseFormat();
     store.openAtStart(format, (path) => rewriteNow(path, format));
     this.#state = { ...this.#state, mode: 'on' };

@@ -26,6 +26,7 @@ import type { ServerContext } from '../handlers/context.js';
 import type { NativeServer } from '../native/addon.js';
 import { dispatchEvent, type EventHandlers, type NativeEvent } from '../native/events.js';
 import { AppendOnlyFile } from '../persistence/aof.js';
+import type { AofSections } from '../persistence/aof-load.js';
 import { Rdb } from '../persistence/rdb.js';
 import type { SlotsInFiles } from '../persistence/slots-in-files.js';
 import { SnapshotJobs } from '../persistence/snapshot-jobs.js';
@@ -52,8 +53,8 @@ export interface StartOptions {
   readonly ephemeralPort?: boolean;
   /** Start empty without looking for data files. */
   readonly skipLoad?: boolean;
-  /** Load the AOF, but neither sync nor continue it. For a temporary server. */
-  readonly readOnlyAof?: boolean;
+  /** Load the AOF with this as its last increment, but neither sync nor continue it. For a temporary server. */
+  readonly aofSections?: AofSections | undefined;
 }
 
 export class Server implements ServerContext {
@@ -210,7 +211,7 @@ export class Server implements ServerContext {
   async #listenAndLoad({
     ephemeralPort = false,
     skipLoad = false,
-    readOnlyAof = false,
+    aofSections,
   }: StartOptions): Promise<void> {
     const { config, log } = this;
     if (config.str('failover-group') !== '') await this.#createGroup(ephemeralPort);
@@ -237,7 +238,7 @@ export class Server implements ServerContext {
     config.logNotApplicable();
     log.notice('Server initialized');
     if (bus === null) disownData(config, this.native, log);
-    if (!skipLoad) await this.#load(readOnlyAof);
+    if (!skipLoad) await this.#load(aofSections);
     if (this.ended) return;
     bus?.loaded();
     // Delete the keys that expired while the server was down, before the first client can turn active expiry off.
@@ -254,7 +255,7 @@ export class Server implements ServerContext {
     }
   }
 
-  async #load(readOnlyAof: boolean): Promise<void> {
+  async #load(aofSections: AofSections | undefined): Promise<void> {
     const loadRdb = async () => {
       this.cluster?.configureReplica();
       this.replication.restoring();
@@ -263,7 +264,7 @@ export class Server implements ServerContext {
     };
     if (!this.config.bool('appendonly')) await loadRdb();
     // A node that ignored its RDB file would count as empty, and the group's first sync would overwrite the file.
-    await this.aof.start(this.group === null ? null : loadRdb, { readOnly: readOnlyAof });
+    await this.aof.start(this.group === null ? null : loadRdb, aofSections);
   }
 
   /** Ends the server as a crash would: nothing is saved, and no pending reply or cluster vote is sent. */

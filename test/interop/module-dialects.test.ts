@@ -5,11 +5,13 @@
 import { appendFileSync, cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { backedUp, TestStore } from '../support/backup.js';
 import type { RunningKvasir } from '../support/kvasir.js';
 import { forwarded, run, type ServerKind, startFollowing, startServer } from '../support/moving.js';
 import { findRedisServer } from '../support/redis.js';
 import { linked } from '../support/replication.js';
 import { encodeCommand, type RespClient } from '../support/resp-client.js';
+import { temporaryDirectory } from '../support/tool-process.js';
 import { findValkeyServer } from '../support/valkey.js';
 
 const DEADLINE = 99999999999999;
@@ -222,6 +224,21 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
         expect(await stateOf(client, 'k')).toEqual(['{"a":"text","b":1}', DEADLINE]);
         expect(await run(client, 'GET a', 'FCALL f 0')).toEqual(['2', 1]);
         expect(server.log).not.toMatch(/CRITICAL|aof-json-dialect/);
+      });
+
+      test.each([
+        ['once', writesTo('k')],
+        ['in both dialects', ['SELECT 0', ...writesTo('k').slice(0, 3), `PEXPIREAT k ${DEADLINE}`, 'INCR a']],
+      ])('is restored from a backup if it is read %s', async (_how, lines) => {
+        const store = new TestStore();
+        const { server } = await withIncrement(...BY_REDIS, ...lines);
+        const dir = await directoryOf(await server.connect());
+        const copy = temporaryDirectory();
+        cpSync(join(dir, 'appendonlydir'), join(copy, 'appendonlydir'), { recursive: true });
+        const { client } = await startServer('Kvasir', ...store.options, '--dir', copy);
+        await backedUp(client);
+        const reads = ['JSON.GET k', 'PEXPIRETIME k', 'GET a'];
+        expect(await store.query({}, ...reads)).toEqual(await run(client, ...reads));
       });
 
       test("loads in Redis's dialect, with a warning, if one process has written all of it", async () => {

@@ -1,6 +1,7 @@
 /** Reads the files of a chain, and checks each against the manifest. Every function throws BackupError. */
 import { promisify } from 'node:util';
 import { gunzip } from 'node:zlib';
+import { freeBuffer } from '../../base/free-buffer.js';
 import { BackupError, inParallel, type Store } from '../store/store.js';
 import { CHAIN_FILE, type Manifest, PART_BYTES, type Part, type StoredFile, sha256 } from './manifest.js';
 
@@ -29,7 +30,15 @@ export async function listParts(store: Store, chain: Manifest): Promise<Part[]> 
   return [...indexed.flat(), ...chain.parts];
 }
 
-/** Yields the uncompressed contents in order. */
+async function readPart(store: Store, chain: Manifest, part: Part): Promise<Buffer> {
+  const stored = await readChecked(store, chain, part);
+  const options = { chunkSize: Math.min(part.length, PART_BYTES) + 64, maxOutputLength: PART_BYTES };
+  const contents = await promisify(gunzip)(stored, options);
+  freeBuffer(stored);
+  return contents;
+}
+
+/** Yields the uncompressed contents in order. Each buffer is freed when the next is asked for. */
 export async function* readParts(
   store: Store,
   chain: Manifest,
@@ -38,18 +47,18 @@ export async function* readParts(
   const ahead: Promise<Buffer>[] = [];
   let aheadBytes = 0;
   for (const part of parts) {
-    const options = { chunkSize: Math.min(part.length, PART_BYTES) + 64, maxOutputLength: PART_BYTES };
-    const contents = readChecked(store, chain, part).then((bytes) => promisify(gunzip)(bytes, options));
+    const contents = readPart(store, chain, part);
     contents.catch(() => {}); // it throws when its turn comes
     ahead.push(contents);
     aheadBytes += part.length;
-    while (ahead.length >= READ_AHEAD || aheadBytes >= READ_AHEAD_BYTES) {
+    const limit = part === parts.at(-1) ? 1 : READ_AHEAD;
+    while (ahead.length >= limit || aheadBytes >= READ_AHEAD_BYTES) {
       const bytes = await ahead.shift()!;
       aheadBytes -= bytes.length;
       yield bytes;
+      freeBuffer(bytes);
     }
   }
-  yield* ahead;
 }
 
 /** Checks that every part is there and has its size, without reading it. */

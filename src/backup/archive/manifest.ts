@@ -47,11 +47,19 @@ export interface StoredFile {
 /** The writes of this second begin at this offset. */
 export type Mark = readonly [second: number, offset: number];
 
+/** Where a command or transaction begins, and the database that is selected there. */
+export interface Boundary {
+  readonly offset: number;
+  readonly db: number;
+}
+
 /** A piece of the base or of the log, compressed by gzip. It may end inside a command. */
 export interface Part extends StoredFile {
   /** The uncompressed size. */
   readonly length: number;
   readonly marks: readonly Mark[];
+  /** The log's last one up to the end of this part. A restore is faster with it. */
+  readonly boundary?: Boundary;
 }
 
 export interface Flush {

@@ -124,14 +124,16 @@ export class S3Store implements Store {
     path: string,
     call: (object: { Bucket: string; Key: string }, options: CallOptions) => Promise<Result>,
   ): Promise<Result> {
-    const timeout = new AbortController();
-    const timer = setTimeout(() => timeout.abort(), OPERATION_TIMEOUT_MS);
+    const attempts = new AbortController();
+    const timer = setTimeout(() => attempts.abort(), OPERATION_TIMEOUT_MS);
     try {
-      return await call({ Bucket: this.#bucket, Key: this.#prefix + path }, { abortSignal: timeout.signal });
+      return await call({ Bucket: this.#bucket, Key: this.#prefix + path }, { abortSignal: attempts.signal });
     } catch (error) {
       throw new BackupError(`Cannot ${verb} ${this.location}/${path}: ${describeFailure(error as Error)}`);
     } finally {
       clearTimeout(timer);
+      // An attempt that was refused early may still be sending its body.
+      attempts.abort();
     }
   }
 }

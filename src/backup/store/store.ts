@@ -14,9 +14,9 @@ export interface Store {
   /** The names of the files in a folder, with their sizes. */
   files(folder: string): Promise<Map<string, number>>;
   has(path: string): Promise<boolean>;
-  /** Null if there is no such file. */
+  /** Null if there is no such file. The caller owns the buffer. */
   read(path: string): Promise<Buffer | null>;
-  /** Creates or replaces a file, atomically and durably. */
+  /** Creates or replaces a file, atomically and durably. Once the call has ended, it no longer reads `bytes`. */
   write(path: string, bytes: Buffer): Promise<void>;
   /** A missing file is no error. A folder goes with its last file. */
   remove(path: string): Promise<void>;

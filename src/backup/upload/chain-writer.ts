@@ -1,6 +1,5 @@
 /** Copies one chain to the store, on the upload thread. Its memory holds a few parts, whatever the size of the data. */
 import { readSync } from 'node:fs';
-import { gzipSync } from 'node:zlib';
 import { monotonicMs } from '../../base/clock.js';
 import { nextIteration } from '../../base/timers.js';
 import { auditChain, DamageError } from '../archive/chain-reader.js';
@@ -11,14 +10,15 @@ import {
   type Manifest,
   PART_BYTES,
   type Part,
+  type Span,
   type StoredFile,
   sha256,
 } from '../archive/manifest.js';
 import { inParallel, type Store } from '../store/store.js';
 import { LogScanner } from './log-scanner.js';
+import { compressPart, PARALLEL_WRITES, recycle } from './part-buffers.js';
 import type { Extent, PublishRequest } from './protocol.js';
 
-const PARALLEL_WRITES = 4;
 const PARTS_PER_INDEX = 128;
 /** A manifest lists this many of the latest flushes. */
 const MAX_FLUSHES = 200;
@@ -38,6 +38,7 @@ export class ChainWriter {
   readonly #unwritten = new Map<string, Buffer>();
   readonly #indexes: StoredFile[] = [];
   readonly #parts: Part[] = [];
+  #spans: Span[] = [];
   #flushes: Flush[] = [];
   #storedBytes = 0;
   /** The file whose absence shows that the chain was deleted. Null until the first manifest is written. */
@@ -54,14 +55,17 @@ export class ChainWriter {
    */
   async publish(request: PublishRequest): Promise<void> {
     const store = this.#store;
+    this.#spans = this.#spans.slice(0, request.keptSpans ?? 0).concat(request.coverage.spans);
     const pathOf = (file: string): string => `${request.header.name}/${file}`;
     if (this.#probe === null) {
       await store.write(pathOf(MANIFEST), encodeManifest({ ...this.#manifest(request), spans: [] }));
       this.#probe = MANIFEST;
     }
     await inParallel(this.#filesToWrite(request), PARALLEL_WRITES, async (name) => {
-      await store.write(pathOf(name), this.#unwritten.get(name)!);
+      const bytes = this.#unwritten.get(name)!;
+      await store.write(pathOf(name), bytes);
       this.#unwritten.delete(name);
+      recycle(bytes);
       if (this.#probe === MANIFEST) this.#probe = name;
       // A directory is written synchronously, and other chains must not wait for a whole base.
       await nextIteration();
@@ -79,7 +83,7 @@ export class ChainWriter {
 
   #manifest({ header, coverage }: PublishRequest): Manifest {
     const files = { storedBytes: this.#storedBytes, indexes: this.#indexes, parts: this.#parts };
-    return { ...header, ...coverage, flushes: this.#flushes, ...files };
+    return { ...header, ...coverage, spans: this.#spans, flushes: this.#flushes, ...files };
   }
 
   /** Yields names in `#unwritten`. A part is read only when a write is free for it. */
@@ -117,8 +121,13 @@ export class ChainWriter {
       .slice(-MAX_FLUSHES);
     stream.length += length;
     const name = `${numbered(extent.stream, ++stream.parts)}.${isLog ? 'aof' : header.baseFormat}.gz`;
-    const file = this.#addFile(name, gzipSync(bytes, { level: 1 }));
-    this.#parts.push({ ...file, length, marks: marks.filter(([, offset]) => offset >= firstOffset) });
+    const file = this.#addFile(name, compressPart(bytes));
+    this.#parts.push({
+      ...file,
+      length,
+      marks: marks.filter(([, offset]) => offset >= firstOffset),
+      ...(isLog && { boundary: this.#scanner.boundary }),
+    });
     return name;
   }
 

@@ -1,11 +1,17 @@
 /** Finds the timestamps and the flushes in AOF bytes that arrive in pieces. It keeps no argument but short ones. */
 import { DamageError } from '../archive/chain-reader.js';
-import type { Flush, Mark } from '../archive/manifest.js';
+import type { Boundary, Flush, Mark } from '../archive/manifest.js';
 
-const [ANNOTATION, ARRAY, BULK, CR, LF, ZERO] = Buffer.from('#*$\r\n0');
+const ANNOTATION = 0x23; // #
+const ARRAY = 0x2a; // *
+const BULK = 0x24; // $
+const CR = 0x0d;
+const LF = 0x0a;
+const ZERO = 0x30;
 /** The initials of EXEC, FLUSHALL, FLUSHDB and MULTI in lower case. */
 const [E, F, M] = Buffer.from('efm');
 const LONGEST_NAME = 'flushall'.length;
+const LONGEST_DIGITS = 8;
 const LONGEST_LINE = 1024;
 
 export interface Scanned {
@@ -25,17 +31,32 @@ export class LogScanner {
   #transactionOffset: number | null = null;
   #second = 0;
   #db = 0;
+  readonly #boundary = { offset: 0, db: 0 };
+
+  /** The last one so far. */
+  get boundary(): Boundary {
+    return { ...this.#boundary };
+  }
 
   /** @throws DamageError */
   scan(piece: Buffer): Scanned {
     const found: Scanned = { marks: [], flushes: [] };
+    // The rest of the previous piece is completed byte by byte, so that this piece is not copied.
+    let at = 0;
+    for (; this.#rest.length > 0 && at < piece.length; at++)
+      this.#scanInto(found, piece.subarray(at, at + 1));
+    this.#scanInto(found, piece.subarray(at));
+    return found;
+  }
+
+  #scanInto(found: Scanned, piece: Buffer): void {
     const bytes = this.#rest.length === 0 ? piece : Buffer.concat([this.#rest, piece]);
     let at = this.#skip;
     while (at < bytes.length) {
       const type = bytes[at];
       let end = at + 1;
       let number = 0;
-      for (; end < bytes.length && bytes[end] !== CR; end++) number = number * 10 + bytes[end]! - ZERO!;
+      for (; end < bytes.length && bytes[end] !== CR; end++) number = number * 10 + bytes[end]! - ZERO;
       const next = end + 2;
       if (end - at > LONGEST_LINE) throw this.#invalid(at);
       if (next > bytes.length) break;
@@ -50,10 +71,15 @@ export class LogScanner {
         }
         this.#argumentsLeft--;
         at = next + number + 2;
+        if (this.#expected === 'other') at = this.#skipArguments(bytes, at);
         continue;
       }
       if (type === ARRAY) {
         this.#commandOffset = this.#offset + at;
+        if (this.#transactionOffset === null) {
+          this.#boundary.offset = this.#commandOffset;
+          this.#boundary.db = this.#db;
+        }
         this.#argumentsLeft = number;
         this.#expected = 'name';
       } else if (type !== ANNOTATION) {
@@ -67,7 +93,23 @@ export class LogScanner {
     this.#skip = Math.max(0, at - bytes.length);
     this.#rest = Buffer.from(bytes.subarray(at));
     this.#offset += at - this.#skip;
-    return found;
+  }
+
+  /** The fast path. It leaves a line that is incomplete, unusual or damaged to its caller. */
+  #skipArguments(bytes: Buffer, from: number): number {
+    const limit = bytes.length - LONGEST_DIGITS - 3;
+    let at = from;
+    let left = this.#argumentsLeft;
+    for (; left > 0 && at < limit && bytes[at] === BULK; left--) {
+      let end = at + 1;
+      let number = 0;
+      for (; end <= at + LONGEST_DIGITS && bytes[end]! >= ZERO; end++)
+        number = number * 10 + bytes[end]! - ZERO;
+      if (bytes[end] !== CR || bytes[end + 1] !== LF) break;
+      at = end + number + 4;
+    }
+    this.#argumentsLeft = left;
+    return at;
   }
 
   #readWord(bytes: Buffer, at: number, length: number, found: Scanned): void {

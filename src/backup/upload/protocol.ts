@@ -13,6 +13,8 @@ export interface Extent {
 export interface PublishRequest {
   readonly header: ChainHeader;
   readonly coverage: Coverage;
+  /** This many spans of the earlier requests, failed or not, precede those of `coverage`. */
+  readonly keptSpans?: number;
   /** What is committed. Earlier requests may have had a part of it. */
   readonly extents: readonly Extent[];
   /** The log before this offset is older than the chain. It may lack timestamps. */

@@ -6,6 +6,8 @@ import { packageRoot } from '../../base/package-root.js';
 import type { Request, Result } from './protocol.js';
 
 const STALL_MS = 1000;
+/** V8 would let it grow to 48 MB in a long upload. */
+const YOUNG_GENERATION_MB = 3;
 
 export class Uploader {
   readonly #worker: Worker;
@@ -19,6 +21,7 @@ export class Uploader {
     this.#worker = new Worker(join(packageRoot, 'dist/bundle/backup/upload/worker.js'), {
       workerData: location,
       execArgv: [],
+      resourceLimits: { maxYoungGenerationSizeMb: YOUNG_GENERATION_MB },
     });
     this.#worker.on('message', ([id, result]: [number, Result]) => {
       this.#pending.get(id)?.(result);

@@ -1,6 +1,6 @@
-/** Turns a piece of a backup into an AOF, and loads that. */
+/** Loads a piece of a backup as an AOF: the base after its download, and the log during its download. */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { appendFile } from 'node:fs/promises';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { listParts, readParts } from '../../backup/archive/chain-reader.js';
 import { isBasePart, type Part } from '../../backup/archive/manifest.js';
@@ -14,6 +14,7 @@ import { infoText } from '../../observability/info.js';
 import { Manifest as AofManifest } from '../../persistence/aof-manifest.js';
 import type { Report } from '../cluster/screen.js';
 import { readText } from '../read-text.js';
+import { writeSections } from './log-sections.js';
 import { type ScratchServer, withScratchServer } from './scratch.js';
 
 const DEFAULT_NAMES = {
@@ -57,14 +58,13 @@ export async function replay<T>(
   work: (scratch: ScratchServer) => T,
 ): Promise<T> {
   const { chain, span, time } = piece;
-  const { config, report } = context;
+  const { store, config, report } = context;
   const lines = Object.entries({
     appendonly: 'yes',
     'aof-load-truncated': 'no',
   });
   const renames = config === undefined ? [] : renamedCommands(config);
   const directory = mkdtempSync(join(context.scratch, 'chain-'));
-  await download(piece, directory, context);
   if (chain.kind === 'cluster') {
     const slots = span.slots.map(([first, last]) => `${first}-${last}`).join(' ');
     writeFileSync(
@@ -73,18 +73,33 @@ export async function replay<T>(
     );
     lines.push(['cluster-enabled', 'yes']);
   }
-  report.step('Loading');
-  const result = await withScratchServer(
-    { directory, chain, lines: [...lines, ...renames], time },
-    (scratch) => {
+  report.step(`Loading chain ${chain.name}`);
+  const { base, log, logLength } = neededParts(piece, await listParts(store, chain));
+  const files = createAof(directory, chain.baseFormat === 'rdb' ? 'rdb' : 'aof');
+  const progress = report.progress(base.length + log.length, 'files');
+  async function* read(parts: readonly Part[], length: number): AsyncGenerator<Buffer> {
+    let left = length;
+    for await (const bytes of readParts(store, chain, parts)) {
+      yield bytes.subarray(0, left);
+      left -= bytes.length;
+      progress.advance(1);
+    }
+  }
+  const aofSections = () => writeSections(log, read(log, logLength), files.increment);
+  const settings = { directory, chain, lines: [...lines, ...renames], time, aofSections };
+  try {
+    await writeFile(files.base, read(base, Infinity));
+    return await withScratchServer(settings, (scratch) => {
+      progress.end();
+      rmSync(join(directory, DEFAULT_NAMES.appenddirname), { recursive: true });
       const failed = Number(parseInfo(infoText(scratch.server, ['stats'])).unexpected_error_replies);
       if (failed > 0)
         report.warning(`Commands of chain ${chain.name} that failed when they were replayed: ${failed}.`);
       return work(scratch);
-    },
-  );
-  rmSync(join(directory, DEFAULT_NAMES.appenddirname), { recursive: true });
-  return result;
+    });
+  } finally {
+    progress.end();
+  }
 }
 
 function configLines(file: string): string[][] {
@@ -116,30 +131,10 @@ function endOfLog({ span, time, isSpanEnd }: Piece, log: readonly Part[]): numbe
   return Math.min(span.end, later?.[1] ?? Infinity);
 }
 
-async function download(piece: Piece, directory: string, { store, report }: ReplayContext): Promise<void> {
-  const { chain } = piece;
-  report.step(`Reading chain ${chain.name}`);
-  const parts = await listParts(store, chain);
-  const base = parts.filter(isBasePart);
+function neededParts(piece: Piece, parts: readonly Part[]): { base: Part[]; log: Part[]; logLength: number } {
   const log = parts.filter((part) => !isBasePart(part));
-  const end = endOfLog(piece, log);
+  const logLength = endOfLog(piece, log);
   let count = 0;
-  for (let offset = 0; offset < end; count++) offset += log[count]!.length;
-  const progress = report.progress(base.length + count, 'files');
-  const copy = async (from: readonly Part[], path: string, length: number): Promise<void> => {
-    let left = length;
-    writeFileSync(path, '');
-    for await (const bytes of readParts(store, chain, from)) {
-      await appendFile(path, bytes.subarray(0, left));
-      left -= bytes.length;
-      progress.advance(1);
-    }
-  };
-  const files = createAof(directory, chain.baseFormat === 'rdb' ? 'rdb' : 'aof');
-  try {
-    await copy(base, files.base, Infinity);
-    await copy(log.slice(0, count), files.increment, end);
-  } finally {
-    progress.end();
-  }
+  for (let offset = 0; offset < logLength; count++) offset += log[count]!.length;
+  return { base: parts.filter(isBasePart), log: log.slice(0, count), logLength };
 }

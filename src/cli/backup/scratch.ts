@@ -11,6 +11,7 @@ import { ToolError } from '../../client/errors.js';
 import { findParameter } from '../../config/config.js';
 import { PrivateDirectory } from '../../config/directory.js';
 import { configureEmbedded, type DirectiveLine } from '../../embedded/options.js';
+import type { AofSections } from '../../persistence/aof-load.js';
 import { Server } from '../../server/server.js';
 import type { Endpoint } from '../access.js';
 
@@ -52,11 +53,12 @@ export interface ScratchSettings {
   readonly lines: readonly DirectiveLine[];
   /** The server's clock stands still at this time, so that no more keys expire. */
   readonly time: number;
+  readonly aofSections?: AofSections;
 }
 
 /** Runs `work` once a server in this process has loaded the directory. @throws ToolError */
 export async function withScratchServer<T>(
-  { directory, chain, lines, time }: ScratchSettings,
+  { directory, chain, lines, time, aofSections }: ScratchSettings,
   work: (scratch: ScratchServer) => Promise<T> | T,
 ): Promise<T> {
   const password = randomBytes(20).toString('hex');
@@ -66,6 +68,8 @@ export async function withScratchServer<T>(
   const fixed = {
     dir: fromUtf8(directory),
     save: '',
+    // Compression would be most of the save's CPU time.
+    rdbcompression: 'no',
     logfile: '/dev/null',
     requirepass: password,
     'cluster-bus-password': password,
@@ -85,7 +89,7 @@ export async function withScratchServer<T>(
   };
   try {
     server.native.testing.setClock(true, time, 0);
-    await server.start({ ephemeralPort: true, readOnlyAof: true });
+    await server.start({ ephemeralPort: true, aofSections });
     const endpoint = {
       address: { host: '127.0.0.1', port: server.port },
       access: { user: null, password, timeoutMs: 0 },

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
-import { createServer, type RequestListener } from 'node:http';
+import { createServer, type IncomingMessage, type RequestListener } from 'node:http';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
@@ -132,6 +132,18 @@ describe.skipIf(missingSdk(LOCATION) !== undefined)('S3', () => {
       else response.end('whole');
     });
     expect(`${await new S3Store(LOCATION).read('a/b')}`).toBe('whole');
+  });
+
+  test('an attempt that was refused early sends no more once the write has ended', async () => {
+    let first: IncomingMessage | undefined;
+    await startMock((request, response) => {
+      if (first !== undefined) return void request.resume().on('end', () => response.end());
+      first = request;
+      request.socket.write('HTTP/1.1 503 Slow Down\r\nContent-Length: 0\r\n\r\n');
+    });
+    const bytes = Buffer.alloc(32 << 20);
+    await new S3Store(LOCATION).write('a/b', bytes);
+    await expect(first!.toArray()).rejects.toThrow('aborted');
   });
 
   test('no credential is shown, even if the store repeats it', async () => {

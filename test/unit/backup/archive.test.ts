@@ -1,4 +1,4 @@
-import { closeSync, openSync, writeFileSync } from 'node:fs';
+import { closeSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { groupByDeployment, readCatalog } from '../../../src/backup/archive/catalog.js';
@@ -13,10 +13,14 @@ import {
 } from '../../../src/backup/archive/manifest.js';
 import { prune } from '../../../src/backup/archive/retention.js';
 import { Timeline } from '../../../src/backup/archive/timeline.js';
+import { Chain } from '../../../src/backup/chain.js';
 import { DirectoryStore } from '../../../src/backup/store/directory.js';
 import { BackupError } from '../../../src/backup/store/store.js';
 import { ChainWriter } from '../../../src/backup/upload/chain-writer.js';
 import { LogScanner } from '../../../src/backup/upload/log-scanner.js';
+import type { PublishRequest } from '../../../src/backup/upload/protocol.js';
+import type { Uploader } from '../../../src/backup/upload/uploader.js';
+import { writeSections } from '../../../src/cli/backup/log-sections.js';
 import { encodeCommand } from '../../support/resp-client.js';
 import { temporaryDirectory } from '../../support/tool-process.js';
 
@@ -169,6 +173,63 @@ test('the scanner finds the same wherever the log is cut, and nothing inside val
   expect(() => new LogScanner().scan(Buffer.from('*1\r\nPING\r\n'))).toThrow('damaged at offset 4');
 });
 
+test('the sections of a log keep its transactions and databases, wherever its parts end', async () => {
+  const incr = command('INCR', 'k');
+  const units = [
+    { db: 0, text: command('SELECT', '12') },
+    { db: 12, text: `${command('SET', 'k', command('SELECT', '5'))}#TS:7\r\n` },
+    { db: 12, text: command('MULTI') + incr + command('SELECT', '3') + incr + command('EXEC') },
+    { db: 3, text: incr },
+  ];
+  const log = Buffer.from(units.map(({ text }) => text).join(''));
+  const path = join(temporaryDirectory(), 'section');
+  writeFileSync(path, '');
+  async function* parts(size: number) {
+    for (let at = 0; at < log.length; at += size) yield log.subarray(at, at + size);
+  }
+  const counts = new Set<number>();
+  for (let size = 1; size <= log.length; size++) {
+    const left = [...units];
+    let count = 0;
+    const scanner = new LogScanner();
+    const listed = [];
+    for await (const bytes of parts(size))
+      listed.push({ ...scanner.scan(bytes), boundary: scanner.boundary });
+    for await (const _ of writeSections(listed, parts(size), path)) {
+      const section = readFileSync(path, 'latin1');
+      let expected = command('SELECT', `${left[0]!.db}`);
+      while (expected.length < section.length) expected += left.shift()!.text;
+      expect(section).toBe(expected);
+      counts.add(++count);
+    }
+    expect(left).toEqual([]);
+  }
+  expect(counts).toContain(units.length);
+});
+
+test('many spans ask for a new base only once they have cost as much, and all reach the manifest', async () => {
+  const store = new DirectoryStore(temporaryDirectory());
+  const writer = new ChainWriter(store);
+  const send = (request: PublishRequest) => writer.publish(request).then(() => ({ kind: 'done' }));
+  const header = chain(0, 1);
+  const written = new Chain(header, { send } as unknown as Uploader);
+  const base = join(temporaryDirectory(), 'base');
+  writeFileSync(base, Buffer.alloc(200_000));
+  written.addBase(openSync(base, 'r'));
+  const spans: Manifest['spans'][number][] = [];
+  while (!written.hasTooManySpans) {
+    const since = spans.length * 10;
+    const tenure = { claim: header.spans[0]!, since };
+    written.commit(written.spanUntil(since, 0, tenure)!);
+    if (spans.length % 100 === 0) await written.publish({});
+    spans.push(written.spanUntil(since + 5, 0, tenure)!);
+    written.commit(spans.at(-1)!);
+  }
+  await written.publish({});
+  expect(spans).toHaveLength(701);
+  expect((await readCatalog(store)).deployments[0]![0]!.spans).toEqual(spans);
+});
+
 test('a chain of many parts is whole although the first write of every file fails', async () => {
   const files = new Map<string, Buffer>();
   const tried = new Set<string>();
@@ -178,7 +239,7 @@ test('a chain of many parts is whole although the first write of every file fail
     read: async (path: string) => files.get(path) ?? null,
     write: async (path: string, bytes: Buffer) => {
       if (tried.size < tried.add(path).size) throw new BackupError('full');
-      files.set(path, bytes);
+      files.set(path, Buffer.from(bytes));
     },
   });
   const log = command('INCR', 'k').repeat(100);
