@@ -367,6 +367,7 @@ export class Cluster {
   close(): void {
     this.host.close();
     this.ticker.stop();
+    this.#file?.freeReplaced();
     this.#sockets.end();
   }
 
@@ -499,6 +500,7 @@ export class Cluster {
       saveConf: () => this.save() === null,
       flush: () => {
         this.#sockets.flush();
+        this.#file?.freeReplaced();
         this.ticker.wakeIfBusy();
       },
       pauseWrites: (paused) => (paused ? world.pauseWrites(Number.POSITIVE_INFINITY) : world.resumeWrites()),

@@ -3,7 +3,7 @@
  * it is locked while the server runs. The lock belongs to the file and not to its name, so each replacement is locked before
  * the rename.
  */
-import { statSync } from 'node:fs';
+import { closeSync, openSync, statSync } from 'node:fs';
 import { normalize } from 'node:path';
 import { toPath } from '../base/bytes.js';
 import { strerror } from '../base/errno.js';
@@ -31,6 +31,8 @@ export class NodesFile {
   #path: string;
   /** fileId() of the locked file. */
   #locked: string | null = null;
+  /** A descriptor of the file that the last save replaced. Without it, the rename would wait for the file's blocks to be freed. */
+  #replaced: number | null = null;
 
   /** Paths are latin1 bytes; directory is absolute. */
   constructor(
@@ -89,12 +91,21 @@ export class NodesFile {
     if (error !== '') throw new NodesFileError(`Can't open ${name} in order to acquire a lock: ${error}`);
   }
 
+  /** Call this after save(), once the messages that waited for it have left. */
+  freeReplaced(): void {
+    const fd = this.#replaced;
+    this.#replaced = null;
+    if (fd !== null) closeSync(fd);
+  }
+
   /** Returns null on success. Otherwise logs the failed step and returns the errno text. */
   save(text: string | Buffer, fsync: boolean): string | null {
+    this.freeReplaced();
     const temporary = `${this.#path}.tmp-${process.pid}-${Date.now()}`;
     const beforeRename = (): void => {
       const error = this.#tryLock(temporary);
       if (error !== '') throw new Error(error);
+      this.#replaced = tryOpen(this.#path);
     };
     const failure = replaceTextFile(this.#path, text, { temporary, sync: fsync, beforeRename });
     if (failure === null) return null;
@@ -102,6 +113,14 @@ export class NodesFile {
     if (failure.step === 'rename') this.#tryLock(this.#path);
     this.deps.warn(`${FAILURES[failure.step]}: ${failure.reason}`);
     return failure.reason;
+  }
+}
+
+function tryOpen(path: string): number | null {
+  try {
+    return openSync(toPath(path), 'r');
+  } catch {
+    return null;
   }
 }
 
