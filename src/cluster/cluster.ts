@@ -448,6 +448,11 @@ export class Cluster {
     setTimeout(boundary.wrap('the cluster bus', 'continue', this.host.settleSoon), REDIRECT_TIME).unref();
   }
 
+  /** Called before a CLUSTER command. A client that was redirected must find the migration finished. */
+  finishHandover(): void {
+    if (this.#isRedirecting) this.host.decide();
+  }
+
   #settleSoon(): void {
     this.replies.invalidate(this.topology.slotsVersion);
     this.host.settleSoon();

@@ -34,7 +34,12 @@ const SETSLOT_TIMEOUT = 2000;
 type ClusterHandler = (cluster: Cluster, call: CommandCall, args: string[]) => Reply | Promise<Reply>;
 
 function handler(run: ClusterHandler): TsHandler {
-  return (call, args) => (call.server.cluster === null ? DISABLED : run(call.server.cluster, call, args));
+  return (call, args) => {
+    const { cluster } = call.server;
+    if (cluster === null) return DISABLED;
+    cluster.finishHandover();
+    return run(cluster, call, args);
+  };
 }
 
 function answer(refusal: Refusal): Reply {
@@ -62,6 +67,10 @@ function describeRequester({ server, client }: CommandCall): string {
   return server.native.reactor.describeClient(client.id);
 }
 
+const startMigrations = handler((cluster, call, args) =>
+  migrationAnswer(cluster.migrations.migrate(args, describeRequester(call))),
+);
+
 const migrateSlots: TsHandler = (call, args) => {
   // Redact the credentials before any check, because a refused command is logged too. AUTH2 is a likely
   // mistake, since MIGRATE has it.
@@ -70,10 +79,7 @@ const migrateSlots: TsHandler = (call, args) => {
     call.server.native.commands.redact(i + 1);
     call.server.native.commands.redact(i + 2);
   }
-  const { cluster } = call.server;
-  return cluster === null
-    ? DISABLED
-    : migrationAnswer(cluster.migrations.migrate(args, describeRequester(call)));
+  return startMigrations(call, args);
 };
 
 function endpointType({ server }: CommandCall): 'ip' | 'hostname' | 'unknown-endpoint' {

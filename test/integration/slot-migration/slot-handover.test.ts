@@ -108,6 +108,18 @@ describe('after the grant', () => {
     expect(aof).not.toMatch(/DEL|UNLINK/);
   });
 
+  test('a redirected writer finds the migration finished', async () => {
+    const [source, target] = await start(2);
+    await grant(source, target);
+    const replies = (await source.server.connect()).pipeline([
+      ['SET', 'b', 'new'],
+      ['CLUSTER', 'SETSLOT', SLOT, 'IMPORTING', target.id],
+    ]);
+    await blocked(source, 1);
+    await holdTakeover(target, 0);
+    expect(await replies).toMatchObject([{ message: expect.stringMatching(/^MOVED/) }, 'OK']);
+  });
+
   test('a cancellation keeps writers waiting until the target has answered', async () => {
     const [source, target] = await start(2);
     await grant(source, target);
