@@ -6,6 +6,7 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { VALKEY_ASSETS } from '../../scripts/peers.js';
+import { commandText as command } from '../support/resp-client.js';
 import { findValkeyServer } from '../support/valkey.js';
 
 const binary = findValkeyServer();
@@ -13,8 +14,6 @@ const KVASIR = join(dirname(dirname(dirname(fileURLToPath(import.meta.url)))), '
 
 const encodings = join(VALKEY_ASSETS, 'encodings.rdb');
 
-const command = (...words: string[]) =>
-  `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join('')}`;
 const set = command('SET', 'key', 'value');
 
 interface Outcome {

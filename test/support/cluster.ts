@@ -25,6 +25,12 @@ export async function startMember(...options: string[]): Promise<Member> {
   return { server, client, id: String(await client.send('CLUSTER', 'MYID')), bus };
 }
 
+/** Kills the server, starts it again, and replaces the member's client. */
+export async function crash(member: Member): Promise<void> {
+  await member.server.restart({ crash: true });
+  member.client = await member.server.connect();
+}
+
 export const nodesOf = (member: Member): Promise<string> =>
   member.client.send('CLUSTER', 'NODES').then(String);
 
@@ -35,6 +41,21 @@ export async function clusterInfoField(member: Member, name: string): Promise<st
 
 export async function meet(from: Member, to: Member): Promise<void> {
   await from.client.send('CLUSTER', 'MEET', '127.0.0.1', to.server.port, to.bus);
+}
+
+/** Repeats CLUSTER REPLICATE until the replica knows the primary. Does not wait for the sync. */
+export async function replicate(replica: Member, primary: Member): Promise<void> {
+  await until(
+    'a primary that can be followed',
+    () => replica.client.send('CLUSTER', 'REPLICATE', primary.id),
+    (reply) => reply === 'OK',
+  );
+}
+
+/** Joins a new node to the cluster as a replica. */
+export async function addReplica(replica: Member, primary: Member): Promise<void> {
+  await meet(replica, primary);
+  await replicate(replica, primary);
 }
 
 /** Waits until all nodes know each other and have finished the handshake. */
@@ -79,14 +100,8 @@ export async function startCluster(
   for (const [i, member] of members.slice(0, primaries).entries()) {
     await member.client.send('CLUSTER', 'ADDSLOTSRANGE', first(i), first(i + 1) - 1);
   }
-  for (const [i, member] of members.slice(primaries).entries()) {
-    const primary = members[i % primaries]!;
-    await until(
-      'a primary that can be followed',
-      () => member.client.send('CLUSTER', 'REPLICATE', primary.id),
-      (reply) => reply === 'OK',
-    );
-  }
+  for (const [i, member] of members.slice(primaries).entries())
+    await replicate(member, members[i % primaries]!);
   await up(members);
   return members;
 }

@@ -245,6 +245,9 @@ export function encodeCommand(args: readonly RespArgument[]): Buffer {
   return parts.length === 0 ? rest : Buffer.concat([...parts, rest]);
 }
 
+/** The same as a latin1 string. */
+export const commandText = (...args: RespArgument[]): string => encodeCommand(args).toString('latin1');
+
 /** Parses the bytes of exactly one reply; throws if there is anything else. */
 export function parseReply(bytes: Buffer, { statuses = false }: { statuses?: boolean } = {}): RespValue {
   const replies: RespValue[] = [];

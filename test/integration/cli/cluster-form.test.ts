@@ -1,7 +1,7 @@
 /** `kvasir cluster form` and `hand-over`, in the cases that the tests of the Kubernetes manifests do not reach. */
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { MessageType } from '../../../src/cluster/wire/wire.js';
-import { type Member, memberOptions, nodesOf } from '../../support/cluster.js';
+import { type Member, meet, memberOptions, nodesOf } from '../../support/cluster.js';
 import { freePort, startKvasir } from '../../support/kvasir.js';
 import { addressOf, createCluster, slotCount, startNode, tool } from '../../support/tool-cluster.js';
 import { KVASIR, ToolProcess } from '../../support/tool-process.js';
@@ -21,7 +21,7 @@ describe('form', () => {
     const [a, b, , , e, f] = nodes;
     const first = nodes.slice(0, 4);
     await a.client.send('CLUSTER', 'ADDSLOTSRANGE', 0, 8191);
-    await b.client.send('CLUSTER', 'MEET', '127.0.0.1', a.server.port, a.bus);
+    await meet(b, a);
     expect(await form(0, first, '--replicas', 1, '--dry-run')).toContain('slots 8192-16383');
     expect(await slotCount(b)).toBe(0);
     await form(0, first, '--replicas', 1);

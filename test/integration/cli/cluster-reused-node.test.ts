@@ -1,6 +1,6 @@
 /** A node that has left a cluster is used again, while its former cluster still lists its ID. */
 import { expect, test } from 'vitest';
-import { type Member, nodesOf } from '../../support/cluster.js';
+import { addReplica, type Member, nodesOf } from '../../support/cluster.js';
 import { linked } from '../../support/replication.js';
 import { addressOf, createCluster, slotCount, startNode, tool } from '../../support/tool-cluster.js';
 
@@ -28,8 +28,7 @@ test.each(['create', 'form', 'add-node'])(
 test('the tools of its former cluster leave it alone once it has joined another by hand', async () => {
   const [{ former, used }, [other]] = await Promise.all([resetReplica(), createCluster(1)]);
   await other!.client.send('SET', 'b', 'other');
-  await used.client.send('CLUSTER', 'MEET', '127.0.0.1', other!.server.port, other!.bus);
-  await expect.poll(() => used.client.pipeline([['CLUSTER', 'REPLICATE', other!.id]])).toEqual(['OK']);
+  await addReplica(used, other!);
   await linked(used.client);
   await expect.poll(() => nodesOf(former)).toMatch(new RegExp(`${used.id} \\S+ slave`));
   const seed = addressOf(former);

@@ -1,6 +1,6 @@
 /** The node that the operator names may have missed a change. No tool acts on its view alone. */
 import { expect, test } from 'vitest';
-import { type Member, nodesOf } from '../../support/cluster.js';
+import { type Member, meet, nodesOf } from '../../support/cluster.js';
 import { runImport, startServer } from '../../support/moving.js';
 import { linked } from '../../support/replication.js';
 import { addressOf, createCluster, slotCount, startNode, tool } from '../../support/tool-cluster.js';
@@ -16,7 +16,7 @@ async function missNewPrimary() {
   const [owner, deaf] = (await createCluster(2)) as [Member, Member];
   await deafen(deaf);
   const added = await startNode();
-  await added.client.send('CLUSTER', 'MEET', '127.0.0.1', owner.server.port, owner.bus);
+  await meet(added, owner);
   await expect.poll(() => nodesOf(added)).toContain('0-8191');
   await expect.poll(() => nodesOf(owner)).toContain(added.id);
   // An import raises the epoch. Without that, the owner's next message could take the slot back.
@@ -64,7 +64,7 @@ test('a node that has left for another cluster does not bring that cluster into 
   await deafen(seed!);
   await seed!.client.send('DEBUG', 'CLUSTERLINK', 'KILL', 'ALL', 'ALL');
   await moved.client.send('CLUSTER', 'RESET', 'SOFT');
-  await moved.client.send('CLUSTER', 'MEET', '127.0.0.1', foreign!.server.port, foreign!.bus);
+  await meet(moved, foreign!);
   await expect.poll(() => nodesOf(moved)).toContain('0-16383');
   await foreign!.client.send('SET', 'b', 1);
   expect(await tool(1, 'call', addressOf(seed!), 'FLUSHALL')).toContain('may belong to another cluster');

@@ -2,7 +2,7 @@
 import { mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
-import { type Member, meet, nodesOf, startMember, up } from '../../support/cluster.js';
+import { addReplica, type Member, nodesOf, startMember, up } from '../../support/cluster.js';
 import { freePort, startKvasir } from '../../support/kvasir.js';
 import { linked } from '../../support/replication.js';
 
@@ -25,8 +25,7 @@ test.each(['REPLICATE NO ONE', 'RESET'])(
     await primary.client.send('CLUSTER', 'SET-CONFIG-EPOCH', 1);
     await replica.client.send('CLUSTER', 'SET-CONFIG-EPOCH', 2);
     await primary.client.send('CLUSTER', 'ADDSLOTSRANGE', 0, 16383);
-    await meet(replica, primary);
-    await expect.poll(() => replica.client.send('CLUSTER', 'REPLICATE', primary.id)).toBe('OK');
+    await addReplica(replica, primary);
     await linked(replica.client);
     await up(members);
     await expect.poll(() => nodesOf(primary)).toContain(`slave ${primary.id}`);
@@ -98,8 +97,7 @@ test('a primary that saved under another dbfilename hands over to its replica', 
   const options = [...PROTECTED_CONFIGS, '--save', '3600 1', '--cluster-node-timeout', '15000'];
   const [primary, replica] = await Promise.all([start(...options), start(...options)]);
   await primary.client.send('CLUSTER', 'ADDSLOTSRANGE', 0, 16383);
-  await meet(replica, primary);
-  await expect.poll(() => replica.client.send('CLUSTER', 'REPLICATE', primary.id)).toBe('OK');
+  await addReplica(replica, primary);
   await linked(replica.client);
   await up(members);
   await expect.poll(() => nodesOf(primary)).toContain(`slave ${primary.id}`);

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import {
   clusterInfoField,
+  crash,
   type Member,
   meet,
   memberOptions,
@@ -190,8 +191,7 @@ test('check, fix and CLUSTER INFO show the slots of an interrupted handover', as
   process.kill(bystander.server.pid, 'SIGKILL');
   await source.client.send('CLUSTER', 'MIGRATESLOTS', 'SLOTSRANGE', 3000, 3999, 'NODE', target.id);
   await expect.poll(() => jobs(source)).toContain('failover-granted');
-  await source.server.restart({ crash: true });
-  source.client = await source.server.connect();
+  await crash(source);
   expect(await clusterInfoField(source, 'cluster_slots_in_doubt')).toBe('1000');
   for (const args of [['check'], ['fix', '--dry-run']])
     expect(await tool(1, ...args, addressOf(target))).toContain('has 1000 slots in doubt');

@@ -6,7 +6,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, test } from 'vitest';
-import { type Member, nodesOf, startCluster, up } from '../../support/cluster.js';
+import { crash, type Member, nodesOf, startCluster, up } from '../../support/cluster.js';
 import { infoField, linked, until } from '../../support/replication.js';
 
 /** A key in the first shard. */
@@ -26,11 +26,6 @@ describe('a cluster', { timeout: 120_000 }, () => {
     for (const member of members)
       await expect.poll(() => nodesOf(member).then(replicasOf)).toBe(shards * replicas);
     return members;
-  }
-
-  async function crash(member: Member): Promise<void> {
-    await member.server.restart({ crash: true });
-    member.client = await member.server.connect();
   }
 
   const becomes = ({ client }: Member, role: string) =>

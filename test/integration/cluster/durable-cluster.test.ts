@@ -2,7 +2,15 @@
 import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, onTestFinished, test } from 'vitest';
-import { type Member, meet, nodesOf, startCluster, startMember } from '../../support/cluster.js';
+import {
+  addReplica,
+  crash,
+  type Member,
+  meet,
+  nodesOf,
+  startCluster,
+  startMember,
+} from '../../support/cluster.js';
 import { startKvasir } from '../../support/kvasir.js';
 import { infoField } from '../../support/replication.js';
 import type { RespError } from '../../support/resp-client.js';
@@ -39,18 +47,12 @@ describe('a cluster with durable-replication', () => {
   async function start(shards: number, ...options: string[]): Promise<[primary: Member, replica: Member]> {
     members.push(...(await startCluster(shards, 0, options)), await startMember(...options));
     const [primary, replica] = [members[0]!, members.at(-1)!];
-    await meet(replica, primary);
-    await poll(() => replica.client.send('CLUSTER', 'REPLICATE', primary.id)).toBe('OK');
+    await addReplica(replica, primary);
     for (const member of members) await poll(() => nodesOf(member)).toContain(`slave ${primary.id}`);
     if (options.includes('--durable-replication')) await inSync(primary);
     if (members.length >= 3)
       await poll(() => infoField(primary.client, 'durable_voters')).toMatch(/^\w+,\w+,\w+$/);
     return [primary, replica];
-  }
-
-  async function crash(member: Member): Promise<void> {
-    await member.server.restart({ crash: true });
-    member.client = await member.server.connect();
   }
 
   test('does not elect a replica that lacks a write, until the operator takes over', async () => {
@@ -177,8 +179,7 @@ describe('a cluster with durable-replication', () => {
     members.push(...(await startCluster(1, 0, options)), await startMember(...options));
     const [primary, replica] = members as [Member, Member];
     await append(primary, 'a');
-    await meet(replica, primary);
-    await poll(() => replica.client.send('CLUSTER', 'REPLICATE', primary.id)).toBe('OK');
+    await addReplica(replica, primary);
     await primary.server.logged(/is in sync/);
     signal(replica, 'SIGSTOP');
     signal(primary, 'SIGKILL');
@@ -248,8 +249,7 @@ describe('a cluster with durable-replication', () => {
     const [primary, replica] = [members[0]!, await startMember(...DURABLE, ...slowDisk)];
     members.push(replica);
     await append(primary, 'a');
-    await meet(replica, primary);
-    await poll(() => replica.client.send('CLUSTER', 'REPLICATE', primary.id)).toBe('OK');
+    await addReplica(replica, primary);
     await shows(replica, 'master_link_status', 'up');
     await poll(() => infoField(replica.client, 'durable_voters')).toMatch(/^\w+,\w+,\w+$/);
     signal(primary, 'SIGKILL');
@@ -275,8 +275,7 @@ describe('a cluster with durable-replication', () => {
     const [primary, replica] = members as [Member, Member];
     await primary.client.send('CONFIG', 'SET', 'repl-ping-replica-period', 3600);
     await append(primary, 'a');
-    await meet(replica, primary);
-    await poll(() => replica.client.send('CLUSTER', 'REPLICATE', primary.id)).toBe('OK');
+    await addReplica(replica, primary);
     await inSync(primary);
     expect(Number(await infoField(primary.client, 'repl_backlog_first_byte_offset'))).toBeGreaterThan(1);
   });

@@ -2,6 +2,7 @@
 import { connect } from 'node:net';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type RunningKvasir, startKvasir } from '../../support/kvasir.js';
+import { commandText as command } from '../../support/resp-client.js';
 
 let server: RunningKvasir;
 
@@ -28,9 +29,6 @@ async function exchange(pieces: readonly (string | Buffer)[], quit = true): Prom
   await closed;
   return answer;
 }
-
-const command = (...args: string[]): string =>
-  `*${args.length}\r\n${args.map((a) => `$${a.length}\r\n${a}\r\n`).join('')}`;
 
 describe('requests', () => {
   test('byte by byte', async () => {

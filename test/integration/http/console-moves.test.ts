@@ -1,6 +1,6 @@
 /** The console's slot moves make the checks of `kvasir cluster reshard`. */
 import { expect, test } from 'vitest';
-import { type Member, nodesOf } from '../../support/cluster.js';
+import { type Member, meet, nodesOf, replicate } from '../../support/cluster.js';
 import { httpClient } from '../../support/http.js';
 import { freePort } from '../../support/kvasir.js';
 import { addressOf, startNode, tool } from '../../support/tool-cluster.js';
@@ -17,8 +17,8 @@ test('slots do not move to a shard whose replica has fewer databases', async () 
   );
   const [target, replica]: Member[] = [await startNode('--cluster-databases', '4'), await startNode()];
   await tool(0, 'create', addressOf(source), addressOf(target!), '--yes');
-  await replica!.client.send('CLUSTER', 'MEET', '127.0.0.1', source.server.port, source.bus);
-  await expect.poll(() => replica!.client.pipeline([['CLUSTER', 'REPLICATE', target!.id]])).toEqual(['OK']);
+  await meet(replica!, source);
+  await replicate(replica!, target!);
   for (const node of [source, target!])
     await expect.poll(() => nodesOf(node)).toMatch(new RegExp(`slave ${target!.id} .* connected`));
   const moves = await api('plan-move', { slots: [[0, 0]], to: target!.id });

@@ -8,7 +8,7 @@ import { bitmapWith, fromHex, REDIS_HEADER, VALKEY_BITMAP, VALKEY_BLOB } from '.
 import { REDIS_FILTERS } from '../../support/bloom-recorded.js';
 import { type RunningKvasir, startKvasir } from '../../support/kvasir.js';
 import { run } from '../../support/moving.js';
-import { type RespClient, RespError } from '../../support/resp-client.js';
+import { commandText, type RespClient, RespError } from '../../support/resp-client.js';
 
 const OPTIONS = ['--enable-debug-command', 'yes', '--rdbcompression', 'no'];
 const FOOTER_BYTES = 10;
@@ -82,7 +82,7 @@ test('the commands that Redis propagates rebuild its filters, whatever the local
   onTestFinished(() => own.kill());
   const log = REDIS_FILTERS.flatMap(({ create, steps }) => [create, ...steps.map(([args]) => args)])
     .filter(([name]) => !/EXISTS|CARD|INFO|DEBUG|SCANDUMP/.test(name!))
-    .map((args) => `*${args.length}\r\n${args.map((arg) => `$${arg.length}\r\n${arg}\r\n`).join('')}`);
+    .map((args) => commandText(...args));
   appendFileSync(join(own.directory, 'appendonlydir/appendonly.aof.1.incr.aof'), log.join(''), 'latin1');
   const loader = await own.connect();
   await run(loader, 'DEBUG LOADAOF');

@@ -14,7 +14,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { KvasirProcess } from '../../support/kvasir-process.js';
-import { type RespClient, RespError } from '../../support/resp-client.js';
+import { commandText as command, type RespClient, RespError } from '../../support/resp-client.js';
 
 const directories: string[] = [];
 const processes: KvasirProcess[] = [];
@@ -44,9 +44,6 @@ async function refuses(
   processes.push(server);
   return { code: await server.exited, log: server.log };
 }
-
-const command = (...words: string[]) =>
-  `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join('')}`;
 
 /** The contents of the incremental file with the highest number. */
 function increment(directory: string): string {

@@ -1,7 +1,9 @@
 /** `durable-replication` while a primary takes over, restarts or idles. */
 import { afterEach, describe, expect, test } from 'vitest';
 import {
+  addReplica,
   clusterInfoField,
+  crash,
   type Member,
   meet,
   nodesOf,
@@ -31,8 +33,7 @@ describe('a shard with durable-replication', () => {
     const options = ['--durable-replication', 'yes', ...more];
     members.push(...(await startCluster(shards, 0, options)), await startMember(...options));
     const [primary, replica] = [members[0]!, members.at(-1)!];
-    await meet(replica, primary);
-    await poll(() => replica.client.send('CLUSTER', 'REPLICATE', primary.id)).toBe('OK');
+    await addReplica(replica, primary);
     for (const member of members) await poll(() => nodesOf(member)).toContain(`slave ${primary.id}`);
     await shows(primary, 'durable_replication', 'in-force');
     await shows(primary, 'durable_in_sync_replicas', 1);
@@ -93,8 +94,7 @@ describe('a shard with durable-replication', () => {
     await set(primary, 'value');
     await primary.client.pipeline(Array.from({ length: 1000 }, (_, i) => ['SET', `${KEY}${i}`, i]));
     await replica.client.send('CONFIG', 'SET', 'rdb-key-save-delay', 3000);
-    await meet(replica, primary);
-    await poll(() => replica.client.send('CLUSTER', 'REPLICATE', primary.id)).toBe('OK');
+    await addReplica(replica, primary);
     await shows(primary, 'durable_in_sync_replicas', 1);
     expect(await infoField(replica.client, 'aof_rewrite_in_progress')).toBe('0');
   });
@@ -105,8 +105,7 @@ describe('a shard with durable-replication', () => {
     await replica.client.send('CONFIG', 'SET', 'primaryauth', 'wrong', 'primaryuser', 'nobody');
     await primary.client.send('CLIENT', 'KILL', 'TYPE', 'replica');
     expect(await primary.client.send('DEL', KEY)).toBe(1);
-    await primary.server.restart({ crash: true });
-    primary.client = await primary.server.connect();
+    await crash(primary);
     await holds(primary, null);
     expect(primary.server.log).not.toMatch(/No copy with all acknowledged writes/);
   });
@@ -131,8 +130,7 @@ describe('a shard with durable-replication', () => {
       await primary.client.send('CONFIG', 'SET', 'durable-replica-max-lag', 0);
       const replica = await startMember('--durable-replication', 'yes');
       members.push(replica);
-      await meet(replica, primary);
-      await poll(() => replica.client.send('CLUSTER', 'REPLICATE', primary.id)).toBe('OK');
+      await addReplica(replica, primary);
       await shows(primary, 'durable_in_sync_replicas', 2);
       for (const { client } of members) await client.send('CONFIG', 'SET', 'cluster-node-timeout', WAIT_MS);
       const reader = await replica.server.connect();

@@ -1,6 +1,6 @@
 /** Search while a cluster's definitions, slots and nodes change. */
 import { afterEach, describe, expect, onTestFinished, test } from 'vitest';
-import { type Member, up } from '../../support/cluster.js';
+import { crash, type Member, replicate, up } from '../../support/cluster.js';
 import { infoField, linked } from '../../support/replication.js';
 import { type RespClient, RespError } from '../../support/resp-client.js';
 import { failsWith, floats, found, indexInfo, must, words } from '../../support/search.js';
@@ -70,8 +70,8 @@ async function whileQuerying(change: () => Promise<void>, nodes = members): Prom
   await Promise.all([changed, ...watchers]);
 }
 
-async function replicate(replica: Member, primary: Member): Promise<void> {
-  await poll(() => replica.client.send('CLUSTER', 'REPLICATE', primary.id)).toBe('OK');
+async function follow(replica: Member, primary: Member): Promise<void> {
+  await replicate(replica, primary);
   await linked(replica.client);
 }
 
@@ -105,7 +105,7 @@ describe.each([
   test('a replica answers for all keys, before and after it takes over', async () => {
     const [primary] = await start(3, ...options);
     const replica = await join(members, ...options);
-    await replicate(replica, primary);
+    await follow(replica, primary);
     await must(members[1]!.client, 'FT.ALIASADD a i');
     expect(await indexInfo(replica.client, 'a')).toMatchObject({ num_docs: KEYS.length });
     expect(await replica.client.send('FT.DROPINDEX', 'i')).toMatchObject(failsWith('READONLY'));
@@ -185,8 +185,7 @@ test.each([
   // No part of an answer, and no change that a shard would miss.
   for (const command of ['FT.SEARCH i *', 'FT.DROPINDEX i'])
     await poll(() => first.client.send(...words(command))).toMatchObject(failsWith('CLUSTERDOWN'));
-  await second.server.restart({ crash: true });
-  second.client = await second.server.connect();
+  await crash(second);
   await up(members);
   expect(await localIndexes(second)).toBe(2);
   expect(await must(second.client, 'FT.SEARCH a @m:{7} NOCONTENT DIALECT 2', 'FT._LIST')).toEqual([

@@ -3,7 +3,7 @@
  * accepts the keys.
  */
 import { afterEach, expect, test } from 'vitest';
-import { type Member, nodesOf, startCluster } from '../../support/cluster.js';
+import { crash, type Member, nodesOf, startCluster } from '../../support/cluster.js';
 import { cliNode, runCli } from '../../support/cluster-cli.js';
 import { linked, until } from '../../support/replication.js';
 import { SLOT } from '../../support/slot-migration.js';
@@ -41,8 +41,7 @@ test('a restarted primary gives away no slot whose keys only its replica has', {
   ]);
   await openSlot(source, target);
   await replica.client.send('DEBUG', 'DROP-CLUSTER-PACKET-FILTER', -2);
-  await source.server.restart({ crash: true });
-  source.client = await source.server.connect();
+  await crash(source);
 
   const { stdout, stderr } = await fix(target);
   expect(stdout + stderr).toContain('waiting for its replicas');

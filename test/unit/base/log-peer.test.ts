@@ -8,6 +8,7 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { findValkeyServer } from '../../../scripts/peers.js';
 import { escapeControls } from '../../../src/base/bytes.js';
 import { Log, type LogFormat, type LogTimestampFormat } from '../../../src/base/log.js';
+import { encodeCommand } from '../../support/resp-client.js';
 
 const server = findValkeyServer();
 
@@ -36,12 +37,7 @@ afterEach(async () => {
 function request(socket: Socket, ...args: Buffer[]): Promise<string> {
   return new Promise((done) => {
     socket.once('data', (data) => done(String(data)));
-    socket.write(
-      Buffer.concat([
-        Buffer.from(`*${args.length}\r\n`),
-        ...args.flatMap((arg) => [Buffer.from(`$${arg.length}\r\n`), arg, Buffer.from('\r\n')]),
-      ]),
-    );
+    socket.write(encodeCommand(args));
   });
 }
 
