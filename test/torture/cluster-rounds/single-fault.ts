@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '../../interop/differential/random.js';
 import { type RespArgument, RespClient, type RespValue } from '../../support/resp-client.js';
-import { Finding } from '../walk/process.js';
+import { eventually, Finding } from '../walk/process.js';
 import { BARRIER_KEYS, type Cluster, type Node } from './cluster.js';
 import { PORT, partition } from './network.js';
 
@@ -13,6 +13,8 @@ const DEFAULT_NODE_TIMEOUT = 15_000;
 /** Added to each target, in ms, because the nodes may share a few cores. The sum stays far below the node timeout. */
 const ALLOWANCE = 2000;
 const TARGETS = { 'frozen replica': 150, 'lost replica': 3000, 'lost primary': 3000 };
+/** Outlasts a TTL of 1 ms, also if the timer fires a millisecond early. */
+const PAST_TTL_MS = 3;
 
 type Command = RespArgument[];
 
@@ -24,12 +26,35 @@ const REMOVALS: Record<string, (key: string) => Command[]> = {
   eviction: () => [['CONFIG', 'SET', 'maxmemory-policy', 'volatile-random', 'maxmemory', 1]],
 };
 
-/** The last reply; undefined if the connection ends first. */
-async function ask({ address }: Node, ...commands: Command[]): Promise<RespValue | undefined> {
+/** The replies; none if the connection ends first. */
+async function pipeline({ address }: Node, commands: Command[]): Promise<RespValue[]> {
   const client = await RespClient.connect({ host: address, port: PORT, timeoutMs: 2 * DEFAULT_NODE_TIMEOUT });
   const replies = await client.pipeline(commands).catch(() => []);
   client.close();
-  return replies.at(-1);
+  return replies;
+}
+
+const ask = async (node: Node, ...commands: Command[]) => (await pipeline(node, commands)).at(-1);
+
+/**
+ * Waits until the node has run the commands, although it may hold their replies. The connection takes `name`
+ * after them, and CLIENT LIST, which is not held, shows that.
+ */
+async function execute(
+  node: Node,
+  name: string,
+  commands: Command[],
+): Promise<{ replies: Promise<RespValue[]> }> {
+  let hasEnded = false;
+  const replies = pipeline(node, [...commands, ['CLIENT', 'SETNAME', name]]).finally(() => {
+    hasEnded = true;
+  });
+  await eventually(
+    () => `${node.name} does not run ${name}`,
+    DEFAULT_NODE_TIMEOUT,
+    async () => hasEnded || `${await ask(node, ['CLIENT', 'LIST'])}`.includes(` name=${name} `),
+  );
+  return { replies };
 }
 
 /** Returns the node that has acknowledged a write, and how long that took. */
@@ -51,11 +76,12 @@ async function removeKeys(
 ): Promise<[string, Promise<RespValue | undefined>][]> {
   const reads: [string, Promise<RespValue | undefined>][] = [];
   for (const [name, commands] of Object.entries(REMOVALS)) {
-    void ask(primary, ...commands(prefix + name));
-    await sleep(50);
-    reads.push([prefix + name, ask(primary, ['GET', prefix + name])]);
+    const key = prefix + name;
+    await execute(primary, `remove-${name}`, commands(key));
+    if (name === 'expiry') await sleep(PAST_TTL_MS);
+    const { replies } = await execute(primary, `read-${name}`, [['GET', key]]);
+    reads.push([key, replies.then(([value]) => value)]);
   }
-  await sleep(50);
   await ask(primary, ['CONFIG', 'SET', 'maxmemory-policy', 'noeviction', 'maxmemory', 0]);
   return reads;
 }
