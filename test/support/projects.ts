@@ -32,6 +32,7 @@ const LONG_TESTS: Record<string, string[]> = {
     'durable/commits',
     'durable/copies',
     'durable/durable',
+    'durable/eligibility',
     'durable/lost-host',
     'simulation',
   ],

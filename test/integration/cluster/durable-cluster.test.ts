@@ -55,22 +55,6 @@ describe('a cluster with durable-replication', () => {
     return [primary, replica];
   }
 
-  test('does not elect a replica that lacks a write, until the operator takes over', async () => {
-    const [primary, replica] = await start(3, ...DURABLE);
-    signal(replica, 'SIGSTOP');
-    await append(primary, 'only on the primary');
-    expect(await infoField(primary.client, 'durable_in_sync_replicas')).toBe('0');
-    signal(primary, 'SIGKILL');
-    signal(replica, 'SIGCONT');
-    await replica.server.logged(/unable to failover: I am not in the in-sync set/);
-    const refusal = (await replica.client.send('CLUSTER', 'FAILOVER', 'FORCE')) as RespError;
-    expect(refusal.message).toMatch(/not in sync/);
-    expect(await infoField(replica.client, 'role')).toBe('slave');
-    expect(await replica.client.send('CLUSTER', 'FAILOVER', 'TAKEOVER')).toBe('OK');
-    await append(replica, 'after the takeover');
-    await shows(replica, 'durable_replication', 'in-force');
-  });
-
   test('keeps every write through a forced failover, a crash without files and an automatic failover', async () => {
     const [first, second] = await start(3, ...DURABLE);
     await append(first, 'a');
@@ -116,21 +100,6 @@ describe('a cluster with durable-replication', () => {
     await primary.server.logged(/No copy with all acknowledged writes has survived/);
     await append(primary, 'b');
     await inSync(primary);
-  });
-
-  test('prefers an outdated replica to a primary that has lost everything', async () => {
-    const [primary, replica] = await start(1, ...DURABLE);
-    await append(primary, 'a');
-    signal(replica, 'SIGSTOP');
-    await shows(primary, 'durable_in_sync_replicas', 0);
-    await crash(primary);
-    await shows(
-      primary,
-      'durable_reason',
-      `waiting for 127.0.0.1:${replica.server.port}, which may have newer data`,
-    );
-    signal(replica, 'SIGCONT');
-    await holds(replica, ['a']);
   });
 
   test('resumes after every node was killed, from the only complete AOF', async () => {

@@ -1,15 +1,6 @@
 /** `durable-replication` while a primary takes over, restarts or idles. */
 import { afterEach, describe, expect, test } from 'vitest';
-import {
-  addReplica,
-  clusterInfoField,
-  crash,
-  type Member,
-  meet,
-  nodesOf,
-  startCluster,
-  startMember,
-} from '../../support/cluster.js';
+import { addReplica, crash, type Member, nodesOf, startCluster, startMember } from '../../support/cluster.js';
 import { infoField } from '../../support/replication.js';
 import { WAIT_MS } from '../../support/timeouts.js';
 
@@ -60,19 +51,6 @@ describe('a shard with durable-replication', () => {
     expect(Number(await infoField(second.client, 'durable_commit_offset'))).toBeLessThanOrEqual(before);
     signal(first, 'SIGCONT');
     expect(await Promise.all(writes)).toEqual([1, 2]);
-  });
-
-  test('refuses a node without the mode, and keeps the guarantee', async () => {
-    const [primary, replica] = await start(2);
-    const stranger = await startMember();
-    members.push(stranger);
-    await meet(stranger, primary);
-    await primary.server.logged(/Refusing to meet .* durable-replication yes/);
-    expect(await clusterInfoField(primary, 'cluster_known_nodes')).toBe('3');
-    await set(primary, 'value');
-    await shows(replica, 'durable_in_sync', 1);
-    signal(primary, 'SIGKILL');
-    await holds(replica, 'value');
   });
 
   test('leads without a majority of voters after a takeover', async () => {
