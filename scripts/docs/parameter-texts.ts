@@ -337,7 +337,7 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
   'For tests': {
     'aof-disable-auto-gc': 'Keep superseded AOF files.',
     'client-default-resp': 'Protocol of new connections.',
-    'cluster-message-gossip-perc': 'Percentage of nodes mentioned in a ping.',
+    'cluster-message-gossip-perc': 'Percentage of nodes that a ping mentions at random.',
     'cluster-ping-interval': 'Milliseconds between pings; 0 for half the node timeout.',
     'io-threads-always-active': 'Use I/O threads even under light load.',
     'key-load-delay': 'Microseconds of delay per key loaded.',

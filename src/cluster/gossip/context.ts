@@ -111,6 +111,10 @@ export class BusContext implements ClusterView {
     return this.world.now();
   }
 
+  get pingInterval(): number {
+    return this.settings.pingInterval || this.settings.nodeTimeout / 2;
+  }
+
   get quorum(): number {
     return Math.floor(this.size / 2) + 1;
   }

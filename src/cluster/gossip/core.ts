@@ -47,6 +47,8 @@ const TICKS_PER_SECOND = 10;
  * While a cluster forms, most messages change the file.
  */
 const MAX_NODES_SAVED_AT_ONCE = 32;
+/** The same limit for what messages say about other shards, which their senders repeat. */
+const MAX_NODES_SAVED_PER_MESSAGE = 8;
 const SUPPORTED_FLAGS = Flag.extensions | Flag.lightPublish | Flag.lightModule;
 
 export class ClusterBus {
@@ -213,7 +215,7 @@ export class ClusterBus {
   get idleTicks(): number {
     const { up, pendingWork, manual, myself, world, now } = this.#context;
     if (!up || pendingWork.saveLater || manual.pending || !this.#doubtful.isIdle) return 0;
-    if (!this.#rediscovery.isIdle || this.#lease.isDue(now + 1000)) return 0;
+    if (!this.#rediscovery.isIdle || this.#sender.hasNewcomers || this.#lease.isDue(now + 1000)) return 0;
     if (myself.isReplica && (myself.primary?.failed || !world.replicates())) return 0;
     const until = this.#failures.idleUntil(now + 1000);
     if (until <= now) return 0;
@@ -230,9 +232,11 @@ export class ClusterBus {
     const { myself, world } = context;
     this.#tickedAt = context.now;
     const everySecond = ++this.#ticks % TICKS_PER_SECOND === 0;
-    if (context.pendingWork.saveLater && this.#isSaveDue) context.pendingWork.save = true;
+    if (context.pendingWork.saveLater && this.#isSaveDue(MAX_NODES_SAVED_PER_MESSAGE))
+      context.pendingWork.save = true;
     if (everySecond) this.#failures.pingOneAtRandom();
     this.#failures.checkNodes();
+    this.#sender.announceNewcomers();
     this.#rediscovery.tick();
     const primary = myself.primary;
     if (myself.isReplica && primary !== null && !primary.is(Flag.noaddr) && !world.replicates()) {
@@ -252,8 +256,15 @@ export class ClusterBus {
     if (!context.up) context.pendingWork.state = true;
   }
 
-  get #isSaveDue(): boolean {
-    return this.table.count <= MAX_NODES_SAVED_AT_ONCE || this.#ticks - this.#savedAtTick >= TICKS_PER_SECOND;
+  #isSaveDue(maxNodesUnpaced: number): boolean {
+    return this.table.count <= maxNodesUnpaced || this.#ticks - this.#savedAtTick >= TICKS_PER_SECOND;
+  }
+
+  #paceSave(maxNodesUnpaced: number): void {
+    const { pendingWork } = this.#context;
+    if (!pendingWork.save || pendingWork.fsync || this.#isSaveDue(maxNodesUnpaced)) return;
+    pendingWork.save = false;
+    pendingWork.saveLater = true;
   }
 
   /** Ends a turn and runs the pending work. */
@@ -279,10 +290,7 @@ export class ClusterBus {
       pendingWork.slots = false;
       world.slotsChanged();
     }
-    if (pendingWork.save && !pendingWork.fsync && !this.#isSaveDue) {
-      pendingWork.save = false;
-      pendingWork.saveLater = true;
-    }
+    this.#paceSave(MAX_NODES_SAVED_AT_ONCE);
     if (pendingWork.save) {
       const { fsync } = pendingWork;
       pendingWork.save = false;
@@ -349,6 +357,8 @@ export class ClusterBus {
       const where = `Node ${node.id} at ${node.ip}:${node.busPort}`;
       this.#context.log('verbose', `Connection with ${where} failed: ${error}`);
     }
+    // The attempt counts as an unanswered ping. Otherwise the node timeout would start only when the next ping is due.
+    if (node?.link === link) node.pingSent ||= this.#context.now;
     this.#manual.linkLost(link);
     this.#links.lost(link);
   }
@@ -366,7 +376,11 @@ export class ClusterBus {
 
   /** Handles one complete message (framer.ts). */
   received(link: Link, bytes: Buffer): void {
+    const { pendingWork } = this.#context;
+    const wasSaving = pendingWork.save;
     this.#receiver.received(link, bytes);
+    // A change of our own shard is not delayed, because settle() finds it afterwards.
+    if (!wasSaving) this.#paceSave(MAX_NODES_SAVED_PER_MESSAGE);
   }
 
   /** The fast path for pub/sub traffic, which needs no `settle`. Returns the number of leading bytes that it handled. */

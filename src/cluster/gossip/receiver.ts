@@ -153,7 +153,9 @@ export class Receiver {
         if (sender !== null) this.#deliver(message, sender);
         return;
       case 'auth-req':
-        if (sender !== null) parts.votes.handleVoteRequest(sender, header);
+        if (sender === null) return;
+        parts.votes.handleVoteRequest(sender, header);
+        parts.failover.rivalAsked(sender, header.currentEpoch);
         return;
       case 'auth-ack':
         if (sender !== null) parts.failover.voted(sender, header.currentEpoch);
@@ -241,7 +243,7 @@ export class Receiver {
     }
     if (!link.inbound && message.type === MessageType.pong) this.#ponged(link.node!);
     // This answer has ended a handshake. Only the next one counts for the node's role, slots and gossip.
-    if (sender === null && !link.inbound) parts.sender.ping(link, MessageType.ping);
+    if (sender === null && !link.inbound) parts.sender.introduce(link);
     if (sender === null) return;
     if (message.type === MessageType.ping) parts.manual.checkStillPaused(sender, header);
     sender.withholds = (header.messageFlags & MessageFlag.withholds) !== 0;
@@ -315,7 +317,6 @@ export class Receiver {
       context.table.setAddress(node, ip, tcpPort, tlsPort, header.busPort);
       links.bind(link, node);
       context.table.add(node);
-      context.changed('node');
     }
     // The gossip of a MEET is accepted although its sender is not known yet.
     if (message.body.kind === 'meet') parts.gossip.gossip(message.body.gossip, link.node);

@@ -23,6 +23,15 @@ import type { Audience } from './slots/own-slots.js';
 
 /** The minimum number of gossip entries in a ping, if there are that many other nodes. */
 const MIN_GOSSIP = 3;
+/**
+ * Nodes with a recent pong fill a ping up to this many entries. Each may save the receiver a ping, which costs far more than
+ * an entry.
+ */
+const FILLED_GOSSIP = 64;
+/** The greatest age of a recent pong, in ping intervals. Most nodes already know an older one. */
+const RECENT_PONG = 0.4;
+/** A cluster of up to this many nodes has hardly any pings to save. */
+const MAX_NODES_UNFILLED = 16;
 
 type PingType = typeof MessageType.ping | typeof MessageType.pong | typeof MessageType.meet;
 
@@ -30,15 +39,45 @@ export class Sender {
   readonly stats = new BusStats();
   /** The buffer in which pings are built. */
   #scratch = new WordBuffer(64 * 1024);
-  #pings = 0;
+  /** The nodes whose handshake with us has ended since the last tick. */
+  #newcomers: ClusterNode[] = [];
   #cachedExtensions: (Extensions & { encoded: EncodedExtensions }) | null = null;
 
   constructor(private readonly context: BusContext) {}
 
   // ------------------------------------------------------------------ pings
 
-  /** PING, PONG or MEET, with gossip. */
+  /** PING, PONG or MEET, with gossip. A MEET lists all nodes. */
   ping(link: Link, type: PingType): void {
+    this.#ping(
+      link,
+      type,
+      type === MessageType.meet ? this.#allNodes(link.node) : this.#usualGossip(link.node),
+    );
+  }
+
+  /**
+   * Pings a node whose handshake has ended with a list of all nodes, and has the next tick announce it to them. Random gossip
+   * would take many seconds to introduce every pair.
+   */
+  introduce(link: Link): void {
+    this.#ping(link, MessageType.ping, this.#allNodes(link.node));
+    this.#newcomers.push(link.node!);
+  }
+
+  get hasNewcomers(): boolean {
+    return this.#newcomers.length > 0;
+  }
+
+  /** Skips the nodes that have not answered us yet, because we have usually learned of them from the newcomer. */
+  announceNewcomers(): void {
+    if (!this.hasNewcomers) return;
+    const gossip = this.#newcomers.filter((node) => node.position >= 0 && shouldGossip(node));
+    this.#newcomers = [];
+    this.broadcastPong((node) => node.link!.pongs > 0 && gossip.some((other) => other !== node), gossip);
+  }
+
+  #ping(link: Link, type: PingType, gossip: readonly ClusterNode[]): void {
     const { context } = this;
     this.#logPing(link, type);
     const { node } = link;
@@ -53,8 +92,7 @@ export class Sender {
         node.meetSent = context.now;
       }
     }
-    const gossip = Math.floor((context.table.count * context.settings.gossipPercent) / 100);
-    this.#send(link, type, this.#buildPing(type, node, Math.max(MIN_GOSSIP, gossip), takesExtensions(link)));
+    this.#send(link, type, this.#buildPing(type, node, gossip, takesExtensions(link)));
   }
 
   #logPing(link: Link, type: PingType): void {
@@ -67,9 +105,13 @@ export class Sender {
     );
   }
 
-  /** `gossip`: how many nodes to pick at random. */
-  #buildPing(type: PingType, receiver: ClusterNode | null, gossip: number, withExtensions: boolean): Buffer {
-    const { count, end } = this.#writeGossip(receiver, gossip);
+  #buildPing(
+    type: PingType,
+    receiver: ClusterNode | null,
+    gossip: readonly ClusterNode[],
+    withExtensions: boolean,
+  ): Buffer {
+    const { count, end } = this.#writeGossip(gossip);
     let length = end;
     let extensions = 0;
     if (withExtensions) {
@@ -118,23 +160,48 @@ export class Sender {
     this.#send(link, MessageType.module, this.#full(MessageType.module, body, 0, link.node));
   }
 
-  /** Writes entries for some random nodes, and for all PFAIL nodes so that failure reports spread quickly. */
-  #writeGossip(receiver: ClusterNode | null, gossip: number): { count: number; end: number } {
-    const { table, myself } = this.context;
+  #allNodes(receiver: ClusterNode | null): ClusterNode[] {
+    return this.context.table.nodes.filter((node) => node !== receiver && shouldGossip(node));
+  }
+
+  #usualGossip(receiver: ClusterNode | null): ClusterNode[] {
+    const { count } = this.context.table;
+    const random = Math.max(MIN_GOSSIP, Math.floor((count * this.context.settings.gossipPercent) / 100));
+    return this.#pickGossip(receiver, random, count > MAX_NODES_UNFILLED ? FILLED_GOSSIP : 0);
+  }
+
+  /** Picks `random` nodes from a random place in the table, and then nodes with a recent pong until there are `filled`. */
+  #pickGossip(receiver: ClusterNode | null, random: number, filled: number): ClusterNode[] {
+    const { context } = this;
+    const { nodes } = context.table;
+    const { length } = nodes;
+    const picked: ClusterNode[] = [];
+    const wanted = Math.min(random, length - 2);
+    const start = context.world.random(length);
+    let i = 0;
+    for (; i < wanted + 2 && picked.length < wanted; i++) {
+      const node = nodes[(start + i) % length]!;
+      if (node !== receiver && shouldGossip(node)) picked.push(node);
+    }
+    const maxAge = context.pingInterval * RECENT_PONG;
+    // Entries hold whole seconds, so they save few pings if the interval is short.
+    if (picked.length >= filled || maxAge < 1000) return picked;
+    const recent = context.now - maxAge;
+    for (; i < length && picked.length < filled; i++) {
+      const node = nodes[(start + i) % length]!;
+      if (node.pongReceived > recent && node !== receiver && shouldGossip(node)) picked.push(node);
+    }
+    return picked;
+  }
+
+  /** Writes entries for these nodes, and for all PFAIL nodes so that failure reports spread quickly. */
+  #writeGossip(nodes: readonly ClusterNode[]): { count: number; end: number } {
+    const { table } = this.context;
     const wallOffset = this.context.world.wallOffset();
-    const number = ++this.#pings;
-    const wanted = Math.min(gossip, Math.max(0, table.count - 2));
-    this.#scratch = this.#scratch.atLeast(FULL_HEADER + GOSSIP_ENTRY * (wanted + table.pfail.size));
+    this.#scratch = this.#scratch.atLeast(FULL_HEADER + GOSSIP_ENTRY * (nodes.length + table.pfail.size));
     let end = FULL_HEADER;
     let count = 0;
-    const { nodes } = table;
-    const start = this.context.world.random(nodes.length);
-    const candidates = Math.min(wanted + 2, nodes.length);
-    for (let i = 0; i < candidates && count < wanted; i++) {
-      const place = start + i;
-      const node = nodes[place < nodes.length ? place : place - nodes.length]!;
-      if (node === myself || node === receiver || !shouldGossip(node) || node.gossipedIn === number) continue;
-      node.gossipedIn = number;
+    for (const node of nodes) {
       table.writeGossip(this.#scratch, end, node, wallOffset);
       end += GOSSIP_ENTRY;
       count++;
@@ -152,7 +219,7 @@ export class Sender {
    * Announces our role, epoch and slots to every node that has a link. They are in the header, so the receivers share one
    * PONG with little gossip. With 2,000 nodes, the usual gossip would make it ten times as long.
    */
-  broadcastPong(only?: (node: ClusterNode) => boolean): void {
+  broadcastPong(only?: (node: ClusterNode) => boolean, gossip = this.#pickGossip(null, MIN_GOSSIP, 0)): void {
     const { table, myself } = this.context;
     /** Without extensions, and with them. */
     const shared: (Buffer | undefined)[] = [];
@@ -161,12 +228,12 @@ export class Sender {
       if (link === null || node.is(Flag.myself | Flag.handshake) || only?.(node) === false) continue;
       // Our replicas get their own PONG, which omits offered slots.
       if (node.primary === myself) {
-        this.ping(link, MessageType.pong);
+        this.#ping(link, MessageType.pong, gossip);
         continue;
       }
       const withExtensions = takesExtensions(link);
       const kind = withExtensions ? 1 : 0;
-      shared[kind] ??= this.#buildPing(MessageType.pong, null, MIN_GOSSIP, withExtensions);
+      shared[kind] ??= this.#buildPing(MessageType.pong, null, gossip, withExtensions);
       this.#logPing(link, MessageType.pong);
       this.#send(link, MessageType.pong, shared[kind]);
     }
@@ -357,7 +424,7 @@ function takesExtensions(link: Link): boolean {
 
 /** A node in a handshake has no real ID yet. One without an address, or with neither a link nor slots, is of no use to others. */
 function shouldGossip(node: ClusterNode): boolean {
-  if (node.is(Flag.handshake | Flag.noaddr | Flag.pfail)) return false;
+  if (node.is(Flag.myself | Flag.handshake | Flag.noaddr | Flag.pfail)) return false;
   return node.link !== null || node.slots.count > 0;
 }
 

@@ -17,11 +17,14 @@ const ID_WORDS = ID_BYTES / WORD;
 export class WordBuffer {
   readonly bytes: Buffer;
   readonly words: Int32Array;
+  /** For big-endian fields. Buffer's methods cost several times as much until V8 has optimized their caller. */
+  readonly fields: DataView;
 
   constructor(length: number) {
     const memory = new ArrayBuffer(WORD * Math.ceil(length / WORD));
     this.bytes = Buffer.from(memory);
     this.words = new Int32Array(memory);
+    this.fields = new DataView(memory);
   }
 
   /** Returns this buffer if it is long enough, otherwise a longer copy. */
@@ -60,10 +63,10 @@ export class GossipRecords {
     const to = at / WORD;
     const { words } = this.#records;
     for (let i = 0; i < ENTRY_WORDS; i++) target.words[to + i] = words[from + i]!;
-    const { bytes } = target;
-    bytes.writeUInt32BE((unixTime(node.pingSent, wallOffset) / 1000) >>> 0, at + Gossip.pingSent);
-    bytes.writeUInt32BE((unixTime(node.pongReceived, wallOffset) / 1000) >>> 0, at + Gossip.pongReceived);
-    bytes.writeUInt16BE(node.flags & 0xffff, at + Gossip.flags);
+    const { fields } = target;
+    fields.setUint32(at + Gossip.pingSent, unixTime(node.pingSent, wallOffset) / 1000);
+    fields.setUint32(at + Gossip.pongReceived, unixTime(node.pongReceived, wallOffset) / 1000);
+    fields.setUint16(at + Gossip.flags, node.flags);
   }
 
   // ------------------------------------------------------------------ by id

@@ -95,8 +95,6 @@ export class ClusterNode {
   withholds = false;
   /** The primaries that report it as unreachable. */
   reports: FailureReports | null = null;
-  /** The sequence number of our last ping that included this node in its gossip. */
-  gossipedIn = 0;
   /** Its stable index and its list position in the table (node-table.ts). */
   index = -1;
   position = -1;

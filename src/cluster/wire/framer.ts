@@ -53,7 +53,7 @@ export class Framer {
       this.#pending = [];
       this.#held = 0;
       this.#length = 0;
-      if (!message(whole)) return true;
+      if (!message(whole) || rest.length === 0) return true;
     }
     if (this.#broken) return false;
     if (rest.length > 0) {

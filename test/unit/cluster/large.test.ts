@@ -89,24 +89,6 @@ test('a new epoch is announced in one short message that all but our replicas sh
   expect((b!.body as { gossip: Buffer }).gossip.length).toBeLessThanOrEqual(3 * GOSSIP_ENTRY);
 });
 
-test('a large cluster tries an unreachable node less often than a small one', () => {
-  const attempts = (harness: Harness) => {
-    harness.bus.linkDown(harness.links.get('e')!.in);
-    harness.bus.linkDown(harness.links.get('e')!.out);
-    let count = 0;
-    for (let tick = 0; tick < 30; tick++) {
-      harness.pass(100, ['e']);
-      for (const link of harness.connecting.splice(0)) {
-        harness.bus.linkFailed(link, 'Connection refused');
-        if (tick >= 20) count++;
-      }
-    }
-    return count;
-  };
-  expect(attempts(Harness.up('a', CLUSTER))).toBe(10);
-  expect(attempts(large())).toBeLessThanOrEqual(4);
-});
-
 test('a large cluster spreads out its FAIL messages, and omits those that another node has sent', () => {
   const harness = large();
   const { table } = harness.bus;

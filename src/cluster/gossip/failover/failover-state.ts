@@ -14,6 +14,8 @@ export class Election {
   /** The manual failover that started this election has timed out, so the election can no longer be won. */
   abandoned = false;
   epoch = 0;
+  /** A replica of another shard has asked for votes in our epoch or a later one, so voters may have refused us. */
+  isContested = false;
   /**
    * The shards that have voted for us. Shards are counted instead of nodes because, while a shard changes its primary, the old
    * and the new one may both vote in an epoch, which would allow two winners.

@@ -1,7 +1,7 @@
 /** The election in which a replica replaces its primary, after a failure or in a manual failover. */
 import type { ClusterNode } from '../../view/node.js';
 import { Flag } from '../../wire/wire.js';
-import type { BusContext } from '../context.js';
+import { type BusContext, sameShard } from '../context.js';
 import type { Sender } from '../sender.js';
 import type { Roles } from './roles.js';
 
@@ -115,19 +115,21 @@ export class Failover {
     }
     if (election.abandoned) election.at = 0;
     const timeout = Math.max(2 * settings.nodeTimeout, SHORTEST_ELECTION);
-    const isUnderWay = election.asked && now - election.at <= timeout;
+    const mayBeSplit = election.isContested && !wanted && election.voters.size < context.quorum;
+    const retryAfter = Math.min(mayBeSplit ? SHORTEST_ELECTION * 2 ** election.split : Infinity, 2 * timeout);
+    const isUnderWay = election.asked && now - election.at <= Math.min(timeout, retryAfter);
     if (!wanted && !isUnderWay && now < this.#takeoverGraceEnd) {
       election.at = 0;
       this.#logCantFailover('delay');
       return;
     }
-    if (now - election.at > 2 * timeout) {
+    if (now - election.at > retryAfter) {
       // An election without a winner probably had split votes.
       election.split = election.asked && now - election.at < 3 * timeout ? election.split + 1 : 0;
-      this.#schedule(primary);
+      this.#schedule(primary, now);
       if (now < election.at) return;
     } else if (!election.asked && !manual.active && election.at !== now) {
-      this.#reschedule(primary);
+      this.#reschedule(primary, now);
     }
     if (now < election.at) {
       this.#logCantFailover('delay');
@@ -152,13 +154,14 @@ export class Failover {
   }
 
   /** Delays the election so that FAIL can propagate, and better-ranked replicas and shards can go first. */
-  #schedule(primary: ClusterNode): void {
+  #schedule(primary: ClusterNode, now: number): void {
     const { context } = this;
-    const { now, myself, election, manual, world } = context;
+    const { myself, election, manual, world } = context;
     const delay = this.#delay;
     election.voters.clear();
     election.asked = false;
     election.abandoned = false;
+    election.isContested = false;
     election.rank = this.#rank(primary);
     election.primaryRank = this.#primaryRank();
     election.at = now + delay + (delay > 0 ? world.random(delay) : 0);
@@ -186,7 +189,7 @@ export class Failover {
   }
 
   /** Updates the delay, because messages received since #schedule() may have changed the ranks. */
-  #reschedule(primary: ClusterNode): void {
+  #reschedule(primary: ClusterNode, now: number): void {
     const { context } = this;
     const { election } = context;
     const delay = this.#delay;
@@ -199,13 +202,15 @@ export class Failover {
     }
     const primaryRank = this.#primaryRank();
     if (primaryRank !== election.primaryRank) {
-      const added = (primaryRank - election.primaryRank) * delay;
+      // The shards ahead of us keep their turns, however long the finished elections have taken.
+      const earliest = now + (primaryRank + 2 * rank) * delay;
+      const added = Math.max((primaryRank - election.primaryRank) * delay, earliest - election.at);
       election.at += added;
       election.primaryRank = primaryRank;
       context.notice(`Failed primary rank updated to #${primaryRank}, added ${added} milliseconds of delay.`);
     }
     if (this.#isBest(primary)) {
-      election.at = context.now;
+      election.at = now;
       context.notice('Myself become the best ranked replica, initiate the election immediately.');
     }
   }
@@ -233,14 +238,22 @@ export class Failover {
     return rank;
   }
 
-  /** The number of failed primaries in shards with smaller IDs. Simultaneous elections would split the votes. */
+  /**
+   * The number of failed primaries in shards with smaller IDs. Simultaneous elections would split the votes. Suspected
+   * primaries count too, because the FAIL messages of one outage arrive in any order.
+   */
   #primaryRank(): number {
     const { now, table, myself, settings } = this.context;
     let rank = 0;
     for (const node of table.nodes) {
-      if (!node.failed || !node.votes || node.replicas.length === 0 || node.shardId >= myself.shardId)
+      if (
+        !node.is(Flag.fail | Flag.pfail) ||
+        !node.votes ||
+        node.replicas.length === 0 ||
+        node.shardId >= myself.shardId
+      )
         continue;
-      const age = now - node.failTime;
+      const age = node.failed ? now - node.failTime : 0;
       if (settings.replicaValidityFactor > 0 && age > settings.nodeTimeout * settings.replicaValidityFactor)
         continue;
       rank++;
@@ -306,6 +319,12 @@ export class Failover {
     if (!voter.votes || !election.asked || epoch < election.epoch) return;
     election.voters.add(voter.shardId);
     this.context.pendingWork.failover = true;
+  }
+
+  /** Another replica has asked for votes in `epoch`. */
+  rivalAsked(rival: ClusterNode, epoch: number): void {
+    const { election, myself } = this.context;
+    if (election.asked && epoch >= election.epoch && !sameShard(rival, myself)) election.isContested = true;
   }
 
   /** Restarts our election if a primary has claimed an equal or higher epoch, because we can no longer win it. */

@@ -12,8 +12,11 @@ import type { Rediscovery } from './rediscovery.js';
 const REPORT_VALID = 2;
 const FAIL_UNDONE_AFTER = 2;
 const ADDRESS_CURRENT_FOR = 2;
-/** The random ping goes to the node with the oldest pong among this many samples. */
-const RANDOM_PING_SAMPLES = 5;
+/** The random ping goes to the node with the least freshness() among this many samples. */
+const RANDOM_PING_SAMPLES = 16;
+const PONG_WEIGHT = 4;
+/** After a new suspicion, #notifyPrimaries() covers at least this many nodes per tick until it has visited all. */
+const NOTIFIED_PER_TICK = 10;
 
 const PING_FACTOR_STEPS = 1024;
 const PING_SPREAD_DIVISOR = 800;
@@ -22,6 +25,8 @@ export const TICK_MS = 100;
 export class Failures {
   /** The table position that #notifyPrimaries() has reached. */
   #told = 0;
+  /** The number of nodes that it has yet to visit since the last new suspicion. */
+  #untold = 0;
   readonly #announcer: FailAnnouncer;
 
   constructor(
@@ -44,7 +49,7 @@ export class Failures {
     for (let i = 0; i < RANDOM_PING_SAMPLES; i++) {
       const node = nodes[context.world.random(nodes.length)]!;
       if (node.link === null || node.pingSent !== 0 || node.is(Flag.myself | Flag.handshake)) continue;
-      if (oldest === null || node.pongReceived < oldest.pongReceived) oldest = node;
+      if (oldest === null || freshness(node) < freshness(oldest)) oldest = node;
     }
     if (oldest === null) return;
     if (context.logs('debug')) context.log('debug', `Pinging node ${context.name(oldest)}`);
@@ -57,6 +62,7 @@ export class Failures {
     const { table, now, manual } = context;
     const { nodes } = table;
     if (manual.replica !== null) table.wake(manual.replica);
+    this.links.beginTick();
     // Iterate backwards: a deleted node's position is filled with a node that was already visited.
     for (let at = table.lastAwake(nodes.length, now); at >= 0; at = table.lastAwake(at, now)) {
       const node = nodes[at]!;
@@ -88,11 +94,14 @@ export class Failures {
 
   /**
    * FAIL needs reports from a majority within two node timeouts, but among thousands of nodes a given pair exchanges a message
-   * only every few minutes. So a node that suspects another pings all primaries, spread evenly over the ping interval.
+   * only every few minutes. So a node that suspects another pings all primaries, and again in each ping interval.
    */
   #notifyPrimaries(): void {
     const { nodes } = this.context.table;
-    for (let left = Math.ceil((nodes.length * TICK_MS) / this.#pingInterval); left > 0; left--) {
+    const urgent = Math.min(this.#untold, NOTIFIED_PER_TICK);
+    const count = Math.max(urgent, Math.ceil((nodes.length * TICK_MS) / this.context.pingInterval));
+    this.#untold = Math.max(0, this.#untold - count);
+    for (let left = count; left > 0; left--) {
       this.#told = (this.#told + 1) % nodes.length;
       const node = nodes[this.#told]!;
       if (node.link === null || node.pingSent !== 0 || !node.votes || node.is(Flag.myself | Flag.fail))
@@ -114,13 +123,8 @@ export class Failures {
     return node.is(Flag.handshake) || this.context.settings.sendBufferLimit !== 0;
   }
 
-  get #pingInterval(): number {
-    const { pingInterval, nodeTimeout } = this.context.settings;
-    return pingInterval || nodeTimeout / 2;
-  }
-
   #pingDue(node: ClusterNode): number {
-    return node.pongReceived + this.#pingInterval * node.pingFactor;
+    return node.pongReceived + this.context.pingInterval * node.pingFactor;
   }
 
   /**
@@ -169,6 +173,7 @@ export class Failures {
     const delay = Math.min(now - node.pingSent, now - node.dataReceived);
     if (delay <= nodeTimeout || node.is(Flag.pfail | Flag.fail)) return;
     context.table.markPfail(node);
+    this.#untold = context.table.count;
     context.pendingWork.state = true;
     if (context.myself.votes) this.failIfAgreed(node);
     else context.notice(`NODE ${context.name(node)} possibly failing.`);
@@ -260,4 +265,12 @@ export class Failures {
     const { context } = this;
     return context.table.countReports(node, context.now - context.settings.nodeTimeout * REPORT_VALID);
   }
+}
+
+/**
+ * Orders the candidates for the random ping. Renewing an old pong saves other nodes their pings. A long silence counts too,
+ * because gossip carries no slots, offsets or names.
+ */
+function freshness(node: ClusterNode): number {
+  return PONG_WEIGHT * node.pongReceived + node.dataReceived;
 }

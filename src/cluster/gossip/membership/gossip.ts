@@ -2,7 +2,7 @@
 import { type Announced, acceptable } from '../../../base/announced.js';
 import { WordBuffer } from '../../view/gossip-records.js';
 import { type ClusterNode, flagNames } from '../../view/node.js';
-import { decodeGossip, type Message } from '../../wire/codec.js';
+import { decodeGossip, type GossipEntry, type Message } from '../../wire/codec.js';
 import { decodeExtensions } from '../../wire/extensions.js';
 import { Flag, GOSSIP_ENTRY, Gossip, isNodeIdAt, MessageFlag } from '../../wire/wire.js';
 import { type BusContext, sameShard } from '../context.js';
@@ -11,6 +11,8 @@ import type { Failures } from './failures.js';
 import type { Links } from './links.js';
 
 const DOWN = Flag.fail | Flag.pfail;
+const UNREACHABLE = DOWN | Flag.noaddr;
+const UNSETTLED = DOWN | Flag.handshake | Flag.meet;
 /** How far another node's clock may be ahead of ours, in ms. */
 const CLOCK_TOLERANCE = 500;
 
@@ -32,6 +34,8 @@ export class GossipReader {
     const { context } = this;
     if (!this.#resolveEntries(gossip, sender)) return;
     const wallOffset = context.world.wallOffset();
+    const latestPong = context.now + CLOCK_TOLERANCE;
+    const { fields } = this.#entries;
     const debugging = context.logs('debug');
     for (let i = 0, at = 0; at < gossip.length; i++, at += GOSSIP_ENTRY) {
       if (debugging) this.#logEntry(gossip, at);
@@ -39,7 +43,15 @@ export class GossipReader {
       if (node === undefined) {
         if (sender !== null) this.#add(gossip, at);
       } else if (node !== context.myself) {
-        this.#about(node, gossip, at, sender, wallOffset);
+        const flags = fields.getUint16(at + Gossip.flags);
+        const isDown = (flags & DOWN) !== 0;
+        if (sender !== null && (isDown || node.reports !== null)) this.#report(node, flags, sender);
+        if (isDown) continue;
+        const seconds = fields.getUint32(at + Gossip.pongReceived);
+        const pongAt = seconds * 1000 - wallOffset;
+        if (seconds !== 0 && pongAt > node.pongReceived && pongAt <= latestPong)
+          this.#adoptPong(node, pongAt);
+        if ((node.flags & UNREACHABLE) !== 0) this.#adoptAddress(node, decodeGossip(gossip, i));
       }
     }
   }
@@ -63,33 +75,18 @@ export class GossipReader {
     return false;
   }
 
-  #about(
-    node: ClusterNode,
-    gossip: Buffer,
-    at: number,
-    sender: ClusterNode | null,
-    wallOffset: number,
-  ): void {
-    const { context } = this;
-    const flags = gossip.readUInt16BE(at + Gossip.flags);
-    if (sender !== null) this.#report(node, flags, sender);
-    if ((flags & DOWN) !== 0) return;
-    const unsettled = Flag.handshake | Flag.meet | Flag.pfail | Flag.fail;
-    if (node.pingSent === 0 && !node.is(unsettled)) {
-      // Another node has recently received a pong from this entry's node, so our own ping can wait.
-      const seconds = gossip.readUInt32BE(at + Gossip.pongReceived);
-      const pongAt = seconds * 1000 - wallOffset;
-      const credible = seconds !== 0 && pongAt > node.pongReceived && pongAt <= context.now + CLOCK_TOLERANCE;
-      if (credible && this.failures.reports(node) === 0) node.pongReceived = pongAt;
-    }
-    // If we cannot reach the node but the sender can, use the address that the sender has for the node. A
-    // node stays marked as failed for a while after it has answered at a new address, so check for an answer
-    // too.
+  /** Another node has received a pong from this one, so our own ping can wait. */
+  #adoptPong(node: ClusterNode, pongAt: number): void {
+    if (node.pingSent !== 0 || (node.flags & UNSETTLED) !== 0) return;
+    if (node.reports === null || this.failures.reports(node) === 0) node.pongReceived = pongAt;
+  }
+
+  /** Takes the sender's address for a node that it can reach and we cannot. */
+  #adoptAddress(node: ClusterNode, entry: GossipEntry): void {
+    // A node stays marked as failed for a while after it has answered at a new address.
     const answers = node.failed && node.link !== null && node.link.pongs > 0 && node.pingSent === 0;
-    if (node.is(DOWN | Flag.noaddr) && !answers && (flags & Flag.noaddr) === 0) {
-      const entry = decodeGossip(gossip, at / GOSSIP_ENTRY);
-      if (entry.ip !== '') this.links.moveTo(node, entry.ip, this.links.ports(entry), entry.busPort);
-    }
+    if (answers || (entry.flags & Flag.noaddr) !== 0 || entry.ip === '') return;
+    this.links.moveTo(node, entry.ip, this.links.ports(entry), entry.busPort);
   }
 
   #report(node: ClusterNode, flags: number, sender: ClusterNode): void {

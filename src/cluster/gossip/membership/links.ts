@@ -9,8 +9,8 @@ import type { Sender } from '../sender.js';
 
 /** Connection attempts per half node timeout to an unreachable node. */
 const TRIES_PER_TIMEOUT = 10;
-/** A large cluster makes fewer, so that the loss of hundreds of nodes does not cause thousands of attempts a second. */
-const TRIES_IN_CLUSTER = 2000;
+/** All unreachable nodes share this many, so that the loss of a zone does not keep the other nodes busy with attempts. */
+const SHARED_TRIES = 40;
 const FEWEST_TRIES = 2;
 /** The time limit for establishing a TLS connection, in node timeouts. */
 const SECURED_WITHIN = 4;
@@ -18,6 +18,8 @@ const SECURED_WITHIN = 4;
 export class Links {
   /** Inbound links whose sender was unknown at its last message, by the sender's ID. */
   readonly #unbound = new Map<string, Link>();
+  /** The number of nodes without a link in the last tick, and so far in this one. */
+  #unlinked = { last: 0, current: 0 };
 
   constructor(
     private readonly context: BusContext,
@@ -192,6 +194,10 @@ export class Links {
 
   // ------------------------------------------------------------------ every tick
 
+  beginTick(): void {
+    this.#unlinked = { last: this.#unlinked.current, current: 0 };
+  }
+
   get handshakeTimeout(): number {
     return Math.max(this.context.settings.nodeTimeout, 1000);
   }
@@ -240,6 +246,7 @@ export class Links {
       if (node.inbound === null) this.#resendMeet(node, node.link);
       return;
     }
+    this.#unlinked.current++;
     const backingOff = now - node.connectAttempt < settings.nodeTimeout / 2 / this.#tries(node);
     // An inbound link shows that the node is up, so the backoff does not apply.
     if (node.inbound === null && backingOff) return;
@@ -251,7 +258,7 @@ export class Links {
   /** Failure detection counts from the first ping, which needs an attempt. */
   #tries(node: ClusterNode): number {
     if (node.pingSent === 0) return TRIES_PER_TIMEOUT;
-    return Math.max(FEWEST_TRIES, Math.min(TRIES_PER_TIMEOUT, TRIES_IN_CLUSTER / this.context.table.count));
+    return Math.max(FEWEST_TRIES, Math.min(TRIES_PER_TIMEOUT, SHARED_TRIES / this.#unlinked.last));
   }
 
   #limit(link: Link | null): void {

@@ -22,7 +22,8 @@ export class CededImports {
   proceed(): void {
     const { context } = this;
     const { table, myself } = context;
-    const ceded = myself.isPrimary ? [...table.importing].filter((entry) => this.#isCeded(...entry)) : [];
+    const imports = myself.isPrimary && table.importing.size > 0;
+    const ceded = imports ? [...table.importing].filter((entry) => this.#isCeded(...entry)) : [];
     if (ceded.length === 0) {
       this.#inquiry = null;
       return;
