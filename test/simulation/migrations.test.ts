@@ -75,7 +75,7 @@ describe('the migration simulator detects', { timeout: 180_000 }, () => {
       const wrong = change.kind === 'set' && change.value !== null && ++changes % 50 === 0;
       apply.call(this, wrong ? { ...change, value: -1 } : change);
     });
-    expect(runMigrations(1, 5000, 0).violation).toMatch(/should have been|should be|differs from/);
+    expect(violation(0)).toMatch(/should have been|should be|differs from/);
   });
 });
 
