@@ -32,6 +32,8 @@ const FILLED_GOSSIP = 64;
 const RECENT_PONG = 0.4;
 /** A cluster of up to this many nodes has hardly any pings to save. */
 const MAX_NODES_UNFILLED = 16;
+/** How long introductions wait for further handshakes, in ms. */
+const LONGEST_INTRODUCTION_DELAY = 3000;
 
 type PingType = typeof MessageType.ping | typeof MessageType.pong | typeof MessageType.meet;
 
@@ -39,8 +41,9 @@ export class Sender {
   readonly stats = new BusStats();
   /** The buffer in which pings are built. */
   #scratch = new WordBuffer(64 * 1024);
-  /** The nodes whose handshake with us has ended since the last tick. */
-  #newcomers: ClusterNode[] = [];
+  /** The nodes whose handshake with us has ended, and that we have yet to introduce. */
+  #newcomers = new Set<ClusterNode>();
+  #firstNewcomerAt = 0;
   #cachedExtensions: (Extensions & { encoded: EncodedExtensions }) | null = null;
 
   constructor(private readonly context: BusContext) {}
@@ -56,25 +59,33 @@ export class Sender {
     );
   }
 
-  /**
-   * Pings a node whose handshake has ended with a list of all nodes, and has the next tick announce it to them. Random gossip
-   * would take many seconds to introduce every pair.
-   */
+  /** Pings a node whose handshake has ended, and queues it for announceNewcomers(). */
   introduce(link: Link): void {
-    this.#ping(link, MessageType.ping, this.#allNodes(link.node));
-    this.#newcomers.push(link.node!);
+    if (!this.hasNewcomers) this.#firstNewcomerAt = this.context.now;
+    this.#newcomers.add(link.node!);
+    this.ping(link, MessageType.ping);
   }
 
   get hasNewcomers(): boolean {
-    return this.#newcomers.length > 0;
+    return this.#newcomers.size > 0;
   }
 
-  /** Skips the nodes that have not answered us yet, because we have usually learned of them from the newcomer. */
+  /**
+   * Tells the newcomers of all nodes, and the other nodes of the newcomers. Random gossip would take many seconds to introduce
+   * every pair. Running handshakes go first: on a shared host, the burst of connections could make them time out.
+   */
   announceNewcomers(): void {
     if (!this.hasNewcomers) return;
-    const gossip = this.#newcomers.filter((node) => node.position >= 0 && shouldGossip(node));
-    this.#newcomers = [];
-    this.broadcastPong((node) => node.link!.pongs > 0 && gossip.some((other) => other !== node), gossip);
+    const { now, table } = this.context;
+    const mayWait = now - this.#firstNewcomerAt < LONGEST_INTRODUCTION_DELAY;
+    if (mayWait && table.nodes.some((node) => node.is(Flag.handshake))) return;
+    const newcomers = this.#newcomers;
+    this.#newcomers = new Set();
+    const all = this.#allNodes(null);
+    const added = all.filter((node) => newcomers.has(node));
+    if (all.length > 1) this.broadcastPong((node) => newcomers.has(node), all);
+    // We have usually learned from a newcomer of the nodes that have not answered us yet.
+    this.broadcastPong((node) => !newcomers.has(node) && node.link!.pongs > 0, added);
   }
 
   #ping(link: Link, type: PingType, gossip: readonly ClusterNode[]): void {
@@ -167,7 +178,10 @@ export class Sender {
   #usualGossip(receiver: ClusterNode | null): ClusterNode[] {
     const { count } = this.context.table;
     const random = Math.max(MIN_GOSSIP, Math.floor((count * this.context.settings.gossipPercent) / 100));
-    return this.#pickGossip(receiver, random, count > MAX_NODES_UNFILLED ? FILLED_GOSSIP : 0);
+    if (count <= MAX_NODES_UNFILLED) return this.#pickGossip(receiver, random, 0);
+    // Joining nodes wait for announceNewcomers().
+    const isJoining = receiver === null || receiver.is(Flag.handshake) || this.#newcomers.has(receiver);
+    return isJoining && this.hasNewcomers ? [] : this.#pickGossip(receiver, random, FILLED_GOSSIP);
   }
 
   /** Picks `random` nodes from a random place in the table, and then nodes with a recent pong until there are `filled`. */

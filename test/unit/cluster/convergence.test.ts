@@ -57,9 +57,14 @@ describe('gossip', () => {
     harness.bus.linkUp(link);
     harness.bus.received(link, harness.bytes('z', MessageType.pong));
     const others = CLUSTER.slice(1).map(({ name }) => name);
-    for (const kind of ['meet', 'ping'])
-      expect(gossiped(harness.lastTo('z', kind)).sort()).toEqual(others.sort());
+    expect(gossiped(harness.lastTo('z', 'meet')).sort()).toEqual(others.sort());
+    expect(gossiped(harness.lastTo('z', 'ping'))).toEqual([]);
+    // Another handshake delays the introductions, but not until it times out.
+    harness.bus.commands.meet('10.0.1.2', 6379, 16379, 'me');
+    harness.pass(2900);
+    expect(harness.sentTo('z')).not.toContain('pong');
     harness.pass(100);
+    expect(gossiped(harness.lastTo('z', 'pong'))).toEqual(expect.arrayContaining(others));
     for (const name of others) expect(gossiped(harness.lastTo(name, 'pong'))).toEqual(['z']);
   });
 
