@@ -118,6 +118,7 @@ export function filterLogfmt(text: string): string {
 
 /** A byte string as one character per byte, ended at NUL. */
 function toBytes(message: LogMessage): string {
+  if (typeof message === 'string' && !/[^ -~]/.test(message)) return message;
   const buffer = typeof message === 'string' ? Buffer.from(message, 'utf8') : Buffer.from(message);
   const text = buffer.toString('latin1');
   const nul = text.indexOf('\0');
@@ -218,7 +219,8 @@ export class Log {
     const rank = LEVELS[level];
     if (rank < this.#threshold || rank > LEVELS.warning) return;
     const text = toBytes(message).slice(0, MAX_MESSAGE_BYTES);
-    this.#emit(this.#format(rank, text), rank, escapeControls(text));
+    this.#emit(this.#format(rank, text));
+    if (this.#settings.syslogEnabled) this.#syslog(rank, escapeControls(text));
   }
 
   /** Prints text as it is: no timestamp, no line end, no limit (the banner, crash reports). */
@@ -226,7 +228,8 @@ export class Log {
     const rank = LEVELS[level];
     if (rank < this.#threshold || rank > LEVELS.warning) return;
     const text = toBytes(message);
-    this.#emit(text, rank, text);
+    this.#emit(text);
+    if (this.#settings.syslogEnabled) this.#syslog(rank, text);
   }
 
   /**
@@ -250,9 +253,8 @@ export class Log {
     return { logfile, before: `${this.pid}:signal-handler (`, after: `) ${toBytes(message)}\n` };
   }
 
-  #emit(line: string, rank: number, text: string): void {
+  #emit(line: string): void {
     this.#sinks.write(this.#settings.logfile, Buffer.from(line, 'latin1'));
-    if (this.#settings.syslogEnabled) this.#syslog(rank, text);
   }
 
   #format(rank: number, text: string): string {
