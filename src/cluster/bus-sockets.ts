@@ -3,6 +3,8 @@
  * events) are queued until `flush`, because a vote must be on disk before any other node receives it.
  */
 
+import { type ConnectionAttempt } from '../controller/node/world.js';
+import { attemptConnection } from './connection-attempt.js';
 import { lookup } from 'node:dns';
 import { connect, createServer, isIP, type Server, type Socket, type TcpNetConnectOpts } from 'node:net';
 import {
@@ -25,6 +27,8 @@ import { Framer } from './wire/framer.js';
 
 const TASK = 'a cluster bus link';
 
+const sourceKey = (source: string, host: string): string => `${isIP(host)} ${source}`;
+
 export class BusSockets {
   readonly #links: BusLinks;
   readonly #boundary: ErrorBoundary;
@@ -36,6 +40,8 @@ export class BusSockets {
   readonly #outgoing = new SendQueue<Link>();
   /** Messages queued for links that have no socket yet. */
   readonly #queuedBeforeConnect = new Map<Link, Buffer[]>();
+  /** The last address of a host name in bind-source-addr, by sourceKey(). */
+  readonly #sourceAddresses = new Map<string, string>();
   readonly #tls: () => PeerTls | null;
   readonly #access: BusAccess;
   /** Performs the TLS handshake on accepted connections. `tls` holds the settings it was created with. */
@@ -127,11 +133,18 @@ export class BusSockets {
       if (isIP(source) !== 0) return this.#open(link, { ...to, localAddress: source });
       lookup(source, { family: isIP(host) }, (error, localAddress) =>
         this.#guard(link, () => {
-          if (error === null) this.#open(link, { ...to, localAddress });
-          else this.#fail(link, `bind-source-addr: ${error.message}`);
+          if (error !== null) return this.#fail(link, `bind-source-addr: ${error.message}`);
+          this.#sourceAddresses.set(sourceKey(source, host), localAddress);
+          this.#open(link, { ...to, localAddress });
         }),
       );
     });
+  }
+
+  /** Uses the links' last lookup of `source`, because a slow name server must not make a host seem lost. */
+  attemptConnection(host: string, port: number, source: string): ConnectionAttempt {
+    const address = this.#sourceAddresses.get(sourceKey(source, host)) ?? source;
+    return attemptConnection(host, port, address, this.#boundary);
   }
 
   /** An exception closes the link. The bus reconnects, and gossip repeats the lost information. */

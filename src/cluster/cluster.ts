@@ -20,7 +20,6 @@ import type { ShardHost } from '../shard/host.js';
 import { configuredKeys } from './bus-password.js';
 import type { PeerTls } from './bus-sockets.js';
 import { BusSockets } from './bus-sockets.js';
-import { attemptConnection } from './connection-attempt.js';
 import { ControlPlane, type PlaneHost, type TopologyWorld } from './control-plane.js';
 import { ControllerFile } from './controller-file.js';
 import { DataFiles } from './data-files.js';
@@ -523,7 +522,7 @@ export class Cluster {
       data: dataPlane({ native, ...lazy, data: this.host.data, world }),
       users: this.#deps.users,
       attemptConnection: (host, port) =>
-        attemptConnection(host, port, this.#deps.config.str('bind-source-addr'), this.#deps.boundary),
+        this.#sockets.attemptConnection(host, port, this.#deps.config.str('bind-source-addr')),
       read: () => file.read(),
       rewrite: (saved) => file.rewrite(saved),
       append: (change, sync) => file.append(change, sync),

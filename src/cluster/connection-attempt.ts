@@ -6,7 +6,7 @@ import type { ConnectionAttempt } from '../controller/node/world.js';
 
 const UNREACHED = ['ECONNREFUSED', 'EHOSTUNREACH', 'EHOSTDOWN', 'ENETUNREACH', 'ENETDOWN', 'ETIMEDOUT'];
 
-/** `source`: bind-source-addr. A host name there would need a lookup, so the attempt is not made. */
+/** `source`: the local address, or ''. If it is still a host name, the attempt is not made. */
 export function attemptConnection(
   host: string,
   port: number,

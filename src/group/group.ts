@@ -10,7 +10,6 @@ import { ServerError } from '../base/server-error.js';
 import { SLOTS } from '../base/slots.js';
 import { BusSockets } from '../cluster/bus-sockets.js';
 import type { ClusterDependencies } from '../cluster/cluster.js';
-import { attemptConnection } from '../cluster/connection-attempt.js';
 import { DataFiles } from '../cluster/data-files.js';
 import { listenOnAll } from '../cluster/listen.js';
 import { NodesFileError } from '../cluster/nodes-file.js';
@@ -559,7 +558,7 @@ export class Group {
       send: (link, bytes) => this.#sockets.send(link, bytes),
       close: (link) => this.#sockets.close(link),
       attemptConnection: (host, port) =>
-        attemptConnection(host, port, config.str('bind-source-addr'), this.#deps.boundary),
+        this.#sockets.attemptConnection(host, port, config.str('bind-source-addr')),
       rewrite: (saved) => controller.rewrite(saved),
       append: (change, sync) => controller.append(change, sync),
       joined: () => {
