@@ -73,8 +73,8 @@ async function meet(member: Member, other: Member, nodes: number): Promise<void>
   });
 }
 
-/** Each shard forms by itself and then joins as a whole, so that the other nodes learn of it in one entry. */
-async function form({ shards, members }: Fleet): Promise<void> {
+/** Each shard forms by itself and then joins as a whole, so that the other nodes learn of it in one entry. Returns the number of failovers. */
+async function form({ shards, members }: Fleet): Promise<number> {
   const isInSync = async ({ replica }: FleetShard) => (await replication(replica, 'durable_in_sync')) === '1';
   const atOnce = Math.max(MIN_JOINING, Math.ceil(shards.length / WAVES));
   await inTurns(shards, atOnce, async (shard) => {
@@ -92,7 +92,14 @@ async function form({ shards, members }: Fleet): Promise<void> {
     members,
     async (member) => (await clusterInfo(member, 'cluster_state')) === 'ok',
   );
-  await waitForAll('every replica is in sync', shards, isInSync);
+  let failovers = 0;
+  await waitForAll('every replica is in sync', shards, async (shard) => {
+    if (await isInSync(shard)) return true;
+    const hasFailedOver = (await replication(shard.primary, 'durable_in_sync')) === '1';
+    failovers += Number(hasFailedOver);
+    return hasFailedOver;
+  });
+  return failovers;
 }
 
 async function traffic(member: Member): Promise<number> {
@@ -201,9 +208,10 @@ async function measure(fleet: Fleet, nodes: number): Promise<Figures> {
     await step('starting', () => fleet.start(nodes / 2));
     const leader = fleet.shards[0]!.primary;
     const cpuAtStart = cpuMs(leader.pid);
-    const [, formed] = await step('forming', () => form(fleet));
+    const [failovers, formed] = await step('forming', () => form(fleet));
     const forming = {
       'Time to form, s': formed,
+      'Forming: failovers of running primaries': failovers,
       'Forming: CPU of the leader, s': (cpuMs(leader.pid) - cpuAtStart) / 1000,
       'Forming: bus traffic of the leader, MB': (await traffic(leader)) / 2 ** 20,
     };
