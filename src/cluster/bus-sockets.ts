@@ -3,8 +3,6 @@
  * events) are queued until `flush`, because a vote must be on disk before any other node receives it.
  */
 
-import { type ConnectionAttempt } from '../controller/node/world.js';
-import { attemptConnection } from './connection-attempt.js';
 import { lookup } from 'node:dns';
 import { connect, createServer, isIP, type Server, type Socket, type TcpNetConnectOpts } from 'node:net';
 import {
@@ -16,7 +14,9 @@ import {
 } from 'node:tls';
 import type { ErrorBoundary } from '../base/error-boundary.js';
 import { useRealTicks, withRealTicks } from '../base/real-ticks.js';
+import type { ConnectionAttempt } from '../controller/node/world.js';
 import { BusAccess, type BusAccessRules } from './bus-access.js';
+import { attemptConnection } from './connection-attempt.js';
 import { Handshakes } from './handshakes.js';
 import { unsentBytes } from './paced-writes.js';
 import { SendQueue } from './send-queue.js';

@@ -12,12 +12,20 @@ test('a host is probed although bind-source-addr is a host name', async () => {
   const { port } = peer.address() as AddressInfo;
   const links = { linkUp: vi.fn(), linkDown: vi.fn(), linkFailed: vi.fn() };
   const boundary = new ErrorBoundary(new Log(), vi.fn());
-  const sockets = new BusSockets(links, vi.fn(), () => null, boundary, { keys: () => ({ keys: [], allowsNone: true }), warn: vi.fn() });
+  const sockets = new BusSockets(links, vi.fn(), () => null, boundary, {
+    keys: () => ({ keys: [], allowsNone: true }),
+    warn: vi.fn(),
+  });
   onTestFinished(() => {
     sockets.end();
     peer.close();
   });
-  sockets.connect(newLink({ node: null, inbound: false, createdAt: 0, peerIp: '' }), '127.0.0.1', port, 'localhost');
+  sockets.connect(
+    newLink({ node: null, inbound: false, createdAt: 0, peerIp: '' }),
+    '127.0.0.1',
+    port,
+    'localhost',
+  );
   await once(peer, 'connection');
 
   const attempt = sockets.attemptConnection('127.0.0.1', port, 'localhost');
