@@ -78,7 +78,9 @@ export class GroupFiles {
       identity === null
         ? ''
         : `node ${identity.node} log ${identity.cluster}${rest}\ngroup ${this.config.str('failover-group')}\n`;
-    return (this.#file?.save(text, true) ?? null) === null;
+    const failure = this.#file?.save(text, true) ?? null;
+    this.#file?.freeReplaced();
+    return failure === null;
   }
 
   /** Returns false if the files stay where they are. @throws NodesFileError */

@@ -1,5 +1,5 @@
 /** createGroup(), `kvasir group`, the metrics, and the deployments of a group. */
-import { readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { createGroup } from 'kvasir';
 import { expect, onTestFinished, test } from 'vitest';
@@ -47,6 +47,22 @@ test('createGroup() starts a group whose faults lose nothing, and which the tool
   await group.faults.restart(1);
   await group.faults.failover(1);
   expect(await second!.call('GET', 'a')).toBe('3');
+});
+
+test('a closed group leaves none of its files open', async () => {
+  const openFiles = () =>
+    readdirSync('/proc/self/fd')
+      .map((fd) => `/proc/self/fd/${fd}`)
+      .filter((link) => existsSync(link))
+      .map((link) => readlinkSync(link))
+      .filter((path) => path.includes('group.conf'));
+  const group = await createGroup();
+  onTestFinished(() => group.close());
+  await group.faults.crash(1);
+  await group.faults.restart(1);
+  expect(openFiles()).not.toEqual([]);
+  await group.close();
+  expect(openFiles()).toEqual([]);
 });
 
 test("a group's nodes share a clock, and replace a frozen primary while it stands still", async () => {
