@@ -5,6 +5,7 @@
 import { execFile } from 'node:child_process';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
+import { SLOTS } from '../../../../src/base/slots.js';
 import { alternate } from '../../load/rounds.js';
 import { ratioCell } from '../../report/comparison.js';
 import { provenance, publishTable } from '../../report/format.js';
@@ -13,7 +14,6 @@ import { type BenchNode, startCluster, until } from '../../servers/nodes.js';
 import type { ServerProgram } from '../../servers/server.js';
 
 const NODES = 20;
-const SLOTS = 16_384;
 /** The first node's weight in every other round. Each round then moves about 60 slots. */
 const LOW_WEIGHT = 0.92;
 
