@@ -144,6 +144,13 @@ describe('a switch', () => {
     expect(topology.ask('a', switchTo('b'))).toBe(STALE);
   });
 
+  test('to a member that has begun to stop is refused', () => {
+    const topology = Topology.of('abc');
+    topology.describe('b', { leaving: true });
+    expect(topology.ask('a', switchTo('b'))).toBe(STALE);
+    expect(topology.roles('a')).toBe('a [abc] ()');
+  });
+
   test('is refused from a replica, and from another term or shard of the primary', () => {
     const topology = Topology.of('abc');
     expect(topology.ask('c', switchTo('b'))).toBe(STALE);
