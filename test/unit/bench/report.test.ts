@@ -357,6 +357,7 @@ describe('scenarios', () => {
         name: '',
         section: '',
         headline: '',
+        target: null,
       }));
     expect(rows('kvasir-load')).toHaveLength(12);
     expect(rows('kvasir-load')).toEqual(rows('valkey-benchmark'));
