@@ -1,4 +1,4 @@
-# docs/containers.md explains how to build and run this image.
+# docs/guides/containers.md explains how to build and run this image.
 ARG NODE_IMAGE=node:24-bookworm-slim
 
 FROM ${NODE_IMAGE} AS build

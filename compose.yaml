@@ -1,4 +1,4 @@
-# One server that keeps its data: KVASIR_PASSWORD=... docker compose up. See docs/containers.md.
+# One server that keeps its data: KVASIR_PASSWORD=... docker compose up. See docs/guides/containers.md.
 services:
   kvasir:
     build: .

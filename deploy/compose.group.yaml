@@ -1,4 +1,4 @@
-# A group of three: KVASIR_PASSWORD=... docker compose -f deploy/compose.group.yaml up. See docs/group.md.
+# A group of three: KVASIR_PASSWORD=... docker compose -f deploy/compose.group.yaml up. See docs/guides/group.md.
 # Other services connect to kvasir:6380, which leads to the primary, or use the three nodes as Sentinels for "main".
 name: kvasir-group
 

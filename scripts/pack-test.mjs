@@ -204,7 +204,7 @@ function pack(source, barePath) {
 async function checkServes(project, addon, label) {
   const file = loadedFile(project);
   expect(file === addon, `${label}: loaded ${file}, not ${addon}`);
-  expect(existsSync(join(project.kvasir, 'docs/embedding.md')), `${label}: the docs are missing`);
+  expect(existsSync(join(project.kvasir, 'docs/guides/embedding.md')), `${label}: the docs are missing`);
   await serves(project);
   cpSync(join(root, 'test/package/console.cjs'), join(project.dir, 'console.cjs'));
   execute('node', ['console.cjs', await freePort()], {
@@ -237,7 +237,7 @@ function checkRecipes({ dir }) {
     cwd: root,
     env: { ...process.env, KVASIR_INSTALLED_IN: dir },
   });
-  console.log('the recipes of docs/testing.md: pass in Vitest, Jest and node:test');
+  console.log('the recipes of docs/guides/testing.md: pass in Vitest, Jest and node:test');
 }
 
 function checkOtherSystems({ kvasir, env }) {
@@ -295,7 +295,7 @@ await main(async () => {
     await checkTools(bare);
     checkOtherSystems(bare);
 
-    // The libraries that the recipes of docs/testing.md use are in the folder above this project.
+    // The libraries that the recipes of docs/guides/testing.md use are in the folder above this project.
     mkdirSync(join(work, 'libraries'));
     symlinkSync(join(root, 'node_modules'), join(work, 'libraries/node_modules'));
     const consumer = install(join(work, 'libraries/consumer'), ['--ignore-scripts', tarball, ...CHECKERS]);

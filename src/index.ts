@@ -1,4 +1,4 @@
-/** The embedding API: Kvasir servers inside a Node.js program. See docs/embedding.md. */
+/** The embedding API: Kvasir servers inside a Node.js program. See docs/guides/embedding.md. */
 
 export { type CommandReply, ReplyError } from './base/reply-reader.js';
 export { type ClusterOptions, createCluster, type EmbeddedCluster } from './embedded/cluster.js';

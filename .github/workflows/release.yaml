@@ -1,4 +1,4 @@
-# Makes a draft release from a tag. docs/releasing.md explains how to publish it.
+# Makes a draft release from a tag. docs/internals/releasing.md explains how to publish it.
 name: Release
 
 on:

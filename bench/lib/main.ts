@@ -77,7 +77,7 @@ function prepare(settings: Settings, flags: Flags, root: string): ModeSettings {
     cores: [settings.serverCore, settings.loadCore],
     only: flags.only === undefined ? [] : words(flags.only),
     folder: resolve(flags.results ?? join(root, 'bench', 'results')),
-    manualPage: flags.results === undefined ? join(root, 'docs', 'benchmarks.md') : null,
+    manualPage: flags.results === undefined ? join(root, 'docs/reference/benchmarks.md') : null,
   };
 }
 

@@ -98,7 +98,7 @@ export interface ModeSettings extends Settings {
   folder: string;
   /** The root of the repository. */
   root: string;
-  /** The path of docs/benchmarks.md, or null if --results sends the output elsewhere. */
+  /** The path of docs/reference/benchmarks.md, or null if --results sends the output elsewhere. */
   manualPage: string | null;
 }
 

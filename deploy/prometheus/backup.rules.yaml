@@ -1,4 +1,4 @@
-# Prometheus alerts for backup-to (docs/backup.md). List this file under rule_files.
+# Prometheus alerts for backup-to (docs/guides/backup.md). List this file under rule_files.
 groups:
   - name: kvasir-backup
     rules:

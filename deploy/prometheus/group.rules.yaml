@@ -1,4 +1,4 @@
-# Prometheus alerts for a group (docs/group.md). List this file under rule_files.
+# Prometheus alerts for a group (docs/guides/group.md). List this file under rule_files.
 groups:
   - name: kvasir-group
     rules:

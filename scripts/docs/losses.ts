@@ -27,7 +27,7 @@ const INTRODUCTION = `# Where Kvasir loses
 
 This page lists the results that are marked as losses. It adds those where Kvasir's CPU time, start-up, features, groups, vector search, large clusters or test kit are over ${Math.round((MARGIN - 1) * 100)}% behind a peer.
 Backups have no peer, so each of their rows is compared with the run of Kvasir that it names.
-Each heading links to the command and the hardware. [Benchmarks](../benchmarks.md#where-kvasir-loses) gives the causes, and covers resident memory.
+Each heading links to the command and the hardware. [Benchmarks](benchmarks.md#where-kvasir-loses) gives the causes, and covers resident memory.
 
 K, V and R stand for Kvasir, Valkey and Redis. Figures that are separated by slashes come in that order, and a ratio divides Kvasir by its peer.
 Higher is better for rates, such as requests a second (req/s), and lower for the rest. Rounds scatter by 20% or more, so a ratio near 1 may be a tie.
@@ -170,7 +170,7 @@ export function lossesPage(): string {
     ...[...new Set(['latest.md', ...results.sort()])].flatMap((name) =>
       sections(`bench/results/${name}`, resultLosses),
     ),
-    ...sections('docs/benchmarks.md', featureLosses, 'Features, switched on in both servers'),
-    ...sections('docs/testing.md', testKitLosses, 'The test kit'),
+    ...sections('docs/reference/benchmarks.md', featureLosses, 'Features, switched on in both servers'),
+    ...sections('docs/guides/testing.md', testKitLosses, 'The test kit'),
   ].join('\n');
 }

@@ -1,5 +1,5 @@
 /**
- * The description of each parameter, in the order of docs/configuration.md. Types, ranges and defaults come
+ * The description of each parameter, in the order of docs/reference/configuration.md. Types, ranges and defaults come
  * from the parameter table.
  */
 
@@ -20,7 +20,7 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
     timeout: 'Seconds until an idle client is closed; 0 for never.',
     maxclients: 'Limit on open connections.',
     'maxclients-reserved':
-      'How many of those are [reserved](operating.md#reserved-connections) for `priority-subnets`.',
+      'How many of those are [reserved](../guides/operating.md#reserved-connections) for `priority-subnets`.',
     'priority-subnets': 'Addresses or CIDR subnets, separated by commas or spaces, in one quoted value.',
     'max-new-connections-per-cycle': 'Connections accepted per loop iteration.',
     'client-query-buffer-limit': 'Unprocessed input at which a client is closed.',
@@ -29,7 +29,7 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
     'proto-max-bulk-len': 'Largest argument or string.',
     'io-threads': 'Threads that read, parse, encrypt and write, the main thread included.',
     'command-slice-threshold':
-      'Kvasir only. Number of elements from which a [long command](operating.md#long-commands) runs in slices, so that other clients are served meanwhile; 0 turns slicing off.',
+      'Kvasir only. Number of elements from which a [long command](../guides/operating.md#long-commands) runs in slices, so that other clients are served meanwhile; 0 turns slicing off.',
     'busy-poll-us':
       'Kvasir only. Microseconds for which the server polls for the next request before it sleeps, if it has a few busy clients or is near saturation; 0 saves CPU time and adds latency.',
     'prefetch-batch-max-size': 'Commands whose keys are prefetched together; 0 for none.',
@@ -40,11 +40,11 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
     'tracking-table-max-keys': 'Keys remembered for client-side caching; 0 for no limit.',
   },
   HTTP: {
-    'http-port': 'Kvasir only. Port of the [console, metrics and probes](console.md); 0 for none.',
+    'http-port': 'Kvasir only. Port of the [console, metrics and probes](../guides/console.md); 0 for none.',
     'http-bind': 'Kvasir only. Addresses of `http-port`, written as for `bind`.',
     'http-tls': 'Kvasir only. Serve HTTPS, with the `tls-` parameters.',
     'http-console-writes':
-      'Kvasir only. Whether the console may move slots, [edit keys and run commands](console.md#editing-keys-and-running-commands); `authenticated` only for users with a password.',
+      'Kvasir only. Whether the console may move slots, [edit keys and run commands](../guides/console.md#editing-keys-and-running-commands); `authenticated` only for users with a password.',
     'http-allowed-hosts':
       'Kvasir only. Further host names that requests may use; `*.example.com` for subdomains.',
   },
@@ -156,7 +156,7 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
     'no-appendfsync-on-rewrite': 'Skip syncs during a save or rewrite.',
   },
   Backup: {
-    'backup-to': 'Directory or `s3://bucket/prefix` for the [backup](backup.md).',
+    'backup-to': 'Directory or `s3://bucket/prefix` for the [backup](../guides/backup.md).',
     'backup-retention': 'Seconds for which a time stays restorable; 0 deletes nothing.',
     'backup-upload-interval-ms': 'With an AOF: time between uploads of new writes.',
     'backup-base-interval': 'With an AOF: longest time between full copies, in seconds.',
@@ -204,7 +204,7 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
     'propagation-error-behavior': 'Reaction when a command from the primary or the AOF fails.',
   },
   Group: {
-    'failover-group': 'Kvasir only. Run as a node of the [group](group.md) of this name.',
+    'failover-group': 'Kvasir only. Run as a node of the [group](../guides/group.md) of this name.',
     'failover-peers':
       'Kvasir only. The nodes that form the group, each as `HOST:PORT` or `HOST:PORT@BUSPORT`.',
     'failover-witness': 'Kvasir only. Vote, but hold no data.',
@@ -220,7 +220,7 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
     'shared-users':
       'Kvasir only. The nodes of a group or durable cluster [share their users and roles](shared-users.md).',
     'cluster-bus-password':
-      'Kvasir only. [Passwords](group.md#passwords) of which a node needs one to use the bus. `nopass` also admits nodes without.',
+      'Kvasir only. [Passwords](../guides/group.md#passwords) of which a node needs one to use the bus. `nopass` also admits nodes without.',
     'cluster-port': 'Bus port; 0 for the client port plus 10000.',
     'cluster-config-file': 'File in which the node keeps its view of the cluster.',
     'cluster-config-save-behavior': 'With `best-effort`, keep running if that file cannot be written.',
@@ -296,9 +296,9 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
     'module-dialect':
       "Whether JSON and Bloom commands follow Valkey's or Redis's [dialect](json.md#dialects).",
     'aof-json-dialect':
-      'The dialect of JSON writes in an AOF that [does not name it](reference/differences.md#replayed-writes).',
+      'The dialect of JSON writes in an AOF that [does not name it](differences.md#replayed-writes).',
     'replica-features':
-      'The [features](moving.md#writes-that-a-replica-lacks) that all Valkey or Redis replicas have.',
+      'The [features](../guides/moving.md#writes-that-a-replica-lacks) that all Valkey or Redis replicas have.',
     'bf.bloom-capacity': 'Capacity of a new [Bloom filter](bloom.md).',
     'bf.bloom-fp-rate': 'Error rate of a new Bloom filter, above 0 and below 1.',
     'bf.bloom-expansion': 'Factor by which the capacity grows along a chain of filters; 0 for no scaling.',
@@ -326,7 +326,7 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
     'commandlog-slow-execution-max-len': 'Slow commands kept.',
     'commandlog-large-request-max-len': 'Large requests kept.',
     'commandlog-large-reply-max-len': 'Large replies kept.',
-    'hotkeys-top-k': 'Keys that [hot key detection](operating.md#hot-keys) tracks; 0 turns it off.',
+    'hotkeys-top-k': 'Keys that [hot key detection](../guides/operating.md#hot-keys) tracks; 0 turns it off.',
     'hotkeys-sampling-percentage': 'Share of commands whose keys it counts.',
     'hotkeys-window-seconds': 'Length of the window that it reports.',
     'latency-monitor-threshold': 'Milliseconds from which LATENCY records a spike; 0 for none.',

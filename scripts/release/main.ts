@@ -49,7 +49,7 @@ function checkPreconditions(version: string, tag: string | undefined): void {
     throw new Error(`The tag ${tag} does not name version ${version}.`);
   const missing = PROGRAMS.filter((name) => findProgram(name) === undefined);
   if (missing.length > 0)
-    throw new Error(`A release needs ${missing.join(', ')} on the PATH. See docs/releasing.md.`);
+    throw new Error(`A release needs ${missing.join(', ')} on the PATH. See docs/internals/releasing.md.`);
   const changes = git('status', '--porcelain');
   if (changes !== '')
     throw new Error(`A release needs a clean commit. Commit or remove these changes:\n${changes}`);

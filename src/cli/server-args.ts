@@ -73,7 +73,7 @@ Runs a Valkey-compatible server. Configuration comes from the file, then standar
 then the options; the last value of a parameter wins.
 
 Options:
-  --<parameter> <value>...    set a configuration parameter (see docs/configuration.md)
+  --<parameter> <value>...    set a configuration parameter (see docs/reference/configuration.md)
   -                           read configuration from standard input
 
 Instead of running a server:

@@ -1,4 +1,4 @@
-/** `shared-users` on a server: connects its ACL, its files and the login between nodes to the controller (docs/shared-users.md). */
+/** `shared-users` on a server: connects its ACL, its files and the login between nodes to the controller (docs/reference/shared-users.md). */
 import { type Acl, AclFatal, NODE_USER } from '../acl/acl.js';
 import { differingSubjects, listSubjects } from '../acl/lines.js';
 import { demotes, revokesLogin } from '../acl/revocation.js';

@@ -1,6 +1,6 @@
 /**
  * Parameters that are accepted so that Valkey's configuration files load, with the reason why each has no effect.
- * The log notice, docs/compatibility.md and test/unit/config/parameters-read.test.ts derive from this list.
+ * The log notice, docs/reference/compatibility.md and test/unit/config/parameters-read.test.ts derive from this list.
  */
 import type { ParameterName } from './parameters.js';
 

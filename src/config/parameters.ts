@@ -2,7 +2,7 @@
 // and server.h of that release. Grouped by subject; within a group by type and name.
 //
 // Kvasir's own: busy-poll-us, command-slice-threshold, cluster-bus-password, durable-*, failover-*, import-mode-client, io-uring,
-// shared-users, js-functions-enabled and script-memory-limit (docs/scripting.md).
+// shared-users, js-functions-enabled and script-memory-limit (docs/reference/scripting.md).
 //
 // A few exist only so that a configuration file or a client written for Valkey finds them (rdma-*, jemalloc-bg-thread,
 // enable-module-command): RDMA refuses to be switched on.

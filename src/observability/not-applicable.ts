@@ -1,6 +1,6 @@
 /**
  * Fields that keep Valkey's name although Kvasir has nothing to measure for them.
- * docs/compatibility.md and test/interop/moving-statistics.test.ts derive from this list.
+ * docs/reference/compatibility.md and test/interop/moving-statistics.test.ts derive from this list.
  */
 import type { InfoField } from '../base/info-field.js';
 

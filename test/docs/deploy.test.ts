@@ -21,7 +21,7 @@ test.each([
   'deploy/kubernetes/group/kustomization.yaml',
   'deploy/kubernetes/cluster/kustomization.yaml',
   'deploy/helm/kvasir/Chart.yaml',
-  'docs/containers.md',
+  'docs/guides/containers.md',
 ])('%s names the image of this version', (file) => {
   expect(new Set(readPage(file).match(/(?<=kvasir:|newTag: |[vV]ersion: )\d+\.\d+\.\d+/g))).toEqual(
     new Set([KVASIR_VERSION]),

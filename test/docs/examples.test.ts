@@ -32,12 +32,12 @@ test.each(
   examples(
     [
       'README.md',
-      'docs/embedding.md',
-      'docs/group.md',
-      'docs/json.md',
-      'docs/bloom.md',
-      'docs/vector-sets.md',
-      'docs/search.md',
+      'docs/guides/embedding.md',
+      'docs/guides/group.md',
+      'docs/reference/json.md',
+      'docs/reference/bloom.md',
+      'docs/reference/vector-sets.md',
+      'docs/reference/search.md',
     ],
     'js',
   ),

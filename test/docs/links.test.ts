@@ -50,7 +50,7 @@ test('no page of the package links to a file that the package lacks', () => {
       .filter(({ file }) => !packed.some((path) => path === file || path.startsWith(join(file, '/'))))
       .map(({ file }) => `${page}: ${file}`),
   );
-  expect(packed).toContain('docs/benchmarks.md');
+  expect(packed).toContain('docs/reference/benchmarks.md');
   expect(lacking).toEqual([]);
 });
 

@@ -1,5 +1,5 @@
 /**
- * Runs the examples of docs/testing.md, and some longer files, in each runner, translated by the page's own table. scripts/pack-test.mjs names a
+ * Runs the examples of docs/guides/testing.md, and some longer files, in each runner, translated by the page's own table. scripts/pack-test.mjs names a
  * project with the installed package, Jest, Mocha and Jasmine in KVASIR_INSTALLED_IN. Otherwise the checkout is used, without those three.
  */
 import { execFile } from 'node:child_process';
@@ -15,7 +15,7 @@ import { TEST_MS, WAIT_MS } from '../support/timeouts.js';
 import { codeBlocks, readPage } from './pages.js';
 
 const INSTALLED_IN = process.env.KVASIR_INSTALLED_IN;
-const page = readPage('docs/testing.md');
+const page = readPage('docs/guides/testing.md');
 const recipes = codeBlocks(page, 'js');
 const translations = [...page.matchAll(/^\| `(.*)` \| `(.*)` \| `(.*)` \|$/gm)].map((row) => row.slice(1));
 /** With the number of tests in each, apart from one that is skipped. */

@@ -19,7 +19,7 @@ test.each([
   ['commands.md', commandsPage],
   ['compatibility.md', compatibilityPage],
   ['configuration.md', configurationPage],
-  ['reference/losses.md', lossesPage],
-])('docs/%s is what `npm run docs` writes', async (file, generate) => {
-  await expect(generate()).toMatchFileSnapshot(`../../docs/${file}`);
+  ['losses.md', lossesPage],
+])('docs/reference/%s is what `npm run docs` writes', async (file, generate) => {
+  await expect(generate()).toMatchFileSnapshot(`../../docs/reference/${file}`);
 });

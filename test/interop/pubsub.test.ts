@@ -179,7 +179,7 @@ function command(random: (n: number) => number): string[] {
     case 31:
       return random(3) === 0 ? ['FLUSHALL'] : ['SELECT', of(['0', '1'])];
     case 32:
-      // Not SWAPDB, for which only Kvasir sends invalidations (docs/compatibility.md).
+      // Not SWAPDB, for which only Kvasir sends invalidations (docs/reference/compatibility.md).
       return ['FLUSHDB'];
     default:
       return ['PING', 'x'];

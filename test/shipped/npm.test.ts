@@ -11,7 +11,7 @@ import { readPage } from '../docs/pages.js';
 import { createProject, installTool, run } from './programs.js';
 
 const VERSIONS = [12, 11, 10];
-const page = readPage('docs/embedding.md');
+const page = readPage('docs/guides/embedding.md');
 const documented = (pattern: RegExp): string => pattern.exec(page)![0];
 const INSTALL_TARBALL = documented(/npm install [^`]*\.tgz/);
 const INSTALL_GIT = documented(/npm install [^`]*git\+file:[^`]*/);

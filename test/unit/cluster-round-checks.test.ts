@@ -1,6 +1,6 @@
 /**
  * The checks of test/torture/cluster-rounds detect lost and wrong data, and accept only the losses that
- * docs/guarantees.md allows.
+ * docs/reference/guarantees.md allows.
  */
 import { describe, expect, test } from 'vitest';
 import { type Event, Excuses, eventsInLog, type Witness } from '../torture/cluster-rounds/excuses.js';

@@ -2,7 +2,7 @@
  * `npm run bench:instructions -- [OPTION...] [SERVER...]`: the instructions per pipelined request of one or more
  * builds, counted by callgrind. Unlike a rate, the count hardly depends on other load on the machine. It covers all
  * threads, without the kernel and without Node's own binary, whose timers would make it depend on the duration.
- * docs/benchmarks.md has the options.
+ * docs/reference/benchmarks.md has the options.
  */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';

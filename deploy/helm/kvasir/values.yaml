@@ -1,4 +1,4 @@
-# docs/helm.md explains how to install and change a release.
+# docs/guides/helm.md explains how to install and change a release.
 
 # "server", "group" or "cluster". It cannot change after the installation.
 mode: group

@@ -1,4 +1,4 @@
-# Three shards with one replica each. docs/containers.md explains how to install and change them.
+# Three shards with one replica each. docs/guides/containers.md explains how to install and change them.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

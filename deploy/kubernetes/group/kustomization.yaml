@@ -1,4 +1,4 @@
-# A primary with two replicas that fails over by itself. docs/group.md explains how to install and change it.
+# A primary with two replicas that fails over by itself. docs/guides/group.md explains how to install and change it.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

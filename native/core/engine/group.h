@@ -1,5 +1,5 @@
-// A node of a failover group (docs/group.md). Its map (state/cluster_map.h) has no slots: it names the node,
-// the primary, and whether the node may serve data.
+// A node of a failover group (docs/guides/group.md). Its map (state/cluster_map.h) has no slots: it names the
+// node, the primary, and whether the node may serve data.
 #pragma once
 
 #include <string>

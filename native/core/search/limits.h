@@ -1,4 +1,4 @@
-// The limits of search. docs/search.md lists them.
+// The limits of search. docs/reference/search.md lists them.
 #pragma once
 
 #include <cstddef>

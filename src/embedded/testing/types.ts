@@ -1,4 +1,4 @@
-/** The types of the test kit. See docs/testing.md. */
+/** The types of the test kit. See docs/guides/testing.md. */
 
 /**
  * The time that commands see: expiry, stream IDs, TIME, idle times and the timeouts of blocking commands. Each change

@@ -129,7 +129,7 @@ test('a refused ACL DELUSER deletes no user', async () => {
   expect(await client.send('ACL', 'USERS')).toEqual(['app', 'default']);
 });
 
-test.each(['docs/security.md', 'deploy/kvasir.conf'])(
+test.each(['docs/guides/security.md', 'deploy/kvasir.conf'])(
   'the example user of %s cannot load code',
   async (path) => {
     const [rules] = /shop on .*/.exec(readFileSync(path, 'utf8'))!;
@@ -139,8 +139,8 @@ test.each(['docs/security.md', 'deploy/kvasir.conf'])(
   },
 );
 
-test('the replication user of docs/cluster.md may send what a replica sends', async () => {
-  const [rules] = /internode on .*?(?=\ndone)/s.exec(readFileSync('docs/cluster.md', 'utf8'))!;
+test('the replication user of docs/guides/cluster.md may send what a replica sends', async () => {
+  const [rules] = /internode on .*?(?=\ndone)/s.exec(readFileSync('docs/guides/cluster.md', 'utf8'))!;
   const client = await (await start()).connect();
   expect(await client.send('ACL', 'SETUSER', ...rules.replace(/['\\]/g, '').split(/\s+/))).toBe('OK');
   for (const command of ['PING', 'REPLCONF capa eof', 'CLUSTER MYID', 'PSYNC ? -1', 'SYNC'])

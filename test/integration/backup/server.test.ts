@@ -101,7 +101,9 @@ test('a shutdown stores the last write, and the manual restores it by hand', asy
   await client.send('SET', 'last', 'write');
   await server.stop();
   const dir = temporaryDirectory();
-  const script = codeBlocks(readPage('docs/backup.md'), 'sh').find((block) => block.includes('gunzip'))!;
+  const script = codeBlocks(readPage('docs/guides/backup.md'), 'sh').find((block) =>
+    block.includes('gunzip'),
+  )!;
   const shell = new ToolProcess(['sh', '-ec', `cd ${dir}\n${script}`], {
     chain: join(store.path, store.chains[0]!),
   });

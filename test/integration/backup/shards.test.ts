@@ -24,7 +24,7 @@ test('the manual leads from a FLUSHALL on a group to its data', async () => {
   await primary!.send('SET', 'since', 'kept');
   await backedUp(primary!);
   expect(await backupInfo(replica!)).toMatchObject({ backup_state: 'standby' });
-  const section = readPage('docs/backup.md')
+  const section = readPage('docs/guides/backup.md')
     .split(/^## /m)
     .find((text) => text.startsWith('Undo a FLUSHALL'))!;
   const script = codeBlocks(section, 'sh')

@@ -1,4 +1,4 @@
-/** Each command and parameter that Valkey 9.2 has added exists, or docs/compatibility.md names it. test/interop checks those of 9.1. */
+/** Each command and parameter that Valkey 9.2 has added exists, or docs/reference/compatibility.md names it. test/interop checks those of 9.1. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -9,7 +9,9 @@ import { readPage } from '../../docs/pages.js';
 import { startKvasir } from '../../support/kvasir.js';
 import { NEW_COMMANDS, NEW_PARAMETERS } from '../../support/valkey-9-2.js';
 
-const unsupported = /^## Not supported\n([\s\S]*?)^## /m.exec(readPage('docs/compatibility.md'))![1]!;
+const unsupported = /^## Not supported\n([\s\S]*?)^## /m.exec(
+  readPage('docs/reference/compatibility.md'),
+)![1]!;
 
 test('each new command is implemented or listed as not supported', () => {
   const implemented = new CommandTable().all.map(({ fullName }) => fullName);

@@ -1,6 +1,6 @@
 /**
  * Generated schemas, queries and aggregations get the answers that RediSearch 8.0.2 gave on hashes. Each line of the fixture has a
- * command and, for a query, that answer. It leaves out the queries that meet a difference listed in docs/search.md.
+ * command and, for a query, that answer. It leaves out the queries that meet a difference listed in docs/reference/search.md.
  */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';

@@ -1,5 +1,5 @@
 /**
- * Decides whether a lost write is one that docs/guarantees.md allows without durable replication. An "excuse"
+ * Decides whether a lost write is one that docs/reference/guarantees.md allows without durable replication. An "excuse"
  * is the reason that allows a loss. It needs evidence from the episode (one period of faults, see round.ts):
  * an injected fault, or a log line. Log lines count too, because a slow machine causes failovers without any
  * injected fault.

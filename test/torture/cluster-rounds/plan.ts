@@ -4,7 +4,7 @@ import type { Parameters, Program } from '../walk/process.js';
 import { FAILOVER_PORT, nodeAddress, PORT } from './network.js';
 
 /**
- * `default` allows the losses in docs/guarantees.md, and the others allow none. `durable` turns on durable-replication,
+ * `default` allows the losses in docs/reference/guarantees.md, and the others allow none. `durable` turns on durable-replication,
  * `strict` does not, and `valkey` runs Valkey nodes and counts a write as acknowledged once WAIT has confirmed it.
  * `group` runs a failover group instead of a cluster: one shard, which may include witnesses.
  */

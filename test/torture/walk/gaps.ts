@@ -1,6 +1,6 @@
 /**
  * A failed fsync drops bytes in the middle of an incremental AOF file. If the power fails before the rewrite
- * that repairs the file, the server refuses to start, and docs/guarantees.md tells the operator to truncate
+ * that repairs the file, the server refuses to start, and docs/reference/guarantees.md tells the operator to truncate
  * the AOF at the gap. Every write that was guaranteed to be durable must precede the gap.
  */
 import { existsSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';

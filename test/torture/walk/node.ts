@@ -13,7 +13,7 @@ import type { Parameters, ServerProcess } from './process.js';
 import type { Relay } from './relay.js';
 
 /**
- * The latest write that each kind of file must hold, according to docs/guarantees.md. Set only for the
+ * The latest write that each kind of file must hold, according to docs/reference/guarantees.md. Set only for the
  * primary.
  */
 export interface Guarantees {

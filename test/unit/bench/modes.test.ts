@@ -66,10 +66,10 @@ describe('the feature table', () => {
   });
 
   it('replaces only itself in the manual', () => {
-    const page = replaceMarked(readPage('docs/benchmarks.md'), 'features', 'FIRST');
+    const page = replaceMarked(readPage('docs/reference/benchmarks.md'), 'features', 'FIRST');
     expect(page).toMatch(/^# Benchmarks.*FIRST.*## Running them/s);
     expect(replaceMarked(page, 'features', 'SECOND')).toBe(page.replace('FIRST', 'SECOND'));
-    expect(replaceMarked(readPage('docs/testing.md'), 'test-kit', 'TABLE')).toContain('\nTABLE\n');
+    expect(replaceMarked(readPage('docs/guides/testing.md'), 'test-kit', 'TABLE')).toContain('\nTABLE\n');
     expect(() => replaceMarked('# Other', 'features', '')).toThrow('markers');
   });
 

@@ -1,6 +1,6 @@
 /**
  * `kvasir cluster` against a scripted node that has slots in doubt: their owner is unknown after an
- * interrupted migration (docs/cluster.md).
+ * interrupted migration (docs/guides/cluster.md).
  */
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';

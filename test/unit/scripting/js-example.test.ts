@@ -1,4 +1,4 @@
-/** TypeScript libraries: the functions in docs/scripting.md work as documented, and the published types are accurate. */
+/** TypeScript libraries: the functions in docs/reference/scripting.md work as documented, and the published types are accurate. */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -26,7 +26,9 @@ async function bundled(source: string) {
 }
 
 it('limits and ranks', async () => {
-  const [, example] = /```ts\n(.*?)```/s.exec(readFileSync(join(root, 'docs/scripting.md'), 'utf8'))!;
+  const [, example] = /```ts\n(.*?)```/s.exec(
+    readFileSync(join(root, 'docs/reference/scripting.md'), 'utf8'),
+  )!;
   const { name, source } = await bundled(example!);
   const host = new FakeHost();
   const functions = host.load(name, source);

@@ -1,4 +1,4 @@
-/** The performance features of Valkey 9.0, each on and off: the feature table of docs/benchmarks.md. */
+/** The performance features of Valkey 9.0, each on and off: the feature table of docs/reference/benchmarks.md. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { named } from '../../filter.js';
 import type { ModeSettings } from '../../options.js';

@@ -77,6 +77,6 @@ export async function testKitBench({
   ].join('\n\n');
   if (manualPage === null) return publish(folder, 'test-kit.md', ['# The test kit', text]);
   process.stdout.write(`\n${text}\n`);
-  const page = join(root, 'docs/testing.md');
+  const page = join(root, 'docs/guides/testing.md');
   writeFileSync(page, replaceMarked(readFileSync(page, 'utf8'), 'test-kit', text));
 }

@@ -7,7 +7,7 @@
 {{- end -}}
 
 {{- define "kvasir.config" -}}
-# The parameters of every node. docs/configuration.md lists them all.
+# The parameters of every node. docs/reference/configuration.md lists them all.
 {{- if eq .Values.mode "cluster" }}
 cluster-enabled yes
 

@@ -16,6 +16,6 @@
 {{- end }}
 {{- $pods := include "kvasir.pods" $ | int }}
 {{- if and (lt $pods (int .spec.replicas)) (ne $pods (int $.Values.confirmScaleDownTo)) }}
-{{- fail (printf "This upgrade removes pods, which may hold slots or votes. Follow docs/helm.md, then set confirmScaleDownTo=%d." $pods) }}
+{{- fail (printf "This upgrade removes pods, which may hold slots or votes. Follow docs/guides/helm.md, then set confirmScaleDownTo=%d." $pods) }}
 {{- end }}
 {{- end }}

@@ -1,4 +1,4 @@
-// A parsed query. docs/search.md has the language.
+// A parsed query. docs/reference/search.md has the language.
 #pragma once
 
 #include <cstdint>

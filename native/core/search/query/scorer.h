@@ -1,4 +1,4 @@
-// The formulas that turn the words of a document into its score. docs/search.md lists them.
+// The formulas that turn the words of a document into its score. docs/reference/search.md lists them.
 #pragma once
 
 #include "search/index/overlay.h"

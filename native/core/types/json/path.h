@@ -1,4 +1,4 @@
-// JSONPath and legacy paths, parsed. docs/json.md has the syntax.
+// JSONPath and legacy paths, parsed. docs/reference/json.md has the syntax.
 #pragma once
 
 #include <forward_list>

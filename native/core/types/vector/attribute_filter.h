@@ -1,5 +1,5 @@
-// The FILTER expressions of VSIM, which test an element's JSON attributes. docs/vector-sets.md has the
-// language.
+// The FILTER expressions of VSIM, which test an element's JSON attributes. docs/reference/vector-sets.md has
+// the language.
 #pragma once
 
 #include <cstdint>
