@@ -13,7 +13,7 @@ import { allScenarios, selectScenarios } from './scenarios/catalog.js';
 import { CHART_ROWS, headlineName } from './scenarios/headlines.js';
 import { expectedSeconds, measure } from './scenarios/measure.js';
 import { headlineOf, type Scenario } from './scenarios/types.js';
-import { allowedCores, hasAvx512, hostInfo } from './servers/host.js';
+import { allowedCores, hostInfo } from './servers/host.js';
 import { findOrBuildFloor, findOrBuildOwnLoad } from './servers/own-programs.js';
 import { findBenchmark, findOrInstallValkey, requireBenchmark, secondPeer } from './servers/programs.js';
 import { describeProgram, killAllServers } from './servers/server.js';
@@ -142,7 +142,6 @@ async function run(argv: readonly string[], root: string): Promise<void> {
     const all = allScenarios({
       ...settings,
       loadSeconds: settings.seconds + settings.warmup,
-      avx512: hasAvx512(),
     });
     if (flags.list) list(all, settings, flags);
     else await runScenarios(all, settings, flags, root);

@@ -25,8 +25,9 @@ const INTRODUCTION = `# Where Kvasir loses
 
 <!-- Generated from the benchmark results by \`npm run docs\`. -->
 
-This page lists the results that are marked as losses. It adds those where Kvasir's CPU time, start-up, features, groups, vector search, large clusters or test kit are over ${Math.round((MARGIN - 1) * 100)}% behind a peer.
+This page lists the results that are marked as losses. It adds those where Kvasir's CPU time, start-up, groups, vector search, large clusters or test kit are over ${Math.round((MARGIN - 1) * 100)}% behind a peer.
 Backups have no peer, so each of their rows is compared with the run of Kvasir that it names.
+The [table of features](benchmarks.md#features-on-and-off) is left out, because its runs do not compare the servers.
 Each heading links to the command and the hardware. [Benchmarks](benchmarks.md#where-kvasir-loses) gives the causes, and covers resident memory.
 
 K, V and R stand for Kvasir, Valkey and Redis. Figures that are separated by slashes come in that order, and a ratio divides Kvasir by its peer.
@@ -61,8 +62,6 @@ function* tablesOf(page: string): Generator<Table> {
 /** For tables whose rows hold both Kvasir and its peers. */
 function lossesInRow(row: Row): string[] {
   const isLoss = ([column, cell]: [string, string]): boolean => {
-    // In costs.md the mark means a missed target, which may still be a win.
-    if ('operation' in row) return column === 'ratio' && exceeds(cell.replace('▼', ''), '1');
     if (cell.includes('▼')) return true;
     const [ours, ...peers] = cell.split(' / ');
     if (PAIRED_COSTS.test(column)) return peers.some((peer) => exceeds(ours, peer));
@@ -129,17 +128,6 @@ function resultLosses(row: Row, table: Table): string[] {
   ];
 }
 
-/** The table of features has a row for each server. The first figure of a cell is the one with the feature on. */
-function featureLosses(row: Row, { rows }: Table): string[] {
-  const peer = rows.find(({ Feature, Server }) => Feature === row.Feature && Server === 'Valkey');
-  if (row.Server !== 'Kvasir' || peer === undefined) return [];
-  return ['k req/s on / off', 'p99 ms', 'CPU µs/req'].flatMap((column) => {
-    const [ours, theirs] = [row, peer].map((cells) => cells[column]!.split(' / ')[0]);
-    const loses = column.includes('req/s') ? exceeds(theirs, ours) : exceeds(ours, theirs);
-    return loses ? [`${column.replace(' on / off', '')}: ${ours} / ${theirs}`] : [];
-  });
-}
-
 /** Compares a peer's times with those of the first row, which is Kvasir's plain reset. */
 function testKitLosses(peer: Row, { rows: [ours] }: Table): string[] {
   if (!('Server and reset' in peer) || labelOf(peer).startsWith('Kvasir')) return [];
@@ -170,7 +158,6 @@ export function lossesPage(): string {
     ...[...new Set(['latest.md', ...results.sort()])].flatMap((name) =>
       sections(`bench/results/${name}`, resultLosses),
     ),
-    ...sections('docs/reference/benchmarks.md', featureLosses, 'Features, switched on in both servers'),
     ...sections('docs/guides/testing.md', testKitLosses, 'The test kit'),
   ].join('\n');
 }

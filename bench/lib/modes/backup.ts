@@ -161,16 +161,15 @@ export async function backupBench(settings: ModeSettings): Promise<void> {
   while (results.length < rounds)
     results.push(await withFolder((scratch) => measureRound(settings, scratch)));
   const memory = (count: number) => withFolder((store) => uploadMegabytes(settings, count, store));
-  const row = (name: string, measured: number, reference: number, target: string): string[] => [
+  const row = (name: string, measured: number, reference: number): string[] => [
     name,
     significant(measured),
     significant(reference),
     (measured / reference).toFixed(2),
-    target,
   ];
-  const medians = (name: string, figure: (round: Round, side: number) => number, target = ''): string[] => {
+  const medians = (name: string, figure: (round: Round, side: number) => number): string[] => {
     const of = (side: number): number => median(results.map((round) => figure(round, side)));
-    return row(name, of(0), of(1), target);
+    return row(name, of(0), of(1));
   };
   const aofMegabytes = Math.round(median(results.map(({ aofBytes }) => aofBytes)) / 2 ** 20);
   const head = [
@@ -184,19 +183,17 @@ export async function backupBench(settings: ModeSettings): Promise<void> {
       'At the fixed rate the clients have priority on that core, so both servers get the same requests at the same pace. At saturation they compete for it. ' +
       `The restore has the base and all those SETs, ${aofMegabytes} MB of AOF.`,
     '',
-    '| scenario | measured | reference | ratio | target |',
-    '|---|---:|---:|---:|---:|',
+    '| scenario | measured | reference | ratio |',
+    '|---|---:|---:|---:|',
   ];
   publishTable(folder, 'backup.md', head, [
     medians(
       `Main-thread CPU µs per SET at ${OFFERED_RATE / 1000}k a second, beside no backup`,
       (r, side) => r.offered[side]!.setUs,
-      '1.05',
     ),
     medians(
       'Main-thread CPU µs per SET at saturation, beside no backup',
       (r, side) => r.saturated[side]!.setUs,
-      '1.05',
     ),
     medians(
       'SETs per iteration of the event loop at saturation, beside no backup',
@@ -209,14 +206,12 @@ export async function backupBench(settings: ModeSettings): Promise<void> {
     medians(
       'Longest PING in ms while a backup starts and copies its base, beside no backup',
       (r, side) => r.pingMs[side]!,
-      '10 ms',
     ),
-    medians('Restore in ms, beside a start from the same AOF', (r, side) => r.restoreMs[side]!, '2'),
+    medians('Restore in ms, beside a start from the same AOF', (r, side) => r.restoreMs[side]!),
     row(
       'Peak resident MB that an upload adds at ten times the keys, beside once',
       await memory(10 * keys),
       await memory(keys),
-      'flat',
     ),
   ]);
 }

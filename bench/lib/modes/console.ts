@@ -10,7 +10,6 @@ import { median } from '../report/stats.js';
 import { until } from '../servers/nodes.js';
 import { BenchServer, freePort } from '../servers/server.js';
 
-const LIMIT_PERCENT = 2;
 /**
  * A run lasts as long as the console's longest polling interval, so that it has each request in its usual
  * proportion.
@@ -82,7 +81,6 @@ async function measure(settings: ModeSettings, clustered: boolean): Promise<stri
       ...[alone, watched].map((samples) => Math.round(median(samples)).toLocaleString('en')),
       `${median(costs).toFixed(1)}%`,
       `${Math.min(...costs).toFixed(1)} to ${Math.max(...costs).toFixed(1)}%`,
-      `${LIMIT_PERCENT}% ${median(costs) < LIMIT_PERCENT ? 'met' : 'missed'}`,
     ];
   } finally {
     server.kill();
@@ -98,8 +96,8 @@ export async function consoleBench(settings: ModeSettings): Promise<void> {
     `${provenance('--console')}; GET at depth 32 from 50 clients, ${keys.toLocaleString('en')} keys of ${valueSize} B; ` +
       `medians of ${rounds} pairs of ${RUN_SECONDS} s runs on one server with \`http-port\` set. The console's requests are replayed without a browser.`,
     '',
-    '| screen | alone, requests/s | watched, requests/s | cost | range | target |',
-    '|---|---:|---:|---:|---:|---:|',
+    '| screen | alone, requests/s | watched, requests/s | cost | range |',
+    '|---|---:|---:|---:|---:|',
   ];
   publishTable(folder, 'console.md', head, rows);
 }

@@ -56,9 +56,9 @@ const WORKLOADS = [
 export async function jsonBench(settings: ModeSettings, module: string): Promise<void> {
   const { programs, own, only, rounds, seconds, warmup, folder } = settings;
   const keys = Math.min(settings.keys, MAX_KEYS);
-  const result = (title: string, metric: 'throughput' | 'bytesPerKey', target: number, samples: Sample[][]) =>
+  const result = (title: string, metric: 'throughput' | 'bytesPerKey', samples: Sample[][]) =>
     compare(
-      { name: title, section: '', title, metric, load: own.name, rate: null, target },
+      { name: title, section: '', title, metric, load: own.name, rate: null },
       new Map(programs.map(({ id }, i) => [id, samples[i]!])),
     );
   const fill = (server: BenchServer, text: string) =>
@@ -88,9 +88,9 @@ export async function jsonBench(settings: ModeSettings, module: string): Promise
         .run(server, { work, clients: CLIENTS, pipeline: DEPTH, seconds, warmup, seed })
         .finally(() => server.pause());
     });
-    results.push(result(title, 'throughput', 1.5, samples));
+    results.push(result(title, 'throughput', samples));
   }
-  results.push(result(`Memory of a ${RECORD.length}-byte record`, 'bytesPerKey', 0.6, memory));
+  results.push(result(`Memory of a ${RECORD.length}-byte record`, 'bytesPerKey', memory));
   publish(folder, 'json.md', [
     '# JSON',
     `${provenance(`--json --json-module PATH --rounds ${rounds} --seconds ${seconds}`)}; ${versions(programs)}. ` +

@@ -4,7 +4,6 @@ import { markdownTable, provenance, publish, significant, versions } from '../re
 import { infoField } from '../servers/resp.js';
 import { BenchServer, type ServerProgram } from '../servers/server.js';
 
-const TARGET = 0.9;
 const BATCHES = 50;
 const DAY = '86400';
 
@@ -172,7 +171,6 @@ export async function memoryBench(settings: ModeSettings, redis: ServerProgram |
       Data: shape.title,
       '`used_memory`, B/key': figures('used'),
       ratio: ratio('used'),
-      target: `${TARGET.toFixed(2)} ${Number(ratio('used')) <= TARGET ? 'met' : 'missed'}`,
       'resident, B/key': figures('resident'),
       'resident ratio': ratio('resident'),
     });

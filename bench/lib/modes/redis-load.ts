@@ -47,11 +47,9 @@ export async function redisLoadBench(
     '',
     `${provenance('--redis')}; ${redis.version}. Load time from each server's log, on core ${core}, with the file in the page cache; medians of ${rounds} rounds.`,
     '',
-    '| scenario | Kvasir, s | Redis, s | ratio | target |',
-    '|---|---:|---:|---:|---:|',
+    '| scenario | Kvasir, s | Redis, s | ratio |',
+    '|---|---:|---:|---:|',
   ];
   const figures = [ours, theirs, ours / theirs].map((figure) => figure.toFixed(2));
-  publishTable(folder, 'redis.md', head, [
-    ['RDB of 1 M keys of every type and encoding', ...figures, `1 ${ours <= theirs ? 'met' : 'missed'}`],
-  ]);
+  publishTable(folder, 'redis.md', head, [['RDB of 1 M keys of every type and encoding', ...figures]]);
 }

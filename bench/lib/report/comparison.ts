@@ -21,18 +21,18 @@ export const METRIC_LABEL: Record<Metric, string> = {
 export const LEGEND =
   'K, V, R: Kvasir, Valkey, Redis. The floor is a server that only answers, and shows what the kernel and the load generator allow. Ratios are Kvasir ÷ peer, of medians: higher is better for req/s, lower for the rest. ' +
   '▼: Kvasir loses. busy: CPU time of the server over elapsed time; well below 100%, the load generator or the round trip is the limit. ' +
-  'rounds and target refer to the metric, or without one to req/s K ÷ V; rounds is the range over single rounds. ~: noisy samples.';
+  'rounds: the range of the ratio over single rounds, for the metric or else for req/s K ÷ V. ~: noisy samples.';
 
 /** Compares the ratio as printed: the measurement resolves only two decimals. */
-export function meets(metric: Metric, ratio: number, target: number): boolean {
+export function meets(metric: Metric, ratio: number, limit: number): boolean {
   const printed = Number(ratio.toFixed(2));
-  return metric === 'throughput' ? printed >= target : printed <= target;
+  return metric === 'throughput' ? printed >= limit : printed <= limit;
 }
 
-/** The ratio, marked if it misses the target. */
-export function ratioCell(metric: Metric, ratio: number | null, target = 1): string {
+/** The ratio, marked if it is worse than the limit. */
+export function ratioCell(metric: Metric, ratio: number | null, limit = 1): string {
   if (ratio === null) return '';
-  return `${meets(metric, ratio, target) ? '' : '▼ '}${ratio.toFixed(2)}`;
+  return `${meets(metric, ratio, limit) ? '' : '▼ '}${ratio.toFixed(2)}`;
 }
 
 function ratioTo(peer: 'valkey' | 'redis' | 'floor', r: ScenarioResult, metric: Metric): number | null {
@@ -67,10 +67,6 @@ function cells(r: ScenarioResult): Record<string, string> {
     [sides]: byRate ? '' : figures(r.metric),
     ratio: byRate || r.metric === 'p99Us' ? '' : ratioCell(r.metric, r.ratio),
     rounds: `${r.ratioMin.toFixed(2)}..${r.ratioMax.toFixed(2)}${r.noisy ? ' ~' : ''}`,
-    target:
-      r.target === null
-        ? ''
-        : `${r.target.toFixed(2)} ${meets(r.metric, r.ratio, r.target) ? 'met' : 'missed'}`,
   };
 }
 

@@ -79,8 +79,6 @@ export interface ScenarioResult {
   load: string;
   /** For an open loop: the requests per second, which is the same for all compared servers. */
   rate: number | null;
-  /** The worst acceptable ratio, if one is set. */
-  target: number | null;
   kvasir: SideResult;
   /** The faster of the Valkey builds measured, by the median of the metric. */
   valkey: SideResult;

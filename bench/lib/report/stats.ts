@@ -40,7 +40,7 @@ function spreadOf(side: SideResult, metric: Metric): number {
  * same order. Among the peers other than `redis`, the one with the best median is reported as Valkey.
  */
 export function compare(
-  scenario: Pick<ScenarioResult, 'name' | 'section' | 'title' | 'metric' | 'load' | 'rate' | 'target'>,
+  scenario: Pick<ScenarioResult, 'name' | 'section' | 'title' | 'metric' | 'load' | 'rate'>,
   samples: ReadonlyMap<string, readonly Sample[]>,
 ): ScenarioResult {
   const { metric } = scenario;
@@ -91,7 +91,6 @@ export function compareRates(
       metric: 'throughput',
       load: 'valkey-benchmark',
       rate: null,
-      target: null,
     },
     new Map(samples.map((list, i) => [programs[i]!.id, list])),
   );

@@ -18,7 +18,7 @@ export function allScenarios(settings: ScenarioSettings): Scenario[] {
     ...stringScenarios(keys, valueSize),
     ...collectionScenarios(settings),
     ...scriptScenarios(keys, valueSize),
-    ...commandTimeScenarios(settings.avx512),
+    ...commandTimeScenarios(),
     ...expiryScenarios(keys, valueSize),
     ...appendOnlyScenarios(keys, valueSize),
     ...persistenceScenarios(settings.savedKeys),

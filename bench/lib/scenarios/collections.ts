@@ -28,7 +28,6 @@ function rows(section: string, dataset: Dataset, list: readonly Row[]): LoadScen
         name: `${row.name}-p${pipeline}`,
         section,
         title: `${row.title}, depth ${pipeline}`,
-        target: null,
         standard: (row.standard ?? DEPTHS).includes(pipeline),
         work: {
           send: row.send.split(' '),
@@ -438,7 +437,6 @@ export function collectionMemoryScenarios(): MemoryScenario[] {
         name: `memory-${kind.name}-${label}`,
         section: 'Memory per element',
         title: `${text} in a ${kind.title}`,
-        target: 1,
         standard: kind.standard,
         dataset: memoryDataset(kind, size, keys),
         metric: 'bytesPerElement',

@@ -2,9 +2,9 @@ import type { Dataset } from '../load/dataset.js';
 import type { CommandTimeScenario } from './types.js';
 
 const BITMAPS = [
-  { label: '64k', text: '64 KB', bytes: 64 << 10, target: 0.5, calls: 50_000 },
-  { label: '1m', text: '1 MB', bytes: 1 << 20, target: 0.65, calls: 10_000 },
-  { label: '256m', text: '256 MB', bytes: 256 << 20, target: 0.95, calls: 50 },
+  { label: '64k', text: '64 KB', bytes: 64 << 10, calls: 50_000 },
+  { label: '1m', text: '1 MB', bytes: 1 << 20, calls: 10_000 },
+  { label: '256m', text: '256 MB', bytes: 256 << 20, calls: 50 },
 ];
 /** Kernel sets that are measured on request, where the processor has them. */
 const OTHER_SETS = { 'sse4.2': 'SSE4.2', avx512bw: 'AVX-512 BW', neon: 'NEON' };
@@ -39,15 +39,14 @@ export function simdDataset(): Dataset {
  * Valkey uses. PFCOUNT of one key answers from its cache, so a SETBIT first marks the cache as stale (the top
  * bit of the header's last byte).
  */
-export function commandTimeScenarios(avx512: boolean): CommandTimeScenario[] {
+export function commandTimeScenarios(): CommandTimeScenario[] {
   const data = simdDataset();
   const list = [
-    ...BITMAPS.map(({ label, text, target, calls }) => ({
+    ...BITMAPS.map(({ label, text, calls }) => ({
       name: `bitcount-${label}`,
       title: `BITCOUNT of ${text}`,
       command: 'bitcount',
       send: ['BITCOUNT', `bits:${label}`],
-      target,
       calls,
     })),
     {
@@ -55,7 +54,6 @@ export function commandTimeScenarios(avx512: boolean): CommandTimeScenario[] {
       title: 'PFCOUNT of a dense key, not cached',
       command: 'pfcount',
       send: ['SETBIT', HLLS[0]!, '120', '1', ';', 'PFCOUNT', HLLS[0]!],
-      target: 0.5,
       calls: 20_000,
     },
     {
@@ -63,7 +61,6 @@ export function commandTimeScenarios(avx512: boolean): CommandTimeScenario[] {
       title: 'PFCOUNT of 3 dense keys',
       command: 'pfcount',
       send: ['PFCOUNT', ...HLLS.slice(0, 3)],
-      target: 0.5,
       calls: 20_000,
     },
     {
@@ -71,7 +68,6 @@ export function commandTimeScenarios(avx512: boolean): CommandTimeScenario[] {
       title: 'PFCOUNT of 10 dense keys',
       command: 'pfcount',
       send: ['PFCOUNT', ...HLLS],
-      target: 0.5,
       calls: 20_000,
     },
     {
@@ -79,7 +75,6 @@ export function commandTimeScenarios(avx512: boolean): CommandTimeScenario[] {
       title: 'PFMERGE of 10 dense keys',
       command: 'pfmerge',
       send: ['PFMERGE', 'visitors', ...HLLS],
-      target: 0.5,
       calls: 20_000,
     },
   ];
@@ -88,29 +83,25 @@ export function commandTimeScenarios(avx512: boolean): CommandTimeScenario[] {
       kernels: 'auto',
       suffix: '',
       section: 'Time inside the command',
-      target: (t: number) => (avx512 ? t : null),
     },
     {
       kernels: 'avx2',
       suffix: '-avx2',
       section: 'Time inside the command, Kvasir with AVX2',
-      target: () => 1,
     },
     ...Object.entries(OTHER_SETS).map(([kernels, title]) => ({
       kernels,
       suffix: `-${kernels.replace('.', '')}`,
       section: `Time inside the command, Kvasir with ${title}`,
-      target: () => null,
     })),
   ];
-  return sets.flatMap(({ kernels, suffix, section, target }) =>
+  return sets.flatMap(({ kernels, suffix, section }) =>
     list.map(
-      ({ name, title, command, send, calls, target: own }): CommandTimeScenario => ({
+      ({ name, title, command, send, calls }): CommandTimeScenario => ({
         kind: 'command',
         name: name + suffix,
         section,
         title,
-        target: target(own),
         standard: !(kernels in OTHER_SETS),
         command,
         work: { send, keyspace: 1, valueSize: 0 },

@@ -20,7 +20,6 @@ export function expiryScenarios(keys: number, valueSize: number): ExpiryScenario
         name: `field-expiry-${label}-${name}`,
         section: 'Fields of hashes that expire, half of Valkey’s peak of GETs',
         title: `${text}: ${title}`,
-        target: 1,
         standard,
         metric,
         hashes,

@@ -53,7 +53,6 @@ export function fragmentationScenarios(): FragmentationScenario[] {
     kind: 'fragmentation',
     section: `Fragmentation: resident memory after ${RECOVERY_SECONDS} s, with activedefrag if the build has it`,
     metric: 'residentMb',
-    target: null,
     standard: false,
   } as const;
   return [

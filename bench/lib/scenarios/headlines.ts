@@ -48,8 +48,8 @@ export function headlineScenarios(keys: number, valueSize: number): LoadScenario
       work: { send: ['LRANGE', 'list:__rand_int__', '0', '99'], keyspace: LISTS, valueSize: 0 },
       dataset: lists,
     },
-    { name: 'get-p32', title: 'GET, depth 32', pipeline: 32, target: 3.2, ...small('get') },
-    { name: 'set-p32', title: 'SET, depth 32', pipeline: 32, target: 4, ...small('set') },
+    { name: 'get-p32', title: 'GET, depth 32', pipeline: 32, ...small('get') },
+    { name: 'set-p32', title: 'SET, depth 32', pipeline: 32, ...small('set') },
   ];
   return GENERATORS.flatMap((generator) =>
     rows.map(
@@ -57,13 +57,10 @@ export function headlineScenarios(keys: number, valueSize: number): LoadScenario
         kind: 'load',
         section: `Headlines with ${generator}`,
         standard: true,
-        target: null,
         clients: 50,
         pipeline: 1,
         serverArgs: [],
         ...row,
-        // valkey-benchmark does not saturate the server.
-        ...(generator === 'valkey-benchmark' && { target: null }),
         name: headlineName(row.name, generator),
         headline: generator,
       }),

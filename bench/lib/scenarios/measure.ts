@@ -463,7 +463,6 @@ export async function measure(
             s.kind === 'latency' || s.kind === 'expiry' || s.kind === 'persistence'
               ? (measurement.rates.get(s) ?? null)
               : null,
-          target: s.target,
         },
         measurement.samples.get(s)!,
       ),

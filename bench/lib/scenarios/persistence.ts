@@ -11,9 +11,9 @@ const VALUE_BYTES = 64;
 const CLIENTS = 50;
 
 /** Each task is one measurement that yields several metrics. */
-const TASKS: { task: PersistenceTask; name: string; title: string; seconds: number; section: string }[] = [
-  { task: 'bgsave', name: 'bgsave', title: 'BGSAVE', seconds: 1.2, section: 'A save under load' },
-  { task: 'sync', name: 'full-sync', title: 'full sync', seconds: 1.2, section: 'A full sync under load' },
+const TASKS: { task: PersistenceTask; name: string; title: string; section: string }[] = [
+  { task: 'bgsave', name: 'bgsave', title: 'BGSAVE', section: 'A save under load' },
+  { task: 'sync', name: 'full-sync', title: 'full sync', section: 'A full sync under load' },
 ];
 
 export function persistenceScenarios(keys: number): PersistenceScenario[] {
@@ -26,14 +26,13 @@ export function persistenceScenarios(keys: number): PersistenceScenario[] {
     work: { send: 'mixed:50/50', keyspace: keys, valueSize: VALUE_BYTES },
     dataset: strings(keys, VALUE_BYTES),
   });
-  const underLoad = TASKS.flatMap(({ task, name, title, seconds, section }): PersistenceScenario[] => [
+  const underLoad = TASKS.flatMap(({ task, name, title, section }): PersistenceScenario[] => [
     {
       ...common(task),
       name: `${name}-p999`,
       section,
       title: `p99.9 during ${title}`,
       metric: 'p999Us',
-      target: 1,
     },
     {
       ...common(task),
@@ -42,7 +41,6 @@ export function persistenceScenarios(keys: number): PersistenceScenario[] {
       title: `memory beyond the data, ${title}`,
       metric: 'extraPercent',
       standard: false,
-      target: null,
     },
     {
       ...common(task),
@@ -50,7 +48,6 @@ export function persistenceScenarios(keys: number): PersistenceScenario[] {
       section,
       title: `time of ${title}`,
       metric: 'taskSeconds',
-      target: seconds,
     },
   ]);
   const loads = (['load-rdb', 'load-aof'] as const).map(
@@ -60,7 +57,6 @@ export function persistenceScenarios(keys: number): PersistenceScenario[] {
       section: 'Loading',
       title: `${task === 'load-rdb' ? 'RDB' : 'AOF'} of ${label}`,
       metric: 'taskSeconds',
-      target: 1,
     }),
   );
   return [...underLoad, ...loads];
@@ -75,7 +71,6 @@ export function appendOnlyScenarios(keys: number, valueSize: number): LoadScenar
         name: `aof-${policy}-p${pipeline}`,
         section: 'SET with an append-only file',
         title: `appendfsync ${policy}, depth ${pipeline}`,
-        target: null,
         standard: true,
         work: { send: 'set', keyspace: keys, valueSize },
         clients: CLIENTS,

@@ -22,7 +22,6 @@ export function scriptScenarios(keys: number, valueSize: number): LoadScenario[]
   const common = {
     kind: 'load' as const,
     section: 'Scripts',
-    target: null,
     standard: true,
     serverArgs: [],
     dataset: withScripts(strings(keys, valueSize), [THREE_CALLS, LOOP]),

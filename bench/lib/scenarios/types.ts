@@ -8,7 +8,6 @@ interface Common {
   name: string;
   section: string;
   title: string;
-  target: number | null;
   /** Whether the scenario runs by default, without `--only`, `--section` or `--full`. */
   standard: boolean;
 }
@@ -129,6 +128,4 @@ export interface ScenarioSettings {
   savedKeys: number;
   /** Seconds under load per measurement, including warm-up. Data that the load consumes must last that long. */
   loadSeconds: number;
-  /** Whether Kvasir's fastest kernels are the AVX-512 ones here. */
-  avx512: boolean;
 }

@@ -14,12 +14,6 @@ export function hostInfo(): HostInfo {
   };
 }
 
-/** Whether Kvasir's AVX-512 kernels run here (native/core/simd). */
-export function hasAvx512(): boolean {
-  const flags = /^flags\s*:(.*)$/m.exec(readFileSync('/proc/cpuinfo', 'utf8'))?.[1]?.split(' ') ?? [];
-  return ['avx512bw', 'avx512vl', 'avx512vbmi', 'avx512_vpopcntdq', 'gfni'].every((f) => flags.includes(f));
-}
-
 /** Cores this process may run on, from the kernel's list of ranges such as 0-3,8. */
 export function allowedCores(): Set<number> {
   const list = /^Cpus_allowed_list:\s*(\S+)$/m.exec(readFileSync('/proc/self/status', 'utf8'))?.[1] ?? '0';

@@ -17,14 +17,14 @@ test.each(['set', 'set*', 'g.t', ''])('--only rejects "%s" beside a known name',
   expect(() => select('get', name)).toThrow(`no scenario is named ${name} (the names are get, getex,`);
 });
 
-test('the costs page gives its origin and marks missed targets', () => {
+test('the costs page gives its origin and marks losses', () => {
   const page = costsPage(settings, 3, [
-    { title: 'met', ours: 4, theirs: 2, target: 2 },
-    { title: 'missed', ours: 4, theirs: 5, target: 0.7 },
+    { title: 'slower', ours: 4, theirs: 2 },
+    { title: 'faster', ours: 4, theirs: 5 },
   ]).join('\n');
   expect(page).toMatch(/--costs --rounds 3 --seconds 1`, \d{4}-\d\d-\d\d, .* \d+ cores/);
-  expect(page).toContain('| met | 4.00 | 2.00 | 2.00 | 2 |');
-  expect(page).toContain('| missed | 4.00 | 5.00 | ▼ 0.80 | 0.7 |');
+  expect(page).toContain('| slower | 4.00 | 2.00 | ▼ 2.00 |');
+  expect(page).toContain('| faster | 4.00 | 5.00 | 0.80 |');
 });
 
 test('the sweep page counts all requests and lists the slow or selected ones', () => {
@@ -38,5 +38,5 @@ test('the sweep page counts all requests and lists the slow or selected ones', (
   expect(page).toContain('| slow | 1.00 / 1.00 | 1.00 | 3.00 / 1.00 | ▼ 3.00 |');
   expect(page).not.toMatch(/\| (fast|close) /);
   expect(sweepPage({ ...settings, only: ['*'] }, 500, rows).join('\n')).toMatch(/--only '\*'.*\| fast /s);
-  expect(sweepPage(settings, 500, rows.slice(0, 2))).toContain('Every request meets the target.');
+  expect(sweepPage(settings, 500, rows.slice(0, 2))).toContain('No ratio is above 2.');
 });

@@ -33,7 +33,6 @@ const about = {
   metric: 'throughput',
   load: 'kvasir-load',
   rate: null,
-  target: 2.5,
 } as const;
 
 const TITLES = ['Without pipelining', 'Memory per key'];
@@ -72,7 +71,6 @@ function fixedResults(): BenchResults {
           section: 'Memory per key',
           title: '1 M | keys',
           metric: 'bytesPerKey',
-          target: 1,
         },
         new Map([
           ['kvasir', [{ ...EMPTY_SAMPLE, bytesPerKey: 90 }]],
@@ -143,7 +141,7 @@ describe('reports', () => {
     ]);
   });
 
-  it('judges a target by the printed ratio', () => {
+  it('judges a loss by the printed ratio', () => {
     expect([1.004, 1.006].map((ratio) => meets('p99Us', ratio, 1))).toEqual([true, false]);
     expect([0.996, 0.994].map((ratio) => meets('throughput', ratio, 1))).toEqual([true, false]);
   });
@@ -160,9 +158,9 @@ describe('reports', () => {
     const lines = textReport(fixedResults()).split('\n');
     const cells = (text: string) => lines.find((l) => l.includes(text))!.replace(/ {2,}/g, '; ');
     expect(cells('GET, 50')).toBe(
-      'GET, 50 clients; 1.25; 1.00; 125 / 100; 200 / 200; 8.00 / 10.0; 70.0 / 70.0; 90.0 / 90.0; 1.25..1.25; 2.50 missed',
+      'GET, 50 clients; 1.25; 1.00; 125 / 100; 200 / 200; 8.00 / 10.0; 70.0 / 70.0; 90.0 / 90.0; 1.25..1.25',
     );
-    expect(cells('B/key')).toBe('1 M | keys; B/key; 90.0 / 60.0; ▼ 1.50; 1.50..1.50; 1.00 missed');
+    expect(cells('B/key')).toBe('1 M | keys; B/key; 90.0 / 60.0; ▼ 1.50; 1.50..1.50');
   });
 
   it('marks and lists the losses to each peer, whatever the CPU time', () => {
@@ -221,7 +219,6 @@ describe('scenarios', () => {
     valueSize: 64,
     savedKeys: 1000,
     loadSeconds: 2,
-    avx512: true,
   });
   const select = (selection: { only?: string; section?: string; full?: boolean }) =>
     selectScenarios(all, { full: false, ...selection });
@@ -238,7 +235,7 @@ describe('scenarios', () => {
   });
 
   it('measure the common commands by default, at both depths', () => {
-    const standard = new Map(select({}).map((s) => [s.name, s.target]));
+    const standard = select({}).map((s) => s.name);
     const commands = [
       'lpush',
       'lpop',
@@ -253,35 +250,24 @@ describe('scenarios', () => {
       .concat(['zadd', 'zrange-100', 'zrangebyscore-100', 'zrank', 'xadd', 'xrange-100', 'xreadgroup'])
       .concat(['publish', 'multi-10']);
     for (const command of commands) {
-      for (const depth of [1, 32]) expect([...standard.keys()]).toContain(`${command}-p${depth}`);
+      for (const depth of [1, 32]) expect(standard).toContain(`${command}-p${depth}`);
     }
-    for (const [command, target] of [
-      ['bitcount-64k', 0.5],
-      ['bitcount-1m', 0.65],
-      ['bitcount-256m', 0.95],
-      ['pfcount-1', 0.5],
-      ['pfcount-10', 0.5],
-      ['pfmerge-10', 0.5],
-    ] as const) {
-      expect([command, standard.get(command), standard.get(`${command}-avx2`)]).toEqual([command, target, 1]);
+    for (const command of [
+      'bitcount-64k',
+      'bitcount-1m',
+      'bitcount-256m',
+      'pfcount-1',
+      'pfcount-10',
+      'pfmerge-10',
+    ]) {
+      expect(standard).toContain(command);
+      expect(standard).toContain(`${command}-avx2`);
     }
     for (const type of ['list', 'hash', 'set', 'zset', 'stream']) {
-      for (const size of ['10', '128', '1000', '1m']) expect(standard.get(`memory-${type}-${size}`)).toBe(1);
+      for (const size of ['10', '128', '1000', '1m']) expect(standard).toContain(`memory-${type}-${size}`);
     }
-    expect(standard.get('field-expiry-1-lateness')).toBe(1);
-    expect(standard.get('field-expiry-1-p999')).toBe(1);
-  });
-
-  it('judge AVX-512 kernels only where there are some', () => {
-    const plain = allScenarios({
-      keys: 1,
-      valueSize: 1,
-      savedKeys: 1,
-      loadSeconds: 1,
-      avx512: false,
-    });
-    expect(plain.find((s) => s.name === 'bitcount-64k')!.target).toBeNull();
-    expect(plain.find((s) => s.name === 'bitcount-64k-avx2')!.target).toBe(1);
+    expect(standard).toContain('field-expiry-1-lateness');
+    expect(standard).toContain('field-expiry-1-p999');
   });
 
   it('run by default in less than 30 minutes, and 12 more for the headlines', () => {
@@ -294,7 +280,6 @@ describe('scenarios', () => {
       valueSize: 64,
       savedKeys: 5e6,
       loadSeconds: 1.25,
-      avx512: true,
     });
     const seconds = expectedSeconds(selectScenarios(full, { full: false }), defaults, 2, true);
     const headlines = expectedSeconds(
@@ -357,7 +342,6 @@ describe('scenarios', () => {
         name: '',
         section: '',
         headline: '',
-        target: null,
       }));
     expect(rows('kvasir-load')).toHaveLength(12);
     expect(rows('kvasir-load')).toEqual(rows('valkey-benchmark'));

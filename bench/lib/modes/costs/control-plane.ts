@@ -29,14 +29,14 @@ async function evenCluster(
 const info: Workload[] = [
   {
     name: 'info',
-    rows: [{ title: 'INFO', target: 2 }],
+    rows: [{ title: 'INFO' }],
     start: async (program, core) =>
       repeating([await BenchServer.start(program, core, [])], DEPTH, () => ['INFO']),
   },
   {
     // INFO as a monitoring system calls it: too seldom for V8 to optimize it, and with cold CPU caches.
     name: 'info-seldom',
-    rows: [{ title: 'INFO, 10 calls a second: time inside the command', target: 2 }],
+    rows: [{ title: 'INFO, 10 calls a second: time inside the command' }],
     async start(program, core) {
       const server = await BenchServer.start(program, core, []);
       const spent = async () =>
@@ -53,7 +53,7 @@ const info: Workload[] = [
   },
   {
     name: 'info-databases',
-    rows: [{ title: 'INFO, 16 cluster databases of 20,000 keys', target: 2 }],
+    rows: [{ title: 'INFO, 16 cluster databases of 20,000 keys' }],
     async start(program, core) {
       const servers = await evenCluster(program, core, 1, ['--cluster-databases', '16']);
       const writes = Array.from({ length: 20_000 }, (_, i) => ['SET', `${i}`, '1']);
@@ -63,7 +63,7 @@ const info: Workload[] = [
   },
   {
     name: 'info-blocked',
-    rows: [{ title: 'INFO, 5,000 blocked clients', target: 2 }],
+    rows: [{ title: 'INFO, 5,000 blocked clients' }],
     async start(program, core) {
       const server = await BenchServer.start(program, core, ['--maxclients', `${BLOCKED_CLIENTS + 10}`]);
       for (let i = 0; i < BLOCKED_CLIENTS; i++) {
@@ -81,13 +81,13 @@ const info: Workload[] = [
 const topology = ['SLOTS', 'SHARDS'].flatMap((subcommand): Workload[] => [
   {
     name: subcommand.toLowerCase(),
-    rows: [{ title: `CLUSTER ${subcommand}, 3 nodes`, target: 1.5 }],
+    rows: [{ title: `CLUSTER ${subcommand}, 3 nodes` }],
     start: async (program, core) =>
       repeating(await evenCluster(program, core, 3), DEPTH, () => ['CLUSTER', subcommand]),
   },
   {
     name: `${subcommand.toLowerCase()}-scattered`,
-    rows: [{ title: `CLUSTER ${subcommand}, 8,192 ranges`, target: 1.5 }],
+    rows: [{ title: `CLUSTER ${subcommand}, 8,192 ranges` }],
     async start(program, core) {
       const servers = await evenCluster(program, core, 1);
       const even = Array.from({ length: SLOTS / 2 }, (_, i) => `${2 * i}`);
@@ -101,7 +101,6 @@ const publish: Workload = {
   name: 'publish',
   rows: ['sender', 'receiver'].map((side) => ({
     title: `PUBLISH to 12 nodes, depth 100: ${side}`,
-    target: 1.5,
   })),
   async start(program, core) {
     const servers = await evenCluster(program, core, 12);
@@ -133,7 +132,7 @@ const publish: Workload = {
 
 const idle: Workload = {
   name: 'idle',
-  rows: [{ title: 'One second of an idle node, 3 nodes with 20,000 keys each', target: 2 }],
+  rows: [{ title: 'One second of an idle node, 3 nodes with 20,000 keys each' }],
   async start(program, core) {
     const servers = await evenCluster(program, core, 3);
     const writes = Array.from({ length: 60_000 }, (_, i) => ['SET', `${i}`, '1']);
@@ -148,7 +147,7 @@ const idle: Workload = {
 
 const migrate: Workload = {
   name: 'migrate',
-  rows: [{ title: 'MIGRATE of one key: source', target: 2 }],
+  rows: [{ title: 'MIGRATE of one key: source' }],
   async start(program, core) {
     const source = await BenchServer.start(program, core, []);
     const target = await BenchServer.start(program, core, []);

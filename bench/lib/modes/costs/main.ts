@@ -31,9 +31,9 @@ async function compare(
     checkNoErrors(`${workload.name} on ${program.id}`, await client.command('INFO', 'errorstats'));
   }
   killAllServers();
-  return workload.rows.map(({ title, target }, row) => {
+  return workload.rows.map(({ title }, row) => {
     const [ours, ...peers] = sides.map(({ samples }) => median(samples.map((sample) => sample[row]!)));
-    return { title, target, ours: ours!, theirs: Math.min(...peers) };
+    return { title, ours: ours!, theirs: Math.min(...peers) };
   });
 }
 

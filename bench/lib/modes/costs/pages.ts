@@ -6,7 +6,8 @@ import { NOT_SWEPT } from './sweep-requests.js';
 import type { CostSettings } from './workload.js';
 
 export const SWEEP_SIZES = [100, 1000];
-const SWEEP_TARGET = 2;
+/** The sweep lists the requests whose cost is over this many times that in Valkey. */
+const SLOW_RATIO = 2;
 
 /** Microseconds per operation. */
 export interface Cost {
@@ -16,7 +17,6 @@ export interface Cost {
 
 export interface CostRow extends Cost {
   readonly title: string;
-  readonly target: number;
 }
 
 interface SweepRow {
@@ -26,7 +26,7 @@ interface SweepRow {
 }
 
 const ratio = ({ ours, theirs }: Cost): number => ours / theirs;
-const missesSweepTarget = (cost: Cost): boolean => !meets('commandUs', ratio(cost), SWEEP_TARGET);
+const isSlow = (cost: Cost): boolean => !meets('commandUs', ratio(cost), SLOW_RATIO);
 const excess = ({ costs }: SweepRow): number => Math.max(...costs.map(({ ours, theirs }) => ours - theirs));
 
 function caption(mode: string, { programs, only, rounds, seconds }: CostSettings): string {
@@ -40,14 +40,13 @@ export function costsPage(settings: CostSettings, warmUpRounds: number, rows: re
     caption('--costs', settings),
     'CPU time of all threads of the server per operation, medians of alternating rounds ' +
       `after ${warmUpRounds} rounds of warm-up. The rows for a new server and for memory start a server in each round. ` +
-      '▼: the ratio misses its target.',
+      '▼: Kvasir loses.',
     markdownTable(
       rows.map((row) => ({
         operation: row.title,
         'Kvasir, µs': significant(row.ours),
         'Valkey, µs': significant(row.theirs),
-        ratio: ratioCell('commandUs', ratio(row), row.target),
-        target: `${row.target}`,
+        ratio: ratioCell('commandUs', ratio(row)),
       })),
     ),
   ];
@@ -58,7 +57,7 @@ function sweepCells({ title, costs }: SweepRow): Record<string, string> {
   for (const [i, cost] of costs.entries()) {
     cells[`size ${SWEEP_SIZES[i]}: Kvasir / Valkey`] =
       `${significant(cost.ours)} / ${significant(cost.theirs)}`;
-    cells[`ratio at ${SWEEP_SIZES[i]}`] = ratioCell('commandUs', ratio(cost), SWEEP_TARGET);
+    cells[`ratio at ${SWEEP_SIZES[i]}`] = ratioCell('commandUs', ratio(cost), SLOW_RATIO);
   }
   return cells;
 }
@@ -71,11 +70,11 @@ export function sweepPage(settings: CostSettings, calls: number, rows: readonly 
       requests: `${costs.length}`,
       'median ratio': median(costs.map(ratio)).toFixed(2),
       'at most 1': `${costs.filter((cost) => meets('commandUs', ratio(cost), 1)).length}`,
-      [`above ${SWEEP_TARGET}`]: `${costs.filter(missesSweepTarget).length}`,
+      [`above ${SLOW_RATIO}`]: `${costs.filter(isSlow).length}`,
     };
   });
   const listed = rows
-    .filter(({ costs }) => settings.only.length > 0 || costs.some(missesSweepTarget))
+    .filter(({ costs }) => settings.only.length > 0 || costs.some(isSlow))
     .sort((a, b) => excess(b) - excess(a));
   return [
     '# The time inside each command',
@@ -84,9 +83,9 @@ export function sweepPage(settings: CostSettings, calls: number, rows: readonly 
       'and say little below 1 µs: Kvasir times a pipelined command from the end of the previous one, which includes its dispatch. ' +
       'The size counts keys, elements and string bytes.',
     markdownTable(summary),
-    `▼: the ratio misses the target of ${SWEEP_TARGET}. Other requests are listed only if \`--only\` selects them. ` +
+    `▼: the ratio is above ${SLOW_RATIO}. Other requests are listed only if \`--only\` selects them. ` +
       'The largest excess comes first. Keys with `~` are restored before each call.',
-    listed.length === 0 ? 'Every request meets the target.' : markdownTable(listed.map(sweepCells)),
+    listed.length === 0 ? `No ratio is above ${SLOW_RATIO}.` : markdownTable(listed.map(sweepCells)),
     'Not measured:',
     NOT_SWEPT.map(([reason, patterns]) => `- ${reason}: \`${patterns}\`.`).join('\n'),
   ];

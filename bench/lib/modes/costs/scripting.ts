@@ -18,15 +18,10 @@ const RECORDS =
 const withLiterals = (i: number): string =>
   `redis.call('SET', 'key:${i % 1000}', 'value ${i}') return redis.call('INCRBY', 'total', ${i})`;
 
-function evaluating(
-  name: string,
-  title: string,
-  target: number,
-  source: (serial: number) => string,
-): Workload {
+function evaluating(name: string, title: string, source: (serial: number) => string): Workload {
   return {
     name,
-    rows: [{ title, target }],
+    rows: [{ title }],
     async start(program, core) {
       const server = await BenchServer.start(program, core, []);
       await server.client.command('RPUSH', 'list', ...Array.from({ length: 1000 }, (_, i) => `element:${i}`));
@@ -38,10 +33,10 @@ function evaluating(
 const bullmq: Workload = {
   name: 'bullmq',
   rows: [
-    { title: 'BullMQ, first 40,000 jobs: one job', target: 0.85 },
-    { title: 'BullMQ, first 40,000 jobs: p99.9 inside EVALSHA', target: 1 },
-    { title: 'BullMQ, later: one job', target: 0.85 },
-    { title: 'BullMQ, later: p99.9 inside EVALSHA', target: 1 },
+    { title: 'BullMQ, first 40,000 jobs: one job' },
+    { title: 'BullMQ, first 40,000 jobs: p99.9 inside EVALSHA' },
+    { title: 'BullMQ, later: one job' },
+    { title: 'BullMQ, later: p99.9 inside EVALSHA' },
   ],
   async start(program, core) {
     const { Queue, Worker } = await import('bullmq');
@@ -86,7 +81,7 @@ const bullmq: Workload = {
 
 const scriptMemory: Workload = {
   name: 'script-memory',
-  rows: [{ title: "SCRIPT LOAD of BullMQ's scripts: resident memory added, in KB", target: 2 }],
+  rows: [{ title: "SCRIPT LOAD of BullMQ's scripts: resident memory added, in KB" }],
   async start(program, core) {
     const scripts: Record<string, { content: string }> = createRequire(import.meta.url)(
       'bullmq/dist/cjs/scripts',
@@ -109,42 +104,37 @@ const scriptMemory: Workload = {
 };
 
 export const scriptingWorkloads: readonly Workload[] = [
-  evaluating('eval-values', 'EVAL of a source with new literals', 2, withLiterals),
+  evaluating('eval-values', 'EVAL of a source with new literals', withLiterals),
   fromColdStart('eval-values', 'EVAL of a source with new literals', (i) => ['EVAL', withLiterals(i), '0']),
   fromColdStart('script-load', 'SCRIPT LOAD of a cached script', () => ['SCRIPT', 'LOAD', withLiterals(0)]),
   fromColdStart('script-load-new', 'SCRIPT LOAD of a new script', (i) => ['SCRIPT', 'LOAD', withLiterals(i)]),
-  evaluating('eval-lists', 'EVAL of a source with a list of 1 to 200 new keys', 2, (i) => {
+  evaluating('eval-lists', 'EVAL of a source with a list of 1 to 200 new keys', (i) => {
     const keys = Array.from({ length: 1 + (i % 200) }, (_, j) => `'key:${i + j}'`);
     return `return redis.call('EXISTS', ${keys.join(', ')})`;
   }),
   evaluating(
     'eval-code',
     'EVAL of a source with new code',
-    2,
     (i) => `local v${i} = redis.call('GET', 'key') return v${i} or redis.call('INCR', 'total')`,
   ),
   evaluating(
     'lua-error',
     'Lua: 100 errors under pcall',
-    2,
     () => "for i = 1, 100 do pcall(function() error('failed') end) end",
   ),
   evaluating(
     'lua-cjson',
     'Lua: cjson, 20 records encoded and decoded 5 times',
-    1,
     () => `${RECORDS} for i = 1, 5 do cjson.decode(cjson.encode(records)) end`,
   ),
   evaluating(
     'lua-cmsgpack',
     'Lua: cmsgpack, 20 records packed and unpacked 5 times',
-    1,
     () => `${RECORDS} for i = 1, 5 do cmsgpack.unpack(cmsgpack.pack(records)) end`,
   ),
   evaluating(
     'lua-reply',
     'Lua: returning LRANGE of 1,000 elements',
-    1,
     () => "return redis.call('LRANGE', 'list', 0, -1)",
   ),
   bullmq,

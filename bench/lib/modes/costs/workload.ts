@@ -18,8 +18,7 @@ export interface Fixture {
 
 export interface Workload {
   readonly name: string;
-  /** `target` is the highest acceptable ratio of Kvasir's cost to Valkey's. */
-  readonly rows: readonly { title: string; target: number }[];
+  readonly rows: readonly { title: string }[];
   start(program: ServerProgram, core: number): Promise<Fixture>;
 }
 
@@ -70,12 +69,12 @@ export async function cpuPerOperation(
 
 /**
  * A workload that starts a new server in each round and measures its first `seconds`, before V8 has optimized
- * anything. The target cost ratio of 1.43 equals 0.7 of Valkey's request rate.
+ * anything.
  */
 export function fromColdStart(name: string, title: string, command: (serial: number) => Command): Workload {
   return {
     name: `cold-${name}`,
-    rows: [{ title: `New server: ${title}`, target: 1.43 }],
+    rows: [{ title: `New server: ${title}` }],
     start: async (program, core) => ({
       servers: [],
       async measure(seconds) {

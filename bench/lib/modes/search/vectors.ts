@@ -43,48 +43,26 @@ function figures(data: Dataset, curve: Curve) {
   };
 }
 
-function targets(data: Dataset, { servers, libraries }: Results) {
+function ratios(data: Dataset, { servers, libraries }: Results) {
   const over = (a: number | null, b: number | null) => (a && b ? a / b : null);
-  const cell = (ratio: number | null, met: (ratio: number) => boolean) =>
-    ratio === null ? 'recall not reached' : `${ratio.toFixed(2)} ${met(ratio) ? 'met' : 'missed'}`;
-  const row = (
-    title: string,
-    ratio: (ours: Curve, redis: Curve) => number | null,
-    met: (ratio: number) => boolean,
-  ) => ({
-    Target: title,
-    ...Object.fromEntries(servers.map(([ours, redis]) => [ours.name, cell(ratio(ours, redis), met)])),
+  const row = (title: string, ratio: (ours: Curve, redis: Curve) => number | null) => ({
+    Ratio: title,
+    ...Object.fromEntries(
+      servers.map(([ours, redis]) => [ours.name, ratio(ours, redis)?.toFixed(2) ?? 'recall not reached']),
+    ),
   });
   const fastestLibrary = (recall: number) =>
     Math.max(...libraries.map((curve) => rateAt(curve, recall) ?? 0));
   return [
     ...RECALLS.flatMap((recall) => [
-      row(
-        `Queries at ${recall}: 2 × Redis`,
-        (ours, redis) => over(rateAt(ours, recall), rateAt(redis, recall)),
-        (r) => r >= 2,
-      ),
-      row(
-        `Queries at ${recall}: 1 × the faster library`,
-        (ours) => over(rateAt(ours, recall), fastestLibrary(recall)),
-        (r) => r >= 1,
+      row(`Queries at ${recall} ÷ Redis`, (ours, redis) => over(rateAt(ours, recall), rateAt(redis, recall))),
+      row(`Queries at ${recall} ÷ the faster library`, (ours) =>
+        over(rateAt(ours, recall), fastestLibrary(recall)),
       ),
     ]),
-    row(
-      'Inserts: 2 × Redis',
-      (ours, redis) => redis.buildSeconds / ours.buildSeconds,
-      (r) => r >= 2,
-    ),
-    row(
-      'Memory: 1.5 × the 32-bit vector',
-      (ours) => ours.bytesPerVector! / (4 * data.dimensions),
-      (r) => r <= 1.5,
-    ),
-    row(
-      'Restart: 0.1 × the build',
-      (ours) => ours.restartSeconds! / ours.buildSeconds,
-      (r) => r <= 0.1,
-    ),
+    row('Inserts ÷ Redis', (ours, redis) => redis.buildSeconds / ours.buildSeconds),
+    row('Memory ÷ the 32-bit vector', (ours) => ours.bytesPerVector! / (4 * data.dimensions)),
+    row('Restart ÷ the build', (ours) => ours.restartSeconds! / ours.buildSeconds),
   ];
 }
 
@@ -127,7 +105,7 @@ export async function vectorsBench(
         'A restart lasts from the start of the process until the graph is whole.',
       `![Queries a second by recall](search-${name}.svg)`,
       markdownTable(curves.map((curve) => figures(data, curve))),
-      markdownTable(targets(data, { servers, libraries })),
+      markdownTable(ratios(data, { servers, libraries })),
     ]);
     writeFileSync(join(folder, `search-${name}.svg`), plot(heading, curves));
   } finally {
