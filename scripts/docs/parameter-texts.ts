@@ -20,7 +20,7 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
     timeout: 'Seconds until an idle client is closed; 0 for never.',
     maxclients: 'Limit on open connections.',
     'maxclients-reserved':
-      'How many of those are [reserved](../guides/operating.md#reserved-connections) for `priority-subnets`.',
+      'How many of those are [reserved](tuning.md#reserved-connections) for `priority-subnets`.',
     'priority-subnets': 'Addresses or CIDR subnets, separated by commas or spaces, in one quoted value.',
     'max-new-connections-per-cycle': 'Connections accepted per loop iteration.',
     'client-query-buffer-limit': 'Unprocessed input at which a client is closed.',
@@ -298,7 +298,7 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
     'aof-json-dialect':
       'The dialect of JSON writes in an AOF that [does not name it](differences.md#replayed-writes).',
     'replica-features':
-      'The [features](../guides/moving.md#writes-that-a-replica-lacks) that all Valkey or Redis replicas have.',
+      'The [features](compatibility.md#writes-that-a-replica-lacks) that all Valkey or Redis replicas have.',
     'bf.bloom-capacity': 'Capacity of a new [Bloom filter](bloom.md).',
     'bf.bloom-fp-rate': 'Error rate of a new Bloom filter, above 0 and below 1.',
     'bf.bloom-expansion': 'Factor by which the capacity grows along a chain of filters; 0 for no scaling.',
@@ -326,7 +326,7 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
     'commandlog-slow-execution-max-len': 'Slow commands kept.',
     'commandlog-large-request-max-len': 'Large requests kept.',
     'commandlog-large-reply-max-len': 'Large replies kept.',
-    'hotkeys-top-k': 'Keys that [hot key detection](../guides/operating.md#hot-keys) tracks; 0 turns it off.',
+    'hotkeys-top-k': 'Keys that [hot key detection](tuning.md#hot-keys) tracks; 0 turns it off.',
     'hotkeys-sampling-percentage': 'Share of commands whose keys it counts.',
     'hotkeys-window-seconds': 'Length of the window that it reports.',
     'latency-monitor-threshold': 'Milliseconds from which LATENCY records a spike; 0 for none.',

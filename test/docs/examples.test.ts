@@ -34,6 +34,7 @@ test.each(
       'README.md',
       'docs/guides/embedding.md',
       'docs/guides/group.md',
+      'docs/guides/sizing.md',
       'docs/reference/json.md',
       'docs/reference/bloom.md',
       'docs/reference/vector-sets.md',

@@ -35,7 +35,7 @@ async function handOver(cluster: ReleaseCluster, primary: Node): Promise<void> {
   await cluster.whole();
 }
 
-/** The steps of docs/guides/deployment.md. */
+/** The steps of docs/guides/upgrading.md. */
 async function upgradeNodeByNode(cluster: ReleaseCluster): Promise<void> {
   for (const [primary, ...replicas] of cluster.shards) {
     for (const replica of replicas) await restart(cluster, replica);
