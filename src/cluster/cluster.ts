@@ -5,34 +5,26 @@
 
 import { type LookupAddress, lookup } from 'node:dns';
 import { monotonicMs } from '../base/clock.js';
-import type { ErrorBoundary } from '../base/error-boundary.js';
-import type { Log } from '../base/log.js';
 import { ServerError } from '../base/server-error.js';
 import { subtract, union } from '../base/slots.js';
-import type { Config } from '../config/config.js';
-import type { UsersHost } from '../controller/node/users-host.js';
-import type { NativeServer } from '../native/addon.js';
+import { configuredKeys } from '../bus/bus-password.js';
+import { BusSockets } from '../bus/bus-sockets.js';
+import { listenOnAll } from '../bus/listen.js';
 import type { SlotFields } from '../native/rdb.js';
-import type { AppendOnlyFile } from '../persistence/aof.js';
-import type { Rdb } from '../persistence/rdb.js';
-import type { Replication } from '../replication/replication.js';
+import { ControllerFile } from '../node/controller-file.js';
+import { DataFiles } from '../node/data-files.js';
+import { NodesFile, NodesFileError } from '../node/nodes-file.js';
+import { flushData } from '../node/server-core.js';
+import { type Hosted, type NodeDependencies, serverHost } from '../node/server-host.js';
+import { busPortOf, HIGHEST_PORT } from '../node/settings.js';
 import type { ShardHost } from '../shard/host.js';
-import { configuredKeys } from './bus-password.js';
-import type { PeerTls } from './bus-sockets.js';
-import { BusSockets } from './bus-sockets.js';
 import { ControlPlane, type PlaneHost, type TopologyWorld } from './control-plane.js';
-import { ControllerFile } from './controller-file.js';
-import { DataFiles } from './data-files.js';
 import { dataPlane } from './data-plane.js';
 import type { Level, PrimaryAddress } from './gossip/world.js';
-import { listenOnAll } from './listen.js';
 import { ClusterMapWriter } from './map.js';
 import { Migrations } from './migration/migrations.js';
 import { migrationWorld } from './migration-world.js';
-import { NodesFile, NodesFileError } from './nodes-file.js';
-import { flushData } from './server-core.js';
-import { type Hosted, serverHost } from './server-host.js';
-import { busPortOf, HIGHEST_PORT, isTopologyParameter, topologySettings } from './settings.js';
+import { isTopologyParameter, topologySettings } from './settings.js';
 import { Ticker } from './ticker.js';
 import type { Topology, TopologySettings } from './topology.js';
 import { TopologyReplies } from './topology-replies.js';
@@ -59,19 +51,9 @@ export class ClusterFatal extends ServerError {
   }
 }
 
-export interface ClusterDependencies {
-  config: Config;
-  log: Log;
-  boundary: ErrorBoundary;
-  native: NativeServer;
-  aof: AppendOnlyFile;
-  rdb: Rdb;
-  replication: Replication;
-  users: UsersHost;
+export interface ClusterDependencies extends NodeDependencies {
   /** The port that clients of this server connect to; 0: none. */
   port: () => number;
-  /** The TLS options for connections to other nodes; null for plain TCP. */
-  tls: () => PeerTls | null;
   /** Stops the server because nodes.conf cannot be written, before other nodes rely on the unsaved state. */
   fatal: () => void;
   /** Slots are about to move from this node to `target`, atomically or key by key. */
@@ -82,7 +64,7 @@ export class Cluster {
   readonly #deps: ClusterDependencies;
   /** Null on a server that keeps no files. */
   #file: NodesFile | null;
-  readonly #sockets: BusSockets;
+  readonly #sockets: BusSockets<Link>;
   readonly #map: ClusterMapWriter;
   readonly #plane: ControlPlane;
   replies: TopologyReplies;

@@ -4,25 +4,28 @@
  */
 
 import { randomId } from '../base/node-id.js';
+import { decodeFrame, encodeFrame, frameKind } from '../bus/frames.js';
+import type { BusLinks } from '../bus/link.js';
+import { KVASIR_MODULE, KvasirEvent } from '../bus/wire/wire.js';
 import type { Founder } from '../controller/metadata/cluster-rules.js';
 import type { Image } from '../controller/metadata/state.js';
 import type { Message } from '../controller/node/messages.js';
-import type { Saved } from '../controller/node/saved.js';
+import type { Saved } from '../controller/node/storage/saved.js';
+import { firstSaved } from '../controller/node/storage/saved.js';
 import type { Ending } from '../controller/node/world.js';
-import { decodeFrame, encodeFrame, frameKind } from './durable/frames.js';
-import { firstSaved } from './durable/genesis.js';
+import type { LoadedData } from '../node/data-files.js';
+import { controllerSettings } from '../node/settings.js';
 import { loneSaved, resumeSaved } from './durable/resume.js';
-import { type ControllerHost, ControllerTopology, controllerSettings } from './durable/topology.js';
+import { type ControllerHost, ControllerTopology } from './durable/topology.js';
 import { ClusterBus } from './gossip/core.js';
 import { decodeAbort } from './gossip/migration.js';
 import { GossipTopology } from './gossip/topology.js';
 import type { BusWorld } from './gossip/world.js';
 import { ModeChange } from './mode-change.js';
-import type { BusLinks, LoadedData, Topology, TopologySettings } from './topology.js';
+import type { Topology, TopologySettings } from './topology.js';
 import type { Link } from './view/node.js';
 import { NodeTable } from './view/node-table.js';
 import { parseNodesConf, restoreTable, type SavedCluster } from './view/nodes-conf.js';
-import { KVASIR_MODULE, KvasirEvent } from './wire/wire.js';
 
 const ENDED = 'endedController';
 
@@ -34,7 +37,7 @@ export interface PlaneHost extends ControllerHost {
   topologyChanged(): void;
 }
 
-export class ControlPlane implements BusLinks {
+export class ControlPlane implements BusLinks<Link> {
   topology: GossipTopology | ControllerTopology;
   readonly #world: BusWorld;
   /** The random ID of this run of the server. */

@@ -1,11 +1,11 @@
 /** Writes the data plane's slot map: the owner of each slot, and its addresses for clients. */
 
 import { SLOTS, type Slots } from '../base/slots.js';
+import { Flag } from '../bus/wire/wire.js';
 import type { NativeServer } from '../native/addon.js';
 import type { ClusterView } from './view/cluster-view.js';
 import type { ClusterNode } from './view/node.js';
 import { type Endpoint, redirectAddress } from './view/views.js';
-import { Flag } from './wire/wire.js';
 
 const NO_NODE = -1;
 const ALL_SLOTS: Slots = [[0, SLOTS - 1]];

@@ -6,6 +6,7 @@
  */
 import { createHash } from 'node:crypto';
 import { randomId } from '../base/node-id.js';
+import { KVASIR_MODULE, KvasirEvent } from '../bus/wire/wire.js';
 import { isBoolean, parseAs, tagged, text } from '../controller/guards.js';
 import type { Founder } from '../controller/metadata/cluster-rules.js';
 import type { Image } from '../controller/metadata/state.js';
@@ -15,7 +16,6 @@ import type { ClusterBus } from './gossip/core.js';
 import { PROMISED } from './gossip/topology.js';
 import type { BusWorld } from './gossip/world.js';
 import type { ClusterNode } from './view/node.js';
-import { KVASIR_MODULE, KvasirEvent } from './wire/wire.js';
 
 /** How long the proposer's view must stay the same before it is proposed, in ms. A MEET may be on its way. */
 const QUIET = 300;

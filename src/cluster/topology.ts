@@ -2,6 +2,11 @@
  * What the server, slot migration and the CLUSTER commands use of a cluster's control plane. Gossip (gossip/topology.ts) and
  * the controller (durable/topology.ts) implement it, and control-plane.ts changes between them.
  */
+
+import type { BusLinks } from '../bus/link.js';
+import type { BusStats } from '../bus/wire/stats.js';
+import type { LoadedData } from '../node/data-files.js';
+import type { NodeSettings } from '../node/settings.js';
 import type { ClusterStatus } from '../replication/durable-replication.js';
 import type { PrimaryNode } from '../replication/replica-types.js';
 import type { Refusal } from './gossip/commands.js';
@@ -13,32 +18,8 @@ import type { ClusterView } from './view/cluster-view.js';
 import type { ClusterNode, Link } from './view/node.js';
 import type { SetSlot } from './view/open-slots.js';
 import type { Views } from './view/views.js';
-import type { BusStats } from './wire/stats.js';
 
-export interface TopologySettings extends BusSettings {
-  /** min-replicas-to-write */
-  readonly minReplicas: number;
-  readonly replicaMaxLag: number;
-  readonly replicaTimeout: number;
-  /** The only address that the server listens on; '' if there are several. */
-  readonly boundIp: string;
-  /** machine-name */
-  readonly machine: string;
-  readonly sharesUsers: boolean;
-}
-
-/** Socket events. An address is '' if the socket does not report it. */
-export interface BusLinks {
-  accepted(peerIp: string, localIp: string, handle: unknown): Link;
-  linkUp(link: Link): void;
-  linkFailed(link: Link, error: string): void;
-  linkDown(link: Link): void;
-  /** One complete message (wire/framer.ts). */
-  received(link: Link, bytes: Buffer): void;
-  /** The fast path for pub/sub traffic, which needs no settle(). Returns the number of leading bytes that it handled. */
-  receivedPublishes(link: Link, bytes: Buffer): number;
-  invalidFrame(link: Link): void;
-}
+export type TopologySettings = BusSettings & NodeSettings;
 
 export type Outcome = Refusal | Pending;
 
@@ -67,16 +48,8 @@ export interface TopologyCommands {
   find(id: string): ClusterNode | undefined;
 }
 
-/** What the load at start-up has found. */
-export interface LoadedData {
-  /** The replication offset of the data if they may lack writes, otherwise null. */
-  readonly outdatedAt: number | null;
-  /** The files are there, and have every write that the last process acknowledged. */
-  readonly intact: boolean;
-}
-
 export interface Topology {
-  readonly links: BusLinks;
+  readonly links: BusLinks<Link>;
   readonly view: ClusterView;
   readonly views: Views;
   readonly commands: TopologyCommands;

@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import { parseAs } from './guards.js';
-import { replay, type Saved, type SavedChange } from './node/saved.js';
+import { replay, type Saved, type SavedChange } from './node/storage/saved.js';
 import { isSaved, isSavedChange } from './shapes.js';
 import { restoreLocal, storeLocal } from './stored-copy.js';
 

@@ -41,7 +41,7 @@ import type {
 import type { UsersSummary } from './metadata/user-rules.js';
 import { findInconsistency } from './metadata/verify.js';
 import type { Envelope, Message } from './node/messages.js';
-import type { Saved, SavedChange } from './node/saved.js';
+import type { Saved, SavedChange } from './node/storage/saved.js';
 import type { Base, RaftBody, RaftMessage, SavedLog, Vote } from './raft/types.js';
 import { type StoredLocal, storedRecordFields } from './stored-copy.js';
 

@@ -15,7 +15,7 @@ import {
   record,
   text,
 } from './guards.js';
-import type { Local } from './node/saved.js';
+import type { Local } from './node/storage/saved.js';
 
 /** A foreign copy is stored as a partial one of its own shard. */
 interface StoredCopy extends Lineage {

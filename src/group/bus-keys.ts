@@ -1,5 +1,5 @@
 /** The keys of a group's bus come from `cluster-bus-password`, or else from the replication user's passwords. */
-import { type BusKeys, configuredKeys, hashOf, keysOf } from '../cluster/bus-password.js';
+import { type BusKeys, configuredKeys, hashOf, keysOf } from '../bus/bus-password.js';
 import type { Config } from '../config/config.js';
 
 /** The hashes of an ACL user's passwords; null if it needs none. */

@@ -1,7 +1,7 @@
 /** Asks the addresses in `failover-peers` for their standing. One of them may be this node. */
 
 import { isLoopback } from '../base/announced.js';
-import type { Link } from '../cluster/view/node.js';
+import type { BusLink } from '../bus/link.js';
 import { formatPeer, type Peer } from '../config/peers.js';
 import { answerTimeout, RETRY } from '../controller/node/timing.js';
 import type { Answer } from './formation.js';
@@ -14,7 +14,7 @@ const RELAXED = 5000;
 
 interface Contact {
   readonly peer: Peer;
-  link: Link | null;
+  link: BusLink | null;
   /** The last answer on `link`. */
   standing: Standing | null;
   /** When the oldest unanswered question was sent. */
@@ -80,7 +80,7 @@ export class Discovery {
   }
 
   /** Returns the peer, unless the link is not ours. */
-  answered(link: Link, standing: Standing): Peer | undefined {
+  answered(link: BusLink, standing: Standing): Peer | undefined {
     const contact = this.#contacts.find((one) => one.link === link);
     if (contact === undefined) return undefined;
     contact.standing = standing;
@@ -93,13 +93,13 @@ export class Discovery {
    * Another node of the group is on this link. Other hosts cannot use a loopback address. We listen at the address of an
    * inbound link, but perhaps not at the source address of an outbound one.
    */
-  learnAddress({ inbound, localIp }: Link): void {
+  learnAddress({ inbound, localIp }: BusLink): void {
     const merit = localIp === '' ? 0 : (isLoopback(localIp) ? 1 : 3) + Number(inbound);
     if (merit > this.#localIpMerit) [this.localIp, this.#localIpMerit] = [localIp, merit];
   }
 
   /** Returns false if the link is not ours. */
-  closed(link: Link): boolean {
+  closed(link: BusLink): boolean {
     const contact = this.#contacts.find((one) => one.link === link);
     if (contact !== undefined) this.#disconnect(contact);
     return contact !== undefined;

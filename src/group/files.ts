@@ -1,18 +1,18 @@
 /** A node's files. group.conf is the lock, and has what must outlast a damaged controller's file, which lies beside it. */
 import type { Log } from '../base/log.js';
-import { ControllerFile } from '../cluster/controller-file.js';
-import { NodesFile, NodesFileError } from '../cluster/nodes-file.js';
 import type { Config } from '../config/config.js';
 import { groupFileName } from '../config/group.js';
 import { decodeSaved } from '../controller/file-format.js';
-import type { Saved } from '../controller/node/saved.js';
+import type { Saved } from '../controller/node/storage/saved.js';
 import type { NativeServer } from '../native/addon.js';
+import { ControllerFile } from '../node/controller-file.js';
+import { NodesFile, NodesFileError } from '../node/nodes-file.js';
 import type { Identity } from './world.js';
 
 export interface Found {
   readonly saved: Saved | null;
   readonly identity: Identity | null;
-  /** See cluster/durability.ts. */
+  /** See node/durability.ts. */
   readonly durability: string | null;
   /** The group's name. Release 0.3 stored none. */
   readonly name: string | null;

@@ -7,35 +7,29 @@ import { check } from '../base/check.js';
 import { monotonicMs } from '../base/clock.js';
 import type { InfoField } from '../base/info-field.js';
 import { ServerError } from '../base/server-error.js';
-import { SLOTS } from '../base/slots.js';
-import { BusSockets } from '../cluster/bus-sockets.js';
-import type { ClusterDependencies } from '../cluster/cluster.js';
-import { DataFiles } from '../cluster/data-files.js';
-import { listenOnAll } from '../cluster/listen.js';
-import { NodesFileError } from '../cluster/nodes-file.js';
-import { type Hosted, serverHost } from '../cluster/server-host.js';
-import { busPortOf, HIGHEST_PORT } from '../cluster/settings.js';
-import { findParameter } from '../config/config.js';
-import { joinPath } from '../config/directory.js';
-import { groupFileName, NO_WRITABLE_REPLICAS } from '../config/group.js';
+import { BusSockets } from '../bus/bus-sockets.js';
+import { listenOnAll } from '../bus/listen.js';
+import { NO_WRITABLE_REPLICAS } from '../config/group.js';
 import { durableStatus } from '../controller/status.js';
-import { hasData } from '../persistence/file-contents.js';
+import { DataFiles } from '../node/data-files.js';
+import { NodesFileError } from '../node/nodes-file.js';
+import { type Hosted, type NodeDependencies, serverHost } from '../node/server-host.js';
+import { busPortOf, HIGHEST_PORT } from '../node/settings.js';
 import type { ClusterStatus } from '../replication/durable-replication.js';
 import type { PrimaryNode } from '../replication/replica-types.js';
 import type { Standby } from '../replication/replication.js';
 import type { ShardHost } from '../shard/host.js';
-import { clientAddress } from './addresses.js';
 import { Announcer } from './announcer.js';
-import { busKeys, explainRefusal, type PasswordsOf, stalePasswordWarning } from './bus-keys.js';
+import { busKeys, explainRefusal, type PasswordsOf } from './bus-keys.js';
+import { ClientPorts } from './client-ports.js';
 import { GroupCommands } from './commands.js';
+import { checkEmptiness, checkKind, checkName, openFiles } from './directory-checks.js';
 import { GroupFiles } from './files.js';
-import { digestOf, holdingsOf, holdsData, versionOf } from './holdings.js';
+import { Inventory } from './holdings.js';
 import { GroupPlane } from './plane.js';
-import { PrimaryPort } from './primary-port.js';
-import { isWitness } from './roster.js';
-import { SentinelPort } from './sentinel-port.js';
+import { ReplicaLogin } from './replica-login.js';
+import { Routing, routeOf } from './routing.js';
 import { groupSettings } from './settings.js';
-import type { Holdings } from './standing.js';
 import { groupFields, obstacleOf } from './status.js';
 import { describeRefusal, GROUP_TERMS } from './texts.js';
 import type { Instance } from './watch.js';
@@ -43,10 +37,7 @@ import type { GroupSettings, GroupWorld } from './world.js';
 
 /** Added to the monotonic clock, because the controller treats time 0 as long ago. */
 const CLOCK_START = 2 ** 40;
-const NO_OWNERS = new Int16Array(SLOTS).fill(-1);
-const TRANSPORTS = [false, true].flatMap((tls) => [false, true].map((ipv6) => ({ tls, ipv6 })));
-
-export interface GroupDependencies extends Omit<ClusterDependencies, 'port' | 'fatal' | 'slotsLeaving'> {
+export interface GroupDependencies extends NodeDependencies {
   readonly runId: string;
   passwordsOf: PasswordsOf;
   /** Anyone may run any command. */
@@ -68,29 +59,29 @@ export class Group {
   readonly #files: GroupFiles;
   readonly #sockets: BusSockets;
   readonly #announcer: Announcer;
-  readonly #ports: PrimaryPort[] = [];
-  #sentinelPort: SentinelPort | null = null;
+  readonly #ports: ClientPorts;
+  readonly #routing: Routing;
+  readonly #login: ReplicaLogin;
+  readonly #inventory: Inventory;
   /** The directory was a member's at the start. */
   readonly #wasMember: boolean;
   #settings: GroupSettings;
   #busPort = 0;
   #isLoaded = false;
-  #map = '';
   /** Set by #enter() alone. */
   #membership: Membership = 'ordinary';
-  #digest: { readonly version: string; readonly value: string } | null = null;
-  /** The version of the data that an operator has given up. */
-  #givenUp: string | null = null;
-  #passwordWarning: string | null = null;
 
   /** @throws ServerError */
   constructor(deps: GroupDependencies) {
     this.#deps = deps;
     const { boundary, config, log, native } = deps;
     this.#settings = groupSettings(config, 0);
+    this.#routing = new Routing(deps);
+    this.#login = new ReplicaLogin(deps);
+    this.#inventory = new Inventory(deps);
     this.#files = new GroupFiles(config, native, log);
-    const { saved, identity, durability, name } = this.#openFiles();
-    this.#checkName(name);
+    const { saved, identity, durability, name } = openFiles(this.#files);
+    checkName(config, name);
     const topology = () => ({
       recovering: this.plane.member?.node.role.hasBegun === false,
       view: { myself: { isReplica: this.isReplica } },
@@ -113,15 +104,16 @@ export class Group {
       warn: (text) => log.warning(explainRefusal(keys(), text)),
     });
     this.commands = new GroupCommands(this, config, log);
+    this.#ports = new ClientPorts({ ...deps, commands: this.commands, isProtected: () => this.#isProtected });
     this.#announcer = new Announcer(config, (channel, message) => {
       log.notice(`${channel} ${message}`);
       const bytes = Buffer.from(channel + message, 'latin1');
       native.cluster.publish(bytes, 0, channel.length, bytes.length, false);
-      this.#sentinelPort?.publish(channel, message);
+      this.#ports.publish(channel, message);
     });
-    this.#checkKind();
+    checkKind(this.plane.member, this.#settings);
     if (!config.wasLoaded('repl-diskless-sync-delay')) config.derive('repl-diskless-sync-delay', '0');
-    this.#followPassword(false);
+    this.#login.followPassword(false);
     config.onApply('dir', () => this.#moveFiles());
     config.onApply('durable-replication', () =>
       this.isControlled && !config.bool('durable-replication') ? 'a group is always durable' : undefined,
@@ -131,48 +123,14 @@ export class Group {
     );
     config.onChange((names) => {
       if (this.hasLeft) return;
-      if (names.includes('requirepass')) this.#followPassword(true);
+      if (names.includes('requirepass')) this.#login.followPassword(true);
       if (names.includes('replicaof')) this.#deriveReplicaOf();
-      if (names.includes('bind')) for (const port of [...this.#ports, this.#sentinelPort]) port?.rebind();
+      if (names.includes('bind')) this.#ports.rebind();
       this.#settings = groupSettings(config, this.#busPort);
       if (this.isControlled && this.dataFiles.configured(names)) this.host.saveConf();
       this.host.configured(names);
       this.settleSoon();
     });
-  }
-
-  #openFiles(): ReturnType<GroupFiles['open']> {
-    try {
-      return this.#files.open();
-    } catch (error) {
-      if (!(error instanceof NodesFileError)) throw error;
-      throw new ServerError(
-        'ERR_KVASIR_CONFIG',
-        `Each node of a group needs a dir of its own. ${error.message}`,
-      );
-    }
-  }
-
-  /** A copied directory would take the seat of its original, and lead its clients to that group. */
-  #checkName(stored: string | null): void {
-    if (stored === null || stored === this.#settings.name) return;
-    const file = groupFileName(this.#deps.config);
-    throw new ServerError(
-      'ERR_KVASIR_CONFIG',
-      `This directory belongs to the group ${stored}, not ${this.#settings.name}. To start a new group from a copy of its data, remove ` +
-        `${file} and ${file}.controller. To rename the group, stop all its nodes and change the name in each ${file}.`,
-    );
-  }
-
-  #checkKind(): void {
-    const store = this.plane.member?.node.store;
-    if (store?.myself === undefined || isWitness(store.state, store.myself) === this.#settings.isWitness)
-      return;
-    const kind = this.#settings.isWitness ? 'a data node' : 'a witness';
-    throw new ServerError(
-      'ERR_KVASIR_CONFIG',
-      `This directory belongs to ${kind}. To change failover-witness, start with an empty directory.`,
-    );
   }
 
   // ------------------------------------------------------------------ lifecycle
@@ -194,7 +152,7 @@ export class Group {
 
   /** @throws ServerError */
   async start(): Promise<void> {
-    const { boundary, config } = this.#deps;
+    const { config } = this.#deps;
     const busPort = busPortOf(config, config.int('port'));
     if (busPort > HIGHEST_PORT)
       throw new ServerError(
@@ -202,20 +160,7 @@ export class Group {
         'A group also listens on port + 10000. Use a port up to 55535, or set cluster-port.',
       );
     await listenOnAll(config, busPort, 'group', (host) => this.#sockets.listen(host, busPort));
-    for (const name of ['failover-port', 'failover-tls-port'] as const) {
-      if (config.int(name) === 0) continue;
-      const port = new PrimaryPort(
-        { boundary, config, isProtected: () => this.#isProtected },
-        name !== 'failover-port',
-      );
-      this.#ports.push(port);
-      await port.listen(config.int(name));
-    }
-    if (config.int('failover-sentinel-port') !== 0) {
-      const isProtected = () => this.#isProtected && config.str('failover-sentinel-password') === '';
-      this.#sentinelPort = new SentinelPort({ ...this.#deps, commands: this.commands, isProtected });
-      await this.#sentinelPort.listen(config.int('failover-sentinel-port'));
-    }
+    await this.#ports.listen();
     if (this.host.isClosed) return this.close();
     this.#busPort = busPort;
     this.#settings = groupSettings(config, busPort);
@@ -225,7 +170,7 @@ export class Group {
 
   /** Called once the data have been loaded at start-up. @throws ServerError */
   loaded(): void {
-    if (!this.isControlled && !this.#wasMember) this.#checkEmptiness();
+    if (!this.isControlled && !this.#wasMember) checkEmptiness(this.#deps);
     this.#isLoaded = true;
     this.dataFiles.limitToLoadedOffset();
     this.host.loaded(this.dataFiles.verdict, this.#wasMember);
@@ -233,18 +178,6 @@ export class Group {
     // The file of release 0.3 lacks the name.
     if (this.isControlled) this.host.saveConfWithin(0);
     this.host.settle();
-  }
-
-  /** An empty newcomer takes any group's data, and the sync removes its RDB file. */
-  #checkEmptiness(): void {
-    const { aof, config, log, native } = this.#deps;
-    const rdb = config.str('dbfilename');
-    if (!aof.foundAtStart || holdsData(native) || !hasData(joinPath(config.directory.path, rdb))) return;
-    const problem = `The append-only file is empty, but ${rdb} has data.`;
-    log.warning(
-      `${problem} To start from them, remove ${config.str('appenddirname')}; otherwise remove ${rdb}.`,
-    );
-    throw new ServerError('ERR_KVASIR_LOAD', problem);
   }
 
   /** Called after the final save. */
@@ -259,7 +192,7 @@ export class Group {
   close(): void {
     this.host.close();
     this.#sockets.end();
-    for (const port of [...this.#ports, this.#sentinelPort]) port?.close();
+    this.#ports.close();
   }
 
   /** Makes a newcomer an ordinary server for good. */
@@ -284,8 +217,7 @@ export class Group {
 
   /** A newcomer has obeyed REPLICAOF. */
   roleChosen(): void {
-    const { replication } = this.#deps;
-    this.#givenUp = replication.following ? versionOf(replication) : null;
+    this.#inventory.roleChosen();
     this.#enter('ordinary');
   }
 
@@ -383,27 +315,6 @@ export class Group {
     return this.#deps.config.bool('protected-mode') && this.#deps.passwordsOf('default') === null;
   }
 
-  /**
-   * All nodes have the same line, so replicas log in with `requirepass` unless they are told otherwise. The end of a rotation
-   * restores that, or the password in `primaryauth` would outlive the next change.
-   */
-  #followPassword(hasChanged: boolean): void {
-    const { config } = this.#deps;
-    const [own, required] = [config.str('primaryauth'), config.str('requirepass')];
-    const isUnset =
-      own === '' || config.isDerived(findParameter('primaryauth')!) || (hasChanged && own === required);
-    if (isUnset && ['', 'default'].includes(config.str('primaryuser')))
-      config.derive('primaryauth', required);
-  }
-
-  /** Nothing else shows it until the next failover. */
-  #warnOfStalePassword(): void {
-    const { config, log, passwordsOf } = this.#deps;
-    const warning = stalePasswordWarning(config, passwordsOf);
-    if (warning !== null && warning !== this.#passwordWarning) log.warning(warning);
-    this.#passwordWarning = warning;
-  }
-
   /** Keeps a member's primary from CONFIG REWRITE. In an emptied directory, an old `replicaof` would count again. */
   #deriveReplicaOf(): void {
     if (this.isControlled) this.#deps.config.markDerived('replicaof');
@@ -426,7 +337,7 @@ export class Group {
       saveConf: () => this.#save(),
       flush: () => {
         this.#sockets.enforcePassword();
-        this.#warnOfStalePassword();
+        this.#login.warnOfStalePassword();
         this.#sockets.flush();
       },
       pauseWrites: (paused) => this.#pauseWrites(paused),
@@ -440,11 +351,7 @@ export class Group {
     if (this.#isLoaded && member !== null) this.dataFiles.update();
     this.#writeMap();
     if (member !== null) this.#announcer.update(member);
-    const primary = member?.announcedPrimary?.description;
-    for (const port of this.#ports)
-      port.leadTo(
-        primary?.ip ? { host: primary.ip, port: port.isTls ? primary.tlsPort : primary.tcpPort } : null,
-      );
+    this.#ports.leadTo(member?.announcedPrimary?.description);
   }
 
   /** Derives the routing and the pause of writes, which also stops expiry. */
@@ -454,7 +361,7 @@ export class Group {
     const wasHolding = this.#isHolding;
     const wasMember = this.#membership === 'member';
     this.#membership = membership;
-    this.#digest = null;
+    this.#inventory.forgetDigest();
     if (this.#isHolding !== wasHolding) this.#pauseWrites(this.#isHolding);
     // A primary that leaves is released before the plane has settled, and must not close its clients in between.
     if (!wasMember) this.#writeMap();
@@ -467,23 +374,10 @@ export class Group {
   }
 
   #writeMap(): void {
-    const { config, native } = this.#deps;
-    const { member, id } = this.plane;
-    const primary = member?.primary ?? null;
-    const addresses =
-      primary === null ? [] : TRANSPORTS.map((transport) => clientAddress(config, primary, transport));
-    const endpoints = addresses.map(({ host, port }) => `${host}:${port}`);
-    const map = {
-      myself: member === null && this.#isOrdinary ? -1 : 0,
-      primary: primary === null ? -1 : Number(primary.id !== id),
-      // A primary that has not been told of its replacement yet must not count as a replica that serves.
-      up: member?.isServing === true && (primary?.id === id || this.#deps.replication.following),
-      endpoints: [...endpoints, ...endpoints],
-    };
-    const text = JSON.stringify(map);
-    if (text !== this.#map)
-      native.cluster.setMap({ ...map, owners: NO_OWNERS, migrating: [], importing: [], keptNodes: 0 });
-    this.#map = text;
+    const { member } = this.plane;
+    if (member === null)
+      this.#routing.set(this.#isOrdinary ? { kind: 'ordinary' } : { kind: 'no-primary', isServing: false });
+    else this.#routing.set(routeOf(member, this.#deps.replication.following));
   }
 
   // ------------------------------------------------------------------ files
@@ -522,23 +416,6 @@ export class Group {
 
   // ------------------------------------------------------------------ the control plane's world
 
-  #holdings(withDigest: boolean): Holdings | null {
-    const { config, native, replication } = this.#deps;
-    if (replication.failingOver || native.rdb.loading().active) return null;
-    const holdings = holdingsOf(native, replication, this.#isHolding);
-    const version = versionOf(replication);
-    const standsStill = holdings.follows === null ? this.#isHolding : !holdings.isLinked;
-    if (!withDigest || !standsStill || !holdings.hasData) this.#digest = null;
-    else if (this.#digest?.version !== version)
-      this.#digest = { version, value: digestOf(native, config.int('databases')) };
-    return {
-      ...holdings,
-      isServing: !this.isControlled && this.isPrimary,
-      isGivenUp: this.#givenUp === version,
-      digest: this.#digest?.value ?? '',
-    };
-  }
-
   #world(): GroupWorld {
     const { config, log, replication } = this.#deps;
     const { controller } = this.#files;
@@ -553,7 +430,11 @@ export class Group {
       },
       data: this.host.data,
       users: this.#deps.users,
-      holdings: (withDigest) => this.#holdings(withDigest),
+      holdings: (withDigest) =>
+        this.#inventory.holdings(withDigest, {
+          isHolding: this.#isHolding,
+          isServing: !this.isControlled && this.isPrimary,
+        }),
       connect: (link, host, port) => this.#sockets.connect(link, host, port, config.str('bind-source-addr')),
       send: (link, bytes) => this.#sockets.send(link, bytes),
       close: (link) => this.#sockets.close(link),

@@ -1,12 +1,14 @@
 /** Describes a server's data for the rules in formation.ts. */
+
 import { createHash } from 'node:crypto';
 import type { NativeServer } from '../native/addon.js';
 import { COUNTER_DIGITS } from '../native/index-version.js';
+import type { NodeDependencies } from '../node/server-host.js';
 import type { Replication } from '../replication/replication.js';
 import type { Holdings } from './standing.js';
 
 /** Covers all that a full sync replaces: keys, function libraries and index definitions. So does holdsData(). */
-export function digestOf(native: NativeServer, databases: number): string {
+function digestOf(native: NativeServer, databases: number): string {
   // Equal definitions need not share their count of changes.
   const indexes = Array.from({ length: native.info.hasSearchIndexes() ? databases : 0 }, (_, db) =>
     native.cluster.indexVersion(db).slice(COUNTER_DIGITS),
@@ -20,7 +22,7 @@ export function holdsData(native: NativeServer): boolean {
 }
 
 /** Changes whenever replication changes the data. */
-export function versionOf({ history, replicaSide }: Replication): string {
+function versionOf({ history, replicaSide }: Replication): string {
   return `${replicaSide.fullSyncs} ${history.id} ${history.offset}`;
 }
 
@@ -45,4 +47,44 @@ export function holdingsOf(
     follows,
     isLinked,
   };
+}
+
+/** Remembers what is costly to compute, or what only an operator knows. */
+export class Inventory {
+  #digest: { readonly version: string; readonly value: string } | null = null;
+  /** The version of the data that an operator has given up. */
+  #givenUp: string | null = null;
+
+  constructor(private readonly deps: Pick<NodeDependencies, 'config' | 'native' | 'replication'>) {}
+
+  /** A newcomer has obeyed REPLICAOF. */
+  roleChosen(): void {
+    const { replication } = this.deps;
+    this.#givenUp = replication.following ? versionOf(replication) : null;
+  }
+
+  forgetDigest(): void {
+    this.#digest = null;
+  }
+
+  /** See GroupWorld. `isHolding`: writes are paused. */
+  holdings(
+    withDigest: boolean,
+    { isHolding, isServing }: { isHolding: boolean; isServing: boolean },
+  ): Holdings | null {
+    const { config, native, replication } = this.deps;
+    if (replication.failingOver || native.rdb.loading().active) return null;
+    const holdings = holdingsOf(native, replication, isHolding);
+    const version = versionOf(replication);
+    const standsStill = holdings.follows === null ? isHolding : !holdings.isLinked;
+    if (!withDigest || !standsStill || !holdings.hasData) this.#digest = null;
+    else if (this.#digest?.version !== version)
+      this.#digest = { version, value: digestOf(native, config.int('databases')) };
+    return {
+      ...holdings,
+      isServing,
+      isGivenUp: this.#givenUp === version,
+      digest: this.#digest?.value ?? '',
+    };
+  }
 }

@@ -1,7 +1,6 @@
 /** The bus links of a node in a group. */
 
-import type { BusLinks } from '../cluster/topology.js';
-import { type Link, newLink } from '../cluster/view/node.js';
+import type { BusLink, BusLinks } from '../bus/link.js';
 import type { Closing } from '../controller/node/router.js';
 import type { GroupWorld } from './world.js';
 
@@ -9,37 +8,37 @@ import type { GroupWorld } from './world.js';
 const IDLE = 60_000;
 
 export interface LinkListener {
-  received(link: Link, bytes: Buffer): void;
-  closed(link: Link, how: Closing): void;
+  received(link: BusLink, bytes: Buffer): void;
+  closed(link: BusLink, how: Closing): void;
 }
 
 export class GroupLinks implements BusLinks {
   /** When each open link last had a message. */
-  readonly #open = new Map<Link, number>();
+  readonly #open = new Map<BusLink, number>();
 
   constructor(
     private readonly world: GroupWorld,
     private readonly listener: LinkListener,
   ) {}
 
-  connect(host: string, port: number): Link {
+  connect(host: string, port: number): BusLink {
     const link = this.#add(false, host);
     this.world.connect(link, host, port);
     return link;
   }
 
-  send(link: Link, bytes: Buffer): void {
+  send(link: BusLink, bytes: Buffer): void {
     if (!link.closed) this.world.send(link, bytes);
   }
 
   /** The listener is not told. */
-  close(link: Link): void {
+  close(link: BusLink): void {
     if (!this.#open.delete(link)) return;
     link.closed = true;
     this.world.close(link);
   }
 
-  abort(link: Link): void {
+  abort(link: BusLink): void {
     this.#end(link, 'failed');
   }
 
@@ -52,23 +51,23 @@ export class GroupLinks implements BusLinks {
       if (link.inbound && this.world.now() - heardAt > IDLE) this.#end(link, 'failed');
   }
 
-  accepted(peerIp: string, localIp: string, handle: unknown): Link {
+  accepted(peerIp: string, localIp: string, handle: unknown): BusLink {
     return Object.assign(this.#add(true, peerIp), { localIp, handle });
   }
 
-  linkUp(link: Link): void {
+  linkUp(link: BusLink): void {
     link.up = true;
   }
 
-  linkFailed(link: Link, error: string): void {
+  linkFailed(link: BusLink, error: string): void {
     this.#end(link, error.includes('ECONNREFUSED') ? 'refused' : 'failed');
   }
 
-  linkDown(link: Link): void {
+  linkDown(link: BusLink): void {
     this.#end(link, link.up ? 'ended' : 'failed');
   }
 
-  received(link: Link, bytes: Buffer): void {
+  received(link: BusLink, bytes: Buffer): void {
     if (link.closed) return;
     this.#open.set(link, this.world.now());
     this.listener.received(link, bytes);
@@ -79,18 +78,18 @@ export class GroupLinks implements BusLinks {
     return 0;
   }
 
-  invalidFrame(link: Link): void {
+  invalidFrame(link: BusLink): void {
     this.world.log('verbose', `Closing a bus link with ${link.peerIp} after an invalid message.`);
     this.#end(link, 'failed');
   }
 
-  #add(inbound: boolean, peerIp: string): Link {
-    const link = newLink({ node: null, inbound, createdAt: this.world.now(), peerIp });
-    this.#open.set(link, link.createdAt);
+  #add(inbound: boolean, peerIp: string): BusLink {
+    const link = { node: null, inbound, up: inbound, peerIp, localIp: '', closed: false, handle: null };
+    this.#open.set(link, this.world.now());
     return link;
   }
 
-  #end(link: Link, how: Closing): void {
+  #end(link: BusLink, how: Closing): void {
     if (link.closed) return;
     this.close(link);
     this.listener.closed(link, how);

@@ -2,7 +2,7 @@
 import { createServer, type Server, type Socket } from 'node:net';
 import type { ErrorBoundary } from '../base/error-boundary.js';
 import { useRealTicks, withRealTicks } from '../base/real-ticks.js';
-import { listenOnAll } from '../cluster/listen.js';
+import { listenOnAll } from '../bus/listen.js';
 import type { Config } from '../config/config.js';
 
 export const DENIED =

@@ -1,12 +1,12 @@
 /** A member of a group: a node of the controller, with the duties that only groups have. */
 
-import { encodeFrame } from '../cluster/durable/frames.js';
-import type { Link } from '../cluster/view/node.js';
+import { encodeFrame } from '../bus/frames.js';
+import type { BusLink } from '../bus/link.js';
 import type { NodeRecord } from '../controller/metadata/state.js';
 import { ControllerNode } from '../controller/node/controller-node.js';
 import type { Envelope, Message } from '../controller/node/messages.js';
-import type { Primary } from '../controller/node/primary.js';
-import type { Saved } from '../controller/node/saved.js';
+import type { Primary } from '../controller/node/roles/primary.js';
+import type { Saved } from '../controller/node/storage/saved.js';
 import { failureTimeout } from '../controller/node/timing.js';
 import type { ControllerSettings, ControllerWorld, DataPlane } from '../controller/node/world.js';
 import { describeNotice } from '../controller/texts.js';
@@ -111,8 +111,8 @@ export class Member {
           },
       connect: (address, port) => links.connect(address, port),
       send: (link, envelope) =>
-        links.send(link as Link, encodeFrame({ ...envelope, group: world.settings.name })),
-      close: (link) => links.close(link as Link),
+        links.send(link as BusLink, encodeFrame({ ...envelope, group: world.settings.name })),
+      close: (link) => links.close(link as BusLink),
       attemptConnection: (address, port) => world.attemptConnection(address, port),
       rewrite: (whole) => world.rewrite(whole),
       append: (change, sync) => world.append(change, sync),
@@ -199,7 +199,7 @@ export class Member {
     if (id === this.node.store.myShard?.primary) this.#primaryHeardAt = this.world.now();
   }
 
-  received(link: Link, envelope: Envelope): void {
+  received(link: BusLink, envelope: Envelope): void {
     const { node } = this;
     const { cluster, from, message } = envelope;
     if (REFUSED.includes(message.type)) return;

@@ -5,11 +5,11 @@
 
 import { randomId } from '../base/node-id.js';
 import { SLOTS } from '../base/slots.js';
-import { firstSaved } from '../cluster/durable/genesis.js';
 import { formatPeer } from '../config/peers.js';
 import { type Founder, found } from '../controller/metadata/cluster-rules.js';
 import type { Image } from '../controller/metadata/state.js';
-import type { Saved } from '../controller/node/saved.js';
+import type { Saved } from '../controller/node/storage/saved.js';
+import { firstSaved } from '../controller/node/storage/saved.js';
 import { asPartial, type Copy } from '../shard/copy.js';
 import type { Discovery } from './discovery.js';
 import {

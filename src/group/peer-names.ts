@@ -2,7 +2,7 @@
  * Learns what the nodes of release 0.3 call their group. Their messages and directories lack the name, so a copy of such a
  * directory could otherwise join them under another one. Their standings have it.
  */
-import type { Link } from '../cluster/view/node.js';
+import type { BusLink } from '../bus/link.js';
 import type { Envelope } from '../controller/node/messages.js';
 import type { GroupLinks } from './links.js';
 import type { Standing } from './standing.js';
@@ -11,7 +11,7 @@ const MAX_PROCESSES = 256;
 
 export class PeerNames {
   /** By process ID: its name for the group, or the link on which it is being asked. */
-  readonly #known = new Map<string, string | Link>();
+  readonly #known = new Map<string, string | BusLink>();
 
   constructor(
     private readonly links: GroupLinks,
@@ -19,7 +19,7 @@ export class PeerNames {
   ) {}
 
   /** Null while the sender is being asked. */
-  of(link: Link, { process, ip, busPort }: Envelope): string | null {
+  of(link: BusLink, { process, ip, busPort }: Envelope): string | null {
     const known = this.#known.get(process);
     if (typeof known === 'string') return known;
     if (known === undefined || known.closed) {
@@ -34,7 +34,7 @@ export class PeerNames {
     this.#set(node.process, group);
   }
 
-  #set(process: string, value: string | Link): void {
+  #set(process: string, value: string | BusLink): void {
     this.#forget(process);
     this.#known.set(process, value);
     if (this.#known.size > MAX_PROCESSES) this.#forget(this.#known.keys().next().value!);

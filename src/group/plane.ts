@@ -3,12 +3,12 @@
 import { isIP } from 'node:net';
 import { acceptable, isLoopback } from '../base/announced.js';
 import { randomId } from '../base/node-id.js';
-import { decodeFrame, encodeFrame, frameKind } from '../cluster/durable/frames.js';
-import type { Link } from '../cluster/view/node.js';
+import { decodeFrame, encodeFrame, frameKind } from '../bus/frames.js';
+import type { BusLink } from '../bus/link.js';
 import { formatPeer } from '../config/peers.js';
 import type { Founder } from '../controller/metadata/cluster-rules.js';
 import type { Envelope } from '../controller/node/messages.js';
-import type { Saved } from '../controller/node/saved.js';
+import type { Saved } from '../controller/node/storage/saved.js';
 import type { ControllerSettings } from '../controller/node/world.js';
 import { Discovery } from './discovery.js';
 import { GroupLinks } from './links.js';
@@ -201,7 +201,7 @@ export class GroupPlane {
     return { ...common, cluster: state.header.cluster, claims: '', backs: '', joins: '', image };
   }
 
-  #received(link: Link, bytes: Buffer): void {
+  #received(link: BusLink, bytes: Buffer): void {
     const standing = decodeStanding(bytes);
     const envelope = frameKind(bytes) === 'controller' ? decodeFrame(bytes) : null;
     if (standing !== null) this.#receivedStanding(link, standing);
@@ -209,7 +209,7 @@ export class GroupPlane {
     else this.#receivedEnvelope(link, envelope);
   }
 
-  #receivedEnvelope(link: Link, envelope: Envelope): void {
+  #receivedEnvelope(link: BusLink, envelope: Envelope): void {
     const { name } = this.world.settings;
     const isOurLog = envelope.cluster === this.member?.node.store.state.header.cluster;
     const group = envelope.group ?? (isOurLog ? this.#names.of(link, envelope) : name);
@@ -220,7 +220,7 @@ export class GroupPlane {
   }
 
   /** A copy of a member's directory has its IDs, so only the name tells it from that member. */
-  #refuseOtherGroup(link: Link, { cluster, group }: Envelope): void {
+  #refuseOtherGroup(link: BusLink, { cluster, group }: Envelope): void {
     if (cluster === this.member?.node.store.state.header.cluster && group !== this.#otherName) {
       this.#otherName = group;
       this.world.log(
@@ -232,13 +232,13 @@ export class GroupPlane {
   }
 
   /** The answer shows that the node which the sender expects here is gone. */
-  #answerAsNewcomer(link: Link): void {
+  #answerAsNewcomer(link: BusLink): void {
     const { ip, busPort } = this.#settings.description;
     const sender = { cluster: '', generation: { number: 0, id: '' }, from: this.id, process: this.#process };
     this.links.send(link, encodeFrame({ ...sender, to: '', ip, busPort, message: { type: 'present' } }));
   }
 
-  #receivedStanding(link: Link, theirs: Standing): void {
+  #receivedStanding(link: BusLink, theirs: Standing): void {
     const { member } = this;
     const peer = this.discovery.answered(link, theirs);
     this.#names.heard(theirs);

@@ -2,7 +2,7 @@
 import { isIPv6, type Socket } from 'node:net';
 import { createServer, type Server } from 'node:tls';
 import { useRealTicks } from '../base/real-ticks.js';
-import type { PeerTls } from '../cluster/bus-sockets.js';
+import type { PeerTls } from '../bus/bus-sockets.js';
 import {
   DENIED,
   hangUp,
@@ -18,11 +18,11 @@ import { type SentinelHost, SentinelSession } from './sentinel-session.js';
 /** A client with more unread bytes is closed. */
 const OUTPUT_LIMIT = 256 * 1024;
 
-interface Dependencies extends PortDependencies, SentinelHost {
+export interface SentinelPortDependencies extends PortDependencies, SentinelHost {
   tls(): PeerTls | null;
 }
 
-export class SentinelPort extends Listener<Dependencies> {
+export class SentinelPort extends Listener<SentinelPortDependencies> {
   /** Includes those in a TLS handshake. */
   readonly #sockets = new Set<Socket>();
   readonly #sessions = new Set<SentinelSession>();
@@ -30,7 +30,7 @@ export class SentinelPort extends Listener<Dependencies> {
   #secured: { readonly server: Server; readonly tls: PeerTls; readonly check: string } | null = null;
   #lastId = 0;
 
-  constructor(deps: Dependencies) {
+  constructor(deps: SentinelPortDependencies) {
     super(deps, 'the Sentinel port');
   }
 

@@ -1,13 +1,13 @@
 /** A group's settings, from the configuration. */
+
 import { isIPv4, isIPv6 } from 'node:net';
-import { controllerSettings } from '../cluster/durable/topology.js';
-import { topologySettings } from '../cluster/settings.js';
 import type { Config } from '../config/config.js';
+import { controllerSettings, nodeSettings } from '../node/settings.js';
 import type { GroupSettings } from './world.js';
 
 /** The parameters that Sentinel reads from a replica have their usual meaning. */
 export function groupSettings(config: Config, busPort: number): GroupSettings {
-  const settings = controllerSettings(topologySettings(config, config.int('port'), busPort, false));
+  const settings = controllerSettings(nodeSettings(config, config.int('port'), busPort));
   const { announced, noFailover } = settings.description;
   const priority = config.int('replica-priority');
   const [host, port] = [config.str('replica-announce-ip'), config.int('replica-announce-port')];

@@ -1,6 +1,6 @@
 /** What the nodes in `failover-peers` tell each other, to form a group or to find it. A question and its answer have the same form. */
-import { frameOf, payloadOf } from '../cluster/durable/frames.js';
-import { KvasirEvent } from '../cluster/wire/wire.js';
+import { frameOf, payloadOf } from '../bus/frames.js';
+import { KvasirEvent } from '../bus/wire/wire.js';
 import {
   either,
   integer,

@@ -3,7 +3,7 @@ import { STALE } from '../controller/metadata/changes.js';
 import { LAST_COPY } from '../controller/metadata/node-rules.js';
 import { UNCONFIRMED } from '../controller/metadata/rules.js';
 import { NOT_IN_SYNC } from '../controller/metadata/shard-rules.js';
-import { NOT_A_MEMBER, TOO_MANY_COMMANDS } from '../controller/node/command-queue.js';
+import { NOT_A_MEMBER, TOO_MANY_COMMANDS } from '../controller/node/commands/command-queue.js';
 import type { Terms } from '../controller/texts.js';
 
 export const GROUP_TERMS: Terms = {

@@ -1,6 +1,6 @@
 /** What a node of a group needs from its host: a server (group.ts), or the simulator. */
 
-import type { Link } from '../cluster/view/node.js';
+import type { BusLink } from '../bus/link.js';
 import type { Peer } from '../config/peers.js';
 import type { ControllerSettings, ControllerWorld } from '../controller/node/world.js';
 import type { ReplicationPlane } from '../shard/core.js';
@@ -26,9 +26,9 @@ export interface GroupWorld
   holdings(withDigest: boolean): Holdings | null;
 
   /** As in BusWorld. */
-  connect(link: Link, host: string, port: number): void;
-  send(link: Link, bytes: Buffer): void;
-  close(link: Link): void;
+  connect(link: BusLink, host: string, port: number): void;
+  send(link: BusLink, bytes: Buffer): void;
+  close(link: BusLink): void;
 
   /** The node has become a member, and has saved the controller's file. Its role follows. */
   joined(): void;

@@ -5,9 +5,9 @@ import type { Selector } from '../acl/selector.js';
 import { DEFAULT_USER } from '../acl/user.js';
 import { asciiLower } from '../base/bytes.js';
 import { Double, ErrorReply, MapReply, OK, type Reply, SetReply } from '../base/reply.js';
-import type { AclChange } from '../cluster/shared-users.js';
 import { ACL_CATEGORY_NAMES } from '../commands/spec.js';
 import { parseInteger } from '../config/numbers.js';
+import type { AclChange } from '../node/shared-users.js';
 import type { CommandCall } from './context.js';
 
 const DEFAULT_LOG_COUNT = 10;

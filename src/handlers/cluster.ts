@@ -18,10 +18,10 @@ import { RECOVERING } from '../cluster/gossip/failover/recovery.js';
 import { type Answer, SYNTAX } from '../cluster/migration/migrations.js';
 import { rangesText } from '../cluster/migration/ranges.js';
 import { Pending } from '../cluster/pending.js';
-import { BUS_PORT_OFFSET, HIGHEST_PORT } from '../cluster/settings.js';
 import type { Outcome, TopologyCommands } from '../cluster/topology.js';
 import type { SetSlot } from '../cluster/view/open-slots.js';
 import { parseInteger } from '../config/numbers.js';
+import { BUS_PORT_OFFSET, HIGHEST_PORT } from '../node/settings.js';
 import type { CommandCall, TsHandler } from './context.js';
 
 const DISABLED = new ErrorReply('ERR This instance has cluster support disabled');

@@ -9,11 +9,11 @@ import { strerror } from '../base/errno.js';
 import type { Log } from '../base/log.js';
 import { syncDirectory } from '../base/sync-directory.js';
 import { readTextFile, replaceTextFile } from '../base/text-file.js';
-import { OTHER_SHARD, USED_STANDALONE } from '../cluster/durability.js';
 import type { Config } from '../config/config.js';
 import { joinPath } from '../config/directory.js';
 import { groupFileName } from '../config/group.js';
 import type { NativeServer } from '../native/addon.js';
+import { OTHER_SHARD, USED_STANDALONE } from '../node/durability.js';
 
 const SUFFIX = '.left';
 
@@ -23,7 +23,7 @@ export function disownData(config: Config, native: NativeServer, log: Log): void
   markIncomplete(config, native, log);
 }
 
-/** Overwrites the variable of nodes.conf that says that the files have every write (cluster/durability.ts). */
+/** Overwrites the variable of nodes.conf that says that the files have every write (node/durability.ts). */
 function markIncomplete(config: Config, native: NativeServer, log: Log): void {
   const name = config.str('cluster-config-file');
   const path = joinPath(config.directory.path, name);

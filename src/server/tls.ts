@@ -14,7 +14,7 @@ import {
 import { toPath, toUtf8 } from '../base/bytes.js';
 import { monotonicMs } from '../base/clock.js';
 import type { Log } from '../base/log.js';
-import type { PeerTls } from '../cluster/bus-sockets.js';
+import type { PeerTls } from '../bus/bus-sockets.js';
 import type { Config } from '../config/config.js';
 import type { ParameterName } from '../config/parameters.js';
 import type { NativeServer } from '../native/addon.js';

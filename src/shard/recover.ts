@@ -27,7 +27,7 @@ export interface LoadedFile {
   readonly hasKeys: boolean;
 }
 
-/** What the variable `durability` says of the files (src/cluster/durability.ts). */
+/** What the variable `durability` says of the files (src/node/durability.ts). */
 export type Verdict = 'complete' | 'incomplete' | 'other-shard' | 'used-standalone';
 
 export interface Start {

@@ -14,9 +14,9 @@
  *   stale     a replica that was marked as failed when its primary granted the slot was promoted before it heard of that
  */
 
+import { Flag } from '../../src/bus/wire/wire.js';
 import { ExportJob } from '../../src/cluster/migration/export.js';
 import type { ClusterNode } from '../../src/cluster/view/node.js';
-import { Flag } from '../../src/cluster/wire/wire.js';
 import type { Confirmed, KeyedData } from './keyed-data.js';
 import type { SimNode } from './node.js';
 import { type Simulation, Violation } from './simulation.js';

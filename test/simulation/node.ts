@@ -1,12 +1,12 @@
 /** A simulated node: the bus state machine, a disk with nodes.conf, an inaccurate clock, and data. */
 
 import { NOTHING_ANNOUNCED } from '../../src/base/announced.js';
+import { Flag, KvasirEvent } from '../../src/bus/wire/wire.js';
 import { ClusterBus } from '../../src/cluster/gossip/core.js';
 import { decodeAbort } from '../../src/cluster/gossip/migration.js';
 import { type BusSettings, type BusWorld, DEFAULT_SETTINGS } from '../../src/cluster/gossip/world.js';
 import type { Link } from '../../src/cluster/view/node.js';
 import { parseNodesConf, type SavedCluster, type SavedNode } from '../../src/cluster/view/nodes-conf.js';
-import { Flag, KvasirEvent } from '../../src/cluster/wire/wire.js';
 import { messageCost, saveCost, slotMapCost } from './costs.js';
 import { CountedData, type NodeData } from './data.js';
 import { KeyedData } from './keyed-data.js';

@@ -1,9 +1,9 @@
 /** A simulated cluster: its nodes, network, clock and invariants. A run is fully determined by its seed. */
 
 import { NOTHING_ANNOUNCED } from '../../src/base/announced.js';
+import { BITMAP_BYTES, Flag } from '../../src/bus/wire/wire.js';
 import type { BusSettings, Level } from '../../src/cluster/gossip/world.js';
 import type { SavedCluster, SavedNode } from '../../src/cluster/view/nodes-conf.js';
-import { BITMAP_BYTES, Flag } from '../../src/cluster/wire/wire.js';
 import { Clock } from './clock.js';
 import type { Ledger } from './ledger.js';
 import { MessagePool } from './message-pool.js';

@@ -2,10 +2,10 @@
 
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { NOTHING_ANNOUNCED } from '../../src/base/announced.js';
+import { Framer } from '../../src/bus/wire/framer.js';
 import { ClusterBus } from '../../src/cluster/gossip/core.js';
 import { type BusSettings, type BusWorld, DEFAULT_SETTINGS } from '../../src/cluster/gossip/world.js';
 import type { Link } from '../../src/cluster/view/node.js';
-import { Framer } from '../../src/cluster/wire/framer.js';
 
 export interface BusNode {
   readonly bus: ClusterBus;

@@ -2,8 +2,6 @@
 
 import { type Founder, type FoundingShard, found } from '../../controller/metadata/cluster-rules.js';
 import type { Image } from '../../controller/metadata/state.js';
-import { type Local, type Saved, savedFrom } from '../../controller/node/saved.js';
-import { NO_FILES } from '../../shard/copy.js';
 import type { ClusterNode } from '../view/node.js';
 
 export interface Genesis {
@@ -41,19 +39,4 @@ export function imageOfView({
       return { id, nodes: members.map(founderOf), epoch: ownEpoch, slots: head.slots.ranges() };
     });
   return found({ cluster, createdAt, epoch: highest }, founderOf(voter), shards);
-}
-
-/** What a node saves when it begins to follow a log whose state has it. `file`: see Description. */
-export function firstSaved(image: Image, { id, process, description }: Founder, isFounder: boolean): Saved {
-  const { shard } = image.nodes.find((node) => node.id === id)!;
-  const copy = { kind: 'complete', shard, term: 0, since: 0 } as const;
-  const local: Local = {
-    node: id,
-    file: description.file,
-    processes: [process],
-    copy,
-    files: NO_FILES,
-    inherited: null,
-  };
-  return savedFrom(local, image, isFounder);
 }

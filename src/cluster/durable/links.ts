@@ -1,16 +1,16 @@
 /** The bus links of a node in a durable cluster: encodes the controller's messages, and takes in published ones. */
 
+import { decodeFrame, encodeFrame, frameKind } from '../../bus/frames.js';
+import type { BusLinks } from '../../bus/link.js';
+import { decode, scanLightPublishes } from '../../bus/wire/codec.js';
+import type { BusStats } from '../../bus/wire/stats.js';
+import { MessageType } from '../../bus/wire/wire.js';
 import type { ControllerNode } from '../../controller/node/controller-node.js';
 import type { Envelope } from '../../controller/node/messages.js';
 import type { BusDebug } from '../gossip/context.js';
 import type { BusWorld } from '../gossip/world.js';
-import type { BusLinks } from '../topology.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import { type ClusterNode, type Link, newLink } from '../view/node.js';
-import { decode, scanLightPublishes } from '../wire/codec.js';
-import type { BusStats } from '../wire/stats.js';
-import { MessageType } from '../wire/wire.js';
-import { decodeFrame, encodeFrame, frameKind } from './frames.js';
 import { Publisher } from './publisher.js';
 
 const DROP_ALL = -2;
@@ -23,7 +23,7 @@ export interface LinkHost {
   readonly debug: BusDebug;
 }
 
-export class ControllerLinks implements BusLinks {
+export class ControllerLinks implements BusLinks<Link> {
   readonly publisher: Publisher;
   /** The inbound link for published messages of each node. */
   readonly #inlets = new Map<string, Link>();

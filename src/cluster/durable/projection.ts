@@ -1,6 +1,7 @@
 /** The controller's state as the node table that the CLUSTER replies, nodes.conf and the slot map read. */
 
 import { countOf, SLOTS, type Slots, subtract } from '../../base/slots.js';
+import { Flag } from '../../bus/wire/wire.js';
 import {
   changes,
   type Description,
@@ -16,7 +17,6 @@ import type { BusWorld } from '../gossip/world.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import { ClusterNode, type Link } from '../view/node.js';
 import type { NodeTable } from '../view/node-table.js';
-import { Flag } from '../wire/wire.js';
 
 const HEALTH_FLAGS = { up: 0, gone: Flag.pfail, failed: Flag.fail } as const;
 

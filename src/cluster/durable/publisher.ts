@@ -2,13 +2,14 @@
  * PUBLISH in a durable cluster. Messages take links of their own, opened on demand, so that they never delay the controller's.
  * They are sent in batches, and each batch to a few nodes in each turn of the event loop.
  */
+
+import { lightMessage } from '../../bus/frames.js';
+import { publishBody } from '../../bus/wire/codec.js';
+import type { BusStats } from '../../bus/wire/stats.js';
+import { Flag, MessageType } from '../../bus/wire/wire.js';
 import type { BusWorld } from '../gossip/world.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import { type ClusterNode, type Link, newLink } from '../view/node.js';
-import { publishBody } from '../wire/codec.js';
-import type { BusStats } from '../wire/stats.js';
-import { Flag, MessageType } from '../wire/wire.js';
-import { lightMessage } from './frames.js';
 
 const IDLE = 60_000;
 /** The wait before a new connection after one has failed, in ms. Messages are dropped meanwhile. */

@@ -1,9 +1,11 @@
 /** What a node of a durable cluster starts from: its file, or failing that its view in nodes.conf. */
 
 import { randomId } from '../../base/node-id.js';
+import { Flag } from '../../bus/wire/wire.js';
 import { decodeSaved } from '../../controller/file-format.js';
 import { type Founder, found } from '../../controller/metadata/cluster-rules.js';
-import type { Saved } from '../../controller/node/saved.js';
+import type { Saved } from '../../controller/node/storage/saved.js';
+import { firstSaved } from '../../controller/node/storage/saved.js';
 import { EMPTY_LOG } from '../../controller/raft/types.js';
 import { asPartial, type Copy } from '../../shard/copy.js';
 import type { BusWorld } from '../gossip/world.js';
@@ -11,8 +13,7 @@ import type { ClusterView } from '../view/cluster-view.js';
 import type { ClusterNode } from '../view/node.js';
 import type { NodeTable } from '../view/node-table.js';
 import type { SavedCluster } from '../view/nodes-conf.js';
-import { Flag } from '../wire/wire.js';
-import { firstSaved, imageOfView } from './genesis.js';
+import { imageOfView } from './genesis.js';
 
 type World = Pick<BusWorld, 'now' | 'wallOffset' | 'random' | 'log'>;
 

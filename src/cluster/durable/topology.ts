@@ -1,23 +1,24 @@
 /** The topology of a durable cluster: a ControllerNode on the bus, with the views and commands that clients know from Valkey. */
 
-import { acceptable } from '../../base/announced.js';
+import { BusStats } from '../../bus/wire/stats.js';
 import { ControllerNode } from '../../controller/node/controller-node.js';
-import type { Saved } from '../../controller/node/saved.js';
-import { pulseInterval, TICK } from '../../controller/node/timing.js';
+import type { Saved } from '../../controller/node/storage/saved.js';
+import { TICK } from '../../controller/node/timing.js';
 import type { ControllerSettings, ControllerWorld, DataPlane } from '../../controller/node/world.js';
 import { durableStatus } from '../../controller/status.js';
 import { describeNotice, type Terms } from '../../controller/texts.js';
+import type { LoadedData } from '../../node/data-files.js';
+import { controllerSettings } from '../../node/settings.js';
 import type { ClusterStatus } from '../../replication/durable-replication.js';
 import type { PrimaryNode } from '../../replication/replica-types.js';
 import type { BusDebug } from '../gossip/context.js';
 import type { BusWorld } from '../gossip/world.js';
 import type { MigrationBus, Turns } from '../migration/world.js';
-import type { LoadedData, Topology, TopologySettings } from '../topology.js';
+import type { Topology, TopologySettings } from '../topology.js';
 import type { ClusterNode, Link } from '../view/node.js';
 import type { NodeTable } from '../view/node-table.js';
 import { NodesConfWriter } from '../view/nodes-conf-writer.js';
 import { Views } from '../view/views.js';
-import { BusStats } from '../wire/stats.js';
 import { ControllerCommands } from './commands.js';
 import { ControllerLinks } from './links.js';
 import { controllerMigration } from './migration.js';
@@ -48,26 +49,6 @@ export interface ControllerHost
   remove(): void;
   /** Writes nodes.conf within this many ms. */
   saveNodesWithin(delay: number): void;
-}
-
-export function controllerSettings(settings: TopologySettings): ControllerSettings {
-  const { tcpPort, tlsPort, busPort } = settings;
-  return {
-    description: {
-      ip: settings.ip || settings.boundIp,
-      busPort,
-      tcpPort,
-      tlsPort,
-      announced: acceptable(settings.announced),
-      durable: settings.wantsController === true,
-      noFailover: settings.replicaNoFailover,
-      priority: settings.replicaPriority,
-      ...(settings.sharesUsers && { sharesUsers: true }),
-      pulse: pulseInterval(settings.nodeTimeout),
-      ...(settings.machine && { machine: settings.machine }),
-    },
-    ...settings,
-  };
 }
 
 export interface ControllerStart {

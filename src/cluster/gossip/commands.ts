@@ -3,11 +3,11 @@
  * returned as the reply text without the `ERR ` prefix.
  */
 import { isIP } from 'node:net';
+import { Flag } from '../../bus/wire/wire.js';
 import { MAX_ASSIGNED_EPOCH } from '../../controller/metadata/state.js';
 import { ClusterNode } from '../view/node.js';
 import { checkOpenSlot, type SetSlot } from '../view/open-slots.js';
 import { ranges } from '../view/slot-set.js';
-import { Flag } from '../wire/wire.js';
 import type { BusContext } from './context.js';
 import type { ManualSteps } from './failover/manual.js';
 import { RECOVERING } from './failover/recovery.js';

@@ -4,10 +4,10 @@
  */
 
 import { randomId } from '../../base/node-id.js';
+import { Flag } from '../../bus/wire/wire.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import { ClusterNode, type Link } from '../view/node.js';
 import { NodeTable } from '../view/node-table.js';
-import { Flag } from '../wire/wire.js';
 import { Election, ManualFailover } from './failover/failover-state.js';
 import { OwnSlots } from './slots/own-slots.js';
 import type { BusSettings, BusWorld, Level } from './world.js';

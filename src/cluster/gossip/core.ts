@@ -8,14 +8,14 @@
  */
 import { acceptable } from '../../base/announced.js';
 import type { Slots } from '../../base/slots.js';
+import type { BusStats } from '../../bus/wire/stats.js';
+import { Flag } from '../../bus/wire/wire.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import type { ClusterNode, Link } from '../view/node.js';
 import type { NodeTable } from '../view/node-table.js';
 import { restoreTable, type SavedCluster, savedLine } from '../view/nodes-conf.js';
 import { NodesConfWriter } from '../view/nodes-conf-writer.js';
 import { Views } from '../view/views.js';
-import type { BusStats } from '../wire/stats.js';
-import { Flag } from '../wire/wire.js';
 import { Commands } from './commands.js';
 import { BusContext, type BusDebug } from './context.js';
 import { Failover } from './failover/failover.js';
@@ -325,7 +325,7 @@ export class ClusterBus {
   }
 
   /**
-   * The current text of nodes.conf. `durability` is written as the variable of that name (cluster/durability.ts),
+   * The current text of nodes.conf. `durability` is written as the variable of that name (node/durability.ts),
    * except while recovering.
    */
   nodesConf(durability: string | null = null): string {

@@ -1,7 +1,7 @@
 /** The invariants of a node's gossip state between two turns. */
 import { check } from '../../base/check.js';
+import { Flag } from '../../bus/wire/wire.js';
 import type { ClusterNode } from '../view/node.js';
-import { Flag } from '../wire/wire.js';
 import type { BusContext } from './context.js';
 
 export function verify(context: BusContext): void {

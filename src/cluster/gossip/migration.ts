@@ -1,6 +1,7 @@
 /** Atomic slot migration under gossip: the source grants the slots, and the target claims them with a new epoch. */
+
+import { KVASIR_MODULE, KvasirEvent } from '../../bus/wire/wire.js';
 import type { MigrationBus, Turns } from '../migration/world.js';
-import { KVASIR_MODULE, KvasirEvent } from '../wire/wire.js';
 import type { ClusterBus } from './core.js';
 import { RECOVERING } from './failover/recovery.js';
 

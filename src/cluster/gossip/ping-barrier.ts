@@ -1,5 +1,5 @@
+import { MessageType } from '../../bus/wire/wire.js';
 import type { Link } from '../view/node.js';
-import { MessageType } from '../wire/wire.js';
 import type { BusContext } from './context.js';
 import type { Sender } from './sender.js';
 

@@ -3,10 +3,8 @@
 import { isLoopback } from '../../base/announced.js';
 import { isNodeId } from '../../base/node-id.js';
 import { countOf } from '../../base/slots.js';
-import type { ClusterNode, Link } from '../view/node.js';
-import { bitmapHas } from '../view/slot-set.js';
-import { decode, type Header, type Message, scanLightPublishes } from '../wire/codec.js';
-import { decodeExtensions } from '../wire/extensions.js';
+import { decode, type Header, type Message, scanLightPublishes } from '../../bus/wire/codec.js';
+import { decodeExtensions } from '../../bus/wire/extensions.js';
 import {
   BITMAP_BYTES,
   Flag,
@@ -15,7 +13,9 @@ import {
   MessageFlag,
   MessageType,
   messageName,
-} from '../wire/wire.js';
+} from '../../bus/wire/wire.js';
+import type { ClusterNode, Link } from '../view/node.js';
+import { bitmapHas } from '../view/slot-set.js';
 import { type BusContext, sameShard } from './context.js';
 import type { Failover } from './failover/failover.js';
 import type { ManualSteps } from './failover/manual.js';

@@ -1,11 +1,15 @@
 /** Builds and sends messages, and counts sent and received traffic. */
 
-import { WordBuffer } from '../view/gossip-records.js';
-import type { ClusterNode, Link } from '../view/node.js';
-import { writeBits } from '../view/slot-set.js';
-import { lightHeader, moduleBody, publishBody, updateBody, writeCounts, writeHeader } from '../wire/codec.js';
-import { type EncodedExtensions, type Extensions, encodeExtensions } from '../wire/extensions.js';
-import { BusStats } from '../wire/stats.js';
+import {
+  lightHeader,
+  moduleBody,
+  publishBody,
+  updateBody,
+  writeCounts,
+  writeHeader,
+} from '../../bus/wire/codec.js';
+import { type EncodedExtensions, type Extensions, encodeExtensions } from '../../bus/wire/extensions.js';
+import { BusStats } from '../../bus/wire/stats.js';
 import {
   BITMAP_BYTES,
   Flag,
@@ -17,7 +21,10 @@ import {
   MessageFlag,
   MessageType,
   messageName,
-} from '../wire/wire.js';
+} from '../../bus/wire/wire.js';
+import { WordBuffer } from '../view/gossip-records.js';
+import type { ClusterNode, Link } from '../view/node.js';
+import { writeBits } from '../view/slot-set.js';
 import { type BusContext, sameShard } from './context.js';
 import type { Audience } from './slots/own-slots.js';
 

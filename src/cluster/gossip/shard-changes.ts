@@ -6,8 +6,8 @@
  */
 
 import { type SlotRange, subtract } from '../../base/slots.js';
+import { Flag } from '../../bus/wire/wire.js';
 import type { ClusterNode } from '../view/node.js';
-import { Flag } from '../wire/wire.js';
 import type { BusContext } from './context.js';
 
 /** The lists hold values that compare by identity. */

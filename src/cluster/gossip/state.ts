@@ -1,7 +1,7 @@
 /** Evaluates the cluster state (ok or fail) as this node sees it. */
 
 import { SLOTS } from '../../base/slots.js';
-import { Flag } from '../wire/wire.js';
+import { Flag } from '../../bus/wire/wire.js';
 import type { BusContext } from './context.js';
 import type { BusSettings } from './world.js';
 

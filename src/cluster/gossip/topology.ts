@@ -1,13 +1,15 @@
 /** The topology of a cluster that runs Valkey's protocol. */
+
+import type { BusStats } from '../../bus/wire/stats.js';
+import { Flag } from '../../bus/wire/wire.js';
+import type { LoadedData } from '../../node/data-files.js';
 import type { ClusterStatus } from '../../replication/durable-replication.js';
 import type { PrimaryNode } from '../../replication/replica-types.js';
 import type { MigrationBus, Turns } from '../migration/world.js';
-import type { LoadedData, Topology, TopologyCommands, TopologySettings } from '../topology.js';
+import type { Topology, TopologyCommands, TopologySettings } from '../topology.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import type { ClusterNode } from '../view/node.js';
 import type { Views } from '../view/views.js';
-import type { BusStats } from '../wire/stats.js';
-import { Flag } from '../wire/wire.js';
 import type { BusDebug } from './context.js';
 import type { ClusterBus } from './core.js';
 import { gossipMigration } from './migration.js';

@@ -5,7 +5,7 @@
  * words, which requires 4-byte alignment on both sides, and IDs are never converted to strings.
  */
 
-import { GOSSIP_ENTRY, Gossip, ID_BYTES, IP_BYTES } from '../wire/wire.js';
+import { GOSSIP_ENTRY, Gossip, ID_BYTES, IP_BYTES } from '../../bus/wire/wire.js';
 import { type ClusterNode, unixTime } from './node.js';
 
 const FIRST_CAPACITY = 16;

@@ -1,5 +1,5 @@
 import { intersect, SLOTS, type SlotRange, slotsIn } from '../../base/slots.js';
-import { Flag } from '../wire/wire.js';
+import { Flag } from '../../bus/wire/wire.js';
 import { FailureReports } from './failure-reports.js';
 import { GossipRecords, type WordBuffer } from './gossip-records.js';
 import type { ClusterNode } from './node.js';

@@ -1,17 +1,14 @@
 import { type Announced, NOTHING_ANNOUNCED } from '../../base/announced.js';
-import { Flag } from '../wire/wire.js';
+import type { BusLink } from '../../bus/link.js';
+import { Flag } from '../../bus/wire/wire.js';
 import type { FailureReports } from './failure-reports.js';
 import { SlotSet } from './slot-set.js';
 
 /** One connection of the bus, seen from this end. */
-export interface Link {
-  /** The peer; null for an inbound link whose sender is unidentified or unknown. */
+export interface Link extends BusLink {
   node: ClusterNode | null;
-  readonly inbound: boolean;
   /** ms */
   readonly createdAt: number;
-  /** False during an outbound TLS handshake, which is expensive for the peer and so gets extra time. */
-  up: boolean;
   /** An outbound link to an address that the node may have moved to (rediscovery.ts). */
   readonly probe?: true;
   /** On an inbound link without a node: the sender ID in its last message. */
@@ -21,13 +18,6 @@ export interface Link {
   /** Counts of PINGs and MEETs sent, and of PONGs received: see PingBarrier. */
   pings: number;
   pongs: number;
-  /** The socket's addresses; '' if unavailable. */
-  peerIp: string;
-  localIp: string;
-  /** Input that still arrives on a closed link is ignored. */
-  closed: boolean;
-  /** The host's socket, opaque to the bus. */
-  handle: unknown;
 }
 
 /** Converts a time of the bus's clock to Unix time. 0 means never on both clocks. */

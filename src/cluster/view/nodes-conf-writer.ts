@@ -4,7 +4,7 @@
  * code that changes a node need not notify this class.
  */
 
-import { Flag } from '../wire/wire.js';
+import { Flag } from '../../bus/wire/wire.js';
 import type { ClusterView } from './cluster-view.js';
 import type { ClusterNode } from './node.js';
 import { savedLine } from './nodes-conf.js';

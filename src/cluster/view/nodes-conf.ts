@@ -17,7 +17,7 @@ import {
   unescapeAux,
 } from '../../base/announced.js';
 import { isNodeId } from '../../base/node-id.js';
-import { Flag } from '../wire/wire.js';
+import { Flag } from '../../bus/wire/wire.js';
 import type { ClusterView } from './cluster-view.js';
 import { ClusterNode, flagNames, unixTime } from './node.js';
 import type { NodeTable } from './node-table.js';

@@ -1,5 +1,5 @@
 import { countOf, SLOTS, type SlotRange, type Slots, subtract } from '../../base/slots.js';
-import { BITMAP_BYTES } from '../wire/wire.js';
+import { BITMAP_BYTES } from '../../bus/wire/wire.js';
 
 const ZEROS = Buffer.alloc(BITMAP_BYTES);
 // biome-ignore lint/suspicious/noControlCharactersInRegex: the text is a bitmap

@@ -1,8 +1,8 @@
 /** The answers to CLUSTER NODES, INFO, SLOTS, SHARDS, LINKS and REPLICAS, as text or plain data. */
 
 import type { SlotRange } from '../../base/slots.js';
-import type { BusStats } from '../wire/stats.js';
-import { Flag, MESSAGE_NAMES } from '../wire/wire.js';
+import type { BusStats } from '../../bus/wire/stats.js';
+import { Flag, MESSAGE_NAMES } from '../../bus/wire/wire.js';
 import type { ClusterView } from './cluster-view.js';
 import type { ClusterNode, Link } from './node.js';
 import { nodeState } from './nodes-conf.js';

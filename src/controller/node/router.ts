@@ -1,17 +1,17 @@
 /** Passes each message, and the end of each connection, to the parts of the node that it concerns. */
 import { compareGenerations, type Image, nodeOfVoter } from '../metadata/state.js';
-import type { Consensus } from './consensus.js';
-import type { Hosts } from './hosts.js';
-import type { Meeting } from './meeting.js';
+import type { Operations } from './commands/operations.js';
+import type { Consensus } from './leader/consensus.js';
+import type { Meeting } from './membership/meeting.js';
+import type { Registration } from './membership/registration.js';
 import type { Envelope } from './messages.js';
-import type { Operations } from './operations.js';
-import type { Peers } from './peers.js';
-import type { Registration } from './registration.js';
-import type { Role } from './role.js';
-import type { Session } from './session.js';
-import type { Store } from './store.js';
+import type { Hosts } from './peers/hosts.js';
+import type { Peers } from './peers/peers.js';
+import type { Session } from './peers/session.js';
+import type { Role } from './roles/role.js';
+import type { Store } from './storage/store.js';
 import { isLarge } from './timing.js';
-import type { UserSync } from './user-sync.js';
+import type { UserSync } from './users/user-sync.js';
 import type { Connection, ControllerWorld, Ending } from './world.js';
 
 /** `refused`: nothing listens at the address. `ended`: the far end has closed an established connection. */

@@ -1,10 +1,10 @@
 /** Finds what a node waits for, and reports a wait that lasts. */
 import { addressOf, nodeOfVoter } from '../metadata/state.js';
-import type { Meeting } from './meeting.js';
+import type { Meeting } from './membership/meeting.js';
 import type { Wait } from './notices.js';
-import type { Role } from './role.js';
-import type { Session } from './session.js';
-import type { Store } from './store.js';
+import type { Session } from './peers/session.js';
+import type { Role } from './roles/role.js';
+import type { Store } from './storage/store.js';
 import type { ControllerWorld } from './world.js';
 
 /** A shorter wait is part of an ordinary start or failover, in ms. */

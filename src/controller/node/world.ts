@@ -5,8 +5,8 @@ import type { ReplicationPlane } from '../../shard/core.js';
 import type { BusAddress, Description, Patch } from '../metadata/state.js';
 import type { Envelope } from './messages.js';
 import type { Notice } from './notices.js';
-import type { Saved, SavedChange } from './saved.js';
-import type { UsersHost } from './users-host.js';
+import type { Saved, SavedChange } from './storage/saved.js';
+import type { UsersHost } from './users/users-host.js';
 
 /** Times are in ms. */
 export interface ControllerSettings {

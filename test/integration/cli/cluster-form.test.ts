@@ -1,6 +1,6 @@
 /** `kvasir cluster form` and `hand-over`, in the cases that the tests of the Kubernetes manifests do not reach. */
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { MessageType } from '../../../src/cluster/wire/wire.js';
+import { MessageType } from '../../../src/bus/wire/wire.js';
 import { type Member, meet, memberOptions, nodesOf } from '../../support/cluster.js';
 import { freePort, startKvasir } from '../../support/kvasir.js';
 import { addressOf, createCluster, slotCount, startNode, tool } from '../../support/tool-cluster.js';

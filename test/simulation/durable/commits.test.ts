@@ -1,6 +1,6 @@
 /** What a primary waits for before it commits a write, and before it hands its role over. */
 import { describe, expect, test } from 'vitest';
-import { copyIdOf } from '../../../src/controller/node/primary.js';
+import { copyIdOf } from '../../../src/controller/node/roles/primary.js';
 import { asks, cluster, commits, depose, failOver, hold, join, restart, SLOT, stepUntil } from './script.js';
 import type { SimSettings } from './simulation.js';
 

@@ -1,9 +1,9 @@
 /** A simulated node of a group: the real control plane, called as src/group/group.ts calls it. */
 
-import { controllerSettings } from '../../../src/cluster/durable/topology.js';
 import { decodeSaved } from '../../../src/controller/file-format.js';
 import { GroupPlane } from '../../../src/group/plane.js';
 import type { GroupSettings, GroupWorld } from '../../../src/group/world.js';
+import { controllerSettings } from '../../../src/node/settings.js';
 import { SimServer } from './server.js';
 import { planeHost, topologyWorld } from './worlds.js';
 

@@ -1,6 +1,6 @@
 /** The rules of groups (docs/internals/group.md) in the simulator, and a few random runs. */
 import { expect, test } from 'vitest';
-import { encodeFrame } from '../../../src/cluster/durable/frames.js';
+import { encodeFrame } from '../../../src/bus/frames.js';
 import type { Newcomer } from '../../../src/group/newcomer.js';
 import { emptyDirectory } from './data.js';
 import { addNode, GroupScenario, listPeers, planeOf, seed } from './group-scenario.js';

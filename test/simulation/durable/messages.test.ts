@@ -1,7 +1,7 @@
 /** Which messages a node of a durable cluster must not act on. */
 
 import { expect, test } from 'vitest';
-import { decodeFrame, encodeFrame } from '../../../src/cluster/durable/frames.js';
+import { decodeFrame, encodeFrame } from '../../../src/bus/frames.js';
 import type { Image, Metadata, Patch } from '../../../src/controller/metadata/state.js';
 import type { Envelope, Message } from '../../../src/controller/node/messages.js';
 import { cluster, hold } from './script.js';

@@ -1,7 +1,7 @@
 /** A busy cluster in which some messages are changed on their way, so that they are well-formed but make no sense. */
-import { decodeFrame, lightMessage } from '../../../src/cluster/durable/frames.js';
-import { moduleBody } from '../../../src/cluster/wire/codec.js';
-import { KVASIR_MODULE, KvasirEvent, MessageType } from '../../../src/cluster/wire/wire.js';
+import { decodeFrame, lightMessage } from '../../../src/bus/frames.js';
+import { moduleBody } from '../../../src/bus/wire/codec.js';
+import { KVASIR_MODULE, KvasirEvent, MessageType } from '../../../src/bus/wire/wire.js';
 import type { Envelope } from '../../../src/controller/node/messages.js';
 import type { Random } from '../random.js';
 import type { Host } from './host.js';

@@ -1,7 +1,7 @@
 /** A simulated durable cluster. A seed determines the whole run. After each turn of a node, its invariants are verified. */
 
 import { SLOTS } from '../../../src/base/slots.js';
-import { decodeFrame, frameKind } from '../../../src/cluster/durable/frames.js';
+import { decodeFrame, frameKind } from '../../../src/bus/frames.js';
 import { Pending } from '../../../src/cluster/pending.js';
 import type { Outcome } from '../../../src/cluster/topology.js';
 import type { Link } from '../../../src/cluster/view/node.js';

@@ -1,7 +1,7 @@
 /** Shared users in the simulator: a server's side of them, and a client that changes them and checks the outcome. */
 import { decodeSaved } from '../../../src/controller/file-format.js';
 import type { UserLines } from '../../../src/controller/metadata/state.js';
-import type { UsersHost } from '../../../src/controller/node/users-host.js';
+import type { UsersHost } from '../../../src/controller/node/users/users-host.js';
 import type { Host } from './host.js';
 import type { Simulation } from './simulation.js';
 

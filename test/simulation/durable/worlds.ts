@@ -2,8 +2,8 @@
 
 import type { SlotRange } from '../../../src/base/slots.js';
 import type { PlaneHost, TopologyWorld } from '../../../src/cluster/control-plane.js';
-import { ControllerFile } from '../../../src/cluster/controller-file.js';
 import type { DataPlane } from '../../../src/controller/node/world.js';
+import { ControllerFile } from '../../../src/node/controller-file.js';
 import { isLoadingSnapshot } from '../../../src/replication/replica-core.js';
 import type { ShardCore } from '../../../src/shard/core.js';
 import { hasAof } from './data.js';

@@ -1,8 +1,8 @@
 /** nodes.conf and CLUSTER NODES stay well-formed, whatever text a peer or the configuration announces. */
 import { expect, test } from 'vitest';
 import { NOTHING_ANNOUNCED } from '../../../src/base/announced.js';
+import { MessageType } from '../../../src/bus/wire/wire.js';
 import { parseNodesConf } from '../../../src/cluster/view/nodes-conf.js';
-import { MessageType } from '../../../src/cluster/wire/wire.js';
 import { Random } from '../../simulation/random.js';
 import { Harness, id } from './harness.js';
 

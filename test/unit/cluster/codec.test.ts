@@ -1,7 +1,6 @@
 import { inflateRawSync } from 'node:zlib';
 import { describe, expect, test } from 'vitest';
 import { NOTHING_ANNOUNCED } from '../../../src/base/announced.js';
-import { ranges, SlotSet, slotsOf } from '../../../src/cluster/view/slot-set.js';
 import {
   decode,
   decodeGossip,
@@ -12,9 +11,9 @@ import {
   updateBody,
   writeCounts,
   writeHeader,
-} from '../../../src/cluster/wire/codec.js';
-import { decodeExtensions, encodeExtensions } from '../../../src/cluster/wire/extensions.js';
-import { Framer } from '../../../src/cluster/wire/framer.js';
+} from '../../../src/bus/wire/codec.js';
+import { decodeExtensions, encodeExtensions } from '../../../src/bus/wire/extensions.js';
+import { Framer } from '../../../src/bus/wire/framer.js';
 import {
   Field,
   Flag,
@@ -24,7 +23,8 @@ import {
   LIGHT_HEADER,
   MessageFlag,
   MessageType,
-} from '../../../src/cluster/wire/wire.js';
+} from '../../../src/bus/wire/wire.js';
+import { ranges, SlotSet, slotsOf } from '../../../src/cluster/view/slot-set.js';
 import { Random } from '../../simulation/random.js';
 
 const A = 'a'.repeat(40);

@@ -1,8 +1,8 @@
 /** The rules by which a cluster forms and recovers soon, and with few messages. */
 import { describe, expect, test } from 'vitest';
 import { NOTHING_ANNOUNCED } from '../../../src/base/announced.js';
-import type { Message } from '../../../src/cluster/wire/codec.js';
-import { Flag, GOSSIP_ENTRY, MessageType } from '../../../src/cluster/wire/wire.js';
+import type { Message } from '../../../src/bus/wire/codec.js';
+import { Flag, GOSSIP_ENTRY, MessageType } from '../../../src/bus/wire/wire.js';
 import { Harness, id, type Member, slotRange } from './harness.js';
 
 const NODE_TIMEOUT = 15_000;

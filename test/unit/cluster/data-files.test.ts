@@ -1,7 +1,7 @@
 /** What a node says about its files and its offset. After a restart, that decides whose data the shard keeps. */
 import { describe, expect, test } from 'vitest';
-import { DataFiles } from '../../../src/cluster/data-files.js';
-import { OTHER_SHARD, USED_STANDALONE } from '../../../src/cluster/durability.js';
+import { DataFiles } from '../../../src/node/data-files.js';
+import { OTHER_SHARD, USED_STANDALONE } from '../../../src/node/durability.js';
 
 const SYNCED = 'aof-synced';
 

@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest';
 import { dataPlane } from '../../../src/cluster/data-plane.js';
-import { serverCore } from '../../../src/cluster/server-core.js';
+import { serverCore } from '../../../src/node/server-core.js';
 
 const nothing = () => {};
 

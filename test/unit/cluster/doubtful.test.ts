@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
+import { updateBody } from '../../../src/bus/wire/codec.js';
+import { MessageFlag, MessageType } from '../../../src/bus/wire/wire.js';
 import { parseNodesConf } from '../../../src/cluster/view/nodes-conf.js';
-import { updateBody } from '../../../src/cluster/wire/codec.js';
-import { MessageFlag, MessageType } from '../../../src/cluster/wire/wire.js';
 import { Harness, id, saved, slotRange } from './harness.js';
 
 const CLUSTER = [

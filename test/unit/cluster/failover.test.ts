@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
+import { Flag, MessageFlag, MessageType } from '../../../src/bus/wire/wire.js';
 import { parseNodesConf } from '../../../src/cluster/view/nodes-conf.js';
-import { Flag, MessageFlag, MessageType } from '../../../src/cluster/wire/wire.js';
 import { Harness, id, slotRange, TIMEOUT } from './harness.js';
 
 /** Three shards: a with the replicas r and s, b, and c with the replica t. */

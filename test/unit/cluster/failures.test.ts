@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { Flag, MessageType } from '../../../src/cluster/wire/wire.js';
+import { Flag, MessageType } from '../../../src/bus/wire/wire.js';
 import { Harness, id, saved, TIMEOUT } from './harness.js';
 
 const FIVE = [

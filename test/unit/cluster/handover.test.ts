@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
+import { Flag, Gossip, MessageType } from '../../../src/bus/wire/wire.js';
 import { parseNodesConf } from '../../../src/cluster/view/nodes-conf.js';
 import { bitmapHas } from '../../../src/cluster/view/slot-set.js';
-import { Flag, Gossip, MessageType } from '../../../src/cluster/wire/wire.js';
 import { Harness, id, slotRange } from './harness.js';
 
 const CLUSTER = [

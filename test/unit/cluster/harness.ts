@@ -2,20 +2,8 @@
 
 import { NOTHING_ANNOUNCED } from '../../../src/base/announced.js';
 import { slotsIn } from '../../../src/base/slots.js';
-import { ClusterBus } from '../../../src/cluster/gossip/core.js';
-import { type BusSettings, type BusWorld, DEFAULT_SETTINGS } from '../../../src/cluster/gossip/world.js';
-import { WordBuffer } from '../../../src/cluster/view/gossip-records.js';
-import type { ClusterNode, Link } from '../../../src/cluster/view/node.js';
-import type { SavedCluster, SavedNode } from '../../../src/cluster/view/nodes-conf.js';
-import { SlotSet } from '../../../src/cluster/view/slot-set.js';
-import {
-  decode,
-  type Header,
-  type Message,
-  writeCounts,
-  writeHeader,
-} from '../../../src/cluster/wire/codec.js';
-import { type Extensions, encodeExtensions } from '../../../src/cluster/wire/extensions.js';
+import { decode, type Header, type Message, writeCounts, writeHeader } from '../../../src/bus/wire/codec.js';
+import { type Extensions, encodeExtensions } from '../../../src/bus/wire/extensions.js';
 import {
   Flag,
   FULL_HEADER,
@@ -23,7 +11,13 @@ import {
   Gossip,
   MessageFlag,
   MessageType,
-} from '../../../src/cluster/wire/wire.js';
+} from '../../../src/bus/wire/wire.js';
+import { ClusterBus } from '../../../src/cluster/gossip/core.js';
+import { type BusSettings, type BusWorld, DEFAULT_SETTINGS } from '../../../src/cluster/gossip/world.js';
+import { WordBuffer } from '../../../src/cluster/view/gossip-records.js';
+import type { ClusterNode, Link } from '../../../src/cluster/view/node.js';
+import type { SavedCluster, SavedNode } from '../../../src/cluster/view/nodes-conf.js';
+import { SlotSet } from '../../../src/cluster/view/slot-set.js';
 import { Random } from '../../simulation/random.js';
 
 export const TIMEOUT = 1000;

@@ -1,6 +1,6 @@
 import { afterEach, expect, test, vi } from 'vitest';
+import { MessageType } from '../../../src/bus/wire/wire.js';
 import { Ticker } from '../../../src/cluster/ticker.js';
-import { MessageType } from '../../../src/cluster/wire/wire.js';
 import { Harness, id } from './harness.js';
 
 vi.mock('../../../src/base/clock.js', () => ({ monotonicMs: () => Date.now() }));

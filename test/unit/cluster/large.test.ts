@@ -1,9 +1,9 @@
 /** The shortcuts that keep a large cluster cheap must not change what a node saves, announces or serves. */
 import { describe, expect, test } from 'vitest';
 import { NOTHING_ANNOUNCED } from '../../../src/base/announced.js';
+import { Flag, GOSSIP_ENTRY, MessageType } from '../../../src/bus/wire/wire.js';
 import { ClusterMapWriter } from '../../../src/cluster/map.js';
 import { ClusterNode } from '../../../src/cluster/view/node.js';
-import { Flag, GOSSIP_ENTRY, MessageType } from '../../../src/cluster/wire/wire.js';
 import type { NativeServer } from '../../../src/native/addon.js';
 import { Harness, id, type Member, slotRange, TIMEOUT } from './harness.js';
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { publishBody } from '../../../src/cluster/wire/codec.js';
-import { decodeExtensions } from '../../../src/cluster/wire/extensions.js';
-import { Flag, FULL_HEADER, GOSSIP_ENTRY, MessageFlag, MessageType } from '../../../src/cluster/wire/wire.js';
+import { publishBody } from '../../../src/bus/wire/codec.js';
+import { decodeExtensions } from '../../../src/bus/wire/extensions.js';
+import { Flag, FULL_HEADER, GOSSIP_ENTRY, MessageFlag, MessageType } from '../../../src/bus/wire/wire.js';
 import { Harness, id, saved, slotRange, TIMEOUT } from './harness.js';
 
 const HALVES = [

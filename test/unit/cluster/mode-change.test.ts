@@ -1,8 +1,8 @@
 /** What gossip contributes to the change to the controller. */
 import { describe, expect, test } from 'vitest';
+import { Flag, MessageFlag, MessageType } from '../../../src/bus/wire/wire.js';
 import { FROZEN } from '../../../src/cluster/gossip/commands.js';
 import { parseNodesConf } from '../../../src/cluster/view/nodes-conf.js';
-import { Flag, MessageFlag, MessageType } from '../../../src/cluster/wire/wire.js';
 import { Harness, id, type Member, saved, slotRange } from './harness.js';
 
 const CLUSTER: Member[] = [

@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { SLOTS } from '../../../src/base/slots.js';
+import { decodeGossip } from '../../../src/bus/wire/codec.js';
+import { Flag, GOSSIP_ENTRY } from '../../../src/bus/wire/wire.js';
 import { WordBuffer } from '../../../src/cluster/view/gossip-records.js';
 import { ClusterNode } from '../../../src/cluster/view/node.js';
 import { NodeTable } from '../../../src/cluster/view/node-table.js';
-import { decodeGossip } from '../../../src/cluster/wire/codec.js';
-import { Flag, GOSSIP_ENTRY } from '../../../src/cluster/wire/wire.js';
 import { Random } from '../../simulation/random.js';
 import { id, messageWith } from './harness.js';
 

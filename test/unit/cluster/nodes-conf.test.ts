@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
+import { Flag } from '../../../src/bus/wire/wire.js';
 import { parseNodesConf, type SavedCluster } from '../../../src/cluster/view/nodes-conf.js';
-import { Flag } from '../../../src/cluster/wire/wire.js';
 import { Harness, id, START } from './harness.js';
 
 /** Written by Valkey 9.1.2: hostnames, a slot that is being moved, single slots and ranges. */

@@ -3,7 +3,7 @@
  * cluster.
  */
 import { describe, expect, test } from 'vitest';
-import { Flag, MessageFlag, MessageType } from '../../../src/cluster/wire/wire.js';
+import { Flag, MessageFlag, MessageType } from '../../../src/bus/wire/wire.js';
 import { Harness, id, type Member, saved, slotRange, TIMEOUT } from './harness.js';
 
 const A: Member = { name: 'a', slots: [0, 5000], epoch: 1 };

@@ -3,7 +3,7 @@ import type { Socket } from 'node:net';
 import { Writable } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { unsentBytes, writePaced } from '../../../src/cluster/paced-writes.js';
+import { unsentBytes, writePaced } from '../../../src/bus/paced-writes.js';
 
 test('a large write shows its progress, and later writes stay behind it', async () => {
   const sent: Buffer[] = [];

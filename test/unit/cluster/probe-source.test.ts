@@ -3,7 +3,7 @@ import { type AddressInfo, createServer } from 'node:net';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { ErrorBoundary } from '../../../src/base/error-boundary.js';
 import { Log } from '../../../src/base/log.js';
-import { BusSockets } from '../../../src/cluster/bus-sockets.js';
+import { BusSockets } from '../../../src/bus/bus-sockets.js';
 import { newLink } from '../../../src/cluster/view/node.js';
 
 test('a host is probed although bind-source-addr is a host name', async () => {

@@ -1,8 +1,8 @@
 /** The fast path for pub/sub messages has the same effects as the general one. */
 import { expect, test } from 'vitest';
-import { lightHeader, publishBody } from '../../../src/cluster/wire/codec.js';
-import { Framer } from '../../../src/cluster/wire/framer.js';
-import { LIGHT_HEADER, MessageType } from '../../../src/cluster/wire/wire.js';
+import { lightHeader, publishBody } from '../../../src/bus/wire/codec.js';
+import { Framer } from '../../../src/bus/wire/framer.js';
+import { LIGHT_HEADER, MessageType } from '../../../src/bus/wire/wire.js';
 import { Harness } from './harness.js';
 
 function light(type: number, channel: string, message: string) {

@@ -1,7 +1,7 @@
 /** CLUSTER subcommands that would lose data or leave a node in an impossible role. */
 import { expect, test } from 'vitest';
+import { Flag } from '../../../src/bus/wire/wire.js';
 import { RECOVERING } from '../../../src/cluster/gossip/failover/recovery.js';
-import { Flag } from '../../../src/cluster/wire/wire.js';
 import { Harness, id, saved, TIMEOUT } from './harness.js';
 
 const MEMBERS = [

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
+import { MessageType } from '../../../src/bus/wire/wire.js';
 import { SlotSet } from '../../../src/cluster/view/slot-set.js';
-import { MessageType } from '../../../src/cluster/wire/wire.js';
 import { Harness, id, saved } from './harness.js';
 
 const CLUSTER = [

@@ -1,15 +1,15 @@
 /** One scripted scenario for each safety rule of gossip that no other file covers. Each fails without its rule. */
 import { describe, expect, test } from 'vitest';
-import type { BusSettings } from '../../../src/cluster/gossip/world.js';
-import { SlotSet } from '../../../src/cluster/view/slot-set.js';
-import { moduleBody, updateBody } from '../../../src/cluster/wire/codec.js';
+import { moduleBody, updateBody } from '../../../src/bus/wire/codec.js';
 import {
   BITMAP_BYTES,
   KVASIR_MODULE,
   KvasirEvent,
   MessageFlag,
   MessageType,
-} from '../../../src/cluster/wire/wire.js';
+} from '../../../src/bus/wire/wire.js';
+import type { BusSettings } from '../../../src/cluster/gossip/world.js';
+import { SlotSet } from '../../../src/cluster/view/slot-set.js';
 import { Harness, id, type Member, saved, slotRange, TIMEOUT } from './harness.js';
 
 /** Shard a has the newest epoch, so the other shards' claims are older. */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { SendQueue } from '../../../src/cluster/send-queue.js';
+import { SendQueue } from '../../../src/bus/send-queue.js';
 
 function drained(queue: SendQueue<string>): [string, Buffer][] {
   const writes: [string, Buffer][] = [];

@@ -1,7 +1,7 @@
 /** Parameters that change while the bus runs, and arguments that it cannot store. */
 import { expect, test } from 'vitest';
-import { decodeGossip } from '../../../src/cluster/wire/codec.js';
-import { MessageType } from '../../../src/cluster/wire/wire.js';
+import { decodeGossip } from '../../../src/bus/wire/codec.js';
+import { MessageType } from '../../../src/bus/wire/wire.js';
 import { Harness, id } from './harness.js';
 
 const CLUSTER = [

@@ -1,7 +1,7 @@
 /** Nodes that leave a shard, or follow another primary in it. */
 import { describe, expect, test } from 'vitest';
+import { MessageType } from '../../../src/bus/wire/wire.js';
 import { SlotSet } from '../../../src/cluster/view/slot-set.js';
-import { MessageType } from '../../../src/cluster/wire/wire.js';
 import { Harness, id } from './harness.js';
 
 const CLUSTER = [

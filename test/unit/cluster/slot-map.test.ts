@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import { SLOTS } from '../../../src/base/slots.js';
+import { Flag } from '../../../src/bus/wire/wire.js';
 import { ClusterMapWriter } from '../../../src/cluster/map.js';
 import type { ClusterView } from '../../../src/cluster/view/cluster-view.js';
 import { ClusterNode } from '../../../src/cluster/view/node.js';
 import { NodeTable } from '../../../src/cluster/view/node-table.js';
-import { Flag } from '../../../src/cluster/wire/wire.js';
 import type { NativeServer } from '../../../src/native/addon.js';
 import type { ClusterMapState } from '../../../src/native/cluster.js';
 import { Random } from '../../simulation/random.js';

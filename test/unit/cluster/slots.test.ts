@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
+import { updateBody } from '../../../src/bus/wire/codec.js';
+import { Flag, MessageFlag, MessageType } from '../../../src/bus/wire/wire.js';
 import { slotsOf } from '../../../src/cluster/view/slot-set.js';
-import { updateBody } from '../../../src/cluster/wire/codec.js';
-import { Flag, MessageFlag, MessageType } from '../../../src/cluster/wire/wire.js';
 import { Harness, id, messageWith, slotRange } from './harness.js';
 
 const CLUSTER = [

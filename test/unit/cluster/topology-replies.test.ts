@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { encodeReply } from '../../../src/base/reply.js';
+import { MessageType } from '../../../src/bus/wire/wire.js';
 import { TopologyReplies } from '../../../src/cluster/topology-replies.js';
 import { SlotSet } from '../../../src/cluster/view/slot-set.js';
-import { MessageType } from '../../../src/cluster/wire/wire.js';
 import { Harness, id } from './harness.js';
 
 const PLAIN = { tls: false, ipv6: false };

@@ -1,8 +1,8 @@
 /** The additions of Valkey 9.2 to the bus and to elections. */
 import { describe, expect, test } from 'vitest';
+import { decodeExtensions } from '../../../src/bus/wire/extensions.js';
+import { Flag, MessageType } from '../../../src/bus/wire/wire.js';
 import { parseNodesConf } from '../../../src/cluster/view/nodes-conf.js';
-import { decodeExtensions } from '../../../src/cluster/wire/extensions.js';
-import { Flag, MessageType } from '../../../src/cluster/wire/wire.js';
 import { Harness, id } from './harness.js';
 
 const CLUSTER = [

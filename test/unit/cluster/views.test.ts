@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { MessageType } from '../../../src/cluster/wire/wire.js';
+import { MessageType } from '../../../src/bus/wire/wire.js';
 import { Harness, id } from './harness.js';
 
 const CLUSTER = [

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { MessageType } from '../../../src/cluster/wire/wire.js';
+import { MessageType } from '../../../src/bus/wire/wire.js';
 import { Harness, TIMEOUT } from './harness.js';
 
 const CLUSTER = [

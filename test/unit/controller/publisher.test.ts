@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
+import { BusStats } from '../../../src/bus/wire/stats.js';
+import { Flag } from '../../../src/bus/wire/wire.js';
 import { Publisher } from '../../../src/cluster/durable/publisher.js';
 import type { BusWorld } from '../../../src/cluster/gossip/world.js';
 import type { ClusterView } from '../../../src/cluster/view/cluster-view.js';
 import { ClusterNode } from '../../../src/cluster/view/node.js';
 import { NodeTable } from '../../../src/cluster/view/node-table.js';
-import { BusStats } from '../../../src/cluster/wire/stats.js';
-import { Flag } from '../../../src/cluster/wire/wire.js';
 
 test.each([
   ['stalls', 1, true],

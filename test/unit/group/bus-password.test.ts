@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { type BusKeys, hashOf, keysOf, PasswordChannel } from '../../../src/cluster/bus-password.js';
+import { type BusKeys, hashOf, keysOf, PasswordChannel } from '../../../src/bus/bus-password.js';
 
 type Keys = Omit<BusKeys, 'allowsNone'>;
 

@@ -7,10 +7,9 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
 import { NOTHING_ANNOUNCED } from '../../../../src/base/announced.js';
 import { SLOTS } from '../../../../src/base/slots.js';
-import { SlotSet } from '../../../../src/cluster/view/slot-set.js';
-import { writeCounts, writeHeader } from '../../../../src/cluster/wire/codec.js';
-import { encodeExtensions } from '../../../../src/cluster/wire/extensions.js';
-import { Framer } from '../../../../src/cluster/wire/framer.js';
+import { writeCounts, writeHeader } from '../../../../src/bus/wire/codec.js';
+import { encodeExtensions } from '../../../../src/bus/wire/extensions.js';
+import { Framer } from '../../../../src/bus/wire/framer.js';
 import {
   Field,
   Flag,
@@ -19,7 +18,8 @@ import {
   Gossip,
   MessageFlag,
   MessageType,
-} from '../../../../src/cluster/wire/wire.js';
+} from '../../../../src/bus/wire/wire.js';
+import { SlotSet } from '../../../../src/cluster/view/slot-set.js';
 
 const HOST = '127.0.0.1';
 /** Well below a server's listen backlog. */

@@ -3,8 +3,8 @@ import { NODE_USER } from '../../../acl/acl.js';
 import { monotonicMs } from '../../../base/clock.js';
 import type { Access } from '../../../client/connection.js';
 import { counted } from '../../../client/node-state.js';
-import { nodePassword } from '../../../cluster/shared-users.js';
 import { openAddon } from '../../../native/addon.js';
+import { nodePassword } from '../../../node/shared-users.js';
 import type { Report } from '../screen.js';
 import {
   type Kind,

@@ -1,6 +1,7 @@
 /** The election in which a replica replaces its primary, after a failure or in a manual failover. */
+
+import { Flag } from '../../../bus/wire/wire.js';
 import type { ClusterNode } from '../../view/node.js';
-import { Flag } from '../../wire/wire.js';
 import { type BusContext, sameShard } from '../context.js';
 import type { Sender } from '../sender.js';
 import type { Roles } from './roles.js';

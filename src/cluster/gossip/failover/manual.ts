@@ -1,7 +1,8 @@
 /** Both sides of a manual failover, up to the start of its election (failover.ts). */
+
+import type { Header } from '../../../bus/wire/codec.js';
+import { MessageFlag, MessageType } from '../../../bus/wire/wire.js';
 import type { ClusterNode, Link } from '../../view/node.js';
-import type { Header } from '../../wire/codec.js';
-import { MessageFlag, MessageType } from '../../wire/wire.js';
 import type { BusContext } from '../context.js';
 import { PingBarrier } from '../ping-barrier.js';
 import type { Sender } from '../sender.js';

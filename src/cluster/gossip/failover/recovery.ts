@@ -7,8 +7,8 @@
  * arrives after the wait has ended, it is an ordinary manual failover and loses nothing.
  */
 
+import { Flag, KVASIR_MODULE, KvasirEvent } from '../../../bus/wire/wire.js';
 import type { ClusterNode } from '../../view/node.js';
-import { Flag, KVASIR_MODULE, KvasirEvent } from '../../wire/wire.js';
 import type { BusContext } from '../context.js';
 import type { Sender } from '../sender.js';
 

@@ -1,6 +1,7 @@
 /** Moves a spare replica to a primary that has none. */
+
+import { Flag } from '../../../bus/wire/wire.js';
 import type { ClusterNode } from '../../view/node.js';
-import { Flag } from '../../wire/wire.js';
 import type { BusContext } from '../context.js';
 import type { Roles } from './roles.js';
 

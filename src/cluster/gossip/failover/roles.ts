@@ -1,8 +1,8 @@
 /** Changes of role, primary and shard, for this node and for others. */
 
 import { check } from '../../../base/check.js';
+import { BITMAP_BYTES, Flag } from '../../../bus/wire/wire.js';
 import type { ClusterNode } from '../../view/node.js';
-import { BITMAP_BYTES, Flag } from '../../wire/wire.js';
 import type { BusContext } from '../context.js';
 
 const EVERY_SLOT = new Uint8Array(BITMAP_BYTES).fill(0xff);

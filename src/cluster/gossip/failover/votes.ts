@@ -1,8 +1,9 @@
 /** A primary's side of an election. */
+
+import type { Header } from '../../../bus/wire/codec.js';
+import { MessageFlag } from '../../../bus/wire/wire.js';
 import type { ClusterNode } from '../../view/node.js';
 import { rangesOf } from '../../view/slot-set.js';
-import type { Header } from '../../wire/codec.js';
-import { MessageFlag } from '../../wire/wire.js';
 import type { BusContext } from '../context.js';
 import type { Sender } from '../sender.js';
 

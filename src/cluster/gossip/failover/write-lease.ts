@@ -6,8 +6,8 @@
  * other primaries' answers do not show which node owns our slots now, so our replicas are pinged too.
  */
 
+import { Flag, MessageType } from '../../../bus/wire/wire.js';
 import type { ClusterNode } from '../../view/node.js';
-import { Flag, MessageType } from '../../wire/wire.js';
 import type { BusContext } from '../context.js';
 import { PingBarrier } from '../ping-barrier.js';
 import type { Sender } from '../sender.js';

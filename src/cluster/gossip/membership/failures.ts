@@ -1,7 +1,7 @@
 /** Failure detection: by this node alone (PFAIL), and by agreement of a majority of primaries (FAIL). */
 
+import { Flag, MessageType } from '../../../bus/wire/wire.js';
 import type { ClusterNode } from '../../view/node.js';
-import { Flag, MessageType } from '../../wire/wire.js';
 import type { BusContext } from '../context.js';
 import type { Sender } from '../sender.js';
 import { FailAnnouncer } from './fail-announcer.js';

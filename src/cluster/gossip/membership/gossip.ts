@@ -1,10 +1,10 @@
 /** Applies the gossip and the extensions of received pings. */
 import { type Announced, acceptable } from '../../../base/announced.js';
+import { decodeGossip, type GossipEntry, type Message } from '../../../bus/wire/codec.js';
+import { decodeExtensions } from '../../../bus/wire/extensions.js';
+import { Flag, GOSSIP_ENTRY, Gossip, isNodeIdAt, MessageFlag } from '../../../bus/wire/wire.js';
 import { WordBuffer } from '../../view/gossip-records.js';
 import { type ClusterNode, flagNames } from '../../view/node.js';
-import { decodeGossip, type GossipEntry, type Message } from '../../wire/codec.js';
-import { decodeExtensions } from '../../wire/extensions.js';
-import { Flag, GOSSIP_ENTRY, Gossip, isNodeIdAt, MessageFlag } from '../../wire/wire.js';
 import { type BusContext, sameShard } from '../context.js';
 import type { Roles } from '../failover/roles.js';
 import type { Failures } from './failures.js';

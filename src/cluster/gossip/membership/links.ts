@@ -1,8 +1,8 @@
 /** Manages connections to other nodes, their addresses, handshakes, and node removal. */
 
+import type { Header } from '../../../bus/wire/codec.js';
+import { Flag, MessageType } from '../../../bus/wire/wire.js';
 import type { ClusterNode, Link } from '../../view/node.js';
-import type { Header } from '../../wire/codec.js';
-import { Flag, MessageType } from '../../wire/wire.js';
 import type { BusContext } from '../context.js';
 import type { Roles } from '../failover/roles.js';
 import type { Sender } from '../sender.js';

@@ -5,9 +5,9 @@
  * own, and replaces the known one when the node answers there under its ID.
  */
 import { isIP } from 'node:net';
+import type { Header } from '../../../bus/wire/codec.js';
+import { Flag } from '../../../bus/wire/wire.js';
 import type { ClusterNode, Link } from '../../view/node.js';
-import type { Header } from '../../wire/codec.js';
-import { Flag } from '../../wire/wire.js';
 import type { BusContext } from '../context.js';
 import type { Links } from './links.js';
 

@@ -10,8 +10,8 @@
  */
 
 import type { Slots } from '../../../base/slots.js';
+import { MessageType } from '../../../bus/wire/wire.js';
 import type { ClusterNode } from '../../view/node.js';
-import { MessageType } from '../../wire/wire.js';
 import type { BusContext } from '../context.js';
 import { PingBarrier } from '../ping-barrier.js';
 import type { Sender } from '../sender.js';

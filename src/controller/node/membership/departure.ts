@@ -1,0 +1,93 @@
+/** What a node that stops still waits for. It has announced that it is leaving, and the primary and the leader do the rest. */
+import type { Departure } from '../../../shard/host.js';
+import { type NodeRecord, nodeOfVoter } from '../../metadata/state.js';
+import { isVoteMovable } from '../../metadata/voters.js';
+import type { Session } from '../peers/session.js';
+import type { Role } from '../roles/role.js';
+import type { Store } from '../storage/store.js';
+import { TICK } from '../timing.js';
+import type { ControllerWorld } from '../world.js';
+
+/** `brief`: waiting would spare the others a short delay. `needed`: it would keep a shard served, or a majority. */
+type Duties = 'none' | 'brief' | 'needed';
+
+const isFit = (node: NodeRecord | undefined): boolean => node?.health === 'up' && !node.description.leaving;
+
+export class NodeDeparture implements Departure {
+  /** The server is about to stop. */
+  isStopping = false;
+
+  constructor(
+    private readonly world: ControllerWorld,
+    private readonly store: Store,
+    private readonly session: Session,
+    private readonly role: Role,
+  ) {}
+
+  begin(failover: boolean): void {
+    const { leading } = this.role;
+    const [member] = leading?.inSyncReplicas ?? [];
+    this.isStopping = true;
+    // A replica that may not be promoted rules out only a failover that no operator has asked for.
+    if (failover && member !== undefined && leading!.switchover.successor === undefined)
+      leading!.switchover.begin(member);
+  }
+
+  cancel(): void {
+    this.isStopping = false;
+  }
+
+  isDone(): boolean {
+    return this.#duties === 'none';
+  }
+
+  isNeeded(): boolean {
+    return this.#duties === 'needed';
+  }
+
+  get #duties(): Duties {
+    const { session, store, world } = this;
+    const { id, myself, myShard, state } = store;
+    if (!store.isRegistered || state.nodes.size === 1) return 'none';
+    // The leadership may be on its way to another voter.
+    if (!session.isConnected && world.now() - session.heardAt > 5 * TICK) return 'none';
+    const voters = state.voters.map((key) => state.nodes.get(nodeOfVoter(key)));
+    const isMajority = (counts: (node: NodeRecord | undefined) => boolean) =>
+      2 * voters.filter(counts).length > voters.length;
+    const blocksWrites = voters.includes(myself) && !isMajority(isFit) && this.#hasCandidatesToDrop;
+    if (this.#hasRoleToHandOver || this.#hasVoteToHandOver || blocksWrites)
+      return isMajority((node) => node?.health === 'up') ? 'needed' : 'brief';
+    if (!myself!.description.leaving || this.role.leading?.expectsReplica('connecting')) return 'brief';
+    if (store.raft.isLeader && state.nodes.size > 2 && voters.some(isFit)) return 'brief';
+    return this.role.stance.kind === 'replica' && myShard!.inSync.includes(id) ? 'brief' : 'none';
+  }
+
+  /** A primary that stays commits nothing until it has dropped its candidates, and that needs a majority. */
+  get #hasCandidatesToDrop(): boolean {
+    const { nodes, shards } = this.store.state;
+    return [...shards.values()].some(
+      ({ led, primary, inSync, candidates }) =>
+        led &&
+        candidates.length > 0 &&
+        inSync.length > this.world.settings.minReplicas &&
+        isFit(nodes.get(primary)),
+    );
+  }
+
+  get #hasRoleToHandOver(): boolean {
+    const { leading } = this.role;
+    return (
+      leading !== null &&
+      (leading.switchover.isPending ||
+        leading.switchover.successor !== undefined ||
+        leading.expectsReplica('online'))
+    );
+  }
+
+  get #hasVoteToHandOver(): boolean {
+    const { myself, myShard, raft, state } = this.store;
+    if (!state.voters.includes(raft.key)) return false;
+    if (state.nodes.size > 2) return isVoteMovable(state, myself!, isFit);
+    return this.role.stance.kind === 'replica' && isFit(state.nodes.get(myShard!.primary));
+  }
+}

@@ -1,0 +1,123 @@
+/**
+ * The time for which a primary knows that no other node has been elected. It sends pulses to the electable nodes, whose echoes
+ * extend the lease. While one is silent, the leader extends it instead. The lease bounds stale reads; no write depends on it.
+ */
+import type { ReplicaConnection } from '../../../shard/core.js';
+import type { NodeRecord } from '../../metadata/state.js';
+import type { Hosts } from '../peers/hosts.js';
+import type { Peers } from '../peers/peers.js';
+import type { Session } from '../peers/session.js';
+import { failureTimeout, LEASE_PULSES, pulseInterval, SILENT_PULSES } from '../timing.js';
+import type { ControllerWorld } from '../world.js';
+
+/** An idle replica acknowledges once a second, and its silence is counted in whole seconds. In ms. */
+export const LONGEST_ACK_GAP = 2500;
+/** How long after its lease a primary that reaches nobody keeps its clients, in pulses. A new leader may be on its way. */
+const ISOLATED_PULSES = 5;
+
+/** A node's means to reach the others. */
+export interface Contacts {
+  readonly session: Session;
+  readonly peers: Peers;
+  readonly hosts: Hosts;
+}
+
+interface Follower {
+  /** It still followed this primary at that time. */
+  echoedAt: number;
+  /** Like `echoedAt`, by an acknowledgement. The node may find our host lost meanwhile, so this ends with its link. */
+  acknowledgedAt: number;
+  /** An acknowledgement beyond `offset` confirms the time `at`. */
+  mark: { readonly offset: number; readonly at: number } | null;
+}
+
+const lastConfirmation = ({ echoedAt, acknowledgedAt }: Follower): number =>
+  Math.max(echoedAt, acknowledgedAt);
+
+export class Lease {
+  /** False once clients should look for another primary. */
+  mayServe = true;
+  dueAt = Infinity;
+  readonly #followers = new Map<string, Follower>();
+  #holdsFrom: number | null = null;
+  #pulsedAt = -Infinity;
+
+  constructor(
+    private readonly world: ControllerWorld,
+    private readonly contacts: Contacts,
+  ) {}
+
+  echoed(node: string, sentAt: number): void {
+    const follower = this.#followers.get(node);
+    if (follower !== undefined && sentAt <= this.world.now())
+      follower.echoedAt = Math.max(follower.echoedAt, sentAt);
+  }
+
+  update(
+    electable: readonly NodeRecord[],
+    links: ReadonlyMap<string, ReplicaConnection>,
+    hasPulses: boolean,
+  ): void {
+    const { hosts, session } = this.contacts;
+    const { data, settings } = this.world;
+    const now = this.world.now();
+    const pulse = pulseInterval(settings.nodeTimeout);
+    // A node of release 0.3 reports no lost host, so it is elected only after the node timeout.
+    const nodes = electable.filter(({ description }) => hasPulses && description.pulse !== undefined);
+    this.#track(nodes, links, now);
+    if (now >= this.#pulsedAt + pulse && nodes.length > 0) this.#sendPulses(links, now, pulse);
+    this.dueAt = nodes.length > 0 ? this.#pulsedAt + pulse : Infinity;
+
+    const rivals = nodes.filter(({ description }) => !description.noFailover);
+    const confirmedAt = Math.min(...rivals.map(({ id }) => lastConfirmation(this.#followers.get(id)!)));
+    const endsAt = Math.max(confirmedAt, session.confirmedAt) + LEASE_PULSES * pulse;
+    const isIsolated =
+      now >= endsAt + ISOLATED_PULSES * pulse && nodes.every((node) => hosts.verdictOn(node) === 'lost');
+    const timeout = Math.max(settings.nodeTimeout, LONGEST_ACK_GAP);
+    const isTimedOut =
+      session.silence > timeout &&
+      electable.some(({ id }) => (links.get(id)?.silentMs ?? Infinity) > timeout);
+    const mayServe = !isIsolated && !isTimedOut;
+    if (this.mayServe && !mayServe && now >= endsAt) data.abandonReplies();
+    this.mayServe = mayServe;
+    // A node that does not serve refuses reads, unless cluster-allow-reads-when-down asks for stale ones.
+    const holdsFrom = mayServe ? endsAt : Infinity;
+    if (holdsFrom !== this.#holdsFrom)
+      data.setLease(holdsFrom === Infinity ? null : Math.max(0, holdsFrom - now));
+    this.#holdsFrom = holdsFrom;
+  }
+
+  #track(nodes: readonly NodeRecord[], links: ReadonlyMap<string, ReplicaConnection>, now: number): void {
+    const mayCountAsFailed = this.contacts.session.silence > failureTimeout(this.world.settings.nodeTimeout);
+    for (const { id } of nodes)
+      if (!this.#followers.has(id))
+        this.#followers.set(id, { echoedAt: now, acknowledgedAt: -Infinity, mark: null });
+    for (const [id, follower] of this.#followers) {
+      if (!nodes.some((node) => node.id === id)) this.#followers.delete(id);
+      // A replica closes its link before it reports to an election.
+      if (!links.has(id)) {
+        follower.acknowledgedAt = -Infinity;
+        if (mayCountAsFailed) follower.echoedAt = -Infinity;
+      }
+      if (follower.mark === null || (links.get(id)?.ackOffset ?? -1) <= follower.mark.offset) continue;
+      follower.acknowledgedAt = follower.mark.at;
+      follower.mark = null;
+    }
+  }
+
+  #sendPulses(links: ReadonlyMap<string, ReplicaConnection>, now: number, pulse: number): void {
+    const { peers, session } = this.contacts;
+    const { data } = this.world;
+    this.#pulsedAt = now;
+    for (const [id, follower] of this.#followers) {
+      peers.send(id, { type: 'pulse', sentAt: Math.floor(now) });
+      if (now - lastConfirmation(follower) <= SILENT_PULSES * pulse) continue;
+      if (now - session.confirmedAt > pulse) session.renew();
+      // Replication may work while the bus does not.
+      if (follower.mark !== null || !links.has(id) || now - session.confirmedAt <= SILENT_PULSES * pulse)
+        continue;
+      follower.mark = { offset: data.offset(), at: now };
+      data.requestAcks();
+    }
+  }
+}

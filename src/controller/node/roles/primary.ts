@@ -1,0 +1,283 @@
+/** A primary during one term: it keeps the shard's in-sync set, tells the core which replicas to wait for, and holds the lease. */
+
+import { check } from '../../../base/check.js';
+import { contains, type Slots } from '../../../base/slots.js';
+import { ackTimeout, type InSyncPolicy, InSyncSet, NO_CLIENT } from '../../../replication/in-sync-set.js';
+import type { ReplicaConnection } from '../../../shard/core.js';
+import type { Member } from '../../metadata/changes.js';
+import type { ShardRecord } from '../../metadata/state.js';
+import type { Store } from '../storage/store.js';
+import { hasPulses } from '../timing.js';
+import type { ControllerWorld } from '../world.js';
+import { type Contacts, Lease, LONGEST_ACK_GAP } from './lease.js';
+import { SlowReplicas, type WatchedReplica } from './slow-replicas.js';
+import { StoppedMembers } from './stopped-members.js';
+import { Switchover } from './switchover.js';
+
+/** A replica normally reconnects within a second. One that stays away for longer than this, in ms, leaves the set early. */
+const RECONNECT_TIMEOUT = 2000;
+/** How long the first commit of a term waits for a member that is stopping, which stays electable only if it takes part. */
+const FIRST_COMMIT_PATIENCE = 100;
+const TERMS_PER_INCARNATION = 2 ** 20;
+
+/** Identifies a replica's data in its acknowledgements. One from another incarnation or term does not count. */
+export function copyIdOf(incarnation: number, term: number): number {
+  return incarnation * TERMS_PER_INCARNATION + (term % TERMS_PER_INCARNATION);
+}
+
+const keyOf = ({ id, incarnation }: Member): string => `${id}:${incarnation}`;
+
+function memberOf(key: string): Member {
+  const [id, incarnation] = key.split(':');
+  return { id: id!, incarnation: Number(incarnation) };
+}
+
+export class Primary {
+  readonly switchover: Switchover;
+  readonly lease: Lease;
+  readonly #inSync: InSyncSet;
+  /** The shard's version in our last request, while that can still be accepted. */
+  #askedAt: number | null = null;
+  #recorded: readonly string[];
+  /** The connections of replicas that have acknowledged in this term, by node. */
+  #links = new Map<string, ReplicaConnection>();
+  #ceded = '';
+  #slots: Slots;
+  readonly #stopped = new StoppedMembers();
+  readonly #slow: SlowReplicas;
+  /** How often a replica has left the in-sync set in this term. */
+  removals = 0;
+  readonly #began: { readonly at: number; readonly offset: number };
+  /** A write would have to wait until the members that have stopped are dropped. */
+  keepsStoppedMembers = false;
+
+  constructor(
+    private readonly world: ControllerWorld,
+    private readonly store: Store,
+    private readonly contacts: Contacts,
+  ) {
+    const { nodes, slow = [] } = store.myShard!;
+    this.switchover = new Switchover(world, store, contacts.session, this);
+    this.lease = new Lease(world, contacts);
+    this.#slow = new SlowReplicas(this.#keys(slow.filter((id) => nodes.includes(id))));
+    this.#recorded = this.#others(store.myShard!);
+    this.#slots = store.myShard!.slots;
+    this.#began = { at: world.now(), offset: world.data.offset() };
+    this.#inSync = new InSyncSet(this.#keys(this.#recorded), world.now());
+  }
+
+  /** The members that are connected. */
+  get inSyncReplicas(): string[] {
+    return this.#recorded.filter((id) => this.#links.has(id));
+  }
+
+  /** How far each connected replica is behind the quickest, in ms. */
+  get lags(): Map<string, number> {
+    const nodes = [...this.#links.keys()].flatMap((id) => this.store.state.nodes.get(id) ?? []);
+    return new Map(nodes.map((node) => [node.id, this.#slow.lagOf(keyOf(node))]));
+  }
+
+  get dueAt(): number {
+    return Math.min(this.#slow.dueAt, this.lease.dueAt);
+  }
+
+  get isBelowMinimum(): boolean {
+    return this.#recorded.length < this.world.settings.minReplicas;
+  }
+
+  /** Whether writers or a replica wait for update(). */
+  get isBusy(): boolean {
+    return this.switchover.isPending || this.#awaitsFirstCommit || this.#inSync.joining.length > 0;
+  }
+
+  /** A member is not connected. The core reports its return. */
+  get lacksMember(): boolean {
+    return this.#links.size < this.#recorded.length;
+  }
+
+  /** No write waits for a replica, so none can be late. */
+  get isAtRest(): boolean {
+    const { committed, lastWrite } = this.world.data.progress();
+    return committed >= lastWrite;
+  }
+
+  isCommitted(offset: number): boolean {
+    if (this.world.data.progress().committed >= offset) return true;
+    this.#stopped.drop();
+    return false;
+  }
+
+  /** Whether a running replica is about to join: it replicates already, or it has yet to connect. */
+  expectsReplica(stage: 'online' | 'connecting'): boolean {
+    const { id, myShard, state } = this.store;
+    const connections = this.world.data.replicas();
+    return myShard!.nodes.some((other) => {
+      const { health, description } = state.nodes.get(other)!;
+      if (other === id || health !== 'up' || description.leaving || this.inSyncReplicas.includes(other))
+        return false;
+      const connection = connections.findLast(({ nodeId }) => nodeId === other);
+      return stage === 'online'
+        ? connection?.online && connection.silentMs < LONGEST_ACK_GAP
+        : connection === undefined;
+    });
+  }
+
+  linkOf(node: string): ReplicaConnection | undefined {
+    return this.#links.get(node);
+  }
+
+  update(shard: ShardRecord, isLeaving: boolean): void {
+    this.#updateSet(shard, isLeaving);
+    this.#deleteCededKeys(shard);
+    this.switchover.update(shard, isLeaving);
+    const asked = this.#inSync.members.map((key) => memberOf(key).id);
+    const electable = new Set([...this.#recorded, ...shard.candidates, ...asked]);
+    this.lease.update(
+      [...electable].map((id) => this.store.state.nodes.get(id)).filter((node) => node !== undefined),
+      this.#links,
+      hasPulses(this.store.state, shard),
+    );
+  }
+
+  #deleteCededKeys({ slots, ceded }: ShardRecord): void {
+    const { data } = this.world;
+    // A slot that returns by CLUSTER SETSLOT must not lose its new keys to the deletion of its old ones.
+    if (this.#ceded !== '' && !contains(this.#slots, slots) && ceded.join() !== this.#ceded)
+      data.finishDeleting();
+    if (ceded.length > 0 && ceded.join() !== this.#ceded) data.deleteKeys(ceded);
+    this.#ceded = ceded.join();
+    this.#slots = slots;
+  }
+
+  #others({ inSync }: ShardRecord): string[] {
+    return inSync.filter((id) => id !== this.store.id);
+  }
+
+  #keys(ids: readonly string[]): string[] {
+    return ids.map((id) => keyOf(this.store.state.nodes.get(id)!)).sort();
+  }
+
+  #updateSet(shard: ShardRecord, isLeaving: boolean): void {
+    const { store, world } = this;
+    const { data, settings } = world;
+    const connections = data.replicas();
+    this.#links = new Map();
+    for (const connection of connections) {
+      const node = store.state.nodes.get(connection.nodeId);
+      if (
+        node?.shard === shard.id &&
+        connection.online &&
+        connection.copyId === copyIdOf(node.incarnation, shard.term)
+      )
+        this.#links.set(node.id, connection);
+    }
+    const links = [...this.#links].map(([id, { client, ackOffset }]) => ({
+      key: keyOf(store.state.nodes.get(id)!),
+      client,
+      ackOffset,
+    }));
+    const progress = data.progress();
+    const policy = this.#policy(shard, connections);
+    this.#slow.update(
+      world.now(),
+      progress.lastWrite,
+      store.myself!,
+      this.#watched(shard, isLeaving),
+      settings,
+    );
+    this.#inSync.update(world.now(), progress, links, policy);
+
+    const others = this.#others(shard);
+    this.#logChanges(others);
+    this.#recorded = others;
+    const recorded = this.#keys(others);
+    if (this.#askedAt !== shard.version) {
+      // No request of ours can be accepted any more, so only the recorded members can be elected.
+      this.#askedAt = null;
+      this.#inSync.confirm(recorded);
+    }
+    const wanted = this.#inSync.members;
+    const wantedIds = wanted.map((key) => memberOf(key).id);
+    this.keepsStoppedMembers =
+      this.#stopped.keep(store.state, shard, wantedIds, world.now(), isLeaving) && this.isAtRest;
+    const keepsCandidates = wanted.length < settings.minReplicas || this.keepsStoppedMembers;
+    const hasCandidates = shard.candidates.length > 0;
+    if (this.#askedAt !== null || wanted.join() !== recorded.join() || (hasCandidates && !keepsCandidates)) {
+      const { id, version } = shard;
+      this.#askedAt = version;
+      this.contacts.session.ask({
+        type: 'set-in-sync',
+        shard: id,
+        version,
+        replicas: wanted.map(memberOf),
+        belowMinimum: keepsCandidates,
+        slow: this.#slow.onProbation.map((key) => memberOf(key).id),
+      });
+    }
+
+    const { required } = this.#inSync;
+    check(required.length >= others.length, 'a primary waits for every member');
+    if (required.length === 0) required.push(...this.#owedClients(policy));
+    // Below the minimum the core commits nothing anyway, and it closes the writers that wait.
+    const isBlocked = hasCandidates || others.length < settings.minReplicas;
+    if (isBlocked && required.length >= settings.minReplicas) required.push(NO_CLIENT);
+    data.require(required, Math.min(this.#inSync.copies, others.length));
+  }
+
+  /** A replica that was removed early gets the time that it would have had as the last member. */
+  #owedClients(policy: InSyncPolicy): number[] {
+    return this.#slow.onProbation.flatMap((key) => {
+      const link = this.#links.get(memberOf(key).id);
+      const waited = this.world.now() - (this.#slow.neededSince(key) ?? -Infinity);
+      const isOwed = waited < (link === undefined ? policy.reconnectTimeout : policy.timeout);
+      return isOwed && !policy.isGone(key) ? [link?.client ?? NO_CLIENT] : [];
+    });
+  }
+
+  #watched(shard: ShardRecord, isLeaving: boolean): WatchedReplica[] {
+    const { members, joining } = this.#inSync;
+    return shard.nodes
+      .filter((id) => id !== this.store.id)
+      .map((id) => {
+        const node = this.store.state.nodes.get(id)!;
+        const key = keyOf(node);
+        const state = members.includes(key) ? 'member' : joining.includes(key) ? 'joining' : 'outside';
+        const isWanted = this.switchover.needs(id) || (isLeaving && this.switchover.successor === undefined);
+        return { key, node, state, ackOffset: this.#links.get(id)?.ackOffset ?? null, isWanted };
+      });
+  }
+
+  get #awaitsFirstCommit(): boolean {
+    const { at, offset } = this.#began;
+    return this.world.now() - at < FIRST_COMMIT_PATIENCE && this.world.data.progress().committed < offset;
+  }
+
+  #policy(shard: ShardRecord, connections: readonly ReplicaConnection[]): InSyncPolicy {
+    const { nodeTimeout, replicaTimeout } = this.world.settings;
+    return {
+      timeout: ackTimeout(nodeTimeout, replicaTimeout),
+      reconnectTimeout: Math.min(nodeTimeout, RECONNECT_TIMEOUT),
+      isGone: (key) => {
+        const { id, incarnation } = memberOf(key);
+        const node = this.store.state.nodes.get(id);
+        if (node?.shard !== shard.id || node.incarnation !== incarnation) return true;
+        if (this.#slow.excluded.has(key)) return true;
+        if (node.description.leaving) return !this.#awaitsFirstCommit;
+        if (node.health !== 'up' && this.contacts.hosts.verdictOn(node) === 'lost') return true;
+        const link = this.#links.get(id);
+        if (link !== undefined) return node.health === 'failed' && link.silentMs >= LONGEST_ACK_GAP;
+        return node.health !== 'up' || connections.some(({ nodeId, online }) => nodeId === id && !online);
+      },
+      // Without a majority, a new member could not be removed again.
+      mayJoin: () => this.contacts.session.isConnected,
+    };
+  }
+
+  #logChanges(members: readonly string[]): void {
+    for (const id of members)
+      if (!this.#recorded.includes(id)) this.world.log('notice', `Replica ${id} is in sync.`);
+    const removed = this.#recorded.filter((id) => !members.includes(id));
+    for (const id of removed) this.world.log('warning', `Replica ${id} is no longer in sync.`);
+    this.removals += removed.length;
+  }
+}

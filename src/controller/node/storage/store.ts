@@ -1,0 +1,199 @@
+/** This node's copy of the state, its Raft log and its local facts, and their file. */
+
+import { randomId } from '../../../base/node-id.js';
+import type { CopyRecord } from '../../../shard/copy.js';
+import { CopyKeeper, type RecordStore } from '../../../shard/copy-keeper.js';
+import {
+  type Image,
+  type LogEntry,
+  Metadata,
+  type NodeRecord,
+  type Patch,
+  type ShardRecord,
+  voterKey,
+} from '../../metadata/state.js';
+import { fits } from '../../metadata/verify.js';
+import { Raft } from '../../raft/raft.js';
+import { EMPTY_LOG, type RaftHost, type SavedLog } from '../../raft/types.js';
+import type { ControllerWorld } from '../world.js';
+import { type Local, type Saved, savedFrom } from './saved.js';
+
+const RETRY_SAVE = 1000;
+
+export class Store {
+  state: Metadata;
+  raft: Raft<Patch>;
+  readonly copy: CopyKeeper;
+  #local: Local;
+  #savedLocal: Local;
+  #applied: LogEntry[] = [];
+  #needsRewrite = true;
+  /** The entries up to here are dropped from the log early. */
+  #obsoleteIndex = 0;
+  /** When the last save failed; null if it succeeded. */
+  #failedAt: number | null = null;
+
+  /** `process`: the random ID of this run of the server. */
+  constructor(
+    private readonly world: ControllerWorld,
+    private readonly raftHost: RaftHost,
+    readonly process: string,
+    saved: Saved,
+  ) {
+    this.state = new Metadata(saved.image);
+    this.#local = this.#savedLocal = saved.local;
+    const records: RecordStore = {
+      current: () => this.#local,
+      saved: () => this.#savedLocal,
+      set: (record) => {
+        this.#local = { ...this.#local, ...record };
+      },
+      save: () => this.save(),
+    };
+    this.copy = new CopyKeeper(records, world.data.files);
+    this.raft = this.#newRaft(saved.log);
+  }
+
+  get id(): string {
+    return this.#local.node;
+  }
+
+  get local(): Local {
+    return this.#local;
+  }
+
+  /** Undefined once this node has been removed. */
+  get myself(): NodeRecord | undefined {
+    return this.state.nodes.get(this.id);
+  }
+
+  get myShard(): ShardRecord | undefined {
+    return this.state.shardOf(this.id);
+  }
+
+  /** The state has this process's start entry. Until then it is only history. */
+  get isRegistered(): boolean {
+    return this.myself?.process === this.process;
+  }
+
+  /** How many committed entries stay in the log, for nodes that lag a little. */
+  get keptEntries(): number {
+    return Math.max(100, this.state.nodes.size >> 1);
+  }
+
+  get isFailing(): boolean {
+    return this.#failedAt !== null;
+  }
+
+  update(fields: Partial<Omit<Local, keyof CopyRecord>>): void {
+    this.#local = { ...this.#local, ...fields };
+  }
+
+  /** Skips the entries that are applied already. Returns false if some before them are missing, or one is invalid. */
+  apply(entries: readonly LogEntry[]): boolean {
+    const fresh = entries.filter(({ index }) => index > this.state.index);
+    const patches = fresh.map(({ data }) => data).filter((data) => data !== null);
+    if (patches.length > 0 && !fits(this.state, patches)) return false;
+    for (const entry of fresh) {
+      const before = this.myself;
+      if (!this.state.apply(entry)) return false;
+      this.#applied.push(entry);
+      if (entry.data?.users !== undefined) this.#usersChanged(entry.index);
+      this.#reviewLogins(before);
+      this.world.stateChanged(entry.data ?? { header: null, nodes: [], shards: [], moves: [] });
+    }
+    return true;
+  }
+
+  /** Each entry about users has them all, so the log keeps only the last one. The rewrite also syncs them. */
+  #usersChanged(index: number): void {
+    this.#obsoleteIndex = index - 1;
+    this.#needsRewrite = true;
+    this.announceUsers();
+  }
+
+  /** Passes on the log's verdict on whether this node got the users in time. `before`: its previous record in the same log. */
+  #reviewLogins(before: NodeRecord | undefined): void {
+    const { users } = this.state;
+    if (users === null) return;
+    const { myself } = this;
+    const isLate = before === undefined || myself === undefined || myself.usersMissed !== before.usersMissed;
+    if (isLate || myself.usersVersion === users.version) this.world.users.caughtUp(isLate);
+  }
+
+  /** Gives the server the users of the state, unless that only stands in for a lost file. */
+  announceUsers(): void {
+    if (this.state.index > 0) this.world.users.follow(this.state.users?.lines ?? null);
+  }
+
+  /** Takes a later state of the same log. */
+  advanceTo(image: Image): void {
+    if (image.index > this.state.index) this.#replace(image, this.state.index > 0 ? this.myself : undefined);
+  }
+
+  /** Takes the state of another cluster or generation, whose log is unrelated to ours. */
+  switchTo(image: Image, isFounder: boolean): void {
+    this.raft = this.#newRaft(savedFrom(this.#local, image, isFounder).log);
+    this.#replace(image);
+  }
+
+  /** Continues as another voter, with an empty log. */
+  discardLog(): void {
+    this.update({ file: randomId(this.world) });
+    this.raft = this.#newRaft(EMPTY_LOG);
+    this.#needsRewrite = true;
+  }
+
+  /** As the sole voter, continues from a state that is ahead of our log. */
+  continueLog(): void {
+    const { index, voters } = this.state;
+    // Each term of a sole voter has an entry, so no lost term exceeds the index.
+    const term = Math.max(this.raft.term, index);
+    this.raft = this.#newRaft({ vote: { term, votedFor: null }, base: { index, term, voters }, entries: [] });
+    this.#needsRewrite = true;
+  }
+
+  /** Returns false if the file lacks something. Raft's messages and commits must then wait. */
+  save(): boolean {
+    const { raft, world } = this;
+    const unsaved = raft.unsaved;
+    const local = this.#local === this.#savedLocal ? null : this.#local;
+    // With the mode off the log may end, and then no node could send the entries again.
+    const mayEnd = !world.settings.description.durable && this.#applied.length > 0;
+    const mustSync = unsaved !== null || local !== null || mayEnd;
+    if (!mustSync && !this.#needsRewrite && this.#applied.length === 0) return true;
+    if (this.#failedAt !== null && world.now() - this.#failedAt < RETRY_SAVE) return false;
+    const applied = this.#applied;
+    this.#applied = [];
+    if (
+      unsaved?.kind === 'all' ||
+      this.#needsRewrite ||
+      !world.append({ local, applied, log: unsaved }, mustSync)
+    ) {
+      raft.compact(Math.max(this.state.index - this.keptEntries, this.#obsoleteIndex));
+      this.#needsRewrite = !world.rewrite({ local: this.#local, image: this.state.image, log: raft.image });
+      this.#failedAt = this.#needsRewrite ? world.now() : null;
+      if (this.#needsRewrite) return false;
+    }
+    raft.markSaved();
+    this.#savedLocal = this.#local;
+    return true;
+  }
+
+  /** Writes the whole file at the next save(). */
+  invalidate(): void {
+    this.#needsRewrite = true;
+    if (this.#failedAt !== null) this.#failedAt = Number.NEGATIVE_INFINITY;
+  }
+
+  #replace(image: Image, before?: NodeRecord): void {
+    this.state = new Metadata(image);
+    this.#usersChanged(image.users?.version ?? 0);
+    this.#reviewLogins(before);
+    this.world.stateChanged(null);
+  }
+
+  #newRaft(log: SavedLog<Patch>): Raft<Patch> {
+    return new Raft(voterKey(this.id, this.#local.file), log, this.raftHost);
+  }
+}

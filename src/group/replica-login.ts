@@ -1,0 +1,34 @@
+/** The password with which a group's replicas log in. */
+
+import { findParameter } from '../config/config.js';
+import type { NodeDependencies } from '../node/server-host.js';
+import { type PasswordsOf, stalePasswordWarning } from './bus-keys.js';
+
+export class ReplicaLogin {
+  #warning: string | null = null;
+
+  constructor(
+    private readonly deps: Pick<NodeDependencies, 'config' | 'log'> & { passwordsOf: PasswordsOf },
+  ) {}
+
+  /**
+   * All nodes have the same line, so replicas log in with `requirepass` unless they are told otherwise. The end of a rotation
+   * restores that, or the password in `primaryauth` would outlive the next change.
+   */
+  followPassword(hasChanged: boolean): void {
+    const { config } = this.deps;
+    const [own, required] = [config.str('primaryauth'), config.str('requirepass')];
+    const isUnset =
+      own === '' || config.isDerived(findParameter('primaryauth')!) || (hasChanged && own === required);
+    if (isUnset && ['', 'default'].includes(config.str('primaryuser')))
+      config.derive('primaryauth', required);
+  }
+
+  /** Nothing else shows it until the next failover. */
+  warnOfStalePassword(): void {
+    const { config, log, passwordsOf } = this.deps;
+    const warning = stalePasswordWarning(config, passwordsOf);
+    if (warning !== null && warning !== this.#warning) log.warning(warning);
+    this.#warning = warning;
+  }
+}

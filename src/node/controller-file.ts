@@ -1,0 +1,78 @@
+/** The controller's file on disk (src/controller/file-format.ts). It lies beside nodes.conf, whose lock covers it. */
+
+import { strerror } from '../base/errno.js';
+import { encodeChange, encodeSaved, hasUsers } from '../controller/file-format.js';
+import type { Saved, SavedChange } from '../controller/node/storage/saved.js';
+import { type Disk, LOCAL_DISK } from '../shard/disk.js';
+import { NodesFileError } from './nodes-file.js';
+
+/** The file is rewritten when its changes exceed both this and its first line, in bytes. */
+const MIN_CHANGES = 256 * 1024;
+const TYPICAL_CHANGE = 1024;
+
+export class ControllerFile {
+  /** The path of the last rewrite. Changes are appended only there. */
+  #written: string | null = null;
+  #room = 0;
+  #isFailing = false;
+
+  /** `nodesConf` returns the current path of nodes.conf, or null on a server that keeps no files. */
+  constructor(
+    private readonly nodesConf: () => string | null,
+    private readonly warn: (text: string) => void,
+    private readonly disk: Disk = LOCAL_DISK,
+  ) {}
+
+  get #path(): string | null {
+    const path = this.nodesConf();
+    return path === null ? null : `${path}.controller`;
+  }
+
+  /** @throws NodesFileError */
+  read(): Buffer | null {
+    try {
+      return this.disk.read(this.#path!);
+    } catch (error) {
+      throw new NodesFileError(`Loading the controller's state from ${this.#path}: ${strerror(error)}`);
+    }
+  }
+
+  rewrite(saved: Saved): boolean {
+    const path = this.#path;
+    this.#room = MIN_CHANGES;
+    if (path === null) return true;
+    const bytes = encodeSaved(saved);
+    const failure = this.disk.replace(path, bytes, hasUsers(saved));
+    if (failure !== null && !this.#isFailing)
+      this.warn(`Could not ${failure.step} ${path}: ${failure.reason}`);
+    this.#isFailing = failure !== null;
+    this.#written = this.#isFailing ? null : path;
+    this.#room = Math.max(MIN_CHANGES, bytes.length);
+    return !this.#isFailing;
+  }
+
+  append(change: SavedChange, sync: boolean): boolean {
+    const path = this.#path;
+    if (path === null) {
+      // A rewrite also compacts the log.
+      this.#room -= TYPICAL_CHANGE;
+      return this.#room >= 0;
+    }
+    // Only a rewrite gives the file the format and the mode for users.
+    if (change.log?.entries.some(({ data }) => data?.users)) return false;
+    const bytes = encodeChange(change, sync);
+    this.#room -= bytes.length;
+    // The rewrite that follows a failure reports the error, or restores a file that was deleted.
+    return this.#room >= 0 && path === this.#written && this.disk.append(path, bytes, sync);
+  }
+
+  remove(): void {
+    const path = this.#path;
+    this.#written = null;
+    try {
+      if (path !== null) this.disk.remove(path);
+    } catch (error) {
+      this.warn(`Could not remove ${path}: ${strerror(error)}`);
+    }
+  }
+}

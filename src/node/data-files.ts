@@ -1,0 +1,252 @@
+/**
+ * Keeps the variable `durability` (durability.ts), and the offset that a node reports under gossip. After a restart, those
+ * decide whose data a shard keeps there (gossip/failover/recovery.ts). The controller has its own record (src/shard/copy.ts),
+ * and reads the variable only for files that the record does not describe.
+ */
+
+import type { Config } from '../config/config.js';
+import type { NativeServer } from '../native/addon.js';
+import type { ReplicationFields } from '../native/rdb.js';
+import type { AppendOnlyFile } from '../persistence/aof.js';
+import type { Rdb } from '../persistence/rdb.js';
+import { newId } from '../replication/history.js';
+import type { Replication } from '../replication/replication.js';
+import type { Verdict } from '../shard/recover.js';
+import {
+  cleanShutdown,
+  DURABILITY_PARAMETERS,
+  isComplete,
+  OTHER_SHARD,
+  runningDurability,
+  USED_STANDALONE,
+} from './durability.js';
+
+/** What the load at start-up has found. */
+export interface LoadedData {
+  /** The replication offset of the data if they may lack writes, otherwise null. */
+  readonly outdatedAt: number | null;
+  /** The files are there, and have every write that the last process acknowledged. */
+  readonly intact: boolean;
+}
+
+interface DataFilesDependencies {
+  config: Config;
+  native: NativeServer;
+  aof: AppendOnlyFile;
+  rdb: Rdb;
+  replication: Replication;
+  /** See Topology. */
+  topology: () => {
+    readonly recovering: boolean;
+    readonly view: { readonly myself: { readonly isReplica: boolean } };
+    readonly commands: { saveConfig(): void };
+  };
+  /** The controller runs the cluster. */
+  isControlled: () => boolean;
+  /** The controller's file cannot be saved. */
+  isStoreFailing: () => boolean;
+  /** The load at start-up has ended. */
+  isRestored: () => boolean;
+}
+
+export class DataFiles {
+  readonly #deps: DataFilesDependencies;
+  /**
+   * The `durability` variable of nodes.conf. Until the files are loaded, it has the value from the previous
+   * run.
+   */
+  #durability: string | null;
+  /** The last save: its value, and whether the controller's file was failing. */
+  #lastSave: { readonly value: string | null; isProvisional: boolean };
+  /**
+   * The highest offset that we may report while #unconfirmed: our data match the shard's history only up to
+   * here.
+   */
+  #offsetLimit: number;
+  /** While the RDB file predates a diskless sync, the highest offset that it can have. */
+  #offsetBeforeSync = 0;
+  #loadedOffset = 0;
+  /**
+   * The lowest offset to report while #unconfirmed. Gossip reads no offset from an AOF, and 0.2.0 wrote none. Before the
+   * controller has taken over, a complete copy must still beat a primary that has started empty.
+   */
+  #leastOffset = 0;
+  #trusted = false;
+  #isSavePending = false;
+  /** The final state is recorded. Timers may still fire before the process ends. */
+  #isShutDown = false;
+  /** The `dir` that holds the current nodes.conf. */
+  #nodesConfDirectory: string;
+  /** `dir` or `dbfilename` has changed, so the next start may load an older RDB file. */
+  #rdbRenamed = false;
+
+  constructor(deps: DataFilesDependencies, saved: string | null) {
+    this.#deps = deps;
+    this.#durability = saved;
+    this.#lastSave = { value: saved, isProvisional: false };
+    this.#offsetLimit = saved === OTHER_SHARD ? 0 : Infinity;
+    this.#nodesConfDirectory = deps.config.value('dir');
+    deps.config.onChange((names) => {
+      this.#rdbRenamed ||= names.includes('dir') || names.includes('dbfilename');
+    });
+  }
+
+  /**
+   * The value to store in nodes.conf. A nodes.conf in a previous `dir` must not say that the data files there
+   * are complete.
+   */
+  get durability(): string | null {
+    if (this.#durability === OTHER_SHARD) return OTHER_SHARD;
+    // The controller's file may not say yet that the copy is incomplete, or has lost its term.
+    if (this.#deps.isStoreFailing()) return this.#lastSave.value === USED_STANDALONE ? USED_STANDALONE : null;
+    return this.#nodesConfDirectory === this.#deps.config.value('dir') ? this.#durability : null;
+  }
+
+  /** A restart would find an outdated `durability`. */
+  get isSavePending(): boolean {
+    return this.#isSavePending;
+  }
+
+  saved(): void {
+    this.#isSavePending = false;
+    this.#lastSave = { value: this.durability, isProvisional: this.#deps.isStoreFailing() };
+  }
+
+  /** Called after CONFIG SET. Returns whether to save nodes.conf at once, because the next write may miss the files. */
+  configured(names: readonly string[]): boolean {
+    if (!this.#deps.isRestored() || !names.some((name) => DURABILITY_PARAMETERS.includes(name))) return false;
+    this.update();
+    return this.#isSavePending;
+  }
+
+  nodesConfMoved(): void {
+    this.#nodesConfDirectory = this.#deps.config.value('dir');
+  }
+
+  /** Called after the load, before any change of role. */
+  limitToLoadedOffset(): void {
+    // Take the loaded offset from `secondOffset`. The current offset also counts the deletions of keys that
+    // expired while the server was down.
+    const { secondOffset } = this.#deps.replication.history;
+    if (secondOffset > 0)
+      this.#loadedOffset = this.#offsetLimit = Math.min(this.#offsetLimit, secondOffset - 1);
+  }
+
+  /** What the previous run, or a standalone server since, has recorded of the loaded files. */
+  get verdict(): Verdict {
+    if (this.#durability === OTHER_SHARD || this.#durability === USED_STANDALONE) return this.#durability;
+    return this.assessLoad().intact ? 'complete' : 'incomplete';
+  }
+
+  assessLoad(): LoadedData {
+    const { aof, config, native, rdb, isControlled } = this.#deps;
+    const loadedFile = aof.foundAtStart || rdb.loader.foundAtStart;
+    // An empty file may be the only copy that has the last deletions.
+    const found = (isControlled() && loadedFile) || native.cluster.hasKeys();
+    // A node of a group that has no AOF loads its RDB file instead, for which the record of an AOF does not vouch.
+    const isSubstitute = config.bool('appendonly') && rdb.loader.foundAtStart;
+    const complete = !isSubstitute && isComplete(this.#durability, config, loadedFile, found);
+    const intact = complete && found;
+    const least = Number(config.bool('durable-replication') && !isControlled() && found);
+    if (intact) this.#leastOffset = least;
+    return { outdatedAt: complete ? null : Math.max(least, this.#loadedOffset), intact };
+  }
+
+  /** A replica has not synchronized yet, or a restarted primary has not compared offsets yet. */
+  get #unconfirmed(): boolean {
+    const { topology, isRestored, replication } = this.#deps;
+    if (!isRestored() || topology().recovering) return true;
+    return topology().view.myself.isReplica && replication.replicaSide.dataAge === Infinity;
+  }
+
+  /** The offset to report on the bus. */
+  get offset(): number {
+    const { clusterOffset, following } = this.#deps.replication;
+    if (!following || !this.#unconfirmed) return clusterOffset;
+    return Math.max(this.#leastOffset, Math.min(this.#offsetLimit, clusterOffset));
+  }
+
+  /**
+   * The replication position for an RDB file. A position with a newly generated ID allows no partial sync,
+   * and serves only to compare offsets after a restart.
+   */
+  filePosition(): ReplicationFields | null {
+    const { replication } = this.#deps;
+    const fields = replication.fields();
+    const { offset } = replication.history;
+    const limit = this.#unconfirmed ? this.#offsetLimit : Infinity;
+    // Without a backlog a primary has no position. It still records its offset, because its data is newer
+    // than that of its disconnected replicas.
+    const replaced = fields === null ? offset > 0 && !replication.following : offset > limit;
+    if (!replaced) return fields;
+    return { replicationId: newId(), replicationOffset: Math.min(offset, limit), streamDb: 0 };
+  }
+
+  shardChanged(): void {
+    this.#durability = OTHER_SHARD;
+    this.#offsetLimit = this.#leastOffset = 0;
+  }
+
+  /** A full sync is about to replace the data. */
+  discardsData(): void {
+    const { rdb, replication } = this.#deps;
+    this.#leastOffset = 0;
+    const earlier = rdb.predatesSync ? this.#offsetBeforeSync : 0;
+    this.#offsetBeforeSync = Math.max(earlier, replication.history.offset);
+  }
+
+  /** Schedules a save of nodes.conf if the state has changed. */
+  update(): void {
+    const { aof, config, rdb } = this.#deps;
+    this.distrustOldFile();
+    if (!this.#unconfirmed) [this.#leastOffset, this.#offsetLimit] = [0, Infinity];
+    if (this.#durability === OTHER_SHARD && (this.#unconfirmed || (rdb.predatesSync && !aof.hasBase))) return;
+    this.#record(aof.hasBase ? runningDurability(config) : null);
+  }
+
+  /**
+   * Marks the RDB file as unusable for comparing offsets. After a diskless sync to a lower offset, the old
+   * file would otherwise seem newer than the shard's data after a crash.
+   */
+  distrustOldFile(): void {
+    const { aof, rdb, replication } = this.#deps;
+    if (rdb.predatesSync && !aof.hasBase && replication.history.offset < this.#offsetBeforeSync)
+      this.#record(OTHER_SHARD);
+  }
+
+  #record(durability: string | null): void {
+    const hasRecovered = this.#lastSave.isProvisional && !this.#deps.isStoreFailing();
+    if ((durability === this.#durability && !hasRecovered) || this.#isShutDown) return;
+    this.#lastSave.isProvisional = false;
+    this.#durability = durability;
+    this.#isSavePending = true;
+    this.#deps.topology().commands.saveConfig();
+  }
+
+  /**
+   * Runs `restart`. If it shuts the server down, the primary keeps its role even if its files lack writes, as
+   * after DEBUG RESTART in Valkey.
+   */
+  trustDuring(restart: () => boolean): boolean {
+    this.#trusted = !this.#deps.isControlled();
+    const restarted = restart();
+    this.#trusted = false;
+    return restarted;
+  }
+
+  /** After the final save: the file that the next start loads has every write. */
+  get hasEveryWrite(): boolean {
+    const { aof, config, rdb } = this.#deps;
+    return config.bool('appendonly') ? aof.hasBase && aof.stats.writeOk : rdb.isCurrent && !this.#rdbRenamed;
+  }
+
+  /** Called after the final save. The caller saves nodes.conf. */
+  shutDown(): void {
+    const { config, native } = this.#deps;
+    this.update();
+    this.#isShutDown = true;
+    if (this.#trusted) this.#durability = cleanShutdown(config, false);
+    else if (this.#durability !== OTHER_SHARD)
+      this.#durability = this.hasEveryWrite ? cleanShutdown(config, native.cluster.hasKeys()) : null;
+  }
+}
