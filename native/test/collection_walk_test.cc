@@ -371,6 +371,21 @@ TEST(a_write_costs_what_it_writes) {
   w.finish();
 }
 
+TEST(a_first_write_opens_collections_that_the_scan_delivers_whole) {
+  Bench b(Snapshots().open_from);
+  b.run_many("HSET h", "f$ v", 0, 600);
+  b.run_many("SADD e", "m$", 0, 200);
+  b.run_many("ZADD z", "$ m$", 0, 200);
+  b.run_many("RPUSH l", "v$", 0, 3000);
+  for (int i = 1; i <= 500; i++) b.run("XADD x " + std::to_string(i) + "-1 f v");
+  Direct w(b.ks());
+  for (const char* write : {"HSET h f1 x", "SREM e m1", "ZINCRBY z 1 m1", "LPOP l", "XDEL x 1-1"}) {
+    CHECK(cost(b, w, write) <= 1);
+  }
+  CHECK_EQ(w.target.under_way, 5);
+  w.finish();
+}
+
 TEST(what_is_pending_in_a_stream) {
   Bench b;
   for (int i = 1; i <= 3000; i++) b.run("XADD x " + std::to_string(i) + "-1 f v");

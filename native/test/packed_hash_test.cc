@@ -319,7 +319,7 @@ TEST(records_match_a_model) {
     PackedHash hash = PackedHash::make();
     Fields model;
     for (int step = 0; step < 150; step++) {
-      change_packed(rng, seed % 3 != 0, &hash, &model);
+      change_packed(rng, seed % 3 != 0 && (seed <= 20 || step >= 100), &hash, &model);
       check_packed(hash, model);
       const size_t bytes = hash.bytes();
       for (unsigned offer = 0; seed > 20 && offer < SharedNames::kOffers; offer++) hash.share_names();

@@ -41,19 +41,49 @@ TEST(sharing_follows_added_and_removed_fields) {
   CommandBench b;
   run_for_keys(b, {"HSET # firstname # lastname b 1234 c"});
   CHECK(!shares(b, "k0") && shares(b, "k29"));
-  for (const char* change : {"HINCRBY # visits 7", "HDEL # 1234", "HSETEX # PX 10 FIELDS 1 token t"}) {
+  for (const char* change :
+       {"HINCRBY # visits 7", "HDEL # 1234", "HSETEX # FIELDS 1 token t", "HGETDEL # FIELDS 1 token"}) {
     run_for_keys(b, {change});
     CHECK(shares(b, "k29"));
   }
-  Keyspace& ks = b.core.keyspace;
-  ks.now_ms += 11;
-  for (bool looked = true; looked;) ks.expire_fields(ks.db(0), 10, &looked);
-  int sharing = 0;
-  for (int i = 0; i < 30; i++) sharing += shares(b, ("k" + std::to_string(i)).c_str()) ? 1 : 0;
-  CHECK(sharing >= 10);
   b.run("HDEL k28 lastname");
   CHECK_EQ(b.run("HGETALL k28"), "*4 $9 firstname $3 k28 $6 visits $1 7");
   CHECK_EQ(b.run("HGETALL k29"), "*6 $9 firstname $3 k29 $8 lastname $1 b $6 visits $1 7");
+}
+
+TEST(expiry_of_fields_never_raises_memory) {
+  for (const char* dating : {"HPEXPIRE # 10 FIELDS 1 a", "HSETEX # PX 10 FIELDS 1 a 2",
+                             "HSETEX # PX 10 FIELDS 1 new 2", "HGETEX # PX 10 FIELDS 1 a"}) {
+    CommandBench b;
+    run_for_keys(b, {"HSET # a 1 " + std::string(60, 'n') + " 2"});
+    CHECK(shares(b, "k29") && SharedNames::saved_bytes() > 1000);
+    run_for_keys(b, {dating, "HSET # later 3"});
+    CHECK(!shares(b, "k29"));
+    CHECK_EQ(SharedNames::saved_bytes(), size_t{0});
+    Keyspace& ks = b.core.keyspace;
+    ks.now_ms += 11;
+    const size_t before = mem_used();
+    for (bool looked = true; looked;) ks.expire_fields(ks.db(0), 10, &looked);
+    CHECK_EQ(ks.stats.expired_fields, uint64_t{30});
+    CHECK(mem_used() <= before);
+  }
+}
+
+TEST(a_load_shares_names_that_arrive_far_apart) {
+  constexpr size_t kShapes = 30000;
+  std::vector<SharedNames*> references;
+  for (int round = 0; round < 3; round++) {
+    for (size_t i = 0; i < kShapes; i++) {
+      const std::string names = std::to_string(i) + std::string(200, 'n');
+      if (SharedNames* list = SharedNames::offer(names, 1, NameOrigin::kLoad)) references.push_back(list);
+    }
+  }
+  CHECK(references.size() > 2 * kShapes * 99 / 100 && references.size() < 2 * kShapes * 101 / 100);
+  for (SharedNames* list : references) list->release();
+  SharedNames::end_idle_load(1);
+  CHECK(MemoryAccount::current().name_census != nullptr);
+  SharedNames::end_idle_load(100'000'000);
+  CHECK(MemoryAccount::current().name_census == nullptr);
 }
 
 TEST(hashes_built_field_by_field_share) {

@@ -4,6 +4,7 @@
 #include <sys/statvfs.h>
 
 #include <cerrno>
+#include <future>
 #include <memory>
 #include <string>
 #include <thread>
@@ -69,9 +70,11 @@ TEST(an_orphan_moves_from_used_memory_to_the_budget_and_then_to_disk) {
   {
     const StringPin pin(StrRef(StrBuf::copy_of(text)).get(), memory.get());
     CHECK_EQ(mem_used(), before);
+    background_drain();
     CHECK(memory->used() > text.size() && memory->should_spill());
     while (StringPin::spill_orphan(memory.get())) {
     }
+    background_drain();
     CHECK(memory->used() < text.size() / 100);
     CHECK_EQ(memory->bytes(Account::kSpilled), text.size());
     CHECK(reads_as(pin, text));
@@ -86,6 +89,7 @@ TEST(data_stays_in_memory_if_it_cannot_be_spilled) {
   const StrRef buffer(StrBuf::copy_of(text));
   const StringPin pin(buffer.get(), memory.get());
   write_range(buffer.get(), 0, std::string(text.size(), 'y'));
+  background_drain();
   CHECK_EQ(memory->take_spill_error(), ENOTDIR);
   CHECK(memory->used() > text.size());
   CHECK(reads_as(pin, text));
@@ -96,9 +100,38 @@ TEST(spill_files_leave_most_of_the_disk_free) {
   struct statvfs disk {};
   CHECK_EQ(statvfs("/tmp", &disk), 0);
   const SnapshotCharge earlier(memory.get(), Account::kSpilled, disk.f_bavail * disk.f_frsize / 2);
-  CHECK(!memory->spill(Slice("more")));
+  const SpillExtent extent = memory->spill(Slice("more"));
+  background_drain();
+  CHECK(extent.fetch());
   CHECK_EQ(memory->take_spill_error(), ENOSPC);
   background_drain();
+}
+
+TEST(the_spill_queue_is_full_until_its_data_is_written_or_dropped) {
+  for (const bool dropped : {false, true}) {
+    const auto memory = budget(size_t{1} << 20);
+    std::promise<void> disk;
+    run_on_spill_thread([stall = disk.get_future().share()] { stall.wait(); });
+    const std::string text(100000, 'x');
+    std::string read(text.size(), '\0');
+    const SpillExtent first = memory->spill(text);
+    CHECK(!memory->spill_queue_full());
+    SpillExtent second = memory->spill(text);
+    CHECK(memory->spill_queue_full());
+    CHECK(second.read(0, read.size(), read.data()) && read == text);
+    if (dropped) second = {};
+    CHECK_EQ(memory->reopen_spill_queue(), dropped);
+    disk.set_value();
+    background_drain();
+    CHECK(memory->reopen_spill_queue() && !memory->spill_queue_full());
+    CHECK(memory->used() < 1000);
+
+    CHECK(!first.fetch());
+    background_drain();
+    CHECK(memory->collect_reads() && first.fetch());
+    read.assign(text.size(), '\0');
+    CHECK(first.read(0, read.size(), read.data()) && read == text);
+  }
 }
 
 TEST(pins_of_different_ages_are_read_while_the_string_changes) {
@@ -124,6 +157,7 @@ TEST(pins_of_different_ages_are_read_while_the_string_changes) {
     }
     for (std::thread& reader : readers) reader.join();
     CHECK_EQ(wrong.load(), 0);
+    background_drain();
     CHECK_EQ(memory->used(), size_t{0});
   }
   CHECK_EQ(mem_used(), before);

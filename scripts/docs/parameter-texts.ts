@@ -283,6 +283,8 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
   'Data types': {
     'hash-max-listpack-entries': 'Most fields of a compact hash.',
     'hash-max-listpack-value': 'Longest field or value of a compact hash.',
+    'hash-share-field-names':
+      'Small hashes with the same field names store them once. Turning it off leaves existing hashes as they are.',
     'set-max-intset-entries': 'Most members of a compact set of integers.',
     'set-max-listpack-entries': 'Most members of another compact set.',
     'set-max-listpack-value': 'Longest member of a compact set.',

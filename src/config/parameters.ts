@@ -430,6 +430,7 @@ export const parameters = [
     unit: 'memory',
     unsigned: true,
   }),
+  bool('hash-share-field-names', true, HIDDEN),
   int('hll-sparse-max-bytes', 0, INT64_MAX, 3000, 0, { unit: 'memory', unsigned: true }),
   int('list-compress-depth', 0, INT_MAX, 0, DEBUG),
   int('list-max-listpack-size', INT_MIN, INT_MAX, -2, 0, { alias: 'list-max-ziplist-size' }),

@@ -48,6 +48,7 @@ export interface ParametersBinding {
   'client-query-buffer-limit': Setter<number, 'core.settings.client_query_buffer_limit'>;
   'hash-max-listpack-entries': Setter<number, 'core.settings.encodings.hash_max_listpack_entries'>;
   'hash-max-listpack-value': Setter<number, 'core.settings.encodings.hash_max_listpack_value'>;
+  'hash-share-field-names': Setter<boolean, 'core.settings.encodings.hash_share_field_names'>;
   'list-max-listpack-size': Setter<number, 'core.settings.encodings.list_max_listpack_size'>;
   'list-compress-depth': Setter<number, 'core.settings.encodings.list_compress_depth'>;
   'set-max-intset-entries': Setter<number, 'core.settings.encodings.set_max_intset_entries'>;

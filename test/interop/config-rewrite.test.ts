@@ -187,7 +187,7 @@ describe.skipIf(peer === undefined)('CONFIG REWRITE compared with Valkey 9.1.2',
       expect(resp2(configRewrite(config, { users: () => users, force: true }))).toBe('+OK\r\n');
       // Parameters that Valkey does not know.
       const ours = readFileSync(join(cwd, 'ours.conf'), 'latin1').replace(
-        /^(http-console-writes no|http-port 0|http-tls no|debug-force-defrag no|import-mode-client 0|io-uring yes|machine-name ""|failover-[a-z-]+ (no|0)|durable-replication no|durable-replica-[a-z-]+ \d+|durable-replication-buffer-limit 32mb|busy-poll-us \d+|command-slice-threshold \d+|snapshot-memory-limit 32mb|client-default-resp 2|js-functions-enabled yes|json\.[a-z-]+ \d+|reported-redis-version \S+|module-dialect valkey|aof-json-dialect auto|replica-features none|shared-users no|bf\.[a-z-]+ \S+|script-memory-limit 1gb)\n/gm,
+        /^(http-console-writes no|http-port 0|http-tls no|debug-force-defrag no|import-mode-client 0|io-uring yes|machine-name ""|failover-[a-z-]+ (no|0)|durable-replication no|durable-replica-[a-z-]+ \d+|durable-replication-buffer-limit 32mb|busy-poll-us \d+|command-slice-threshold \d+|snapshot-memory-limit 32mb|hash-share-field-names yes|client-default-resp 2|js-functions-enabled yes|json\.[a-z-]+ \d+|reported-redis-version \S+|module-dialect valkey|aof-json-dialect auto|replica-features none|shared-users no|bf\.[a-z-]+ \S+|script-memory-limit 1gb)\n/gm,
         '',
       );
       // Valkey 9.2 also writes the two size thresholds of the command log with units.

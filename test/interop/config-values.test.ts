@@ -292,6 +292,7 @@ const unknownToValkey = [
   'durable-replication',
   'durable-replication-buffer-limit',
   'snapshot-memory-limit',
+  'hash-share-field-names',
   'client-default-resp',
   'js-functions-enabled',
   'json.max-document-size',

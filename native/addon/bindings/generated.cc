@@ -1610,6 +1610,9 @@ constexpr Method<BindingContext> kMemoryBinding[] = {
 
 constexpr Method<BindingContext> kMigrationBinding[] = {
   {"beginImport", invoke_method<&MigrationBinding::begin_import>},
+  {"estimateMemory", invoke_method<&MigrationBinding::estimate_memory>},
+  {"importRoom", invoke_method<&MigrationBinding::import_room>},
+  {"admitImport", invoke_method<&MigrationBinding::admit_import>},
   {"convertLink", invoke_method<&MigrationBinding::convert_link>},
   {"beginExport", invoke_method<&MigrationBinding::begin_export>},
   {"send", invoke_method<&MigrationBinding::send>},
@@ -1641,6 +1644,7 @@ constexpr Method<BindingContext> kParametersBinding[] = {
   {"client-query-buffer-limit", invoke_method<&ParametersBinding::client_query_buffer_limit>},
   {"hash-max-listpack-entries", invoke_method<&ParametersBinding::hash_max_listpack_entries>},
   {"hash-max-listpack-value", invoke_method<&ParametersBinding::hash_max_listpack_value>},
+  {"hash-share-field-names", invoke_method<&ParametersBinding::hash_share_field_names>},
   {"list-max-listpack-size", invoke_method<&ParametersBinding::list_max_listpack_size>},
   {"list-compress-depth", invoke_method<&ParametersBinding::list_compress_depth>},
   {"set-max-intset-entries", invoke_method<&ParametersBinding::set_max_intset_entries>},

@@ -339,6 +339,9 @@ struct MemoryBinding : BindingContext {
 
 struct MigrationBinding : BindingContext {
   void begin_import(uint64_t client);
+  Number estimate_memory(const std::vector<int>& slots);
+  std::variant<Number, std::monostate> import_room();
+  void admit_import(uint64_t client, const std::vector<int>& slots, int64_t bytes);
   uint64_t convert_link(int link);
   std::string begin_export(uint64_t client, const std::vector<int>& slots, const std::string& mark);
   void send(uint64_t client, const std::string& bytes);
@@ -378,6 +381,7 @@ struct ParametersBinding : BindingContext {
   void client_query_buffer_limit(int64_t value) { assign(core.settings.client_query_buffer_limit, value); }
   void hash_max_listpack_entries(int64_t value) { assign(core.settings.encodings.hash_max_listpack_entries, value); }
   void hash_max_listpack_value(int64_t value) { assign(core.settings.encodings.hash_max_listpack_value, value); }
+  void hash_share_field_names(bool value) { assign(core.settings.encodings.hash_share_field_names, value); }
   void list_max_listpack_size(int64_t value) { assign(core.settings.encodings.list_max_listpack_size, value); }
   void list_compress_depth(int64_t value) { assign(core.settings.encodings.list_compress_depth, value); }
   void set_max_intset_entries(int64_t value) { assign(core.settings.encodings.set_max_intset_entries, value); }

@@ -101,6 +101,7 @@ std::string InfoBinding::memory(uint64_t pending_stream, uint64_t cluster_links,
   text.field("mem_not_counted_for_evict", eviction.not_counted());
   text.field("mem_snapshots", snapshots.used());
   text.field("snapshot_spilled_bytes", snapshots.bytes(SnapshotMemory::Account::kSpilled));
+  text.field("hash_names_saved_bytes", SharedNames::saved_bytes());
   text.field("mem_replication_backlog", whole(m.backlog));
   text.field("mem_total_replication_buffers", whole(m.replication_buffers));
   text.field("mem_replicas_repl_buffer", whole(m.pending_stream));

@@ -1,7 +1,9 @@
 // Implements src/native/migration.ts.
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 
+#include "engine/import_room.h"
 #include "generated.h"
 
 namespace kvasir::js {
@@ -13,10 +15,30 @@ Client* open_client(const Core& core, uint64_t id) {
   return it == core.clients.end() || it->second->flags.close_asap ? nullptr : it->second;
 }
 
+SlotMask slot_mask_of(const std::vector<int>& slots) {
+  SlotMask mask;
+  for (const int slot : slots) mask.set(static_cast<size_t>(slot));
+  return mask;
+}
+
 }  // namespace
 
 void MigrationBinding::begin_import(uint64_t client) {
   if (Client* c = open_client(core, client)) c->flags.slot_import = c->flags.reply_off = true;
+}
+
+Number MigrationBinding::estimate_memory(const std::vector<int>& slots) {
+  return std::min(estimate_slot_memory(core.keyspace, slot_mask_of(slots)), used_memory());
+}
+
+std::variant<Number, std::monostate> MigrationBinding::import_room() {
+  if (core.settings.maxmemory == 0) return std::monostate{};
+  return kvasir::import_room(engine, static_cast<size_t>(MemoryBinding{*this}.stats(0, 0).dataset.value));
+}
+
+void MigrationBinding::admit_import(uint64_t client, const std::vector<int>& slots, int64_t bytes) {
+  if (open_client(core, client) == nullptr) return;
+  kvasir::admit_import(engine, client, slot_mask_of(slots), static_cast<size_t>(bytes));
 }
 
 uint64_t MigrationBinding::convert_link(int link) {

@@ -18,9 +18,9 @@ namespace {
 class Worker {
  public:
   explicit Worker(const char* name) : name_(name) {}
-  void push(std::function<void()> job) {
+  void push(bool ahead, std::function<void()> job) {
     const std::lock_guard<std::mutex> lock(mutex_);
-    jobs_.push_back(std::move(job));
+    jobs_.insert(ahead ? jobs_.begin() : jobs_.end(), std::move(job));
     if (!thread_.joinable()) {
       thread_ = std::thread([this] { run(); });
       pthread_setname_np(thread_.native_handle(), name_);
@@ -67,20 +67,20 @@ class Worker {
   std::thread thread_;
 };
 
-Worker& memory_worker() {
-  static Worker w("kvasir-bg");
-  return w;
+// A worker's jobs may submit to the workers declared before it, which therefore stop later.
+struct Workers {
+  Worker disk{"kvasir-disk"}, spill{"kvasir-spill"}, memory{"kvasir-bg"};
+};
+
+Workers& workers() {
+  static Workers all;
+  return all;
 }
 
-Worker& disk_worker() {
-  static Worker w("kvasir-disk");
-  return w;
-}
-
-void submit(Worker& worker, std::function<void()> job) {
+void submit(Worker& worker, std::function<void()> job, bool ahead = false) {
   auto owner = MemoryAccount::current().weak_from_this().lock();
   CHECK(owner != nullptr);
-  worker.push([job = std::move(job), account = std::move(owner)]() mutable {
+  worker.push(ahead, [job = std::move(job), account = std::move(owner)]() mutable {
     const AccountScope scope(*account, AccountScope::Thread::kOther);
     // Destroys the job within the scope, since its captures may free memory.
     std::exchange(job, nullptr)();
@@ -89,13 +89,18 @@ void submit(Worker& worker, std::function<void()> job) {
 
 }  // namespace
 
-void run_in_background(std::function<void()> job) { submit(memory_worker(), std::move(job)); }
+void run_in_background(std::function<void()> job) { submit(workers().memory, std::move(job)); }
 
-void run_on_disk_thread(std::function<void()> job) { submit(disk_worker(), std::move(job)); }
+void run_on_disk_thread(std::function<void()> job) { submit(workers().disk, std::move(job)); }
+
+void run_on_spill_thread(std::function<void()> job, bool ahead) {
+  submit(workers().spill, std::move(job), ahead);
+}
 
 void background_drain() {
-  disk_worker().drain();
-  memory_worker().drain();
+  workers().disk.drain();
+  workers().memory.drain();
+  workers().spill.drain();
 }
 
 }  // namespace kvasir

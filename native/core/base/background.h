@@ -1,4 +1,4 @@
-// Two threads for the whole process, for work that is not urgent and must not block the event loop. Each is
+// Three threads for the whole process, for work that is not urgent and must not block the event loop. Each is
 // started by its first job.
 //
 // A thread's jobs run in submission order and must not touch data that the event loop owns.
@@ -13,6 +13,9 @@ namespace kvasir {
 void run_in_background(std::function<void()> job);
 // For jobs that a stalled disk can block.
 void run_on_disk_thread(std::function<void()> job);
+// For the spill files of snapshots, on which clients' writes may wait. `ahead`: the job overtakes those that
+// are queued.
+void run_on_spill_thread(std::function<void()> job, bool ahead = false);
 // Blocks until nothing is left to do (orderly shutdown, tests).
 void background_drain();
 

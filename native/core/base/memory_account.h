@@ -23,6 +23,8 @@ namespace dict {
 enum class ResizePolicy : uint8_t;
 }
 
+class NameCensus;
+
 class MemoryAccount : public std::enable_shared_from_this<MemoryAccount> {
  public:
   static std::shared_ptr<MemoryAccount> create();
@@ -41,6 +43,10 @@ class MemoryAccount : public std::enable_shared_from_this<MemoryAccount> {
   std::atomic<size_t> control_plane_bytes{0};
   std::atomic<size_t> mapped_tables{0};
   std::atomic<uint64_t> lazyfree_pending{0}, lazyfree_done{0};
+  // For types/hash/shared_names.cc: the bytes that sharing saves, and the counts of a load, which its mutex
+  // guards.
+  std::atomic<int64_t> shared_names_saved{0};
+  std::shared_ptr<NameCensus> name_census;
   std::atomic<dict::ResizePolicy> resize_policy{};
   // maxmemory, or 0 for no limit. A keyspace hash table postpones growing if the new table would take used
   // memory above this limit, since that would evict keys. Above the fill level kGrowAboveHard (dict/dict.h)

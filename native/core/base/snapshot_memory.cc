@@ -1,19 +1,14 @@
 #include "base/snapshot_memory.h"
 
-#include <fcntl.h>
-#include <sys/statvfs.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <cerrno>
-#include <cstdlib>
 #include <cstring>
 #include <utility>
 
 #include "base/alloc.h"
 #include "base/background.h"
 #include "base/clock.h"
-#include "base/sync_range.h"
+#include "base/spill_file.h"
 
 namespace kvasir {
 
@@ -25,78 +20,59 @@ constexpr size_t kMinSpillFileBytes = size_t{32} << 20;
 constexpr size_t kSpillFileShare = 8;
 constexpr uint64_t kSpillRetryUs = 5'000'000;
 
-// The file has no name, so a crash leaves nothing behind.
-int open_unnamed_file(const std::string& directory) {
-  int fd = ::open(directory.c_str(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
-  if (fd >= 0 || (errno != EOPNOTSUPP && errno != EISDIR)) return fd;
-  std::string path = directory + "/temp-spill-XXXXXX";
-  fd = mkostemp(path.data(), O_CLOEXEC);
-  if (fd >= 0) ::unlink(path.c_str());
-  return fd;
-}
-
-// Repeats pread or pwrite until all bytes are transferred.
-template <class Transfer, class Byte>
-bool transfer_all(Transfer transfer, int fd, Byte* data, size_t size, uint64_t offset) {
-  for (size_t done = 0; done < size;) {
-    const ssize_t n = transfer(fd, data + done, size - done, static_cast<off_t>(offset + done));
-    if (n < 0 && errno == EINTR) continue;
-    if (n == 0) errno = EIO;
-    if (n <= 0) return false;
-    done += static_cast<size_t>(n);
-  }
-  return true;
-}
-
 }  // namespace
 
-class SpillFile {
- public:
-  SpillFile(int fd, SnapshotMemory* memory) : fd_(fd), size_(memory, SnapshotMemory::Account::kSpilled) {}
-  // Closing frees the file's blocks and cached pages, which is too slow for the event loop.
-  ~SpillFile() {
-    run_on_disk_thread([fd = fd_] { ::close(fd); });
-  }
-  SpillFile(const SpillFile&) = delete;
-  SpillFile& operator=(const SpillFile&) = delete;
+// The state of a SpillExtent. The spill thread holds only a weak pointer while it waits for the disk, so a
+// cancelled snapshot releases its budget at once.
+struct SpillBlock {
+  using Account = SnapshotMemory::Account;
 
-  [[nodiscard]] size_t size() const { return size_.bytes(); }
-  // Fails with ENOSPC unless the file system keeps `reserve` bytes free.
-  bool append(Slice data, size_t reserve) {
-    struct statvfs disk {};
-    if (!intact() || fstatvfs(fd_, &disk) != 0) return false;
-    if (disk.f_bavail * disk.f_frsize < reserve + data.size) {
-      errno = ENOSPC;
-      return false;
-    }
-    if (!transfer_all(::pwrite, fd_, data.data, data.size, size())) return false;
-    size_.add(data.size);
-    return true;
-  }
-  bool read(uint64_t offset, size_t size, char* out) const {
-    return transfer_all(::pread, fd_, out, size, offset) && intact();
+  void charge_as_buffer() {
+    charge.set(0);
+    charge =
+        SnapshotCharge(charge.memory(), Account::kBuffers, sizeof(SpillBlock) + (bytes ? bytes->size() : 0));
   }
 
- private:
-  // Returns false if a write-back has failed: a read could then succeed and return bytes that were never
-  // written. Linux reports that failure once, to a sync_file_range() wait on any range of the file. The range
-  // used here is past the end, so the call does not block.
-  bool intact() const {
-    constexpr uint64_t kPastTheEnd = uint64_t{1} << 62;
-    const std::lock_guard lock(mutex_);
-    if (error_ == 0 && !sync_range(fd_, kPastTheEnd, 1, SYNC_FILE_RANGE_WAIT_BEFORE)) error_ = errno;
-    if (error_ != 0) errno = error_;
-    return error_ == 0;
-  }
-
-  const int fd_;
-  SnapshotCharge size_;
-  mutable std::mutex mutex_;
-  mutable int error_ = 0;  // errno of a failed write-back
+  std::mutex mutex;                          // never held during I/O
+  std::shared_ptr<const std::string> bytes;  // nullptr: they are only in the file
+  std::shared_ptr<SpillFile> file;           // `file` and `offset` are set once
+  uint64_t offset = 0;
+  bool fetched = false;  // the bytes stay in memory, or are being read back
+  int error = 0;         // errno of reading them back
+  SnapshotCharge charge;
 };
 
+bool SpillExtent::fetch() const {
+  const std::lock_guard lock(block_->mutex);
+  const bool requested = std::exchange(block_->fetched, true);
+  if (block_->bytes != nullptr || block_->error != 0) return true;
+  if (requested) return false;
+  block_->charge.memory()->start_read(
+      [weak = std::weak_ptr(block_), file = block_->file, offset = block_->offset, size = size_] {
+        auto bytes = std::make_shared<std::string>(size, '\0');
+        const int error = file->read(offset, size, bytes->data()) ? 0 : errno;
+        const std::shared_ptr<SpillBlock> block = weak.lock();
+        if (block == nullptr) return;
+        const std::lock_guard storing(block->mutex);
+        block->error = error;
+        if (error == 0) block->bytes = std::move(bytes);
+        block->charge_as_buffer();
+      });
+  return false;
+}
+
 bool SpillExtent::read(size_t offset, size_t size, char* out) const {
-  return file_->read(offset_ + offset, size, out);
+  std::unique_lock lock(block_->mutex);
+  const std::shared_ptr<const std::string> bytes = block_->bytes;
+  const int error = block_->error;
+  lock.unlock();
+  if (error != 0) {
+    errno = error;
+    return false;
+  }
+  if (bytes == nullptr) return block_->file->read(block_->offset + offset, size, out);
+  memcpy(out, bytes->data() + offset, size);
+  return true;
 }
 
 void SnapshotMemory::set_directory(std::string directory) {
@@ -110,23 +86,76 @@ bool SnapshotMemory::can_spill() const { return mono_us() >= spill_from_us_; }
 
 SpillExtent SnapshotMemory::spill(Slice data) {
   if (!can_spill()) return {};
-  const std::lock_guard lock(mutex_);
+  auto block = std::make_shared<SpillBlock>();
+  block->bytes = std::make_shared<const std::string>(data.data, data.size);
+  block->charge = SnapshotCharge(this, Account::kQueued, data.size);
+  if (bytes(Account::kQueued) > queue_limit()) queue_full_ = true;
+  run_on_spill_thread([self = shared_from_this(), weak = std::weak_ptr(block), data_set = mem_used()] {
+    self->write_block(weak, data_set);
+  });
+  return {std::move(block), data.size};
+}
+
+void SnapshotMemory::write_block(const std::weak_ptr<SpillBlock>& weak, size_t data_set_bytes) {
+  std::shared_ptr<const std::string> data;
+  if (const std::shared_ptr<SpillBlock> queued = weak.lock()) {
+    const std::lock_guard lock(queued->mutex);
+    if (!queued->fetched) data = queued->bytes;
+  }
+  std::shared_ptr<SpillFile> file = data != nullptr && can_spill() ? append(*data, data_set_bytes) : nullptr;
+  const std::shared_ptr<SpillBlock> block = weak.lock();
+  if (block == nullptr) return;
+  const std::lock_guard lock(block->mutex);
+  if (file != nullptr && !block->fetched) {
+    block->offset = file->size() - data->size();
+    block->file = std::move(file);
+    block->bytes.reset();
+  }
+  block->charge_as_buffer();
+}
+
+std::shared_ptr<SpillFile> SnapshotMemory::append(Slice data, size_t data_set_bytes) {
+  std::unique_lock lock(mutex_);
   std::shared_ptr<SpillFile> file = file_.lock();
+  const std::string directory = directory_;
+  lock.unlock();
   const size_t full = std::max(kMinSpillFileBytes, bytes(Account::kSpilled) / kSpillFileShare);
   if (file == nullptr || file->size() >= full) {
     file.reset();
-    if (const int fd = open_unnamed_file(directory_); fd >= 0) {
-      file_ = file = std::make_shared<SpillFile>(fd, this);
-    }
+    file = SpillFile::create(directory, this);
   }
   // Saves and the AOF have priority on the disk. So leave room for a copy of the data set, and spill to at
   // most a quarter of the remaining space.
-  const size_t reserve = mem_used() + 3 * (bytes(Account::kSpilled) + data.size);
-  if (file != nullptr && file->append(data, reserve)) return {file, file->size() - data.size, data.size};
-  spill_error_ = errno;
-  file_.reset();
-  spill_from_us_ = mono_us() + kSpillRetryUs;
-  return {};
+  const size_t reserve = data_set_bytes + 3 * (bytes(Account::kSpilled) + data.size);
+  if (file == nullptr || !file->append(data, reserve)) {
+    spill_error_ = errno;
+    file.reset();
+  }
+  lock.lock();
+  if (directory != directory_) return file;
+  file_ = file;
+  if (file == nullptr) spill_from_us_ = mono_us() + kSpillRetryUs;
+  return file;
+}
+
+bool SnapshotMemory::reopen_spill_queue() {
+  if (bytes(Account::kQueued) > queue_limit()) return false;
+  queue_full_ = false;
+  return true;
+}
+
+void SnapshotMemory::start_read(std::function<void()> read) {
+  pending_reads_++;
+  read_started_us_ = mono_us();
+  auto job = [self = shared_from_this(), read = std::move(read)] {
+    read();
+    self->pending_reads_--;
+  };
+  run_on_spill_thread(std::move(job), /*ahead=*/true);
+}
+
+bool SnapshotMemory::collect_reads() {
+  return pending_reads_ == 0 && std::exchange(read_started_us_, 0) != 0;
 }
 
 void SnapshotMemory::adjust(Account account, size_t from, size_t to) {
@@ -147,8 +176,9 @@ SnapshotCharge& SnapshotCharge::operator=(SnapshotCharge&& other) noexcept {
   return *this;
 }
 
-SnapshotCopy::SnapshotCopy(Slice contents, SnapshotMemory* memory) {
-  if (memory != nullptr && !memory->buffer_fits(contents.size)) spilled_ = memory->spill(contents);
+SnapshotCopy::SnapshotCopy(Slice contents, SnapshotMemory* memory, bool may_spill) {
+  if (may_spill && memory != nullptr && !memory->buffer_fits(contents.size))
+    spilled_ = memory->spill(contents);
   if (!spilled_) bytes_ = contents.str();
   charge_ = SnapshotCharge(memory, SnapshotCharge::Account::kBuffers, sizeof(SnapshotCopy) + bytes_.size());
 }

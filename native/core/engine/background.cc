@@ -16,6 +16,7 @@
 #include "search/index/catalog.h"
 #include "state/core.h"
 #include "state/events.h"
+#include "types/hash/shared_names.h"
 
 namespace kvasir {
 
@@ -46,6 +47,7 @@ void Background::cron(int64_t hz) {
     }
   }
   snapshot_upkeep_.cron();
+  if (parts_.loading.is_idle()) SharedNames::end_idle_load(core_.mono_us);
   core_.search->cron();
   core_.hot_keys.rotate_if_due(core_.mono_us);
   // Skipped during a load, which has presized the tables for keys that are not loaded yet.

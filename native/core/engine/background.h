@@ -44,6 +44,8 @@ class Background {
   bool between_turns();
   // Whether no background work is due and no message is waiting to be sent.
   [[nodiscard]] bool is_idle() const;
+  // When between_turns() must run next, as mono_us(); 0: no deadline.
+  [[nodiscard]] uint64_t due_us() const { return snapshot_upkeep_.due_us(); }
   // Notes a flush, to be reported to the control plane between turns. The report cannot be immediate, because
   // a load flushes on a fiber, which must not enter JavaScript.
   void report_flush() { flushed_ = true; }

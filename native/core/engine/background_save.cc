@@ -146,7 +146,7 @@ bool BackgroundSaves::step(Job& job, uint64_t now_us, uint64_t until_us) {
   if (job.writer->crowded()) return false;
   job.exhausted = !job.walk->step(until_us);
   job.due_us = now_us + job.walk->take_delay_us(job.key_delay_us);
-  return job.key_delay_us == 0;
+  return job.key_delay_us == 0 && !job.walk->waiting();
 }
 
 void BackgroundSaves::report(Job& job) {

@@ -99,10 +99,19 @@ bool Eviction::refuses_import(uint64_t client_id) {
   const KeyIndex from = core_.settings.eviction.candidates;
   const auto [at, is_new] = imports_.try_emplace(client_id);
   ImportStart& start = at->second;
-  if (is_new) start = {sampler_.candidates(from), evicted_};
+  if (is_new) start = {sampler_.candidates(from), evicted_, nullptr};
   const size_t most = start.candidates * kImportDisplacesPercent / 100;
   // Both must hold: clients also delete keys, and replace evicted ones.
-  return evicted_ - start.evicted > most && sampler_.candidates(from) + most < start.candidates;
+  if (evicted_ - start.evicted <= most || sampler_.candidates(from) + most >= start.candidates) return false;
+  if (!start.within_estimate || !start.within_estimate()) return true;
+  // Measuring is slow, so the next check comes after the same share of the remaining keys.
+  expect_import(client_id, start.within_estimate);
+  return false;
+}
+
+void Eviction::expect_import(uint64_t client_id, std::function<bool()> within_estimate) {
+  imports_[client_id] = {sampler_.candidates(core_.settings.eviction.candidates), evicted_,
+                         std::move(within_estimate)};
 }
 
 EvictResult Eviction::run(bool before_growth) {

@@ -1,9 +1,68 @@
 #include "engine/export_snapshot.h"
 
 #include <algorithm>
+#include <atomic>
+#include <cerrno>
 #include <utility>
 
 namespace kvasir {
+
+// Reads one chunk in blocks. While `busy` is set, only the spill thread may use the other members.
+struct ExportSnapshot::Reader {
+  static constexpr size_t kBlockBytes = 2 * ChunkSink::kChunkBytes;
+
+  explicit Reader(std::unique_ptr<Chunk> first) : chunk(std::move(first)), left(chunk->size()) {}
+
+  [[nodiscard]] bool may_block() const {
+    using Account = SnapshotMemory::Account;
+    const SnapshotMemory& memory = *chunk->memory();
+    return chunk->spilled() || (!chunk->pinned.empty() &&
+                                (memory.bytes(Account::kQueued) > 0 || memory.bytes(Account::kSpilled) > 0));
+  }
+  // Sets `block` or `error`.
+  void read_block() {
+    const size_t size = std::min(left, kBlockBytes);
+    if (!chunk->load() || !(chunk->pinned.empty() || gather(size))) {
+      error = errno;
+      return;
+    }
+    block = chunk->pinned.empty() ? Slice(chunk->bytes.data() + chunk->bytes.size() - left, size)
+                                  : Slice(gathered);
+    left -= size;
+  }
+  // Merges the chunk's bytes and its pinned strings into `gathered`.
+  bool gather(size_t size) {
+    gathered.resize(size);
+    for (size_t done = 0, n = 0; done < size; done += n) {
+      const size_t end =
+          pinned_index < chunk->pinned.size() ? chunk->strings[pinned_index].at : chunk->bytes.size();
+      if (at < end) {
+        n = chunk->bytes.copy(gathered.data() + done, std::min(size - done, end - at), at);
+        at += n;
+        continue;
+      }
+      const Chunk::Pinned& string = chunk->pinned[pinned_index];
+      n = std::min(size - done, string.size - pinned_at);
+      if (!string.pin->read(string.offset + pinned_at, n, gathered.data() + done)) return false;
+      pinned_at += n;
+      if (pinned_at == string.size) {
+        pinned_index++;
+        pinned_at = 0;
+      }
+    }
+    return true;
+  }
+
+  std::atomic<bool> busy{false};
+  const std::unique_ptr<Chunk> chunk;
+  size_t left;
+  // The position of gather(): the offset in the chunk's bytes, the index of a pinned string, and the offset
+  // in that string.
+  size_t at = 0, pinned_index = 0, pinned_at = 0;
+  std::string gathered;
+  Slice block;  // read, but not yet passed on
+  int error = 0;
+};
 
 ExportSnapshot::ExportSnapshot(SnapshotMemory* memory)
     : AofTarget(std::make_unique<Chunk>(memory)), memory_(memory) {}
@@ -18,31 +77,31 @@ std::unique_ptr<Chunk> ExportSnapshot::exchange_chunk(std::unique_ptr<Chunk> com
   return next;
 }
 
+bool ExportSnapshot::waiting() const { return reader_ != nullptr && reader_->busy; }
+
 bool ExportSnapshot::read(Slice* out) {
-  constexpr size_t kBlockBytes = 2 * ChunkSink::kChunkBytes;
-  Chunk& chunk = *waiting_.front();
-  if (!chunk.load()) return false;
-  const bool more_pinned = pinned_index_ < chunk.pinned.size();
-  const size_t end = more_pinned ? chunk.strings[pinned_index_].at : chunk.bytes.size();
-  if (at_ < end) {
-    *out = {chunk.bytes.data() + at_, std::min(kBlockBytes, end - at_)};
-    at_ += out->size;
-  } else if (more_pinned) {
-    const Chunk::Pinned& string = chunk.pinned[pinned_index_];
-    block_.resize(std::min(kBlockBytes, string.size - pinned_at_));
-    if (!string.pin->read(string.offset + pinned_at_, block_.size(), block_.data())) return false;
-    *out = block_;
-    pinned_at_ += block_.size();
-    if (pinned_at_ == string.size) {
-      pinned_index_++;
-      pinned_at_ = 0;
-    }
-  } else {
-    *out = {};
-    waiting_bytes_ -= chunk.size();
+  *out = {};
+  if (reader_ == nullptr) {
+    reader_ = std::make_shared<Reader>(std::move(waiting_.front()));
     waiting_.pop_front();
+  }
+  if (!reader_->block.empty()) {
+    *out = std::exchange(reader_->block, {});
+  } else if (reader_->error != 0) {
+    errno = reader_->error;
+    return false;
+  } else if (reader_->left == 0) {
+    waiting_bytes_ -= reader_->chunk->size();
+    reader_.reset();
     chunks_read_++;
-    at_ = pinned_index_ = 0;
+  } else if (reader_->may_block()) {
+    reader_->busy = true;
+    memory_->start_read([reader = reader_] {
+      reader->read_block();
+      reader->busy = false;
+    });
+  } else {
+    reader_->read_block();
   }
   return true;
 }

@@ -19,15 +19,20 @@ class ExportSnapshot final : public AofTarget {
   [[nodiscard]] bool full() const override { return waiting_bytes_ >= kReadAheadBytes; }
 
   // Chunks that have been completed, and chunks that have been read to their end.
-  [[nodiscard]] uint64_t chunks_written() const { return chunks_read_ + waiting_.size(); }
+  [[nodiscard]] uint64_t chunks_written() const {
+    return chunks_read_ + (inside_chunk() ? 1 : 0) + waiting_.size();
+  }
   [[nodiscard]] uint64_t chunks_read() const { return chunks_read_; }
-  [[nodiscard]] bool readable() const { return !waiting_.empty(); }
-  [[nodiscard]] bool inside_chunk() const { return at_ != 0; }
-  // Precondition: readable(). Gives the next bytes (perhaps none), valid until the next call. Returns false,
-  // with errno set, if a spill file cannot be read.
+  [[nodiscard]] bool readable() const { return inside_chunk() || !waiting_.empty(); }
+  [[nodiscard]] bool inside_chunk() const { return reader_ != nullptr; }
+  // The spill thread is reading the next bytes.
+  [[nodiscard]] bool waiting() const;
+  // Precondition: readable() and not waiting(). Gives the next bytes (perhaps none), valid until the next
+  // call. Returns false, with errno set, if a spill file cannot be read.
   [[nodiscard]] bool read(Slice* out);
 
  private:
+  struct Reader;
   static constexpr size_t kReadAheadBytes = ChunkSink::kChunkBytes;
   std::unique_ptr<Chunk> exchange_chunk(std::unique_ptr<Chunk> complete) override;
 
@@ -35,10 +40,7 @@ class ExportSnapshot final : public AofTarget {
   std::deque<std::unique_ptr<Chunk>> waiting_;
   size_t waiting_bytes_ = 0;
   uint64_t chunks_read_ = 0;
-  // The read position in the first chunk: the offset in its bytes, the index of a pinned string, and the
-  // offset in that string.
-  size_t at_ = 0, pinned_index_ = 0, pinned_at_ = 0;
-  std::string block_;
+  std::shared_ptr<Reader> reader_;  // of the chunk before waiting_
 };
 
 }  // namespace kvasir

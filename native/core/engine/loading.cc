@@ -13,6 +13,7 @@
 #include "search/index/saved_indexes.h"
 #include "state/core.h"
 #include "state/events.h"
+#include "types/hash/shared_names.h"
 
 namespace kvasir {
 
@@ -86,6 +87,7 @@ void Loading::end() {
   ModuleDialects& dialects = core_.dialects;
   if (announced_ && !dialects.of_file) dialects.marks_every_write = true;
   announced_ = false;
+  SharedNames::end_load();
   if (aside_ == nullptr) core_.watched.loaded();
   core_.keyspace.mode.load = ServerMode::Load::kNone;
 }

@@ -357,9 +357,10 @@ bool SlotExports::step_snapshot(Job& job, uint64_t until_us) {
     job.count(static_cast<int64_t>(job.queue.front().size()));
     job.send_piece();
   } else if (snapshot.readable()) {
-    return send_snapshot_block(job);
+    return !snapshot.waiting() && send_snapshot_block(job);
   } else if (change_is_next) {
     job.walk->step_open_collection(until_us);
+    return !job.walk->waiting();
   } else if (delayed) {
     return false;
   } else if (!job.exhausted) {
@@ -367,6 +368,7 @@ bool SlotExports::step_snapshot(Job& job, uint64_t until_us) {
     snapshot.flush();
     const uint64_t delay_us = job.walk->take_delay_us(core_.settings.rdb_key_save_delay_us);
     job.walk_due_us = delay_us == 0 ? 0 : mono_us() + delay_us;
+    return !job.walk->waiting();
   } else {
     job.end_snapshot();
     // Sends a probe before `mark`, the end-of-snapshot message at which the target asks for the write pause.

@@ -1,4 +1,5 @@
-// Gives Snapshots::maintain() its time on the event loop, and reports on the snapshot budget.
+// Gives Snapshots::maintain() its time on the event loop, polls the spill thread, and reports on the snapshot
+// budget.
 #pragma once
 
 #include <cstdint>
@@ -15,12 +16,17 @@ class SnapshotUpkeep {
   // Returns true if the loop should run again soon.
   bool run(uint64_t clients_us);
   [[nodiscard]] bool unfinished() const { return unfinished_; }
+  // When run() must poll the spill thread, as mono_us(); 0 if nothing waits for that thread.
+  [[nodiscard]] uint64_t due_us() const;
   // Logs spill errors, and returns freed memory to the system after the last snapshot.
   void cron();
 
  private:
+  bool maintain(uint64_t clients_us);
+
   Core& core_;
-  bool unfinished_ = false;  // the last slice left work
+  bool awaits_queue_ = false;  // the spill queue was full after the last slice
+  bool unfinished_ = false;    // the last slice left work
 };
 
 }  // namespace kvasir

@@ -24,6 +24,7 @@ class RetainedSize {
   void add(const Entry& e);
   // Measures one sampled collection exactly. Returns false if none is left.
   bool refine();
+  [[nodiscard]] bool is_exact() const { return estimates_.empty(); }
   [[nodiscard]] size_t bytes() const { return charge_.bytes(); }
 
  private:

@@ -15,6 +15,13 @@ namespace kvasir {
 namespace {
 
 constexpr unsigned kChainsPerClockCheck = 16;
+// One turn can write thousands of keys, so a write serializes a collection only below both of these sizes,
+// where that costs about as much as opening it.
+constexpr size_t kWriteOpensFromEffort = 32, kWriteOpensFromBytes = 16 * 1024;
+// The approximate size of an open collection's walk, sink and index entries.
+constexpr size_t kOpenCollectionBytes = 512;
+// How long maintain() serializes before it checks the spill queue again.
+constexpr uint64_t kMaintainStepUs = 500;
 
 // If the scan has yet to deliver the entry, marks the entry as delivered and returns true.
 bool claim_entry(const DictScan& scan, Entry* e) {
@@ -71,7 +78,7 @@ SnapshotWalk::~SnapshotWalk() {
 bool SnapshotWalk::step(uint64_t until_us) {
   while (!done()) {
     advance(until_us);
-    if (target_.full() || mono_us() >= until_us) break;
+    if (waiting_ || target_.full() || mono_us() >= until_us) break;
   }
   return !done() && !refused_ && error_ == 0;
 }
@@ -84,6 +91,7 @@ uint64_t SnapshotWalk::take_delay_us(int64_t key_delay) {
 bool SnapshotWalk::holds_flushed() const { return starts_with_flushed(open_) || starts_with_flushed(scans_); }
 
 void SnapshotWalk::advance(uint64_t until_us) {
+  waiting_ = false;
   // A flushed database stays exempt from maxmemory while it is being freed, so its size must be known by
   // then. Finish measuring before the walk goes on and releases the database.
   if (holds_flushed() && owner_.measure_flushed()) return;
@@ -99,33 +107,41 @@ void SnapshotWalk::step_scan(uint64_t until_us) {
   const size_t were_open = open_.size();
   const auto visit = [&](Entry* e) {
     scanned_++;
-    deliver(scan, e);
+    deliver(scan, e, Cause::kScan);
   };
   const auto pause = [&] { return open_.size() > were_open || (scan.flushed == nullptr && target_.full()); };
   if (scan_dict(scan, until_us, visit, pause)) scans_.pop_front();
 }
 
-void SnapshotWalk::deliver(const DictScan& scan, Entry* e) {
+void SnapshotWalk::deliver(const DictScan& scan, Entry* e, Cause cause) {
   delivered_++;
-  if (!refused_ && !try_open(scan, e)) refused_ = !target_.entry(scan.db, scan.slot, *e);
+  if (!refused_ && !try_open(scan, e, cause)) refused_ = !target_.entry(scan.db, scan.slot, *e);
 }
 
-bool SnapshotWalk::try_open(const DictScan& scan, Entry* e) {
+bool SnapshotWalk::try_open(const DictScan& scan, Entry* e, Cause cause) {
   if (!target_.wants_values()) return false;
-  std::unique_ptr<CollectionWalk> walk = value_open_walk(*e, owner_.open_from);
+  std::unique_ptr<CollectionWalk> walk =
+      cause == Cause::kScan
+          ? value_open_walk(*e, owner_.open_from)
+          : value_open_walk(*e, std::min(owner_.open_from, kWriteOpensFromEffort), kWriteOpensFromBytes);
   if (walk == nullptr) return false;
   std::unique_ptr<CollectionSink> sink = target_.open(scan.db, scan.slot, *e, walk->left());
   if (sink == nullptr) return false;
   walk->deliver_to(sink.get());
   walk->charge_to(&owner_.memory());
   const DictRef& home = scan;
-  open_.insert(scan.flushed != nullptr ? open_.begin() : open_.end(),
-               OpenCollection{home, e->collection().data, std::move(sink), std::move(walk)});
+  SnapshotCharge overhead(&owner_.memory(), SnapshotCharge::Account::kBuffers, kOpenCollectionBytes);
+  const auto open = open_.insert(
+      scan.flushed != nullptr ? open_.begin() : open_.end(),
+      OpenCollection{home, e->collection().data, std::move(sink), std::move(walk), std::move(overhead)});
+  open_by_value_[open->value] = &*open;
   return true;
 }
 
 void SnapshotWalk::step_collection(OpenList::iterator open, uint64_t until_us) {
-  if (open->walk->step(until_us)) return;
+  const bool more = open->walk->step(until_us);
+  waiting_ = more && open->walk->waiting();
+  if (more) return;
   if (open->walk->error() != 0) {
     error_ = open->walk->error();
   } else {
@@ -136,6 +152,9 @@ void SnapshotWalk::step_collection(OpenList::iterator open, uint64_t until_us) {
 
 void SnapshotWalk::close(OpenList::iterator open) {
   const void* const value = open->value;
+  // A walk can outlive its value after a change of encoding, so another value may have the address by now.
+  const auto indexed = open_by_value_.find(value);
+  if (indexed != open_by_value_.end() && indexed->second == &*open) open_by_value_.erase(indexed);
   open_.erase(open);
   owner_.release_if_unused(value);
 }
@@ -181,18 +200,18 @@ unsigned Snapshots::find_free_bit(const SlotDicts& dicts) {
 
 void Snapshots::deliver_to_all(const SlotDicts& dicts, Entry* e) {
   for (const DictScan* scan : dicts.scans) {
-    if (scan != nullptr && claim_entry(*scan, e) && scan->walk != nullptr) scan->walk->deliver(*scan, e);
+    if (scan != nullptr && claim_entry(*scan, e) && scan->walk != nullptr)
+      scan->walk->deliver(*scan, e, SnapshotWalk::Cause::kWrite);
   }
 }
 
 void Snapshots::added(SlotDicts* dicts, int slot, const Entry& e) {
   if (!value_walked(e)) return;
   for (SnapshotWalk* walk : walks_) {
-    for (auto& open : walk->open_) {
-      if (open.value != e.pointer<const void>()) continue;
-      open.dicts = dicts;
-      open.slot = slot;
-    }
+    const auto open = walk->open_by_value_.find(e.pointer<const void>());
+    if (open == walk->open_by_value_.end()) continue;
+    open->second->dicts = dicts;
+    open->second->slot = slot;
   }
 }
 
@@ -200,6 +219,7 @@ bool Snapshots::retain(Entry* e) {
   if (!value_walked(*e)) return false;
   RetainedSize& size = retained_.try_emplace(e->collection().data, e, &memory()).first->second.size;
   size.add(*e);
+  if (!size.is_exact()) sampled_.insert(&size);
   total_retained_bytes_ += size.bytes();
   return true;
 }
@@ -208,6 +228,7 @@ void Snapshots::release_if_unused(const void* value) {
   const auto found = retained_.find(value);
   if (found == retained_.end() || value_walked(*found->second.entry)) return;
   lazyfree_entry(found->second.entry);
+  sampled_.erase(&found->second.size);
   retained_.erase(found);
 }
 
@@ -243,7 +264,7 @@ bool Snapshots::measure_flushed() {
 bool Snapshots::measure_retained() {
   return measure_flushed() ||
          std::ranges::any_of(flushed_, [](const auto& db) { return db.lock()->size.refine(); }) ||
-         std::ranges::any_of(retained_, [](auto& item) { return item.second.size.refine(); });
+         (!sampled_.empty() && sampled_.extract(sampled_.begin()).value()->refine());
 }
 
 void Snapshots::sweep(uint64_t until_us) {
@@ -254,7 +275,7 @@ void Snapshots::sweep(uint64_t until_us) {
 }
 
 bool Snapshots::maintain(uint64_t until_us) {
-  while (maintain_once(until_us)) {
+  while (maintain_once(std::min(until_us, mono_us() + kMaintainStepUs))) {
     if (mono_us() >= until_us) return true;
   }
   return false;
@@ -264,16 +285,16 @@ bool Snapshots::maintain_once(uint64_t until_us) {
   const bool over_budget = memory().should_spill();
   if (over_budget && StringPin::spill_orphan(&memory())) return true;
   for (SnapshotWalk* walk : walks_) {
-    if (!walk->holds_flushed()) continue;
+    if (!walk->holds_flushed() || !memory().has_queue_room()) continue;
     walk->advance(until_us);
-    return true;
+    if (!walk->waiting()) return true;
   }
   for (SnapshotWalk* walk : walks_) {
     if (!over_budget || walk->open_.empty()) continue;
     // Serializing frees memory, because serialized data can be spilled to disk. The newest open collection is
     // chosen, because the consumer needs it last.
     walk->step_collection(std::prev(walk->open_.end()), until_us);
-    return true;
+    if (!walk->waiting()) return true;
   }
   if (abandoned_.empty()) return false;
   sweep(until_us);

@@ -14,7 +14,8 @@
 // belong to a dict, so any number of walks over different slots can run at once.
 //
 // A large collection is opened (types/collection_walk.h) instead of delivered whole, and then delivered in
-// pieces. If its key is deleted meanwhile, the value is retained until the last walk is done with it.
+// pieces. So is nearly every unpacked collection that a write hands over. If its key is deleted meanwhile,
+// the value is retained until the last walk is done with it.
 #pragma once
 
 #include <cstddef>
@@ -23,6 +24,7 @@
 #include <list>
 #include <memory>
 #include <unordered_map>
+#include <unordered_set>
 #include <vector>
 
 #include "base/snapshot_memory.h"
@@ -58,9 +60,12 @@ class SnapshotWalk {
   SnapshotWalk(const SnapshotWalk&) = delete;
   SnapshotWalk& operator=(const SnapshotWalk&) = delete;
 
-  // Makes some progress, then goes on until mono_us() reaches `until_us` or the target is full. Returns false
-  // when everything has been delivered, the target has refused an entry, or there is an error().
+  // Takes one step, then goes on until mono_us() reaches `until_us`, the target is full or the walk is
+  // waiting(). Returns false when everything has been delivered, the target has refused an entry, or there is
+  // an error().
   bool step(uint64_t until_us);
+  // The last step ended at data that the spill thread is reading.
+  [[nodiscard]] bool waiting() const { return waiting_; }
   // Whether the target has only a part of some key.
   [[nodiscard]] bool has_open_collections() const { return !open_.empty(); }
   // Continues the oldest open collection, and nothing else.
@@ -81,12 +86,14 @@ class SnapshotWalk {
     const void* value;
     std::unique_ptr<CollectionSink> sink;
     std::unique_ptr<CollectionWalk> walk;
+    SnapshotCharge overhead;
   };
+  enum class Cause : uint8_t { kScan, kWrite };
   using OpenList = std::list<OpenCollection>;
 
   SnapshotWalk(Snapshots* owner, SnapshotTarget* target) : owner_(*owner), target_(*target) {}
-  void deliver(const DictScan& scan, Entry* e);
-  bool try_open(const DictScan& scan, Entry* e);
+  void deliver(const DictScan& scan, Entry* e, Cause cause);
+  bool try_open(const DictScan& scan, Entry* e, Cause cause);
   void advance(uint64_t until_us);
   void step_scan(uint64_t until_us);
   void step_collection(OpenList::iterator open, uint64_t until_us);
@@ -99,7 +106,8 @@ class SnapshotWalk {
   // In scans_ and open_, the elements that refer to a flushed database come first.
   std::list<DictScan> scans_;
   OpenList open_;
-  bool refused_ = false;
+  std::unordered_map<const void*, OpenCollection*> open_by_value_;
+  bool refused_ = false, waiting_ = false;
   int error_ = 0;
   size_t keys_ = 0, delivered_ = 0, scanned_ = 0;
 };
@@ -133,7 +141,8 @@ class Snapshots {
   bool retain(Database::Contents* contents);
 
   // Does the work that must not wait for a slow consumer, until `until_us`: serializes flushed databases,
-  // brings memory back within the budget and cleans up after abandoned walks. Returns true if there is more.
+  // brings memory back within the budget and cleans up after abandoned walks. Returns true if there is more
+  // that does not wait for the spill thread.
   bool maintain(uint64_t until_us);
   // Makes memory().exempt() more exact. Returns false if it is exact already. A step can take as long as
   // reading one whole collection, so call it only when keys would otherwise be evicted.
@@ -143,7 +152,7 @@ class Snapshots {
   // Bytes of all the entries that retain() has ever taken.
   [[nodiscard]] uint64_t total_retained_bytes() const { return total_retained_bytes_; }
 
-  // A collection is opened (delivered in pieces) if its CollectionOps::walk_effort is at least this.
+  // The scan opens a collection (delivers it in pieces) if its CollectionOps::walk_effort is at least this.
   size_t open_from = 2048;
 
  private:
@@ -168,6 +177,7 @@ class Snapshots {
   std::vector<SnapshotWalk*> walks_;
   std::list<DictScan> abandoned_;
   std::unordered_map<const void*, Retained> retained_;  // by the value's address
+  std::unordered_set<RetainedSize*> sampled_;           // the sizes in retained_ that are not exact
   std::vector<std::weak_ptr<FlushedDatabase>> flushed_;
   uint64_t total_retained_bytes_ = 0;
   std::shared_ptr<SnapshotMemory> memory_ = std::make_shared<SnapshotMemory>();

@@ -37,11 +37,11 @@ Entry* value_duplicate(const Entry& e, Slice key, int64_t expire_ms) {
 
 size_t value_free_effort(const Entry& e) { return is_string(e) ? 1 : ops(e).free_effort(e.collection()); }
 
-std::unique_ptr<CollectionWalk> value_open_walk(Entry& e, size_t least) {
+std::unique_ptr<CollectionWalk> value_open_walk(Entry& e, size_t least, size_t least_bytes) {
   if (is_string(e)) return nullptr;
   const Collection c = e.collection();
   const size_t effort = ops(e).walk_effort(c);
-  if (effort == 0 || (effort < least && ops(e).bytes(c, least) < kOpenFromBytes)) return nullptr;
+  if (effort == 0 || (effort < least && ops(e).bytes(c, least) < least_bytes)) return nullptr;
   return ops(e).open_walk(c);
 }
 

@@ -28,10 +28,10 @@ inline constexpr size_t kLazyfreeEffort = 64;
 size_t value_free_effort(const Entry& e);
 
 // Starts reading the value in pieces for a snapshot (types/collection_walk.h) if its
-// CollectionOps::walk_effort is at least `least`, or its size at least kOpenFromBytes. Otherwise returns
+// CollectionOps::walk_effort is at least `least`, or its size at least `least_bytes`. Otherwise returns
 // nullptr.
 inline constexpr size_t kOpenFromBytes = 128 * 1024;
-std::unique_ptr<CollectionWalk> value_open_walk(Entry& e, size_t least);
+std::unique_ptr<CollectionWalk> value_open_walk(Entry& e, size_t least, size_t least_bytes = kOpenFromBytes);
 // Whether a CollectionWalk is reading the value. If so, the value must not be destroyed.
 bool value_walked(const Entry& e);
 

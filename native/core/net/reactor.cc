@@ -291,9 +291,10 @@ void Reactor::serve_while_busy() {
 // Sets the poller's timer to the earliest deadline: a pause, a blocked client, background work or the cron.
 void Reactor::wake_for_deadlines() {
   int64_t next = engine_->core.pauses.next_end_ms();
-  for (const uint64_t due : {engine_->loading.due_us(), engine_->saves.due_us(), engine_->exports.due_us(),
-                             links_.due_us(), migrate_links_.due_us(), engine_->defrag.due_us(),
-                             engine_->throttle.due_us(), engine_->committer.due_us()}) {
+  for (const uint64_t due :
+       {engine_->loading.due_us(), engine_->saves.due_us(), engine_->exports.due_us(), links_.due_us(),
+        migrate_links_.due_us(), engine_->defrag.due_us(), engine_->throttle.due_us(),
+        engine_->committer.due_us(), engine_->background.due_us()}) {
     if (due == 0) continue;
     const int64_t at = static_cast<int64_t>(due / 1000) + 1;
     if (next == 0 || at < next) next = at;

@@ -34,6 +34,13 @@ void Chunk::append_pinned(Pinned part) {
   pinned.push_back(std::move(part));
 }
 
+void Chunk::append(const Chunk& other) {
+  for (const String& s : other.strings) strings.push_back({bytes.size() + s.at, s.size});
+  bytes += other.bytes;
+  pinned.insert(pinned.end(), other.pinned.begin(), other.pinned.end());
+  pinned_bytes_ += other.pinned_bytes_;
+}
+
 void Chunk::clear() {
   bytes.clear();
   strings.clear();

@@ -35,6 +35,8 @@ class Chunk {
     return std::make_shared<const StringPin>(buffer, memory());
   }
   void append_pinned(Pinned part);
+  // Precondition: neither chunk is spilled.
+  void append(const Chunk& other);
 
   [[nodiscard]] bool empty() const { return size() == 0 && !checksum_follows; }
   // Bytes of output before compression, including spilled and pinned ones.
@@ -46,7 +48,9 @@ class Chunk {
   // Called for a complete chunk that has to wait. Moves its contents to a temporary file unless they fit into
   // the memory budget.
   void park();
-  // Brings `bytes` and `strings` back after park(). Returns false, with errno set, on a read error.
+  [[nodiscard]] bool spilled() const { return spilled_bytes_ || spilled_strings_; }
+  // Brings `bytes` and `strings` back after park(). May block on the disk. Returns false, with errno set, on
+  // a read error.
   [[nodiscard]] bool load();
 
   std::string bytes;

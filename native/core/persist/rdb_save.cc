@@ -60,7 +60,7 @@ std::unique_ptr<CollectionSink> RdbFileTarget::open(int db, int /*slot*/, const 
 }
 
 void RdbFileTarget::go_first() {
-  put(std::exchange(chunk_, writer_.take_chunk()));
+  if (!chunk_->empty()) put(std::exchange(chunk_, writer_.take_chunk()));
   chunk = chunk_.get();
   db_ = slot_ = -1;
   pieces_.front()->go();
@@ -69,8 +69,14 @@ void RdbFileTarget::go_first() {
 void RdbFileTarget::ended(const RdbPieces* record, std::vector<std::unique_ptr<Chunk>> rest) {
   if (record != pieces_.front()) {
     on_abandoned(record);
-    if (!chunk_->empty()) next();
     db_ = slot_ = -1;
+    // Short records share a chunk, because every chunk keeps some memory even when it is spilled.
+    if (rest.size() == 1) {
+      chunk_->append(*rest.front());
+      if (chunk_->size() >= kChunkBytes) next();
+      return;
+    }
+    if (!chunk_->empty()) next();
     rest.back()->park();
     std::move(rest.begin(), rest.end(), std::back_inserter(waiting_));
     return;

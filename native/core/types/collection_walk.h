@@ -88,13 +88,18 @@ class CollectionWalk {
     copies_ = SnapshotCharge(memory, SnapshotCharge::Account::kBuffers, copies_.bytes());
     retained_ = SnapshotCharge(memory, SnapshotCharge::Account::kRetained, retained_.bytes());
   }
-  // Delivers elements until mono_us() reaches `until_us`, always making some progress. Returns false at the
-  // end or after an error().
+  // Delivers elements until mono_us() reaches `until_us`, making some progress unless it is then waiting().
+  // Returns false at the end or after an error().
   virtual bool step(uint64_t until_us) = 0;
+  // The last step ended at a node that the spill thread is reading.
+  [[nodiscard]] bool waiting() const { return waiting_; }
   // The errno of a failed read from a spill file, or 0.
   [[nodiscard]] int error() const { return error_; }
 
  protected:
+  // A walk that has to wait for a spilled node also fetches those after it, within these limits.
+  static constexpr size_t kFetchAheadNodes = 1024, kFetchAheadBytes = 512 * 1024;
+
   explicit CollectionWalk(size_t left) : left_(left) {}
   [[nodiscard]] CollectionSink& sink() const { return *sink_; }
   // Counts one element as delivered and returns the sink for it.
@@ -105,7 +110,15 @@ class CollectionWalk {
   }
   // Asserts that every element has been delivered.
   void expect_done() const { CHECK(left_ == 0); }
-  [[nodiscard]] SnapshotCopy copy_node(Slice node) const { return {node, copies_.memory()}; }
+  [[nodiscard]] SnapshotCopy copy_node(Slice node) {
+    copied_bytes_ += node.size;
+    return {node, copies_.memory(), copied_bytes_ > kUnspilledBytes};
+  }
+  // Whether load_node() may be called. If not, the walk is waiting().
+  bool fetch_node(const SnapshotCopy& copy) {
+    waiting_ = !copy.fetch();
+    return !waiting_;
+  }
   // Returns false and sets error() if the copy cannot be read.
   bool load_node(const SnapshotCopy& copy, std::string* out) {
     out->resize(copy.size());
@@ -117,9 +130,14 @@ class CollectionWalk {
   SnapshotCharge retained_;  // side sets and referenced buffers, which are part of used_memory
 
  private:
+  // The first copies stay in memory, or a snapshot would wait for the spill thread once for each short list.
+  static constexpr size_t kUnspilledBytes = 128 * 1024;
+
   CollectionSink* sink_ = nullptr;
   size_t left_;
+  size_t copied_bytes_ = 0;
   int error_ = 0;
+  bool waiting_ = false;
 };
 
 template <class W>

@@ -54,6 +54,7 @@ const char* encoding_name(Encoding e);
 struct EncodingLimits {
   int64_t hash_max_listpack_entries = 512;
   int64_t hash_max_listpack_value = 64;
+  bool hash_share_field_names = true;
   int64_t list_max_listpack_size = -2;  // elements per node; -1 to -5 mean 4, 8, 16, 32 and 64 KB
   int64_t list_compress_depth = 0;      // uncompressed nodes at each end; 0: no compression
   // DEBUG QUICKLIST-PACKED-THRESHOLD: the size from which a quicklist element gets its own node. 0: only if

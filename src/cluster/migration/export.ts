@@ -11,7 +11,7 @@
  * Under the controller, failover-granted means that we have asked to complete the move, and only its closing ends that state.
  */
 import { SHORTEST_GRANT } from '../gossip/slots/doubtful.js';
-import { type EndState, EPOCH, Job, type JobOrigin, LEASE, MOVE_CLOSED, syncSlots } from './job.js';
+import { type EndState, EPOCH, Job, type JobOrigin, LEASE, MOVE_CLOSED, SIZE, syncSlots } from './job.js';
 import { ownersOf } from './ranges.js';
 import type { MigrationWorld, Peer } from './world.js';
 
@@ -152,6 +152,8 @@ export class ExportJob extends Job {
     if (world.handover.kind === 'grant') world.handover.shareEpoch(this.target);
     this.setState('waiting-to-snapshot');
     this.sendControl('ACK');
+    const bytes = world.estimateMemory(this.slots);
+    if (bytes > 0) this.sendControl('CAPA', SIZE, `${bytes}`);
     world.log('notice', `Beginning snapshot of slot migration ${this.description}.`);
     const error = world.exportSlots(this.client, this.slots, syncSlots('SNAPSHOT-EOF'));
     if (error !== '') {

@@ -31,6 +31,8 @@ export class ImportJob extends Job {
   #failoverAsked = 0;
   /** See LEASE; null: the source has not sent one. */
   #lease: number | null = null;
+  /** See SIZE; null: the source has not sent one. */
+  #estimate: number | null = null;
   #bytesReceived = 0;
   /** Since when the received data have been safe. */
   #awaitedSince = 0;
@@ -67,6 +69,29 @@ export class ImportJob extends Job {
   override acknowledged(): void {
     super.acknowledged();
     if (this.state === 'waiting-for-ack') this.setState('receiving-snapshot');
+  }
+
+  /** Fails the import before it has evicted a key, unless it fits beside the other imports among `jobs`. */
+  estimateReceived(bytes: string, jobs: readonly Job[]): void {
+    const { world } = this;
+    if (this.state !== 'receiving-snapshot' || this.#estimate !== null || !/^\d{1,15}$/.test(bytes)) return;
+    this.#estimate = Number(bytes);
+    let room = world.importRoom();
+    if (room === null) return;
+    for (const job of jobs) {
+      if (job instanceof ImportJob && job !== this && job.inProgress)
+        room -= Math.max(job.#estimate ?? 0, world.estimateMemory(job.slots));
+    }
+    if (this.#estimate <= room) world.admitImport(this.client, this.slots, this.#estimate);
+    else
+      this.outOfMemory(
+        `: the slots need about ${bytes} bytes, and the target has room for ${Math.max(0, room)}. Raise its maxmemory, or move fewer slots at a time`,
+      );
+  }
+
+  outOfMemory(detail = ''): void {
+    this.world.log('warning', `Slot migration ${this.description} failed due to OOM`);
+    this.fail(`Ran out of memory (OOM) during slot import${detail}`);
   }
 
   snapshotEnded(): void {

@@ -57,6 +57,9 @@ export const EPOCH = 'kvasir-epoch';
  */
 export const LEASE = 'kvasir-lease';
 
+/** A SYNCSLOTS CAPA argument before the snapshot: about how many bytes of memory the slots take on the source. */
+export const SIZE = 'kvasir-size';
+
 /**
  * A SYNCSLOTS CAPA argument from a target to its replicas, with a job's name and an epoch: the target has
  * taken the job's slots with that epoch.

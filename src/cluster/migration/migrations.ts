@@ -6,7 +6,7 @@ import type { LinkStatus } from '../../native/events.js';
 import type { SlotImportRecord } from '../../native/rdb.js';
 import { type Credentials, ExportJob } from './export.js';
 import { FAILOVER, ImportJob } from './import.js';
-import { EPOCH, type Job, LEASE, PROBE, TAKEN } from './job.js';
+import { EPOCH, type Job, LEASE, PROBE, SIZE, TAKEN } from './job.js';
 import { anyOverlap, parseRanges, type SlotOwners } from './ranges.js';
 import type { MigrationWorld } from './world.js';
 
@@ -318,12 +318,12 @@ export class Migrations {
         else job.failoverRequested();
         return undefined;
       case 'capa': {
-        const [capability, value] = more;
-        if ((capability !== PROBE && capability !== EPOCH && capability !== LEASE) || value === undefined)
-          return null;
+        const [capability = '', value] = more;
+        if (![PROBE, EPOCH, LEASE, SIZE].includes(capability) || value === undefined) return null;
         if (job instanceof ImportJob) {
           if (capability === EPOCH) job.epochReceived(value);
           else if (capability === LEASE) job.leaseReceived(value);
+          else if (capability === SIZE) job.estimateReceived(value, this.#jobs);
           else job.probeReceived(value);
         } else if (job instanceof ExportJob && capability === PROBE) {
           job.probeAcknowledged(value);
@@ -489,9 +489,8 @@ export class Migrations {
   importRefused(client: number, command: string, error: string): void {
     const job = this.#of(client);
     if (job === undefined) return;
-    if (error.startsWith('OOM ')) {
-      this.#world.log('warning', `Slot migration ${job.description} failed due to OOM`);
-      job.fail('Ran out of memory (OOM) during slot import');
+    if (job instanceof ImportJob && error.startsWith('OOM ')) {
+      job.outOfMemory();
     } else {
       job.fail(`Failed to process command during slot migration. '${command}' failed with: ${error}`);
     }

@@ -153,6 +153,12 @@ export interface MigrationWorld extends MigrationBus {
   proceedSoon(): void;
   selectDatabaseZero(client: number): void;
   markImport(client: number): void;
+  /** The bytes that the slots' keys take here, from a sample. */
+  estimateMemory(slots: readonly number[]): number;
+  /** The bytes that all imports together may take, including what they hold already; null without maxmemory. */
+  importRoom(): number | null;
+  /** Lets an import evict as many keys as it takes to store `bytes`. */
+  admitImport(client: number, slots: readonly number[], bytes: number): void;
   /** Hides or reveals the slots' keys. Before hiding, it completes any running deletion of those keys. */
   hide(slots: readonly number[], hidden: boolean): void;
   /** Refuses flushes of these hidden slots until they are revealed. */

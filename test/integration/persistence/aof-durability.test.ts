@@ -376,6 +376,7 @@ test('a write-back error in a spill file fails the save', async () => {
   const output = disk.hold('write', { path: 'temp-*.rdb' });
   await client.send('BGSAVE');
   await fill();
+  await expect.poll(() => server.info('snapshot_spilled_bytes')).not.toBe('0');
   const fault = disk.fail('write-back', { path: '#*', once: true });
   output.end();
   await expect.poll(() => server.info('rdb_bgsave_in_progress')).toBe('0');

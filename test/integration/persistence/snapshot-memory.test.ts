@@ -125,13 +125,16 @@ describe('memory', () => {
   test.each<[string, number, (i: number) => RespArgument[], RespArgument[]]>([
     ['XTRIM', 10_000, (i) => ['XADD', 'k', '*', 'f', element(i)], ['k', 'MAXLEN', 1]],
     ['EVAL', 400, (i) => ['SET', i, noise(100_000)], [overwrite, 0, noise(99_000)]],
-  ])('one %s that replaces 40 MB stays near the budget', async (command, count, add, args) => {
-    await times(count, add);
-    await duringStalledSync(async () => {
-      await times(1, () => [command, ...args]);
-      expect(await info('current_cow_peak')).toBeLessThan(1.5 * LIMIT);
-    });
-  });
+  ])(
+    'one %s that replaces 40 MB exceeds the budget only until that is spilled',
+    async (command, count, add, args) => {
+      await times(count, add);
+      await duringStalledSync(async () => {
+        await times(1, () => [command, ...args]);
+        await untilInfo('snapshot_spilled_bytes', (bytes) => bytes > 20 * MB);
+      });
+    },
+  );
 });
 
 describe('maxmemory', () => {

@@ -216,9 +216,13 @@ test('an export fails, and the source goes on, when a spill file cannot be read'
   await jobReaches(source, /^waiting-to-pause/);
   process.kill(target.server.pid, 'SIGSTOP');
   await fill();
-  expect(Number(await infoField(client, 'snapshot_spilled_bytes'))).toBeGreaterThan(0);
-  disk.fail('write-back', { path: '#*' });
+  await expect.poll(() => infoField(client, 'snapshot_spilled_bytes')).not.toBe('0');
+  const reads = disk.hold('write-back', { path: '#*' });
   process.kill(target.server.pid, 'SIGCONT');
+  await expect.poll(() => disk.calls().some(({ outcome }) => outcome === 'held')).toBe(true);
+  expect(await client.send('GET', 'f')).toBe('1');
+  disk.fail('write-back', { path: '#*' });
+  reads.end();
   await until(
     'the failure',
     async () => String(await client.send('CLUSTER', 'GETSLOTMIGRATIONS')),

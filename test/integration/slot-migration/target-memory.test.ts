@@ -15,17 +15,61 @@ const fill = ({ client }: Member, tag: string, count: number) =>
   client.pipeline(Array.from({ length: count }, (_, i) => ['SET', `{${tag}}${i}`, 'x'.repeat(4000)]));
 const memory = async ({ client }: Member, field: string) => Number(await infoField(client, field, 'memory'));
 
-test.each([
-  { moved: 200, outcome: /^success/ },
-  { moved: 1500, outcome: /^failed .*OOM/ },
-])('a full cache of 1000 keys keeps most of them when it is sent $moved', async ({ moved, outcome }) => {
-  const [source, target] = await start(2, '--maxmemory-policy', 'allkeys-lru');
-  await Promise.all([fill(source, 'b', moved), fill(target, 'a', 1000)]);
+/** The target is a full cache of 1000 keys. */
+async function startFull(policy = 'allkeys-lru') {
+  const [source, target] = await start(2, '--maxmemory-policy', policy, '--repl-backlog-size', '16kb');
+  await fill(target, 'a', 1000);
+  await target.client.pipeline(Array.from({ length: 500 }, (_, i) => ['EXPIRE', `{a}${i}`, 9999]));
   await target.client.send('CONFIG', 'SET', 'maxmemory', await memory(target, 'used_memory'));
+  const keysLeft = async () => ((await target.client.send('KEYS', '{a}*')) as string[]).length;
+  return { source, target, keysLeft };
+}
+
+const REFUSED = /^failed .*OOM.*the slots need about \d+ bytes/;
+
+test.each([
+  { policy: 'allkeys-lru', tooMany: 1100, fitting: 700 },
+  { policy: 'volatile-lru', tooMany: 600, fitting: 300 },
+])(
+  'under $policy, $tooMany keys are refused at no cost, and $fitting fit',
+  async ({ policy, tooMany, fitting }) => {
+    const { source, target, keysLeft } = await startFull(policy);
+    await fill(source, 'b', tooMany);
+    await startMigration(source, target);
+    for (const node of [source, target]) await jobReaches(node, REFUSED);
+    expect(await keysLeft()).toBeGreaterThan(900);
+    await source.client.send('FLUSHALL');
+    await fill(source, 'b', fitting);
+    await startMigration(source, target);
+    await jobReaches(target, /^success/);
+    expect(await keysLeft()).toBeGreaterThan(800 - fitting);
+  },
+);
+
+test('an import leaves less room for the next', async () => {
+  const { source, target } = await startFull();
+  await Promise.all([fill(source, 'b', 550), fill(source, 'f', 550)]);
+  await source.client.send('DEBUG', 'SLOTMIGRATION', 'PREVENT-PAUSE', 1);
   await startMigration(source, target);
-  await jobReaches(target, outcome);
-  expect(((await target.client.send('KEYS', '{a}*')) as string[]).length).toBeGreaterThan(500);
+  await jobReaches(source, /^waiting-to-pause/);
+  const slot = Number(await source.client.send('CLUSTER', 'KEYSLOT', 'f'));
+  await source.client.send('CLUSTER', 'MIGRATESLOTS', 'SLOTSRANGE', slot, slot, 'NODE', target.id);
+  await jobReaches(target, REFUSED);
 });
+
+test.each([0, 100])(
+  'an import of %i keys that outgrows the cache leaves it most of its keys',
+  async (keys) => {
+    const { source, target, keysLeft } = await startFull();
+    if (keys > 0) await fill(source, 'b', keys);
+    await source.client.send('DEBUG', 'SLOTMIGRATION', 'PREVENT-PAUSE', 1);
+    await startMigration(source, target);
+    await jobReaches(source, /^waiting-to-pause/);
+    await fill(source, 'b', 1500);
+    await jobReaches(target, /^failed .*OOM/);
+    expect(await keysLeft()).toBeGreaterThan(500);
+  },
+);
 
 test('flushing an empty database does not fail a migration', async () => {
   const [source, target] = await start(2, '--cluster-databases', '4');

@@ -173,6 +173,9 @@ export class SimMigration {
       },
       selectDatabaseZero: () => {},
       markImport: () => {},
+      estimateMemory: () => 0,
+      importRoom: () => null,
+      admitImport: () => {},
       hide: (slots, hidden) => hidden && server.finishSweeps(slots),
       refuseFlushes: (slots) => {
         server.unflushable = slots;

@@ -253,7 +253,7 @@ RdbLoaded decode(RdbInput& in, RdbType type, const EncodingLimits& limits, Colle
 
 RdbLoaded load(RdbInput& in, RdbType type, const EncodingLimits& limits, Collection* c) {
   const RdbLoaded result = decode(in, type, limits, c);
-  if (result == RdbLoaded::kOk) hash_share_loaded_names(c);
+  if (result == RdbLoaded::kOk && limits.hash_share_field_names) hash_share_loaded_names(c);
   return result;
 }
 

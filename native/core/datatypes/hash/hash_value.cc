@@ -7,6 +7,18 @@
 
 namespace kvasir {
 
+void HashWriter::share_names() {
+  if (!call_.core.settings.encodings.hash_share_field_names) return;
+  // The base of an AOF and a slot import create each small hash with one command.
+  if (!existed_ &&
+      (call_.ks().is_loading() || (call_.ks().clustered() && call_.db().hidden(call_.key(1).slot)))) {
+    hash_share_loaded_names(&edit());
+  } else {
+    hash_share_names(&edit(), last_added_or_removed_, key_hash());
+  }
+  unchanged();
+}
+
 void note_field_deadline(const Call& call, int64_t deadline) {
   constexpr int64_t kLatestInRedis = (int64_t{1} << 46) - 1;
   if (deadline != kNoExpiry && deadline > kLatestInRedis) note_inapplicable(call, ReplicaKind::kRedis);

@@ -22,11 +22,10 @@ class HashWriter : public KeyWriter {
       : KeyWriter(call.ks(), call.db(), call.key(1), lookup),
         call_(call),
         clock_(call.ks().field_clock()),
+        existed_(exists()),
         had_deadlines_(exists() && entry()->type() == Type::kHash && hash_has_deadlines(view())) {}
   [[gnu::always_inline]] ~HashWriter() {
-    if (last_added_or_removed_.data == nullptr || !exists()) return;
-    hash_share_names(&edit(), last_added_or_removed_, key_hash());
-    unchanged();
+    if (last_added_or_removed_.data != nullptr && exists()) share_names();
   }
 
   [[nodiscard]] const FieldClock& clock() const { return clock_; }
@@ -66,9 +65,11 @@ class HashWriter : public KeyWriter {
   }
 
  private:
+  void share_names();
+
   const Call& call_;
   FieldClock clock_;
-  bool had_deadlines_;
+  bool existed_, had_deadlines_;
   Slice last_added_or_removed_;
 };
 

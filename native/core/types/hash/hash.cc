@@ -136,7 +136,7 @@ void hash_expect(Collection* c, const EncodingLimits& limits, size_t fields, siz
 void hash_share_names(Collection* c, Slice field, uint64_t identity) {
   if (is_big(*c)) return;
   PackedHash hash = packed(*c);
-  if (hash.shares_names() || hash.size() > SharedNames::kMaxCount) return;
+  if (!hash.may_offer_names()) return;
   if (hash.size() <= 1 && field.size < SharedNames::kMinBytes) return;
   if (!SharedNames::may_repeat(field, hash.size(), identity)) return;
   hash.share_names();
@@ -144,11 +144,10 @@ void hash_share_names(Collection* c, Slice field, uint64_t identity) {
 }
 
 void hash_share_loaded_names(Collection* c) {
-  if (is_big(*c) || hash_size(*c) == 0) return;
-  PackedHash::Record first;
-  packed(*c).read(packed(*c).begin(), &first);
-  char digits[kInt64Chars + 1];
-  hash_share_names(c, first.name.str(digits), reinterpret_cast<uintptr_t>(c->data));
+  if (is_big(*c)) return;
+  PackedHash hash = packed(*c);
+  hash.share_names(NameOrigin::kLoad);
+  c->data = hash.data();
 }
 
 size_t hash_size(CollectionView c) { return is_big(c) ? big(c).dict.size() : packed(c).size(); }

@@ -91,7 +91,7 @@ void hash_to_big(Collection* c);
 // Lets a packed hash share its names with other hashes, after fields were added or removed. `field` is the
 // last of those, and `identity` a hash of the key.
 void hash_share_names(Collection* c, Slice field, uint64_t identity);
-// The same for a hash that has just been decoded.
+// The same for a hash that has just been loaded (NameOrigin::kLoad).
 void hash_share_loaded_names(Collection* c);
 
 // Includes hidden (expired) fields.

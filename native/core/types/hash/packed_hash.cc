@@ -110,7 +110,7 @@ PackedHashView::Pos PackedHashView::find(Slice name) const {
     for (Pos at = begin(); at != stop;) {
       const uint32_t after = name_stride.step(list, at.name);
       if (list[after - 1] == last && wanted.is_stored_at(list + at.name)) return at;
-      at = {value_stride.step(p_, after_deadline(at.record)), after};
+      at = {value_stride.step(p_, at.record), after};
     }
     return stop;
   }
@@ -180,25 +180,23 @@ void PackedHash::destroy() const {
 
 std::string PackedHash::sharable_names() const {
   if (shares_names()) return {reinterpret_cast<const char*>(names()->data()), names()->bytes()};
-  if (size() > SharedNames::kMaxCount || own_bytes() > kMaxSharingBytes) return {};
+  if (!may_offer_names()) return {};
   std::string list;
   for (Pos at = begin(); at != end(); at = next(at)) {
-    const uint32_t name = after_deadline(at.record);
-    list.append(reinterpret_cast<const char*>(p_) + name, skip(p_, name) - name);
+    list.append(reinterpret_cast<const char*>(p_) + at.record, skip(p_, at.record) - at.record);
   }
   if (list.size() < SharedNames::kMinBytes || list.size() > SharedNames::kMaxBytes) list.clear();
   return list;
 }
 
-void PackedHash::share_names() {
-  if (shares_names() || size() > SharedNames::kMaxCount || own_bytes() > kMaxSharingBytes) return;
+void PackedHash::share_names(NameOrigin origin) {
+  if (!may_offer_names()) return;
   uint8_t list[kMaxSharingBytes], rest[kMaxSharingBytes];
   uint8_t *list_end = list, *rest_end = rest;
   const uint8_t* const from = p_;
   const uint32_t stop = own_bytes();
   uint32_t copied = 0;
-  for (uint32_t record = begin().record; record != stop; record = skip(from, copied)) {
-    const uint32_t name = after_deadline(record);
+  for (uint32_t name = begin().record; name != stop; name = skip(from, copied)) {
     rest_end = copy_packed(rest_end, from + copied, name - copied);
     copied = skip(from, name);
     list_end = copy_packed(list_end, from + name, copied - name);
@@ -206,25 +204,25 @@ void PackedHash::share_names() {
   const auto list_bytes = static_cast<size_t>(list_end - list);
   if (list_bytes < SharedNames::kMinBytes || list_bytes > SharedNames::kMaxBytes) return;
   const SharedNames* const shared =
-      SharedNames::offer({reinterpret_cast<const char*>(list), list_bytes}, size());
+      SharedNames::offer({reinterpret_cast<const char*>(list), list_bytes}, size(), origin);
   if (shared == nullptr) return;
   copy_packed(rest_end, from + copied, stop - copied);
   mem_free(p_);
   const size_t total = stop - list_bytes;
   p_ = static_cast<uint8_t*>(memcpy(mem_alloc(total), rest, total));
-  header() = Header(shared, total, header().dated());
+  header() = Header(shared, total);
   CHECK(names() == shared);
 }
 
 PackedHash::Pos PackedHash::unshare_names(Pos at) {
-  const Header unshared(size(), bytes(), header().dated());
+  const Header unshared(size(), bytes(), false);
   auto* const start = static_cast<uint8_t*>(mem_alloc(unshared.bytes()));
   const uint8_t *const from = p_, *const list = names()->data();
   const uint32_t stop = own_bytes();
   uint8_t* to = start;
   uint32_t copied = 0;
   for (Pos field = begin(); field.record != stop;) {
-    const uint32_t value = after_deadline(field.record), next_name = skip(list, field.name);
+    const uint32_t value = field.record, next_name = skip(list, field.name);
     to = copy_packed(to, from + copied, value - copied);
     to = copy_packed(to, list + field.name, next_name - field.name);
     copied = value;
@@ -245,7 +243,7 @@ bool PackedHash::extend_shared_names(const Part& name) {
   name.write(copy_packed(list, before->data(), before->bytes()));
   const SharedNames* const after = SharedNames::find({reinterpret_cast<const char*>(list), list_bytes});
   if (after == nullptr) return false;
-  header() = Header(after, own_bytes(), header().dated());
+  header() = Header(after, own_bytes());
   before->release();
   return true;
 }
@@ -267,6 +265,7 @@ uint8_t* PackedHash::resize(uint32_t at, size_t old_size, size_t new_size) {
 
 uint32_t PackedHash::make_dated() {
   if (header().dated()) return 0;
+  DCHECK(!shares_names());
   resize(sizeof(Header), 0, sizeof(Deadlines));
   header().set_dated();
   deadlines() = {kNoExpiry, kNoExpiry};
@@ -290,7 +289,8 @@ void PackedHash::append(Slice name, Slice value, int64_t deadline) {
   const Part name_part(name), value_part(value);
   CHECK(!name_part.lies_in(*this) && !value_part.lies_in(*this));
   if (shares_names() &&
-      (own_bytes() + value_part.size() > kMaxSharingBytes || !extend_shared_names(name_part)))
+      (deadline != kNoExpiry || bytes() + name_part.size() + value_part.size() > kMaxSharingBytes ||
+       !extend_shared_names(name_part)))
     unshare_names();
   const bool named = !shares_names();
   const size_t size = (named ? name_part.size() : 0) + value_part.size();
@@ -313,7 +313,7 @@ void PackedHash::append(Slice name, Slice value, int64_t deadline) {
 PackedHash::Pos PackedHash::set_value(Pos at, Slice value) {
   const Part part(value);
   CHECK(!part.lies_in(*this));
-  if (shares_names() && own_bytes() + part.size() > kMaxSharingBytes) at = unshare_names(at);
+  if (shares_names() && bytes() + part.size() > kMaxSharingBytes) at = unshare_names(at);
   const uint32_t old = value_at(at);
   const size_t old_size = skip(p_, old) - old;
   part.write(old_size == part.size() ? p_ + old : resize(old, old_size, part.size()));
@@ -323,6 +323,7 @@ PackedHash::Pos PackedHash::set_value(Pos at, Slice value) {
 void PackedHash::set_deadline(Pos at, int64_t deadline) {
   const int64_t before = this->deadline(at);
   if (before == deadline) return;
+  if (shares_names()) at = unshare_names(at);
   const uint32_t record = at.record + make_dated();
   const Part part = Part::of_deadline(deadline);
   part.write(resize(record, after_deadline(record) - record, part.size()));

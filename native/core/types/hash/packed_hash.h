@@ -5,7 +5,8 @@
 //   record: | deadline, if any | name | value |
 //
 // Hashes with the same names in the same order can share them (shared_names.h). Their records then have no
-// name, and the Header points to the list of names.
+// name, and the Header points to the list of names. A hash with Deadlines never shares: an expiry would have
+// to copy the names back, and so raise memory use without any write.
 //
 // Each part of a record starts with a head byte:
 //
@@ -99,15 +100,14 @@ class PackedHashView {
   static constexpr unsigned kInteger = 232, kDeadline = 240, kText16 = 248, kText32 = 249;
 
   // From the highest bit:  | shared 0 | dated | count 30            | bytes 32 |
-  //                        | shared 1 | dated | address of names 48 | bytes 14 |
+  //                        | shared 1 | 0     | address of names 48 | bytes 14 |
   class Header {
    public:
     static constexpr unsigned kSharedSizeBits = 14;
 
     Header(size_t count, size_t bytes, bool dated) : word_((dated ? kDated : 0) | count << 32 | bytes) {}
-    Header(const SharedNames* names, size_t bytes, bool dated)
-        : word_(kShared | (dated ? kDated : 0) | reinterpret_cast<uintptr_t>(names) << kSharedSizeBits |
-                bytes) {}
+    Header(const SharedNames* names, size_t bytes)
+        : word_(kShared | reinterpret_cast<uintptr_t>(names) << kSharedSizeBits | bytes) {}
 
     [[nodiscard]] bool shared() const { return (word_ & kShared) != 0; }
     [[nodiscard]] bool dated() const { return (word_ & kDated) != 0; }
@@ -140,7 +140,7 @@ class PackedHashView {
     return is_deadline(p_[record]) ? record + 2 + (p_[record] & 7U) : record;
   }
   [[nodiscard, gnu::always_inline]] uint32_t value_at(Pos at) const {
-    return shares_names() ? after_deadline(at.record) : skip(p_, after_deadline(at.record));
+    return shares_names() ? at.record : skip(p_, after_deadline(at.record));
   }
 
   // These read a part at offset `at` of a hash or of shared names, and return the offset after it.
@@ -199,7 +199,12 @@ class PackedHash : public PackedHashView {
 
   // Offers the names for sharing, and drops them from the records if they are accepted. Adding or removing a
   // field can end the sharing, so call this after the last of several changes.
-  void share_names();
+  void share_names(NameOrigin origin = NameOrigin::kWrite);
+  // False if the hash shares its names already, or cannot share them whatever they are.
+  [[nodiscard]] bool may_offer_names() const {
+    return !shares_names() && !header().dated() && size() <= SharedNames::kMaxCount &&
+           own_bytes() <= kMaxSharingBytes;
+  }
   // The encoded names that the hash shares, or would share with others like it. Empty if it cannot share
   // them.
   [[nodiscard]] std::string sharable_names() const;
@@ -218,8 +223,7 @@ class PackedHash : public PackedHashView {
   void set_filed_ms(int64_t ms);
 
  private:
-  // Names and values cannot take a hash with shared names past this size. The rest of the Header's range is
-  // left for deadlines.
+  // The limit on bytes() of a hash with shared names.
   static constexpr size_t kMaxSharingBytes = size_t{1} << (Header::kSharedSizeBits - 1);
 
   // Copies shared names back into the records. Returns the new position of the field at `at`.
@@ -242,8 +246,6 @@ template <class F>
 size_t PackedHash::erase_due(int64_t time, size_t max, F&& removed) {
   if (earliest() >= time) return 0;
   size_t n = 0;
-  const bool shared = shares_names();
-  if (shared) unshare_names();
   uint32_t to = begin().record;
   for (Pos at = begin(), after = at; at != end(); at = after) {
     Record record;
@@ -259,7 +261,6 @@ size_t PackedHash::erase_due(int64_t time, size_t max, F&& removed) {
   header().recount(n, 0);
   resize(to, own_bytes() - to, 0);
   find_earliest();
-  if (shared) share_names();
   return n;
 }
 

@@ -5,11 +5,14 @@
 #include <cstring>
 #include <mutex>
 #include <new>
+#include <utility>
+#include <vector>
 
 #include "base/alloc.h"
 #include "base/check.h"
 #include "base/hash.h"
 #include "base/memory_account.h"
+#include "types/hash/name_census.h"
 
 namespace kvasir {
 
@@ -33,17 +36,33 @@ class RecentFingerprints {
   std::array<std::atomic<uint32_t>, kSlots> slots_{};
 };
 
-// A set-associative cache of the lists. It holds no references: a list leaves it before it is freed.
-struct NameListCache {
-  using Ways = std::array<SharedNames*, 4>;
-  Ways& ways_of(uint32_t fingerprint) { return sets[fingerprint % sets.size()]; }
-
-  std::mutex mutex;
-  std::array<Ways, 2048> sets{};
-};
-
 constinit RecentFingerprints recent_field_names, recent_name_lists;
-constinit NameListCache name_lists;
+// Guards the index of lists and each account's NameCensus.
+constinit std::mutex names_mutex;
+
+constexpr uint64_t kCensusIdleUs = 60'000'000;
+
+// These two count an offer, and return whether it creates the list.
+bool count_written_names(uint32_t fingerprint) {
+  const unsigned offers = recent_name_lists.get(fingerprint) + 1;
+  recent_name_lists.set(fingerprint, offers % SharedNames::kOffers);
+  return offers >= SharedNames::kOffers;
+}
+
+// All of these hashes may have shared their names before the load. So the list is created as soon as its
+// header is at most a tenth of the names seen, which is the loss if no more follow.
+bool count_loaded_names(uint32_t fingerprint, size_t bytes) {
+  static_assert(SharedNames::kOffers <= NameCensus::kMaxCount);
+  const size_t enough = std::clamp<size_t>(10 * sizeof(SharedNames) / bytes + 1, 2, SharedNames::kOffers);
+  std::shared_ptr<NameCensus>& census = MemoryAccount::current().name_census;
+  if (census == nullptr) census = std::make_shared<NameCensus>();
+  census->idle_since_us = 0;
+  return census->count(fingerprint, static_cast<unsigned>(enough));
+}
+
+void add_saved_bytes(int64_t bytes) {
+  MemoryAccount::current().shared_names_saved.fetch_add(bytes, std::memory_order_relaxed);
+}
 
 uint64_t fold_product(uint64_t v) {
   const unsigned __int128 product = static_cast<unsigned __int128>(v) * 0x9e3779b97f4a7c15U;
@@ -62,6 +81,47 @@ uint32_t name_list_fingerprint(Slice names) {
 }
 
 }  // namespace
+
+// One shard of a chained hash table of all lists. Sharding keeps each resize short. The table holds no
+// references: a list leaves it before it is freed.
+class SharedNames::Index {
+ public:
+  static Index& of(uint32_t fingerprint) {
+    // Never destroyed: other threads may release lists while the process exits.
+    static auto* const shards = new std::array<Index, 256>;
+    return (*shards)[fingerprint >> 24];
+  }
+
+  SharedNames*& chain(uint32_t fingerprint) { return chains_[fingerprint & (chains_.size() - 1)]; }
+  // Bounds the cost of names that were chosen to collide.
+  bool has_room(uint32_t fingerprint) {
+    constexpr size_t kMaxChain = 16;
+    size_t length = 0;
+    for (const SharedNames* list = chain(fingerprint); list != nullptr; list = list->next_) length++;
+    return length < kMaxChain;
+  }
+  void add(SharedNames* list) {
+    if (++size_ > chains_.size()) resize(2 * chains_.size());
+    link(list);
+  }
+  void remove(const SharedNames* list) {
+    SharedNames** at = &chain(list->fingerprint_);
+    while (*at != list) at = &(*at)->next_;
+    *at = list->next_;
+    if (--size_ < chains_.size() / 8) resize(chains_.size() / 2);
+  }
+
+ private:
+  void link(SharedNames* list) { list->next_ = std::exchange(chain(list->fingerprint_), list); }
+  void resize(size_t chains) {
+    for (SharedNames* list : std::exchange(chains_, std::vector<SharedNames*>(chains))) {
+      while (list != nullptr) link(std::exchange(list, list->next_));
+    }
+  }
+
+  std::vector<SharedNames*> chains_ = {nullptr};
+  size_t size_ = 0;
+};
 
 SharedNames::SharedNames(Slice names, size_t count, uint32_t fingerprint)
     : account_(&MemoryAccount::current()),
@@ -84,46 +144,73 @@ bool SharedNames::may_repeat(Slice name, size_t count, uint64_t identity) {
   return repeats;
 }
 
-SharedNames* SharedNames::find(Slice names) { return find(names, name_list_fingerprint(names)); }
+SharedNames* SharedNames::find(Slice names) {
+  const uint32_t fingerprint = name_list_fingerprint(names);
+  const std::scoped_lock lock(names_mutex);
+  return find(names, fingerprint);
+}
 
+// The caller holds names_mutex.
 SharedNames* SharedNames::find(Slice names, uint32_t fingerprint) {
-  const std::scoped_lock lock(name_lists.mutex);
-  for (SharedNames* list : name_lists.ways_of(fingerprint)) {
-    if (list == nullptr || list->fingerprint_ != fingerprint || list->account_ != &MemoryAccount::current() ||
+  for (SharedNames* list = Index::of(fingerprint).chain(fingerprint); list != nullptr; list = list->next_) {
+    if (list->fingerprint_ != fingerprint || list->account_ != &MemoryAccount::current() ||
         list->bytes_ != names.size || memcmp(list->data(), names.data, names.size) != 0) {
       continue;
     }
     // A list without references is about to be freed by another thread.
     for (uint64_t n = list->references(); n != 0;) {
-      if (list->references_.compare_exchange_weak(n, n + 1, std::memory_order_relaxed)) return list;
+      if (!list->references_.compare_exchange_weak(n, n + 1, std::memory_order_relaxed)) continue;
+      add_saved_bytes(list->bytes_);
+      return list;
     }
   }
   return nullptr;
 }
 
-SharedNames* SharedNames::offer(Slice names, size_t count) {
+SharedNames* SharedNames::offer(Slice names, size_t count, NameOrigin origin) {
   const uint32_t fingerprint = name_list_fingerprint(names);
+  const std::scoped_lock lock(names_mutex);
   if (SharedNames* const known = find(names, fingerprint)) return known;
-  const unsigned offers = recent_name_lists.get(fingerprint) + 1;
-  recent_name_lists.set(fingerprint, offers % kOffers);
-  if (offers < kOffers) return nullptr;
-
+  const bool repeats = origin == NameOrigin::kLoad ? count_loaded_names(fingerprint, names.size)
+                                                   : count_written_names(fingerprint);
+  Index& index = Index::of(fingerprint);
+  if (!repeats || !index.has_room(fingerprint)) return nullptr;
   auto* const list = new (mem_alloc(sizeof(SharedNames) + names.size)) SharedNames(names, count, fingerprint);
-  const std::scoped_lock lock(name_lists.mutex);
-  // Takes a free way, or that of the least used list, which its hashes keep.
-  NameListCache::Ways& ways = name_lists.ways_of(fingerprint);
-  *std::ranges::min_element(
-      ways, {}, [](const SharedNames* other) { return other == nullptr ? 0 : other->references(); }) = list;
+  index.add(list);
+  add_saved_bytes(-int64_t{sizeof(SharedNames)});
   return list;
 }
 
+void SharedNames::end_load() {
+  const std::scoped_lock lock(names_mutex);
+  MemoryAccount::current().name_census.reset();
+}
+
+void SharedNames::end_idle_load(uint64_t now_us) {
+  const std::scoped_lock lock(names_mutex);
+  std::shared_ptr<NameCensus>& census = MemoryAccount::current().name_census;
+  if (census == nullptr) return;
+  if (census->idle_since_us == 0) census->idle_since_us = now_us;
+  if (now_us - census->idle_since_us >= kCensusIdleUs) census.reset();
+}
+
+size_t SharedNames::saved_bytes() {
+  return static_cast<size_t>(std::max<int64_t>(0, MemoryAccount::current().shared_names_saved));
+}
+
+void SharedNames::retain() {
+  references_.fetch_add(1, std::memory_order_relaxed);
+  add_saved_bytes(bytes_);
+}
+
 void SharedNames::release() {
-  if (references_.fetch_sub(1, std::memory_order_acq_rel) != 1) return;
+  // Read first: without this reference, another thread may free the list.
+  const int64_t saved = bytes_;
+  if (references_.fetch_sub(1, std::memory_order_acq_rel) != 1) return add_saved_bytes(-saved);
+  add_saved_bytes(sizeof(SharedNames));
   {
-    const std::scoped_lock lock(name_lists.mutex);
-    for (SharedNames*& way : name_lists.ways_of(fingerprint_)) {
-      if (way == this) way = nullptr;
-    }
+    const std::scoped_lock lock(names_mutex);
+    Index::of(fingerprint_).remove(this);
   }
   mem_free(this);
 }

@@ -2,7 +2,7 @@
 // with the last of them.
 //
 // A list is created only after the same names have been offered several times, so names that do not repeat
-// take no memory here. The tables that find and count lists are caches of a fixed size: a collision costs
+// take no memory here. The tables that count offers have a bounded size: a collision costs
 // sharing, never correctness or time. A list belongs to one MemoryAccount, and no other account finds it.
 #pragma once
 
@@ -16,11 +16,15 @@ namespace kvasir {
 
 class MemoryAccount;
 
+// Clients write hashes with the same names close together in time. A load brings them in any order: from a
+// file, a full sync, a slot import or RESTORE.
+enum class NameOrigin : uint8_t { kWrite, kLoad };
+
 class SharedNames {
  public:
   static constexpr size_t kMaxCount = 64;
   static constexpr size_t kMinBytes = 16, kMaxBytes = 2048;
-  // A list is created by this offer of its names.
+  // A list is created by this offer of its names, or in a load by an earlier one.
   static constexpr unsigned kOffers = 8;
 
   // A filter that takes constant time: whether another hash with `count` fields has recently been asked about
@@ -29,9 +33,16 @@ class SharedNames {
   // Returns a new reference to the list with these encoded names, or nullptr.
   static SharedNames* find(Slice names);
   // As find(), but counts a miss, and creates the list at the last of kOffers.
-  static SharedNames* offer(Slice names, size_t count);
+  static SharedNames* offer(Slice names, size_t count, NameOrigin origin = NameOrigin::kWrite);
+  // Frees the current account's counts of loaded names.
+  static void end_load();
+  // The same if they have not been used for a while, since a series of RESTOREs has no known end. Call it
+  // periodically.
+  static void end_idle_load(uint64_t now_us);
+  // How many more bytes the current account's hashes would take with their own names.
+  static size_t saved_bytes();
 
-  void retain() { references_.fetch_add(1, std::memory_order_relaxed); }
+  void retain();
   // May be called on any thread.
   void release();
 
@@ -42,11 +53,13 @@ class SharedNames {
   [[nodiscard]] size_t footprint_per_hash() const;
 
  private:
+  class Index;
   SharedNames(Slice names, size_t count, uint32_t fingerprint);
   static SharedNames* find(Slice names, uint32_t fingerprint);
   [[nodiscard]] uint64_t references() const { return references_.load(std::memory_order_relaxed); }
 
   std::atomic<uint64_t> references_{1};
+  SharedNames* next_ = nullptr;  // in a chain of the Index
   const MemoryAccount* const account_;
   const uint32_t fingerprint_;
   const uint16_t count_, bytes_;

@@ -1,5 +1,6 @@
 #include "types/list/list_walk.h"
 
+#include <algorithm>
 #include <bit>
 
 #include "base/check.h"
@@ -52,6 +53,20 @@ void ListWalk::before_change(const Quicklist::Node* n, bool* taken) {
   nodes_[place] = nullptr;
 }
 
+bool ListWalk::fetch_next() {
+  const bool fetched_ahead = waiting();
+  if (nodes_[at_] != nullptr || fetch_node(images_.at(at_).bytes)) return true;
+  if (fetched_ahead) return false;
+  const size_t end = std::min(nodes_.size(), at_ + kFetchAheadNodes);
+  for (size_t place = at_, bytes = 0; place < end && bytes < kFetchAheadBytes; place++) {
+    if (nodes_[place] != nullptr) continue;
+    const SnapshotCopy& copy = images_.at(place).bytes;
+    copy.fetch();
+    bytes += copy.size();
+  }
+  return false;
+}
+
 void ListWalk::deliver(size_t place) {
   if (nodes_[place] != nullptr) return deliver_one().list_node(Quicklist::view(nodes_[place]));
   const auto found = images_.find(place);
@@ -74,7 +89,7 @@ void ListWalk::deliver(size_t place) {
 }
 
 bool ListWalk::step(uint64_t until_us) {
-  for (unsigned n = 1; left() > 0 && error() == 0; n++) {
+  for (unsigned n = 1; left() > 0 && error() == 0 && fetch_next(); n++) {
     deliver(at_++);
     if (n % kNodesPerClockCheck == 0 && mono_us() >= until_us) break;
   }

@@ -40,6 +40,8 @@ class ListWalk final : public OpenWalk<ListWalk> {
     Slice taken_bytes;
   };
   static constexpr uint32_t kNoPlace = UINT32_MAX;
+  // Whether the next node is in memory.
+  bool fetch_next();
   void deliver(size_t place);
   // The element of places_ that has the node's index in nodes_, or the free element where that index would
   // go.

@@ -38,6 +38,22 @@ bool StreamWalk::step(uint64_t until_us) {
   return !step_nodes(until_us) || !step_groups(until_us);
 }
 
+bool StreamWalk::fetch_next() {
+  const bool fetched_ahead = waiting();
+  const std::optional<SnapshotCopy>& next = side_.begin()->second;
+  if (!next || fetch_node(*next)) return true;
+  if (fetched_ahead) return false;
+  size_t nodes = 0, bytes = 0;
+  for (const auto& node : side_) {
+    if (nodes++ == kFetchAheadNodes || bytes >= kFetchAheadBytes) break;
+    const std::optional<SnapshotCopy>& copy = node.second;
+    if (!copy) continue;
+    copy->fetch();
+    bytes += copy->size();
+  }
+  return false;
+}
+
 bool StreamWalk::step_nodes(uint64_t until_us) {
   if (left() == 0) return true;
   StreamNodes::Place place = begun_ ? nodes_.after(cursor_) : nodes_.first();
@@ -45,6 +61,7 @@ bool StreamWalk::step_nodes(uint64_t until_us) {
     const auto kept = side_.begin();
     const bool from_side = kept != side_.end() && (!place || kept->first <= place.id());
     if (!from_side && !place) expect_done();
+    if (from_side && !fetch_next()) return false;
     begun_ = true;
     cursor_ = from_side ? kept->first : place.id();
     if (!from_side) {

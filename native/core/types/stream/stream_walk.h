@@ -32,6 +32,8 @@ class StreamWalk final : public OpenWalk<StreamWalk> {
   [[nodiscard]] bool ahead(const StreamId& id) const {
     return left() > 0 && id <= last_ && (!begun_ || id > cursor_);
   }
+  // Whether the first node of side_ is in memory.
+  bool fetch_next();
   // These two return true once all nodes, or all groups, have been delivered.
   bool step_nodes(uint64_t until_us);
   bool step_groups(uint64_t until_us);

@@ -1,0 +1,65 @@
+#include "keyspace/slot_memory.h"
+
+#include <algorithm>
+#include <numeric>
+#include <vector>
+
+#include "base/rng.h"
+#include "keyspace/value.h"
+
+namespace kvasir {
+
+namespace {
+
+constexpr size_t kSampledKeys = 1024, kSampledElements = 32;
+// The largest keys of a sample count only for themselves, so that one huge key is not taken for thousands.
+constexpr size_t kOutliers = 8;
+
+// Returns kSampledKeys of the dicts' `keys` entries, or all if there are no more.
+std::vector<const Entry*> sample_entries(const std::vector<const EntryDict*>& dicts, size_t keys) {
+  std::vector<const Entry*> sample;
+  Rng rng;
+  size_t passed = 0;
+  for (const EntryDict* dict : dicts) {
+    passed += dict->size();
+    if (keys <= kSampledKeys) {
+      EntryDict::ConstIterator it(*dict);
+      while (const Entry* e = it.next()) sample.push_back(e);
+    } else {
+      while (sample.size() < passed * kSampledKeys / keys) sample.push_back(dict->random(rng));
+    }
+  }
+  return sample;
+}
+
+}  // namespace
+
+size_t estimate_slot_memory(Keyspace& ks, const SlotMask& slots, KeyIndex index) {
+  std::vector<const EntryDict*> dicts;
+  size_t keys = 0, tables = 0;
+  for (int id = 0; id < ks.databases(); id++) {
+    const Database& db = ks.db(id);
+    for (int s = 0; s < db.slot_count(); s++) {
+      const SlotDicts* const slot = slots[static_cast<size_t>(s)] ? db.slot(s) : nullptr;
+      if (slot == nullptr || slot->dict(index).empty()) continue;
+      keys += dicts.emplace_back(&slot->dict(index))->size();
+      tables += slot->expires.mem_bytes() +
+                (index == KeyIndex::kAll ? sizeof(SlotDicts) + slot->keys.mem_bytes() : 0);
+    }
+  }
+  std::vector<const Entry*> sample = sample_entries(dicts, keys);
+  std::ranges::sort(sample);
+  sample.erase(std::unique(sample.begin(), sample.end()), sample.end());
+  // The value that a long command is writing must not be read.
+  std::erase(sample, ks.hold().target);
+  std::vector<size_t> sizes(sample.size());
+  std::ranges::transform(sample, sizes.begin(),
+                         [](const Entry* e) { return value_bytes(*e, kSampledElements); });
+  std::ranges::sort(sizes);
+  const size_t measured = tables + std::reduce(sizes.begin(), sizes.end());
+  if (sizes.size() <= kOutliers) return measured;
+  const size_t typical = std::reduce(sizes.begin(), sizes.end() - kOutliers) / (sizes.size() - kOutliers);
+  return measured + (keys - sizes.size()) * typical;
+}
+
+}  // namespace kvasir

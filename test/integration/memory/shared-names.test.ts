@@ -1,0 +1,93 @@
+/** Hashes that share their field names still do so after they have been copied, in whatever order they arrive. */
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { type Member, startCluster } from '../../support/cluster.js';
+import { startKvasir } from '../../support/kvasir.js';
+import { infoField } from '../../support/replication.js';
+import type { RespClient } from '../../support/resp-client.js';
+import { jobReaches, startMigration } from '../../support/slot-migration.js';
+
+/** 200 groups of 6 hashes that all share their names: the first ones of each group, which do not, are deleted. */
+const FILL = `for group = 1, 200 do
+  local fields = {}
+  for i = 1, 10 do fields[2 * i - 1] = group .. string.rep('n', 40) .. i; fields[2 * i] = i end
+  for i = 1, 16 do server.call('HSET', '{b}' .. group .. ':' .. i, unpack(fields)) end
+  for i = 1, 10 do server.call('DEL', '{b}' .. group .. ':' .. i) end
+end`;
+const RESTORE = `local dumps = {}
+for _, key in ipairs(server.call('KEYS', '*')) do dumps[key] = server.call('DUMP', key); server.call('DEL', key) end
+for key, dump in pairs(dumps) do server.call('RESTORE', key, 0, dump) end`;
+
+const saved = async (client: RespClient) => Number(await infoField(client, 'hash_names_saved_bytes'));
+
+let source: Member;
+let target: Member;
+
+beforeAll(async () => {
+  const options = [
+    '--cluster-node-timeout',
+    '60000',
+    '--aof-use-rdb-preamble',
+    'no',
+    '--repl-diskless-sync-delay',
+    '0',
+  ];
+  [source, target] = (await startCluster(2, 0, options)) as [Member, Member];
+});
+afterAll(() => Promise.all([source.server.kill(), target.server.kill()]));
+
+async function fill(): Promise<number> {
+  expect(
+    await source.client.pipeline([
+      ['FLUSHALL', 'SYNC'],
+      ['EVAL', FILL, 1, 'b'],
+    ]),
+  ).toEqual(['OK', null]);
+  return saved(source.client);
+}
+
+test('hash-share-field-names turns sharing off for writes and loads', async () => {
+  const { client } = source;
+  await client.send('CONFIG', 'SET', 'hash-share-field-names', 'no');
+  expect(await fill()).toBe(0);
+  await client.send('DEBUG', 'RELOAD');
+  expect(await saved(client)).toBe(0);
+  await client.send('CONFIG', 'SET', 'hash-share-field-names', 'yes');
+});
+
+const copies: Record<string, (client: RespClient) => Promise<RespClient>> = {
+  'an RDB file': async (client) => {
+    expect(await client.send('DEBUG', 'RELOAD')).toBe('OK');
+    return client;
+  },
+  'an AOF of commands': async (client) => {
+    await client.send('CONFIG', 'SET', 'appendonly', 'yes');
+    await expect
+      .poll(() => client.send('INFO', 'persistence'))
+      .toMatch(/aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0/);
+    expect(await client.send('DEBUG', 'LOADAOF')).toBe('OK');
+    return client;
+  },
+  RESTORE: async (client) => {
+    expect(await client.send('EVAL', RESTORE, 1, 'b')).toBe(null);
+    return client;
+  },
+  'a full sync': async () => {
+    const replica = await startKvasir(['--repl-diskless-load', 'swapdb']);
+    onTestFinished(() => replica.kill());
+    const client = await replica.connect();
+    await client.send('REPLICAOF', '127.0.0.1', source.server.port);
+    await expect.poll(() => infoField(client, 'master_link_status')).toBe('up');
+    return client;
+  },
+  'a slot migration': async () => {
+    await startMigration(source, target);
+    await jobReaches(target, /^success/);
+    return target.client;
+  },
+};
+
+test.each(Object.entries(copies))('names stay shared through %s', async (_, copy) => {
+  const before = await fill();
+  expect(before).toBeGreaterThan(400_000);
+  expect(await saved(await copy(source.client))).toBeGreaterThan(0.75 * before);
+});
