@@ -150,8 +150,8 @@ function scriptedTrial(index: number, directory: string, scenario: Scenario): Tr
   return {
     async run() {
       await round.open();
-      await scenario.run(round);
-      if (scenario === COVERAGE) return [];
+      const statistics = await scenario.run(round);
+      if (statistics) return statistics;
       const { commands, evictions } = round.shadow;
       return [
         `${commands} commands`,

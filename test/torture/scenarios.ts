@@ -4,6 +4,7 @@ import { MemoryLimit, POLICIES } from './eviction.js';
 import { findUngenerated, type Profile } from './generator.js';
 import { migrateKeyByKey } from './key-migration.js';
 import { assertReplicaEqual } from './replica.js';
+import { retryThroughDelays } from './retries.js';
 import type { Round } from './round.js';
 import type { Server } from './server.js';
 import { MIGRATION_FAULTS, migrateDuringSnapshot, migrateWithFault } from './slot-migration.js';
@@ -12,7 +13,8 @@ import { SYNC_KINDS } from './sync-capture.js';
 
 export interface Scenario extends Profile {
   readonly name: string;
-  run(round: Round): Promise<void>;
+  /** May return statistics for the report, which replace those of the shadow's workload. */
+  run(round: Round): Promise<string[]> | Promise<void>;
 }
 
 /** Round 0 of every run. */
@@ -23,6 +25,7 @@ export const COVERAGE: Scenario = {
     const missing = findUngenerated(writeCommands, round.generator, round.random);
     if (missing.length > 0)
       throw new Error(`no generator for ${missing.join(', ')}: extend test/torture/grammar.ts`);
+    return [];
   },
 };
 
@@ -70,6 +73,7 @@ export const SCENARIOS: readonly Scenario[] = [
         await round.step(name, () => migrateKeyByKey(round, cluster));
     },
   },
+  { name: 'retries', run: retryThroughDelays },
   {
     name: 'replication',
     async run(round) {

@@ -253,17 +253,20 @@ async function churnInOneIteration(session: Session): Promise<void> {
   await removeQueues(producer, workers);
 }
 
-/** A write that arrived before a half-close must be executed. */
+/** A write that arrived before a half-close must be executed, unless a pause holds it. */
 async function writeAndHalfClose(session: Session): Promise<void> {
   const { random, key, walk } = session;
   const [client, observer] = [await session.connect(), await session.connect()];
   const count = random.pick([1, 10, 1500]);
+  const { pauses } = walk;
+  // This write waits for the end of earlier pauses.
+  await session.call(client, 'DEL', key);
   client.write(encode(['INCR', key]).repeat(count));
   session.leave(client, 'half-close');
   await client.closed();
   await session.waitFor(`does not run all ${count} writes before a half-close`, async () => {
     const value = await session.call(observer, 'GET', key);
-    // Valkey drops the input of a paused client that half-closes.
+    if (walk.pauses !== pauses) return true;
     return (
       value === `${count}` || !session.undisturbed || walk.mayRefuseWrites || session.node.kind === 'valkey'
     );

@@ -157,8 +157,11 @@ export const OPERATOR_ACTIONS: readonly Action[] = [
   flush('SWAPDB', (walk, random) => ['SWAPDB', `${walk.writer.db}`, `${random.int(0, 2)}`]),
   {
     name: 'CLIENT PAUSE',
-    run: (walk, node, random) =>
-      walk.command(node, 'CLIENT', 'PAUSE', random.int(20, 400), random.pick(['WRITE', 'ALL'])),
+    async run(walk, node, random) {
+      walk.pauses++;
+      await walk.command(node, 'CLIENT', 'PAUSE', random.int(20, 400), random.pick(['WRITE', 'ALL']));
+      walk.pauses++;
+    },
   },
   {
     name: 'kill clients',

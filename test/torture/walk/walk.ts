@@ -59,6 +59,8 @@ export class Walk {
   readonly failed: Promise<never>;
   /** Counts the events after which the clients of clients.ts cannot rely on their keys or connections. */
   disruptions = 0;
+  /** Grows before and after each CLIENT PAUSE. */
+  pauses = 0;
   /** Whether the primary may have refused a write at some time. */
   mayRefuseWrites = false;
   #fail!: (error: unknown) => void;
