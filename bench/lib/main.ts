@@ -148,7 +148,7 @@ async function run(argv: readonly string[], root: string): Promise<void> {
   }
 }
 
-/** Runs the benchmark and returns the program's exit status. Nothing is written if any request failed. */
+/** Runs the benchmark and returns the program's exit status. A failed request makes it 1. */
 export async function main(argv: readonly string[], root: string): Promise<number> {
   const stop = () => {
     killAllLoads();

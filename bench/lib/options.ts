@@ -48,6 +48,8 @@ Compares Kvasir with Valkey: the server on one core, the load on another, altern
   --json-module PATH the library of valkey-json, which Valkey loads for --json
   --search           measure search instead, on up to --keys vectors or documents; --only fashion-mnist,generated,documents
   --stalls           measure how long heavy commands make other clients wait instead
+  --pressure         measure retrying clients through disturbances of --seconds (2) instead, in 3 rounds; --only picks some
+  --cliffs           measure both sides of the core's thresholds for --seconds (0.25) instead, in 3 rounds; --only picks some
   --backup           measure the cost of backup-to, and a restore, instead
   --costs            measure INFO, cluster commands, the bus and Lua instead
   --sweep            measure the time inside each command instead
@@ -74,12 +76,20 @@ const MODES = [
   'json',
   'search',
   'stalls',
+  'pressure',
+  'cliffs',
   'backup',
   'costs',
   'sweep',
   'test-kit',
 ] as const;
 export type ModeName = (typeof MODES)[number];
+
+/** The modes that have their own defaults. */
+const MODE_TIMES: Partial<Record<ModeName, { rounds: string; seconds: string; warmup?: string }>> = {
+  pressure: { rounds: '3', seconds: '2' },
+  cliffs: { rounds: '3', seconds: '0.25', warmup: '0.05' },
+};
 
 export interface Settings extends BenchSettings {
   savedKeys: number;
@@ -128,6 +138,8 @@ const FLAGS = {
   search: { type: 'boolean', default: false },
   backup: { type: 'boolean', default: false },
   stalls: { type: 'boolean', default: false },
+  pressure: { type: 'boolean', default: false },
+  cliffs: { type: 'boolean', default: false },
   'json-module': { type: 'string' },
   costs: { type: 'boolean', default: false },
   sweep: { type: 'boolean', default: false },
@@ -177,7 +189,7 @@ export function parseOptions(argv: readonly string[]): {
   }
   const time = values.quick
     ? { rounds: '3', seconds: '0.5', warmup: '0.1' }
-    : { rounds: '5', seconds: '1', warmup: '0.25' };
+    : { rounds: '5', seconds: '1', warmup: '0.25', ...(mode && MODE_TIMES[mode]) };
   const settings = {
     rounds: numberOption('rounds', values.rounds ?? time.rounds, 1, 1000),
     seconds: numberOption('seconds', values.seconds ?? time.seconds, 0.1, 3600, false),

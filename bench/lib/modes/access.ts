@@ -2,7 +2,6 @@
  * Compares Kvasir with Valkey on TLS, new connections, ACL rules and functions, with the same settings.
  * Kvasir's function is in JavaScript, Valkey's in Lua.
  */
-import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -18,6 +17,7 @@ import { compareRates } from '../report/stats.js';
 import { until } from '../servers/nodes.js';
 import { infoField } from '../servers/resp.js';
 import { BenchServer, freePort, type ServerProgram } from '../servers/server.js';
+import { tlsArguments, writeCertificate } from '../servers/tls.js';
 
 const CLIENTS = 50;
 const SET = ['SET', 'key:__rand_int__', '__data__'];
@@ -112,13 +112,7 @@ async function connected(server: BenchServer, load: Promise<unknown>): Promise<v
 /** pem: a file with a key and its certificate, or null for no TLS. */
 async function start(program: ServerProgram, settings: ModeSettings, pem: string | null): Promise<Side> {
   const tlsPort = await freePort();
-  const args =
-    pem === null
-      ? []
-      : [
-          ...['--tls-port', `${tlsPort}`, '--tls-auth-clients', 'no'],
-          ...['--tls-key-file', pem, '--tls-cert-file', pem, '--tls-ca-cert-file', pem],
-        ];
+  const args = pem === null ? [] : tlsArguments(tlsPort, pem);
   const server = await BenchServer.start(program, settings.serverCore, args);
   await server.client.pipeline([...USERS, ['FUNCTION', 'LOAD', program.id === 'kvasir' ? JAVASCRIPT : LUA]]);
   await settings.own.fill(server, strings(settings.keys, settings.valueSize).steps);
@@ -169,10 +163,9 @@ export async function accessBench(settings: ModeSettings, benchmark: ValkeyBench
   const seconds = wholeSeconds(settings.seconds);
   const certificates = mkdtempSync(join(tmpdir(), 'kvasir-bench-tls-'));
   const pem = join(certificates, 'server.pem');
-  const about = ['-newkey', 'rsa:2048', '-nodes', '-days', '2', '-subj', '/CN=localhost'];
   const results: ScenarioResult[] = [];
   try {
-    execFileSync('openssl', ['req', '-x509', ...about, '-keyout', pem, '-out', pem], { stdio: 'ignore' });
+    writeCertificate(pem);
     // A second build of Valkey may lack TLS, so it is left out of the TLS rows.
     const hasTls = ({ id }: ServerProgram): boolean => id !== 'valkey2' && workloads.some(({ tls }) => tls);
     const sides: Side[] = [];

@@ -5,6 +5,8 @@ import type { Flags, ModeName, ModeSettings, Settings } from '../options.js';
 import { requireBenchmark, secondPeer } from '../servers/programs.js';
 import { accessBench } from './access.js';
 import { backupBench } from './backup.js';
+import { cliffsBench } from './cliffs/main.js';
+import { THRESHOLDS } from './cliffs/thresholds.js';
 import { clusterBench } from './cluster.js';
 import { consoleBench } from './console.js';
 import { costsBench } from './costs/main.js';
@@ -16,6 +18,7 @@ import { jsonBench } from './json.js';
 import { memoryBench } from './memory.js';
 import { migrationBench } from './migration/main.js';
 import { rebalanceBench } from './migration/rebalance.js';
+import { DISTURBANCES, pressureBench } from './pressure/main.js';
 import { redisLoadBench } from './redis-load.js';
 import { durableScaleBench } from './scale/durable-cluster.js';
 import { peersBench } from './scale/peers.js';
@@ -76,6 +79,14 @@ export const MODES: Readonly<Record<ModeName, Mode>> = {
     seconds: (s) => s.rounds * 30 + 0.005 * s.keys + 0.008 * Math.min(s.keys, 60_000),
   },
   stalls: { run: stallsBench, seconds: (s) => 20 + s.rounds * 25 },
+  pressure: {
+    run: pressureBench,
+    seconds: (s) => s.rounds * 2 * DISTURBANCES.length * (2.5 + s.seconds + s.warmup),
+  },
+  cliffs: {
+    run: cliffsBench,
+    seconds: (s) => s.rounds * 4 * THRESHOLDS.length * (0.1 + s.seconds + s.warmup),
+  },
   backup: { run: backupBench, seconds: (s) => 60 + s.rounds * 70 },
   costs: { run: costsBench, seconds: (s) => 60 + (3 + s.rounds) * 40 * s.seconds },
   'test-kit': { run: testKitBench, seconds: (s) => 10 + s.rounds * 5 },

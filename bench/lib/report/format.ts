@@ -44,6 +44,12 @@ export function markdownTable(rows: readonly Row[]): string {
     .join('\n');
 }
 
+/** Shows a row on one line, before its table is complete. */
+export function printRow(row: Row): void {
+  const [first, ...cells] = Object.entries(row).filter(([, cell]) => cell !== '');
+  process.stderr.write(`${[first![1], ...cells.map((entry) => entry.join(': '))].join(' | ')}\n`);
+}
+
 export const serverName = (id: string): string => id[0]!.toUpperCase() + id.slice(1);
 
 /** Kvasir's commit and the peers' versions. */

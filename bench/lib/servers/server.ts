@@ -52,8 +52,9 @@ export class BenchServer {
 
   /**
    * @param core a CPU or a list of CPUs, in taskset's syntax
+   * @param args further arguments; without `--port`, the server gets a free port
    * @param data a folder with files to load, which the server then owns
-   * @param namespace a command prefix that enters a network namespace; `client` then uses a Unix socket
+   * @param namespace a command prefix, such as one that enters a network namespace; `client` then uses a Unix socket
    */
   static async start(
     program: ServerProgram,
@@ -63,7 +64,7 @@ export class BenchServer {
     namespace: readonly string[] = [],
   ): Promise<BenchServer> {
     const folder = data ?? mkdtempSync(join(tmpdir(), 'kvasir-bench-'));
-    const port = await freePort();
+    const port = args.includes('--port') ? Number(args[args.indexOf('--port') + 1]) : await freePort();
     const log = join(folder, 'log');
     const socket = namespace.length > 0 ? join(folder, 'socket') : null;
     const fd = openSync(log, 'w');
