@@ -84,7 +84,7 @@ class CommandBench {
     const AccessContext access = core.keyspace.access();
     {
       Execution execution(&core, client.get(), core.is_loading() ? Origin::kFile : origin_of(*client), false);
-      Call call{core, execution, *client, command, argv, own.data(), 0, 0, propagating};
+      Call call{core, execution, *client, command, argv, own.data(), {}, 0, propagating};
       execution.call = &call;
       handlers.at(name)(call);
       propagation = std::move(call.effects);

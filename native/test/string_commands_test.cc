@@ -221,7 +221,7 @@ TEST(long_values_reply_by_reference_above_the_threshold) {
     c.name = c.fullname = "get";
     const Slice argv[] = {"GET", line};
     Execution execution(&b.core, b.client.get(), Origin::kClient, false);
-    Call call{b.core, execution, *b.client, c, argv, nullptr, 0};
+    Call call{b.core, execution, *b.client, c, argv, nullptr, {}};
     b.handlers.at("get")(call);
     const size_t n = b.client->out.ref_bytes();
     b.client->out.clear();

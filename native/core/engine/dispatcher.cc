@@ -72,7 +72,7 @@ inline uint64_t Dispatcher::run_call(Execution& execution, Client& c, Pending& p
   }
   const bool has_readers = parts_.propagator.has_readers() &&
                            (kPlain || (!execution.is_replay() && execution.targets != kToNobody));
-  Call call{core_, execution, c, cmd, p.args(), p.request.bufs, p.hash, p.element_hash, has_readers, p.slot};
+  Call call{core_, execution, c, cmd, p.args(), p.request.bufs, FirstKey(p), p.element_hash, has_readers};
   Call* const outer = std::exchange(execution.call, &call);
   // Not copied from `call`: one wide load after two narrow stores would cause a store-forwarding stall.
   const std::span<const Slice> outer_argv = kPlain ? std::span<const Slice>() : c.argv;

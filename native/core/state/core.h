@@ -397,9 +397,9 @@ inline Database& Call::db() const { return core.keyspace.db(client.db); }
 inline KeyRef Call::key(int i) const {
   DCHECK(is_checked_and_routed(command, argv, i));
   const Slice k = arg(i);
-  if (i == command.first_key && first_hash != 0) [[likely]] {
-    DCHECK(first_slot == core.keyspace.ref(k).slot);
-    return {k, first_hash, first_slot};
+  if (i == command.first_key && first_key.is_known()) [[likely]] {
+    DCHECK(first_key.ref(k).slot == core.keyspace.ref(k).slot);
+    return first_key.ref(k);
   }
   return {k, hash_bytes(k), core.keyspace.clustered() ? static_cast<int>(key_slot(k)) : 0};
 }

@@ -18,6 +18,7 @@
 #include "state/client.h"
 #include "state/command.h"
 #include "state/effects.h"
+#include "state/pending.h"
 #include "state/push.h"
 
 namespace kvasir {
@@ -75,17 +76,30 @@ class SuspendedExecution {
   Pushes::Suspended pushes_;
 };
 
+// The hash and slot of argv[command.first_key], if they were computed when the request was parsed.
+class FirstKey {
+ public:
+  FirstKey() = default;
+  explicit FirstKey(const Pending& p) : hash_(p.hash), slot_(p.slot) {}
+
+  [[nodiscard]] bool is_known() const { return hash_ != 0; }
+  [[nodiscard]] KeyRef ref(Slice name) const { return {name, hash_, slot_}; }
+
+ private:
+  uint64_t hash_ = 0;
+  int slot_ = 0;
+};
+
 struct Call {
   Core& core;
   Execution& execution;
   Client& client;  // the execution's, or the one that runs a script's commands
   Command& command;
   std::span<const Slice> argv;
-  StrBuf** bufs;              // see Request
-  uint64_t first_hash;        // of argv[command.first_key], computed when the command was parsed; 0: none
+  StrBuf** bufs;  // see Request
+  FirstKey first_key;
   uint64_t element_hash = 0;  // of argument Command::element, if it was needed already
   bool has_readers = false;   // see propagating()
-  int first_slot = 0;         // valid with first_hash
   // Bit i hides argument i in logs; bit 63 hides argument 63 and all later ones.
   mutable uint64_t redacted_args = 0;
   mutable Propagation effects{};

@@ -41,8 +41,8 @@ bool rerun_with_options_first(const Call& call, int words) {
   if (std::any_of(argv.begin() + options, argv.end(), [](Slice s) { return equals_nocase(s, "fields"); }))
     return false;
   std::rotate(argv.begin() + list.token, argv.begin() + options, argv.end());
-  Call reordered{call.core, call.execution,  call.client, call.command,    argv,
-                 nullptr,   call.first_hash, 0,           call.has_readers};
+  Call reordered{call.core, call.execution, call.client, call.command,    argv,
+                 nullptr,   call.first_key, 0,           call.has_readers};
   call.command.handler(reordered);
   call.effects = std::move(reordered.effects);
   return true;

@@ -27,7 +27,7 @@ LiveIndex& open_index(const Call& call, int at = 1, const char* missing = nullpt
 
 // The same call with other arguments. What its handler adds to propagation() is dropped.
 inline Call with_arguments(const Call& call, std::span<const Slice> argv) {
-  return {call.core, call.execution, call.client, call.command, argv, nullptr, 0};
+  return {call.core, call.execution, call.client, call.command, argv, nullptr, {}};
 }
 
 // The mono_us() time at which the command first ran. A command that is about to wait calls keep_start().
