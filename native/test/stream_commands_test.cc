@@ -186,7 +186,7 @@ TEST(a_waiter_that_runs_in_vain_keeps_its_place) {
   b.run("XREAD BLOCK 0 STREAMS s t $ $");
   std::swap(b.client, first);
   b.run("XREAD BLOCK 0 STREAMS s $");
-  const auto first_of = [&b](const char* key) { return b.core.waiting.queue({0, key})[0]; };
+  const auto first_of = [&b](const char* key) { return b.core.waiting.next_in_queue({0, key}, 0); };
   CHECK(first_of("s") == first.get());
   const auto what = b.core.waiting.unblock(first.get());
   const ResumedWait resumed{what->deadline_ms, what->order, 0};
@@ -195,7 +195,7 @@ TEST(a_waiter_that_runs_in_vain_keeps_its_place) {
   std::swap(b.client, first);
   b.run("XREAD BLOCK 0 STREAMS s t 5-0 0-0");
   CHECK(first_of("s") == b.client.get());
-  CHECK_EQ(b.core.waiting.queue({0, "s"}).size(), size_t{2});
+  CHECK(b.core.waiting.next_in_queue({0, "s"}, first_of("s")->waits->order) != nullptr);
   b.core.waiting.unblock(b.client.get());
   b.core.waiting.unblock(first.get());
 }

@@ -38,11 +38,12 @@ void Waits::serve_ready() {
 
 void Waits::serve(const DbKey& key) {
   // A client that blocks again returns to its place, and is not run a second time.
-  for (Client* c : core_.waiting.queue(key)) {
-    // An earlier client's command may have ended this wait.
-    if (c->blocked != Blocked::kKeys || c->waits == nullptr) continue;
+  uint64_t order = 0;
+  while (Client* const c = core_.waiting.next_in_queue(key, order)) {
+    order = c->waits->order;
     const Entry* e = core_.keyspace.db(key.db).find(core_.keyspace.ref(key.name));
     const bool exists = e != nullptr && !core_.keyspace.expired(*e);
+    if (!exists && core_.waiting.keys_on_gone() == 0) return;
     if (!(exists && e->type() == c->waits->type) && !c->waits->unblock_on_gone) continue;
     const std::unique_ptr<BlockedOnKeys> what = core_.waiting.unblock(c);
     rerun_blocked_command(*c, {what->deadline_ms, what->order, what->run_ns});

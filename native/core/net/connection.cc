@@ -19,16 +19,10 @@ void Connection::on_ready(bool readable, bool writable, bool ended) {
   handler_->on_ready(*this, readable, writable, ended);
 }
 
-size_t Connection::postponed_size() const {
-  size_t n = parser_sizes().parsed;
-  for (const SavedRequest& s : saved) n += s.bytes();
-  return n;
-}
+size_t Connection::postponed_size() const { return parser_sizes().parsed + saved.bytes(); }
 
 uint64_t Connection::unexecuted_bytes() const {
-  uint64_t n = parser_sizes().held + (turn_requests > 0 ? turn_bytes : 0) + buffered_bytes;
-  for (const SavedRequest& s : saved) n += s.wire_bytes();
-  return n;
+  return parser_sizes().held + (turn_requests > 0 ? turn_bytes : 0) + buffered_bytes + saved.wire_bytes();
 }
 
 void Connection::add_buffered(Slice bytes) {

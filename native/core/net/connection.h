@@ -9,9 +9,9 @@
 
 #include "net/connection_handle.h"
 #include "net/poller.h"
+#include "net/saved_requests.h"
 #include "net/socket.h"
 #include "resp/parser.h"
-#include "resp/saved_request.h"
 #include "state/client.h"
 
 namespace kvasir {
@@ -109,7 +109,7 @@ class Connection final : public Client, public Pollable {
   Poller::Handle poll_handle = nullptr;
   RequestParser parser;
   const Command* last_parsed = nullptr;  // lookup hint for the next request
-  std::deque<SavedRequest> saved;        // requests of a blocked or postponed client
+  SavedRequests saved;
   // Set if the first saved request had been blocked before it was postponed.
   std::optional<ResumedWait> postponed_wait;
   // Input received by ReadAhead or an outbound link, to be parsed before the socket is read again. The first

@@ -389,9 +389,7 @@ void RequestReader::parse_rest(Connection& c) {
 Pending RequestReader::take_saved(Connection& c) {
   Pending p;
   // The request is removed from the queue first, because running it may save it again.
-  SavedRequest saved = std::move(c.saved.front());
-  c.saved.pop_front();
-  p.request = saved.restore(&args_);
+  p.request = c.saved.pop_front().restore(&args_);
   parts_.dispatcher.prepare(&p, nullptr);
   return p;
 }

@@ -236,7 +236,7 @@ inline void RequestRunner::execute(Connection& c, Pending& p, DispatchBatch* dec
   if (!begin_request(c, p)) return;
   if (c.suspended || c.half_closed) [[unlikely]] {
     if (c.suspended) {
-      c.saved.emplace_back(p.request);
+      c.saved.push_back(SavedRequest(p.request));
       return;
     }
     if (reject_if_half_closed(c, p)) return;
@@ -338,7 +338,7 @@ void RequestRunner::suspend(Connection& c, Pending& p, Executed how) {
     // ReadAhead has added a connection that it has read to the end.
     if (!c.read_eof && (c.ended || c.socket.ended())) connections_.abandoned().add(c);
   }
-  c.saved.emplace_front(p.request);
+  SavedRequest request(p.request);
   if (how == Executed::kPostponed) {
     // Drops dead handles, which would otherwise accumulate during a long pause.
     if (postponed_.size() > 2 * parts_.core.blocked_clients) {
@@ -347,8 +347,9 @@ void RequestRunner::suspend(Connection& c, Pending& p, Executed how) {
     postponed_.push_back(c.handle);
     if (c.resumed != nullptr) c.postponed_wait = *c.resumed;
   } else if (c.waits != nullptr && c.blocked != Blocked::kPostponed) {
-    for (const auto& [i, value] : c.waits->new_args) c.saved.front().set_arg(i, value);
+    for (const auto& [i, value] : c.waits->new_args) request.set_arg(i, value);
   }
+  c.saved.push_front(std::move(request));
   // The poller is edge-triggered and will not repeat these events.
   if (c.ended || c.half_closed || c.input_deferred || c.socket.ended()) events_.mark_unread(c);
 }

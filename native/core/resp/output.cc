@@ -160,17 +160,26 @@ void Output::consume(size_t n) {
   if (ranges_.capacity() > 64) ranges_.shrink_to_fit();
 }
 
+// The work must not grow with the backlog of a client that has stopped reading.
 void Output::settle() {
+  if (head_ * 2 > ranges_.size()) {
+    ranges_.erase(ranges_.begin(), ranges_.begin() + static_cast<ptrdiff_t>(head_));
+    head_ = 0;
+  }
   if (turn_bytes_ == 0) {
     if (bytes_ == 0 && !ranges_.empty()) clear();
     return;
   }
-  std::vector<Range> old(ranges_.begin() + static_cast<ptrdiff_t>(head_), ranges_.end());
-  ranges_.clear();
-  head_ = 0;
+  const auto is_short_ref = [](const Range& r) { return r.kind == Kind::kRef && r.size < kMinSettledRef; };
+  size_t settled = ranges_.size();
+  for (size_t left = turn_bytes_; left > 0 || (settled > head_ && is_short_ref(ranges_[settled - 1]));) {
+    if (const Range& r = ranges_[--settled]; r.kind == Kind::kTurn) left -= r.size;
+  }
+  std::vector<Range> old(ranges_.begin() + static_cast<ptrdiff_t>(settled), ranges_.end());
+  ranges_.resize(settled);
   for (Range& r : old) {
     const bool unfilled_mark = r.data == nullptr;
-    if ((r.kind == Kind::kTurn && !unfilled_mark) || (r.kind == Kind::kRef && r.size < kMinSettledRef)) {
+    if ((r.kind == Kind::kTurn && !unfilled_mark) || is_short_ref(r)) {
       append_owned(r.data, r.size);
       release(r);
     } else {

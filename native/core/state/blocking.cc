@@ -42,7 +42,12 @@ std::unique_ptr<BlockedOnKeys> BlockedClients::unblock(Client* c) {
 void BlockedClients::mark_ready(int db, Slice key) {
   const DbKey k{db, key.str()};
   if (waiting_.count(k) == 0) return;
-  if (std::find(ready_.begin(), ready_.end(), k) == ready_.end()) ready_.push_back(k);
+  if (is_ready_.insert(k).second) ready_.push_back(k);
+}
+
+std::vector<DbKey> BlockedClients::take_ready() {
+  for (const DbKey& key : ready_) is_ready_.erase(key);
+  return std::exchange(ready_, {});
 }
 
 void BlockedClients::on_ready(const Database& db, Slice key, Type type) {
@@ -74,13 +79,11 @@ void BlockedClients::after_swap(int a, int b) {
   }
 }
 
-std::vector<Client*> BlockedClients::queue(const DbKey& key) const {
+Client* BlockedClients::next_in_queue(const DbKey& key, uint64_t order) const {
   const auto it = waiting_.find(key);
-  if (it == waiting_.end()) return {};
-  std::vector<Client*> clients;
-  clients.reserve(it->second.size());
-  for (const auto& [order, c] : it->second) clients.push_back(c);
-  return clients;
+  if (it == waiting_.end()) return nullptr;
+  const auto next = it->second.upper_bound(order);
+  return next == it->second.end() ? nullptr : next->second;
 }
 
 std::vector<std::string> BlockedClients::keys_in(int db) const {

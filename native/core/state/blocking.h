@@ -14,6 +14,7 @@
 #include <set>
 #include <string>
 #include <unordered_map>
+#include <unordered_set>
 #include <utility>
 #include <vector>
 
@@ -70,9 +71,9 @@ class BlockedClients final : private KeyObserver {
 
   // A key is ready if it may serve a blocked client, or was deleted, since the last take_ready().
   [[nodiscard]] bool any_ready() const { return !ready_.empty(); }
-  std::vector<DbKey> take_ready() { return std::exchange(ready_, {}); }
-  // The clients blocked on the key, in the order in which they are served.
-  [[nodiscard]] std::vector<Client*> queue(const DbKey& key) const;
+  std::vector<DbKey> take_ready();
+  // The first client blocked on the key whose BlockedOnKeys::order is above `order`, or nullptr.
+  [[nodiscard]] Client* next_in_queue(const DbKey& key, uint64_t order) const;
   // All keys of a database that have blocked clients, for SWAPDB.
   [[nodiscard]] std::vector<std::string> keys_in(int db) const;
 
@@ -92,7 +93,8 @@ class BlockedClients final : private KeyObserver {
   std::unordered_map<DbKey, BlockedOnKeys::Queue, DbKeyHash> waiting_;
   std::set<std::pair<int64_t, Client*>> deadlines_, retries_;
   uint64_t last_order_ = 0;
-  std::vector<DbKey> ready_;  // no duplicates
+  std::vector<DbKey> ready_;
+  std::unordered_set<DbKey, DbKeyHash> is_ready_;  // the keys in ready_
   size_t by_type_[kMaxTypes] = {};
   size_t clients_ = 0;
   std::unordered_map<const DbKey*, size_t> on_gone_;  // clients with unblock_on_gone, by key of waiting_

@@ -165,8 +165,8 @@ void copy_command(Call& call) {
   // Do not copy in time slices (commands/slicing.h) if clients are blocked on the target key: those clients
   // would be postponed and lose their order.
   const auto make_empty = descriptor_of(e->type()).make_empty;
-  const bool awaited =
-      call.core.waiting.clients() > 0 && !call.core.waiting.queue({id, target.key.str()}).empty();
+  const bool awaited = call.core.waiting.clients() > 0 &&
+                       call.core.waiting.next_in_queue({id, target.key.str()}, 0) != nullptr;
   const Slicing how = make_empty == nullptr || awaited ? Slicing::kWhole : plan_whole_value(call, *e);
   if (how == Slicing::kQueued) return;
   // Redis's modules cannot copy these values.
