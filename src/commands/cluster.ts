@@ -137,7 +137,6 @@ export const clusterCommands = group('cluster', [
         categories: ['keyspace'],
         arguments: [integer('slot'), optional(oneof('flush-type', [token('ASYNC'), token('SYNC')]))],
         replicaNeeds: ['valkey-9'],
-        traits: ['writesUnnamedKeys'],
         handler: native('cluster|flushslot'),
       }),
 
@@ -260,6 +259,7 @@ export const clusterCommands = group('cluster', [
         complexity: 'O(1)',
         arity: 2,
         flags: ['loading', 'stale'],
+        traits: ['opensReplication'],
         handler: 'typescript',
       }),
 

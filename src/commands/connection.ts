@@ -9,6 +9,7 @@ export const connectionCommands = group('connection', [
     complexity: 'O(N) for a user with N passwords',
     arity: -2,
     flags: ['noscript', 'loading', 'stale', 'fast', 'no_auth', 'allow_busy'],
+    traits: ['opensReplication'],
     categories: ['connection'],
     history: [['6.0.0', 'A user name can precede the password.']],
     arguments: [optional(string('username', { since: '6.0.0' })), string('password')],

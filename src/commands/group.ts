@@ -55,7 +55,7 @@ export const failoverGroupCommands = group('server', [
       help,
       query('master', 'Describes the primary.', '2.8.4'),
       query('masters', 'Describes the primary, in a list.', '2.8.4', false),
-      query('myid', "Returns this node's ID.", '6.2.0', false),
+      { ...query('myid', "Returns this node's ID.", '6.2.0', false), traits: ['opensReplication'] },
       query('primaries', 'Describes the primary, in a list.', '8.0.0', false),
       query('primary', 'Describes the primary.', '8.0.0'),
       query('replicas', 'Describes the replicas.', '5.0.0'),

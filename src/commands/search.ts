@@ -178,7 +178,6 @@ const COMMANDS = [
     arity: -2,
     flags: ['write'],
     categories: ['search', 'dangerous'],
-    traits: ['writesUnnamedKeys'],
     arguments: [INDEX, flag('DD')],
   }),
 

@@ -96,7 +96,6 @@ export const serverCommands = group('server', [
     arguments: [
       optional(oneof('flush-type', [token('ASYNC', { since: '4.0.0' }), token('SYNC', { since: '6.2.0' })])),
     ],
-    traits: ['writesUnnamedKeys'],
     handler: native('flushall'),
   }),
 
@@ -115,7 +114,6 @@ export const serverCommands = group('server', [
     arguments: [
       optional(oneof('flush-type', [token('ASYNC', { since: '4.0.0' }), token('SYNC', { since: '6.2.0' })])),
     ],
-    traits: ['writesUnnamedKeys'],
     handler: native('flushdb'),
   }),
 
@@ -166,6 +164,7 @@ export const serverCommands = group('server', [
     since: '2.8.0',
     arity: -3,
     flags: ['admin', 'noscript', 'no_async_loading', 'no_multi'],
+    traits: ['opensReplication'],
     arguments: [string('replicationid'), integer('offset')],
     handler: 'typescript',
   }),
@@ -176,6 +175,7 @@ export const serverCommands = group('server', [
     complexity: 'O(1)',
     arity: -1,
     flags: ['admin', 'noscript', 'loading', 'stale', 'allow_busy'],
+    traits: ['opensReplication'],
     docFlags: ['syscmd'],
     handler: native('replconf'),
   }),
@@ -298,7 +298,6 @@ export const serverCommands = group('server', [
     categories: ['dangerous', 'keyspace'],
     dbArgs: 'swapdb',
     arguments: [integer('index1'), integer('index2')],
-    traits: ['writesUnnamedKeys'],
     handler: native('swapdb'),
   }),
 
@@ -307,6 +306,7 @@ export const serverCommands = group('server', [
     since: '1.0.0',
     arity: 1,
     flags: ['admin', 'noscript', 'no_async_loading', 'no_multi'],
+    traits: ['opensReplication'],
     handler: 'typescript',
   }),
 

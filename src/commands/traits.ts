@@ -36,8 +36,8 @@ export const COMMAND_TRAIT = {
   takesPatterns: 1 << 16,
   /** Its reply depends only on its declared keys, so it waits only for their changes to be committed (key-reads.ts). */
   readsOnlyKeys: 1 << 17,
-  /** It deletes or replaces keys that its arguments do not name. */
-  writesUnnamedKeys: 1 << 18,
+  /** A replica sends it in its handshake, so a connection beyond `maxclients` may run it. */
+  opensReplication: 1 << 18,
 } as const;
 
 export type CommandTrait = keyof typeof COMMAND_TRAIT;

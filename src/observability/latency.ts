@@ -61,7 +61,6 @@ function adviceFor(event: string, config: Config): string | undefined {
     case 'eviction-del':
       return freeingAdvice('lazyfree-lazy-eviction', config);
     case 'eviction-cycle':
-    case 'eviction-lazyfree':
       return "Writes waited for eviction to make room. Raise 'maxmemory', or lower 'maxmemory-eviction-tenacity'.";
     default:
       return undefined;

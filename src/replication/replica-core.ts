@@ -302,7 +302,8 @@ class Step extends FullSyncStep {
   }
 
   #onPingReply(text: string): void {
-    const refused = /^-(NOAUTH|NOPERM|ERR operation not permitted)/.test(text);
+    // A durable primary at `maxclients` refuses the PING, but not the rest. Any other closes the connection.
+    const refused = /^-(NOAUTH|NOPERM|ERR operation not permitted|ERR max number of clients)/.test(text);
     if (!text.startsWith('+') && !refused) {
       this.warn(`Error reply to PING from primary: '${text}'`);
       this.retryLater();

@@ -63,6 +63,9 @@ std::string InfoBinding::clients(uint64_t cluster_links, const std::optional<dou
   text.field("paused_reason", paused.reason);
   text.field("paused_actions", kScopes[static_cast<size_t>(paused.scope)]);
   text.field("paused_timeout_milliseconds", paused.left_ms);
+  for (size_t i = 1; i < kDelayNames.size(); i++)
+    text.field((std::string("postponed_for_") + kDelayNames[i]).c_str(),
+               core.delays.clients(static_cast<Delay>(i)));
   return text.take();
 }
 
@@ -154,6 +157,7 @@ std::string InfoBinding::stats(uint64_t full_syncs, uint64_t partial_syncs, uint
   text.field("expire_cycle_cpu_milliseconds", k.expire_cycle_cpu_us / 1000);
   text.field("evicted_keys", k.evicted);
   text.field("evicted_clients", n.evicted_clients);
+  text.field("dropped_waiting_clients", n.dropped_clients);
   text.field("evicted_scripts", evicted_scripts);
   text.field("total_eviction_exceeded_time", eviction.exceeded_us() / 1000);
   text.field("current_eviction_exceeded_time", eviction.present_exceeded_us() / 1000);

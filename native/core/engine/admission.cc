@@ -45,6 +45,28 @@ uint64_t transaction_flags(const Scripts& scripts, const Transaction& transactio
   return flags;
 }
 
+// Whether the request is only added to a transaction.
+bool is_queued(const Client& c, const Command& command) {
+  return c.transaction != nullptr && !command.has(Trait::kSkipsQueue);
+}
+
+// Whether the request may do what `flag` declares. A script without flags declares nothing, and may be inside
+// a transaction.
+bool may_have_flag(const Client& c, const Command& command, uint64_t flags, uint64_t flag) {
+  return (flags & flag) != 0 ||
+         ((flags & kCmdMayReplicate) != 0 && (command.program != Program::kNone || is_exec(c, command)));
+}
+
+bool may_wait_for_memory(const Client& c) {
+  return !c.flags.primary && !c.flags.fake && c.resumed == nullptr;
+}
+
+// In a cluster, a command that changes an index waits for requests that its node sends, also to itself
+// (src/search/links.ts): the change, and ASKING with a deletion for each document of FT.DROPINDEX DD.
+bool is_part_of_index_change(const Client& c, const Command& command) {
+  return command.fullname == "ft._shardwrite" || (c.user == nullptr && c.flags.asking);
+}
+
 bool is_exempt_from_throttle(const Client& c, const Pending& p) {
   // As in a pause, replica and slot migration links do not wait behind the writers.
   if (c.flags.replica || c.flags.slot_import || c.flags.slot_export) return true;
@@ -146,15 +168,18 @@ bool Admission::is_open() const {
   return core_.migration == nullptr && !core_.is_replica() && (!is_in_group(core_) || leads_group(core_)) &&
          core_.settings.maxmemory_clients == 0 && !disk_failed() && core_.enough_good_replicas() &&
          core_.keyspace.mode.load == ServerMode::Load::kNone && core_.busy == nullptr &&
-         core_.pauses.scope() == PauseScope::kNone && !gates_writes_;
+         core_.pauses.scope() == PauseScope::kNone && !gates_writes_ && core_.delays.first_ended_client == 0;
 }
 
 bool Admission::is_open_to(const Client& c) const {
   return c.user != nullptr && (c.flags.authenticated || !core_.settings.auth_required) &&
-         c.transaction == nullptr && !c.flags.pubsub && !c.flags.monitor && !c.flags.replica;
+         c.transaction == nullptr && !c.flags.pubsub && !c.flags.monitor && !c.flags.replica &&
+         !c.flags.in_reserve;
 }
 
 Verdict Admission::check(Client& c, const Pending& p, Origin origin) {
+  if (c.flags.in_reserve && refuse_in_reserve(c, p)) [[unlikely]]
+    return Verdict::kRefused;
   if (p.command == nullptr || (p.command->is_container && p.request.argc > 1)) [[unlikely]] {
     refuse_unknown(c, p);
     return Verdict::kRefused;
@@ -166,7 +191,7 @@ Verdict Admission::check(Client& c, const Pending& p, Origin origin) {
   // Checked before the redirect: if a key expires during its MIGRATE, an ASK would let a write reach the
   // target before the key's RESTORE.
   if (core_.migration != nullptr && waits_for_migration(core_, c, p)) [[unlikely]]
-    return Verdict::kPostponed;
+    return postpone(c, Delay::kMigrate);
   if (core_.keyspace.clustered() && from_client && !c.flags.fake) {
     if (!has_one_served_key(p) && refuse_other_slot(c, p)) return Verdict::kRefused;
   }
@@ -197,7 +222,7 @@ Verdict Admission::check(Client& c, const Pending& p, Origin origin) {
       [[unlikely]] {
     if (writes || ((flags & kCmdReadonly) != 0 && !c.flags.readonly)) {
       // During FAILOVER it is not yet known which of the two servers will be the primary.
-      if (parts_.propagator.failing_over()) return postpone_for_pause();
+      if (parts_.propagator.failing_over()) return postpone(c, Delay::kPause);
       redirect(c, p, "REDIRECT " + core_.primary_address);
       return Verdict::kRefused;
     }
@@ -224,27 +249,33 @@ Verdict Admission::check(Client& c, const Pending& p, Origin origin) {
     return Verdict::kRefused;
   if (refuse_in_current_state(c, p, flags)) return Verdict::kRefused;
   if (core_.pauses.scope() != PauseScope::kNone && is_paused(c, flags)) [[unlikely]] {
-    if (!awaits_controller(core_)) return postpone_for_pause();
+    if (!awaits_controller(core_)) return postpone(c, Delay::kPause);
     // A cluster does not log messages, and a replica's clients cannot change its log.
     if (!core_.is_replica() && (cmd.flags & kCmdPubsub) == 0) {
       reject(c, p, "CLUSTERDOWN The cluster is down");
       return Verdict::kRefused;
     }
   }
-  if (gates_writes_ && from_client && waits_at_gate(c, p, flags)) [[unlikely]]
-    return Verdict::kPostponed;
-  if (core_.keyspace.hold().holder != nullptr && parts_.sliced.postpones(c, p)) [[unlikely]]
-    return Verdict::kPostponed;
+  if (const Delay delay = find_delay(c, p, flags, origin); delay != Delay::kNone) [[unlikely]]
+    return postpone(c, delay);
   return out_of_memory ? Verdict::kAdmittedOutOfMemory : Verdict::kAdmitted;
 }
 
 bool Admission::make_room(const Client& c, const Command& command, uint64_t flags) {
-  // A script without flags does not declare that it allocates, and may be inside a transaction.
-  const bool grows =
-      (flags & kCmdDenyoom) != 0 ||
-      ((flags & kCmdMayReplicate) != 0 && (command.program != Program::kNone || is_exec(c, command)));
+  const bool grows = may_have_flag(c, command, flags, kCmdDenyoom);
   if (c.flags.slot_import && grows && parts_.eviction.refuses_import(c.id)) return false;
-  return parts_.eviction.run(grows) != EvictResult::kFail;
+  return parts_.eviction.run(grows && !may_wait_for_memory(c)) != EvictResult::kFail;
+}
+
+// The handshake begins with a PING, which a client must not take for a welcome. It gets the error, and a
+// replica goes on in spite of that.
+bool Admission::refuse_in_reserve(Client& c, const Pending& p) {
+  if (p.command != nullptr && p.command->has(Trait::kOpensReplication)) return false;
+  const bool is_first_ping =
+      p.command != nullptr && p.command->has(Trait::kChecksHealth) && c.last_command == nullptr;
+  c.last_command = p.command;
+  c.flags.close_after_reply = !is_first_ping;
+  return reject(c, Pending{p.request}, kMaxClientsError);
 }
 
 void Admission::refuse_unknown(Client& c, const Pending& p) {
@@ -332,16 +363,45 @@ bool Admission::is_paused(const Client& c, uint64_t flags) const {
   return core_.pauses.scope() == PauseScope::kAll || (flags & (kCmdWrite | kCmdMayReplicate)) != 0;
 }
 
-bool Admission::waits_at_gate(const Client& c, const Pending& p, uint64_t flags) {
-  if ((flags & (kCmdWrite | kCmdMayReplicate)) == 0 || c.flags.fake) return false;
-  if (parts_.exports.any() && waits_for_export(c, p, flags)) return true;
-  return !is_exempt_from_throttle(c, p) && parts_.throttle.holds_write();
+Delay Admission::find_delay(const Client& c, const Pending& p, uint64_t flags, Origin origin) {
+  if ((gates_writes_ || core_.delays.first_ended_client != 0) && origin == Origin::kClient) [[unlikely]] {
+    if (const Delay delay = find_write_delay(c, p, flags); delay != Delay::kNone) return delay;
+  }
+  if (core_.keyspace.hold().holder != nullptr) [[unlikely]] {
+    if (const Delay delay = parts_.sliced.find_delay(c, p); delay != Delay::kNone) return delay;
+  }
+  if (!parts_.eviction.running() || !may_wait_for_memory(c) || is_queued(c, *p.command) ||
+      !may_have_flag(c, *p.command, flags, kCmdDenyoom)) {
+    return Delay::kNone;
+  }
+  // Postponing an ended client for its input would slow no sender and free nothing, and would hold up all
+  // writes.
+  const size_t input = c.id == core_.delays.first_ended_client
+                           ? 0
+                           : p.request.wire_bytes + (c.transaction == nullptr ? 0 : c.transaction->bytes);
+  return parts_.eviction.admit_growth(input) ? Delay::kNone : Delay::kMemory;
 }
 
-bool Admission::waits_for_export(const Client& c, const Pending& p, uint64_t flags) const {
-  const int slot = slot_of_request(c, p);
-  if (parts_.exports.gated(slot)) return true;
+Delay Admission::find_write_delay(const Client& c, const Pending& p, uint64_t flags) {
+  if ((flags & (kCmdWrite | kCmdMayReplicate)) == 0 || c.flags.fake) return Delay::kNone;
+  if (waits_for_handover(c, p, flags)) return Delay::kHandover;
+  const Command& command = *p.command;
+  const uint64_t first_ended = core_.delays.first_ended_client;
+  const bool is_exempt = is_exempt_from_throttle(c, p);
+  if (!is_exempt && !is_queued(c, command) && may_have_flag(c, command, flags, kCmdWrite)) {
+    if (first_ended != 0 && first_ended != c.id && !is_part_of_index_change(c, command))
+      return Delay::kEndedClient;
+    if (spill_is_full_) return Delay::kSpill;
+  }
+  if (first_ended == c.id) return Delay::kNone;
+  const bool is_gated = parts_.exports.any() && parts_.exports.gated(slot_of_request(c, p));
+  return is_gated || (!is_exempt && parts_.throttle.holds_write()) ? Delay::kThrottle : Delay::kNone;
+}
+
+bool Admission::waits_for_handover(const Client& c, const Pending& p, uint64_t flags) const {
   if (!parts_.exports.any_handover()) return false;
+  const int slot = slot_of_request(c, p);
+  if (parts_.exports.hands_over(slot)) return true;
   // FLUSHALL and scripts, also inside a transaction, can write to slots that the request does not name.
   return (slot < 0 && (flags & kCmdWrite) != 0) || p.command->program != Program::kNone ||
          p.command->has(Trait::kRunsTransaction);
@@ -394,7 +454,8 @@ std::string Admission::disk_error() const {
          "the Valkey logs for details about the RDB error.";
 }
 
-Verdict Admission::postpone_for_pause() {
+Verdict Admission::postpone(Client& c, Delay reason) {
+  core_.delays.set(&c.delay, {reason});
   // Records the pause now. It may begin and end between two calls of refresh_pauses(), which would then not
   // notice that this request can be retried.
   pause_scope_ = std::max(pause_scope_, core_.pauses.scope());
@@ -408,8 +469,13 @@ bool Admission::refresh_pauses() {
   const bool opened = parts_.exports.opened();
   const bool released = parts_.sliced.released();
   const bool unthrottled = parts_.throttle.update();
-  gates_writes_ = parts_.exports.any() || parts_.throttle.active();
-  return pause_scope_ < before || opened || released || unthrottled;
+  const bool has_room = parts_.eviction.released();
+  spill_is_full_ = core_.keyspace.snapshot_memory().spill_queue_full();
+  gates_writes_ = parts_.exports.any() || parts_.throttle.active() || spill_is_full_;
+  const Delays& delays = core_.delays;
+  return pause_scope_ < before || opened || released || unthrottled || has_room ||
+         (!spill_is_full_ && delays.clients(Delay::kSpill) > 0) ||
+         (delays.first_ended_client == 0 && delays.clients(Delay::kEndedClient) > 0);
 }
 
 }  // namespace kvasir

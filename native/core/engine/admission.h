@@ -29,6 +29,8 @@ enum class Verdict : uint8_t {
 // The error, without its code, for an unknown command or a wrong number of arguments. Empty if there is none.
 std::string malformed_request_error(const Request& r, const Command* command);
 
+inline constexpr const char* kMaxClientsError = "ERR max number of clients reached";
+
 class Admission {
  public:
   struct Parts {
@@ -66,8 +68,8 @@ class Admission {
   // Whether a save or an AOF write has failed. Writes are then refused until the disk works again.
   [[nodiscard]] bool disk_failed() const;
   [[nodiscard]] std::string disk_error() const;
-  // Expires pauses, and checks whether a slot export or the replication throttle may still postpone writes.
-  // Returns true if postponed requests should be retried.
+  // Expires pauses, and checks the other causes of delays. Returns true if postponed requests should be
+  // retried.
   bool refresh_pauses();
   // A slot export has begun, and may postpone writes from now on.
   void export_begun() { gates_writes_ = true; }
@@ -88,10 +90,13 @@ class Admission {
   // Evicts keys for the request. False if memory stays above the limit.
   bool make_room(const Client& c, const Command& command, uint64_t flags);
   void refuse_unknown(Client& c, const Pending& p);
-  Verdict postpone_for_pause();
+  bool refuse_in_reserve(Client& c, const Pending& p);
+  Verdict postpone(Client& c, Delay reason);
   [[nodiscard]] bool is_paused(const Client& c, uint64_t flags) const;
-  bool waits_at_gate(const Client& c, const Pending& p, uint64_t flags);
-  [[nodiscard]] bool waits_for_export(const Client& c, const Pending& p, uint64_t flags) const;
+  // Why a request that nothing refuses or pauses must wait.
+  Delay find_delay(const Client& c, const Pending& p, uint64_t flags, Origin origin);
+  Delay find_write_delay(const Client& c, const Pending& p, uint64_t flags);
+  [[nodiscard]] bool waits_for_handover(const Client& c, const Pending& p, uint64_t flags) const;
 
   // Answers with the error, and makes the client's transaction fail. Returns true.
   [[gnu::cold]] bool reject(Client& c, const Pending& p, Slice error);
@@ -101,7 +106,8 @@ class Admission {
   Core& core_;
   const Parts parts_;
   PauseScope pause_scope_ = PauseScope::kNone;  // the strictest seen since the last refresh_pauses()
-  bool gates_writes_ = false;                   // a slot export or the replication throttle may be active
+  bool gates_writes_ = false;  // a slot export, the replication throttle or a spill may postpone writes
+  bool spill_is_full_ = false;
 };
 
 }  // namespace kvasir

@@ -111,7 +111,6 @@ bool Background::between_turns() {
   if (!failing_over && !parts_.exports.any_handover() && parts_.sweeper.run()) more = true;
   if (parts_.exports.run()) more = true;
   if (snapshot_upkeep_.run(clients_us)) more = true;
-  slices_ended_cpu_us_ = snapshot_upkeep_.unfinished() || !parts_.sliced.is_idle() ? thread_cpu_us() : 0;
   if (parts_.defrag.is_due(core_.mono_us)) {
     if (core_.is_loading()) {
       parts_.defrag.stop();
@@ -120,7 +119,11 @@ bool Background::between_turns() {
     }
   }
   parts_.sliced.start_queued();
-  if (parts_.eviction.running() && parts_.eviction.run() == EvictResult::kRunning) more = true;
+  if (parts_.eviction.running() && parts_.eviction.run_slice(clients_us) == EvictResult::kRunning)
+    more = true;
+  const bool is_unfinished =
+      snapshot_upkeep_.unfinished() || !parts_.sliced.is_idle() || parts_.eviction.running();
+  slices_ended_cpu_us_ = is_unfinished ? thread_cpu_us() : 0;
   if (core_.waiting.any_ready() && !core_.is_loading()) {
     // Eviction and expiry can unblock a client, which resumes in the next turn.
     parts_.waits.serve_ready();

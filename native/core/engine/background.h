@@ -67,7 +67,8 @@ class Background {
   SnapshotUpkeep snapshot_upkeep_;
   DictUpkeep dicts_;
   bool flushed_ = false;
-  // thread_cpu_us() after the last slices, if a long command or snapshot upkeep was left unfinished; else 0.
+  // thread_cpu_us() after the last slices, if a long command, eviction or snapshot upkeep is unfinished; else
+  // 0.
   uint64_t slices_ended_cpu_us_ = 0;
 };
 

@@ -18,6 +18,7 @@ Engine::~Engine() = default;
 
 void Engine::forget(Client& c) {
   sliced.forget(c);
+  core.delays.set(&c.delay, {});
   unregister_client(core, c);
   held.forget(c);
   if (c.flags.primary) {

@@ -1,13 +1,12 @@
 #include "engine/eviction.h"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <cmath>
 #include <limits>
 #include <utility>
 
 #include "base/alloc.h"
+#include "base/background.h"
 #include "base/clock.h"
 #include "engine/commandlog.h"
 #include "engine/held_replies.h"
@@ -30,7 +29,6 @@ namespace {
 constexpr unsigned kKeysPerCheck = 16;
 // Freeing up to this many allocations is quicker than waiting for the background thread to do it.
 constexpr size_t kLazyEvictionEffort = 1024;
-constexpr useconds_t kLazyfreePollUs = 20;
 // While eviction waits, memory may grow by this share of maxmemory, or by the minimum.
 constexpr size_t kMarginShare = 64, kMinMargin = size_t{1} << 20;
 // The share of the evictable keys that one slot import may displace.
@@ -63,6 +61,8 @@ size_t Eviction::not_counted() const {
   if (core_.settings.auth_required) bytes += core_.client_memory.unauthenticated_bytes();
   // Replies that wait for a stalled replica are sent as soon as it resumes or is replaced.
   bytes += parts_.held.bytes();
+  // A postponed request may never run.
+  bytes += core_.delays.input_bytes();
   // Evicting a key that a running search still needs frees its memory when the search ends.
   bytes += core_.search->retained.total();
   return bytes + parts_.exports.output_memory() + core_.keyspace.snapshot_memory().exempt();
@@ -85,7 +85,8 @@ uint64_t Eviction::present_exceeded_us() const {
 }
 
 EvictResult Eviction::note(EvictResult result) {
-  if (result == EvictResult::kOk) tolerated_excess_ = SIZE_MAX;
+  running_ = result == EvictResult::kRunning;
+  if (result == EvictResult::kOk) backlog_ = {};
   if (result != EvictResult::kOk) {
     if (exceeded_since_us_ == 0) exceeded_since_us_ = mono_us();
   } else if (exceeded_since_us_ != 0) {
@@ -114,93 +115,121 @@ void Eviction::expect_import(uint64_t client_id, std::function<bool()> within_es
                          std::move(within_estimate)};
 }
 
-EvictResult Eviction::run(bool before_growth) {
+bool Eviction::admit_growth(size_t input) {
+  const size_t over = std::max(excess(), input) - input;
+  if (!backlog_.growth.allows(over, input)) {
+    least_refused_input_ = std::min(least_refused_input_, input);
+    return false;
+  }
+  backlog_.growth.admit(over, input);
+  return true;
+}
+
+bool Eviction::released() {
+  if (least_refused_input_ == SIZE_MAX ||
+      (running_ && !backlog_.growth.allows(excess(), least_refused_input_)))
+    return false;
+  least_refused_input_ = SIZE_MAX;
+  return true;
+}
+
+EvictResult Eviction::run(bool urgent) { return run_for({.at_least_us = 0, .even_if_behind = urgent}); }
+
+EvictResult Eviction::run_slice(uint64_t clients_us) {
+  return run_for({.at_least_us = clients_us, .even_if_behind = true});
+}
+
+EvictResult Eviction::run_for(Budget budget) {
   // Ignore the limit: the primary decides what to evict, or the data must not change now.
   if (core_.is_loading() || (core_.is_replica() && core_.settings.replica_ignore_maxmemory) ||
       core_.pauses.scope() != PauseScope::kNone || core_.cannot_commit()) {
     running_ = false;
-    tolerated_excess_ = SIZE_MAX;
+    backlog_ = {};
     return EvictResult::kOk;
   }
   const size_t over = excess();
-  const EvictResult result = reduce(over, before_growth);
+  const EvictResult result = reduce(over, budget);
   // That may have taken long. The next command's TTLs, timeout and duration count from now.
   if (over > 0) core_.update_clock();
   return result;
 }
 
-EvictResult Eviction::reduce(size_t over, bool before_growth) {
+EvictResult Eviction::reduce(size_t over, Budget budget) {
   const Keyspace& ks = core_.keyspace;
   while (over > 0 && core_.keyspace.snapshots().measure_retained()) over = excess();
   while (over > 0 && parts_.sliced.continue_deletion()) over = excess();
-  if (over == 0) {
-    running_ = false;
-    return note(EvictResult::kOk);
-  }
-  if (core_.settings.eviction.order == EvictionOrder::kNone || (ks.import_mode && !core_.is_replica())) {
-    running_ = false;
-    tolerated_excess_ = SIZE_MAX;
+  if (over == 0) return note(EvictResult::kOk);
+  const Settings& settings = core_.settings;
+  if (std::exchange(backlog_rule_, settings.eviction) != settings.eviction) backlog_ = {};
+  if (settings.eviction.order == EvictionOrder::kNone || (ks.import_mode && !core_.is_replica())) {
+    backlog_ = {};
     return note(EvictResult::kFail);
   }
+  const uint64_t limit_us = std::max(time_limit_us(settings.maxmemory_eviction_tenacity), budget.at_least_us);
   // An index that is restoring a graph does not shrink, so the time for evicting goes to that first.
   if (search::Catalog& indexes = *core_.search; indexes.is_restoring()) {
-    indexes.continue_restoring(time_limit_us(core_.settings.maxmemory_eviction_tenacity));
-    if (!indexes.is_restoring()) return run(before_growth);
-    running_ = true;
-    return note(EvictResult::kRunning);
+    indexes.continue_restoring(limit_us);
+    return indexes.is_restoring() ? note(EvictResult::kRunning) : run_for(budget);
   }
-  return note(evict(over, before_growth));
+  if (limit_us == kNoTimeLimit) {
+    backlog_.growth.observe(over, 0);
+    backlog_.growth.lower_to_limit();
+  } else {
+    backlog_.growth.observe(over,
+                            std::max(static_cast<size_t>(settings.maxmemory) / kMarginShare, kMinMargin));
+    if (backlog_.is_out_of_time && !budget.even_if_behind) return note(EvictResult::kRunning);
+  }
+  const uint64_t began_us = mono_us();
+  const EvictResult result = evict(over, limit_us);
+  parts_.latency.sample("eviction-cycle", static_cast<int64_t>(mono_us() - began_us));
+  return note(result);
 }
 
-EvictResult Eviction::evict(size_t bytes, bool before_growth) {
+EvictResult Eviction::evict(size_t bytes, uint64_t limit_us) {
   const Settings& settings = core_.settings;
-  const uint64_t limit_us = time_limit_us(settings.maxmemory_eviction_tenacity);
   const uint64_t began_us = mono_us();
+  backlog_.is_out_of_time = false;
   // Counts only memory freed in the keyspace. Propagation and invalidations may allocate more than a deletion
   // frees, but that memory is temporary.
-  int64_t freed = 0;
-  EvictResult result = EvictResult::kOk;
-  const size_t margin = std::max(static_cast<size_t>(settings.maxmemory) / kMarginShare, kMinMargin);
-  if (std::exchange(ceiling_rule_, settings.eviction) != settings.eviction) tolerated_excess_ = SIZE_MAX;
-  tolerated_excess_ = std::min(tolerated_excess_, bytes + margin);
-  const size_t tolerated = limit_us == kNoTimeLimit ? 0 : before_growth ? tolerated_excess_ : SIZE_MAX;
-  for (unsigned keys = 0; freed < static_cast<int64_t>(bytes);) {
-    wait_for_lazyfree(tolerated);
-    // Read before the excess, which is final only once nothing is pending.
-    const bool pending = lazyfree_stats().pending > 0;
+  for (size_t keys = 0, freed = 0; freed < bytes;) {
+    // Asked before the excess, which is final only once nothing is pending.
+    const bool waits = await_frees();
     if (excess() == 0) break;
-    if (pending) {
-      result = EvictResult::kRunning;
-      break;
-    }
+    if (waits) return EvictResult::kRunning;
     if (!sampler_.pick(settings.eviction, static_cast<size_t>(settings.maxmemory_samples), &pick_)) {
-      tolerated_excess_ = margin;
-      result = EvictResult::kFail;
-      break;
+      backlog_.growth.lower_to_limit();
+      return EvictResult::kFail;
     }
-    freed += evict_key(pick_);
+    const auto key_bytes = static_cast<size_t>(std::max<int64_t>(evict_key(pick_), 0));
+    freed += key_bytes;
+    backlog_.due_bytes -= std::min(backlog_.due_bytes, key_bytes);
+    backlog_.growth.note_evicted(key_bytes);
     const bool is_check_due = ++keys % kKeysPerCheck == 0 || !core_.search->empty();
-    if (is_check_due && mono_us() - began_us > limit_us && excess() <= tolerated) {
-      result = EvictResult::kRunning;
-      break;
+    if (is_check_due && mono_us() - began_us > limit_us) {
+      backlog_.is_out_of_time = true;
+      return EvictResult::kRunning;
     }
   }
-  running_ = result == EvictResult::kRunning;
-  parts_.latency.sample("eviction-cycle", static_cast<int64_t>(mono_us() - began_us));
-  return result;
+  return EvictResult::kOk;
 }
 
-void Eviction::wait_for_lazyfree(size_t tolerated) {
-  const auto must_wait = [&] { return lazyfree_stats().pending > 0 && excess() > tolerated; };
-  if (!must_wait()) return;
-  const uint64_t began_us = mono_us();
-  while (must_wait()) {
-    // Otherwise the server looks idle, and the background thread goes on collapsing huge pages.
-    mem_note_work(mono_us());
-    usleep(kLazyfreePollUs);
+bool Eviction::await_frees() {
+  std::shared_ptr<std::atomic<bool>>& done = backlog_.frees_done;
+  const bool is_pending = lazyfree_stats().pending > 0;
+  if (done != nullptr && (!is_pending || done->load())) {
+    done.reset();
     mem_collect();
   }
-  parts_.latency.sample("eviction-lazyfree", static_cast<int64_t>(mono_us() - began_us));
+  if (!is_pending) {
+    backlog_.due_bytes = 0;
+  } else if (done == nullptr && backlog_.due_bytes == 0) {
+    backlog_.due_bytes = excess();
+    done = std::make_shared<std::atomic<bool>>(false);
+    run_in_background([done] { done->store(true); });
+  }
+  // Otherwise the server looks idle, and the background thread goes on collapsing huge pages.
+  if (done != nullptr) mem_note_work(mono_us());
+  return done != nullptr;
 }
 
 int64_t Eviction::evict_key(const EvictionSampler::Pick& pick) {
@@ -215,7 +244,9 @@ int64_t Eviction::evict_key(const EvictionSampler::Pick& pick) {
   };
   const int64_t before = counted();
   KeyWriter key(ks, *pick.db, pick.ref(), Lookup::kRaw);
-  key.remove(lazy && value_free_effort(*key.entry()) > kLazyEvictionEffort);
+  const bool in_background = lazy && value_free_effort(*key.entry()) > kLazyEvictionEffort;
+  key.remove(in_background);
+  if (in_background) backlog_.due_bytes = 0;
   const int64_t freed = before - counted();
   if (timed) parts_.latency.sample("eviction-del", static_cast<int64_t>(mono_us() - began_us));
   ks.stats.evicted++;

@@ -17,6 +17,8 @@ constexpr uint64_t kShortestCommandSliceUs = 500;
 constexpr uint64_t kFullSliceThreshold = 8000;
 // Converts such a threshold to a duration.
 constexpr uint64_t kElementsPerUs = 4;
+// After this wait, slices cost a client more than they save the others.
+constexpr uint64_t kLongestWaitUs = 100'000;
 
 // A slice is as long as the time spent on clients in the turn. It has no upper limit, or a command would get
 // next to no time on a server whose turns are long, and all requests for its keys would wait with it.
@@ -32,6 +34,11 @@ bool may_write_keys(const Command& command) {
 
 bool must_run_whole(const Call& call) {
   return call.execution.depth > 0 || call.client.flags.fake || call.client.flags.close_asap;
+}
+
+void begin_waiting(const Call& call) {
+  uint64_t& since_us = call.client.sliced.waiting_since_us;
+  if (since_us == 0) since_us = call.core.mono_us;
 }
 
 Slicing block_in_queue(Client& c) {
@@ -75,14 +82,21 @@ Slicing SlicedCommands::request(const Call& call) {
   // They need no reply.
   if (call.execution.origin == Origin::kPrimary) return job_ == nullptr ? Slicing::kSliced : Slicing::kWhole;
   if (call.execution.origin != Origin::kClient || !call.may_block()) return Slicing::kWhole;
+  if (call.client.id == core_.delays.first_ended_client || is_overdue(call.client)) return Slicing::kWhole;
   if (&call.client == granted_ || may_start_command()) return Slicing::kSliced;
+  begin_waiting(call);
   queue_.push_back(&call.client);
   return block_in_queue(call.client);
+}
+
+bool SlicedCommands::is_overdue(const Client& c) const {
+  return c.sliced.waiting_since_us != 0 && core_.mono_us >= c.sliced.waiting_since_us + kLongestWaitUs;
 }
 
 Reply& SlicedCommands::start(const Call& call, SlicedWork work) {
   CHECK(job_ == nullptr);
   job_ = std::make_unique<SlicedJob>(call, std::move(work.body));
+  begin_waiting(call);
   set_hold(work.hold);
   return job_->reply();
 }
@@ -122,21 +136,24 @@ bool SlicedCommands::conflicts(const Command& command, std::span<const Slice> ar
   return std::ranges::any_of(keys, [&](const KeyAccess& key) { return held(key.at); });
 }
 
-bool SlicedCommands::postpones(const Client& c, const Pending& p) {
+Delay SlicedCommands::find_delay(const Client& c, const Pending& p) {
   // A blocked client whose command is being rerun must not be postponed, or a later client would take the
   // element that it was waiting for.
-  if (c.flags.fake || c.flags.slot_import || c.resumed != nullptr) return false;
-  bool waits_for_command = false, waits_for_query = false;
+  if (c.flags.fake || c.flags.slot_import || c.resumed != nullptr) return Delay::kNone;
+  bool waits_for_command = false, waits_for_copy = false, waits_for_search = false;
   for_each_command_of(c, p, [&](const Command& command, std::span<const Slice> argv) {
     waits_for_command |= conflicts(command, argv);
-    waits_for_query |= may_write_keys(command) && queries_.delays(command, argv);
+    if (may_write_keys(command) && queries_.delays(command, argv))
+      (has_keys(command) ? waits_for_copy : waits_for_search) = true;
   });
-  if (!waits_for_command && !waits_for_query) return false;
+  // The keyspace completes the work on a key when that is accessed. A search, however, may never end.
+  const bool waits_for_key = (waits_for_command || waits_for_copy) && c.id != core_.delays.first_ended_client;
+  if (!waits_for_key && !waits_for_search) return Delay::kNone;
   if (waits_for_command) gate_ = Gate::kPostponing;
   for_each_command_of(c, p, [&](const Command& command, std::span<const Slice> argv) {
     if (may_write_keys(command)) queries_.note_postponed(command, argv);
   });
-  return true;
+  return waits_for_search ? Delay::kSearch : Delay::kSlices;
 }
 
 bool SlicedCommands::released() {
@@ -153,25 +170,53 @@ bool SlicedCommands::run(uint64_t clients_us) {
   const uint64_t slice_us =
       command_slice_us(clients_us, static_cast<uint64_t>(core_.settings.slice_threshold)) /
       (is_shared ? 2 : 1);
-  if (job_ != nullptr && !job_->done()) {
-    run_slice(mono_us() + slice_us);
-    job_->enforce_limits(parts_.client_limits);
-  }
-  if (job_ != nullptr && job_->done()) std::exchange(job_, nullptr)->end(parts_.stats);
+  const uint64_t until_us = mono_us() + slice_us;
+  continue_job(until_us);
+  slice_left_us_ = until_us - std::min(until_us, mono_us());
   queries_.run(slice_us, parts_.client_limits, parts_.stats);
   set_hold(core_.keyspace.hold());
   return true;
 }
 
+void SlicedCommands::continue_job(uint64_t until_us) {
+  if (job_ != nullptr && !job_->done()) {
+    run_slice(until_us);
+    job_->enforce_limits(parts_.client_limits);
+  }
+  if (job_ != nullptr && job_->done()) std::exchange(job_, nullptr)->end(parts_.stats);
+}
+
+void SlicedCommands::rerun_first() {
+  Client& c = *queue_.front();
+  queue_.pop_front();
+  granted_ = &c;
+  rerun_from_queue(c);
+  granted_ = nullptr;
+}
+
 void SlicedCommands::start_queued() {
+  if (!queue_.empty() && is_overdue(*queue_.front())) {
+    const uint64_t began_us = mono_us();
+    while (!queue_.empty() && is_overdue(*queue_.front())) rerun_first();
+    // The running command gets as much time, as it does beside any other requests.
+    continue_job(2 * mono_us() - began_us);
+  }
+  const uint64_t until_us = queue_.empty() ? 0 : mono_us() + slice_left_us_;
   while (job_ == nullptr && gate_ == Gate::kOpen && !queue_.empty()) {
-    Client& c = *queue_.front();
-    queue_.pop_front();
-    granted_ = &c;
-    rerun_from_queue(c);
-    granted_ = nullptr;
+    rerun_first();
+    if (mono_us() < until_us) continue_job(until_us);
   }
   while (Client* const c = queries_.take_ready()) rerun_from_queue(*c);
+}
+
+bool SlicedCommands::complete_for(Client& c) {
+  if (job_ != nullptr && job_->client() == &c) {
+    continue_job(std::numeric_limits<uint64_t>::max());
+    return true;
+  }
+  if (std::erase(queue_, &c) == 0) return false;
+  rerun_from_queue(c);
+  return true;
 }
 
 bool SlicedCommands::continue_deletion() {

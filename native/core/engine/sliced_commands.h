@@ -36,15 +36,17 @@ class SlicedCommands final : private KeyHolder {
   void start_query(const Call& call, SlicedQuery query);
 
   // Whether the request has to wait for the held keys. Precondition: a key is held.
-  bool postpones(const Client& c, const Pending& p);
+  Delay find_delay(const Client& c, const Pending& p);
   // True once after the keys have been released: postponed requests should be tried again.
   bool released();
 
   // The slice at the end of a turn in which clients took `clients_us`. True: the loop should turn again soon.
   bool run(uint64_t clients_us);
-  // Starts the next command if none is running. It is separate from run(), so that work that waited for the
-  // held keys can run between the two calls.
+  // Gives the rest of the slice to the queued commands, and runs whole those that have waited too long. It is
+  // separate from run(), so that work that waited for the held keys can run between the two calls.
   void start_queued();
+  // Ends the wait of Delays::first_ended_client for its running or queued command. False: that is a search.
+  bool complete_for(Client& c);
   // Continues a deletion at once, because memory is short. False: none is running.
   bool continue_deletion();
   [[nodiscard]] bool is_idle() const { return may_start_command() && queries_.is_idle(); }
@@ -67,6 +69,9 @@ class SlicedCommands final : private KeyHolder {
   [[nodiscard]] bool may_start_command() const {
     return job_ == nullptr && queue_.empty() && gate_ == Gate::kOpen;
   }
+  [[nodiscard]] bool is_overdue(const Client& c) const;
+  void rerun_first();
+  void continue_job(uint64_t until_us);
   void set_hold(KeyHold hold);
   void run_slice(uint64_t until_us);
   [[nodiscard]] bool conflicts(const Command& command, std::span<const Slice> argv) const;
@@ -77,6 +82,7 @@ class SlicedCommands final : private KeyHolder {
   std::unique_ptr<SlicedJob> job_;
   std::deque<Client*> queue_;  // clients whose long commands have not started, oldest first
   const Client* granted_ = nullptr;
+  uint64_t slice_left_us_ = 0;  // from run() to start_queued()
   Gate gate_ = Gate::kOpen;
 };
 

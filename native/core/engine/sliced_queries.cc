@@ -55,7 +55,7 @@ Client* SlicedQueries::take_ready() {
 }
 
 void SlicedQueries::forget(const Client& c) {
-  if (c.blocked == Blocked::kPostponed) released_ = true;
+  if (c.delay.reason == Delay::kSlices || c.delay.reason == Delay::kSearch) released_ = true;
   if (c.blocked != Blocked::kSlices) return;
   queue_.remove_if([&](const Queued& queued) { return queued.client == &c; });
   for (Running& query : running_) {

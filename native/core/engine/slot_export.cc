@@ -237,6 +237,12 @@ bool SlotExports::any_handover() const {
   return std::ranges::any_of(jobs_, [](const auto& job) { return job->closed; });
 }
 
+bool SlotExports::hands_over(int slot) const {
+  return gated(slot) && std::ranges::any_of(jobs_, [slot](const auto& job) {
+           return job->closed && job->slots.test(static_cast<size_t>(slot));
+         });
+}
+
 void SlotExports::forget(Client* client) {
   Job* const job = find(client);
   if (job == nullptr) return;

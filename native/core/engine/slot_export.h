@@ -103,6 +103,7 @@ class SlotExports {
   }
   // Whether close_gate() has paused the slots of an export.
   [[nodiscard]] bool any_handover() const;
+  [[nodiscard]] bool hands_over(int slot) const;
   // Whether a gate has opened since the last call.
   [[nodiscard]] bool opened() { return std::exchange(opened_, false); }
   // Queues a write command for the target if its slot is being exported.

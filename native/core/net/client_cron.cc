@@ -39,6 +39,10 @@ void ClientCron::run(int64_t hz) {
 
 bool ClientCron::close_if_timed_out(Connection& c) {
   Core& core = parts_.core;
+  if (c.flags.in_reserve && !c.flags.replica && core.mono_ms - c.created_ms > ReplicaReserve::kHandshakeMs) {
+    connections_.dismiss_from_reserve(c);
+    return true;
+  }
   const int64_t idle_s = core.mono_s - c.last_interaction_s;
   if (c.handshaking && idle_s > kHandshakeTimeoutSeconds) {
     core.log(LogLevel::kVerbose, "Closing client that did not finish its TLS handshake");

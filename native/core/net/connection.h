@@ -81,6 +81,13 @@ class Connection final : public Client, public Pollable {
   // Whether the peer's commands have already run on another server, so that they must not be refused.
   [[nodiscard]] bool is_replication_source() const { return flags.primary || flags.slot_import; }
 
+  // Bytes of the requests that have been received and have not run, in a transaction too.
+  [[nodiscard]] size_t waiting_input() const { return unexecuted_bytes() + transaction_memory(); }
+  // Whether it waits for a pause, of the server or of its slot.
+  [[nodiscard]] bool is_paused() const {
+    return delay.reason == Delay::kPause || delay.reason == Delay::kHandover;
+  }
+
   // Either end of a replication or slot migration link.
   [[nodiscard]] bool is_replication_link() const {
     return is_replication_source() || flags.replica || flags.slot_export;
@@ -124,23 +131,23 @@ class Connection final : public Client, public Pollable {
   bool touched = false;       // see ConnectionTable::touch()
   // Set from the time that a request blocks or is postponed until all saved requests have run.
   bool suspended : 1 = false;
-  bool half_closed : 1 = false;  // its input ended while it was suspended; see net/read_ahead.h
-  bool peer_gone : 1 = false;    // see ConnectionTable::lose_peer()
-  bool input_deferred = false;   // ReadAhead left input or EOF in the socket
-  bool read_eof = false;         // ReadAhead has buffered all input
-  bool retry_write = false;      // see ReplyWriter::on_writable()
-  bool handshaking = false;      // TLS
-  bool unread = false;           // see SocketEvents::mark_unread()
-  bool throttled = false;        // see SocketEvents::throttle()
-  bool ended = false;            // EOF follows the unread input
-  bool expects_big = false;      // the last request had an argument with a buffer of its own
-  Shape shape;                   // of the last request with a long last argument
-  uint8_t shape_seen = 0;        // consecutive requests with that shape
-  uint8_t shape_holdoff = 0;     // reads left without shape prediction, after a misprediction
-  uint64_t end_order = 0;        // its place in AbandonedWrites; 0: none
-  uint64_t read_turn = 0;        // the turn of the last read
-  uint32_t turn_bytes = 0;       // size of the last read
-  uint32_t turn_requests = 0;    // requests of the last read that have not run
+  bool half_closed : 1 = false;       // its input ended while it was suspended; see net/read_ahead.h
+  bool peer_gone : 1 = false;         // see ConnectionTable::lose_peer()
+  bool counted_as_ended : 1 = false;  // see net/ended_connections.h
+  bool input_deferred = false;        // ReadAhead left input or EOF in the socket
+  bool read_eof = false;              // ReadAhead has buffered all input
+  bool retry_write = false;           // see ReplyWriter::on_writable()
+  bool handshaking = false;           // TLS
+  bool unread = false;                // see SocketEvents::mark_unread()
+  bool throttled = false;             // see SocketEvents::throttle()
+  bool ended = false;                 // EOF follows the unread input
+  bool expects_big = false;           // the last request had an argument with a buffer of its own
+  Shape shape;                        // of the last request with a long last argument
+  uint8_t shape_seen = 0;             // consecutive requests with that shape
+  uint8_t shape_holdoff = 0;          // reads left without shape prediction, after a misprediction
+  uint64_t read_turn = 0;             // the turn of the last read
+  uint32_t turn_bytes = 0;            // size of the last read
+  uint32_t turn_requests = 0;         // requests of the last read that have not run
 
   // See net/io_threads.h. The main thread must not use a socket or parser that is lent to an I/O thread.
   std::shared_ptr<IoChannel> channel;  // set while the socket or the parser is lent

@@ -61,16 +61,41 @@ bool is_reserved_descriptor(const Core& core, int fd, bool priority) {
   return static_cast<rlim_t>(fd) + reserved >= limit.rlim_cur;
 }
 
-// Priority clients may use all of maxclients. Other clients must leave maxclients-reserved connections free.
-bool is_at_maxclients(const Core& core, bool priority) {
-  const Settings& settings = core.settings;
-  if (core.clients.size() >= static_cast<size_t>(settings.maxclients)) return true;
-  if (priority || settings.priority_subnets.empty()) return false;
-  const auto ordinary = static_cast<int64_t>(core.clients.size() - core.priority_clients);
-  return ordinary >= settings.maxclients - settings.maxclients_reserved;
+void refuse_for_maxclients(Socket& socket) {
+  refuse(socket, ("-" + std::string(kMaxClientsError) + "\r\n").c_str());
 }
 
 }  // namespace
+
+// Priority clients may use all of maxclients. Other clients must leave maxclients-reserved connections free.
+bool ConnectionTable::is_at_maxclients(bool priority) const {
+  const Core& core = engine_->core;
+  const Settings& settings = core.settings;
+  const size_t exempt = reserve_.size() + std::min(ended_.count(), EndedConnections::kMaxConnections);
+  const auto counted = static_cast<int64_t>(core.clients.size() - exempt);
+  if (counted >= settings.maxclients) return true;
+  if (priority || settings.priority_subnets.empty()) return false;
+  return counted - static_cast<int64_t>(core.priority_clients) >=
+         settings.maxclients - settings.maxclients_reserved;
+}
+
+bool ConnectionTable::make_room_in_reserve() {
+  if (!engine_->core.commits.enabled) return false;
+  if (Connection* const c = reserve_.is_full() ? reserve_.oldest_unidentified() : nullptr)
+    dismiss_from_reserve(*c);
+  return !reserve_.is_full();
+}
+
+void ConnectionTable::dismiss_from_reserve(Connection& c) {
+  if (!c.handshaking && c.net_out == 0 && c.channel == nullptr) refuse_for_maxclients(c.socket);
+  close(c);
+}
+
+void ConnectionTable::count_rejection(bool priority) {
+  Counters& counters = engine_->core.counters;
+  counters.connections_rejected++;
+  if (priority) counters.priority_connections_rejected++;
+}
 
 std::unique_ptr<Connection> ConnectionTable::create(Socket socket) {
   Core& core = engine_->core;
@@ -112,18 +137,18 @@ Connection* ConnectionTable::admit(int fd, ListenerKind kind, bool loopback) {
   Socket socket(fd);
   const Subnets& subnets = core.settings.priority_subnets;
   const bool priority = !subnets.empty() && subnets.contains(peer_of(fd).ip);
-  if (is_at_maxclients(core, priority)) engine_->held.abandon_one_ended();
-  const bool at_maxclients = is_at_maxclients(core, priority);
-  if (at_maxclients || is_reserved_descriptor(core, fd, priority)) {
+  if (is_at_maxclients(priority)) engine_->held.abandon_one_ended();
+  const bool at_maxclients = is_at_maxclients(priority);
+  if (is_reserved_descriptor(core, fd, priority) ||
+      (at_maxclients && (kind == ListenerKind::kUnix || !make_room_in_reserve()))) {
     if (!at_maxclients && !std::exchange(logged_open_files_limit_, true)) {
       core.log(
           LogLevel::kWarning,
           "Refusing clients below maxclients because few file descriptors are left. Increase 'ulimit -n'.");
     }
     // A TLS client cannot read a reply before the handshake.
-    if (kind != ListenerKind::kTls) refuse(socket, "-ERR max number of clients reached\r\n");
-    core.counters.connections_rejected++;
-    if (priority) core.counters.priority_connections_rejected++;
+    if (kind != ListenerKind::kTls) refuse_for_maxclients(socket);
+    count_rejection(priority);
     return nullptr;
   }
   if (kind == ListenerKind::kTls) {
@@ -144,6 +169,7 @@ Connection* ConnectionTable::admit(int fd, ListenerKind kind, bool loopback) {
     return nullptr;
   }
   Connection* const added = insert(std::move(c));
+  if (added != nullptr && at_maxclients) reserve_.add(*added);
   if (added != nullptr && core.logs(LogLevel::kVerbose)) {
     core.log(LogLevel::kVerbose, "Accepted %s", added->peer_address().c_str());
   }
@@ -233,12 +259,21 @@ void ConnectionTable::close(Connection& c) {
   engine_->core.client_memory.forget(c);
   if (c.suspended) engine_->core.blocked_clients--;
   c.suspended = false;
-  abandoned_.remove(c);
+  ended_.remove(c);
+  if (c.flags.in_reserve) {
+    reserve_.remove(c);
+    if (!c.flags.replica) count_rejection(c.flags.priority);
+  }
   engine_->forget(c);
   events_.stop_watching(c);
   handler_->on_close(c);
   if (c.handshaking) handshakes_.cancel(c);
   if (!turn_.running) poller_->wake();
+}
+
+void ConnectionTable::drop_requests(Connection& c) {
+  engine_->core.counters.dropped_clients++;
+  close(c);
 }
 
 bool ConnectionTable::has_delayed_requests(const Connection& c) const {
@@ -251,9 +286,8 @@ bool ConnectionTable::has_delayed_requests(const Connection& c) const {
   if (!c.suspended) return more;
   switch (c.blocked) {
     case Blocked::kNo:
-      return true;
     case Blocked::kPostponed:
-      return core.pauses.scope() == PauseScope::kNone;
+      return true;
     case Blocked::kSlices:
       return c.sliced.queued || more;
     case Blocked::kKeys:
@@ -265,10 +299,11 @@ bool ConnectionTable::has_delayed_requests(const Connection& c) const {
 }
 
 void ConnectionTable::lose_peer(Connection& c) {
+  if (c.is_paused()) return drop_requests(c);
   if (!has_delayed_requests(c)) return close(c);
   if (c.peer_gone) return;
   c.peer_gone = c.half_closed = c.flags.reply_off = true;
-  abandoned_.add(c);
+  ended_.add(c);
   c.writing = false;
   events_.watch(c);
   // The read that follows the last request closes the connection.
@@ -294,6 +329,7 @@ void ConnectionTable::verify() const {
   for (const auto& [id, c] : connections_) {
     CHECK(c->handle.get() == c.get() && core.clients.contains(id));
     CHECK(c->suspended || (c->saved.empty() && c->blocked == Blocked::kNo));
+    CHECK(c->suspended || c->delay.reason == Delay::kNone);
     CHECK(!c->suspended || c->channel == nullptr);
     if (c->suspended) suspended++;
   }
@@ -335,6 +371,8 @@ void ConnectionTable::limit_client_memory() {
     Connection* const c = handle.get();
     if (c == nullptr) continue;
     c->touched = false;
+    if (c->delay.reason != Delay::kNone) [[unlikely]]
+      engine_->core.delays.set(&c->delay, {c->delay.reason, c->waiting_input()});
     engine_->core.client_memory.update(*c);
   }
   touched_.clear();

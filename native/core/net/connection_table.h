@@ -9,9 +9,10 @@
 #include <vector>
 
 #include "engine/engine.h"
-#include "net/abandoned_writes.h"
 #include "net/connection.h"
+#include "net/ended_connections.h"
 #include "net/handshake_pool.h"
+#include "net/replica_reserve.h"
 #include "net/socket_events.h"
 #include "net/turn_state.h"
 
@@ -63,7 +64,11 @@ class ConnectionTable {
   // reply, so they still run, as those of a half-closed client and without replies. Otherwise this is
   // close().
   void lose_peer(Connection& c);
-  AbandonedWrites& abandoned() { return abandoned_; }
+  // Closes a connection whose input has ended, without running its delayed requests.
+  void drop_requests(Connection& c);
+  // Closes a connection of the ReplicaReserve that has not become a replica.
+  void dismiss_from_reserve(Connection& c);
+  EndedConnections& ended() { return ended_; }
   [[nodiscard]] bool has_closed() const { return !closed_.empty(); }
   // The only place where connections are freed. No command may be running.
   void free_closed();
@@ -91,6 +96,9 @@ class ConnectionTable {
   Connection* insert(std::unique_ptr<Connection> c);
   void destroy(std::unique_ptr<Connection> c);
   [[nodiscard]] bool has_delayed_requests(const Connection& c) const;
+  [[nodiscard]] bool is_at_maxclients(bool priority) const;
+  bool make_room_in_reserve();
+  void count_rejection(bool priority);
   bool refuse_if_protected(Connection& c);
   void finish_handshake(Connection& c);
   void fail_handshake(Connection& c, const std::string& reason);
@@ -108,7 +116,8 @@ class ConnectionTable {
   std::vector<uint64_t> closed_;  // ids of the connections that wait for free_closed()
   std::vector<ConnectionHandle> touched_;
   bool logged_open_files_limit_ = false;
-  AbandonedWrites abandoned_{&engine_->core};
+  EndedConnections ended_{&engine_->core};
+  ReplicaReserve reserve_;
   HandshakePool handshakes_{&engine_->core, poller_};
 };
 

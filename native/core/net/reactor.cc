@@ -103,6 +103,8 @@ void Reactor::turn() {
   engine_->load.note_used();
   stats_.begin_execution();
   resume_waiting_clients();
+  if (connections_.ended().first() != nullptr && !turn_.halted) [[unlikely]]
+    ended_drain_.run([this] { runner_.run_queued(replies_, [this] { deliver(); }); });
   if (engine_->core.replication.primary != nullptr) [[unlikely]]
     catch_up_with_primary();
   if (engine_->aof.active() && engine_->aof.policy() == FsyncPolicy::kAlways) [[unlikely]]
@@ -243,7 +245,7 @@ void Reactor::finish_turn() {
   const bool poll = stats_.active() && !io_threads_.active();
   poller_->allow_busy_poll(poll ? static_cast<uint32_t>(engine_->core.settings.busy_poll_us) : 0);
   stats_.end_turn();
-  if (!connections_.abandoned().is_idle()) runner_.resume_after_abandoned();
+  if (ended_drain_.wants_turn() && !turn_.halted) poller_->wake();
   if (engine_->admission.refresh_pauses()) runner_.resume_postponed();
   if (cron_due()) run_cron();
   wake_for_deadlines();

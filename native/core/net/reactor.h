@@ -11,6 +11,7 @@
 
 #include "engine/engine.h"
 #include "net/client_cron.h"
+#include "net/ended_drain.h"
 #include "net/fsync_group.h"
 #include "net/listeners.h"
 #include "net/migrate_links.h"
@@ -123,6 +124,8 @@ class Reactor final : private ConnectionHandler {
       &read_ahead_,
       &writer_,
       &replica_feed_};
+  EndedDrain ended_drain_{
+      {engine_->admission, engine_->core, engine_->sliced}, &connections_, &reader_, &read_ahead_, &runner_};
   ClientCron client_cron_{{engine_->client_limits, engine_->core}, &connections_, &io_threads_};
   PrimaryShare primary_share_;
   FsyncGroup fsync_group_;

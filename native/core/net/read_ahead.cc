@@ -30,10 +30,9 @@ bool consumes_data(const Command& command) {
 
 size_t ReadAhead::buffer_limit(const Connection& c) const {
   if (c.is_replication_link() || c.needs_authentication(core_.settings.auth_required)) return 0;
-  const bool paused = c.blocked == Blocked::kPostponed && core_.pauses.scope() != PauseScope::kNone;
-  if (paused || waits_for_keys_or_replicas(c)) return SIZE_MAX;
+  if (c.delay.reason == Delay::kPause || waits_for_keys_or_replicas(c)) return SIZE_MAX;
   if (!c.ended) return kThrottledReadAhead;
-  // No writer is left to slow down, and AbandonedWrites needs the keys of all that it has sent.
+  // No writer is left to slow down, and the input must outlast a reset.
   return std::clamp(static_cast<size_t>(core_.settings.client_query_buffer_limit) / 2, kThrottledReadAhead,
                     kMaxProbeBytes);
 }
@@ -61,7 +60,6 @@ void ReadAhead::fill(Connection& c, size_t limit) {
   DCHECK(c.channel == nullptr);
   connections_.touch(c);
   c.input_deferred = true;
-  const bool had_eof = c.read_eof;
   while (!c.read_eof && c.buffered_bytes < limit) {
     char bytes[kReadSize];
     const ssize_t n = c.socket.receive(bytes, sizeof bytes);
@@ -79,7 +77,6 @@ void ReadAhead::fill(Connection& c, size_t limit) {
     } else if (errno != EINTR) {
       core_.log(LogLevel::kVerbose, "Reading from client: %s", c.socket.error().c_str());
       c.read_eof = true;
-      connections_.abandoned().add(c);
       return connections_.lose_peer(c);
     }
   }
@@ -93,8 +90,9 @@ void ReadAhead::fill(Connection& c, size_t limit) {
   }
   // A replication link resumes from its offset, so its unexecuted input is not lost.
   if (c.is_replication_link()) return connections_.close(c);
+  if (c.is_paused()) return connections_.drop_requests(c);
   c.input_deferred = true;
-  if (!c.half_closed || c.read_eof != had_eof) connections_.abandoned().add(c);
+  connections_.ended().add(c);
   if (c.peer_gone || c.socket.take_error() != 0) return connections_.lose_peer(c);
   c.half_closed = true;
 }

@@ -8,8 +8,8 @@
 // have gone or may still read, and the server cannot tell which. The client is then *half-closed*:
 //
 //   - a wait for keys or replicas ends as if it had timed out, and so does any later one;
-//   - a task or a postponement runs its normal course;
-//   - the requests that arrived run in order, except those that take data (see consumes_data()).
+//   - a wait for a pause ends the connection, and its requests are dropped;
+//   - otherwise the requests that arrived run in order, except those that take data (see consumes_data()).
 #pragma once
 
 #include "net/connection_table.h"

@@ -42,7 +42,7 @@ void RequestReader::on_readable(Connection& c, bool ended) {
   stats_.mark_active();
   if (turn_.halted) return;
   if (ended && !std::exchange(c.ended, true) && (c.suspended || !c.buffered.empty()))
-    connections_.abandoned().add(c);
+    connections_.ended().add(c);
   read(c);
 }
 
@@ -223,7 +223,7 @@ void RequestReader::handle_eof(Connection& c) {
     return;
   }
   c.flags.close_after_reply = true;
-  connections_.abandoned().remove(c);
+  connections_.ended().remove(c);
   c.output_added();
 }
 

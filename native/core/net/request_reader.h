@@ -58,6 +58,7 @@ class RequestReader {
   void queue_resume(Connection& c) { queue_.emplace_back(c).state = QueuedRequest::State::kResume; }
 
   [[nodiscard]] bool has_requests() const { return !queue_.empty(); }
+  void requeue(const QueuedRequest& item) { queue_.push_back(item); }
   void swap_queue(std::vector<QueuedRequest>* other) { queue_.swap(*other); }
 
   // Frees the parsers' consumed input, except that of `busy`, whose command is still running, and of

@@ -221,16 +221,6 @@ inline bool RequestRunner::begin_request(Connection& c, Pending& p) {
   return false;
 }
 
-[[gnu::always_inline]] inline Executed RequestRunner::dispatch(Connection& c, Pending& p,
-                                                               DispatchBatch* decisions) {
-  if (connections_.abandoned().delays(c, p)) [[unlikely]] {
-    c.blocked = Blocked::kPostponed;
-    // AbandonedWrites resumes it, so it stays out of postponed_.
-    return Executed::kBlocked;
-  }
-  return parts_.dispatcher.execute(c, p, decisions);
-}
-
 inline void RequestRunner::execute(Connection& c, Pending& p, DispatchBatch* decisions) {
   if (c.turn_requests > 0) c.turn_requests--;
   if (!begin_request(c, p)) return;
@@ -241,7 +231,7 @@ inline void RequestRunner::execute(Connection& c, Pending& p, DispatchBatch* dec
     }
     if (reject_if_half_closed(c, p)) return;
   }
-  const Executed how = dispatch(c, p, decisions);
+  const Executed how = parts_.dispatcher.execute(c, p, decisions);
   if (how != Executed::kDone) [[unlikely]] {
     suspend(c, p, how);
     return;
@@ -251,28 +241,25 @@ inline void RequestRunner::execute(Connection& c, Pending& p, DispatchBatch* dec
     reader_.parse_rest(c);
 }
 
-// A half-closed client (read_ahead.h) may be gone, so it must not pop or claim data, nor undo later writes.
-// Returns true if the request has been answered.
+// A half-closed client (read_ahead.h) may be gone, so it must not pop or claim data. One that is
+// known to be gone needs no reads. Returns true if the request is done with.
 bool RequestRunner::reject_if_half_closed(Connection& c, Pending& p) {
   if (!c.half_closed) return false;
-  const bool is_overtaken = connections_.abandoned().is_overtaken(c, p);
-  if (!is_overtaken && !request_consumes_data(c, p)) return false;
-  if (is_overtaken) {
-    parts_.core.log(
-        LogLevel::kWarning,
-        "Refused the delayed '%s' of the closed connection %s, because it could undo later writes.",
-        p.command->fullname.c_str(), c.peer_address().c_str());
+  if (c.peer_gone && c.transaction == nullptr && p.command != nullptr &&
+      (p.command->flags & kCmdReadonly) != 0) {
+    c.last_command = p.command;
+    Dispatcher::wait_ended(c);
+    finish_request(c, p);
+    return true;
   }
+  if (!request_consumes_data(c, p)) return false;
   if (c.transaction != nullptr) {
     c.transaction->refused = true;
     return false;
   }
   c.reply.muted = c.flags.reply_off || c.flags.reply_skip;
   c.reply.error(
-      is_overtaken
-          ? "ERR Command not executed: it could undo later writes, and the client closed its connection "
-            "while waiting"
-          : "ERR Command not executed: it takes data, and the client closed its connection while waiting");
+      "ERR Command not executed: it takes data, and the client closed its connection while waiting");
   p.command->rejected++;
   parts_.stats.count_errors(c, nullptr);
   finish_request(c, p);
@@ -335,8 +322,7 @@ void RequestRunner::suspend(Connection& c, Pending& p, Executed how) {
     c.suspended = true;
     parts_.core.blocked_clients++;
     io_threads_.recall(c);
-    // ReadAhead has added a connection that it has read to the end.
-    if (!c.read_eof && (c.ended || c.socket.ended())) connections_.abandoned().add(c);
+    if (c.ended || c.socket.ended()) connections_.ended().add(c);
   }
   SavedRequest request(p.request);
   if (how == Executed::kPostponed) {
@@ -346,10 +332,11 @@ void RequestRunner::suspend(Connection& c, Pending& p, Executed how) {
     }
     postponed_.push_back(c.handle);
     if (c.resumed != nullptr) c.postponed_wait = *c.resumed;
-  } else if (c.waits != nullptr && c.blocked != Blocked::kPostponed) {
+  } else if (c.waits != nullptr) {
     for (const auto& [i, value] : c.waits->new_args) request.set_arg(i, value);
   }
   c.saved.push_front(std::move(request));
+  if (how == Executed::kPostponed) parts_.core.delays.set(&c.delay, {c.delay.reason, c.waiting_input()});
   // The poller is edge-triggered and will not repeat these events.
   if (c.ended || c.half_closed || c.input_deferred || c.socket.ended()) events_.mark_unread(c);
 }
@@ -357,6 +344,7 @@ void RequestRunner::suspend(Connection& c, Pending& p, Executed how) {
 // Runs the first saved request.
 void RequestRunner::run_saved(Connection& c) {
   CHECK(c.suspended && !c.saved.empty());
+  parts_.core.delays.set(&c.delay, {});
   Pending p = reader_.take_saved(c);
   if (request_consumes_data(c, p)) read_ahead_.probe(c);
   if (c.closing) {
@@ -365,7 +353,7 @@ void RequestRunner::run_saved(Connection& c) {
   }
   if (begin_request(c, p) && !reject_if_half_closed(c, p)) {
     DispatchBatch decisions;
-    const Executed how = dispatch(c, p, &decisions);
+    const Executed how = parts_.dispatcher.execute(c, p, &decisions);
     if (how != Executed::kDone) {
       suspend(c, p, how);
       return;
@@ -402,7 +390,7 @@ void RequestRunner::unblocked(Connection& c) {
   resume(c);
 }
 
-// Lets the client continue. This can be called at any time, so it only queues work and neither parses nor
+// This can be called at any time, so it only queues work and neither parses nor
 // executes. Saved requests are queued one at a time, because a slot export that throttles writes admits only
 // a few before it postpones the rest again.
 void RequestRunner::resume(Connection& c) {
@@ -419,14 +407,9 @@ void RequestRunner::resume(Connection& c) {
 void RequestRunner::end_suspension(Connection& c) {
   CHECK(c.suspended);
   c.suspended = false;
+  c.sliced.waiting_since_us = 0;
   parts_.core.blocked_clients--;
   if (std::exchange(c.input_deferred, false) || !c.buffered.empty()) events_.mark_unread(c);
-}
-
-void RequestRunner::resume_after_abandoned() {
-  for (const ConnectionHandle handle : connections_.abandoned().take_released()) {
-    if (Connection* const c = handle.get()) resume(*c);
-  }
 }
 
 void RequestRunner::resume_postponed() {
@@ -440,7 +423,10 @@ void RequestRunner::resume_postponed() {
   });
   // A slot export or the replication throttle may let only one write through. Keeping the order is fair,
   // because a client that has run is postponed again after those that have not.
-  for (Connection* c : list) resume(*c);
+  for (Connection* c : list) {
+    // EndedDrain may have resumed it out of turn.
+    if (c->blocked == Blocked::kPostponed) resume(*c);
+  }
 }
 
 }  // namespace kvasir

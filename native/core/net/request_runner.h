@@ -53,8 +53,8 @@ class RequestRunner {
   // Resumes a blocked client whose request has been answered.
   void unblocked(Connection& c);
   void resume_postponed();
-  // Retries the requests that AbandonedWrites has released.
-  void resume_after_abandoned();
+  // Lets a suspended client go on with its first saved request.
+  void resume(Connection& c);
 
  private:
   void run_batches(const ReplyArena& replies, const std::function<void()>& deliver);
@@ -65,7 +65,6 @@ class RequestRunner {
   void run_alone(QueuedRequest& item);
   [[gnu::always_inline]] inline void run(QueuedRequest& item, DispatchBatch* decisions);
   [[gnu::always_inline]] inline bool begin_request(Connection& c, Pending& p);
-  Executed dispatch(Connection& c, Pending& p, DispatchBatch* decisions);
   [[gnu::always_inline]] inline void execute(Connection& c, Pending& p, DispatchBatch* decisions);
   void run_resumed(Connection& c);
   void run_saved(Connection& c);
@@ -75,7 +74,6 @@ class RequestRunner {
   void report_protocol_error(Connection& c);
   void suspend(Connection& c, Pending& p, Executed how);
   void end_suspension(Connection& c);
-  void resume(Connection& c);
 
   const Parts parts_;
   Poller* poller_;

@@ -412,23 +412,6 @@ char* RequestParser::read_buffer(size_t want, size_t* room) {
   return buf_ + size_;
 }
 
-std::string RequestParser::copy_held() const {
-  if (multibulk_ == 0) return has_pending() ? pending().str() : std::string();
-  std::string input;
-  const auto add_length = [&](const char* mark, size_t n) {
-    input.append(mark).append(std::to_string(n)).append("\r\n");
-  };
-  add_length("*", args_.size() + static_cast<size_t>(multibulk_));
-  for (const Arg& arg : args_) {
-    add_length("$", arg.size);
-    input.append(arg.buf != nullptr ? arg.buf->data() : buf_ + arg.offset, arg.size).append("\r\n");
-  }
-  if (bulk_ >= 0) add_length("$", static_cast<size_t>(bulk_));
-  if (big_ != nullptr) input.append(big_->data(), big_filled_);
-  input.append(buf_ + scan_, size_ - scan_);
-  return input;
-}
-
 void RequestParser::did_read(size_t n) {
   if (big_ != nullptr) {
     big_filled_ += n;

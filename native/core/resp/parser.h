@@ -277,8 +277,6 @@ class RequestParser {
   [[nodiscard]] ParseError error() const { return error_; }
   [[nodiscard]] char got() const { return got_; }
   [[nodiscard]] Slice pending() const { return {buf_ + pos_, size_ - pos_}; }
-  // All input that has not become a request yet, in one piece. Unlike pending(), it includes big arguments.
-  [[nodiscard]] std::string copy_held() const;
   // Called periodically between turns to shrink oversized buffers. An idle connection keeps no empty buffer.
   void trim(bool idle);
 

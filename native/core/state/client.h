@@ -10,6 +10,7 @@
 #include "resp/reply.h"
 #include "state/client_memory.h"
 #include "state/command.h"
+#include "state/delays.h"
 #include "state/held_output.h"
 #include "state/resumable_state.h"
 
@@ -32,7 +33,7 @@ enum class ClientClass : uint8_t { kNormal, kReplica, kPubsub, kPrimary };
 // Why a client's requests are not being executed.
 enum class Blocked : uint8_t {
   kNo,
-  kPostponed,  // the request waits for a pause, write gate or key hold to end
+  kPostponed,  // the request waits at admission (delays.h)
   kKeys,       // waits for a key (blocking.h)
   kTask,       // waits for the result of its command (task.h)
   kReplicas,   // waits for replicas or the local AOF (replication.h)
@@ -53,7 +54,8 @@ struct ClientFlags {
   bool debugs_scripts : 1;     // SCRIPT DEBUG applies to its next EVAL
   bool close_asap : 1;         // closed at the end of this turn, dropping unsent output
   bool unix_socket : 1;
-  bool priority : 1;  // its address was in priority-subnets when it connected
+  bool priority : 1;    // its address was in priority-subnets when it connected
+  bool in_reserve : 1;  // admitted beyond maxclients, only to replicate (net/replica_reserve.h)
   bool no_evict : 1;
   bool asking : 1;  // its next request is for a slot that is being imported (ASKING)
   bool no_touch : 1;
@@ -124,9 +126,13 @@ struct Client {
   std::unique_ptr<WaitsForReplicas> waits_for_replicas;  // while blocked == kReplicas
   uint64_t write_offset = 0;                             // replication log offset after its last write
   HeldOutput held;
+  ClientDelay delay;
   struct {
     uint64_t run_ns = 0;      // time spent in its handler
     size_t reply_memory = 0;  // of the incomplete reply
+    // When its pipeline began to wait for slices, plus the time that its commands have run since; 0: it has
+    // not.
+    uint64_t waiting_since_us = 0;
     int slot = -1;
     bool queued = false;  // the command has not taken effect yet
   } sliced;               // while blocked == kSlices

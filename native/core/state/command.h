@@ -71,7 +71,7 @@ enum class Trait : uint32_t {
   kTakesChannels = 1 << 15,
   kTakesPatterns = 1 << 16,
   kReadsOnlyKeys = 1 << 17,
-  kWritesUnnamedKeys = 1 << 18,
+  kOpensReplication = 1 << 18,
 };
 
 // Whether a command runs a script (engine/scripts.h) and, if so, whether its first argument is source code, a
@@ -134,6 +134,10 @@ struct alignas(64) Command {
   Command* parent = nullptr;
   std::unordered_map<std::string, Command*> subcommands;  // by lower-case name
 
+  // A write, or a script that is not called as read-only.
+  [[nodiscard]] bool may_write() const {
+    return (flags & kCmdWrite) != 0 || (program != Program::kNone && (flags & kCmdReadonly) == 0);
+  }
   [[nodiscard]] bool has(Trait trait) const { return (traits & static_cast<uint32_t>(trait)) != 0; }
   [[nodiscard]] bool names_channels() const {
     return has(Trait::kPublishes) || has(Trait::kTakesChannels) || has(Trait::kTakesPatterns);

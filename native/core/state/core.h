@@ -157,6 +157,7 @@ struct Counters {
   uint64_t query_buffer_limit_disconnections = 0;
   uint64_t output_buffer_limit_disconnections = 0;
   uint64_t evicted_clients = 0;
+  uint64_t dropped_clients = 0;  // closed with delayed requests, after their input had ended
   uint64_t unexpected_errors = 0;
   uint64_t payloads_validated = 0;  // by RESTORE
   uint64_t total_reads = 0, total_writes = 0;
@@ -283,6 +284,7 @@ class Core {
   uint64_t next_client_id = 1;
   size_t connected() const { return clients.size(); }
   size_t blocked_clients = 0;
+  Delays delays;
   size_t priority_clients = 0;
   uint64_t last_task_id = 0;
   BlockedClients waiting;

@@ -245,6 +245,40 @@ test.each<[string, Command[]]>([
   expect(await admin.send('LINDEX', 'list', -1)).toBe('sent');
 });
 
+test('a client that has ended its input waits for no slices, and stays ahead of later requests', async () => {
+  const server = await start();
+  const [reader, writer, admin] = [await server.connect(), await server.connect(), await server.connect()];
+  await admin.send(...fill('list', 20 * SIZE));
+  const read: Command = ['LRANGE', 'list', 0, -1];
+  await sendTogether(
+    admin,
+    [reader, read],
+    [writer, read, ['LSET', 'list', 0, 'x'], read, ['SET', 'key', 'old']],
+  );
+  await new Promise((resolve) => writer.socket.end(resolve));
+  expect(await admin.send('GET', 'key')).toBe('old');
+  expect(((await reader.readReply()) as string[])[0]).toBe('element 1');
+});
+
+test.each([
+  { name: 'a queue', clients: 20, each: 1 },
+  { name: 'a pipeline', clients: 1, each: 20 },
+])('$name of long commands does not take a slow loop iteration for each', async ({ clients, each }) => {
+  const server = await start('--command-slice-threshold', '10000');
+  const [admin, ...readers] = await Promise.all(range(clients + 1).map(() => server.connect()));
+  await admin!.send('RPUSH', 'list', ...range(10_000));
+  const reads = range(each).map((): Command => ['LRANGE', 'list', 0, -1]);
+  // Each sleep is read in a loop iteration of its own, because of the argument that follows it.
+  const slow = range(15).flatMap((): Command[] => [
+    ['DEBUG', 'SLEEP', 0.11],
+    ['INFO', 'commandstats'],
+    ['EXISTS', ...Array(330).fill('x'.repeat(100))],
+  ]);
+  const replies = admin!.pipeline(slow);
+  await Promise.all(readers.map((reader) => reader.pipeline(reads)));
+  expect((await replies).at(-2)).toContain('cmdstat_lrange:calls=20,');
+});
+
 test('a long command gets as much time as clients whose requests are slow', async () => {
   const server = await start('--command-slice-threshold', '10000');
   const [client, ...others] = await Promise.all(range(4).map(() => server.connect()));

@@ -1,13 +1,12 @@
 /**
  * Tests every way to end a connection, in every state in which a client waits, with little and with much
  * input pending. The waiting command must consume no data, and after a half-close the client's other writes
- * must run and be answered.
+ * must run and be answered, unless a pause holds them.
  */
 
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { parseInfo } from '../../../src/base/info-text.js';
 import { Certificates } from '../../support/certificates.js';
 import { ENDINGS, type Ending, type Endpoints } from '../../support/endings.js';
 import { freePort, type RunningKvasir, startKvasir } from '../../support/kvasir.js';
@@ -26,6 +25,8 @@ interface State {
   abandoned: boolean;
   /** The server has delayed the command for its own reasons, so it runs even after a reset. */
   survivesReset?: true;
+  /** Its requests are dropped, even after a half-close. */
+  drops?: true;
   /**
    * More input than one read returns. In states where the server reads without limit, more than a socket
    * buffer holds.
@@ -108,7 +109,8 @@ describe.each(['1', '3'])('with io-threads %s', (threads) => {
     { name: 'waits for its task', abandoned: false, largeInputBytes: 100_000, begin: stalledMigration },
     {
       name: 'is postponed by a pause',
-      abandoned: false,
+      abandoned: true,
+      drops: true,
       largeInputBytes: 2_000_000,
       async begin() {
         await admin.send('CLIENT', 'PAUSE', 600_000, 'WRITE');
@@ -146,7 +148,7 @@ describe.each(['1', '3'])('with io-threads %s', (threads) => {
       ])
       .catch((error) => error);
     await end();
-    const resumes = ending.halfClose || state.survivesReset;
+    const resumes = (ending.halfClose && !state.drops) || state.survivesReset;
     if (state.abandoned || !resumes) await expect.poll(() => describeClient(id), FAST_POLL).toBe('');
     await wait.release();
     await expect.poll(() => describeClient(id), FAST_POLL).toBe('');
@@ -156,7 +158,8 @@ describe.each(['1', '3'])('with io-threads %s', (threads) => {
     // A reset discards the input that has not arrived yet, which may be that of the last write.
     if (ending.halfClose || !resumes) expect(await admin.send('GET', 'written')).toBe(resumes ? '1' : null);
     expect(await admin.send('INFO', 'clients')).toContain('blocked_clients:0\r\n');
-    if (!ending.halfClose) return;
+    if (state.drops) expect(await admin.send('GET', 'first')).toBe(null);
+    if (!ending.halfClose || state.drops) return;
     expect((await early)[1]).toMatchObject(REFUSED);
     expect(await late).toMatchObject(['OK', REFUSED, 1]);
   }
@@ -185,7 +188,7 @@ describe.each(['1', '3'])('with io-threads %s', (threads) => {
         }
         await end();
         const next = await server.connect();
-        expect(await next.send('SET', 'unrelated', 1)).toBe('OK');
+        expect(await next.send('GET', 'unrelated')).toBe(null);
         const later = next.pipeline([['MULTI'], ['RPUSH', 'order', 'new'], ['EXEC']]);
         await expect.poll(() => admin.send('INFO', 'clients'), FAST_POLL).toContain('blocked_clients:3\r\n');
         await wait.release();
@@ -236,10 +239,9 @@ describe.each(['1', '3'])('with io-threads %s', (threads) => {
       expect.poll(() => admin.send('INFO', 'clients'), FAST_POLL).toContain(`blocked_clients:${count}\r\n`);
 
     /** Returns a function that ends the stall, and gives the replies to `commands`. */
-    async function abandon(commands: RespArgument[][], { cutOff = '', user = 'default' } = {}) {
+    async function abandon(commands: RespArgument[][], { cutOff = '' } = {}) {
       await admin.send('FLUSHALL');
       const client = await server.connect();
-      await client.send('AUTH', user, 'any');
       const wait = await states.find((state) => state.survivesReset)!.begin();
       client.write([wait.command, ...commands].map((command) => encodeCommand(command)).join('') + cutOff);
       await once(client.socket.end(), 'finish');
@@ -254,34 +256,67 @@ describe.each(['1', '3'])('with io-threads %s', (threads) => {
 
     const LIBRARY = "#!lua name=late\nredis.register_function('late', function() end)";
     test.each([
-      { name: 'FLUSHALL', commands: [['FLUSHALL']], last: REFUSED },
-      { name: 'SWAPDB', commands: [['SWAPDB', 0, 1]], last: REFUSED },
-      { name: 'a script without keys', commands: [['EVAL', "redis.call('DEL', 'later')", 0]], last: REFUSED },
+      { name: 'FLUSHALL', commands: [['FLUSHALL']], last: 'OK' },
+      { name: 'SWAPDB', commands: [['SWAPDB', 0, 1]], last: 'OK' },
+      { name: 'a script without keys', commands: [['EVAL', "redis.call('DEL', 'later')", 0]], last: null },
       {
         name: 'a transaction',
         commands: [['MULTI'], ['FLUSHDB'], ['EXEC']],
-        last: { message: expect.stringMatching(/^EXECABORT/) },
+        last: ['OK'],
       },
       { name: 'FUNCTION LOAD', commands: [['FUNCTION', 'LOAD', LIBRARY]], last: 'late' },
       { name: 'a long value', commands: [['SET', 'long', 'x'.repeat(100_000)]], last: 'OK' },
       { name: 'half a request', commands: [['PING']], cutOff: '*3\r\n$3\r\nSET', last: 'PONG' },
-    ])('neither stops nor undoes other writes with $name', async ({ commands, cutOff, last }) => {
+    ])('does not undo a later write with $name', async ({ commands, cutOff, last }) => {
       const finish = await abandon([...commands, ['INCR', 'written']], { cutOff });
-      expect(await admin.send('SET', 'later', 1)).toBe('OK');
+      const later = (await server.connect()).send('SET', 'later', 1);
+      await blocked(3);
+      expect(await admin.send('INFO', 'clients')).toMatch(/for_migrate:1\r.*for_ended_client:1\r/s);
       expect((await finish()).slice(-2)).toMatchObject([last, 1]);
+      expect(await later).toBe('OK');
       expect(await admin.send('GET', 'later')).toBe('1');
     });
 
-    test('still flushes if no write has gone ahead', async () => {
-      const finish = await abandon([['FLUSHALL']]);
-      expect(await finish()).toEqual(['OK']);
+    test('has its transaction discarded if that takes data', async () => {
+      const finish = await abandon([
+        ['RPUSH', 'jobs', 'a'],
+        ['MULTI'],
+        ['LPOP', 'jobs'],
+        ['INCR', 'written'],
+        ['EXEC'],
+      ]);
+      expect((await finish()).at(-1)).toMatchObject({ message: expect.stringMatching(/^EXECABORT/) });
+      expect(await admin.send('EXISTS', 'jobs', 'written')).toBe(1);
     });
 
-    test('holds no key that its user may not write', async () => {
-      await admin.send('ACL', 'SETUSER', 'tenant', 'on', 'nopass', '~moving', '+@all');
-      const finish = await abandon([['SET', 'later', 0]], { user: 'tenant' });
+    test('holds up no write if it only reads', async () => {
+      const client = await server.connect();
+      const wait = await states.find((state) => state.survivesReset)!.begin();
+      await once(client.socket.end('GET moving\r\n'), 'finish');
+      await blocked(2);
       expect(await admin.send('SET', 'later', 1)).toBe('OK');
-      expect(await finish()).toMatchObject([{ message: expect.stringMatching(/^NOPERM/) }]);
+      await wait.release();
+      expect(await client.readReply()).toBe('value');
+    });
+
+    test('counts against a limit of its own, and runs before the next such client', async () => {
+      const [KEPT, DROPPED] = [1000, 20];
+      await admin.pipeline([['FLUSHALL'], ['CONFIG', 'RESETSTAT'], ['CONFIG', 'SET', 'maxclients', 100]]);
+      onTestFinished(async () => void (await admin.send('CONFIG', 'SET', 'maxclients', 10_000)));
+      const wait = await states.find((state) => state.survivesReset)!.begin();
+      for (let i = 0; i < KEPT + DROPPED; i++) {
+        const client = await server.connect();
+        expect(await client.send('PING')).toBe('PONG');
+        await once(
+          client.socket.end(`SET moving ${i}\r\nRPUSH order ${i}\r\nRPUSH order ${i}\r\n`),
+          'finish',
+        );
+      }
+      await expect.poll(() => admin.send('INFO', 'stats')).toContain(`dropped_waiting_clients:${DROPPED}\r`);
+      await wait.release();
+      expect(await admin.send('RPUSH', 'order', 'new')).toBe(2 * KEPT + 1);
+      const order = (await admin.send('LRANGE', 'order', 0, -2)) as string[];
+      expect(order.filter((_, i) => i % 2 === 0)).toEqual(order.filter((_, i) => i % 2 === 1));
     });
 
     test.each([
@@ -306,51 +341,17 @@ describe.each(['1', '3'])('with io-threads %s', (threads) => {
   test('a write stays behind an abandoned one that is parsed in the same loop iteration', async () => {
     const [client, next] = await Promise.all([server.connect(), server.connect()]);
     const id = await client.send('CLIENT', 'ID');
-    await admin.pipeline([['FLUSHALL'], ['CLIENT', 'PAUSE', 600_000, 'WRITE']]);
-    client.write('SET first 1\r\nDEBUG LOG resumed\r\nDEBUG SLEEP 0.2\r\n');
+    await admin.send('FLUSHALL');
+    const wait = await states.find((state) => state.survivesReset)!.begin();
+    client.write('SET moving 1\r\nDEBUG LOG resumed\r\nDEBUG SLEEP 0.2\r\n');
     await expect.poll(() => describeClient(id), FAST_POLL).toMatch(/ flags=b/);
     await once(client.socket.end('RPUSH order old\r\n'), 'finish');
     await expect.poll(() => describeClient(id), FAST_POLL).toMatch(/ qbuf=[1-9]/);
     const from = server.log.length;
-    await admin.send('CLIENT', 'UNPAUSE');
+    void wait.release();
     await server.logged(/resumed/, from);
     await next.send('RPUSH', 'order', 'new');
     expect(await admin.send('LRANGE', 'order', 0, -1)).toEqual(['old', 'new']);
-  });
-
-  test('clients that gave up during a pause cost about the same, whether or not they wrote one key', async () => {
-    const CLIENTS = 1000;
-    const cpu = async () => {
-      const info = parseInfo(String(await admin.send('INFO', 'cpu')));
-      return Number(info.used_cpu_user_main_thread) + Number(info.used_cpu_sys_main_thread);
-    };
-    const cost = async (keyOf: (i: number) => string) => {
-      await admin.pipeline([['FLUSHALL'], ['CLIENT', 'PAUSE', 600_000, 'WRITE']]);
-      const before = await cpu();
-      for (let i = 0; i < CLIENTS; i++) {
-        const client = await server.connect();
-        await once(client.socket.end(encodeCommand(['INCR', keyOf(i)])), 'finish');
-      }
-      await expect.poll(() => admin.send('INFO', 'clients')).toContain(`blocked_clients:${CLIENTS}\r\n`);
-      await admin.send('CLIENT', 'UNPAUSE');
-      return { count: await admin.send('INCR', keyOf(0)), seconds: (await cpu()) - before };
-    };
-    const [shared, apart] = [await cost(() => 'hot'), await cost(String)];
-    expect([shared.count, apart.count]).toEqual([CLIENTS + 1, 2]);
-    expect(shared.seconds / apart.seconds).toBeLessThan(5);
-  });
-
-  test('a postponed transaction that takes data is discarded after a half-close', async () => {
-    await admin.pipeline([['FLUSHALL'], ['RPUSH', 'jobs', 'a']]);
-    const client = await server.connect();
-    await client.pipeline([['MULTI'], ['LPOP', 'jobs'], ['INCR', 'written']]);
-    await admin.send('CLIENT', 'PAUSE', 600_000, 'WRITE');
-    const reply = client.send('EXEC');
-    await once(client.socket.end(), 'finish');
-    await expect.poll(() => admin.send('INFO', 'clients')).toContain('blocked_clients:1\r\n');
-    await admin.send('CLIENT', 'UNPAUSE');
-    expect(await reply).toMatchObject({ message: expect.stringMatching(/^EXECABORT/) });
-    expect(await admin.send('EXISTS', 'jobs', 'written')).toBe(1);
   });
 
   test('a protocol error after a blocking command is reported after its reply', async () => {

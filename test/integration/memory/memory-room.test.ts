@@ -97,3 +97,32 @@ test.skipIf(SANITIZED).each(Object.keys(LARGE_WRITES))(
     }
   },
 );
+
+test.skipIf(SANITIZED).each([
+  ['the process is in danger', Array.from({ length: 20 }, (_, i) => ['COPY', 'source', `copy:${i}`])],
+  ['one value does not fit', [['BF.RESERVE', 'filter', 0.01, 40e6]]],
+])('a transaction deletes nothing after %s', async (_, writes) => {
+  const { client } = await startWith32Mb('noeviction', cgroupOf(256 * MB));
+  await client.send('RPUSH', 'source', ...Array(1000).fill('x'.repeat(10_000)));
+  const later = [
+    ['DEL', 'source'],
+    ['EVAL', "server.call('DEL', 'source')", 0],
+    ['EXISTS', 'source'],
+  ];
+  const replies = (await client.pipeline([['MULTI'], ...writes, ...later, ['EXEC']])).at(-1) as unknown[];
+  expect(replies.slice(-4)).toMatchObject([refused, refused, refused, 1]);
+});
+
+test('other clients are served while a write waits for eviction', async () => {
+  const server = await startKvasir(['--enable-debug-command', 'yes', '--maxmemory-policy', 'allkeys-random']);
+  onTestFinished(() => server.kill());
+  const [writer, other] = [await server.connect(), await server.connect()];
+  await writer.send('DEBUG', 'POPULATE', 500_000);
+  await writer.send('CONFIG', 'SET', 'maxmemory', `${await infoField(writer, 'used_memory', 'memory')}`);
+  process.kill(server.pid, 'SIGSTOP');
+  const written = writer.pipeline([1, 2, 3].map((key) => ['SETRANGE', key, 5 * MB, 'x']));
+  const waiting = infoField(other, 'postponed_for_memory', 'clients');
+  process.kill(server.pid, 'SIGCONT');
+  expect(await waiting).toBe('1');
+  expect(await written).toEqual(Array(3).fill(5 * MB + 1));
+});

@@ -58,6 +58,18 @@ test('a client that has only ended its input is told', async () => {
   expect(await reply).toMatchObject(failsWith('cancelled because its connection was closed'));
 });
 
+test('a flush that its client has left behind a query neither stops nor undoes later writes', async () => {
+  const query = await fillAndStartEndless();
+  const flusher = await connect(s.server);
+  flusher.socket.end('FLUSHALL\r\n');
+  await poll(() => infoField(s.client, 'postponed_for_search', 'clients')).toBe('1');
+  await must(s.client, 'SET later 1');
+  await flusher.closed();
+  await must(s.client, ['CLIENT', 'KILL', 'ID', query.id]);
+  await untilBlocked(s.client, 0);
+  expect(await s.client.send('GET', 'later')).toBe('1');
+});
+
 test('a query times out in the queue', async () => {
   await fillAndStartEndless();
   for (let i = 1; i < MAX_RUNNING; i++) await startEndless();

@@ -110,6 +110,8 @@ void exec_command(Call& call) {
   if (call.argc() > 1 && !exec_conditions_hold(call)) return;
   call.reply().array(static_cast<int64_t>(transaction->queue.size()));
   std::vector<Transaction::Queued>& queue = transaction->queue;
+  // After a write has failed for lack of memory no other runs, because it might delete that write's source.
+  bool lacks_memory = false;
   for (size_t i = 0; i < queue.size(); i++) {
     if (i % kPrefetched == 0) prefetch_keys(call, queue, i);
     Transaction::Queued& queued = queue[i];
@@ -120,12 +122,17 @@ void exec_command(Call& call) {
       continue;
     }
     if (c.user != nullptr && c.user->restricted && reject_if_acl_denies(call, queued)) continue;
-    if (endangers_process(call.core, call.execution, *queued.command)) {
+    if ((lacks_memory && queued.command->may_write()) ||
+        endangers_process(call.core, call.execution, *queued.command)) {
+      lacks_memory = true;
       queued.command->rejected++;
       call.reply().error(kNoMemoryRoom);
       continue;
     }
+    const uint64_t failures = queued.command->failed;
     call.core.executor->run_nested(c, {queued.request.view(), queued.command, queued.hash, queued.slot});
+    if (queued.command->failed != failures && !call.execution.out_of_memory && !call.is_replay()) [[unlikely]]
+      lacks_memory |= queued.command->may_write() && call.reply().last_error() == Slice("OOM");
     queued.request.clear();
   }
 }

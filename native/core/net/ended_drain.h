@@ -1,0 +1,52 @@
+// Runs the requests of ended connections (net/ended_connections.h), one connection after the other, before
+// the other requests of a turn. See docs/internals/waiting.md.
+#pragma once
+
+#include <functional>
+#include <vector>
+
+#include "net/request_runner.h"
+
+namespace kvasir {
+
+class EndedDrain {
+ public:
+  struct Parts {
+    Admission& admission;
+    Core& core;
+    SlicedCommands& sliced;
+  };
+
+  EndedDrain(const Parts& parts, ConnectionTable* connections, RequestReader* reader, ReadAhead* read_ahead,
+             RequestRunner* runner)
+      : parts_(parts),
+        connections_(*connections),
+        reader_(*reader),
+        read_ahead_(*read_ahead),
+        runner_(*runner) {}
+
+  // `run_queued` runs the reader's requests.
+  void run(const std::function<void()>& run_queued);
+  // Whether the first connection is one that run() has not seen.
+  [[nodiscard]] bool wants_turn() const {
+    const uint64_t first = parts_.core.delays.first_ended_client;
+    return first != 0 && first != seen_id_;
+  }
+
+ private:
+  // Returns false if the connection still has writes, and must wait.
+  bool drain(Connection& c, const std::function<void()>& run_queued);
+  void take_requests(const Connection& c, std::vector<QueuedRequest>* from);
+  [[nodiscard]] bool has_stalled_writers(const Connection& c) const;
+  void drop(Connection& c, const char* reason);
+
+  const Parts parts_;
+  ConnectionTable& connections_;
+  RequestReader& reader_;
+  ReadAhead& read_ahead_;
+  RequestRunner& runner_;
+  uint64_t seen_id_ = 0;
+  int64_t logged_s_ = 0;
+};
+
+}  // namespace kvasir
