@@ -1,5 +1,5 @@
 /** The requests whose instructions are counted, and the states of the server in which they run. */
-import { encode, infoField, type RespClient } from '../servers/resp.js';
+import { encode, infoField, RespClient } from '../servers/resp.js';
 import { BenchServer, describeProgram } from '../servers/server.js';
 import { type ProfiledServer, waitFor } from './callgrind.js';
 
@@ -133,7 +133,59 @@ const CLUSTER: Row[] = [
   { name: 'SET, cluster', request: set },
 ];
 
+const configure =
+  (...parameters: string[]) =>
+  (client: RespClient) =>
+    client.command('CONFIG', 'SET', ...parameters);
+
+/** Settings of production, while no limit is near. */
+const PRODUCTION: Row[] = [
+  {
+    name: 'GET, maxmemory and LFU',
+    request: get,
+    async prepare(client) {
+      await configure('maxmemory', '1gb', 'maxmemory-policy', 'allkeys-lfu')(client);
+      await fill(set)(client);
+    },
+  },
+  { name: 'SET, maxmemory and LFU', request: set },
+  {
+    name: 'GET, maxmemory-clients',
+    request: get,
+    prepare: configure('maxmemory-clients', '5%', 'maxmemory-policy', 'allkeys-lru'),
+  },
+  { name: 'SET, maxmemory-clients', request: set },
+  {
+    name: 'GET, beside tracking',
+    request: get,
+    async prepare(client, { port }) {
+      await configure('maxmemory', '0', 'maxmemory-clients', '0')(client);
+      const tracker = await RespClient.open(port);
+      await tracker.command('CLIENT', 'TRACKING', 'ON');
+      await tracker.command('GET', 'tracked');
+    },
+  },
+  { name: 'SET, beside tracking', request: set },
+  {
+    name: 'GET, on a replica',
+    request: get,
+    async prepare(client, { path }) {
+      await client.command('CLIENT', 'KILL', 'TYPE', 'normal');
+      const primary = await BenchServer.start(describeProgram('primary', path), 0, [
+        '--repl-diskless-sync-delay',
+        '0',
+      ]);
+      const writer = await RespClient.open(primary.port);
+      await fill(set)(writer);
+      writer.close();
+      await client.command('REPLICAOF', '127.0.0.1', `${primary.port}`);
+      await waitForField(client, ['INFO'], 'master_link_status', 'up');
+    },
+  },
+];
+
 export const SERIES: readonly Series[] = [
   { parameters: [], rows: STANDALONE },
+  { parameters: [], rows: PRODUCTION },
   { parameters: ['--cluster-enabled', 'yes'], rows: CLUSTER },
 ];

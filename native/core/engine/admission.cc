@@ -164,9 +164,21 @@ Admission::Admission(Core* core, const Parts& parts) : core_(*core), parts_(part
   return false;
 }
 
+[[gnu::flatten]] bool Admission::is_over_memory_limit() const {
+  const Settings& settings = core_.settings;
+  if (settings.maxmemory != 0 && !parts_.eviction.is_idle()) return true;
+  return settings.maxmemory_clients != 0 &&
+         core_.client_memory.limited_bytes() >
+             client_memory_limit(settings.maxmemory_clients, settings.maxmemory);
+}
+
+bool Admission::serves_reads() const {
+  if (!core_.is_replica()) return !is_in_group(core_) || leads_group(core_);
+  return core_.primary_alive && (!is_in_group(core_) || core_.cluster.up());
+}
+
 bool Admission::is_open() const {
-  return core_.migration == nullptr && !core_.is_replica() && (!is_in_group(core_) || leads_group(core_)) &&
-         core_.settings.maxmemory_clients == 0 && !disk_failed() && core_.enough_good_replicas() &&
+  return core_.migration == nullptr && serves_reads() && !disk_failed() && core_.enough_good_replicas() &&
          core_.keyspace.mode.load == ServerMode::Load::kNone && core_.busy == nullptr &&
          core_.pauses.scope() == PauseScope::kNone && !gates_writes_ && core_.delays.first_ended_client == 0;
 }
@@ -174,7 +186,7 @@ bool Admission::is_open() const {
 bool Admission::is_open_to(const Client& c) const {
   return c.user != nullptr && (c.flags.authenticated || !core_.settings.auth_required) &&
          c.transaction == nullptr && !c.flags.pubsub && !c.flags.monitor && !c.flags.replica &&
-         !c.flags.in_reserve;
+         !c.flags.in_reserve && (!c.flags.capa_redirect || c.flags.readonly || !core_.is_replica());
 }
 
 Verdict Admission::check(Client& c, const Pending& p, Origin origin) {

@@ -55,12 +55,15 @@ class Admission {
   [[nodiscard]] bool is_open_to(const Client& c) const;
   // check() for such a command while both hold. What is left depends on the request itself or on the data.
   [[gnu::always_inline]] Verdict check_request(Client& c, const Pending& p) {
-    if (!p.command->accepts(p.request.argc) || c.user->restricted || core_.settings.maxmemory != 0 ||
+    if (!p.command->accepts(p.request.argc) || c.user->restricted ||
+        ((core_.settings.maxmemory | core_.settings.maxmemory_clients) != 0 && is_over_memory_limit()) ||
+        (core_.is_replica() && (p.command->flags & kCmdReadonly) == 0) ||
         core_.keyspace.hold().holder != nullptr || (core_.keyspace.clustered() && !has_one_served_key(p)))
         [[unlikely]] {
       return check(c, p, Origin::kClient);
     }
-    DCHECK(check(c, p, Origin::kClient) == Verdict::kAdmitted);
+    // Other threads allocate too, so the limit may have been passed since.
+    DCHECK(core_.settings.maxmemory != 0 || check(c, p, Origin::kClient) == Verdict::kAdmitted);
     c.last_command = p.command;
     return Verdict::kAdmitted;
   }
@@ -75,6 +78,9 @@ class Admission {
   void export_begun() { gates_writes_ = true; }
 
  private:
+  [[nodiscard]] bool is_over_memory_limit() const;
+  // Whether the role lets the server answer reads.
+  [[nodiscard]] bool serves_reads() const;
   [[nodiscard, gnu::always_inline]] bool has_one_served_key(const Pending& p) const {
     return p.hash != 0 && p.command->single_key() && core_.cluster.served(p.slot);
   }

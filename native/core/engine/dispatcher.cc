@@ -44,7 +44,8 @@ Dispatcher::Dispatcher(Core* core, const Parts& parts) : core_(*core), parts_(pa
 
 // Each test that kPlain leaves out must be false while these two hold.
 bool Dispatcher::is_server_plain() const {
-  return !core_.call_observers.any() && core_.tracking.clients() == 0 && !core_.slot_stats.on() &&
+  return !core_.call_observers.any() &&
+         (core_.tracking.clients() == 0 || !core_.tracking.has_too_many_keys()) && !core_.slot_stats.on() &&
          parts_.admission.is_open();
 }
 

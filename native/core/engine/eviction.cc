@@ -80,6 +80,11 @@ size_t Eviction::excess() const {
   return used > limit ? used - limit : 0;
 }
 
+bool Eviction::is_idle() const {
+  return !running_ && exceeded_since_us_ == 0 &&
+         used_memory() <= static_cast<size_t>(core_.settings.maxmemory);
+}
+
 uint64_t Eviction::present_exceeded_us() const {
   return exceeded_since_us_ == 0 ? 0 : mono_us() - exceeded_since_us_;
 }

@@ -75,6 +75,9 @@ class Eviction {
   // Whether run_slice() should be called at the end of the turn.
   [[nodiscard]] bool running() const { return running_; }
 
+  // Whether memory is within a limit that is set, and run() has nothing to do.
+  [[nodiscard]] bool is_idle() const;
+
   // Bytes of used_memory that do not count (mem_not_counted_for_evict).
   [[nodiscard]] size_t not_counted() const;
   // Time spent over the limit, in µs: in total, and in the current period (0 if within the limit).

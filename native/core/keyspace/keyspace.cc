@@ -263,16 +263,15 @@ void Keyspace::init_access(Entry* e) {
 uint32_t Keyspace::lfu_decayed(uint32_t lru) const {
   const uint32_t count = lru & 0xff;
   const uint32_t elapsed = (lfu_minutes() - (lru >> 8)) & 0xffff;
-  const uint32_t periods = lfu_decay_minutes == 0 ? 0 : elapsed / lfu_decay_minutes;
+  const uint32_t periods = elapsed == 0 || lfu_decay_minutes == 0 ? 0 : elapsed / lfu_decay_minutes;
   return periods >= count ? 0 : count - periods;
 }
 
 void Keyspace::touch_lfu(Entry* e) {
   uint32_t count = lfu_decayed(e->lru());
   if (count < 255) {
-    const double base = count > 5 ? static_cast<double>(count - 5) : 0;
-    static thread_local Rng rng;
-    if (rng.unit() < 1.0 / (base * lfu_log_factor + 1)) count++;
+    const uint64_t base = count > 5 ? count - 5 : 0;
+    if (lfu_rng_.below(base * lfu_log_factor + 1) == 0) count++;
   }
   e->set_lru((lfu_minutes() << 8) | count);
 }

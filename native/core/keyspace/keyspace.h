@@ -369,6 +369,7 @@ class Keyspace : public AccessContext {
   // Increases whenever entries may have moved within a table, which invalidates an EntrySlot or
   // EntryInsertPoint.
   uint64_t table_version_ = 1;
+  Rng lfu_rng_;
   std::vector<const KeyWriter*> open_writers_;  // checked builds only
 };
 

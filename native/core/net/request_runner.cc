@@ -278,6 +278,7 @@ inline void RequestRunner::finish_request(Connection& c, Pending& p) {
   if constexpr (!kPlain) parts_.client_limits.client_changed(c);
   // Checked now, so that a pipeline cannot pile up replies beyond the output limit before the turn ends.
   if (c.out.bytes() > Client::kExemptOutput || parts_.core.settings.enforce_reply_list) {
+    if constexpr (kPlain) parts_.client_limits.client_changed(c);
     parts_.client_limits.enforce_output_limit(c);
   }
 }

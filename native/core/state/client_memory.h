@@ -1,5 +1,6 @@
 // The memory of clients, for INFO and maxmemory-clients. A client is measured at the end of each event loop
-// turn in which its memory may have changed, and under maxmemory-clients also after each command.
+// turn in which its memory may have changed, and under maxmemory-clients also after each command,
+// unless that is plain (engine/dispatcher.h) and leaves little output.
 //
 // Each client's last measured size is part of the sum for its group. An evictable client is also in one of
 // several lists, one for each power of two in size. So reading a sum, updating a client and finding one of

@@ -272,7 +272,7 @@ void Tracking::slots_left(const std::bitset<kSlotCount>& slots) {
 }
 
 void Tracking::limit_keys() {
-  if (max_keys == 0 || order_.size() <= max_keys) {
+  if (!has_too_many_keys()) {
     over_limit_ = 0;
     return;
   }

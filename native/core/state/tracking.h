@@ -116,6 +116,7 @@ class Tracking final : private KeyObserver {
   // Invalidates a batch of random keys while the table exceeds max_keys. The batch grows the longer the table
   // stays over the limit.
   void limit_keys();
+  [[nodiscard]] bool has_too_many_keys() const { return max_keys != 0 && order_.size() > max_keys; }
 
  private:
   void on_changed(const Database& /*db*/, Slice key, bool by_client) override {
