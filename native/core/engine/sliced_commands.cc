@@ -93,6 +93,13 @@ bool SlicedCommands::is_overdue(const Client& c) const {
   return c.sliced.waiting_since_us != 0 && core_.mono_us >= c.sliced.waiting_since_us + kLongestWaitUs;
 }
 
+// The waits of a pipeline add up while its commands are so short that each would waste a turn.
+void SlicedCommands::note_work(Client& c, uint64_t work_us) const {
+  constexpr uint64_t kFewSlices = 4;
+  uint64_t& since_us = c.sliced.waiting_since_us;
+  if (since_us != 0) since_us = work_us < kFewSlices * slice_us_ ? since_us + work_us : 0;
+}
+
 Reply& SlicedCommands::start(const Call& call, SlicedWork work) {
   CHECK(job_ == nullptr);
   job_ = std::make_unique<SlicedJob>(call, std::move(work.body));
@@ -167,13 +174,12 @@ bool SlicedCommands::run(uint64_t clients_us) {
   if (is_idle()) return false;
   if (gate_ == Gate::kResumed) gate_ = Gate::kOpen;
   const bool is_shared = job_ != nullptr && queries_.running() > 0;
-  const uint64_t slice_us =
-      command_slice_us(clients_us, static_cast<uint64_t>(core_.settings.slice_threshold)) /
-      (is_shared ? 2 : 1);
-  const uint64_t until_us = mono_us() + slice_us;
+  slice_us_ = command_slice_us(clients_us, static_cast<uint64_t>(core_.settings.slice_threshold)) /
+              (is_shared ? 2 : 1);
+  const uint64_t until_us = mono_us() + slice_us_;
   continue_job(until_us);
   slice_left_us_ = until_us - std::min(until_us, mono_us());
-  queries_.run(slice_us, parts_.client_limits, parts_.stats);
+  queries_.run(slice_us_, parts_.client_limits, parts_.stats);
   set_hold(core_.keyspace.hold());
   return true;
 }
@@ -183,15 +189,19 @@ void SlicedCommands::continue_job(uint64_t until_us) {
     run_slice(until_us);
     job_->enforce_limits(parts_.client_limits);
   }
-  if (job_ != nullptr && job_->done()) std::exchange(job_, nullptr)->end(parts_.stats);
+  if (job_ == nullptr || !job_->done()) return;
+  if (Client* const c = job_->client()) note_work(*c, job_->run_us());
+  std::exchange(job_, nullptr)->end(parts_.stats);
 }
 
 void SlicedCommands::rerun_first() {
   Client& c = *queue_.front();
   queue_.pop_front();
+  const uint64_t began_us = mono_us();
   granted_ = &c;
   rerun_from_queue(c);
   granted_ = nullptr;
+  if (c.blocked == Blocked::kNo) note_work(c, mono_us() - began_us);
 }
 
 void SlicedCommands::start_queued() {

@@ -70,6 +70,7 @@ class SlicedCommands final : private KeyHolder {
     return job_ == nullptr && queue_.empty() && gate_ == Gate::kOpen;
   }
   [[nodiscard]] bool is_overdue(const Client& c) const;
+  void note_work(Client& c, uint64_t work_us) const;
   void rerun_first();
   void continue_job(uint64_t until_us);
   void set_hold(KeyHold hold);
@@ -82,6 +83,7 @@ class SlicedCommands final : private KeyHolder {
   std::unique_ptr<SlicedJob> job_;
   std::deque<Client*> queue_;  // clients whose long commands have not started, oldest first
   const Client* granted_ = nullptr;
+  uint64_t slice_us_ = 0;       // the length of the last slice
   uint64_t slice_left_us_ = 0;  // from run() to start_queued()
   Gate gate_ = Gate::kOpen;
 };

@@ -78,7 +78,6 @@ void SlicedJob::end(CommandStats& stats) {
   stats.log_command(c, *c.last_command, request.args(), 0, cost);
   stats.count_errors(reply_, const_cast<Command*>(c.last_command));
   stats.count_ended_wait(c, cost.ns);
-  if (c.sliced.waiting_since_us != 0) c.sliced.waiting_since_us += run_ns_ / 1000;
   c.unblocked();
 }
 

@@ -21,7 +21,8 @@ class SlicedJob {
   [[nodiscard]] Reply& reply() { return reply_; }
   [[nodiscard]] bool done() const { return fiber_.done(); }
   // nullptr: the client has been closed, or is the primary.
-  [[nodiscard]] const Client* client() const { return client_; }
+  [[nodiscard]] Client* client() const { return client_; }
+  [[nodiscard]] uint64_t run_us() const { return run_ns_ / 1000; }
 
   // Runs the body until about `until_us`, and delivers the reply if it ends. May run inside any command or on
   // the loader's fiber, so it neither closes clients nor enters JavaScript.

@@ -103,7 +103,7 @@ test.skipIf(SANITIZED).each([
   ['one value does not fit', [['BF.RESERVE', 'filter', 0.01, 40e6]]],
 ])('a transaction deletes nothing after %s', async (_, writes) => {
   const { client } = await startWith32Mb('noeviction', cgroupOf(256 * MB));
-  await client.send('RPUSH', 'source', ...Array(1000).fill('x'.repeat(10_000)));
+  await client.send('RPUSH', 'source', ...Array(10_000).fill('x'.repeat(1000)));
   const later = [
     ['DEL', 'source'],
     ['EVAL', "server.call('DEL', 'source')", 0],
