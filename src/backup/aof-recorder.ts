@@ -1,5 +1,7 @@
 /** Records chains from the AOF. A chain begins with the AOF's present files, and takes in each later increment. */
+
 import { openSync } from 'node:fs';
+import { check } from '../base/check.js';
 import { monotonicMs } from '../base/clock.js';
 import { strerror } from '../base/errno.js';
 import type { Span } from './archive/manifest.js';
@@ -60,7 +62,8 @@ export class AofRecorder implements Recorder {
   get #needsChain(): boolean {
     const [chain, successor] = this.#chains;
     if (chain === undefined) return true;
-    if (successor !== undefined || chain.publications === 0 || chain.failures > 0) return false;
+    if (successor !== undefined || chain.publications === 0) return false;
+    if (chain.failures > 0) return chain.isRefused;
     const { initialBytes, addedBytes } = chain.size;
     const isOld = monotonicMs() - chain.startedAt >= this.#context.config.int('backup-base-interval') * 1000;
     return (
@@ -78,6 +81,7 @@ export class AofRecorder implements Recorder {
     if (files.base !== null) this.#open(chain, files.base, 'addBase');
     for (const path of files.increments) this.#open(chain, path, 'addIncrement');
     if (!chain.isClosed) this.#chains.push(chain);
+    check(this.#chains.length <= 2, 'a chain has at most one successor');
   }
 
   #addIncrement(path: Buffer): void {

@@ -7,25 +7,27 @@
  *
  * Commands do no work for it: the main thread only samples the size of the AOF and the commit offset.
  */
+
 import { randomBytes } from 'node:crypto';
+import { monotonicMs } from '../base/clock.js';
 import type { InfoField } from '../base/info-field.js';
 import { type NativeServer, openAddon } from '../native/addon.js';
 import type { Rdb } from '../persistence/rdb.js';
 import { AofRecorder } from './aof-recorder.js';
-import { newChainName, type Origin } from './archive/manifest.js';
+import { type ChainHeader, newChainName, type Origin } from './archive/manifest.js';
 import type { Tenure } from './chain.js';
 import { Publisher, type PublisherDependencies } from './publisher.js';
 import type { Recorder, RecorderContext } from './recorder.js';
+import { RunHistory } from './run-history.js';
 import { SnapshotRecorder } from './snapshot-recorder.js';
-import { BackupStatus, type Duty } from './status.js';
+import { BackupStatus, type Duty, LONGEST_CLOCK_STEP_MS } from './status.js';
 import { BackupError } from './store/store.js';
 
 const SAMPLE_INTERVAL_MS = 100;
 /** A node that was stopped for longer may have been replaced meanwhile, so it claims none of that time. */
-const LONGEST_STALL_MS = 2000;
-/** A smaller step back of the clock is waited out. */
-const LONGEST_CLOCK_STEP_MS = 2000;
-const REMEMBERED_CLOCK_STEPS = 16;
+const LONGEST_STALL_SAMPLES = 20;
+/** A larger step ahead is a gap in the backup, and postpones retention. */
+const CLOCK_JUMP_MS = 60_000;
 
 export interface ArchiverDependencies extends PublisherDependencies {
   readonly native: NativeServer;
@@ -52,13 +54,22 @@ export class Archiver {
   #run: Run | null = null;
   #primarySince: number | null = null;
   #sampledAt = 0;
-  #follows: readonly string[] = [];
+  /** The wall clock less the monotonic one. */
+  #clockOffset = systemTime() - monotonicMs();
+  #history: RunHistory | null = null;
+  #replicated: ChainHeader['replicated'];
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(location: string, deps: ArchiverDependencies) {
+  constructor(
+    location: string,
+    deps: ArchiverDependencies,
+    private readonly sampleIntervalMs = SAMPLE_INTERVAL_MS,
+  ) {
     this.#deps = deps;
     this.#status = new BackupStatus(deps.log, systemTime);
-    this.#publisher = new Publisher(location, this.#status, deps);
+    this.#publisher = new Publisher(location, this.#status, deps, ({ header, committedTo }) =>
+      this.#history?.record(header.run, committedTo),
+    );
     this.#schedule();
   }
 
@@ -90,6 +101,21 @@ export class Archiver {
     this.#publisher.tick();
   }
 
+  /** Has the present data stored soon. Returns the Unix second that `backup_restorable_time` then reaches; null on a standby. */
+  request(): number | null {
+    if (!this.#deps.shard.isPrimary()) return null;
+    const second = Math.floor(systemTime() / 1000) + 1;
+    this.#publisher.requestedTime = second * 1000;
+    this.#publisher.forgetSetbacks();
+    return second;
+  }
+
+  /** Without an AOF, takes a snapshot while the server is blocked. Call it between tick() and close(). */
+  recordLastState(): void {
+    this.#publisher.forgetSetbacks();
+    if (!this.#deps.isDatasetInconsistent()) this.#run?.recorder.recordLastState?.();
+  }
+
   /** Stops recording at once, and waits up to `waitMs` for the store to have what was recorded. */
   close(waitMs: number): Promise<void> {
     clearTimeout(this.#timer);
@@ -107,29 +133,35 @@ export class Archiver {
       this.#schedule();
       this.tick();
     });
-    this.#timer = setTimeout(tick, SAMPLE_INTERVAL_MS + 1 - (systemTime() % SAMPLE_INTERVAL_MS)).unref();
+    this.#timer = setTimeout(
+      tick,
+      this.sampleIntervalMs + 1 - (systemTime() % this.sampleIntervalMs),
+    ).unref();
   }
 
   #sample(): void {
     const { shard, isDatasetInconsistent } = this.#deps;
     const now = systemTime();
+    this.#detectClockJump(now);
     if (!shard.isPrimary()) {
+      const id = shard.primaryId();
+      this.#replicated = id === undefined ? undefined : { id, until: now };
       this.#primarySince = null;
       this.#endRun();
       return;
     }
     const elapsedMs = now - this.#sampledAt;
     if (isDatasetInconsistent() || (elapsedMs < 0 && elapsedMs >= -LONGEST_CLOCK_STEP_MS)) return;
+    if (elapsedMs < 0) this.#clockWentBack(-elapsedMs);
     this.#sampledAt = now;
     this.#primarySince = Math.min(now, this.#primarySince ?? now);
-    if (elapsedMs < 0) this.#clockWentBack(-elapsedMs);
     const origin = shard.origin();
     if (this.#run?.origin.id !== origin.id || this.#run.mode !== this.#mode) this.#endRun();
     this.#run ??= this.#startRun(origin);
     const run = this.#run;
     const claim = shard.claim();
     this.#status.setSlotsOpen(shard.hasOpenSlots());
-    const wasStopped = origin.kind !== 'server' && elapsedMs > LONGEST_STALL_MS;
+    const wasStopped = origin.kind !== 'server' && elapsedMs > LONGEST_STALL_SAMPLES * this.sampleIntervalMs;
     if (wasStopped || JSON.stringify(claim) !== JSON.stringify(run.tenure?.claim))
       run.tenure = claim && { claim, since: now };
     run.recorder.sample(now, run.tenure);
@@ -138,17 +170,25 @@ export class Archiver {
       this.#publisher.prune(origin.id, now);
   }
 
+  #detectClockJump(now: number): void {
+    const before = this.#clockOffset;
+    this.#clockOffset = now - monotonicMs();
+    if (this.#clockOffset - before <= CLOCK_JUMP_MS) return;
+    this.#publisher.postponeRetention();
+    if (this.#run !== null) this.#run.tenure = null;
+  }
+
   #clockWentBack(ms: number): void {
-    this.#status.noteError(
-      `The clock went back by ${Math.round(ms / 1000)} s, so a new backup chain starts.`,
-    );
-    if (this.#run !== null) this.#follows = [...this.#follows, this.#run.id].slice(-REMEMBERED_CLOCK_STEPS);
+    this.#status.clockWentBack(ms);
     this.#endRun();
     this.#deps.aof.restartTimestamps();
   }
 
   #startRun(origin: Origin): Run {
     const run = randomBytes(8).toString('hex');
+    if (this.#history?.id !== origin.id)
+      this.#history = new RunHistory(this.#deps.config.directory.path, origin.id);
+    const follows = this.#history.runsAfter(this.#sampledAt + 1);
     const context: RecorderContext = {
       ...this.#deps,
       startChain: (contents) =>
@@ -156,9 +196,11 @@ export class Archiver {
           name: newChainName(this.#sampledAt),
           ...origin,
           run,
-          follows: this.#follows,
+          follows,
+          replicated: this.#replicated,
           ...contents,
         }),
+      requestedTime: () => this.#publisher.requestedTime,
       giveUp: (chain, reason) => this.#publisher.giveUp(chain, reason),
     };
     const mode = this.#mode;
@@ -167,7 +209,9 @@ export class Archiver {
   }
 
   #endRun(): void {
-    this.#run?.recorder.stop();
+    if (this.#run === null) return;
+    this.#history?.record(this.#run.id, this.#sampledAt);
+    this.#run.recorder.stop();
     this.#run = null;
   }
 }

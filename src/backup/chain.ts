@@ -2,7 +2,9 @@
  * A chain that is being written, as the main thread sees it: its local files, and how much of them is committed.
  * The files stay open until they are copied, so a rewrite can delete them and a crash leaves none behind.
  */
+
 import { close, fstatSync, type Stats } from 'node:fs';
+import { check } from '../base/check.js';
 import { monotonicMs } from '../base/clock.js';
 import type { ChainHeader, Claim, Coverage, Span } from './archive/manifest.js';
 import type { Extent, Result } from './upload/protocol.js';
@@ -10,6 +12,7 @@ import type { Uploader } from './upload/uploader.js';
 
 const LONGEST_RETRY_DELAY_MS = 10_000;
 const SLOW_UPLOAD_MS = 2000;
+const MAX_REFUSALS = 3;
 const FEW_SPANS = 200;
 const MAX_SPAN_BYTES = 2 << 20;
 
@@ -28,6 +31,9 @@ export class Chain {
   publishedTo: number | null = null;
   /** Consecutive failed publications. */
   failures = 0;
+  /** Consecutive publications in which only the manifest failed. */
+  #refusals = 0;
+  readonly #storedFiles = new Int32Array(new SharedArrayBuffer(4));
   /** The current increment's length is Infinity. */
   #files: Extent[] = [];
   #baseLength = 0;
@@ -48,6 +54,7 @@ export class Chain {
 
   /** Takes over the descriptor of a complete file. */
   addBase(fd: number): void {
+    check(this.#files.length === 0, 'a chain has one base, before its log');
     this.#baseLength = fstatSync(fd).size;
     this.#files.push({ stream: 'base', fd, offset: 0, length: this.#baseLength });
   }
@@ -77,7 +84,9 @@ export class Chain {
 
   /** Makes a result of spanUntil() publishable. */
   commit(span: Span): void {
-    if (this.#spans.at(-1)?.from === span.from) this.#spans.pop();
+    const last = this.#spans.at(-1);
+    check(span.from <= span.to && span.to >= (last?.to ?? 0), 'the times of a chain only advance');
+    if (last?.from === span.from) this.#spans.pop();
     this.#spans.push(span);
     this.#hasNews = true;
   }
@@ -96,6 +105,20 @@ export class Chain {
   get hasTooManySpans(): boolean {
     const { count, bytes, uploadedBytes } = this.#settled;
     return count >= FEW_SPANS && (uploadedBytes > this.size.initialBytes || bytes > MAX_SPAN_BYTES);
+  }
+
+  get isRefused(): boolean {
+    return this.#refusals >= MAX_REFUSALS;
+  }
+
+  /** Grows during a publication. */
+  get storedFiles(): number {
+    return Atomics.load(this.#storedFiles, 0);
+  }
+
+  /** What `publishedTo` becomes with the next publication. */
+  get committedTo(): number {
+    return this.#spans.at(-1)?.to ?? 0;
   }
 
   get isClosed(): boolean {
@@ -126,6 +149,7 @@ export class Chain {
 
   /** Copies what is committed. Precondition: isDue(). */
   async publish(settings: Coverage['settings']): Promise<Result> {
+    check(this.#publishing === null && !this.isClosed, 'an open chain has one publication at a time');
     const { to, end } = this.#spans.at(-1)!;
     const extents = this.#files
       .map((file) =>
@@ -147,9 +171,11 @@ export class Chain {
       extents,
       firstOffset: this.#first!.offset,
       closed: this.#closed,
+      storedFiles: this.#storedFiles,
     });
     const result = await this.#publishing;
     this.#publishing = null;
+    this.#refusals = result.kind === 'refused' ? this.#refusals + 1 : 0;
     if (result.kind === 'done') {
       this.failures = 0;
       this.publications++;

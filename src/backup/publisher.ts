@@ -1,6 +1,8 @@
 /** Gets a server's chains into the store, within limits of disk space, and applies retention. */
+
 import { statfsSync } from 'node:fs';
 import { toPath } from '../base/bytes.js';
+import { check } from '../base/check.js';
 import { monotonicMs } from '../base/clock.js';
 import type { ErrorBoundary } from '../base/error-boundary.js';
 import type { Log } from '../base/log.js';
@@ -13,6 +15,7 @@ import { Chain } from './chain.js';
 import type { BackupShard } from './shard.js';
 import type { BackupStatus } from './status.js';
 import { Uploader } from './upload/uploader.js';
+import { settingWarnings } from './warnings.js';
 
 const MAX_CHAINS = 4;
 const MAX_HELD_FILES = 64;
@@ -20,6 +23,8 @@ const MIN_DISK_LIMIT = 1 << 30;
 const MIN_FREE_BYTES = 64 << 20;
 const LONGEST_RESTART_DELAY_MS = 60_000;
 const LONGEST_PRUNE_INTERVAL_MS = 3600 * 1000;
+/** After the clock has jumped ahead, retention waits this long for a correction. */
+const CLOCK_DOUBT_MS = 24 * 3600 * 1000;
 const LOADING_PARAMETERS = parameters.map(({ name }) => name).filter(affectsLoading);
 
 export interface PublisherDependencies {
@@ -31,17 +36,24 @@ export interface PublisherDependencies {
 }
 
 export class Publisher {
+  /** The time that BGSAVE BACKUP has last asked for. It is published without delay. */
+  requestedTime = 0;
   #chains: Chain[] = [];
   #uploader: Uploader;
   /** The chains given up since the last publication, and when the next may start. */
   #setbacks = { count: 0, until: 0 };
   /** Infinity while retention runs. */
   #prunedAt = -Infinity;
+  #retentionWaitsUntil: number | null = null;
+  #storeDevice: number | undefined;
+  /** The revision of the configuration that the warnings are about. */
+  #checkedRevision = -1;
 
   constructor(
     private readonly location: string,
     private readonly status: BackupStatus,
     private readonly deps: PublisherDependencies,
+    private readonly beforePublish: (chain: Chain) => void,
   ) {
     // A replica starts the thread too, so that it does not depend on files that an upgrade replaces before its promotion.
     this.#uploader = new Uploader(location);
@@ -59,6 +71,7 @@ export class Publisher {
     const chain = new Chain(header, this.#uploader);
     chain.addPeers(this.deps.shard.peers());
     this.#chains.push(chain);
+    check(open.length <= MAX_CHAINS, 'the open chains are limited');
     return chain;
   }
 
@@ -77,6 +90,21 @@ export class Publisher {
   tick(): void {
     this.#publishDue();
     this.#limitHeldFiles();
+    const { config } = this.deps;
+    if (this.#checkedRevision !== config.revision)
+      this.status.setWarnings(settingWarnings(config, this.#storeDevice));
+    this.#checkedRevision = config.revision;
+  }
+
+  /** Lets the next chain start at once, although others were given up. */
+  forgetSetbacks(): void {
+    this.#setbacks = { count: 0, until: 0 };
+  }
+
+  /** A second jump does not prolong the wait, or a machine that is suspended every night would delete nothing. */
+  postponeRetention(): void {
+    this.#retentionWaitsUntil ??=
+      monotonicMs() + Math.min(CLOCK_DOUBT_MS, this.deps.config.int('backup-retention') * 1000);
   }
 
   #publishDue(): void {
@@ -84,7 +112,11 @@ export class Publisher {
     for (const chain of this.#chains) if (chain.isFinished) chain.close();
     this.#chains = this.#chains.filter(({ isClosed }) => !isClosed);
     for (const chain of this.#chains) {
-      if (chain.isDue(config.int('backup-upload-interval-ms')))
+      const isRequested =
+        chain.failures === 0 &&
+        (chain.publishedTo ?? 0) < this.requestedTime &&
+        this.requestedTime <= chain.committedTo;
+      if (chain.isDue(isRequested ? 0 : config.int('backup-upload-interval-ms')))
         boundary.watch('the backup', () => chain.close(), this.#publish(chain));
     }
   }
@@ -93,27 +125,36 @@ export class Publisher {
   prune(id: string, now: number): void {
     const { boundary, config, log } = this.deps;
     const retentionMs = config.int('backup-retention') * 1000;
-    if (retentionMs === 0) return;
+    if (retentionMs === 0 || monotonicMs() < (this.#retentionWaitsUntil ?? 0)) return;
+    this.#retentionWaitsUntil = null;
     const intervalMs = Math.min(retentionMs / 4, LONGEST_PRUNE_INTERVAL_MS);
     if (monotonicMs() - this.#prunedAt < intervalMs) return;
     this.#prunedAt = Infinity;
     const open = this.#chains.map(({ header }) => header.name);
     const pruned = this.#uploader.send({ type: 'prune', id, now, retentionMs, open }).then((result) => {
       this.#prunedAt = monotonicMs();
-      if (result.kind !== 'done') this.status.noteError(`Old backups were not removed. ${result.error}`);
-      else for (const name of result.removed) log.notice(`Removed the expired backup chain ${name}.`);
+      const { removed, problems } =
+        result.kind === 'done' ? result.pruned! : { removed: [], problems: [result.error] };
+      for (const name of removed) log.notice(`Removed the expired backup chain ${name}.`);
+      for (const problem of problems) this.status.noteError(`Old backups were not removed. ${problem}`);
     });
     boundary.watch('the retention of backups', 'continue', pruned);
   }
 
-  /** Gives the sealed chains one more attempt, for up to `waitMs`. */
+  /** Gives the sealed chains one more attempt, for up to `waitMs`. Each stored part of a snapshot renews that time. */
   async close(waitMs: number): Promise<void> {
-    const deadline = monotonicMs() + waitMs;
+    let deadline = monotonicMs() + waitMs;
+    const snapshots = this.#chains.filter(({ header }) => header.snapshotIntervalMs !== null);
+    const progress = (): number => snapshots.reduce((sum, { storedFiles }) => sum + storedFiles, 0);
+    let stored = progress();
     for (const chain of this.#chains) chain.failures = 0;
     try {
       while (monotonicMs() < deadline && this.#chains.some(({ failures }) => failures === 0)) {
         this.#publishDue();
         await sleep(5);
+        const before = stored;
+        stored = progress();
+        if (stored > before) deadline = monotonicMs() + waitMs;
       }
     } finally {
       for (const chain of this.#chains.splice(0)) {
@@ -128,6 +169,7 @@ export class Publisher {
   async #publish(chain: Chain): Promise<void> {
     const { config, log, shard } = this.deps;
     if (!chain.isSealed) chain.addPeers(shard.peers());
+    this.beforePublish(chain);
     const result = await chain.publish(
       Object.fromEntries(LOADING_PARAMETERS.map((name) => [name, config.text(name)])),
     );
@@ -136,11 +178,22 @@ export class Publisher {
       case 'done':
         if (chain.publications === 1)
           log.notice(`Stored the base of backup chain ${chain.header.name} in ${this.location}.`);
-        this.#setbacks = { count: 0, until: 0 };
+        this.forgetSetbacks();
+        if (result.device !== this.#storeDevice) this.#checkedRevision = -1;
+        this.#storeDevice = result.device;
         return this.status.published(
           chain.publishedTo!,
           this.#chains.every(({ failures }) => failures === 0),
         );
+      case 'refused': {
+        const isReplaced = this.#chains
+          .slice(this.#chains.indexOf(chain) + 1)
+          .some(({ publications }) => publications > 0);
+        if (chain.isRefused && isReplaced) return this.giveUp(chain, result.error);
+        return this.status.failed(
+          chain.isRefused ? `${result.error}. The store must let a manifest be replaced.` : result.error,
+        );
+      }
       case 'failed':
         return this.status.failed(result.error);
       case 'broken':

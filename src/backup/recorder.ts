@@ -10,6 +10,8 @@ import type { BackupShard } from './shard.js';
 export interface Recorder {
   /** Called between commands, several times a second. `tenure` is null while the node has no claim. */
   sample(now: number, tenure: Tenure | null): void;
+  /** Called before stop() at a clean shutdown. It may block the server. */
+  recordLastState?(): void;
   /** Seals its chains. What is not committed yet stays out of them. */
   stop(): void;
 }
@@ -20,6 +22,8 @@ export interface RecorderContext {
   readonly aof: AppendOnlyFile;
   readonly rdb: Rdb;
   readonly shard: BackupShard;
+  /** The time that BGSAVE BACKUP has last asked for; 0 if none. */
+  requestedTime(): number;
   /** Null for a while after a chain was given up. */
   startChain(contents: Pick<ChainHeader, 'baseFormat' | 'snapshotIntervalMs'>): Chain | null;
   /** Closes a chain whose writes cannot all be published, and reports the gap. */

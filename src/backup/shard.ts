@@ -12,6 +12,8 @@ export interface BackupShard {
   hasOpenSlots(): boolean;
   /** The IDs of the other cluster nodes. */
   peers(): string[];
+  /** The ID of the cluster node that this one replicates. */
+  primaryId(): string | undefined;
   /** The replication offset at which the last write ends. */
   lastWrite(): number;
   /** Whether no failover can take back the writes up to this replication offset. True without durable replication. */

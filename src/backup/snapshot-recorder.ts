@@ -11,6 +11,7 @@ import type { Recorder, RecorderContext } from './recorder.js';
 
 /** After a change of slots, a snapshot is taken once they have stayed the same for this long. */
 const SETTLE_MS = 5000;
+const FINISHED_JOB: SnapshotJob = { onEnd: (subscriber) => subscriber({ kind: 'done' }), cancel: () => {} };
 
 interface Snapshot {
   readonly chain: Chain;
@@ -24,28 +25,49 @@ interface Snapshot {
 export class SnapshotRecorder implements Recorder {
   readonly #context: RecorderContext;
   #last: Snapshot | null = null;
+  /** The last sample with a claim. A node without one accepts no writes. */
+  #served: { readonly time: number; readonly tenure: Tenure } | null = null;
 
   constructor(context: RecorderContext) {
     this.#context = context;
   }
 
   sample(now: number, tenure: Tenure | null): void {
-    const { aof, rdb, shard } = this.#context;
+    const { aof, rdb } = this.#context;
     const last = this.#last;
+    if (tenure !== null) this.#served = { time: now, tenure };
     if (last?.chain.isClosed) last.job?.cancel('unneeded');
-    if (last?.job === null && !last.chain.isSealed && shard.isCommitted(last.lastWrite)) {
-      last.chain.commit(last.span);
-      last.chain.isSealed = true;
-    }
+    this.#commit();
     if (tenure === null || !this.#isDue(now, tenure) || rdb.saving || aof.rewriting) return;
-    if (last === null || last.chain.isClosed) this.#start(now, tenure);
+    if (last === null || last.chain.isClosed) this.#start(now, tenure, (path) => rdb.startCopy(path));
     else if (last.chain.failures > 0)
       this.#context.giveUp(last.chain, 'A snapshot was not stored before the next was due.');
+  }
+
+  recordLastState(): void {
+    if (this.#served === null) return;
+    const { rdb, giveUp } = this.#context;
+    const { time, tenure } = this.#served;
+    this.stop();
+    this.#start(
+      Math.max(time, (this.#last?.span.to ?? 0) + 1),
+      tenure,
+      (path) => rdb.writeCopy(path) ?? FINISHED_JOB,
+    );
+    this.#commit();
+    if (this.#last?.chain.isSealed === false) giveUp(this.#last.chain, 'The last writes were not committed.');
   }
 
   stop(): void {
     this.#last?.job?.cancel('unneeded');
     if (this.#last !== null) this.#last.chain.isSealed = true;
+  }
+
+  #commit(): void {
+    const last = this.#last;
+    if (last?.job !== null || last.chain.isSealed || !this.#context.shard.isCommitted(last.lastWrite)) return;
+    last.chain.commit(last.span);
+    last.chain.isSealed = true;
   }
 
   get #intervalMs(): number {
@@ -57,11 +79,13 @@ export class SnapshotRecorder implements Recorder {
     const last = this.#last;
     if (last === null || (last.chain.isClosed && last.chain.publications === 0)) return true;
     if (Math.floor(now / this.#intervalMs) !== Math.floor(last.span.to / this.#intervalMs)) return true;
+    const requested = this.#context.requestedTime();
+    if (last.span.to < requested && requested <= now) return true;
     return now - since >= SETTLE_MS && JSON.stringify(claim) !== last.claim;
   }
 
-  #start(now: number, tenure: Tenure): void {
-    const { config, rdb, shard } = this.#context;
+  #start(now: number, tenure: Tenure, save: (path: string) => SnapshotJob | SaveFailure): void {
+    const { config, shard } = this.#context;
     const chain = this.#context.startChain({ baseFormat: 'rdb', snapshotIntervalMs: this.#intervalMs });
     if (chain === null) return;
     const path = joinPath(config.directory.path, `temp-backup-${chain.header.name}.rdb`);
@@ -74,7 +98,7 @@ export class SnapshotRecorder implements Recorder {
     let job: SnapshotJob | SaveFailure;
     try {
       fd = openSync(toPath(path), 'wx+', 0o600);
-      job = rdb.startCopy(path);
+      job = save(path);
       // Without a name, the file cannot outlast a crash.
       unlinkSync(toPath(path));
     } catch (error) {

@@ -8,6 +8,8 @@ import type { Log } from '../base/log.js';
 const LOG_INTERVAL_MS = 60_000;
 /** The backup counts as late when it is this much older than two intervals. */
 const LATE_MS = 10_000;
+/** A smaller step back of the clock is waited out. */
+export const LONGEST_CLOCK_STEP_MS = 2000;
 
 export interface Duty {
   readonly id: string;
@@ -26,6 +28,7 @@ export class BackupStatus {
   /** The value of `#restorable` when a slot was opened; null while none is open. */
   #beforeOpenSlots: number | null = null;
   #gaps = 0;
+  #warnings: readonly string[] = [];
   #lastError = { text: '', time: 0 };
   /** When the present failure was last logged; null while the backup works. */
   #failureLoggedAt: number | null = null;
@@ -40,10 +43,21 @@ export class BackupStatus {
 
   /** `isHealthy`: no other chain is failing. */
   published(time: number, isHealthy: boolean): void {
-    this.#restorable = this.#restorable > this.now() ? time : Math.max(this.#restorable, time);
+    // A later time is from before the clock went back.
+    if (time <= this.now() + LONGEST_CLOCK_STEP_MS) this.#restorable = Math.max(this.#restorable, time);
     if (!isHealthy || this.#failureLoggedAt === null) return;
     this.#failureLoggedAt = null;
     this.#log?.notice('The backup works again.');
+  }
+
+  clockWentBack(ms: number): void {
+    this.#restorable = 0;
+    this.noteError(`The clock went back by ${Math.round(ms / 1000)} s, so a new backup chain starts.`);
+  }
+
+  setWarnings(warnings: readonly string[]): void {
+    for (const text of warnings) if (!this.#warnings.includes(text)) this.#log?.warning(text);
+    this.#warnings = warnings;
   }
 
   /** Uploads leave out the open slots, so they do not lower the backup's age. */
@@ -83,6 +97,7 @@ export class BackupStatus {
       ['backup_gaps', this.#gaps],
       ['backup_last_error_time', seconds(this.#lastError.time)],
       ['backup_last_error', fromUtf8(this.#lastError.text).replace(/[\r\n]/g, ' ')],
+      ['backup_warning', this.#warnings.join(' ')],
     ];
     if (duty === null) return [['backup_state', 'standby'], ...history];
     const ageMs = Math.max(0, this.now() - Math.max(this.#beforeOpenSlots ?? this.#restorable, duty.since));

@@ -16,6 +16,7 @@ interface SharedSettings {
 const COMMON = [
   'appendfsync',
   'appendonly',
+  'backup-to',
   'cluster-node-timeout',
   'maxmemory-policy',
   'min-replicas-to-write',

@@ -37,7 +37,11 @@ export const serverCommands = group('server', [
     ],
     arguments: [
       optional(
-        oneof('operation', [token('SCHEDULE', { since: '3.2.2' }), token('CANCEL', { since: '8.1.0' })]),
+        oneof('operation', [
+          token('SCHEDULE', { since: '3.2.2' }),
+          token('CANCEL', { since: '8.1.0' }),
+          { ...token('BACKUP'), origin: 'kvasir' },
+        ]),
       ),
     ],
     handler: 'typescript',

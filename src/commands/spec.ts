@@ -201,8 +201,8 @@ export interface Argument {
   readonly display?: string;
   readonly summary?: string;
   readonly since?: string;
-  /** See CommandSpec.origin. */
-  readonly origin?: 'redis';
+  /** See CommandSpec.origin. `kvasir` marks an option that no other server has. */
+  readonly origin?: 'redis' | 'kvasir';
   readonly deprecatedSince?: string;
   readonly optional?: true;
   readonly multiple?: true;

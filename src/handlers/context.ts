@@ -43,6 +43,7 @@ export interface ServerContext extends CommandTableContext, ObservedServer {
   readonly acl: Acl;
   readonly users: SharedUsers;
   readonly aof: AppendOnlyFile;
+  readonly backup: NonNullable<ObservedServer['backup']> & { request(): number | null };
   readonly rdb: Rdb;
   readonly replication: Replication;
   readonly programs: Programs;

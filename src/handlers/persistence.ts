@@ -7,6 +7,7 @@ import type { CommandCall } from './context.js';
 /** No reason given: the log has it. */
 const FAILED = new ErrorReply('ERR');
 const AOF_NOT_LOADED = new ErrorReply('ERR Error trying to load the AOF files, check server logs.');
+const NO_BACKUP = new ErrorReply('ERR This node writes no backup. Only a primary with backup-to does.');
 const NOT_LOADED = new ErrorReply('ERR Error trying to load the RDB dump, check server logs.');
 
 export function save({ server }: CommandCall): Reply {
@@ -14,9 +15,10 @@ export function save({ server }: CommandCall): Reply {
   return server.rdb.saveNow() ? OK : FAILED;
 }
 
-/** BGSAVE [SCHEDULE | CANCEL] */
+/** BGSAVE [SCHEDULE | CANCEL | BACKUP] */
 export function bgSave({ server }: CommandCall, args: string[]): Reply {
   const option = args[1]?.toLowerCase();
+  if (args.length === 2 && option === 'backup') return server.backup.request() ?? NO_BACKUP;
   if (args.length > 2 || (option !== undefined && option !== 'schedule' && option !== 'cancel')) {
     return new ErrorReply('ERR syntax error');
   }

@@ -430,6 +430,11 @@ export class Rdb {
     return this.#deps.jobs.startFile(path, this.#fileOptions(true, false, true));
   }
 
+  /** As startCopy(), blocking the server. */
+  writeCopy(path: string): SaveFailure | undefined {
+    return this.#deps.native.rdb.saveNow(path, this.#fileOptions(true, false, true));
+  }
+
   /** Writes an AOF base file, blocking the server. */
   writeBase(path: string, commands: boolean): boolean {
     return this.#checkBaseResult(

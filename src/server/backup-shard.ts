@@ -43,6 +43,7 @@ export function backupShard(server: ServerContext): BackupShard {
       const view = cluster?.topology.view;
       return view?.table.nodes.filter((node) => node !== view.myself).map((node) => node.id) ?? [];
     },
+    primaryId: () => cluster?.topology.view.myself.primary?.id,
     lastWrite: () => (replication.durable.enabled ? native.durable.stats().lastWrite : -1),
     isCommitted: (offset) => !replication.durable.enabled || native.durable.stats().committed >= offset,
   };

@@ -90,6 +90,17 @@ export class Backup {
     return this.#current?.archiver.infoFields() ?? [['backup_state', state]];
   }
 
+  /** See Archiver.request(). */
+  request(): number | null {
+    return this.#current?.archiver.request() ?? null;
+  }
+
+  /** For a clean shutdown, just before stop(). */
+  recordLastState(): void {
+    this.tick();
+    this.#server.boundary.run('the backup', 'continue', () => this.#current?.archiver.recordLastState());
+  }
+
   /** `orderly`: the store gets the last writes first. */
   stop(orderly: boolean): Promise<unknown> {
     this.#isStopped = true;

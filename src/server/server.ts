@@ -588,6 +588,7 @@ export class Server implements ServerContext {
       onRequested: () => host.onShutdownRequested?.(),
       onStatus: (status) => host.onShutdownStatus?.(status),
       commit: (flags) => {
+        if (!flags.has('nosave')) this.backup.recordLastState();
         this.boundary.watch('the backup', 'continue', this.backup.stop(true));
         this.cluster?.leave(flags.has('failover'));
         this.group?.shutDown();

@@ -1,67 +1,74 @@
-/** Finds the chains in a store, and the deployments that wrote them. */
+/** Finds the chains in a store. It keeps only their summaries, because a busy server writes thousands in a week. */
+import { nextIteration } from '../../base/timers.js';
 import { BackupError, DeniedError, inParallel, type Store } from '../store/store.js';
-import { CHAIN_FILE, CHAIN_NAME, decodeManifest, MANIFEST, type Manifest } from './manifest.js';
+import { groupByDeployment } from './deployments.js';
+import { CHAIN_FILE, CHAIN_NAME, type ChainSummary, decodeSummary, MANIFEST } from './manifest.js';
+
+/** With more failed requests, the fault is the store's and not that of some chains. */
+const MAX_FAILED_READS = 16;
+/** A directory is read synchronously, and uploads share the thread. */
+const READS_PER_ITERATION = 64;
+
+/** A chain without a readable manifest. It could be any deployment's. */
+export interface UnreadableChain {
+  readonly name: string;
+  readonly problem: string;
+  /** It is another user's, or the bucket has archived it. */
+  readonly isDenied: boolean;
+}
 
 export interface Catalog {
   /** The chains of each deployment, oldest first. */
-  readonly deployments: readonly (readonly Manifest[])[];
-  /** Chains without a readable manifest. They could be any deployment's. A private one is another user's. */
-  readonly unreadable: readonly {
-    readonly name: string;
-    readonly problem: string;
-    readonly isPrivate?: boolean;
-  }[];
+  readonly deployments: readonly (readonly ChainSummary[])[];
+  readonly unreadable: readonly UnreadableChain[];
+}
+
+export interface CatalogOptions {
+  /** Chains whose manifests need not be read again, by name. */
+  readonly known?: ReadonlyMap<string, ChainSummary>;
+  readonly withFlushes?: boolean;
 }
 
 /** @throws BackupError */
-export async function readCatalog(store: Store): Promise<Catalog> {
-  const chains: Manifest[] = [];
-  const unreadable: Catalog['unreadable'][number][] = [];
+export async function readCatalog(
+  store: Store,
+  { known, withFlushes = true }: CatalogOptions = {},
+): Promise<Catalog> {
+  const chains: ChainSummary[] = [];
+  const unreadable: UnreadableChain[] = [];
   const names = (await store.folders()).filter((name) => CHAIN_NAME.test(name));
+  const peerLists = new Map<string, readonly string[]>();
+  let reads = 0;
+  let failedReads = 0;
   await inParallel(names, 8, async (name) => {
-    const path = `${name}/${MANIFEST}`;
-    const bytes = await store.read(path).catch((error: unknown) => {
-      if (error instanceof DeniedError) return error;
-      throw error;
-    });
-    if (bytes instanceof DeniedError) {
-      unreadable.push({ name, problem: bytes.message, isPrivate: true });
-      return;
-    }
-    if (bytes === null) {
-      // A manifest is written before the first part, and removed after the last.
-      const files = await store.files(name);
-      const hasParts = [...files.keys()].some((file) => CHAIN_FILE.test(file) && file.endsWith('.gz'));
-      if (hasParts && !files.has(MANIFEST))
-        unreadable.push({ name, problem: `${store.location}/${path} is missing.` });
-      return;
-    }
+    if (known?.has(name)) return void chains.push(known.get(name)!);
+    if (++reads % READS_PER_ITERATION === 0) await nextIteration();
+    const path = `${store.location}/${name}/${MANIFEST}`;
+    let bytes: Buffer | null | undefined;
     try {
-      chains.push(decodeManifest(bytes, name, `${store.location}/${path}`));
+      bytes = await store.read(`${name}/${MANIFEST}`);
+      if (bytes === null) {
+        if (await hasOnlyParts(store, name)) throw new BackupError(`${path} is missing.`);
+        return;
+      }
+      const chain = decodeSummary(bytes, name, path);
+      const peers = chain.peers.join();
+      if (!peerLists.has(peers)) peerLists.set(peers, chain.peers);
+      chains.push({ ...chain, peers: peerLists.get(peers)!, flushes: withFlushes ? chain.flushes : [] });
     } catch (error) {
       if (!(error instanceof BackupError)) throw error;
-      unreadable.push({ name, problem: error.message });
+      const isDenied = error instanceof DeniedError;
+      if (bytes === undefined && !isDenied && ++failedReads > MAX_FAILED_READS) throw error;
+      unreadable.push({ name, problem: error.message, isDenied });
     }
   });
   return { deployments: groupByDeployment(chains), unreadable };
 }
 
-export function groupByDeployment(chains: readonly Manifest[]): Manifest[][] {
-  const byName = (a: Manifest, b: Manifest): number => (a.name < b.name ? -1 : 1);
-  let deployments: Manifest[][] = [];
-  for (const chain of chains.toSorted(byName)) {
-    const related = deployments.filter((earlier) => earlier.some((other) => areRelated(other, chain)));
-    deployments = [...deployments.filter((one) => !related.includes(one)), [...related.flat(), chain]];
-  }
-  return deployments.map((one) => one.sort(byName)).sort((a, b) => byName(a[0]!, b[0]!));
-}
-
-/**
- * A gossip cluster has no ID, so two nodes belong together if each has known the other. A node's own ID is not enough,
- * because CLUSTER RESET SOFT lets it take that ID to another cluster.
- */
-function areRelated(earlier: Manifest, later: Manifest): boolean {
-  if (earlier.id !== later.id) return earlier.peers.includes(later.id) && later.peers.includes(earlier.id);
-  if (earlier.run === later.run || earlier.peers.length === 0) return true;
-  return earlier.peers.some((peer) => later.peers.includes(peer));
+/** That is damage: a manifest is written before the first part, and removed after the last. */
+async function hasOnlyParts(store: Store, name: string): Promise<boolean> {
+  const files = await store.files(name);
+  return (
+    !files.has(MANIFEST) && [...files.keys()].some((file) => CHAIN_FILE.test(file) && file.endsWith('.gz'))
+  );
 }

@@ -1,9 +1,21 @@
 /** Reads the files of a chain, and checks each against the manifest. Every function throws BackupError. */
+
 import { promisify } from 'node:util';
 import { gunzip } from 'node:zlib';
 import { freeBuffer } from '../../base/free-buffer.js';
 import { BackupError, inParallel, type Store } from '../store/store.js';
-import { CHAIN_FILE, type Manifest, PART_BYTES, type Part, type StoredFile, sha256 } from './manifest.js';
+import {
+  CHAIN_FILE,
+  decodeManifest,
+  isBasePart,
+  MANIFEST,
+  type Manifest,
+  PART_BYTES,
+  type Part,
+  type StoredFile,
+  sha256,
+} from './manifest.js';
+import type { Piece } from './timeline.js';
 
 /** A quiet server writes thousands of small parts, so the store's latency matters more than its speed. */
 const READ_AHEAD = 32;
@@ -11,6 +23,13 @@ const READ_AHEAD_BYTES = 4 * PART_BYTES;
 
 /** The store works, but a file is missing or differs from what was written. */
 export class DamageError extends BackupError {}
+
+export async function readManifest(store: Store, name: string): Promise<Manifest> {
+  const path = `${store.location}/${name}/${MANIFEST}`;
+  const bytes = await store.read(`${name}/${MANIFEST}`);
+  if (bytes === null) throw new DamageError(`${path} is missing.`);
+  return decodeManifest(bytes, name, path);
+}
 
 async function readChecked(store: Store, chain: Manifest, file: StoredFile): Promise<Buffer> {
   const path = `${chain.name}/${file.name}`;
@@ -69,4 +88,22 @@ export async function auditChain(store: Store, chain: Manifest): Promise<void> {
     const problem = sizes.has(name) ? 'damaged: its size is wrong' : 'missing';
     throw new DamageError(`${store.location}/${chain.name}/${name} is ${problem}.`);
   }
+}
+
+/** The offset at which the piece's log ends. */
+function endOfLog({ span, time, isSpanEnd }: Piece, log: readonly Part[]): number {
+  if (isSpanEnd) return span.end;
+  const later = log.flatMap(({ marks }) => marks).find(([second]) => second * 1000 >= time);
+  return Math.min(span.end, later?.[1] ?? Infinity);
+}
+
+export function neededParts(
+  piece: Piece,
+  parts: readonly Part[],
+): { base: Part[]; log: Part[]; logLength: number } {
+  const log = parts.filter((part) => !isBasePart(part));
+  const logLength = endOfLog(piece, log);
+  let count = 0;
+  for (let offset = 0; offset < logLength; count++) offset += log[count]!.length;
+  return { base: parts.filter(isBasePart), log: log.slice(0, count), logLength };
 }

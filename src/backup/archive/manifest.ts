@@ -2,7 +2,7 @@
  * The stored form of a chain: one node's base and the log of the writes after it (docs/internals/backup.md).
  * Times are Unix milliseconds unless they are named seconds. Offsets count the uncompressed bytes of the log.
  */
-import { createHash, randomBytes } from 'node:crypto';
+import { hash, randomBytes } from 'node:crypto';
 import type { Slots } from '../../base/slots.js';
 import { BackupError } from '../store/store.js';
 
@@ -14,6 +14,12 @@ export const CHAIN_FILE = /^(manifest\.json|index-\d{8}\.json|(base|incr)-\d{8}\
 /** The largest uncompressed size of a part. */
 export const PART_BYTES = 4 << 20;
 export const ALL_SLOTS: Slots = [[0, 16383]];
+/** The times of two nodes are taken to be comparable within this bound. */
+export const MAX_CLOCK_SKEW_MS = 24 * 3600 * 1000;
+/** How late the next snapshot may be before the time since the last one counts as a gap. */
+const SNAPSHOT_SLACK_MS = 60_000;
+/** How encodeManifest() begins. */
+const ENVELOPE = /^\{"format":1,"sha256":"(\w{64})","chain":/;
 
 export interface Origin {
   readonly kind: 'server' | 'group' | 'cluster';
@@ -74,8 +80,10 @@ export interface ChainHeader extends Origin {
   readonly name: string;
   /** Shared by the chains that one process wrote while it stayed a primary. */
   readonly run: string;
-  /** The runs that ended when the clock went back. Their data are older, whatever their times say. */
+  /** The node's runs from before the clock went back. Their data are older, whatever their times say. */
   readonly follows: readonly string[];
+  /** The cluster node that the writer replicated before its promotion. */
+  readonly replicated?: { readonly id: string; readonly until: number } | undefined;
   readonly baseFormat: 'rdb' | 'aof';
   /** The time until the next snapshot was due; null if the chain has a log. */
   readonly snapshotIntervalMs: number | null;
@@ -99,7 +107,14 @@ export interface Manifest extends ChainHeader, Coverage {
   readonly parts: readonly Part[];
 }
 
-export const sha256 = (bytes: Buffer | string): string => createHash('sha256').update(bytes).digest('hex');
+/** What the choice of chains needs of a manifest. */
+export type ChainSummary = Omit<Manifest, 'baseFormat' | 'settings' | 'indexes' | 'parts'>;
+
+/** A snapshot stands for the times until the next was due. */
+export const coveredUntil = ({ snapshotIntervalMs }: ChainSummary, { to }: Span): number =>
+  to + (snapshotIntervalMs === null ? 0 : snapshotIntervalMs + SNAPSHOT_SLACK_MS);
+
+export const sha256 = (bytes: Buffer | string): string => hash('sha256', bytes);
 
 export const isBasePart = ({ name }: Part): boolean => name.startsWith('base-');
 
@@ -131,10 +146,34 @@ export function decodeManifest(bytes: Buffer, name: string, path: string): Manif
     throw new BackupError(`${path} is damaged: its checksum is wrong.`);
   const { chain } = file;
   if (chain.name !== name) throw new BackupError(`${path} belongs in a folder named ${chain.name}.`);
-  if (![chain.spans, chain.peers, chain.flushes, chain.indexes, chain.parts].every(Array.isArray))
+  if (!hasLists(chain) || !Array.isArray(chain.parts))
     throw new BackupError(`${path} is damaged: a field is missing.`);
   return chain;
 }
+
+/** As decodeManifest(), with the same checks. @throws BackupError */
+export function decodeSummary(bytes: Buffer, name: string, path: string): ChainSummary {
+  const { kind, id, run, follows, replicated, snapshotIntervalMs, spans, peers, flushes, storedBytes } =
+    decodeWithoutParts(bytes, name) ?? decodeManifest(bytes, name, path);
+  return { name, kind, id, run, follows, replicated, snapshotIntervalMs, spans, peers, flushes, storedBytes };
+}
+
+/** The parts come last, and are most of the text. Null for a manifest that is damaged or laid out differently. */
+function decodeWithoutParts(bytes: Buffer, name: string): ChainSummary | null {
+  const envelope = ENVELOPE.exec(bytes.toString('latin1', 0, 100));
+  if (envelope === null) return null;
+  const text = bytes.subarray(envelope[0].length, bytes.lastIndexOf('}'));
+  if (sha256(text) !== envelope[1]) return null;
+  try {
+    const chain: Manifest = JSON.parse(`${text.toString('utf8', 0, text.indexOf(',"parts":['))}}`);
+    return chain.name === name && hasLists(chain) ? chain : null;
+  } catch {
+    return null;
+  }
+}
+
+const hasLists = ({ follows, spans, peers, flushes, indexes }: Manifest): boolean =>
+  [follows, spans, peers, flushes, indexes].every(Array.isArray);
 
 /** Whether a manifest records this parameter. A restore applies no others, whatever a manifest says. */
 export function affectsLoading(parameter: string): boolean {

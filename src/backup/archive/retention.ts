@@ -1,10 +1,16 @@
 /** Deletes the chains of a deployment that no kept time needs. */
+import { check } from '../../base/check.js';
+import { nextIteration } from '../../base/timers.js';
 import { BackupError, inParallel, type Store } from '../store/store.js';
 import { readCatalog } from './catalog.js';
-import { auditChain } from './chain-reader.js';
-import { CHAIN_FILE, MANIFEST, type Manifest, startOfChain } from './manifest.js';
-import { Timeline } from './timeline.js';
+import { auditChain, readManifest } from './chain-reader.js';
+import { describeClones } from './clones.js';
+import { CHAIN_FILE, type ChainSummary, MANIFEST, startOfChain } from './manifest.js';
+import { type Piece, supersedes, Timeline } from './timeline.js';
 
+/** A chain that ended longer ago is read again only before a deletion depends on it. */
+const SETTLED_MS = 600_000;
+const MAX_FAILED_REMOVALS = 8;
 /** Another process may take this long to copy a base. */
 const LONGEST_COPY_MS = 24 * 3600 * 1000;
 
@@ -17,36 +23,96 @@ export interface PruneRequest {
   readonly open: readonly string[];
 }
 
-/** Returns the names of the deleted chains. @throws BackupError */
-export async function prune(store: Store, { id, now, retentionMs, open }: PruneRequest): Promise<string[]> {
-  const { deployments } = await readCatalog(store);
-  const own = deployments
-    .flat()
-    .filter((chain) => chain.id === id)
-    .map(({ name }) => name)
-    .sort()
-    .at(-1);
-  const chains = deployments.find((one) => one.some(({ name }) => name === own)) ?? [];
+export interface Pruned {
+  readonly removed: string[];
+  /** What was skipped. An unreadable chain is reported once. */
+  readonly problems: string[];
+}
+
+/** Undefined while the base is incomplete. */
+const endOf = ({ spans }: ChainSummary): number | undefined => spans.at(-1)?.to;
+
+export class Retention {
+  #settled = new Map<string, ChainSummary>();
+  #unreadable = new Set<string>();
+
+  constructor(private readonly store: Store) {}
+
+  /** @throws BackupError, and has then deleted nothing */
+  async prune(request: PruneRequest): Promise<Pruned> {
+    const { store } = this;
+    const { deployments, unreadable } = await readCatalog(store, {
+      known: this.#settled,
+      withFlushes: false,
+    });
+    const all = deployments.flat();
+    const settled = all.filter((chain) => (endOf(chain) ?? Infinity) < request.now - SETTLED_MS);
+    this.#settled = new Map(settled.map((chain) => [chain.name, chain]));
+    const own = all.reduce((last, { id, name }) => (id === request.id && name > last ? name : last), '');
+    const chains = deployments.find((one) => one.some(({ name }) => name === own)) ?? [];
+    const { needed, expired } = selectExpired(chains, request);
+    for (const { name } of needed) this.#settled.delete(name);
+    if (expired.some(({ spans }) => spans.length > 0))
+      for (const { name } of needed) await auditChain(store, await readManifest(store, name));
+    const pruned = await this.#remove(expired);
+    const news = unreadable.filter(({ name }) => !this.#unreadable.has(name));
+    if (news.length > 0) pruned.problems.push(`Unreadable chains: ${unreadable.length}. ${news[0]!.problem}`);
+    this.#unreadable = new Set(unreadable.map(({ name }) => name));
+    return pruned;
+  }
+
+  async #remove(chains: readonly ChainSummary[]): Promise<Pruned> {
+    const pruned: Pruned = { removed: [], problems: [] };
+    for (const chain of chains) {
+      this.#settled.delete(chain.name);
+      try {
+        // Its writer may have caught up after an outage.
+        if (endOf(await readManifest(this.store, chain.name)) !== endOf(chain)) continue;
+        await removeChain(this.store, chain.name);
+        pruned.removed.push(chain.name);
+      } catch (error) {
+        if (!(error instanceof BackupError)) throw error;
+        if (pruned.problems.push(error.message) === MAX_FAILED_REMOVALS) break;
+      }
+      await nextIteration();
+    }
+    return pruned;
+  }
+}
+
+/**
+ * `needed` has the newest state, and the last one before the horizon: that of each slot, and that of all slots together.
+ * `expired` is in the order of deletion. @throws BackupError
+ */
+function selectExpired(
+  chains: readonly ChainSummary[],
+  { now, retentionMs, open }: PruneRequest,
+): { needed: ReadonlySet<ChainSummary>; expired: ChainSummary[] } {
+  check(retentionMs > 0, 'a retention of 0 deletes nothing');
   const timeline = new Timeline(chains);
-  const neededAt = (time: number): Manifest[] => {
+  if (timeline.clones.length > 0) throw new BackupError(describeClones(timeline.clones[0]!));
+  const piecesAt = (time: number): readonly Piece[] => {
     const plan = timeline.plan(time);
-    return plan.kind === 'covered' ? plan.pieces.map(({ chain }) => chain) : [];
+    return plan.kind === 'covered' ? plan.pieces : [];
   };
   const horizon = Math.floor((now - retentionMs) / 1000) * 1000;
-  const newest = new Set(neededAt(Infinity));
-  const needed = new Set([...newest, ...neededAt(horizon)]);
-  const expired = chains.filter((chain) => {
-    if (needed.has(chain) || open.includes(chain.name)) return false;
-    const end = chain.spans.at(-1)?.to;
-    return end === undefined ? startOfChain(chain.name) < now - LONGEST_COPY_MS : end < horizon;
-  });
-  if (expired.some(({ spans }) => spans.length > 0)) {
-    if (newest.size === 0)
-      throw new BackupError('The newest backup cannot be restored. See "kvasir backup verify".');
-    for (const chain of newest) await auditChain(store, chain);
-  }
-  for (const { name } of expired) await removeChain(store, name);
-  return expired.map(({ name }) => name);
+  const newest = piecesAt(Infinity);
+  let oldest = piecesAt(horizon);
+  if (oldest.length === 0)
+    oldest = piecesAt(timeline.ranges().findLast(({ last }) => last < horizon)?.last ?? 0);
+  const needed = new Set([...newest, ...oldest, ...timeline.lastBefore(horizon)].map(({ chain }) => chain));
+  const others = chains.filter((chain) => !needed.has(chain) && !open.includes(chain.name));
+  const abandoned = others.filter(
+    ({ name, spans }) => spans.length === 0 && startOfChain(name) < now - LONGEST_COPY_MS,
+  );
+  const old = others.filter((chain) => (endOf(chain) ?? Infinity) < horizon);
+  if (old.length > 0 && newest.length === 0)
+    throw new BackupError('The newest backup cannot be restored. See "kvasir backup verify".');
+  // A chain from a clock that was far ahead goes before its successor, without which it would pass for the newest.
+  const misdated = others.filter(
+    (chain) => (endOf(chain) ?? 0) > now && old.some((later) => supersedes(later, chain)),
+  );
+  return { needed, expired: [...misdated, ...old, ...abandoned] };
 }
 
 /** Removes the manifest last, so that an interrupted removal is taken up again. */

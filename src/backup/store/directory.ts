@@ -25,6 +25,10 @@ export class DirectoryStore implements Store {
     this.location = resolve(location);
   }
 
+  device(): number | undefined {
+    return this.#ifPresent('read', '', (path) => statSync(path))?.dev;
+  }
+
   async folders(): Promise<string[]> {
     const entries = this.#ifPresent('list', '', (path) => readdirSync(path, { withFileTypes: true }));
     return (entries ?? []).filter((entry) => entry.isDirectory()).map(({ name }) => name);

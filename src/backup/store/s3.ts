@@ -2,14 +2,17 @@
  * A store in an S3 bucket. The AWS SDK finds the credentials, and retries throttling, server errors and lost
  * connections. No file is large enough to need a multipart upload.
  */
+
 import { createHash } from 'node:crypto';
 import type { Readable } from 'node:stream';
+import { monotonicMs } from '../../base/clock.js';
 import { errorCode } from '../../base/errno.js';
+import { readClientOptions } from './s3-options.js';
 import { loadSdk, missingSdk } from './sdk.js';
-import { BackupError, type Store } from './store.js';
+import { BackupError, DeniedError, type Store } from './store.js';
 
-const CONNECT_TIMEOUT_MS = 5000;
-const SILENCE_TIMEOUT_MS = 30_000;
+/** After a failure, a client of this age is replaced, so that rotated credentials and certificates are read. */
+const RENEWAL_MS = 2000;
 /** For one operation with its retries. */
 const OPERATION_TIMEOUT_MS = 300_000;
 
@@ -32,11 +35,23 @@ interface Client {
   putObject: Call<{ Key: string; Body: Buffer; ContentMD5: string }>;
   deleteObject: Call<{ Key: string }>;
   listObjectsV2: Call<{ Prefix: string; Delimiter: string; ContinuationToken: string | undefined }, Listing>;
+  destroy(): void;
 }
+
+interface Session {
+  readonly client: Promise<Client>;
+  readonly startedAt: number;
+  runningCalls: number;
+}
+
+type SdkError = Error & { $metadata?: { httpStatusCode?: number } };
 
 export class S3Store implements Store {
   readonly location: string;
-  readonly #client: Client;
+  readonly #S3: new (
+    options: object,
+  ) => Client;
+  #session: Session | null = null;
   readonly #bucket: string;
   readonly #prefix: string;
 
@@ -47,17 +62,7 @@ export class S3Store implements Store {
     this.location = `s3://${[bucket, ...folders].join('/')}`;
     this.#bucket = bucket!;
     this.#prefix = folders.map((folder) => `${folder}/`).join('');
-    const { env } = process;
-    const { S3 } = loadSdk() as { S3: new (options: object) => Client };
-    this.#client = new S3({
-      region: env.AWS_REGION || env.AWS_DEFAULT_REGION || 'us-east-1',
-      followRegionRedirects: true,
-      // Other stores than Amazon's seldom have a host name for each bucket, or the newer checksums.
-      forcePathStyle: Boolean(env.AWS_ENDPOINT_URL_S3 || env.AWS_ENDPOINT_URL),
-      requestChecksumCalculation: 'WHEN_REQUIRED',
-      responseChecksumValidation: 'WHEN_REQUIRED',
-      requestHandler: { connectionTimeout: CONNECT_TIMEOUT_MS, socketTimeout: SILENCE_TIMEOUT_MS },
-    });
+    this.#S3 = (loadSdk() as { S3: new (options: object) => Client }).S3;
   }
 
   async folders(): Promise<string[]> {
@@ -71,16 +76,16 @@ export class S3Store implements Store {
   }
 
   has(path: string): Promise<boolean> {
-    return this.#call('read', path, async (object, options) => {
-      return (await this.#client.headObject(object, options).catch(nullIfMissing)) !== null;
+    return this.#call('read', path, async (client, object, options) => {
+      return (await client.headObject(object, options).catch(nullIfMissing)) !== null;
     });
   }
 
   read(path: string): Promise<Buffer | null> {
-    return this.#call('read', path, async (object, options) => {
+    return this.#call('read', path, async (client, object, options) => {
       // The SDK does not retry a response whose body breaks off.
       for (let retries = 2; ; retries--) {
-        const response = await this.#client.getObject(object, options).catch(nullIfMissing);
+        const response = await client.getObject(object, options).catch(nullIfMissing);
         try {
           return response && Buffer.concat(await response.Body.toArray());
         } catch (error) {
@@ -92,14 +97,14 @@ export class S3Store implements Store {
 
   async write(path: string, bytes: Buffer): Promise<void> {
     const contents = { Body: bytes, ContentMD5: createHash('md5').update(bytes).digest('base64') };
-    await this.#call('write', path, (object, options) =>
-      this.#client.putObject({ ...object, ...contents }, options),
+    await this.#call('write', path, (client, object, options) =>
+      client.putObject({ ...object, ...contents }, options),
     );
   }
 
   async remove(path: string): Promise<void> {
-    await this.#call('remove', path, (object, options) =>
-      this.#client.deleteObject(object, options).catch(nullIfMissing),
+    await this.#call('remove', path, (client, object, options) =>
+      client.deleteObject(object, options).catch(nullIfMissing),
     );
   }
 
@@ -107,11 +112,8 @@ export class S3Store implements Store {
     const pages: Listing[] = [];
     let token: string | undefined;
     do {
-      const page = await this.#call('list', path, ({ Bucket, Key }, options) =>
-        this.#client.listObjectsV2(
-          { Bucket, Prefix: Key, Delimiter: '/', ContinuationToken: token },
-          options,
-        ),
+      const page = await this.#call('list', path, (client, { Bucket, Key }, options) =>
+        client.listObjectsV2({ Bucket, Prefix: Key, Delimiter: '/', ContinuationToken: token }, options),
       );
       pages.push(page);
       token = page.NextContinuationToken;
@@ -122,21 +124,41 @@ export class S3Store implements Store {
   async #call<Result>(
     verb: string,
     path: string,
-    call: (object: { Bucket: string; Key: string }, options: CallOptions) => Promise<Result>,
+    call: (client: Client, object: { Bucket: string; Key: string }, options: CallOptions) => Promise<Result>,
   ): Promise<Result> {
+    this.#session ??= {
+      client: readClientOptions().then((options) => new this.#S3(options)),
+      startedAt: monotonicMs(),
+      runningCalls: 0,
+    };
+    const session = this.#session;
+    session.runningCalls++;
+    let client: Client | undefined;
     const attempts = new AbortController();
     const timer = setTimeout(() => attempts.abort(), OPERATION_TIMEOUT_MS);
     try {
-      return await call({ Bucket: this.#bucket, Key: this.#prefix + path }, { abortSignal: attempts.signal });
+      client = await session.client;
+      return await call(
+        client,
+        { Bucket: this.#bucket, Key: this.#prefix + path },
+        { abortSignal: attempts.signal },
+      );
     } catch (error) {
-      throw new BackupError(`Cannot ${verb} ${this.location}/${path}: ${describeFailure(error as Error)}`);
+      if (this.#session === session && monotonicMs() - session.startedAt >= RENEWAL_MS) this.#session = null;
+      if (error instanceof BackupError) throw error;
+      const message = `Cannot ${verb} ${this.location}/${path}: ${describeFailure(error as SdkError)}`;
+      throw isDenial(error as SdkError) ? new DeniedError(message) : new BackupError(message);
     } finally {
       clearTimeout(timer);
       // An attempt that was refused early may still be sending its body.
       attempts.abort();
+      if (--session.runningCalls === 0 && this.#session !== session) client?.destroy();
     }
   }
 }
+
+const isDenial = ({ name, $metadata }: SdkError): boolean =>
+  $metadata?.httpStatusCode === 403 || name.startsWith('KMS.');
 
 function nullIfMissing(error: Error): null {
   if (error.name === 'NoSuchKey' || error.name === 'NotFound') return null;
@@ -144,7 +166,7 @@ function nullIfMissing(error: Error): null {
 }
 
 /** Leaves out the error's message, in which a store may repeat the access key or the signed request. */
-function describeFailure(error: Error & { $metadata?: { httpStatusCode?: number } }): string {
+function describeFailure(error: SdkError): string {
   if (error.name === 'CredentialsProviderError')
     return 'found no credentials, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY';
   if (error.name === 'AbortError') return 'timed out';

@@ -9,6 +9,19 @@ const requirePeer = (): NodeJS.Require => createRequire(join(packageRoot, 'packa
 
 export const loadSdk = (): unknown => requirePeer()(SDK);
 
+type Profile = Readonly<Record<string, string | undefined>>;
+
+/** The settings of the AWS profile. Also renews the SDK's copy of its files, which it would otherwise keep for ever. */
+export async function reloadProfile(): Promise<Profile> {
+  const { parseKnownFiles, getProfileName } = createRequire(requirePeer().resolve(SDK))(
+    '@smithy/core/config',
+  ) as {
+    parseKnownFiles(options: { ignoreCache: boolean }): Promise<Record<string, Profile>>;
+    getProfileName(options: object): string;
+  };
+  return (await parseKnownFiles({ ignoreCache: true }))[getProfileName({})] ?? {};
+}
+
 /** Says how to install the SDK if `location` needs it and it is missing. Does not load it. */
 export function missingSdk(location: string): string | undefined {
   try {

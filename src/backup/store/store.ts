@@ -3,13 +3,15 @@
 /** An expected failure. Its message is for the user, and holds no credential. */
 export class BackupError extends Error {}
 
-/** This user may not use the file. */
+/** The store answers, but does not let this user have the file. */
 export class DeniedError extends BackupError {}
 
 /** A path is `FOLDER/FILE`. Every method throws BackupError. */
 export interface Store {
   /** The directory or URL, without a final slash. */
   readonly location: string;
+  /** The file system of a directory. */
+  device?(): number | undefined;
   folders(): Promise<string[]>;
   /** The names of the files in a folder, with their sizes. */
   files(folder: string): Promise<Map<string, number>>;

@@ -1,5 +1,7 @@
 /** Copies one chain to the store, on the upload thread. Its memory holds a few parts, whatever the size of the data. */
+
 import { readSync } from 'node:fs';
+import { check } from '../../base/check.js';
 import { monotonicMs } from '../../base/clock.js';
 import { nextIteration } from '../../base/timers.js';
 import { auditChain, DamageError } from '../archive/chain-reader.js';
@@ -14,7 +16,7 @@ import {
   type StoredFile,
   sha256,
 } from '../archive/manifest.js';
-import { inParallel, type Store } from '../store/store.js';
+import { BackupError, inParallel, type Store } from '../store/store.js';
 import { LogScanner } from './log-scanner.js';
 import { compressPart, PARALLEL_WRITES, recycle } from './part-buffers.js';
 import type { Extent, PublishRequest } from './protocol.js';
@@ -27,6 +29,9 @@ const AUDIT_INTERVAL_MS = 3600 * 1000;
 let readBuffer: Buffer | undefined;
 
 const numbered = (stem: string, number: number): string => `${stem}-${String(number).padStart(8, '0')}`;
+
+/** The store works, but has not replaced the manifest. It may lock objects, or limit their versions. */
+export class ManifestRefusedError extends BackupError {}
 
 export class ChainWriter {
   /** A manifest with spans may have reached the store. */
@@ -66,11 +71,17 @@ export class ChainWriter {
       await store.write(pathOf(name), bytes);
       this.#unwritten.delete(name);
       recycle(bytes);
+      if (request.storedFiles) Atomics.add(request.storedFiles, 0, 1);
       if (this.#probe === MANIFEST) this.#probe = name;
       // A directory is written synchronously, and other chains must not wait for a whole base.
       await nextIteration();
     });
     const manifest = this.#manifest(request);
+    check(this.#unwritten.size === 0, 'a manifest names only stored files');
+    check(
+      this.#spans.at(-1)!.end <= this.#streams.incr.length,
+      'the stored log has the writes of every span',
+    );
     if (!(await store.has(pathOf(this.#probe))))
       throw new DamageError(`${store.location}/${pathOf(this.#probe)} is missing.`);
     if (monotonicMs() - this.#auditedAt >= AUDIT_INTERVAL_MS) {
@@ -78,7 +89,9 @@ export class ChainWriter {
       this.#auditedAt = monotonicMs();
     }
     this.mayBeRestorable = true;
-    await store.write(pathOf(MANIFEST), encodeManifest(manifest));
+    await store.write(pathOf(MANIFEST), encodeManifest(manifest)).catch((error: unknown) => {
+      throw error instanceof BackupError ? new ManifestRefusedError(error.message) : error;
+    });
   }
 
   #manifest({ header, coverage }: PublishRequest): Manifest {

@@ -1,6 +1,6 @@
 /** The messages between the main thread and the upload thread. */
 import type { ChainHeader, Coverage } from '../archive/manifest.js';
-import type { PruneRequest } from '../archive/retention.js';
+import type { Pruned, PruneRequest } from '../archive/retention.js';
 
 /** The first `length` bytes of an open file. They begin at `offset` in the chain's base or log. */
 export interface Extent {
@@ -21,6 +21,8 @@ export interface PublishRequest {
   readonly firstOffset: number;
   /** Shared memory. The main thread sets it to 1 before it closes the descriptors, whose numbers may then be reused. */
   readonly closed: Int32Array;
+  /** Shared memory, in which the upload thread counts the files that it has stored. */
+  readonly storedFiles?: Int32Array;
 }
 
 export type Request =
@@ -30,6 +32,6 @@ export type Request =
   | ({ readonly type: 'prune' } & PruneRequest);
 
 export type Result =
-  | { readonly kind: 'done'; readonly removed: readonly string[] }
-  /** After `failed` the request can be repeated. After `broken` the chain cannot continue. */
-  | { readonly kind: 'failed' | 'broken'; readonly error: string };
+  | { readonly kind: 'done'; readonly pruned?: Pruned; readonly device?: number | undefined }
+  /** After `failed`, or `refused` for only the manifest, the request can be repeated. After `broken` the chain cannot continue. */
+  | { readonly kind: 'failed' | 'refused' | 'broken'; readonly error: string };

@@ -1,4 +1,5 @@
 /** `kvasir backup`: reads what servers write to `backup-to`. The subcommands are loaded when they run. */
+
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import type { Command } from 'commander';
@@ -7,6 +8,7 @@ import { addAccessOptions } from '../access.js';
 import { positive } from '../arguments.js';
 import { compileCached } from '../launch/code-cache.js';
 import type { ListOptions } from './list.js';
+import type { NowOptions } from './now.js';
 import type { RestoreOptions } from './restore.js';
 import type { VerifyOptions } from './verify.js';
 
@@ -22,7 +24,7 @@ Examples:
 export function addBackupCommand(program: Command): void {
   const backup = program
     .command('backup')
-    .description('list, verify and restore the backups that backup-to writes');
+    .description('update, list, verify and restore the backups that backup-to writes');
   const subcommand = (name: string, description: string): Command =>
     backup
       .command(name)
@@ -42,6 +44,17 @@ export function addBackupCommand(program: Command): void {
         "take the rename-command lines and file names of the server's configuration file",
       );
 
+  const now = backup
+    .command('now')
+    .description('store the present data, and wait until that is done')
+    .argument('<server>', 'a server, or any node of a group or cluster: host:port or redis[s]://...')
+    .option('--wait <seconds>', 'how long to wait for the store', positive, 600)
+    .option('--timeout <ms>', 'timeout for connecting and for each reply', positive, 60_000)
+    .action((server: string, options: NowOptions) =>
+      withTools('now', ({ runNow }) => runNow(server, options)),
+    );
+  addAccessOptions(now.optionsGroup('Connection:'));
+
   subcommand('list', 'show the times that can be restored, and the flushes among them')
     .option('--chains', 'also show the chains')
     .option('--json', 'print JSON')
@@ -49,10 +62,11 @@ export function addBackupCommand(program: Command): void {
       withTools('list', ({ runList }) => runList(source, options)),
     );
 
-  loadingSubcommand('verify', 'check the files of a backup, and load it').action(
-    (source: string, options: VerifyOptions) =>
+  loadingSubcommand('verify', 'check the files of a backup, and load it')
+    .option('--max-age <duration>', 'fail if the newest data of a shard are older, such as 10m or 2h')
+    .action((source: string, options: VerifyOptions) =>
       withTools('load', ({ runVerify }) => runVerify(source, options)),
-  );
+    );
 
   const restore = loadingSubcommand(
     'restore',
@@ -66,6 +80,8 @@ export function addBackupCommand(program: Command): void {
       (pattern: string, earlier: string[] = []) => [...earlier, pattern],
     )
     .option('--replace', 'overwrite keys and function libraries that the target already has')
+    .option('--keep-existing', 'restore only the keys and function libraries that the target lacks')
+    .option('--dry-run', 'load and check the backup, and print the plan without changing anything')
     .option('--flush', 'first delete all keys and search indexes of the target, in all databases')
     .option(
       '--undo-dir <directory>',
@@ -82,7 +98,7 @@ export function addBackupCommand(program: Command): void {
 
 /** `use` names the code cache. A run that fails leaves none, because it may have compiled little. */
 async function withTools(
-  use: 'list' | 'load',
+  use: 'list' | 'load' | 'now',
   run: (tools: typeof import('./tools.js')) => Promise<void>,
 ): Promise<void> {
   const file = join(packageRoot, 'dist/bundle/backup-tools.js');

@@ -2,8 +2,8 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { listParts, readParts } from '../../backup/archive/chain-reader.js';
-import { isBasePart, type Part } from '../../backup/archive/manifest.js';
+import { listParts, neededParts, readManifest, readParts } from '../../backup/archive/chain-reader.js';
+import type { Part } from '../../backup/archive/manifest.js';
 import type { Piece } from '../../backup/archive/timeline.js';
 import type { Store } from '../../backup/store/store.js';
 import { fromUtf8, toUtf8 } from '../../base/bytes.js';
@@ -57,8 +57,9 @@ export async function replay<T>(
   context: ReplayContext,
   work: (scratch: ScratchServer) => T,
 ): Promise<T> {
-  const { chain, span, time } = piece;
+  const { span, time } = piece;
   const { store, config, report } = context;
+  const chain = await readManifest(store, piece.chain.name);
   const lines = Object.entries({
     appendonly: 'yes',
     'aof-load-truncated': 'no',
@@ -122,19 +123,4 @@ export function fileNames(config: string | undefined): FileNames {
 
 function renamedCommands(file: string): string[][] {
   return configLines(file).filter(([name, , to]) => name?.toLowerCase() === 'rename-command' && Boolean(to));
-}
-
-/** The offset at which the piece's log ends. */
-function endOfLog({ span, time, isSpanEnd }: Piece, log: readonly Part[]): number {
-  if (isSpanEnd) return span.end;
-  const later = log.flatMap(({ marks }) => marks).find(([second]) => second * 1000 >= time);
-  return Math.min(span.end, later?.[1] ?? Infinity);
-}
-
-function neededParts(piece: Piece, parts: readonly Part[]): { base: Part[]; log: Part[]; logLength: number } {
-  const log = parts.filter((part) => !isBasePart(part));
-  const logLength = endOfLog(piece, log);
-  let count = 0;
-  for (let offset = 0; offset < logLength; count++) offset += log[count]!.length;
-  return { base: parts.filter(isBasePart), log: log.slice(0, count), logLength };
 }

@@ -11,6 +11,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
+import { readManifest } from '../../backup/archive/chain-reader.js';
 import { ALL_SLOTS } from '../../backup/archive/manifest.js';
 import type { Piece } from '../../backup/archive/timeline.js';
 import { fromUtf8 } from '../../base/bytes.js';
@@ -21,16 +22,14 @@ import { ToolError } from '../../client/errors.js';
 import { SlotSet } from '../../cluster/view/slot-set.js';
 import { openAddon } from '../../native/addon.js';
 import type { DataRecord } from '../../native/import.js';
-import { type AccessOptions, type Endpoint, endpointOf, parseServer, withAskedPassword } from '../access.js';
+import { type AccessOptions, endpointOf, parseServer, withAskedPassword } from '../access.js';
 import type { Report } from '../cluster/screen.js';
-import { readMembers } from '../group/status.js';
 import { Deployment } from '../import/deployment.js';
 import { Findings } from '../import/findings.js';
-import { libraryName } from '../import/library.js';
-import { preflight } from '../import/preflight.js';
+import { libraryConflict, libraryName } from '../import/library.js';
 import { RdbFile, type RdbSelection } from '../import/rdb-file.js';
-import { Transfer } from '../import/transfer.js';
 import { Writer } from '../import/writer.js';
+import { LiveRestore } from './live-restore.js';
 import { createAof, type FileNames, fileNames, type ReplayContext, replay } from './replay.js';
 import { countKeys, type ScratchServer, withScratchDirectory, withScratchServer } from './scratch.js';
 import {
@@ -41,22 +40,32 @@ import {
   type SelectOptions,
   selectPieces,
 } from './select.js';
+import { findPrimary } from './target.js';
 import { isUndoCopy, saveUndoCopy } from './undo.js';
 
 export interface RestoreOptions extends SelectOptions, AccessOptions {
   readonly dir?: string;
   readonly match?: readonly string[];
   readonly replace?: boolean;
+  readonly keepExisting?: boolean;
+  readonly dryRun?: boolean;
   readonly flush?: boolean;
   readonly undo?: boolean;
   readonly undoDir?: string;
   readonly config?: string;
 }
 
+const DRY_RUN = 'This was a dry run. Nothing was written.';
+const REMEDIES = {
+  conflictRemedy: '--keep-existing leaves them as they are, and --replace overwrites them.',
+  engineRemedy: "--match '*' restores only keys.",
+};
 const NO_MATCH = 'No key matches at that time. Nothing was written.';
 
 interface Job extends Omit<ReplayContext, 'scratch'> {
   readonly pieces: readonly Piece[];
+  /** The IDs under which the deployment has written. */
+  readonly writers: ReadonlySet<string>;
   readonly options: RestoreOptions;
 }
 
@@ -69,10 +78,12 @@ export async function restore(
   const { dir, match, flush, replace, config } = options;
   if ((dir === undefined) === (target === undefined))
     throw new ToolError('Name either a running target, or a new directory with --dir.');
-  if (dir !== undefined && (flush || replace))
+  if (dir !== undefined && (flush || replace || options.keepExisting))
     throw new ToolError(
-      '--flush and --replace are for a running target. --dir needs a new or empty directory.',
+      '--flush, --replace and --keep-existing are for a running target. --dir needs a new or empty directory.',
     );
+  if (options.keepExisting && (flush || replace))
+    throw new ToolError('--keep-existing contradicts --flush and --replace.');
   if (match !== undefined && flush)
     throw new ToolError('--flush would also delete the keys that --match leaves out. Use --replace.');
   if (options.undoDir !== undefined && (options.undo === false || !(flush || replace)))
@@ -90,7 +101,14 @@ export async function restore(
       '--flush and --dir need all shards, but only some were flushed in that second. Use --at without --before-flush.',
     );
   if (options.beforeFlush && (flush || replace)) requireNamedFlush(pieces[0]!, options.at);
-  const job = { store: archive.store, pieces, options, config, report };
+  const job = {
+    store: archive.store,
+    pieces,
+    writers: new Set(chains.map(({ id }) => id)),
+    options,
+    config,
+    report,
+  };
   await (dir === undefined ? fillTarget(target!, job) : writeDirectory(dir, job));
 }
 
@@ -112,22 +130,28 @@ async function fillTarget(name: string, job: Job): Promise<void> {
       options.beforeFlush && !options.flush ? flushedDatabases : undefined,
     );
     const fill = async (target: Deployment): Promise<void> => {
-      await target.addPrimariesWithoutSlots();
-      const keys = await preflight(file, target, options, report);
+      const allowsEviction = options.flush || (await target.keyCounts()).keys === 0;
+      const selected = file.filter(await libraryFilter(target, job));
+      const live = await LiveRestore.prepare(
+        selected,
+        target,
+        { ...options, ...REMEDIES, allowsEviction },
+        report,
+      );
+      const { keys, expired } = live.plan;
       if (keys === 0 && options.match !== undefined) throw new ToolError(NO_MATCH);
       if (keys === 0 && options.beforeFlush)
         throw new ToolError(
           'That flush deleted no keys. Use --at with the time of an earlier one, without --before-flush. Nothing was written.',
         );
-      if (keys === 0 && options.flush && !isUndoCopy(job.pieces[0]!.chain))
+      if (keys === expired && options.flush && !isUndoCopy(job.pieces[0]!.chain))
         throw new ToolError(
-          'The backup has no keys at that time, so --flush would only empty the target. See "kvasir backup list". Nothing was written.',
+          'The backup has no keys at that time, or only expired ones, so --flush would only empty the target. See "kvasir backup list". Nothing was written.',
         );
+      if (options.dryRun) return report.ok(DRY_RUN);
       if (overwrites && options.undo !== false)
         await saveUndoCopy(target, { parent: options.undoDir ?? tmpdir(), scratch }, report);
-      await new Transfer(file, target, keys, { ...options, follow: false }, report).run(
-        new AbortController().signal,
-      );
+      report.ok(`The restore is complete${(await live.run()) ? ' and verified' : ''}.`);
     };
     await findPrimary(endpoint)
       .then((primary) => Deployment.use(primary, fill))
@@ -135,29 +159,43 @@ async function fillTarget(name: string, job: Job): Promise<void> {
   });
 }
 
-/** Any member stands for its group. */
-async function findPrimary(endpoint: Endpoint): Promise<Endpoint> {
-  const isPrimaryOrNoMember = await Deployment.use(
-    endpoint,
-    async ({ info }) => info.group_name === undefined || info.role === 'master',
-  );
-  if (isPrimaryOrNoMember) return endpoint;
-  const { group, endpoints } = await readMembers(endpoint);
-  if (group.primary === null) throw new ToolError(`Cannot restore to the group: ${group.reason}.`);
-  return endpoints.get(group.primary.id)!;
+/**
+ * A flush deletes no function library, so undoing it changes none. Another deployment gets those that it lacks, as does any
+ * target with --keep-existing.
+ */
+async function libraryFilter(
+  target: Deployment,
+  { options, writers, report }: Job,
+): Promise<RdbSelection['keeps']> {
+  if (!options.beforeFlush && !options.keepExisting) return () => true;
+  const present = await target.libraries();
+  const infos = await target.each((shard) => shard.info('backup'));
+  const wasFlushed = options.beforeFlush && infos.some(({ backup_id: id = '' }) => writers.has(id));
+  const reported = new Set(present);
+  return ({ kind, data }) => {
+    if (kind !== 'library') return true;
+    const library = data.toString('latin1');
+    if (!wasFlushed && libraryConflict(library, present) === null) return true;
+    if (!reported.has(library))
+      report.line(`Function library '${libraryName(library)}' has changed since, and is not restored.`);
+    reported.add(library);
+    return false;
+  };
 }
 
 async function writeDirectory(dir: string, job: Job): Promise<void> {
   const { pieces, options, report } = job;
-  const { chain, time } = pieces[0]!;
+  const { time } = pieces[0]!;
+  const manifests = await Promise.all(pieces.map(({ chain }) => readManifest(job.store, chain.name)));
+  const chain = manifests[0]!;
   const names = fileNames(job.config);
   const existed = existsSync(dir);
-  mkdirSync(dir, { recursive: true, mode: 0o700 });
-  requireEmpty(dir);
+  if (existed) requireEmpty(dir);
   const write = async (scratch: string): Promise<number> => {
     const install = (server: ScratchServer): number => {
       const keys = countKeys(server);
       if (keys === 0 && options.match !== undefined) throw new ToolError(NO_MATCH);
+      if (options.dryRun) return keys;
       report.step('Saving');
       installFiles(server.save(), scratch, dir, names);
       return keys;
@@ -165,7 +203,7 @@ async function writeDirectory(dir: string, job: Job): Promise<void> {
     if (chain.kind !== 'cluster' && options.match === undefined)
       return replay(pieces[0]!, { ...job, scratch }, install);
     const file = await replayAll(job, scratch);
-    const databases = pieces.flatMap(({ chain: { settings } }) => [
+    const databases = manifests.flatMap(({ settings }) => [
       settings.databases,
       settings['cluster-databases'],
     ]);
@@ -179,6 +217,11 @@ async function writeDirectory(dir: string, job: Job): Promise<void> {
       return install(server);
     }).finally(() => file.close());
   };
+  if (options.dryRun)
+    return report.ok(
+      `${await withScratchDirectory(tmpdir(), write)} keys can be restored to ${dir}. ${DRY_RUN}`,
+    );
+  mkdirSync(dir, { recursive: true, mode: 0o700 });
   try {
     report.ok(`Restored ${await withScratchDirectory(dir, write)} keys to ${dir}.`);
   } catch (error) {

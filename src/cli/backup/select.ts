@@ -1,7 +1,7 @@
 /** Turns the options of the tools into the pieces to restore. Every function throws ToolError or BackupError. */
 
 import { type Catalog, readCatalog } from '../../backup/archive/catalog.js';
-import { formatTime, type Manifest, startOfChain } from '../../backup/archive/manifest.js';
+import { type ChainSummary, formatTime, startOfChain } from '../../backup/archive/manifest.js';
 import { type Piece, type Plan, Timeline } from '../../backup/archive/timeline.js';
 import { openStore } from '../../backup/store/open.js';
 import type { Store } from '../../backup/store/store.js';
@@ -33,7 +33,7 @@ export function formatSlots(slots: Slots): string {
   return `slots ${ranges.join(',')}${slots.length > SHOWN_RANGES ? ' and more' : ''}`;
 }
 
-export const nameOfDeployment = (chains: readonly Manifest[]): string =>
+export const nameOfDeployment = (chains: readonly ChainSummary[]): string =>
   `${chains[0]!.kind} ${chains[0]!.id.slice(0, 12)}`;
 
 /** Has only the deployments that the options name, and only those with something to restore. */
@@ -42,7 +42,8 @@ export async function openArchive(source: string, { deployment, chain }: SelectO
   if (invalid !== null) throw new ToolError(`Invalid source: ${invalid}.`);
   const store = openStore(source);
   const catalog = await readCatalog(store);
-  const isNamed = ({ id, name }: Manifest): boolean => id.startsWith(deployment ?? '') || name === deployment;
+  const isNamed = ({ id, name }: ChainSummary): boolean =>
+    id.startsWith(deployment ?? '') || name === deployment;
   const unreadable = catalog.unreadable.filter(({ name }) => name === (chain ?? name));
   const deployments = catalog.deployments
     .filter((chains) => chains.some(isNamed))
@@ -51,19 +52,22 @@ export async function openArchive(source: string, { deployment, chain }: SelectO
     )
     .filter((chains) => chains.some(({ spans }) => spans.length > 0));
   if (deployments.length > 0) return { store, deployments, unreadable };
+  const hint =
+    /^[\w-]/.test(source) && !source.startsWith('s3://') ? ' A bucket needs s3:// before its name.' : '';
   const what = (chain ?? deployment) ? `backup of '${chain ?? deployment}'` : 'backup';
   throw new ToolError(
-    [...unreadable.map(({ problem }) => problem), `There is no complete ${what} in ${store.location}.`].join(
-      '\n',
-    ),
+    [
+      ...unreadable.map(({ problem }) => problem),
+      `There is no complete ${what} in ${store.location}.${hint}`,
+    ].join('\n'),
   );
 }
 
-function withoutOtherShards(chain: Manifest): Manifest {
+function withoutOtherShards(chain: ChainSummary): ChainSummary {
   return { ...chain, spans: chain.spans.map((span) => ({ ...span, assigned: span.slots })) };
 }
 
-export function onlyDeployment({ store, deployments }: Archive): readonly Manifest[] {
+export function onlyDeployment({ store, deployments }: Archive): readonly ChainSummary[] {
   if (deployments.length === 1) return deployments[0]!;
   const lines = deployments.map((chains) => {
     const end = chains.reduce((time, { spans }) => Math.max(time, spans.at(-1)?.to ?? 0), 0);
@@ -80,30 +84,42 @@ export function onlyDeployment({ store, deployments }: Archive): readonly Manife
 /** Also prints the instant that it understood. */
 export function selectPieces(
   archive: Archive,
-  chains: readonly Manifest[],
+  chains: readonly ChainSummary[],
   options: SelectOptions,
   report: Report,
 ): readonly Piece[] {
   const time = parseTime(options.at ?? 'latest', Date.now());
   if (time !== Infinity) report.line(`'${options.at}' is ${describeTime(time)}.`);
   const timeline = new Timeline(chains);
-  const plan = options.beforeFlush ? planBeforeFlush(chains, time, report) : timeline.plan(time);
+  const plan = options.beforeFlush
+    ? refuseClones(planBeforeFlush(chains, time, report), timeline)
+    : timeline.plan(time);
   const unreadable = archive.unreadable.filter(({ name }) => startOfChain(name) <= time);
   const problems = unreadable.map(({ problem }) => problem);
-  const areForeign = unreadable.every(({ isPrivate }) => isPrivate);
   if (plan.kind !== 'covered')
     throw new ToolError([...problems, ...explainRefusal(plan, timeline, time)].join('\n'));
   const times = plan.pieces.map((piece) => piece.time);
   const [oldest, newest] = [Math.min(...times), Math.max(...times)];
-  if (problems.length > 0 && oldest !== time && !(areForeign && options.deployment !== undefined))
+  // A damaged chain that began before all chosen ones has no newer data. A denied one may be the deployment that is meant.
+  const begin = Math.min(...plan.pieces.map(({ chain }) => startOfChain(chain.name)));
+  const doubts = unreadable.filter(({ name, isDenied }) =>
+    isDenied ? options.deployment === undefined : startOfChain(name) >= begin,
+  );
+  if (doubts.length > 0 && oldest !== time)
     throw new ToolError(
       [
         ...problems,
-        areForeign
-          ? "That chain may have newer data. If it is another deployment's, name yours with --deployment."
+        doubts.every(({ isDenied }) => isDenied)
+          ? `That chain may have newer data. To do without it, add --deployment ${chains[0]!.id.slice(0, 12)}.`
           : 'That chain may have newer data. Give --at a time that other chains cover, or move its folder away.',
       ].join('\n'),
     );
+  for (const { name, run, spans } of chains)
+    if (
+      spans.some(({ from, to }) => from < time && time <= to) &&
+      plan.pieces.some(({ chain }) => chain.follows.includes(run))
+    )
+      report.warning(`The clock has shown that time twice. For the first time, add --chain ${name}.`);
   for (const problem of problems) report.warning(problem);
   for (const { name, spans } of time === Infinity && !options.beforeFlush ? chains : [])
     if (spans.length === 0 && startOfChain(name) > oldest)
@@ -120,8 +136,18 @@ export function selectPieces(
   return plan.pieces;
 }
 
+/** That of the oldest piece, in milliseconds. */
+export const ageOf = (pieces: readonly Piece[]): number =>
+  Date.now() - Math.min(...pieces.map(({ time }) => time));
+
+/** The last flush may be a clone's. */
+function refuseClones(plan: Plan, timeline: Timeline): Plan {
+  const atFlush = plan.kind === 'covered' ? timeline.plan(plan.pieces[0]!.time) : plan;
+  return atFlush.kind === 'unclear' ? atFlush : plan;
+}
+
 /** In a cluster, the plan has only the shards that were flushed in the second of the last flush. */
-function planBeforeFlush(chains: readonly Manifest[], time: number, report: Report): Plan {
+function planBeforeFlush(chains: readonly ChainSummary[], time: number, report: Report): Plan {
   // The flushes of one second count as one, because --at cannot tell them apart.
   const candidates = chains
     .flatMap((chain) => {

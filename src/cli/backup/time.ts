@@ -8,16 +8,41 @@ const AMOUNT =
 const DAY = /^(?:(\d{4})[-/](\d\d?)[-/](\d\d?)|(today|yesterday))(?:t| at | |$)/;
 const CLOCK =
   /^(\d\d?)(?::(\d\d)(?::(\d\d)(?:[.,]\d+)?)?|(?= ?[ap]m)) ?([ap]m)? ?(z|utc|gmt|[+-](?:0\d|1[0-4])(?::?[0-5]\d)?)?$/;
+const MONTHS = ['jan', 'feb', 'mar', 'apr', 'may', 'jun', 'jul', 'aug', 'sep', 'oct', 'nov', 'dec'];
+const MONTH = `(${MONTHS.join('|')})[a-z]*`;
+/** As in the server's log, syslog, the console and `date`. */
+const NAMED_DAY = new RegExp(
+  `^(?:(?:mon|tue|wed|thu|fri|sat|sun),? )?(?:(\\d\\d?) ${MONTH}|${MONTH} (\\d\\d?)),? (?:(\\d{4}),? )?(.+?)(?: (\\d{4}))?$`,
+);
+/** As in the name of a chain. */
+const COMPACT = /^(\d{4})(\d\d)(\d\d)t(\d\d)(\d\d)(\d\d)(?:\d{3})?z(?:-[0-9a-f]{12})?$/;
+/** Each knows the abbreviations of its own region's zones. */
+const ZONE_LOCALES = ['en-US', 'en-GB', 'en-AU', 'en-IN', 'en-ZA', 'ja-JP'];
 
 /** Returns Unix milliseconds, rounded down to the second, or Infinity for the newest data. @throws ToolError */
 export function parseTime(given: string, now: number): number {
-  const text = given.trim().toLowerCase().replace(/\s+/g, ' ');
+  const text = given
+    .trim()
+    .toLowerCase()
+    .replace(/\s+/g, ' ')
+    .replace(/( \(.* local time\)| local time)?\.?$/, '');
   if (text === 'now' || text === 'latest') return Infinity;
-  const time = unixTime(text) ?? relativeTime(text, now) ?? calendarTime(text, now);
+  const time =
+    unixTime(text) ??
+    relativeTime(text, now) ??
+    namedDayTime(text, now) ??
+    calendarTime(text.replace(COMPACT, '$1-$2-$3 $4:$5:$6z'), now);
   if (time !== null && time >= 0) return Math.floor(time / 1000) * 1000;
   throw new ToolError(
     `'${given}' is not a time. Write it like '2026-03-01 14:05:30', '2026-03-01T13:05:30Z', 'yesterday 14:05' or '10 minutes ago'.`,
   );
+}
+
+/** Returns milliseconds. A bare number counts seconds. @throws ToolError */
+export function parseDuration(given: string): number {
+  const ms = -(relativeTime(given.trim().toLowerCase().replace(/^\d+$/, '$&s'), 0) ?? 0);
+  if (ms > 0) return ms;
+  throw new ToolError(`'${given}' is not a duration. Write it like 90s, 10m or 2h.`);
 }
 
 /** In UTC, and in this machine's zone if that differs. */
@@ -40,6 +65,23 @@ function relativeTime(text: string, now: number): number | null {
       time - (count!.startsWith('a') ? 1 : Number(count)) * UNIT_SECONDS[unit![0]!]! * 1000,
     now,
   );
+}
+
+/** Without a year the time is the latest that has passed. Zone names are ambiguous, so only this machine's is accepted. */
+function namedDayTime(text: string, now: number): number | null {
+  const match = NAMED_DAY.exec(text);
+  if (match === null) return null;
+  const [day, month, year] = [match[1] ?? match[4], match[2] ?? match[3]!, match[5] ?? match[7]];
+  const [, clock, zone] = /^(.+?)(?: (?!utc|gmt)([a-z]{3,5}))?$/.exec(match[6]!)!;
+  const inYear = (number: number): number | null =>
+    calendarTime(`${number}-${MONTHS.indexOf(month) + 1}-${day} ${clock}`, now);
+  const thisYear = new Date(now).getFullYear();
+  const time = inYear(Number(year ?? ((inYear(thisYear) ?? Infinity) > now ? thisYear - 1 : thisYear)));
+  if (time === null || zone === undefined) return time;
+  const names = ZONE_LOCALES.map((locale) =>
+    new Date(time).toLocaleTimeString(locale, { timeZoneName: 'short' }),
+  );
+  return names.some((name) => name.toLowerCase().endsWith(` ${zone}`)) ? time : null;
 }
 
 /** Without a zone the time is local. Without a day it is the latest that has passed. */

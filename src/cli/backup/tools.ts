@@ -1,14 +1,19 @@
 /** The subcommands of `kvasir backup`. They include a server, so they are a bundle of their own, which other tools do not load. */
+
 import { BackupError } from '../../backup/store/store.js';
 import { strerror } from '../../base/errno.js';
 import { ToolError } from '../../client/errors.js';
 import { processScreen, Report } from '../cluster/screen.js';
 import { type ListOptions, list } from './list.js';
+import { backUpNow, type NowOptions } from './now.js';
 import { type RestoreOptions, restore } from './restore.js';
 import { type VerifyOptions, verify } from './verify.js';
 
 export const runList = (source: string, options: ListOptions): Promise<void> =>
   run((report) => list(source, options, report));
+
+export const runNow = (server: string, options: NowOptions): Promise<void> =>
+  run((report) => backUpNow(server, options, report));
 
 export const runVerify = (source: string, options: VerifyOptions): Promise<void> =>
   run((report) => verify(source, options, report));

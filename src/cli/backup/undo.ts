@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { open, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { affectsLoading, type Manifest, newChainName } from '../../backup/archive/manifest.js';
+import { affectsLoading, type ChainSummary, newChainName } from '../../backup/archive/manifest.js';
 import { DirectoryStore } from '../../backup/store/directory.js';
 import { BackupError } from '../../backup/store/store.js';
 import { ChainWriter } from '../../backup/upload/chain-writer.js';
@@ -19,7 +19,7 @@ import { downloadRdb } from '../rdb-download.js';
 
 const UNDO_RUN = 'undo';
 
-export const isUndoCopy = ({ run }: Manifest): boolean => run === UNDO_RUN;
+export const isUndoCopy = ({ run }: ChainSummary): boolean => run === UNDO_RUN;
 
 const shellWord = (word: string): string =>
   /^[\w./:-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
@@ -49,7 +49,9 @@ export async function saveUndoCopy(
     );
   }
   const words = [directory, formatAddress(target.endpoint.address)].map(shellWord);
-  report.line('To return the whole target to its present state, run this with your connection options:');
+  report.line(
+    'To return the whole target to its present state, which discards all later writes, run this with your connection options:',
+  );
   report.line(`  kvasir backup restore ${words.join(' ')} --flush --replace`);
   report.line('Delete that directory when you no longer need it.');
 }

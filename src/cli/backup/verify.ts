@@ -1,20 +1,30 @@
 /** `kvasir backup verify` */
+
 import { tmpdir } from 'node:os';
-import { listParts, readParts } from '../../backup/archive/chain-reader.js';
-import type { Manifest } from '../../backup/archive/manifest.js';
+import { listParts, readManifest, readParts } from '../../backup/archive/chain-reader.js';
+import { describeClones } from '../../backup/archive/clones.js';
+import { type ChainSummary, formatTime } from '../../backup/archive/manifest.js';
+import { Timeline } from '../../backup/archive/timeline.js';
 import { BackupError, type Store } from '../../backup/store/store.js';
 import { ToolError } from '../../client/errors.js';
+import { counted } from '../../client/node-state.js';
 import type { Report } from '../cluster/screen.js';
 import { replay } from './replay.js';
 import { countKeys, withScratchDirectory } from './scratch.js';
-import { openArchive, type SelectOptions, selectPieces } from './select.js';
+import { ageOf, nameOfDeployment, openArchive, type SelectOptions, selectPieces } from './select.js';
+import { parseDuration } from './time.js';
 
 export interface VerifyOptions extends SelectOptions {
   readonly config?: string;
+  readonly maxAge?: string;
 }
 
 /** Loads each deployment at the chosen time. Without one, it also checks the files of all other times. */
 export async function verify(source: string, options: VerifyOptions, report: Report): Promise<void> {
+  const isWhole = options.at === undefined && !options.beforeFlush;
+  if (options.maxAge !== undefined && !isWhole)
+    throw new ToolError('--max-age is about the newest data. Leave out --at and --before-flush.');
+  const maxAgeMs = options.maxAge === undefined ? Infinity : parseDuration(options.maxAge);
   const archive = await openArchive(source, options);
   const { store } = archive;
   const problems = new Set<string>();
@@ -22,10 +32,29 @@ export async function verify(source: string, options: VerifyOptions, report: Rep
     if (!(error instanceof BackupError || error instanceof ToolError)) throw error;
     problems.add(error.message);
   };
+  let gapCount = 0;
   for (const chains of archive.deployments) {
-    const unread = new Set(options.at === undefined && !options.beforeFlush ? chains : []);
+    const unread = new Set(isWhole ? chains : []);
+    const timeline = new Timeline([...unread]);
+    for (const pair of timeline.clones) problems.add(describeClones(pair));
+    for (const { first, last } of timeline.survey().gaps) {
+      report.warning(
+        `The backup of ${nameOfDeployment(chains)} has a gap from ${formatTime(first)} to ${formatTime(last)}.`,
+      );
+      gapCount++;
+    }
     await withScratchDirectory(tmpdir(), async (scratch) => {
-      for (const piece of selectPieces(archive, chains, options, report)) {
+      const pieces = selectPieces(archive, chains, options, report);
+      const ageMs = ageOf(pieces);
+      if (ageMs > maxAgeMs)
+        problems.add(
+          `The backup of ${nameOfDeployment(chains)} is ${Math.ceil(ageMs / 1000)} s old, which exceeds --max-age.`,
+        );
+      if (-ageMs > maxAgeMs)
+        problems.add(
+          `The backup of ${nameOfDeployment(chains)} has a time in the future, so its age is unknown.`,
+        );
+      for (const piece of pieces) {
         const keys = await replay(piece, { store, scratch, config: options.config, report }, countKeys);
         report.ok(`Chain ${piece.chain.name} loads, with ${keys} keys.`);
         if (piece.span === piece.chain.spans.at(-1)) unread.delete(piece.chain);
@@ -33,11 +62,18 @@ export async function verify(source: string, options: VerifyOptions, report: Rep
     }).catch(collect);
     for (const chain of unread) await checkFiles(store, chain, report).catch(collect);
   }
+  for (const { problem, isDenied } of isWhole && problems.size === 0 ? archive.unreadable : [])
+    if (!isDenied) problems.add(problem);
   if (problems.size > 0) throw new ToolError([...problems].join('\n'));
-  report.ok('The backup is intact.');
+  report.ok(
+    gapCount === 0
+      ? 'The backup is intact.'
+      : `The backup is intact, apart from ${counted(gapCount, 'gap')}.`,
+  );
 }
 
-async function checkFiles(store: Store, chain: Manifest, report: Report): Promise<void> {
+async function checkFiles(store: Store, { name }: ChainSummary, report: Report): Promise<void> {
+  const chain = await readManifest(store, name);
   report.step(`Checking the files of chain ${chain.name}`);
   const parts = await listParts(store, chain);
   const progress = report.progress(parts.length, 'files');

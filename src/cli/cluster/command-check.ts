@@ -4,6 +4,7 @@ import { productOf } from '../../base/product.js';
 import { SLOTS } from '../../base/slots.js';
 import type { Address } from '../../client/address.js';
 import { runningMigrations } from '../../client/atomic.js';
+import { checkBackups } from '../../client/backup-health.js';
 import { type Findings, findings } from '../../client/check.js';
 import { compareDefinitions } from '../../client/differences.js';
 import { ToolError } from '../../client/errors.js';
@@ -35,17 +36,23 @@ export function runCheck(context: Context, seed: Address, options: CheckOptions)
     for (const text of await compareDefinitions(view.members)) context.report.warning(text);
     const durabilityProblems = await showDurable(context, view);
     for (const text of durabilityProblems) context.report.error(text);
+    const backups = await checkBackups(
+      view.members.map(({ name, connection, slots }) => ({ name, connection, shouldWrite: slots.count > 0 })),
+    );
+    for (const text of backups.warnings) context.report.warning(text);
+    for (const text of backups.errors) context.report.error(text);
+    const isBackedUp = backups.errors.length === 0;
     const moves = await showPlacement(context, view);
     const isSound =
       errors.length === 0 && strays.length === 0 && settingsMatch && durabilityProblems.length === 0;
     if (!options.repairPlacement || moves.length === 0)
-      return (await showExposures(context, view, moves)) && isSound;
+      return (await showExposures(context, view, moves)) && isSound && isBackedUp;
     if (!isSound || view.absent.length > 0)
       throw new ToolError(
         'No replica was moved. Every node must answer, and the cluster must have no errors.',
       );
     await repairPlacement(context, view, moves);
-    return true;
+    return isBackedUp;
   });
 }
 

@@ -20,10 +20,10 @@ import {
   withAskedPassword,
   withoutCredentials,
 } from '../access.js';
+import { decodedBytes, EvictionGuard } from '../import/eviction-guard.js';
 import { libraryName } from '../import/library.js';
 import { requireHealthy } from './command-check.js';
 import type { Context } from './context.js';
-import { Headroom } from './import-headroom.js';
 import { ImportTarget, isBusyKey, type MigrateOptions } from './import-target.js';
 
 export interface ImportOptions extends AccessOptions, MigrateOptions {
@@ -35,6 +35,7 @@ Without --copy, every key that has moved is deleted from the source. In contrast
 leaves the source unchanged, verifies the copy and follows changes.
 `;
 
+const NO_ROOM = 'The remaining keys are still on the source. Raise its maxmemory, or add --copy.';
 const SCAN_COUNT = 100;
 /** Without this, MIGRATE COPY marks every key as recently used. Older servers refuse it. */
 const NO_TOUCH = ['CLIENT', 'NO-TOUCH', 'ON'];
@@ -159,6 +160,16 @@ async function evictedKeys({ primaries }: ClusterView): Promise<number> {
   return replies.reduce<number>((sum, reply) => sum + Number(parseInfo(String(reply)).evicted_keys ?? 0), 0);
 }
 
+/** The larger of the key's size on the source and in Kvasir. MEMORY USAGE alone may be refused, or count a compressed list. */
+async function keyBytes(source: Requester, key: string): Promise<number> {
+  const [usage, dump] = await Promise.all([
+    source.request(['MEMORY', 'USAGE', key, 'SAMPLES', 0]),
+    source.ask(['DUMP', key]),
+  ]);
+  if (typeof dump !== 'string') return 0;
+  return Math.max(decodedBytes(key, Buffer.from(dump, 'latin1')), typeof usage === 'number' ? usage : 0);
+}
+
 /** Yields each key with the reply to its MIGRATE. */
 async function* migrateDatabase(
   view: ClusterView,
@@ -170,7 +181,13 @@ async function* migrateDatabase(
   const owners = await Promise.all(
     view.primaries.map(async (primary) => ({
       target: new ImportTarget(view, primary, source, options),
-      headroom: options.copy ? null : await Headroom.of(primary.connection),
+      // The source deletes the keys that it sends, so an evicted one would be lost.
+      guard: options.copy
+        ? null
+        : await EvictionGuard.of(
+            { name: primary.name, info: (section) => readInfo(primary.connection, section) },
+            NO_ROOM,
+          ),
     })),
   );
   await source.ask(['SELECT', db]);
@@ -180,13 +197,11 @@ async function* migrateDatabase(
     const keySlots = await node.askAll(keys.map((key) => ['CLUSTER', 'KEYSLOT', key]));
     // One at a time: MIGRATE blocks the source, for the whole timeout if the target is unreachable.
     for (const [i, key] of keys.entries()) {
-      const { target, headroom } = owners.find(({ target }) =>
-        target.primary.slots.has(Number(keySlots[i])),
-      )!;
-      await headroom?.reserve(source, key);
+      const { target, guard } = owners.find(({ target }) => target.primary.slots.has(Number(keySlots[i])))!;
+      await guard?.reserve(await keyBytes(source, key));
       yield [key, await target.migrate(db, key)];
     }
-    await Promise.all(owners.map(({ headroom }) => headroom?.measure()));
+    await Promise.all(owners.map(({ guard }) => guard?.check()));
     cursor = next;
   } while (cursor !== '0');
 }

@@ -2,8 +2,8 @@
 
 import { parseInfo } from '../../base/info-text.js';
 import { formatAddress } from '../../client/address.js';
+import { type BackupNode, checkBackups } from '../../client/backup-health.js';
 import { type Argument, Connection, type Value } from '../../client/connection.js';
-import type { ComparedNode } from '../../client/differences.js';
 import { NodeError, ToolError } from '../../client/errors.js';
 import { describeExposures } from '../../client/exposures.js';
 import {
@@ -79,24 +79,30 @@ async function contact(node: GroupNode, { access }: Endpoint): Promise<Contact> 
 async function survey(
   { nodes }: GroupState,
   seed: Endpoint,
-): Promise<{ unreached: GroupNode[]; findings: string[] }> {
+): Promise<{ unreached: GroupNode[]; findings: string[]; backupErrors: readonly string[] }> {
   const running = nodes.filter(({ health }) => health === 'up');
   const unreached: GroupNode[] = [];
   const failures: string[] = [];
-  const opened: ComparedNode[] = [];
-  if (running.length < 2) return { unreached, findings: [] };
+  const opened: BackupNode[] = [];
   const contacts = await Promise.all(running.map((node) => contact(node, seed)));
   for (const [i, node] of running.entries()) {
     const [name, result] = [formatAddress(node), contacts[i]!];
     if ('connection' in result) {
-      opened.push({ name, connection: result.connection, isWitness: node.role === 'witness' });
+      opened.push({
+        name,
+        connection: result.connection,
+        isWitness: node.role === 'witness',
+        shouldWrite: node.role === 'primary',
+      });
     } else {
       unreached.push(node);
       failures.push(`${name} was not compared: ${result.failure}`);
     }
   }
   try {
-    return { unreached, findings: [...(await compareNodes(opened, 'group')), ...failures] };
+    const { errors, warnings } = await checkBackups(opened);
+    const differences = opened.length < 2 ? [] : await compareNodes(opened, 'group');
+    return { unreached, findings: [...differences, ...failures, ...warnings], backupErrors: errors };
   } finally {
     for (const { connection } of opened) connection.close();
   }
@@ -106,7 +112,7 @@ async function survey(
 export async function runStatus(report: Report, endpoint: Endpoint): Promise<boolean> {
   const group = await readGroup(endpoint);
   report.step(`Group ${group.name}, as ${formatAddress(endpoint.address)} sees it`);
-  const { unreached, findings } = await survey(group, endpoint);
+  const { unreached, findings, backupErrors } = await survey(group, endpoint);
   for (const node of group.nodes) {
     const offset = node.role === 'witness' ? '' : `, offset ${node.offset}`;
     const mark = unreached.includes(node) ? ' (not reached; its last known state)' : '';
@@ -115,7 +121,7 @@ export async function runStatus(report: Report, endpoint: Endpoint): Promise<boo
   warnIfManual(report, group);
   const { errors, warnings } = describeExposures(placementOf(group));
   for (const warning of [...warnings, ...findings]) report.warning(warning);
-  const problems = [...problemsOf(group), ...errors];
+  const problems = [...problemsOf(group), ...errors, ...backupErrors];
   for (const problem of problems) report.error(problem);
   if (group.advice !== null) report.line(`${group.advice}.`);
   if (problems.length === 0) report.ok('Every node is up and in sync.');

@@ -22,6 +22,8 @@ const DEADLINE_BYTES = 28;
 /** The range of the actual memory use, as multiples of the estimate. */
 const MEASURED = { low: 0.9, high: 1.25 };
 const ROUGH = { low: 0.5, high: 3 };
+/** A restore starts only with this much room, because stopping halfway leaves a live target with half its data. */
+const RESTORE_MARGIN = 1.1;
 const ENCODING_SETTINGS = [
   '*-max-listpack-*',
   'set-max-intset-entries',
@@ -98,13 +100,15 @@ export class Capacity {
   }
 
   /** A message for each shard on which the keys do not fit, or may not. */
-  verdict(): { obstacles: string[]; doubts: string[] } {
+  verdict({ isRestore = false, allowsEviction = false }): { obstacles: string[]; doubts: string[] } {
     const obstacles: string[] = [];
     const doubts: string[] = [];
     for (const { needed, room, sameEncodings } of this.budgets.values()) {
       const need = { bytes: needed, ...(sameEncodings && !this.#rough ? MEASURED : ROUGH) };
       const fit = fits(need, room.free);
       if (fit === 'no') obstacles.push(`${describeFit(need, room)} Raise it.`);
+      else if (isRestore && needed * RESTORE_MARGIN > room.free && !(allowsEviction && room.evicts === 'all'))
+        obstacles.push(`${describeFit(need, room)} Raise it for the restore.`);
       else if (this.#unknown)
         doubts.push(`The keys may not fit: the source refuses MEMORY USAGE, and ${describeRoom(room)}.`);
       else if (fit === 'perhaps') doubts.push(describeFit(need, room));

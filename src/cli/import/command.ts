@@ -87,7 +87,7 @@ async function runImport(
   await useSource(from, options, (source) =>
     Deployment.use(endpoint, async (target) => {
       await target.addPrimariesWithoutSlots();
-      const keys = await preflight(source, target, options, report);
+      const { keys } = await preflight(source, target, options, report);
       if (!options.check) await new Transfer(source, target, keys, options, report).run(stopSignal());
     }),
   );

@@ -11,7 +11,7 @@ import type { Report } from '../cluster/screen.js';
 import { Capacity } from './capacity.js';
 import { CLOCK_TOLERANCE_MS, Deployment, infoFields, type Reply, text } from './deployment.js';
 import { Findings } from './findings.js';
-import { describeKey, hasExpired } from './key-state.js';
+import { compareStates, describeKey, hasExpired, readKey } from './key-state.js';
 import { libraryConflict, libraryName } from './library.js';
 import { RdbFile } from './rdb-file.js';
 import {
@@ -27,6 +27,27 @@ import { beyondDatabaseZero, missingDatabase, UNFINISHED_MIGRATION, type WritePo
 export interface PreflightOptions extends WritePolicy {
   readonly check?: boolean;
   readonly flush?: boolean;
+  /** A key that the target has with the same value is no conflict, and the keys must fit with a margin. */
+  readonly isRestore?: boolean;
+  /** The target's keys stay, and are no conflict. */
+  readonly keepExisting?: boolean;
+  /** The target has no keys of its own to lose. */
+  readonly allowsEviction?: boolean;
+  /** Sentences that name the caller's options. */
+  readonly conflictRemedy?: string;
+  readonly engineRemedy?: string;
+}
+
+export interface CopyPlan {
+  /** Includes the expired ones. */
+  keys: number;
+  expired: number;
+  /** In a restore, the keys that the target has with another value or expiry time. */
+  differing: number;
+  mayNotFit: boolean;
+  readonly keysByShard: Map<string, number>;
+  /** Their sources. */
+  readonly libraries: Set<string>;
 }
 
 /** The first version of Redis that reads the payloads that the importer sends. */
@@ -34,13 +55,13 @@ const OLDEST_TARGET = 7.2;
 /** Applications notice when these differ. */
 const COMPARED_SETTINGS = ['appendonly', 'maxmemory', 'maxmemory-policy', 'notify-keyspace-events'];
 
-/** Returns the number of keys to copy. @throws ToolError if the import cannot succeed with these options */
+/** @throws ToolError if the import cannot succeed with these options */
 export async function preflight(
   source: Source,
   target: Deployment | null,
   options: PreflightOptions,
   report: Report,
-): Promise<number> {
+): Promise<CopyPlan> {
   report.step('Checking the source');
   for (const side of [source, target]) {
     if (!(side instanceof Deployment)) continue;
@@ -70,13 +91,21 @@ export async function preflight(
     if (!options.skipUnsupported) report.error(line);
     else if (options.check) report.warning(`Would be skipped: ${line}`);
   }, limit);
-  const findConflict = target === null || options.replace ? null : await conflictFinder(target, options);
+  const findConflict =
+    target === null || (options.replace && !options.isRestore) ? null : await conflictFinder(target, options);
   const databases = new Set<number>();
   const obstacles: string[] = [];
   const capacity = target && (await Capacity.of(source, target, options.flush ?? false));
   const types = target && new TargetTypes(target);
   const notices = new Set<string>();
-  let keys = 0;
+  const plan: CopyPlan = {
+    keys: 0,
+    expired: 0,
+    differing: 0,
+    mayNotFit: false,
+    keysByShard: new Map(),
+    libraries: new Set(),
+  };
   for await (const records of readRecords(source, await needsPayloads(source, target, capacity !== null))) {
     for (const record of records) {
       const { kind, db, data } = record;
@@ -89,21 +118,26 @@ export async function preflight(
       }
       if (kind === 'library' && target !== null) {
         const library = data.toString('latin1');
+        plan.libraries.add(library);
         if (await lacksEngine(target, library))
           obstacles.push(
-            `The target has no engine for function library '${libraryName(library)}'. Delete it on the source.`,
+            `The target has no engine for function library '${libraryName(library)}'. ${options.engineRemedy ?? 'Delete it on the source.'}`,
           );
       }
       if (kind !== 'key') continue;
-      keys++;
+      countKey(plan, record, target);
       databases.add(db);
       await types?.check(record);
     }
-    if (capacity !== null)
-      await Promise.all(records.filter(({ kind }) => kind === 'key').map((key) => capacity.add(key)));
-    if (findConflict === null) continue;
-    for (const conflict of await Promise.all(records.map(findConflict)))
-      if (conflict !== null) conflicts.add(conflict);
+    const found = findConflict === null ? [] : await Promise.all(records.map(findConflict));
+    for (const [i, conflict] of found.entries()) {
+      if (conflict === null) continue;
+      if (records[i]!.kind === 'key') plan.differing++;
+      if (!options.replace && !options.keepExisting) conflicts.add(conflict);
+    }
+    if (capacity === null) continue;
+    const written = records.filter(({ kind }, i) => kind === 'key' && !(options.keepExisting && found[i]));
+    await Promise.all(written.map((key) => capacity.add(key)));
   }
   for (const db of databases)
     if (target !== null && !(await target.hasDatabase(db))) obstacles.push(missingDatabase(target, db));
@@ -121,17 +155,29 @@ export async function preflight(
       if (other !== undefined) obstacles.push(beyondDatabaseZero(side, other));
     }
   }
-  const memory = capacity?.verdict() ?? { obstacles: [], doubts: [] };
+  const memory = capacity?.verdict(options) ?? { obstacles: [], doubts: [] };
   obstacles.push(...(types?.obstacles ?? []), ...memory.obstacles);
   for (const doubt of memory.doubts) report.warning(doubt);
   if (unsupported.count > 0 && !options.skipUnsupported)
     obstacles.push(`Unsupported items: ${unsupported.count}. --skip-unsupported leaves them out.`);
   if (conflicts.count > 0)
-    obstacles.push(`Already on the target: ${conflicts.count}. --replace overwrites them.`);
+    obstacles.push(
+      `Already on the target: ${conflicts.count}. ${options.conflictRemedy ?? '--replace overwrites them.'}`,
+    );
   if (obstacles.length > 0) throw new ToolError([...obstacles, 'Nothing was written.'].join('\n'));
-  if (memory.doubts.length > 0) report.warning(`${keys} keys can be copied if they fit.`);
+  const { keys } = plan;
+  plan.mayNotFit = memory.doubts.length > 0;
+  if (plan.mayNotFit) report.warning(`${keys} keys can be copied if they fit.`);
   else report.ok(`${keys} keys can be copied.${target === null ? ' No target was checked.' : ''}`);
-  return keys;
+  return plan;
+}
+
+function countKey(plan: CopyPlan, { key, deadline }: DataRecord, target: Deployment | null): void {
+  plan.keys++;
+  if (target === null) return;
+  const { name } = target.shardOf(key);
+  if (hasExpired(deadline, target.now())) plan.expired++;
+  else plan.keysByShard.set(name, (plan.keysByShard.get(name) ?? 0) + 1);
 }
 
 /**
@@ -156,7 +202,7 @@ async function checkTarget(sources: readonly Fields[], target: Deployment): Prom
 }
 
 /** False if the target does not list its engines. */
-export async function lacksEngine(target: Deployment, library: string): Promise<boolean> {
+async function lacksEngine(target: Deployment, library: string): Promise<boolean> {
   const shard = target.shards[0]!;
   // Kvasir's FUNCTION STATS lists JavaScript if it holds such a library, whether or not it can load one.
   const info = `${await shard.request(['INFO', 'scriptingengines'])}`;
@@ -168,7 +214,7 @@ export async function lacksEngine(target: Deployment, library: string): Promise<
 
 async function conflictFinder(
   target: Deployment,
-  { flush }: PreflightOptions,
+  { flush, isRestore }: PreflightOptions,
 ): Promise<(record: DataRecord) => Promise<string | null>> {
   const libraries = await target.libraries();
   const occupied = new Set(
@@ -178,7 +224,11 @@ async function conflictFinder(
     if (record.kind === 'library') return libraryConflict(record.data.toString('latin1'), libraries);
     if (record.kind !== 'key' || !occupied.has(record.db) || hasExpired(record.deadline, target.now()))
       return null;
-    return (await target.exists(record)) ? `Key ${describeKey(record)} exists on the target.` : null;
+    if (!isRestore)
+      return (await target.exists(record)) ? `Key ${describeKey(record)} exists on the target.` : null;
+    const present = await readKey(target, record);
+    const differs = present.data !== null && compareStates(record, present, target.now()) !== null;
+    return differs ? `Key ${describeKey(record)} exists with another value or TTL.` : null;
   };
 }
 

@@ -45,6 +45,21 @@ export class RdbFile {
     return file;
   }
 
+  /** The result shares the handles of `files`, and needs no close(). */
+  static join(files: readonly RdbFile[]): RdbFile {
+    const joined = new RdbFile(files[0]?.path ?? '');
+    joined.#files.push(...files.flatMap((file) => file.#files));
+    return joined;
+  }
+
+  /** The result shares this file's handles, and needs no close(). */
+  filter(keeps: RdbSelection['keeps']): RdbFile {
+    const filtered = new RdbFile(this.path);
+    for (const file of this.#files)
+      filtered.#files.push({ ...file, keeps: (record) => file.keeps(record) && keeps(record) });
+    return filtered;
+  }
+
   /** @throws ToolError */
   async *records(payloads: boolean): AsyncGenerator<DataRecord[]> {
     for (const { path, handle, keeps } of this.#files) {

@@ -4,9 +4,9 @@ import { once } from 'node:events';
 import { monotonicMs } from '../../base/clock.js';
 import { NodeError, ToolError } from '../../client/errors.js';
 import { CommandTable } from '../../commands/registry.js';
-import { EvictionGuard } from '../cluster/restore/memory.js';
 import type { Progress, Report } from '../cluster/screen.js';
 import { Deployment } from './deployment.js';
+import { EvictionGuard } from './eviction-guard.js';
 import { Findings } from './findings.js';
 import { Follower } from './follower.js';
 import { ImportMode, requireNoOtherImport } from './import-mode.js';
@@ -63,7 +63,9 @@ export class Transfer {
       this.#written = true;
       const flush = options.onlyDatabaseZero ? 'FLUSHDB' : 'FLUSHALL';
       if (options.flush) await target.each((shard) => shard.ask([flush], 0));
-      this.#evictionGuards = (await target.each(EvictionGuard.of)).filter((guard) => guard !== null);
+      this.#evictionGuards = (await target.each((shard) => EvictionGuard.of(shard))).filter(
+        (guard) => guard !== null,
+      );
       if (writer === null) await Promise.race([stopped.then(interrupted), this.#copyOnce()]);
       else await this.#replicate(source as Deployment, writer, stopped);
       // No change may be applied after the last check.
@@ -76,7 +78,7 @@ export class Transfer {
         ? 'The copy was verified, but the target may no longer equal the source.'
         : 'The import is incomplete.';
       const remedy = this.#targetWasEmpty
-        ? '--flush, which deletes all keys of the target, or --replace, which keeps those that the source has deleted since'
+        ? '--replace, which keeps the keys that the source has deleted since. Only if no client has written to the target, --flush starts afresh'
         : "--replace. --flush would also delete the target's own keys";
       throw new ToolError(`${error.message}\n${state} To repeat it, add ${remedy}.`);
     } finally {
@@ -164,7 +166,7 @@ export class Transfer {
    * before the import, which verification would not notice.
    */
   async #requireNoEvictions(): Promise<void> {
-    for (const guard of this.#evictionGuards) await guard.check([]);
+    for (const guard of this.#evictionGuards) await guard.check();
   }
 
   async #copyOnce(): Promise<void> {

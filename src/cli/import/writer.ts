@@ -39,6 +39,9 @@ export const beyondDatabaseZero = (side: 'source' | 'target', db: number): strin
 export class Writer {
   copied = 0;
   expired = 0;
+  sentCommands = 0;
+  /** If set, it collects the keys that were not written because the target has them. */
+  keptKeys: KeySet | null = null;
   /** The keys that the target had and the source has not overwritten. Empty until listOwnKeys(). */
   ownKeys = new KeySet(0);
   /** The names of the keys that were left out, by database. */
@@ -121,6 +124,7 @@ export class Writer {
   /** Runs a command on the key's shard. Returns false for an error reply with the code `tolerated`. */
   async send(name: KeyName, args: readonly Argument[], tolerated?: string): Promise<boolean> {
     const shard = this.target.shardOf(name.key);
+    this.sentCommands++;
     const reply = await shard.request(args, name.db);
     if (!(reply instanceof ReplyError)) return true;
     if (reply.code === tolerated) return false;
@@ -150,6 +154,7 @@ export class Writer {
     // verification checks its value.
     else if (this.following)
       throw new ToolError(`Key ${describeKey(record)} has appeared on the target during the import.`);
+    else this.keptKeys?.add(record);
   }
 
   /** False if the key exists and must stay. */

@@ -189,11 +189,12 @@ test('/metrics has the error, and every series of the alert rules', async () => 
   await expect.poll(metrics).toContain('kvasir_backup_state{state="failing"} 1');
   const text = await metrics();
   expect(text).toContain(`{error="Cannot write ${store.destination}/*: Not a directory"}`);
-  for (const name of readFileSync(RULES, 'utf8').match(/kvasir_\w+/g)!) expect(text).toContain(`\n${name}`);
+  for (const name of readFileSync(RULES, 'utf8').match(/kvasir_backup_\w+/g)!)
+    expect(text).toContain(`\n${name}`);
 });
 
 test.skipIf(promtool === undefined)(
-  'the alert fires for a backup that has stopped, and not between snapshots',
+  'the alerts fire for a backup that has stopped or is missing, and not between snapshots',
   async () => {
     const series = (instance: string, interval: number) => [
       { series: `kvasir_backup_age_seconds{instance="${instance}"}`, values: '0+60x30' },
@@ -205,7 +206,38 @@ test.skipIf(promtool === undefined)(
       eval_time: '20m',
       exp_samples: [firing],
     };
+    const node = (job: string, instance: string, identity: string, state?: string) =>
+      [
+        identity,
+        ...(state ? [`kvasir_backup_state{state="${state}",`] : []),
+        ...(state === 'ok' ? ['kvasir_backup_age_seconds{'] : []),
+      ].map((start) => ({ series: `${start}job="${job}",instance="${instance}"}`, values: '1+0x30' }));
+    const primary = 'redis_instance_info{role="master",redis_mode="cluster",';
+    const member = (group: string) => `kvasir_group_state{group="${group}",`;
+    const missing = {
+      interval: '1m',
+      input_series: [
+        node('cluster', 'a', primary, 'ok'),
+        node('cluster', 'b', primary),
+        node('cache', 'c', primary),
+        node('groups', 'd', member('good'), 'ok'),
+        node('groups', 'e', member('good'), 'standby'),
+        node('groups', 'f', member('bad'), 'standby'),
+        node('groups', 'g', member('cache')),
+        node('plain', 'h', 'redis_up{', 'standby'),
+      ].flat(),
+      promql_expr_test: [
+        {
+          expr: 'sum by (job, instance, group) (ALERTS{alertstate="firing"})',
+          eval_time: '20m',
+          exp_samples: ['{job="cluster",instance="b"}', '{job="groups",group="bad"}', '{job="plain"}'].map(
+            (labels) => ({ labels, value: 1 }),
+          ),
+        },
+      ],
+    };
     const tests = [
+      missing,
       {
         interval: '1m',
         input_series: [...series('aof', 4), ...series('snapshots', 3600)],

@@ -1,8 +1,11 @@
 /** Every client here has an endpoint on loopback and explicit credentials, so the SDK contacts nothing else. */
+
 import { randomBytes } from 'node:crypto';
+import dns from 'node:dns';
 import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type RequestListener } from 'node:http';
+import https from 'node:https';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
@@ -18,6 +21,7 @@ import {
   rewriteAof,
   startServer,
 } from '../../support/backup.js';
+import { Certificates } from '../../support/certificates.js';
 import { freePort } from '../../support/kvasir.js';
 import { ToolProcess, temporaryDirectory } from '../../support/tool-process.js';
 
@@ -144,6 +148,55 @@ describe.skipIf(missingSdk(LOCATION) !== undefined)('S3', () => {
     const bytes = Buffer.alloc(32 << 20);
     await new S3Store(LOCATION).write('a/b', bytes);
     await expect(first!.toArray()).rejects.toThrow('aborted');
+  });
+
+  test('rotated credentials are read', async () => {
+    let valid = '';
+    await startMock(({ headers }, response) =>
+      response.writeHead(headers.authorization!.includes(`=${valid}/`) ? 200 : 400).end(),
+    );
+    const file = join(temporaryDirectory(), 'credentials');
+    vi.stubEnv('AWS_SHARED_CREDENTIALS_FILE', file).stubEnv('AWS_ACCESS_KEY_ID', undefined);
+    const store = new S3Store(LOCATION);
+    for (valid of ['first', 'second']) {
+      writeFileSync(file, `[default]\naws_access_key_id = ${valid}\naws_secret_access_key = ${SECRET_KEY}\n`);
+      await expect.poll(() => store.has('a/b'), { interval: 250 }).toBe(true);
+    }
+  });
+
+  test('the profile chooses the region, virtual hosts, a private CA and checksums', async () => {
+    const [certificates, port] = [new Certificates(), await freePort()];
+    onTestFinished(() => rmSync(certificates.directory, { recursive: true }));
+    certificates.issue('store', { names: 'DNS:backups.localhost' });
+    const [key, cert] = ['store.key', 'store.crt'].map((name) => readFileSync(certificates.path(name)));
+    const server = https
+      .createServer({ key, cert }, (_, response) => response.end())
+      .listen(port, '127.0.0.1');
+    onTestFinished(() => server.close().closeAllConnections());
+    await once(server, 'listening');
+    const { lookup } = dns;
+    const resolver = vi.spyOn(dns, 'lookup').mockImplementation((_, ...rest) => lookup('127.0.0.1', ...rest));
+    onTestFinished(() => resolver.mockRestore());
+    useEndpoint(port);
+    const file = certificates.path('config');
+    const lines = [
+      'region = eu-north-1',
+      `ca_bundle = ${certificates.ca}`,
+      'request_checksum_calculation = WHEN_SUPPORTED',
+    ];
+    writeFileSync(file, `[default]\n${lines.join('\n')}\ns3 =\n  addressing_style = virtual\n`);
+    vi.stubEnv('AWS_CONFIG_FILE', file)
+      .stubEnv('AWS_REGION', undefined)
+      .stubEnv('AWS_ENDPOINT_URL', `https://localhost:${port}`);
+    const [[request]] = await Promise.all([
+      once(server, 'request'),
+      new S3Store(LOCATION).write('a/b', Buffer.from('x')),
+    ]);
+    expect(request.headers).toMatchObject({
+      host: `backups.localhost:${port}`,
+      authorization: expect.stringContaining('/eu-north-1/'),
+      'x-amz-checksum-crc32': expect.any(String),
+    });
   });
 
   test('no credential is shown, even if the store repeats it', async () => {

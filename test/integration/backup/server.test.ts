@@ -101,7 +101,7 @@ test('a shutdown stores the last write, and the manual restores it by hand', asy
   await client.send('SET', 'last', 'write');
   await server.stop();
   const dir = temporaryDirectory();
-  const script = codeBlocks(readPage('docs/guides/backup.md'), 'sh').find((block) =>
+  const script = codeBlocks(readPage('docs/reference/backup.md'), 'sh').find((block) =>
     block.includes('gunzip'),
   )!;
   const shell = new ToolProcess(['sh', '-ec', `cd ${dir}\n${script}`], {
@@ -164,7 +164,9 @@ test('without an AOF there are snapshots, which leave no file in dir', async () 
   await backedUp(client);
   expect(await store.query({ at }, 'GET k')).toEqual(['first']);
   expect(await store.query({}, 'GET k')).toEqual(['second']);
-  await expect.poll(() => readdirSync(server.directory)).toEqual(['backup-id']);
+  await expect
+    .poll(() => readdirSync(server.directory))
+    .toEqual(['backup-id', expect.stringMatching(/^backup-runs-/)]);
   await client.pipeline([
     ['CONFIG', 'SET', 'appendonly', 'yes'],
     ['SET', 'k', 'third'],
@@ -215,11 +217,21 @@ test('backup-to is protected, can change at run time, and takes no credentials',
   expect(await store.query({ at }, 'GET k')).toEqual(['before']);
 });
 
-test('a stored backup of format 1 restores', async () => {
+test('a stored backup of format 1 restores, and is continued', async () => {
   const store = new TestStore();
   cpSync(join(import.meta.dirname, '../../fixtures/backup-format-1'), store.path, { recursive: true });
   expect(await store.query({ beforeFlush: true }, 'GET k')).toEqual(['before']);
   expect(await store.query({}, 'GET k')).toEqual(['after']);
+  const dir = temporaryDirectory();
+  const first = await startServer([...new TestStore().options, '--dir', dir]);
+  const { backup_id: id } = await backupInfo(first.client);
+  await first.server.stop();
+  const idFile = join(dir, 'backup-id');
+  writeFileSync(idFile, readFileSync(idFile, 'utf8').replace(id!, (await store.list())[0]!.id));
+  const { client } = await startServer([...store.options, '--dir', dir]);
+  await client.send('SET', 'k', 'continued');
+  expect(await store.query({ at: await backedUp(client) }, 'GET k')).toEqual(['continued']);
+  expect(await store.query({ beforeFlush: true }, 'GET k')).toEqual(['before']);
 });
 
 test('renamed commands need the configuration file, because a manifest does not have their names', async () => {

@@ -63,7 +63,9 @@ test('a backup is restored into other shapes, and nothing is overwritten unasked
     ['SET', 'other', 'mine'],
   ]);
   expect(await withoutSlots.client.send('FUNCTION', 'LOAD', library(0))).toBe('lib');
-  expect(await restore(1)).toMatch(/'k1' in database 0 exists.*library 'lib' exists.*Nothing was written/s);
+  const refusal = await restore(1);
+  for (const text of ["'k1' in database 0 exists", "library 'lib' exists", 'Nothing was written'])
+    expect(refusal).toContain(text);
   expect(
     await route(two, [
       ['GET', 'k1'],
@@ -131,14 +133,13 @@ test('a restore that would drop data is refused', async () => {
   await restore(0, copyOfBackup(reassign({ [slot]: 'source' })).directory);
   await expectContents([node!]);
 
-  // The restore detects beforehand that compressed strings do not fit. For sorted sets it finds out only
-  // while writing them.
+  // Compressed strings and sorted sets take far more memory than their files.
   const limit = Number(await infoField(client, 'used_memory')) + 3_000_000;
   await client.send('CONFIG', 'SET', 'maxmemory', limit, 'maxmemory-policy', 'allkeys-lru');
   const members = Array.from({ length: 500 }, (_, i) => [i, i]).flat();
-  for (const [command, args, expected] of [
-    ['SET', ['x'.repeat(50_000)], 'below its maxmemory'],
-    ['ZADD', members, 'may have to evict'],
+  for (const [command, args] of [
+    ['SET', ['x'.repeat(50_000)]],
+    ['ZADD', members],
   ] as const) {
     const directory = temporaryDirectory();
     await small!.client.pipeline([
@@ -146,7 +147,7 @@ test('a restore that would drop data is refused', async () => {
       ...Array.from({ length: 200 }, (_, i) => [command, `large${i}`, ...args]),
     ]);
     await tool(0, 'backup', addressOf(small!), directory);
-    expect(await restore(1, directory)).toContain(expected);
+    expect(await restore(1, directory)).toMatch(/below its maxmemory.*Nothing was written/s);
   }
   expect(await infoField(client, 'evicted_keys')).toBe('0');
 });

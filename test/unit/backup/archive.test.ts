@@ -1,8 +1,9 @@
 import { closeSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { groupByDeployment, readCatalog } from '../../../src/backup/archive/catalog.js';
-import { listParts, readParts } from '../../../src/backup/archive/chain-reader.js';
+import { readCatalog } from '../../../src/backup/archive/catalog.js';
+import { listParts, readManifest, readParts } from '../../../src/backup/archive/chain-reader.js';
+import { groupByDeployment } from '../../../src/backup/archive/deployments.js';
 import {
   ALL_SLOTS,
   encodeManifest,
@@ -11,7 +12,7 @@ import {
   newChainName,
   type Span,
 } from '../../../src/backup/archive/manifest.js';
-import { prune } from '../../../src/backup/archive/retention.js';
+import { Retention } from '../../../src/backup/archive/retention.js';
 import { Timeline } from '../../../src/backup/archive/timeline.js';
 import { Chain } from '../../../src/backup/chain.js';
 import { DirectoryStore } from '../../../src/backup/store/directory.js';
@@ -21,6 +22,7 @@ import { LogScanner } from '../../../src/backup/upload/log-scanner.js';
 import type { PublishRequest } from '../../../src/backup/upload/protocol.js';
 import type { Uploader } from '../../../src/backup/upload/uploader.js';
 import { writeSections } from '../../../src/cli/backup/log-sections.js';
+import { MemoryStore } from '../../simulation/backup/machine.js';
 import { encodeCommand } from '../../support/resp-client.js';
 import { temporaryDirectory } from '../../support/tool-process.js';
 
@@ -56,7 +58,8 @@ function chain(
   } as Manifest;
 }
 
-const snapshot = (time: number): Manifest => chain(time, time, {}, { snapshotIntervalMs: 100_000 });
+const snapshot = (time: number, fields: Partial<Manifest> = {}, term = 1): Manifest =>
+  chain(time, time, { term }, { snapshotIntervalMs: 100_000, ...fields });
 
 function chosen(chains: Manifest[], second: number): string {
   const plan = new Timeline(chains).plan(second * 1000);
@@ -96,6 +99,44 @@ describe('the timeline', () => {
     expect(chosen([chain(0, 20, {}, { run: 'r' }), chain(10, 30, {}, { run: 'r' })], 15)).toBe('1:0,16383');
   });
 
+  test("a snapshot's coverage ends when a later chain begins", () => {
+    const chains = [snapshot(100), chain(110, 120), chain(130, 140)];
+    expect([105, 125].map((second) => chosen(chains, second))).toEqual(['0:0,16383', 'gap']);
+    expect(new Timeline(chains).survey().gaps).toEqual([{ first: 121_000, last: 130_000 }]);
+  });
+
+  test('interleaved snapshots of two runs are refused, unless the clock went back between them', () => {
+    const live = [100, 200, 300, 400].map((time) => snapshot(time, { run: 'live' }));
+    const withClone = [...live, snapshot(150)];
+    expect([120, 160, 220, 420].map((second) => chosen(withClone, second))).toEqual([
+      '0:0,16383',
+      'unclear',
+      'unclear',
+      '3:0,16383',
+    ]);
+    expect(chosen([...live, snapshot(150, { follows: ['live'] })], Infinity)).toBe('4:0,16383');
+  });
+
+  test('a promoted replica continues its primary, which never knew it and whose clock was ahead', () => {
+    const chains = [
+      snapshot(500),
+      snapshot(100, { id: 'b', peers: ['a'], replicated: { id: 'a', until: 99_000 } }, 2),
+    ];
+    expect(groupByDeployment(chains)).toHaveLength(1);
+    expect(chosen(chains, Infinity)).toBe('1:0,16383');
+  });
+
+  test("a primary's clock that was behind for a moment does not hide the earlier terms", () => {
+    const earlier = chain(100_000, 200_000, {}, { kind: 'group' });
+    for (const [time, follows] of [
+      [10, []],
+      [120_000, ['before']],
+    ] as const)
+      expect(chosen([earlier, chain(time, time + 5, { term: 2 }, { kind: 'group', follows })], 150_000)).toBe(
+        '0:0,16383',
+      );
+  });
+
   test('a snapshot stands for the times until the next was due', () => {
     const chains = [snapshot(100), snapshot(200.5)];
     expect([50, 200, 201, 900].map((second) => chosen(chains, second))).toEqual([
@@ -119,10 +160,14 @@ test('a node that moves to another cluster does not join the two', () => {
 
 describe('retention', () => {
   /** Keeps the seconds from 250 on. */
+  const request = { id: 'a', now: 1_000_000, retentionMs: 750_000, open: [] };
+  const put = (store: MemoryStore, ...chains: Manifest[]) =>
+    Promise.all(chains.map((one) => store.write(`${one.name}/${MANIFEST}`, encodeManifest(one))));
+
   async function removed(chains: Manifest[]): Promise<number[]> {
-    const store = new DirectoryStore(temporaryDirectory());
-    for (const one of chains) await store.write(`${one.name}/${MANIFEST}`, encodeManifest(one));
-    await prune(store, { id: 'a', now: 1_000_000, retentionMs: 750_000, open: [] });
+    const store = new MemoryStore();
+    await put(store, ...chains);
+    await new Retention(store).prune(request);
     const left = await store.folders();
     return chains.flatMap(({ name }, i) => (left.includes(name) ? [] : [i]));
   }
@@ -142,8 +187,51 @@ describe('retention', () => {
     expect(await removed(chains)).toEqual([0]);
   });
 
-  test('deletes nothing while the newest chain lacks a file', async () => {
+  test('keeps the last state before an outage, also of the shards that had none', async () => {
+    expect(await removed([chain(0, 10), chain(10, 20), chain(990, 1000)])).toEqual([0]);
+    const low = (from: number, to: number) => chain(from, to, { slots: [[0, 9]] }, { run: 'r' });
+    const high = (from: number, to: number) => chain(from, to, { slots: [[10, 16383]] }, { run: 'r' });
+    expect(await removed([low(0, 20), low(990, 1000), high(0, 50), high(50, 99), high(99, 1000)])).toEqual([
+      3,
+    ]);
+  });
+
+  test('stops for a clone', async () => {
+    await expect(
+      removed([snapshot(10, { run: 'r' }), snapshot(20), snapshot(990, { run: 'r' })]),
+    ).rejects.toThrow('Two processes');
+  });
+
+  test('deletes a chain from the future with its successor', async () => {
+    const chains = [
+      chain(5000, 6000, {}, { run: 'r' }),
+      chain(0, 10, {}, { follows: ['r'] }),
+      chain(10, 1000, {}, { follows: ['r'] }),
+    ];
+    expect(await removed(chains)).toEqual([0, 1]);
+  });
+
+  test('skips an unreadable chain, reads old manifests once, and keeps a chain that has grown since', async () => {
+    const store = new MemoryStore();
+    const chains = Array.from({ length: 50 }, (_, i) => chain(300 + i, 301 + i, {}, { run: 'r' }));
+    await put(store, ...chains);
+    store.fails = (path) => path.startsWith(chains[20]!.name);
+    const retention = new Retention(store);
+    expect((await retention.prune(request)).problems).toEqual([expect.stringContaining(chains[20]!.name)]);
+    await put(store, { ...chains[0]!, spans: chain(300, 900).spans });
+    store.requests = 0;
+    expect(await retention.prune({ ...request, now: 1_053_000 })).toEqual({
+      removed: [chains[1]!.name],
+      problems: [],
+    });
+    expect(store.requests).toBeLessThan(20);
+  });
+
+  test('deletes nothing while the newest or the oldest kept chain lacks a file', async () => {
     const parts = [{ name: 'base-00000001.rdb.gz', size: 1, sha256: '', length: 1, marks: [] }];
+    await expect(removed([chain(0, 10), chain(10, 20, {}, { parts }), chain(990, 1000)])).rejects.toThrow(
+      'is missing',
+    );
     await expect(removed([chain(0, 10), chain(10, 1000, {}, { parts })])).rejects.toThrow(
       'rdb.gz is missing',
     );
@@ -260,7 +348,7 @@ test('a chain of many parts is whole although the first write of every file fail
   for (let length = 7; length <= log.length; length += 7)
     await expect(publish(length)).rejects.toThrow('full');
   await publish(log.length);
-  const stored = (await readCatalog(store)).deployments[0]![0]!;
+  const stored = await readManifest(store, header.name);
   expect(stored.indexes).toHaveLength(2);
   let text = '';
   for await (const bytes of readParts(store, stored, await listParts(store, stored))) text += bytes;

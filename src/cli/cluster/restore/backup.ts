@@ -90,17 +90,15 @@ export class Backup {
   }
 
   /**
-   * Validates the files and decides which copy of each key to restore. Call it before records().
-   * @returns the number of keys to restore, and the stray keys: those that are only on a node that did not
-   * serve them
+   * Validates the files and decides which copy of each key to restore. Call it before contents().
+   * @returns the stray keys: those that are only on a node that did not serve them
    */
-  async index(onFile: () => void): Promise<{ keys: number; strays: KeyName[] }> {
+  async index(onFile: () => void): Promise<KeyName[]> {
     const foreign = new Map<string, ForeignKey>();
-    let keys = 0;
     for (const snapshot of this.#snapshots) {
       for await (const { db, key } of keysIn(snapshot)) {
-        if (this.#ownerOf(key) === snapshot) keys++;
-        else if (!foreign.has(idOf({ db, key })) || isImporting(snapshot, key))
+        if (this.#ownerOf(key) === snapshot) continue;
+        if (!foreign.has(idOf({ db, key })) || isImporting(snapshot, key))
           foreign.set(idOf({ db, key }), { db, key, snapshot });
       }
       onFile();
@@ -115,18 +113,18 @@ export class Backup {
       if (isImporting(copy.snapshot, copy.key)) this.#imported.set(id, copy.snapshot);
       else strays.push(copy);
     }
-    return { keys: keys + this.#imported.size, strays };
+    return strays;
   }
 
   /** The records of all files, with each key once. */
-  async *records(): AsyncGenerator<DataRecord[]> {
-    for (const snapshot of this.#snapshots) {
-      const counts = (record: DataRecord): boolean =>
-        record.kind !== 'key' ||
-        this.#ownerOf(record.key) === snapshot ||
-        this.#imported.get(idOf(record)) === snapshot;
-      for await (const records of snapshot.file.records(true)) yield records.filter(counts);
-    }
+  contents(): RdbFile {
+    const counts = (record: DataRecord, snapshot: Snapshot): boolean =>
+      record.kind === 'key'
+        ? this.#ownerOf(record.key) === snapshot || this.#imported.get(idOf(record)) === snapshot
+        : record.kind !== 'slot-import';
+    return RdbFile.join(
+      this.#snapshots.map((snapshot) => snapshot.file.filter((record) => counts(record, snapshot))),
+    );
   }
 
   #ownerOf(key: string): Snapshot | undefined {

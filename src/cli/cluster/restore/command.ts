@@ -4,18 +4,23 @@ import { runningMigrations } from '../../../client/atomic.js';
 import { ToolError } from '../../../client/errors.js';
 import { counted } from '../../../client/node-state.js';
 import { ClusterView } from '../../../client/view.js';
-import type { DataRecord } from '../../../native/import.js';
+import { LiveRestore } from '../../backup/live-restore.js';
 import { Deployment } from '../../import/deployment.js';
-import { Findings } from '../../import/findings.js';
-import { IndexCopier } from '../../import/indexes.js';
-import { compareStates, describeKey, hasExpired, readKey } from '../../import/key-state.js';
-import { copyLibrary } from '../../import/library.js';
-import { Writer } from '../../import/writer.js';
+import { describeKey } from '../../import/key-state.js';
+import { libraryName } from '../../import/library.js';
 import { requireEqualSettings, requireHealthy } from '../command-check.js';
 import type { Context } from '../context.js';
 import { Backup } from './backup.js';
-import { EvictionGuard } from './memory.js';
-import { type RestoreOptions, Survey } from './survey.js';
+
+const SKIP_FUNCTIONS = '--skip-functions restores only keys.';
+
+export interface RestoreOptions {
+  readonly replace?: boolean;
+  readonly allowIncomplete?: boolean;
+  readonly skipStrayKeys?: boolean;
+  readonly skipFunctions?: boolean;
+  readonly skipUnsupported?: boolean;
+}
 
 export function runRestore(
   context: Context,
@@ -36,93 +41,54 @@ function restore(context: Context, seed: Address, backup: Backup, options: Resto
     await requireEqualSettings(context, view.members);
     if ((await runningMigrations(view.primaries)).length > 0)
       throw new ToolError('Slots are being migrated. Restore when that has ended.');
+    await checkFiles(context, backup, options);
     return Deployment.use({ address: seed, access }, async (target) => {
-      const survey = new Survey(context, target, options);
-      await survey.run(backup, view);
-      const total = `${counted(survey.keys - survey.expired, 'key')} and ${counted(survey.libraries.size, 'function library')}`;
-      report.step(`Plan for restoring ${total}:`);
-      for (const [{ name }, { keys }] of survey.demands) report.line(`  ${counted(keys, 'key')} to ${name}`);
-      if (survey.expired > 0) report.line(`  Expired since the backup: ${counted(survey.expired, 'key')}`);
+      const file = backup.contents().filter(({ kind }) => kind !== 'library' || !options.skipFunctions);
+      const live = await LiveRestore.prepare(
+        file,
+        target,
+        { ...options, engineRemedy: SKIP_FUNCTIONS },
+        report,
+      );
+      const repeated = [...live.plan.libraries]
+        .map(libraryName)
+        .find((name, i, all) => all.indexOf(name) < i);
+      if (repeated !== undefined)
+        throw new ToolError(
+          `The backup has several versions of function library '${repeated}'. ${SKIP_FUNCTIONS}\nNothing was written.`,
+        );
       if (context.dryRun) return true;
-      try {
-        // Primaries without slots get the libraries too, because a slot migration does not copy them.
-        for (const { connection } of view.primaries)
-          for (const source of survey.libraries.values())
-            await copyLibrary(connection, Buffer.from(source, 'latin1'));
-        await writeKeys(context, backup, survey.keys, target, options);
-        await verifyKeys(context, backup, survey.keys, target);
-        const indexes = new IndexCopier(target, (text) => report.warning(text));
-        for (const { db, data } of survey.indexes) await indexes.copy(db, data);
-      } catch (error) {
-        if (!(error instanceof ToolError)) throw error;
-        throw new ToolError(`${error.message}\nThe restore is incomplete. Run it again to continue.`);
-      }
+      const isVerified = await live.run();
       await waitForReplicas(context, view, target);
-      report.ok(`${total} restored and verified.`);
+      report.ok(`${live.contents} restored${isVerified ? ' and verified' : ''}.`);
       return true;
     });
   });
 }
 
-/** One pass over the backup's unexpired keys, with a progress bar. */
-async function eachBatch(
-  { report }: Context,
-  backup: Backup,
-  total: number,
-  target: Deployment,
-  work: (keys: readonly DataRecord[]) => Promise<unknown>,
-): Promise<void> {
-  const progress = report.progress(total, 'keys');
-  try {
-    for await (const records of backup.records()) {
-      const keys = records.filter(({ kind }) => kind === 'key');
-      if (keys.length === 0) continue;
-      await work(keys.filter(({ deadline }) => !hasExpired(deadline, target.now())));
-      progress.advance(keys.length);
-    }
-  } finally {
-    progress.end();
-  }
-}
-
-async function writeKeys(
-  context: Context,
-  backup: Backup,
-  total: number,
-  target: Deployment,
-  options: RestoreOptions,
-): Promise<void> {
-  context.report.step('Restoring');
-  const writer = new Writer(target, options, false, new Findings((line) => context.report.warning(line)));
-  const guards = (await target.each(EvictionGuard.of)).filter((guard) => guard !== null);
-  await eachBatch(context, backup, total, target, async (keys) => {
-    for (const guard of guards)
-      await guard.check(keys.filter(({ key }) => target.shardOf(key) === guard.shard));
-    await writer.write(keys);
-  });
-  for (const guard of guards) await guard.check([]);
-}
-
-async function verifyKeys(
-  context: Context,
-  backup: Backup,
-  total: number,
-  target: Deployment,
-): Promise<void> {
-  context.report.step('Verifying');
-  const lines: string[] = [];
-  const differences = new Findings((line) => lines.push(line));
-  const verify = async (record: DataRecord): Promise<void> => {
-    const difference = compareStates(record, await readKey(target, record), target.now());
-    if (difference !== null) differences.add(`Key ${describeKey(record)} ${difference}.`);
+/** @throws ToolError if keys would be left out, and no option allows that */
+async function checkFiles({ report }: Context, backup: Backup, options: RestoreOptions): Promise<void> {
+  const obstacles: string[] = [];
+  const note = (isAllowed: boolean | undefined, problem: string, remedy: string): void => {
+    if (isAllowed) report.warning(problem);
+    else obstacles.push(`${problem} ${remedy}`);
   };
-  await eachBatch(context, backup, total, target, (keys) => Promise.all(keys.map(verify)));
-  if (differences.count > 0)
-    throw new ToolError(
-      [...lines, `Keys that differ from the backup: ${differences.count}. Are clients writing to them?`].join(
-        '\n',
-      ),
+  if (backup.gaps.length > 0)
+    note(
+      options.allowIncomplete,
+      `The backup is incomplete. ${backup.gaps.join(' ')}`,
+      '--allow-incomplete restores what it has.',
     );
+  report.step(`Reading ${counted(backup.files.length, 'file')}`);
+  const progress = report.progress(backup.files.length, 'files');
+  const strays = await backup.index(() => progress.advance(1)).finally(() => progress.end());
+  if (strays.length > 0)
+    note(
+      options.skipStrayKeys,
+      `Keys saved only by a node that did not own their slot: ${strays.length}, such as ${describeKey(strays[0]!)}.`,
+      'Clients could not see them. --skip-stray-keys leaves them out.',
+    );
+  if (obstacles.length > 0) throw new ToolError([...obstacles, 'Nothing was written.'].join('\n'));
 }
 
 async function waitForReplicas(

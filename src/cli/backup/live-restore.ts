@@ -1,0 +1,167 @@
+/**
+ * Writes RDB files to a running deployment, for `kvasir backup restore` and `kvasir cluster restore`. Unlike an import, it
+ * expects clients on the target, and can be repeated after an interruption.
+ */
+import { infoRows } from '../../base/info-text.js';
+import { ToolError } from '../../client/errors.js';
+import { counted } from '../../client/node-state.js';
+import { CommandTable } from '../../commands/registry.js';
+import { COMMAND_FLAG } from '../../commands/spec.js';
+import type { DataRecord } from '../../native/import.js';
+import type { Report } from '../cluster/screen.js';
+import { type Deployment, infoFields } from '../import/deployment.js';
+import { decodedBytes, EvictionGuard, evictedKeys } from '../import/eviction-guard.js';
+import { Findings } from '../import/findings.js';
+import { requireNoOtherImport } from '../import/import-mode.js';
+import { KeySet } from '../import/key-set.js';
+import { compareStates, describeKey, hasExpired, readKey } from '../import/key-state.js';
+import { libraryConflict, libraryName } from '../import/library.js';
+import { type CopyPlan, type PreflightOptions, preflight } from '../import/preflight.js';
+import type { RdbFile } from '../import/rdb-file.js';
+import { Writer } from '../import/writer.js';
+
+const isKey = ({ kind }: DataRecord): boolean => kind === 'key';
+
+export class LiveRestore {
+  private constructor(
+    private readonly file: RdbFile,
+    private readonly target: Deployment,
+    private readonly options: PreflightOptions,
+    private readonly report: Report,
+    readonly plan: CopyPlan,
+  ) {}
+
+  /** Checks the files against the target, and prints the plan. It writes nothing. @throws ToolError */
+  static async prepare(
+    file: RdbFile,
+    target: Deployment,
+    options: PreflightOptions,
+    report: Report,
+  ): Promise<LiveRestore> {
+    await target.addPrimariesWithoutSlots();
+    await target.each(requireNoOtherImport);
+    const plan = await preflight(file, target, { ...options, isRestore: true }, report);
+    const restore = new LiveRestore(file, target, options, report, plan);
+    await restore.#printPlan();
+    return restore;
+  }
+
+  /** Returns false if clients or evictions have changed keys before they were compared. @throws ToolError */
+  async run(): Promise<boolean> {
+    const { target, options, report, plan } = this;
+    let isFlushed = false;
+    try {
+      if (options.flush) await target.each((shard) => shard.ask(['FLUSHALL'], 0));
+      isFlushed = true;
+      const before = await readActivity(target);
+      const writer = new Writer(target, options, false, new Findings((line) => report.warning(line)));
+      writer.keptKeys = new KeySet(options.replace ? 0 : plan.keys);
+      await this.#write(writer);
+      report.ok(
+        `Copied ${writer.copied} keys.${writer.expired > 0 ? ` ${writer.expired} more had expired.` : ''}`,
+      );
+      if (writer.keptKeys.size > 0)
+        report.line(`Left as they were on the target: ${counted(writer.keptKeys.size, 'key')}.`);
+      return await this.#verify(writer, before);
+    } catch (error) {
+      if (!(error instanceof ToolError)) throw error;
+      const how = options.flush && isFlushed ? ' without --flush' : '';
+      throw new ToolError(`${error.message}\nThe restore is incomplete. Run it again${how} to continue.`);
+    }
+  }
+
+  get contents(): string {
+    const { keys, expired, libraries } = this.plan;
+    return `${counted(keys - expired, 'key')} and ${counted(libraries.size, 'function library')}`;
+  }
+
+  async #printPlan(): Promise<void> {
+    const { target, options, report, plan } = this;
+    report.step(`Plan for restoring ${this.contents}:`);
+    if (options.flush) report.line(`  Deleted first: ${counted((await target.keyCounts()).keys, 'key')}`);
+    for (const [name, keys] of plan.keysByShard) report.line(`  ${counted(keys, 'key')} to ${name}`);
+    if (plan.expired > 0) report.line(`  Expired since the backup: ${counted(plan.expired, 'key')}`);
+    if (plan.differing > 0)
+      report.line(
+        `  Different on the target, and ${options.replace ? 'overwritten' : 'kept'}: ${counted(plan.differing, 'key')}`,
+      );
+    const present = await target.libraries();
+    for (const library of plan.libraries)
+      if (libraryConflict(library, present) !== null)
+        report.line(`  Overwritten: function library '${libraryName(library)}'`);
+  }
+
+  async #write(writer: Writer): Promise<void> {
+    const { target, options, plan } = this;
+    const guards = options.allowsEviction ? [] : await target.each((shard) => EvictionGuard.of(shard));
+    await this.#eachBatch('Restoring', async (records) => {
+      for (const { key, data } of plan.mayNotFit ? records.filter(isKey) : [])
+        await guards[target.shards.indexOf(target.shardOf(key))]?.reserve(decodedBytes(key, data));
+      await writer.write(records);
+      for (const guard of guards) await guard?.check();
+    });
+  }
+
+  /** The target has acknowledged every key. So a difference is a fault only if nothing else explains it. */
+  async #verify({ keptKeys, sentCommands }: Writer, before: Activity): Promise<boolean> {
+    const { target, report } = this;
+    const lines: string[] = [];
+    const differences = new Findings((line) => lines.push(line));
+    const compare = async (record: DataRecord): Promise<void> => {
+      if (keptKeys?.has(record) || hasExpired(record.deadline, target.now())) return;
+      const difference = compareStates(record, await readKey(target, record), target.now());
+      if (difference !== null) differences.add(`Key ${describeKey(record)} ${difference}.`);
+    };
+    await this.#eachBatch('Verifying', (records) => Promise.all(records.filter(isKey).map(compare)));
+    if (differences.count === 0) return true;
+    const after = await readActivity(target);
+    const evictions = after.evictions - before.evictions;
+    const writes = after.writes - before.writes - sentCommands;
+    const summary = `Keys that differ from the backup: ${differences.count}.`;
+    if (after.flushes > before.flushes) throw new ToolError(`${summary} The target was flushed meanwhile.`);
+    if (writes <= 0 && evictions <= 0) throw new ToolError([...lines, summary].join('\n'));
+    for (const line of lines) report.line(line);
+    report.warning(
+      `${summary} Meanwhile clients have made ${counted(Math.max(0, writes), 'write')}, and the target has evicted ${counted(evictions, 'key')}.`,
+    );
+    return false;
+  }
+
+  async #eachBatch(title: string, work: (records: readonly DataRecord[]) => Promise<unknown>): Promise<void> {
+    this.report.step(title);
+    const progress = this.report.progress(this.plan.keys, 'keys');
+    try {
+      for await (const records of this.file.records(true)) {
+        await work(records);
+        if (records.some(isKey)) progress.advance(records.filter(isKey).length);
+      }
+    } finally {
+      progress.end();
+    }
+  }
+}
+
+/** Counters of what changes keys, summed over the shards. */
+interface Activity {
+  writes: number;
+  flushes: number;
+  evictions: number;
+}
+
+async function readActivity(target: Deployment): Promise<Activity> {
+  const commands = new CommandTable();
+  const activity = { writes: 0, flushes: 0, evictions: 0 };
+  for (const shard of target.shards) {
+    activity.evictions += await evictedKeys(shard);
+    for (const [name, { calls }] of infoRows(
+      infoFields(await shard.request(['INFO', 'commandstats'])),
+      'cmdstat_',
+    )) {
+      const command = commands.lookup(name);
+      if (name === 'flushall' || name === 'flushdb') activity.flushes += Number(calls);
+      else if (command && command.flags & COMMAND_FLAG.write && command.keySpecFlags.length > 0)
+        activity.writes += Number(calls);
+    }
+  }
+  return activity;
+}

@@ -1,0 +1,57 @@
+/** Stops a copy when its target evicts keys. Such a target reports no error: it accepts every write and drops other keys. */
+import type { Fields } from '../../base/info-text.js';
+import { ToolError } from '../../client/errors.js';
+import { counted } from '../../client/node-state.js';
+import { roomOf } from '../../client/room.js';
+import { openAddon } from '../../native/addon.js';
+
+/** The target may encode a key less compactly than this program, and also holds the payload while it arrives. */
+const SIZE_FACTOR = 3;
+
+interface Target {
+  readonly name: string;
+  info(section: string): Promise<Fields>;
+}
+
+/** The memory that Kvasir needs for a DUMP payload. */
+export const decodedBytes = (key: string, payload: Buffer): number =>
+  openAddon().payloadMemory(payload, key)?.bytes ?? payload.length;
+
+export const evictedKeys = async (target: Target): Promise<number> =>
+  Number((await target.info('stats')).evicted_keys ?? 0);
+
+export class EvictionGuard {
+  /** A low estimate of the bytes left below maxmemory. */
+  #free = 0;
+
+  private constructor(
+    private readonly target: Target,
+    private readonly evictedBefore: number,
+    private readonly remedy: string,
+  ) {}
+
+  /** Null for a server that does not evict. */
+  static async of(target: Target, remedy = 'Raise its maxmemory.'): Promise<EvictionGuard | null> {
+    if (roomOf(target.name, await target.info('memory')).evicts === 'none') return null;
+    return new EvictionGuard(target, await evictedKeys(target), remedy);
+  }
+
+  /** @throws ToolError if the target may have to evict keys for values of this size */
+  async reserve(bytes: number): Promise<void> {
+    const { target, remedy } = this;
+    const needed = bytes * SIZE_FACTOR;
+    if (needed > this.#free) this.#free = roomOf(target.name, await target.info('memory')).free;
+    if (needed > this.#free)
+      throw new ToolError(`${target.name} may have to evict keys to take more. ${remedy}`);
+    this.#free -= needed;
+  }
+
+  /** @throws ToolError if the target has evicted keys */
+  async check(): Promise<void> {
+    const { target, remedy } = this;
+    const evicted = (await evictedKeys(target)) - this.evictedBefore;
+    if (evicted > 0) throw new ToolError(`${target.name} has evicted ${counted(evicted, 'key')}. ${remedy}`);
+    // Clients take memory too.
+    this.#free = 0;
+  }
+}

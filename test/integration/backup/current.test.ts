@@ -1,0 +1,89 @@
+/** The present data reach the store, or something says that they do not. */
+import { expect, test } from 'vitest';
+import { backupInfo, backupTool, startServer, TestStore } from '../../support/backup.js';
+import { startGroup } from '../../support/group.js';
+import { addressOf, createCluster, tool } from '../../support/tool-cluster.js';
+import { KVASIR, ToolProcess } from '../../support/tool-process.js';
+
+const PROTECTED = ['--enable-protected-configs', 'yes'];
+const RARELY = ['--backup-upload-interval-ms', '3600000', '--backup-snapshot-interval', '2000000000'];
+
+test.each(['yes', 'no'])(
+  '"backup now" and a shutdown store the present data (appendonly %s)',
+  async (aof) => {
+    const store = new TestStore();
+    const { client, server, address } = await startServer([...store.options, ...RARELY, '--appendonly', aof]);
+    await expect.poll(() => backupInfo(client)).toMatchObject({ backup_state: 'ok' });
+    await client.send('SET', 'k', 'asked');
+    const at = /--at is (.*)/.exec((await backupTool(['now', address])).stdout)![1]!;
+    expect(await store.query({ at }, 'GET k')).toEqual(['asked']);
+    store.setReachable(false);
+    expect(await backupTool(['now', address])).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('is failing'),
+    });
+    store.setReachable(true);
+    await client.send('SET', 'k', 'last');
+    await server.stop();
+    expect(await store.query({}, 'GET k')).toEqual(['last']);
+    expect(await backupTool(['verify', store.path, '--max-age', '1h'])).toMatchObject({ code: 0 });
+    expect(await backupTool(['verify', store.path, '--max-age', '0.001s'])).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('exceeds --max-age'),
+    });
+  },
+);
+
+test('"group status" fails while the primary has no backup, and a group that stops stores its last writes', async () => {
+  const store = new TestStore();
+  const nodes = await startGroup(
+    3,
+    ...PROTECTED,
+    ...RARELY,
+    '--appendonly',
+    'no',
+    '--cluster-node-timeout',
+    '15000',
+  );
+  const [primary, replica] = nodes;
+  const status = () => new ToolProcess([...KVASIR, 'group', 'status', replica!.address]).finish();
+  await replica!.send('CONFIG', 'SET', 'backup-to', store.path);
+  expect(await status()).toMatchObject({
+    code: 1,
+    stdout: expect.stringContaining(`${primary!.address} has no current backup`),
+  });
+  for (const node of nodes) await node.send('CONFIG', 'SET', 'backup-to', store.path);
+  await expect.poll(() => backupInfo(primary!)).toMatchObject({ backup_state: 'ok' });
+  expect(await status()).toMatchObject({ code: 0 });
+  await primary!.send('SET', 'k', 'last');
+  await Promise.all(nodes.map((node) => node.kill('SIGTERM')));
+  expect(await store.query({}, 'GET k')).toEqual(['last']);
+});
+
+test('"cluster check" and "backup now" need every shard', async () => {
+  const store = new TestStore();
+  const [low, high] = await createCluster(2, 0, ...PROTECTED, ...RARELY);
+  await low!.client.send('CONFIG', 'SET', 'backup-to', store.path);
+  expect(await tool(1, 'check', addressOf(low!))).toContain(`${addressOf(high!)} has no current backup`);
+  expect(await backupTool(['now', addressOf(low!)])).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('no backup-to'),
+  });
+  await high!.client.send('CONFIG', 'SET', 'backup-to', store.path);
+  expect(await backupTool(['now', addressOf(low!)])).toMatchObject({ code: 0 });
+  await tool(0, 'check', addressOf(low!));
+});
+
+test('likely mistakes are flagged', async () => {
+  const { client, server } = await startServer(PROTECTED);
+  for (const [name, value, warning] of [
+    ['backup-to', '~/backups', 'does not expand'],
+    ['backup-to', 'bucket/prefix', 'needs s3://'],
+    ['backup-to', `${server.directory}/mount`, 'Is a mount missing'],
+    ['backup-retention', '30', 'For 30 days, set it to 2592000'],
+  ] as const) {
+    await client.send('CONFIG', 'SET', name, value);
+    await server.logged(new RegExp(warning));
+    expect((await backupInfo(client)).backup_warning).toContain(warning);
+  }
+});
