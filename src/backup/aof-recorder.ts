@@ -33,6 +33,7 @@ export class AofRecorder implements Recorder {
     const { size, waiting, error } = native.aof.state();
     const previous = this.#previous;
     this.#previous = { time: now, size, tenure };
+    this.#dropRefused();
     this.#chains = this.#chains.filter(({ isClosed }) => !isClosed);
     // A running fsync can postpone the AOF's write. If the file has grown, it still has all writes up to the previous sample.
     const hasGrown = previous !== null && previous.tenure === tenure && size > previous.size;
@@ -65,10 +66,25 @@ export class AofRecorder implements Recorder {
     if (successor !== undefined || chain.publications === 0) return false;
     if (chain.failures > 0) return chain.isRefused;
     const { initialBytes, addedBytes } = chain.size;
-    const isOld = monotonicMs() - chain.startedAt >= this.#context.config.int('backup-base-interval') * 1000;
     return (
-      isOld || chain.hasTooManySpans || addedBytes > Math.max(MIN_GROWTH_BYTES, MAX_GROWTH * initialBytes)
+      this.#isOld(chain) ||
+      chain.hasTooManySpans ||
+      addedBytes > Math.max(MIN_GROWTH_BYTES, MAX_GROWTH * initialBytes)
     );
+  }
+
+  #isOld({ startedAt }: Chain): boolean {
+    return monotonicMs() - startedAt >= this.#context.config.int('backup-base-interval') * 1000;
+  }
+
+  /**
+   * Gives up a refused chain that cannot get a successor. One that was never stored first waits out the base interval, so that
+   * a locked bucket does not fill up with bases.
+   */
+  #dropRefused(): void {
+    const chain = this.#chains.at(-1);
+    if (chain?.isRefused && (chain.publications === 0 ? this.#isOld(chain) : this.#chains.length > 1))
+      this.#context.giveUp(chain, 'The store does not let its manifest be replaced.');
   }
 
   #startChain(): void {

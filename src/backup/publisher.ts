@@ -45,6 +45,8 @@ export class Publisher {
   /** Infinity while retention runs. */
   #prunedAt = -Infinity;
   #retentionWaitsUntil: number | null = null;
+  /** `location` as it was configured. */
+  readonly #destination: string;
   #storeDevice: number | undefined;
   /** The revision of the configuration that the warnings are about. */
   #checkedRevision = -1;
@@ -55,6 +57,7 @@ export class Publisher {
     private readonly deps: PublisherDependencies,
     private readonly beforePublish: (chain: Chain) => void,
   ) {
+    this.#destination = deps.config.str('backup-to');
     // A replica starts the thread too, so that it does not depend on files that an upgrade replaces before its promotion.
     this.#uploader = new Uploader(location);
   }
@@ -92,7 +95,7 @@ export class Publisher {
     this.#limitHeldFiles();
     const { config } = this.deps;
     if (this.#checkedRevision !== config.revision)
-      this.status.setWarnings(settingWarnings(config, this.#storeDevice));
+      this.status.setWarnings(settingWarnings(config, this.#destination, this.#storeDevice));
     this.#checkedRevision = config.revision;
   }
 

@@ -6,12 +6,15 @@ import type { Config } from '../config/config.js';
 const SHORT_RETENTION_SECONDS = 3600;
 
 /** `storeDevice` is the file system of a directory that has been written to. */
-export function settingWarnings(config: Config, storeDevice: number | undefined): string[] {
+export function settingWarnings(
+  config: Config,
+  destination: string,
+  storeDevice: number | undefined,
+): string[] {
   const warnings: string[] = [];
-  const destination = config.str('backup-to');
   if (destination.startsWith('~'))
     warnings.push('backup-to does not expand "~", so the backup is inside dir. Give an absolute path.');
-  else if (!/^($|\.{0,2}\/|s3:\/\/)/.test(destination))
+  else if (!/^(\.{0,2}\/|s3:\/\/)/.test(destination))
     warnings.push(
       'backup-to is a relative path, so the backup is inside dir. A bucket needs s3:// before its name.',
     );

@@ -197,6 +197,7 @@ class Year {
         this.#outageEnd = this.#step + random.pick([2, 2, 3, 4, 5, 10 * STEPS_A_DAY]);
       },
       refusal: () => {
+        this.#failingSteps = 0;
         this.#refusedManifest = `${[...machine.store.chains.keys()].at(-1)}/manifest.json`;
       },
       clockStep: () => {
@@ -280,3 +281,23 @@ test.each(CASES)('a year of a $kind, AOF $hasAof, seed $seed', async ({ kind, ha
   for (const node of year.nodes) await node.stop(false);
   expect(year.promised.length).toBeGreaterThan(365);
 });
+
+test.each([1, 2, 5])(
+  'the backup goes on after its first two manifests were limited to %i versions',
+  async (limit) => {
+    const year = new Year('server', true, new Random(0));
+    const [node] = year.nodes as [Node];
+    const versions = new Map<string, number>();
+    machine.store.fails = (path, isWrite) => {
+      if (!isWrite || !path.endsWith('manifest.json') || (versions.size === 2 && !versions.has(path)))
+        return false;
+      return versions.set(path, (versions.get(path) ?? 0) + 1).get(path)! > limit;
+    };
+    for (let i = 0; i < 30; i++) {
+      machine.monotonicMs += STEP_MS;
+      await node.tick();
+    }
+    expect(node.info).toMatchObject({ backup_state: 'ok', backup_gaps: 2 });
+    await node.stop(false);
+  },
+);
