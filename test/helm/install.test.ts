@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { CHART } from '../../scripts/release/manifests.js';
 import { packageRoot } from '../../src/base/package-root.js';
+import { temporaryDirectory } from '../support/tool-process.js';
 import { startControlPlane } from './control-plane.js';
 
 test('every mode installs and upgrades under the restricted policy', async () => {
@@ -12,7 +13,7 @@ test('every mode installs and upgrades under the restricted policy', async () =>
   const kubectl = (...args: string[]) => run('kubectl', '--namespace=shop', ...args);
   const list = async (...args: string[]) => JSON.parse(await kubectl('get', '--output=json', ...args)).items;
   const pods = (name: string) => list('pods', `--selector=app.kubernetes.io/name=${name}`);
-  const deploy = (release: string, values: string) =>
+  const deploy = (release: string, values: string, chart = CHART) =>
     run(
       'helm',
       'upgrade',
@@ -20,7 +21,7 @@ test('every mode installs and upgrades under the restricted policy', async () =>
       '--namespace=shop',
       '--reuse-values',
       release,
-      CHART,
+      chart,
       `--set=${values}`,
     );
   await expect.poll(() => list('serviceaccounts')).toHaveLength(1);
@@ -62,6 +63,27 @@ test('every mode installs and upgrades under the restricted policy', async () =>
   await expect(deploy('cluster', 'cluster.shards=3')).rejects.toThrow('confirmScaleDownTo=6');
   await deploy('cluster', 'cluster.shards=3,confirmScaleDownTo=6');
   await expect.poll(() => pods('cluster-kvasir')).toHaveLength(6);
+
+  const release = temporaryDirectory();
+  await run('git', '-C', packageRoot, 'archive', `--output=${release}/0.4.0.tar`, '000d5f56', 'deploy');
+  await run('tar', '-xf', `${release}/0.4.0.tar`, '-C', release);
+  for (const mode of ['group', 'cluster']) {
+    const statefulSet = async () =>
+      (await list('statefulsets', `--field-selector=metadata.name=old-${mode}-kvasir`))[0];
+    await deploy(
+      `old-${mode}`,
+      `image.repository=kvasir,mode=${mode},global.storageClass=fast`,
+      `${release}/deploy/helm/kvasir`,
+    );
+    const { uid } = (await statefulSet()).metadata;
+    await deploy(`old-${mode}`, 'commonLabels.team=shop');
+    expect((await statefulSet()).metadata).toMatchObject({ uid, labels: { team: 'shop' } });
+  }
+  await deploy(
+    'cache',
+    'image.repository=kvasir,mode=server,persistence.enabled=false,service.type=NodePort',
+  );
+  await expect.poll(() => pods('cache-kvasir')).toHaveLength(1);
 
   for (const folder of ['group', 'cluster', 'tls'])
     await kubectl('apply', '--dry-run=server', '--kustomize', join(packageRoot, 'deploy/kubernetes', folder));

@@ -1,10 +1,12 @@
 /** What the chart renders. `npm run manifests` runs this file with --update, which rewrites deploy/kubernetes. */
-import { readdirSync, readFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { parseObjects, plainManifests, render } from '../../scripts/release/manifests.js';
+import { CHART, parseObjects, plainManifests, render } from '../../scripts/release/manifests.js';
 import { packageRoot } from '../../src/base/package-root.js';
+import { temporaryDirectory } from '../support/tool-process.js';
 
 const rendered = (values: object, wanted: string) =>
   parseObjects(render(values)).find(({ kind }) => kind === wanted);
@@ -25,17 +27,126 @@ test('the alerts have every rule of deploy/prometheus', () => {
 test('parameters are written as the server reads them', () => {
   const config = {
     appendonly: false,
-    maxmemory: 2_000_000_000,
+    maxmemory: 1_000_000_000,
     save: '',
     timeout: 0,
     user: ['a on', 'b off'],
   };
   expect(rendered({ config }, 'ConfigMap').data['kvasir.conf']).toContain(
-    'appendonly no\nmaxmemory 2000000000\nsave ""\ntimeout 0\nuser a on\nuser b off\n',
+    'appendonly no\nmaxmemory 1000000000\nsave ""\ntimeout 0\nuser a on\nuser b off\n',
   );
 });
 
 test.each([
+  ['512Mi', '341mb'],
+  ['1.5Gi', '1024mb'],
+  ['3G', '1907mb'],
+  [134_217_728, '32mb'],
+])('a memory limit of %s gives maxmemory %s', (memory, size) => {
+  expect(rendered({ resources: { limits: { memory } } }, 'ConfigMap').data['kvasir.conf']).toContain(
+    `\nmaxmemory ${size}\n`,
+  );
+});
+
+test("a group's pods know their place, and port 26379 leads to their Sentinel port", () => {
+  const values = { config: { 'failover-sentinel-port': 5000 } };
+  const [{ args, ports }] = rendered(values, 'StatefulSet').spec.template.spec.containers;
+  expect(args).toEqual(expect.arrayContaining(['--machine-name', '--availability-zone']));
+  expect(ports).toContainEqual({ name: 'sentinel', containerPort: 5000 });
+  expect(render(values)).toContain('port: 26379, targetPort: sentinel');
+});
+
+test('the usual values reach their objects', () => {
+  const pod = {
+    priorityClassName: 'high',
+    affinity: { nodeAffinity: { preferredDuringSchedulingIgnoredDuringExecution: [] } },
+  };
+  const objects = parseObjects(
+    render({
+      ...pod,
+      mode: 'cluster',
+      fullnameOverride: 'cache',
+      commonLabels: { team: 'shop' },
+      podLabels: { tier: 'data' },
+      image: { repository: 'old.example/shop/kvasir', tag: '1', pullPolicy: 'Always' },
+      global: { imageRegistry: 'new.example', imagePullSecrets: ['pull'], storageClass: 'fast' },
+      podSecurityContext: { fsGroup: '', runAsUser: 7 },
+      securityContext: { readOnlyRootFilesystem: false },
+      service: { type: 'NodePort', port: 7000, nodePort: 30_000 },
+      metrics: { serviceMonitor: { enabled: true, interval: '5s' } },
+      alerts: { enabled: true },
+      extraVolumes: [{ name: 'tmp', emptyDir: {} }],
+      extraVolumeMounts: [{ name: 'tmp', mountPath: '/tmp' }],
+    }),
+  );
+  const find = (wanted: string, name = /./) =>
+    objects.find(({ kind, metadata }) => kind === wanted && name.test(metadata.name));
+  for (const { metadata } of objects)
+    expect(metadata).toMatchObject({ name: expect.stringMatching(/^cache/), labels: { team: 'shop' } });
+  for (const { spec } of [find('StatefulSet'), find('Job')]) {
+    expect(spec.template.metadata.labels).toMatchObject({ team: 'shop', tier: 'data' });
+    expect(spec.template.spec).toMatchObject({
+      ...pod,
+      imagePullSecrets: [{ name: 'pull' }],
+      securityContext: { runAsUser: 7, runAsNonRoot: true },
+      containers: [
+        {
+          image: 'new.example/shop/kvasir:1',
+          imagePullPolicy: 'Always',
+          securityContext: { readOnlyRootFilesystem: false },
+        },
+      ],
+    });
+    expect(spec.template.spec.securityContext).not.toHaveProperty('fsGroup');
+  }
+  const { template, volumeClaimTemplates } = find('StatefulSet').spec;
+  expect(template.spec.affinity).toHaveProperty('podAntiAffinity');
+  expect([template.spec.volumes.at(-1).name, template.spec.containers[0].volumeMounts.at(-1).name]).toEqual([
+    'tmp',
+    'tmp',
+  ]);
+  expect(volumeClaimTemplates[0].spec.storageClassName).toBe('fast');
+  expect(find('Service', /cache$/).spec).toMatchObject({
+    type: 'NodePort',
+    ports: [{ port: 7000, nodePort: 30_000 }, {}],
+  });
+  const monitor = find('ServiceMonitor').spec;
+  expect(monitor.endpoints).toMatchObject([
+    { port: 'http', interval: '5s', basicAuth: { password: { name: 'cache' } } },
+  ]);
+  expect(find('Service', /nodes/).metadata.labels).toMatchObject(monitor.selector.matchLabels);
+});
+
+test('a server without persistence claims no volume and writes no file', () => {
+  const values = { mode: 'server', persistence: { enabled: false } };
+  expect(rendered(values, 'StatefulSet').spec).not.toHaveProperty('volumeClaimTemplates');
+  expect(rendered(values, 'ConfigMap').data['kvasir.conf']).toContain('\nappendonly no\nsave ""\n');
+});
+
+test('the chart is a dependency with a condition', () => {
+  const cwd = temporaryDirectory();
+  const dependencies = [
+    { name: 'kvasir', version: '*', repository: `file://${CHART}`, condition: 'kvasir.enabled' },
+  ];
+  writeFileSync(
+    join(cwd, 'Chart.yaml'),
+    JSON.stringify({ apiVersion: 'v2', name: 'shop', version: '1.0.0', dependencies }),
+  );
+  const helm = (...args: string[]) => execFileSync('helm', args, { cwd, encoding: 'utf8', stdio: 'pipe' });
+  helm('dependency', 'update', '--skip-refresh');
+  const kinds = (values: string) =>
+    parseObjects(helm('template', 'shop', '.', `--set=${values}`)).map(({ kind }) => kind);
+  expect(kinds('kvasir.image.repository=kvasir,kvasir.alerts.enabled=true,global.other=1')).toEqual(
+    expect.arrayContaining(['StatefulSet', 'PrometheusRule']),
+  );
+  expect(kinds('kvasir.enabled=false')).toEqual([]);
+});
+
+test.each([
+  [{ config: { maxmemory: '2GB' } }, 'not below the memory limit'],
+  [{ enabled: false }, 'condition'],
+  [{ mode: 'cluster', persistence: { enabled: false } }, 'without its volume'],
+  [{ podLabels: { 'app.kubernetes.io/name': 'other' } }, 'app.kubernetes.io/name'],
   [{ image: {} }, 'Set image.repository'],
   [{ mode: 'sentinel' }, '/mode'],
   [{ replicas: 3 }, "'replicas' not allowed"],

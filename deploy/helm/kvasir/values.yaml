@@ -1,4 +1,12 @@
-# docs/guides/helm.md explains how to install and change a release.
+# README.md explains each value.
+
+# For a parent chart's "condition: kvasir.enabled".
+enabled: true
+# A new name makes new pods with empty volumes.
+nameOverride: ''
+fullnameOverride: ''
+commonLabels: {}
+commonAnnotations: {}
 
 # "server", "group" or "cluster". It cannot change after the installation.
 mode: group
@@ -13,10 +21,12 @@ cluster:
 confirmScaleDownTo: 0
 
 image:
+  registry: ''
   # Required: the image's name in your registry. No image is published.
   repository: ''
   # The chart's appVersion by default.
   tag: ''
+  pullPolicy: ''
 imagePullSecrets: []
 
 auth:
@@ -33,9 +43,8 @@ tls:
   existingSecret: ''
 
 # Server parameters, as in a configuration file. A list repeats the parameter.
-config:
-  # About two thirds of the memory limit.
-  maxmemory: 1gb
+# maxmemory is two thirds of the memory limit by default.
+config: {}
 
 resources:
   requests: { cpu: 500m, memory: 1536Mi }
@@ -43,6 +52,7 @@ resources:
 
 # Kubernetes refuses to change these in an existing StatefulSet.
 persistence:
+  enabled: true
   size: 8Gi
   storageClass: ''
 
@@ -60,13 +70,34 @@ disruptionBudget: true
 # "preferred", "required" or "none".
 spreadOverZones: preferred
 
+service:
+  port: 6379
+  annotations: {}
+  labels: {}
+
+# It needs the Prometheus Operator.
+metrics:
+  serviceMonitor:
+    enabled: false
+    labels: {}
+
 # A PrometheusRule with the alert rules. It needs the Prometheus Operator.
 alerts:
   enabled: false
   labels: {}
 
 podAnnotations: {}
+affinity: {}
+topologySpreadConstraints: []
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
 # These also apply to the cluster's Job.
 serviceAccountName: ''
 nodeSelector: {}
 tolerations: []
+priorityClassName: ''
+podLabels: {}
+# Each field replaces the chart's own, which meet the restricted Pod Security Standard.
+podSecurityContext: {}
+securityContext: {}

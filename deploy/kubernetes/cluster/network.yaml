@@ -25,6 +25,8 @@ apiVersion: v1
 kind: Service
 metadata:
   name: kvasir-nodes
+  labels:
+    app.kubernetes.io/name: kvasir-nodes
 spec:
   clusterIP: None
   publishNotReadyAddresses: true

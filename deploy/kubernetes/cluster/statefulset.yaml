@@ -38,9 +38,9 @@ spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext:
-        runAsNonRoot: true
         fsGroup: 1000
         fsGroupChangePolicy: OnRootMismatch
+        runAsNonRoot: true
         seccompProfile:
           type: RuntimeDefault
       affinity:
@@ -62,6 +62,12 @@ spec:
       containers:
         - name: kvasir
           image: kvasir
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
+            readOnlyRootFilesystem: true
           args:
             - /etc/kvasir/kvasir.conf
             - --cluster-announce-hostname
@@ -123,11 +129,6 @@ spec:
             requests:
               cpu: 500m
               memory: 1536Mi
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop: [ALL]
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: config, mountPath: /etc/kvasir, readOnly: true }

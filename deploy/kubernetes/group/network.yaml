@@ -4,6 +4,8 @@ apiVersion: v1
 kind: Service
 metadata:
   name: kvasir-nodes
+  labels:
+    app.kubernetes.io/name: kvasir-nodes
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -24,7 +26,7 @@ spec:
   selector:
     app.kubernetes.io/name: kvasir
   ports:
-    # Port 6379 leads to the primary, and 26379 is for clients in Sentinel mode.
+    # The first port leads to the primary, and 26379 is for clients in Sentinel mode.
     - { name: primary, port: 6379, targetPort: primary }
     - { name: sentinel, port: 26379, targetPort: client }
     - { name: http, port: 9121, targetPort: http }

@@ -36,9 +36,9 @@ spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext:
-        runAsNonRoot: true
         fsGroup: 1000
         fsGroupChangePolicy: OnRootMismatch
+        runAsNonRoot: true
         seccompProfile:
           type: RuntimeDefault
       affinity:
@@ -53,6 +53,12 @@ spec:
       containers:
         - name: kvasir
           image: kvasir
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
+            readOnlyRootFilesystem: true
           args:
             - /etc/kvasir/kvasir.conf
             - --failover-peers
@@ -63,6 +69,10 @@ spec:
             - $(POD_NAME).kvasir-nodes.$(POD_NAMESPACE).svc
             - --cluster-announce-ip
             - $(POD_IP)
+            - --machine-name
+            - $(NODE_NAME)
+            - --availability-zone
+            - $(ZONE)
           env:
             - name: KVASIR_PASSWORD
               valueFrom:
@@ -76,6 +86,13 @@ spec:
             - name: POD_IP
               valueFrom:
                 fieldRef: { fieldPath: status.podIP }
+            - name: NODE_NAME
+              valueFrom:
+                fieldRef: { fieldPath: spec.nodeName }
+            # Empty unless Kubernetes copies this label from the node to the pod.
+            - name: ZONE
+              valueFrom:
+                fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" }
           ports:
             - { name: client, containerPort: 6379 }
             - { name: primary, containerPort: 6380 }
@@ -98,11 +115,6 @@ spec:
             requests:
               cpu: 500m
               memory: 1536Mi
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop: [ALL]
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: config, mountPath: /etc/kvasir, readOnly: true }

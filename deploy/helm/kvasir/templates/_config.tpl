@@ -43,8 +43,18 @@ shared-users yes
 # Only users who may run ACL SETUSER can load JavaScript libraries.
 js-functions-enabled admin
 
+{{- if and (eq .Values.mode "server") (not (include "kvasir.isPersistent" .)) }}
+
+# The pod has no persistent volume.
+{{- range $name, $value := dict "appendonly" "no" "save" `""` }}
+{{- if not (hasKey $.Values.config $name) }}
+{{ $name }} {{ $value }}
+{{- end }}
+{{- end }}
+{{- end }}
+
 # Keep maxmemory at about two thirds of the pod's memory limit.
-{{- range $name, $value := .Values.config }}
+{{- range $name, $value := set (deepCopy .Values.config) "maxmemory" (include "kvasir.maxmemory" .) }}
 {{- range kindIs "slice" $value | ternary $value (list $value) }}
 {{ $name }} {{ include "kvasir.parameterValue" . }}
 {{- end }}

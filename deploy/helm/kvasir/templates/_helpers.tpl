@@ -1,7 +1,10 @@
+{{/* "helm upgrade --reuse-values" supplies only the values of the installed chart, so any that the schema does not require may be missing. */}}
+
 {{- define "kvasir.name" -}}
-{{- $name := contains "kvasir" .Release.Name | ternary .Release.Name (print .Release.Name "-kvasir") -}}
+{{- $base := .Values.nameOverride | default "kvasir" -}}
+{{- $name := .Values.fullnameOverride | default (contains $base .Release.Name | ternary .Release.Name (print .Release.Name "-" $base)) -}}
 {{- if not (regexMatch "^[a-z][-a-z0-9]{0,48}$" $name) -}}
-{{- fail (printf "The name %s must start with a letter, and have no dot and at most 49 characters. Choose another release name." $name) -}}
+{{- fail (printf "The name %s must start with a letter, and have no dot and at most 49 characters. Choose another release name, or set fullnameOverride." $name) -}}
 {{- end -}}
 {{- $name -}}
 {{- end -}}
@@ -15,7 +18,11 @@
 {{- end -}}
 
 {{- define "kvasir.image" -}}
-{{- required "Set image.repository to the image's name in your registry. No image is published." .Values.image.repository -}}
+{{- $repository := required "Set image.repository to the image's name in your registry. No image is published." .Values.image.repository -}}
+{{- with (.Values.global).imageRegistry | default .Values.image.registry -}}
+{{- $repository = print (trimSuffix "/" .) "/" (regexReplaceAll "^(localhost|[^/]*[.:][^/]*)/" (trimPrefix (print (trimSuffix "/" .) "/") $repository) "") -}}
+{{- end -}}
+{{- $repository -}}
 :{{ .Values.image.tag | default .Chart.AppVersion -}}
 {{- end -}}
 
@@ -31,10 +38,72 @@
 {{- if and (not .Values.auth.sharedUsers) (ne .Values.mode "server") }} without shared users{{ end -}}
 {{- end -}}
 
+{{- define "kvasir.isPersistent" -}}
+{{- if dig "enabled" true .Values.persistence }}yes{{ end -}}
+{{- end -}}
+
+{{/* An installed StatefulSet cannot change its class, so a global one applies only to a new release. */}}
+{{- define "kvasir.storageClass" -}}
+{{- $class := (.Values.global).storageClass | default (.Values.global).defaultStorageClass | default "" -}}
+{{- if $class -}}
+{{- range dig "spec" "volumeClaimTemplates" list (lookup "apps/v1" "StatefulSet" .Release.Namespace (include "kvasir.name" .)) -}}
+{{- $class = .spec.storageClassName | default "" -}}
+{{- end -}}
+{{- end -}}
+{{- .Values.persistence.storageClass | default $class -}}
+{{- end -}}
+
+{{- define "kvasir.sentinelPort" -}}
+{{- with get .Values.config "failover-sentinel-port" | int }}{{ . }}{{ end -}}
+{{- end -}}
+
+{{- define "kvasir.secretName" -}}
+{{- .Values.auth.existingSecret | default (include "kvasir.name" .) | quote -}}
+{{- end -}}
+
+{{/* Takes an indentation and a dict. Prints the entries that are not empty, each on a new line. */}}
+{{- define "kvasir.fields" -}}
+{{- range $key, $value := last . }}
+{{- if $value }}{{ dict $key $value | toYaml | nindent (first $) }}{{ end }}
+{{- end }}
+{{- end -}}
+
+{{/* Takes the root context, and an object's own labels and annotations. */}}
+{{- define "kvasir.metadata" -}}
+{{- $values := (first .).Values -}}
+{{- $labels := merge dict (index . 1 | default dict) ($values.commonLabels | default dict) -}}
+{{- $annotations := merge dict (index . 2 | default dict) ($values.commonAnnotations | default dict) -}}
+{{- include "kvasir.fields" (list 2 (dict "labels" $labels "annotations" $annotations)) -}}
+{{- end -}}
+
+{{/* Takes the root context and the name by which the pod is selected. */}}
+{{- define "kvasir.podLabels" -}}
+{{- $values := (first .).Values -}}
+{{- merge (dict "app.kubernetes.io/name" (last .)) ($values.podLabels | default dict) ($values.commonLabels | default dict) | toYaml -}}
+{{- end -}}
+
+{{/* Takes defaults and overrides. An override that is null or "" removes its field. */}}
+{{- define "kvasir.override" -}}
+{{- $result := first . -}}
+{{- range $key, $value := last . -}}
+{{- $_ := set $result $key $value -}}
+{{- if has (toJson $value) (list "null" `""`) }}{{ $_ = unset $result $key }}{{ end -}}
+{{- end -}}
+{{- toYaml $result -}}
+{{- end -}}
+
+{{- define "kvasir.containerSettings" -}}
+image: {{ include "kvasir.image" . }}
+{{- include "kvasir.fields" (list 0 (dict "imagePullPolicy" .Values.image.pullPolicy)) }}
+securityContext:
+  {{- $defaults := dict "allowPrivilegeEscalation" false "readOnlyRootFilesystem" true "capabilities" (dict "drop" (list "ALL")) }}
+  {{- include "kvasir.override" (list $defaults .Values.securityContext) | nindent 2 }}
+{{- end -}}
+
 {{- define "kvasir.password" -}}
 - name: KVASIR_PASSWORD
   valueFrom:
-    secretKeyRef: { name: {{ .Values.auth.existingSecret | default (include "kvasir.name" .) | quote }}, key: {{ quote .Values.auth.passwordKey }} }
+    secretKeyRef: { name: {{ include "kvasir.secretName" . }}, key: {{ quote .Values.auth.passwordKey }} }
 {{- end -}}
 
 {{- define "kvasir.toolTlsOptions" -}}
@@ -52,9 +121,13 @@
 {{- define "kvasir.podSettings" -}}
 automountServiceAccountToken: false
 enableServiceLinks: false
-{{- range $key, $value := pick .Values "imagePullSecrets" "serviceAccountName" "nodeSelector" "tolerations" }}
-{{- if $value }}
-{{ $key }}: {{ toJson $value }}
+{{- $secrets := list }}
+{{- range concat .Values.imagePullSecrets ((.Values.global).imagePullSecrets | default list) }}
+{{- $secrets = append $secrets (kindIs "string" . | ternary (dict "name" .) .) }}
 {{- end }}
-{{- end }}
+{{- $settings := pick .Values "serviceAccountName" "nodeSelector" "tolerations" "priorityClassName" }}
+{{- include "kvasir.fields" (list 0 (set $settings "imagePullSecrets" (uniq $secrets))) }}
+securityContext:
+  {{- $defaults := dict "runAsNonRoot" true "fsGroup" 1000 "fsGroupChangePolicy" "OnRootMismatch" "seccompProfile" (dict "type" "RuntimeDefault") }}
+  {{- include "kvasir.override" (list $defaults .Values.podSecurityContext) | nindent 2 }}
 {{- end -}}

@@ -3,7 +3,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
   name: {{ include "kvasir.name" . }}
-  labels: {{ toJson .Values.alerts.labels }}
+  {{- include "kvasir.metadata" (list $ .Values.alerts.labels dict) }}
 spec:
   groups:
     {{- range $path, $_ := .Files.Glob "rules/*.{yaml,yml}" }}

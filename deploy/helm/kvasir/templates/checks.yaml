@@ -7,6 +7,22 @@
 {{- if and (include "kvasir.sharesUsers" .) (hasKey .Values.config "cluster-bus-password") }}
 {{- fail "With auth.sharedUsers, cluster-bus-password grants every command. Put it into the Secret, under auth.busPasswordKey." }}
 {{- end }}
+{{- if eq (toString .Values.enabled) "false" }}
+{{- fail "enabled is false. Give the parent chart's dependency the condition kvasir.enabled." }}
+{{- end }}
+{{- if and (include "kvasir.sentinelPort" .) (ne .Values.mode "group") }}
+{{- fail "config.failover-sentinel-port needs the mode group." }}
+{{- end }}
+{{- if not (include "kvasir.isPersistent" .) }}
+{{- if eq .Values.mode "cluster" }}
+{{- fail "A cluster's pod does not join again by itself without its volume. Keep persistence.enabled; a cache needs only a small persistence.size." }}
+{{- else if .Values.persistence.storageClass }}
+{{- fail "persistence.storageClass needs persistence.enabled." }}
+{{- end }}
+{{- end }}
+{{- if and .Values.topologySpreadConstraints (eq .Values.spreadOverZones "required") }}
+{{- fail "topologySpreadConstraints replaces spreadOverZones. Set only one." }}
+{{- end }}
 
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "kvasir.name" .) }}
 {{- $layout := include "kvasir.layout" $ }}

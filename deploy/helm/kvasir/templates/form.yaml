@@ -6,25 +6,22 @@ kind: Job
 metadata:
   {{- /* A Job cannot be changed, so each revision has its own. A hook would not do: --wait runs it only once the pods are ready. */}}
   name: {{ $name }}-form-{{ list .Release.Revision .Chart.Version .Values | toJson | sha256sum | trunc 8 }}
+  {{- include "kvasir.metadata" (list $ dict dict) }}
 spec:
   backoffLimit: 10
   template:
     metadata:
       labels:
-        app.kubernetes.io/name: {{ $name }}-form
+        {{- include "kvasir.podLabels" (list . (print $name "-form")) | nindent 8 }}
     spec:
       restartPolicy: Never
       # As PID 1 the command would ignore SIGTERM, and run on after the Job is deleted.
       shareProcessNamespace: true
       {{- include "kvasir.podSettings" . | nindent 6 }}
-      securityContext:
-        runAsNonRoot: true
-        fsGroup: 1000
-        seccompProfile:
-          type: RuntimeDefault
+      {{- include "kvasir.fields" (list 6 (dict "affinity" (pick (.Values.affinity | default dict) "nodeAffinity"))) }}
       containers:
         - name: form
-          image: {{ include "kvasir.image" . }}
+          {{- include "kvasir.containerSettings" . | nindent 10 }}
           command: [kvasir, cluster, form]
           args:
             - --replicas={{ .Values.cluster.replicasPerShard }}
@@ -39,11 +36,6 @@ spec:
           resources:
             requests: { cpu: 100m, memory: 128Mi }
             limits: { memory: 256Mi }
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop: [ALL]
       {{- if .Values.tls.existingSecret }}
           volumeMounts:
             - { name: tls, mountPath: /tls, readOnly: true }

@@ -1,9 +1,11 @@
 {{- $name := include "kvasir.name" . -}}
+{{- $service := .Values.service | default dict -}}
 # The name of each pod. Nodes must find each other before they are ready.
 apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}-nodes
+  {{- include "kvasir.metadata" (list $ (dict "app.kubernetes.io/name" (print $name "-nodes")) dict) }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -18,18 +20,22 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}
+  {{- include "kvasir.metadata" (list $ $service.labels $service.annotations) }}
 spec:
+  {{- include "kvasir.fields" (list 2 (pick $service "type" "clusterIP" "loadBalancerClass" "loadBalancerSourceRanges" "externalTrafficPolicy")) }}
   # The console's requests must stay on one node.
   sessionAffinity: ClientIP
   selector:
     app.kubernetes.io/name: {{ $name }}
   ports:
+    {{- $port := print "port: " ($service.port | default 6379 | int) }}
+    {{- with $service.nodePort }}{{ $port = print $port ", nodePort: " (int .) }}{{ end }}
     {{- if eq .Values.mode "group" }}
-    # Port 6379 leads to the primary, and 26379 is for clients in Sentinel mode.
-    - { name: primary, port: 6379, targetPort: primary }
-    - { name: sentinel, port: 26379, targetPort: client }
+    # The first port leads to the primary, and 26379 is for clients in Sentinel mode.
+    - { name: primary, {{ $port }}, targetPort: primary }
+    - { name: sentinel, port: 26379, targetPort: {{ if include "kvasir.sentinelPort" . }}sentinel{{ else }}client{{ end }} }
     {{- else }}
-    - { name: client, port: 6379, targetPort: client }
+    - { name: client, {{ $port }}, targetPort: client }
     {{- end }}
     - { name: http, port: 9121, targetPort: http }
 {{- if eq .Values.mode "cluster" }}
@@ -39,6 +45,7 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: {{ $name }}
+  {{- include "kvasir.metadata" (list $ dict dict) }}
 spec:
   podSelector:
     matchLabels:

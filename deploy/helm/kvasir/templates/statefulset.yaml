@@ -3,8 +3,7 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ $name }}
-  annotations:
-    kvasir/layout: {{ include "kvasir.layout" . | quote }}
+  {{- include "kvasir.metadata" (list $ dict (dict "kvasir/layout" (include "kvasir.layout" .))) }}
 spec:
   {{- if eq .Values.mode "cluster" }}
   # The Job in form.yaml must list this many nodes.
@@ -23,7 +22,7 @@ spec:
   template:
     metadata:
       labels:
-        app.kubernetes.io/name: {{ $name }}
+        {{- include "kvasir.podLabels" (list . $name) | nindent 8 }}
       annotations:
         checksum/config: {{ include "kvasir.config" . | sha256sum | quote }}
         {{- with .Values.podAnnotations }}
@@ -35,13 +34,9 @@ spec:
       # Makes the pause container PID 1. The kernel discards a signal to PID 1 that has no handler.
       shareProcessNamespace: true
       {{- include "kvasir.podSettings" . | nindent 6 }}
-      securityContext:
-        runAsNonRoot: true
-        fsGroup: 1000
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile:
-          type: RuntimeDefault
       affinity:
+        {{- include "kvasir.fields" (list 8 .Values.affinity) }}
+        {{- if not (.Values.affinity).podAntiAffinity }}
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
             - weight: 100
@@ -50,7 +45,10 @@ spec:
                 labelSelector:
                   matchLabels:
                     app.kubernetes.io/name: {{ $name }}
-      {{- if ne .Values.spreadOverZones "none" }}
+        {{- end }}
+      {{- if .Values.topologySpreadConstraints }}
+      {{- include "kvasir.fields" (list 6 (pick .Values "topologySpreadConstraints")) }}
+      {{- else if ne .Values.spreadOverZones "none" }}
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: topology.kubernetes.io/zone
@@ -61,7 +59,7 @@ spec:
       {{- end }}
       containers:
         - name: kvasir
-          image: {{ include "kvasir.image" . }}
+          {{- include "kvasir.containerSettings" . | nindent 10 }}
           args:
             - /etc/kvasir/kvasir.conf
             {{- if eq .Values.mode "group" }}
@@ -75,8 +73,6 @@ spec:
             - $(POD_NAME).{{ $name }}-nodes.$(POD_NAMESPACE).svc
             - --cluster-announce-ip
             - $(POD_IP)
-            {{- end }}
-            {{- if eq .Values.mode "cluster" }}
             - --machine-name
             - $(NODE_NAME)
             - --availability-zone
@@ -106,7 +102,7 @@ spec:
             {{- if include "kvasir.sharesUsers" . }}
             - name: KVASIR_BUS_PASSWORD
               valueFrom:
-                secretKeyRef: { name: {{ .Values.auth.existingSecret | default $name | quote }}, key: {{ quote .Values.auth.busPasswordKey }} }
+                secretKeyRef: { name: {{ include "kvasir.secretName" . }}, key: {{ quote .Values.auth.busPasswordKey }} }
             {{- end }}
             {{- if ne .Values.mode "server" }}
             - name: POD_NAME
@@ -118,8 +114,6 @@ spec:
             - name: POD_IP
               valueFrom:
                 fieldRef: { fieldPath: status.podIP }
-            {{- end }}
-            {{- if eq .Values.mode "cluster" }}
             - name: NODE_NAME
               valueFrom:
                 fieldRef: { fieldPath: spec.nodeName }
@@ -128,10 +122,16 @@ spec:
               valueFrom:
                 fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" }
             {{- end }}
+            {{- with .Values.extraEnv }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
           ports:
             - { name: client, containerPort: 6379 }
             {{- if eq .Values.mode "group" }}
             - { name: primary, containerPort: 6380 }
+            {{- end }}
+            {{- with include "kvasir.sentinelPort" . }}
+            - { name: sentinel, containerPort: {{ . }} }
             {{- end }}
             {{- if ne .Values.mode "server" }}
             - { name: bus, containerPort: 16379 }
@@ -165,11 +165,6 @@ spec:
           {{- end }}
           resources:
             {{- toYaml .Values.resources | nindent 12 }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop: [ALL]
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: config, mountPath: /etc/kvasir, readOnly: true }
@@ -178,6 +173,9 @@ spec:
             {{- end }}
             {{- if .Values.backup.existingClaim }}
             - { name: backups, mountPath: /backups }
+            {{- end }}
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
             {{- end }}
       volumes:
         - name: config
@@ -189,6 +187,12 @@ spec:
         {{- with .Values.backup.existingClaim }}
         - { name: backups, persistentVolumeClaim: { claimName: {{ quote . }} } }
         {{- end }}
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+  {{- if not (include "kvasir.isPersistent" .) }}
+        - { name: data, emptyDir: { sizeLimit: {{ .Values.persistence.size }} } }
+  {{- else }}
   volumeClaimTemplates:
     - metadata:
         name: data
@@ -197,15 +201,17 @@ spec:
         resources:
           requests:
             storage: {{ .Values.persistence.size }}
-        {{- with .Values.persistence.storageClass }}
+        {{- with include "kvasir.storageClass" . }}
         storageClassName: {{ quote . }}
         {{- end }}
+  {{- end }}
 {{- if and .Values.disruptionBudget (ne .Values.mode "server") }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: {{ $name }}
+  {{- include "kvasir.metadata" (list $ dict dict) }}
 spec:
   maxUnavailable: 1
   {{- if eq .Values.mode "cluster" }}

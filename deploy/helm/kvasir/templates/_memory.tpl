@@ -1,0 +1,26 @@
+{{/* The bytes of a Kubernetes quantity or of a server's size. */}}
+{{- define "kvasir.bytes" -}}
+{{- $text := include "kvasir.parameterValue" . | lower -}}
+{{- $number := regexFind "^[0-9.]+(e[+]?[0-9]+)?" $text -}}
+{{- $units := dict "" 1 "b" 1 "k" 1e3 "m" 1e6 "g" 1e9 "t" 1e12 "ki" 1024 "kb" 1024 "mi" 1048576 "mb" 1048576 "gi" 1073741824 "gb" 1073741824 "ti" 1099511627776 -}}
+{{- $unit := get $units (trimPrefix $number $text) -}}
+{{- if not (and $number $unit) }}{{ fail (printf "%v is not a size for maxmemory or a memory limit." .) }}{{ end -}}
+{{- mulf $number $unit | int64 -}}
+{{- end -}}
+
+{{/* Two thirds of the memory limit, but at least 96 MiB less, because Node's own memory does not shrink with the data. */}}
+{{- define "kvasir.maxmemory" -}}
+{{- $limit := (.Values.resources.limits).memory -}}
+{{- $bytes := $limit | default (.Values.resources.requests).memory | default "1536Mi" | include "kvasir.bytes" | int64 -}}
+{{- if hasKey .Values.config "maxmemory" -}}
+{{- $given := include "kvasir.parameterValue" .Values.config.maxmemory -}}
+{{- if and $limit (ge (include "kvasir.bytes" $given | int64) $bytes) -}}
+{{- fail (printf "config.maxmemory (%s) is not below the memory limit (%v), so the kernel would kill the pods. Set it to about two thirds of the limit." $given $limit) -}}
+{{- end -}}
+{{- $given -}}
+{{- else -}}
+{{- $mb := div $bytes 1048576 -}}
+{{- if lt $mb 128 }}{{ fail "A pod needs at least 128Mi of memory to leave room for maxmemory." }}{{ end -}}
+{{- min (div (mul $mb 2) 3) (sub $mb 96) }}mb
+{{- end -}}
+{{- end -}}
