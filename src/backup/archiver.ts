@@ -57,7 +57,8 @@ export class Archiver {
   /** The wall clock less the monotonic one. */
   #clockOffset = systemTime() - monotonicMs();
   #history: RunHistory | null = null;
-  #replicated: ChainHeader['replicated'];
+  /** Null if the node has been a primary since its start, so that the history applies. */
+  #replicated: ChainHeader['replicated'] | null = null;
   #timer: NodeJS.Timeout | undefined;
 
   constructor(
@@ -188,6 +189,8 @@ export class Archiver {
     const run = randomBytes(8).toString('hex');
     if (this.#history?.id !== origin.id)
       this.#history = new RunHistory(this.#deps.config.directory.path, origin.id);
+    if (this.#replicated !== null) this.#history.replicated = this.#replicated;
+    const { replicated } = this.#history;
     const follows = this.#history.runsAfter(this.#sampledAt + 1);
     const context: RecorderContext = {
       ...this.#deps,
@@ -197,7 +200,7 @@ export class Archiver {
           ...origin,
           run,
           follows,
-          replicated: this.#replicated,
+          replicated,
           ...contents,
         }),
       requestedTime: () => this.#publisher.requestedTime,

@@ -2,15 +2,19 @@
  * Remembers, across restarts, up to which time each recent run of this node has written. A run that starts before such a
  * time knows that the clock went back.
  */
+
 import { closeSync, constants, openSync, readFileSync, writeSync } from 'node:fs';
 import { toPath } from '../base/bytes.js';
 import { joinPath } from '../config/directory.js';
+import type { ChainHeader } from './archive/manifest.js';
 
 const MAX_RUNS = 64;
 /** The file keeps this size and is overwritten in place, so an update only changes a cached page. */
-const FILE_BYTES = 2048;
+const FILE_BYTES = 4096;
 
 export class RunHistory {
+  /** That of the latest run. record() saves it. */
+  replicated: ChainHeader['replicated'];
   readonly #path: Buffer;
   /** The latest time first. */
   #runs: { readonly run: string; readonly until: number }[] = [];
@@ -21,7 +25,10 @@ export class RunHistory {
   ) {
     this.#path = toPath(joinPath(directory, `backup-runs-${id.slice(0, 12)}`));
     try {
-      const lines = readFileSync(this.#path, 'latin1').matchAll(/^(\w{16}) (\d+)$/gm);
+      const text = readFileSync(this.#path, 'latin1');
+      const primary = /^replicated (\w+) (\d+)$/m.exec(text);
+      if (primary !== null) this.replicated = { id: primary[1]!, until: Number(primary[2]) };
+      const lines = text.matchAll(/^(\w{16}) (\d+)$/gm);
       this.#runs = [...lines].map(([, run, until]) => ({ run: run!, until: Number(until) }));
     } catch {
       // The node has written no backup yet.
@@ -36,7 +43,8 @@ export class RunHistory {
     if (this.runsAfter(until).includes(run)) return;
     const others = this.#runs.filter((other) => other.run !== run).slice(0, MAX_RUNS - 1);
     this.#runs = [{ run, until }, ...others].sort((a, b) => b.until - a.until);
-    const text = this.#runs.map((one) => `${one.run} ${one.until}\n`).join('');
+    let text = this.#runs.map((one) => `${one.run} ${one.until}\n`).join('');
+    if (this.replicated) text += `replicated ${this.replicated.id} ${this.replicated.until}\n`;
     try {
       const fd = openSync(this.#path, constants.O_WRONLY | constants.O_CREAT, 0o600);
       try {

@@ -55,6 +55,7 @@ class Year {
   #term = 0;
   #step = 0;
   #outageEnd = 0;
+  #replacedInOutage = 0;
   #failingSteps = 0;
   #wrongClock: { node: Node; until: number } | null = null;
   #refusedManifest = '';
@@ -68,7 +69,7 @@ class Year {
     const ranges: Slots[] = kind === 'cluster' ? [[[0, 99]], [[100, 16383]]] : [ALL_SLOTS];
     for (const slots of ranges) {
       const shard: Shard = { slots, nodes: [], term: ++this.#term, value: 0 };
-      shard.nodes = Array.from({ length: kind === 'server' ? 1 : 2 }, () => this.#newNode(shard));
+      shard.nodes = Array.from({ length: kind === 'server' ? 1 : 2 }, () => this.newNode(shard));
       this.shards.push(shard);
     }
   }
@@ -95,6 +96,7 @@ class Year {
     this.#failingSteps = this.#step < this.#outageEnd || this.#areOk() ? 0 : this.#failingSteps + 1;
     if (this.#failingSteps > 2 * STEPS_A_DAY) expect.fail('The backup does not recover.');
     if (isStored && this.#areOk()) {
+      await this.#retireSplitChains();
       const values = this.shards.map(({ value }) => value);
       if (this.#wrongClock === null && wasRecording) this.promised.push({ time, values });
       else await this.#expectRestores([{ time: Infinity, values }]);
@@ -124,7 +126,8 @@ class Year {
     const { requests } = store;
     store.fails = () => false;
     const { deployments, unreadable } = await readCatalog(store);
-    expect([deployments.length, unreadable]).toEqual([1, []]);
+    expect(unreadable).toEqual([]);
+    if (!this.#maySplit) expect(deployments.length).toBe(1);
     const timeline = new Timeline(deployments[0]!);
     expect(timeline.clones).toEqual([]);
     for (const { time, values } of states) {
@@ -138,6 +141,22 @@ class Year {
     return timeline;
   }
 
+  /** The manual's limit: nothing need connect a cluster's chains across an outage in which several nodes were replaced. */
+  get #maySplit(): boolean {
+    return this.kind === 'cluster' && this.#replacedInOutage > 1;
+  }
+
+  /** The older deployment must still keep its promises. The operator then removes it. */
+  async #retireSplitChains(): Promise<void> {
+    const [older, newer] = this.#maySplit ? (await readCatalog(machine.store)).deployments : [];
+    if (newer !== undefined) {
+      await this.checkPromises();
+      for (const { name } of older!) machine.store.chains.delete(name);
+      this.promised = [];
+    }
+    this.#replacedInOutage = 0;
+  }
+
   #areOk(): boolean {
     return this.shards.every(({ nodes }) => nodes[0]!.info.backup_state === 'ok');
   }
@@ -147,7 +166,7 @@ class Year {
     for (const node of this.nodes) await node.tick();
   }
 
-  #newNode(shard: Shard): Node {
+  newNode(shard: Shard): Node {
     const name = `node${++this.#nodeCount}`;
     return new Node(
       { kind: this.kind, id: this.kind === 'cluster' ? name : 'one' },
@@ -187,7 +206,8 @@ class Year {
     };
     const replaceReplica = async () => {
       await shard.nodes.pop()!.stop(false);
-      shard.nodes.push(this.#newNode(shard));
+      shard.nodes.push(this.newNode(shard));
+      if (!this.#areOk() || this.#step < this.#outageEnd) this.#replacedInOutage++;
     };
     const faults: Record<string, () => unknown> = {
       rewrite: () => primary.rewrite(),
@@ -260,6 +280,7 @@ test.each(CASES)('a year of a $kind, AOF $hasAof, seed $seed', async ({ kind, ha
   onTestFailed(() => console.log([...year.log.slice(-60), ...store.chains.keys()].join('\n')));
   const openFiles = (): number => readdirSync('/proc/self/fd').length;
   const openBefore = openFiles();
+  let promisedDays = 0;
   for (let day = 0; day < 365; day++) {
     store.requests = 0;
     for (let i = 0; i < STEPS_A_DAY; i++) await year.step();
@@ -275,11 +296,12 @@ test.each(CASES)('a year of a $kind, AOF $hasAof, seed $seed', async ({ kind, ha
         LIMITS[name as keyof typeof used],
       );
     await year.checkPromises();
+    if ((year.promised.at(-1)?.time ?? 0) > START + day * DAY_MS + 1000) promisedDays++;
     await setImmediate();
   }
   await expect.poll(openFiles).toBeLessThan(openBefore + LIMITS.openFiles);
   for (const node of year.nodes) await node.stop(false);
-  expect(year.promised.length).toBeGreaterThan(365);
+  expect(promisedDays).toBeGreaterThan(180);
 });
 
 test.each([1, 2, 5])(
@@ -299,5 +321,34 @@ test.each([1, 2, 5])(
     }
     expect(node.info).toMatchObject({ backup_state: 'ok', backup_gaps: 2 });
     await node.stop(false);
+  },
+);
+
+test.each(['replica', 'primary'])(
+  'a single shard stays one deployment through a new %s and a crash',
+  async (role) => {
+    const year = new Year('cluster', false, new Random(0));
+    const [shard] = year.shards as [Shard];
+    for (const node of year.shards.pop()!.nodes) await node.stop(false);
+    const settle = async () => {
+      for (let i = 0; i < 4; i++) {
+        machine.monotonicMs += 1000;
+        for (const node of shard.nodes) await node.tick();
+      }
+    };
+    await settle();
+    machine.store.fails = () => role === 'primary';
+    await shard.nodes.pop()!.stop(false);
+    shard.nodes.push(year.newNode(shard));
+    await settle();
+    if (role === 'primary') shard.nodes.reverse();
+    await settle();
+    for (const node of shard.nodes) await node.stop(false);
+    machine.store.fails = () => false;
+    for (const node of shard.nodes) node.start();
+    await settle();
+    expect(shard.nodes[0]!.info).toMatchObject({ backup_state: 'ok' });
+    expect((await readCatalog(machine.store)).deployments).toHaveLength(1);
+    for (const node of shard.nodes) await node.stop(false);
   },
 );
