@@ -57,8 +57,21 @@ Napi::Function ServerObject::define(Napi::Env env) {
   return DefineClass(env, "NativeServer", {InstanceMethod<&ServerObject::stop>("stop")});
 }
 
+namespace {
+
+// Tools that list open handles, such as Jest, ask each async resource whether it keeps the process alive.
+Napi::Object unreferenced_resource(Napi::Env env) {
+  Napi::Object resource = Napi::Object::New(env);
+  resource.Set("hasRef", Napi::Function::New(env, [](const Napi::CallbackInfo& info) -> Napi::Value {
+                 return Napi::Boolean::New(info.Env(), false);
+               }));
+  return resource;
+}
+
+}  // namespace
+
 ServerObject::ServerObject(const Napi::CallbackInfo& info)
-    : Napi::ObjectWrap<ServerObject>(info), async_(info.Env(), "kvasir") {
+    : Napi::ObjectWrap<ServerObject>(info), async_(info.Env(), "kvasir", unreferenced_resource(info.Env())) {
   const AccountScope account(*account_);
   const Napi::Env env = info.Env();
   const Napi::Object options = info[0].As<Napi::Object>();

@@ -22,7 +22,7 @@ import {
   toDirectiveLines,
 } from './options.js';
 import { SharedClock } from './testing/clock.js';
-import { type ClockSetting, SYSTEM_CLOCK } from './testing/clock-setting.js';
+import { type ClockSetting, holdingDate, SYSTEM_CLOCK } from './testing/clock-setting.js';
 import { type AskKit, afterSentCommands, type Control, registerControl } from './testing/control.js';
 import type { Restoration, ServerState } from './testing/state.js';
 import type { Clock, Snapshot } from './testing/types.js';
@@ -159,7 +159,10 @@ export class EmbeddedServer extends EventEmitter<{ listening: [Address]; close: 
   async snapshot(): Promise<Snapshot> {
     await this.#finishCommands();
     const snapshot = { time: this.#clock.now() };
-    this.#snapshots.set(snapshot, { clock: this.#clock.setting, state: await this.#ask('capture') });
+    this.#snapshots.set(snapshot, {
+      state: await this.#ask('capture'),
+      clock: holdingDate(this.#clock.setting),
+    });
     return snapshot;
   }
 
@@ -177,7 +180,7 @@ export class EmbeddedServer extends EventEmitter<{ listening: [Address]; close: 
     // The next call() gets a connection without a selected database, a transaction or a blocked command.
     this.#run?.client?.close();
     const follows = snapshot === undefined && this.#clock.setting.mode === 'following';
-    const clock: ClockSetting = follows ? { mode: 'following', ms: 0 } : saved.clock;
+    const clock: ClockSetting = follows ? { mode: 'following', ms: 0 } : { ...saved.clock };
     await this.#ask('restore', saved.state, clock, how);
     this.#clock.setting = clock;
   }

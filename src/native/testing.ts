@@ -12,9 +12,10 @@ export interface Subscription {
 export interface TestingBinding {
   /**
    * Sets the clock of native/core/state/server_clock.h, and deletes the keys and fields whose time has come. `unixMs` is the time if
-   * `stopped`, and otherwise its distance from the system's. `skipMs` counts towards timeouts and idle times.
+   * `dateFixed`, and otherwise its distance from the system's. `skipMs` counts towards timeouts and idle times,
+   * and so does real time unless `stopped`.
    */
-  setClock(stopped: boolean, unixMs: number, skipMs: number): void;
+  setClock(dateFixed: boolean, unixMs: number, skipMs: number, stopped: boolean): void;
   /** While on, the `turn` event precedes every turn. */
   reportTurns: Setter<boolean, 'kept.reports_turns'>;
   /** While frozen, the core runs no turn and leaves its sockets alone, like a stopped process. */

@@ -17,7 +17,7 @@ const ALLOWED: Record<string, string> = {
   'stats.cc': 'server_time_usec',
   'clock.h': 'definition',
   'process.cc': 'the clock of a test',
-  'clock-setting.ts': 'the clock of a test',
+  'fake-date.ts': 'the clock of a test',
   'core.h': 'cached reading',
   'monitors.cc': 'MONITOR timestamp',
   'server.cc': 'TIME',

@@ -720,7 +720,7 @@ struct Subscription {
 };
 
 struct TestingBinding : BindingContext {
-  void set_clock(bool stopped, int64_t unix_ms, int64_t skip_ms);
+  void set_clock(bool date_fixed, int64_t unix_ms, int64_t skip_ms, bool stopped);
   void report_turns(bool value) { assign(kept.reports_turns, value); }
   void set_frozen(bool frozen);
   bool has_clients();

@@ -14,10 +14,10 @@ bool is_application(const Client& c) {
 
 }  // namespace
 
-void TestingBinding::set_clock(bool stopped, int64_t unix_ms, int64_t skip_ms) {
+void TestingBinding::set_clock(bool date_fixed, int64_t unix_ms, int64_t skip_ms, bool stopped) {
   core.update_clock();
   const int64_t before_s = core.elapsed_ms() / 1000;
-  core.clock.set(stopped, unix_ms, skip_ms, core.mono_ms);
+  core.clock.set(date_fixed, stopped, unix_ms, skip_ms, core.mono_ms);
   // Connections and cursors note their times on the system's clock, so they are made older instead.
   const int64_t skip_s = core.elapsed_ms() / 1000 - before_s;
   reactor.connections().for_each([&](Connection& c) {

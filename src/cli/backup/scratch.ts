@@ -88,7 +88,7 @@ export async function withScratchServer<T>(
     return join(directory, 'dump.rdb');
   };
   try {
-    server.native.testing.setClock(true, time, 0);
+    server.native.testing.setClock(true, time, 0, true);
     await server.start({ ephemeralPort: true, aofSections });
     const endpoint = {
       address: { host: '127.0.0.1', port: server.port },

@@ -1,31 +1,33 @@
 /** The setting of a test's clock, and how it reaches a server's core. */
 import { type NativeServer, openAddon } from '../../native/addon.js';
+import { fakeDateMs } from './fake-date.js';
 
 /** Plain data, so that it can be sent to a worker. */
 export interface ClockSetting {
   /** `ms` is the time itself if frozen, and otherwise its distance from the system's clock or from `Date`. */
   readonly mode: 'running' | 'frozen' | 'following';
   readonly ms: number;
+  /** The fake date of a restored snapshot. It stands in for the real `Date`, until the core sees a fake one and clears it. */
+  heldDateMs?: number | null;
 }
 
 export const SYSTEM_CLOCK: ClockSetting = { mode: 'running', ms: 0 };
 /** The end of the year 9999. */
 export const LATEST_TIME_MS = 253_402_300_799_999;
 
-let checked: { now: unknown; isFake: boolean } | undefined;
+function followedDateMs(setting: ClockSetting): number | null {
+  return setting.mode === 'following' ? (fakeDateMs() ?? setting.heldDateMs ?? null) : null;
+}
 
-/** The time of a fake `Date`, or null while `Date` is real. */
-function fakeDateMs(): number | null {
-  const { now } = globalThis.Date;
-  if (checked?.now !== now)
-    checked = { now, isFake: !Function.prototype.toString.call(now).includes('[native code]') };
-  return checked.isFake ? Math.floor(globalThis.Date.now()) || 0 : null;
+/** The setting to keep in a snapshot. */
+export function holdingDate(setting: ClockSetting): ClockSetting {
+  return { ...setting, heldDateMs: followedDateMs(setting) };
 }
 
 /** The time of a clock that stands still, or null if it runs with the system's. */
-function stoppedAt({ mode, ms }: ClockSetting): number | null {
-  const base = mode === 'frozen' ? 0 : mode === 'following' ? fakeDateMs() : null;
-  return base === null ? null : Math.min(Math.max(base + ms, 0), LATEST_TIME_MS);
+function stoppedAt(setting: ClockSetting): number | null {
+  const base = setting.mode === 'frozen' ? 0 : followedDateMs(setting);
+  return base === null ? null : Math.min(Math.max(base + setting.ms, 0), LATEST_TIME_MS);
 }
 
 export function readClock(setting: ClockSetting): number {
@@ -36,6 +38,8 @@ export function readClock(setting: ClockSetting): number {
 export class CoreClock {
   #setting = SYSTEM_CLOCK;
   #stoppedAt: number | null = null;
+  /** The system time of the last follow(). */
+  #followedMs = 0;
 
   constructor(private readonly native: NativeServer) {}
 
@@ -49,15 +53,26 @@ export class CoreClock {
 
   /** Catches up with `Date`. Fake timers announce no change, so this runs before every turn. */
   follow(): void {
+    if (this.#setting.heldDateMs != null && fakeDateMs() !== null) this.#setting.heldDateMs = null;
+    const systemMs = openAddon().systemTimeMs();
+    const lastMs = this.#followedMs;
+    this.#followedMs = systemMs;
     const time = stoppedAt(this.#setting);
     if (time === this.#stoppedAt) return;
-    const before = this.#stoppedAt ?? openAddon().systemTimeMs() + this.#setting.ms;
+    // The real time since the last turn has already counted towards timeouts.
+    const before =
+      this.#stoppedAt === null ? systemMs + this.#setting.ms : this.#stoppedAt + systemMs - lastMs;
     // The return from fake timers to the real date lets no time pass.
     this.#write(time, time === null ? 0 : Math.max(0, time - before));
   }
 
   #write(time: number | null, skipMs: number): void {
     this.#stoppedAt = time;
-    this.native.testing.setClock(time !== null, time ?? this.#setting.ms, skipMs);
+    this.native.testing.setClock(
+      time !== null,
+      time ?? this.#setting.ms,
+      skipMs,
+      this.#setting.mode === 'frozen',
+    );
   }
 }

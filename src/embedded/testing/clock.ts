@@ -68,7 +68,7 @@ export class SharedClock implements Clock {
   #movedTo(time: number, byMs: number): ClockSetting {
     if (!(time >= 0 && time <= LATEST_TIME_MS))
       throw invalidArgument('The clock must stay between the years 1970 and 9999.');
-    return { mode: this.setting.mode, ms: this.setting.ms + byMs };
+    return { ...this.setting, ms: this.setting.ms + byMs };
   }
 
   async #change(next: () => ClockSetting, skipMs = 0): Promise<void> {

@@ -1,4 +1,5 @@
 /** The clock, snapshots and reset of an embedded server. */
+import { createHook } from 'node:async_hooks';
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -254,6 +255,54 @@ test('followDate() follows fake timers without an await', async () => {
   const before = Date.now();
   expect(await timeOf(server)).toBeGreaterThanOrEqual(before);
   expect(await run(server, 'BLPOP list 0.01')).toBeNull();
+});
+
+test('a fixed date is followed whatever has fixed it, and timeouts still end', async () => {
+  const server = await start();
+  await server.clock.followDate();
+  const { now } = Date;
+  onTestFinished(() => {
+    Date.now = now;
+  });
+  Date.now = new Proxy(now, { apply: () => HOUR });
+  expect(await run(server, 'BLPOP list 0.01')).toBeNull();
+  expect(await timeOf(server)).toBe(HOUR);
+});
+
+test('following a spy adds no call to it', async () => {
+  const server = await start();
+  await server.clock.followDate();
+  const spy = vi.spyOn(Date, 'now').mockReturnValue(HOUR);
+  onTestFinished(() => spy.mockRestore());
+  expect([await timeOf(server), spy.mock.calls.length]).toEqual([HOUR, 0]);
+});
+
+test("a reset holds the snapshot's fake date until Date is fake again", async () => {
+  const server = await start();
+  await server.clock.followDate();
+  onTestFinished(() => void vi.useRealTimers());
+  vi.setSystemTime(HOUR);
+  await run(server, 'SET k v PX 10');
+  const snapshot = await server.snapshot();
+  vi.useRealTimers();
+  for (let round = 0; round < 2; round++) {
+    await server.reset(snapshot);
+    expect([await run(server, 'PTTL k'), server.clock.now()]).toEqual([10, HOUR]);
+    vi.setSystemTime(HOUR + 4);
+    expect(await run(server, 'PTTL k')).toBe(6);
+    vi.useRealTimers();
+    expect(await run(server, 'PTTL k')).toBe(-2);
+    expect(server.clock.now()).toBeGreaterThan(2 * HOUR);
+  }
+});
+
+test('the async resource of a server tells Jest that it is no open handle', async () => {
+  const resources: { hasRef(): boolean }[] = [];
+  const hook = createHook({
+    init: (_id, type, _trigger, resource) => void (type === 'kvasir' && resources.push(resource as never)),
+  }).enable();
+  await start().finally(() => hook.disable());
+  expect(resources.map((resource) => resource.hasRef())).toEqual([false]);
 });
 
 test('advance() waits for a client that needs several commands to block', async () => {
