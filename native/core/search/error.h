@@ -9,6 +9,11 @@
 
 namespace kvasir::search {
 
+// Clients of Redis compare with these texts.
+inline constexpr const char* kUnknownIndexToDrop = "Unknown Index name";
+inline constexpr const char* kUnknownIndex = "Unknown index name";
+inline constexpr const char* kNoFieldsError = "Fields arguments are missing";
+
 struct Error {
   std::string reply;
 };

@@ -9,7 +9,7 @@ test('the name of a missing index never becomes an error code', async () => {
   const replies = await s.client.pipeline(
     ['chat-1', 'LOADING', 'MOVED 1 x'].map((name) => ['FT.INFO', name]),
   );
-  expect(replies.map((reply) => (reply as Error).message)).toEqual([
+  expect(replies.map((reply) => (reply as Error).message.split('.')[0])).toEqual([
     'chat-1: no such index',
     'ERR LOADING: no such index',
     'ERR MOVED 1 x: no such index',

@@ -48,7 +48,12 @@ async function expectSearchToWork(client: GlideClient | GlideClusterClient, prim
   ]);
   expect(
     await GlideFt.info(client, 'i', { scope: 'PRIMARY', shardScope: 'ALLSHARDS', consistency: 'CONSISTENT' }),
-  ).toMatchObject({ index_name: 'i', num_docs: 2 });
+  ).toMatchObject({ index_name: 'i', num_docs: 2, mode: 'PRIMARY', state: 'ready' });
+  await expect(GlideFt.info(client, 'no')).rejects.toThrow("'no' not found in database 0");
+  await expect(GlideFt.dropindex(client, 'no')).rejects.toThrow("'no' not found in database 0");
+  await expect(GlideFt.create(client, 'no', [])).rejects.toThrow(
+    'Index: schema must have at least one attribute',
+  );
 }
 
 test.each([
@@ -75,6 +80,25 @@ test('a cluster', async () => {
   onTestFinished(() => client.close());
   await expectSearchToWork(client, members.length);
   expect(await GlideFt.info(client, 'i', { scope: 'LOCAL' })).toMatchObject({ num_docs: 1 });
+});
+
+test("the requests of mem0's Valkey store", async () => {
+  const client = await s.server.connect();
+  onTestFinished(() => client.close());
+  expect(await client.send('FT.INFO', 'i')).toMatchObject(failsWith('not found'));
+  await must(client, 'CLIENT SETINFO LIB-NAME valkey-py');
+  expect(await client.send('FT.DROPINDEX', 'i')).toMatchObject(failsWith('Unknown index name'));
+  await must(client, 'FT.CREATE i SCHEMA user TAG v VECTOR HNSW 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC COSINE');
+  for (const user of ['ada', '3f2a-77c1-ab', 'ada@example.com', 'team:1']) {
+    // It escapes no tag, and lists by a search for the zero vector.
+    const query = `@user:{${user}} =>[KNN 1000 @v $q AS vector_score]`;
+    const [, reply] = await must(
+      client,
+      ['HSET', user, 'user', user, 'v', floats(1, 2)],
+      ['FT.SEARCH', 'i', query, ...words('NOCONTENT PARAMS 2 q'), floats(0, 0)],
+    );
+    expect(reply).toEqual([1, user]);
+  }
 });
 
 test.each([

@@ -184,7 +184,7 @@ describe('on hashes', () => {
   });
 
   test.each([
-    ['@g:{c-d}', 'Syntax error at offset 5 near c'],
+    ['@g:{c;d}', 'Syntax error at offset 5 near c'],
     ['(dog', 'Syntax error'],
     ['@zz:{a}', 'Unknown field at offset 0 near zz'],
     ['@g:(a)', 'Expected a TEXT field at offset 0 near g'],
@@ -294,4 +294,11 @@ test('a circle finds what GEOSEARCH finds, anywhere on the map', async () => {
       );
     }
   }
+});
+
+test('SCORE_FIELD ranks the results of a query without words', async () => {
+  await must(s.client, 'FLUSHALL', 'FT.CREATE i SCORE_FIELD r SCHEMA r NUMERIC g TAG');
+  await must(s.client, 'HSET low r 0.1 g x', 'HSET high r 0.9 g x', 'HSET middle r 0.5 g x');
+  for (const query of ['*', '@g:{x}', '@r:[0 1]'])
+    expect(await ranked(s.client, query)).toEqual(['high', 'middle', 'low']);
 });

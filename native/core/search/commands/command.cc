@@ -44,13 +44,18 @@ size_t room_for_copies(uint64_t maxmemory) {
                         : std::clamp<size_t>(maxmemory / 4, kMinCopiedBytes, kMaxQueryMemory);
 }
 
+// The words of valkey-search, by which its clients recognize a missing index.
+std::string not_found_text(const Call& call, Slice name) {
+  return "Index with name '" + excerpt(name) + "' not found in database " + std::to_string(call.client.db);
+}
+
 // Redis starts this error with the name. A name that a client could take for an error code follows a real
 // one.
-std::string missing_index_error(Slice name) {
+std::string missing_index_error(const Call& call, Slice name) {
   const std::string text = excerpt(name);
   const bool may_be_code =
       std::ranges::any_of(text, is_blank) || text.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ") > 1;
-  return (may_be_code ? "ERR " : "") + text + ": no such index";
+  return (may_be_code ? "ERR " : "") + text + ": no such index. " + not_found_text(call, name);
 }
 
 void run_in_slices(const Call& call, LiveIndex& index, uint64_t deadline_us, const QueryBody& body) {
@@ -119,7 +124,7 @@ void run_guarded(Call& call, Handler handler) {
   try {
     handler(call);
   } catch (const Error& error) {
-    call.reply().error(error.reply);
+    call.reply().error(worded_for_client(call, error.reply));
   }
 }
 
@@ -132,9 +137,21 @@ void require_access_to_all_keys(const Call& call, uint8_t access) {
   require_prefixes(call, all, access);
 }
 
+bool is_valkey_library(const Call& call) {
+  return is_glide(call) || call.client.lib_name.starts_with("valkey") ||
+         call.client.lib_name.starts_with("iovalkey");
+}
+
+std::string worded_for_client(const Call& call, const std::string& error) {
+  if (!is_valkey_library(call)) return error;
+  if (error == kUnknownIndexToDrop)
+    return std::string(kUnknownIndex) + ". " + not_found_text(call, call.arg(1));
+  return error == kNoFieldsError ? "Index schema must have at least one attribute" : error;
+}
+
 LiveIndex& open_index(const Call& call, int at, const char* missing) {
   LiveIndex* const index = call.core.search->find(call.client.db, call.arg(at));
-  if (index == nullptr) fail(missing != nullptr ? missing : missing_index_error(call.arg(at)));
+  if (index == nullptr) fail(missing != nullptr ? missing : missing_index_error(call, call.arg(at)));
   require_access(call, index->schema());
   return *index;
 }

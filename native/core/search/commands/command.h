@@ -11,6 +11,11 @@
 
 namespace kvasir::search {
 
+// Whether the client has named one of Valkey's own libraries. Their users expect valkey-search.
+bool is_valkey_library(const Call& call);
+// Gives those clients valkey-search's words where no one text serves Redis's clients too.
+std::string worded_for_client(const Call& call, const std::string& error);
+
 void run_guarded(Call& call, Handler handler);
 // The Handler for a function that throws Error.
 template <Handler F>

@@ -7,9 +7,6 @@ namespace kvasir::search {
 
 namespace {
 
-// Clients compare with these texts.
-constexpr const char* kUnknownIndexToDrop = "Unknown Index name";
-constexpr const char* kUnknownIndex = "Unknown index name";
 constexpr const char* kIndexChanged =
     "The index was changed or replaced while its documents were being deleted";
 constexpr uint64_t kDefinitionSliceUs = 1000;

@@ -78,9 +78,10 @@ class InfoWriter {
   InfoWriter(Reply& reply, const LiveIndex& live, const IndexStatistics& statistics, const Cursors& cursors)
       : reply_(reply), live_(live), stats_(statistics), schema_(live.schema()), cursors_(cursors) {}
 
-  void write() {
+  // `mode` is nullptr, or the scope for the fields of valkey-search, which then follow the others.
+  void write(const char* mode) {
     const bool lists_stop_words = !schema_.stop_words.is_default();
-    reply_.map(lists_stop_words ? 35 : 34);
+    reply_.map((lists_stop_words ? 35 : 34) + (mode != nullptr ? 4 : 0));
     text("index_name", live_.name);
     names("index_options", schema_.options);
     write_definition();
@@ -116,6 +117,11 @@ class InfoWriter {
     reply_.status("field statistics");
     reply_.array(std::ssize(schema_.fields));
     for (size_t i = 0; i < schema_.fields.size(); i++) write_statistics(schema_.fields[i], stats_.fields[i]);
+    if (mode == nullptr) return;
+    text("mode", mode);
+    text("state", stats_.indexing > 0 ? "backfill_in_progress" : "ready");
+    text("backfill_in_progress", stats_.indexing > 0 ? "1" : "0");
+    text("backfill_complete_percent", std::to_string(stats_.progress));
   }
 
  private:
@@ -243,7 +249,8 @@ class InfoWriter {
 
 class InfoCommand final : public QueryCommand {
  public:
-  InfoCommand(const LiveIndex& live, const Cursors& cursors) : live_(live), cursors_(cursors) {
+  InfoCommand(const LiveIndex& live, const Cursors& cursors, bool for_valkey)
+      : live_(live), cursors_(cursors), for_valkey_(for_valkey) {
     // It reports the progress of a scan, so it does not wait for one.
     is_search = false;
   }
@@ -251,7 +258,7 @@ class InfoCommand final : public QueryCommand {
   void answer(const KeyView& view, Work& /*work*/, Reply& reply) const override {
     IndexStatistics statistics(live_);
     if (view.overlay() != nullptr) statistics.documents = view.overlay()->documents();
-    InfoWriter(reply, live_, statistics, cursors_).write();
+    InfoWriter(reply, live_, statistics, cursors_).write(mode());
   }
 
   void write_part(const KeyView& view, const Scope* scope, Work& work, PartWriter& out) const override {
@@ -265,18 +272,21 @@ class InfoCommand final : public QueryCommand {
   void merge(Parts parts, Work& work, Reply& reply) const override {
     IndexStatistics sum(live_.schema());
     for (const Slice part : parts) sum.merge({part, work});
-    InfoWriter(reply, live_, sum, cursors_).write();
+    InfoWriter(reply, live_, sum, cursors_).write(mode());
   }
 
  private:
+  [[nodiscard]] const char* mode() const { return !for_valkey_ ? nullptr : is_local ? "LOCAL" : "PRIMARY"; }
+
   const LiveIndex& live_;
   const Cursors& cursors_;
+  const bool for_valkey_;
 };
 
 }  // namespace
 
 std::shared_ptr<const QueryCommand> parse_info(const Call& call, LiveIndex& index) {
-  auto command = std::make_shared<InfoCommand>(index, call.core.search->cursors);
+  auto command = std::make_shared<InfoCommand>(index, call.core.search->cursors, is_valkey_library(call));
   for (Arguments args(call.argv.subspan(2)); !args.done();) {
     if (args.accept("LOCAL")) {
       command->is_local = true;

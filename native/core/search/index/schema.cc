@@ -197,7 +197,7 @@ Schema::Schema(Arguments args) {
 }
 
 void Schema::add_fields(Arguments args) {
-  if (args.done()) fail("Fields arguments are missing");
+  if (args.done()) fail(kNoFieldsError);
   while (!args.done()) {
     if (fields.size() == kMaxFields) fail("Schema is limited to " + std::to_string(kMaxFields) + " fields");
     Field field = parse_field(*this, args);

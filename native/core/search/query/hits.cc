@@ -121,6 +121,7 @@ double Hits::score(size_t position) const {
   const Id id = ids_[position];
   if (!has_scores()) return 0;
   const Layer& layer = layer_of(id);
+  if (!main_.matcher->has_words()) return layer.index.document(id).score;
   double score = layer.scorer.total(layer.matcher->score(id, layer.scorer), layer.index.document(id), work_);
   if (layer.scorer.prefers_near_words()) score /= layer.matcher->spread(id);
   // Nested weights can overflow, and then be multiplied by 0.

@@ -22,7 +22,8 @@ class Hits {
   [[nodiscard]] const Ids& ids() const { return ids_; }
   // Whether scores can differ.
   [[nodiscard]] bool has_scores() const {
-    return main_.matcher->has_words() || query_.scorer == Scorer::Kind::kDocscore;
+    return main_.matcher->has_words() || query_.scorer == Scorer::Kind::kDocscore ||
+           (!main_.index.schema().score_field.empty() && main_.scorer.uses_document_weight());
   }
   // `position` is one in ids(). Reads the index, unless keep_scores() has been called.
   [[nodiscard]] double score(size_t position) const;

@@ -427,7 +427,11 @@ class QueryParser {
   std::string bare_tag() {
     std::string text;
     if (in_.peek() == '-' && is_digit(in_.peek(1))) text.push_back(in_.take());
-    while (!in_.done() && kQuerySigns.find(in_.peek()) == std::string_view::npos) {
+    // Clients of valkey-search do not escape UUIDs and email addresses.
+    const auto sees_inner_sign = [&] {
+      return !text.empty() && text.back() != ' ' && (in_.sees("-") || in_.sees("@") || in_.sees(":"));
+    };
+    while (!in_.done() && (kQuerySigns.find(in_.peek()) == std::string_view::npos || sees_inner_sign())) {
       if (in_.sees_word()) {
         text += in_.word();
       } else if (is_blank(in_.peek())) {

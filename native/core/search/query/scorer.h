@@ -40,6 +40,9 @@ class Scorer {
   [[nodiscard]] bool prefers_near_words() const {
     return kind_ == Kind::kBm25 || kind_ == Kind::kTfidf || kind_ == Kind::kTfidfDocnorm;
   }
+  [[nodiscard]] bool uses_document_weight() const {
+    return kind_ != Kind::kDismax && kind_ != Kind::kHamming;
+  }
   // The document's score, from that of its words.
   [[nodiscard]] double total(double words, const Document& document, Work& work) const;
 
