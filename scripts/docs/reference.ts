@@ -1,7 +1,7 @@
 /** Generates the reference pages from the command and parameter tables. `npm run docs` writes them. */
 
 import { readFileSync } from 'node:fs';
-import { type Command, CommandTable } from '../../src/commands/registry.js';
+import { type Command, CommandTable, KNOWN_GROUPS } from '../../src/commands/registry.js';
 import { formatSyntax } from '../../src/commands/syntax.js';
 import { findParameter } from '../../src/config/config.js';
 import { NOT_APPLICABLE_PARAMETERS } from '../../src/config/not-applicable.js';
@@ -53,14 +53,14 @@ function since({ origin, since }: Command['spec'], group: string): string {
 }
 
 export function commandsPage(): string {
-  const commands = new CommandTable().all
+  const commands = new CommandTable(KNOWN_GROUPS).all
     .filter(({ name, spec }) => name !== 'help' && spec.handler !== undefined)
     .sort((a, b) => (a.fullName < b.fullName ? -1 : 1));
   const groups = [...new Set(commands.map(({ group }) => group))].sort();
   return page(
     'Commands',
     `\`COMMAND DOCS\` gives the same texts, and each command with subcommands has \`HELP\`. "Since" is the Valkey or Redis version that introduced
-the command. Costs are those of large collections; small ones are searched linearly.`,
+the command. Costs are those of large collections; small ones are searched linearly. Only the nodes of a [group](../guides/group.md) have \`GROUP\` and \`SENTINEL\`.`,
     groups.map((group) => [
       group,
       table(

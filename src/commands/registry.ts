@@ -15,6 +15,7 @@ import { connectionCommands } from './connection.js';
 import { connectionClientCommands } from './connection-client.js';
 import { genericCommands } from './generic.js';
 import { geoCommands } from './geo.js';
+import { failoverGroupCommands } from './group.js';
 import { hashCommands } from './hash.js';
 import { hashExpiryCommands } from './hash-expiry.js';
 import { hyperloglogCommands } from './hyperloglog.js';
@@ -444,3 +445,6 @@ function mask<T extends string>(bits: Readonly<Record<T, number>>, names: readon
   // A loop would make this hot enough to start V8's optimizer, whose code adds 4 MB to an idle server.
   return names.reduce((result, name) => result | bits[name], 0);
 }
+
+/** Also has the commands that only a node of a failover group serves. */
+export const KNOWN_GROUPS = [...ALL_GROUPS, failoverGroupCommands];

@@ -3,14 +3,11 @@ import { ruleContext } from '../acl/acl.js';
 import { AclDeclarations, type Declared } from '../acl/declarations.js';
 import { Log } from '../base/log.js';
 import { failoverGroupCommands } from '../commands/group.js';
-import { ALL_GROUPS, CommandTable } from '../commands/registry.js';
+import { CommandTable, KNOWN_GROUPS } from '../commands/registry.js';
 import { Config } from '../config/config.js';
 import type { WorkingDirectory } from '../config/directory.js';
 import type { Directives } from '../config/file.js';
 import { openAddon } from '../native/addon.js';
-
-/** ACL rules and rename-command may name a group's commands before `failover-group` is read. */
-const CONFIGURABLE_GROUPS = [...ALL_GROUPS, failoverGroupCommands];
 
 /** Everything a Server is built from. It serves one Server only. */
 export interface ServerSetup {
@@ -30,7 +27,8 @@ export function configure(
   read: (config: Config, directives: Directives) => void,
 ): ServerSetup {
   const log = new Log({}, { datagram: (path, data) => openAddon().unixDatagramSend(path, data) });
-  const commands = new CommandTable(CONFIGURABLE_GROUPS);
+  // ACL rules and rename-command may name a group's commands before `failover-group` is read.
+  const commands = new CommandTable(KNOWN_GROUPS);
   const config = new Config({
     directory,
     log: (level, message) => log.write(level, Buffer.from(message, 'latin1')),

@@ -32,7 +32,7 @@ export function addShellCommand(program: Command): void {
     .optionsGroup('Connection:');
   addServerOptions(cli)
     .option('-n, --db <number>', 'database; also as the path of --url', count)
-    .option('-c, --follow-redirects', 'follow MOVED and ASK in a cluster')
+    .option('-c, --follow-redirects', "follow redirects in a cluster, and to a group's primary")
     .addOption(new Option('-4, --ipv4', "try a host's IPv4 addresses first").conflicts('ipv6'))
     .option('-6, --ipv6', "try a host's IPv6 addresses first")
     .option(

@@ -26,7 +26,9 @@ export class InteractiveShell {
     this.#session = new Session(settings, {
       print: (frame, command) => void this.#editor.print(formatReply(frame, style, command)),
       onRedirect: (slot, address) =>
-        this.#editor.print(`-> Redirected to slot [${slot}] located at ${formatAddress(address)}\n`),
+        this.#editor.print(
+          `-> Redirected to ${slot === '' ? 'the primary' : `slot [${slot}]`} located at ${formatAddress(address)}\n`,
+        ),
       onStreamLost: (error) => {
         this.#printError(error);
         this.#editor.setPrompt(this.#session.prompt);

@@ -32,6 +32,7 @@ export interface SessionOutput {
 
 interface Redirect {
   readonly ask: boolean;
+  /** Empty for a redirect to a primary. */
   readonly slot: string;
   readonly address: Address;
 }
@@ -122,6 +123,9 @@ export class Session {
     try {
       const succeeded = await this.#send(connection, args, MAX_REDIRECTS);
       if (skipLogin && !succeeded) this.close();
+      // The request is refused before a login.
+      if (succeeded && ['auth', 'hello'].includes(name) && this.#queued === null)
+        await this.#askForRedirects(connection);
       return succeeded;
     } catch (error) {
       if (name === 'shutdown' && error instanceof NodeError) return true;
@@ -174,7 +178,8 @@ export class Session {
   #redirectOf(frame: Frame): Redirect | null {
     if (!this.#settings.followRedirects || !(frame instanceof ReplyError)) return null;
     if (this.#watching || this.#queued?.length || this.streaming) return null;
-    const [, kind, slot = '', endpoint = ''] = /^(MOVED|ASK) (\d+) (\S+)$/.exec(frame.message) ?? [];
+    const [, kind, slot = '', endpoint = ''] =
+      /^(MOVED|ASK|REDIRECT) (?:(\d+) )?(\S+)$/.exec(frame.message) ?? [];
     const address = parseAddress(/^:\d+$/.test(endpoint) ? this.#settings.address.host + endpoint : endpoint);
     return address === null ? null : { ask: kind === 'ASK', slot, address };
   }
@@ -216,7 +221,13 @@ export class Session {
     const { protocol, database } = this.#settings;
     if (protocol !== 2) await connection.ask(['HELLO', protocol]);
     if (database !== 0) await connection.ask(['SELECT', database]);
+    await this.#askForRedirects(connection);
     this.#configured = true;
+  }
+
+  /** Outside a cluster, a replica redirects only clients that have asked for it. Older servers refuse the request. */
+  async #askForRedirects(connection: Connection<Frame>): Promise<void> {
+    if (this.#settings.followRedirects) await connection.request(['CLIENT', 'CAPA', 'redirect']);
   }
 
   /** Returns whether the frame is a message and not a reply. */

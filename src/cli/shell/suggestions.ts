@@ -1,10 +1,10 @@
 /** Argument hints, completion and help, from the command table. */
-import { type Command, CommandTable } from '../../commands/registry.js';
+import { type Command, CommandTable, KNOWN_GROUPS } from '../../commands/registry.js';
 import type { Argument } from '../../commands/spec.js';
 import { formatArgument, formatSyntax } from '../../commands/syntax.js';
 import { splitWords } from '../../config/quoting.js';
 
-export const COMMANDS = new CommandTable();
+export const COMMANDS = new CommandTable(KNOWN_GROUPS);
 export const SHELL_COMMANDS = ['help', 'connect', 'clear', 'exit'];
 const GROUPS = [...new Set(COMMANDS.all.map(({ group }) => `@${group}`))].sort();
 

@@ -237,3 +237,12 @@ test('on a terminal: hints, completion, Ctrl+C, reconnecting and history', async
   );
   expect(statSync(history).mode & 0o777).toBe(0o600);
 });
+
+test("-c follows a replica to its primary, and help knows a group's commands", async () => {
+  const replica = await startKvasir(['--replicaof', `127.0.0.1 ${server.port}`]);
+  onTestFinished(() => replica.kill());
+  const input = 'SET followed yes\nhelp group\nhelp sentinel\n';
+  const output = execFileSync(process.execPath, [KVASIR, 'cli', '-c', '-p', `${replica.port}`], { input });
+  expect(String(output)).toMatch(/^OK\n.*GROUP FORGET.*SENTINEL CKQUORUM/s);
+  expect(await client.send('GETDEL', 'followed')).toBe('yes');
+});
