@@ -80,7 +80,7 @@ inline std::vector<std::string> groups_of(const Entry& e) {
     for (auto p = group.pending().first(); p; p.next()) {
       const PendingEntry& entry = p.value();
       out.push_back(
-          pending_text(group.name(), p.key(), entry.delivered_ms, entry.deliveries, entry.consumer->name()));
+          pending_text(group.name(), p.key(), entry.delivered_ms, entry.deliveries, entry.consumer_name()));
     }
     for (auto p = group.consumers().first(); p; p.next()) {
       const Consumer& c = *p.key();

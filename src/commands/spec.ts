@@ -236,6 +236,7 @@ export const REPLICA_FEATURE = {
   'valkey-9': 1 << 9,
   'valkey-9.2': 1 << 10,
   'redis-json': 1 << 11,
+  'redis-streams': 1 << 12,
 } as const;
 export type ReplicaFeature = keyof typeof REPLICA_FEATURE;
 

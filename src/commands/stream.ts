@@ -54,6 +54,15 @@ export const streamCommands = group('stream', [
       key('key', { spec: 0 }),
       optional(token('NOMKSTREAM', { since: '6.2.0' })),
       referencePolicy,
+      fromRedis(
+        '8.6.0',
+        optional(
+          oneof('idempotency', [
+            string('producer', { token: 'IDMPAUTO' }),
+            block('idmp', [string('producer'), string('idempotency-id')], { token: 'IDMP' }),
+          ]),
+        ),
+      ),
       optional(
         block('trim', [
           oneof('strategy', [token('MAXLEN'), token('MINID', { since: '6.2.0' })]),
@@ -66,6 +75,24 @@ export const streamCommands = group('stream', [
       multiple(block('data', [string('field'), string('value')])),
     ],
     handler: native('xadd'),
+  }),
+
+  command('xcfgset', {
+    summary: 'Sets how many idempotency IDs a stream remembers, and for how long. A change forgets them all.',
+    since: '8.6.0',
+    origin: 'redis',
+    complexity: 'O(N) for N remembered IDs',
+    arity: -2,
+    flags: ['write', 'fast'],
+    categories: ['stream'],
+    keys: [keyAt(1, ['RW', 'update'])],
+    replicaNeeds: ['redis-streams'],
+    arguments: [
+      key('key', { spec: 0 }),
+      optional(integer('seconds', { token: 'IDMP-DURATION' })),
+      optional(integer('count', { token: 'IDMP-MAXSIZE' })),
+    ],
+    handler: native('xcfgset'),
   }),
 
   command('xdel', {
@@ -93,6 +120,20 @@ export const streamCommands = group('stream', [
     handler: native('xdelex'),
   }),
 
+  command('xidmprecord', {
+    summary: 'Gives an entry an idempotency ID. AOF rewrites and slot migrations use it.',
+    since: '8.6.2',
+    origin: 'redis',
+    complexity: 'O(log N) for N remembered IDs',
+    arity: 5,
+    flags: ['write', 'denyoom', 'fast'],
+    categories: ['stream'],
+    keys: [keyAt(1, ['RW', 'update'])],
+    replicaNeeds: ['redis-streams'],
+    arguments: [key('key', { spec: 0 }), string('producer'), string('idempotency-id'), string('id')],
+    handler: native('xidmprecord'),
+  }),
+
   command('xlen', {
     summary: "Counts a stream's entries.",
     since: '5.0.0',
@@ -103,6 +144,27 @@ export const streamCommands = group('stream', [
     keys: [keyAt(1, ['RO'])],
     arguments: [key('key', { spec: 0 })],
     handler: native('xlen'),
+  }),
+
+  command('xnack', {
+    summary: 'Returns pending entries to their group, so that any consumer can claim them at once.',
+    since: '8.8.0',
+    origin: 'redis',
+    complexity: 'O(log N) per ID, for N pending entries',
+    arity: -7,
+    flags: ['write', 'fast'],
+    categories: ['stream'],
+    keys: [keyAt(1, ['RW', 'update'])],
+    replicaNeeds: ['redis-streams'],
+    arguments: [
+      key('key', { spec: 0 }),
+      string('group'),
+      oneof('mode', [token('SILENT'), token('FAIL'), token('FATAL')]),
+      countedIds,
+      optional(integer('count', { token: 'RETRYCOUNT' })),
+      optional(token('FORCE')),
+    ],
+    handler: native('xnack'),
   }),
 
   command('xrange', {

@@ -101,6 +101,7 @@ const replicaFeatures = [
   'javascript',
   'field-expiry',
   'msetex',
+  'redis-streams',
 ] as const;
 const logFormats = ['legacy', 'logfmt', 'json'] as const;
 const logTimestamps = ['legacy', 'iso8601', 'milliseconds'] as const;

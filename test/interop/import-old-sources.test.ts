@@ -85,19 +85,13 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
     expect(found).toEqual(['script: return 1']);
   });
 
-  test('reports the idempotency IDs that a server has lost when it loaded an AOF', async () => {
+  test('a server keeps the idempotency IDs of Redis 8 when it loads an AOF', async () => {
     const options = ['--dir', temporaryDirectory(), '--appendonly', 'yes', '--appendfsync', 'always'];
     const redis = await startServer('Redis', ...options);
     await run(redis.client, 'XADD s IDMP p i * a 1', 'MULTI', 'XADD t IDMPAUTO p * a 1', 'SET k 1', 'EXEC');
     await redis.server.stop();
-    await expect(
-      startServer('Kvasir', ...options, '--propagation-error-behavior', 'panic'),
-    ).rejects.toThrow();
-    const { server, client, address } = await startServer('Kvasir', ...options);
+    const { client } = await startServer('Kvasir', ...options, '--propagation-error-behavior', 'panic');
+    await run(client, 'XADD s IDMP p i * a 1', 'XADD t IDMPAUTO p * a 1');
     expect(await run(client, 'XLEN s', 'XLEN t')).toEqual([1, 1]);
-    expect('log' in server && server.log.match(/(?<=added to ')\w(?=' without its idempotency ID)/g)).toEqual(
-      ['s', 't'],
-    );
-    expect(await runImport(0, '--check', address)).toMatch(/failed on \S+: 2\. .*XADD IDMP/);
   });
 });

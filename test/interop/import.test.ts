@@ -77,10 +77,10 @@ describe.skipIf(findRedisServer() === undefined)('kvasir import', () => {
       config,
       '# comment\ndir /nowhere\nloadmodule redistimeseries.so\nmaxmemory 1gb\nlookahead 8\nhz fast\n',
     );
-    await run(source, 'SET a 1', 'ARSET array 0 x', 'XADD s IDMP p i * a b', 'ACL SETUSER app');
+    await run(source, 'SET a 1', 'ARSET array 0 x', 'ACL SETUSER app');
     const output = await runImport(1, '--check', '--config', config, from, to);
     expect(output.match(/conf:\d+: \w+/g)).toEqual(['conf:3: loadmodule', 'conf:5: lookahead', 'conf:6: hz']);
-    for (const text of [/'array'.*an array/, /'s'.*XADD IDMP/, /lacks: .*ARSET/, /not copied: app/])
+    for (const text of [/'array'.*an array/, /lacks: .*ARSET/, /not copied: app/])
       expect(output).toMatch(text);
     expect(await target.send('DBSIZE')).toBe(0);
   });
@@ -177,9 +177,9 @@ describe.skipIf(findRedisServer() === undefined)('kvasir import', () => {
       'SET b 1',
       'ARSET v 0 x',
     );
-    expect((await tool.finish()).match(/(?<=Skipped: Key ')\w/g)?.sort()).toEqual(['a', 'b', 'c', 's', 'v']);
-    await run(source, 'DEL s c v');
-    expect(await expectEqualData([source], [target])).toBe(2);
+    expect((await tool.finish()).match(/(?<=Skipped: Key ')\w/g)?.sort()).toEqual(['a', 'b', 'c', 'v']);
+    await run(source, 'DEL c v');
+    expect(await expectEqualData([source], [target])).toBe(3);
   });
 
   test('--skip-unsupported follows a key that COPY has replaced from another database', async () => {

@@ -76,9 +76,8 @@ describe.skipIf(findRedisServer() === undefined)('beside Redis', () => {
       'XADD s IDMP producer one * f 1',
       'XADD s IDMPAUTO producer * f 2',
     );
-    await expect.poll(() => infoField(ours.client, 'unexpected_error_replies')).toBe('2');
-    await run(theirs.client, 'XCFGSET s IDMP-MAXSIZE 5');
-    await expect.poll(() => infoField(ours.client, 'unexpected_error_replies')).toBe('3');
+    await run(theirs.client, 'ARSET array 0 x');
+    await expect.poll(() => infoField(ours.client, 'unexpected_error_replies')).toBe('1');
     expect(await theirs.client.send('WAIT', 1, 100)).toBe(0);
 
     const reads = [
@@ -155,7 +154,7 @@ test('cluster mode checks slots, and a refused command changes nothing', async (
       'BITOP ONE k a b',
       'XREADGROUP GROUP g c CLAIM 1 STREAMS a b > >',
       'SET k new IFDNE short GET',
-      'XADD s IDMP p i * f v',
+      'XADD s IDMP p i 1 f v',
       'GET k',
       'DBSIZE',
     ),
@@ -163,7 +162,7 @@ test('cluster mode checks slots, and a refused command changes nothing', async (
     error(/^CROSSSLOT/),
     error(/^CROSSSLOT/),
     error(/16 hexadecimal/),
-    error(/not supported/),
+    error(/auto-generated IDs/),
     'old',
     1,
   ]);

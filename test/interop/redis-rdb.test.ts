@@ -13,18 +13,7 @@ import { findValkeyServer, type RunningValkey, startValkey } from '../support/va
 const valkeyServer = findValkeyServer();
 const OPTIONS = ['--repl-diskless-sync-delay', '0', '--enable-debug-command', 'yes'];
 const EVERY_KIND = KINDS.flatMap((_, n) => keyCommands(n));
-const UNSUPPORTED = [
-  ['array', 'an array', 'ARINSERT array a-longer-string 12 1.5 ab'],
-  ['idmp', 'a stream with idempotent producers', 'XADD idmp IDMP p i * a b'],
-  [
-    'nack',
-    'a stream with entries released by XNACK',
-    'XADD nack 1-1 a b',
-    'XGROUP CREATE nack g 0',
-    'XREADGROUP GROUP g c STREAMS nack >',
-    'XNACK nack g FAIL IDS 1 1-1',
-  ],
-] as const;
+const UNSUPPORTED = [['array', 'an array', 'ARINSERT array a-longer-string 12 1.5 ab']] as const;
 
 /** A DUMP payload whose checksum is zero. */
 const payload = (version: number, hex: string) =>

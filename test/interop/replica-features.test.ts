@@ -54,6 +54,9 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
         ['BF.ADD f a'],
         ['FT.CREATE i SCHEMA f TAG'],
         [VECTOR],
+        ...(kind === 'Valkey'
+          ? [['XADD s IDMP p i * f v'], ['XADD s 1 f v', 'XCFGSET s IDMP-MAXSIZE 1']]
+          : []),
         [VECTOR, 'COPY v w'],
         [['FUNCTION', 'LOAD', LIBRARY]],
         ...['server', 'redis', 'local server = redis server'].map((table) => [

@@ -71,7 +71,7 @@ void mix_stream_groups(const Stream& stream, Sha1::Digest* digest) {
     digest_mix(digest, StreamIdText(g.key()->last_id).slice());
     for (PendingEntries::Place p = g.key()->pending().first(); p; p.next()) {
       digest_mix(digest, StreamIdText(p.key()).slice());
-      digest_mix(digest, p.value().consumer->name());
+      digest_mix(digest, p.value().consumer_name());
     }
   }
 }

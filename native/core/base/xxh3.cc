@@ -4,6 +4,8 @@
 #include <bit>
 #include <cstring>
 
+#include "base/check.h"
+
 namespace kvasir::xxh3 {
 
 namespace {
@@ -36,9 +38,14 @@ uint64_t load(const uint8_t* p) {
 
 uint64_t secret(size_t offset) { return load(kSecret + offset); }
 
-uint64_t fold_product(uint64_t a, uint64_t b) {
+Hash128 multiply(uint64_t a, uint64_t b) {
   const unsigned __int128 product = static_cast<unsigned __int128>(a) * b;
-  return static_cast<uint64_t>(product) ^ static_cast<uint64_t>(product >> 64);
+  return {static_cast<uint64_t>(product), static_cast<uint64_t>(product >> 64)};
+}
+
+uint64_t fold_product(uint64_t a, uint64_t b) {
+  const Hash128 product = multiply(a, b);
+  return product.low ^ product.high;
 }
 
 uint64_t xorshift(uint64_t x, int bits) { return x ^ (x >> bits); }
@@ -81,7 +88,7 @@ uint64_t hash_medium(const uint8_t* p, size_t n) {
   return avalanche(sum + mix16(p + n - 16, 119));
 }
 
-uint64_t hash_large(const uint8_t* p, size_t n) {
+Hash128 hash_large(const uint8_t* p, size_t n) {
   constexpr size_t kStripe = 64, kStripesPerBlock = 16;
   std::array lanes = {kPrime32[2], kPrime64[0], kPrime64[1], kPrime64[2],
                       kPrime64[3], kPrime32[1], kPrime64[4], kPrime32[0]};
@@ -98,9 +105,45 @@ uint64_t hash_large(const uint8_t* p, size_t n) {
       lanes[i] = (xorshift(lanes[i], 47) ^ secret(128 + 8 * i)) * kPrime32[0];
   }
   add_stripe(p + n - kStripe, 121);
-  uint64_t sum = n * kPrime64[0];
-  for (size_t i = 0; i < lanes.size(); i += 2) sum += mix16(&lanes[i], 11 + 8 * i);
-  return avalanche(sum);
+  const auto merge = [&lanes](uint64_t sum, size_t secret_offset) {
+    for (size_t i = 0; i < lanes.size(); i += 2) sum += mix16(&lanes[i], secret_offset + 8 * i);
+    return avalanche(sum);
+  };
+  return {merge(n * kPrime64[0], 11), merge(~(n * kPrime64[1]), 117)};
+}
+
+Hash128 hash128_small(const uint8_t* p, size_t n) {
+  if (n <= 8) {
+    const uint64_t keyed = (load<uint32_t>(p) | load<uint32_t>(p + n - 4) << 32) ^ secret(16) ^ secret(24);
+    Hash128 m = multiply(keyed, kPrime64[0] + (n << 2));
+    m.high += m.low << 1;
+    return {xorshift(xorshift(m.low ^ (m.high >> 3), 35) * kPrimeMix[1], 28), avalanche(m.high)};
+  }
+  const uint64_t tail = load(p + n - 8);
+  const uint64_t keyed = tail ^ secret(48) ^ secret(56);
+  Hash128 m = multiply(load(p) ^ tail ^ secret(32) ^ secret(40), kPrime64[0]);
+  m.low += (n - 1) << 54;
+  m.high += keyed + (keyed & UINT32_MAX) * (kPrime32[1] - 1);
+  const Hash128 h = multiply(m.low ^ __builtin_bswap64(m.high), kPrime64[1]);
+  return {avalanche(h.low), avalanche(h.high + m.high * kPrime64[1])};
+}
+
+Hash128 hash128_medium(const uint8_t* p, size_t n) {
+  Hash128 sum{n * kPrime64[0], 0};
+  const auto mix32 = [&sum](const uint8_t* a, const uint8_t* b, size_t secret_offset) {
+    sum.low = (sum.low + mix16(a, secret_offset)) ^ (load(b) + load(b + 8));
+    sum.high = (sum.high + mix16(b, secret_offset + 16)) ^ (load(a) + load(a + 8));
+  };
+  if (n <= 128) {
+    for (size_t i = (n + 31) / 32; i > 0; i--) mix32(p + 16 * (i - 1), p + n - 16 * i, 32 * (i - 1));
+  } else {
+    for (size_t at = 0; at < 128; at += 32) mix32(p + at, p + at + 16, at);
+    sum = {avalanche(sum.low), avalanche(sum.high)};
+    for (size_t at = 128; at + 32 <= n; at += 32) mix32(p + at, p + at + 16, at - 125);
+    mix32(p + n - 16, p + n - 32, 103);
+  }
+  return {avalanche(sum.low + sum.high),
+          0 - avalanche(sum.low * kPrime64[0] + sum.high * kPrime64[3] + n * kPrime64[1])};
 }
 
 }  // namespace
@@ -108,7 +151,14 @@ uint64_t hash_large(const uint8_t* p, size_t n) {
 uint64_t hash(Slice input) {
   const auto* p = reinterpret_cast<const uint8_t*>(input.data);
   if (input.size <= 16) return hash_small(p, input.size);
-  return input.size <= 240 ? hash_medium(p, input.size) : hash_large(p, input.size);
+  return input.size <= 240 ? hash_medium(p, input.size) : hash_large(p, input.size).low;
+}
+
+Hash128 hash128(Slice input) {
+  CHECK(input.size >= 4);
+  const auto* p = reinterpret_cast<const uint8_t*>(input.data);
+  if (input.size <= 16) return hash128_small(p, input.size);
+  return input.size <= 240 ? hash128_medium(p, input.size) : hash_large(p, input.size);
 }
 
 }  // namespace kvasir::xxh3

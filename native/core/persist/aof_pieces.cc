@@ -125,13 +125,13 @@ void AofPieces::group(Slice name, const StreamId& last_id, int64_t entries_read,
 
 void AofPieces::pending(const StreamId& id, int64_t delivered_ms, uint64_t deliveries, Slice consumer) {
   AofCommands out = out_.commands(db_);
-  aof_write_pending(out, key_, group_, consumer, id, delivered_ms, deliveries);
+  aof_write_pending(out, key_, group_, consumer, id, delivered_ms, deliveries, &released_);
   out_.done();
 }
 
 void AofPieces::consumers(size_t /*n*/) {
   AofCommands out = out_.commands(db_);
-  aof_write_pending_end(out, key_);
+  aof_write_pending_end(out, key_, group_, std::exchange(released_, {}));
   out_.done();
 }
 

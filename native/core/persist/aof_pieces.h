@@ -8,6 +8,7 @@
 
 #include "keyspace/entry.h"
 #include "persist/aof_object.h"
+#include "persist/element_codec.h"
 #include "types/collection_walk.h"
 
 namespace kvasir {
@@ -56,9 +57,10 @@ class AofPieces final : public CollectionSink {
   std::string items_;  // the arguments collected for the next add_ command
   size_t count_ = 0;   // items in items_
   bool first_vector_ = true;
-  std::string trailer_;    // the last commands: a stream's counters, the key's deadline
-  std::string group_;      // name of the current consumer group
-  SnapshotCharge charge_;  // for items_
+  std::string trailer_;       // the last commands: a stream's counters, the key's deadline
+  ReleasedEntries released_;  // of the current group
+  std::string group_;         // name of the current consumer group
+  SnapshotCharge charge_;     // for items_
 };
 
 }  // namespace kvasir

@@ -2,6 +2,9 @@
 // in datatypes/ define them and use them for whole values too, so both ways write the same format.
 #pragma once
 
+#include <utility>
+#include <vector>
+
 #include "persist/type_codec.h"
 #include "types/hash/hash.h"
 #include "types/list/quicklist.h"
@@ -49,10 +52,12 @@ void rdb_save_raw_id(RdbWriter& out, const StreamId& id);
 // The commands for the parts of a stream; persist/aof_object.h gives their order.
 void aof_write_node(AofCommands& out, Slice key, const StreamId& id, const ListpackView& lp);
 void aof_write_group(AofCommands& out, Slice key, Slice group, const StreamId& last_id, int64_t entries_read);
+// Pending entries come in id order. Those that XNACK has released are collected with their ranks, and
+// aof_write_pending_end(), which must follow the pending entries of each group, restores their order.
+using ReleasedEntries = std::vector<std::pair<int64_t, StreamId>>;
 void aof_write_pending(AofCommands& out, Slice key, Slice group, Slice consumer, const StreamId& id,
-                       int64_t delivered_ms, uint64_t deliveries);
-// Must be called after the pending entries of each group.
-void aof_write_pending_end(AofCommands& out, Slice key);
+                       int64_t delivered_ms, uint64_t deliveries, ReleasedEntries* released);
+void aof_write_pending_end(AofCommands& out, Slice key, Slice group, ReleasedEntries released);
 void aof_write_consumer(AofCommands& out, Slice key, Slice group, Slice consumer);
 
 }  // namespace kvasir

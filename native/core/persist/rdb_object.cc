@@ -17,6 +17,10 @@ namespace {
 // Finds the type that values of an RDB type load as.
 bool type_from(uint8_t byte, int version, Type* type) {
   if (byte >= kFirstForeignType && is_foreign_version(version)) return false;
+  if (byte == static_cast<uint8_t>(RdbType::kExtendedStream)) {
+    *type = Type::kStream;
+    return version >= kRdbVersion;
+  }
   // Valkey's types after version 80 have the same numbers as some of Redis's.
   const bool newer = byte > static_cast<uint8_t>(RdbType::kHash2) && !is_redis_version(version);
   const auto rdb_type = static_cast<RdbType>(byte);
@@ -123,6 +127,7 @@ const char* rdb_type_name(uint8_t type, int version) {
       "hash-template-array-ref",
   };
   if (type >= kFirstForeignType && !is_redis_version(version)) {
+    if (type == static_cast<uint8_t>(RdbType::kExtendedStream)) return "stream-extended";
     if (type == static_cast<uint8_t>(RdbType::kPathHash) && version > kRdbVersion) return "pathhash";
     return type == static_cast<uint8_t>(RdbType::kHash2) ? "hash-volatile-items" : "unknown";
   }

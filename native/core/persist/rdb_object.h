@@ -39,6 +39,8 @@ enum class RdbType : uint8_t {
   kRedisHashListpack = 25,
   kRedisStream4 = 26,
   kRedisStream5 = 27,
+  // Kvasir's own, in Valkey's RDB versions. The number is far from those that Valkey will assign next.
+  kExtendedStream = 127,
 };
 // From here on, the meaning of a type depends on the product that wrote it.
 inline constexpr uint8_t kFirstForeignType = 22;

@@ -24,13 +24,15 @@ enum ReplicaFeature : uint16_t {
   kFeatureValkey92 = 1 << 10,
   // The JSON rules that Redis and Kvasir share, but not valkey-json and Kvasir 0.2.
   kFeatureRedisJson = 1 << 11,
+  // XNACK and idempotent producers. It can be declared too.
+  kFeatureRedisStreams = 1 << 12,
 };
 using ReplicaFeatures = uint16_t;
 
 inline constexpr const char* kReplicaFeatureNames[] = {
-    "json",   "bloom", "search", "vector-sets", "javascript", "field-expiry",
-    "msetex", "redis", "valkey", "valkey-9",    "valkey-9.2", "redis-json"};
+    "json",  "bloom",  "search",   "vector-sets", "javascript", "field-expiry", "msetex",
+    "redis", "valkey", "valkey-9", "valkey-9.2",  "redis-json", "redis-streams"};
 inline constexpr size_t kReplicaFeatureCount = sizeof kReplicaFeatureNames / sizeof *kReplicaFeatureNames;
-inline constexpr ReplicaFeatures kDeclarableFeatures = kFeatureRedis - 1;
+inline constexpr ReplicaFeatures kDeclarableFeatures = (kFeatureRedis - 1) | kFeatureRedisStreams;
 
 }  // namespace kvasir

@@ -254,7 +254,7 @@ async function* serverWarnings(source: Deployment, target: Deployment | null): A
   for (const shard of source.shards) {
     const failed = Number(infoFields(await shard.request(['INFO', 'stats'])).unexpected_error_replies);
     if (failed > 0)
-      yield `Commands from the AOF or a primary that failed on ${shard.name}: ${failed}. Its log says what is missing, such as the IDs of XADD IDMP.`;
+      yield `Commands from the AOF or a primary that failed on ${shard.name}: ${failed}. Its log says what is missing.`;
   }
 
   // Every Valkey 9.1 has lua built in.

@@ -18,7 +18,6 @@ import {
   keepsDeadline,
   sortPatterns,
   splitByKey,
-  streamOptions,
   toClientSyntax,
   withDialect,
 } from './rewrite.js';
@@ -42,9 +41,9 @@ export const SLOTS_MOVED = 'The source cluster has moved slots or failed over du
 
 /**
  * Commands that are not replayed. MULTI and EXEC are dropped because a transaction can span shards of the
- * target. XCFGSET only affects XADD IDMP.
+ * target.
  */
-const IGNORED = new Set(['ping', 'replconf', 'multi', 'exec', 'publish', 'spublish', 'xcfgset']);
+const IGNORED = new Set(['ping', 'replconf', 'multi', 'exec', 'publish', 'spublish']);
 /** Expiry also propagates these commands, so they do not show that a client is writing to the source. */
 const DELETIONS = new Set(['del', 'unlink', 'hdel']);
 /** Longer arguments are not converted to text: they are values, and may exceed the maximum string length. */
@@ -135,10 +134,6 @@ export class Replayer {
     if (command === undefined) return this.#skipUnknown(name, args);
     if (command.group === 'search') {
       writer.skip(`The source ran ${words.slice(0, 2).join(' ')}. Changes of search indexes are not copied.`);
-      return;
-    }
-    if (name === 'xadd' && streamOptions(words).has('idmp')) {
-      this.#skipChanged(words[1]!, 'XADD IDMP, which Kvasir does not support');
       return;
     }
     const keys = getKeys(command, words);

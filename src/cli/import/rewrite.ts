@@ -3,13 +3,13 @@ import type { Argument } from '../../client/connection.js';
 import type { KeyReference } from '../../commands/keys.js';
 import type { KeyName } from './deployment.js';
 
-/** The positions of the options of XADD or XTRIM, by lower-case name. They end at the entry ID or at IDMP. */
-export function streamOptions(words: readonly string[]): Map<string, number> {
+/** The positions of the options of XADD or XTRIM, by lower-case name. They end at the entry ID. */
+function streamOptions(words: readonly string[]): Map<string, number> {
   const options = new Map<string, number>();
   for (let i = 2; i < words.length && !/^[\d*]/.test(words[i]!); i++) {
     const option = words[i]!.toLowerCase();
-    if (option.startsWith('idmp')) return options.set('idmp', i);
     options.set(option, i);
+    if (option.startsWith('idmp')) i += option === 'idmp' ? 2 : 1;
     if (/^(maxlen|minid|limit)$/.test(option)) i += /^[=~]$/.test(words[i + 1] ?? '') ? 2 : 1;
   }
   return options;

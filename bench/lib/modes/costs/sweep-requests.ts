@@ -236,7 +236,10 @@ const SEQUENCES: readonly (readonly [names: string, commands: string])[] = [
 
 /** The commands that are not measured, as glob patterns, with the reason. */
 export const NOT_SWEPT: readonly (readonly [reason: string, patterns: string])[] = [
-  ['Valkey lacks them', 'blmovem delex digest increx lmovem sdiffcard sunioncard xackdel xdelex'],
+  [
+    'Valkey lacks them',
+    'blmovem delex digest increx lmovem sdiffcard sunioncard xackdel xcfgset xdelex xidmprecord xnack',
+  ],
   ['Valkey 9.1 lacks them', 'acl|*role acl|roles acl|digest config|info hotkeys|*'],
   ['Valkey needs a module for them; see `--json`', 'json.*'],
   ['Valkey needs a module for them', 'bf.* ft.*'],

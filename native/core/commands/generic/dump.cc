@@ -79,7 +79,8 @@ ReplicaFeatures needs_of_payload(Slice payload, Type type) {
                                  : version == kRdbVersion   ? kFeatureValkey9
                                  : version > kRdbOldVersion ? kFeatureRedis
                                                             : 0;
-  return reader | needs_of_type(type);
+  const bool extended = static_cast<RdbType>(payload[0]) == RdbType::kExtendedStream;
+  return reader | needs_of_type(type) | (extended ? kFeatureRedisStreams : 0);
 }
 
 // RESTORE key ttl payload [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]

@@ -4,11 +4,14 @@
 #include <vector>
 
 #include "base/numbers.h"
+#include "commands/module_dialect.h"
 #include "commands/slicing.h"
 #include "datatypes/stream/descriptor.h"
 #include "datatypes/stream/stream_args.h"
 #include "datatypes/stream/stream_delete.h"
+#include "datatypes/stream/stream_idempotency.h"
 #include "datatypes/stream/stream_slices.h"
+#include "types/stream/producers.h"
 
 namespace kvasir {
 
@@ -115,7 +118,7 @@ void rewrite_threshold(std::vector<Slice>* argv, const TrimArguments& a, const S
 struct AddArguments {
   TrimArguments trim;
   bool create = true;
-  bool idempotent = false;  // IDMP or IDMPAUTO, from a Redis primary or its AOF
+  Idempotency idempotency;
   bool id_given = false, seq_given = false;
   StreamId id;
   int id_arg = 0;
@@ -133,16 +136,8 @@ bool parse_add(const Call& call, AddArguments* a) {
       a->create = false;
       continue;
     }
-    if (equals_nocase(word, "idmp") || equals_nocase(word, "idmpauto")) {
-      if (!call.is_replay()) {
-        call.reply().error(
-            "ERR XADD with IDMP or IDMPAUTO is not supported. Use explicit entry IDs to reject duplicates.");
-        return false;
-      }
-      a->idempotent = true;
-      i += equals_nocase(word, "idmp") ? 2 : 1;
-      continue;
-    }
+    if (!parse_idempotency(call, &i, &a->idempotency, &taken)) return false;
+    if (taken) continue;
     // The first argument that is not an option must be the id.
     if (is_sign(word, '-') || is_sign(word, '+')) {
       call.reply().error("ERR Invalid stream ID specified as stream command argument");
@@ -152,6 +147,8 @@ bool parse_add(const Call& call, AddArguments* a) {
     a->id_given = true;
     break;
   }
+  if (a->idempotency && a->id_given && !is_replayed(call))
+    return refuse_arguments(call, "ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs");
   a->id_arg = i;
   return settle_limit(call, false, &a->trim);
 }
@@ -192,6 +189,7 @@ void propagate_add(const Call& call, const AddArguments& a, const Stream& s, Sli
   if (a.trim.policy != ReferencePolicy::kUnspecified) {
     // The rewritten XADD is propagated before the commands that trim_stream() has added.
     std::vector<Slice> argv{"XADD", call.arg(1), id};
+    if (a.idempotency) argv.insert(argv.begin() + 2, {"IDMP", a.idempotency.producer, a.idempotency.id});
     argv.insert(argv.end(), call.argv.begin() + a.id_arg + 1, call.argv.end());
     return call.propagation().rewrite(argv);
   }
@@ -215,11 +213,14 @@ void xadd_command(Call& call) {
   if (a.id_given && a.seq_given && a.id.is_zero()) {
     return reply.error("ERR The ID specified in XADD must be greater than 0-0");
   }
-  // Redis also propagates an idempotent XADD that was a duplicate and added nothing. Only in that case is the
-  // ID still "*".
-  if (a.idempotent && !a.id_given) return reply.null();
   KeyWriter key = write_key(call, 1, Lookup::kUpsert);
   if (!check_type(call, key, Type::kStream)) return;
+  std::string content_id;
+  if (a.idempotency && a.idempotency.id.empty()) {
+    content_id = idempotency_id_of(call.argv.last(static_cast<size_t>(pairs)));
+    a.idempotency.id = content_id;
+  }
+  if (a.idempotency && !a.id_given && answer_duplicate(call, key, a.idempotency)) return;
   const bool created = !key.exists();
   if (created) {
     if (!a.create) return reply.null();
@@ -232,12 +233,9 @@ void xadd_command(Call& call) {
     return key.unchanged();
   }
   const StreamIdText text(id);
-  if (a.idempotent) {
-    reply.errorf("ERR IDMP is not supported: the entry was added to '%.128s' without its idempotency ID",
-                 key.name().str().c_str());
-  } else {
-    reply.bulk(text.slice());
-  }
+  reply.bulk(text.slice());
+  if (s->producers() != nullptr) s->edit_producers().expire_some(call.ks().now_ms);
+  if (a.idempotency) remember_entry(call, s, a.idempotency, id);
   const uint64_t trimmed = trim_stream(call, key, a.trim.rule, a.trim.policy);
   key.changed(kNotifyStream, "xadd");
   if (trimmed > 0) key.add_event(kNotifyStream, "xtrim");

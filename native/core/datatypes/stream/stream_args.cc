@@ -38,10 +38,7 @@ bool parse(Slice text, uint64_t missing_seq, StreamId* id, bool* seq_given) {
   return true;
 }
 
-bool invalid_id(const Call& call) {
-  call.reply().error(kInvalidId);
-  return false;
-}
+bool invalid_id(const Call& call) { return refuse_arguments(call, kInvalidId); }
 
 bool is_open(const Slice& arg) { return arg.size > 1 && arg[0] == '('; }
 
@@ -93,6 +90,11 @@ bool parse_new_stream_id(const Call& call, int arg, StreamId* id, bool* seq_give
   return parse(call.arg(arg), 0, id, seq_given) || invalid_id(call);
 }
 
+bool refuse_arguments(const Call& call, const char* error) {
+  call.reply().error(error);
+  return false;
+}
+
 bool parse_number(const Call& call, int arg, int64_t* n) {
   if (parse_i64(call.arg(arg), n)) return true;
   call.not_an_integer();
@@ -116,6 +118,15 @@ FoundStream read_stream(const Call& call, int key_arg) {
 FoundStream view_stream(const Call& call, const KeyWriter& key) {
   if (!check_type(call, key, Type::kStream)) return {nullptr, true};
   return {key.exists() ? &Stream::of(key.view()) : nullptr, false};
+}
+
+const StreamGroup* find_group(const Call& call, const FoundStream& found) {
+  const StreamGroup* g = found ? found->group(call.arg(2)) : nullptr;
+  if (g == nullptr && !found.wrong) {
+    call.reply().errorf("NOGROUP No such key '%s' or consumer group '%s'", call.arg(1).str().c_str(),
+                        call.arg(2).str().c_str());
+  }
+  return g;
 }
 
 // ------------------------------------------------------------------ replies

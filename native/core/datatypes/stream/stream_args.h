@@ -25,6 +25,8 @@ bool parse_new_stream_id(const Call& call, int arg, StreamId* id, bool* seq_give
 bool is_sign(const Slice& arg, char sign);
 
 bool parse_number(const Call& call, int arg, int64_t* n);
+// Replies with the error and returns false.
+bool refuse_arguments(const Call& call, const char* error);
 
 // A fixed-size array that is stored inline when small, and on the heap otherwise.
 template <class T>
@@ -57,6 +59,8 @@ struct FoundStream {
 FoundStream read_stream(const Call& call, int key_arg);
 // Read-only access to the stream of a writer, for the checks that precede an edit.
 FoundStream view_stream(const Call& call, const KeyWriter& key);
+// The group named by argument 2. nullptr: an error was replied.
+const StreamGroup* find_group(const Call& call, const FoundStream& found);
 inline Stream* edit_stream(KeyWriter& key) { return &Stream::of(key.edit()); }
 // nullptr if the stream has no such group.
 inline StreamGroup* edit_group(KeyWriter& key, Slice name) { return edit_stream(key)->group(name); }

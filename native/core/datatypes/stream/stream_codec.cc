@@ -6,19 +6,33 @@
 // An id is stored as two RDB lengths, unless noted otherwise. The fields in brackets were added in RDB type
 // 19, and `active` in type 21. Redis's type 26 appends the state of idempotent producers. Its type 27 also
 // ends each group with the entries that XNACK has released.
+//
+// Type 127 is written only for a stream that type 21 cannot describe. The producers precede its groups, and a
+// released entry is a pending entry that no consumer lists, with its rank as its time.
 #include <algorithm>
 
 #include "base/numbers.h"
 #include "datatypes/stream/descriptor.h"
+#include "datatypes/stream/producers_codec.h"
 #include "persist/element_codec.h"
 #include "persist/type_codec.h"
+#include "types/stream/producers.h"
 #include "types/stream/stream.h"
 
 namespace kvasir {
 
 namespace {
 
-RdbType type(CollectionView) { return RdbType::kStreamListpacks3; }
+bool needs_extended_type(const Stream& s) {
+  for (StreamGroups::Place p = s.first_group(); p; p.next()) {
+    if (!p.key()->owned()) return true;
+  }
+  return s.producers() != nullptr && !s.producers()->is_default();
+}
+
+RdbType type(CollectionView c) {
+  return needs_extended_type(Stream::of(c)) ? RdbType::kExtendedStream : RdbType::kStreamListpacks3;
+}
 
 // ------------------------------------------------------------------ writing
 
@@ -140,6 +154,34 @@ bool load_pending(RdbInput& in, StreamGroup* g) {
   return true;
 }
 
+// Renumbers the ranks from a file, so that later releases follow them.
+void rank_released(StreamGroup* g) {
+  ReleasedEntries released;
+  for (PendingEntries::Place p = g->pending().first(); p; p.next()) {
+    if (p.value().released()) released.emplace_back(p.value().delivered_ms, p.key());
+  }
+  std::ranges::sort(released);
+  for (const auto& [rank, id] : released) g->release(id);
+}
+
+bool load_released(RdbInput& in, RdbType type, StreamGroup* g) {
+  if (type == RdbType::kExtendedStream) {
+    if (!g->owned()) rank_released(g);
+    return true;
+  }
+  uint64_t released = 0;
+  if (type == RdbType::kRedisStream5 && !in.length(&released)) return false;
+  if (released != g->count_released()) return in.refuse("Stream CG PEL entry without consumer");
+  for (StreamId id; released > 0; released--) {
+    if (!load_raw_id(in, &id)) return false;
+    const PendingEntries::Place place = g->pending().find(id);
+    if (!place || !place.value().released() || PendingEntry::is_rank(place.value().delivered_ms))
+      return in.refuse("Released stream entry is repeated, has a consumer or is not pending");
+    g->release(id);
+  }
+  return true;
+}
+
 bool load_group(RdbInput& in, RdbType type, Stream* s) {
   std::string scratch;
   Slice text;
@@ -161,35 +203,7 @@ bool load_group(RdbInput& in, RdbType type, Stream* s) {
   for (; consumers > 0; consumers--) {
     if (!load_consumer(in, type, g)) return false;
   }
-  uint64_t released = 0;
-  if (type == RdbType::kRedisStream5 && !in.length(&released)) return false;
-  if (released == 0) return g->owned() || in.refuse("Stream CG PEL entry without consumer");
-  in.set_unsupported("a stream with entries released by XNACK",
-                     "Claim them (XAUTOCLAIM) or acknowledge them on the source");
-  for (StreamId id; released > 0; released--) {
-    if (!load_raw_id(in, &id)) return false;
-  }
-  return true;
-}
-
-// Skips Redis's state of idempotent producers. Its limits and counters have no effect without XADD IDMP, so
-// the stream is unsupported only if it has tracked IDs.
-bool skip_producers(RdbInput& in) {
-  uint64_t duration, max_size, producers, tracked, added, duplicates;
-  Slice name;
-  std::string scratch;
-  if (!in.length(&duration) || !in.length(&max_size) || !in.length(&producers)) return false;
-  for (; producers > 0; producers--) {
-    if (!in.string(&name, &scratch) || !in.length(&tracked)) return false;
-    if (tracked > 0) {
-      in.set_unsupported("a stream with idempotent producers (XADD IDMP)",
-                         "Stop using IDMP on the source and wait for the stream's IDMP-DURATION");
-    }
-    for (StreamId id; tracked > 0; tracked--) {
-      if (!in.string(&name, &scratch) || !load_id(in, &id)) return false;
-    }
-  }
-  return in.length(&added) && in.length(&duplicates);
+  return load_released(in, type, g);
 }
 
 bool load_stream(RdbInput& in, RdbType type, Stream* s) {
@@ -208,11 +222,12 @@ bool load_stream(RdbInput& in, RdbType type, Stream* s) {
     return in.refuse("Stream length inconsistent with rax entries");
   }
   if (s->length != live) return in.refuse("Stream length inconsistent with the number of valid entries");
+  if (type == RdbType::kExtendedStream && !rdb_load_producers(in, s)) return false;
   if (!in.length(&groups)) return in.miss("Stream cgroup count loading failed.");
   for (; groups > 0; groups--) {
     if (!load_group(in, type, s)) return false;
   }
-  return type < RdbType::kRedisStream4 || skip_producers(in);
+  return (type != RdbType::kRedisStream4 && type != RdbType::kRedisStream5) || rdb_load_producers(in, s);
 }
 
 RdbLoaded load(RdbInput& in, RdbType type, const EncodingLimits&, Collection* c) {
@@ -222,8 +237,9 @@ RdbLoaded load(RdbInput& in, RdbType type, const EncodingLimits&, Collection* c)
   return RdbLoaded::kCorrupt;
 }
 
-constexpr RdbType kRdbTypes[] = {RdbType::kStreamListpacks, RdbType::kStreamListpacks2,
-                                 RdbType::kStreamListpacks3, RdbType::kRedisStream4, RdbType::kRedisStream5};
+constexpr RdbType kRdbTypes[] = {RdbType::kStreamListpacks,  RdbType::kStreamListpacks2,
+                                 RdbType::kStreamListpacks3, RdbType::kRedisStream4,
+                                 RdbType::kRedisStream5,     RdbType::kExtendedStream};
 // Not batched: each entry is a command of its own (aof_write_node).
 constexpr AofAddCommand kAddCommand = {"XADD", 0};
 
@@ -234,12 +250,13 @@ void write_counter(AofCommands& out, uint64_t n) { out.arg(std::min<uint64_t>(n,
 
 void write_group(AofCommands& out, Slice key, const StreamGroup& group) {
   aof_write_group(out, key, group.name(), group.last_id, group.entries_read);
+  ReleasedEntries released;
   for (PendingEntries::Place p = group.pending().first(); p; p.next()) {
     const PendingEntry& entry = p.value();
-    aof_write_pending(out, key, group.name(), entry.consumer->name(), p.key(), entry.delivered_ms,
-                      entry.deliveries);
+    aof_write_pending(out, key, group.name(), entry.consumer_name(), p.key(), entry.delivered_ms,
+                      entry.deliveries, &released);
   }
-  aof_write_pending_end(out, key);
+  aof_write_pending_end(out, key, group.name(), std::move(released));
   for (Consumers::Place p = group.consumers().first(); p; p.next()) {
     if (p.key()->pending.empty()) aof_write_consumer(out, key, group.name(), p.key()->name());
   }
@@ -257,6 +274,7 @@ void write_metadata(AofCommands& out, Slice key, CollectionView c) {
   write_counter(out, s.entries_added);
   out.arg(Slice("MAXDELETEDID"));
   write_id(out, s.max_deleted_id);
+  aof_write_producers(out, key, s);
 }
 
 void write_stream(AofCommands& out, Slice key, CollectionView c) {
@@ -293,6 +311,7 @@ void rdb_save_numbers(RdbWriter& out, const Stream& s) {
   save_id(out, s.first_id);
   save_id(out, s.max_deleted_id);
   out.length(s.entries_added);
+  if (needs_extended_type(s)) rdb_save_producers(out, s);
 }
 
 void rdb_save_group(RdbWriter& out, Slice name, const StreamId& last_id, int64_t entries_read,
@@ -348,9 +367,15 @@ void aof_write_group(AofCommands& out, Slice key, Slice group, const StreamId& l
 }
 
 void aof_write_pending(AofCommands& out, Slice key, Slice group, Slice consumer, const StreamId& id,
-                       int64_t delivered_ms, uint64_t deliveries) {
+                       int64_t delivered_ms, uint64_t deliveries, ReleasedEntries* released) {
   if (id.is_zero()) return;  // only from a crafted payload; XADD rejects it
   out.command({"XADD", key, StreamIdText(id).slice(), "x", "y"});
+  if (consumer.empty() && PendingEntry::is_rank(delivered_ms)) {
+    released->emplace_back(delivered_ms, id);
+    out.command({"XNACK", key, group, "FAIL", "IDS", "1", StreamIdText(id).slice(), "RETRYCOUNT",
+                 std::to_string(std::min<uint64_t>(deliveries, INT64_MAX)), "FORCE"});
+    return;
+  }
   out.begin(12);
   for (const Slice word : {Slice("XCLAIM"), key, group, consumer, Slice("0")}) out.arg(word);
   write_id(out, id);
@@ -362,7 +387,12 @@ void aof_write_pending(AofCommands& out, Slice key, Slice group, Slice consumer,
   out.arg(Slice("FORCE"));
 }
 
-void aof_write_pending_end(AofCommands& out, Slice key) {
+void aof_write_pending_end(AofCommands& out, Slice key, Slice group, ReleasedEntries released) {
+  if (!std::ranges::is_sorted(released)) {
+    std::ranges::sort(released);
+    for (const auto& [rank, id] : released)
+      out.command({"XNACK", key, group, "FAIL", "IDS", "1", StreamIdText(id).slice()});
+  }
   out.command({"XTRIM", key, "MAXLEN", "0"});
   out.command({"XSETID", key, "0-0"});
 }

@@ -150,16 +150,6 @@ void delconsumer_command(Call& call) {
 
 // ------------------------------------------------------------------ XACK, XPENDING
 
-// The group named by argument 2. nullptr: an error was replied.
-const StreamGroup* find_group(const Call& call, const FoundStream& found) {
-  const StreamGroup* g = found ? found->group(call.arg(2)) : nullptr;
-  if (g == nullptr && !found.wrong) {
-    call.reply().errorf("NOGROUP No such key '%s' or consumer group '%s'", call.arg(1).str().c_str(),
-                        call.arg(2).str().c_str());
-  }
-  return g;
-}
-
 void xack_command(Call& call) {
   KeyWriter key = write_key(call, 1, Lookup::kRead);
   const FoundStream s = view_stream(call, key);
@@ -223,20 +213,26 @@ bool parse_pending_range(const Call& call, PendingRange* r) {
   return true;
 }
 
+// A released entry has been idle for longer than any limit.
+int64_t idle_time(const Call& call, const PendingEntry& p) {
+  if (p.released()) return INT64_MAX;
+  return static_cast<int64_t>(static_cast<uint64_t>(call.ks().now_ms) -
+                              static_cast<uint64_t>(p.delivered_ms));
+}
+
 // Writes the entries of an extended XPENDING reply, applying IDLE and counting towards the limit.
 class PendingReply {
  public:
   PendingReply(const Call& call, const PendingRange& range) : call_(call), range_(range) {}
   [[nodiscard]] bool full() const { return n_ >= range_.count; }
   void entry(const StreamId& id, const PendingEntry& p) {
-    const int64_t idle = static_cast<int64_t>(static_cast<uint64_t>(call_.ks().now_ms) -
-                                              static_cast<uint64_t>(p.delivered_ms));
+    const int64_t idle = idle_time(call_, p);
     if (range_.min_idle_ms != 0 && idle < range_.min_idle_ms) return;
     Reply& reply = call_.reply();
     reply.array(4);
     reply_id(call_, id);
-    reply.bulk(p.consumer->name());
-    reply.integer(std::max<int64_t>(idle, 0));
+    reply.bulk(p.consumer_name());
+    reply.integer(p.released() ? -1 : std::max<int64_t>(idle, 0));
     reply.integer(static_cast<int64_t>(p.deliveries));
     n_++;
   }
@@ -335,6 +331,13 @@ void reply_claimed(const Call& call, const Stream& s, const StreamId& id, bool j
   if (reader.next()) reply_entry(call, reader);
 }
 
+// Propagates the removal of a pending entry that was deleted from the stream, and the group's last ID.
+void propagate_drop(const Call& call, Slice key, const StreamGroup& g, Slice id, const PendingEntry& p) {
+  if (!p.released()) return propagate_claim(call, key, g, id, p);
+  if (call.propagating()) call.propagation().also({"XACK", key, g.name(), id});
+  propagate_group_id(call, key, g);
+}
+
 enum class Claimed : uint8_t {
   kNo,
   kYes,      // the entry is in the reply
@@ -347,16 +350,12 @@ Claimed claim(const Call& call, KeyWriter& key, StreamGroup* g, Consumer* c, con
   const PendingEntries::Place place = g->pending().find(id);
   if (!s.contains(id)) {
     if (!place) return Claimed::kNo;
-    propagate_claim(call, key.name(), *g, id_text, place.value());
+    propagate_drop(call, key.name(), *g, id_text, place.value());
     g->acknowledge(id);
     return Claimed::kDropped;
   }
   if (!place && !a.force) return Claimed::kNo;
-  if (place && a.min_idle_ms != 0) {
-    const auto idle = static_cast<int64_t>(static_cast<uint64_t>(call.ks().now_ms) -
-                                           static_cast<uint64_t>(place.value().delivered_ms));
-    if (idle < a.min_idle_ms) return Claimed::kNo;
-  }
+  if (place && a.min_idle_ms != 0 && idle_time(call, place.value()) < a.min_idle_ms) return Claimed::kNo;
   bool added;
   PendingEntry& entry = g->assign(id, c, &added);
   if (added) entry.deliveries = 1;
@@ -461,13 +460,12 @@ void autoclaim(const Call& call, KeyWriter& key, StreamGroup* g, Consumer* c, co
     const StreamId id = place.key();
     const StreamIdText text(id);
     if (!s.contains(id)) {
-      propagate_claim(call, key.name(), *g, text.slice(), place.value());
+      propagate_drop(call, key.name(), *g, text.slice(), place.value());
       g->acknowledge(id);
       out->deleted.push_back(id);
       place = g->pending().at_or_after(id);
     } else {
-      const auto idle = static_cast<int64_t>(static_cast<uint64_t>(now) -
-                                             static_cast<uint64_t>(place.value().delivered_ms));
+      const int64_t idle = idle_time(call, place.value());
       place.next();
       if (a.min_idle_ms != 0 && idle < a.min_idle_ms) continue;
       PendingEntry& entry = g->assign(id, c);

@@ -1,8 +1,10 @@
-// XINFO STREAM, XINFO GROUPS and XINFO CONSUMERS.
+// XINFO STREAM, XINFO GROUPS and XINFO CONSUMERS. Some clients reject fields that Valkey lacks, so those of
+// idempotent producers and XNACK appear only where these are in use.
 #include <algorithm>
 
 #include "datatypes/stream/descriptor.h"
 #include "datatypes/stream/stream_args.h"
+#include "types/stream/producers.h"
 
 namespace kvasir {
 
@@ -36,7 +38,18 @@ void progress_fields(const Call& call, const Stream& s, const StreamGroup& g) {
   field(call, "lag", known, lag);
 }
 
-void stream_fields(const Call& call, const Stream& s) {
+void producer_fields(const Call& call, const StreamProducers& producers) {
+  const StreamProducers::Counts tracked = producers.count_unexpired(call.ks().now_ms);
+  field(call, "idmp-duration", static_cast<int64_t>(producers.limits().seconds));
+  field(call, "idmp-maxsize", static_cast<int64_t>(producers.limits().ids));
+  field(call, "pids-tracked", static_cast<int64_t>(tracked.producers));
+  field(call, "iids-tracked", static_cast<int64_t>(tracked.ids));
+  field(call, "iids-added", static_cast<int64_t>(producers.added));
+  field(call, "iids-duplicates", static_cast<int64_t>(producers.duplicates));
+}
+
+void begin_stream_map(const Call& call, const Stream& s, int further_fields) {
+  call.reply().map((s.producers() != nullptr ? 13 : 7) + further_fields);
   field(call, "length", static_cast<int64_t>(s.length));
   field(call, "radix-tree-keys", static_cast<int64_t>(s.nodes().size()));
   field(call, "radix-tree-nodes", static_cast<int64_t>(s.nodes().radix_nodes()));
@@ -44,6 +57,7 @@ void stream_fields(const Call& call, const Stream& s) {
   field(call, "max-deleted-entry-id", s.max_deleted_id);
   field(call, "entries-added", static_cast<int64_t>(s.entries_added));
   field(call, "recorded-first-entry-id", s.first_id);
+  if (s.producers() != nullptr) producer_fields(call, *s.producers());
 }
 
 void reply_edge(const Call& call, const Stream& s, const char* name, bool last) {
@@ -67,8 +81,8 @@ void reply_group_pending(const Call& call, const StreamGroup& g, int64_t count) 
   for (PendingEntries::Place p = g.pending().first(); left > 0; p.next(), left--) {
     reply.array(4);
     reply_id(call, p.key());
-    reply.bulk(p.value().consumer->name());
-    reply.integer(p.value().delivered_ms);
+    reply.bulk(p.value().consumer_name());
+    reply.integer(p.value().released() ? 0 : p.value().delivered_ms);
     reply.integer(static_cast<int64_t>(p.value().deliveries));
   }
 }
@@ -93,11 +107,13 @@ void reply_full_consumer(const Call& call, const StreamGroup& g, const Consumer&
 }
 
 void reply_full_group(const Call& call, const Stream& s, const StreamGroup& g, int64_t count) {
-  call.reply().map(7);
+  const auto released = static_cast<int64_t>(g.count_released());
+  call.reply().map(released > 0 ? 8 : 7);
   field(call, "name", g.name());
   field(call, "last-delivered-id", g.last_id);
   progress_fields(call, s, g);
   field(call, "pel-count", static_cast<int64_t>(g.pending().size()));
+  if (released > 0) field(call, "nacked-count", released);
   reply_group_pending(call, g, count);
   call.reply().bulk("consumers");
   call.reply().array(static_cast<int64_t>(g.consumers().size()));
@@ -105,8 +121,7 @@ void reply_full_group(const Call& call, const Stream& s, const StreamGroup& g, i
 }
 
 void reply_full(const Call& call, const Stream& s, int64_t count) {
-  call.reply().map(9);
-  stream_fields(call, s);
+  begin_stream_map(call, s, 2);
   call.reply().bulk("entries");
   reply_entries(call.reply(), s, {}, StreamId::greatest(), static_cast<uint64_t>(count));
   call.reply().bulk("groups");
@@ -128,8 +143,7 @@ void stream_command(Call& call) {
   const FoundStream s = require_stream(call);
   if (!s) return;
   if (call.argc() == 3) {
-    call.reply().map(10);
-    stream_fields(call, *s.stream);
+    begin_stream_map(call, *s.stream, 3);
     field(call, "groups", static_cast<int64_t>(s->group_count()));
     reply_edge(call, *s.stream, "first-entry", false);
     reply_edge(call, *s.stream, "last-entry", true);

@@ -48,6 +48,7 @@ void GroupWalk::update_charge() {
 }
 
 void GroupWalk::deliver(const StreamId& id, const Image& entry) {
+  if (entry.owner == kNoOwner) return deliver_one().pending(id, entry.delivered_ms, entry.deliveries, "");
   Owner& owner = owners_[entry.owner];
   owner.pending.push_back(id);
   deliver_one().pending(id, entry.delivered_ms, entry.deliveries, owner.name);

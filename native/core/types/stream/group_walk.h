@@ -32,6 +32,7 @@ class GroupWalk final : public OpenWalk<GroupWalk> {
     int64_t seen_ms, active_ms;
     std::vector<StreamId> pending;  // collected as the walk proceeds
   };
+  static constexpr size_t kNoOwner = SIZE_MAX;
   struct Image {
     int64_t delivered_ms;
     uint64_t deliveries;
@@ -41,7 +42,7 @@ class GroupWalk final : public OpenWalk<GroupWalk> {
     return left() > 0 && id <= last_ && (!begun_ || id > cursor_);
   }
   [[nodiscard]] Image image_of(const PendingEntry& entry) const {
-    return {entry.delivered_ms, entry.deliveries, places_.at(entry.consumer)};
+    return {entry.delivered_ms, entry.deliveries, entry.released() ? kNoOwner : places_.at(entry.consumer)};
   }
   void update_charge();
   void deliver(const StreamId& id, const Image& entry);

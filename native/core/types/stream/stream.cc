@@ -6,6 +6,7 @@
 #include "base/alloc.h"
 #include "base/time_slice.h"
 #include "types/defrag.h"
+#include "types/stream/producers.h"
 #include "types/stream/stream_walk.h"
 
 namespace kvasir {
@@ -28,6 +29,10 @@ constexpr size_t kEntryRoom = 64;
 Collection Stream::make() { return {Encoding::kStream, new (mem_alloc(sizeof(Stream))) Stream()}; }
 
 Stream::~Stream() {
+  if (producers_ != nullptr) {
+    producers_->~StreamProducers();
+    mem_free(producers_);
+  }
   if (groups_ == nullptr) return;
   for (StreamGroups::Place p = groups_->first(); p; p.next())
     StreamGroup::destroy(const_cast<StreamGroup*>(p.key()));
@@ -40,6 +45,11 @@ void Stream::insert_group(StreamGroup* g) {
   groups_->insert(g, {});
 }
 
+StreamProducers& Stream::edit_producers() {
+  if (producers_ == nullptr) producers_ = new (mem_alloc(sizeof(StreamProducers))) StreamProducers();
+  return *producers_;
+}
+
 Stream* Stream::duplicate() const {
   auto* copy = new (mem_alloc(sizeof(Stream))) Stream();
   YieldPoints points;
@@ -50,6 +60,7 @@ Stream* Stream::duplicate() const {
   for (StreamGroups::Place p = first_group(); p; p.next()) {
     copy->insert_group(p.key()->duplicate());
   }
+  if (producers_ != nullptr) producers_->copy_to(&copy->edit_producers());
   copy->length = length;
   copy->first_id = first_id;
   copy->last_id = last_id;
@@ -60,6 +71,7 @@ Stream* Stream::duplicate() const {
 
 size_t Stream::free_effort() const {
   size_t effort = nodes_.size();
+  if (producers_ != nullptr) effort += producers_->size();
   // Extrapolates from the first group.
   if (group_count() > 0) effort += group_count() * first_group().key()->free_effort();
   return effort;
@@ -67,6 +79,7 @@ size_t Stream::free_effort() const {
 
 size_t Stream::bytes(size_t samples) const {
   size_t sum = mem_usable(this) + nodes_.bytes();
+  if (producers_ != nullptr) sum += producers_->estimate_bytes();
   // The last node is seldom full, so it is measured separately.
   size_t measured = 0, seen = 0;
   for (StreamNodes::Place p = nodes_.first(); p && seen < samples && seen + 1 < nodes_.size();

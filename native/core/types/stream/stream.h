@@ -31,6 +31,7 @@ struct StreamTrim {
   uint64_t limit = 0;  // stop before a node that would bring the removed entries above this; 0: no limit
 };
 
+class StreamProducers;
 class StreamWalk;
 
 class Stream {
@@ -87,6 +88,10 @@ class Stream {
   StreamGroup* add_group(Slice name, const StreamId& last_id, int64_t entries_read);
   void remove_group(StreamGroup* g);
 
+  // --- idempotent producers; nullptr until the first edit ---
+  [[nodiscard]] const StreamProducers* producers() const { return producers_; }
+  StreamProducers& edit_producers();
+
   // --- entries-read and lag ---
   // Whether XDEL removed an entry at or after `from`, so that entries cannot be counted from there.
   [[nodiscard]] bool deleted_from(const StreamId& from) const;
@@ -127,6 +132,7 @@ class Stream {
 
   StreamNodes nodes_;
   StreamGroups* groups_ = nullptr;  // allocated with the first group
+  StreamProducers* producers_ = nullptr;
   Front front_;
 };
 

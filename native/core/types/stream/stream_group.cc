@@ -58,10 +58,12 @@ StreamGroup* StreamGroup::duplicate() const {
   YieldPoints points;
   for (PendingEntries::Place p = pending_.first(); p; p.next()) {
     points.pass();
-    PendingEntry& entry = copy->assign(p.key(), copy->consumer(p.value().consumer->name()));
+    Consumer* const owner = p.value().released() ? nullptr : copy->consumer(p.value().consumer->name());
+    PendingEntry& entry = copy->assign(p.key(), owner);
     entry.delivered_ms = p.value().delivered_ms;
     entry.deliveries = p.value().deliveries;
   }
+  copy->next_rank_ = next_rank_;
   return copy;
 }
 
@@ -114,10 +116,16 @@ PendingEntry& StreamGroup::assign(const StreamId& id, Consumer* c, bool* added) 
   } else {
     walks.before_change(id, entry);
     if (entry.consumer == c) return entry;
-    writable(entry.consumer)->pending.erase(id);
+    if (!entry.released()) writable(entry.consumer)->pending.erase(id);
     entry.consumer = c;
   }
-  c->pending.insert(id, {});
+  if (c != nullptr) c->pending.insert(id, {});
+  return entry;
+}
+
+PendingEntry& StreamGroup::release(const StreamId& id) {
+  PendingEntry& entry = assign(id, nullptr);
+  set_delivery_time(id, &entry, next_rank_++);
   return entry;
 }
 
@@ -133,7 +141,7 @@ bool StreamGroup::acknowledge(const StreamId& id) {
   const PendingEntries::Place p = pending_.find(id);
   if (!p) return false;
   walks.before_change(id, p.value());
-  writable(p.value().consumer)->pending.erase(id);
+  if (!p.value().released()) writable(p.value().consumer)->pending.erase(id);
   if (has_delivery_order()) delivery_order_->erase(id);
   pending_.erase(id);
   return true;
@@ -165,10 +173,10 @@ void StreamGroup::load_owner(const PendingEntries::Place& place, Consumer* c) {
   c->pending.insert(place.key(), {});
 }
 
-bool StreamGroup::owned() const {
+size_t StreamGroup::count_released() const {
   size_t owned = 0;
   for (Consumers::Place p = consumers_.first(); p; p.next()) owned += p.key()->pending.size();
-  return owned == pending_.size();
+  return pending_.size() - owned;
 }
 
 }  // namespace kvasir

@@ -3,6 +3,7 @@
 //
 // The group's PEL holds each entry's delivery time, delivery count and consumer. A consumer's PEL holds only
 // ids. Invariant: every id in the group's PEL is in the PEL of the consumer named there, and in no other.
+// An entry that XNACK has released has no consumer.
 //
 // Groups and consumers are ordered bytewise by name.
 #pragma once
@@ -21,10 +22,17 @@ class Consumer;
 
 // An entry that was delivered and not acknowledged.
 struct PendingEntry {
+  // A released entry has a rank in place of a time. Ranks are far below all times and rise with each release,
+  // so the delivery order begins with the released entries, in the order of their release.
+  static constexpr bool is_rank(int64_t delivered_ms) { return delivered_ms < INT64_MIN / 2; }
+
   int64_t delivered_ms;
   uint64_t deliveries;
   const Consumer* consumer;
 
+  [[nodiscard]] bool released() const { return consumer == nullptr; }
+  // Empty for a released entry.
+  [[nodiscard]] Slice consumer_name() const;
   // Stops at INT64_MAX, because XCLAIM could not propagate a larger count to replicas and the AOF.
   void count_delivery() {
     if (deliveries < INT64_MAX) deliveries++;
@@ -65,6 +73,8 @@ class Consumer {
   uint32_t name_size_;
 };
 
+inline Slice PendingEntry::consumer_name() const { return released() ? Slice("") : consumer->name(); }
+
 using Consumers = BTree<NamedTraits<Consumer>>;
 
 class DeliveryOrder;
@@ -101,6 +111,10 @@ class StreamGroup {
   PendingEntry& assign(const StreamId& id, Consumer* c, bool* added = nullptr);
   // Returns an existing pending entry for writing.
   PendingEntry& change(const StreamId& id);
+  // Takes the pending entry from its consumer, creating it if needed, and gives it the next rank.
+  PendingEntry& release(const StreamId& id);
+  // Visits every consumer.
+  [[nodiscard]] size_t count_released() const;
   // Returns false if the entry is not pending.
   bool acknowledge(const StreamId& id);
 
@@ -115,7 +129,7 @@ class StreamGroup {
   // The entry must not have a consumer yet.
   void load_owner(const PendingEntries::Place& place, Consumer* c);
   // Whether every pending entry has a consumer.
-  [[nodiscard]] bool owned() const;
+  [[nodiscard]] bool owned() const { return count_released() == 0; }
 
   StreamId last_id;      // the last delivered id
   int64_t entries_read;  // entries ever added up to last_id, or kUnknown
@@ -132,6 +146,7 @@ class StreamGroup {
   PendingEntries pending_;
   Consumers consumers_;
   DeliveryOrder* delivery_order_ = nullptr;
+  int64_t next_rank_ = INT64_MIN;
   uint32_t name_size_;
 };
 
