@@ -1,11 +1,17 @@
 /** Syncs a directory. Call it after a rename, or a power loss may undo the rename. */
-import { closeSync, fsyncSync, openSync } from 'node:fs';
+
+import { closeSync, openSync } from 'node:fs';
 import { errorCode } from './errno.js';
+import { type FileSteps, runNow } from './file-steps.js';
 
 export function syncDirectory(path: Buffer): void {
+  runNow(directorySyncSteps(path));
+}
+
+export function* directorySyncSteps(path: Buffer): FileSteps<void> {
   const fd = openSync(path, 'r');
   try {
-    fsyncSync(fd);
+    yield { fd };
   } catch (error) {
     // Some file systems cannot sync a directory. Ignore that, as Valkey's fsyncFileDir does.
     const code = errorCode(error);

@@ -1,9 +1,9 @@
 /** The server's small text files: configuration, ACL, nodes.conf and the AOF manifest. Paths and contents are latin1 bytes. */
+
 import {
   closeSync,
   fchmodSync,
   fchownSync,
-  fsyncSync,
   openSync,
   readFileSync,
   renameSync,
@@ -15,7 +15,8 @@ import {
 import { dirname } from 'node:path';
 import { fromUtf8, toPath } from './bytes.js';
 import { strerror } from './errno.js';
-import { syncDirectory } from './sync-directory.js';
+import { type FileSteps, runNow } from './file-steps.js';
+import { directorySyncSteps } from './sync-directory.js';
 
 /** Undoes what editors add: a byte-order mark, UTF-16 (which becomes UTF-8), and lines that all end with a lone CR. */
 export function normalizeText(bytes: string): string {
@@ -83,12 +84,27 @@ function copyAccess(fd: number, path: string, { uid, gid, mode }: Stats, access:
   succeeds(() => fchmodSync(fd, mode & (0o700 | groupBits | (access.secret ? 0 : 0o007))));
 }
 
-/** Replaces a file atomically. Returns the step that failed and the text of errno, or null. Never throws. */
+export interface ReplaceFailure {
+  readonly step: ReplaceStep;
+  /** The text of errno. */
+  readonly reason: string;
+}
+
+/** Replaces a file atomically. Returns the failure, or null. Never throws. */
 export function replaceTextFile(
   path: string,
   text: string | Buffer,
+  options: ReplaceOptions,
+): ReplaceFailure | null {
+  return runNow(replaceSteps(path, text, options));
+}
+
+/** The steps of replaceTextFile(), which can also run in the background. */
+export function* replaceSteps(
+  path: string,
+  text: string | Buffer,
   { temporary, exclusive = false, mode = 0o644, access, sync = true, beforeRename }: ReplaceOptions,
-): { step: ReplaceStep; reason: string } | null {
+): FileSteps<ReplaceFailure | null> {
   let step: ReplaceStep = 'open';
   try {
     const old = access && statSync(toPath(path), { throwIfNoEntry: false });
@@ -99,7 +115,7 @@ export function replaceTextFile(
       step = 'write';
       writeFileSync(fd, text, 'latin1');
       step = 'sync';
-      fsyncSync(fd);
+      yield { fd };
     } finally {
       closeSync(fd);
     }
@@ -107,7 +123,7 @@ export function replaceTextFile(
     beforeRename?.();
     renameSync(toPath(temporary), toPath(path));
     step = 'syncDirectory';
-    if (sync) syncDirectory(toPath(dirname(path)));
+    if (sync) yield* directorySyncSteps(toPath(dirname(path)));
     return null;
   } catch (error) {
     try {

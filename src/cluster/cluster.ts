@@ -348,6 +348,7 @@ export class Cluster {
   close(): void {
     this.host.close();
     this.ticker.stop();
+    this.#file?.cancelSave();
     this.#file?.freeReplaced();
     this.#sockets.end();
   }
@@ -484,6 +485,14 @@ export class Cluster {
       settle: () => this.#applyChanges(),
       wakeIn: () => this.topology.urgentIn,
       saveConf: () => this.save() === null,
+      saveConfInBackground: (failed) => {
+        if (this.#file?.isSaving) return false;
+        this.#file?.saveInBackground(
+          this.topology.nodesConfBytes(this.dataFiles.durability),
+          (isSaved) => isSaved || failed(),
+        );
+        return true;
+      },
       flush: () => {
         this.#sockets.flush();
         this.#file?.freeReplaced();
@@ -498,6 +507,7 @@ export class Cluster {
     const file = new ControllerFile(
       () => this.#file?.path ?? null,
       (text) => log.warning(text),
+      () => this.host.settleSoon(),
     );
     const lazy = { migrations: () => this.migrations, topology: () => this.topology };
     return {
@@ -506,8 +516,7 @@ export class Cluster {
       attemptConnection: (host, port) =>
         this.#sockets.attemptConnection(host, port, this.#deps.config.str('bind-source-addr')),
       read: () => file.read(),
-      rewrite: (saved) => file.rewrite(saved),
-      append: (change, sync) => file.append(change, sync),
+      file,
       remove: () => file.remove(),
       saveNodesWithin: (delay) => this.host.saveConfWithin(delay),
       settle: () => this.host.settle(),

@@ -179,7 +179,7 @@ export class ControlPlane implements BusLinks<Link> {
     Object.assign(topology.debug, this.topology.debug);
     this.topology = topology;
     this.#file = randomId(this.#world);
-    this.controller?.node.store.save();
+    this.controller?.node.store.saveNow();
     this.#world.saveNodes(true);
     this.#world.setWriteLease(Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY);
     this.host.topologyChanged();

@@ -42,6 +42,7 @@ import type { UsersSummary } from './metadata/user-rules.js';
 import { findInconsistency } from './metadata/verify.js';
 import type { Envelope, Message } from './node/messages.js';
 import type { Saved, SavedChange } from './node/storage/saved.js';
+import { LONGEST_PULSE } from './node/timing.js';
 import type { Base, RaftBody, RaftMessage, SavedLog, Vote } from './raft/types.js';
 import { type StoredLocal, storedRecordFields } from './stored-copy.js';
 
@@ -87,7 +88,12 @@ const description = record<Description>({
   priority: count,
   machine: optional(anyText),
   sharesUsers: optional(isBoolean),
-  pulse: optional(count),
+  pulse: optional(integer(1, LONGEST_PULSE)),
+  slowDisk: optional(isBoolean),
+  confirms: optional(isBoolean),
+  pulsesAll: optional(isBoolean),
+  sentinelPort: optional(port),
+  unlisted: optional(isBoolean),
 });
 
 export const isFounder = record<Founder>({ id: isId, process: isId, description });
@@ -311,6 +317,7 @@ const local = record<StoredLocal>({
   node: isId,
   file: isId,
   processes: ids,
+  stopped: optional(isId),
   inherited: nullable(shard),
   ...storedRecordFields,
 });

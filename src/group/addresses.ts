@@ -2,7 +2,6 @@
 
 import { isIP } from 'node:net';
 import type { Config } from '../config/config.js';
-import { integer, record } from '../controller/guards.js';
 import type { NodeRecord } from '../controller/metadata/state.js';
 import type { Address } from '../replication/replica-types.js';
 import type { Instance } from './watch.js';
@@ -31,9 +30,6 @@ export function clientAddress(
   };
 }
 
-/** A group's addition to a node's description, which the controller passes on unread. */
-const hasSentinelPort = record<{ sentinelPort: number }>({ sentinelPort: integer(1, 65535) });
-
 /** With the name by which Sentinel's replies and events know the instance. */
 export function instanceAddress(
   config: Config,
@@ -46,7 +42,7 @@ export function instanceAddress(
   return {
     name: node.id,
     host,
-    port: hasSentinelPort(node.description) ? node.description.sentinelPort : port,
+    port: node.description.sentinelPort || port,
   };
 }
 

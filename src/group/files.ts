@@ -27,10 +27,12 @@ export class GroupFiles {
     private readonly config: Config,
     private readonly native: NativeServer,
     private readonly log: Log,
+    wake: () => void,
   ) {
     this.controller = new ControllerFile(
       () => this.#file?.path ?? null,
       (text) => log.warning(text),
+      wake,
     );
     if (config.directory.scratch === null) this.keep();
   }

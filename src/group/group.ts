@@ -79,7 +79,7 @@ export class Group {
     this.#routing = new Routing(deps);
     this.#login = new ReplicaLogin(deps);
     this.#inventory = new Inventory(deps);
-    this.#files = new GroupFiles(config, native, log);
+    this.#files = new GroupFiles(config, native, log, () => this.settleSoon());
     const { saved, identity, durability, name } = openFiles(this.#files);
     checkName(config, name);
     const topology = () => ({
@@ -440,8 +440,7 @@ export class Group {
       close: (link) => this.#sockets.close(link),
       attemptConnection: (host, port) =>
         this.#sockets.attemptConnection(host, port, config.str('bind-source-addr')),
-      rewrite: (saved) => controller.rewrite(saved),
-      append: (change, sync) => controller.append(change, sync),
+      file: controller,
       joined: () => {
         this.#enter('member');
         this.host.saveConf();

@@ -45,6 +45,7 @@ const NO_DATA: DataPlane = {
   hasKeys: () => false,
   hasDiverged: () => false,
   canWriteFiles: () => true,
+  isSyncingAof: () => false,
   lead: nothing,
   follow: nothing,
   detach: nothing,
@@ -114,8 +115,7 @@ export class Member {
         links.send(link as BusLink, encodeFrame({ ...envelope, group: world.settings.name })),
       close: (link) => links.close(link as BusLink),
       attemptConnection: (address, port) => world.attemptConnection(address, port),
-      rewrite: (whole) => world.rewrite(whole),
-      append: (change, sync) => world.append(change, sync),
+      file: world.file,
       stateChanged: nothing,
     };
     this.node = new ControllerNode(host, process, saved);

@@ -117,7 +117,7 @@ export class GroupPlane {
     );
     const member = this.#member(saved);
     this.phase = member;
-    member.node.store.save();
+    member.node.store.saveNow();
     world.joined();
     if (isFounder && !holdings.isServing) member.openWith(world.settings.peers.length);
     member.node.loaded(false);

@@ -6,6 +6,7 @@ import { ErrorReply, NullArray, type Reply, Status } from '../base/reply.js';
 import { KVASIR_VERSION, REDIS_VERSION, VALKEY_VERSION } from '../base/version.js';
 import type { Config } from '../config/config.js';
 import type { NodeRecord } from '../controller/metadata/state.js';
+import { addressOf } from '../controller/metadata/state.js';
 import { clientAddress, instanceAddress, type Transport } from './addresses.js';
 import type { Member } from './member.js';
 import { dataShard, majorityOf, usableVoters } from './roster.js';
@@ -88,7 +89,7 @@ export class SentinelReplies {
   replicas(): Reply {
     const { host, port } = clientAddress(this.config, this.#recorded, this.client);
     return this.instances
-      .filter(({ kind, node }) => kind === 'slave' && !('unlisted' in node.description))
+      .filter(({ kind, node }) => kind === 'slave' && !node.description.unlisted)
       .map((replica) => {
         const { id, description } = replica.node;
         return mapOf({
@@ -122,6 +123,13 @@ export class SentinelReplies {
     const problem =
       this.member.failoverObstacle ??
       (this.serving === null ? 'a script keeps this node from checking' : null);
+    const slow = [...this.#state.nodes.values()].filter(
+      ({ health, description }) => health === 'up' && description.slowDisk,
+    );
+    if (problem === null && slow.length > 0)
+      return new ErrorReply(
+        `NOQUORUM A failover would be slow: fsync takes more than a second on ${slow.map(addressOf).join(' and ')}.`,
+      );
     return problem === null
       ? new Status(`OK ${usable} usable Sentinels. Quorum and failover authorization can be reached`)
       : new ErrorReply(`NOQUORUM Failover is not automatic: ${problem}.`);

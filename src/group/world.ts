@@ -14,10 +14,7 @@ export interface GroupSettings
 }
 
 export interface GroupWorld
-  extends Pick<
-    ControllerWorld,
-    'now' | 'random' | 'log' | 'rewrite' | 'append' | 'users' | 'attemptConnection'
-  > {
+  extends Pick<ControllerWorld, 'now' | 'random' | 'log' | 'file' | 'users' | 'attemptConnection'> {
   /** Unix time in ms. */
   unixNow(): number;
   readonly settings: GroupSettings;

@@ -1,8 +1,11 @@
 /** The controller's file on disk (src/controller/file-format.ts). It lies beside nodes.conf, whose lock covers it. */
 
 import { strerror } from '../base/errno.js';
+import type { Cancel } from '../base/file-steps.js';
+import type { ReplaceFailure } from '../base/text-file.js';
 import { encodeChange, encodeSaved, hasUsers } from '../controller/file-format.js';
 import type { Saved, SavedChange } from '../controller/node/storage/saved.js';
+import { endedWrite, type FileWrite, type StateFile } from '../controller/node/storage/saved.js';
 import { type Disk, LOCAL_DISK } from '../shard/disk.js';
 import { NodesFileError } from './nodes-file.js';
 
@@ -10,16 +13,17 @@ import { NodesFileError } from './nodes-file.js';
 const MIN_CHANGES = 256 * 1024;
 const TYPICAL_CHANGE = 1024;
 
-export class ControllerFile {
+export class ControllerFile implements StateFile {
   /** The path of the last rewrite. Changes are appended only there. */
   #written: string | null = null;
   #room = 0;
   #isFailing = false;
 
-  /** `nodesConf` returns the current path of nodes.conf, or null on a server that keeps no files. */
+  /** `nodesConf` returns the current path of nodes.conf, or null on a server that keeps no files. `wake` reports the end of a write. */
   constructor(
     private readonly nodesConf: () => string | null,
     private readonly warn: (text: string) => void,
+    private readonly wake: () => void,
     private readonly disk: Disk = LOCAL_DISK,
   ) {}
 
@@ -42,7 +46,51 @@ export class ControllerFile {
     this.#room = MIN_CHANGES;
     if (path === null) return true;
     const bytes = encodeSaved(saved);
-    const failure = this.disk.replace(path, bytes, hasUsers(saved));
+    return this.#replaced(path, bytes, this.disk.replace(path, bytes, hasUsers(saved)));
+  }
+
+  beginRewrite(saved: Saved): FileWrite {
+    const path = this.#path;
+    if (path === null) return endedWrite(this.rewrite(saved));
+    const bytes = encodeSaved(saved);
+    return this.#begin((done) =>
+      this.disk.replaceInBackground(path, bytes, hasUsers(saved), (failure) =>
+        done(this.#replaced(path, bytes, failure)),
+      ),
+    );
+  }
+
+  /** The rewrite that follows a failure reports the error, or restores a file that was deleted. */
+  append(change: SavedChange, sync: boolean): boolean {
+    const path = this.#path;
+    if (path === null) {
+      // A rewrite also compacts the log.
+      this.#room -= TYPICAL_CHANGE;
+      return this.#room >= 0;
+    }
+    const bytes = this.#reserveLine(path, change, sync);
+    return bytes !== null && this.disk.append(path, bytes, sync);
+  }
+
+  beginAppend(change: SavedChange): FileWrite {
+    const path = this.#path;
+    if (path === null) return endedWrite(this.append(change, true));
+    const bytes = this.#reserveLine(path, change, true);
+    return bytes === null
+      ? endedWrite(false)
+      : this.#begin((done) => this.disk.appendInBackground(path, bytes, done));
+  }
+
+  /** Null if the change needs a rewrite. */
+  #reserveLine(path: string, change: SavedChange, sync: boolean): Buffer | null {
+    // Only a rewrite gives the file the format and the mode for users.
+    if (change.log?.entries.some(({ data }) => data?.users)) return null;
+    const bytes = encodeChange(change, sync);
+    this.#room -= bytes.length;
+    return this.#room >= 0 && path === this.#written ? bytes : null;
+  }
+
+  #replaced(path: string, bytes: Buffer, failure: ReplaceFailure | null): boolean {
     if (failure !== null && !this.#isFailing)
       this.warn(`Could not ${failure.step} ${path}: ${failure.reason}`);
     this.#isFailing = failure !== null;
@@ -51,19 +99,13 @@ export class ControllerFile {
     return !this.#isFailing;
   }
 
-  append(change: SavedChange, sync: boolean): boolean {
-    const path = this.#path;
-    if (path === null) {
-      // A rewrite also compacts the log.
-      this.#room -= TYPICAL_CHANGE;
-      return this.#room >= 0;
-    }
-    // Only a rewrite gives the file the format and the mode for users.
-    if (change.log?.entries.some(({ data }) => data?.users)) return false;
-    const bytes = encodeChange(change, sync);
-    this.#room -= bytes.length;
-    // The rewrite that follows a failure reports the error, or restores a file that was deleted.
-    return this.#room >= 0 && path === this.#written && this.disk.append(path, bytes, sync);
+  #begin(start: (done: (isSaved: boolean) => void) => Cancel): FileWrite {
+    const write: { outcome: FileWrite['outcome'] } = { outcome: 'pending' };
+    const cancel = start((isSaved) => {
+      write.outcome = isSaved ? 'saved' : 'failed';
+      this.wake();
+    });
+    return Object.assign(write, { cancel });
   }
 
   remove(): void {

@@ -3,11 +3,20 @@
  * it is locked while the server runs. The lock belongs to the file and not to its name, so each replacement is locked before
  * the rename.
  */
-import { closeSync, openSync, statSync } from 'node:fs';
+
+import { closeSync, openSync, statSync, unlinkSync } from 'node:fs';
 import { normalize } from 'node:path';
 import { toPath } from '../base/bytes.js';
 import { strerror } from '../base/errno.js';
-import { type ReplaceStep, readTextFile, replaceTextFile } from '../base/text-file.js';
+import { type Cancel, runInBackground } from '../base/file-steps.js';
+import {
+  type ReplaceFailure,
+  type ReplaceOptions,
+  type ReplaceStep,
+  readTextFile,
+  replaceSteps,
+  replaceTextFile,
+} from '../base/text-file.js';
 import { joinPath } from '../config/directory.js';
 
 const FAILURES: Record<ReplaceStep, string> = {
@@ -33,6 +42,8 @@ export class NodesFile {
   #locked: string | null = null;
   /** A descriptor of the file that the last save replaced. Without it, the rename would wait for the file's blocks to be freed. */
   #replaced: number | null = null;
+
+  #background: { readonly cancel: Cancel; readonly temporary: string } | null = null;
 
   /** Paths are latin1 bytes; directory is absolute. */
   constructor(
@@ -100,6 +111,38 @@ export class NodesFile {
 
   /** Returns null on success. Otherwise logs the failed step and returns the errno text. */
   save(text: string | Buffer, fsync: boolean): string | null {
+    return this.#ended(replaceTextFile(this.#path, text, this.#prepare(fsync)));
+  }
+
+  /** Does not wait for the disk. Any later save cancels it, and `done` is not called then. */
+  saveInBackground(text: Buffer, done: (isSaved: boolean) => void): void {
+    const options = this.#prepare(true);
+    const background = { cancel: () => {}, temporary: options.temporary };
+    this.#background = background;
+    background.cancel = runInBackground(replaceSteps(this.#path, text, options), (failure) => {
+      this.#background = null;
+      done(this.#ended(failure) === null);
+    });
+  }
+
+  get isSaving(): boolean {
+    return this.#background !== null;
+  }
+
+  cancelSave(): void {
+    if (this.#background === null) return;
+    const { cancel, temporary } = this.#background;
+    this.#background = null;
+    cancel();
+    try {
+      unlinkSync(toPath(temporary));
+    } catch {
+      // It has been renamed already, or was never created.
+    }
+  }
+
+  #prepare(sync: boolean): ReplaceOptions {
+    this.cancelSave();
     this.freeReplaced();
     const temporary = `${this.#path}.tmp-${process.pid}-${Date.now()}`;
     const beforeRename = (): void => {
@@ -107,7 +150,10 @@ export class NodesFile {
       if (error !== '') throw new Error(error);
       this.#replaced = tryOpen(this.#path);
     };
-    const failure = replaceTextFile(this.#path, text, { temporary, sync: fsync, beforeRename });
+    return { temporary, sync, beforeRename };
+  }
+
+  #ended(failure: ReplaceFailure | null): string | null {
     if (failure === null) return null;
     // The lock had moved to the temporary file, so lock the old file again.
     if (failure.step === 'rename') this.#tryLock(this.#path);

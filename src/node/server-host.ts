@@ -20,7 +20,7 @@ export interface NodeDependencies extends Omit<CoreDependencies, 'dataFiles'> {
   readonly tls: () => PeerTls | null;
 }
 
-export interface Hosted extends HostedPlane, Pick<HostWorld, 'saveConf' | 'flush'> {
+export interface Hosted extends HostedPlane, Pick<HostWorld, 'saveConf' | 'saveConfInBackground' | 'flush'> {
   /** The names of its timers and of its decisions, for the log of an internal error. */
   readonly tasks: { readonly timer: string; readonly decision: string };
   pauseWrites(paused: boolean): void;
@@ -31,7 +31,7 @@ export function serverHost(
   hosted: Hosted,
 ): ShardHost {
   const { aof, boundary } = deps;
-  const { tasks, saveConf, flush } = hosted;
+  const { tasks } = hosted;
   let timer: NodeJS.Timeout | undefined;
   const clock: HostClock = {
     now: monotonicMs,
@@ -42,10 +42,7 @@ export function serverHost(
     },
   };
   const guard = (work: () => void) => boundary.run(tasks.decision, 'stop', work);
-  const host = new ShardHost(
-    { clock, core: serverCore(deps, hosted.pauseWrites), saveConf, flush, guard },
-    hosted,
-  );
+  const host = new ShardHost({ ...hosted, clock, core: serverCore(deps, hosted.pauseWrites), guard }, hosted);
   aof.watchBase({
     installing: (paths) => {
       const mark = aofMarkOf({ ...paths, increments: [] });

@@ -1,4 +1,4 @@
-/** The one owner of a node's record of its copy (copy.ts). Callers report what has happened, and each change is saved at once. */
+/** The one owner of a node's record of its copy (copy.ts). Callers report what has happened, and each change is saved. */
 import { isDeepStrictEqual } from 'node:util';
 import {
   type Copy,
@@ -25,8 +25,22 @@ export interface RecordStore {
   /** What a restart would find. */
   readonly saved: () => CopyRecord;
   readonly set: (record: CopyRecord) => void;
-  /** Returns false on failure. The store then retries by itself. */
+  /** Waits for the disk, and returns false on failure. Otherwise the store saves, and retries, in the background. */
   readonly save: () => boolean;
+}
+
+const isSameRecord = (a: CopyRecord, b: CopyRecord): boolean =>
+  isDeepStrictEqual([a.copy, a.files], [b.copy, b.files]);
+
+/**
+ * Whether the old record stays true while the new one is synced. Acknowledgements and a primary's writes await that.
+ * After any other event the caller goes on to change the files, so its save blocks.
+ */
+function mayBeSavedLater({ copy, files }: CopyRecord, event: CopyEvent): boolean {
+  if (event.type === 'promoted') return copy.kind === 'complete';
+  // A restart loads the AOF, and not this file.
+  if (event.type === 'file-written') return event.mark.format === 'rdb' && files?.retention.kind !== 'none';
+  return event.type === 'synced' && copy.kind !== 'foreign';
 }
 
 export class CopyKeeper {
@@ -57,12 +71,16 @@ export class CopyKeeper {
     return isDeepStrictEqual([saved.copy, saved.files?.retention], [copy, files?.retention]);
   }
 
-  /** Saves the events' results together. Returns null if that fails. */
+  /** Saves the events' results together. Returns null until they are on disk. */
   apply(...events: readonly CopyEvent[]): SavedCopy | null {
     const before = this.record;
     const after = events.reduce(nextRecord, before);
-    if (!isDeepStrictEqual([after.copy, after.files], [before.copy, before.files])) this.store.set(after);
-    return this.store.save() ? (after.copy as SavedCopy) : null;
+    if (!isSameRecord(after, before)) this.store.set(after);
+    const mustWait = !events.every((event) => mayBeSavedLater(before, event));
+    // The save that is under way may have a third record, so only an unchanged one needs none.
+    const [saved, { copy, files }] = [this.store.saved(), this.record];
+    const isSaved = (saved.copy === copy && saved.files === files) || (mustWait && this.store.save());
+    return isSaved ? (after.copy as SavedCopy) : null;
   }
 
   /** Also erases the record of a clean stop. */

@@ -25,6 +25,8 @@ export interface ReplicationPlane {
   /** As a replica, we have failed to apply a write. */
   hasDiverged(): boolean;
   canWriteFiles(): boolean;
+  /** A background fsync of the AOF is running. */
+  isSyncingAof(): boolean;
 
   /** Becomes a primary whose commits are suspended. `flush`: the data belong to another shard. */
   lead(how: { readonly flush: boolean; readonly hasReplicas: boolean }): void;

@@ -39,6 +39,10 @@ export interface HostedNode {
   readonly following: Omit<Lineage, 'since'> | null;
   /** Writes the controller's file anew. Returns false on failure. */
   rewriteFile(): boolean;
+  /** Another server may use the files from now on. */
+  closeFile(): void;
+  /** Records that this process will send nothing more. */
+  stopped(): void;
 }
 
 export interface HostedPlane {
@@ -64,6 +68,8 @@ export interface HostWorld {
   readonly core: ShardCore;
   /** Writes nodes.conf or group.conf. Returns false on failure. */
   saveConf(): boolean;
+  /** Writes nodes.conf without waiting for the disk. Returns false while an earlier such save runs. */
+  saveConfInBackground?(failed: () => void): boolean;
   /** Sends the queued messages. */
   flush(): void;
   /** Stops the server if `work` throws, because its role or files might then contradict what it tells other nodes. */
@@ -76,7 +82,7 @@ export class ShardHost {
   #state: 'new' | 'running' | 'closed' = 'new';
   #isSettling = false;
   /** The pending save of nodes.conf or group.conf. */
-  #save: { readonly at: number; readonly hasFailed: boolean } | null = null;
+  #save: { readonly at: number; readonly hasFailed: boolean; readonly mayLag: boolean } | null = null;
   /** The result of the load, until this node has led or synchronized. */
   #recovered: Recovered | null = null;
   /** The newest RDB file that this process has loaded, written or received. */
@@ -121,6 +127,7 @@ export class ShardHost {
 
   close(): void {
     this.#state = 'closed';
+    this.plane.node()?.closeFile();
     this.world.clock.setTimer(null, this.settleSoon);
   }
 
@@ -148,7 +155,7 @@ export class ShardHost {
     if (this.#state !== 'running') return;
     this.world.guard(() => {
       this.plane.settle();
-      if (this.#save !== null && this.world.clock.now() >= this.#save.at) this.saveConf();
+      if (this.#save !== null && this.world.clock.now() >= this.#save.at) this.#saveDueConf();
     });
   }
 
@@ -156,22 +163,43 @@ export class ShardHost {
   configured(names: readonly string[]): void {
     const node = this.plane.node();
     if (node === null || this.#state !== 'running') return;
+    const { record } = node.copy;
     node.copy.updateRetention();
     // The core needs the new replicas to wait for, or the pause of its writes, before this turn ends.
-    const isUnrecorded = !node.copy.mayAppend && names.some((name) => name.includes('append'));
+    const isUnrecorded = !node.copy.mayAppend && node.copy.record !== record;
     if (names.includes('min-replicas-to-write') || isUnrecorded) this.decide();
   }
 
   // ------------------------------------------------------------------ the control plane's files
 
+  /** A save with a delay only updates a view, so nothing waits for it. */
   saveConfWithin(delay: number): void {
     const at = Math.min(this.world.clock.now() + delay, this.#save?.at ?? Infinity);
-    this.#save = { hasFailed: false, ...this.#save, at };
+    this.#save = { hasFailed: false, ...this.#save, at, mayLag: delay > 0 && this.#save?.mayLag !== false };
+  }
+
+  #saveDueConf(): void {
+    const { saveConfInBackground } = this.world;
+    if (!this.#save!.mayLag || saveConfInBackground === undefined) {
+      this.saveConf();
+      return;
+    }
+    this.#save = null;
+    const failed = () => {
+      this.#retrySave();
+      this.settleSoon();
+    };
+    if (!saveConfInBackground(failed)) this.saveConfWithin(RETRY_SAVE);
+  }
+
+  #retrySave(): void {
+    this.#save = { at: this.world.clock.now() + RETRY_SAVE, hasFailed: true, mayLag: false };
   }
 
   saveConf(): boolean {
     const isSaved = this.world.saveConf();
-    this.#save = isSaved ? null : { at: this.world.clock.now() + RETRY_SAVE, hasFailed: true };
+    if (isSaved) this.#save = null;
+    else this.#retrySave();
     return isSaved;
   }
 
@@ -276,6 +304,7 @@ export class ShardHost {
     const resume = core.hasDiverged() ? null : this.position;
     const retention = seal === null ? NO_RETENTION : ({ kind: 'stopped', seal, resume } as const);
     this.#report({ type: 'retention', retention, marks: this.data.files.marks() });
+    if (!this.isClosed) this.plane.node()!.stopped();
     this.close();
   }
 }

@@ -40,9 +40,7 @@ const CLUSTER_TERMS: Terms = {
 };
 
 /** What the controller needs of a server beyond what gossip does. */
-export interface ControllerHost
-  extends Pick<ControllerWorld, 'rewrite' | 'append' | 'users' | 'attemptConnection'>,
-    Turns {
+export interface ControllerHost extends Pick<ControllerWorld, 'file' | 'users' | 'attemptConnection'>, Turns {
   readonly data: DataPlane;
   /** The contents of the controller's file; null if there is none. */
   read(): Buffer | null;
@@ -112,8 +110,7 @@ export class ControllerTopology implements Topology {
       send: (link, envelope) => this.links.send(link as Link, envelope),
       close: (link) => this.links.close(link as Link),
       attemptConnection: (address, port) => host.attemptConnection(address, port),
-      rewrite: (saved) => host.rewrite(saved),
-      append: (change, sync) => host.append(change, sync),
+      file: host.file,
       stateChanged: (patch) => {
         this.view.stateChanged(patch);
         // nodes.conf names the cluster, in case the controller's file is lost.

@@ -29,6 +29,16 @@ export interface Description extends BusAddress {
   readonly sharesUsers?: boolean | undefined;
   /** The interval of its pulses, in ms. Release 0.3 neither sends nor answers them. */
   readonly pulse?: number | undefined;
+  /** One of its recent fsyncs was slow. */
+  readonly slowDisk?: boolean | undefined;
+  /** In a group: it answers `ask-serving`. */
+  readonly confirms?: boolean | undefined;
+  /** In a group: as the primary, it sends pulses with its term to every node. */
+  readonly pulsesAll?: boolean | undefined;
+  /** In a group: failover-sentinel-port, if it is set. */
+  readonly sentinelPort?: number | undefined;
+  /** In a group: it has replica-announced off. */
+  readonly unlisted?: boolean | undefined;
 }
 
 /** `gone`: its process is known to be dead. `failed`: it has been silent for the node timeout. */

@@ -24,6 +24,7 @@ import { Session } from './peers/session.js';
 import { Moves } from './roles/moves.js';
 import { Role } from './roles/role.js';
 import { type Closing, Router } from './router.js';
+import { DiskWatch } from './storage/disk-watch.js';
 import type { Saved } from './storage/saved.js';
 import { Store } from './storage/store.js';
 import { electionTimeout, pulseInterval, TICK } from './timing.js';
@@ -58,6 +59,7 @@ export class ControllerNode implements HostedNode {
   readonly #registration: Registration;
   readonly #consensus: Consensus;
   readonly #router: Router;
+  readonly #disk: DiskWatch;
   readonly #hosts: Hosts;
   readonly #replicaMigration: ReplicaMigration;
   /** The state changes only in settle(), so that the host never sees it differ from its views or the server's role. */
@@ -76,11 +78,12 @@ export class ControllerNode implements HostedNode {
       this.ending = ending;
     };
     const store = new Store(world, this.#raftHost(), process, saved);
+    this.#disk = new DiskWatch(world, store);
     const peers = new Peers(world, store);
     const hosts = new Hosts(world);
     const session = new Session(world, store, peers, hosts);
     const consensus = new Consensus(world, store, session, peers, hosts);
-    const registration = new Registration(world, store, session);
+    const registration = new Registration(world, store, session, this.#disk);
     const role = new Role(world, store, { session, peers, hosts });
     const commands = new CommandQueue(world, store, session);
     const meeting = new Meeting(world, store, session, peers, end);
@@ -180,6 +183,7 @@ export class ControllerNode implements HostedNode {
       (stance.kind === 'primary' && !stance.primary.isAtRest);
     const dueAt = Math.min(
       store.raft.dueAt,
+      this.#disk.dueAt,
       this.session.dueAt,
       this.#hosts.dueAt,
       role.leading?.dueAt ?? Number.POSITIVE_INFINITY,
@@ -202,7 +206,17 @@ export class ControllerNode implements HostedNode {
 
   rewriteFile(): boolean {
     this.store.invalidate();
-    return this.store.save();
+    return this.store.saveNow();
+  }
+
+  closeFile(): void {
+    this.store.cancelSave();
+  }
+
+  stopped(): void {
+    const { store } = this;
+    if (store.isRegistered) store.update({ stopped: store.process });
+    store.saveNow();
   }
 
   closed(connection: Connection, how: Closing): void {
@@ -215,6 +229,7 @@ export class ControllerNode implements HostedNode {
 
   /** The host replaces this node. */
   end(): void {
+    this.closeFile();
     this.role.end();
     this.users.end();
     this.#hosts.end();
@@ -241,6 +256,7 @@ export class ControllerNode implements HostedNode {
     if (this.#hosts.update()) this.#consensus.leader?.hurry();
     this.#consensus.watchLeader();
     store.raft.tick();
+    this.#disk.update();
     for (let round = 0; this.ending === null; round++) {
       check(round < MAX_ROUNDS, 'a node settles');
       this.#consensus.advance();
@@ -248,7 +264,7 @@ export class ControllerNode implements HostedNode {
       this.#act();
       const envelopes = peers.takeLoopback();
       for (const envelope of envelopes) this.#router.received(LOOPBACK, envelope);
-      const hasUnsaved = store.raft.unsaved !== null && !store.isFailing;
+      const hasUnsaved = store.raft.unsaved !== null && !store.isFailing && store.pendingWrite === null;
       if (envelopes.length === 0 && !hasUnsaved && index === store.state.index) break;
     }
     this.#consensus.advance();

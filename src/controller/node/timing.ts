@@ -50,9 +50,11 @@ export function searchInterval(state: Metadata, attempts: number): number {
   return Math.max(backoff, Math.min(state.nodes.size, 2000));
 }
 
+export const LONGEST_PULSE = 3_600_000;
+
 /** Between a primary's pulses to its members. It is the unit of the times below, and grows with a timeout above the default. */
 export function pulseInterval(nodeTimeout: number): number {
-  return clamp(nodeTimeout / 60, 250, 3_600_000);
+  return clamp(nodeTimeout / 60, 250, LONGEST_PULSE);
 }
 
 /** In pulses: the silence after which a node's host is probed, and how long it has to accept a connection. */

@@ -5,7 +5,7 @@ import type { ReplicationPlane } from '../../shard/core.js';
 import type { BusAddress, Description, Patch } from '../metadata/state.js';
 import type { Envelope } from './messages.js';
 import type { Notice } from './notices.js';
-import type { Saved, SavedChange } from './storage/saved.js';
+import type { StateFile } from './storage/saved.js';
 import type { UsersHost } from './users/users-host.js';
 
 /** Times are in ms. */
@@ -78,11 +78,7 @@ export interface ControllerWorld {
   close(connection: Connection): void;
   attemptConnection(host: string, port: number): ConnectionAttempt;
 
-  /** Replaces the node's file atomically and durably. Returns false on failure. */
-  rewrite(saved: Saved): boolean;
-  /** Returns false on failure, or if the file should be rewritten instead. */
-  append(change: SavedChange, sync: boolean): boolean;
-
+  readonly file: StateFile;
   /** An entry was applied; null: the whole state was replaced. */
   stateChanged(patch: Patch | null): void;
 }

@@ -5,13 +5,18 @@ import type { Base, Entry } from './types.js';
 export class Log<Data> {
   #base: Base;
   #entries: Entry<Data>[];
+  /** The first entry that no save has been given. */
   #firstUnsaved: number;
+  /** The entries up to these indexes are on disk, and in the save that is under way. */
+  #savedIndex: number;
+  #savingIndex = 0;
   /** The newest entry that changes the voters, or the base. */
   #configuration: Pick<Base, 'index' | 'voters'>;
 
   constructor(base: Base, entries: readonly Entry<Data>[]) {
     this.#base = base;
     this.#entries = [...entries];
+    this.#savedIndex = this.lastIndex;
     this.#firstUnsaved = this.lastIndex + 1;
     this.#configuration = this.#configurationAt(this.lastIndex);
   }
@@ -40,8 +45,17 @@ export class Log<Data> {
     return this.after(this.#firstUnsaved - 1);
   }
 
-  markSaved(): void {
+  get savedIndex(): number {
+    return this.#savedIndex;
+  }
+
+  beginSave(): void {
+    this.#savingIndex = this.lastIndex;
     this.#firstUnsaved = this.lastIndex + 1;
+  }
+
+  confirmSave(): void {
+    this.#savedIndex = this.#savingIndex;
   }
 
   /** Null outside the base and the entries. */
@@ -60,6 +74,8 @@ export class Log<Data> {
     check(entry.index > this.#base.index && entry.index <= this.lastIndex + 1, 'the log has no gaps');
     this.#entries.length = entry.index - this.#base.index - 1;
     this.#entries.push(entry);
+    this.#savedIndex = Math.min(this.#savedIndex, entry.index - 1);
+    this.#savingIndex = Math.min(this.#savingIndex, entry.index - 1);
     this.#firstUnsaved = Math.min(this.#firstUnsaved, entry.index);
     if (entry.voters !== null || entry.index <= this.#configuration.index)
       this.#configuration = this.#configurationAt(entry.index);
@@ -78,7 +94,8 @@ export class Log<Data> {
     this.#base = base;
     this.#configuration = base;
     this.#entries = [];
-    this.markSaved();
+    this.#firstUnsaved = base.index + 1;
+    this.#savedIndex = this.#savingIndex = 0;
   }
 
   #configurationAt(index: number): Pick<Base, 'index' | 'voters'> {

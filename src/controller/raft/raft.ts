@@ -1,7 +1,7 @@
 /**
  * One server of a Raft log, as in Ongaro's dissertation, with pre-vote, check-quorum, single voter changes and leadership
- * transfer. It does no I/O. After any call the host saves `unsaved`, and only then sends takeMessages() and applies
- * committedAfter().
+ * transfer. It does no I/O. After any call the host sends takeMessages(), applies committedAfter(), and begins to save
+ * `unsaved` unless a save is under way. Votes and acknowledgements wait for the save that has them; heartbeats do not.
  */
 import { check } from '../../base/check.js';
 import { Log } from './log.js';
@@ -39,7 +39,13 @@ interface Leading {
 
 type Role =
   | { readonly name: 'follower'; readonly leader: string | null }
-  | { readonly name: 'campaigner'; readonly kind: VoteKind; readonly votes: Set<string> }
+  | {
+      readonly name: 'campaigner';
+      readonly kind: VoteKind;
+      readonly preVotes: Set<string>;
+      /** Of our last real campaign. They still count during the next pre-vote, because a disk may be slower than the timeout. */
+      readonly votes: Set<string> | null;
+    }
   | Leading;
 
 type Body<Data, Type> = Extract<RaftBody<Data>, { type: Type }>;
@@ -48,7 +54,13 @@ export class Raft<Data> {
   readonly #log: Log<Data>;
   #vote: Vote;
   #savedVote: Vote;
-  #baseIsSaved = true;
+  /** The vote in the last save that has begun. */
+  #savingVote: Vote;
+  #hasNewBase = false;
+  /** Requests for votes and granted votes, until `#vote` is saved. */
+  #heldVotes: RaftMessage<Data>[] = [];
+  /** The index that we would have acknowledged to this term's leader, had it been saved. */
+  #owed: { readonly to: string; readonly index: number } | null = null;
   #role: Role = { name: 'follower', leader: null };
   #commit: number;
   #leaderHeardAt = Number.NEGATIVE_INFINITY;
@@ -63,7 +75,7 @@ export class Raft<Data> {
     private readonly host: RaftHost,
   ) {
     this.#log = new Log(saved.base, saved.entries);
-    this.#vote = this.#savedVote = saved.vote;
+    this.#vote = this.#savedVote = this.#savingVote = saved.vote;
     this.#commit = saved.base.index;
     this.#delayCampaign();
   }
@@ -139,16 +151,32 @@ export class Raft<Data> {
   }
 
   get unsaved(): Unsaved<Data> | null {
-    if (!this.#baseIsSaved) return { kind: 'all' };
+    if (this.#hasNewBase) return { kind: 'all' };
     const entries = this.#log.unsaved;
-    if (entries.length === 0 && this.#vote === this.#savedVote) return null;
+    if (entries.length === 0 && this.#vote === this.#savingVote) return null;
     return { kind: 'tail', vote: this.#vote, entries };
   }
 
-  markSaved(): void {
-    this.#savedVote = this.#vote;
-    this.#baseIsSaved = true;
-    this.#log.markSaved();
+  /** The host has taken `unsaved` or `image`. After a save that it does not confirm, it must take `image`. */
+  beginSave(): void {
+    this.#savingVote = this.#vote;
+    this.#hasNewBase = false;
+    this.#log.beginSave();
+  }
+
+  /** The last save that has begun is on disk. */
+  confirmSave(): void {
+    this.#savedVote = this.#savingVote;
+    this.#log.confirmSave();
+    if (!this.#isVoteSaved) return;
+    if (this.#heldVotes.length > 0) this.#delayCampaign();
+    this.#messages.push(...this.#heldVotes.splice(0));
+    if (this.#role.name === 'leader') this.#advanceCommit(this.#role);
+    else if (this.#owed !== null) this.#acknowledgeSaved(this.#owed.to, this.#owed.index);
+  }
+
+  get #isVoteSaved(): boolean {
+    return this.#vote === this.#savedVote;
   }
 
   takeMessages(): RaftMessage<Data>[] {
@@ -201,7 +229,9 @@ export class Raft<Data> {
     this.#follow(this.term, null);
   }
 
+  /** The host cannot save. */
   stepDown(): void {
+    this.#heldVotes = [];
     if (this.#role.name !== 'follower') this.#follow(this.term, null);
   }
 
@@ -211,7 +241,8 @@ export class Raft<Data> {
     if (role.name === 'leader') {
       if (now >= role.heartbeatAt) this.#heartbeat(role, now);
     } else if (this.voters.includes(this.key) && (now >= this.#campaignAt || this.voters.length === 1)) {
-      if (this.host.mayCampaign()) this.#campaign('pre');
+      if (this.#heldVotes.length > 0) this.#delayCampaign();
+      else if (this.host.mayCampaign()) this.#campaign('pre');
       else this.#follow(this.term, null);
     } else if (this.leader !== null && now >= this.#campaignAt) {
       // A server that is not a voter yet would name a dead leader for ever.
@@ -270,8 +301,14 @@ export class Raft<Data> {
     this.#campaignAt = now + timeout + this.host.random(timeout);
   }
 
+  #enterTerm(term: number, votedFor: string | null): void {
+    this.#vote = { term, votedFor };
+    this.#heldVotes = [];
+    this.#owed = null;
+  }
+
   #follow(term: number, leader: string | null): void {
-    if (term > this.term) this.#vote = { term, votedFor: null };
+    if (term > this.term) this.#enterTerm(term, null);
     this.#role = { name: 'follower', leader };
     if (leader !== null) {
       this.#leaderHeardAt = this.host.now();
@@ -282,8 +319,14 @@ export class Raft<Data> {
 
   #campaign(kind: VoteKind): void {
     const term = this.term + 1;
-    if (kind !== 'pre') this.#vote = { term, votedFor: this.key };
-    this.#role = { name: 'campaigner', kind, votes: new Set() };
+    if (kind !== 'pre') this.#enterTerm(term, this.key);
+    const lastVotes = this.#role.name === 'campaigner' ? this.#role.votes : null;
+    this.#role = {
+      name: 'campaigner',
+      kind,
+      preVotes: new Set(),
+      votes: kind === 'pre' ? lastVotes : new Set(),
+    };
     this.#delayCampaign();
     const { lastIndex, lastTerm } = this.#log;
     for (const key of this.voters)
@@ -295,10 +338,13 @@ export class Raft<Data> {
     const log = this.#log;
     const isCurrent = lastTerm > log.lastTerm || (lastTerm === log.lastTerm && lastIndex >= log.lastIndex);
     const pre = kind === 'pre';
-    const isFree = pre ? term > this.term : (this.#vote.votedFor ?? from) === from;
+    // A new election would void the one for which our vote is being saved.
+    const isFree = pre
+      ? term > this.term && this.#heldVotes.length === 0
+      : (this.#vote.votedFor ?? from) === from;
     const granted = isCurrent && isFree;
     if (granted && !pre) {
-      this.#vote = { term, votedFor: from };
+      if (this.#vote.votedFor === null) this.#vote = { term, votedFor: from };
       this.#follow(term, null);
     }
     this.#send(from, { type: 'voted', pre, granted }, granted ? term : this.term);
@@ -306,10 +352,10 @@ export class Raft<Data> {
 
   #countVote(from: string, term: number, { pre, granted }: Body<Data, 'voted'>): void {
     const role = this.#role;
-    if (role.name !== 'campaigner' || !granted || pre !== (role.kind === 'pre')) return;
+    if (role.name !== 'campaigner' || !granted || (pre && role.kind !== 'pre')) return;
     if (term !== this.term + (pre ? 1 : 0)) return;
-    role.votes.add(from);
-    if (!this.#isMajority((key) => role.votes.has(key))) return;
+    const votes = (pre ? role.preVotes : role.votes)?.add(from);
+    if (votes === undefined || !this.#isMajority((key) => votes.has(key))) return;
     if (pre) this.#campaign('normal');
     else this.#lead();
   }
@@ -389,7 +435,7 @@ export class Raft<Data> {
 
   /** An entry of an earlier term is committed only by a later entry of ours. */
   #advanceCommit({ followers, firstIndex }: Leading): void {
-    const matched = this.voters.map((key) => followers.get(key)?.matched ?? this.lastIndex);
+    const matched = this.voters.map((key) => followers.get(key)?.matched ?? this.#log.savedIndex);
     const index = matched.sort((a, b) => b - a)[Math.floor(matched.length / 2)]!;
     if (index >= firstIndex) this.#commit = Math.max(this.#commit, index);
   }
@@ -417,17 +463,25 @@ export class Raft<Data> {
       if (entry.index > this.#commit && log.termAt(entry.index) !== entry.term) log.put(entry);
     const last = prevIndex + entries.length;
     this.#commit = Math.max(this.#commit, Math.min(commit, last));
-    this.#acknowledge(from, true, last);
+    this.#acknowledgeSaved(from, last, entries.length > 0);
   }
 
   #receiveSnapshot(from: string, base: Base): void {
     this.#follow(this.term, from);
     if (base.index > this.#commit && this.#log.termAt(base.index) !== base.term) {
       this.#log.reset(base);
-      this.#baseIsSaved = false;
+      this.#hasNewBase = true;
     }
     this.#commit = Math.max(this.#commit, base.index);
-    this.#acknowledge(from, true, base.index);
+    this.#acknowledgeSaved(from, base.index);
+  }
+
+  /** Acknowledges what is on disk, and the rest after its save. `mayWait`: the leader needs no sign of life meanwhile. */
+  #acknowledgeSaved(to: string, matching: number, mayWait = false): void {
+    const index = Math.max(matching, this.#owed?.index ?? 0);
+    const saved = this.#savedVote.term === this.term ? Math.min(index, this.#log.savedIndex) : 0;
+    this.#owed = saved < index ? { to, index } : null;
+    if (saved === index || !mayWait) this.#acknowledge(to, true, saved);
   }
 
   #acknowledge(to: string, ok: boolean, index: number): void {
@@ -435,6 +489,13 @@ export class Raft<Data> {
   }
 
   #send(to: string, body: RaftBody<Data>, term = this.term): void {
-    this.#messages.push({ from: this.key, to, term, body });
+    const isVote =
+      body.type === 'vote' ? body.kind !== 'pre' : body.type === 'voted' && body.granted && !body.pre;
+    (isVote && !this.#isVoteSaved ? this.#heldVotes : this.#messages).push({
+      from: this.key,
+      to,
+      term,
+      body,
+    });
   }
 }

@@ -33,7 +33,7 @@ export const EMPTY_LOG: SavedLog<never> = {
   entries: [],
 };
 
-/** What must be on disk before any message leaves or any entry is applied. */
+/** What the next save must write. */
 export type Unsaved<Data> =
   | { readonly kind: 'all' }
   /** `entries` replace those from their first index on. */

@@ -6,21 +6,41 @@ import type { Host } from './host.js';
 import type { SimServer } from './server.js';
 
 /** Holds the controller's file. */
-export function simulatedDisk(host: Host): Disk {
+export function simulatedDisk(server: SimServer): Disk {
+  const { host, simulation } = server;
+  const afterSync = (work: () => void) => {
+    let isCancelled = false;
+    server.after(host.fsyncMs + simulation.random.between(0.1, 1), () => isCancelled || work());
+    return () => {
+      isCancelled = true;
+    };
+  };
+  const write = (bytes: Buffer) => {
+    const { controller } = host.directory;
+    return controller !== null && controller.length <= 150 && host.diskCall(() => controller.push(bytes));
+  };
+  const sync = () =>
+    host.diskCall((directory) =>
+      Object.assign(directory, { controllerSynced: directory.controller?.length ?? 0 }),
+    );
+  const install = (bytes: Buffer) =>
+    host.diskCall((directory) => Object.assign(directory, { controller: [bytes], controllerSynced: 1 }))
+      ? null
+      : { step: 'write', reason: 'No space left on device' };
   return {
     read: () => host.directory.controller && Buffer.concat(host.directory.controller),
-    replace: (_, bytes) =>
-      host.diskCall((directory) => Object.assign(directory, { controller: [bytes], controllerSynced: 1 }))
-        ? null
-        : { step: 'write', reason: 'No space left on device' },
-    append: (_, bytes, sync) => {
-      const { controller } = host.directory;
-      if (controller === null || controller.length > 150 || !host.diskCall(() => controller.push(bytes)))
-        return false;
-      return (
-        !sync ||
-        host.diskCall((directory) => Object.assign(directory, { controllerSynced: controller.length }))
-      );
+    replace: (_, bytes) => {
+      host.blockOnSync();
+      return install(bytes);
+    },
+    append: (_, bytes, syncs) => {
+      if (syncs) host.blockOnSync();
+      return write(bytes) && (!syncs || sync());
+    },
+    replaceInBackground: (_, bytes, _isSecret, done) => afterSync(() => done(install(bytes))),
+    appendInBackground: (_, bytes, done) => {
+      const isWritten = write(bytes);
+      return afterSync(() => done(isWritten && sync()));
     },
     remove: () => {
       host.directory.controller = null;

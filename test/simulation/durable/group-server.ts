@@ -26,11 +26,11 @@ const NO_MIGRATIONS = {
 function groupWorld(server: SimServer): GroupWorld {
   const { host, replication } = server;
   const { now, random, log, connect, send, close } = topologyWorld(server);
-  const { data, rewrite, append, attemptConnection } = planeHost(server);
+  const { data, file, attemptConnection } = planeHost(server);
   let cached: { from: unknown; group: unknown; settings: GroupSettings } | undefined;
   const saveIdentity = () => server.shard.saveConf();
   return {
-    ...{ now, random, log, connect, send, close, data, rewrite, append, attemptConnection },
+    ...{ now, random, log, connect, send, close, data, file, attemptConnection },
     users: server.users,
     unixNow: () => 0,
     get settings() {

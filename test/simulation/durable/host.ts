@@ -7,7 +7,7 @@ import { decodeSaved } from '../../../src/controller/file-format.js';
 import type { GroupSettings } from '../../../src/group/world.js';
 import { Shutdown } from '../../../src/server/shutdown.js';
 import { recover } from '../../../src/shard/recover.js';
-import { type Directory, emptyDirectory, examine, type Persistence } from './data.js';
+import { copyOf, type Directory, emptyDirectory, examine, type Persistence } from './data.js';
 import { GroupServer } from './group-server.js';
 import { BUS_PORT, PORT, ProcessEnded, SimServer } from './server.js';
 import type { Simulation } from './simulation.js';
@@ -20,6 +20,8 @@ export class Host implements Machine {
   process: SimServer | null = null;
   isPowered = true;
   isDiskFull = false;
+  /** How long an fsync of the control plane takes beyond the usual, in ms. */
+  fsyncMs = 0;
   /** The kernel's boot ID. */
   boot = '0';
   /** Called before and after each disk call, and may end the process there. */
@@ -102,6 +104,19 @@ export class Host implements Machine {
     change(this.directory);
     interrupt();
     return true;
+  }
+
+  /** An fsync on the serving thread. The process stands still for its duration, from the end of this turn. */
+  blockOnSync(): void {
+    const { fsyncMs, process, simulation } = this;
+    if (fsyncMs === 0 || process === null) return;
+    simulation.clock.after(0, () => process.pause(fsyncMs));
+  }
+
+  /** Another machine with a copy of the directory, as after a restore. */
+  clone(directory = this.directory): Host {
+    const twin = this.simulation.addHost(this.persistence);
+    return Object.assign(twin, { group: this.group, settings: this.settings, directory: copyOf(directory) });
   }
 
   /** What the node would make of its files if it started now. */

@@ -180,6 +180,12 @@ export class SimServer implements Endpoint {
     this.#frozen ??= [];
   }
 
+  pause(ms: number): void {
+    if (this.isFrozen) return;
+    this.freeze();
+    this.simulation.clock.after(ms, () => this.thaw());
+  }
+
   /** A real server may take everything that has arrived before it settles. */
   thaw(how = this.simulation.random.pick(['together', 'apart'])): void {
     const events = this.#frozen ?? [];

@@ -35,6 +35,7 @@ export class Socket {
   isClosed = false;
   #waiting: unknown[] = [];
   #arrives = 0;
+  #stalledAt: number | null = null;
 
   constructor(
     private readonly network: Network,
@@ -78,9 +79,13 @@ export class Socket {
     const { network, peer } = this;
     if (peer === null) return;
     if (network.isCut(this.owner.ip, this.peerIp)) {
+      this.#stalledAt ??= network.clock.now;
       network.stalled.add(this);
       return;
     }
+    if (this.#stalledAt !== null && network.backsOff)
+      this.#arrives = Math.max(this.#arrives, 2 * network.clock.now - this.#stalledAt);
+    this.#stalledAt = null;
     for (const what of this.#waiting.splice(0)) {
       this.#arrives = Math.max(this.#arrives, network.clock.now + network.delay());
       network.clock.at(this.#arrives, () => this.#arrive(peer, what));
@@ -104,6 +109,8 @@ export class Network {
   maxDelay = 2;
   /** The share of packets that have to be sent again. */
   loss = 0;
+  /** After a cut, a connection's data wait as long again, as TCP's doubling timeout can make them. */
+  backsOff = false;
   attempts = 0;
   readonly #cuts = new Set<string>();
 

@@ -97,6 +97,7 @@ export function simulatedCore(server: SimServer): ShardCore {
       server.migrations.hasImportedKeys,
     hasDiverged: () => server.hasDiverged,
     canWriteFiles: () => files.canWrite,
+    isSyncingAof: () => false,
     lead: ({ flush }) => {
       replication.step({ type: 'unfollow' });
       if (flush) {
@@ -156,15 +157,15 @@ export function planeHost(server: SimServer): PlaneHost {
   const file = new ControllerFile(
     () => 'nodes.conf',
     (text) => server.log(text),
-    simulatedDisk(server.host),
+    server.shard.settleSoon,
+    simulatedDisk(server),
   );
   return {
     data: dataPlane(server),
     users: server.users,
     attemptConnection: (ip) => server.simulation.network.attemptConnection(server.ip, ip),
     read: () => file.read(),
-    rewrite: (saved) => file.rewrite(saved),
-    append: (change, sync) => file.append(change, sync),
+    file,
     remove: () => file.remove(),
     saveNodesWithin: (delay) => server.shard.saveConfWithin(delay),
     settle: () => server.settle(),

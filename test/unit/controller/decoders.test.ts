@@ -239,9 +239,25 @@ describe('the file', () => {
       const file = new ControllerFile(
         () => place.nodesConf,
         (text) => warnings.push(text),
+        () => {},
       );
       return { directory, place, warnings, file, path: `${place.nodesConf}.controller` };
     }
+
+    test('gets the same bytes in the background, and none of a cancelled rewrite', async () => {
+      const { file } = open();
+      file.beginRewrite({ ...SAVED, local: { ...SAVED.local, processes: [] } }).cancel();
+      for (const begin of [
+        () => file.beginRewrite(SAVED),
+        ...CHANGES.slice(0, 2).map((change) => () => file.beginAppend(change)),
+      ]) {
+        const write = begin();
+        expect(write.outcome).toBe('pending');
+        await expect.poll(() => write.outcome).toBe('saved');
+      }
+      for (const change of CHANGES.slice(2)) file.append(change, false);
+      expect(file.read()).toEqual(FILE);
+    });
 
     test('takes changes only after a rewrite by this process, so none follows a torn line', () => {
       const { file, path, place } = open();

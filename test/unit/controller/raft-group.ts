@@ -117,7 +117,8 @@ export class RaftGroup {
       const kept = entries.filter(({ index }) => index < (unsaved.entries[0]?.index ?? Infinity));
       this.disks.set(key, { vote: unsaved.vote, base, entries: [...kept, ...unsaved.entries] });
     }
-    raft.markSaved();
+    raft.beginSave();
+    raft.confirmSave();
     const messages = raft.takeMessages();
     this.sent.push(...messages);
     return messages;

@@ -219,8 +219,53 @@ describe('what the host must save before it answers', () => {
     const raft = follower(1, 1, 1).server('b');
     raft.step({ from: 'a', to: 'b', term: 2, body: append(0, 0, [1, 2]) });
     expect(raft.unsaved).toMatchObject({ kind: 'tail', vote: { term: 2 }, entries: [{ index: 2, term: 2 }] });
-    raft.markSaved();
+    raft.beginSave();
     expect(raft.unsaved).toBeNull();
+  });
+
+  test('a save confirms neither later entries nor those that have replaced its own', () => {
+    const raft = follower(1).server('b');
+    const acknowledged = () => raft.takeMessages().map(({ body }) => body.type === 'appended' && body.index);
+    raft.step({ from: 'a', to: 'b', term: 1, body: append(1, 1, [1]) });
+    raft.beginSave();
+    raft.step({ from: 'a', to: 'b', term: 1, body: append(2, 1, [1]) });
+    raft.step({ from: 'a', to: 'b', term: 1, body: append(3, 1, []) });
+    expect(acknowledged()).toEqual([1]);
+    raft.confirmSave();
+    expect(acknowledged()).toEqual([2]);
+    raft.beginSave();
+    raft.step({ from: 'c', to: 'b', term: 2, body: append(2, 1, [2]) });
+    raft.confirmSave();
+    expect(acknowledged()).toEqual([]);
+    raft.beginSave();
+    raft.confirmSave();
+    expect(acknowledged()).toEqual([3]);
+  });
+
+  test('a vote leaves only after the save that has it', () => {
+    const raft = follower(1).server('b');
+    raft.beginSave();
+    raft.step({
+      from: 'a',
+      to: 'b',
+      term: 2,
+      body: { type: 'vote', kind: 'normal', lastIndex: 1, lastTerm: 1 },
+    });
+    raft.confirmSave();
+    expect(raft.takeMessages()).toEqual([]);
+    raft.beginSave();
+    raft.confirmSave();
+    expect(raft.takeMessages()).toMatchObject([{ to: 'a', body: { type: 'voted', granted: true } }]);
+  });
+
+  test('a leader counts itself only for the entries that it has saved', () => {
+    const raft = RaftGroup.led('abc').server('a');
+    raft.propose('x');
+    raft.beginSave();
+    raft.step({ from: 'b', to: 'a', term: 1, body: { type: 'appended', ok: true, index: 2 } });
+    expect(raft.commitIndex).toBe(1);
+    raft.confirmSave();
+    expect(raft.commitIndex).toBe(2);
   });
 
   test('nothing for a heartbeat', () => {

@@ -91,22 +91,24 @@ export class Consensus {
     this.#leader = null;
   }
 
-  /** Saves the log, and only then sends its messages and applies what is committed. */
+  /** Proceeds with saving the log, sends the messages that are ready, and applies what is committed. */
   advance(): void {
     const { peers, store, world } = this;
     this.#repairLog();
     const { raft } = store;
-    const isSaved = store.save();
-    if (!isSaved) raft.stepDown();
+    store.save();
+    const { isFailing } = store;
+    if (isFailing) raft.stepDown();
     for (const message of raft.takeMessages()) {
-      if (!isSaved) break;
+      if (isFailing) break;
       const { type } = message.body;
       const image = type === 'snapshot' ? store.state.image : null;
       const asker = type === 'voted' || type === 'appended' ? this.#askers.get(message.to) : undefined;
       if (asker !== undefined) peers.reply(asker, { type: 'raft', raft: message, image });
       else peers.send(nodeOfVoter(message.to), { type: 'raft', raft: message, image });
     }
-    if (isSaved && raft.commitIndex > store.state.index) store.apply(raft.committedAfter(store.state.index)!);
+    if (!isFailing && raft.commitIndex > store.state.index)
+      store.apply(raft.committedAfter(store.state.index)!);
     if (this.leader === null) this.resign();
     if (raft.isLeader && this.leader === null) {
       if (store.state.nodes.size > 1) world.log('notice', `Leading the controller in term ${raft.term}.`);

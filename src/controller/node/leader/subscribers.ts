@@ -104,7 +104,7 @@ export class Subscribers {
 
   #send(connection: Connection, subscriber: Subscriber, news: News): void {
     const { raft, state } = this.store;
-    // A sole voter's entry counts as committed before it is saved, and is applied only afterwards.
+    // The state may not have the newest committed entries yet.
     const entries =
       raft.committedAfter(subscriber.index)?.filter(({ index }) => index <= state.index) ?? null;
     const image = entries === null ? state.image : null;

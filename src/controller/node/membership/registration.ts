@@ -7,6 +7,7 @@ import { Draft } from '../../metadata/draft.js';
 import { lastRecordOf, prospectOf } from '../../metadata/return-rules.js';
 import { addressOf, type Description, type NodeRecord } from '../../metadata/state.js';
 import type { Session } from '../peers/session.js';
+import type { DiskWatch } from '../storage/disk-watch.js';
 import type { Store } from '../storage/store.js';
 import type { Connection, ControllerWorld } from '../world.js';
 
@@ -27,6 +28,7 @@ export class Registration {
     private readonly world: ControllerWorld,
     private readonly store: Store,
     private readonly session: Session,
+    private readonly disk: DiskWatch,
   ) {}
 
   /** `isIntact` matters only to a node that began to follow the log after its start: the files had every acknowledged write. */
@@ -37,7 +39,7 @@ export class Registration {
     if (!store.copy.isLoaded) store.copy.loaded(store.isRegistered || isIntact ? copy : asPartial(copy));
     if (store.isRegistered) return;
     store.update({ processes: [...processes, store.process].slice(-MAX_PROCESSES) });
-    store.save();
+    store.saveNow();
   }
 
   /** A node on the same host may reach us at a loopback address, which other nodes cannot use. */
@@ -52,15 +54,21 @@ export class Registration {
     const { description } = this.world.settings;
     const ip = description.ip || this.#localIp || (this.store.myself?.description.ip ?? '');
     const { file } = this.store.local;
+    const { isSlow } = this.disk;
     const last = this.#described;
     if (
       last?.from === description &&
       last.result.ip === ip &&
       last.result.file === file &&
-      last.result.leaving === leaving
+      last.result.leaving === leaving &&
+      (last.result.slowDisk ?? false) === isSlow
     )
       return last.result;
-    this.#described = { from: description, result: { file, leaving, ...description, ip }, equals: null };
+    this.#described = {
+      from: description,
+      result: { file, leaving, ...description, ip, ...(isSlow && { slowDisk: true }) },
+      equals: null,
+    };
     return this.#described.result;
   }
 

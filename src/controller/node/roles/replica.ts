@@ -26,9 +26,9 @@ export class Replica {
     readonly term: number,
   ) {}
 
-  /** A replica that cannot log a write of its primary would have to exit. */
+  /** A replica that cannot log a write of its primary would have to exit. A pending save only delays its acknowledgements. */
   get mayReplicate(): boolean {
-    return this.world.data.canWriteFiles() && this.store.copy.mayAppend;
+    return this.world.data.canWriteFiles() && (!this.store.isFailing || this.store.copy.mayAppend);
   }
 
   /** When to connect again. The host reports each change of the link. */

@@ -13,6 +13,8 @@ export interface Local extends CopyRecord {
   readonly file: string;
   /** The processes that have run on this file and that the log may name. Another one means that the file is an old copy. */
   readonly processes: readonly string[];
+  /** The last process that has stopped cleanly. */
+  readonly stopped?: string | undefined;
   /** Our last record of our shard in an earlier generation, until the current one is known to continue it. */
   readonly inherited: ShardRecord | null;
 }
@@ -29,6 +31,28 @@ export interface SavedChange {
   /** `entries` replace those from their first index on. */
   readonly log: { readonly vote: Vote; readonly entries: readonly LogEntry[] } | null;
 }
+
+/** A write whose fsync runs on another thread. The host settles the node when it ends. */
+export interface FileWrite {
+  readonly outcome: 'pending' | 'saved' | 'failed';
+  /** The file may or may not get its contents, so the next write must be a rewrite. */
+  cancel(): void;
+}
+
+/** It takes one write at a time. */
+export interface StateFile {
+  /** Replaces the file atomically and durably. Returns false on failure. */
+  rewrite(saved: Saved): boolean;
+  /** Returns false on failure, or if the file should be rewritten instead. */
+  append(change: SavedChange, sync: boolean): boolean;
+  beginRewrite(saved: Saved): FileWrite;
+  beginAppend(change: SavedChange): FileWrite;
+}
+
+export const endedWrite = (isSaved: boolean): FileWrite => ({
+  outcome: isSaved ? 'saved' : 'failed',
+  cancel: () => {},
+});
 
 /** A node with an empty file. Its log begins with `image` if it is the voter there. */
 export function savedFrom(local: Local, image: Image, isFounder: boolean): Saved {

@@ -1,5 +1,6 @@
 /** This node's copy of the state, its Raft log and its local facts, and their file. */
 
+import { check } from '../../../base/check.js';
 import { randomId } from '../../../base/node-id.js';
 import type { CopyRecord } from '../../../shard/copy.js';
 import { CopyKeeper, type RecordStore } from '../../../shard/copy-keeper.js';
@@ -10,15 +11,25 @@ import {
   type NodeRecord,
   type Patch,
   type ShardRecord,
+  type Users,
   voterKey,
 } from '../../metadata/state.js';
 import { fits } from '../../metadata/verify.js';
 import { Raft } from '../../raft/raft.js';
 import { EMPTY_LOG, type RaftHost, type SavedLog } from '../../raft/types.js';
 import type { ControllerWorld } from '../world.js';
-import { type Local, type Saved, savedFrom } from './saved.js';
+import { endedWrite, type FileWrite, type Local, type Saved, savedFrom } from './saved.js';
 
 const RETRY_SAVE = 1000;
+
+/** A save confirms only what it was given. */
+interface Save {
+  readonly write: FileWrite;
+  readonly isRewrite: boolean;
+  readonly raft: Raft<Patch>;
+  readonly local: Local;
+  readonly users: Users | null;
+}
 
 export class Store {
   state: Metadata;
@@ -28,6 +39,10 @@ export class Store {
   #savedLocal: Local;
   #applied: LogEntry[] = [];
   #needsRewrite = true;
+  #saving: Save | null = null;
+  #savedUsers: Users | null = null;
+  /** Any message may reveal the unsaved change, as with another log or voter ID. Those are rare, so their save blocks. */
+  #mustBlock = true;
   /** The entries up to here are dropped from the log early. */
   #obsoleteIndex = 0;
   /** When the last save failed; null if it succeeded. */
@@ -48,7 +63,7 @@ export class Store {
       set: (record) => {
         this.#local = { ...this.#local, ...record };
       },
-      save: () => this.save(),
+      save: () => this.saveNow(),
     };
     this.copy = new CopyKeeper(records, world.data.files);
     this.raft = this.#newRaft(saved.log);
@@ -85,7 +100,17 @@ export class Store {
     return this.#failedAt !== null;
   }
 
+  /** The write that awaits its fsync. */
+  get pendingWrite(): FileWrite | null {
+    return this.#saving?.write ?? null;
+  }
+
+  get areUsersSaved(): boolean {
+    return this.#savedUsers === this.state.users;
+  }
+
   update(fields: Partial<Omit<Local, keyof CopyRecord>>): void {
+    this.#mustBlock ||= fields.inherited !== undefined;
     this.#local = { ...this.#local, ...fields };
   }
 
@@ -153,31 +178,79 @@ export class Store {
     this.#needsRewrite = true;
   }
 
-  /** Returns false if the file lacks something. Raft's messages and commits must then wait. */
-  save(): boolean {
-    const { raft, world } = this;
-    const unsaved = raft.unsaved;
-    const local = this.#local === this.#savedLocal ? null : this.#local;
-    // With the mode off the log may end, and then no node could send the entries again.
-    const mayEnd = !world.settings.description.durable && this.#applied.length > 0;
-    const mustSync = unsaved !== null || local !== null || mayEnd;
-    if (!mustSync && !this.#needsRewrite && this.#applied.length === 0) return true;
-    if (this.#failedAt !== null && world.now() - this.#failedAt < RETRY_SAVE) return false;
-    const applied = this.#applied;
-    this.#applied = [];
-    if (
-      unsaved?.kind === 'all' ||
-      this.#needsRewrite ||
-      !world.append({ local, applied, log: unsaved }, mustSync)
-    ) {
-      raft.compact(Math.max(this.state.index - this.keptEntries, this.#obsoleteIndex));
-      this.#needsRewrite = !world.rewrite({ local: this.#local, image: this.state.image, log: raft.image });
-      this.#failedAt = this.#needsRewrite ? world.now() : null;
-      if (this.#needsRewrite) return false;
+  /** Confirms the save that has ended, and begins the next in the background. */
+  save(): void {
+    // A node that is alone has entries only for its own commands, which can then reply at once.
+    if (this.#mustBlock || this.#mayEnd || this.state.nodes.size === 1) this.saveNow();
+    else this.#proceed(false);
+  }
+
+  /** Waits for the disk. Returns false on failure. */
+  saveNow(): boolean {
+    if (this.#saving?.write.outcome === 'pending') this.cancelSave();
+    this.#proceed(true);
+    this.#mustBlock &&= this.isFailing;
+    return !this.isFailing;
+  }
+
+  cancelSave(): void {
+    if (this.#saving === null) return;
+    this.#saving.write.cancel();
+    this.#saving = null;
+    this.#needsRewrite = true;
+  }
+
+  /** With the mode off the log may end, and then no node could send the entries again. */
+  get #mayEnd(): boolean {
+    return !this.world.settings.description.durable && (this.#applied.length > 0 || this.#needsRewrite);
+  }
+
+  #proceed(blocks: boolean): void {
+    this.#saving ??= this.#beginSave(blocks);
+    while (this.#saving !== null && this.#saving.write.outcome !== 'pending') {
+      this.#endSave(this.#saving);
+      this.#saving = this.#beginSave(blocks);
     }
-    raft.markSaved();
-    this.#savedLocal = this.#local;
-    return true;
+  }
+
+  #beginSave(blocks: boolean): Save | null {
+    const { raft, state, world } = this;
+    const { file } = world;
+    const { unsaved } = raft;
+    const local = this.#local === this.#savedLocal ? null : this.#local;
+    const mustSync = unsaved !== null || local !== null || this.#mayEnd;
+    if (!mustSync && !this.#needsRewrite && this.#applied.length === 0) return null;
+    if (this.#failedAt !== null && world.now() - this.#failedAt < RETRY_SAVE) return null;
+    const applied = this.#applied.splice(0);
+    const contents = { raft, local: this.#local, users: state.users };
+    raft.beginSave();
+    if (unsaved?.kind !== 'all' && !this.#needsRewrite) {
+      const change = { local, applied, log: unsaved };
+      const write =
+        blocks || !mustSync ? endedWrite(file.append(change, mustSync)) : file.beginAppend(change);
+      return { write, isRewrite: false, ...contents };
+    }
+    this.#needsRewrite = false;
+    raft.compact(Math.max(state.index - this.keptEntries, this.#obsoleteIndex));
+    const saved = { local: this.#local, image: state.image, log: raft.image };
+    return {
+      write: blocks ? endedWrite(file.rewrite(saved)) : file.beginRewrite(saved),
+      isRewrite: true,
+      ...contents,
+    };
+  }
+
+  #endSave({ write, isRewrite, raft, local, users }: Save): void {
+    if (write.outcome === 'failed') {
+      this.#needsRewrite = true;
+      if (isRewrite) this.#failedAt = this.world.now();
+      return;
+    }
+    check(isRewrite || !this.isFailing, 'only a rewrite repairs the file');
+    this.#failedAt = null;
+    this.#savedLocal = local;
+    this.#savedUsers = users;
+    raft.confirmSave();
   }
 
   /** Writes the whole file at the next save(). */
@@ -194,6 +267,7 @@ export class Store {
   }
 
   #newRaft(log: SavedLog<Patch>): Raft<Patch> {
+    this.#mustBlock = true;
     return new Raft(voterKey(this.id, this.#local.file), log, this.raftHost);
   }
 }

@@ -140,7 +140,7 @@ export class UserSync implements UsersController {
     if (this.#committed.length > 0) this.#reply();
     if (!store.isRegistered || !session.isConnected) return;
     if (users === null) this.#offer();
-    else if (store.myself!.usersVersion !== users.version && store.save())
+    else if (store.myself!.usersVersion !== users.version && store.areUsersSaved)
       session.ask({ type: 'users-saved', version: users.version });
     // The leader acts too, because the node that made the change may have died.
     if (users !== null && (this.#committed.length > 0 || session.leader === store.id))
