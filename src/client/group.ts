@@ -16,6 +16,8 @@ export interface GroupNode {
   /** up, gone or failed */
   readonly health: string;
   readonly inSync: boolean;
+  /** It was removed from the in-sync set for a short lag, and joins as soon as it is needed. */
+  readonly isOnProbation?: true;
   readonly isVoter: boolean;
   readonly offset: number;
   readonly site: Site;
@@ -51,6 +53,7 @@ export function parseGroup(info: Fields): GroupState | null {
       role: row.role!,
       health: row.health!,
       inSync: row.in_sync === '1',
+      ...(row.probation === '1' && { isOnProbation: true }),
       isVoter: row.voter === '1',
       offset: Number(row.offset),
       site: { zone: row.zone ?? '', machine: row.machine ?? row.ip! },

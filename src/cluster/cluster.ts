@@ -14,6 +14,7 @@ import type { SlotFields } from '../native/rdb.js';
 import { ControllerFile } from '../node/controller-file.js';
 import { DataFiles } from '../node/data-files.js';
 import { NodesFile, NodesFileError } from '../node/nodes-file.js';
+import { checkSeal } from '../node/seal-check.js';
 import { flushData } from '../node/server-core.js';
 import { type Hosted, type NodeDependencies, serverHost } from '../node/server-host.js';
 import { busPortOf, HIGHEST_PORT } from '../node/settings.js';
@@ -244,8 +245,9 @@ export class Cluster {
     this.ticker.start();
   }
 
-  /** Called once the data has been loaded at startup. */
+  /** Called once the data has been loaded at startup. @throws ServerError */
   loaded(): void {
+    checkSeal(this.#deps, this.host, this.dataFiles.verdict);
     this.#restored = true;
     this.dataFiles.limitToLoadedOffset();
     for (const change of this.#deferred.splice(0)) change();

@@ -38,6 +38,7 @@ import type {
   Users,
   Write,
 } from './metadata/state.js';
+import { MAX_ASSIGNED_EPOCH } from './metadata/state.js';
 import type { UsersSummary } from './metadata/user-rules.js';
 import { findInconsistency } from './metadata/verify.js';
 import type { Envelope, Message } from './node/messages.js';
@@ -46,9 +47,11 @@ import { LONGEST_PULSE } from './node/timing.js';
 import type { Base, RaftBody, RaftMessage, SavedLog, Vote } from './raft/types.js';
 import { type StoredLocal, storedRecordFields } from './stored-copy.js';
 
-const count = integer();
-/** The indexes of later entries must stay safe integers. */
-const logIndex = integer(0, 2 ** 52);
+/** Later indexes, terms and versions must stay safe integers. */
+const count = integer(0, 2 ** 52);
+/** See copyIdOf(). */
+const incarnation = integer(0, 2 ** 32);
+const epoch = integer(0, MAX_ASSIGNED_EPOCH + 2 ** 51);
 const port = integer(0, 65_535);
 const slot = integer(0, SLOTS - 1);
 const anyText = text();
@@ -91,7 +94,6 @@ const description = record<Description>({
   pulse: optional(integer(1, LONGEST_PULSE)),
   slowDisk: optional(isBoolean),
   confirms: optional(isBoolean),
-  pulsesAll: optional(isBoolean),
   sentinelPort: optional(port),
   unlisted: optional(isBoolean),
 });
@@ -103,7 +105,7 @@ const nodeFields: Fields<NodeRecord> = {
   description,
   shard: isId,
   process: idOrNone,
-  incarnation: count,
+  incarnation,
   health: oneOf('up', 'gone', 'failed'),
   origin: isId,
   merges: count,
@@ -122,7 +124,7 @@ const shardFields: Fields<ShardRecord> = {
   led: isBoolean,
   term: count,
   version: count,
-  epoch: count,
+  epoch,
   inSync: ids,
   candidates: ids,
   slow: optional(ids),
@@ -143,7 +145,7 @@ const header = record<Header>({
   createdAt: count,
   generation,
   used: isBoolean,
-  epoch: count,
+  epoch,
   forgotten: ids,
   stranded: list(shard),
   successor: nullable(either(oneOf('gossip'), contact)),
@@ -156,7 +158,7 @@ const users = record<Users>({ version: count, author: idOrNone, lines: userLines
 
 export const image = where(
   record<Image>({
-    index: logIndex,
+    index: count,
     voters,
     header,
     nodes: list(node),
@@ -193,9 +195,9 @@ const command = tagged<Command>({
   forget: { node: isId },
   replicate: { primary: isId },
   'new-shard': { shard: isId },
-  force: { incarnation: count, complete: isBoolean },
-  'take-over': { incarnation: count },
-  'set-epoch': { epoch: count },
+  force: { incarnation, complete: isBoolean },
+  'take-over': { incarnation },
+  'set-epoch': { epoch },
   'bump-epoch': {},
   'offer-users': { lines: userLines },
   'set-users': { lines: userLines, replaces: anyText },
@@ -209,12 +211,12 @@ const change = tagged<Change>({
   'set-in-sync': {
     shard: isId,
     version: count,
-    replicas: list(record<Member>({ id: isId, incarnation: count })),
+    replicas: list(record<Member>({ id: isId, incarnation })),
     belowMinimum: isBoolean,
     slow: optional(ids),
   },
-  renew: { incarnation: count, term: count },
-  switch: { shard: isId, term: count, to: isId },
+  renew: { incarnation, term: count },
+  switch: { shard: isId, term: count, to: isId, version: optional(count) },
   'open-move': { id: anyText, source: isId, slots, version: count },
   'complete-move': { id: anyText },
   'close-move': { id: anyText },
@@ -227,7 +229,7 @@ const change = tagged<Change>({
   command: { number: count, command },
 });
 
-const base = record<Base>({ index: logIndex, term: count, voters });
+const base = record<Base>({ index: count, term: count, voters });
 const vote = record<Vote>({ term: count, votedFor: nullable(voter) });
 
 const raftBody = where(
@@ -265,8 +267,9 @@ const message = tagged<Message>({
   },
   heartbeat: {
     sentAt: optional(count),
+    stopped: optional(isId),
     suspects: optional(list(pair(isId, oneOf('silent', 'lost')))),
-    timeout: optional(integer(0, Number.MAX_VALUE)),
+    timeout: optional(integer(0, 2 ** 63)),
     index: count,
     report: record<Report>({ stoppedIn: count, term: count, offset: count, complete: isBoolean }),
   },
@@ -281,12 +284,12 @@ const message = tagged<Message>({
   redirect: { leader: nullable(isId) },
   moved: { voters: list(contact) },
   'cut-off': { leader: isId },
-  pulse: { sentAt: count },
+  pulse: { sentAt: count, term: optional(count), caughtUp: optional(ids) },
   echo: { sentAt: count },
   probe: {},
   present: {},
   'want-state': {},
-  state: { image },
+  state: { image, confirmedAgo: optional(count) },
   meet: { rank },
   met: { rank },
   join: { image },
@@ -296,7 +299,7 @@ const message = tagged<Message>({
   'want-users': {},
   users: { lines: userLines },
   'ask-serving': {},
-  serving: { term: integer() },
+  serving: { term: count },
   'abort-migration': { name: anyText, reason: anyText },
 });
 

@@ -56,7 +56,7 @@ export function describeWait(wait: Wait, terms: Terms): WaitText {
     case 'previous-process':
       return {
         reason: "waiting until this node's previous process is known to have ended",
-        advice: `The wait ends within cluster-node-timeout after the load, unless another process with this node's ID runs at ${wait.address}. Stop that one`,
+        advice: `The wait ends within cluster-node-timeout after the load, unless another process with this node's ID runs at ${wait.address}. If this directory is a copy of that one, remove ${terms.files} here. Otherwise stop that process`,
       };
     case 'confirmation':
       return {

@@ -13,6 +13,7 @@ import { clientAddress, type Transport } from './addresses.js';
 import type { Member } from './member.js';
 import { Newcomer } from './newcomer.js';
 import type { GroupPlane } from './plane.js';
+import type { ReplicaLogin } from './replica-login.js';
 import { dataShard, hasSuccessor } from './roster.js';
 import { SentinelReplies, sentinelInfo, UNKNOWN_PRIMARY } from './sentinel.js';
 import { obstacleOf } from './status.js';
@@ -25,6 +26,7 @@ const NO_REPLICA = 'No suitable replica to promote';
 
 export interface CommandHost {
   readonly plane: GroupPlane;
+  readonly login: ReplicaLogin;
   readonly isStalled: boolean;
   readonly instances: readonly Instance[];
   settleSoon(): void;
@@ -115,8 +117,11 @@ export class GroupCommands {
     this.host.settleSoon();
     if (wanted === null) {
       if (!leading?.switchover.isPending) return refuse('No failover in progress.');
-      leading.switchover.abort();
-      return OK;
+      return leading.switchover.abort()
+        ? OK
+        : refuse(
+            'The controller has the request already. It is being withdrawn, but the failover may still happen.',
+          );
     }
     if (leading === null) return refuse('FAILOVER is not valid when server is a replica.');
     if (leading.switchover.isPending) return refuse('FAILOVER already in progress.');
@@ -136,7 +141,7 @@ export class GroupCommands {
       return refuse('FAILOVER target HOST and PORT is not a replica.');
     if (leading.linkOf(successor.id) === undefined) return refuse('FAILOVER target replica is not online.');
     this.log.notice(`FAILOVER requested to node ${successor.id}.`);
-    leading.switchover.begin(successor.id, timeout ?? undefined);
+    leading.switchover.begin(successor.id, timeout === null ? {} : { timeout });
     return OK;
   }
 
@@ -149,7 +154,7 @@ export class GroupCommands {
     const { instances, isStalled, plane } = this.host;
     const { member } = plane;
     if (member === null) return null;
-    const serving = isStalled || member.primaryCheck.isSilent ? null : member.announcedPrimary;
+    const serving = isStalled || member.isPrimarySilent ? null : member.announcedPrimary;
     return new SentinelReplies(this.config, member, watch(member, instances), serving, client);
   }
 
@@ -238,6 +243,16 @@ export class GroupCommands {
         : refusal;
     if (store.myself !== undefined && !session.isConnected)
       return refuse('Leaving needs a majority of the voters.');
+    if (
+      isForGood &&
+      member.leading === null &&
+      !this.config.bool('failover-witness') &&
+      store.myself !== undefined &&
+      this.host.login.lacksOwnPassword
+    )
+      return refuse(
+        'Outside the group this replica logs in with primaryauth, which the shared users do not accept. Set primaryauth first.',
+      );
     this.#isLeaving = isForGood;
     return this.#decided((done) => operations.reset(true, done));
   }

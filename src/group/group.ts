@@ -13,6 +13,7 @@ import { NO_WRITABLE_REPLICAS } from '../config/group.js';
 import { durableStatus } from '../controller/status.js';
 import { DataFiles } from '../node/data-files.js';
 import { NodesFileError } from '../node/nodes-file.js';
+import { checkSeal } from '../node/seal-check.js';
 import { type Hosted, type NodeDependencies, serverHost } from '../node/server-host.js';
 import { busPortOf, HIGHEST_PORT } from '../node/settings.js';
 import type { ClusterStatus } from '../replication/durable-replication.js';
@@ -61,7 +62,7 @@ export class Group {
   readonly #announcer: Announcer;
   readonly #ports: ClientPorts;
   readonly #routing: Routing;
-  readonly #login: ReplicaLogin;
+  readonly login: ReplicaLogin;
   readonly #inventory: Inventory;
   /** The directory was a member's at the start. */
   readonly #wasMember: boolean;
@@ -77,7 +78,7 @@ export class Group {
     const { boundary, config, log, native } = deps;
     this.#settings = groupSettings(config, 0);
     this.#routing = new Routing(deps);
-    this.#login = new ReplicaLogin(deps);
+    this.login = new ReplicaLogin(deps);
     this.#inventory = new Inventory(deps);
     this.#files = new GroupFiles(config, native, log, () => this.settleSoon());
     const { saved, identity, durability, name } = openFiles(this.#files);
@@ -113,7 +114,7 @@ export class Group {
     });
     checkKind(this.plane.member, this.#settings);
     if (!config.wasLoaded('repl-diskless-sync-delay')) config.derive('repl-diskless-sync-delay', '0');
-    this.#login.followPassword(false);
+    this.login.followPassword(false);
     config.onApply('dir', () => this.#moveFiles());
     config.onApply('durable-replication', () =>
       this.isControlled && !config.bool('durable-replication') ? 'a group is always durable' : undefined,
@@ -123,7 +124,7 @@ export class Group {
     );
     config.onChange((names) => {
       if (this.hasLeft) return;
-      if (names.includes('requirepass')) this.#login.followPassword(true);
+      if (names.includes('requirepass')) this.login.followPassword(true);
       if (names.includes('replicaof')) this.#deriveReplicaOf();
       if (names.includes('bind')) this.#ports.rebind();
       this.#settings = groupSettings(config, this.#busPort);
@@ -171,6 +172,7 @@ export class Group {
   /** Called once the data have been loaded at start-up. @throws ServerError */
   loaded(): void {
     if (!this.isControlled && !this.#wasMember) checkEmptiness(this.#deps);
+    if (!this.#settings.isWitness) checkSeal(this.#deps, this.host, this.dataFiles.verdict);
     this.#isLoaded = true;
     this.dataFiles.limitToLoadedOffset();
     this.host.loaded(this.dataFiles.verdict, this.#wasMember);
@@ -337,7 +339,7 @@ export class Group {
       saveConf: () => this.#save(),
       flush: () => {
         this.#sockets.enforcePassword();
-        this.#login.warnOfStalePassword();
+        this.login.warnOfStalePassword();
         this.#sockets.flush();
       },
       pauseWrites: (paused) => this.#pauseWrites(paused),
@@ -351,7 +353,8 @@ export class Group {
     if (this.#isLoaded && member !== null) this.dataFiles.update();
     this.#writeMap();
     if (member !== null) this.#announcer.update(member);
-    this.#ports.leadTo(member?.announcedPrimary?.description);
+    // Without its start entry, this process may run on a copy of a member's directory.
+    this.#ports.leadTo(member?.node.store.isRegistered ? member.announcedPrimary?.description : undefined);
   }
 
   /** Derives the routing and the pause of writes, which also stops expiry. */

@@ -7,13 +7,12 @@ import { ControllerNode } from '../controller/node/controller-node.js';
 import type { Envelope, Message } from '../controller/node/messages.js';
 import type { Primary } from '../controller/node/roles/primary.js';
 import type { Saved } from '../controller/node/storage/saved.js';
-import { failureTimeout } from '../controller/node/timing.js';
+import { answerTimeout, failureTimeout, SILENT_PULSES } from '../controller/node/timing.js';
 import type { ControllerSettings, ControllerWorld, DataPlane } from '../controller/node/world.js';
 import { describeNotice } from '../controller/texts.js';
 import type { PrimaryNode } from '../replication/replica-types.js';
 import { NO_RETENTION } from '../shard/copy.js';
 import type { GroupLinks } from './links.js';
-import { PrimaryCheck } from './primary-check.js';
 import { Readers } from './readers.js';
 import { dataShard, hasSuccessor, replacedNode, usableVoters, whyFailoverIsManual } from './roster.js';
 import type { Standing } from './standing.js';
@@ -65,13 +64,10 @@ const NO_DATA: DataPlane = {
 
 export class Member {
   readonly node: ControllerNode;
-  readonly primaryCheck: PrimaryCheck;
   readonly readers = new Readers(
     () => this.world.now(),
     (id) => this.#mayBeLinked(id),
   );
-  /** When the primary last sent something on the bus. */
-  #primaryHeardAt = Number.NEGATIVE_INFINITY;
   /** While a new group waits for its nodes: how many it expects, and until when. */
   #opening: { readonly nodes: number; readonly until: number } | null = null;
   #isPausedByRole = false;
@@ -119,7 +115,6 @@ export class Member {
       stateChanged: nothing,
     };
     this.node = new ControllerNode(host, process, saved);
-    this.primaryCheck = new PrimaryCheck(world, this.node);
   }
 
   /** Null unless this node is the group's primary. */
@@ -143,7 +138,8 @@ export class Member {
     if (primary.id === store.id) return this.leading?.lease.mayServe ? primary : null;
     // The replication link outlives a partition by repl-timeout.
     const isHeard =
-      this.world.now() - this.#primaryHeardAt <= failureTimeout(this.world.settings.nodeTimeout);
+      this.world.now() - this.node.table.of(primary).heardAt <=
+      failureTimeout(this.world.settings.nodeTimeout);
     const isLinked =
       isHeard && this.node.role.stance.kind === 'replica' && this.world.data.link() === 'synced';
     const isInformed = this.world.now() - session.heardAt <= this.world.settings.nodeTimeout;
@@ -153,14 +149,34 @@ export class Member {
   /** The primary to which this node sends clients. It learns that from the controller even while it loads its data. */
   get announcedPrimary(): NodeRecord | null {
     const primary = this.#recordedPrimary;
-    return primary !== null && this.primaryCheck.isConfirmed(primary) ? primary : null;
+    if (primary === null || !this.#reportsTerm(primary)) return primary;
+    // The log names a primary before that node knows, and a client that is sent there would get MASTERDOWN.
+    return this.node.table.of(primary).servingTerm === dataShard(this.node.store.state)!.term
+      ? primary
+      : null;
+  }
+
+  /** The primary's host is lost, or its pulses are long overdue. */
+  get isPrimarySilent(): boolean {
+    const { store, table } = this.node;
+    const shard = dataShard(store.state);
+    const primary = shard?.led ? store.state.nodes.get(shard.primary)! : null;
+    if (primary === null || !this.#reportsTerm(primary) || table.of(primary).servingTerm !== shard!.term)
+      return false;
+    const patience = answerTimeout(this.world.settings.nodeTimeout) + SILENT_PULSES * table.pulseOf(primary);
+    return table.verdictOn(primary) === 'lost' || this.world.now() - table.of(primary).heardAt > patience;
+  }
+
+  /** Release 0.3 does not. */
+  #reportsTerm({ id, description }: NodeRecord): boolean {
+    return id !== this.node.store.id && description.confirms === true;
   }
 
   get #recordedPrimary(): NodeRecord | null {
     const { session, store } = this.node;
     if (store.isRegistered) return this.primary;
     const shard = dataShard(store.state);
-    if (!session.isConnected || store.myself === undefined || !shard?.led) return null;
+    if (!session.isConnected || session.hasTwin || store.myself === undefined || !shard?.led) return null;
     const primary = store.state.nodes.get(shard.primary)!;
     return primary.id !== store.id && primary.health === 'up' ? primary : null;
   }
@@ -174,7 +190,7 @@ export class Member {
     if (!session.isConnected) return 'no majority of voters answers';
     const primary = this.announcedPrimary;
     if (primary === null) return 'the group has no primary';
-    if (this.primaryCheck.isSilent) return 'the primary does not answer';
+    if (this.isPrimarySilent) return 'the primary does not answer';
     const left = usableVoters(state).filter(({ id }) => id !== primary.id).length;
     if (2 * left <= state.voters.length)
       return `the loss of the primary would leave ${left} of ${state.voters.length} voters`;
@@ -195,17 +211,11 @@ export class Member {
     this.#applyPause();
   }
 
-  heardFrom(id: string): void {
-    if (id === this.node.store.myShard?.primary) this.#primaryHeardAt = this.world.now();
-  }
-
   received(link: BusLink, envelope: Envelope): void {
     const { node } = this;
     const { cluster, from, message } = envelope;
     if (REFUSED.includes(message.type)) return;
     node.received(link, envelope);
-    this.heardFrom(from);
-    this.primaryCheck.received(link, envelope);
     if (message.type !== 'switch-over' || cluster !== node.store.state.header.cluster) return;
     const successor = this.leading?.switchover.successor;
     if (successor === undefined || !node.store.state.nodes.has(from) || this.leading!.switchover.isPending)
@@ -231,10 +241,9 @@ export class Member {
   settle(): void {
     this.#forgetReplacedNode();
     this.node.settle();
-    this.readers.update(this.node.store.state);
+    this.readers.update(this.node.store.state, this.node.pulses.caughtUp);
     this.#proceedOpening();
     this.#warnIfManual();
-    this.primaryCheck.update(this.primary?.id === this.node.store.id);
   }
 
   end(): void {

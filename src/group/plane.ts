@@ -75,10 +75,7 @@ export class GroupPlane {
 
   /** The time until settle() next has work, in ms. */
   get wakeIn(): number {
-    const dueAt = Math.min(
-      this.discovery.dueAt(this.#isSearching),
-      this.member?.primaryCheck.dueAt ?? Infinity,
-    );
+    const dueAt = this.discovery.dueAt(this.#isSearching);
     const dueIn = Math.max(1, dueAt - this.world.now());
     return Math.min(dueIn, this.member?.node.wakeIn ?? dueIn);
   }
@@ -164,6 +161,7 @@ export class GroupPlane {
     const isHostUsable = isIP(host) !== 0 && (!isLoopback(host) || localIp === '' || isLoopback(localIp));
     const description = {
       ...settings.description,
+      confirms: true,
       ip: ip || (isHostUsable ? host : localIp),
       announced: acceptable({ ...announced, hostname: announced.hostname || (isIP(host) === 0 ? host : '') }),
     };
@@ -254,7 +252,7 @@ export class GroupPlane {
     if (theirs.joins === cluster) {
       member.admit(theirs);
     } else if (theirs.cluster === cluster && id !== store.id) {
-      member.heardFrom(id);
+      member.node.table.heard(theirs.node.process);
       peers.learn(id, { ip: description.ip || link.peerIp, busPort: description.busPort });
     } else if (
       peer !== undefined &&

@@ -1,5 +1,6 @@
 /** The password with which a group's replicas log in. */
 
+import { hashOf } from '../bus/bus-password.js';
 import { findParameter } from '../config/config.js';
 import type { NodeDependencies } from '../node/server-host.js';
 import { type PasswordsOf, stalePasswordWarning } from './bus-keys.js';
@@ -22,6 +23,18 @@ export class ReplicaLogin {
       own === '' || config.isDerived(findParameter('primaryauth')!) || (hasChanged && own === required);
     if (isUnset && ['', 'default'].includes(config.str('primaryuser')))
       config.derive('primaryauth', required);
+  }
+
+  /** The nodes' own login is in use, and hides that `primaryauth` would be refused. */
+  get lacksOwnPassword(): boolean {
+    const { config, passwordsOf } = this.deps;
+    const own = config.str('primaryauth');
+    const accepted = passwordsOf(config.str('primaryuser') || 'default');
+    const usesCertificate =
+      own === '' && config.bool('tls-replication') && config.text('tls-auth-clients-user') !== 'off';
+    return (
+      config.nodeLogin !== null && accepted !== null && !usesCertificate && !accepted.includes(hashOf(own))
+    );
   }
 
   /** Nothing else shows it until the next failover. */

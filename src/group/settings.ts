@@ -13,9 +13,7 @@ export function groupSettings(config: Config, busPort: number): GroupSettings {
   const [host, port] = [config.str('replica-announce-ip'), config.int('replica-announce-port')];
   const sentinelPort = config.int('failover-sentinel-port');
   const isTls = config.bool('tls-replication');
-  // The controller passes these on unread.
   const additions = {
-    confirms: true,
     ...(sentinelPort !== 0 && { sentinelPort }),
     ...(!config.bool('replica-announced') && { unlisted: true }),
   };

@@ -64,6 +64,9 @@ export function groupFields(plane: GroupPlane, config: Config): InfoField[] {
       offset: node.id === store.id ? phase.node.role.report.offset : (session.offsets.get(node.id) ?? 0),
       zone: escapeListValue(siteOf(node).zone),
       machine: escapeListValue(siteOf(node).machine),
+      ...(shard?.slow?.includes(node.id) &&
+        !shard.inSync.includes(node.id) &&
+        phase.readers.has(node.id) && { probation: 1 }),
       ...(node.description.tlsPort !== 0 && {
         tls_port: clientAddress(config, node, { ...PLAIN, tls: true }).port,
       }),

@@ -35,7 +35,7 @@ export function watch(member: Member, before: readonly Instance[]): Instance[] {
   };
   const isInformed = member.announcedPrimary !== null || session.isInformed;
   return [
-    instance('master', primary, isInformed && !member.primaryCheck.isSilent),
+    instance('master', primary, isInformed && !member.isPrimarySilent),
     ...nodes.filter((id) => id !== primary).map((id) => instance('slave', id, member.readers.has(id))),
     ...[...store.state.nodes.keys()]
       .filter((id) => id !== store.id)

@@ -101,6 +101,10 @@ export class AofStore {
     return this.#root === null ? null : this.#pathsOf(this.#manifest);
   }
 
+  get listedPaths(): AofPaths {
+    return this.#pathsOf(this.#manifest);
+  }
+
   #pathsOf({ base, increments }: Manifest): AofPaths {
     const pathOf = ({ name }: { name: string }) => this.files.absolute(this.files.inside(name));
     return { base: base && pathOf(base), sequence: base?.seq ?? 0, increments: increments.map(pathOf) };

@@ -150,6 +150,11 @@ export class AppendOnlyFile {
     return this.#state.mode === 'waiting' && this.#state.lastOk;
   }
 
+  /** Like `paths`, also while the AOF is off. */
+  get listedPaths(): AofPaths {
+    return this.#store.listedPaths;
+  }
+
   /** The files of the manifest. They restore the current data only if `hasBase`. */
   get paths(): AofPaths | null {
     return this.#store.paths;

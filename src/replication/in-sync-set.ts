@@ -147,6 +147,13 @@ export class InSyncSet {
     return removed;
   }
 
+  /** Waits for these recorded members. One that we have not asked for may lack writes, so it is to be removed. */
+  awaitAll(members: readonly string[], now: number): void {
+    for (const key of members)
+      if ((this.#entries.get(key)?.state ?? 'catching-up') === 'catching-up')
+        this.#entries.set(key, newEntry('leaving', now));
+  }
+
   #keys(state: Entry['state']): string[] {
     const keys: string[] = [];
     for (const [key, entry] of this.#entries) if (entry.state === state) keys.push(key);

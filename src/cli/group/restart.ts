@@ -89,12 +89,13 @@ function readNumbers(endpoints: readonly Endpoint[], name: string): Promise<numb
   );
 }
 
-/** @throws ToolError unless every node sees the same primary, and all nodes up and in sync */
+/** @throws ToolError unless every node sees the same primary, and all nodes up, and in sync or on probation */
 async function healthyMembers(seed: Endpoint): ReturnType<typeof readMembers> {
   const members = await readMembers(seed);
   for (const endpoint of members.endpoints.values()) {
     const seen = await readGroup(endpoint);
-    const [problem] = problemsOf(seen);
+    const nodes = seen.nodes.map((node) => (node.isOnProbation ? { ...node, inSync: true } : node));
+    const [problem] = problemsOf({ ...seen, nodes });
     if (problem !== undefined || seen.primary?.id !== members.group.primary?.id)
       throw new ToolError(`The group is not healthy: ${problem ?? 'the primary is changing'}.`);
   }

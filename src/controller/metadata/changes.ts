@@ -59,7 +59,14 @@ export type Change =
     }
   /** A new incarnation, before a full sync. */
   | { readonly type: 'renew'; readonly incarnation: number; readonly term: number }
-  | { readonly type: 'switch'; readonly shard: string; readonly term: number; readonly to: string }
+  /** Any change of the shard's `version` withdraws it. Release 0.4 sends none. */
+  | {
+      readonly type: 'switch';
+      readonly shard: string;
+      readonly term: number;
+      readonly to: string;
+      readonly version?: number | undefined;
+    }
   /** `source`: the source's primary. `version`: of the sender's shard, which is the target. */
   | {
       readonly type: 'open-move';

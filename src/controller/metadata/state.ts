@@ -33,8 +33,6 @@ export interface Description extends BusAddress {
   readonly slowDisk?: boolean | undefined;
   /** In a group: it answers `ask-serving`. */
   readonly confirms?: boolean | undefined;
-  /** In a group: as the primary, it sends pulses with its term to every node. */
-  readonly pulsesAll?: boolean | undefined;
   /** In a group: failover-sentinel-port, if it is set. */
   readonly sentinelPort?: number | undefined;
   /** In a group: it has replica-announced off. */
@@ -283,7 +281,7 @@ export function holdersOf({ inSync, candidates }: ShardRecord): string[] {
   return [...inSync, ...candidates];
 }
 
-/** A primary exchanges pulses with each other holder. */
+/** The nodes whose pulses with this one count for the lease, and against a lost host. */
 export function pulsePartnersOf(shard: ShardRecord, node: string): string[] {
   const holders = holdersOf(shard);
   if (node === shard.primary) return holders.filter((id) => id !== node);

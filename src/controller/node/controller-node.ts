@@ -18,10 +18,11 @@ import { Meeting } from './membership/meeting.js';
 import { Registration } from './membership/registration.js';
 import { ReplicaMigration } from './membership/replica-migration.js';
 import type { Envelope } from './messages.js';
-import { Hosts } from './peers/hosts.js';
+import { PeerTable } from './peers/peer-table.js';
 import { LOOPBACK, Peers } from './peers/peers.js';
 import { Session } from './peers/session.js';
 import { Moves } from './roles/moves.js';
+import { Pulses } from './roles/pulses.js';
 import { Role } from './roles/role.js';
 import { type Closing, Router } from './router.js';
 import { DiskWatch } from './storage/disk-watch.js';
@@ -51,6 +52,8 @@ export class ControllerNode implements HostedNode {
   readonly commands: CommandQueue;
   readonly operations: Operations;
   readonly peers: Peers;
+  readonly table: PeerTable;
+  readonly pulses: Pulses;
   /** Set once the host must replace this node. */
   ending: Ending | null = null;
   readonly departure: NodeDeparture;
@@ -60,7 +63,6 @@ export class ControllerNode implements HostedNode {
   readonly #consensus: Consensus;
   readonly #router: Router;
   readonly #disk: DiskWatch;
-  readonly #hosts: Hosts;
   readonly #replicaMigration: ReplicaMigration;
   /** The state changes only in settle(), so that the host never sees it differ from its views or the server's role. */
   readonly #events: (() => void)[] = [];
@@ -80,14 +82,16 @@ export class ControllerNode implements HostedNode {
     const store = new Store(world, this.#raftHost(), process, saved);
     this.#disk = new DiskWatch(world, store);
     const peers = new Peers(world, store);
-    const hosts = new Hosts(world);
-    const session = new Session(world, store, peers, hosts);
-    const consensus = new Consensus(world, store, session, peers, hosts);
+    const table = new PeerTable(world);
+    const session = new Session(world, store, peers, table);
+    const consensus = new Consensus(world, store, session, peers, table);
     const registration = new Registration(world, store, session, this.#disk);
-    const role = new Role(world, store, { session, peers, hosts });
+    const role = new Role(world, store, { session, peers, table });
+    const pulses = new Pulses(world, store, { session, peers, table }, role);
     const commands = new CommandQueue(world, store, session);
     const meeting = new Meeting(world, store, session, peers, end);
-    const parts = { store, peers, hosts, session, consensus, registration, role, commands, meeting };
+    const parts = { store, peers, table, session, consensus, registration, role, pulses, commands, meeting };
+    this.pulses = pulses;
     this.store = store;
     this.peers = peers;
     this.session = session;
@@ -96,11 +100,11 @@ export class ControllerNode implements HostedNode {
     this.meeting = meeting;
     this.moves = new Moves(world, store, session);
     this.operations = new Operations(world, parts, end);
-    this.departure = new NodeDeparture(world, store, session, role);
+    this.departure = new NodeDeparture(world, store, session, role, table);
     this.waits = new Waits(world, parts);
     this.users = new UserSync(world, parts);
     this.#consensus = consensus;
-    this.#hosts = hosts;
+    this.table = table;
     this.#registration = registration;
     this.#router = new Router(world, { operations: this.operations, users: this.users, ...parts }, end);
     this.#replicaMigration = new ReplicaMigration(world, store, role, commands);
@@ -185,7 +189,8 @@ export class ControllerNode implements HostedNode {
       store.raft.dueAt,
       this.#disk.dueAt,
       this.session.dueAt,
-      this.#hosts.dueAt,
+      this.table.dueAt,
+      this.pulses.dueAt,
       role.leading?.dueAt ?? Number.POSITIVE_INFINITY,
       this.#consensus.leader?.dueAt ?? Number.POSITIVE_INFINITY,
       isBusy ? now + TICK : isWatchful ? this.#settledAt + WATCHFUL : Number.POSITIVE_INFINITY,
@@ -232,7 +237,7 @@ export class ControllerNode implements HostedNode {
     this.closeFile();
     this.role.end();
     this.users.end();
-    this.#hosts.end();
+    this.table.end();
     this.operations.failAll(this.ending);
   }
 
@@ -244,6 +249,7 @@ export class ControllerNode implements HostedNode {
       this.#consensus.leader?.liveness.excuseSilence(now - this.#expectedAt);
       this.session.excuseSilence();
       peers.excuseSilence();
+      this.table.excuseSilence(now - this.#expectedAt);
     }
     for (const event of this.#events.splice(0)) event();
     if (now >= this.#housekeepingAt) {
@@ -253,7 +259,8 @@ export class ControllerNode implements HostedNode {
       this.#consensus.keepLinks();
       if (this.#registration.isLoaded) this.waits.update();
     }
-    if (this.#hosts.update()) this.#consensus.leader?.hurry();
+    if (this.table.update(store.state)) this.#consensus.leader?.hurry();
+    for (const node of this.table.takeReturned()) this.#router.redial(node);
     this.#consensus.watchLeader();
     store.raft.tick();
     this.#disk.update();
@@ -277,7 +284,8 @@ export class ControllerNode implements HostedNode {
     const { isLoaded } = this.#registration;
     this.session.beginRound();
     if (isLoaded) role.update(isLeaving);
-    this.session.update(isLoaded ? role.report : NO_REPORT, role.watchHosts());
+    this.pulses.update(this.departure.isStopping);
+    this.session.update(isLoaded ? role.report : NO_REPORT, this.pulses.watchHosts());
     if (isLoaded) {
       this.#registration.update(isLeaving, this.operations.isTakingOver);
       if (!this.operations.isResetting) this.meeting.update();

@@ -28,6 +28,8 @@ export type Message =
       /** On the sender's clock. */
       readonly sentAt?: number | undefined;
       readonly suspects?: readonly Suspect[] | undefined;
+      /** Before the sender's start entry: its previous process, if that has stopped cleanly. */
+      readonly stopped?: string | undefined;
     }
   | { readonly type: 'request'; readonly change: Change }
   /** Committed entries, or the whole state. `offsets`: the replication offsets of some nodes, for CLUSTER SHARDS. */
@@ -46,14 +48,21 @@ export type Message =
   | { readonly type: 'moved'; readonly voters: readonly Contact[] }
   /** To a voter that names a leader which the sender cannot reach. The voter passes it on, to be made the leader. */
   | { readonly type: 'cut-off'; readonly leader: string }
-  /** From a primary to its electable nodes. Those that still follow it send the time back. */
-  | { readonly type: 'pulse'; readonly sentAt: number }
+  /** See roles/pulses.ts. A node that follows the sender answers `echo`, and any other `present`. */
+  | {
+      readonly type: 'pulse';
+      readonly sentAt: number;
+      /** The term in which the sender serves as a primary, or 0. */
+      readonly term?: number | undefined;
+      readonly caughtUp?: readonly string[] | undefined;
+    }
   | { readonly type: 'echo'; readonly sentAt: number }
   /** From the leader to a silent node's address. The envelope of `present` tells which process is there. */
   | { readonly type: 'probe' }
   | { readonly type: 'present' }
   | { readonly type: 'want-state' }
-  | { readonly type: 'state'; readonly image: Image }
+  /** `confirmedAgo`: the sender has a leader, which had a majority so many ms ago. */
+  | { readonly type: 'state'; readonly image: Image; readonly confirmedAgo?: number | undefined }
   /** CLUSTER MEET, and its answer. */
   | { readonly type: 'meet'; readonly rank: Rank }
   | { readonly type: 'met'; readonly rank: Rank }

@@ -1,13 +1,15 @@
 /** Passes each message, and the end of each connection, to the parts of the node that it concerns. */
+
 import { compareGenerations, type Image, nodeOfVoter } from '../metadata/state.js';
 import type { Operations } from './commands/operations.js';
 import type { Consensus } from './leader/consensus.js';
 import type { Meeting } from './membership/meeting.js';
 import type { Registration } from './membership/registration.js';
 import type { Envelope } from './messages.js';
-import type { Hosts } from './peers/hosts.js';
+import type { PeerTable } from './peers/peer-table.js';
 import type { Peers } from './peers/peers.js';
 import type { Session } from './peers/session.js';
+import type { Pulses } from './roles/pulses.js';
 import type { Role } from './roles/role.js';
 import type { Store } from './storage/store.js';
 import { isLarge } from './timing.js';
@@ -20,11 +22,12 @@ export type Closing = 'refused' | 'failed' | 'ended';
 interface Parts {
   readonly store: Store;
   readonly peers: Peers;
-  readonly hosts: Hosts;
+  readonly table: PeerTable;
   readonly session: Session;
   readonly consensus: Consensus;
   readonly registration: Registration;
   readonly role: Role;
+  readonly pulses: Pulses;
   readonly meeting: Meeting;
   readonly operations: Operations;
   readonly users: UserSync;
@@ -40,6 +43,15 @@ export class Router {
   close(connection: Connection): void {
     this.closed(connection, 'failed');
     this.world.close(connection);
+  }
+
+  /** After an outage, TCP may wait as long again before it retransmits. */
+  redial(node: string): void {
+    const { peers, role, session } = this.parts;
+    for (const connection of peers.stalledTo(node)) this.close(connection);
+    peers.endBackoff(node);
+    if (!session.isConnected) session.hurry();
+    if (role.stance.kind === 'replica' && role.stance.replica.primary === node) role.stance.replica.redial();
   }
 
   closed(connection: Connection, how: Closing): void {
@@ -71,7 +83,7 @@ export class Router {
     // A node may lead the controller before its new process is recorded.
     const isLeading =
       message.type === 'update' || (message.type === 'raft' && message.raft.body.type === 'append');
-    this.parts.hosts.heard((isLeading && store.state.nodes.get(from)?.process) || envelope.process);
+    this.parts.table.heard((isLeading && store.state.nodes.get(from)?.process) || envelope.process);
     if (to !== '' && to !== store.id) {
       peers.reply(connection, { type: 'present' });
       return;
@@ -89,7 +101,7 @@ export class Router {
 
   /** Returns false for the messages that only make sense within one log. */
   #receiveFromAnyCluster(connection: Connection, envelope: Envelope): boolean {
-    const { consensus, meeting, operations, peers, registration, store } = this.parts;
+    const { consensus, meeting, operations, peers, registration, session, store } = this.parts;
     const { from, process, message } = envelope;
     switch (message.type) {
       case 'meet':
@@ -100,16 +112,24 @@ export class Router {
         meeting.join(connection, message.image);
         return true;
       case 'want-state':
-        peers.reply(connection, { type: 'state', image: store.state.image });
+        peers.reply(connection, {
+          type: 'state',
+          image: store.state.image,
+          confirmedAgo: session.confirmedAgo,
+        });
+        // A node that takes over asks again.
+        session.renew();
         return true;
       case 'state':
-        operations.answered(from);
+        operations.answered(
+          from,
+          message.image.header.cluster === store.state.header.cluster ? message.confirmedAgo : undefined,
+        );
         this.#consider(message.image);
         return true;
       case 'present':
         if (store.state.nodes.get(from)?.process !== process) consensus.leader?.vacated(from);
         else consensus.leader?.answered(from);
-        this.parts.role.leading?.switchover.answered(from);
         return true;
       case 'gossip': {
         const address = peers.destinationOf(connection)?.address;
@@ -128,7 +148,7 @@ export class Router {
   }
 
   #receiveFromOurLog(connection: Connection, envelope: Envelope): void {
-    const { consensus, peers, role, session, store } = this.parts;
+    const { consensus, peers, pulses, role, session, store, table } = this.parts;
     const { from, process, message } = envelope;
     const { leader } = consensus;
     switch (message.type) {
@@ -159,11 +179,16 @@ export class Router {
           peers.send(message.leader, message);
         break;
       case 'pulse':
-        if (role.stance.kind === 'replica' && role.stance.replica.primary === from)
-          peers.reply(connection, { type: 'echo', sentAt: message.sentAt });
+        pulses.received(connection, envelope, message);
         break;
       case 'echo':
-        role.leading?.lease.echoed(from, message.sentAt);
+        table.echoed(process, message.sentAt);
+        break;
+      case 'ask-serving':
+        peers.reply(connection, { type: 'serving', term: pulses.servingTerm });
+        break;
+      case 'serving':
+        table.serves(process, message.term);
         break;
       case 'probe':
         peers.reply(connection, { type: 'present' });
@@ -172,8 +197,7 @@ export class Router {
       case 'switch-to-me':
         if (role.stance.kind === 'primary' && store.myShard?.nodes.includes(from)) {
           this.world.log('notice', `Manual failover requested by replica ${from}.`);
-          role.stance.primary.switchover.begin(from);
-          role.stance.primary.switchover.answered(from);
+          role.stance.primary.switchover.begin(from, { isWanted: true });
         }
         break;
       case 'want-users':

@@ -1,5 +1,5 @@
 /** The intervals that derive from cluster-node-timeout and the cluster's size, in ms. */
-import type { Metadata, ShardRecord } from '../metadata/state.js';
+import type { Metadata } from '../metadata/state.js';
 
 /** How often work that waits for another node is repeated. */
 export const RETRY = 200;
@@ -62,12 +62,3 @@ export const SILENT_PULSES = 2;
 export const PROBE_PULSES = 6;
 /** In pulses. A lease ends before its primary can be found lost. */
 export const LEASE_PULSES = SILENT_PULSES + PROBE_PULSES - 1;
-
-/**
- * A cluster that is still forming has no clients to protect. The nodes at one address are lost together, and in a large cluster
- * there may be hundreds, whose pulses would add up.
- */
-export function hasPulses(state: Metadata, { nodes, primary }: ShardRecord): boolean {
-  const ipOf = (id: string) => state.nodes.get(id)?.description.ip;
-  return state.header.used && (!isLarge(state) || nodes.some((id) => ipOf(id) !== ipOf(primary)));
-}

@@ -35,7 +35,8 @@ export class Waits {
     if (myShard === undefined) return { type: 'removed' };
     if (meeting.isMerging) return { type: 'merge' };
     if (store.isFailing || !this.world.data.canWriteFiles()) return { type: 'disk' };
-    if (!session.isConnected) return { type: 'majority', voters: names(state.voters.map(nodeOfVoter)) };
+    if (!session.isConnected && !session.hasTwin)
+      return { type: 'majority', voters: names(state.voters.map(nodeOfVoter)) };
     if (myShard.unconfirmed.length > 0) return { type: 'confirmation', absent: names(myShard.unconfirmed) };
     if (!store.isRegistered) return { type: 'previous-process', address: addressOf(store.myself!) };
     const { deadlock } = session;

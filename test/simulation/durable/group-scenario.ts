@@ -1,6 +1,6 @@
 /** A random run of a group: the faults of scenario.ts, also while the group forms, and a group's own maintenance. */
 import type { Peer } from '../../../src/config/peers.js';
-import { copyOf, type Directory, emptyDirectory } from './data.js';
+import { type Directory, emptyDirectory } from './data.js';
 import type { GroupServer } from './group-server.js';
 import type { Host } from './host.js';
 import { SLOTS_IN_USE } from './ledger.js';
@@ -116,18 +116,7 @@ export class GroupScenario extends Scenario {
       'lost controller file': shared['lost controller file']!,
       'another program': shared['another program']!,
       'rolling restart': shared['rolling restart']!,
-      'copied directory': () => {
-        if (!hasMajority) return;
-        const twin = addNode(simulation, isWitness, host.persistence);
-        twin.group = host.group;
-        twin.settings = host.settings;
-        twin.directory = copyOf(host.directory);
-        twin.start();
-        simulation.run(3 * settings.nodeTimeout);
-        if (twin.stance !== 'waiting') throw new Error(`the copy of ${host.name} has taken its place`);
-        twin.crash();
-        simulation.hosts = simulation.hosts.filter((one) => one !== twin);
-      },
+      'copied directory': super.tasks(host, undefined)['copied directory']!,
       'new node': () => {
         const added = addNode(simulation, random.chance(0.3), this.persistence(1));
         added.settings = host.settings;

@@ -95,6 +95,7 @@ export class Scenario {
     simulation.network.heal();
     for (const host of simulation.hosts) {
       host.isDiskFull = false;
+      host.fsyncMs = 0;
       host.onDiskCall = null;
       host.process?.thaw();
     }
@@ -227,9 +228,20 @@ export class Scenario {
         host.isDiskFull = true;
         simulation.clock.after(random.pick([300, 4000]), () => (host.isDiskFull = false));
       },
+      'all disks full': () => {
+        for (const one of hosts) one.isDiskFull = true;
+        for (const one of hosts) simulation.clock.after(random.below(4000), () => (one.isDiskFull = false));
+      },
+      'slow disks': () => {
+        for (const one of new Set([host, other])) one.fsyncMs = random.pick([30, 300, 2000]);
+        faults[random.pick(['power loss', 'crash', 'failover', 'short pauses'])]!();
+      },
+      'short pauses': () => {
+        for (let i = 0; i < 5; i++) simulation.clock.after(i * 600, () => server?.pause(150));
+      },
       ...this.operatorFaults(host),
     };
-    const likelier = ['migration with a fault', 'crash', 'end between disk calls'].filter(
+    const likelier = ['migration with a fault', 'crash', 'end between disk calls', 'slow disks'].filter(
       (fault) => fault in faults,
     );
     const name = random.pick([...Object.keys(faults), ...likelier]);
@@ -349,10 +361,13 @@ export class Scenario {
       },
       'copied directory': () => {
         if (hosts.length < 3) return;
-        const twin = simulation.addHost(host.persistence);
-        twin.directory = copyOf(backup ?? host.directory);
+        const twin = host.clone(backup);
         twin.start();
         simulation.run(3 * settings.nodeTimeout);
+        if (random.chance(0.5) && !twin.group?.isWitness) {
+          twin.server.deliver(() => twin.node.operations.takeOver(() => {}));
+          simulation.run(8000);
+        }
         if (twin.stance !== 'waiting') throw new Error(`the copy of ${host.name} has taken its place`);
         twin.crash();
         simulation.hosts = simulation.hosts.filter((one) => one !== twin);

@@ -20,10 +20,13 @@ function replica() {
   return (change: Partial<typeof facts>) => {
     const { isInSync, term } = Object.assign(facts, change);
     const shard = { nodes: ['r'], inSync: isInSync ? ['r'] : [], term, slots: [[0, 16383]] };
-    readers.update({
-      nodes: new Map([['r', facts]]),
-      shards: new Map([['s', shard]]),
-    } as unknown as Metadata);
+    readers.update(
+      {
+        nodes: new Map([['r', facts]]),
+        shards: new Map([['s', shard]]),
+      } as unknown as Metadata,
+      { nodes: [], at: 0 },
+    );
     return readers.has('r');
   };
 }

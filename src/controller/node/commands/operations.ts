@@ -1,4 +1,5 @@
 /** The operator's commands that take more than one entry: promotions, CLUSTER FAILOVER TAKEOVER and CLUSTER RESET. */
+
 import { type Command, type Refusal, STALE } from '../../metadata/changes.js';
 import type { Description } from '../../metadata/state.js';
 import type { Consensus } from '../leader/consensus.js';
@@ -9,7 +10,13 @@ import type { Store } from '../storage/store.js';
 import { answerTimeout } from '../timing.js';
 import type { ControllerWorld, Ending } from '../world.js';
 import type { CommandQueue } from './command-queue.js';
+import { NO_MAJORITY } from './command-queue.js';
 import { Takeover } from './takeover.js';
+
+const HAS_TWIN =
+  "Another process with this node's ID is running, so this directory may be a copy. A takeover would roll the running nodes back.";
+const HAS_LEADER =
+  'Another node still has a leader with a majority of the voters. Restore the link with that leader, or stop those nodes first.';
 
 type Done = (refusal: Refusal) => void;
 
@@ -61,7 +68,7 @@ export class Operations {
     this.isTakingOver = true;
     this.#takeover = new Takeover(this.world, store, session, peers, (refusal) => {
       this.isTakingOver = false;
-      done(refusal);
+      done(refusal === NO_MAJORITY && session.hasTwin ? HAS_TWIN : refusal);
     });
     session.hurry();
   }
@@ -83,8 +90,8 @@ export class Operations {
   }
 
   /** This node has sent its state. */
-  answered(node: string): void {
-    this.#takeover?.answered(node);
+  answered(node: string, confirmedAgo: number | undefined): void {
+    this.#takeover?.answered(node, confirmedAgo);
   }
 
   update(describe: () => Description): void {
@@ -104,8 +111,14 @@ export class Operations {
     const { consensus, store } = this.parts;
     const takeover = this.#takeover;
     const { raft } = store;
-    if (takeover === null || !takeover.update(describe())) return;
+    if (takeover === null) return;
+    const outcome = takeover.update(describe());
+    if (outcome === 'waiting') return;
     this.#takeover = null;
+    if (outcome !== 'ready') {
+      takeover.done(this.parts.session.hasTwin ? HAS_TWIN : HAS_LEADER);
+      return;
+    }
     if (store.raft !== raft) {
       consensus.resign();
       store.raft.tick();

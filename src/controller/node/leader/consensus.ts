@@ -1,7 +1,7 @@
 /** Drives this node's Raft log: saves it, sends its messages, applies what is committed, and starts and ends the leader's duties. */
 import { nodeOfVoter } from '../../metadata/state.js';
 import type { MessageOf } from '../messages.js';
-import type { Hosts } from '../peers/hosts.js';
+import type { PeerTable } from '../peers/peer-table.js';
 import type { Peers } from '../peers/peers.js';
 import type { Session } from '../peers/session.js';
 import type { Store } from '../storage/store.js';
@@ -21,7 +21,7 @@ export class Consensus {
     private readonly store: Store,
     private readonly session: Session,
     private readonly peers: Peers,
-    private readonly hosts: Hosts,
+    private readonly table: PeerTable,
   ) {
     this.#startedAt = world.now();
   }
@@ -38,7 +38,9 @@ export class Consensus {
     if (isRegistered) return true;
     // A leader that ignores our log has another process as this voter. A sole voter needs no vote, so nothing else would
     // stop an old copy of its directory from leading beside the real leader.
-    return raft.voters.length === 1 ? this.session.knowsNoLeader : !this.session.isConnected;
+    return raft.voters.length === 1
+      ? this.session.knowsNoLeader
+      : !this.session.isConnected && !this.session.hasTwin;
   }
 
   received(connection: Connection, { raft, image }: MessageOf<'raft'>): void {
@@ -77,7 +79,7 @@ export class Consensus {
     const { raft, state } = this.store;
     const leader =
       raft.leader === null || raft.isLeader ? undefined : state.nodes.get(nodeOfVoter(raft.leader));
-    if (leader !== undefined && this.hosts.watch(leader, raft.leaderHeardAt) === 'lost') raft.leaderDied();
+    if (leader !== undefined && this.table.watch(leader, raft.leaderHeardAt) === 'lost') raft.leaderDied();
   }
 
   /** The node is dead, or says that it does not lead. */
@@ -113,7 +115,7 @@ export class Consensus {
     if (raft.isLeader && this.leader === null) {
       if (store.state.nodes.size > 1) world.log('notice', `Leading the controller in term ${raft.term}.`);
       const silentSince = Math.max(raft.leaderHeardAt, this.session.heardAt, this.#startedAt);
-      this.#leader = new Leader(world, store, peers, this.hosts, raft.term, silentSince);
+      this.#leader = new Leader(world, store, peers, this.table, raft.term, silentSince);
     }
   }
 

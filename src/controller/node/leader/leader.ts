@@ -19,7 +19,7 @@ import { endTerm } from '../../metadata/shard-rules.js';
 import { type ShardRecord, voterKey } from '../../metadata/state.js';
 import { reviewUsers } from '../../metadata/user-rules.js';
 import type { Envelope, MessageOf } from '../messages.js';
-import type { Hosts } from '../peers/hosts.js';
+import type { PeerTable } from '../peers/peer-table.js';
 import type { Peers } from '../peers/peers.js';
 import type { Store } from '../storage/store.js';
 import { answerTimeout, decisionInterval, failureTimeout, isLarge, TICK } from '../timing.js';
@@ -52,19 +52,20 @@ export class Leader {
     private readonly world: ControllerWorld,
     private readonly store: Store,
     peers: Peers,
-    hosts: Hosts,
+    table: PeerTable,
     readonly term: number,
     silentSince: number,
   ) {
     this.#since = world.now();
     this.#subscribers = new Subscribers(store, peers);
-    this.liveness = new Liveness(world, store, peers, hosts, silentSince);
+    this.liveness = new Liveness(world, store, peers, table, silentSince);
     this.#voters = new VoterReview(world, store, peers, this.liveness);
   }
 
   heartbeat(connection: Connection, { from, process }: Envelope, message: MessageOf<'heartbeat'>): void {
     const mayEnd = this.store.state.nodes.get(from)?.description.durable === false;
     if (this.liveness.heard(process, connection, message) || mayEnd) this.hurry();
+    if (message.stopped !== undefined && this.liveness.stopped(from, message.stopped)) this.hurry();
     const confirmedAt = Math.max(0, Math.floor((message.sentAt ?? 0) - this.store.raft.majoritySilence));
     this.#subscribers.answer(
       connection,
@@ -159,7 +160,9 @@ export class Leader {
       const health = this.liveness.healthOf(node);
       if (health !== node.health) draft.updateNode(node.id, { health });
     }
-    for (const request of this.#requests.splice(0)) {
+    // A later request of the same batch may withdraw a switch.
+    const rank = ({ change }: Request) => Number(change.type === 'switch');
+    for (const request of this.#requests.splice(0).sort((a, b) => rank(a) - rank(b))) {
       this.#subscribers.asked(request.node);
       decide(draft, request);
     }
@@ -171,7 +174,11 @@ export class Leader {
     for (const shard of draft.shards.all) {
       if (shard.led) this.#leaderless.delete(shard.id);
       if (shard.unconfirmed.length > 0) continue;
-      if (needsFailover(draft, shard, reportOf)) endTerm(draft, shard.id);
+      if (
+        needsFailover(draft, shard, reportOf) &&
+        !this.liveness.isBusyForming(draft.nodes.get(shard.primary)!)
+      )
+        endTerm(draft, shard.id);
       else if (!shard.led) elect(draft, shard, reportOf, this.#waited(shard));
     }
     return draft;

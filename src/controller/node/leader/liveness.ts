@@ -2,7 +2,7 @@
 import type { Report } from '../../metadata/election.js';
 import { type Health, type NodeRecord, pulsePartnersOf } from '../../metadata/state.js';
 import type { MessageOf, Suspect } from '../messages.js';
-import type { Hosts } from '../peers/hosts.js';
+import type { PeerTable } from '../peers/peer-table.js';
 import type { Peers } from '../peers/peers.js';
 import type { Store } from '../storage/store.js';
 import { failureTimeout, heartbeatInterval, LEASE_PULSES, searchInterval, TICK } from '../timing.js';
@@ -12,6 +12,8 @@ import type { Connection, ControllerWorld } from '../world.js';
 const GRACE = 2000;
 /** A node that has missed so many heartbeats is probed. */
 const LATE = 1.5;
+/** In node timeouts: how long a running primary may take from a merge to its first heartbeat. */
+const JOIN_TIMEOUTS = 4;
 const NO_SUSPECTS: readonly Suspect[] = [];
 
 interface Process {
@@ -27,6 +29,8 @@ interface Process {
   probeAt: number;
   probes: number;
   isDead: boolean;
+  /** The state lacked it when this leader began. */
+  isNew: boolean;
   /** When probe() last found it in the state. */
   recordedAt: number;
 }
@@ -42,12 +46,13 @@ export class Liveness {
     private readonly world: ControllerWorld,
     private readonly store: Store,
     private readonly peers: Peers,
-    private readonly hosts: Hosts,
+    private readonly table: PeerTable,
     silentSince: number,
   ) {
     const timeout = failureTimeout(world.settings.nodeTimeout);
     const heardAt = Math.max(silentSince, world.now() - timeout + Math.min(timeout, GRACE));
-    for (const { process } of store.state.nodes.values()) this.#of(process).heardAt = heardAt;
+    for (const { process } of store.state.nodes.values())
+      Object.assign(this.#of(process), { heardAt, isNew: false });
   }
 
   /** Returns true if the heartbeat may allow a new decision. */
@@ -89,6 +94,25 @@ export class Liveness {
   vacated(node: NodeRecord): void {
     const process = this.#of(node.process);
     if (this.#isLate(process)) process.isDead = true;
+  }
+
+  /** The node's file says that this process has stopped cleanly. Returns true if that is news. */
+  stopped(id: string, processId: string): boolean {
+    if (this.store.state.nodes.get(id)?.process !== processId || this.#of(processId).isDead) return false;
+    this.#of(processId).isDead = true;
+    return true;
+  }
+
+  /** The node runs, and its silence is excused: its cluster has no keys yet, or it has only just been merged into ours. */
+  isBusyForming(node: NodeRecord): boolean {
+    const process = this.#of(node.process);
+    const hasJustJoined =
+      process.isNew &&
+      process.report === null &&
+      this.world.now() - process.heardAt < JOIN_TIMEOUTS * failureTimeout(this.#timeoutOf(process));
+    if (process.isDead || node.health !== 'failed' || (this.store.state.header.used && !hasJustJoined))
+      return false;
+    return this.table.watch(node) !== 'lost';
   }
 
   /** Returns false if the node needs no probe. */
@@ -165,7 +189,7 @@ export class Liveness {
     const node = state.nodes.get(id);
     if (node?.health !== 'up' || node.process === this.store.process) return;
     const process = this.#of(node.process);
-    if (process.isDead || this.hosts.watch(node, process.heardAt) !== 'lost') return;
+    if (process.isDead || this.table.watch(node, process.heardAt) !== 'lost') return;
     this.#dueBy(this.world.now() + TICK);
     const partners = pulsePartnersOf(state.shardOf(id)!, id)
       .map((other) => state.nodes.get(other)!)
@@ -208,6 +232,7 @@ export class Liveness {
         probeAt: 0,
         probes: 0,
         isDead: false,
+        isNew: true,
         recordedAt: -Infinity,
       };
       this.#processes.set(id, process);

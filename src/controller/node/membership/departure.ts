@@ -1,7 +1,9 @@
 /** What a node that stops still waits for. It has announced that it is leaving, and the primary and the leader do the rest. */
+
 import type { Departure } from '../../../shard/host.js';
 import { type NodeRecord, nodeOfVoter } from '../../metadata/state.js';
 import { isVoteMovable } from '../../metadata/voters.js';
+import type { PeerTable } from '../peers/peer-table.js';
 import type { Session } from '../peers/session.js';
 import type { Role } from '../roles/role.js';
 import type { Store } from '../storage/store.js';
@@ -16,18 +18,21 @@ const isFit = (node: NodeRecord | undefined): boolean => node?.health === 'up' &
 export class NodeDeparture implements Departure {
   /** The server is about to stop. */
   isStopping = false;
+  #since = 0;
 
   constructor(
     private readonly world: ControllerWorld,
     private readonly store: Store,
     private readonly session: Session,
     private readonly role: Role,
+    private readonly table: PeerTable,
   ) {}
 
   begin(failover: boolean): void {
     const { leading } = this.role;
     const [member] = leading?.inSyncReplicas ?? [];
     this.isStopping = true;
+    this.#since = this.world.now();
     // A replica that may not be promoted rules out only a failover that no operator has asked for.
     if (failover && member !== undefined && leading!.switchover.successor === undefined)
       leading!.switchover.begin(member);
@@ -54,12 +59,27 @@ export class NodeDeparture implements Departure {
     const voters = state.voters.map((key) => state.nodes.get(nodeOfVoter(key)));
     const isMajority = (counts: (node: NodeRecord | undefined) => boolean) =>
       2 * voters.filter(counts).length > voters.length;
-    const blocksWrites = voters.includes(myself) && !isMajority(isFit) && this.#hasCandidatesToDrop;
+    const endsMajority =
+      voters.includes(myself) && !isMajority((node) => isFit(node) && this.#answers(node!));
+    const blocksWrites = endsMajority && this.#hasCandidatesToDrop;
     if (this.#hasRoleToHandOver || this.#hasVoteToHandOver || blocksWrites)
       return isMajority((node) => node?.health === 'up') ? 'needed' : 'brief';
     if (!myself!.description.leaving || this.role.leading?.expectsReplica('connecting')) return 'brief';
+    // Its primary is about to remove a silent member.
+    const isSilentMember = (node: NodeRecord | undefined) =>
+      isFit(node) && !this.#answers(node!) && state.shardOf(node!.id)!.inSync.includes(node!.id);
+    if (endsMajority && voters.some(isSilentMember)) return 'brief';
     if (store.raft.isLeader && state.nodes.size > 2 && voters.some(isFit)) return 'brief';
     return this.role.stance.kind === 'replica' && myShard!.inSync.includes(id) ? 'brief' : 'none';
+  }
+
+  /** The state calls a node up until the node timeout, so we send pulses of our own. Release 0.3 answers none. */
+  #answers(node: NodeRecord): boolean {
+    const { table } = this;
+    return (
+      node.description.pulse === undefined ||
+      (table.of(node).heardAt >= this.#since && !table.isUnresponsive(node))
+    );
   }
 
   /** A primary that stays commits nothing until it has dropped its candidates, and that needs a majority. */

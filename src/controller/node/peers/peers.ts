@@ -181,6 +181,18 @@ export class Peers {
     this.world.close(connection);
   }
 
+  /** The node's host was lost and is back. Returns our connections that still await an answer, for the caller to close. */
+  stalledTo(node: string): Connection[] {
+    return [...this.#outbound]
+      .filter(([, route]) => route.node === node && route.askedAt !== null)
+      .map(([connection]) => connection);
+  }
+
+  endBackoff(node: string): void {
+    const route = this.#routes.get(node);
+    if (route !== undefined) route.failures = route.notBefore = 0;
+  }
+
   /** The connection has ended. */
   forget(connection: Connection): void {
     this.#inbound.delete(connection);

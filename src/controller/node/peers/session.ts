@@ -6,7 +6,7 @@ import type { MessageOf, Suspect } from '../messages.js';
 import type { Store } from '../storage/store.js';
 import { answerTimeout, electionTimeout, heartbeatInterval, RETRY, searchInterval, TICK } from '../timing.js';
 import type { Connection, ControllerWorld } from '../world.js';
-import type { Hosts } from './hosts.js';
+import type { PeerTable } from './peer-table.js';
 import type { Peers } from './peers.js';
 
 /** Every so many attempts to find the leader ask any node, because the voters that we know may be long gone. */
@@ -31,6 +31,8 @@ export class Session {
   /** The leader that has left our last heartbeats unanswered. */
   #unreachable: string | null = null;
   #lostLeaderNamedAt: number | null = null;
+  /** When a node last said that another process with our ID leads. */
+  #twinNamedAt = -Infinity;
   #reported = '';
   /** When another node last named a leader, and the nodes that have since named none or were not running. */
   #leaderNamedAt: number;
@@ -43,7 +45,7 @@ export class Session {
     private readonly world: ControllerWorld,
     private readonly store: Store,
     private readonly peers: Peers,
-    private readonly hosts: Hosts,
+    private readonly table: PeerTable,
   ) {
     this.#leaderNamedAt = world.now();
   }
@@ -61,6 +63,21 @@ export class Session {
   /** A leader answers, so a majority of the voters is reachable. */
   get isConnected(): boolean {
     return this.leader !== null && this.#isAnswered;
+  }
+
+  /** Before our start entry: the other nodes have a running process with our ID. We may be a copy of it. */
+  get hasTwin(): boolean {
+    const { isRegistered, myself } = this.store;
+    if (isRegistered) return false;
+    if (this.isConnected) return myself?.health === 'up';
+    return this.world.now() - this.#twinNamedAt < electionTimeout(this.world.settings.nodeTimeout);
+  }
+
+  /** How long ago our leader had a majority; undefined without one. */
+  get confirmedAgo(): number | undefined {
+    return this.isConnected && this.confirmedAt > 0
+      ? Math.ceil(this.world.now() - this.confirmedAt)
+      : undefined;
   }
 
   /** The time since a leader last answered. */
@@ -173,6 +190,7 @@ export class Session {
       timeout: nodeTimeout,
       sentAt: Math.floor(now),
       ...(suspects.length > 0 && { suspects }),
+      ...(!store.isRegistered && { stopped: store.local.stopped }),
     });
   }
 
@@ -210,6 +228,7 @@ export class Session {
     // We may be a copy of the sole voter, and must keep asking often enough to know that it still leads.
     if (leader === this.store.id) this.#attempts = 0;
     const now = this.world.now();
+    if (leader === this.store.id) this.#twinNamedAt = now;
     const isLost = this.#isLost(leader);
     if (isLost) this.#lostLeaderNamedAt ??= now;
     const isCutOff =
@@ -248,7 +267,7 @@ export class Session {
   /** Keeps a lost host watched, and starts no watch. */
   #isLost(id: string | null): boolean {
     const node = this.store.state.nodes.get(id ?? '');
-    return node !== undefined && this.hosts.verdictOn(node) === 'lost' && this.hosts.watch(node) === 'lost';
+    return node !== undefined && this.table.verdictOn(node) === 'lost' && this.table.watch(node) === 'lost';
   }
 
   #leaderNamed(): void {

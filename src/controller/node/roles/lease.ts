@@ -1,10 +1,10 @@
 /**
- * The time for which a primary knows that no other node has been elected. It sends pulses to the electable nodes, whose echoes
+ * The time for which a primary knows that no other node has been elected. The echoes of the electable nodes
  * extend the lease. While one is silent, the leader extends it instead. The lease bounds stale reads; no write depends on it.
  */
 import type { ReplicaConnection } from '../../../shard/core.js';
 import type { NodeRecord } from '../../metadata/state.js';
-import type { Hosts } from '../peers/hosts.js';
+import type { PeerTable } from '../peers/peer-table.js';
 import type { Peers } from '../peers/peers.js';
 import type { Session } from '../peers/session.js';
 import { failureTimeout, LEASE_PULSES, pulseInterval, SILENT_PULSES } from '../timing.js';
@@ -19,11 +19,15 @@ const ISOLATED_PULSES = 5;
 export interface Contacts {
   readonly session: Session;
   readonly peers: Peers;
-  readonly hosts: Hosts;
+  readonly table: PeerTable;
 }
 
 interface Follower {
-  /** It still followed this primary at that time. */
+  /** When it became electable. */
+  readonly since: number;
+  /** Since when it has no replication link; null while it has one. */
+  unlinkedAt: number | null;
+  /** It still followed this primary at that time, by an echo. */
   echoedAt: number;
   /** Like `echoedAt`, by an acknowledgement. The node may find our host lost meanwhile, so this ends with its link. */
   acknowledgedAt: number;
@@ -37,49 +41,46 @@ const lastConfirmation = ({ echoedAt, acknowledgedAt }: Follower): number =>
 export class Lease {
   /** False once clients should look for another primary. */
   mayServe = true;
-  dueAt = Infinity;
   readonly #followers = new Map<string, Follower>();
   #holdsFrom: number | null = null;
-  #pulsedAt = -Infinity;
+  #abandonedAt = -Infinity;
 
   constructor(
     private readonly world: ControllerWorld,
     private readonly contacts: Contacts,
   ) {}
 
-  echoed(node: string, sentAt: number): void {
-    const follower = this.#followers.get(node);
-    if (follower !== undefined && sentAt <= this.world.now())
-      follower.echoedAt = Math.max(follower.echoedAt, sentAt);
-  }
-
   update(
     electable: readonly NodeRecord[],
     links: ReadonlyMap<string, ReplicaConnection>,
     hasPulses: boolean,
   ): void {
-    const { hosts, session } = this.contacts;
+    const { table, session } = this.contacts;
     const { data, settings } = this.world;
     const now = this.world.now();
     const pulse = pulseInterval(settings.nodeTimeout);
     // A node of release 0.3 reports no lost host, so it is elected only after the node timeout.
     const nodes = electable.filter(({ description }) => hasPulses && description.pulse !== undefined);
     this.#track(nodes, links, now);
-    if (now >= this.#pulsedAt + pulse && nodes.length > 0) this.#sendPulses(links, now, pulse);
-    this.dueAt = nodes.length > 0 ? this.#pulsedAt + pulse : Infinity;
-
     const rivals = nodes.filter(({ description }) => !description.noFailover);
     const confirmedAt = Math.min(...rivals.map(({ id }) => lastConfirmation(this.#followers.get(id)!)));
     const endsAt = Math.max(confirmedAt, session.confirmedAt) + LEASE_PULSES * pulse;
     const isIsolated =
-      now >= endsAt + ISOLATED_PULSES * pulse && nodes.every((node) => hosts.verdictOn(node) === 'lost');
+      now >= endsAt + ISOLATED_PULSES * pulse && nodes.every((node) => table.verdictOn(node) === 'lost');
     const timeout = Math.max(settings.nodeTimeout, LONGEST_ACK_GAP);
-    const isTimedOut =
-      session.silence > timeout &&
-      electable.some(({ id }) => (links.get(id)?.silentMs ?? Infinity) > timeout);
+    const unlinked =
+      session.silence > timeout
+        ? electable.filter(({ id }) => (links.get(id)?.silentMs ?? Infinity) > timeout)
+        : [];
+    const isTimedOut = unlinked.some((node) => now - table.of(node).echoedAt > timeout);
     const mayServe = !isIsolated && !isTimedOut;
     if (this.mayServe && !mayServe && now >= endsAt) data.abandonReplies();
     this.mayServe = mayServe;
+    // Reads go on beside a node that echoes but cannot replicate. No write commits, and its client must not wait for ever.
+    if (mayServe && unlinked.length > 0 && now - this.#abandonedAt > timeout) {
+      this.#abandonedAt = now;
+      data.abandonReplies();
+    }
     // A node that does not serve refuses reads, unless cluster-allow-reads-when-down asks for stale ones.
     const holdsFrom = mayServe ? endsAt : Infinity;
     if (holdsFrom !== this.#holdsFrom)
@@ -91,13 +92,25 @@ export class Lease {
     const mayCountAsFailed = this.contacts.session.silence > failureTimeout(this.world.settings.nodeTimeout);
     for (const { id } of nodes)
       if (!this.#followers.has(id))
-        this.#followers.set(id, { echoedAt: now, acknowledgedAt: -Infinity, mark: null });
+        this.#followers.set(id, {
+          since: now,
+          unlinkedAt: null,
+          echoedAt: now,
+          acknowledgedAt: -Infinity,
+          mark: null,
+        });
     for (const [id, follower] of this.#followers) {
-      if (!nodes.some((node) => node.id === id)) this.#followers.delete(id);
-      // A replica closes its link before it reports to an election.
-      if (!links.has(id)) {
+      const node = nodes.find((one) => one.id === id);
+      if (node === undefined) {
+        this.#followers.delete(id);
+        continue;
+      }
+      follower.echoedAt = Math.max(follower.since, this.contacts.table.of(node).echoedAt);
+      follower.unlinkedAt = links.has(id) ? null : (follower.unlinkedAt ?? now);
+      // A replica closes its link before it reports to an election, so only a later echo shows that it has not.
+      if (follower.unlinkedAt !== null) {
         follower.acknowledgedAt = -Infinity;
-        if (mayCountAsFailed) follower.echoedAt = -Infinity;
+        if (mayCountAsFailed && follower.echoedAt <= follower.unlinkedAt) follower.echoedAt = -Infinity;
       }
       if (follower.mark === null || (links.get(id)?.ackOffset ?? -1) <= follower.mark.offset) continue;
       follower.acknowledgedAt = follower.mark.at;
@@ -105,16 +118,21 @@ export class Lease {
     }
   }
 
-  #sendPulses(links: ReadonlyMap<string, ReplicaConnection>, now: number, pulse: number): void {
-    const { peers, session } = this.contacts;
-    const { data } = this.world;
-    this.#pulsedAt = now;
-    for (const [id, follower] of this.#followers) {
-      peers.send(id, { type: 'pulse', sentAt: Math.floor(now) });
+  /** Called with each pulse. While echoes are missing, asks the leader and the replication links instead. */
+  renewIfUnconfirmed(): void {
+    const { session } = this.contacts;
+    const { data, settings } = this.world;
+    const now = this.world.now();
+    const pulse = pulseInterval(settings.nodeTimeout);
+    for (const follower of this.#followers.values()) {
       if (now - lastConfirmation(follower) <= SILENT_PULSES * pulse) continue;
       if (now - session.confirmedAt > pulse) session.renew();
       // Replication may work while the bus does not.
-      if (follower.mark !== null || !links.has(id) || now - session.confirmedAt <= SILENT_PULSES * pulse)
+      if (
+        follower.mark !== null ||
+        follower.unlinkedAt !== null ||
+        now - session.confirmedAt <= SILENT_PULSES * pulse
+      )
         continue;
       follower.mark = { offset: data.offset(), at: now };
       data.requestAcks();

@@ -6,8 +6,8 @@ import { ackTimeout, type InSyncPolicy, InSyncSet, NO_CLIENT } from '../../../re
 import type { ReplicaConnection } from '../../../shard/core.js';
 import type { Member } from '../../metadata/changes.js';
 import type { ShardRecord } from '../../metadata/state.js';
+import { nodeOfVoter } from '../../metadata/state.js';
 import type { Store } from '../storage/store.js';
-import { hasPulses } from '../timing.js';
 import type { ControllerWorld } from '../world.js';
 import { type Contacts, Lease, LONGEST_ACK_GAP } from './lease.js';
 import { SlowReplicas, type WatchedReplica } from './slow-replicas.js';
@@ -18,6 +18,8 @@ import { Switchover } from './switchover.js';
 const RECONNECT_TIMEOUT = 2000;
 /** How long the first commit of a term waits for a member that is stopping, which stays electable only if it takes part. */
 const FIRST_COMMIT_PATIENCE = 100;
+/** A voter that has been leaving for longer, in ms, is not stopping but cannot write its files. */
+const LONGEST_STOP = 10_000;
 const TERMS_PER_INCARNATION = 2 ** 20;
 
 /** Identifies a replica's data in its acknowledgements. One from another incarnation or term does not count. */
@@ -35,12 +37,17 @@ function memberOf(key: string): Member {
 export class Primary {
   readonly switchover: Switchover;
   readonly lease: Lease;
+  readonly term: number;
   readonly #inSync: InSyncSet;
   /** The shard's version in our last request, while that can still be accepted. */
   #askedAt: number | null = null;
   #recorded: readonly string[];
   /** The connections of replicas that have acknowledged in this term, by node. */
   #links = new Map<string, ReplicaConnection>();
+  /** The last write at the previous call of takeCaughtUp(). */
+  #pulsedOffset = Infinity;
+  /** Since when a voter has been leaving. */
+  #voterLeavesAt: number | null = null;
   #ceded = '';
   #slots: Slots;
   readonly #stopped = new StoppedMembers();
@@ -56,8 +63,9 @@ export class Primary {
     private readonly store: Store,
     private readonly contacts: Contacts,
   ) {
-    const { nodes, slow = [] } = store.myShard!;
-    this.switchover = new Switchover(world, store, contacts.session, this);
+    const { nodes, slow = [], term } = store.myShard!;
+    this.term = term;
+    this.switchover = new Switchover(world, store, contacts, this);
     this.lease = new Lease(world, contacts);
     this.#slow = new SlowReplicas(this.#keys(slow.filter((id) => nodes.includes(id))));
     this.#recorded = this.#others(store.myShard!);
@@ -78,7 +86,7 @@ export class Primary {
   }
 
   get dueAt(): number {
-    return Math.min(this.#slow.dueAt, this.lease.dueAt);
+    return this.#slow.dueAt;
   }
 
   get isBelowMinimum(): boolean {
@@ -107,19 +115,31 @@ export class Primary {
     return false;
   }
 
-  /** Whether a running replica is about to join: it replicates already, or it has yet to connect. */
+  /** Whether a running replica is about to join: it replicates or synchronizes already, or it has yet to connect. */
   expectsReplica(stage: 'online' | 'connecting'): boolean {
     const { id, myShard, state } = this.store;
     const connections = this.world.data.replicas();
     return myShard!.nodes.some((other) => {
-      const { health, description } = state.nodes.get(other)!;
+      const node = state.nodes.get(other)!;
+      const { health, description } = node;
       if (other === id || health !== 'up' || description.leaving || this.inSyncReplicas.includes(other))
         return false;
       const connection = connections.findLast(({ nodeId }) => nodeId === other);
-      return stage === 'online'
-        ? connection?.online && connection.silentMs < LONGEST_ACK_GAP
-        : connection === undefined;
+      if (connection === undefined || stage === 'connecting')
+        return connection === undefined && stage === 'connecting';
+      return description.pulse === undefined || !state.header.used
+        ? connection.online && connection.silentMs < LONGEST_ACK_GAP
+        : !this.contacts.table.isUnresponsive(node) ||
+            (connection.online && connection.silentMs < LONGEST_ACK_GAP);
     });
+  }
+
+  /** The replicas outside the in-sync set that have all that was written before the last call. */
+  takeCaughtUp(): string[] {
+    const offset = this.#pulsedOffset;
+    const outside = [...this.#links].filter(([id]) => !this.#recorded.includes(id));
+    this.#pulsedOffset = outside.length === 0 ? Infinity : this.world.data.progress().lastWrite;
+    return outside.filter(([, { ackOffset }]) => ackOffset >= offset).map(([id]) => id);
   }
 
   linkOf(node: string): ReplicaConnection | undefined {
@@ -135,7 +155,7 @@ export class Primary {
     this.lease.update(
       [...electable].map((id) => this.store.state.nodes.get(id)).filter((node) => node !== undefined),
       this.#links,
-      hasPulses(this.store.state, shard),
+      this.store.state.header.used,
     );
   }
 
@@ -177,7 +197,7 @@ export class Primary {
       ackOffset,
     }));
     const progress = data.progress();
-    const policy = this.#policy(shard, connections);
+    const policy = this.#policy(shard, connections, this.#dropsSilentMembers(isLeaving));
     this.#slow.update(
       world.now(),
       progress.lastWrite,
@@ -196,13 +216,19 @@ export class Primary {
       this.#askedAt = null;
       this.#inSync.confirm(recorded);
     }
+    this.#inSync.awaitAll(recorded, world.now());
     const wanted = this.#inSync.members;
     const wantedIds = wanted.map((key) => memberOf(key).id);
     this.keepsStoppedMembers =
       this.#stopped.keep(store.state, shard, wantedIds, world.now(), isLeaving) && this.isAtRest;
     const keepsCandidates = wanted.length < settings.minReplicas || this.keepsStoppedMembers;
     const hasCandidates = shard.candidates.length > 0;
-    if (this.#askedAt !== null || wanted.join() !== recorded.join() || (hasCandidates && !keepsCandidates)) {
+    if (
+      this.#askedAt !== null ||
+      this.switchover.withdraws(shard) ||
+      wanted.join() !== recorded.join() ||
+      (hasCandidates && !keepsCandidates)
+    ) {
       const { id, version } = shard;
       this.#askedAt = version;
       this.contacts.session.ask({
@@ -252,7 +278,24 @@ export class Primary {
     return this.world.now() - at < FIRST_COMMIT_PATIENCE && this.world.data.progress().committed < offset;
   }
 
-  #policy(shard: ShardRecord, connections: readonly ReplicaConnection[]): InSyncPolicy {
+  /** Once a stopping voter is gone, there may be no majority to remove a silent member, and no write would commit. */
+  #dropsSilentMembers(isLeaving: boolean): boolean {
+    const { table } = this.contacts;
+    const { nodes, voters } = this.store.state;
+    if (isLeaving) {
+      const { successor } = this.switchover;
+      return successor !== undefined && !table.isUnresponsive(successor);
+    }
+    const now = this.world.now();
+    const running = voters
+      .flatMap((key) => nodes.get(nodeOfVoter(key)) ?? [])
+      .filter((node) => node.health === 'up' && !table.isUnresponsive(node));
+    const staying = running.filter(({ description }) => !description.leaving).length;
+    this.#voterLeavesAt = staying < running.length ? (this.#voterLeavesAt ?? now) : null;
+    return 2 * staying <= voters.length && now - (this.#voterLeavesAt ?? -Infinity) < LONGEST_STOP;
+  }
+
+  #policy(shard: ShardRecord, connections: readonly ReplicaConnection[], dropsSilent: boolean): InSyncPolicy {
     const { nodeTimeout, replicaTimeout } = this.world.settings;
     return {
       timeout: ackTimeout(nodeTimeout, replicaTimeout),
@@ -263,7 +306,8 @@ export class Primary {
         if (node?.shard !== shard.id || node.incarnation !== incarnation) return true;
         if (this.#slow.excluded.has(key)) return true;
         if (node.description.leaving) return !this.#awaitsFirstCommit;
-        if (node.health !== 'up' && this.contacts.hosts.verdictOn(node) === 'lost') return true;
+        if (dropsSilent && this.contacts.table.isUnresponsive(node)) return true;
+        if (node.health !== 'up' && this.contacts.table.verdictOn(node) === 'lost') return true;
         const link = this.#links.get(id);
         if (link !== undefined) return node.health === 'failed' && link.silentMs >= LONGEST_ACK_GAP;
         return node.health !== 'up' || connections.some(({ nodeId, online }) => nodeId === id && !online);

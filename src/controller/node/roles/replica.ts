@@ -51,6 +51,13 @@ export class Replica {
     return !this.#needsIncarnation;
   }
 
+  /** The link may sit out a long retransmission timeout, so a new one is quicker. A running sync is worth the wait. */
+  redial(): void {
+    if (this.world.data.link() === 'synced') this.world.data.detach();
+    this.#retryDelay = FIRST_RETRY;
+    this.#retryAt = 0;
+  }
+
   update({ incarnation }: NodeRecord, shard: ShardRecord): void {
     const { store, world } = this;
     const { data } = world;

@@ -2,11 +2,9 @@
 
 import { NO_RANK, rankOf } from '../../../shard/copy.js';
 import type { Report } from '../../metadata/election.js';
-import { holdersOf, isLedBy, pulsePartnersOf, type ShardRecord } from '../../metadata/state.js';
-import type { Suspect } from '../messages.js';
+import { holdersOf, isLedBy, type ShardRecord } from '../../metadata/state.js';
 import type { Exclusion } from '../notices.js';
 import type { Store } from '../storage/store.js';
-import { hasPulses } from '../timing.js';
 import type { ControllerWorld } from '../world.js';
 import type { Contacts } from './lease.js';
 import { Primary } from './primary.js';
@@ -52,19 +50,6 @@ export class Role {
     const stoppedIn = this.stance.kind === 'waiting' ? this.stance.term : 0;
     const counts = local.copy.shard === myself?.shard && !data.hasDiverged();
     return { stoppedIn, ...(counts ? rankOf(local.copy, data.offset()) : NO_RANK) };
-  }
-
-  /** Watches the hosts with which this node exchanges pulses, and returns those that the leader should hear of. */
-  watchHosts(): Suspect[] {
-    const { id, myShard, state } = this.store;
-    if (!myShard?.led || (this.stance.kind !== 'primary' && this.stance.kind !== 'replica')) return [];
-    if (!hasPulses(state, myShard)) return [];
-    const suspects: Suspect[] = [];
-    for (const other of pulsePartnersOf(myShard, id)) {
-      const verdict = this.contacts.hosts.watch(state.nodes.get(other)!);
-      if (verdict !== 'alive') suspects.push([other, verdict]);
-    }
-    return suspects;
   }
 
   /** Called once the data are loaded. */

@@ -88,10 +88,12 @@ export class SlowReplicas {
           !node.description.leaving,
       )
       .map(({ node }) => node);
+    // With the primary, these are a majority of the shard, so a majority of its nodes always has a member.
+    const least = Math.max(1, settings.minReplicas, Math.floor((replicas.length + 1) / 2));
     const until = now + Math.min(PROBATION, settings.nodeTimeout);
     for (const { key, node, state, ackOffset, isWanted } of replicas) {
       const watch = this.#watches.get(key)!;
-      const isSpare = () => !isWanted && suffice(primary, staying, node, settings.minReplicas);
+      const isSpare = () => !isWanted && suffice(primary, staying, node, least);
       if (state !== 'outside') {
         const isSlow = watch.lag >= (ackOffset === null ? RECONNECT_FACTOR * limit : limit) && isSpare();
         watch.probation = isSlow && ackOffset !== null ? { until, neededSince: null } : null;
@@ -127,12 +129,12 @@ function suffice(
   primary: NodeRecord,
   staying: readonly NodeRecord[],
   other: NodeRecord,
-  minReplicas: number,
+  least: number,
 ): boolean {
   const mayLead = ({ description }: NodeRecord) => !description.noFailover;
   const sites = [primary, ...staying].map(siteOf);
   return (
-    staying.length >= Math.max(1, minReplicas) &&
+    staying.length >= least &&
     (staying.some(mayLead) || !mayLead(other)) &&
     LEVELS.every((level) => spansDomains(sites, level) || !spansDomains([...sites, siteOf(other)], level))
   );

@@ -1,24 +1,24 @@
 /** A primary's planned handover to one of its replicas. */
+
 import type { ReplicaConnection } from '../../../shard/core.js';
 import type { NodeRecord, ShardRecord } from '../../metadata/state.js';
-import type { Session } from '../peers/session.js';
 import type { Store } from '../storage/store.js';
+import { electionTimeout } from '../timing.js';
 import type { ControllerWorld } from '../world.js';
+import type { Contacts } from './lease.js';
 
 /** How long a switch waits for the other members, once its target has the whole log, in ms. */
 const SWITCH_PATIENCE = 50;
-/** How long a primary that stops waits for its successor to answer before it tries another, in ms. */
-const ANSWER_PATIENCE = 300;
 const RETRY_SWITCH = 1000;
+/** How long writes stay paused for a request that cannot be withdrawn, in election timeouts. The majority may be gone for good. */
+const WITHDRAWAL_TIMEOUTS = 3;
 
 interface Switch {
   readonly to: string;
   readonly since: number;
   readonly until: number;
-  /** The end of the log when it began. */
-  readonly offset: number;
-  /** The target has been running since then. In an idle shard, a frozen replica has the whole log too. */
-  target: 'unasked' | 'asked' | 'running';
+  /** The target has asked for it, and so is running. */
+  readonly isWanted: boolean;
   pausedAt: number | null;
 }
 
@@ -30,13 +30,13 @@ interface Replicas {
 export class Switchover {
   #switch: Switch | null = null;
   #notBefore = 0;
-  /** The last target, if it has not answered. */
-  #silent: string | null = null;
+  /** Our last request, while it can be accepted. `isWithdrawn`: we wait for the shard's version to change. */
+  #request: { readonly version: number; readonly at: number; isWithdrawn: boolean } | null = null;
 
   constructor(
     private readonly world: ControllerWorld,
     private readonly store: Store,
-    private readonly session: Session,
+    private readonly contacts: Contacts,
     private readonly replicas: Replicas,
   ) {}
 
@@ -44,73 +44,82 @@ export class Switchover {
     return this.#switch !== null;
   }
 
+  get since(): number | undefined {
+    return this.#switch?.since;
+  }
+
+  /** A write after a request that is then accepted would cost this node a full sync. */
   get pausesWrites(): boolean {
-    return (this.#switch?.pausedAt ?? null) !== null;
+    if ((this.#switch?.pausedAt ?? null) !== null) return true;
+    const { world } = this;
+    return (
+      this.#request !== null &&
+      world.now() - this.#request.at < WITHDRAWAL_TIMEOUTS * electionTimeout(world.settings.nodeTimeout)
+    );
   }
 
   /** The member that should take over when this node leaves. */
   get successor(): NodeRecord | undefined {
+    const { table } = this.contacts;
     return this.replicas.inSyncReplicas
       .flatMap((id) => this.store.state.nodes.get(id) ?? [])
       .filter(({ health, description }) => health === 'up' && !description.leaving && !description.noFailover)
       .sort(
         (a, b) =>
-          Number(a.id === this.#silent) - Number(b.id === this.#silent) ||
+          Number(table.isUnresponsive(a)) - Number(table.isUnresponsive(b)) ||
           a.description.priority - b.description.priority,
       )[0];
   }
 
   /** A replica outside the in-sync set joins it when a switch needs it. */
   needs(node: string): boolean {
-    return node === this.#switch?.to && this.#switch.target === 'running';
+    return node === this.#switch?.to && this.#isRunning(node, this.#switch);
   }
 
-  begin(to: string, timeout = this.world.settings.manualFailoverTimeout): void {
+  /** The primary must change the shard's version, so that a request that it has given up becomes stale. */
+  withdraws({ version }: ShardRecord): boolean {
+    return this.#request?.version === version && this.#request.isWithdrawn;
+  }
+
+  begin(to: string, { timeout = this.world.settings.manualFailoverTimeout, isWanted = false } = {}): void {
     const since = this.world.now();
     if (this.#switch?.to === to) return;
-    const offset = this.world.data.offset();
-    this.#switch = { to, since, until: since + timeout, offset, target: 'unasked', pausedAt: null };
+    this.abort();
+    this.#switch = { to, since, until: since + timeout, isWanted, pausedAt: null };
   }
 
-  /** A request that has been sent may still be accepted. */
-  abort(): void {
+  /** Returns false if the controller may accept the switch before its withdrawal. */
+  abort(): boolean {
     this.#switch = null;
-  }
-
-  answered(node: string): void {
-    if (this.#silent === node) this.#silent = null;
-    if (this.#switch?.to === node) this.#switch.target = 'running';
+    if (this.#request !== null) this.#request.isWithdrawn = true;
+    return this.#request === null;
   }
 
   update(shard: ShardRecord, isLeaving: boolean): void {
+    if (this.#request?.version !== shard.version) this.#request = null;
+    const target = this.store.state.nodes.get(this.#switch?.to ?? '');
     // A target that has begun to stop too will never take over.
-    if (this.store.state.nodes.get(this.#switch?.to ?? '')?.description.leaving) this.#switch = null;
-    if (this.#switch?.target === 'asked' && this.world.now() - this.#switch.since > ANSWER_PATIENCE)
-      this.#silent = this.#switch.to;
+    if (target?.description.leaving) this.abort();
     const needsTarget =
-      this.#switch === null || (this.#switch.target === 'asked' && this.#switch.to === this.#silent);
+      this.#switch === null || target === undefined || this.contacts.table.isUnresponsive(target);
     if (isLeaving && needsTarget && this.world.now() >= this.#notBefore) {
       const successor = this.successor;
       if (successor !== undefined) this.begin(successor.id);
     }
-    this.#proceed(shard);
+    this.#proceed(shard, isLeaving);
   }
 
-  #checkTarget(pending: Switch): void {
-    if (pending.target === 'unasked') {
-      pending.target = 'asked';
-      this.session.probe(pending.to);
-    }
-    const link = this.replicas.linkOf(pending.to);
-    if (link === undefined) return;
-    // The probe may be lost. Silence is counted in whole seconds.
-    const hasAcknowledged =
-      link.ackOffset > pending.offset || this.world.now() - pending.since > link.silentMs + 1000;
-    if (hasAcknowledged) this.answered(pending.to);
+  /** The node has run since the switch began. In an idle shard, a frozen replica has the whole log too. */
+  #isRunning(id: string, { to, since, isWanted }: Switch): boolean {
+    const node = this.store.state.nodes.get(id);
+    if (node === undefined || (isWanted && id === to)) return node !== undefined;
+    if (node.description.pulse !== undefined)
+      return this.contacts.table.of(node).echoedAt >= Math.floor(since);
+    // Release 0.3 has no echoes. The silence of its link is counted in whole seconds.
+    return this.world.now() - since > (this.replicas.linkOf(id)?.silentMs ?? Infinity) + 1000;
   }
 
-  /** The entry may be accepted after we have given up. That loses nothing, because it needs the target to be a member. */
-  #proceed({ id, term }: ShardRecord): void {
+  #proceed({ id, term, version, inSync }: ShardRecord, isLeaving: boolean): void {
     const { world } = this;
     const pending = this.#switch;
     if (pending === null) return;
@@ -118,20 +127,24 @@ export class Switchover {
     const link = this.replicas.inSyncReplicas.includes(pending.to)
       ? this.replicas.linkOf(pending.to)
       : undefined;
-    this.#checkTarget(pending);
+    // A successor may lack the majority to remove a silent member, so a primary that stops does that first.
+    const awaited = isLeaving ? inSync.filter((node) => node !== this.store.id) : [pending.to];
+    const isAnswered = awaited.every((node) => this.#isRunning(node, pending));
     if (now >= pending.until) {
       world.log('warning', 'Manual failover timed out.');
-      this.#switch = null;
+      this.abort();
       this.#notBefore = now + RETRY_SWITCH;
-    } else if (link === undefined || pending.target !== 'running' || !this.session.isConnected) {
+    } else if (link === undefined || !isAnswered || !this.contacts.session.isConnected) {
       pending.pausedAt = null;
+      if (this.#request !== null) this.#request.isWithdrawn = true;
     } else if (pending.pausedAt === null) {
       // The role pauses writes after this call. Until then the offset may still move.
       pending.pausedAt = now;
-    } else if (link.ackOffset >= world.data.offset()) {
+    } else if (link.ackOffset >= world.data.offset() && !this.#request?.isWithdrawn) {
       const { committed, lastWrite } = world.data.progress();
-      if (committed >= lastWrite || now - pending.pausedAt >= SWITCH_PATIENCE)
-        this.session.ask({ type: 'switch', shard: id, term, to: pending.to });
+      if (committed < lastWrite && now - pending.pausedAt < SWITCH_PATIENCE) return;
+      this.#request = { version, at: now, isWithdrawn: false };
+      this.contacts.session.ask({ type: 'switch', shard: id, term, version, to: pending.to });
     }
   }
 }

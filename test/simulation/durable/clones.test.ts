@@ -1,0 +1,41 @@
+/** A copy of a running node's directory is started on another host. */
+import { describe, expect, test } from 'vitest';
+import { planeOf } from './group-scenario.js';
+import { commits, hold } from './script.js';
+import { steadyShard } from './single-fault.js';
+
+describe.each(['primary', 'replica'])('a copy of a %s', (role) => {
+  function cloned(kind: 'group' | 'cluster') {
+    const shard = steadyShard(kind);
+    const twin = (role === 'primary' ? shard.primary : shard.replicas[0]).clone();
+    twin.start();
+    shard.simulation.run(5000);
+    return { ...shard, twin };
+  }
+
+  test('names no primary, and says that its original runs', () => {
+    const { twin } = cloned('group');
+    expect(planeOf(twin).member!.announcedPrimary).toBeNull();
+    expect(twin.node.waits.current?.type).toBe('previous-process');
+  });
+
+  test.each(['group', 'cluster'] as const)('cannot take a %s over', (kind) => {
+    const { simulation, primary, twin } = cloned(kind);
+    const outcomes: unknown[] = [];
+    twin.server.deliver(() => twin.node.operations.takeOver((refusal) => outcomes.push(refusal)));
+    simulation.until('the outcome', () => outcomes.length > 0);
+    expect(outcomes).toEqual([expect.stringContaining('Another process')]);
+    expect(commits(simulation, primary)).toBe(true);
+  });
+});
+
+test('a node that only cannot reach the leader starts no generation', () => {
+  const { simulation, primary, replicas } = steadyShard('group');
+  const [replica] = replicas;
+  hold(simulation, ({ message }) => message.type === 'cut-off');
+  simulation.separate([replica], [primary]);
+  const outcomes: unknown[] = [];
+  replica.server.deliver(() => replica.node.operations.takeOver((refusal) => outcomes.push(refusal)));
+  simulation.until('the outcome', () => outcomes.length > 0);
+  expect(outcomes).toEqual([expect.stringContaining('has a leader')]);
+});
