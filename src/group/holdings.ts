@@ -8,7 +8,7 @@ import type { Replication } from '../replication/replication.js';
 import type { Holdings } from './standing.js';
 
 /** Covers all that a full sync replaces: keys, function libraries and index definitions. So does holdsData(). */
-function digestOf(native: NativeServer, databases: number): string {
+export function digestOf(native: NativeServer, databases: number): string {
   // Equal definitions need not share their count of changes.
   const indexes = Array.from({ length: native.info.hasSearchIndexes() ? databases : 0 }, (_, db) =>
     native.cluster.indexVersion(db).slice(COUNTER_DIGITS),

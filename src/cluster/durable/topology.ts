@@ -104,7 +104,14 @@ export class ControllerTopology implements Topology {
         return settings();
       },
       report: (notice) => world.log(...describeNotice(notice, CLUSTER_TERMS)),
-      data: host.data,
+      data: {
+        ...host.data,
+        pauseWrites: (paused) => {
+          // A pause fails the imports, which delete the keys of the slots that the view does not show as ours.
+          if (paused) this.#refreshView();
+          host.data.pauseWrites(paused);
+        },
+      },
       users: host.users,
       connect: (address, port) => this.links.connect(address, port),
       send: (link, envelope) => this.links.send(link as Link, envelope),
@@ -179,16 +186,21 @@ export class ControllerTopology implements Topology {
     const [wasUp, wasPrimary] = [view.up, this.isPrimary];
     node.settle();
     this.links.publisher.proceed();
-    if (view.refresh(this.#settings.requireFullCoverage)) {
-      this.links.dropForgotten();
-      this.host.saveNodesWithin(SAVE_DELAY + SAVE_DELAY_PER_NODE * view.table.count);
-      this.#isMapStale = true;
-    }
+    this.#refreshView();
     if (this.#isMapStale) this.slotsVersion++;
     if (view.up !== wasUp)
       world.log(view.up ? 'notice' : 'warning', `Cluster state changed: ${view.up ? 'ok' : 'fail'}`);
     if (this.#isMapStale || view.up !== wasUp || this.isPrimary !== wasPrimary) world.slotsChanged();
     this.#isMapStale = false;
+  }
+
+  #refreshView(): void {
+    const { view } = this;
+    if (view.refresh(this.#settings.requireFullCoverage)) {
+      this.links.dropForgotten();
+      this.host.saveNodesWithin(SAVE_DELAY + SAVE_DELAY_PER_NODE * view.table.count);
+      this.#isMapStale = true;
+    }
   }
 
   publish(channel: Uint8Array, message: Uint8Array, sharded: boolean): void {

@@ -48,7 +48,9 @@ export class Router {
   /** After an outage, TCP may wait as long again before it retransmits. */
   redial(node: string): void {
     const { peers, role, session } = this.parts;
-    for (const connection of peers.stalledTo(node)) this.close(connection);
+    // Without a leader, the outage may have been ours, and have hit the links to voters whose hosts we do not watch.
+    for (const connection of peers.unanswered((other) => other === node || !session.isAtRest))
+      this.close(connection);
     peers.endBackoff(node);
     if (!session.isConnected) session.hurry();
     if (role.stance.kind === 'replica' && role.stance.replica.primary === node) role.stance.replica.redial();

@@ -131,6 +131,11 @@ export class Raft<Data> {
     return follower === undefined ? 0 : this.host.now() - follower.heardAt;
   }
 
+  /** As the leader: the follower has missed two heartbeats. */
+  isSilent(key: string): boolean {
+    return this.silenceOf(key) > 2 * this.host.longestHeartbeat();
+  }
+
   /** As the leader: for how long no majority has answered. */
   get majoritySilence(): number {
     const silences = this.voters.map((key) => this.silenceOf(key)).sort((a, b) => a - b);
@@ -398,7 +403,9 @@ export class Raft<Data> {
       this.#follow(this.term, null);
       return;
     }
-    if (role.transfer !== null && now >= role.transfer.until) role.transfer = null;
+    // Nothing is decided during a transfer, so a target that has fallen silent gets no more time.
+    if (role.transfer !== null && (now >= role.transfer.until || this.isSilent(role.transfer.to)))
+      role.transfer = null;
     role.heartbeatAt = now + Math.min(timeout / HEARTBEATS_PER_TIMEOUT, this.host.longestHeartbeat());
     for (const key of role.followers.keys()) this.#replicate(role, key);
   }

@@ -7,12 +7,12 @@ import { Simulation } from './simulation.js';
 import { steadyShard } from './single-fault.js';
 
 test.each(['group', 'cluster'] as const)('a %s takes writes as soon as its network is back', (kind) => {
-  const { simulation } = steadyShard(kind);
+  const { simulation, primary } = steadyShard(kind);
   simulation.network.backsOff = true;
   for (const host of simulation.hosts) simulation.separate([host]);
-  longestOutage(simulation, SLOT, 5000);
+  commits(simulation, primary, 5000);
   simulation.network.heal();
-  expect(longestOutage(simulation, SLOT, 2000)).toBeLessThan(1000);
+  expect(longestOutage(simulation, SLOT, 1500)).toBeLessThan(1000);
 });
 
 test('a replica that pauses again and again stays ready on every node', () => {

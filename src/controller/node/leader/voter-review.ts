@@ -50,7 +50,7 @@ export class VoterReview {
     const step = nextVoterStep(
       state,
       raft.key,
-      (node) => this.liveness.isLive(node),
+      (node) => this.liveness.isLive(node) && !raft.isSilent(keyOf(node)),
       (node) => this.#isCutOff(node),
     );
     if (step === null) this.#handOverToPrimary(now);

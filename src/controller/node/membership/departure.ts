@@ -61,7 +61,11 @@ export class NodeDeparture implements Departure {
       2 * voters.filter(counts).length > voters.length;
     const endsMajority =
       voters.includes(myself) && !isMajority((node) => isFit(node) && this.#answers(node!));
-    const blocksWrites = endsMajority && this.#hasCandidatesToDrop;
+    const isAwaited =
+      this.role.stance.kind === 'replica' &&
+      myShard!.inSync.includes(id) &&
+      isFit(state.nodes.get(myShard!.primary));
+    const blocksWrites = endsMajority && (isAwaited || this.#hasCandidatesToDrop);
     if (this.#hasRoleToHandOver || this.#hasVoteToHandOver || blocksWrites)
       return isMajority((node) => node?.health === 'up') ? 'needed' : 'brief';
     if (!myself!.description.leaving || this.role.leading?.expectsReplica('connecting')) return 'brief';

@@ -13,6 +13,8 @@ const LONGEST_BACKOFF = 1000;
 /** In answer timeouts. The side that has accepted a connection waits longer. */
 const OUTBOUND_IDLE = 4;
 const INBOUND_IDLE = 60_000;
+/** How long an address has to accept a connection, in ms, if its node has been heard at another. */
+const MOVED_TIMEOUT = 500;
 const UNANSWERED: readonly Message['type'][] = [
   'request',
   'present',
@@ -181,10 +183,10 @@ export class Peers {
     this.world.close(connection);
   }
 
-  /** The node's host was lost and is back. Returns our connections that still await an answer, for the caller to close. */
-  stalledTo(node: string): Connection[] {
+  /** Our connections to these nodes that still await an answer. */
+  unanswered(matches: (node: string) => boolean): Connection[] {
     return [...this.#outbound]
-      .filter(([, route]) => route.node === node && route.askedAt !== null)
+      .filter(([, { node, askedAt }]) => askedAt !== null && matches(node))
       .map(([connection]) => connection);
   }
 
@@ -210,10 +212,16 @@ export class Peers {
     const now = this.world.now();
     const timeout = answerTimeout(this.world.settings.nodeTimeout);
     const expired: Connection[] = [];
-    for (const [key, { connection, usedAt, askedAt }] of this.#routes) {
+    for (const [key, { connection, dialled, usedAt, askedAt }] of this.#routes) {
+      const learned = this.#learned.get(key);
+      const hasMoved = connection?.localIp === '' && learned !== undefined && !isSame(learned, dialled);
       const isIdle = now - usedAt > OUTBOUND_IDLE * timeout;
       if (connection === null && isIdle) this.#routes.delete(key);
-      else if (connection !== null && (isIdle || now - (askedAt ?? now) > timeout)) expired.push(connection);
+      else if (
+        connection !== null &&
+        (isIdle || now - (askedAt ?? now) > (hasMoved ? MOVED_TIMEOUT : timeout))
+      )
+        expired.push(connection);
     }
     for (const [connection, heardAt] of this.#inbound)
       if (now - heardAt > INBOUND_IDLE) expired.push(connection);
