@@ -1,4 +1,4 @@
-/** Groups and durable clusters of release 0.3.0 are upgraded node by node under writes, and then restarted again. */
+/** Groups and durable clusters of releases 0.3.0 and 0.4.0 are upgraded node by node under writes, and then restarted again. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { type GroupNode, groupNodes, groupOptions } from '../support/group.js';
@@ -54,35 +54,41 @@ function write(nodes: GroupNode[], history: History): () => Promise<void> {
 }
 
 test.each([
-  ['group', formGroup],
-  ['durable cluster', formCluster],
-])('a %s loses no write, and then restarts without a full sync', { timeout: 600_000 }, async (_, form) => {
-  const nodes = await groupNodes(3);
-  for (const node of nodes) node.program = `${process.env.KVASIR_RELEASE_0_3}/bin/kvasir-server`;
-  await form(nodes);
-  const history = new History();
-  const stopWriting = write(nodes, history);
-  onTestFinished(stopWriting);
-  const restartAll = async () => {
-    for (const node of nodes) {
-      await whole(nodes);
-      await node.kill('SIGTERM');
-      node.program = undefined;
-      await node.start();
+  ['group', '0_3', formGroup],
+  ['group', '0_4', formGroup],
+  ['durable cluster', '0_3', formCluster],
+  ['durable cluster', '0_4', formCluster],
+])(
+  'a %s of release %s loses no write, and then restarts without a full sync',
+  { timeout: 600_000 },
+  async (_, release, form) => {
+    const nodes = await groupNodes(3);
+    for (const node of nodes) node.program = `${process.env[`KVASIR_RELEASE_${release}`]}/bin/kvasir-server`;
+    await form(nodes);
+    const history = new History();
+    const stopWriting = write(nodes, history);
+    onTestFinished(stopWriting);
+    const restartAll = async () => {
+      for (const node of nodes) {
+        await whole(nodes);
+        await node.kill('SIGTERM');
+        node.program = undefined;
+        await node.start();
+      }
+      return whole(nodes);
+    };
+    const upgraded = await restartAll();
+    for (let first = 0; first < KEYS; first += BATCH) {
+      const pairs = Array.from({ length: BATCH }, (_, i) => [`{${first}}${i}`, i]);
+      expect(await upgraded.send('MSET', ...pairs.flat())).toBe('OK');
     }
-    return whole(nodes);
-  };
-  const upgraded = await restartAll();
-  for (let first = 0; first < KEYS; first += BATCH) {
-    const pairs = Array.from({ length: BATCH }, (_, i) => [`{${first}}${i}`, i]);
-    expect(await upgraded.send('MSET', ...pairs.flat())).toBe('OK');
-  }
-  const primary = await restartAll();
-  await stopWriting();
-  for (const node of nodes) expect(node.process!.log).not.toMatch(/Full resync/);
-  expect(await primary.send('DBSIZE')).toBe(KEYS + 1);
-  expect(history.faults('list', (await primary.send('LRANGE', 'list', 0, -1)) as string[])).toEqual([]);
-});
+    const primary = await restartAll();
+    await stopWriting();
+    for (const node of nodes) expect(node.process!.log).not.toMatch(/Full resync/);
+    expect(await primary.send('DBSIZE')).toBe(KEYS + 1);
+    expect(history.faults('list', (await primary.send('LRANGE', 'list', 0, -1)) as string[])).toEqual([]);
+  },
+);
 
 test('a directory of release 0.3.0 does not join its group under another name', async () => {
   const nodes = await groupNodes(3);

@@ -11,10 +11,11 @@ import {
 } from '../../support/group.js';
 
 const AOF = ['--appendonly', 'yes'];
+const FIXTURES = ['0.3.0', '0.4.0'].flatMap((release) => ['stopped', 'killed'].map((how) => [release, how]));
 const LOSS = /No copy with all acknowledged writes/;
 
 function copyFixture(name: string, { directory }: GroupNode) {
-  cpSync(new URL(`../../fixtures/release-0.3.0/${name}`, import.meta.url), directory, { recursive: true });
+  cpSync(new URL(`../../fixtures/release-${name}`, import.meta.url), directory, { recursive: true });
 }
 
 async function holdsFixture(node: GroupNode) {
@@ -23,22 +24,19 @@ async function holdsFixture(node: GroupNode) {
   expect(node.log).not.toMatch(LOSS);
 }
 
-test.each(['stopped', 'killed'])('a group of release 0.3.0 that was %s opens whole', async (how) => {
+test.each(FIXTURES)('a group of release %s that was %s opens whole', async (release, how) => {
   const nodes = await groupNodes(2);
-  for (const [i, node] of nodes.entries()) copyFixture(`group-${how}/${i}`, node);
+  for (const [i, node] of nodes.entries()) copyFixture(`${release}/group-${how}/${i}`, node);
   await Promise.all(nodes.map((node) => node.start(groupOptions(nodes, ...AOF))));
   await holdsFixture((await settled(nodes))[0]!);
 });
 
-test.each(['stopped', 'killed'])(
-  'a durable cluster of release 0.3.0 that was %s opens whole',
-  async (how) => {
-    const node = await GroupNode.create();
-    copyFixture(`cluster-${how}`, node);
-    await node.start([...AOF, '--cluster-enabled', 'yes', '--durable-replication', 'yes']);
-    await holdsFixture(node);
-  },
-);
+test.each(FIXTURES)('a durable cluster of release %s that was %s opens whole', async (release, how) => {
+  const node = await GroupNode.create();
+  copyFixture(`${release}/cluster-${how}`, node);
+  await node.start([...AOF, '--cluster-enabled', 'yes', '--durable-replication', 'yes']);
+  await holdsFixture(node);
+});
 
 test('a rolling restart with an AOF needs no full sync', async () => {
   const nodes = await startGroup(3, ...AOF);
@@ -77,3 +75,23 @@ test.each([
     expect(node.process!.log).not.toMatch(/Full resync/);
   }
 });
+
+test.each([
+  ['yes', 'no', '3600 1'],
+  ['no', 'yes', ''],
+])(
+  'appendonly %s does not pass over the file of a stop with appendonly %s',
+  async (atStart, atStop, save) => {
+    const [node] = (await startGroup(1, '--appendonly', atStart, '--save', save)) as [GroupNode];
+    await node.send('CONFIG', 'SET', 'appendonly', atStop);
+    await expect
+      .poll(() => node.info())
+      .toMatchObject({ aof_rewrite_in_progress: '0', aof_rewrite_scheduled: '0' });
+    await node.send('SET', 'a', 1);
+    await node.kill('SIGTERM');
+    await expect(node.start()).rejects.toThrow();
+    expect(node.log).toContain(`Start with appendonly ${atStop}`);
+    await node.start([...node.options, '--appendonly', atStop]);
+    await expect.poll(() => node.send('GET', 'a')).toBe('1');
+  },
+);
