@@ -22,6 +22,7 @@ const BOUNDS: Readonly<Record<string, readonly Bounds[]>> = {
     { ENTRIES: 4, MEMBERS: 2, MINIMUM: 1 },
   ],
   handover: [{ MOVES: 2, FAILOVERS: 2 }],
+  save: [{ CHANGES: 5 }],
 };
 
 interface Result {
