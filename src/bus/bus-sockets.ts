@@ -14,11 +14,13 @@ import {
 } from 'node:tls';
 import type { ErrorBoundary } from '../base/error-boundary.js';
 import { useRealTicks, withRealTicks } from '../base/real-ticks.js';
+import type { Config } from '../config/config.js';
 import type { ConnectionAttempt } from '../controller/node/world.js';
 import { BusAccess, type BusAccessRules } from './bus-access.js';
 import { attemptConnection } from './connection-attempt.js';
 import { Handshakes } from './handshakes.js';
 import type { BusLink, BusLinks } from './link.js';
+import { keepAlive, Listeners } from './listen.js';
 import { unsentBytes } from './paced-writes.js';
 import { SendQueue } from './send-queue.js';
 import { connectionId, MAX_CONNECTIONS, UnknownPeers } from './unknown-peers.js';
@@ -32,7 +34,8 @@ export class BusSockets<Link extends BusLink = BusLink> {
   readonly #links: BusLinks<Link>;
   readonly #boundary: ErrorBoundary;
   readonly #settleSoon: () => void;
-  readonly #servers: Server[] = [];
+  readonly #config: Config;
+  readonly #listeners: Listeners;
   readonly #sockets = new Set<Socket>();
   readonly #handshakes = new Handshakes();
   readonly #unknown = new UnknownPeers();
@@ -53,8 +56,7 @@ export class BusSockets<Link extends BusLink = BusLink> {
   constructor(
     links: BusLinks<Link>,
     settleSoon: () => void,
-    tls: () => PeerTls | null,
-    boundary: ErrorBoundary,
+    { boundary, config, tls }: { boundary: ErrorBoundary; config: Config; tls: () => PeerTls | null },
     rules: BusAccessRules,
   ) {
     this.#access = new BusAccess(rules, boundary);
@@ -62,11 +64,21 @@ export class BusSockets<Link extends BusLink = BusLink> {
     this.#links = links;
     this.#settleSoon = settleSoon;
     this.#tls = tls;
+    this.#config = config;
+    this.#listeners = new Listeners(config, () => this.#createServer(), MAX_CONNECTIONS);
   }
 
-  /** Resolves to the error, or null on success. */
-  listen(host: string, port: number): Promise<NodeJS.ErrnoException | null> {
-    const server = createServer({ noDelay: true }, (socket) =>
+  /** @throws ServerError */
+  listenOnAll(port: number, kind: string): Promise<void> {
+    return this.#listeners.listen(port, kind);
+  }
+
+  rebind(): void {
+    this.#listeners.rebind();
+  }
+
+  #createServer(): Server {
+    return createServer({ noDelay: true }, (socket) =>
       this.#boundary.run(
         TASK,
         () => socket.destroy(),
@@ -78,19 +90,6 @@ export class BusSockets<Link extends BusLink = BusLink> {
         },
       ),
     );
-    return new Promise((resolve) => {
-      server.once('error', resolve);
-      server.once('listening', () => {
-        server.off('error', resolve);
-        // An error while accepting one connection must not affect the others.
-        server.on('error', () => {});
-        this.#servers.push(server.unref());
-        resolve(null);
-      });
-      withRealTicks(() =>
-        server.listen({ host, port, ipv6Only: host.includes(':'), backlog: MAX_CONNECTIONS }),
-      );
-    });
   }
 
   #accepted(socket: Socket): void {
@@ -123,8 +122,8 @@ export class BusSockets<Link extends BusLink = BusLink> {
     return this.#secured.server;
   }
 
-  /** `source`: the local address or host name to bind to; '' for any. */
-  connect(link: Link, host: string, port: number, source: string): void {
+  connect(link: Link, host: string, port: number): void {
+    const source = this.#config.str('bind-source-addr');
     const to = { host, port, noDelay: true };
     this.#queuedBeforeConnect.set(link, []);
     this.#guard(link, () => {
@@ -140,8 +139,9 @@ export class BusSockets<Link extends BusLink = BusLink> {
     });
   }
 
-  /** Uses the links' last lookup of `source`, because a slow name server must not make a host seem lost. */
-  attemptConnection(host: string, port: number, source: string): ConnectionAttempt {
+  /** Uses the links' last lookup of bind-source-addr, because a slow name server must not make a host seem lost. */
+  attemptConnection(host: string, port: number): ConnectionAttempt {
+    const source = this.#config.str('bind-source-addr');
     const address = this.#sourceAddresses.get(sourceKey(source, host)) ?? source;
     return attemptConnection(host, port, address, this.#boundary);
   }
@@ -198,6 +198,7 @@ export class BusSockets<Link extends BusLink = BusLink> {
     const framer = new Framer(() => link.node !== null);
     this.#sockets.add(socket.unref());
     link.handle = socket;
+    keepAlive(socket, this.#config);
     let unknownId = link.inbound ? connectionId(socket) : null;
     const limitUnknown = (id: string): void => {
       if (link.node === null) {
@@ -248,6 +249,14 @@ export class BusSockets<Link extends BusLink = BusLink> {
     this.#outgoing.add(link, bytes);
   }
 
+  /** Closes the link instead if its earlier messages exceed cluster-link-sendbuf-limit. */
+  sendWithinLimit(link: Link, bytes: Buffer): void {
+    const limit = this.#config.int('cluster-link-sendbuf-limit');
+    if (limit > 0 && this.buffered(link) - this.#outgoing.bytesFor(link) > limit)
+      this.#fail(link, 'send buffer limit');
+    else this.send(link, bytes);
+  }
+
   flush(): void {
     this.#outgoing.drain((link, bytes) => {
       const socket = link.handle as Socket | null;
@@ -287,7 +296,7 @@ export class BusSockets<Link extends BusLink = BusLink> {
   }
 
   end(): void {
-    for (const server of this.#servers) server.close();
+    this.#listeners.close();
     for (const socket of this.#sockets) socket.destroy();
     this.#unknown.closeAll();
     this.#outgoing.clear();

@@ -1,7 +1,13 @@
 /** Opens a listener that Node serves, such as the bus, at every address of `bind`. */
+
+import type { Server, Socket } from 'node:net';
+import { withRealTicks } from '../base/real-ticks.js';
 import { ServerError } from '../base/server-error.js';
 import { parseBindAddress } from '../config/bind-address.js';
 import type { Config } from '../config/config.js';
+
+/** The most that Linux accepts, in seconds. */
+const LONGEST_KEEPALIVE = 32_767;
 
 /** Whether a listen error is tolerable: the address family is unsupported, or an optional address does not exist. */
 function isMissing(error: NodeJS.ErrnoException, optional: boolean): boolean {
@@ -10,7 +16,7 @@ function isMissing(error: NodeJS.ErrnoException, optional: boolean): boolean {
 }
 
 /** `listen` resolves to its error, or null. @throws ServerError */
-export async function listenOnAll(
+async function listenOnAll(
   config: Config,
   port: number,
   kind: string,
@@ -31,4 +37,67 @@ export async function listenOnAll(
     }
   }
   if (bound === 0) throw new ServerError('ERR_KVASIR_CONFIG', failure);
+}
+
+/** Applies tcp-keepalive. */
+export function keepAlive(socket: Socket, config: Config): void {
+  const seconds = Math.min(config.int('tcp-keepalive'), LONGEST_KEEPALIVE);
+  if (seconds > 0) socket.setKeepAlive(true, seconds * 1000);
+}
+
+/** The listeners of one port. */
+export class Listeners {
+  readonly #servers: Server[] = [];
+  #bound: { readonly port: number; readonly kind: string } | null = null;
+  /** The last opening of the listeners. */
+  #opening: Promise<unknown> = Promise.resolve();
+  #isClosed = false;
+
+  constructor(
+    private readonly config: Config,
+    private readonly create: () => Server,
+    private readonly leastBacklog = 0,
+  ) {}
+
+  /** `kind` names the port in the log. @throws ServerError */
+  listen(port: number, kind: string): Promise<void> {
+    this.#bound = { port, kind };
+    const opened = this.#opening.then(() => {
+      this.#stop();
+      return listenOnAll(this.config, port, kind, (host) => this.#open(host, port));
+    });
+    this.#opening = opened.catch(() => {});
+    return opened;
+  }
+
+  /** Moves the listeners to the addresses in `bind`. Connections stay. */
+  rebind(): void {
+    if (this.#bound === null) return;
+    const { port, kind } = this.#bound;
+    this.listen(port, kind).catch(() =>
+      this.config.log('warning', `Port ${port} is not open at every address of bind.`),
+    );
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#stop();
+  }
+
+  async #open(host: string, port: number): Promise<NodeJS.ErrnoException | null> {
+    if (this.#isClosed) return null;
+    const server = this.create();
+    const backlog = Math.max(this.leastBacklog, this.config.int('tcp-backlog'));
+    this.#servers.push(server.unref());
+    return new Promise((resolve) => {
+      // The handler stays, because an error while accepting one connection must not affect the others.
+      server.on('error', resolve);
+      for (const event of ['listening', 'close']) server.once(event, () => resolve(null));
+      withRealTicks(() => server.listen({ host, port, ipv6Only: host.includes(':'), backlog }));
+    });
+  }
+
+  #stop(): void {
+    for (const server of this.#servers.splice(0)) server.close();
+  }
 }

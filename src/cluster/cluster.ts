@@ -9,7 +9,7 @@ import { ServerError } from '../base/server-error.js';
 import { subtract, union } from '../base/slots.js';
 import { configuredKeys } from '../bus/bus-password.js';
 import { BusSockets } from '../bus/bus-sockets.js';
-import { listenOnAll } from '../bus/listen.js';
+import { frameKind } from '../bus/frames.js';
 import type { SlotFields } from '../native/rdb.js';
 import { ControllerFile } from '../node/controller-file.js';
 import { DataFiles } from '../node/data-files.js';
@@ -114,7 +114,7 @@ export class Cluster {
     this.#plane = this.#fatalOnFileError(
       () => new ControlPlane(world, this.#planeHost(world), this.#settings(), saved),
     );
-    this.#sockets = new BusSockets(this.#plane, () => this.#afterLinkEvent(), deps.tls, deps.boundary, {
+    this.#sockets = new BusSockets(this.#plane, () => this.#afterLinkEvent(), deps, {
       keys: () => configuredKeys(config),
       warn: (text) => log.warning(text),
     });
@@ -146,6 +146,7 @@ export class Cluster {
         this.#settleSoon();
       }
       if (names.includes('cluster-allow-reads-when-down')) this.#pushReadsWhenDown();
+      if (names.includes('bind')) this.#sockets.rebind();
       if (names.includes('cluster-bus-password')) this.#sockets.enforcePassword();
       if (names.some(isTopologyParameter)) {
         this.#plane.configured(this.#settings());
@@ -226,7 +227,6 @@ export class Cluster {
 
   /** @throws ServerError */
   async start(): Promise<void> {
-    const { config } = this.#deps;
     const port = this.#busPort();
     if (port > HIGHEST_PORT) {
       throw new ClusterFatal(
@@ -235,7 +235,7 @@ export class Cluster {
         'ERANGE',
       );
     }
-    await listenOnAll(config, port, 'cluster', (host) => this.#sockets.listen(host, port));
+    await this.#sockets.listenOnAll(port, 'cluster');
     if (this.host.isClosed) return this.#sockets.end();
     this.#boundPort = port;
     // Ephemeral ports are known only now.
@@ -421,6 +421,11 @@ export class Cluster {
    * Any other event ends the delay.
    */
   #afterLinkEvent(): void {
+    if (this.#plane.controller?.links.takeRoutine()) {
+      if (!this.host.isSettling) this.#sockets.flush();
+      this.ticker.sleepIfIdle();
+      return;
+    }
     if (this.#isRedirecting || !this.migrations.hasHandedOver || !this.topology.isPrimary) {
       this.#settleSoon();
       return;
@@ -515,8 +520,7 @@ export class Cluster {
     return {
       data: dataPlane({ native, ...lazy, data: this.host.data, world }),
       users: this.#deps.users,
-      attemptConnection: (host, port) =>
-        this.#sockets.attemptConnection(host, port, this.#deps.config.str('bind-source-addr')),
+      attemptConnection: (host, port) => this.#sockets.attemptConnection(host, port),
       read: () => file.read(),
       file,
       remove: () => file.remove(),
@@ -547,10 +551,13 @@ export class Cluster {
       },
       log: (level, text) => log.write(level, text),
       allocate: (bytes) => Buffer.allocUnsafe(bytes),
-      connect: (link: Link, host, port) =>
-        this.#sockets.connect(link, host, port, config.str('bind-source-addr')),
+      connect: (link: Link, host, port) => this.#sockets.connect(link, host, port),
       resolve: (id, hostname) => this.#resolve(id, hostname),
-      send: (link, bytes) => this.#sockets.send(link, bytes),
+      // Gossip and the publisher apply the limit themselves.
+      send: (link, bytes) =>
+        this.isControlled && frameKind(bytes) === 'controller'
+          ? this.#sockets.sendWithinLimit(link, bytes)
+          : this.#sockets.send(link, bytes),
       close: (link) => this.#sockets.close(link),
       buffered: (link) => this.#sockets.buffered(link),
       offset: () => this.dataFiles.offset,

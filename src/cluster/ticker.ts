@@ -28,6 +28,12 @@ export class Ticker {
     if (passed < this.#skipped) this.#schedule(Math.max(passed, idle), elapsed);
   }
 
+  /** If the next work has moved back, so does the timer. */
+  sleepIfIdle(): void {
+    const idle = this.#timer === undefined ? 0 : this.idleTicks();
+    if (idle > this.#skipped) this.#schedule(idle, monotonicMs() - this.#lastTickAt);
+  }
+
   stop(): void {
     clearTimeout(this.#timer);
     this.#timer = undefined;

@@ -5,7 +5,7 @@ import { ErrorReply, OK, type Reply, SYNTAX_ERROR } from '../base/reply.js';
 import type { Config, SetContext } from './config.js';
 import { type RewriteOptions, rewriteConfig } from './rewrite.js';
 
-export function configGet(config: Config, args: readonly string[]): Reply {
+export function configGet(config: Config, args: readonly string[]): Map<string, string> {
   return config.get(args);
 }
 

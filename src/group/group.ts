@@ -8,7 +8,6 @@ import { monotonicMs } from '../base/clock.js';
 import type { InfoField } from '../base/info-field.js';
 import { ServerError } from '../base/server-error.js';
 import { BusSockets } from '../bus/bus-sockets.js';
-import { listenOnAll } from '../bus/listen.js';
 import { NO_WRITABLE_REPLICAS } from '../config/group.js';
 import { durableStatus } from '../controller/status.js';
 import { DataFiles } from '../node/data-files.js';
@@ -75,7 +74,7 @@ export class Group {
   /** @throws ServerError */
   constructor(deps: GroupDependencies) {
     this.#deps = deps;
-    const { boundary, config, log, native } = deps;
+    const { config, log, native } = deps;
     this.#settings = groupSettings(config, 0);
     this.#routing = new Routing(deps);
     this.login = new ReplicaLogin(deps);
@@ -99,7 +98,7 @@ export class Group {
     this.host = serverHost({ ...deps, dataFiles: this.dataFiles }, this.#hosted());
     this.plane = new GroupPlane(this.#world(), saved, identity, deps.runId);
     const keys = () => busKeys(config, deps.passwordsOf);
-    this.#sockets = new BusSockets(this.plane.links, () => this.settleSoon(), deps.tls, boundary, {
+    this.#sockets = new BusSockets(this.plane.links, () => this.settleSoon(), deps, {
       keys,
       isProtected: () => this.#isProtected,
       warn: (text) => log.warning(explainRefusal(keys(), text)),
@@ -126,7 +125,7 @@ export class Group {
       if (this.hasLeft) return;
       if (names.includes('requirepass')) this.login.followPassword(true);
       if (names.includes('replicaof')) this.#deriveReplicaOf();
-      if (names.includes('bind')) this.#ports.rebind();
+      if (names.includes('bind')) for (const listener of [this.#sockets, this.#ports]) listener.rebind();
       this.#settings = groupSettings(config, this.#busPort);
       if (this.isControlled && this.dataFiles.configured(names)) this.host.saveConf();
       this.host.configured(names);
@@ -160,7 +159,7 @@ export class Group {
         'ERANGE',
         'A group also listens on port + 10000. Use a port up to 55535, or set cluster-port.',
       );
-    await listenOnAll(config, busPort, 'group', (host) => this.#sockets.listen(host, busPort));
+    await this.#sockets.listenOnAll(busPort, 'group');
     await this.#ports.listen();
     if (this.host.isClosed) return this.close();
     this.#busPort = busPort;
@@ -438,11 +437,10 @@ export class Group {
           isHolding: this.#isHolding,
           isServing: !this.isControlled && this.isPrimary,
         }),
-      connect: (link, host, port) => this.#sockets.connect(link, host, port, config.str('bind-source-addr')),
-      send: (link, bytes) => this.#sockets.send(link, bytes),
+      connect: (link, host, port) => this.#sockets.connect(link, host, port),
+      send: (link, bytes) => this.#sockets.sendWithinLimit(link, bytes),
       close: (link) => this.#sockets.close(link),
-      attemptConnection: (host, port) =>
-        this.#sockets.attemptConnection(host, port, config.str('bind-source-addr')),
+      attemptConnection: (host, port) => this.#sockets.attemptConnection(host, port),
       file: controller,
       joined: () => {
         this.#enter('member');

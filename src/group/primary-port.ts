@@ -2,8 +2,10 @@
  * `failover-port` and `failover-tls-port`: relay each connection to the current primary. The bytes pass unchanged, so the
  * primary itself checks passwords, ACLs and TLS certificates.
  */
+
 import { connect, isIP, type Socket } from 'node:net';
 import { useRealTicks, withRealTicks } from '../base/real-ticks.js';
+import { keepAlive } from '../bus/listen.js';
 import type { Address } from '../replication/replica-types.js';
 import {
   DENIED,
@@ -103,10 +105,17 @@ export class PrimaryPort extends Listener {
       this.#refuse(client, NO_PRIMARY);
       return;
     }
-    const source = needsSource ? { localAddress: local, family: isIP(local) } : {};
-    const options = { host, port, noDelay: true, allowHalfOpen: true, keepAlive: true, ...source };
+    const configured = this.deps.config.str('bind-source-addr');
+    const isUsable =
+      isIP(configured) !== 0 &&
+      isIP(configured) === isIP(host) &&
+      (isLoopback(remote) || !isLoopback(configured));
+    const localAddress = needsSource ? local : isUsable ? configured : '';
+    const source = localAddress === '' ? {} : { localAddress, family: isIP(localAddress) };
+    const options = { host, port, noDelay: true, allowHalfOpen: true, ...source };
     const upstream = useRealTicks(withRealTicks(() => connect(options)));
     this.#relayed.set(client, upstream.unref());
+    keepAlive(upstream, this.deps.config);
     upstream.on('error', () => client.destroy());
     // The client may never close its side.
     upstream.once('end', () => client.once('finish', () => client.destroy()));

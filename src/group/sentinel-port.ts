@@ -17,6 +17,7 @@ import { type SentinelHost, SentinelSession } from './sentinel-session.js';
 
 /** A client with more unread bytes is closed. */
 const OUTPUT_LIMIT = 256 * 1024;
+const LONGEST_TIMER = 2 ** 31 - 1;
 
 export interface SentinelPortDependencies extends PortDependencies, SentinelHost {
   tls(): PeerTls | null;
@@ -86,6 +87,11 @@ export class SentinelPort extends Listener<SentinelPortDependencies> {
       },
       end: () => hangUp(client, ''),
     });
+    const limitIdleTime = () =>
+      client.setTimeout(
+        session.isSubscribed ? 0 : Math.min(this.deps.config.int('timeout') * 1000, LONGEST_TIMER),
+      );
+    limitIdleTime().on('timeout', () => client.destroy());
     let input = '';
     const read = (chunk: Buffer) => {
       if (client.writable) input += chunk.toString('latin1');
@@ -95,6 +101,7 @@ export class SentinelPort extends Listener<SentinelPortDependencies> {
         if (typeof request === 'string') return;
         input = input.slice(request.length);
         if (request.args.length > 0) session.run(request.args);
+        limitIdleTime();
       }
     };
     this.#sessions.add(session);

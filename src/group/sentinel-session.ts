@@ -113,6 +113,10 @@ export class SentinelSession {
     return this.#channels.size + this.#patterns.size;
   }
 
+  get isSubscribed(): boolean {
+    return this.#subscriptions > 0;
+  }
+
   get #isOnlySubscriber(): boolean {
     return this.#resp === 2 && this.#subscriptions > 0;
   }

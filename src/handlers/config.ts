@@ -1,5 +1,6 @@
 /** CONFIG, as handlers of the command table. */
 
+import { NODE_USER } from '../acl/acl.js';
 import { DEFAULT_USER } from '../acl/user.js';
 import { ErrorReply, OK, type Reply } from '../base/reply.js';
 import { configGet, configRewrite, configSet } from '../config/commands.js';
@@ -7,8 +8,16 @@ import { findParameter, isSensitive } from '../config/config.js';
 import { configInfo } from '../config/info.js';
 import type { CommandCall } from './context.js';
 
-export function configGetCommand({ server }: CommandCall, args: string[]): Reply {
-  return configGet(server.config, args.slice(2));
+export function configGetCommand({ server, client }: CommandCall, args: string[]): Reply {
+  const values = configGet(server.config, args.slice(2));
+  // The nodes send this login's password in AUTH, so it must not reveal the one from which it derives.
+  if (
+    values.has('cluster-bus-password') &&
+    server.users.isInUse &&
+    server.native.acl.userOf(client.id) === NODE_USER
+  )
+    values.delete('cluster-bus-password');
+  return values;
 }
 
 export function configInfoCommand(_call: CommandCall, args: string[]): Reply {

@@ -120,6 +120,11 @@ export class ShardHost {
     return this.#state === 'closed';
   }
 
+  /** A call of settle() is scheduled. */
+  get isSettling(): boolean {
+    return this.#isSettling;
+  }
+
   start(): void {
     if (this.#state === 'new') this.#state = 'running';
     this.settle();

@@ -28,11 +28,19 @@ export class ControllerLinks implements BusLinks<Link> {
   /** The inbound link for published messages of each node. */
   readonly #inlets = new Map<string, Link>();
   readonly #isInlet = new WeakSet<Link>();
+  #wasRoutine = false;
 
   constructor(private readonly host: LinkHost) {
     this.publisher = new Publisher(host.world, host.view, host.stats, (to) =>
       encodeFrame(host.node.peers.envelope(to, { type: 'present' }), 'publisher'),
     );
+  }
+
+  /** Whether the event that was just reported needs no settle(). */
+  takeRoutine(): boolean {
+    const wasRoutine = this.#wasRoutine;
+    this.#wasRoutine = false;
+    return wasRoutine;
   }
 
   connect(host: string, port: number): Link {
@@ -104,7 +112,8 @@ export class ControllerLinks implements BusLinks<Link> {
       );
     } else if (kind === 'controller') {
       this.#bind(link, envelope);
-      node.received(link, envelope);
+      this.#wasRoutine = node.receivedRoutine(link, envelope);
+      if (!this.#wasRoutine) node.received(link, envelope);
     } else if (
       envelope.cluster === node.store.state.header.cluster &&
       envelope.to === node.store.id &&

@@ -28,7 +28,7 @@ import { type Closing, Router } from './router.js';
 import { DiskWatch } from './storage/disk-watch.js';
 import type { Saved } from './storage/saved.js';
 import { Store } from './storage/store.js';
-import { electionTimeout, pulseInterval, TICK } from './timing.js';
+import { electionTimeout, pulseInterval, SILENT_PULSES, TICK } from './timing.js';
 import { UserSync } from './users/user-sync.js';
 import { Waits } from './waits.js';
 import type { Connection, ControllerWorld, Ending } from './world.js';
@@ -230,6 +230,28 @@ export class ControllerNode implements HostedNode {
 
   received(connection: Connection, envelope: Envelope): void {
     this.#events.push(() => this.#router.received(connection, envelope));
+  }
+
+  /**
+   * Handles a pulse or an echo that is on time, and returns true then. It only moves deadlines back, so the host need not call
+   * settle(), which is most of a pulse's cost. The next pulse passes the longer lease to the core.
+   */
+  receivedRoutine(connection: Connection, envelope: Envelope): boolean {
+    const { role, store, table, world } = this;
+    const { type } = envelope.message;
+    if ((type !== 'pulse' && type !== 'echo') || this.#events.length > 0) return false;
+    const node = store.state.nodes.get(envelope.from);
+    if (node?.process !== envelope.process || this.departure.isStopping || role.leading?.switchover.isPending)
+      return false;
+    const now = world.now();
+    const { echoedAt, servingAt } = table.of(node);
+    if (now - (type === 'echo' ? echoedAt : servingAt) >= SILENT_PULSES * table.pulseOf(node)) return false;
+    this.#router.received(connection, envelope);
+    if (type === 'pulse') {
+      table.watch(node);
+      this.#expectedAt = Math.max(this.#expectedAt, now + this.wakeIn);
+    }
+    return true;
   }
 
   /** The host replaces this node. */

@@ -52,6 +52,8 @@ test('a node that misses a rotation under writes returns, is promoted, and accep
   expect(absent.log).toMatch(/override what this node was started with for user default/);
   expect(statSync(controllerFile(absent)).mode & 0o077).toBe(0);
 
+  expect(errorOf(await primary.send('GROUP', 'LEAVE'))).toMatch(/Set primaryauth first/);
+
   // Alone, it starts with the users that it has saved, and cannot change them.
   await Promise.all(nodes.map((node) => node.kill()));
   await absent.start([...absent.options, '--cluster-node-timeout', '1000']);
@@ -104,6 +106,7 @@ test('changes on any node reach all, bad ones change nothing, and no change lock
   expect(await b.send('ACL', 'SETUSER', 'default', 'off', '-@all')).toBe('OK');
   expect(errorOf(await a.send('PING'))).toMatch(/^NOAUTH/);
   expect(await client.send(...NODE_LOGIN)).toBe('OK');
+  expect(await client.send('CONFIG', 'GET', 'cluster-bus-pass*')).toEqual([]);
   expect(await client.send('CLIENT', 'KILL', 'TYPE', 'replica')).toBe(2);
   await expect.poll(() => client.send('INFO', 'replication')).toContain('connected_slaves:2');
   expect(await client.send('ACL', 'SETUSER', 'default', 'on', '+@all')).toBe('OK');
