@@ -17,7 +17,10 @@ export function controllerMigration(node: ControllerNode, view: Projection, turn
       return isBelowMinimum ? 'This node has fewer replicas in sync than min-replicas-to-write.' : null;
     },
     sameShard: (a, b) => table.find(a) !== undefined && table.find(a)?.shardId === table.find(b)?.shardId,
-    isCommitted: (offset) => role.stance.kind === 'primary' && role.stance.primary.isCommitted(offset),
+    isCommitted: (offset) => {
+      role.leading?.requestCommit(offset);
+      return role.leading?.isCommitted(offset) ?? false;
+    },
     myReplicas: () =>
       myself.replicas.map(({ id }) => ({ id, failed: store.state.nodes.get(id)?.health !== 'up' })),
     sendAbort: (peer, name, reason) => {

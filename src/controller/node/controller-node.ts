@@ -28,16 +28,11 @@ import { type Closing, Router } from './router.js';
 import { DiskWatch } from './storage/disk-watch.js';
 import type { Saved } from './storage/saved.js';
 import { Store } from './storage/store.js';
-import { electionTimeout, pulseInterval, SILENT_PULSES, TICK } from './timing.js';
+import { electionTimeout, pulseInterval, SILENT_PULSES, TICK, URGENT, WATCHFUL } from './timing.js';
 import { UserSync } from './users/user-sync.js';
 import { Waits } from './waits.js';
 import type { Connection, ControllerWorld, Ending } from './world.js';
 
-/** The shortest interval of settle() while writers wait for a change of role, in ms. It grows with the time since that change. */
-const URGENT = 2;
-const URGENT_GROWTH = 1 / 8;
-/** The longest interval while writes or the leader's answer are awaited, and that of the housekeeping. */
-const WATCHFUL = 1000;
 /** A call that is later than this, in ms, shows a stall of this process. */
 const STALL = 300;
 const MAX_ROUNDS = 100_000;
@@ -168,36 +163,19 @@ export class ControllerNode implements HostedNode {
 
   /** The time until settle() next has work, in ms. */
   get wakeIn(): number {
-    const { role, store, world } = this;
-    const { stance } = role;
-    const now = world.now();
-    const replica = stance.kind === 'replica' ? stance.replica : null;
-    const retryAt = replica?.retryAt ?? Number.POSITIVE_INFINITY;
-    if (role.leading?.switchover.pausesWrites || (role.leading?.keepsStoppedMembers && !this.isLeaving))
-      return URGENT;
-    const isBusy =
-      this.meeting.isBusy ||
-      this.operations.isBusy ||
-      this.users.isBusy ||
-      replica?.isBusy ||
-      role.leading?.lacksMember;
-    const isWatchful =
-      !this.session.isAtRest ||
-      this.isLeaving !== store.myself?.description.leaving ||
-      (stance.kind === 'primary' && !stance.primary.isAtRest);
+    const { isLeaving, store } = this;
+    const now = this.world.now();
+    const isBusy = this.meeting.isBusy || this.operations.isBusy || this.users.isBusy;
+    const isWatchful = !this.session.isAtRest || isLeaving !== store.myself?.description.leaving;
     const dueAt = Math.min(
       store.raft.dueAt,
       this.#disk.dueAt,
       this.session.dueAt,
       this.table.dueAt,
       this.pulses.dueAt,
-      role.leading?.dueAt ?? Number.POSITIVE_INFINITY,
-      this.#consensus.leader?.dueAt ?? Number.POSITIVE_INFINITY,
-      isBusy ? now + TICK : isWatchful ? this.#settledAt + WATCHFUL : Number.POSITIVE_INFINITY,
-      retryAt > this.#settledAt ? retryAt : Number.POSITIVE_INFINITY,
-      role.leading?.isBusy
-        ? now + Math.min(TICK, Math.floor((now - role.since) * URGENT_GROWTH))
-        : Number.POSITIVE_INFINITY,
+      this.role.dueAt(this.#settledAt, isLeaving),
+      this.#consensus.leader?.dueAt ?? Infinity,
+      isBusy ? now + TICK : isWatchful ? this.#settledAt + WATCHFUL : Infinity,
     );
     return Math.max(URGENT, dueAt - now);
   }

@@ -6,6 +6,12 @@ export const RETRY = 200;
 /** The interval of the host's regular calls while there is work. */
 export const TICK = 100;
 
+/** The shortest interval of settle() while writers wait for a change of role, in ms. It grows with the time since that change. */
+export const URGENT = 2;
+export const URGENT_GROWTH = 1 / 8;
+/** The longest interval while writes or the leader's answer are awaited, and that of the housekeeping. */
+export const WATCHFUL = 1000;
+
 const clamp = (value: number, least: number, most: number): number =>
   Math.min(most, Math.max(least, Math.floor(value)));
 

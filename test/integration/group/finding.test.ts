@@ -1,5 +1,7 @@
 /** How clients find a group's primary: SENTINEL, redirects, closed connections, the HTTP probe and failover-port. */
 import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { connect } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { expect, onTestFinished, test } from 'vitest';
 import { Certificates } from '../../support/certificates.js';
@@ -200,7 +202,7 @@ test.skipIf(outsideIp === undefined)('failover-port does not make a remote clien
   expect(errorOf(await (await from(outsideIp!)).send('DEBUG', 'SLEEP', 0))).toMatch(/not allowed/);
 });
 
-test('a node that loads its data leads clients to the primary', async () => {
+test('a node that loads its data names the primary, but relays nothing', async () => {
   const { nodes, ports } = await startWith('--failover-port');
   const [primary, node] = nodes;
   await primary.send('MSET', ...Array.from({ length: 2000 }, (_, i) => [i, randomBytes(1100)]).flat());
@@ -215,7 +217,8 @@ test('a node that loads its data leads clients to the primary', async () => {
   await expect
     .poll(() => node.send('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', NAME))
     .toEqual(['127.0.0.1', `${primary.port}`]);
-  expect(await (await RespClient.connect({ port: ports.get(node)! })).send('SET', 'a', 1)).toBe('OK');
+  const [reply] = await once(connect(ports.get(node)!, '127.0.0.1').end('SET a 1\r\n'), 'data');
+  expect(`${reply}`).toMatch(/^-MASTERDOWN/);
   expect(errorOf(await node.send('GET', 'a'))).toMatch(/^(LOADING|MASTERDOWN)/);
   expect((await node.info()).loading).toBe('1');
 });

@@ -269,7 +269,7 @@ export async function durableScaleBench({
     `${provenance(`--scale --nodes ${nodes}`)}; ${versions(programs.slice(0, 1))}. One run of each size.`,
     `Each primary has one replica. The servers are embedded, keep no files and have \`hz ${HZ}\`. The first ${SEPARATE_PER_ZONE} of each zone, which provide the voters, have a process ` +
       `each. The others run at a lower priority, up to ${MOST_SERVERS_PER_PROCESS} to a process. All talk over TCP on the loopback ` +
-      `interface, and share the cores with each other and with the client. Nodes at one address exchange no pulses, so their cost is not included. ` +
+      `interface, and share the cores with each other and with the client. ` +
       `A cluster of more than ${MOST_WITH_DEFAULT_TIMEOUTS} nodes has longer timeouts: every node applies every change, so the shared cores keep a process waiting for longer than the default.`,
     markdownTable(rows),
     'Forming lasts from the first command to lone servers until every node serves and every replica is in sync. One ioredis cluster client then ' +

@@ -110,9 +110,12 @@ export class Primary {
   }
 
   isCommitted(offset: number): boolean {
-    if (this.world.data.progress().committed >= offset) return true;
-    this.#stopped.drop();
-    return false;
+    return this.world.data.progress().committed >= offset;
+  }
+
+  /** Nothing commits while stopped members are candidates, and only a client's write would drop them. */
+  requestCommit(offset: number): void {
+    if (!this.isCommitted(offset)) this.#stopped.drop();
   }
 
   /** Whether a running replica is about to join: it replicates or synchronizes already, or it has yet to connect. */
@@ -127,10 +130,11 @@ export class Primary {
       const connection = connections.findLast(({ nodeId }) => nodeId === other);
       if (connection === undefined || stage === 'connecting')
         return connection === undefined && stage === 'connecting';
-      return description.pulse === undefined || !state.header.used
-        ? connection.online && connection.silentMs < LONGEST_ACK_GAP
-        : !this.contacts.table.isUnresponsive(node) ||
-            (connection.online && connection.silentMs < LONGEST_ACK_GAP);
+      if (connection.online && connection.silentMs < LONGEST_ACK_GAP) return true;
+      // During a full sync, only its echoes show that it runs.
+      return (
+        description.pulse !== undefined && state.header.used && !this.contacts.table.isUnresponsive(node)
+      );
     });
   }
 

@@ -5,6 +5,7 @@ import type { Report } from '../../metadata/election.js';
 import { holdersOf, isLedBy, type ShardRecord } from '../../metadata/state.js';
 import type { Exclusion } from '../notices.js';
 import type { Store } from '../storage/store.js';
+import { TICK, URGENT_GROWTH, WATCHFUL } from '../timing.js';
 import type { ControllerWorld } from '../world.js';
 import type { Contacts } from './lease.js';
 import { Primary } from './primary.js';
@@ -50,6 +51,23 @@ export class Role {
     const stoppedIn = this.stance.kind === 'waiting' ? this.stance.term : 0;
     const counts = local.copy.shard === myself?.shard && !data.hasDiverged();
     return { stoppedIn, ...(counts ? rankOf(local.copy, data.offset()) : NO_RANK) };
+  }
+
+  /** When update() next has work. `updatedAt`: the time of its last call. */
+  dueAt(updatedAt: number, isLeaving: boolean): number {
+    const { leading, stance } = this;
+    const now = this.world.now();
+    if (stance.kind === 'replica') {
+      const { isBusy, retryAt } = stance.replica;
+      return Math.min(isBusy ? now + TICK : Infinity, retryAt > updatedAt ? retryAt : Infinity);
+    }
+    if (leading === null) return Infinity;
+    if (leading.switchover.pausesWrites || (leading.keepsStoppedMembers && !isLeaving)) return now;
+    return Math.min(
+      leading.dueAt,
+      leading.lacksMember ? now + TICK : leading.isAtRest ? Infinity : updatedAt + WATCHFUL,
+      leading.isBusy ? now + Math.min(TICK, Math.floor((now - this.since) * URGENT_GROWTH)) : Infinity,
+    );
   }
 
   /** Called once the data are loaded. */
