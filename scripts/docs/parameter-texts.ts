@@ -220,7 +220,7 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
     'shared-users':
       'Kvasir only. The nodes of a group or durable cluster [share their users and roles](shared-users.md).',
     'cluster-bus-password':
-      'Kvasir only. [Passwords](../guides/group.md#passwords) of which a node needs one to use the bus. `nopass` also admits nodes without.',
+      'Kvasir only. [Passwords](group-operations.md#passwords) of which a node needs one to use the bus. `nopass` also admits nodes without.',
     'cluster-port': 'Bus port; 0 for the client port plus 10000.',
     'cluster-config-file': 'File in which the node keeps its view of the cluster.',
     'cluster-config-save-behavior': 'With `best-effort`, keep running if that file cannot be written.',

@@ -1,4 +1,4 @@
-/** Valkey with a Sentinel becomes a group by the steps in docs/guides/group.md, while a client in Sentinel mode writes. */
+/** Valkey with a Sentinel becomes a group by the steps in docs/reference/group-operations.md, while a client in Sentinel mode writes. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -1,4 +1,4 @@
-/* What both models share. See docs/internals/controller-model.md. */
+/* What the models share. See docs/internals/controller-model.md. */
 
 c_decl { \#include <stdlib.h> }
 
