@@ -52,6 +52,7 @@ export class Session {
   #connection: Connection<Frame> | null = null;
   /** Whether the connection has the protocol and database of the settings. */
   #configured = false;
+  #askedForRedirects: Connection<Frame> | null = null;
   #subscriptions = new Subscriptions();
   #monitoring = false;
   #watching = false;
@@ -120,12 +121,10 @@ export class Session {
       this.#connection ?? (await this.#open(skipLogin ? { ...access, password: null } : access));
     if (!this.#configured && (!SETUP_COMMANDS.includes(name) || args.length === 1))
       await this.#configure(connection);
+    await this.#askForRedirects(connection);
     try {
       const succeeded = await this.#send(connection, args, MAX_REDIRECTS);
       if (skipLogin && !succeeded) this.close();
-      // The request is refused before a login.
-      if (succeeded && ['auth', 'hello'].includes(name) && this.#queued === null)
-        await this.#askForRedirects(connection);
       return succeeded;
     } catch (error) {
       if (name === 'shutdown' && error instanceof NodeError) return true;
@@ -221,13 +220,16 @@ export class Session {
     const { protocol, database } = this.#settings;
     if (protocol !== 2) await connection.ask(['HELLO', protocol]);
     if (database !== 0) await connection.ask(['SELECT', database]);
-    await this.#askForRedirects(connection);
     this.#configured = true;
   }
 
   /** Outside a cluster, a replica redirects only clients that have asked for it. Older servers refuse the request. */
   async #askForRedirects(connection: Connection<Frame>): Promise<void> {
-    if (this.#settings.followRedirects) await connection.request(['CLIENT', 'CAPA', 'redirect']);
+    if (!this.#settings.followRedirects || this.#askedForRedirects === connection) return;
+    if (this.#queued !== null || this.streaming) return;
+    const reply = await connection.request(['CLIENT', 'CAPA', 'redirect']);
+    if (!(reply instanceof ReplyError && reply.message.startsWith('NOAUTH')))
+      this.#askedForRedirects = connection;
   }
 
   /** Returns whether the frame is a message and not a reply. */

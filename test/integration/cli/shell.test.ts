@@ -9,6 +9,7 @@ import { packageRoot } from '../../../src/base/package-root.js';
 import { Certificates } from '../../support/certificates.js';
 import { freePort, type RunningKvasir, startKvasir } from '../../support/kvasir.js';
 import { KvasirProcess } from '../../support/kvasir-process.js';
+import { linked } from '../../support/replication.js';
 import type { RespClient } from '../../support/resp-client.js';
 import { WAIT_MS } from '../../support/timeouts.js';
 import { KVASIR, ToolProcess, temporaryDirectory } from '../../support/tool-process.js';
@@ -241,8 +242,11 @@ test('on a terminal: hints, completion, Ctrl+C, reconnecting and history', async
 test("-c follows a replica to its primary, and help knows a group's commands", async () => {
   const replica = await startKvasir(['--replicaof', `127.0.0.1 ${server.port}`]);
   onTestFinished(() => replica.kill());
+  await linked(await replica.connect());
   const input = 'SET followed yes\nhelp group\nhelp sentinel\n';
-  const output = execFileSync(process.execPath, [KVASIR, 'cli', '-c', '-p', `${replica.port}`], { input });
+  const output = execFileSync(process.execPath, [KVASIR[1], 'cli', '-c', '-p', `${replica.port}`], { input });
   expect(String(output)).toMatch(/^OK\n.*GROUP FORGET.*SENTINEL CKQUORUM/s);
   expect(await client.send('GETDEL', 'followed')).toBe('yes');
+  const scan = new ToolProcess([...KVASIR, 'cli', '-c', '-p', replica.port, '--scan']);
+  expect(await scan.finish()).toMatchObject({ code: 0 });
 });
