@@ -79,6 +79,9 @@ export function KeyList({
   };
   return (
     <Card title="Results" aside={data && <span class="muted">{plural(keys.length, 'key')}</span>}>
+      {data && (data.next !== null || trail.length > 1) && (
+        <p class="muted">This list is partial: it is one page of a scan, and only this page is sorted.</p>
+      )}
       <Loaded query={page}>
         {() =>
           keys.length === 0 ? (

@@ -6,6 +6,8 @@ import { parsePattern } from '../bytes.js';
 import { Button, Form, Select } from '../components/controls.js';
 import { Empty } from '../components/feedback.js';
 import { Heading } from '../components/layout.js';
+import { useReadOnlyReason } from '../hooks.js';
+import { AddDialog } from './add-dialog.js';
 import { DatabasePicker } from './database-picker.js';
 import { KeyDetail } from './key-detail.js';
 import { KeyList, type KeyStates, type Search } from './key-list.js';
@@ -20,11 +22,18 @@ export function KeysScreen(): VNode {
   const [searches, setSearches] = useState(0);
   const [selected, setSelected] = useState<Bytes | null>(null);
   const [states, setStates] = useState<KeyStates>(new Map());
+  const [adding, setAdding] = useState(false);
+  const readOnlyReason = useReadOnlyReason();
   const update = (change: Partial<Search>): void => {
     setSearch({ ...search, ...change });
     setSearches(searches + 1);
     setSelected(null);
     setStates(new Map());
+  };
+  const showAdded = (key: Bytes): void => {
+    setAdding(false);
+    update({});
+    setSelected(key);
   };
   return (
     <>
@@ -48,7 +57,9 @@ export function KeysScreen(): VNode {
           onChange={(type) => update({ type })}
         />
         <Button primary>Search</Button>
+        {readOnlyReason === null && <Button onClick={() => setAdding(true)}>Add key</Button>}
       </Form>
+      {adding && <AddDialog db={search.db} onClose={() => setAdding(false)} onSaved={showAdded} />}
       <div class="browser">
         <KeyList key={searches} search={search} states={states} selected={selected} onSelect={setSelected} />
         {selected === null ? (

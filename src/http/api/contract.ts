@@ -11,6 +11,19 @@ export type SlotRange = readonly [first: number, last: number];
 
 type None = Record<never, never>;
 
+export type CreatableType = 'string' | 'hash' | 'list' | 'set' | 'zset' | 'stream' | 'ReJSON-RL';
+
+/** A key with its first element. */
+export interface NewKey {
+  readonly db: number;
+  readonly key: Bytes;
+  readonly type: CreatableType;
+  /** The field of a hash or stream, or the score of a sorted set. */
+  readonly label?: Bytes;
+  /** In base64. */
+  readonly value: string;
+}
+
 export interface Api {
   session(input: None): SessionInfo;
   stats(input: { node: NodeId; latency: boolean }): Stats;
@@ -22,6 +35,7 @@ export interface Api {
   element(input: ElementName): WholeElement;
   /** `value` is in base64, which keeps a binary value within the limit of a body. */
   replace(input: ElementName & { digest: string; value: string }): null;
+  create(input: NewKey): null;
   delete(input: { db: number; key: Bytes }): null;
   expire(input: { db: number; key: Bytes; seconds?: number; persist?: boolean }): null;
   /**

@@ -1,4 +1,4 @@
-/** Deletes a key, changes its TTL, and replaces an element unless it has changed since it was read. */
+/** Creates or deletes a key, changes its TTL, and replaces an element unless it has changed since it was read. */
 import { createHash } from 'node:crypto';
 import { ReplyError } from '../../base/reply-reader.js';
 import type { Argument, Connection, Value } from '../../client/connection.js';
@@ -6,7 +6,7 @@ import { NodeError } from '../../client/errors.js';
 import { HttpError } from '../errors.js';
 import { listOf } from '../replies.js';
 import type { Session } from '../session.js';
-import { type Bytes, type ElementName, MAX_WHOLE_BYTES } from './contract.js';
+import { type Bytes, type CreatableType, type ElementName, MAX_WHOLE_BYTES } from './contract.js';
 import { EDITORS, type Editor, type ElementAddress } from './elements.js';
 import type { Endpoint, Input } from './input.js';
 import { openKey } from './keys.js';
@@ -86,6 +86,33 @@ export const replaceElement: Endpoint<'replace'> = async (session, input) => {
     await node.request(['UNWATCH']).catch(() => {});
   }
   throw new HttpError(409, 'Other clients write to this key too often. Nothing was saved; use a command.');
+};
+
+export const createKey: Endpoint<'create'> = async (session, input) => {
+  const key = input.requiredBytes('key');
+  const value = input.base64('value');
+  if (value.length > MAX_WHOLE_BYTES) throw new HttpError(413, TOO_LARGE);
+  const label = input.bytes('label');
+  const commands: Record<CreatableType, Argument[]> = {
+    string: ['SET', key, value],
+    hash: ['HSET', key, label, value],
+    list: ['RPUSH', key, value],
+    set: ['SADD', key, value],
+    zset: ['ZADD', key, label, value],
+    stream: ['XADD', key, '*', label, value],
+    'ReJSON-RL': ['JSON.SET', key, '$', value],
+  };
+  const type = input.bytes('type');
+  if (!Object.hasOwn(commands, type)) input.invalid('type', `one of ${Object.keys(commands).join(', ')}`);
+  const node = await openKey(session, key, input.number('db'));
+  try {
+    await node.ask(['WATCH', key]);
+    if ((await node.ask(['TYPE', key])) === 'none' && (await commit(node, [commands[type as CreatableType]])))
+      return null;
+  } finally {
+    await node.request(['UNWATCH']).catch(() => {});
+  }
+  throw new HttpError(409, 'A key of this name exists. Nothing was saved.');
 };
 
 export const deleteKey: Endpoint<'delete'> = async (session, input) => {

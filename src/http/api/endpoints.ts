@@ -4,7 +4,7 @@ import { clusterStatus, listNodes, slotLoad } from './cluster.js';
 import { runCommand } from './command.js';
 import type { Api } from './contract.js';
 import { listDifferences } from './differences.js';
-import { deleteKey, readElement, replaceElement, setTtl } from './edits.js';
+import { createKey, deleteKey, readElement, replaceElement, setTtl } from './edits.js';
 import { listMembers, switchOver } from './group.js';
 import type { Endpoint, Input } from './input.js';
 import { listDatabases, scanKeys } from './keys.js';
@@ -47,6 +47,7 @@ const ENDPOINTS: { [Name in keyof Api]: Endpoint<Name> } = {
   value: readValue,
   element: readElement,
   replace: replaceElement,
+  create: createKey,
   delete: deleteKey,
   expire: setTtl,
   command: runCommand,

@@ -44,11 +44,25 @@ async function serve(serverPort: number, ...flags: string[]) {
 }
 
 const WRITES = {
+  create: { db: 0, key: 'key', type: 'string', value: '' },
   delete: { db: 0, key: 'key' },
   expire: { db: 0, key: 'key', seconds: 100 },
   replace: { db: 0, key: 'key', type: 'string', digest: '', value: '' },
   command: { db: 0, args: ['DEL', 'key'], confirmed: true },
 };
+
+test('adds a key of each type, but never to an existing one', async () => {
+  const { api, post, call } = await start();
+  for (const type of ['string', 'hash', 'list', 'set', 'zset', 'stream', JSON_TYPE]) {
+    const input = { db: 0, key: type, type, label: '1', value: btoa('2') };
+    await api('create', input);
+    expect(await call('TYPE', type)).toBe(type);
+    expect((await post('create', input)).status).toBe(409);
+  }
+  for (const type of ['zset', JSON_TYPE, 'constructor'])
+    await expect(api('create', { db: 0, key: 'bad', type, label: 'x', value: btoa('{') })).rejects.toThrow();
+  expect([await call('DBSIZE'), await call('LRANGE', 'list', 0, -1)]).toEqual([7, ['2']]);
+});
 
 describe('who may write', () => {
   test('nobody by default; with "authenticated", only a user that has a password', async () => {

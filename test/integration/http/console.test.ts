@@ -207,6 +207,18 @@ describe.skipIf(!executablePath)('console', () => {
     await click('Delete key');
     await see('3 keys', 'Results');
     expect(await server.call('EXISTS', 'hash')).toBe(0);
+
+    expect(await page.getByText('This list is partial').count()).toBe(0);
+    await server.call('MSET', ...Array.from({ length: 1000 }, (_, i) => `filler:${i}`));
+    await click('Add key');
+    await page.getByLabel('Name', { exact: true }).fill('added');
+    await page.getByLabel('Type of the key').selectOption('hash');
+    await page.getByLabel('Field', { exact: true }).fill('city');
+    await page.getByPlaceholder('Value').fill('Zürich');
+    await click('Create key');
+    await see('Zürich', 'Value');
+    await see('This list is partial', 'Results');
+    expect(await server.call('HGET', 'added', 'city')).toBe('Zürich');
   });
 
   test('a command runs, asks before it destroys data, or is refused', async () => {
