@@ -25,6 +25,7 @@ export interface Library {
   readonly functions: readonly RegisteredFunction[];
   readonly errorInValkey?: string | null | undefined;
   readonly usesValkeyNames?: boolean | undefined;
+  readonly loadAgain?: CompiledLibrary['loadAgain'];
   /** Why a library from a file or from our primary has no functions here. */
   readonly loadError?: string;
 }
@@ -314,7 +315,10 @@ export class Functions {
       throw new LibraryError(
         'only users who may run ACL SETUSER can load JavaScript libraries (js-functions-enabled is admin)',
       );
-    const load = () => engine.loadLibrary(shebang.body, name, cause);
+    const present = this.#libraries.get(name);
+    const load =
+      (present?.source === source && present.loadAgain) ||
+      (() => engine.loadLibrary(shebang.body, name, cause));
     let compiled: CompiledLibrary;
     try {
       // A library that always loads the same way has met the limits before.
@@ -327,7 +331,7 @@ export class Functions {
       // A refusal would make the keys of its file unreadable, or drop it from a replica.
       return { ...withoutFunctions(name, engine, source), loadError: error.message };
     }
-    const { functions, compiledBytes, errorInValkey, usesValkeyNames } = compiled;
+    const { functions, compiledBytes, errorInValkey, usesValkeyNames, loadAgain } = compiled;
     if (functions.length === 0) throw new LibraryError('No functions registered');
     // The core has a second copy of the source.
     const size = { source: 2 * source.length, compiled: compiledBytes };
@@ -341,6 +345,7 @@ export class Functions {
       functions,
       size,
       usesValkeyNames,
+      loadAgain,
       errorInValkey: errorInValkey ?? headerError,
     };
   }

@@ -60,6 +60,8 @@ export interface CompiledLibrary {
   readonly errorInValkey?: string | null;
   /** It uses the `server` table, which Redis has only under the name `redis`. */
   readonly usesValkeyNames?: boolean;
+  /** Loads the same source with fresh variables, without compiling it. @throws LibraryError */
+  readonly loadAgain?: () => CompiledLibrary;
 }
 
 export const RESULT_TOO_LARGE: ProgramReply = {

@@ -36,6 +36,9 @@ import type {
 import { constructorSizes } from './table-shape.js';
 import { DIRECT_TAIL_CALLS } from './tail-calls.js';
 
+/** `server.call` and its usual aliases. They get their position as `this`, so that an error needs no stack trace. */
+const MAY_NAME_SERVER_CALL = /^(field|local|upvalue) '\w*(?<!p)call'$/i;
+
 /** The runtime functions and values that compiled code receives in its first argument. */
 export const IMPORTS = [
   'LuaTable',
@@ -725,6 +728,8 @@ class FunctionCompiler {
         const trampolineCall = `trampolined${this.isGenerator ? 'Twin' : ''}(${held})`;
         target = `(${held}=${target},(${chain}=typeof this==='number'?this+1:1)>${DIRECT_TAIL_CALLS}?${trampolineCall}:${held})`;
         open = `.call(${chain},`;
+      } else if (MAY_NAME_SERVER_CALL.test(name)) {
+        open = `.call({chunkName,line:${line}},`;
       }
       const last = args[args.length - 1];
       if (this.isGenerator) {

@@ -102,6 +102,13 @@ const beforeZeroByte = (text: string): string => text.split('\0', 1)[0]!;
 const keywordOf = (value: LuaValue): string =>
   typeof value === 'string' ? beforeZeroByte(value).toLowerCase() : '';
 
+/** What depends only on a library's source. */
+interface LibraryCode {
+  readonly bind: (globals: LuaTable) => LoadedChunk;
+  readonly errorInValkey: string | null;
+  readonly usesValkeyNames: boolean;
+}
+
 export class LuaEngine implements FunctionEngine {
   readonly name = 'LUA';
   readonly isText = false;
@@ -230,6 +237,22 @@ export class LuaEngine implements FunctionEngine {
   }
 
   loadLibrary(source: string): CompiledLibrary {
+    let bind: LibraryCode['bind'];
+    try {
+      bind = this.#functions.prepare(source, '@user_function');
+    } catch (error) {
+      // Valkey stops reading at a zero byte, so its files can hold a library with anything after one.
+      if (error instanceof LuaError && source.includes('\0')) return this.loadLibrary(beforeZeroByte(source));
+      throw new LibraryError(`Error compiling function: ${messageOf(error)}`);
+    }
+    return this.#runLibrary({
+      bind,
+      errorInValkey: compileErrorInValkey(source),
+      usesValkeyNames: globalsOf(source).has('server'),
+    });
+  }
+
+  #runLibrary(code: LibraryCode): CompiledLibrary {
     const registered = new Map<string, RegisteredFunction>();
     const names: (string | number)[] = [];
     // While a library is loading, it sees only the globals that it needs to register functions.
@@ -245,14 +268,7 @@ export class LuaEngine implements FunctionEngine {
     globals.set('server', server);
     globals.set('redis', server);
     protect(globals);
-    let main: LoadedChunk;
-    try {
-      main = this.#functions.load(source, '@user_function', globals);
-    } catch (error) {
-      // Valkey stops reading at a zero byte, so its files can hold a library with anything after one.
-      if (error instanceof LuaError && source.includes('\0')) return this.loadLibrary(beforeZeroByte(source));
-      throw new LibraryError(`Error compiling function: ${messageOf(error)}`);
-    }
+    const main = code.bind(globals);
     try {
       this.#withMemoryCheck(() => this.#functions.run(main, []));
     } catch (error) {
@@ -268,8 +284,9 @@ export class LuaEngine implements FunctionEngine {
     return {
       functions: [...registered.values()],
       compiledBytes: GLOBALS_BYTES + main.compiledBytes,
-      errorInValkey: compileErrorInValkey(source) ?? nameErrorInValkey(names),
-      usesValkeyNames: globalsOf(source).has('server'),
+      errorInValkey: code.errorInValkey ?? nameErrorInValkey(names),
+      usesValkeyNames: code.usesValkeyNames,
+      loadAgain: () => this.#runLibrary(code),
     };
   }
 

@@ -14,7 +14,7 @@ import { specialText } from './number-text.js';
 import { raised } from './positions.js';
 import { errorTable, luaOf } from './replies.js';
 import { LuaTable } from './table.js';
-import type { LuaFunction, LuaValue } from './value.js';
+import { LuaError, type LuaFunction, type LuaValue, type Position } from './value.js';
 
 /** The server operations behind the functions of the `server` table. */
 export interface ScriptCalls {
@@ -171,15 +171,20 @@ export class ServerApi {
 
   #caller(raises: boolean): LuaFunction {
     const { call } = this.calls;
-    return (...args: LuaValue[]) => {
+    const resp = () => this.#resp;
+    return function (this: Position | number | undefined, ...args: LuaValue[]) {
       let reply: ReplyValue;
       const argv = commandOf(args);
       if (argv === null) reply = { err: BAD_ARGUMENTS };
       else if (argv.length === 0) reply = { err: NO_ARGUMENTS };
       else reply = apply(call, argv);
       if (typeof reply === 'string' || typeof reply === 'number') return reply;
-      if (raises && reply !== null && typeof reply === 'object' && 'err' in reply) fail(reply.err);
-      return luaOf(reply, this.#resp);
+      if (raises && reply !== null && typeof reply === 'object' && 'err' in reply) {
+        if (typeof this === 'object' && this !== null && 'chunkName' in this)
+          throw new LuaError(errorTable(reply.err), this);
+        fail(reply.err);
+      }
+      return luaOf(reply, resp());
     };
   }
 }

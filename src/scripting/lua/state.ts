@@ -150,6 +150,14 @@ export class LuaState {
     return this.#compile(source, chunkName, env, source.includes('coroutine'), frames);
   }
 
+  /** Like load(), but the result can be bound to several environments. They share the code and no state. */
+  prepare(source: string, chunkName: string): (env: LuaTable) => LoadedChunk {
+    const coroutines = source.includes('coroutine');
+    this.#coroutines ||= coroutines;
+    const chunk = compileChunk(source, chunkName, coroutines, 'plain');
+    return (env) => chunk(env, this.#tick);
+  }
+
   /**
    * Returns a load() for scripts (ChunkKind), which compiles only once for sources that differ in their literals alone.
    */

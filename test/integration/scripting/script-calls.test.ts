@@ -27,3 +27,30 @@ test('arrays and strings of every size pass through a script and cjson', async (
     expect(await client.send('EVAL', source, 1, `list${length}`)).toEqual(items);
   }
 });
+
+test.each(['server.call', 'rcall', 'other'])('a failure of %s has the line of that call', async (callee) => {
+  const client = await connect();
+  const source = `local rcall, other = server.call, server.call\n${callee}('NOPE',\n${callee}('PING'))`;
+  expect(await client.send('EVAL', source, 0)).toMatchObject({
+    message: expect.stringMatching(/user_script:2\.$/),
+  });
+});
+
+test('loading the same library again resets its variables, unless the load is refused', async () => {
+  const client = await connect();
+  const source =
+    "#!lua name=app\nlocal n = 0 server.register_function('next', function() n = n + 1 return n end)";
+  const [load, next] = [
+    ['FUNCTION', 'LOAD', source],
+    ['FCALL', 'next', 0],
+  ];
+  const replies = await client.pipeline([
+    load,
+    next,
+    load,
+    next,
+    ['FUNCTION', 'LOAD', 'REPLACE', source],
+    next,
+  ]);
+  expect(replies).toMatchObject(['app', 1, { message: "ERR Library 'app' already exists" }, 2, 'app', 1]);
+});
