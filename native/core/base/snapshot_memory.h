@@ -69,6 +69,10 @@ class SnapshotMemory : public std::enable_shared_from_this<SnapshotMemory> {
   [[nodiscard]] bool has_queue_room() const { return bytes(Account::kQueued) <= 2 * queue_limit(); }
   // Whether clients' writes must wait for the spill thread. Stays true until reopen_spill_queue() succeeds.
   [[nodiscard]] bool spill_queue_full() const { return queue_full_.load(std::memory_order_relaxed); }
+  // Writes that copy little have a larger share, so that one client's bulk load does not stop them.
+  [[nodiscard]] bool has_room_for_small_writes() const {
+    return bytes(Account::kQueued) <= 4 * queue_limit();
+  }
   // Returns false if the queue is still over its limit.
   bool reopen_spill_queue();
 

@@ -16,6 +16,7 @@
 #include "engine/scripts.h"
 #include "engine/sliced_commands.h"
 #include "engine/slot_export.h"
+#include "keyspace/value.h"
 #include "persist/aof_writer.h"
 #include "search/commands/unsupported.h"
 #include "state/core.h"
@@ -59,6 +60,13 @@ bool may_have_flag(const Client& c, const Command& command, uint64_t flags, uint
 
 bool may_wait_for_memory(const Client& c) {
   return !c.flags.primary && !c.flags.fake && c.resumed == nullptr;
+}
+
+bool passes_full_spill_queue(Keyspace& ks, const Client& c, const Pending& p) {
+  constexpr size_t kSmallValueBytes = 1024, kSamples = 5;
+  if (!p.command->single_key() || !ks.snapshot_memory().has_room_for_small_writes()) return false;
+  const Entry* const e = ks.db(c.db).find(ks.ref(p.request.argv[p.command->first_key]));
+  return e == nullptr || (!ks.hold().covers(e) && value_bytes(*e, kSamples) <= kSmallValueBytes);
 }
 
 // In a cluster, a command that changes an index waits for requests that its node sends, also to itself
@@ -399,13 +407,12 @@ Delay Admission::find_write_delay(const Client& c, const Pending& p, uint64_t fl
   if (waits_for_handover(c, p, flags)) return Delay::kHandover;
   const Command& command = *p.command;
   const uint64_t first_ended = core_.delays.first_ended_client;
+  if (first_ended == c.id) return Delay::kNone;
   const bool is_exempt = is_exempt_from_throttle(c, p);
   if (!is_exempt && !is_queued(c, command) && may_have_flag(c, command, flags, kCmdWrite)) {
-    if (first_ended != 0 && first_ended != c.id && !is_part_of_index_change(c, command))
-      return Delay::kEndedClient;
-    if (spill_is_full_) return Delay::kSpill;
+    if (first_ended != 0 && !is_part_of_index_change(c, command)) return Delay::kEndedClient;
+    if (spill_is_full_ && !passes_full_spill_queue(core_.keyspace, c, p)) return Delay::kSpill;
   }
-  if (first_ended == c.id) return Delay::kNone;
   const bool is_gated = parts_.exports.any() && parts_.exports.gated(slot_of_request(c, p));
   return is_gated || (!is_exempt && parts_.throttle.holds_write()) ? Delay::kThrottle : Delay::kNone;
 }

@@ -83,6 +83,8 @@ class Connection final : public Client, public Pollable {
 
   // Bytes of the requests that have been received and have not run, in a transaction too.
   [[nodiscard]] size_t waiting_input() const { return unexecuted_bytes() + transaction_memory(); }
+  // Whether its last read suggests that much more input follows.
+  [[nodiscard]] bool streams() const { return turn_bytes >= kPendingReadSize && !half_closed; }
   // Whether it waits for a pause, of the server or of its slot.
   [[nodiscard]] bool is_paused() const {
     return delay.reason == Delay::kPause || delay.reason == Delay::kHandover;

@@ -73,7 +73,7 @@ bool EndedDrain::drain(Connection& c, const std::function<void()>& run_queued) {
       if (c.unread && mono_us() >= until_us) return false;
       c.parser.compact();
       reader_.rewind(input);
-      if (!reader_.read_again(c)) return c.closing || !c.throttled;
+      if (!reader_.read_again(c)) return !c.counted_as_ended || !c.throttled;
     } else if (c.blocked == Blocked::kPostponed && std::exchange(retries, false)) {
       runner_.resume(c);
     } else if (c.blocked != Blocked::kSlices || !parts_.sliced.complete_for(c)) {

@@ -50,3 +50,24 @@ test.each([
     ]),
   ).toEqual(['OK', digest]);
 });
+
+test('a bulk load waits for a stalled spill, and small writes go on', async () => {
+  const server = await DiskServer.start('--snapshot-memory-limit', '8mb', '--enable-debug-command', 'yes');
+  const { client, disk } = server;
+  await client.send('DEBUG', 'POPULATE', 5000, 'key', 4000);
+  const stall = disk.hold('write');
+  await client.send('BGSAVE');
+  const loader = await server.process.connect();
+  const loaded = loader.pipeline(
+    Array.from({ length: 5000 }, (_, i) => ['SET', `key:${i}`, 'y'.repeat(1000)]),
+  );
+  await expect.poll(() => server.info('postponed_for_spill')).toBe('1');
+  expect(
+    await client.pipeline([
+      ['INCR', 'hits'],
+      ['INCR', 'hits'],
+    ]),
+  ).toEqual([1, 2]);
+  stall.end();
+  expect(new Set(await loaded)).toEqual(new Set(['OK']));
+});
