@@ -224,9 +224,13 @@ bool SlicedCommands::complete_for(Client& c) {
     continue_job(std::numeric_limits<uint64_t>::max());
     return true;
   }
-  if (std::erase(queue_, &c) == 0) return false;
-  rerun_from_queue(c);
-  return true;
+  if (std::erase(queue_, &c) > 0) {
+    rerun_from_queue(c);
+    return true;
+  }
+  queries_.end_finished(parts_.stats);
+  set_hold(core_.keyspace.hold());
+  return c.blocked != Blocked::kSlices;
 }
 
 bool SlicedCommands::continue_deletion() {

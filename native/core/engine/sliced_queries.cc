@@ -78,6 +78,10 @@ void SlicedQueries::run(uint64_t slice_us, ClientLimits& limits, CommandStats& s
     query.job.enforce_limits(limits);
     if (query.is_reading() && query.reader->has_released_writes()) released_ = true;
   }
+  end_finished(stats);
+}
+
+void SlicedQueries::end_finished(CommandStats& stats) {
   for (auto it = running_.begin(); it != running_.end();) {
     const auto query = it++;
     if (!query->job.done()) continue;

@@ -26,6 +26,8 @@ class SlicedQueries {
   void start(const Call& call, SlicedQuery query);
   // Takes a client from the queue whose search may start or has timed out, or returns nullptr.
   Client* take_ready();
+  // Unblocks the clients whose searches have replied.
+  void end_finished(CommandStats& stats);
   void forget(const Client& c);
 
   // Shares the time among the searches, and ends those that are done.

@@ -12,6 +12,8 @@ namespace kvasir {
 namespace {
 
 constexpr size_t kSampledKeys = 1024, kSampledElements = 32;
+// A few elements can be far from typical, so the keys that seem large share this many for a second look.
+constexpr size_t kFurtherElements = 65536;
 // The largest keys of a sample count only for themselves, so that one huge key is not taken for thousands.
 constexpr size_t kOutliers = 8;
 
@@ -55,6 +57,11 @@ size_t estimate_slot_memory(Keyspace& ks, const SlotMask& slots, KeyIndex index)
   std::vector<size_t> sizes(sample.size());
   std::ranges::transform(sample, sizes.begin(),
                          [](const Entry* e) { return value_bytes(*e, kSampledElements); });
+  const size_t bytes_per_element = std::reduce(sizes.begin(), sizes.end()) / kFurtherElements + 1;
+  for (size_t i = 0; i < sizes.size(); i++) {
+    if (const size_t elements = sizes[i] / bytes_per_element; elements > kSampledElements)
+      sizes[i] = value_bytes(*sample[i], elements);
+  }
   std::ranges::sort(sizes);
   const size_t measured = tables + std::reduce(sizes.begin(), sizes.end());
   if (sizes.size() <= kOutliers) return measured;

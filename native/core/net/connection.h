@@ -13,6 +13,7 @@
 #include "net/socket.h"
 #include "resp/parser.h"
 #include "state/client.h"
+#include "state/transaction.h"
 
 namespace kvasir {
 
@@ -81,8 +82,10 @@ class Connection final : public Client, public Pollable {
   // Whether the peer's commands have already run on another server, so that they must not be refused.
   [[nodiscard]] bool is_replication_source() const { return flags.primary || flags.slot_import; }
 
-  // Bytes of the requests that have been received and have not run, in a transaction too.
-  [[nodiscard]] size_t waiting_input() const { return unexecuted_bytes() + transaction_memory(); }
+  // The part of used_memory that holds requests which have not run. `buffered` is outside used_memory.
+  [[nodiscard]] size_t waiting_input() const {
+    return saved.bytes() + parser_sizes().held + (transaction == nullptr ? 0 : transaction->bytes);
+  }
   // Whether its last read suggests that much more input follows.
   [[nodiscard]] bool streams() const { return turn_bytes >= kPendingReadSize && !half_closed; }
   // Whether it waits for a pause, of the server or of its slot.

@@ -290,10 +290,11 @@ bool ConnectionTable::has_delayed_requests(const Connection& c) const {
       return true;
     case Blocked::kSlices:
       return c.sliced.queued || more;
-    case Blocked::kKeys:
     case Blocked::kTask:
+      return more;
+    case Blocked::kKeys:
     case Blocked::kReplicas:
-      break;
+      return more && c.peer_gone;
   }
   return false;
 }

@@ -11,7 +11,7 @@ void EndedConnections::add(Connection& c) {
   }
   c.counted_as_ended = true;
   count_++;
-  queue_.push_back({&c, core_.mono_us, c.waiting_input()});
+  queue_.push_back({&c, core_.mono_us, c.waiting_input() + c.buffered_bytes});
   input_bytes_ += queue_.back().input_bytes;
   core_.delays.first_ended_client = first()->id;
 }

@@ -15,6 +15,7 @@ class EndedDrain {
     Admission& admission;
     Core& core;
     SlicedCommands& sliced;
+    CommandStats& stats;
   };
 
   EndedDrain(const Parts& parts, ConnectionTable* connections, RequestReader* reader, ReadAhead* read_ahead,
@@ -35,10 +36,11 @@ class EndedDrain {
 
  private:
   // Returns false if the connection still has writes, and must wait.
-  bool drain(Connection& c, const std::function<void()>& run_queued);
+  bool drain(Connection& c, uint64_t until_us, const std::function<void()>& run_queued);
   void take_requests(const Connection& c, std::vector<QueuedRequest>* from);
   [[nodiscard]] bool has_stalled_writers(const Connection& c) const;
-  void drop(Connection& c, const char* reason);
+  void give_up_request(Connection& c);
+  void drop(Connection& c);
 
   const Parts parts_;
   ConnectionTable& connections_;
@@ -46,6 +48,8 @@ class EndedDrain {
   ReadAhead& read_ahead_;
   RequestRunner& runner_;
   uint64_t seen_id_ = 0;
+  uint64_t seen_commands_ = 0;  // of that connection
+  uint64_t progress_us_ = 0;    // when it ended, or last completed a request
   int64_t logged_s_ = 0;
 };
 

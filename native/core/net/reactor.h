@@ -124,8 +124,11 @@ class Reactor final : private ConnectionHandler {
       &read_ahead_,
       &writer_,
       &replica_feed_};
-  EndedDrain ended_drain_{
-      {engine_->admission, engine_->core, engine_->sliced}, &connections_, &reader_, &read_ahead_, &runner_};
+  EndedDrain ended_drain_{{engine_->admission, engine_->core, engine_->sliced, engine_->stats},
+                          &connections_,
+                          &reader_,
+                          &read_ahead_,
+                          &runner_};
   ClientCron client_cron_{{engine_->client_limits, engine_->core}, &connections_, &io_threads_};
   PrimaryShare primary_share_;
   FsyncGroup fsync_group_;

@@ -155,12 +155,11 @@ void RequestRunner::prefetch_bytes(const QueuedRequest& item) {
 
 void RequestRunner::run_remaining_except(const Connection* busy) {
   std::vector<QueuedRequest> others;
-  for (QueuedRequest& item : running_) {
-    if (&item <= running_item_) continue;
+  const auto take = [&](QueuedRequest& item) {
     const Connection* const c = item.connection.get();
     if (c == nullptr || c == busy || c->is_replication_source() || c->flags.slot_export ||
         item.state == QueuedRequest::State::kDone) {
-      continue;
+      return;
     }
     others.push_back(item);
     item.state = QueuedRequest::State::kDone;
@@ -168,7 +167,11 @@ void RequestRunner::run_remaining_except(const Connection* busy) {
     // prefetches them.
     item.pending = {};
     item.from_io_thread = false;
+  };
+  for (QueuedRequest& item : running_) {
+    if (&item > running_item_) take(item);
   }
+  std::ranges::for_each(set_aside_, take);
   for (QueuedRequest& item : others) run_alone(item);
 }
 

@@ -48,6 +48,9 @@ class RequestRunner {
   // During a long command: runs the reader's requests and leaves the interrupted batch alone.
   void run_queued_while_busy();
 
+  // Requests that wait while EndedDrain runs. run_remaining_except() includes them.
+  std::vector<QueuedRequest>& set_aside() { return set_aside_; }
+
   // Runs a blocked client's request again.
   void rerun(Connection& c);
   // Resumes a blocked client whose request has been answered.
@@ -85,7 +88,7 @@ class RequestRunner {
   ReadAhead& read_ahead_;
   ReplyWriter& writer_;
   ReplicaFeed& replica_feed_;
-  std::vector<QueuedRequest> running_;
+  std::vector<QueuedRequest> running_, set_aside_;
   const QueuedRequest* running_item_ = nullptr;  // in running_
   bool had_long_replies_ = false;                // in the last batch
   std::vector<ConnectionHandle> postponed_;

@@ -27,6 +27,8 @@ interface State {
   survivesReset?: true;
   /** Its requests are dropped, even after a half-close. */
   drops?: true;
+  /** The requests behind the command run even after a reset. */
+  continues?: true;
   /**
    * More input than one read returns. In states where the server reads without limit, more than a socket
    * buffer holds.
@@ -106,7 +108,13 @@ describe.each(['1', '3'])('with io-threads %s', (threads) => {
     },
     forReplicas('WAIT', 1, 0),
     forReplicas('WAITAOF', 0, 1, 0),
-    { name: 'waits for its task', abandoned: false, largeInputBytes: 100_000, begin: stalledMigration },
+    {
+      name: 'waits for its task',
+      abandoned: false,
+      continues: true,
+      largeInputBytes: 100_000,
+      begin: stalledMigration,
+    },
     {
       name: 'is postponed by a pause',
       abandoned: true,
@@ -148,7 +156,7 @@ describe.each(['1', '3'])('with io-threads %s', (threads) => {
       ])
       .catch((error) => error);
     await end();
-    const resumes = (ending.halfClose && !state.drops) || state.survivesReset;
+    const resumes = (ending.halfClose && !state.drops) || state.survivesReset || state.continues;
     if (state.abandoned || !resumes) await expect.poll(() => describeClient(id), FAST_POLL).toBe('');
     await wait.release();
     await expect.poll(() => describeClient(id), FAST_POLL).toBe('');
@@ -292,8 +300,9 @@ describe.each(['1', '3'])('with io-threads %s', (threads) => {
     test('holds up no write if it only reads', async () => {
       const client = await server.connect();
       const wait = await states.find((state) => state.survivesReset)!.begin();
-      await once(client.socket.end('GET moving\r\n'), 'finish');
+      client.write('GET moving\r\n');
       await blocked(2);
+      await once(client.socket.end('GET other\r\nQUIT\r\n'), 'finish');
       expect(await admin.send('SET', 'later', 1)).toBe('OK');
       await wait.release();
       expect(await client.readReply()).toBe('value');

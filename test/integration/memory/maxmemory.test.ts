@@ -214,3 +214,16 @@ test('random eviction takes the same share of a small database as of a large one
   expect(expected).toBeLessThan(430);
   expect(Math.abs(Number(await client.send('DBSIZE')) - expected)).toBeLessThan(60);
 });
+
+test('of a postponed client, only the input that used_memory counts is exempt', async () => {
+  const writer = await server.connect();
+  await client.send('CLIENT', 'PAUSE', 600_000, 'WRITE');
+  void writer.send('SET', 'large', 'x'.repeat(1e6)).catch(() => {});
+  await expect.poll(() => info('postponed_for_pause')).toBe(1);
+  writer.write('PING\r\n'.repeat(500_000));
+  await expect.poll(() => client.send('CLIENT', 'LIST')).toContain('qbuf=3000000 ');
+  expect((await info('mem_not_counted_for_evict')) / 1e6).toBeCloseTo(1, 1);
+  writer.close();
+  await expect.poll(() => info('mem_not_counted_for_evict')).toBe(0);
+  await client.send('CLIENT', 'UNPAUSE');
+});

@@ -64,10 +64,18 @@ test('a flush that its client has left behind a query neither stops nor undoes l
   flusher.socket.end('FLUSHALL\r\n');
   await poll(() => infoField(s.client, 'postponed_for_search', 'clients')).toBe('1');
   await must(s.client, 'SET later 1');
-  await flusher.closed();
+  expect(await flusher.readReply()).toMatchObject(failsWith('Command not executed'));
   await must(s.client, ['CLIENT', 'KILL', 'ID', query.id]);
   await untilBlocked(s.client, 0);
   expect(await s.client.send('GET', 'later')).toBe('1');
+});
+
+test('the writes behind the queries of a half-closed client run, before later ones', async () => {
+  const { reader } = await fillAndStartEndless();
+  const replies = reader.pipeline([['RPUSH', 'order', 1], ENDLESS, ['RPUSH', 'order', 2]]);
+  await new Promise((resolve) => reader.socket.end(resolve));
+  expect(await s.client.send('RPUSH', 'order', 3)).toBe(3);
+  expect(await replies).toMatchObject([1, failsWith('closed'), 2]);
 });
 
 test('a query times out in the queue', async () => {

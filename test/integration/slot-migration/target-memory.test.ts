@@ -46,6 +46,14 @@ test.each([
   },
 );
 
+test('a list is not judged by its first elements', async () => {
+  const { source, target } = await startFull();
+  await fill(source, 'c', 2000);
+  await source.client.send('RPUSH', '{b}list', 'x'.repeat(1e6), ...Array(1500).fill('x'.repeat(1000)));
+  await startMigration(source, target);
+  await jobReaches(target, /^success/);
+});
+
 test('an import leaves less room for the next', async () => {
   const { source, target } = await startFull();
   await Promise.all([fill(source, 'b', 550), fill(source, 'f', 550)]);

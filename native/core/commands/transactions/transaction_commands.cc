@@ -131,7 +131,8 @@ void exec_command(Call& call) {
     }
     const uint64_t failures = queued.command->failed;
     call.core.executor->run_nested(c, {queued.request.view(), queued.command, queued.hash, queued.slot});
-    if (queued.command->failed != failures && !call.execution.out_of_memory && !call.is_replay()) [[unlikely]]
+    if (queued.command->failed != failures && call.core.settings.maxmemory != 0 &&
+        !call.execution.out_of_memory && !call.is_replay()) [[unlikely]]
       lacks_memory |= queued.command->may_write() && call.reply().last_error() == Slice("OOM");
     queued.request.clear();
   }

@@ -268,6 +268,10 @@ void Catalog::wait(Client& client, LiveIndex& index, uint64_t deadline_us, Wait 
   waiters_.push_back({client.id, &index, deadline_us, purpose});
 }
 
+void Catalog::stop_waiting(const Client& client) {
+  std::erase_if(waiters_, [&](const Waiter& waiter) { return waiter.client_id == client.id; });
+}
+
 bool Catalog::run_slice() {
   // While the script debugger runs, the keys have changes that will be undone.
   if (core_.keyspace.observers.muted()) return false;

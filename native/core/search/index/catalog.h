@@ -89,6 +89,7 @@ class Catalog final : private KeyObserver {
   // Blocks the client, whose handler returns without a reply. Its command runs again, through admission, once
   // the index is current, gone or short of memory, or at `deadline_us`.
   void wait(Client& client, LiveIndex& index, uint64_t deadline_us, Wait purpose = Wait::kToRead);
+  void stop_waiting(const Client& client);
 
   // --- for the engine ---
   // The slice at the end of a turn. True: the loop should turn again soon.
