@@ -90,7 +90,8 @@ SpillExtent SnapshotMemory::spill(Slice data) {
   block->bytes = std::make_shared<const std::string>(data.data, data.size);
   block->charge = SnapshotCharge(this, Account::kQueued, data.size);
   if (bytes(Account::kQueued) > queue_limit()) queue_full_ = true;
-  run_on_spill_thread([self = shared_from_this(), weak = std::weak_ptr(block), data_set = mem_used()] {
+  // Destructors get here, and shared_from_this() could throw.
+  run_on_spill_thread([self = weak_from_this().lock(), weak = std::weak_ptr(block), data_set = mem_used()] {
     self->write_block(weak, data_set);
   });
   return {std::move(block), data.size};

@@ -1,6 +1,9 @@
 #include "engine/waits.h"
 
+#include <algorithm>
 #include <memory>
+#include <optional>
+#include <set>
 #include <utility>
 
 #include "base/check.h"
@@ -22,6 +25,19 @@ void rerun_blocked_command(Client& c, const ResumedWait& wait) {
   c.resumed = nullptr;
 }
 
+// The consumer group whose new entries are all that the blocked client waits for.
+std::optional<std::string> awaited_group(const Client& c) {
+  const SavedRequest* const request = c.blocked_in();
+  if (!c.waits->unblock_on_gone || request == nullptr) return std::nullopt;
+  const std::span<const Slice> argv = request->args();
+  const auto is_further_option = [](Slice arg) {
+    return equals_nocase(arg, "claim") || equals_nocase(arg, "group");
+  };
+  if (!equals_nocase(argv[1], "group") || std::any_of(argv.begin() + 4, argv.end(), is_further_option))
+    return std::nullopt;
+  return argv[2].str();
+}
+
 }  // namespace
 
 Waits::Waits(Core* core, const Parts& parts) : core_(*core), parts_(parts) {}
@@ -39,14 +55,19 @@ void Waits::serve_ready() {
 void Waits::serve(const DbKey& key) {
   // A client that blocks again returns to its place, and is not run a second time.
   uint64_t order = 0;
+  // Once a consumer has found nothing, the others of its group would not either.
+  std::set<std::string> drained_groups;
   while (Client* const c = core_.waiting.next_in_queue(key, order)) {
     order = c->waits->order;
+    const std::optional<std::string> group = awaited_group(*c);
+    if (group && drained_groups.contains(*group)) continue;
     const Entry* e = core_.keyspace.db(key.db).find(core_.keyspace.ref(key.name));
     const bool exists = e != nullptr && !core_.keyspace.expired(*e);
     if (!exists && core_.waiting.keys_on_gone() == 0) return;
     if (!(exists && e->type() == c->waits->type) && !c->waits->unblock_on_gone) continue;
     const std::unique_ptr<BlockedOnKeys> what = core_.waiting.unblock(c);
     rerun_blocked_command(*c, {what->deadline_ms, what->order, what->run_ns});
+    if (group && c->blocked == Blocked::kKeys) drained_groups.insert(*group);
   }
 }
 

@@ -363,6 +363,24 @@ describe.each(['1', '3'])('with io-threads %s', (threads) => {
     expect(await admin.send('LRANGE', 'order', 0, -1)).toEqual(['old', 'new']);
   });
 
+  test('a message does not make the server look for the end of every idle consumer', async () => {
+    const groups = ['a', 'b'];
+    for (const group of groups) await admin.send('XGROUP', 'CREATE', 'pool', group, '$', 'MKSTREAM');
+    const workers = await Promise.all(Array.from({ length: 60 }, () => server.connect()));
+    const replies = workers.map((worker, i) =>
+      worker.send('XREADGROUP', 'GROUP', groups[i % 2]!, i, 'BLOCK', 0, 'STREAMS', 'pool', '>'),
+    );
+    await expect.poll(() => admin.send('INFO', 'clients')).toContain('blocked_clients:60\r');
+    const [, , info] = await admin.pipeline([
+      ['CONFIG', 'RESETSTAT'],
+      ['XADD', 'pool', '*', 'f', 1],
+      ['INFO', 'stats'],
+      ['DEL', 'pool'],
+    ]);
+    expect(Number(/total_reads_processed:(\d+)/.exec(`${info}`)![1])).toBeLessThan(10);
+    expect((await Promise.all(replies)).filter(Array.isArray)).toHaveLength(2);
+  });
+
   test('a protocol error after a blocking command is reported after its reply', async () => {
     const client = await server.connect();
     client.write('BLPOP nothing 0.05\r\nECHO next\r\n*1\r\n:1\r\n');
