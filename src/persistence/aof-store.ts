@@ -67,6 +67,8 @@ export class AofStore {
   #manifestRoot: string | null = null;
   /** If false, a power loss may bring an earlier manifest back, so the files that it names must be kept. */
   #manifestSynced = false;
+  /** Whether the directory's own entry is known to be on the disk. */
+  #parentSynced = false;
   /** The size of all files except the current increment. */
   #closedSize = 0;
 
@@ -140,9 +142,8 @@ export class AofStore {
       case 'acquired':
       case 'unsupported':
         // An earlier process may have created the directory without syncing it.
-        if (files.syncParent()) return 'new';
-        this.release();
-        return 'failed';
+        this.#parentSynced = false;
+        return 'new';
       case 'busy':
         this.#log.warning(
           `Another server is using the append-only file ${files.inside(this.#name)} in ${this.#config.directory.path}. ` +
@@ -264,7 +265,7 @@ export class AofStore {
     const fd = files.openIncrement(name, !continued);
     if (fd === null) throw new AofFatal();
     const size = files.size(name);
-    if (size === null || !(continued ? files.syncDirectory() : this.#commit(manifest))) {
+    if (size === null || !(continued ? this.#syncDirectories() : this.#commit(manifest))) {
       closeUnused(fd);
       throw new AofFatal();
     }
@@ -398,12 +399,17 @@ export class AofStore {
     const watcher = manifest.base?.name === this.#manifest.base?.name ? null : this.baseWatcher;
     watcher?.installing(this.#pathsOf(manifest));
     // The entries of new files must reach the disk before a manifest that names them.
-    const outcome = this.files.syncDirectory() ? this.files.writeManifest(manifest) : 'failed';
+    const outcome = this.#syncDirectories() ? this.files.writeManifest(manifest) : 'failed';
     if (outcome === 'failed') return false;
     this.#manifest = manifest;
     this.#manifestSynced = outcome === 'synced';
     if (this.#manifestSynced) watcher?.installed();
     return this.#manifestSynced;
+  }
+
+  #syncDirectories(): boolean {
+    this.#parentSynced ||= this.files.syncParent();
+    return this.#parentSynced && this.files.syncDirectory();
   }
 
   #moveIn(kind: string, from: string, name: string): boolean {

@@ -397,3 +397,15 @@ test.each(['write', 'sync'] as const)(
     expect(await process.exited).toBe(1);
   },
 );
+
+test('turning the AOF on does not wait for a stalled fsync', async () => {
+  const server = await DiskServer.start();
+  const stall = server.disk.hold('sync');
+  expect(await server.client.send('CONFIG', 'SET', 'appendonly', 'yes')).toBe('OK');
+  expect(await server.client.send('SET', 'key', 1)).toBe('OK');
+  stall.end();
+  await server.rewritten();
+  expect(await server.client.send('WAITAOF', 1, 0, 0)).toEqual([1, 0]);
+  await server.losePower();
+  expect(await server.client.send('GET', 'key')).toBe('1');
+});
