@@ -167,10 +167,29 @@ export class Writer {
 
   /** As #restore(), with ordinary commands. */
   async #build(record: DataRecord): Promise<boolean> {
-    const { key, data, deadline } = record;
+    const { key, data } = record;
     if (isVectorSet(data) && (await this.target.lacksCommand('VLOAD'))) return this.#restore(record);
     if (this.policy.replace) await this.send(record, ['UNLINK', key]);
     else if (await this.target.exists(record)) return false;
+    else if (this.keptKeys !== null) return this.#buildAside(record);
+    return this.#sendCommands(record);
+  }
+
+  /** The key appears whole or not at all. Otherwise a repeated restore would keep a part of it, or mix it with a client's. */
+  async #buildAside(record: DataRecord): Promise<boolean> {
+    const aside = { ...record, key: temporaryName(record.key, this.target.clustered) };
+    await this.send(aside, ['UNLINK', aside.key]);
+    await this.#sendCommands(aside);
+    // The error means that the value has expired meanwhile.
+    await this.send(record, ['RENAMENX', aside.key, record.key], 'ERR');
+    if (!(await this.target.exists(aside))) return true;
+    await this.send(aside, ['UNLINK', aside.key]);
+    if (await this.target.exists(record)) return false;
+    throw new ToolError(`RENAMENX has not created key ${describeKey(record)}.`);
+  }
+
+  async #sendCommands(record: DataRecord): Promise<boolean> {
+    const { key, data, deadline } = record;
     const bytes = openAddon().payloadCommands(data, key)!;
     const replies: Promise<boolean>[] = [];
     const afterwards: Argument[][] = [];
@@ -186,6 +205,16 @@ export class Writer {
     }
     await Promise.all(afterwards.map((args) => this.send(record, args)));
     return deadline === NO_DEADLINE || this.send(record, ['PEXPIREAT', key, deadline]);
+  }
+}
+
+/** In a cluster it has the key's slot. It is the same in every run, so that a repeated restore removes what was left. */
+function temporaryName(key: string, isClustered: boolean): string {
+  const addon = openAddon();
+  const slot = addon.keySlot(key);
+  for (let i = 0; ; i++) {
+    const name = `${key}:kvasir-restoring-${i.toString(36)}`;
+    if (!isClustered || addon.keySlot(name) === slot) return name;
   }
 }
 
