@@ -27,6 +27,7 @@ export async function backUpNow(server: string, options: NowOptions, report: Rep
     await requireNoOpenSlots(deployment);
     const times = await deployment.each((shard) => backUpShard(shard, options.wait, report));
     const time = Math.max(...times);
+    await deployment.each((shard) => waitForClock(shard, time, options.wait));
     // A snapshot covers the following seconds, but a log has to reach them.
     for (const [i, shard] of deployment.shards.entries())
       if (times[i]! < time && (await readState(shard)).backup_mode === 'aof')
@@ -60,6 +61,24 @@ async function backUpShard(shard: Shard, waitSeconds: number, report: Report): P
   }
 }
 
+/** Until the shard's clock reaches `time`, later writes could still become part of that time. @throws NodeError */
+async function waitForClock(shard: Shard, time: number, waitSeconds: number): Promise<void> {
+  const deadline = monotonicMs() + (waitSeconds + 1) * 1000;
+  for (;;) {
+    const leftMs = time - (await readClock(shard));
+    if (leftMs <= 0) return;
+    if (monotonicMs() + leftMs > deadline)
+      throw new NodeError(
+        shard.name,
+        `its data are stored, but its clock is ${Math.ceil(leftMs / 1000)} s behind the backup's. Correct it, or raise --wait.`,
+      );
+    await sleep(Math.min(leftMs, POLL_MS));
+  }
+}
+
+const readClock = async (shard: Shard): Promise<number> =>
+  Number((await shard.info('server')).server_time_usec) / 1000;
+
 /** Returns the second to wait for. Kvasir 0.4 lacks the request, and a user may not be allowed it; the next regular upload serves then. */
 async function request(shard: Shard, waitSeconds: number): Promise<number> {
   const info = await readState(shard);
@@ -71,7 +90,7 @@ async function request(shard: Shard, waitSeconds: number): Promise<number> {
       shard.name,
       `it refuses BGSAVE BACKUP (${reply.message}). Lower its ${interval} meanwhile, or raise --wait.`,
     );
-  return Math.floor(Number((await shard.info('server')).server_time_usec) / 1e6) + 1;
+  return Math.floor((await readClock(shard)) / 1000) + 1;
 }
 
 async function readState(shard: Shard): Promise<Fields> {

@@ -1,11 +1,12 @@
 /** `kvasir backup verify` */
 
 import { tmpdir } from 'node:os';
-import { listParts, readManifest, readParts } from '../../backup/archive/chain-reader.js';
+import { DamageError, listParts, readManifest, readParts } from '../../backup/archive/chain-reader.js';
 import { describeClones } from '../../backup/archive/clones.js';
 import { type ChainSummary, formatTime } from '../../backup/archive/manifest.js';
 import { Timeline } from '../../backup/archive/timeline.js';
 import { BackupError, type Store } from '../../backup/store/store.js';
+import { sleep } from '../../base/timers.js';
 import { ToolError } from '../../client/errors.js';
 import { counted } from '../../client/node-state.js';
 import type { Report } from '../cluster/screen.js';
@@ -13,6 +14,8 @@ import { replay } from './replay.js';
 import { countKeys, withScratchDirectory } from './scratch.js';
 import { ageOf, nameOfDeployment, openArchive, type SelectOptions, selectPieces } from './select.js';
 import { parseDuration } from './time.js';
+
+const DELETION_POLL_MS = 500;
 
 export interface VerifyOptions extends SelectOptions {
   readonly config?: string;
@@ -60,7 +63,10 @@ export async function verify(source: string, options: VerifyOptions, report: Rep
         if (piece.span === piece.chain.spans.at(-1)) unread.delete(piece.chain);
       }
     }).catch(collect);
-    for (const chain of unread) await checkFiles(store, chain, report).catch(collect);
+    for (const chain of unread)
+      await checkFiles(store, chain, report)
+        .catch((error) => ignoreIfDeleted(store, chain, error, report))
+        .catch(collect);
   }
   for (const { problem, isDenied } of isWhole && problems.size === 0 ? archive.unreadable : [])
     if (!isDenied) problems.add(problem);
@@ -70,6 +76,22 @@ export async function verify(source: string, options: VerifyOptions, report: Rep
       ? 'The backup is intact.'
       : `The backup is intact, apart from ${counted(gapCount, 'gap')}.`,
   );
+}
+
+/** A server may apply retention meanwhile. It deletes the files one by one, so this waits as long as they become fewer. */
+async function ignoreIfDeleted(
+  store: Store,
+  { name }: ChainSummary,
+  error: unknown,
+  report: Report,
+): Promise<void> {
+  if (!(error instanceof DamageError)) throw error;
+  for (let before = Infinity; ; await sleep(DELETION_POLL_MS)) {
+    const { size } = await store.files(name);
+    if (size === 0) return report.line(`Chain ${name} has been deleted meanwhile.`);
+    if (size >= before) throw error;
+    before = size;
+  }
 }
 
 async function checkFiles(store: Store, { name }: ChainSummary, report: Report): Promise<void> {
