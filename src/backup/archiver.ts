@@ -14,7 +14,7 @@ import type { InfoField } from '../base/info-field.js';
 import { type NativeServer, openAddon } from '../native/addon.js';
 import type { Rdb } from '../persistence/rdb.js';
 import { AofRecorder } from './aof-recorder.js';
-import { type ChainHeader, newChainName, type Origin } from './archive/manifest.js';
+import { CLOCK_JUMP_MS, newChainName, type Origin } from './archive/manifest.js';
 import type { Tenure } from './chain.js';
 import { Publisher, type PublisherDependencies } from './publisher.js';
 import type { Recorder, RecorderContext } from './recorder.js';
@@ -26,8 +26,6 @@ import { BackupError } from './store/store.js';
 const SAMPLE_INTERVAL_MS = 100;
 /** A node that was stopped for longer may have been replaced meanwhile, so it claims none of that time. */
 const LONGEST_STALL_SAMPLES = 20;
-/** A larger step ahead is a gap in the backup, and postpones retention. */
-const CLOCK_JUMP_MS = 60_000;
 
 export interface ArchiverDependencies extends PublisherDependencies {
   readonly native: NativeServer;
@@ -57,8 +55,8 @@ export class Archiver {
   /** The wall clock less the monotonic one. */
   #clockOffset = systemTime() - monotonicMs();
   #history: RunHistory | null = null;
-  /** Null if the node has been a primary since its start, so that the history applies. */
-  #replicated: ChainHeader['replicated'] | null = null;
+  /** Undefined if the node has been a primary since its start, so that the history applies. */
+  #standby: RunHistory['standby'];
   #timer: NodeJS.Timeout | undefined;
 
   constructor(
@@ -145,8 +143,8 @@ export class Archiver {
     const now = systemTime();
     this.#detectClockJump(now);
     if (!shard.isPrimary()) {
-      const id = shard.primaryId();
-      this.#replicated = id === undefined ? undefined : { id, until: now };
+      const standby = shard.standby();
+      this.#standby = standby && { ...standby, until: now };
       this.#primarySince = null;
       this.#endRun();
       return;
@@ -157,7 +155,8 @@ export class Archiver {
     this.#sampledAt = now;
     this.#primarySince = Math.min(now, this.#primarySince ?? now);
     const origin = shard.origin();
-    if (this.#run?.origin.id !== origin.id || this.#run.mode !== this.#mode) this.#endRun();
+    const isSameWriter = this.#run?.origin.id === origin.id && this.#run.origin.shard === origin.shard;
+    if (!isSameWriter || this.#run?.mode !== this.#mode) this.#endRun();
     this.#run ??= this.#startRun(origin);
     const run = this.#run;
     const claim = shard.claim();
@@ -189,8 +188,12 @@ export class Archiver {
     const run = randomBytes(8).toString('hex');
     if (this.#history?.id !== origin.id)
       this.#history = new RunHistory(this.#deps.config.directory.path, origin.id);
-    if (this.#replicated !== null) this.#history.replicated = this.#replicated;
-    const { replicated } = this.#history;
+    const last = this.#standby ?? this.#history.standby;
+    // A node that was reset since that sample is in another shard, and may be in another cluster.
+    const standby = last?.shard === origin.shard ? last : undefined;
+    this.#history.standby = standby;
+    const replicated =
+      standby?.primary === undefined ? undefined : { id: standby.primary, until: standby.until };
     const follows = this.#history.runsAfter(this.#sampledAt + 1);
     const context: RecorderContext = {
       ...this.#deps,
@@ -201,6 +204,7 @@ export class Archiver {
           run,
           follows,
           replicated,
+          otherShard: standby?.otherShard,
           ...contents,
         }),
       requestedTime: () => this.#publisher.requestedTime,

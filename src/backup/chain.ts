@@ -95,10 +95,6 @@ export class Chain {
     for (const peer of peers) this.#peers.add(peer);
   }
 
-  hasLostAllPeers(current: readonly string[]): boolean {
-    return this.#peers.size > 0 && !current.some((peer) => this.#peers.has(peer));
-  }
-
   get size(): { initialBytes: number; addedBytes: number } {
     const first = this.#first?.offset ?? 0;
     const addedBytes = (this.#spans.at(-1)?.end ?? first) - first;

@@ -106,8 +106,11 @@ export class Publisher {
 
   /** A second jump does not prolong the wait, or a machine that is suspended every night would delete nothing. */
   postponeRetention(): void {
-    this.#retentionWaitsUntil ??=
-      monotonicMs() + Math.min(CLOCK_DOUBT_MS, this.deps.config.int('backup-retention') * 1000);
+    this.#retentionWaitsUntil ??= monotonicMs() + this.#clockDoubtMs;
+  }
+
+  get #clockDoubtMs(): number {
+    return Math.min(CLOCK_DOUBT_MS, this.deps.config.int('backup-retention') * 1000);
   }
 
   #publishDue(): void {
@@ -134,7 +137,8 @@ export class Publisher {
     if (monotonicMs() - this.#prunedAt < intervalMs) return;
     this.#prunedAt = Infinity;
     const open = this.#chains.map(({ header }) => header.name);
-    const pruned = this.#uploader.send({ type: 'prune', id, now, retentionMs, open }).then((result) => {
+    const request = { id, now, retentionMs, clockDoubtMs: this.#clockDoubtMs, open };
+    const pruned = this.#uploader.send({ type: 'prune', ...request }).then((result) => {
       this.#prunedAt = monotonicMs();
       const { removed, problems } =
         result.kind === 'done' ? result.pruned! : { removed: [], problems: [result.error] };

@@ -6,15 +6,15 @@
 import { closeSync, constants, openSync, readFileSync, writeSync } from 'node:fs';
 import { toPath } from '../base/bytes.js';
 import { joinPath } from '../config/directory.js';
-import type { ChainHeader } from './archive/manifest.js';
+import type { Standby } from './shard.js';
 
 const MAX_RUNS = 64;
 /** The file keeps this size and is overwritten in place, so an update only changes a cached page. */
 const FILE_BYTES = 4096;
 
 export class RunHistory {
-  /** That of the latest run. record() saves it. */
-  replicated: ChainHeader['replicated'];
+  /** The node's last sample before it became a primary. record() saves it. */
+  standby: (Standby & { readonly until: number }) | undefined;
   readonly #path: Buffer;
   /** The latest time first. */
   #runs: { readonly run: string; readonly until: number }[] = [];
@@ -26,8 +26,8 @@ export class RunHistory {
     this.#path = toPath(joinPath(directory, `backup-runs-${id.slice(0, 12)}`));
     try {
       const text = readFileSync(this.#path, 'latin1');
-      const primary = /^replicated (\w+) (\d+)$/m.exec(text);
-      if (primary !== null) this.replicated = { id: primary[1]!, until: Number(primary[2]) };
+      const [, until, shard, primary, otherShard] = /^standby (\d+) (\w+) (\w+)? (\w+)?$/m.exec(text) ?? [];
+      if (shard !== undefined) this.standby = { until: Number(until), shard, primary, otherShard };
       const lines = text.matchAll(/^(\w{16}) (\d+)$/gm);
       this.#runs = [...lines].map(([, run, until]) => ({ run: run!, until: Number(until) }));
     } catch {
@@ -44,7 +44,10 @@ export class RunHistory {
     const others = this.#runs.filter((other) => other.run !== run).slice(0, MAX_RUNS - 1);
     this.#runs = [{ run, until }, ...others].sort((a, b) => b.until - a.until);
     let text = this.#runs.map((one) => `${one.run} ${one.until}\n`).join('');
-    if (this.replicated) text += `replicated ${this.replicated.id} ${this.replicated.until}\n`;
+    if (this.standby !== undefined) {
+      const { until: time, shard, primary = '', otherShard = '' } = this.standby;
+      text += `standby ${time} ${shard} ${primary} ${otherShard}\n`;
+    }
     try {
       const fd = openSync(this.#path, constants.O_WRONLY | constants.O_CREAT, 0o600);
       try {

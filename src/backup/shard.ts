@@ -1,5 +1,14 @@
 import type { Claim, Origin } from './archive/manifest.js';
 
+/** The IDs that tie a cluster node to its deployment before it writes a backup. */
+export interface Standby {
+  readonly shard: string;
+  /** The node that it replicates. */
+  readonly primary: string | undefined;
+  /** Any other shard that has slots. */
+  readonly otherShard: string | undefined;
+}
+
 /** What a backup needs to know of this node's place in its deployment. */
 export interface BackupShard {
   /** Only a primary that has slots writes a backup. */
@@ -12,8 +21,8 @@ export interface BackupShard {
   hasOpenSlots(): boolean;
   /** The IDs of the other cluster nodes. */
   peers(): string[];
-  /** The ID of the cluster node that this one replicates. */
-  primaryId(): string | undefined;
+  /** Undefined outside a cluster. */
+  standby(): Standby | undefined;
   /** The replication offset at which the last write ends. */
   lastWrite(): number;
   /** Whether no failover can take back the writes up to this replication offset. True without durable replication. */

@@ -79,8 +79,6 @@ export class SnapshotRecorder implements Recorder {
     const last = this.#last;
     if (last === null || (last.chain.isClosed && last.chain.publications === 0)) return true;
     if (Math.floor(now / this.#intervalMs) !== Math.floor(last.span.to / this.#intervalMs)) return true;
-    // Only a common peer would join the last snapshot to those after a crash.
-    if (last.chain.hasLostAllPeers(this.#context.shard.peers())) return true;
     const requested = this.#context.requestedTime();
     if (last.span.to < requested && requested <= now) return true;
     return now - since >= SETTLE_MS && JSON.stringify(claim) !== last.claim;

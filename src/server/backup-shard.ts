@@ -21,7 +21,8 @@ export function backupShard(server: ServerContext): BackupShard {
       return cluster.topology.isPrimary && cluster.topology.view.myself.slots.count > 0;
     },
     origin: () => {
-      if (cluster !== null) return { kind: 'cluster', id: cluster.topology.view.myself.id };
+      const myself = cluster?.topology.view.myself;
+      if (myself !== undefined) return { kind: 'cluster', id: myself.id, shard: myself.shardId };
       const store = groupStore();
       if (store !== undefined) return { kind: 'group', id: store.state.header.cluster };
       return { kind: 'server', id: serverId.get() };
@@ -43,7 +44,12 @@ export function backupShard(server: ServerContext): BackupShard {
       const view = cluster?.topology.view;
       return view?.table.nodes.filter((node) => node !== view.myself).map((node) => node.id) ?? [];
     },
-    primaryId: () => cluster?.topology.view.myself.primary?.id,
+    standby: () => {
+      if (cluster === null) return undefined;
+      const { myself, table } = cluster.topology.view;
+      const other = table.nodes.find(({ shardId, slots }) => shardId !== myself.shardId && slots.count > 0);
+      return { shard: myself.shardId, primary: myself.primary?.id, otherShard: other?.shardId };
+    },
     lastWrite: () => (replication.durable.enabled ? native.durable.stats().lastWrite : -1),
     isCommitted: (offset) => !replication.durable.enabled || native.durable.stats().committed >= offset,
   };

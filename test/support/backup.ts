@@ -58,10 +58,14 @@ export async function startServer(options: readonly string[], settings: KvasirSe
   return { server, client: await server.connect(), address: `127.0.0.1:${server.port}` };
 }
 
-async function outputOf(tool: (report: Report) => Promise<void>): Promise<string> {
+export async function outputOf(
+  tool: (report: Report) => Promise<void>,
+  onOutput = () => {},
+): Promise<string> {
   let output = '';
   const out = (text: string): void => {
     output += text;
+    onOutput();
   };
   await tool(new Report({ out, err: out, columns: () => null, ask: async () => null }));
   return output;

@@ -1,8 +1,8 @@
 /**
  * Groups chains by the deployment that wrote them, with a union-find.
  *
- * A gossip cluster has no ID, so two nodes belong together if each has known the other, or one has replicated the other.
- * A node's own ID is not enough, because CLUSTER RESET SOFT lets it take that ID to another cluster.
+ * A gossip cluster has no ID, so two nodes belong together if their chains name the same shard, each has known the other, or one
+ * has replicated the other. A node's own ID is not enough, because CLUSTER RESET SOFT lets it take that ID to another cluster.
  */
 import { type ChainSummary, MAX_CLOCK_SKEW_MS, startOfChain } from './manifest.js';
 
@@ -27,7 +27,13 @@ export function groupByDeployment(unsorted: readonly ChainSummary[]): ChainSumma
     if (other !== undefined) parents[rootOf(i)] = rootOf(other);
   };
   const writers = new Map<string, Writer>();
-  chains.forEach(({ id, run, peers }, i) => {
+  const byShard = new Map<string, number>();
+  chains.forEach(({ id, shard, otherShard, run, peers }, i) => {
+    for (const named of [shard, otherShard]) {
+      if (named === undefined) continue;
+      join(i, byShard.get(named));
+      byShard.set(named, i);
+    }
     if (!writers.has(id)) writers.set(id, { chains: [], byRun: new Map(), byPeer: new Map() });
     const writer = writers.get(id)!;
     writer.chains.push(i);

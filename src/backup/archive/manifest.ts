@@ -16,6 +16,8 @@ export const PART_BYTES = 4 << 20;
 export const ALL_SLOTS: Slots = [[0, 16383]];
 /** The times of two nodes are taken to be comparable within this bound. */
 export const MAX_CLOCK_SKEW_MS = 24 * 3600 * 1000;
+/** A larger step ahead of the clock is a gap in the backup, and postpones retention. */
+export const CLOCK_JUMP_MS = 60_000;
 /** How late the next snapshot may be before the time since the last one counts as a gap. */
 const SNAPSHOT_SLACK_MS = 60_000;
 /** How encodeManifest() begins. */
@@ -25,6 +27,8 @@ export interface Origin {
   readonly kind: 'server' | 'group' | 'cluster';
   /** The ID of the server, of the group, or of the cluster node. */
   readonly id: string;
+  /** The ID of a cluster node's shard. Replicas inherit it, and CLUSTER RESET changes it. Kvasir 0.4 does not write it. */
+  readonly shard?: string | undefined;
 }
 
 /** What a primary serves. */
@@ -84,6 +88,8 @@ export interface ChainHeader extends Origin {
   readonly follows: readonly string[];
   /** The cluster node that the writer replicated before its promotion. */
   readonly replicated?: { readonly id: string; readonly until: number } | undefined;
+  /** A shard that had slots before the writer had any. It may have given up all of them before it stored another chain. */
+  readonly otherShard?: string | undefined;
   readonly baseFormat: 'rdb' | 'aof';
   /** The time until the next snapshot was due; null if the chain has a log. */
   readonly snapshotIntervalMs: number | null;
@@ -153,9 +159,24 @@ export function decodeManifest(bytes: Buffer, name: string, path: string): Manif
 
 /** As decodeManifest(), with the same checks. @throws BackupError */
 export function decodeSummary(bytes: Buffer, name: string, path: string): ChainSummary {
-  const { kind, id, run, follows, replicated, snapshotIntervalMs, spans, peers, flushes, storedBytes } =
-    decodeWithoutParts(bytes, name) ?? decodeManifest(bytes, name, path);
-  return { name, kind, id, run, follows, replicated, snapshotIntervalMs, spans, peers, flushes, storedBytes };
+  const chain = decodeWithoutParts(bytes, name) ?? decodeManifest(bytes, name, path);
+  const { kind, id, shard, run, follows, replicated, otherShard } = chain;
+  const { snapshotIntervalMs, spans, peers, flushes, storedBytes } = chain;
+  return {
+    name,
+    kind,
+    id,
+    shard,
+    run,
+    follows,
+    replicated,
+    otherShard,
+    snapshotIntervalMs,
+    spans,
+    peers,
+    flushes,
+    storedBytes,
+  };
 }
 
 /** The parts come last, and are most of the text. Null for a manifest that is damaged or laid out differently. */

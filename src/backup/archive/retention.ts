@@ -19,6 +19,8 @@ export interface PruneRequest {
   readonly id: string;
   readonly now: number;
   readonly retentionMs: number;
+  /** A gap looks the same as a start with the clock ahead. So no chain ages until this long after one. */
+  readonly clockDoubtMs?: number;
   /** The chains that this server is still writing. */
   readonly open: readonly string[];
 }
@@ -86,7 +88,7 @@ export class Retention {
  */
 function selectExpired(
   chains: readonly ChainSummary[],
-  { now, retentionMs, open }: PruneRequest,
+  { now, retentionMs, clockDoubtMs = 0, open }: PruneRequest,
 ): { needed: ReadonlySet<ChainSummary>; expired: ChainSummary[] } {
   check(retentionMs > 0, 'a retention of 0 deletes nothing');
   const timeline = new Timeline(chains);
@@ -95,7 +97,8 @@ function selectExpired(
     const plan = timeline.plan(time);
     return plan.kind === 'covered' ? plan.pieces : [];
   };
-  const horizon = Math.floor((now - retentionMs) / 1000) * 1000;
+  const trustedNow = timeline.lastBeforeGap(now - clockDoubtMs, now);
+  const horizon = Math.floor((trustedNow - retentionMs) / 1000) * 1000;
   const newest = piecesAt(Infinity);
   let oldest = piecesAt(horizon);
   if (oldest.length === 0)
@@ -103,7 +106,7 @@ function selectExpired(
   const needed = new Set([...newest, ...oldest, ...timeline.lastBefore(horizon)].map(({ chain }) => chain));
   const others = chains.filter((chain) => !needed.has(chain) && !open.includes(chain.name));
   const abandoned = others.filter(
-    ({ name, spans }) => spans.length === 0 && startOfChain(name) < now - LONGEST_COPY_MS,
+    ({ name, spans }) => spans.length === 0 && startOfChain(name) < trustedNow - LONGEST_COPY_MS,
   );
   const old = others.filter((chain) => (endOf(chain) ?? Infinity) < horizon);
   if (old.length > 0 && newest.length === 0)

@@ -2,7 +2,7 @@
 import { check } from '../../base/check.js';
 import { contains, intersect, overlaps, type Slots, subtract, union } from '../../base/slots.js';
 import { areOrdered, findClones, type RunPeriod } from './clones.js';
-import { type ChainSummary, coveredUntil, MAX_CLOCK_SKEW_MS, type Span } from './manifest.js';
+import { type ChainSummary, CLOCK_JUMP_MS, coveredUntil, MAX_CLOCK_SKEW_MS, type Span } from './manifest.js';
 
 const VIEW_LAG_MS = 60_000;
 
@@ -49,6 +49,7 @@ const latestFirst = (a: Entry, b: Entry): number => b.span.to - a.span.to || b.s
  */
 function deposes(later: ChainSpan, { chain, span }: ChainSpan): boolean {
   if (later.span.term <= span.term) return false;
+  if (chain.shard !== undefined && chain.shard === later.chain.shard) return true;
   return chain.kind !== 'cluster' || later.span.to > span.from || later.chain.replicated?.id === chain.id;
 }
 
@@ -136,6 +137,25 @@ export class Timeline {
   /** The last data of each slot before `time`, however old. Slots without any are left out. */
   lastBefore(time: number): readonly Piece[] {
     return chooseLast(withoutFollowed(this.#entries.filter(({ span }) => span.from < time)), time).pieces;
+  }
+
+  /**
+   * Looks for gaps of over CLOCK_JUMP_MS in the lowest slot, whose owner applies retention. Returns the time of the last data
+   * before the first one that reaches into `from` to `to`, or else `to`.
+   */
+  lastBeforeGap(from: number, to: number): number {
+    const hasLowestSlot = ({ span }: ChainSpan): boolean => span.slots[0]?.[0] === span.assigned[0]?.[0];
+    let covered = from - CLOCK_JUMP_MS;
+    let gapEnd = to;
+    for (const { span, until } of withoutFollowed(this.#entries).filter(hasLowestSlot)) {
+      if (span.from > covered + CLOCK_JUMP_MS) {
+        gapEnd = Math.min(span.from, to);
+        break;
+      }
+      covered = Math.max(covered, until);
+    }
+    if (covered + CLOCK_JUMP_MS >= to) return to;
+    return this.lastBefore(gapEnd).find(hasLowestSlot)?.time ?? gapEnd;
   }
 
   /** The times that can be restored, in order. A snapshot appears as the one second that follows it. */

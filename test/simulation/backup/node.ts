@@ -127,7 +127,7 @@ export class Node {
           world.shards
             .flatMap(({ nodes }) => nodes.map((node) => node.origin.id))
             .filter((id) => id !== origin.id),
-        primaryId: () => (isCluster ? shard.nodes[0]!.origin.id : undefined),
+        standby: () => (isCluster ? { shard: origin.shard, primary: shard.nodes[0]!.origin.id } : undefined),
         lastWrite: () => 0,
         isCommitted: () => true,
       },

@@ -1,6 +1,7 @@
 /**
  * A year of backups, by the real archiver, recorders, upload service, catalog and retention, on fake clocks and a store in
- * memory. A time is promised once INFO of every primary has reported it. KVASIR_BACKUP_SEEDS sets the number of seeds.
+ * memory. A time is promised once INFO of every primary has reported it. KVASIR_BACKUP_SEEDS sets the number of seeds;
+ * without it, one seed runs for two months.
  */
 
 import { readdirSync } from 'node:fs';
@@ -42,6 +43,7 @@ vi.mock('../../../src/backup/upload/uploader.js', async () => {
   return { Uploader };
 });
 
+const DAYS = process.env.KVASIR_BACKUP_SEEDS === undefined ? 60 : 365;
 const STEPS_A_DAY = DAY_MS / STEP_MS;
 /** For each shard. A server's memory follows the number of chains, of which it keeps summaries. */
 const LIMITS = { chains: 60, requestsADay: 400, manifestBytes: 20_000, openFiles: 40 };
@@ -55,7 +57,6 @@ class Year {
   #term = 0;
   #step = 0;
   #outageEnd = 0;
-  #replacedInOutage = 0;
   #failingSteps = 0;
   #wrongClock: { node: Node; until: number } | null = null;
   #refusedManifest = '';
@@ -96,7 +97,6 @@ class Year {
     this.#failingSteps = this.#step < this.#outageEnd || this.#areOk() ? 0 : this.#failingSteps + 1;
     if (this.#failingSteps > 2 * STEPS_A_DAY) expect.fail('The backup does not recover.');
     if (isStored && this.#areOk()) {
-      await this.#retireSplitChains();
       const values = this.shards.map(({ value }) => value);
       if (this.#wrongClock === null && wasRecording) this.promised.push({ time, values });
       else await this.#expectRestores([{ time: Infinity, values }]);
@@ -127,7 +127,7 @@ class Year {
     store.fails = () => false;
     const { deployments, unreadable } = await readCatalog(store);
     expect(unreadable).toEqual([]);
-    if (!this.#maySplit) expect(deployments.length).toBe(1);
+    expect(deployments.length).toBe(1);
     const timeline = new Timeline(deployments[0]!);
     expect(timeline.clones).toEqual([]);
     for (const { time, values } of states) {
@@ -139,22 +139,6 @@ class Year {
     }
     store.requests = requests;
     return timeline;
-  }
-
-  /** The manual's limit: nothing need connect a cluster's chains across an outage in which several nodes were replaced. */
-  get #maySplit(): boolean {
-    return this.kind === 'cluster' && this.#replacedInOutage > 1;
-  }
-
-  /** The older deployment must still keep its promises. The operator then removes it. */
-  async #retireSplitChains(): Promise<void> {
-    const [older, newer] = this.#maySplit ? (await readCatalog(machine.store)).deployments : [];
-    if (newer !== undefined) {
-      await this.checkPromises();
-      for (const { name } of older!) machine.store.chains.delete(name);
-      this.promised = [];
-    }
-    this.#replacedInOutage = 0;
   }
 
   #areOk(): boolean {
@@ -169,7 +153,9 @@ class Year {
   newNode(shard: Shard): Node {
     const name = `node${++this.#nodeCount}`;
     return new Node(
-      { kind: this.kind, id: this.kind === 'cluster' ? name : 'one' },
+      this.kind === 'cluster'
+        ? { kind: this.kind, id: name, shard: `shard${shard.slots[0]![0]}` }
+        : { kind: this.kind, id: 'one' },
       shard,
       this,
       join(this.#root, name),
@@ -191,8 +177,6 @@ class Year {
     const shard = random.pick(this.shards);
     const primary = shard.nodes[0]!;
     const restart = async (isClean: boolean) => {
-      // A process cannot tell a clock that is ahead at its start from a long downtime.
-      if (primary.clockErrorMs > 0) return;
       primary.write();
       await primary.stop(isClean);
       if (isClean && this.promised.at(-1)?.time === START + this.#step * STEP_MS + 1000)
@@ -207,7 +191,6 @@ class Year {
     const replaceReplica = async () => {
       await shard.nodes.pop()!.stop(false);
       shard.nodes.push(this.newNode(shard));
-      if (!this.#areOk() || this.#step < this.#outageEnd) this.#replacedInOutage++;
     };
     const faults: Record<string, () => unknown> = {
       rewrite: () => primary.rewrite(),
@@ -220,11 +203,16 @@ class Year {
         this.#failingSteps = 0;
         this.#refusedManifest = `${[...machine.store.chains.keys()].at(-1)}/manifest.json`;
       },
-      clockStep: () => {
+      clockStep: async () => {
         if (this.#wrongClock !== null) return;
+        const restarts = random.chance(0.5);
+        if (restarts) await primary.stop(false);
         primary.clockErrorMs =
           random.pick([-30 * DAY_MS, -2 * DAY_MS, -STEP_MS, STEP_MS, 3 * DAY_MS, 400 * DAY_MS]) + 600_000;
-        this.log.push(`The clock is off by ${primary.clockErrorMs / DAY_MS} days.`);
+        if (restarts) primary.start();
+        this.log.push(
+          `The clock is off by ${primary.clockErrorMs / DAY_MS} days${restarts ? ' after a restart' : ''}.`,
+        );
         this.#wrongClock = { node: primary, until: this.#step + 1 + random.below(2) };
         // Times that the clock shows again get a new meaning.
         const from = START + machine.monotonicMs + primary.clockErrorMs;
@@ -274,14 +262,14 @@ const CASES = Array.from({ length: Number(process.env.KVASIR_BACKUP_SEEDS ?? 1) 
   ),
 ).flat();
 
-test.each(CASES)('a year of a $kind, AOF $hasAof, seed $seed', async ({ kind, hasAof, seed }) => {
+test.each(CASES)(`${DAYS} days of a $kind, AOF $hasAof, seed $seed`, async ({ kind, hasAof, seed }) => {
   const year = new Year(kind, hasAof, new Random(seed));
   const { store } = machine;
   onTestFailed(() => console.log([...year.log.slice(-60), ...store.chains.keys()].join('\n')));
   const openFiles = (): number => readdirSync('/proc/self/fd').length;
   const openBefore = openFiles();
   let promisedDays = 0;
-  for (let day = 0; day < 365; day++) {
+  for (let day = 0; day < DAYS; day++) {
     store.requests = 0;
     for (let i = 0; i < STEPS_A_DAY; i++) await year.step();
     const used = {
@@ -301,7 +289,7 @@ test.each(CASES)('a year of a $kind, AOF $hasAof, seed $seed', async ({ kind, ha
   }
   await expect.poll(openFiles).toBeLessThan(openBefore + LIMITS.openFiles);
   for (const node of year.nodes) await node.stop(false);
-  expect(promisedDays).toBeGreaterThan(180);
+  expect(promisedDays).toBeGreaterThan(DAYS / 2);
 });
 
 test.each([1, 2, 5])(

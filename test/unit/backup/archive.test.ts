@@ -15,6 +15,7 @@ import {
 import { Retention } from '../../../src/backup/archive/retention.js';
 import { Timeline } from '../../../src/backup/archive/timeline.js';
 import { Chain } from '../../../src/backup/chain.js';
+import { RunHistory } from '../../../src/backup/run-history.js';
 import { DirectoryStore } from '../../../src/backup/store/directory.js';
 import { BackupError } from '../../../src/backup/store/store.js';
 import { ChainWriter } from '../../../src/backup/upload/chain-writer.js';
@@ -126,6 +127,12 @@ describe('the timeline', () => {
     expect(chosen(chains, Infinity)).toBe('1:0,16383');
   });
 
+  test("a shard's later primary continues one that it never knew, and whose clock was ahead", () => {
+    const chains = [snapshot(500, { shard: 's' }), snapshot(100, { id: 'c', shard: 's' }, 3)];
+    expect(groupByDeployment([...chains, snapshot(100, { id: 'd', shard: 't' })])).toHaveLength(2);
+    expect(chosen(chains, Infinity)).toBe('1:0,16383');
+  });
+
   test("a primary's clock that was behind for a moment does not hide the earlier terms", () => {
     const earlier = chain(100_000, 200_000, {}, { kind: 'group' });
     for (const [time, follows] of [
@@ -158,16 +165,27 @@ test('a node that moves to another cluster does not join the two', () => {
   expect(groupByDeployment(chains).map((one) => one.map(({ id }) => id).join(''))).toEqual(['abc', 'xbx']);
 });
 
+test.each([
+  { primary: 'p', otherShard: undefined },
+  { primary: undefined, otherShard: 't' },
+])("a node's ties to its cluster outlast a restart: %o", (ties) => {
+  const directory = temporaryDirectory();
+  const history = new RunHistory(directory, 'a');
+  history.standby = { shard: 's', until: 5, ...ties };
+  history.record('0123456789abcdef', 10);
+  expect(new RunHistory(directory, 'a').standby).toEqual(history.standby);
+});
+
 describe('retention', () => {
   /** Keeps the seconds from 250 on. */
   const request = { id: 'a', now: 1_000_000, retentionMs: 750_000, open: [] };
   const put = (store: MemoryStore, ...chains: Manifest[]) =>
     Promise.all(chains.map((one) => store.write(`${one.name}/${MANIFEST}`, encodeManifest(one))));
 
-  async function removed(chains: Manifest[]): Promise<number[]> {
+  async function removed(chains: Manifest[], clockDoubtMs = 0): Promise<number[]> {
     const store = new MemoryStore();
     await put(store, ...chains);
-    await new Retention(store).prune(request);
+    await new Retention(store).prune({ ...request, clockDoubtMs });
     const left = await store.folders();
     return chains.flatMap(({ name }, i) => (left.includes(name) ? [] : [i]));
   }
@@ -194,6 +212,14 @@ describe('retention', () => {
     expect(await removed([low(0, 20), low(990, 1000), high(0, 50), high(50, 99), high(99, 1000)])).toEqual([
       3,
     ]);
+  });
+
+  test('waits after a gap, which may be a wrong clock, but not for ever if gaps recur', async () => {
+    const old = [chain(0, 10), chain(10, 20)];
+    expect(await removed(old, 200_000)).toEqual([]);
+    expect(await removed([...old, chain(900, 1000)], 200_000)).toEqual([]);
+    expect(await removed([...old, chain(700, 1000)], 200_000)).toEqual([0]);
+    expect(await removed([...old, chain(700, 850), chain(990, 1000)], 200_000)).toEqual([0]);
   });
 
   test('stops for a clone', async () => {
