@@ -83,7 +83,6 @@ void HeldReplies::release() {
   released_offset_ = committed;
   const auto uncommitted = static_cast<uint64_t>(last_write - std::min(last_write, committed));
   over_limit_ = bytes_ + uncommitted > static_cast<uint64_t>(core_.settings.durable_buffer_limit);
-  has_progress_ |= over_limit_;
 }
 
 bool HeldReplies::release_parts(Client& c, int64_t committed, uint64_t now_us) {
@@ -98,7 +97,6 @@ bool HeldReplies::release_parts(Client& c, int64_t committed, uint64_t now_us) {
   if (kept == parts.begin()) return false;
   bytes_ -= (kept == parts.end() ? c.held.examined : kept->begin) - parts.front().begin;
   parts.erase(parts.begin(), kept);
-  has_progress_ = true;
   return true;
 }
 

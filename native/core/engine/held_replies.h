@@ -4,7 +4,6 @@
 #pragma once
 
 #include <cstdint>
-#include <utility>
 #include <vector>
 
 #include "engine/changed_keys.h"
@@ -40,18 +39,10 @@ class HeldReplies {
   void abandon_one_ended();
   void forget(Client& c);
 
-  // The client's input must not be read, because held replies and uncommitted log together exceed
-  // durable-replication-buffer-limit.
+  // Held replies and uncommitted log together exceed durable-replication-buffer-limit.
+  [[nodiscard]] bool over_limit() const { return over_limit_; }
+  // The client's input must not be read until over_limit() ends.
   [[nodiscard]] bool throttles(const Client& c) const { return over_limit_ && has_uncommitted(c); }
-
-  // A client that streams requests must not be read while this holds. It would put the replicas ever further
-  // behind, and every other client's commit with them.
-  [[nodiscard]] bool lags(const Client& c) const {
-    constexpr uint64_t kLagUs = 20'000;
-    return !c.held.parts.empty() && c.held.parts.front().held_us + kLagUs < core_.mono_us;
-  }
-  // True once after throttles() or lags() may have ended for a client.
-  bool take_progress() { return !over_limit_ && std::exchange(has_progress_, false); }
 
   [[nodiscard]] size_t clients() const { return clients_.size(); }
   [[nodiscard]] uint64_t bytes() const { return bytes_; }
@@ -78,7 +69,6 @@ class HeldReplies {
   bool has_unresolved_ = false;  // a part has the offset kUnresolved
   bool awaits_lease_ = false;    // a part may wait for the lease alone
   bool over_limit_ = false;
-  bool has_progress_ = false;
 };
 
 }  // namespace kvasir

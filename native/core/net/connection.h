@@ -86,8 +86,6 @@ class Connection final : public Client, public Pollable {
   [[nodiscard]] size_t waiting_input() const {
     return saved.bytes() + parser_sizes().held + (transaction == nullptr ? 0 : transaction->bytes);
   }
-  // Whether its last read suggests that much more input follows.
-  [[nodiscard]] bool streams() const { return turn_bytes >= kPendingReadSize && !half_closed; }
   // Whether it waits for a pause, of the server or of its slot.
   [[nodiscard]] bool is_paused() const {
     return delay.reason == Delay::kPause || delay.reason == Delay::kHandover;

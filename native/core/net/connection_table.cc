@@ -79,11 +79,12 @@ bool ConnectionTable::is_at_maxclients(bool priority) const {
          settings.maxclients - settings.maxclients_reserved;
 }
 
-bool ConnectionTable::make_room_in_reserve() {
+bool ConnectionTable::make_room_in_reserve(bool lacks_descriptors) {
   if (!engine_->core.commits.enabled) return false;
-  if (Connection* const c = reserve_.is_full() ? reserve_.oldest_unidentified() : nullptr)
-    dismiss_from_reserve(*c);
-  return !reserve_.is_full();
+  if (!reserve_.is_full() && !lacks_descriptors) return true;
+  Connection* const oldest = reserve_.oldest_unidentified();
+  if (oldest != nullptr) dismiss_from_reserve(*oldest);
+  return oldest != nullptr;
 }
 
 void ConnectionTable::dismiss_from_reserve(Connection& c) {
@@ -139,8 +140,9 @@ Connection* ConnectionTable::admit(int fd, ListenerKind kind, bool loopback) {
   const bool priority = !subnets.empty() && subnets.contains(peer_of(fd).ip);
   if (is_at_maxclients(priority)) engine_->held.abandon_one_ended();
   const bool at_maxclients = is_at_maxclients(priority);
-  if (is_reserved_descriptor(core, fd, priority) ||
-      (at_maxclients && (kind == ListenerKind::kUnix || !make_room_in_reserve()))) {
+  const bool lacks_descriptors = is_reserved_descriptor(core, fd, priority);
+  if (at_maxclients ? kind == ListenerKind::kUnix || !make_room_in_reserve(lacks_descriptors)
+                    : lacks_descriptors) {
     if (!at_maxclients && !std::exchange(logged_open_files_limit_, true)) {
       core.log(
           LogLevel::kWarning,

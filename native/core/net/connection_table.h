@@ -97,7 +97,7 @@ class ConnectionTable {
   void destroy(std::unique_ptr<Connection> c);
   [[nodiscard]] bool has_delayed_requests(const Connection& c) const;
   [[nodiscard]] bool is_at_maxclients(bool priority) const;
-  bool make_room_in_reserve();
+  bool make_room_in_reserve(bool lacks_descriptors);
   void count_rejection(bool priority);
   bool refuse_if_protected(Connection& c);
   void finish_handshake(Connection& c);

@@ -234,10 +234,10 @@ void Reactor::finish_turn() {
   // Output of background work is sent now. If it waited for the next turn, the invalidation messages for
   // evicted keys would count as used memory and cause more evictions.
   if (engine_->wants_turn() || writer_.has_queued()) deliver();
+  if (!engine_->held.over_limit()) events_.resume_throttled();
   // With durable-replication, a replica that holds back a reply must ask its primary for the commit offset.
   // This sends the request.
   if (engine_->core.commits.enabled && engine_->committer.has_unrequested_wait()) deliver();
-  if (engine_->held.take_progress()) events_.resume_throttled();
   if (more || events_.has_unread() || reader_.has_requests() || connections_.has_closed()) poller_->wake();
   turn_.number++;
   turn_.running = false;

@@ -77,7 +77,7 @@ void RequestReader::read(Connection& c) {
     read_ahead_.read(c);
     return;
   }
-  if (parts_.held.throttles(c) || (c.streams() && parts_.held.lags(c))) [[unlikely]] {
+  if (parts_.held.throttles(c)) [[unlikely]] {
     events_.throttle(c);
     // Writes that stayed in the socket would run after those of the client's next connection.
     if (c.ended && !c.read_eof && !c.is_replication_link()) read_ahead_.read(c);

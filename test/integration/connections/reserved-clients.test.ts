@@ -103,21 +103,26 @@ test.each([
   });
 });
 
-test('a durable primary admits replicas beyond maxclients, and no other client', async () => {
-  const durable = ['--durable-replication', 'yes', '--repl-diskless-sync-delay', '0'];
-  const primary = await startKvasir([...durable, '--maxclients', '1']);
-  onTestFinished(() => primary.kill());
-  const only = await primary.connect();
-  expect(await only.send('PING')).toBe('PONG');
-  const full = { message: 'ERR max number of clients reached' };
-  const extra = await primary.connect();
-  expect(await extra.pipeline([['PING'], ['SET', 'key', 1]])).toMatchObject([full, full]);
-  await extra.closed();
-  const idle = await Promise.all(Array.from({ length: 40 }, () => primary.connect()));
-  const replica = await startKvasir([...durable, '--replicaof', '127.0.0.1', `${primary.port}`]);
-  onTestFinished(() => replica.kill());
-  await expect.poll(() => only.send('INFO', 'replication')).toContain('state=online');
-  for (const client of idle) expect(await client.readReply()).toMatchObject(full);
-  expect(await infoField(only, 'rejected_connections', 'stats')).toBe('41');
-  expect(await only.send('EXISTS', 'key')).toBe(0);
-});
+test.each([1024, 72])(
+  'a durable primary with %i descriptors admits replicas beyond maxclients, and no other client',
+  async (limit) => {
+    const durable = ['--durable-replication', 'yes', '--repl-diskless-sync-delay', '0'];
+    const primary = await startKvasir([...durable, '--maxclients', '1'], {
+      wrapper: ['prlimit', `--nofile=${limit}`],
+    });
+    onTestFinished(() => primary.kill());
+    const only = await primary.connect();
+    expect(await only.send('PING')).toBe('PONG');
+    const full = { message: 'ERR max number of clients reached' };
+    const extra = await primary.connect();
+    expect(await extra.pipeline([['PING'], ['SET', 'key', 1]])).toMatchObject([full, full]);
+    await extra.closed();
+    const idle = await Promise.all(Array.from({ length: 40 }, () => primary.connect()));
+    const replica = await startKvasir([...durable, '--replicaof', '127.0.0.1', `${primary.port}`]);
+    onTestFinished(() => replica.kill());
+    await expect.poll(() => only.send('INFO', 'replication')).toContain('state=online');
+    for (const client of idle) expect(await client.readReply()).toMatchObject(full);
+    expect(await infoField(only, 'rejected_connections', 'stats')).toBe('41');
+    expect(await only.send('EXISTS', 'key')).toBe(0);
+  },
+);

@@ -42,25 +42,6 @@ describe('durable-replication outside a cluster', () => {
     };
   }
 
-  test('stops reading a bulk load whose replies are late, far below the buffer limit', async () => {
-    const { server, admin, stall, resume } = await shard(1);
-    const writer = await server.connect();
-    stall();
-    const batch = (prefix: string, length: number) =>
-      writer.pipeline(Array.from({ length }, (_, i) => ['SET', prefix + i, 'x'.repeat(1000)]));
-    const first = batch('a', 1);
-    await shows(admin, 'durable_held_clients', 1);
-    // The reply's age is the subject.
-    await new Promise((resolve) => setTimeout(resolve, 25));
-    const rest = batch('b', 2000);
-    const keys = async () => Number(/keys=(\d+)/.exec((await infoField(admin, 'db0')) ?? '')?.[1]);
-    await expect.poll(keys).toBeGreaterThan(1);
-    for (let i = 0; i < 100; i++) await admin.send('PING');
-    expect(await keys()).toBeLessThan(1000);
-    resume();
-    expect(new Set([...(await first), ...(await rest)])).toEqual(new Set(['OK']));
-  });
-
   test.each([
     ['one thread', []],
     ['I/O threads', ['--io-threads', '2', '--io-threads-always-active', 'yes']],
@@ -247,6 +228,17 @@ describe('durable-replication outside a cluster', () => {
     await first.closed();
     expect(await second.send('LRANGE', 'order', 0, -1)).toEqual(['old', 'new']);
     expect(await second.send('LLEN', 'jobs')).toBe(1);
+  });
+
+  test('runs all of a bulk load whose client leaves during a slow commit', async () => {
+    const { server, admin, stall, resume } = await shard(1);
+    const writer = await server.connect();
+    stall();
+    writer.write(`SET first ${'x'.repeat(20_000)}\r\n`);
+    await shows(admin, 'durable_held_clients', 1);
+    writer.socket.end(`RPUSH order ${'x'.repeat(1000)}\r\n`.repeat(2000));
+    await expect.poll(() => infoField(admin, 'cmdstat_rpush', 'commandstats')).toMatch(/^calls=2000,/);
+    resume();
   });
 
   test('goes on without a stalled replica, and takes it back', async () => {
