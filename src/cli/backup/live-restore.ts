@@ -3,7 +3,7 @@
  * expects clients on the target, and can be repeated after an interruption.
  */
 import { infoRows } from '../../base/info-text.js';
-import { ToolError } from '../../client/errors.js';
+import { NodeError, ToolError } from '../../client/errors.js';
 import { counted } from '../../client/node-state.js';
 import { CommandTable } from '../../commands/registry.js';
 import { COMMAND_FLAG } from '../../commands/spec.js';
@@ -23,6 +23,9 @@ import { Writer } from '../import/writer.js';
 const isKey = ({ kind }: DataRecord): boolean => kind === 'key';
 
 export class LiveRestore {
+  /** The libraries that the target has refused, by source. They must not keep the keys from a target that was just flushed. */
+  readonly #refused = new Map<string, { record: DataRecord; error: NodeError }>();
+
   private constructor(
     private readonly file: RdbFile,
     private readonly target: Deployment,
@@ -46,8 +49,12 @@ export class LiveRestore {
     return restore;
   }
 
-  /** Returns false if clients or evictions have changed keys before they were compared. @throws ToolError */
-  async run(): Promise<boolean> {
+  /**
+   * Returns false if clients or evictions have changed keys before they were compared.
+   * @param advice says how to continue after a failure
+   * @throws ToolError
+   */
+  async run(advice = (_isFlushed: boolean): string => 'Run it again to continue.'): Promise<boolean> {
     const { target, options, report, plan } = this;
     let isFlushed = false;
     try {
@@ -62,11 +69,13 @@ export class LiveRestore {
       );
       if (writer.keptKeys.size > 0)
         report.line(`Left as they were on the target: ${counted(writer.keptKeys.size, 'key')}.`);
-      return await this.#verify(writer, before);
+      const isVerified = await this.#verify(writer, before);
+      await target.requireStillPrimaries();
+      this.#reportRefusedLibraries();
+      return isVerified;
     } catch (error) {
       if (!(error instanceof ToolError)) throw error;
-      const how = options.flush && isFlushed ? ' without --flush' : '';
-      throw new ToolError(`${error.message}\nThe restore is incomplete. Run it again${how} to continue.`);
+      throw new ToolError(`${error.message}\nThe restore is incomplete. ${advice(isFlushed)}`);
     }
   }
 
@@ -97,9 +106,37 @@ export class LiveRestore {
     await this.#eachBatch('Restoring', async (records) => {
       for (const { key, data } of plan.mayNotFit ? records.filter(isKey) : [])
         await guards[target.shards.indexOf(target.shardOf(key))]?.reserve(decodedBytes(key, data));
-      await writer.write(records);
+      for (const record of records) if (record.kind === 'library') await this.#writeLibrary(writer, record);
+      await writer.write(records.filter(({ kind }) => kind !== 'library'));
       for (const guard of guards) await guard?.check();
     });
+    // A function that has moved to another library is in the way until that library is restored.
+    for (let before = Infinity; this.#refused.size < before; ) {
+      before = this.#refused.size;
+      for (const { record } of [...this.#refused.values()]) await this.#writeLibrary(writer, record);
+    }
+  }
+
+  async #writeLibrary(writer: Writer, record: DataRecord): Promise<void> {
+    const library = record.data.toString('latin1');
+    try {
+      await writer.write([record]);
+      this.#refused.delete(library);
+    } catch (error) {
+      if (!(error instanceof NodeError)) throw error;
+      this.#refused.set(library, { record, error });
+    }
+  }
+
+  /** @throws ToolError */
+  #reportRefusedLibraries(): void {
+    const failures: string[] = [];
+    for (const [library, { error }] of this.#refused) {
+      const line = `Function library '${libraryName(library)}' is not restored. ${error.message}`;
+      if (this.options.keepExisting && error.detail.endsWith('already exists')) this.report.warning(line);
+      else failures.push(line);
+    }
+    if (failures.length > 0) throw new ToolError([...failures, 'The keys are restored.'].join('\n'));
   }
 
   /** The target has acknowledged every key. So a difference is a fault only if nothing else explains it. */

@@ -29,6 +29,7 @@ import { Findings } from '../import/findings.js';
 import { libraryConflict, libraryName } from '../import/library.js';
 import { RdbFile, type RdbSelection } from '../import/rdb-file.js';
 import { Writer } from '../import/writer.js';
+import { howToContinue } from './advice.js';
 import { LiveRestore } from './live-restore.js';
 import { createAof, type FileNames, fileNames, type ReplayContext, replay } from './replay.js';
 import { countKeys, type ScratchServer, withScratchDirectory, withScratchServer } from './scratch.js';
@@ -131,7 +132,9 @@ async function fillTarget(name: string, job: Job): Promise<void> {
     );
     const fill = async (target: Deployment): Promise<void> => {
       const allowsEviction = options.flush || (await target.keyCounts()).keys === 0;
-      const selected = file.filter(await libraryFilter(target, job));
+      const infos = await target.each((shard) => shard.info('backup'));
+      const isOwnBackup = infos.some(({ backup_id: id = '' }) => job.writers.has(id));
+      const selected = file.filter(await libraryFilter(target, job, isOwnBackup));
       const live = await LiveRestore.prepare(
         selected,
         target,
@@ -151,7 +154,11 @@ async function fillTarget(name: string, job: Job): Promise<void> {
       if (options.dryRun) return report.ok(DRY_RUN);
       if (overwrites && options.undo !== false)
         await saveUndoCopy(target, { parent: options.undoDir ?? tmpdir(), scratch }, report);
-      report.ok(`The restore is complete${(await live.run()) ? ' and verified' : ''}.`);
+      const advice = (isFlushed: boolean): string =>
+        howToContinue(job.pieces, options, { isOwnBackup, isFlushed });
+      // A tool that is killed can give no advice.
+      if (isOwnBackup) report.line(`If this is interrupted: ${advice(true)}`);
+      report.ok(`The restore is complete${(await live.run(advice)) ? ' and verified' : ''}.`);
     };
     await findPrimary(endpoint)
       .then((primary) => Deployment.use(primary, fill))
@@ -165,12 +172,12 @@ async function fillTarget(name: string, job: Job): Promise<void> {
  */
 async function libraryFilter(
   target: Deployment,
-  { options, writers, report }: Job,
+  { options, report }: Job,
+  isOwnBackup: boolean,
 ): Promise<RdbSelection['keeps']> {
   if (!options.beforeFlush && !options.keepExisting) return () => true;
   const present = await target.libraries();
-  const infos = await target.each((shard) => shard.info('backup'));
-  const wasFlushed = options.beforeFlush && infos.some(({ backup_id: id = '' }) => writers.has(id));
+  const wasFlushed = options.beforeFlush && isOwnBackup;
   const reported = new Set(present);
   return ({ kind, data }) => {
     if (kind !== 'library') return true;

@@ -227,6 +227,14 @@ export class Deployment {
       if (shard) requireServing(shard.name, infoFields(await shard.request(['CLUSTER', 'INFO'])));
   }
 
+  /** For a target, whose successor may lack what was written. @throws NodeError */
+  async requireStillPrimaries(): Promise<void> {
+    await this.each(async (shard) => {
+      if ((await shard.info('replication')).role !== 'master')
+        throw new NodeError(shard.name, 'the target has become a replica');
+    });
+  }
+
   /**
    * A target needs its libraries on these too, because a slot migration does not bring them. One that does not answer
    * or accept writes is left out, since no key goes there.

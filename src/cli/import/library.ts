@@ -17,11 +17,13 @@ export function libraryConflict(library: string, existing: ReadonlySet<string>):
 export async function copyLibrary(
   target: { ask(args: readonly Argument[]): Promise<unknown> },
   source: Buffer,
+  replaces = true,
 ): Promise<void> {
+  const policy = replaces ? ['REPLACE'] : [];
   try {
-    await target.ask(['FUNCTION', 'LOAD', 'REPLACE', source]);
+    await target.ask(['FUNCTION', 'LOAD', ...policy, source]);
   } catch (error) {
     if (!(error instanceof NodeError && error.message.includes(NOT_PORTABLE))) throw error;
-    await target.ask(['FUNCTION', 'RESTORE', openAddon().libraryPayload(source), 'REPLACE']);
+    await target.ask(['FUNCTION', 'RESTORE', openAddon().libraryPayload(source), ...policy]);
   }
 }

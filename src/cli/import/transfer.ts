@@ -181,6 +181,7 @@ export class Transfer {
       `Copied ${writer.copied} keys.${writer.expired > 0 ? ` ${writer.expired} more had expired.` : ''}`,
     );
     await this.#verify(writer);
+    await this.target.requireStillPrimaries();
   }
 
   async #replicate(source: Deployment, writer: Writer, stopped: Promise<unknown>): Promise<void> {
@@ -220,10 +221,7 @@ export class Transfer {
     await this.#importMode.requireOn();
     // Check the target's role. While the source is idle, no refused write would reveal that the target has
     // become a replica.
-    await this.target.each(async (shard) => {
-      if ((await shard.info('replication')).role !== 'master')
-        throw new NodeError(shard.name, 'the target has become a replica');
-    });
+    await this.target.requireStillPrimaries();
     if (this.#changes > changesVerified)
       this.report.line(
         `Changes since the verification began, applied but not compared: ${this.#changes - changesVerified}.`,

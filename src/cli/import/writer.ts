@@ -25,6 +25,7 @@ export interface WritePolicy {
  * one request.
  */
 const MAX_RESTORE_BYTES = 32 << 20;
+const REQUEST_LIMITS = ['proto-max-bulk-len', 'client-query-buffer-limit'];
 const COMMAND_BATCH_BYTES = 256 << 10;
 
 export const UNFINISHED_MIGRATION =
@@ -50,6 +51,9 @@ export class Writer {
   readonly #indexes: IndexCopier;
   /** The target's function libraries before the first one was copied. */
   #ownLibraries: Promise<Set<string>> | null = null;
+  /** The copies to a target that refuses FUNCTION LIST, by source. */
+  readonly #uncheckedLibraries = new Map<string, Promise<unknown>>();
+  #restoreLimit: Promise<number> | null = null;
 
   /**
    * @param following whether the replication log is applied after the records. The log may extend a deadline
@@ -88,7 +92,9 @@ export class Writer {
     }
     const keys = records.filter(({ kind }) => kind === 'key');
     for (const db of new Set(keys.map((record) => record.db))) await this.requireDatabase(db);
-    await Promise.all(keys.map((record) => this.#writeKey(record)));
+    this.#restoreLimit ??= readRestoreLimit(this.target);
+    const limit = await this.#restoreLimit;
+    await Promise.all(keys.map((record) => this.#writeKey(record, limit)));
     return keys.length;
   }
 
@@ -138,17 +144,22 @@ export class Writer {
       const conflict = libraryConflict(source.toString('latin1'), await this.#ownLibraries);
       if (conflict !== null) throw new ToolError(`${conflict} --replace overwrites it.`);
     }
-    await this.target.each((shard) => copyLibrary(shard, source));
+    const copy = (replaces: boolean) => this.target.each((shard) => copyLibrary(shard, source, replaces));
+    if (this.policy.replace || (await this.target.listsLibraries())) return void (await copy(true));
+    // No check could see a conflict, so the target has to refuse it.
+    const library = source.toString('latin1');
+    if (!this.#uncheckedLibraries.has(library)) this.#uncheckedLibraries.set(library, copy(false));
+    await this.#uncheckedLibraries.get(library);
   }
 
-  async #writeKey(record: DataRecord): Promise<void> {
+  async #writeKey(record: DataRecord, restoreLimit: number): Promise<void> {
     const { data, deadline } = record;
     if (!this.following && hasExpired(deadline, this.target.now())) {
       this.expired++;
       return;
     }
     this.ownKeys.delete(record);
-    const restorable = data.length <= MAX_RESTORE_BYTES && (this.#targetIsValkey9 || !needsValkey9(data));
+    const restorable = data.length <= restoreLimit && (this.#targetIsValkey9 || !needsValkey9(data));
     if (await (restorable ? this.#restore(record) : this.#build(record))) this.copied++;
     // The key exists. That is no error in a one-time copy: SCAN may have returned the key twice, and
     // verification checks its value.
@@ -169,23 +180,24 @@ export class Writer {
   async #build(record: DataRecord): Promise<boolean> {
     const { key, data } = record;
     if (isVectorSet(data) && (await this.target.lacksCommand('VLOAD'))) return this.#restore(record);
+    const aside = this.keptKeys && { ...record, key: temporaryName(key, this.target.clustered) };
+    if (aside !== null) await this.send(aside, ['UNLINK', aside.key]);
+    // The old value goes first, because the target may have no room for both.
     if (this.policy.replace) await this.send(record, ['UNLINK', key]);
     else if (await this.target.exists(record)) return false;
-    else if (this.keptKeys !== null) return this.#buildAside(record);
-    return this.#sendCommands(record);
+    return aside === null ? this.#sendCommands(record) : this.#buildAside(record, aside);
   }
 
   /** The key appears whole or not at all. Otherwise a repeated restore would keep a part of it, or mix it with a client's. */
-  async #buildAside(record: DataRecord): Promise<boolean> {
-    const aside = { ...record, key: temporaryName(record.key, this.target.clustered) };
-    await this.send(aside, ['UNLINK', aside.key]);
+  async #buildAside(record: DataRecord, aside: DataRecord): Promise<boolean> {
+    const rename = this.policy.replace ? 'RENAME' : 'RENAMENX';
     await this.#sendCommands(aside);
     // The error means that the value has expired meanwhile.
-    await this.send(record, ['RENAMENX', aside.key, record.key], 'ERR');
+    await this.send(record, [rename, aside.key, record.key], 'ERR');
     if (!(await this.target.exists(aside))) return true;
     await this.send(aside, ['UNLINK', aside.key]);
     if (await this.target.exists(record)) return false;
-    throw new ToolError(`RENAMENX has not created key ${describeKey(record)}.`);
+    throw new ToolError(`${rename} has not created key ${describeKey(record)}.`);
   }
 
   async #sendCommands(record: DataRecord): Promise<boolean> {
@@ -206,6 +218,12 @@ export class Writer {
     await Promise.all(afterwards.map((args) => this.send(record, args)));
     return deadline === NO_DEADLINE || this.send(record, ['PEXPIREAT', key, deadline]);
   }
+}
+
+/** Half of a lower limit of the target, which leaves room for the key and for the requests that follow. */
+async function readRestoreLimit(target: Deployment): Promise<number> {
+  const limits = await target.each((shard) => Promise.all(REQUEST_LIMITS.map((name) => shard.setting(name))));
+  return Math.min(MAX_RESTORE_BYTES, ...limits.flat().map((limit) => Number(limit) / 2 || Infinity));
 }
 
 /** In a cluster it has the key's slot. It is the same in every run, so that a repeated restore removes what was left. */
