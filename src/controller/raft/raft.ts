@@ -263,6 +263,8 @@ export class Raft<Data> {
     if (body.type === 'vote' && body.kind !== 'transfer' && this.#hasLiveLeader) return;
     if (term > this.term && !isPreVote) this.#follow(term, null);
     if (term < this.term) {
+      // An answer would depose the leader before we can ask for votes, and a voter with a quicker disk would win.
+      if (this.#role.name === 'campaigner' && this.#heldVotes.length > 0) return;
       if (body.type === 'vote') this.#send(from, { type: 'voted', pre: isPreVote, granted: false });
       else if (body.type === 'append' || body.type === 'snapshot') this.#acknowledge(from, false, 0);
       return;

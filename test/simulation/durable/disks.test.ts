@@ -1,11 +1,13 @@
 /** Slow and full disks, with the default timeouts. */
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { DiskWatch } from '../../../src/controller/node/storage/disk-watch.js';
 import { SLOTS_IN_USE } from './ledger.js';
-import { commits, failOver, SLOT } from './script.js';
+import { cluster, commits, failOver, SLOT } from './script.js';
 import { longestOutage } from './service.js';
 import { steadyShard } from './single-fault.js';
 
 const UNCHANGED = SLOTS_IN_USE[1]!;
+const NEVER = 1e9;
 
 describe.each(['group', 'cluster'] as const)('in a %s', (kind) => {
   test("no read waits for the primary's disk while a replica is removed", () => {
@@ -25,6 +27,28 @@ describe.each(['group', 'cluster'] as const)('in a %s', (kind) => {
     expect(simulation.state!.nodes.get(simulation.leader!.id)!.description.slowDisk).toBe(true);
   });
 
+  test('a new primary whose fsync never ends hands over', () => {
+    const { simulation, primary, replicas } = steadyShard(kind);
+    const [hung, other] = replicas;
+    hung.fsyncMs = NEVER;
+    primary.server.deliver(() => primary.node.role.leading!.switchover.begin(hung.id));
+    simulation.until('the switch', () => hung.stance === 'primary');
+    simulation.run(100);
+    const successor = () => [primary, other].find(({ stance }) => stance === 'primary');
+    simulation.until('the next switch', successor, 20_000);
+    expect(commits(simulation, successor()!, 3000)).toBe(true);
+  });
+
+  test('a primary prefers a successor whose disk is quick', () => {
+    const { simulation, primary, replicas } = steadyShard(kind);
+    const { switchover } = primary.node.role.leading!;
+    const slow = replicas.find(({ id }) => id === switchover.successor!.id)!;
+    slow.fsyncMs = NEVER;
+    slow.server.deliver(() => slow.node.store.invalidate());
+    simulation.run(3000);
+    expect(switchover.successor!.id).not.toBe(slow.id);
+  });
+
   test('reads go on when all disks are full', () => {
     const { simulation, primary } = steadyShard(kind);
     for (const host of simulation.hosts) host.isDiskFull = host !== primary;
@@ -33,6 +57,27 @@ describe.each(['group', 'cluster'] as const)('in a %s', (kind) => {
     simulation.run(20_000);
     expect(longestOutage(simulation, UNCHANGED, 500, 'read')).toBeLessThan(11);
   });
+});
+
+test.each([700, 1500])('a primary whose fsyncs take %d ms causes no series of elections', (ms) => {
+  const { simulation, primary, replicas } = steadyShard('group');
+  const { raft } = primary.node.store;
+  const { term } = raft;
+  replicas[0].fsyncMs = ms;
+  primary.server.deliver(() => primary.node.role.leading!.switchover.begin(replicas[0].id));
+  simulation.run(12_000);
+  expect(replicas[0].stance).toBe('primary');
+  expect(raft.term - term).toBeLessThanOrEqual(2);
+});
+
+test('a node that is alone saves no entry about its slow disk', () => {
+  const { simulation, primary } = cluster(1, 0);
+  const { index } = primary.node.store.state;
+  const isSlow = vi.spyOn(DiskWatch.prototype, 'isSlow', 'get').mockReturnValue(true);
+  onTestFinished(() => isSlow.mockRestore());
+  commits(simulation, primary);
+  expect(isSlow).toHaveBeenCalled();
+  expect(primary.node.store.state.index).toBe(index);
 });
 
 test('a replica keeps its link, and acknowledges nothing, until its new term is saved', () => {

@@ -65,9 +65,11 @@ export class VoterReview {
     const { raft, state } = this.store;
     const { nodeTimeout, replicaMaxLag } = this.world.settings;
     if (replicaMaxLag === 0 || now < Math.max(this.#handOverAt, this.peers.cutOffAt + CUT_OFF_HOLD)) return;
-    // Nothing is decided during a transfer, so its target must be answering.
+    // Nothing is decided during a transfer, so its target must answer and save promptly.
     const answers = (node: NodeRecord) =>
-      this.liveness.isLive(node) && raft.silenceOf(keyOf(node)) < electionTimeout(nodeTimeout) / 2;
+      this.liveness.isLive(node) &&
+      !node.description.slowDisk &&
+      raft.silenceOf(keyOf(node)) < electionTimeout(nodeTimeout) / 2;
     const to = betterLeader(state, raft.key, answers);
     // The next leader would begin a silent primary's timeout again.
     const isBeingTimed = (node: NodeRecord) =>

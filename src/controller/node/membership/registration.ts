@@ -54,7 +54,8 @@ export class Registration {
     const { description } = this.world.settings;
     const ip = description.ip || this.#localIp || (this.store.myself?.description.ip ?? '');
     const { file } = this.store.local;
-    const { isSlow } = this.disk;
+    // A node that is alone has no failover to warn of, and would block on its slow disk to save the entry.
+    const isSlow = this.disk.isSlow && this.store.state.nodes.size > 1;
     const last = this.#described;
     if (
       last?.from === description &&

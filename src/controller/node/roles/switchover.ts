@@ -3,7 +3,7 @@
 import type { ReplicaConnection } from '../../../shard/core.js';
 import type { NodeRecord, ShardRecord } from '../../metadata/state.js';
 import type { Store } from '../storage/store.js';
-import { electionTimeout } from '../timing.js';
+import { electionTimeout, failureTimeout } from '../timing.js';
 import type { ControllerWorld } from '../world.js';
 import type { Contacts } from './lease.js';
 
@@ -30,6 +30,8 @@ interface Replicas {
 export class Switchover {
   #switch: Switch | null = null;
   #notBefore = 0;
+  /** Since when writes have waited for the record of our copy. */
+  #unsavedSince: number | null = null;
   /** Our last request, while it can be accepted. `isWithdrawn`: we wait for the shard's version to change. */
   #request: { readonly version: number; readonly at: number; isWithdrawn: boolean } | null = null;
 
@@ -67,6 +69,7 @@ export class Switchover {
       .sort(
         (a, b) =>
           Number(table.isUnresponsive(a)) - Number(table.isUnresponsive(b)) ||
+          Number(a.description.slowDisk ?? false) - Number(b.description.slowDisk ?? false) ||
           a.description.priority - b.description.priority,
       )[0];
   }
@@ -102,9 +105,13 @@ export class Switchover {
     if (target?.description.leaving) this.abort();
     const needsTarget =
       this.#switch === null || target === undefined || this.contacts.table.isUnresponsive(target);
-    if (isLeaving && needsTarget && this.world.now() >= this.#notBefore) {
+    const now = this.world.now();
+    this.#unsavedSince = this.store.copy.mayAppend ? null : (this.#unsavedSince ?? now);
+    // A primary whose fsync hangs still sends pulses, so no other node would replace it.
+    const isStuck = now - (this.#unsavedSince ?? now) > failureTimeout(this.world.settings.nodeTimeout);
+    if ((isLeaving || isStuck) && needsTarget && now >= this.#notBefore) {
       const successor = this.successor;
-      if (successor !== undefined) this.begin(successor.id);
+      if (successor !== undefined && (isLeaving || !successor.description.slowDisk)) this.begin(successor.id);
     }
     this.#proceed(shard, isLeaving);
   }
