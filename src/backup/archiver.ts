@@ -122,6 +122,10 @@ export class Archiver {
     return this.#publisher.close(waitMs);
   }
 
+  get gaps(): number {
+    return this.#status.gaps;
+  }
+
   get #mode(): Duty['mode'] {
     return this.#deps.config.bool('appendonly') ? 'aof' : 'snapshots';
   }

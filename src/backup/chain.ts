@@ -148,7 +148,7 @@ export class Chain {
   }
 
   /** Copies what is committed. Precondition: isDue(). */
-  async publish(settings: Coverage['settings']): Promise<Result> {
+  async publish(settings: Coverage['settings'], audits = false): Promise<Result> {
     check(this.#publishing === null && !this.isClosed, 'an open chain has one publication at a time');
     const { to, end } = this.#spans.at(-1)!;
     const extents = this.#files
@@ -168,6 +168,7 @@ export class Chain {
       header: this.header,
       coverage: { spans, peers: [...this.#peers], settings },
       keptSpans,
+      audits,
       extents,
       firstOffset: this.#first!.offset,
       closed: this.#closed,

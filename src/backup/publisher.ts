@@ -179,6 +179,7 @@ export class Publisher {
     this.beforePublish(chain);
     const result = await chain.publish(
       Object.fromEntries(LOADING_PARAMETERS.map((name) => [name, config.text(name)])),
+      (chain.publishedTo ?? Infinity) < this.requestedTime,
     );
     if (chain.isClosed) return;
     switch (result.kind) {

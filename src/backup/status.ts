@@ -78,6 +78,10 @@ export class BackupStatus {
     this.noteError(text);
   }
 
+  get gaps(): number {
+    return this.#gaps;
+  }
+
   /** For an error that does not keep writes from the backup. */
   noteError(text: string): void {
     if (this.#log === null) return;

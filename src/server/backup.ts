@@ -28,6 +28,8 @@ export class Backup {
   /** Includes the closed ones whose thread was stalled. */
   readonly #archivers = new Set<Archiver>();
   #isStopped = false;
+  /** Set at a shutdown whose last snapshot is the only copy of the data, with the gaps before it. */
+  #onlyCopy: { archiver: Archiver; gaps: number } | null = null;
 
   constructor(server: BackedUpServer) {
     const { boundary, config } = server;
@@ -98,7 +100,16 @@ export class Backup {
   /** For a clean shutdown, just before stop(). */
   recordLastState(): void {
     this.tick();
+    const { config, cluster, group } = this.#server;
+    const archiver = this.#current?.archiver;
+    if (archiver && !cluster && !group && !config.bool('appendonly') && config.text('save') === '')
+      this.#onlyCopy = { archiver, gaps: archiver.gaps };
     this.#server.boundary.run('the backup', 'continue', () => this.#current?.archiver.recordLastState());
+  }
+
+  /** After stop(): the server has no files, and the store did not take its last snapshot. */
+  get hasLostOnlyCopy(): boolean {
+    return this.#onlyCopy !== null && this.#onlyCopy.archiver.gaps > this.#onlyCopy.gaps;
   }
 
   /** `orderly`: the store gets the last writes first. */

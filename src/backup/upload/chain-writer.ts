@@ -84,7 +84,7 @@ export class ChainWriter {
     );
     if (!(await store.has(pathOf(this.#probe))))
       throw new DamageError(`${store.location}/${pathOf(this.#probe)} is missing.`);
-    if (monotonicMs() - this.#auditedAt >= AUDIT_INTERVAL_MS) {
+    if (request.audits || monotonicMs() - this.#auditedAt >= AUDIT_INTERVAL_MS) {
       await auditChain(store, manifest);
       this.#auditedAt = monotonicMs();
     }

@@ -15,6 +15,8 @@ export interface PublishRequest {
   readonly coverage: Coverage;
   /** This many spans of the earlier requests, failed or not, precede those of `coverage`. */
   readonly keptSpans?: number;
+  /** Checks that the store has every file of the chain, even if that is not due. */
+  readonly audits?: boolean;
   /** What is committed. Earlier requests may have had a part of it. */
   readonly extents: readonly Extent[];
   /** The log before this offset is older than the chain. It may lack timestamps. */

@@ -94,6 +94,7 @@ export class LiveRestore {
       report.line(
         `  Different on the target, and ${options.replace ? 'overwritten' : 'kept'}: ${counted(plan.differing, 'key')}`,
       );
+    for (const key of plan.differences) report.line(`    ${key}`);
     const present = await target.libraries();
     for (const library of plan.libraries)
       if (libraryConflict(library, present) !== null)

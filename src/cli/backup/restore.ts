@@ -19,6 +19,7 @@ import { globMatch } from '../../base/glob.js';
 import { subtract } from '../../base/slots.js';
 import { syncDirectory } from '../../base/sync-directory.js';
 import { ToolError } from '../../client/errors.js';
+import { counted } from '../../client/node-state.js';
 import { SlotSet } from '../../cluster/view/slot-set.js';
 import { openAddon } from '../../native/addon.js';
 import type { DataRecord } from '../../native/import.js';
@@ -62,6 +63,8 @@ const REMEDIES = {
   engineRemedy: "--match '*' restores only keys.",
 };
 const NO_MATCH = 'No key matches at that time. Nothing was written.';
+const NO_KEYS =
+  'The backup has no keys at that time. If the server was flushed or started empty, choose an earlier time from "kvasir backup list" with --at.';
 
 interface Job extends Omit<ReplayContext, 'scratch'> {
   readonly pieces: readonly Piece[];
@@ -151,6 +154,7 @@ async function fillTarget(name: string, job: Job): Promise<void> {
         throw new ToolError(
           'The backup has no keys at that time, or only expired ones, so --flush would only empty the target. See "kvasir backup list". Nothing was written.',
         );
+      if (keys === 0 && !options.flush) report.warning(NO_KEYS);
       if (options.dryRun) return report.ok(DRY_RUN);
       if (overwrites && options.undo !== false)
         await saveUndoCopy(target, { parent: options.undoDir ?? tmpdir(), scratch }, report);
@@ -159,6 +163,10 @@ async function fillTarget(name: string, job: Job): Promise<void> {
       // A tool that is killed can give no advice.
       if (isOwnBackup) report.line(`If this is interrupted: ${advice(true)}`);
       report.ok(`The restore is complete${(await live.run(advice)) ? ' and verified' : ''}.`);
+      if (options.keepExisting && live.plan.differing > 0)
+        report.warning(
+          `Not restored, because the target has another value: ${counted(live.plan.differing, 'key')}. A queue or counter among them may not match the restored keys; restore it with --replace --match while its clients are stopped.`,
+        );
     };
     await findPrimary(endpoint)
       .then((primary) => Deployment.use(primary, fill))
@@ -202,6 +210,7 @@ async function writeDirectory(dir: string, job: Job): Promise<void> {
     const install = (server: ScratchServer): number => {
       const keys = countKeys(server);
       if (keys === 0 && options.match !== undefined) throw new ToolError(NO_MATCH);
+      if (keys === 0) report.warning(NO_KEYS);
       if (options.dryRun) return keys;
       report.step('Saving');
       installFiles(server.save(), scratch, dir, names);
@@ -238,6 +247,9 @@ async function writeDirectory(dir: string, job: Job): Promise<void> {
   const settings = Object.entries(names).map((words) => words.join(' '));
   report.line(`A server finds them with ${settings.join(', ')}.`);
   report.line('Keys whose TTL has passed since then expire when a server loads them.');
+  report.line(
+    'A server there is a new deployment. Give it another backup-to, or choose with --deployment from now on.',
+  );
 }
 
 function requireEmpty(dir: string, except = ''): void {

@@ -51,7 +51,7 @@ export async function verify(source: string, options: VerifyOptions, report: Rep
       const ageMs = ageOf(pieces);
       if (ageMs > maxAgeMs)
         problems.add(
-          `The backup of ${nameOfDeployment(chains)} is ${Math.ceil(ageMs / 1000)} s old, which exceeds --max-age.`,
+          `The backup of ${nameOfDeployment(chains)} is ${Math.ceil(ageMs / 1000)} s old, which exceeds --max-age.${archive.deployments.length > 1 ? ' If it is retired, choose the others with --deployment.' : ''}`,
         );
       if (-ageMs > maxAgeMs)
         problems.add(

@@ -24,6 +24,8 @@ import {
 import { TargetTypes } from './target-types.js';
 import { beyondDatabaseZero, missingDatabase, UNFINISHED_MIGRATION, type WritePolicy } from './writer.js';
 
+const NAMED_DIFFERENCES = 10;
+
 export interface PreflightOptions extends WritePolicy {
   readonly check?: boolean;
   readonly flush?: boolean;
@@ -44,6 +46,8 @@ export interface CopyPlan {
   expired: number;
   /** In a restore, the keys that the target has with another value or expiry time. */
   differing: number;
+  /** Describes the first few of those. */
+  readonly differences: string[];
   mayNotFit: boolean;
   readonly keysByShard: Map<string, number>;
   /** Their sources. */
@@ -102,6 +106,7 @@ export async function preflight(
     keys: 0,
     expired: 0,
     differing: 0,
+    differences: [],
     mayNotFit: false,
     keysByShard: new Map(),
     libraries: new Set(),
@@ -132,7 +137,8 @@ export async function preflight(
     const found = findConflict === null ? [] : await Promise.all(records.map(findConflict));
     for (const [i, conflict] of found.entries()) {
       if (conflict === null) continue;
-      if (records[i]!.kind === 'key') plan.differing++;
+      if (records[i]!.kind === 'key' && plan.differing++ < NAMED_DIFFERENCES)
+        plan.differences.push(describeKey(records[i]!));
       if (!options.replace && !options.keepExisting) conflicts.add(conflict);
     }
     if (capacity === null) continue;

@@ -170,7 +170,7 @@ function hostServer(
       const restarted = server.stopped.then(() => {
         if (restartDelayMs !== null) reexec(start, log, restartDelayMs);
       });
-      void restarted.finally(() => process.exit(0));
+      void restarted.finally(() => process.exit(server.backup.hasLostOnlyCopy ? 1 : 0));
     },
     onCrash: (error) => logCrashReport(server, error),
     onFatal: () => process.exit(1),

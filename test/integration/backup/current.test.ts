@@ -1,4 +1,6 @@
 /** The present data reach the store, or something says that they do not. */
+import { readdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { backupInfo, backupTool, startServer, TestStore } from '../../support/backup.js';
 import { startGroup } from '../../support/group.js';
@@ -33,6 +35,35 @@ test.each(['yes', 'no'])(
     });
   },
 );
+
+test('"backup now" does not succeed on a chain that has lost a file', async () => {
+  const store = new TestStore();
+  const { client, address } = await startServer([...store.options, ...RARELY, '--appendonly', 'yes']);
+  await client.send('SET', 'k', 'value');
+  expect(await backupTool(['now', address])).toMatchObject({ code: 0 });
+  const files = readdirSync(store.path, { recursive: true }) as string[];
+  rmSync(join(store.path, files.find((name) => name.includes('incr-'))!));
+  await expect.poll(() => backupTool(['now', address])).toMatchObject({ code: 0 });
+  expect(await store.query({}, 'GET k')).toEqual(['value']);
+});
+
+test('a restore of no keys warns, and a shutdown that loses the only copy exits with 1', async () => {
+  const store = new TestStore();
+  const { client, server, address } = await startServer([
+    ...store.options,
+    ...RARELY,
+    '--appendonly',
+    'no',
+    '--save',
+    '',
+  ]);
+  await expect.poll(() => backupInfo(client)).toMatchObject({ backup_state: 'ok' });
+  expect(await store.restore(address, {})).toContain('has no keys at that time');
+  await client.send('SET', 'k', 'value');
+  store.setReachable(false);
+  process.kill(server.pid, 'SIGTERM');
+  expect(await server.exited).toBe(1);
+});
 
 test('"group status" fails while the primary has no backup, and a group that stops stores its last writes', async () => {
   const store = new TestStore();
