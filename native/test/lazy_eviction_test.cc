@@ -93,6 +93,7 @@ TEST(eviction_does_not_wait_for_later_frees) {
   client->run({"select", "1"});
   client->run({"set", "other", "value"});
   core.settings.maxmemory -= static_cast<int64_t>(60 * kValueBytes);
+  cache.engine.eviction.begin();
   CHECK(cache.engine.eviction.run_slice(0) == EvictResult::kRunning);
   std::promise<void> reached, resume;
   run_in_background([&reached, resumed = resume.get_future().share()] {
