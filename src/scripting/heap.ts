@@ -38,8 +38,6 @@ export const systemMemory = (): number => Math.min(totalmem(), hardMemoryLimit()
 /** For the standalone server: the heap may grow with the system's memory, unless a flag of Node sets its size. */
 export function claimHeap(): void {
   standalone = true;
-  // V8 would let garbage grow to three times the live data, and `maxmemory` does not count it.
-  if (process.versions.bun === undefined) setFlagsFromString('--heap-growing-percent=25');
   if (sizeFromFlags() === Infinity) size = systemMemory();
   // Takes the first reading while file descriptors are free.
   systemRoom();

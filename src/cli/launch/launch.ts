@@ -5,6 +5,7 @@
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { compileCached } from './code-cache.js';
+import { limitHeapGrowth } from './heap-growth.js';
 import { exitOnEarlySignals } from './init-signals.js';
 import { disableMemoryReducer } from './memory-reducer.js';
 import { holdYoungGeneration } from './young-generation.js';
@@ -21,6 +22,7 @@ function launch(bundle: string, entry: string, use: string, onStarted?: () => vo
   const file = join(__dirname, bundle);
   for (const name of COMMON_MODULES) require(name);
   disableMemoryReducer();
+  limitHeapGrowth();
   const allowGrowth = bundle === 'kvasir-server.js' ? holdYoungGeneration() : undefined;
   const { script, saveCache } = compileCached(file, use);
   const main: Main = script.runInThisContext()(createRequire(file), file)[entry];
