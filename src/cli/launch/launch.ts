@@ -22,7 +22,7 @@ function launch(bundle: string, entry: string, use: string, onStarted?: () => vo
   const file = join(__dirname, bundle);
   for (const name of COMMON_MODULES) require(name);
   disableMemoryReducer();
-  limitHeapGrowth();
+  if (bundle === 'kvasir-server.js') limitHeapGrowth();
   const allowGrowth = bundle === 'kvasir-server.js' ? holdYoungGeneration() : undefined;
   const { script, saveCache } = compileCached(file, use);
   const main: Main = script.runInThisContext()(createRequire(file), file)[entry];
