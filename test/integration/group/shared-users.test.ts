@@ -152,6 +152,7 @@ test('sharing begins once the users are equal, and its end stores them', async (
   const users = await a.send('ACL', 'LIST');
   const leaver = primary === c ? b : c;
   const others = nodes.filter((node) => node !== leaver);
+  await leaver.send('CONFIG', 'SET', 'primaryauth', 'secret');
   expect(await leaver.send('GROUP', 'LEAVE')).toBe('OK');
   await onAll(others, 'CONFIG', 'SET', 'shared-users', 'no');
   for (const node of others)
