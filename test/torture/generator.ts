@@ -19,6 +19,7 @@ import type { Call, Namespace, Operation } from './operation.js';
 import { pathHashes } from './path-hash-grammar.js';
 import { recentAdditions } from './recent-grammar.js';
 import { searchIndexes } from './search-grammar.js';
+import { streamAdditions } from './stream-grammar.js';
 import { vectorSets } from './vector-set-grammar.js';
 
 const table = new CommandTable();
@@ -74,7 +75,9 @@ export class Generator {
     this.#groups = [
       ...data,
       ...(profile.withoutRedis ? [] : [redisAdditions, recentAdditions]),
-      ...(profile.withoutModules ? [] : [json, jsonGrowth, bloom, pathHashes, vectorSets, searchIndexes]),
+      ...(profile.withoutModules
+        ? []
+        : [json, jsonGrowth, bloom, pathHashes, vectorSets, searchIndexes, streamAdditions]),
       otherWrites(templates),
       ...(profile.cache ? [cacheTraffic] : []),
     ];
