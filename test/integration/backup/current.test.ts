@@ -1,11 +1,12 @@
 /** The present data reach the store, or something says that they do not. */
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { backupInfo, backupTool, startServer, TestStore } from '../../support/backup.js';
 import { startGroup } from '../../support/group.js';
+import { KvasirProcess } from '../../support/kvasir-process.js';
 import { addressOf, createCluster, tool } from '../../support/tool-cluster.js';
-import { KVASIR, ToolProcess } from '../../support/tool-process.js';
+import { KVASIR, ToolProcess, temporaryDirectory } from '../../support/tool-process.js';
 
 const PROTECTED = ['--enable-protected-configs', 'yes'];
 const RARELY = ['--backup-upload-interval-ms', '3600000', '--backup-snapshot-interval', '2000000000'];
@@ -49,7 +50,7 @@ test('"backup now" does not succeed on a chain that has lost a file', async () =
 
 test('a restore of no keys warns, and a shutdown that loses the only copy exits with 1', async () => {
   const store = new TestStore();
-  const { client, server, address } = await startServer([
+  const server = await KvasirProcess.launch(temporaryDirectory(), [
     ...store.options,
     ...RARELY,
     '--appendonly',
@@ -57,6 +58,9 @@ test('a restore of no keys warns, and a shutdown that loses the only copy exits 
     '--save',
     '',
   ]);
+  onTestFinished(() => server.kill());
+  await server.ready();
+  const [client, address] = [await server.connect(), `127.0.0.1:${server.port}`];
   await expect.poll(() => backupInfo(client)).toMatchObject({ backup_state: 'ok' });
   expect(await store.restore(address, {})).toContain('has no keys at that time');
   await client.send('SET', 'k', 'value');

@@ -32,7 +32,7 @@ test('--dry-run writes nothing, --keep-existing only what is missing, and undoin
   expect([existsSync(dir), await client.send('MGET', 'a', 'b')]).toEqual([false, [null, 'new']]);
   await expect(store.restore(address, { keepExisting: true, flush: true })).rejects.toThrow('contradicts');
   expect(await store.restore(address, { ...flush, keepExisting: true })).toMatch(
-    /kept: 1 key\s+"b".*Not restored/s,
+    /kept: 1 key\s+'b'.*Not restored/s,
   );
   expect(await client.send('MGET', 'a', 'b')).toEqual(['old', 'new']);
   expect(await store.restore(address, { ...flush, replace: true })).toContain("'fixed' has changed since");
