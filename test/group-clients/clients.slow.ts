@@ -8,10 +8,10 @@ import { Queue, Worker } from 'bullmq';
 import { Redis } from 'ioredis';
 import { createSentinel } from 'redis';
 import { expect, onTestFinished, test } from 'vitest';
-import { type GroupNode, NAME, primaryAmong, settled } from '../support/group.js';
+import { type GroupNode, NAME, settled } from '../support/group.js';
 import { freePort } from '../support/kvasir.js';
 import { findValkeyServer } from '../support/valkey.js';
-import { drop } from './firewall.js';
+import { expectProgress, groupFaults } from './faults.js';
 import { startNodes } from './hosts.js';
 import { buildGoRedis, REDIS_PY, startHaproxy, startPrinter, startQueues } from './programs.js';
 
@@ -98,53 +98,10 @@ test('clients lose nothing in five failovers, a partition and a restart of all n
   const writers = Object.entries(await startWriters(nodes, relayPort, httpPort));
   const queues = startQueues(nodes).map((queue) => ({ ...queue, added: repeat(queue.add), lost: 0 }));
   const clients = [...writers, ...queues.map(({ name, done }) => [name, done] as const)];
-  const progress = async (message: string) => {
-    const before = clients.map(([, numbers]) => numbers().length);
-    const stuck = () =>
-      clients.filter(([, numbers], i) => numbers().length < before[i]! + 5).map(([name]) => name);
-    await expect.poll(stuck, { message }).toEqual([]);
-  };
-  const stop = (signal: NodeJS.Signals) => async (primary: GroupNode) => {
-    await primary.kill(signal);
-    await progress(`after ${signal}`);
-    await primary.start();
-  };
-  const faults: Record<string, (primary: GroupNode, others: GroupNode[]) => Promise<unknown>> = {
-    'SENTINEL FAILOVER': (primary, others) =>
-      primary.send('SENTINEL', 'FAILOVER', NAME).then(() => primaryAmong(others)),
-    crash: stop('SIGKILL'),
-    shutdown: stop('SIGTERM'),
-    async freeze(primary, others) {
-      primary.signal('SIGSTOP');
-      await primaryAmong(others);
-      primary.signal('SIGCONT');
-    },
-    async FAILOVER(primary, others) {
-      await primary.send('FAILOVER');
-      await primaryAmong(others);
-    },
-    async 'FAILOVER TO'(primary) {
-      const first = nodes[0]!;
-      if (primary !== first) await primary.send('FAILOVER', 'TO', first.host, first.port);
-      await primaryAmong([first]);
-    },
-    // Clients still reach the former primary, and must leave it by themselves. It is also the Sentinel that they ask first.
-    async partition({ host }, others) {
-      expect(host).toBe(nodes[0]!.host);
-      const rest = `{ ${others.map((node) => node.host).join()} }`;
-      const heal = drop(`ip saddr ${host} ip daddr ${rest}`, `ip saddr ${rest} ip daddr ${host}`);
-      await primaryAmong(others);
-      await progress('during the partition');
-      heal();
-    },
-    async restart() {
-      await Promise.all(nodes.map((node) => node.kill()));
-      await Promise.all(nodes.map((node) => node.start()));
-    },
-  };
+  const progress = (message: string) => expectProgress(clients, 5, message);
 
   await progress('at the start');
-  for (const [fault, cause] of Object.entries(faults)) {
+  for (const [fault, cause] of Object.entries(groupFaults(nodes, progress))) {
     const [primary, ...others] = await settled(nodes);
     await cause(primary!, others);
     await settled(nodes);

@@ -12,7 +12,7 @@ function nft(input: string): void {
 /** Drops the packets that fit one of `matches`, until the result is called. */
 export function drop(...matches: string[]): () => void {
   if (Object.keys(networkInterfaces()).join() !== 'lo')
-    throw new Error('This test needs a network namespace of its own. Run .ci/run group-clients.');
+    throw new Error('This test needs a network namespace of its own. Start it through .ci/run.');
   const rules = matches.map((match) => `${match} drop;`).join(' ');
   nft(`add ${TABLE} { chain input { type filter hook input priority 0; ${rules} }; }`);
   const heal = () => nft(`add ${TABLE}; delete ${TABLE}`);

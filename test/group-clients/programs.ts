@@ -19,9 +19,10 @@ const QUEUES = {
   celery: { producer: [PYTHON, source('tasks.py')], worker: [PYTHON, source('tasks.py'), 'work'] },
 };
 
-function start(command: string[], sentinels: readonly Address[]): ToolProcess {
+function start(command: string[], sentinels: readonly Address[], env: NodeJS.ProcessEnv = {}): ToolProcess {
   const process = new ToolProcess(command, {
     GROUP: [NAME, ...sentinels.map(({ host, port }) => `${host}:${port}`)].join(' '),
+    ...env,
   });
   onTestFailed(() => console.log(`--- ${command.join(' ')}\n${process.stderr.slice(-3000)}`));
   onTestFinished(async () => void (await process.kill('SIGKILL')));
@@ -29,8 +30,12 @@ function start(command: string[], sentinels: readonly Address[]): ToolProcess {
 }
 
 /** The result lists the numbers that the program has printed. */
-export function startPrinter(command: string[], sentinels: readonly Address[]): () => string[] {
-  const process = start(command, sentinels);
+export function startPrinter(
+  command: string[],
+  sentinels: readonly Address[],
+  env: NodeJS.ProcessEnv = {},
+): () => string[] {
+  const process = start(command, sentinels, env);
   return () => {
     if (process.child.exitCode !== null) throw new Error(`${command.join(' ')} has ended`);
     return process.stdout.match(/^\d+(?=\n)/gm) ?? [];

@@ -1,0 +1,16 @@
+import type { Language } from '../program.js';
+
+export default {
+  build: [
+    ['python3', '-m', 'venv', 'venv'],
+    ['venv/bin/pip', 'install', 'valkey==6.2.0'],
+  ],
+  programs: [
+    {
+      name: 'valkey-py',
+      command: (directory) => [`${directory}/venv/bin/python`, `${directory}/writer.py`],
+      databases: { group: 1, cluster: 0 },
+      hasFieldTtls: true,
+    },
+  ],
+} satisfies Language;
