@@ -58,6 +58,11 @@ export function describeWait(wait: Wait, terms: Terms): WaitText {
         reason: "waiting until this node's previous process is known to have ended",
         advice: `The wait ends within cluster-node-timeout after the load, unless another process with this node's ID runs at ${wait.address}. If this directory is a copy of that one, remove ${terms.files} here. Otherwise stop that process`,
       };
+    case 'copy':
+      return {
+        reason: `this directory is a copy: another process with its ID has answered at ${wait.address}`,
+        advice: `To use the data elsewhere, remove ${terms.files} here and restart. To move the node here, stop that process and restart this one`,
+      };
     case 'confirmation':
       return {
         reason: `waiting for ${wait.absent.join(' and ')} to report after a ${failover} TAKEOVER`,
@@ -114,8 +119,8 @@ export function describeNotice(notice: Notice, terms: Terms): [level: 'notice' |
     case 'twin':
       return [
         'warning',
-        `Another process holds this node's ID, at ${notice.address}. Not serving until it stops. ` +
-          `To use this directory as a copy, remove ${terms.files}.`,
+        `Another process holds this node's ID, at ${notice.address}. Not serving. ` +
+          `${describeWait({ type: 'copy', address: notice.address }, terms).advice}.`,
       ];
     case 'waiting': {
       const { reason, advice } = describeWait(notice.wait, terms);

@@ -52,6 +52,7 @@ export function elect(draft: Draft, shard: ShardRecord, reportOf: ReportOf, wait
       (a, b) =>
         b.offset - a.offset ||
         Number(b.node.id === shard.primary) - Number(a.node.id === shard.primary) ||
+        Number(a.node.description.slowDisk ?? false) - Number(b.node.description.slowDisk ?? false) ||
         a.node.description.priority - b.node.description.priority,
     );
   const silent = nodes.filter((node) => !copies.some((copy) => copy.node === node));

@@ -17,6 +17,7 @@ import { NodeDeparture } from './membership/departure.js';
 import { Meeting } from './membership/meeting.js';
 import { Registration } from './membership/registration.js';
 import { ReplicaMigration } from './membership/replica-migration.js';
+import { TwinCheck } from './membership/twin.js';
 import type { Envelope } from './messages.js';
 import { PeerTable } from './peers/peer-table.js';
 import { LOOPBACK, Peers } from './peers/peers.js';
@@ -55,6 +56,7 @@ export class ControllerNode implements HostedNode {
   readonly waits: Waits;
   readonly users: UserSync;
   readonly #registration: Registration;
+  readonly #twin: TwinCheck;
   readonly #consensus: Consensus;
   readonly #router: Router;
   readonly #disk: DiskWatch;
@@ -101,7 +103,12 @@ export class ControllerNode implements HostedNode {
     this.#consensus = consensus;
     this.table = table;
     this.#registration = registration;
-    this.#router = new Router(world, { operations: this.operations, users: this.users, ...parts }, end);
+    this.#twin = new TwinCheck(world, store, session, peers);
+    this.#router = new Router(
+      world,
+      { operations: this.operations, twin: this.#twin, users: this.users, ...parts },
+      end,
+    );
     this.#replicaMigration = new ReplicaMigration(world, store, role, commands);
   }
 
@@ -171,6 +178,7 @@ export class ControllerNode implements HostedNode {
       store.raft.dueAt,
       this.#disk.dueAt,
       this.session.dueAt,
+      this.#twin.dueAt,
       this.table.dueAt,
       this.pulses.dueAt,
       this.role.dueAt(this.#settledAt, isLeaving),
@@ -286,6 +294,7 @@ export class ControllerNode implements HostedNode {
     if (isLoaded) role.update(isLeaving);
     this.pulses.update(this.departure.isStopping);
     this.session.update(isLoaded ? role.report : NO_REPORT, this.pulses.watchHosts());
+    this.#twin.update();
     if (isLoaded) {
       this.#registration.update(isLeaving, this.operations.isTakingOver);
       if (!this.operations.isResetting) this.meeting.update();

@@ -11,6 +11,8 @@ export type Wait =
   | { readonly type: 'disk' }
   | { readonly type: 'majority'; readonly voters: readonly string[] }
   | { readonly type: 'previous-process'; readonly address: string }
+  /** The original has answered at this address. */
+  | { readonly type: 'copy'; readonly address: string }
   /** After a TAKEOVER without a majority, these nodes have yet to say what they knew. */
   | { readonly type: 'confirmation'; readonly absent: readonly string[] }
   | { readonly type: 'election'; readonly isFormerPrimary: boolean }

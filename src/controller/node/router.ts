@@ -5,6 +5,7 @@ import type { Operations } from './commands/operations.js';
 import type { Consensus } from './leader/consensus.js';
 import type { Meeting } from './membership/meeting.js';
 import type { Registration } from './membership/registration.js';
+import type { TwinCheck } from './membership/twin.js';
 import type { Envelope } from './messages.js';
 import type { PeerTable } from './peers/peer-table.js';
 import type { Peers } from './peers/peers.js';
@@ -26,6 +27,7 @@ interface Parts {
   readonly session: Session;
   readonly consensus: Consensus;
   readonly registration: Registration;
+  readonly twin: TwinCheck;
   readonly role: Role;
   readonly pulses: Pulses;
   readonly meeting: Meeting;
@@ -71,9 +73,15 @@ export class Router {
   }
 
   received(connection: Connection, envelope: Envelope): void {
-    const { peers, registration, store } = this.parts;
+    const { peers, registration, session, store, twin } = this.parts;
     const { from, to, message } = envelope;
     const expected = peers.destinationOf(connection)?.node ?? '';
+    if (expected === store.id && from === store.id && envelope.process !== store.process)
+      twin.answered(registration.describe(false));
+    if (session.isCopy) {
+      peers.close(connection);
+      return;
+    }
     if (expected !== '' && expected !== from) {
       if (envelope.cluster === store.state.header.cluster) peers.learn(from, peers.addressOf(connection)!);
       this.close(connection);

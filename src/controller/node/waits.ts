@@ -33,6 +33,7 @@ export class Waits {
     const names = (ids: readonly string[]) => ids.flatMap((one) => state.nodes.get(one) ?? []).map(addressOf);
     if (stance.kind === 'apart') return { type: stance.reason };
     if (myShard === undefined) return { type: 'removed' };
+    if (session.isCopy) return { type: 'copy', address: addressOf(store.myself!) };
     if (meeting.isMerging) return { type: 'merge' };
     if (store.isFailing || !this.world.data.canWriteFiles()) return { type: 'disk' };
     if (!session.isConnected && !session.hasTwin)

@@ -7,16 +7,39 @@ import { steadyShard } from './single-fault.js';
 describe.each(['primary', 'replica'])('a copy of a %s', (role) => {
   function cloned(kind: 'group' | 'cluster') {
     const shard = steadyShard(kind);
-    const twin = (role === 'primary' ? shard.primary : shard.replicas[0]).clone();
+    const original = role === 'primary' ? shard.primary : shard.replicas[0];
+    const twin = original.clone();
     twin.start();
     shard.simulation.run(5000);
-    return { ...shard, twin };
+    return { ...shard, original, twin };
   }
 
   test('names no primary, and says that its original runs', () => {
     const { twin } = cloned('group');
     expect(planeOf(twin).member!.announcedPrimary).toBeNull();
-    expect(twin.node.waits.current?.type).toBe('previous-process');
+    expect(twin.node.waits.current?.type).toBe('copy');
+  });
+
+  test.each(['group', 'cluster'] as const)('stays out of its %s while the original is down', (kind) => {
+    const { simulation, original, twin } = cloned(kind);
+    original.crash();
+    simulation.run(20_000);
+    expect(twin.node.store.isRegistered).toBe(false);
+    original.start();
+    simulation.until('its return', () => original.stance === 'replica', 3000);
+  });
+
+  test('replaces a stopped original after a restart', () => {
+    const { simulation, original, twin } = cloned('group');
+    original.crash();
+    twin.crash();
+    twin.start();
+    simulation.until('the move', () => twin.stance === 'replica');
+    original.start();
+    simulation.run(5000);
+    expect(original.node.waits.current?.type).toBe('previous-process');
+    twin.crash();
+    simulation.until('the return, without a restart', () => original.stance === 'replica');
   });
 
   test.each(['group', 'cluster'] as const)('cannot take a %s over', (kind) => {

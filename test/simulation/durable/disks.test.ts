@@ -49,6 +49,17 @@ describe.each(['group', 'cluster'] as const)('in a %s', (kind) => {
     expect(switchover.successor!.id).not.toBe(slow.id);
   });
 
+  test.each([0, 1])('an election passes over replica %d, whose disk is slow', (i) => {
+    const { simulation, primary, replicas } = steadyShard(kind);
+    const slow = replicas[i]!;
+    slow.fsyncMs = 1500;
+    slow.server.deliver(() => slow.node.store.invalidate());
+    simulation.run(3000);
+    primary.crash();
+    simulation.until('the failover', () => replicas.some(({ stance }) => stance === 'primary'), 20_000);
+    expect(slow.stance).not.toBe('primary');
+  });
+
   test('reads go on when all disks are full', () => {
     const { simulation, primary } = steadyShard(kind);
     for (const host of simulation.hosts) host.isDiskFull = host !== primary;
@@ -68,6 +79,13 @@ test.each([700, 1500])('a primary whose fsyncs take %d ms causes no series of el
   simulation.run(12_000);
   expect(replicas[0].stance).toBe('primary');
   expect(raft.term - term).toBeLessThanOrEqual(2);
+});
+
+test('a stopping primary does not withdraw a switch that waits for slow disks', () => {
+  const { simulation, primary, replicas } = steadyShard('group');
+  for (const host of simulation.hosts) host.fsyncMs = 3000;
+  primary.stop();
+  simulation.until('the switch', () => replicas.some(({ stance }) => stance === 'primary'), 7000);
 });
 
 test('a node that is alone saves no entry about its slow disk', () => {

@@ -368,6 +368,11 @@ export class Scenario {
           twin.server.deliver(() => twin.node.operations.takeOver(() => {}));
           simulation.run(8000);
         }
+        if (twin.node.session.isCopy && host.persistence !== 'none') {
+          this.#stopAndWait(host);
+          simulation.run(settings.nodeTimeout);
+          host.start();
+        }
         if (twin.stance !== 'waiting') throw new Error(`the copy of ${host.name} has taken its place`);
         twin.crash();
         simulation.hosts = simulation.hosts.filter((one) => one !== twin);

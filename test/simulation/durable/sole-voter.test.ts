@@ -43,7 +43,7 @@ test.each(['reachable', 'cut off'])(
     twin.start();
     simulation.run(10_000);
     expect([twin.node.store.raft.isLeader, twin.stance]).toEqual([false, 'waiting']);
-    if (leaderIs === 'reachable') expect(twin.node.session.leader).toBe(third.id);
+    if (leaderIs === 'reachable') expect(twin.node.session.isCopy).toBe(true);
   },
 );
 

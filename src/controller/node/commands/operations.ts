@@ -61,8 +61,8 @@ export class Operations {
 
   takeOver(done: Done): void {
     const { peers, session, store } = this.parts;
-    if (this.isTakingOver) {
-      done('A takeover is in progress');
+    if (this.isTakingOver || session.isCopy) {
+      done(session.isCopy ? HAS_TWIN : 'A takeover is in progress');
       return;
     }
     this.isTakingOver = true;

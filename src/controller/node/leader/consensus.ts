@@ -34,7 +34,7 @@ export class Consensus {
 
   get mayCampaign(): boolean {
     const { raft, state, isFailing, isRegistered } = this.store;
-    if (isFailing || state.index > raft.lastIndex) return false;
+    if (isFailing || this.session.isCopy || state.index > raft.lastIndex) return false;
     if (isRegistered) return true;
     // A leader that ignores our log has another process as this voter. A sole voter needs no vote, so nothing else would
     // stop an old copy of its directory from leading beside the real leader.

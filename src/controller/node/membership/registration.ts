@@ -5,7 +5,7 @@ import { isLoopback } from '../../../base/announced.js';
 import { asPartial } from '../../../shard/copy.js';
 import { Draft } from '../../metadata/draft.js';
 import { lastRecordOf, prospectOf } from '../../metadata/return-rules.js';
-import { addressOf, type Description, type NodeRecord } from '../../metadata/state.js';
+import type { Description } from '../../metadata/state.js';
 import type { Session } from '../peers/session.js';
 import type { DiskWatch } from '../storage/disk-watch.js';
 import type { Store } from '../storage/store.js';
@@ -21,8 +21,6 @@ export class Registration {
   /** The last result of describe(), and a recorded description that is known to equal it. */
   #described: { readonly from: object; readonly result: Description; equals: Description | null } | null =
     null;
-  #hasWarned = false;
-  #askedAt: number | null = null;
 
   constructor(
     private readonly world: ControllerWorld,
@@ -87,7 +85,6 @@ export class Registration {
       session.ask({ type: 'confirm', shard: local.inherited ?? myShard });
     } else if (store.isRegistered) {
       if (isUnconfirmed) return;
-      this.#askedAt = null;
       if (local.processes.length !== 1) store.update({ processes: [store.process] });
       if (this.#described!.equals === myself.description) return;
       if (isDeepStrictEqual(description, myself.description)) this.#described!.equals = myself.description;
@@ -95,7 +92,6 @@ export class Registration {
     } else if (session.isConnected && (!isUnconfirmed || isTakingOver)) {
       if (!local.processes.includes(myself.process)) store.copy.apply({ type: 'superseded' });
       session.ask({ type: 'start', description, replaces: myself.incarnation, takesOver: isUnconfirmed });
-      this.#warnOfTwin(myself);
     }
   }
 
@@ -108,13 +104,5 @@ export class Registration {
     if (prospect === 'now') session.ask({ type: 'return', description, shard });
     // Otherwise the node could take a slot that is unassigned for a moment much later.
     else if (prospect === 'never' && store.local.inherited !== null) store.update({ inherited: null });
-  }
-
-  #warnOfTwin(twin: NodeRecord): void {
-    const { world } = this;
-    this.#askedAt ??= world.now();
-    if (this.#hasWarned || world.now() - this.#askedAt <= 2 * world.settings.nodeTimeout) return;
-    this.#hasWarned = true;
-    world.report({ type: 'twin', address: addressOf(twin) });
   }
 }

@@ -23,6 +23,8 @@ export class Session {
   confirmedAt = Number.NEGATIVE_INFINITY;
   /** The replication offsets that the leader has passed on, by node. */
   offsets: ReadonlyMap<string, number> = new Map();
+  /** See membership/twin.ts. A copy sends and answers nothing. */
+  isCopy = false;
   #deadlock: Deadlock | undefined;
   #isAnswered = false;
   #askedAt: number | null = null;
@@ -69,6 +71,7 @@ export class Session {
   get hasTwin(): boolean {
     const { isRegistered, myself } = this.store;
     if (isRegistered) return false;
+    if (this.isCopy) return true;
     if (this.isConnected) return myself?.health === 'up';
     return this.world.now() - this.#twinNamedAt < electionTimeout(this.world.settings.nodeTimeout);
   }
@@ -105,7 +108,7 @@ export class Session {
   }
 
   get dueAt(): number {
-    return Math.min(this.#repeatAt, this.#heartbeatAt);
+    return this.isCopy ? Infinity : Math.min(this.#repeatAt, this.#heartbeatAt);
   }
 
   /** Called before the node's parts ask again for what they still want. */
@@ -144,6 +147,11 @@ export class Session {
     this.#heartbeatAt = leader === null ? world.now() + TICK + (spread > 0 ? world.random(spread) : 0) : 0;
   }
 
+  endAsCopy(): void {
+    this.isCopy = true;
+    this.follow(null);
+  }
+
   /** Sends the next heartbeat at once. */
   hurry(): void {
     this.#heartbeatAt = this.#attempts = 0;
@@ -160,6 +168,7 @@ export class Session {
   }
 
   update(report: Report, suspects: readonly Suspect[]): void {
+    if (this.isCopy) return;
     const { store, world } = this;
     const now = world.now();
     const { nodeTimeout } = world.settings;

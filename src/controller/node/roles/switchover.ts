@@ -137,7 +137,9 @@ export class Switchover {
     // A successor may lack the majority to remove a silent member, so a primary that stops does that first.
     const awaited = isLeaving ? inSync.filter((node) => node !== this.store.id) : [pending.to];
     const isAnswered = awaited.every((node) => this.#isRunning(node, pending));
-    if (now >= pending.until) {
+    // A primary that leaves would only ask again, and on slow disks each withdrawal takes as long as the switch.
+    const awaitsDecision = isLeaving && this.#request?.isWithdrawn === false;
+    if (now >= pending.until && !awaitsDecision) {
       world.log('warning', 'Manual failover timed out.');
       this.abort();
       this.#notBefore = now + RETRY_SWITCH;
