@@ -22,8 +22,10 @@ function launch(bundle: string, entry: string, use: string, onStarted?: () => vo
   const file = join(__dirname, bundle);
   for (const name of COMMON_MODULES) require(name);
   disableMemoryReducer();
-  if (bundle === 'kvasir-server.js') limitHeapGrowth();
-  const allowGrowth = bundle === 'kvasir-server.js' ? holdYoungGeneration() : undefined;
+  if (bundle === 'kvasir-server.js') {
+    limitHeapGrowth();
+    holdYoungGeneration();
+  }
   const { script, saveCache } = compileCached(file, use);
   const main: Main = script.runInThisContext()(createRequire(file), file)[entry];
 
@@ -33,7 +35,6 @@ function launch(bundle: string, entry: string, use: string, onStarted?: () => vo
   process.once('beforeExit', reportUnfinished);
   void main(() => {
     saveCache();
-    allowGrowth?.();
     onStarted?.();
   }).then(() => process.off('beforeExit', reportUnfinished));
 }
