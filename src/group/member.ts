@@ -44,7 +44,7 @@ const NO_DATA: DataPlane = {
   hasKeys: () => false,
   hasDiverged: () => false,
   canWriteFiles: () => true,
-  isSyncingAof: () => false,
+  aofSyncs: () => null,
   lead: nothing,
   follow: nothing,
   detach: nothing,

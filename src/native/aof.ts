@@ -8,6 +8,8 @@ export interface AofWriterState {
   /** Bytes queued but not yet written. */
   waiting: number;
   pendingSyncs: number;
+  /** The duration of the last fsync on the serving thread. */
+  blockingSyncUs: number;
   /** Writes that went ahead after timing out on a running fsync. */
   delayedSyncs: number;
   /** errno of the failed write or fsync that is still unresolved, or 0. */

@@ -111,7 +111,7 @@ export function serverCore(deps: CoreDependencies, pauseWrites: (paused: boolean
     hasDiverged: () => replication.following && replicaSide.diverged,
     canWriteFiles: () => !rdb.stopsWrites && (!config.bool('appendonly') || aof.stats.writeOk),
 
-    isSyncingAof: () => aof.hasBase && native.aof.state().pendingSyncs > 0,
+    aofSyncs: () => (aof.hasBase ? native.aof.state() : null),
     lead: ({ flush, hasReplicas }) => {
       dataFiles.distrustOldFile();
       replicaSide.unfollow();

@@ -25,8 +25,8 @@ export interface ReplicationPlane {
   /** As a replica, we have failed to apply a write. */
   hasDiverged(): boolean;
   canWriteFiles(): boolean;
-  /** A background fsync of the AOF is running. */
-  isSyncingAof(): boolean;
+  /** The AOF's fsyncs in the background, and the duration of its last one on the serving thread. Null without an AOF. */
+  aofSyncs(): { readonly pendingSyncs: number; readonly blockingSyncUs: number } | null;
 
   /** Becomes a primary whose commits are suspended. `flush`: the data belong to another shard. */
   lead(how: { readonly flush: boolean; readonly hasReplicas: boolean }): void;

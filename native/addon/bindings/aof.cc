@@ -67,6 +67,7 @@ AofWriterState AofBinding::state() {
   return {.size = aof.size(),
           .waiting = aof.waiting(),
           .pending_syncs = aof.pending_syncs(),
+          .blocking_sync_us = aof.blocking_sync_us(),
           .delayed_syncs = aof.delayed_syncs(),
           .error = aof.write_error(),
           .needs_rewrite = aof.needs_rewrite(),

@@ -411,6 +411,7 @@ Napi::Value to_js(Napi::Env env, const AofWriterState& value) {
     "_size,"
     "_waiting,"
     "_pending_syncs,"
+    "_blocking_sync_us,"
     "_delayed_syncs,"
     "_error,"
     "_needs_rewrite,"
@@ -419,6 +420,7 @@ Napi::Value to_js(Napi::Env env, const AofWriterState& value) {
     "'size': _size,"
     "'waiting': _waiting,"
     "'pendingSyncs': _pending_syncs,"
+    "'blockingSyncUs': _blocking_sync_us,"
     "'delayedSyncs': _delayed_syncs,"
     "'error': _error,"
     "'needsRewrite': _needs_rewrite,"
@@ -427,6 +429,7 @@ Napi::Value to_js(Napi::Env env, const AofWriterState& value) {
     field_to_js(env, value.size),
     field_to_js(env, value.waiting),
     field_to_js(env, value.pending_syncs),
+    field_to_js(env, value.blocking_sync_us),
     field_to_js(env, value.delayed_syncs),
     field_to_js(env, value.error),
     field_to_js(env, value.needs_rewrite),

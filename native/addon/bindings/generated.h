@@ -48,6 +48,7 @@ struct AofWriterState {
   Number size;
   Number waiting;
   Number pending_syncs;
+  Number blocking_sync_us;
   Number delayed_syncs;
   Number error;
   bool needs_rewrite;

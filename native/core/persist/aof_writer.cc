@@ -269,7 +269,9 @@ void AofWriter::sync_now(uint64_t now_ms) {
   collect_syncs(true);
   Increment& increment = oldest();
   const bool dirty = std::exchange(increment.dirty, false);
+  const uint64_t began_us = mono_us();
   sync_ended({increment.number, written_}, dirty ? sync_file_data(increment.fd) : 0);
+  if (dirty) blocking_sync_us_ = mono_us() - began_us;
   last_sync_ms_ = now_ms;
 }
 

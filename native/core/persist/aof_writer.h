@@ -126,6 +126,8 @@ class AofWriter {
   // Bytes held in memory for the file.
   [[nodiscard]] uint64_t waiting() const;
   [[nodiscard]] size_t pending_syncs() const { return running_syncs_.size(); }
+  // The duration of the last fsync on this thread.
+  [[nodiscard]] uint64_t blocking_sync_us() const { return blocking_sync_us_; }
   [[nodiscard]] uint64_t delayed_syncs() const { return delayed_syncs_; }
   void reset_stats() { delayed_syncs_ = 0; }
 
@@ -175,6 +177,7 @@ class AofWriter {
   uint64_t last_sync_ms_ = 0;
   uint64_t postponed_since_ms_ = 0;  // 0: no write waits for an fsync
   uint64_t delayed_syncs_ = 0;
+  uint64_t blocking_sync_us_ = 0;
 
   int write_error_ = 0, sync_error_ = 0;
   uint64_t damaged_increment_ = 0;  // the last one whose fsync failed

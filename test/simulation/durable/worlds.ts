@@ -97,7 +97,7 @@ export function simulatedCore(server: SimServer): ShardCore {
       server.migrations.hasImportedKeys,
     hasDiverged: () => server.hasDiverged,
     canWriteFiles: () => files.canWrite,
-    isSyncingAof: () => false,
+    aofSyncs: () => null,
     lead: ({ flush }) => {
       replication.step({ type: 'unfollow' });
       if (flush) {

@@ -12,6 +12,7 @@ const LONGEST_STEP = 300;
 export class DiskWatch {
   #sampledAt = 0;
   #slowAt = -Infinity;
+  #blockingSyncUs = 0;
   /** For the controller's file and the AOF: what was being synced at the last sample, and for how long. */
   readonly #syncs = [0, 1].map(() => ({ what: null as unknown, ms: 0 }));
 
@@ -34,13 +35,20 @@ export class DiskWatch {
     if (now - this.#sampledAt < TICK) return;
     const step = Math.min(now - this.#sampledAt, LONGEST_STEP);
     this.#sampledAt = now;
-    for (const [i, what] of [store.pendingWrite, world.data.isSyncingAof()].entries()) {
+    const { pendingSyncs = 0, blockingSyncUs = 0 } = world.data.aofSyncs() ?? {};
+    if (blockingSyncUs !== this.#blockingSyncUs && blockingSyncUs >= 1000 * SLOW) this.#markSlow();
+    this.#blockingSyncUs = blockingSyncUs;
+    for (const [i, what] of [store.pendingWrite, pendingSyncs > 0].entries()) {
       const sync = this.#syncs[i]!;
       sync.ms = what && what === sync.what ? sync.ms + step : 0;
       sync.what = what;
-      if (sync.ms < SLOW) continue;
-      if (!this.isSlow) world.log('warning', 'An fsync takes more than a second. A failover would be slow.');
-      this.#slowAt = now;
+      if (sync.ms >= SLOW) this.#markSlow();
     }
+  }
+
+  #markSlow(): void {
+    const { world } = this;
+    if (!this.isSlow) world.log('warning', 'An fsync takes more than a second. A failover would be slow.');
+    this.#slowAt = world.now();
   }
 }
