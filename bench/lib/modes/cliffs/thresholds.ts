@@ -193,7 +193,7 @@ export const THRESHOLDS: readonly Threshold[] = [
   {
     name: 'random-members',
     title: 'SRANDMEMBER from 6,400, members',
-    sizes: [100, 101],
+    sizes: [640, 641],
     workload: (size) => whole(['SADD', KEY, ...members(6400)], ['SRANDMEMBER', KEY, `${size}`]),
   },
   {

@@ -32,7 +32,7 @@ class Selection {
 };
 
 // Scanning a whole table costs about as much as drawing 1/kFullScanRatio of its members at random.
-inline constexpr size_t kFullScanRatio = 64;
+inline constexpr size_t kFullScanRatio = 10;
 inline bool prefer_full_scan(size_t n, size_t size) { return n > size / kFullScanRatio; }
 
 // The addresses of the members drawn so far, in an open-addressing table.
