@@ -50,14 +50,17 @@ class SocketEvents {
   void throttle(Connection& c) {
     if (!std::exchange(c.throttled, true)) throttled_.push_back(c.handle);
   }
-  void resume_throttled() {
-    for (const ConnectionHandle handle : throttled_) {
+  [[nodiscard]] bool has_throttled() const { return !throttled_.empty(); }
+  template <class Predicate>
+  void resume_throttled(const Predicate& must_wait) {
+    std::erase_if(throttled_, [&](const ConnectionHandle handle) {
       Connection* const c = handle.get();
-      if (c == nullptr) continue;
+      if (c == nullptr) return true;
+      if (must_wait(*c)) return false;
       c->throttled = false;
       mark_unread(*c);
-    }
-    throttled_.clear();
+      return true;
+    });
   }
 
  private:

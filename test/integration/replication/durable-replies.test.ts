@@ -191,6 +191,18 @@ describe('durable-replication outside a cluster', () => {
     await clients[0]!.closed();
   });
 
+  test('reads all of a huge pipeline while commits stall, and answers it in order', async () => {
+    const { server, admin, stall, resume } = await shard(1);
+    const writer = await server.connect();
+    const count = 50_000;
+    await writer.send('SET', 'n', 0);
+    stall();
+    const written = writer.pipeline(Array.from({ length: count }, () => ['INCR', 'n']));
+    await expect.poll(() => admin.send('INFO', 'commandstats')).toContain(`cmdstat_incr:calls=${count},`);
+    resume();
+    expect(await written).toEqual(Array.from({ length: count }, (_, i) => i + 1));
+  });
+
   test('stops reading from a writer at the buffer limit', async () => {
     const { server, admin, stall, resume } = await shard(1, '--durable-replication-buffer-limit', '64kb');
     const writer = await server.connect();
