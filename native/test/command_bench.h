@@ -40,7 +40,7 @@ class ChangeRecorder final : private KeyObserver {
   }
 
  private:
-  void on_changed(const Database&, Slice key, bool) override { out_ += key.str() + " "; }
+  void on_changed(const Database&, Slice key, uint64_t, bool) override { out_ += key.str() + " "; }
   std::string& out_;
 };
 

@@ -23,7 +23,9 @@ class CallbackLog final : private KeyObserver {
   std::string take() { return std::exchange(log_, {}); }
 
  private:
-  void on_changed(const Database&, Slice key, bool) override { log_ += "changed:" + key.str() + " "; }
+  void on_changed(const Database&, Slice key, uint64_t, bool) override {
+    log_ += "changed:" + key.str() + " ";
+  }
   void on_ready(const Database&, Slice key, Type) override { log_ += "ready:" + key.str() + " "; }
   void on_gone(const Database&, Slice key) override { log_ += "gone:" + key.str() + " "; }
   void before_flush(int db) override { log_ += "flush:" + std::to_string(db) + " "; }

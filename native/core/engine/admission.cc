@@ -172,7 +172,7 @@ Admission::Admission(Core* core, const Parts& parts) : core_(*core), parts_(part
   return false;
 }
 
-[[gnu::flatten]] bool Admission::is_over_memory_limit() const {
+[[gnu::flatten, gnu::noinline]] bool Admission::is_over_memory_limit() const {
   const Settings& settings = core_.settings;
   if (settings.maxmemory != 0 && !parts_.eviction.is_idle()) return true;
   return settings.maxmemory_clients != 0 &&

@@ -13,8 +13,7 @@ namespace {
 
 constexpr uint32_t kChangeEntries = 1 << 14;
 
-std::array<uint32_t, 2> change_entries_of(Slice key) {
-  const uint64_t hash = hash_bytes(key);
+std::array<uint32_t, 2> change_entries_of(uint64_t hash) {
   return {static_cast<uint32_t>(hash % kChangeEntries), static_cast<uint32_t>((hash >> 32) % kChangeEntries)};
 }
 
@@ -30,8 +29,8 @@ void ChangedKeys::reset() {
   set_observing(core_.commits.enabled);
 }
 
-void ChangedKeys::mark(Slice key) {
-  for (const uint32_t entry : change_entries_of(key)) {
+void ChangedKeys::mark(uint64_t hash) {
+  for (const uint32_t entry : change_entries_of(hash)) {
     if (std::exchange(offsets_[entry], kUnstamped) != kUnstamped) marked_.push_back(entry);
   }
   // A read that deletes an expired key or field shows that deletion.
@@ -47,15 +46,18 @@ void ChangedKeys::stamp() {
   if (floor_ == kUnstamped) floor_ = offset;
 }
 
-bool ChangedKeys::are_committed(const Command& command, std::span<const Slice> argv) const {
+bool ChangedKeys::are_committed(const Pending& p) const {
   const int64_t committed = core_.commits.committed();
   if (floor_ > committed) return false;
-  int64_t last_change = floor_;
-  each_key(command, argv, [&](int index) {
-    const auto [first, second] = change_entries_of(argv[static_cast<size_t>(index)]);
-    last_change = std::max(last_change, std::min(offsets_[first], offsets_[second]));
-  });
-  return last_change <= committed;
+  const auto is_committed = [&](uint64_t hash) {
+    const auto [first, second] = change_entries_of(hash);
+    return std::min(offsets_[first], offsets_[second]) <= committed;
+  };
+  if (p.hash != 0 && p.command->single_key()) return is_committed(p.hash);
+  bool all = true;
+  each_key(*p.command, p.args(),
+           [&](int index) { all = all && is_committed(hash_bytes(p.request.argv[index])); });
+  return all;
 }
 
 }  // namespace kvasir

@@ -5,9 +5,9 @@
 
 #include <cstdint>
 #include <limits>
-#include <span>
 #include <vector>
 
+#include "base/hash.h"
 #include "keyspace/observer.h"
 #include "state/core.h"
 
@@ -22,15 +22,15 @@ class ChangedKeys final : public KeyObserver {
   void mark_all() { floor_ = kUnstamped; }
   // Gives the marked keys the offset of the last write. Called once their changes are in the log.
   void stamp();
-  [[nodiscard]] bool are_committed(const Command& command, std::span<const Slice> argv) const;
+  [[nodiscard]] bool are_committed(const Pending& p) const;
 
  private:
   static constexpr int64_t kUnstamped = std::numeric_limits<int64_t>::max();
 
-  void mark(Slice key);
-  void on_changed(const Database&, Slice key, bool) override { mark(key); }
-  void on_ready(const Database&, Slice key, Type) override { mark(key); }
-  void on_gone(const Database&, Slice key) override { mark(key); }
+  void mark(uint64_t hash);
+  void on_changed(const Database&, Slice, uint64_t hash, bool) override { mark(hash); }
+  void on_ready(const Database&, Slice key, Type) override { mark(hash_bytes(key)); }
+  void on_gone(const Database&, Slice key) override { mark(hash_bytes(key)); }
   void before_flush(int) override { mark_all(); }
   void after_swap(int, int) override { mark_all(); }
 

@@ -64,8 +64,10 @@ bool Dispatcher::is_client_plain(const Client& c) const {
 
 template <bool kPlain>
 inline uint64_t Dispatcher::run_call(Execution& execution, Client& c, Pending& p) {
+  // A member would be loaded again after each store.
+  Core& core = core_;
   Command& cmd = *p.command;
-  Keyspace& ks = core_.keyspace;
+  Keyspace& ks = core.keyspace;
   if constexpr (!kPlain) {
     ks.no_touch = c.flags.no_touch;
     ks.ignore_expiry = execution.origin == Origin::kPrimary || execution.origin == Origin::kSlotImport ||
@@ -73,16 +75,16 @@ inline uint64_t Dispatcher::run_call(Execution& execution, Client& c, Pending& p
   }
   const bool has_readers = parts_.propagator.has_readers() &&
                            (kPlain || (!execution.is_replay() && execution.targets != kToNobody));
-  Call call{core_, execution, c, cmd, p.args(), p.request.bufs, FirstKey(p), p.element_hash, has_readers};
+  Call call{core, execution, c, cmd, p.args(), p.request.bufs, FirstKey(p), p.element_hash, has_readers};
   Call* const outer = std::exchange(execution.call, &call);
   // Not copied from `call`: one wide load after two narrow stores would cause a store-forwarding stall.
   const std::span<const Slice> outer_argv = kPlain ? std::span<const Slice>() : c.argv;
   c.argv = p.args();
   const uint64_t written = c.reply.written();
   ks.changed = false;
-  const uint64_t start = core_.last_ticks;
+  const uint64_t start = core.last_ticks;
   cmd.handler(call);
-  const uint64_t end = core_.last_ticks = ticks();
+  const uint64_t end = core.last_ticks = ticks();
   // Cleared, so that a command is not credited with the changes of those that ran inside it.
   const bool changed = std::exchange(ks.changed, false);
   c.argv = outer_argv;
@@ -95,17 +97,17 @@ inline uint64_t Dispatcher::run_call(Execution& execution, Client& c, Pending& p
   if (has_readers && (changed || call.effects.forced() || !call.effects.empty()))
     parts_.propagator.propagate(call, p.request, changed && (!c.waiting() || c.blocked == Blocked::kSlices));
   const uint64_t ns = ticks_to_ns(end - start);
-  if (!kPlain && core_.call_observers.any()) [[unlikely]] {
-    if (core_.call_observers.has(CallObservers::kMonitors) && c.resumed == nullptr && !c.sliced.queued &&
-        !core_.is_loading() && (cmd.flags & (kCmdSkipMonitor | kCmdAdmin)) == 0) {
-      core_.monitors.feed(c, call.argv, call.redacted_args);
+  if (!kPlain && core.call_observers.any()) [[unlikely]] {
+    if (core.call_observers.has(CallObservers::kMonitors) && c.resumed == nullptr && !c.sliced.queued &&
+        !core.is_loading() && (cmd.flags & (kCmdSkipMonitor | kCmdAdmin)) == 0) {
+      core.monitors.feed(c, call.argv, call.redacted_args);
     }
-    if (core_.call_observers.has(CallObservers::kHotKeys)) core_.hot_keys.observe(call);
+    if (core.call_observers.has(CallObservers::kHotKeys)) core.hot_keys.observe(call);
   }
   // A tracking client has read the keys that its script reads, not those that the script declares.
   if (!kPlain && execution.client.tracking != nullptr &&
       (cmd.flags & (kCmdReadonly | kCmdSkipMonitor)) == kCmdReadonly) [[unlikely]] {
-    core_.tracking.remember(execution.client, cmd, call.argv);
+    core.tracking.remember(execution.client, cmd, call.argv);
   }
   parts_.stats.count_call<kPlain>(
       call, changed,
@@ -115,25 +117,26 @@ inline uint64_t Dispatcher::run_call(Execution& execution, Client& c, Pending& p
 
 template <bool kPlain>
 inline bool Dispatcher::run(Client& c, Pending& p, Origin origin, bool out_of_memory) {
+  Core& core = core_;
   bool changed;
   uint64_t ns;
   {
-    Execution execution(&core_, &c, origin, out_of_memory);
+    Execution execution(&core, &c, origin, out_of_memory);
     // A file may be replayed inside a command (DEBUG LOADAOF), and that command then sends the pushes.
-    const bool owns_pushes = origin != Origin::kFile || core_.pushes.current() == nullptr;
-    if (owns_pushes) core_.pushes.begin(&c);
+    const bool owns_pushes = origin != Origin::kFile || core.pushes.current() == nullptr;
+    if (owns_pushes) core.pushes.begin(&c);
     ns = run_call<kPlain>(execution, c, p);
     if (execution.group != nullptr) parts_.propagator.commit(execution);
     if (owns_pushes) {
-      if (core_.pushes.unfinished) [[unlikely]]
+      if (core.pushes.unfinished) [[unlikely]]
         finish_pushes();
-      core_.pushes.begin(nullptr);
+      core.pushes.begin(nullptr);
     }
     changed = execution.changed;
   }
-  core_.counters.eventloop_cmd_ns += ns;
+  core.counters.eventloop_cmd_ns += ns;
   if (ns > kLongExecutionNs) [[unlikely]]
-    core_.update_clock();
+    core.update_clock();
   return changed;
 }
 
@@ -156,7 +159,7 @@ inline Dispatcher::Result Dispatcher::admit_and_dispatch(Client& c, Pending& p, 
   if (!kPlain && c.transaction != nullptr && !p.command->has(Trait::kSkipsQueue)) {
     queue(c, p);
   } else {
-    if (core_.commits.enabled && parts_.held.exposes_data(*p.command, p.args())) [[unlikely]] {
+    if (core_.commits.enabled && parts_.held.exposes_data(p)) [[unlikely]] {
       // The EXEC of a refused transaction runs nothing.
       if (c.transaction == nullptr || !c.transaction->refused) c.flags.exposes_data = true;
     }

@@ -26,10 +26,10 @@ uint64_t output_end(const Client& c) { return c.net_out + c.out.bytes(); }
 
 }  // namespace
 
-bool HeldReplies::exposes_data(const Command& command, std::span<const Slice> argv) const {
+[[gnu::noinline]] bool HeldReplies::exposes_data(const Pending& p) const {
+  const Command& command = *p.command;
   // The process may have stalled since the turn began, so this reads the clock.
-  if (command.has(Trait::kReadsOnlyKeys))
-    return lacks_lease(mono_us()) || !changed_keys.are_committed(command, argv);
+  if (command.has(Trait::kReadsOnlyKeys)) return lacks_lease(mono_us()) || !changed_keys.are_committed(p);
   if ((command.flags & (kCmdWrite | kCmdReadonly)) != 0) return true;
   // The replies of PUBLISH and SPUBLISH are not held: Sentinel publishes and pings on the same connection,
   // and would treat a held reply as a failure.

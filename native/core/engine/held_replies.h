@@ -23,7 +23,7 @@ class HeldReplies {
   explicit HeldReplies(Core* core) : changed_keys(core), core_(*core) {}
 
   // Whether this request's reply can expose data that are not committed.
-  [[nodiscard]] bool exposes_data(const Command& command, std::span<const Slice> argv) const;
+  [[nodiscard]] bool exposes_data(const Pending& p) const;
 
   // Replies are being held, or will be after a write.
   [[nodiscard]] bool in_use() const { return core_.commits.enabled || !clients_.empty(); }

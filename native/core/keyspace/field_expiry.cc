@@ -84,7 +84,7 @@ size_t Keyspace::expire_fields(Database& db, size_t max, bool* looked) {
     remove(db, k, lazyfree_server_del);
     notify(kNotifyGeneric, "del", key, db);
   }
-  modified(db, key, false);
+  modified_by_server(db, key);
   return n;
 }
 

@@ -82,7 +82,7 @@ void KeyWriter::finish_pending() {
     }
   }
   const uint8_t pending = std::exchange(pending_, 0);
-  if ((pending & kNotifyObservers) != 0) ks_.modified(db_, key_.key, (pending & kByServer) == 0);
+  if ((pending & kNotifyObservers) != 0) ks_.modified(db_, key_.key, key_.hash, (pending & kByServer) == 0);
   if ((pending & kWake) != 0 && exists()) ks_.ready(db_, key_.key, entry_->type());
   if ((pending & kEvents) != 0) {
     for (size_t i = 0; i < event_count_; i++)

@@ -48,7 +48,7 @@ void Keyspace::delete_expired(Database& db, const KeyRef& k) {
   if (time_expiry) signals_->record_expiry_latency(static_cast<int64_t>(mono_us() - began_us));
   stats.expired++;
   notify(kNotifyExpired, "expired", key, db);
-  modified(db, key, false);
+  modified_by_server(db, key);
   signals_->propagate_delete(db, key, lazyfree_expire);
 }
 
@@ -271,7 +271,9 @@ void Keyspace::touch_lfu(Entry* e) {
   uint32_t count = lfu_decayed(e->lru());
   if (count < 255) {
     const uint64_t base = count > 5 ? count - 5 : 0;
-    if (lfu_rng_.below(base * lfu_log_factor + 1) == 0) count++;
+    // The product fits with a probability of one in its second factor.
+    if (uint64_t product = 0; !__builtin_mul_overflow(lfu_rng_.next(), base * lfu_log_factor + 1, &product))
+      count++;
   }
   e->set_lru((lfu_minutes() << 8) | count);
 }

@@ -318,8 +318,12 @@ class Keyspace : public AccessContext {
   size_t empty_databases(int db, bool async);
   void exchange(Keyspace& other);
 
-  void modified(Database& db, Slice key, bool by_client) {
-    observers.each(kObserveChanges, [&](KeyObserver& o) { o.on_changed(db, key, by_client); });
+  void modified(Database& db, Slice key, uint64_t hash, bool by_client) {
+    DCHECK(hash == hash_bytes(key));
+    observers.each(kObserveChanges, [&](KeyObserver& o) { o.on_changed(db, key, hash, by_client); });
+  }
+  void modified_by_server(Database& db, Slice key) {
+    if (observers.any(kObserveChanges)) modified(db, key, hash_bytes(key), false);
   }
   void ready(Database& db, Slice key, Type type) {
     observers.each(kObservePresence, [&](KeyObserver& o) { o.on_ready(db, key, type); });

@@ -29,7 +29,7 @@ void LocalEdits::undo() {
 }
 
 // The key was evicted, or written after the replica was made writable: the saved original is out of date.
-void LocalEdits::on_changed(const Database& db, Slice key, bool /*by_client*/) {
+void LocalEdits::on_changed(const Database& db, Slice key, uint64_t /*hash*/, bool /*by_client*/) {
   if (const auto node = originals_.extract({db.id(), key.str()})) value_destroy(node.mapped());
   set_observing(any());
 }

@@ -26,7 +26,7 @@ class LocalEdits final : private KeyObserver {
   void undo();
 
  private:
-  void on_changed(const Database& db, Slice key, bool by_client) override;
+  void on_changed(const Database& db, Slice key, uint64_t hash, bool by_client) override;
   void before_flush(int db) override;
   void before_swap(int /*a*/, int /*b*/) override { undo(); }
   void before_snapshot() override { undo(); }

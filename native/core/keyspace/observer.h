@@ -25,8 +25,9 @@ class KeyObserver {
   KeyObserver& operator=(const KeyObserver&) = delete;
 
   // --- kObserveChanges ---
-  // After a key was added, changed or deleted. `by_client`: by the running command, not by expiry.
-  virtual void on_changed(const Database& db, Slice key, bool by_client) {}
+  // After a key was added, changed or deleted. `hash` is hash_bytes(key). `by_client`: by the running
+  // command, not by expiry.
+  virtual void on_changed(const Database& db, Slice key, uint64_t hash, bool by_client) {}
 
   // --- kObservePresence ---
   // A collection was added, or an existing one may now serve a blocked client. The running command may not

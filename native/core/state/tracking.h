@@ -119,8 +119,9 @@ class Tracking final : private KeyObserver {
   [[nodiscard]] bool has_too_many_keys() const { return max_keys != 0 && order_.size() > max_keys; }
 
  private:
-  void on_changed(const Database& /*db*/, Slice key, bool by_client) override {
-    key_modified(key, by_client ? executing_() : nullptr);
+  void on_changed(const Database& /*db*/, Slice key, uint64_t hash, bool by_client) override {
+    if (!prefixes_.empty() || table_.contains(HashedName{key, hash}))
+      key_modified(key, by_client ? executing_() : nullptr);
   }
   void before_flush(int /*db*/) override { flushed(); }
   void before_swap(int /*a*/, int /*b*/) override { flushed(); }
@@ -130,14 +131,20 @@ class Tracking final : private KeyObserver {
     std::vector<uint64_t> ids;  // ascending
     size_t place = 0;           // in order_
   };
+  struct HashedName {
+    Slice name;
+    uint64_t hash;
+  };
   struct NameHash {
     using is_transparent = void;
+    size_t operator()(const HashedName& n) const { return n.hash; }
     size_t operator()(Slice s) const { return hash_bytes(s); }
     size_t operator()(const std::unique_ptr<Key>& k) const { return hash_bytes(Slice(k->name)); }
   };
   struct NameEqual {
     using is_transparent = void;
     static Slice name(Slice s) { return s; }
+    static Slice name(const HashedName& n) { return n.name; }
     static Slice name(const std::unique_ptr<Key>& k) { return k->name; }
     template <class A, class B>
     bool operator()(const A& a, const B& b) const {

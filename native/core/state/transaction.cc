@@ -67,7 +67,7 @@ bool WatchedKeys::broken(const Client& c) const {
                      [&](const Watching::Key& k) { return !k.was_due && due(k); });
 }
 
-void WatchedKeys::on_changed(const Database& db, Slice key, bool /*by_client*/) {
+void WatchedKeys::on_changed(const Database& db, Slice key, uint64_t /*hash*/, bool /*by_client*/) {
   const auto it = index_.find({db.id(), key.str()});
   if (it == index_.end()) return;
   const std::vector<Client*> clients = it->second;

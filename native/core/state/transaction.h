@@ -64,7 +64,7 @@ class WatchedKeys final : private KeyObserver {
   void loaded() { flushed(-1); }
 
  private:
-  void on_changed(const Database& db, Slice key, bool by_client) override;
+  void on_changed(const Database& db, Slice key, uint64_t hash, bool by_client) override;
   void before_flush(int db) override { flushed(db); }
   void before_swap(int a, int b) override {
     flushed(a, b);

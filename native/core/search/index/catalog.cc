@@ -183,7 +183,7 @@ void Catalog::rescan(LiveIndex& index) {
   schedule(index);
 }
 
-void Catalog::on_changed(const Database& db, Slice key, bool /*by_client*/) {
+void Catalog::on_changed(const Database& db, Slice key, uint64_t /*hash*/, bool /*by_client*/) {
   const auto database = databases_.find(db.id());
   if (database == databases_.end()) return;
   database->second.by_prefix.for_each_covering(key, [&](LiveIndex& index) {

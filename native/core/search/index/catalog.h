@@ -120,7 +120,7 @@ class Catalog final : private KeyObserver {
     Wait purpose;
   };
 
-  void on_changed(const Database& db, Slice key, bool by_client) override;
+  void on_changed(const Database& db, Slice key, uint64_t hash, bool by_client) override;
   void before_flush(int db) override;
   void after_swap(int a, int b) override;
 
