@@ -1,7 +1,8 @@
 import type { Language } from '../program.js';
 
 export default {
-  build: [['go', 'build', '-buildvcs=false', '-o', 'writer']],
+  // Optimising the library takes over a minute.
+  build: [['go', 'build', '-buildvcs=false', '-gcflags=github.com/redis/go-redis/v9=-N -l', '-o', 'writer']],
   programs: [
     {
       name: 'go-redis',

@@ -17,7 +17,7 @@ func connect() redis.UniversalClient {
 	words := strings.Fields(os.Getenv("GROUP"))
 	name, nodes := words[0], words[1:]
 	if os.Getenv("MODE") == "cluster" {
-		return redis.NewClusterClient(&redis.ClusterOptions{Addrs: nodes})
+		return redis.NewClusterClient(&redis.ClusterOptions{Addrs: nodes, ClusterStateReloadInterval: 5 * time.Second})
 	}
 	database, err := strconv.Atoi(os.Getenv("DATABASE"))
 	if err != nil {
