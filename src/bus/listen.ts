@@ -15,7 +15,7 @@ function isMissing(error: NodeJS.ErrnoException, optional: boolean): boolean {
   return optional && (error.code === 'EADDRNOTAVAIL' || error.code === 'EINVAL');
 }
 
-/** `listen` resolves to its error, or null. @throws ServerError */
+/** `listen` resolves to its error, or null. One address that fails does not close the others. @throws ServerError */
 async function listenOnAll(
   config: Config,
   port: number,
@@ -24,6 +24,7 @@ async function listenOnAll(
 ): Promise<void> {
   const failure = `Failed listening on port ${port} (${kind}), aborting.`;
   let bound = 0;
+  let code: string | undefined;
   for (const address of config.value('bind')) {
     const { name, host, optional } = parseBindAddress(address);
     const error = await listen(host);
@@ -33,10 +34,10 @@ async function listenOnAll(
         'warning',
         `Warning: Could not create server TCP listening socket ${name}:${port}: ${error.message}`,
       );
-      throw new ServerError(error.code ?? 'ERR_KVASIR_CONFIG', failure);
+      code ??= error.code ?? 'ERR_KVASIR_CONFIG';
     }
   }
-  if (bound === 0) throw new ServerError('ERR_KVASIR_CONFIG', failure);
+  if (bound === 0 || code !== undefined) throw new ServerError(code ?? 'ERR_KVASIR_CONFIG', failure);
 }
 
 /** Applies tcp-keepalive. */

@@ -2,6 +2,7 @@
 
 import { createServer, type Socket } from 'node:net';
 import type { ErrorBoundary } from '../base/error-boundary.js';
+import { freeDescriptors } from '../base/open-files.js';
 import { useRealTicks } from '../base/real-ticks.js';
 import { keepAlive, Listeners } from '../bus/listen.js';
 import type { Config } from '../config/config.js';
@@ -11,6 +12,9 @@ export const DENIED =
 export const TOO_MANY = '-ERR max number of clients reached\r\n';
 /** How long the last replies on a connection may take, in ms. */
 export const FAREWELL = 250;
+
+/** Left for files, links and direct clients. */
+const SPARE_DESCRIPTORS = 64;
 
 export interface PortDependencies {
   readonly config: Config;
@@ -59,6 +63,11 @@ export abstract class Listener<Dependencies extends PortDependencies = PortDepen
 
   close(): void {
     this.#listeners.close();
+  }
+
+  /** `promised`: descriptors that the present clients have yet to open. */
+  protected isFull(clients: number, promised = 0): boolean {
+    return clients >= this.deps.config.int('maxclients') || freeDescriptors() < SPARE_DESCRIPTORS + promised;
   }
 
   /** An exception closes only this connection. */

@@ -51,13 +51,12 @@ export class PrimaryPort extends Listener {
   }
 
   protected accept(client: Socket): void {
-    const { config } = this.deps;
     client.unref().on('error', () => client.destroy());
     if (!isLoopback(plainIp(client.remoteAddress)) && this.deps.isProtected()) {
       this.#refuse(client, DENIED);
       return;
     }
-    if (this.#relayed.size + this.#waiting.size >= config.int('maxclients')) {
+    if (this.isFull(this.#relayed.size + this.#waiting.size, this.#waiting.size)) {
       this.#refuse(client, TOO_MANY);
       return;
     }

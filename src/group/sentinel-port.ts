@@ -60,7 +60,7 @@ export class SentinelPort extends Listener<SentinelPortDependencies> {
 
   #refusalOf(client: Socket): string | null {
     if (!isLoopback(plainIp(client.remoteAddress)) && this.deps.isProtected()) return DENIED;
-    return this.#sockets.size >= this.deps.config.int('maxclients') ? TOO_MANY : null;
+    return this.isFull(this.#sockets.size) ? TOO_MANY : null;
   }
 
   #securedBy(tls: PeerTls): Server {

@@ -6,6 +6,7 @@ import { DEFAULT_USER } from '../../acl/user.js';
 import { fromUtf8 } from '../../base/bytes.js';
 import { monotonicMs } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
+import { openFilesLimit } from '../../base/open-files.js';
 import { ServerError } from '../../base/server-error.js';
 import type { Config } from '../../config/config.js';
 import { ProcessDirectory } from '../../config/directory.js';
@@ -28,7 +29,6 @@ import {
   logConfigured,
   logStarting,
   OomScore,
-  openFilesLimit,
   PidFile,
   showBanner,
 } from './startup.js';

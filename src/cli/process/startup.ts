@@ -124,23 +124,6 @@ export class PidFile {
   }
 }
 
-function readProcessLimits(): string {
-  try {
-    return readFileSync('/proc/self/limits', 'latin1');
-  } catch {
-    // A chroot may have no /proc.
-    return '';
-  }
-}
-
-/** Open-files limit of this process as the kernel shows it: [soft, hard], Infinity for unlimited. */
-export function openFilesLimit(limits = readProcessLimits()): [number, number] | null {
-  const match = /^Max open files\s+(\S+)\s+(\S+)/m.exec(limits);
-  if (match === null) return null;
-  const value = (text: string) => (text === 'unlimited' ? Number.POSITIVE_INFINITY : Number(text));
-  return [value(match[1]!), value(match[2]!)];
-}
-
 /**
  * Raises the open-files limit to `maxclients` plus `RESERVED_DESCRIPTORS`. Node has already raised the soft
  * limit to the hard one, so this tries to raise the hard limit, which only root may do.

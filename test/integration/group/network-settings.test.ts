@@ -1,7 +1,8 @@
 /** The ports that a group opens obey the server's network settings. */
+import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
-import { connect } from 'node:net';
-import { expect, test } from 'vitest';
+import { connect, createServer } from 'node:net';
+import { expect, onTestFinished, test } from 'vitest';
 import { type GroupNode, startGroup } from '../../support/group.js';
 import { freePort } from '../../support/kvasir-process.js';
 
@@ -29,4 +30,28 @@ test('bind-source-addr, bind and timeout', async () => {
   };
   for (const port of [node.busPort, sentinel]) await expect.poll(() => accepts(port)).toBe(true);
   await once(connect(sentinel, '127.0.0.1').resume(), 'close');
+});
+
+test('the bus keeps its other addresses when its port is taken at a new one', async () => {
+  const [node] = (await startGroup(1, '--bind', '127.0.0.1')) as [GroupNode];
+  const other = createServer().listen(node.busPort, '127.0.0.2');
+  onTestFinished(() => void other.close());
+  await once(other, 'listening');
+  await node.send('CONFIG', 'SET', 'bind', '127.0.0.2 127.0.0.1 127.0.0.3');
+  const accepts = async () => {
+    const socket = connect(node.busPort, '127.0.0.3');
+    await once(socket, 'connect');
+    return socket.destroy().destroyed;
+  };
+  await expect.poll(accepts).toBe(true);
+});
+
+test('relayed clients leave descriptors for direct ones', async () => {
+  const port = await freePort();
+  const [node] = (await startGroup(1, '--failover-port', `${port}`)) as [GroupNode];
+  execFileSync('prlimit', ['--pid', `${node.process!.pid}`, '--nofile=200']);
+  let reply: unknown;
+  do reply = await (await node.connect({ port })).send('PING').catch((error) => error);
+  while (reply === 'PONG');
+  for (let i = 0; i < 10; i++) expect(await (await node.connect()).send('PING')).toBe('PONG');
 });

@@ -3,13 +3,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { Log } from '../../../src/base/log.js';
+import { openFilesLimit } from '../../../src/base/open-files.js';
 import {
   adjustOpenFilesLimit,
   bannerText,
   logConfigured,
   logStarting,
   OomScore,
-  openFilesLimit,
   PidFile,
   showBanner,
 } from '../../../src/cli/process/startup.js';
