@@ -93,6 +93,7 @@ const description = record<Description>({
   sharesUsers: optional(isBoolean),
   pulse: optional(integer(1, LONGEST_PULSE)),
   slowDisk: optional(isBoolean),
+  failingDisk: optional(isBoolean),
   confirms: optional(isBoolean),
   sentinelPort: optional(port),
   unlisted: optional(isBoolean),

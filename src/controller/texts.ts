@@ -48,10 +48,15 @@ export function describeWait(wait: Wait, terms: Terms): WaitText {
         reason: 'this node cannot write its files',
         advice: 'Free space or repair the disk, or move the files with CONFIG SET dir',
       };
+    case 'slow-disks':
+      return {
+        reason: `failovers and changes of the in-sync set wait for the slow disks of ${wait.voters.join(' and ')}`,
+        advice: 'Start the voters that are down, or repair those disks',
+      };
     case 'majority':
       return {
         reason: 'waiting for a majority of voters',
-        advice: `Start more than half of ${wait.voters.join(', ') || 'the other nodes'}, and check their bus ports. ${lastResort('the node with the highest durable_copy_term and durable_copy_offset')}`,
+        advice: `Start more than half of ${wait.voters.join(', ') || 'the other nodes'}, and check their bus ports and free disk space. ${lastResort('the node with the highest durable_copy_term and durable_copy_offset')}`,
       };
     case 'previous-process':
       return {

@@ -3,6 +3,8 @@
 import { encodeFrame } from '../bus/frames.js';
 import type { BusLink } from '../bus/link.js';
 import type { NodeRecord } from '../controller/metadata/state.js';
+import { addressOf } from '../controller/metadata/state.js';
+import { slowVotersNeeded } from '../controller/metadata/voters.js';
 import { ControllerNode } from '../controller/node/controller-node.js';
 import type { Envelope, Message } from '../controller/node/messages.js';
 import type { Primary } from '../controller/node/roles/primary.js';
@@ -194,6 +196,9 @@ export class Member {
     const left = usableVoters(state).filter(({ id }) => id !== primary.id).length;
     if (2 * left <= state.voters.length)
       return `the loss of the primary would leave ${left} of ${state.voters.length} voters`;
+    const slow = slowVotersNeeded(state, primary.id).map(addressOf);
+    if (slow.length > 0)
+      return `a failover would be slow: fsync takes more than a second on ${slow.join(' and ')}`;
     return hasSuccessor(state) ? null : 'no replica that may be promoted is up and in sync';
   }
 

@@ -20,6 +20,14 @@ std::unordered_map<int, int> nodes_by_slot(const std::vector<int>& pairs) {
   return nodes;
 }
 
+// A node's position in the map can change while its slots stay.
+bool shard_has_same_slots(const ClusterMap::State& a, const ClusterMap::State& b) {
+  const auto is_ours = [](const ClusterMap::State& map) {
+    return [&map](int owner) { return owner != ClusterMap::kNobody && owner == map.primary; };
+  };
+  return std::ranges::equal(a.owners, b.owners, {}, is_ours(a), is_ours(b));
+}
+
 }  // namespace
 
 void ClusterBinding::set_map(const ClusterMapState& map) {
@@ -41,7 +49,7 @@ void ClusterBinding::set_map(const ClusterMapState& map) {
   state.myself = map.myself;
   state.primary = map.primary;
   state.up = map.up;
-  if (core.commits.enabled && state.owners != core.cluster.state().owners)
+  if (core.commits.enabled && !shard_has_same_slots(state, core.cluster.state()))
     engine.held.changed_keys.mark_all();
   if (core.keyspace.clustered())
     apply_cluster_state(core, engine.waits, engine.sweeper, std::move(state));

@@ -31,6 +31,8 @@ export interface Description extends BusAddress {
   readonly pulse?: number | undefined;
   /** One of its recent fsyncs was slow. */
   readonly slowDisk?: boolean | undefined;
+  /** It cannot write its files. */
+  readonly failingDisk?: boolean | undefined;
   /** In a group: it answers `ask-serving`. */
   readonly confirms?: boolean | undefined;
   /** In a group: failover-sentinel-port, if it is set. */

@@ -170,3 +170,12 @@ function placementCost(node: NodeRecord, chosen: readonly NodeRecord[], size: nu
   const fatal = (2 * (inZone + 1) > size ? FATAL_ZONE : 0) + (2 * (onMachine + 1) > size ? FATAL_MACHINE : 0);
   return fatal + inZone * SAME_ZONE + onMachine * SAME_MACHINE + inShard * SAME_SHARD;
 }
+
+/** The running voters with slow disks, if the others are no majority. `lost`: a node that counts as down. */
+export function slowVotersNeeded({ nodes, voters }: Metadata, lost = ''): NodeRecord[] {
+  const running = voters
+    .flatMap((key) => nodes.get(nodeOfVoter(key)) ?? [])
+    .filter(({ id, health, description }) => id !== lost && health === 'up' && !description.leaving);
+  const slow = running.filter(({ description }) => description.slowDisk);
+  return 2 * (running.length - slow.length) > voters.length ? [] : slow;
+}

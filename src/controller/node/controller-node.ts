@@ -127,7 +127,7 @@ export class ControllerNode implements HostedNode {
 
   /** This node is stopping, or cannot write its files. */
   get isLeaving(): boolean {
-    return this.departure.isStopping || this.store.isFailing || !this.world.data.canWriteFiles();
+    return this.departure.isStopping || this.store.isDiskFailing;
   }
 
   get copy(): CopyKeeper {
@@ -295,6 +295,7 @@ export class ControllerNode implements HostedNode {
     this.pulses.update(this.departure.isStopping);
     this.session.update(isLoaded ? role.report : NO_REPORT, this.pulses.watchHosts());
     this.#twin.update();
+    this.#disk.testIfPrimaryFails();
     if (isLoaded) {
       this.#registration.update(isLeaving, this.operations.isTakingOver);
       if (!this.operations.isResetting) this.meeting.update();

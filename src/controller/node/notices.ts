@@ -9,6 +9,8 @@ export type Wait =
   | { readonly type: 'conflict' }
   | { readonly type: 'merge' }
   | { readonly type: 'disk' }
+  /** No majority of the voters runs without these, whose fsyncs are slow. */
+  | { readonly type: 'slow-disks'; readonly voters: readonly string[] }
   | { readonly type: 'majority'; readonly voters: readonly string[] }
   | { readonly type: 'previous-process'; readonly address: string }
   /** The original has answered at this address. */

@@ -1,5 +1,6 @@
 /** Finds what a node waits for, and reports a wait that lasts. */
 import { addressOf, nodeOfVoter } from '../metadata/state.js';
+import { slowVotersNeeded } from '../metadata/voters.js';
 import type { Meeting } from './membership/meeting.js';
 import type { Wait } from './notices.js';
 import type { Session } from './peers/session.js';
@@ -35,7 +36,7 @@ export class Waits {
     if (myShard === undefined) return { type: 'removed' };
     if (session.isCopy) return { type: 'copy', address: addressOf(store.myself!) };
     if (meeting.isMerging) return { type: 'merge' };
-    if (store.isFailing || !this.world.data.canWriteFiles()) return { type: 'disk' };
+    if (store.isDiskFailing) return { type: 'disk' };
     if (!session.isConnected && !session.hasTwin)
       return { type: 'majority', voters: names(state.voters.map(nodeOfVoter)) };
     if (myShard.unconfirmed.length > 0) return { type: 'confirmation', absent: names(myShard.unconfirmed) };
@@ -49,6 +50,8 @@ export class Waits {
     }
     if (stance.kind === 'waiting')
       return { type: 'election', isFormerPrimary: myShard.primary === id && myShard.nodes.length > 1 };
+    const slow = slowVotersNeeded(state);
+    if (slow.length > 0) return { type: 'slow-disks', voters: slow.map(addressOf) };
     if (!role.leading?.isBelowMinimum || myShard.slots.length === 0) return null;
     return { type: 'replicas', absent: names(myShard.nodes.filter((one) => !myShard.inSync.includes(one))) };
   }

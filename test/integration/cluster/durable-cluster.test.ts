@@ -68,6 +68,18 @@ describe('a cluster with durable-replication', () => {
     await holds(second, ['a', 'b', 'c']);
   });
 
+  test("reads an unchanged key behind a held write, after the primary's record has changed", async () => {
+    const [primary, replica] = await start(1, ...DURABLE, '--cluster-node-timeout', '60000');
+    await append(primary, 'a');
+    signal(replica, 'SIGSTOP');
+    (await primary.server.connect()).send('SET', 'other', 1).catch(() => {});
+    await shows(primary, 'durable_held_clients', 1);
+    await primary.client.send('CONFIG', 'SET', 'cluster-announce-hostname', 'renamed');
+    await poll(() => nodesOf(primary)).toContain('renamed');
+    expect(await primary.client.send('LRANGE', KEY, 0, -1)).toEqual(['a']);
+    expect(await infoField(primary.client, 'durable_held_clients')).toBe('1');
+  });
+
   test('is switched on while it runs, and is not in force beside a node without it', async () => {
     const [primary, replica] = await start(1);
     await append(primary, 'a');

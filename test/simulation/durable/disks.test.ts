@@ -1,6 +1,9 @@
 /** Slow and full disks, with the default timeouts. */
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { DiskWatch } from '../../../src/controller/node/storage/disk-watch.js';
+import { endedWrite } from '../../../src/controller/node/storage/saved.js';
+import { ControllerFile } from '../../../src/node/controller-file.js';
+import { planeOf } from './group-scenario.js';
 import { SLOTS_IN_USE } from './ledger.js';
 import { cluster, commits, failOver, SLOT } from './script.js';
 import { longestOutage } from './service.js';
@@ -86,6 +89,30 @@ test('a stopping primary does not withdraw a switch that waits for slow disks', 
   for (const host of simulation.hosts) host.fsyncMs = 3000;
   primary.stop();
   simulation.until('the switch', () => replicas.some(({ stance }) => stance === 'primary'), 7000);
+});
+
+test('a full primary does not hand over to replicas that have room only in their last blocks', () => {
+  const { simulation, primary } = steadyShard('group');
+  const rewrite = vi.spyOn(ControllerFile.prototype, 'beginRewrite').mockReturnValue(endedWrite(false));
+  onTestFinished(() => rewrite.mockRestore());
+  primary.isDiskFull = true;
+  commits(simulation, primary);
+  simulation.run(10_000);
+  expect(primary.stance).toBe('primary');
+  expect(longestOutage(simulation, UNCHANGED, 500, 'read')).toBeLessThan(11);
+});
+
+test('the status names a hung disk on which the majority depends', () => {
+  const { simulation, primary, replicas } = steadyShard('group');
+  const [hung, other] = replicas;
+  hung.fsyncMs = NEVER;
+  hung.server.deliver(() => hung.node.store.invalidate());
+  simulation.run(3000);
+  expect(planeOf(primary).member!.failoverObstacle).toContain('fsync');
+  expect(primary.node.waits.current).toBeNull();
+  other.stop();
+  simulation.run(3000);
+  expect(primary.node.waits.current).toEqual({ type: 'slow-disks', voters: [`${hung.ip}:6379`] });
 });
 
 test('a node that is alone saves no entry about its slow disk', () => {

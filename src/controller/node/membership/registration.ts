@@ -54,18 +54,27 @@ export class Registration {
     const { file } = this.store.local;
     // A node that is alone has no failover to warn of, and would block on its slow disk to save the entry.
     const isSlow = this.disk.isSlow && this.store.state.nodes.size > 1;
+    const isFailing = leaving && this.store.isDiskFailing;
     const last = this.#described;
     if (
       last?.from === description &&
       last.result.ip === ip &&
       last.result.file === file &&
       last.result.leaving === leaving &&
-      (last.result.slowDisk ?? false) === isSlow
+      (last.result.slowDisk ?? false) === isSlow &&
+      (last.result.failingDisk ?? false) === isFailing
     )
       return last.result;
     this.#described = {
       from: description,
-      result: { file, leaving, ...description, ip, ...(isSlow && { slowDisk: true }) },
+      result: {
+        file,
+        leaving,
+        ...description,
+        ip,
+        ...(isSlow && { slowDisk: true }),
+        ...(isFailing && { failingDisk: true }),
+      },
       equals: null,
     };
     return this.#described.result;

@@ -10,6 +10,8 @@ import type { Contacts } from './lease.js';
 /** How long a switch waits for the other members, once its target has the whole log, in ms. */
 const SWITCH_PATIENCE = 50;
 const RETRY_SWITCH = 1000;
+/** The time that the replicas get to test their own disks, once ours is known to fail (storage/disk-watch.ts). In ms. */
+const DISK_TEST = 200;
 /** How long writes stay paused for a request that cannot be withdrawn, in election timeouts. The majority may be gone for good. */
 const WITHDRAWAL_TIMEOUTS = 3;
 
@@ -107,6 +109,8 @@ export class Switchover {
       this.#switch === null || target === undefined || this.contacts.table.isUnresponsive(target);
     const now = this.world.now();
     this.#unsavedSince = this.store.copy.mayAppend ? null : (this.#unsavedSince ?? now);
+    if (this.store.isDiskFailing && !this.store.myself!.description.leaving)
+      this.#notBefore = now + DISK_TEST;
     // A primary whose fsync hangs still sends pulses, so no other node would replace it.
     const isStuck = now - (this.#unsavedSince ?? now) > failureTimeout(this.world.settings.nodeTimeout);
     if ((isLeaving || isStuck) && needsTarget && now >= this.#notBefore) {

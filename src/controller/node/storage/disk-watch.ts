@@ -1,4 +1,7 @@
-/** Notices slow fsyncs of the controller's file and the AOF. Clients may not feel them, but a failover takes several in a row. */
+/**
+ * Notices slow fsyncs of the controller's file and the AOF. Clients may not feel them, but a failover takes several in a row.
+ * Also tests the disk when the primary's fails.
+ */
 import { TICK } from '../timing.js';
 import type { ControllerWorld } from '../world.js';
 import type { Store } from './store.js';
@@ -13,6 +16,7 @@ export class DiskWatch {
   #sampledAt = 0;
   #slowAt = -Infinity;
   #blockingSyncUs = 0;
+  #isTested = false;
   /** For the controller's file and the AOF: what was being synced at the last sample, and for how long. */
   readonly #syncs = [0, 1].map(() => ({ what: null as unknown, ms: 0 }));
 
@@ -44,6 +48,18 @@ export class DiskWatch {
       sync.what = what;
       if (sync.ms >= SLOW) this.#markSlow();
     }
+  }
+
+  /**
+   * Disks of one size fill together, and an append may still fit in a file's last block. A rewrite needs new blocks, so it fails
+   * before this node takes over a term that it could never commit.
+   */
+  testIfPrimaryFails(): void {
+    const { id, myShard, state } = this.store;
+    const isDue =
+      myShard?.primary !== id && state.nodes.get(myShard?.primary ?? '')?.description.failingDisk === true;
+    if (isDue && !this.#isTested) this.store.invalidate();
+    this.#isTested = isDue;
   }
 
   #markSlow(): void {

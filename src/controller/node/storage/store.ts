@@ -100,6 +100,11 @@ export class Store {
     return this.#failedAt !== null;
   }
 
+  /** The controller's file or a data file cannot be written. */
+  get isDiskFailing(): boolean {
+    return this.isFailing || !this.world.data.canWriteFiles();
+  }
+
   /** The write that awaits its fsync. */
   get pendingWrite(): FileWrite | null {
     return this.#saving?.write ?? null;
