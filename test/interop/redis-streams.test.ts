@@ -186,3 +186,13 @@ test("XNACK wakes a claimer, IDs expire, and a stream without either has Valkey'
   expect((await run(client, 'XIDMPRECORD s p i 1', 'XADD s IDMP p i * f v', 'XLEN s'))[2]).toBe(3);
   expect(await rdbType()).toBe(127);
 });
+
+test.each(['DEBUG RELOAD', 'DEBUG LOADAOF', 'RESTORE'])('%s frees expired idempotency IDs', async (way) => {
+  const { client } = await startServer('Kvasir', '--appendonly', 'yes');
+  const dump = async () => String(await client.send('DUMP', 's'));
+  await run(client, 'XADD s 1 f v', ...Array.from({ length: 200 }, (_, n) => `XIDMPRECORD s p${n} i 1`));
+  const payload = await dump();
+  expect(payload.charCodeAt(0)).toBe(127);
+  await run(client, way === 'RESTORE' ? [way, 's', 0, payload, 'REPLACE'] : way);
+  expect((await dump()).charCodeAt(0)).toBe(21);
+});

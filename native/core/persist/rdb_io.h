@@ -150,6 +150,8 @@ class RdbInput {
 
   // The RDB version of the input. It determines the meaning of type numbers from 22 on.
   int version = kRdbVersion;
+  // Streams drop the idempotency IDs that have expired by this time.
+  int64_t now_ms = 0;
   // Set if the current key is valid but cannot be loaded: describes its value and the remedy.
   std::string unsupported;
   // The memory for a value of a type that can be far larger than its encoding.

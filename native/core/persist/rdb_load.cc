@@ -481,6 +481,7 @@ RdbLoader::Step RdbLoader::read_entry(uint8_t type) {
   if (!rdb_type_known(type, in.version) && !rdb_is_newer_type(type, in.version)) return refuse_value(type);
   const KeyRef k = ks_.ref(key_);
   db_->prefetch_bucket(k);
+  in.now_ms = began_ms_;
   Entry* e = nullptr;
   switch (rdb_load_value(in, type, key_, attributes_.expire_ms, limits_, &e)) {
     case RdbLoaded::kCorrupt:

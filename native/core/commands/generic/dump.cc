@@ -109,6 +109,7 @@ void restore_command(Call& call) {
   }
   RdbInput in({payload.data, payload.size - kPayloadFooterBytes});
   in.version = version;
+  in.now_ms = ks.now_ms;
   in.memory_room = memory_room(call, payload.size);
   if (in.left() == 0) return reply.error("ERR Bad data format");
   const auto type = static_cast<uint8_t>(payload[0]);

@@ -20,6 +20,7 @@ bool load_producer(RdbInput& in, StreamProducers* producers) {
     if (!in.length(&entry.ms) || !in.length(&entry.seq)) return false;
     if (name.empty() || idempotency_id.empty()) return in.refuse("Empty stream producer or idempotency ID");
     producers->record(name, idempotency_id, entry);
+    producers->expire_some(in.now_ms);
   }
   return true;
 }

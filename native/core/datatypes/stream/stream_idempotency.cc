@@ -122,6 +122,7 @@ bool answer_duplicate(const Call& call, KeyWriter& key, const Idempotency& optio
 void remember_entry(const Call& call, Stream* s, const Idempotency& option, const StreamId& entry) {
   StreamProducers& producers = s->edit_producers();
   producers.record(option.producer, option.id, entry);
+  if (is_replayed(call)) producers.expire_some(call.ks().now_ms);
   producers.added++;
   note_needs(call, kFeatureRedisStreams);
 }
