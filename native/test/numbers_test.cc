@@ -81,6 +81,13 @@ TEST(parse_double_forms) {
     CHECK_EQ(v, 7.0);
   }
   CHECK(!parse_double(Slice("1\0", 2), &v));
+  for (size_t at = 2; at < 18; at++) {
+    for (int byte = 0; byte < 256; byte++) {
+      std::string digits = "0.9909090909090909e0";
+      digits[at] = static_cast<char>(byte);
+      CHECK_EQ(parse_double(digits, &v), byte >= '0' && byte <= '9');
+    }
+  }
   CHECK(parse_double("+1.5", &v) && v == 1.5);
   CHECK(parse_double(".5", &v) && v == 0.5);
   CHECK(parse_double("5.", &v) && v == 5);
@@ -103,7 +110,7 @@ TEST(parse_double_is_correctly_rounded) {
                    std::ldexp(static_cast<double>(rng()), static_cast<int>(rng() % 160) - 110));
     } else if (i % 3 == 1) {
       n = snprintf(b, sizeof(b), "%llue%d", static_cast<unsigned long long>(rng() >> (rng() % 64)),
-                   static_cast<int>(rng() % 60) - 30);
+                   static_cast<int>(rng() % 180) - 90);
     } else {
       // Halfway between two doubles, and next to it.
       const uint64_t m = (uint64_t{1} << 53) + (rng() >> 12);
@@ -116,6 +123,19 @@ TEST(parse_double_is_correctly_rounded) {
       std::cerr << b << "\n";
       CHECK(false);
     }
+  }
+}
+
+TEST(parse_double_near_ties_and_with_leading_zeros) {
+  std::mt19937_64 rng(12);
+  for (int i = 0; i < 30000; i++) {
+    // The middle between two doubles, at times just below a power of two.
+    const uint64_t odd = (i % 8 == 0 ? UINT64_MAX : rng()) >> 10 | uint64_t{1} << 53 | 1;
+    const long double tie = std::ldexp(static_cast<long double>(odd), static_cast<int>(rng() % 500) - 280);
+    char b[256];
+    snprintf(b, sizeof b, i % 3 == 0 ? "%030.*Lf" : "%.*Le", static_cast<int>(15 + rng() % 8), tie);
+    double v = -1;
+    CHECK(parse_double(b, &v) && v == strtod(b, nullptr));
   }
 }
 
@@ -225,6 +245,32 @@ TEST(format_long_double_layout) {
   CHECK_EQ(human(1e27L), "1000000000000000000000000000");
   CHECK_EQ(human(std::numeric_limits<long double>::infinity()), "inf");
   CHECK(human(std::numeric_limits<long double>::max()).size() > 4900);
+}
+
+TEST(seventeen_digits_are_those_of_printf) {
+  const auto compare = [](long double v) {
+    char ours[kDoubleChars], theirs[128];
+    snprintf(theirs, sizeof theirs, "%.17g", static_cast<double>(v));
+    CHECK_EQ(std::string(ours, format_double_long(ours, static_cast<double>(v))), theirs);
+    std::string decimals(theirs, static_cast<size_t>(snprintf(theirs, sizeof theirs, "%.17Lf", v)));
+    decimals.erase(decimals.find_last_not_of('0') + 1);
+    if (decimals.back() == '.') decimals.pop_back();
+    CHECK_EQ(human(v), decimals == "-0" ? "0" : decimals);
+  };
+  for (int exponent = -20; exponent <= 20; exponent++) {
+    const long double power = std::pow(10.0L, exponent);
+    const auto rounded = static_cast<double>(power);
+    for (const long double v : {power, std::nextafter(power, 0.0L)}) compare(v);
+    for (const double v : {rounded, std::nextafter(rounded, 0), std::nextafter(rounded, HUGE_VAL)})
+      compare(v);
+  }
+  std::mt19937_64 rng(14);
+  for (int i = 0; i < 50000; i++) {
+    // Short significands make ties.
+    const auto significand = static_cast<long double>(rng() >> i % 64);
+    const long double v = std::ldexp(significand, 5 - static_cast<int>(rng() % 100));
+    compare(i % 3 == 0 ? -v : v);
+  }
 }
 
 TEST(format_fixed_point) {

@@ -14,32 +14,10 @@
 #include <numbers>
 
 #include "base/numbers.h"
+#include "base/powers_of_ten.h"
 
 namespace kvasir {
 namespace {
-
-using Uint128 = unsigned __int128;
-
-// 10^decimal_exponent, rounded to significand x 2^binary_exponent with the top bit set.
-struct ScaleFactor {
-  uint64_t significand;
-  int binary_exponent;
-  int decimal_exponent;
-};
-
-// Works with 124 bits, so that the truncation in each step stays far below the 64 bits that are kept.
-constexpr ScaleFactor make_scale_factor(int decimal_exponent) {
-  constexpr Uint128 kTopBit = Uint128{1} << 123;
-  Uint128 value = kTopBit;
-  int binary_exponent = -63;
-  for (int i = std::max(decimal_exponent, -decimal_exponent); i > 0; i--) {
-    value = decimal_exponent > 0 ? value * 10 : value / 10;
-    const int excess = 4 - std::countl_zero(static_cast<uint64_t>(value >> 64));
-    value = excess > 0 ? value >> excess : value << -excess;
-    binary_exponent += excess;
-  }
-  return {static_cast<uint64_t>(((value >> 59) + 1) >> 1), binary_exponent, decimal_exponent};
-}
 
 constexpr int kSmallestScale = -308;
 constexpr int kScaleStep = 8;
@@ -99,8 +77,11 @@ ShortDecimal shortest_decimal(const RoundingInterval& interval) {
   int exponent = interval.decimal_exponent;
 
   // Scale the interval up until it is sure to hold an integer. The candidates are those in (before, last].
-  uint64_t zoom = 1;
-  for (; (interval.high - interval.low) * zoom >> point == 0; exponent--) zoom *= 10;
+  const uint64_t width = interval.high - interval.low;
+  // 1233/4096 is just below log10(2), so this is never too many.
+  const int places = std::max(point - static_cast<int>(std::bit_width(width)), 0) * 1233 >> 12;
+  uint64_t zoom = kPowersOfTen[static_cast<size_t>(places)];
+  for (exponent -= places; width * zoom >> point == 0; exponent--) zoom *= 10;
   const auto zoomed = [zoom](uint64_t x, int bits) {
     return static_cast<uint64_t>(Uint128{x} * zoom >> bits);
   };
@@ -109,33 +90,46 @@ ShortDecimal shortest_decimal(const RoundingInterval& interval) {
   uint64_t last = zoomed(interval.high, point);
   uint64_t twice_value = zoomed(interval.value, point - 1);
 
-  // Drop trailing digits for as long as a candidate remains.
-  const auto drop_digits = [&](int count, uint64_t divisor) {
-    for (; before / divisor < last / divisor; exponent += count) {
-      before /= divisor;
-      last /= divisor;
-      twice_value /= divisor;
-    }
+  // Drop trailing digits for as long as a candidate remains. Once there is only one, those are its zeros.
+  for (; last - before > 1 && before / 10 < last / 10; exponent++) {
+    before /= 10;
+    last /= 10;
+    twice_value /= 10;
+  }
+  uint64_t digits = std::clamp((twice_value + 1) / 2, before + 1, last);
+  const auto drop_zeros = [&](int count, uint64_t divisor) {
+    for (; digits % divisor == 0; exponent += count) digits /= divisor;
   };
-  drop_digits(4, 10000);
-  drop_digits(1, 10);
-  return {std::clamp((twice_value + 1) / 2, before + 1, last), exponent};
+  drop_zeros(8, 100000000);
+  drop_zeros(2, 100);
+  drop_zeros(1, 10);
+  return {digits, exponent};
 }
 
-// Writes `count` digits with the decimal point after `whole` of them, padding with zeros on either side.
-char* write_positional(char* out, const char* digits, int count, int whole) {
-  if (whole >= count) return std::fill_n(std::copy_n(digits, count, out), whole - count, '0');
-  out = whole > 0 ? std::copy_n(digits, whole, out) : std::fill_n(out, 1, '0');
-  *out++ = '.';
-  out = std::fill_n(out, std::max(-whole, 0), '0');
-  return std::copy(digits + std::max(whole, 0), digits + count, out);
+// Writes the `count` digits with the decimal point after `whole` of them, padding with at most eight zeros on
+// either side.
+[[gnu::always_inline]] inline char* write_positional(char* out, uint64_t digits, int count, int whole) {
+  if (whole <= 0) {
+    memcpy(out, "0.00000000", 10);
+    out += 2 - whole;
+    return out + format_u64(out, digits);
+  }
+  if (whole >= count) {
+    memset(out + format_u64(out, digits), '0', 8);
+    return out + whole;
+  }
+  format_u64(out + 1, digits);
+  char moved = '.';
+  for (int i = whole; i > 0; i--) std::swap(moved, out[i]);
+  out[0] = moved;
+  return out + count + 1;
 }
 
 // Uses positional notation if the number has at most seven trailing zeros or six decimals, or lies in [0.001,
 // 10000). Otherwise uses an exponent.
 char* write_short_decimal(char* out, const ShortDecimal& decimal) {
-  char digits[kDoubleChars];
-  const auto count = static_cast<int>(format_u64(digits, decimal.digits));
+  const uint64_t digits = decimal.digits;
+  const auto count = static_cast<int>(decimal_digits(digits));
   const int magnitude = decimal.exponent + count - 1;
   if ((decimal.exponent >= -6 && decimal.exponent <= 7) || std::abs(magnitude) <= 3)
     return write_positional(out, digits, count, magnitude + 1);
@@ -154,7 +148,7 @@ size_t format_double(char* out, double v) {
   return format_double_short(out, v);
 }
 
-size_t format_double_short(char* out, double v) {
+[[gnu::flatten]] size_t format_double_short(char* out, double v) {
   if (v != v) {
     memcpy(out, "nan", 3);
     return 3;

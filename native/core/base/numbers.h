@@ -15,12 +15,14 @@
 namespace kvasir {
 
 inline constexpr size_t kInt64Chars = 20;         // "-9223372036854775808"
-inline constexpr size_t kDoubleChars = 32;        // what format_double writes at most, rounded up
+inline constexpr size_t kDoubleChars = 32;        // the room that the formatters of doubles need
 inline constexpr size_t kLongDoubleChars = 5120;  // the largest long double has 4933 digits before the point
 
 // The canonical form only, so that printing gives the same text again: no sign '+', spaces, leading zeros or
 // "-0".
 bool parse_i64(const Slice& s, int64_t* out);
+// A quick test that saves the call of parse_i64() for most other text.
+inline bool may_be_integer(Slice s) { return s.size > 0 && s.size <= kInt64Chars && s[0] <= '9'; }
 
 // Follows strtoull: accepts what parse_i64 does, except negatives. Non-canonical text may also have leading
 // spaces and zeros, a '+', or a '-' (which wraps around). A NUL ends the text.
