@@ -1,6 +1,7 @@
 #include "resp/reply.h"
 
 #include <algorithm>
+#include <bit>
 #include <cmath>
 #include <vector>
 
@@ -8,6 +9,7 @@
 #include "base/rng.h"
 #include "check.h"
 #include "output_script.h"
+#include "resp/reply_batch.h"
 
 using namespace kvasir;
 
@@ -40,6 +42,22 @@ TEST(output_is_what_was_put_in) {
       std::cerr << "round " << round << "\n";
       return;
     }
+  }
+}
+
+TEST(a_batch_writes_the_same_bytes) {
+  for (uint64_t seed = 0; seed < 40; seed++) {
+    const auto write = [seed](auto&& to) {
+      Rng rng(seed);
+      for (uint64_t i = 0; i < seed * 5; i++) {
+        to.array(static_cast<int64_t>(rng.below(2000)));
+        to.bulk(std::string(rng.below(270), static_cast<char>(i)));
+        to.bulk_integer(static_cast<int64_t>(rng.next()) >> i % 64);
+        to.real(std::bit_cast<double>(rng.next()));
+      }
+    };
+    const uint8_t resp = seed % 2 == 0 ? 2 : 3;
+    CHECK(text(resp, [&](Reply& reply) { write(ReplyBatch(reply)); }) == text(resp, write));
   }
 }
 
