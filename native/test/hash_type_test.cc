@@ -16,6 +16,13 @@ using namespace kvasir;
 
 namespace {
 
+void redate(Collection* c, Slice field, int64_t deadline) {
+  FieldSearch search;
+  HashValue value;
+  CHECK(hash_get(*c, search, field, {}, &value));
+  hash_redate(c, search, field, deadline);
+}
+
 constexpr int64_t kNow = 1000000;
 
 struct Value {
@@ -129,7 +136,7 @@ TEST(against_a_model) {
             break;
           case 1:
             if (visible && c.encoding != Encoding::kPackedListpack) {
-              hash_redate(&c, field, deadline);
+              redate(&c, field, deadline);
               it->second.deadline = deadline;
             }
             break;
@@ -228,7 +235,7 @@ TEST(long_values_are_shared) {
   CHECK(hash_get(c, "f", {}, &v) && v.buffer == b);
   Collection copy = kHashOps.duplicate(c);
   CHECK_EQ(b->refs(), 3U);
-  hash_redate(&c, "f", 77);
+  redate(&c, "f", 77);
   CHECK_EQ(b->refs(), 3U);
   hash_set(&c, limits, "f", {Slice("short")}, kNoExpiry, false, {});
   CHECK_EQ(b->refs(), 2U);

@@ -110,7 +110,11 @@ void change_packed(Rng& rng, bool dated, PackedHash* hash, Fields* model) {
       return;
     case 1:
       field->deadline = deadline;
-      return hash->set_deadline(at, deadline);
+      {
+        const PackedHash::Pos moved = hash->set_deadline(at, deadline);
+        CHECK(moved == hash->find(name));
+      }
+      return;
     case 2:
       model->erase(field);
       return hash->erase(at);
@@ -345,6 +349,60 @@ TEST(commands_match_a_model) {
     encodings.merge(simulation.encodings);
   }
   CHECK_EQ(encodings.size(), 3U);
+}
+
+TEST(a_command_with_many_fields_equals_one_for_each) {
+  const HeapScope heap;
+  CommandBench b;
+  Rng rng(3);
+  const std::pair<std::string, std::string> commands[] = {{"HSET", ""},
+                                                          {"HMGET", ""},
+                                                          {"HDEL", ""},
+                                                          {"HPTTL", " FIELDS"},
+                                                          {"HPERSIST", " FIELDS"},
+                                                          {"HPEXPIRE", " 40 FIELDS"},
+                                                          {"HPEXPIRE", " 20 LT FIELDS"},
+                                                          {"HPEXPIRE", " 0 XX FIELDS"},
+                                                          {"HGETEX", " PXAT 999999999999999 FIELDS"},
+                                                          {"HGETEX", " PERSIST FIELDS"},
+                                                          {"HGETEX", " PXAT 1 FIELDS"},
+                                                          {"HSETEX", " PX 30 FIELDS"},
+                                                          {"HSETEX", " KEEPTTL FIELDS"}};
+  std::set<Encoding> encodings;
+  int shared = 0;
+  for (int step = 0; step < 800; step++) {
+    // Each pair of hashes begins with the same names, so that they come to be shared.
+    const bool first = step % 8 == 0;
+    const std::string many = "many" + std::to_string(step / 8), single = "single" + std::to_string(step / 8);
+    const auto& command = commands[first ? 0 : rng.below(std::size(commands))];
+    const auto run = [&](const std::string& key, size_t count, const std::string& words) {
+      return b.run(command.first + " " + key + command.second +
+                   (command.second.empty() ? "" : " " + std::to_string(count)) + words);
+    };
+    const size_t count = first ? 30 : 1 + rng.below(40);
+    std::string all, expected = "*" + std::to_string(count);
+    for (size_t i = 0, n = 0; i < count; i++) {
+      n = first ? i % 25 : rng.below(4) == 0 ? rng.below(40) : n + 1;
+      std::string words = (n % 3 == 0 ? " " : " field:") + std::to_string(n);
+      if (command.first.starts_with("HSET"))
+        words.append(" ").append(1 + rng.below(step % 3 == 0 ? 250 : 9), 'v');
+      all += words;
+      expected += run(single, 1, words).substr(2);
+    }
+    const std::string reply = run(many, count, all);
+    if (reply[0] != ':') CHECK_EQ(reply, expected);
+    b.arena.reset();
+    b.core.keyspace.now_ms += static_cast<int64_t>(rng.below(20));
+    const Entry *const actual = b.entry(many.c_str()), *const model = b.entry(single.c_str());
+    CHECK_EQ(actual == nullptr, model == nullptr);
+    if (actual == nullptr || model == nullptr) continue;
+    const CollectionView c = actual->collection();
+    CHECK(contents(c) == contents(model->collection()));
+    CHECK_EQ(hash_earliest_deadline(c), hash_earliest_deadline(model->collection()));
+    encodings.insert(c.encoding);
+    shared += c.encoding != Encoding::kHashtable && PackedHashView(c.data).shares_names() ? 1 : 0;
+  }
+  CHECK(encodings.size() == 3 && shared > 20);
 }
 
 TEST(outgrowing_the_packed_form_keeps_the_place_in_the_expiry_index) {

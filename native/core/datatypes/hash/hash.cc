@@ -111,8 +111,11 @@ void hmget_command(Call& call) {
   const FieldClock clock = call.ks().field_clock();
   const CollectionView c = found ? found.collection() : CollectionView{};
   call.reply().array(call.argc() - 2);
+  FieldSearch search;
   for (int i = 2; i < call.argc(); i++) {
-    reply_field(call, c, call.arg(i), clock, call.known_hash(i));
+    HashValue value;
+    const bool exists = found && hash_get(c, search, call.arg(i), clock, &value, call.known_hash(i));
+    exists ? reply_value(call, value) : call.reply().null();
   }
 }
 
@@ -130,13 +133,15 @@ void write_all(Reply& reply, CollectionView c, const FieldClock& clock, unsigned
   } else {
     map ? reply.map(n) : reply.array(n);
   }
+  ReplyBatch batch(reply);
   YieldPoints points;
   hash_for_each(c, clock, [&](const Slice& field, const HashValue& value) {
-    if (parts & kFields) reply.bulk(field);
-    if (parts & kValues) reply_value(reply, value);
+    if (parts & kFields) batch.bulk(field);
+    if (parts & kValues) write_hash_value(batch, value);
     if (!counted) n++;
     points.pass();
   });
+  batch.flush();
   if (!counted) map ? reply.end_map(mark, n) : reply.end_array(mark, n);
 }
 
@@ -230,13 +235,15 @@ void hscan_command(Call& call) {
     return;
   }
   const Output::Mark mark = reply.begin_aggregate();
+  ReplyBatch batch(reply);
   int64_t n = 0;
   hash_for_each(c, clock, [&](const Slice& field, const HashValue& value) {
     if (!matches(field)) return;
-    reply.bulk(field);
-    if (!options.names_only) reply_value(call, value);
+    batch.bulk(field);
+    if (!options.names_only) write_hash_value(batch, value);
     n += words;
   });
+  batch.flush();
   reply.end_array(mark, n);
 }
 

@@ -9,26 +9,6 @@
 
 namespace kvasir {
 
-FieldExpireResult set_field_deadline(HashWriter& hash, Slice field, int64_t deadline, uint32_t conditions) {
-  HashValue value;
-  if (!hash.get_field(field, &value)) return FieldExpireResult::kAbsent;
-  if (!condition_holds(conditions, value.deadline, deadline)) return FieldExpireResult::kConditionFailed;
-  if (hash.clock().past(deadline)) {
-    hash.remove_field(field);
-    return FieldExpireResult::kExpired;
-  }
-  hash_redate(&hash.edit(), field, deadline);
-  return FieldExpireResult::kDeadlineSet;
-}
-
-FieldPersisted persist_field(HashWriter& hash, Slice field) {
-  HashValue value;
-  if (!hash.get_field(field, &value)) return FieldPersisted::kAbsent;
-  if (value.deadline == kNoExpiry) return FieldPersisted::kNoDeadline;
-  hash_redate(&hash.edit(), field, kNoExpiry);
-  return FieldPersisted::kPersisted;
-}
-
 bool rerun_with_options_first(const Call& call, int words) {
   FieldList list;
   int64_t fields;
@@ -49,6 +29,34 @@ bool rerun_with_options_first(const Call& call, int words) {
 }
 
 namespace {
+
+// The values are HEXPIRE's reply codes.
+enum class FieldExpireResult : int8_t { kAbsent = -2, kConditionFailed = 0, kDeadlineSet = 1, kExpired = 2 };
+
+// Sets a field's deadline, or deletes the field if the deadline has passed. `conditions`: see
+// condition_holds().
+FieldExpireResult set_field_deadline(HashWriter& hash, Slice field, int64_t deadline, uint32_t conditions) {
+  HashValue value;
+  if (!hash.get_field(field, &value)) return FieldExpireResult::kAbsent;
+  if (!condition_holds(conditions, value.deadline, deadline)) return FieldExpireResult::kConditionFailed;
+  if (hash.clock().past(deadline)) {
+    hash.remove_field(field);
+    return FieldExpireResult::kExpired;
+  }
+  hash.redate_field(field, deadline);
+  return FieldExpireResult::kDeadlineSet;
+}
+
+// The values are HPERSIST's reply codes.
+enum class FieldPersisted : int8_t { kAbsent = -2, kNoDeadline = -1, kPersisted = 1 };
+
+FieldPersisted persist_field(HashWriter& hash, Slice field) {
+  HashValue value;
+  if (!hash.get_field(field, &value)) return FieldPersisted::kAbsent;
+  if (value.deadline == kNoExpiry) return FieldPersisted::kNoDeadline;
+  hash.redate_field(field, kNoExpiry);
+  return FieldPersisted::kPersisted;
+}
 
 // HEXPIRE key time [NX | XX | GT | LT] FIELDS numfields field ...
 void expire_hash_fields(const Call& call, TimeUnit unit, int64_t base_ms) {
@@ -113,9 +121,10 @@ void report_deadlines(const Call& call, TimeUnit unit, bool remaining) {
   if (found.wrong) return;
   const FieldClock clock = call.ks().field_clock();
   call.reply().array(call.argc() - list.first);
+  FieldSearch search;
   for (int i = list.first; i < call.argc(); i++) {
     HashValue value;
-    if (!found || !hash_get(found.collection(), call.arg(i), clock, &value)) {
+    if (!found || !hash_get(found.collection(), search, call.arg(i), clock, &value)) {
       call.reply().integer(-2);
     } else if (value.deadline == kNoExpiry) {
       call.reply().integer(-1);

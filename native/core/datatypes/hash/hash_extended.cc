@@ -96,10 +96,8 @@ class SetWithDeadline {
   void remove(HashWriter& hash) {
     const auto fields = static_cast<size_t>(call_.argc() - list_.first) / 2;
     ChangedFields removed(call_);
-    if (hash.exists()) {
-      for (int i = list_.first; i < call_.argc(); i += 2) {
-        if (hash_remove(&hash.edit(), call_.arg(i), {})) removed.add(call_.arg(i));
-      }
+    for (int i = list_.first; i < call_.argc(); i += 2) {
+      if (hash.purge_field(call_.arg(i))) removed.add(call_.arg(i));
     }
     call_.ks().stats.expired_fields += fields;
     hash.changed_without_event(removed.count());
@@ -161,8 +159,13 @@ class GetWithDeadline {
     ChangedFields changed(call_);
     for (int i = list_.first; i < call_.argc(); i++) {
       const Slice field = call_.arg(i);
-      reply_field(call_, hash.view_or_none(), field, hash.clock());
-      if (change(hash, field)) changed.add(field);
+      HashValue value;
+      if (!hash.get_field(field, &value)) {
+        call_.reply().null();
+        continue;
+      }
+      reply_value(call_, value);
+      if (change(hash, field, value.deadline)) changed.add(field);
     }
     finish(hash, changed);
   }
@@ -189,16 +192,19 @@ class GetWithDeadline {
     return true;
   }
 
-  bool change(HashWriter& hash, Slice field) {
+  // Precondition: the field has just been found, with the deadline `had`.
+  bool change(HashWriter& hash, Slice field, int64_t had) {
     switch (action_) {
       case Action::kNone:
         return false;
       case Action::kDate:
-        return set_field_deadline(hash, field, deadline_, 0) == FieldExpireResult::kDeadlineSet;
+        hash.redate_field(field, deadline_);
+        return true;
       case Action::kRemove:
         return hash.remove_field(field);
       case Action::kPersist:
-        return persist_field(hash, field) == FieldPersisted::kPersisted;
+        if (had != kNoExpiry) hash.redate_field(field, kNoExpiry);
+        return had != kNoExpiry;
     }
     return false;
   }

@@ -43,16 +43,6 @@ void ChangedFields::propagate_deadline(int64_t deadline) const {
   call_.propagation().rewrite(argv);
 }
 
-void reply_value(Reply& reply, const HashValue& value) {
-  if (value.is_int) {
-    reply.bulk_integer(value.number);
-  } else if (value.buffer != nullptr) {
-    reply.bulk(value.buffer, value.text);
-  } else {
-    reply.bulk(value.text);
-  }
-}
-
 void reply_field(const Call& call, CollectionView c, Slice field, const FieldClock& clock, uint64_t hash) {
   HashValue value;
   if (c.data != nullptr && hash_get(c, field, clock, &value, hash)) {

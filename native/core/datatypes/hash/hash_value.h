@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "commands/found_value.h"
+#include "resp/reply_batch.h"
 #include "types/hash/hash.h"
 
 namespace kvasir {
@@ -15,7 +16,8 @@ inline FoundHash read_hash(const Call& call, int key_arg) {
   return expect_type(call, call.ks().lookup_read(call.db(), call.key(key_arg)), Type::kHash);
 }
 
-// A writer for the hash under argument 1, with the clock by which its fields expire.
+// A writer for the hash under argument 1, with the clock by which its fields expire. Change fields only
+// through its methods, which keep its FieldSearch valid.
 class HashWriter : public KeyWriter {
  public:
   [[gnu::always_inline]] explicit HashWriter(const Call& call, Lookup lookup = Lookup::kWrite)
@@ -23,7 +25,9 @@ class HashWriter : public KeyWriter {
         call_(call),
         clock_(call.ks().field_clock()),
         existed_(exists()),
-        had_deadlines_(exists() && entry()->type() == Type::kHash && hash_has_deadlines(view())) {}
+        had_deadlines_(exists() && entry()->type() == Type::kHash && hash_has_deadlines(view())) {
+    if (!existed_) search_.start_empty();
+  }
   [[gnu::always_inline]] ~HashWriter() {
     if (last_added_or_removed_.data != nullptr && exists()) share_names();
   }
@@ -34,8 +38,8 @@ class HashWriter : public KeyWriter {
   // `data` is null if the key is missing.
   [[nodiscard]] CollectionView view_or_none() const { return exists() ? view() : CollectionView{}; }
 
-  bool get_field(Slice field, HashValue* value, uint64_t hash = 0) const {
-    return exists() && hash_get(view(), field, clock_, value, hash);
+  bool get_field(Slice field, HashValue* value, uint64_t hash = 0) {
+    return exists() && hash_get(view(), search_, field, clock_, value, hash);
   }
   [[nodiscard]] bool has_field(Slice field, uint64_t hash = 0) const {
     return exists() && hash_exists(view(), field, clock_, hash);
@@ -48,12 +52,20 @@ class HashWriter : public KeyWriter {
                                               int64_t deadline = kNoExpiry, bool keep = false,
                                               uint64_t hash = 0) {
     const HashStored stored =
-        hash_set(&edit(), call_.core.settings.encodings, field, value, deadline, keep, clock_, hash);
+        hash_set(&edit(), search_, call_.core.settings.encodings, field, value, deadline, keep, clock_, hash);
     if (stored == HashStored::kAdded) last_added_or_removed_ = field;
     return stored;
   }
+  // Precondition: get_field() has just found the field.
+  void redate_field(Slice field, int64_t deadline) { hash_redate(&edit(), search_, field, deadline); }
+  // Also removes a field that has expired.
+  bool purge_field(Slice field) {
+    search_.forget();
+    return exists() && hash_remove(&edit(), field, {});
+  }
   bool remove_field(Slice field, uint64_t hash = 0) {
     if (!exists() || !hash_remove(&edit(), field, clock_, hash)) return false;
+    search_.forget();
     last_added_or_removed_ = field;
     return true;
   }
@@ -71,6 +83,7 @@ class HashWriter : public KeyWriter {
   FieldClock clock_;
   bool existed_, had_deadlines_;
   Slice last_added_or_removed_;
+  FieldSearch search_;
 };
 
 // The fields that a command changed. Only these are propagated: a replica ignores deadlines while it applies
@@ -98,8 +111,18 @@ class ChangedFields {
   std::vector<Slice> fields_;
 };
 
-void reply_value(Reply& reply, const HashValue& value);
-inline void reply_value(const Call& call, const HashValue& value) { reply_value(call.reply(), value); }
+// `Writer` is Reply or ReplyBatch.
+template <class Writer>
+[[gnu::always_inline]] inline void write_hash_value(Writer& reply, const HashValue& value) {
+  if (value.is_int) {
+    reply.bulk_integer(value.number);
+  } else if (value.buffer != nullptr) {
+    reply.bulk(value.buffer, value.text);
+  } else {
+    reply.bulk(value.text);
+  }
+}
+inline void reply_value(const Call& call, const HashValue& value) { write_hash_value(call.reply(), value); }
 // Replies with the field's value, or null. c.data is null for a missing hash.
 void reply_field(const Call& call, CollectionView c, Slice field, const FieldClock& clock, uint64_t hash = 0);
 

@@ -50,21 +50,32 @@ void store_packed(Collection* c, const PackedHash& hash) {
   if (c->encoding == Encoding::kPackedTable && !fits_packed_table(hash.size(), hash.bytes())) hash_to_big(c);
 }
 
-HashStored set_packed(Collection* c, const EncodingLimits& limits, Slice field, Slice value, int64_t deadline,
-                      bool keep, const FieldClock& clock) {
+[[gnu::always_inline]] inline bool read_packed(const PackedHashView& hash, PackedHash::Pos at,
+                                               const FieldClock& clock, HashValue* out) {
+  const int64_t deadline = hash.deadline(at);
+  if (clock.hides(deadline)) return false;
+  out->deadline = deadline;
+  out->buffer = nullptr;
+  hash.read_value(at, out);
+  return true;
+}
+
+HashStored set_packed(Collection* c, FieldSearch& search, const EncodingLimits& limits, Slice field,
+                      Slice value, int64_t deadline, bool keep, const FieldClock& clock) {
   PackedHash hash = packed(*c);
-  PackedHash::Pos at = hash.find(field);
-  if (at == hash.end()) {
+  if (!search.find_or_prepare(hash, field)) {
     hash.append(field, value, deadline);
     const size_t fields = hash.size();
     store_packed(c, hash);
     if (too_many(limits, fields)) hash_to_big(c);
     return HashStored::kAdded;
   }
+  PackedHash::Pos at = search.last();
   const int64_t had = hash.deadline(at);
   const bool past = clock.past(had);
   at = hash.set_value(at, value);
-  if (had != deadline && (!keep || past)) hash.set_deadline(at, deadline);
+  if (had != deadline && (!keep || past)) at = hash.set_deadline(at, deadline);
+  search.moved_to(at);
   store_packed(c, hash);
   return past ? HashStored::kRevived : HashStored::kUpdated;
 }
@@ -171,17 +182,19 @@ bool hash_get(CollectionView c, Slice field, const FieldClock& clock, HashValue*
   }
   const PackedHashView small = packed(c);
   const PackedHash::Pos at = small.find(field);
-  if (at == small.end()) return false;
-  const int64_t deadline = small.deadline(at);
-  if (clock.hides(deadline)) return false;
-  out->deadline = deadline;
-  out->buffer = nullptr;
-  small.read_value(at, out);
-  return true;
+  return at != small.end() && read_packed(small, at, clock, out);
 }
 
-HashStored hash_set(Collection* c, const EncodingLimits& limits, Slice field, const HashInput& value,
-                    int64_t deadline, bool keep, const FieldClock& clock, uint64_t hash) {
+bool hash_get(CollectionView c, FieldSearch& search, Slice field, const FieldClock& clock, HashValue* out,
+              uint64_t hash) {
+  if (is_big(c)) return hash_get(c, field, clock, out, hash);
+  const PackedHashView small = packed(c);
+  return search.find(small, field) && read_packed(small, search.last(), clock, out);
+}
+
+HashStored hash_set(Collection* c, FieldSearch& search, const EncodingLimits& limits, Slice field,
+                    const HashInput& value, int64_t deadline, bool keep, const FieldClock& clock,
+                    uint64_t hash) {
   if (!is_big(*c)) {
     const size_t longest = std::max(field.size, value.text.size);
     if (deadline != kNoExpiry || too_long(limits, longest) ||
@@ -190,7 +203,7 @@ HashStored hash_set(Collection* c, const EncodingLimits& limits, Slice field, co
     }
     // A BigHash shares a long value with requests and replies instead of copying it.
     if (c->encoding == Encoding::kPackedTable && longest > HashField::kMaxEmbedded) hash_to_big(c);
-    if (!is_big(*c)) return set_packed(c, limits, field, value.text, deadline, keep, clock);
+    if (!is_big(*c)) return set_packed(c, search, limits, field, value.text, deadline, keep, clock);
   }
   BigHash& h = big(*c);
   Dict<HashFieldTraits>::InsertPoint room;
@@ -239,13 +252,12 @@ bool hash_remove(Collection* c, Slice field, const FieldClock& clock, uint64_t h
   return true;
 }
 
-void hash_redate(Collection* c, Slice field, int64_t deadline) {
+void hash_redate(Collection* c, FieldSearch& search, Slice field, int64_t deadline) {
   hash_to_table(c);
   if (!is_big(*c)) {
     PackedHash small = packed(*c);
-    const PackedHash::Pos at = small.find(field);
-    CHECK(at != small.end());
-    small.set_deadline(at, deadline);
+    DCHECK(search.last() == small.find(field));
+    search.moved_to(small.set_deadline(search.last(), deadline));
     return store_packed(c, small);
   }
   BigHash& h = big(*c);

@@ -25,6 +25,7 @@
 #include "dict/dict.h"
 #include "types/collection_walk.h"
 #include "types/hash/deadline_index.h"
+#include "types/hash/field_search.h"
 #include "types/hash/hash_field.h"
 #include "types/hash/packed_hash.h"
 #include "types/listpack.h"
@@ -101,16 +102,25 @@ bool hash_has_deadlines(CollectionView c);
 // In these functions, `hash` is the field's precomputed hash, or 0. Returns false and leaves *out unchanged
 // if the field does not exist.
 bool hash_get(CollectionView c, Slice field, const FieldClock& clock, HashValue* out, uint64_t hash = 0);
+// The same as one of a series of accesses.
+bool hash_get(CollectionView c, FieldSearch& search, Slice field, const FieldClock& clock, HashValue* out,
+              uint64_t hash = 0);
 inline bool hash_exists(CollectionView c, Slice field, const FieldClock& clock, uint64_t hash = 0) {
   HashValue unused;
   return hash_get(c, field, clock, &unused, hash);
 }
 // Sets a field and its deadline. With `keep`, an existing unexpired field keeps its deadline.
-HashStored hash_set(Collection* c, const EncodingLimits& limits, Slice field, const HashInput& value,
-                    int64_t deadline, bool keep, const FieldClock& clock, uint64_t hash = 0);
+HashStored hash_set(Collection* c, FieldSearch& search, const EncodingLimits& limits, Slice field,
+                    const HashInput& value, int64_t deadline, bool keep, const FieldClock& clock,
+                    uint64_t hash = 0);
+inline HashStored hash_set(Collection* c, const EncodingLimits& limits, Slice field, const HashInput& value,
+                           int64_t deadline, bool keep, const FieldClock& clock) {
+  FieldSearch search;
+  return hash_set(c, search, limits, field, value, deadline, keep, clock);
+}
 bool hash_remove(Collection* c, Slice field, const FieldClock& clock, uint64_t hash = 0);
-// Gives a field another deadline. Precondition: hash_get() finds the field.
-void hash_redate(Collection* c, Slice field, int64_t deadline);
+// Gives a field another deadline. Precondition: hash_get() has just found the field with `search`.
+void hash_redate(Collection* c, FieldSearch& search, Slice field, int64_t deadline);
 
 // Removes up to `max` fields whose deadline is before `time`. The caller must destroy them, and may read only
 // their names.

@@ -1,5 +1,6 @@
 #include "types/hash/packed_hash.h"
 
+#include <algorithm>
 #include <bit>
 
 #include "base/alloc.h"
@@ -36,7 +37,6 @@ struct PackedHashView::Part {
     head_size = size < kInteger ? 1 : size <= UINT16_MAX ? 3 : 5;
     memcpy(head + 1, &size, sizeof size);
   }
-  static bool may_be_integer(Slice s) { return s.size > 0 && s.size <= kInt64Chars && s[0] <= '9'; }
   // `kind` is kInteger or kDeadline.
   static Part of_number(unsigned kind, int64_t v) {
     const auto size = static_cast<unsigned>(std::bit_width(static_cast<uint64_t>(v < 0 ? ~v : v))) / 8 + 1;
@@ -60,7 +60,7 @@ struct PackedHashView::Part {
     if (head_size == 1) [[likely]] {
       *to++ = head[0];
     } else {
-      for (unsigned i = 0; i < head_size; i++) *to++ = head[i];
+      to = copy_packed(to, head, std::min<size_t>(head_size, sizeof head));
     }
     return copy_packed(to, text.data, text.size);
   }
@@ -98,28 +98,52 @@ class PackedHashView::Stride {
   uint32_t size_ = 0;
 };
 
-PackedHashView::Pos PackedHashView::find(Slice name) const {
-  const Pos stop = end();
-  if (name.size > kMaxBytes) return stop;
-  const Part wanted(name);
+[[gnu::always_inline]] inline PackedHashView::Pos PackedHashView::find_between(const Part& wanted, Pos from,
+                                                                               Pos stop) const {
   // Names tend to differ at their ends, so the last byte is compared first.
   const uint8_t last = wanted.last_byte();
   Stride name_stride, value_stride;
   if (shares_names()) {
     const uint8_t* const list = names()->data();
-    for (Pos at = begin(); at != stop;) {
+    for (Pos at = from; at != stop;) {
       const uint32_t after = name_stride.step(list, at.name);
       if (list[after - 1] == last && wanted.is_stored_at(list + at.name)) return at;
       at = {value_stride.step(p_, at.record), after};
     }
     return stop;
   }
-  for (uint32_t record = begin().record; record != stop.record;) {
+  for (uint32_t record = from.record; record != stop.record;) {
     const uint32_t at = after_deadline(record), value = name_stride.step(p_, at);
     if (p_[value - 1] == last && wanted.is_stored_at(p_ + at)) return {record};
     record = value_stride.step(p_, value);
   }
   return stop;
+}
+
+PackedHashView::Pos PackedHashView::find(Slice name) const {
+  return name.size > kMaxBytes ? end() : find_between(Part(name), begin(), end());
+}
+
+PackedHashView::Pos PackedHashView::find(Slice name, Pos from) const {
+  DCHECK(is_field(from));
+  const Pos stop = end();
+  if (name.size > kMaxBytes) return stop;
+  const Part wanted(name);
+  // Most often it is the very next field.
+  if (const Pos at = next(from);
+      at != stop &&
+      wanted.is_stored_at(shares_names() ? names()->data() + at.name : p_ + after_deadline(at.record)))
+    return at;
+  if (const Pos at = find_between(wanted, from, stop); at != stop) return at;
+  const Pos at = find_between(wanted, begin(), from);
+  return at == from ? stop : at;
+}
+
+bool PackedHashView::is_field(Pos at) const {
+  for (Pos field = begin(); field != end(); field = next(field)) {
+    if (field == at) return field.name == at.name;
+  }
+  return false;
 }
 
 size_t PackedHashView::footprint() const {
@@ -272,16 +296,26 @@ uint32_t PackedHash::make_dated() {
   return sizeof(Deadlines);
 }
 
-void PackedHash::find_earliest() {
-  deadlines().earliest = kNoExpiry;
-  for (Pos at = begin(); at != end(); at = next(at)) update_earliest(kNoExpiry, deadline(at));
+void PackedHash::find_earliest(Pos from) {
+  const int64_t old = deadlines().earliest;
+  const uint32_t stop = own_bytes();
+  int64_t least = kNoExpiry;
+  uint32_t record = from.record;
+  for (size_t left = header().count(); left > 0; left--) {
+    if (record == stop) record = begin().record;
+    const int64_t ms = deadline({record});
+    if (ms == old) return;
+    if (ms != kNoExpiry && (least == kNoExpiry || ms < least)) least = ms;
+    record = skip(p_, skip(p_, after_deadline(record)));
+  }
+  deadlines().earliest = least;
 }
 
-void PackedHash::update_earliest(int64_t before, int64_t after) {
+void PackedHash::update_earliest(Pos at, int64_t before, int64_t after) {
   if (after != kNoExpiry && after <= earliest()) {
     deadlines().earliest = after;
   } else if (before != kNoExpiry && before == deadlines().earliest) {
-    find_earliest();
+    find_earliest(at);
   }
 }
 
@@ -300,7 +334,7 @@ void PackedHash::append(Slice name, Slice value, int64_t deadline) {
   } else {
     const Part deadline_part = Part::of_deadline(deadline);
     make_dated();
-    update_earliest(kNoExpiry, deadline);
+    update_earliest(end(), kNoExpiry, deadline);
     to = deadline_part.write(resize(own_bytes(), 0, deadline_part.size() + size));
   }
   if (named) {
@@ -320,14 +354,16 @@ PackedHash::Pos PackedHash::set_value(Pos at, Slice value) {
   return at;
 }
 
-void PackedHash::set_deadline(Pos at, int64_t deadline) {
+PackedHash::Pos PackedHash::set_deadline(Pos at, int64_t deadline) {
   const int64_t before = this->deadline(at);
-  if (before == deadline) return;
+  if (before == deadline) return at;
   if (shares_names()) at = unshare_names(at);
   const uint32_t record = at.record + make_dated();
   const Part part = Part::of_deadline(deadline);
-  part.write(resize(record, after_deadline(record) - record, part.size()));
-  update_earliest(before, deadline);
+  const size_t old_size = after_deadline(record) - record;
+  part.write(old_size == part.size() ? p_ + record : resize(record, old_size, part.size()));
+  update_earliest({record}, before, deadline);
+  return {record};
 }
 
 void PackedHash::erase(Pos at) {
@@ -335,7 +371,7 @@ void PackedHash::erase(Pos at) {
   const int64_t before = deadline(at);
   resize(at.record, next(at).record - at.record, 0);
   header().recount(1, 0);
-  update_earliest(before, kNoExpiry);
+  update_earliest(at, before, kNoExpiry);
 }
 
 void PackedHash::set_filed_ms(int64_t ms) {

@@ -74,7 +74,9 @@ class PackedHashView {
   [[nodiscard]] Pos end() const { return {own_bytes()}; }
   // end() if no field has that name.
   [[nodiscard]] Pos find(Slice name) const;
-  [[nodiscard]] Pos next(Pos at) const {
+  // The same, but the search begins with the field at `from` and wraps around.
+  [[nodiscard]] Pos find(Slice name, Pos from) const;
+  [[nodiscard, gnu::always_inline]] Pos next(Pos at) const {
     return {skip(p_, value_at(at)), shares_names() ? skip(names()->data(), at.name) : 0};
   }
   [[nodiscard]] int64_t deadline(Pos at) const {
@@ -178,6 +180,10 @@ class PackedHashView {
 
   class Stride;
   struct Part;
+  // `stop` if the name is not in [from, stop).
+  [[nodiscard]] Pos find_between(const Part& wanted, Pos from, Pos stop) const;
+  [[nodiscard]] bool is_field(Pos at) const;
+
   uint8_t* p_;
 };
 
@@ -211,9 +217,9 @@ class PackedHash : public PackedHashView {
 
   // The texts must not point into this hash. Precondition of append(): the name is new.
   void append(Slice name, Slice value, int64_t deadline);
-  // Returns the new position of the field.
+  // These two return the new position of the field.
   Pos set_value(Pos at, Slice value);
-  void set_deadline(Pos at, int64_t deadline);
+  Pos set_deadline(Pos at, int64_t deadline);
   void erase(Pos at);
   // Removes up to `max` fields whose deadline is before `time`, and returns their number. Each is passed to
   // removed(const Record&) first.
@@ -234,9 +240,12 @@ class PackedHash : public PackedHashView {
   uint8_t* resize(uint32_t at, size_t old_size, size_t new_size);
   // Adds the Deadlines if they are missing. Returns how far the records have moved.
   uint32_t make_dated();
-  // Call after a field's deadline has changed. `before` and `after` may be kNoExpiry.
-  void update_earliest(int64_t before, int64_t after);
-  void find_earliest();
+  // Call after a field's deadline has changed. `before` and `after` may be kNoExpiry. `at` is that field, or
+  // what follows it if it was erased.
+  void update_earliest(Pos at, int64_t before, int64_t after);
+  // Call when the earliest deadline may have become later. Fields often share a deadline, so the search
+  // begins at `from` and ends at a field that still has the old one.
+  void find_earliest(Pos from);
 };
 
 // The fields and values as a listpack, which the caller destroys. Precondition: no deadlines.
@@ -260,7 +269,7 @@ size_t PackedHash::erase_due(int64_t time, size_t max, F&& removed) {
   }
   header().recount(n, 0);
   resize(to, own_bytes() - to, 0);
-  find_earliest();
+  find_earliest(begin());
   return n;
 }
 
