@@ -107,6 +107,27 @@ void name_encoding(Entry* e, bool had_deadline, bool has_deadline) {
   name_encoding(e, had, has);
 }
 
+// Text that replaces text of the same length changes nothing of the entry's layout.
+[[gnu::always_inline]] inline bool is_like_text(const Entry* old, Slice value) {
+  return old != nullptr && old->embedded() && old->embedded_value().size == value.size &&
+         (value.size > kInt64Chars || (value.size > 0 && value[0] > '9'));
+}
+
+[[gnu::always_inline]] inline void overwrite_like_text(KeyWriter& key, Slice value, bool expires) {
+  Entry* const e = key.edit_string();
+  e->set_encoding(Entry::string_encoding(value.size, key.name().size, expires));
+  copy_short(e->embedded_data(), value.data, value.size);
+}
+
+[[gnu::noinline]] void store_expiring_string(const Call& call, KeyWriter& key, int value_arg,
+                                             int64_t deadline_ms) {
+  const Slice value = call.arg(value_arg);
+  if (!is_like_text(key.entry(), value) || !is_volatile(key.entry()))
+    return store_any_string(call, key, value_arg, deadline_ms);
+  overwrite_like_text(key, value, true);
+  key.set_expire(deadline_ms);
+}
+
 }  // namespace
 
 bool reply_value_of(const Call& call, const KeyRef& k) {
@@ -123,16 +144,11 @@ bool reply_value_of(const Call& call, const KeyRef& k) {
 }
 
 void store_string(const Call& call, KeyWriter& key, int value_arg, int64_t deadline_ms) {
+  if (deadline_ms != kNoExpiry) return store_expiring_string(call, key, value_arg, deadline_ms);
   const Slice value = call.arg(value_arg);
-  const Entry* const old = key.entry();
-  // Text that replaces text of the same length changes nothing of the entry's layout.
-  const bool same_layout = old != nullptr && old->embedded() && !old->has_expiry_slot() &&
-                           deadline_ms == kNoExpiry && old->embedded_value().size == value.size &&
-                           (value.size > kInt64Chars || (value.size > 0 && value[0] > '9'));
-  if (!same_layout) return store_any_string(call, key, value_arg, deadline_ms);
-  Entry* const e = key.edit_string();
-  e->set_encoding(Entry::string_encoding(value.size, key.name().size, false));
-  copy_short(e->embedded_data(), value.data, value.size);
+  if (!is_like_text(key.entry(), value) || key.entry()->has_expiry_slot())
+    return store_any_string(call, key, value_arg, deadline_ms);
+  overwrite_like_text(key, value, false);
 }
 
 char* resize_string(KeyWriter& key, size_t size) {
