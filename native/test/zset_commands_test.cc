@@ -2,6 +2,7 @@
 // count as changes.
 #include <string>
 
+#include "base/rng.h"
 #include "check.h"
 #include "command_bench.h"
 #include "state/blocking.h"
@@ -10,6 +11,26 @@ namespace kvasir {
 namespace {
 
 using Bench = CommandBench;
+
+TEST(both_encodings_give_the_same_ranges_and_ranks) {
+  Bench packed, tree;
+  tree.core.settings.encodings.zset_max_listpack_entries = 0;
+  Rng rng(5);
+  const auto score = [&] {
+    return rng.below(10) == 0 ? std::string("inf") : std::to_string(static_cast<double>(rng.below(30)) / 4);
+  };
+  const auto bound = [&] { return (rng.below(2) == 0 ? " (" : " ") + score(); };
+  const auto member = [&] { return " " + std::to_string(rng.below(128)); };
+  for (int step = 0; step < 300; step++) {
+    for (const std::string& line :
+         {"ZADD z " + score() + member(), "ZRANK z" + member(), "ZCOUNT z" + bound() + bound(),
+          "ZRANGESTORE copy z 0" + member() + " REV",
+          "ZRANGEBYSCORE copy" + bound() + bound() + " WITHSCORES"}) {
+      CHECK_EQ(packed.run(line), tree.run(line));
+    }
+  }
+  CHECK(packed.encoding("z") == "listpack" && tree.encoding("copy") == "skiplist");
+}
 
 TEST(added_and_updated_members_are_changes) {
   Bench b;

@@ -11,11 +11,12 @@ namespace kvasir {
 
 namespace {
 
+// The signed number of `bytes` bytes at p. The load ends with it, and begins within the listpack because of
+// the header.
 int64_t little_endian(const uint8_t* p, unsigned bytes) {
-  uint64_t v = 0;
-  memcpy(&v, p, bytes);
-  const unsigned unused = 64 - 8 * bytes;
-  return static_cast<int64_t>(v << unused) >> unused;
+  int64_t word;
+  memcpy(&word, p + bytes - sizeof word, sizeof word);
+  return word >> (64 - 8 * bytes);
 }
 
 }  // namespace
@@ -42,9 +43,7 @@ void Listpack::destroy() {
 
 size_t ListpackView::footprint() const { return mem_usable(p_); }
 
-size_t ListpackView::size() const {
-  const uint16_t n = stored_count();
-  if (n != kManyElements) return n;
+size_t ListpackView::count_elements() const {
   size_t count = 0;
   for (Pos at = first(); at != kNone; at = next(at)) count++;
   return count;
@@ -88,14 +87,14 @@ Listpack::Encoded Listpack::encode_int(int64_t v) {
     e.head[0] = 0xf4;
     bytes = 8;
   }
-  memcpy(e.head + 1, &v, bytes);
+  memcpy(e.head + 1, &v, sizeof v);
   e.head_size = static_cast<uint8_t>(1 + bytes);
   return e;
 }
 
 Listpack::Encoded Listpack::encode(Slice text) {
   int64_t v;
-  if (text.size <= kInt64Chars && parse_i64(text, &v)) return encode_int(v);
+  if (may_be_integer(text) && parse_i64(text, &v)) return encode_int(v);
   Encoded e;
   e.text = text;
   if (text.size < 64) {
@@ -125,18 +124,16 @@ size_t ListpackView::back_size(size_t body) {
 
 // Groups of 7 bits, highest first. All bytes but the first have the top bit set, so that a backward reader
 // knows where to stop.
-void Listpack::write_back(uint8_t* p, size_t body) {
+uint8_t* Listpack::write_back(uint8_t* p, size_t body) {
   const size_t n = back_size(body);
   for (size_t i = 0; i < n; i++) {
     const size_t shift = 7 * (n - 1 - i);
     p[i] = static_cast<uint8_t>(((body >> shift) & 127) | (i == 0 ? 0 : 128));
   }
+  return p + n;
 }
 
-size_t Listpack::cost(Slice text) {
-  const size_t body = encode(text).body();
-  return body + back_size(body);
-}
+size_t Listpack::cost(Slice text) { return encode(text).size(); }
 
 // Bytes of encoding and content.
 size_t ListpackView::body_bytes(Pos at) const {
@@ -165,7 +162,7 @@ size_t ListpackView::body_bytes(Pos at) const {
   }
 }
 
-Listpack::Pos ListpackView::element_bytes(Pos at) const {
+Listpack::Pos ListpackView::long_element_bytes(Pos at) const {
   const size_t body = body_bytes(at);
   return static_cast<Pos>(body + back_size(body));
 }
@@ -183,6 +180,8 @@ size_t ListpackView::read_back(const uint8_t* p) {
 
 Listpack::Pos ListpackView::before(Pos at) const {
   DCHECK(at > kHeader && at < bytes());
+  if (const uint8_t body = p_[at - 1]; body <= 127) [[likely]]
+    return at - body - 1;
   const size_t body = read_back(p_ + at - 1);
   return at - static_cast<Pos>(body + back_size(body));
 }
@@ -232,40 +231,42 @@ bool ListpackView::equals(Pos at, const ListpackNeedle& needle) const {
 class ListpackView::Stepper {
  public:
   explicit Stepper(const ListpackView& lp) : lp_(lp) {}
-  Pos behind(Pos at) {
-    const uint8_t head = lp_.p_[at];
-    if (head != head_) {
-      bytes_ = lp_.element_bytes(at);
-      // The first byte does not determine the size of a long string.
-      head_ = head >= 0xe0 && head <= 0xf0 ? kEnd : head;
+  [[gnu::always_inline]] const uint8_t* behind(const uint8_t* p) {
+    if (const unsigned head = *p; head != head_) {
+      if (kBytesByHead[head] == 0) [[unlikely]]
+        return p + lp_.long_element_bytes(static_cast<Pos>(p - lp_.p_));
+      bytes_ = kBytesByHead[head];
+      head_ = head;
     }
-    return at + bytes_;
+    return p + bytes_;
   }
 
  private:
   const ListpackView& lp_;
-  Pos bytes_ = 0;
-  uint8_t head_ = kEnd;  // first byte that implies `bytes_`; kEnd: unknown
+  size_t bytes_ = 0;
+  unsigned head_ = kEnd;  // first byte that implies `bytes_`; kEnd: unknown
 };
 
 Listpack::Pos ListpackView::find(Pos from, const ListpackNeedle& needle, unsigned skip) const {
   if (from == kNone) return kNone;
   const Slice text = needle.text_;
-  // A short string is filtered by its first byte, which holds the length. Other elements go through equals()
-  // only if their encoding could match.
+  // A short string is filtered by its first byte, which holds the length, and by its last. Other elements go
+  // through equals() only if their encoding could match.
   const uint8_t short_head = text.size < 64 ? static_cast<uint8_t>(0x80 | text.size) : kEnd;
-  const bool number = needle.is_number_;
+  const uint8_t last = text.empty() ? short_head : static_cast<uint8_t>(text.end()[-1]);
   Stepper looked_at(*this);
   Stepper passed(*this);
-  for (Pos at = from; p_[at] != kEnd;) {
-    const uint8_t head = p_[at];
-    if (head == short_head) {
-      if (same_bytes(reinterpret_cast<const char*>(p_) + at + 1, text.data, text.size)) return at;
-    } else if ((number || (head >= 0xe0 && head <= 0xf0)) && equals(at, needle)) {
-      return at;
+  for (const uint8_t* p = p_ + from; *p != kEnd;) {
+    if (*p == short_head) {
+      if (p[text.size] == last && same_bytes(reinterpret_cast<const char*>(p) + 1, text.data, text.size))
+        return static_cast<Pos>(p - p_);
+    } else if ((*p & 0xc0) != 0x80 && (needle.is_number_ || kBytesByHead[*p] == 0)) {
+      if (const auto at = static_cast<Pos>(p - p_); equals(at, needle)) return at;
     }
-    at = looked_at.behind(at);
-    for (unsigned left = skip; left > 0 && p_[at] != kEnd; left--) at = passed.behind(at);
+    p = looked_at.behind(p);
+    if (skip == 0 || *p == kEnd) continue;
+    p = passed.behind(p);
+    for (unsigned left = skip; left > 1 && *p != kEnd; left--) [[unlikely]] p = passed.behind(p);
   }
   return kNone;
 }
@@ -279,12 +280,14 @@ Listpack::Pos ListpackView::at(int64_t index) const {
     forward = index < n / 2;
     if (!forward) index -= n;
   }
-  Pos p;
   if (forward) {
-    for (p = first(); p != kNone && index > 0; index--) p = next(p);
-  } else {
-    for (p = last(); p != kNone && index < -1; index++) p = prev(p);
+    Stepper stepper(*this);
+    const uint8_t* p = p_ + kHeader;
+    for (; *p != kEnd && index > 0; index--) p = stepper.behind(p);
+    return *p == kEnd ? kNone : static_cast<Pos>(p - p_);
   }
+  Pos p = last();
+  for (; p != kNone && index < -1; index++) p = prev(p);
   return p;
 }
 
@@ -314,7 +317,6 @@ void Listpack::shrink_to(size_t bytes) {
 }
 
 Listpack::Pos Listpack::splice(Pos at, size_t old_size, const Encoded& e) {
-  const size_t body = e.body();
   // The text may point into this listpack.
   const auto* from = reinterpret_cast<const uint8_t*>(e.text.data);
   if (e.text.size > 0 && from >= p_ && from < p_ + bytes()) {
@@ -323,11 +325,8 @@ Listpack::Pos Listpack::splice(Pos at, size_t old_size, const Encoded& e) {
     detached.text = copy;
     return splice(at, old_size, detached);
   }
-  resize_at(at, old_size, body + back_size(body));
-  uint8_t* p = p_ + at;
-  memcpy(p, e.head, e.head_size);
-  if (e.text.size > 0) memcpy(p + e.head_size, e.text.data, e.text.size);
-  write_back(p + body, body);
+  resize_at(at, old_size, e.size());
+  e.write(p_ + at);
   return at;
 }
 
@@ -340,6 +339,14 @@ Listpack::Pos Listpack::insert_before(Pos at, Slice text) {
 Listpack::Pos Listpack::insert_int_before(Pos at, int64_t v) {
   splice(at, 0, encode_int(v));
   count_changed(1);
+  return at;
+}
+
+Listpack::Pos Listpack::insert_pair_before(Pos at, Slice first, const ListpackItem& second) {
+  const Encoded a = encode(first), b = second.is_int ? encode_int(second.number) : encode(second.text);
+  resize_at(at, 0, a.size() + b.size());
+  b.write(a.write(p_ + at));
+  count_changed(2);
   return at;
 }
 

@@ -16,8 +16,11 @@
 // Text that is the canonical form of an int64 is stored as an integer and reads back as that text.
 #pragma once
 
+#include <algorithm>
+#include <array>
 #include <cstdint>
 
+#include "base/copy.h"
 #include "base/numbers.h"
 #include "base/slice.h"
 
@@ -42,7 +45,7 @@ struct ListpackItem {
 class ListpackNeedle {
  public:
   explicit ListpackNeedle(Slice text) : text_(text) {
-    is_number_ = text.size <= kInt64Chars && parse_i64(text, &number_);
+    is_number_ = may_be_integer(text) && parse_i64(text, &number_);
   }
   [[nodiscard]] const Slice& text() const { return text_; }
 
@@ -76,7 +79,9 @@ class ListpackView {
   // The allocated size.
   [[nodiscard]] size_t footprint() const;
   // The number of elements. O(n) from 65535 elements on.
-  [[nodiscard]] size_t size() const;
+  [[nodiscard]] size_t size() const {
+    return stored_count() != kManyElements ? stored_count() : count_elements();
+  }
   [[nodiscard]] bool empty() const { return p_[kHeader] == kEnd; }
   // Whether `more` bytes of new text may be added.
   [[nodiscard]] bool fits(size_t more) const { return more <= kMaxBytes && bytes() + more <= kMaxBytes; }
@@ -84,7 +89,7 @@ class ListpackView {
   // --- reading ---
   [[nodiscard]] Pos first() const { return empty() ? kNone : static_cast<Pos>(kHeader); }
   [[nodiscard]] Pos last() const { return empty() ? kNone : before(static_cast<Pos>(bytes() - 1)); }
-  [[nodiscard]] Pos next(Pos at) const {
+  [[nodiscard, gnu::always_inline]] Pos next(Pos at) const {
     const Pos n = at + element_bytes(at);
     return p_[n] == kEnd ? kNone : n;
   }
@@ -93,7 +98,7 @@ class ListpackView {
   [[nodiscard]] Pos at(int64_t index) const;
   [[nodiscard]] ListpackItem get(Pos at) const;
   // Returns the element at *at and advances *at to the next element or end_pos().
-  ListpackItem take(Pos* at) const {
+  [[gnu::always_inline]] ListpackItem take(Pos* at) const {
     const uint8_t* p = p_ + *at;
     if (p[0] < 0x80) {  // a small integer: the common case in stream nodes
       *at += 2;
@@ -115,10 +120,7 @@ class ListpackView {
   }
   // The position `count` elements after `at`. Precondition: that many elements exist.
   [[nodiscard]] Pos skip(Pos at, uint64_t count) const {
-    for (; count > 0; count--) {
-      const uint8_t b = p_[at];
-      at += b < 0x80 ? 2U : b < 0xc0 ? 2U + (b & 0x3fU) : element_bytes(at);
-    }
+    for (; count > 0; count--) at += element_bytes(at);
     return at;
   }
   // Whether the element at `at` reads as the text.
@@ -138,10 +140,28 @@ class ListpackView {
   static constexpr uint8_t kEnd = 0xff;
   static constexpr uint16_t kManyElements = 0xffff;
 
+  // The size of an element by its first byte; 0 if that byte does not determine it.
+  static constexpr std::array<uint8_t, 256> kBytesByHead = [] {
+    std::array<uint8_t, 256> bytes{};
+    for (unsigned b = 0; b < 0xe0; b++)
+      bytes[b] = static_cast<uint8_t>(b < 0x80 ? 2 : b < 0xc0 ? 2 + (b & 0x3f) : 3);
+    bytes[0xf1] = 4;
+    bytes[0xf2] = 5;
+    bytes[0xf3] = 6;
+    bytes[0xf4] = 10;
+    return bytes;
+  }();
+
   static size_t back_size(size_t body);
   static size_t read_back(const uint8_t* p);
   [[nodiscard]] size_t body_bytes(Pos at) const;
-  [[nodiscard]] Pos element_bytes(Pos at) const;
+  [[nodiscard, gnu::always_inline]] Pos element_bytes(Pos at) const {
+    if (const Pos n = kBytesByHead[p_[at]]; n != 0) [[likely]]
+      return n;
+    return long_element_bytes(at);
+  }
+  [[nodiscard, gnu::noinline]] Pos long_element_bytes(Pos at) const;
+  [[nodiscard, gnu::noinline]] size_t count_elements() const;
   [[nodiscard]] Pos before(Pos at) const;
   [[nodiscard]] uint16_t stored_count() const {
     uint16_t n;
@@ -170,6 +190,8 @@ class Listpack : public ListpackView {
   Pos insert_before(Pos at, Slice text);
   Pos insert_after(Pos at, Slice text) { return insert_before(at + element_bytes(at), text); }
   Pos insert_int_before(Pos at, int64_t v);
+  // Inserts two elements with one move of the tail. The texts must not point into this listpack.
+  Pos insert_pair_before(Pos at, Slice first, const ListpackItem& second);
   Pos replace(Pos at, Slice text);
   Pos replace_int(Pos at, int64_t v);
   // Removes up to `count` elements from `at` on. Returns the position of the next element, or kNone.
@@ -209,10 +231,23 @@ class Listpack : public ListpackView {
     uint8_t head_size;
     Slice text;
     [[nodiscard]] size_t body() const { return head_size + text.size; }
+    [[nodiscard]] size_t size() const { return body() + back_size(body()); }
+    // Returns the address after the element.
+    [[gnu::always_inline]] uint8_t* write(uint8_t* to) const {
+      const size_t n = body();
+      to[0] = head[0];
+      if (head_size > 1)
+        copy_short(reinterpret_cast<char*>(to), reinterpret_cast<const char*>(head),
+                   std::min<size_t>(head_size, sizeof head));
+      copy_short(reinterpret_cast<char*>(to) + head_size, text.data, text.size);
+      if (n > 127) return write_back(to + n, n);
+      to[n] = static_cast<uint8_t>(n);
+      return to + n + 1;
+    }
   };
   static Encoded encode(Slice text);
   static Encoded encode_int(int64_t v);
-  static void write_back(uint8_t* p, size_t body);
+  static uint8_t* write_back(uint8_t* p, size_t body);
   // Replaces the `old_size` bytes at `at` with the element.
   Pos splice(Pos at, size_t old_size, const Encoded& e);
   void resize_at(Pos at, size_t old_size, size_t new_size);

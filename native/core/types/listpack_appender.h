@@ -40,16 +40,7 @@ class ListpackAppender {
 
  private:
   void element(const Listpack::Encoded& e) {
-    memcpy(at_, e.head, e.head_size);
-    if (e.text.size > 0) memcpy(at_ + e.head_size, e.text.data, e.text.size);
-    const size_t body = e.body();
-    at_ += body;
-    if (body <= 127) {
-      *at_++ = static_cast<uint8_t>(body);
-    } else {
-      Listpack::write_back(at_, body);
-      at_ += Listpack::back_size(body);
-    }
+    at_ = e.write(at_);
     count_++;
   }
 

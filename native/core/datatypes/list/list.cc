@@ -13,16 +13,17 @@ namespace kvasir {
 void reply_items(Reply& reply, CollectionView list, size_t start, size_t count, ListEnd towards) {
   reply.array(static_cast<int64_t>(count));
   ListReader reader(list, start, towards);
+  ReplyBatch batch(reply);
   if (towards == ListEnd::kTail) {
     ListItem item;
     YieldPoints points;
     for (; count > 0 && reader.take(&item); count--) {
-      reply_item(reply, item);
+      write_item(batch, item);
       points.pass();
     }
     return;
   }
-  for (; count > 0 && reader.next(); count--) reply_item(reply, reader.item());
+  for (; count > 0 && reader.next(); count--) write_item(batch, reader.item());
 }
 
 namespace {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "commands/found_value.h"
+#include "resp/reply_batch.h"
 #include "types/list/list.h"
 
 namespace kvasir {
@@ -25,7 +26,9 @@ inline bool parse_end(const Call& call, int arg, ListEnd* end) {
   return true;
 }
 
-inline void reply_item(Reply& reply, const ListItem& item) {
+// `Writer` is Reply or ReplyBatch.
+template <class Writer>
+[[gnu::always_inline]] inline void write_item(Writer& reply, const ListItem& item) {
   if (item.is_int) {
     reply.bulk_integer(item.number);
   } else if (item.buffer != nullptr) {
@@ -34,7 +37,7 @@ inline void reply_item(Reply& reply, const ListItem& item) {
     reply.bulk(item.text);
   }
 }
-inline void reply_item(const Call& call, const ListItem& item) { reply_item(call.reply(), item); }
+inline void reply_item(const Call& call, const ListItem& item) { write_item(call.reply(), item); }
 
 // Replies with an array of `count` elements from `start` towards an end. Precondition: they exist.
 void reply_items(Reply& reply, CollectionView list, size_t start, size_t count, ListEnd towards);

@@ -7,15 +7,17 @@
 #include "commands/slicing.h"
 #include "datatypes/set/descriptor.h"
 #include "datatypes/set/set_args.h"
+#include "resp/reply_batch.h"
 
 namespace kvasir {
 
 void reply_members(Reply& reply, CollectionView c, bool as_set) {
   const auto n = static_cast<int64_t>(set_size(c));
   as_set ? reply.set(n) : reply.array(n);
+  ReplyBatch batch(reply);
   YieldPoints points;
   set_for_each(c, [&](const SetItem& item) {
-    reply_member(reply, item);
+    item.is_int ? batch.bulk_integer(item.number) : batch.bulk(item.text);
     points.pass();
     return true;
   });
@@ -145,9 +147,10 @@ void sscan_command(Call& call) {
   reply.array(2);
   char digits[24];
   reply.bulk({digits, format_u64(digits, cursor)});
+  ReplyBatch batch(reply);
   if (table) {
-    reply.array(static_cast<int64_t>(members.size()));
-    for (const Slice& member : members) reply.bulk(member);
+    batch.array(static_cast<int64_t>(members.size()));
+    for (const Slice& member : members) batch.bulk(member);
     return;
   }
   const Output::Mark mark = reply.begin_aggregate();
@@ -156,11 +159,12 @@ void sscan_command(Call& call) {
   set_for_each(c, [&](const SetItem& item) {
     const Slice member = item.str(tmp);
     if (!options.filtered || glob_match(options.pattern, member)) {
-      reply.bulk(member);
+      batch.bulk(member);
       n++;
     }
     return true;
   });
+  batch.flush();
   reply.end_array(mark, n);
 }
 

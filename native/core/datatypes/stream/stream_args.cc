@@ -4,6 +4,7 @@
 
 #include "base/numbers.h"
 #include "base/time_slice.h"
+#include "resp/reply_batch.h"
 
 namespace kvasir {
 
@@ -135,7 +136,7 @@ void reply_id(const Call& call, const StreamId& id) { call.reply().bulk(StreamId
 
 namespace {
 
-void write_stream_entry(Reply& reply, const StreamReader& reader, int extra) {
+void write_stream_entry(ReplyBatch& reply, const StreamReader& reader, int extra) {
   reply.array(2 + extra);
   reply.bulk(StreamIdText(reader.id()).slice());
   reply.array(static_cast<int64_t>(reader.fields() * 2));
@@ -151,20 +152,23 @@ void write_stream_entry(Reply& reply, const StreamReader& reader, int extra) {
 }  // namespace
 
 void reply_entry(const Call& call, const StreamReader& reader, int extra) {
-  write_stream_entry(call.reply(), reader, extra);
+  ReplyBatch batch(call.reply());
+  write_stream_entry(batch, reader, extra);
 }
 
 void reply_entries(Reply& reply, const Stream& s, const StreamId& from, const StreamId& to, uint64_t count,
                    bool backwards) {
   const Output::Mark head = reply.begin_aggregate();
+  ReplyBatch batch(reply);
   YieldPoints points;
   StreamReader reader(s, from, to, backwards);
   uint64_t n = 0;
   while ((count == 0 || n < count) && reader.next()) {
-    write_stream_entry(reply, reader, 0);
+    write_stream_entry(batch, reader, 0);
     n++;
     points.pass();
   }
+  batch.flush();
   reply.end_array(head, static_cast<int64_t>(n));
 }
 

@@ -23,7 +23,7 @@ constexpr const char* kNotANumber = "ERR resulting score is not a number (NaN)";
 bool zadd_option(const Slice& word, ZaddOptions* options) {
   constexpr std::pair<const char*, unsigned> kFlags[] = {
       {"nx", kZaddNx}, {"xx", kZaddXx}, {"incr", kZaddIncrement}, {"gt", kZaddGt}, {"lt", kZaddLt}};
-  if (word.size != 2 && word.size != 4) return false;
+  if ((word.size != 2 && word.size != 4) || word[0] <= '9') return false;
   if (equals_nocase(word, "ch")) {
     options->changed = true;
     return true;
@@ -293,13 +293,15 @@ void zscan_command(Call& call) {
   char digits[24];
   reply.bulk({digits, format_u64(digits, cursor)});
   const Output::Mark mark = reply.begin_aggregate();
+  ReplyBatch batch(reply);
   int64_t n = 0;
   const auto emit = [&](const Slice& member, double score) {
-    reply.bulk(member);
+    batch.bulk(member);
     n++;
     if (options.names_only) return;
     char text[kDoubleChars];
-    reply.bulk({text, big ? format_double_long(text, score) : format_double(text, score)});
+    const size_t size = big ? format_double_long(text, score) : format_double(text, score);
+    batch.bulk({text, std::min(size, sizeof text)});
     n++;
   };
   for (const auto& [member, score] : members) emit(member, score);
@@ -310,6 +312,7 @@ void zscan_command(Call& call) {
       if (!options.filtered || glob_match(options.pattern, member)) emit(member, at.score());
     }
   }
+  batch.flush();
   reply.end_array(mark, n);
 }
 

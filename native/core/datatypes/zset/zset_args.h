@@ -5,6 +5,7 @@
 #include <cstdint>
 
 #include "commands/found_value.h"
+#include "resp/reply_batch.h"
 #include "types/zset/zset.h"
 
 namespace kvasir {
@@ -37,21 +38,22 @@ bool scores_are_equal(CollectionView c);
 // Removes the members of these ranks, if any, and reports the change with `event`.
 void remove_ranks(KeyWriter& key, RankInterval ranks, const char* event);
 
-// Writes an array of members. With scores, the array is flat in RESP2 and holds pairs in RESP3.
+// Writes an array of members. With scores, the array is flat in RESP2 and holds pairs in RESP3. It is
+// complete when the writer is destroyed.
 class MemberReply {
  public:
   MemberReply(Reply& reply, bool scores) : reply_(reply), scores_(scores) {}
   void begin(size_t members) {
-    reply_.array(static_cast<int64_t>(scores_ && reply_.resp == 2 ? members * 2 : members));
+    reply_.array(static_cast<int64_t>(scores_ && reply_.resp() == 2 ? members * 2 : members));
   }
   void emit(Slice member, double score) {
-    if (scores_ && reply_.resp > 2) reply_.array(2);
+    if (scores_ && reply_.resp() > 2) reply_.array(2);
     reply_.bulk(member);
     if (scores_) reply_.real(score);
   }
 
  private:
-  Reply& reply_;
+  ReplyBatch reply_;
   bool scores_;
 };
 

@@ -5,6 +5,7 @@
 #include "commands/slicing.h"
 #include "datatypes/zset/descriptor.h"
 #include "datatypes/zset/zset_args.h"
+#include "types/zset/zset_builder.h"
 
 namespace kvasir {
 
@@ -99,6 +100,25 @@ void write_range(Reply& reply, CollectionView c, RankInterval ranks, bool revers
   });
 }
 
+Collection copy_range(CollectionView c, RankInterval ranks, bool reverse, By by,
+                      const EncodingLimits& limits) {
+  const auto most_packed = static_cast<size_t>(limits.zset_max_listpack_entries);
+  // As in Valkey, only a rank range starts as a skiplist. The difference shows: a listpack stores -0 as 0.
+  if (by == By::kRank && ranks.size() > most_packed && c.encoding == Encoding::kSkiplist) {
+    ZsetBuilder copy(ranks.size());
+    walk(c, ranks, false, [&](const Slice& member, const ZsetCursor& at) {
+      copy.add(ScoredMember::make(at.score(), member));
+    });
+    return copy.finish_sorted();
+  }
+  Collection copy = zset_make(limits, by == By::kRank ? ranks.size() : 0, 0);
+  walk(c, ranks, reverse, [&](const Slice& member, const ZsetCursor& at) {
+    double score = at.score();
+    zset_add(&copy, limits, member, 0, &score);
+  });
+  return copy;
+}
+
 // <key> <min> <max> [BYSCORE|BYLEX] [REV] [WITHSCORES] [LIMIT offset count] [XX], the key at argument `key`.
 void range_generic(const Call& call, int key, bool store, By by, Direction direction) {
   RangeOptions o{by, direction};
@@ -143,14 +163,8 @@ void range_generic(const Call& call, int key, bool store, By by, Direction direc
     });
   }
   const EncodingLimits& limits = call.core.settings.encodings;
-  // Only a rank range presizes the result.
-  Collection result = zset_make(limits, o.by == By::kRank ? ranks.size() : 0, 0);
-  if (found) {
-    walk(found.collection(), ranks, reverse, [&](const Slice& member, const ZsetCursor& at) {
-      double score = at.score();
-      zset_add(&result, limits, member, 0, &score);
-    });
-  }
+  const Collection result =
+      found ? copy_range(found.collection(), ranks, reverse, o.by, limits) : zset_make(limits, 0, 0);
   // With a negative offset, or BYLEX over unequal scores, the result depends on the encoding. That may differ
   // on a replica, so the result is propagated instead of the command.
   if (call.propagating() && found &&

@@ -82,8 +82,8 @@ void set_for_each(CollectionView c, F&& visit) {
     }
   } else if (c.encoding == Encoding::kListpack) {
     const ListpackView lp(c.data);
-    for (Listpack::Pos at = lp.first(); at != Listpack::kNone; at = lp.next(at)) {
-      if (!visit(lp.get(at))) return;
+    for (Listpack::Pos at = Listpack::kHeader, end = lp.end_pos(); at != end;) {
+      if (!visit(lp.take(&at))) return;
     }
   } else {
     const IntsetView s(c.data);

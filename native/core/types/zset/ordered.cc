@@ -99,9 +99,25 @@ OrderedMembers::Leaf* OrderedMembers::locate(Path* path, const ScoredMember* m, 
     node = inner->children[path->child[level]];
   }
   auto* leaf = static_cast<Leaf*>(node);
-  *at = lower(leaf->scores(), leaf->members(), leaf->count, not_above) - 1;
-  CHECK(*at < leaf->count && leaf->members()[*at] == m);
+  // Among equal scores the address identifies the member, so no other member is read.
+  ScoredMember* const* const members = leaf->members();
+  unsigned i = lower(leaf->scores(), members, leaf->count,
+                     [m](double score, const ScoredMember* /*x*/) { return score < m->score; });
+  while (i < leaf->count && members[i] != m) i++;
+  CHECK(i < leaf->count);
+  *at = i;
   return leaf;
+}
+
+size_t OrderedMembers::rank_of(const ScoredMember* m) const {
+  Path path;
+  unsigned at;
+  locate(&path, m, &at);
+  size_t rank = at;
+  for (unsigned level = 0; level < height_; level++) {
+    for (unsigned i = 0; i < path.child[level]; i++) rank += path.node[level]->sizes[i];
+  }
+  return rank;
 }
 
 // ------------------------------------------------------------------ adding

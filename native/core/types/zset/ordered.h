@@ -98,10 +98,8 @@ class OrderedMembers {
   [[nodiscard]] Place at(size_t rank) const;
   [[nodiscard]] Place first() const { return {first_, 0}; }
   [[nodiscard]] Place last() const;
-  [[nodiscard]] size_t rank_of(const ScoredMember* m) const {
-    return count_below(
-        [m](double score, const ScoredMember* x) { return before(score, x, m->score, m->bytes()); });
-  }
+  // Precondition: m is in the tree.
+  [[nodiscard]] size_t rank_of(const ScoredMember* m) const;
   // How many members satisfy below(score, member). It must be true for some prefix of the sorted members and
   // false for the rest.
   template <class Below>

@@ -29,7 +29,7 @@ ListpackView pack(CollectionView c) { return ListpackView(c.data); }
 
 // Parses the numeric prefix of a score written by another implementation: "1e400" is infinite, "12ab" is 12,
 // and text without a numeric prefix is 0.
-double lenient_score(const Slice& s) {
+[[gnu::noinline]] double lenient_score(const Slice& s) {
   std::string text = s.str();
   const size_t sign = !text.empty() && (text[0] == '-' || text[0] == '+') ? 1 : 0;
   const bool word = text.size() > sign && strchr("iInN", text[sign]) != nullptr && text[sign] != '\0';
@@ -37,7 +37,7 @@ double lenient_score(const Slice& s) {
   return strtod(text.c_str(), nullptr);
 }
 
-double score_at(const ListpackView& lp, Pos at) {
+[[gnu::always_inline]] inline double score_at(const ListpackView& lp, Pos at) {
   const ListpackItem item = lp.get(at);
   if (item.is_int) return static_cast<double>(item.number);
   double v;
@@ -58,27 +58,50 @@ int compare_at(const ListpackView& lp, Pos at, Slice text) {
 }
 
 void pack_put(Listpack* lp, Pos before, Slice member, double score) {
-  const Pos at = lp->insert_before(before, member);
-  int64_t whole;
-  if (integral(score, &whole)) {
-    const Pos behind = lp->next(at);
-    lp->insert_int_before(behind == Listpack::kNone ? lp->end_pos() : behind, whole);
-    return;
-  }
+  ListpackItem item;
   char text[kDoubleChars];
-  lp->insert_after(at, {text, format_double(text, score)});
+  item.is_int = integral(score, &item.number);
+  if (!item.is_int) item.text = {text, format_double(text, score)};
+  lp->insert_pair_before(before, member, item);
+}
+
+// A member of a listpack, or its end.
+struct PackedPlace {
+  Pos at = Listpack::kHeader;
+  size_t rank = 0;
+};
+
+// The first member from `from` on for which passes(member pos, score pos) is false.
+template <class Passes>
+PackedPlace scan_members(const ListpackView& lp, PackedPlace from, const Passes& passes) {
+  for (const Pos end = lp.end_pos(); from.at != end; from.rank++) {
+    const Pos score = lp.skip(from.at, 1);
+    if (!passes(from.at, score)) break;
+    from.at = lp.skip(score, 1);
+  }
+  return from;
+}
+
+// The same for a test that follows the order of the members. It tests few of them, since parsing a score
+// costs much more than stepping over it.
+template <class Passes>
+PackedPlace seek_member(const ListpackView& lp, PackedPlace from, const Passes& passes) {
+  constexpr size_t kStride = 8;
+  for (const size_t members = lp.size() / 2; from.rank + 2 * kStride <= members; from.rank += kStride) {
+    const Pos last = lp.skip(from.at, 2 * (kStride - 1)), score = lp.skip(last, 1);
+    if (!passes(last, score)) break;
+    from.at = lp.skip(score, 1);
+  }
+  return scan_members(lp, from, passes);
 }
 
 void pack_insert(Collection* c, Slice member, double score) {
   Listpack lp = pack(*c);
-  Pos at = lp.first();
-  while (at != Listpack::kNone) {
-    const Pos score_pos = lp.next(at);
+  const auto precedes = [&](Pos at, Pos score_pos) {
     const double s = score_at(lp, score_pos);
-    if (s > score || (s == score && compare_at(lp, at, member) > 0)) break;
-    at = lp.next(score_pos);
-  }
-  pack_put(&lp, at == Listpack::kNone ? lp.end_pos() : at, member, score);
+    return s < score || (s == score && compare_at(lp, at, member) <= 0);
+  };
+  pack_put(&lp, seek_member(lp, {}, precedes).at, member, score);
   c->data = lp.data();
 }
 
@@ -304,68 +327,38 @@ std::optional<size_t> zset_rank(CollectionView c, Slice member, double* score, u
 
 // ------------------------------------------------------------------ ranges
 
-namespace {
-
-// `below` and `not_above` take (score, member) for a skiplist and (listpack, member pos, score pos)
-// otherwise.
-template <class Below, class NotAbove>
-RankInterval interval(CollectionView c, Below&& below, NotAbove&& not_above) {
+RankInterval zset_interval(CollectionView c, const ScoreRange& range) {
   if (is_big(c)) {
     const OrderedMembers& order = big(c).order;
-    return {order.count_below(below), order.count_below(not_above)};
+    return {order.count_below([&](double score, const ScoredMember* /*m*/) { return range.below(score); }),
+            range.not_above(HUGE_VAL) ? order.size()
+                                      : order.count_below([&](double score, const ScoredMember* /*m*/) {
+                                          return range.not_above(score);
+                                        })};
   }
   const ListpackView lp = pack(c);
-  size_t first = 0, rank = 0;
-  for (Pos at = lp.first(); at != Listpack::kNone; rank++) {
-    const Pos score_pos = lp.next(at);
-    if (first == rank && below(lp, at, score_pos)) {
-      first++;
-    } else if (!not_above(lp, at, score_pos)) {
-      break;
-    }
-    at = lp.next(score_pos);
-  }
-  return {first, rank};
-}
-
-}  // namespace
-
-RankInterval zset_interval(CollectionView c, const ScoreRange& range) {
-  struct Below {
-    const ScoreRange& r;
-    bool operator()(double score, const ScoredMember* /*m*/) const { return r.below(score); }
-    bool operator()(const ListpackView& lp, Pos /*at*/, Pos score) const {
-      return r.below(score_at(lp, score));
-    }
-  };
-  struct NotAbove {
-    const ScoreRange& r;
-    bool operator()(double score, const ScoredMember* /*m*/) const { return r.not_above(score); }
-    bool operator()(const ListpackView& lp, Pos /*at*/, Pos score) const {
-      return r.not_above(score_at(lp, score));
-    }
-  };
-  return interval(c, Below{range}, NotAbove{range});
+  const PackedPlace first =
+      seek_member(lp, {}, [&](Pos /*at*/, Pos score) { return range.below(score_at(lp, score)); });
+  const PackedPlace end =
+      seek_member(lp, first, [&](Pos /*at*/, Pos score) { return range.not_above(score_at(lp, score)); });
+  return {first.rank, end.rank};
 }
 
 RankInterval zset_interval(CollectionView c, const LexRange& range) {
-  struct Below {
-    const LexRange& r;
-    bool operator()(double /*score*/, const ScoredMember* m) const { return r.below(m->bytes()); }
-    bool operator()(const ListpackView& lp, Pos at, Pos /*score*/) const {
-      char tmp[kInt64Chars + 1];
-      return r.below(lp.get(at).str(tmp));
-    }
-  };
-  struct NotAbove {
-    const LexRange& r;
-    bool operator()(double /*score*/, const ScoredMember* m) const { return r.not_above(m->bytes()); }
-    bool operator()(const ListpackView& lp, Pos at, Pos /*score*/) const {
-      char tmp[kInt64Chars + 1];
-      return r.not_above(lp.get(at).str(tmp));
-    }
-  };
-  return interval(c, Below{range}, NotAbove{range});
+  if (is_big(c)) {
+    const OrderedMembers& order = big(c).order;
+    return {
+        order.count_below([&](double /*score*/, const ScoredMember* m) { return range.below(m->bytes()); }),
+        order.count_below(
+            [&](double /*score*/, const ScoredMember* m) { return range.not_above(m->bytes()); })};
+  }
+  const ListpackView lp = pack(c);
+  char tmp[kInt64Chars + 1];
+  const PackedPlace first =
+      scan_members(lp, {}, [&](Pos at, Pos /*score*/) { return range.below(lp.get(at).str(tmp)); });
+  const PackedPlace end =
+      scan_members(lp, first, [&](Pos at, Pos /*score*/) { return range.not_above(lp.get(at).str(tmp)); });
+  return {first.rank, end.rank};
 }
 
 void zset_erase(Collection* c, RankInterval ranks) {
@@ -411,13 +404,15 @@ ZsetCursor::ZsetCursor(CollectionView c, size_t rank) : big_(is_big(c)), listpac
   }
 }
 
-double ZsetCursor::score() const { return big_ ? place_.score() : score_at(listpack_, listpack_.next(at_)); }
+double ZsetCursor::score() const {
+  return big_ ? place_.score() : score_at(listpack_, listpack_.skip(at_, 1));
+}
 
 void ZsetCursor::next() {
   if (big_) {
     place_.next();
   } else {
-    at_ = listpack_.next(listpack_.next(at_));
+    at_ = listpack_.next(listpack_.skip(at_, 1));
   }
 }
 
