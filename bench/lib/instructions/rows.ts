@@ -120,6 +120,73 @@ const STANDALONE: Row[] = [
   { name: 'SET with EX, replica', request: setExpiring, prepare: fill(setExpiring) },
 ];
 
+const FIELDS = Array.from({ length: 50 }, (_, j) => `field:${j}`);
+const wide = (i: number): string => key('wide', i % 100);
+const setWide = (name: string): string[] => [
+  'HSET',
+  name,
+  ...FIELDS.flatMap((field) => [field, 'some value']),
+];
+/** A time in seconds that differs for each request, so that each changes its fields. */
+const farTime = (i: number): string => `${4_000_000_000 + i}`;
+/** Members with scores of six decimals, in no order. */
+const scored = (count: number): string[] =>
+  Array.from({ length: count }, (_, j) => [`${((j * 618_033) % 1_000_000) / 1e6}`, `member:${j}`]).flat();
+const words = (line: string) => (): string[] => line.split(' ');
+
+/** Commands whose cost is in their elements. */
+const ELEMENTS: Row[] = [
+  { name: 'HSET of 50, new key', request: (i) => setWide(key('new', i)), requests: 3200 },
+  {
+    name: 'HMGET of 50',
+    request: (i) => ['HMGET', wide(i), ...FIELDS],
+    requests: 3200,
+    prepare: (client) => send(client, (i) => setWide(wide(i)), 0, 100),
+  },
+  { name: 'HGETALL of 50', request: (i) => ['HGETALL', wide(i)], requests: 6400 },
+  {
+    name: 'HEXPIREAT of 50',
+    request: (i) => ['HEXPIREAT', wide(i), farTime(i), 'FIELDS', '50', ...FIELDS],
+    requests: 3200,
+  },
+  {
+    name: 'HGETEX of 50',
+    request: (i) => ['HGETEX', wide(i), 'EXAT', farTime(i), 'FIELDS', '50', ...FIELDS],
+    requests: 3200,
+  },
+  { name: 'ZADD of 100 doubles', request: (i) => ['ZADD', key('doubles', i), ...scored(100)], requests: 320 },
+  {
+    name: 'ZRANGE of 100 doubles',
+    request: words('ZRANGE small 0 1 BYSCORE WITHSCORES'),
+    requests: 1600,
+    prepare: (client) => client.command('ZADD', 'small', ...scored(100)),
+  },
+  {
+    name: 'ZSCAN of 1,000 doubles',
+    request: words('ZSCAN large 0 COUNT 2000'),
+    requests: 320,
+    prepare: (client) => client.command('ZADD', 'large', ...scored(1000)),
+  },
+  { name: 'ZRANGESTORE of 1,000', request: words('ZRANGESTORE copy large 0 -1 REV'), requests: 320 },
+  {
+    name: 'ZRANK, equal scores',
+    request: (i) => ['ZRANK', 'names', key('name', i * 7919)],
+    requests: 32_000,
+    prepare: fill((i) => ['ZADD', 'names', '0', key('name', i)]),
+  },
+  {
+    name: 'GEOPOS of 2',
+    request: words('GEOPOS places 3 7'),
+    requests: 16_000,
+    prepare: (client) => client.command('GEOADD', 'places', ...ten((j) => [`10.${j}`, `59.${j}`, `${j}`])),
+  },
+  {
+    name: 'GEOSEARCH of 10',
+    request: words('GEOSEARCH places FROMLONLAT 10.5 59.5 BYRADIUS 100 km ASC WITHCOORD WITHDIST'),
+    requests: 3200,
+  },
+];
+
 const CLUSTER: Row[] = [
   {
     name: 'GET, cluster',
@@ -188,4 +255,5 @@ export const SERIES: readonly Series[] = [
   { parameters: [], rows: STANDALONE },
   { parameters: [], rows: PRODUCTION },
   { parameters: ['--cluster-enabled', 'yes'], rows: CLUSTER },
+  { parameters: [], rows: ELEMENTS },
 ];

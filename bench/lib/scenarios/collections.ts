@@ -252,6 +252,49 @@ function sortedSets(): LoadScenario[] {
   ]);
 }
 
+/** Commands that name many fields, or that parse and format many doubles. */
+function manyElements(): LoadScenario[] {
+  const keyspace = 1000;
+  const names = numbered(50, (n) => [`field:${n}`]);
+  const fields = names.join(' ');
+  const scored = (count: number): string[] =>
+    numbered(count, (n) => ['0.__rand:100000-999999__', `member:${n}`]);
+  const fills = [
+    ['HSET', 'hash:__rand_int__', ...names.flatMap((name) => [name, '__data__'])],
+    ['ZADD', 'small:__rand_int__', ...scored(100)],
+    ['ZADD', 'large:__rand_int__', ...scored(500)],
+    ['ZADD', 'names:__rand_int__', ...numbered(500, (n) => ['0', `name:${n}`])],
+    ['GEOADD', 'places:__rand_int__', ...numbered(10, (n) => [`10.${n}`, `59.${n}`, n])],
+  ];
+  const dataset: Dataset = {
+    name: 'many elements',
+    keys: fills.length * keyspace,
+    steps: fills.map((words) => oneCommandEach(keyspace, words, 10)),
+  };
+  const row = (name: string, title: string, send: string): Row => ({
+    name,
+    title,
+    send,
+    keyspace,
+    standard: [],
+  });
+  return rows('Many fields and doubles: 1,000 keys of each kind', dataset, [
+    row('hmget-50', 'HMGET of 50 fields', `HMGET hash:__rand_int__ ${fields}`),
+    row('zrange-doubles', 'ZRANGE of 100 with scores', 'ZRANGE small:__rand_int__ 0 1 BYSCORE WITHSCORES'),
+    row('zscan-doubles', 'ZSCAN of 500', 'ZSCAN large:__rand_int__ 0 COUNT 1000'),
+    row('zrank-equal', 'ZRANK among 500 equal scores', 'ZRANK names:__rand_int__ name:__rand:0-499__'),
+    row('geopos', 'GEOPOS of 2', 'GEOPOS places:__rand_int__ 3 7'),
+    row(
+      'geosearch',
+      'GEOSEARCH of 10 with coordinates',
+      'GEOSEARCH places:__rand_int__ FROMLONLAT 10.5 59.5 BYRADIUS 100 km ASC WITHCOORD',
+    ),
+    row('zadd-doubles', 'ZADD of 100 doubles', `ZADD small:__rand_int__ ${scored(100).join(' ')}`),
+    row('hexpire-50', 'HEXPIRE of 50 fields', `HEXPIRE hash:__rand_int__ 3600 FIELDS 50 ${fields}`),
+    row('hgetex-50', 'HGETEX of 50 fields', `HGETEX hash:__rand_int__ EX 3600 FIELDS 50 ${fields}`),
+  ]);
+}
+
 function streams(): LoadScenario[] {
   const entries = 1000;
   const dataset: Dataset = {
@@ -330,6 +373,7 @@ export function collectionScenarios(settings: ScenarioSettings): LoadScenario[] 
     ...sets(),
     ...hashes(),
     ...sortedSets(),
+    ...manyElements(),
     ...streams(),
     ...pubsub(),
     ...transactions(settings.keys, settings.valueSize),
