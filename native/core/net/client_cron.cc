@@ -39,7 +39,9 @@ void ClientCron::run(int64_t hz) {
 
 bool ClientCron::close_if_timed_out(Connection& c) {
   Core& core = parts_.core;
-  if (c.flags.in_reserve && !c.flags.replica && core.mono_ms - c.created_ms > ReplicaReserve::kHandshakeMs) {
+  // The main channel of a dual-channel sync waits until the snapshot begins.
+  if (c.flags.in_reserve && !c.flags.replica && (c.replica == nullptr || !c.replica->capa_dual_channel) &&
+      core.mono_ms - c.created_ms > ReplicaReserve::kHandshakeMs) {
     connections_.dismiss_from_reserve(c);
     return true;
   }

@@ -126,3 +126,14 @@ test.each([1024, 72])(
     expect(await only.send('EXISTS', 'key')).toBe(0);
   },
 );
+
+test('a dual-channel sync beyond maxclients may wait for its snapshot', async () => {
+  const options = ['--durable-replication', 'yes', '--dual-channel-replication-enabled', 'yes'];
+  const primary = await startKvasir([...options, '--maxclients', '1', '--repl-diskless-sync-delay', '5']);
+  onTestFinished(() => primary.kill());
+  const only = await primary.connect();
+  await only.send('SET', 'key', 1);
+  const replica = await startKvasir([...options, '--replicaof', '127.0.0.1', `${primary.port}`]);
+  onTestFinished(() => replica.kill());
+  await expect.poll(() => only.send('INFO', 'replication'), { timeout: 30_000 }).toContain('state=online');
+});
