@@ -121,3 +121,33 @@ test('while a cluster forms, a busy primary is kept and a dead one is replaced',
   primary.crash();
   simulation.until('the failover', () => replica.stance === 'primary', 3000);
 });
+
+test('a stopping primary passes over a successor that answers pulses but acknowledges nothing', () => {
+  const { simulation, primary, replicas } = steadyShard('group');
+  const leading = primary.node.role.leading!;
+  const paused = leading.switchover.successor!.id;
+  const linkOf = leading.linkOf.bind(leading);
+  leading.linkOf = (id) => (id === paused ? { ...linkOf(id)!, ackOffset: -1 } : linkOf(id));
+  primary.stop();
+  simulation.run(900);
+  expect(replicas.find(({ id }) => id !== paused)!.stance).toBe('primary');
+});
+
+test("a stopping primary waits for a slow change of the controller's leader", () => {
+  const { simulation, primary } = steadyShard('group');
+  const release = simulation.clock.now + 800;
+  simulation.filter = (_, { message }, deliver) => {
+    const isHeld = message.type === 'echo' || message.type === 'update';
+    if (!isHeld || simulation.clock.now >= release) return 'pass';
+    simulation.clock.after(release - simulation.clock.now, deliver);
+    return 'taken';
+  };
+  primary.node.session.renew();
+  let stance = '';
+  primary.stop(() => {
+    stance = primary.stance;
+    primary.crash();
+  });
+  simulation.until('the stop', () => stance !== '');
+  expect(stance).toBe('replica');
+});

@@ -7,7 +7,7 @@ import type { PeerTable } from '../peers/peer-table.js';
 import type { Session } from '../peers/session.js';
 import type { Role } from '../roles/role.js';
 import type { Store } from '../storage/store.js';
-import { TICK } from '../timing.js';
+import { electionTimeout, TICK } from '../timing.js';
 import type { ControllerWorld } from '../world.js';
 
 /** `brief`: waiting would spare the others a short delay. `needed`: it would keep a shard served, or a majority. */
@@ -39,6 +39,8 @@ export class NodeDeparture implements Departure {
   }
 
   cancel(): void {
+    const switchover = this.role.leading?.switchover;
+    if (this.isStopping && (switchover?.since ?? -Infinity) >= this.#since) switchover!.abort();
     this.isStopping = false;
   }
 
@@ -55,7 +57,10 @@ export class NodeDeparture implements Departure {
     const { id, myself, myShard, state } = store;
     if (!store.isRegistered || state.nodes.size === 1) return 'none';
     // The leadership may be on its way to another voter.
-    if (!session.isConnected && world.now() - session.heardAt > 5 * TICK) return 'none';
+    const awaitsSwitch =
+      this.role.leading?.switchover.isPending === true &&
+      Math.min(session.silence, world.now() - this.#since) <= electionTimeout(world.settings.nodeTimeout);
+    if (!session.isConnected && session.silence > 5 * TICK && !awaitsSwitch) return 'none';
     const voters = state.voters.map((key) => state.nodes.get(nodeOfVoter(key)));
     const isMajority = (counts: (node: NodeRecord | undefined) => boolean) =>
       2 * voters.filter(counts).length > voters.length;

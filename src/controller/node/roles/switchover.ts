@@ -9,6 +9,8 @@ import type { Contacts } from './lease.js';
 
 /** How long a switch waits for the other members, once its target has the whole log, in ms. */
 const SWITCH_PATIENCE = 50;
+/** How long a primary that leaves waits for its target to catch up before it prefers another, in ms. */
+const TARGET_PATIENCE = 250;
 const RETRY_SWITCH = 1000;
 /** The time that the replicas get to test their own disks, once ours is known to fail (storage/disk-watch.ts). In ms. */
 const DISK_TEST = 200;
@@ -64,13 +66,12 @@ export class Switchover {
 
   /** The member that should take over when this node leaves. */
   get successor(): NodeRecord | undefined {
-    const { table } = this.contacts;
     return this.replicas.inSyncReplicas
       .flatMap((id) => this.store.state.nodes.get(id) ?? [])
       .filter(({ health, description }) => health === 'up' && !description.leaving && !description.noFailover)
       .sort(
         (a, b) =>
-          Number(table.isUnresponsive(a)) - Number(table.isUnresponsive(b)) ||
+          Number(this.#isUnfit(a)) - Number(this.#isUnfit(b)) ||
           Number(a.description.slowDisk ?? false) - Number(b.description.slowDisk ?? false) ||
           a.description.priority - b.description.priority,
       )[0];
@@ -105,8 +106,7 @@ export class Switchover {
     const target = this.store.state.nodes.get(this.#switch?.to ?? '');
     // A target that has begun to stop too will never take over.
     if (target?.description.leaving) this.abort();
-    const needsTarget =
-      this.#switch === null || target === undefined || this.contacts.table.isUnresponsive(target);
+    const needsTarget = this.#switch === null || target === undefined || this.#isUnfit(target);
     const now = this.world.now();
     this.#unsavedSince = this.store.copy.mayAppend ? null : (this.#unsavedSince ?? now);
     if (this.store.isDiskFailing && !this.store.myself!.description.leaving)
@@ -118,6 +118,15 @@ export class Switchover {
       if (successor !== undefined && (isLeaving || !successor.description.slowDisk)) this.begin(successor.id);
     }
     this.#proceed(shard, isLeaving);
+  }
+
+  /** A paused replica answers pulses, and acknowledges nothing. */
+  #isUnfit(node: NodeRecord): boolean {
+    const { world } = this;
+    const isLate =
+      this.#request === null && world.now() - (this.#switch?.pausedAt ?? Infinity) > TARGET_PATIENCE;
+    const isBehind = isLate && (this.replicas.linkOf(node.id)?.ackOffset ?? -1) < world.data.offset();
+    return isBehind || this.contacts.table.isUnresponsive(node);
   }
 
   /** The node has run since the switch began. In an idle shard, a frozen replica has the whole log too. */
