@@ -5,6 +5,7 @@ import type { Operations } from './commands/operations.js';
 import type { Consensus } from './leader/consensus.js';
 import type { Meeting } from './membership/meeting.js';
 import type { Registration } from './membership/registration.js';
+import { Rivals } from './membership/rivals.js';
 import type { TwinCheck } from './membership/twin.js';
 import type { Envelope } from './messages.js';
 import type { PeerTable } from './peers/peer-table.js';
@@ -36,11 +37,15 @@ interface Parts {
 }
 
 export class Router {
+  readonly #rivals: Rivals;
+
   constructor(
     private readonly world: ControllerWorld,
     private readonly parts: Parts,
     private readonly end: (ending: Ending) => void,
-  ) {}
+  ) {
+    this.#rivals = new Rivals(parts.store, parts.session);
+  }
 
   close(connection: Connection): void {
     this.closed(connection, 'failed');
@@ -78,7 +83,7 @@ export class Router {
     const expected = peers.destinationOf(connection)?.node ?? '';
     if (expected === store.id && from === store.id && envelope.process !== store.process)
       twin.answered(registration.describe(false));
-    if (session.isCopy) {
+    if (session.isCopy || (from !== store.id && connection.inbound && !this.#rivals.admit(envelope))) {
       peers.close(connection);
       return;
     }
@@ -176,7 +181,7 @@ export class Router {
         leader?.request({ node: from, process, change: message.change });
         break;
       case 'update':
-        session.received(connection, from, message);
+        session.received(connection, envelope, message);
         break;
       case 'redirect':
         consensus.notLeading(from);

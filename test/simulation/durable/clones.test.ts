@@ -75,3 +75,39 @@ test('a node that only cannot reach the leader starts no generation', () => {
   simulation.until('the outcome', () => outcomes.length > 0);
   expect(outcomes).toEqual([expect.stringContaining('has a leader')]);
 });
+
+test.each([
+  [3, 6000],
+  [2, 20_000],
+])('%d copies that were alone for %d ms do not capture the live nodes', (count, ms) => {
+  const { simulation, primary, replicas } = steadyShard('group');
+  const live = [primary, ...replicas];
+  const twins = live.slice(0, count).map((host) => host.clone());
+  const { term } = primary.node.store.raft;
+  // The copies have a log of their own, so the simulator's comparison of all logs does not apply.
+  simulation.turnEnded = () => {};
+  simulation.separate(twins);
+  for (const twin of twins) twin.start();
+  for (const twin of twins)
+    for (const { id, ip, node } of twins)
+      twin.node.peers.learn(id, { ip, busPort: node.store.myself!.description.busPort });
+  simulation.until('their leader', () => twins.some(({ node }) => node.store.raft.isLeader), 30_000);
+  simulation.run(ms);
+  simulation.network.heal();
+  simulation.run(12_000);
+  expect(live.map(({ node }) => [node.store.raft.term, node.session.isConnected])).toEqual(
+    live.map(() => [term, true]),
+  );
+  expect(commits(simulation, primary)).toBe(true);
+});
+
+test('a copy finds an original that has a full disk and no majority', () => {
+  const { simulation, primary, replicas } = steadyShard('group');
+  replicas[0].isDiskFull = true;
+  commits(simulation, primary);
+  const twin = replicas[0].clone();
+  for (const host of [primary, replicas[1]]) host.crash();
+  twin.start();
+  simulation.run(3000);
+  expect(twin.node.session.isCopy).toBe(true);
+});

@@ -99,17 +99,17 @@ export class Consensus {
     this.#repairLog();
     const { raft } = store;
     store.save();
-    const { isFailing } = store;
-    if (isFailing) raft.stepDown();
+    const isSilent = store.isFailing || this.session.isCopy;
+    if (isSilent) raft.stepDown();
     for (const message of raft.takeMessages()) {
-      if (isFailing) break;
+      if (isSilent) break;
       const { type } = message.body;
       const image = type === 'snapshot' ? store.state.image : null;
       const asker = type === 'voted' || type === 'appended' ? this.#askers.get(message.to) : undefined;
       if (asker !== undefined) peers.reply(asker, { type: 'raft', raft: message, image });
       else peers.send(nodeOfVoter(message.to), { type: 'raft', raft: message, image });
     }
-    if (!isFailing && raft.commitIndex > store.state.index)
+    if (!isSilent && raft.commitIndex > store.state.index)
       store.apply(raft.committedAfter(store.state.index)!);
     if (this.leader === null) this.resign();
     if (raft.isLeader && this.leader === null) {

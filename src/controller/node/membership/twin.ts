@@ -34,7 +34,7 @@ export class TwinCheck {
   update(): void {
     const { id, isRegistered, myself } = this.store;
     if (isRegistered) this.#home = myself!.description;
-    if (!this.session.hasTwin || this.session.isCopy || !myself?.description.ip) {
+    if (isRegistered || this.session.isCopy || !myself?.description.ip) {
       this.dueAt = Infinity;
       return;
     }
@@ -49,7 +49,9 @@ export class TwinCheck {
   /** Another process with our ID has answered us. */
   answered(own: Description): void {
     const { isRegistered, myself } = this.store;
-    if (isRegistered || myself === undefined || myself.description.leaving) return;
+    if (isRegistered || myself === undefined) return;
+    const isStopping = myself.description.leaving && !myself.description.failingDisk;
+    if (isStopping) return;
     // A copy may have started while we were down.
     if (isSamePlace(own, this.#home) && !isSamePlace(own, myself.description)) return;
     this.session.endAsCopy();

@@ -2,7 +2,7 @@
 import type { Change } from '../../metadata/changes.js';
 import { type Deadlock, lacksPrimary, type Report } from '../../metadata/election.js';
 import { nodeOfVoter } from '../../metadata/state.js';
-import type { MessageOf, Suspect } from '../messages.js';
+import type { Envelope, MessageOf, Suspect } from '../messages.js';
 import type { Store } from '../storage/store.js';
 import { answerTimeout, electionTimeout, heartbeatInterval, RETRY, searchInterval, TICK } from '../timing.js';
 import type { Connection, ControllerWorld } from '../world.js';
@@ -17,6 +17,8 @@ const CUT_OFF_AFTER = 1000;
 export class Session {
   /** The node that we take for the leader. */
   leader: string | null = null;
+  /** The process that has last answered as our leader. */
+  leaderProcess = '';
   /** When a leader last answered. */
   heardAt = Number.NEGATIVE_INFINITY;
   /** When a leader with a majority last knew that this process runs. */
@@ -205,7 +207,7 @@ export class Session {
 
   received(
     connection: Connection,
-    from: string,
+    { from, process }: Envelope,
     { entries, image, offsets, deadlock, confirmedAt }: MessageOf<'update'>,
   ): void {
     const { store, world } = this;
@@ -218,6 +220,7 @@ export class Session {
     }
     if (this.leader === null) this.follow(from);
     if (from !== this.leader) return;
+    this.leaderProcess = process;
     this.#isAnswered = true;
     this.#askedAt = this.#unreachable = this.#lostLeaderNamedAt = null;
     this.#attempts = 0;
