@@ -235,6 +235,8 @@ Verdict Admission::check(Client& c, const Pending& p, Origin origin) {
         redirect(c, p, group_redirect(core_, c));
         return Verdict::kRefused;
       case GroupRoute::kUnavailable:
+        // Other nodes name a cut-off primary until they replace it, so its clients can come back to it.
+        dismiss_from_group(core_, c);
         reject(c, p, kNotServing);
         return Verdict::kRefused;
     }

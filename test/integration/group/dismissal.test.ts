@@ -46,3 +46,24 @@ test('a replica closes a client that it has answered READONLY', async () => {
     await expect(client.send('PING')).rejects.toThrow();
   }
 });
+
+test('a cut-off primary closes a client that comes back for data, unless it asks for redirects', async () => {
+  const [primary, ...others] = (await startGroup(3, '--cluster-node-timeout', '1000')) as Two;
+  const first = await primary.connect();
+  await first.send('SET', 'a', 1);
+  for (const node of others) node.signal('SIGSTOP');
+  await first.closed();
+  const redirected = await primary.connect();
+  await redirected.send('CLIENT', 'CAPA', 'redirect');
+  for (const command of [
+    ['SET', 'a', 2],
+    ['GET', 'a'],
+    ['EVAL', 'return 1', 0],
+  ]) {
+    const client = await primary.connect();
+    expect(await client.send('INFO', 'group')).toContain('group_state:down');
+    expect(errorOf(await client.send(...command))).toMatch(/^MASTERDOWN/);
+    await expect(client.send('PING')).rejects.toThrow();
+    expect(errorOf(await redirected.send(...command))).toMatch(/^MASTERDOWN/);
+  }
+});
