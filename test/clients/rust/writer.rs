@@ -35,7 +35,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
     } else {
         let settings = SentinelNodeConnectionInfo::default()
             .set_redis_connection_info(RedisConnectionInfo::default().set_db(database));
-        let mut client = SentinelClient::build(urls, name, Some(settings), SentinelServerType::Master)?;
+        let mut client = SentinelClient::build(urls, name.to_owned(), Some(settings), SentinelServerType::Master)?;
         // A connection from SentinelClient never reconnects, so it is kept only while it works.
         let mut working = None;
         write_forever(&prefix, async |command| {
