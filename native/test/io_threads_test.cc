@@ -20,22 +20,38 @@ using namespace kvasir;
 
 namespace {
 
-TEST(load_needs_several_clients_and_a_busy_server) {
+using Lending = IoLoad::Lending;
+
+struct LoadWindows {
+  Lending next(size_t clients, uint64_t percent, uint32_t depth = 1, bool input_waits = false) {
+    for (size_t i = 0; i < 1000; i++) load.count_turn(&stamps[i % clients], depth, input_waits);
+    load.sample(now_us += 100'000, busy_us += percent * 1000);
+    return load.lending();
+  }
   IoLoad load;
   uint64_t now_us = 0, busy_us = 0;
-  std::vector<uint32_t> stamps(50);
-  const auto window = [&](size_t clients, uint64_t percent) {
-    for (size_t i = 0; i < 1000; i++) load.count_client(&stamps[i % clients]);
-    load.sample(now_us += 100'000, busy_us += percent * 1000);
-    return load.high();
-  };
-  CHECK(!window(1, 100));
-  CHECK(!window(50, 20));
-  CHECK(window(50, 40));
-  CHECK(window(50, 20));
-  busy_us = 0;
-  CHECK(window(50, 1));
-  CHECK(!window(50, 10));
+  uint16_t stamps[50] = {};
+};
+
+TEST(many_clients_are_lent_while_the_server_is_busy) {
+  LoadWindows windows;
+  CHECK(windows.next(1, 100) == Lending::kNone);
+  CHECK(windows.next(50, 20) == Lending::kNone);
+  CHECK(windows.next(50, 40) == Lending::kAll);
+  CHECK(windows.next(50, 20) == Lending::kAll);
+  windows.busy_us = 0;
+  CHECK(windows.next(50, 1) == Lending::kAll);
+  CHECK(windows.next(50, 10) == Lending::kNone);
+}
+
+TEST(few_clients_are_lent_if_their_pipelines_overlap) {
+  LoadWindows windows;
+  CHECK(windows.next(1, 20, 500, true) == Lending::kNone);
+  CHECK(windows.next(1, 100, 500, true) == Lending::kDeepPipelines);
+  CHECK(windows.next(1, 100, 500, false) == Lending::kNone);
+  CHECK(windows.next(1, 100, 1, true) == Lending::kNone);
+  CHECK(windows.next(2, 100, kDeepPipeline) == Lending::kDeepPipelines);
+  CHECK(windows.next(2, 100, kDeepPipeline - 1) == Lending::kNone);
 }
 
 // A level-triggered poller on poll().
@@ -82,6 +98,60 @@ std::string request(const std::vector<std::string>& words) {
   return wire;
 }
 
+int connect_to(const std::string& path) {
+  sockaddr_un address{};
+  address.sun_family = AF_UNIX;
+  memcpy(address.sun_path, path.c_str(), path.size());
+  const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0);
+  CHECK(connect(fd, reinterpret_cast<sockaddr*>(&address), sizeof address) == 0);
+  return fd;
+}
+
+// The socket stays full, so the thread parses ahead. Reads end at any place in requests of every form.
+TEST(one_deep_pipeline) {
+  test::EngineFixture fixture;
+  Core& core = fixture.engine.core;
+  PollPoller poller;
+  Reactor reactor(&fixture.engine, &poller);
+  const std::string path = "/tmp/kvasir-io-pipeline-" + std::to_string(getpid());
+  CHECK(reactor.listeners().listen_unix(path, 0, "", 64).error.empty());
+  core.settings.io_threads = 2;
+  core.settings.io_threads_always_active = true;
+  std::mt19937 random(getpid());
+  std::string wire, expected, got;
+  for (int i = 1; i <= 20'000; i++) {
+    const std::string value(i % 2000 == 0 ? 3 * i : random() % 200, static_cast<char>('a' + i % 26));
+    wire += i % 3 == 0 ? "incr n\r\n*0\r\n" : request({"incr", "n"});
+    wire += request({"set", "k", value});
+    expected += ":" + std::to_string(i) + "\r\n+OK\r\n";
+    for (int n = 0; n < 2; n++) {
+      wire += request({"get", "k"});
+      expected += "$" + std::to_string(value.size()) + "\r\n" + value + "\r\n";
+    }
+  }
+  wire += "*x\r\n";
+  expected += "-ERR Protocol error: invalid multibulk length\r\n";
+  const int fd = connect_to(path);
+  size_t sent = 0;
+  for (ssize_t received = -1; received != 0;) {
+    const ssize_t n = send(fd, wire.data() + sent, wire.size() - sent, MSG_NOSIGNAL);
+    if (n > 0) sent += static_cast<size_t>(n);
+    const uint64_t reads = core.counters.threaded_reads;
+    poller.poll();
+    reactor.turn();
+    if (core.counters.threaded_reads > reads && random() % 8 == 0) reactor.io_threads().recall_all();
+    char piece[65536];
+    while ((received = recv(fd, piece, sizeof piece, 0)) > 0)
+      got.append(piece, static_cast<size_t>(received));
+  }
+  CHECK(got == expected);
+  CHECK(core.counters.net_input == wire.size());
+  CHECK(core.counters.threaded_reads > 0);
+  close(fd);
+  reactor.shutdown();
+  unlink(path.c_str());
+}
+
 // Clients send short and long values concurrently, and some disconnect before their replies. Meanwhile
 // connections are listed, and recalled from the I/O threads, at random.
 TEST(many_clients) {
@@ -110,12 +180,7 @@ TEST(many_clients) {
   for (int round = 0; round < 200; round++) {
     core.settings.io_threads = 1 + round / 5 % 4;
     while (peers.size() < 24) {
-      sockaddr_un address{};
-      address.sun_family = AF_UNIX;
-      memcpy(address.sun_path, path.c_str(), path.size());
-      const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0);
-      CHECK(connect(fd, reinterpret_cast<sockaddr*>(&address), sizeof address) == 0);
-      peers.push_back({fd, "", ""});
+      peers.push_back({connect_to(path), "", ""});
     }
     for (size_t i = 0; i < peers.size(); i++) {
       const std::string key = "k" + std::to_string(i);

@@ -155,8 +155,9 @@ class Connection final : public Client, public Pollable {
   // See net/io_threads.h. The main thread must not use a socket or parser that is lent to an I/O thread.
   std::shared_ptr<IoChannel> channel;  // set while the socket or the parser is lent
   bool socket_lent = false, parser_lent = false;
-  uint8_t lendable_turns = 0;  // see IoThreads::place()
-  uint32_t load_stamp = 0;     // see IoLoad::count_client()
+  uint8_t lendable_turns = 0;    // see IoThreads::place()
+  uint16_t load_stamp = 0;       // see IoLoad::count_turn()
+  uint16_t placed_commands = 0;  // the low bits of `commands` at the last IoThreads::place()
   ParserSizes lent_parser_sizes;
 
  private:

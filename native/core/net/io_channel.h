@@ -4,6 +4,9 @@
 // requests and the connection's parser then belong to the main thread, until it has executed them and allows
 // the next read. Output is independent of input, with one batch in flight at most.
 //
+// While the requests of a deep pipeline run, the I/O thread parses those that follow. It only peeks at the
+// socket, and uses a parser of its own, so a recall has nothing to undo.
+//
 // The I/O thread holds the mutex while it uses the socket or the parser. The main thread locks the mutex only
 // to detach.
 #pragma once
@@ -45,14 +48,16 @@ class IoChannel : public std::enable_shared_from_this<IoChannel> {
     std::vector<Pending> requests;
     size_t bytes = 0;       // bytes read; the main thread clears it before the next read
     bool unparsed = false;  // parsing stopped at a protocol error or at the query buffer limit
+    bool filled = false;    // the read got as many bytes as it asked for
   };
 
   IoChannel(Connection* c, IoThread* owner)
       : connection(c), thread(owner), socket_(&c->socket), parser_(&c->parser) {}
 
   // --- main thread ---
-  Connection* connection;  // nullptr once the connection has its socket and parser back, or is closed
-  IoThread* const thread;  // valid until detach()
+  Connection* connection;         // nullptr once the connection has its socket and parser back, or is closed
+  IoThread* const thread;         // valid until detach()
+  bool last_read_filled = false;  // of the last Input that was collected
   // Valid from a kInput report to the next allow_read(), and after detach().
   Input& input() { return input_; }
   // Takes all of `out` for send(). Returns false if a batch is still in flight; a kSent report follows once
@@ -69,16 +74,32 @@ class IoChannel : public std::enable_shared_from_this<IoChannel> {
   void allow_read() { may_read_ = true; }
   void allow_send() { may_send_ = true; }
   // read() and send() do nothing unless the main thread has allowed them since they last ran.
-  void read(const IoSettings& settings, IoReports* reports);
+  // read() returns whether look_ahead() should follow, once the reports are posted.
+  bool read(const IoSettings& settings, IoReports* reports);
   void send(IoReports* reports);
+  void look_ahead(const IoSettings& settings);
 
  private:
   enum class Sending : uint8_t { kNo, kYes, kAwaited };
   static constexpr size_t kArgChunk = 32;
 
+  // Holds the arguments of the requests that arrived in one read.
+  struct Storage {
+    StrRef bytes;
+    ArgArena args{kArgChunk};
+  };
+  // The storage has `carried` bytes of the parser's incomplete request, then `peeked` bytes of the socket.
+  struct Lookahead {
+    std::unique_ptr<Storage> storage = std::make_unique<Storage>();
+    size_t carried = 0, peeked = 0;
+    std::vector<Pending> requests;
+    Slice rest;  // what follows the requests
+  };
+
+  bool prepare_lookahead();
+  void adopt_lookahead();
   void parse_fresh(Slice bytes, const IoSettings& settings);
   void parse_pending(const IoSettings& settings);
-  void add_request(const Request& request, const IoSettings& settings);
   bool write_output();
   void report(IoReport::Kind kind, IoReports* reports) { reports->push_back({shared_from_this(), kind}); }
 
@@ -90,8 +111,8 @@ class IoChannel : public std::enable_shared_from_this<IoChannel> {
   std::mutex mutex_;
   Socket* socket_;  // nullptr: detached
   RequestParser* parser_;
-  StrRef received_;  // holds the arguments of the requests that arrived in one read
-  ArgArena args_{kArgChunk};
+  std::unique_ptr<Storage> storage_ = std::make_unique<Storage>();  // of input_
+  std::unique_ptr<Lookahead> ahead_;                                // created on first use
   bool readable_ = true;  // TLS may hold input that epoll does not report
   bool ended_ = false;
   bool may_read_ = false, may_send_ = false;

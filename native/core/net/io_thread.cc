@@ -61,8 +61,9 @@ void IoThread::run(MemoryAccount& account) {
   epoll_event events[kEventsPerWait];
   std::vector<Task> tasks;
   IoReports reports;
+  std::vector<IoChannel*> pipelines;
   const auto read = [&](IoChannel& channel) {
-    channel.read(settings_, &reports);
+    if (channel.read(settings_, &reports)) pipelines.push_back(&channel);
     if (reports.size() >= kReportsPerBatch) reports_.post(&reports);
   };
   while (!stopping_.load()) {
@@ -90,6 +91,8 @@ void IoThread::run(MemoryAccount& account) {
       if (task.kind == Task::Kind::kSend) task.channel->send(&reports);
     }
     reports_.post(&reports);
+    for (IoChannel* const channel : pipelines) channel->look_ahead(settings_);
+    pipelines.clear();
     tasks.clear();
     counters_.active_us.fetch_add(mono_us() - began, std::memory_order_relaxed);
   }

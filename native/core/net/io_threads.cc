@@ -32,6 +32,11 @@ void drop_channel(Connection& c) {
   c.channel.reset();
 }
 
+// Whether the last read left input that IoChannel::look_ahead() can parse.
+bool input_waits(const Connection& c) {
+  return !c.over_tls() && (c.channel != nullptr ? c.channel->last_read_filled : c.unread);
+}
+
 void publish(std::atomic<int64_t>* setting, int64_t value) {
   if (setting->load(std::memory_order_relaxed) != value) setting->store(value);
 }
@@ -94,21 +99,30 @@ bool IoThreads::may_lend(const Connection& c) const {
 }
 
 void IoThreads::place(Connection& c) {
-  load_.count_client(&c.load_stamp);
+  const auto requests = static_cast<uint16_t>(c.commands - c.placed_commands);
+  c.placed_commands = static_cast<uint16_t>(c.commands);
+  load_.count_turn(&c.load_stamp, requests, input_waits(c));
+  // The count rises while the connection would gain from a thread, and falls while it would not.
   if (!active() || !may_lend(c)) {
-    recall(c);
     c.lendable_turns = 0;
-  } else if (c.channel == nullptr &&
-             (core_.settings.io_threads_always_active || ++c.lendable_turns >= kTurnsBeforeLending)) {
-    lend(c);
+  } else if (core_.settings.io_threads_always_active) {
+    c.lendable_turns = kTurnsBeforeLending;
+  } else if (lends_all() || requests >= kDeepPipeline) {
+    if (c.lendable_turns < kTurnsBeforeLending) c.lendable_turns++;
+  } else if (requests > 0 && c.lendable_turns > 0) {
+    c.lendable_turns--;
   }
+  if (c.lendable_turns == 0) recall(c);
+  if (c.lendable_turns == kTurnsBeforeLending && c.channel == nullptr) lend(c);
 }
 
 void IoThreads::lend(Connection& c) {
-  c.lendable_turns = 0;
   IoThread* const thread = std::ranges::min_element(threads_, {}, &IoThread::channels)->get();
   auto channel = std::make_shared<IoChannel>(&c, thread);
-  if (!thread->add(channel.get(), c.socket.fd())) return;
+  if (!thread->add(channel.get(), c.socket.fd())) {
+    c.lendable_turns = 0;
+    return;
+  }
   poller_->ignore(c.poll_handle);
   c.channel = std::move(channel);
   c.socket_lent = true;
@@ -120,6 +134,7 @@ Output& IoThreads::detach(Connection& c) {
   Output& unsent = c.channel->detach();
   c.channel->thread->remove(c.channel, c.socket.fd());
   c.socket_lent = false;
+  c.lendable_turns = 0;
   // send() has already counted the unsent bytes, so subtract them. CONFIG RESETSTAT may have lowered the
   // total since.
   c.net_out -= unsent.bytes();
@@ -172,6 +187,7 @@ void IoThreads::collect(const std::function<void(Connection&, const IoChannel::I
       const IoChannel::Input& input = collected_.emplace_back(std::move(report.channel))->input();
       core_.counters.threaded_reads++;
       c->parser_lent = false;
+      c->channel->last_read_filled = input.filled;
       if (!c->socket_lent) {
         drop_channel(*c);
         events_.mark_unread(*c);

@@ -38,9 +38,8 @@ class IoThreads final : private Pollable {
   // Includes the main thread.
   [[nodiscard]] size_t size() const { return threads_.size() + 1; }
   // Whether connections are being lent.
-  [[nodiscard]] bool active() const {
-    return !threads_.empty() && (load_.high() || core_.settings.io_threads_always_active);
-  }
+  [[nodiscard]] bool active() const { return lending() != IoLoad::Lending::kNone; }
+  [[nodiscard]] bool lends_all() const { return lending() == IoLoad::Lending::kAll; }
   // Threads are numbered from 1.
   [[nodiscard]] uint64_t active_us(size_t thread) const { return counters_[thread - 1].active_us.load(); }
 
@@ -69,6 +68,10 @@ class IoThreads final : private Pollable {
   // Does nothing: the event only starts a turn, which calls collect().
   void on_ready(bool /*readable*/, bool /*writable*/, bool /*ended*/) override {}
   void start(size_t count);
+  [[nodiscard]] IoLoad::Lending lending() const {
+    if (threads_.empty()) return IoLoad::Lending::kNone;
+    return core_.settings.io_threads_always_active ? IoLoad::Lending::kAll : load_.lending();
+  }
   [[nodiscard]] bool may_lend(const Connection& c) const;
   void lend(Connection& c);
   void take_back(Connection& c);

@@ -242,8 +242,8 @@ void Reactor::finish_turn() {
   if (more || events_.has_unread() || reader_.has_requests() || connections_.has_closed()) poller_->wake();
   turn_.number++;
   turn_.running = false;
-  // While I/O threads have the sockets, polling would only take CPU time from them.
-  const bool poll = stats_.active() && !io_threads_.active();
+  // While I/O threads have all busy sockets, polling would only take CPU time from them.
+  const bool poll = stats_.active() && !io_threads_.lends_all();
   poller_->allow_busy_poll(poll ? static_cast<uint32_t>(engine_->core.settings.busy_poll_us) : 0);
   stats_.end_turn();
   if (ended_drain_.wants_turn() && !turn_.halted) poller_->wake();

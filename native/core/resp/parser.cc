@@ -547,6 +547,12 @@ void RequestParser::compact() {
   }
 }
 
+void RequestParser::drop_pending() {
+  DCHECK(big_ == nullptr && big_wire_ == 0);
+  reset_request();
+  size_ = pos_ = scan_ = 0;
+}
+
 void RequestParser::trim(bool idle) {
   if (cap_ - size_ > kMaxSpare) {
     size_t want = cap_;

@@ -273,6 +273,8 @@ class RequestParser {
   ParseResult parse_pending(const Limits& limits, ArgArena* args, Request* out);
   // After the requests of a turn were executed: drops the parsed part of the pending bytes.
   void compact();
+  // Forgets the pending bytes, which another parser has taken over. They must not include a big argument.
+  void drop_pending();
 
   [[nodiscard]] ParseError error() const { return error_; }
   [[nodiscard]] char got() const { return got_; }

@@ -98,6 +98,21 @@ export const THRESHOLDS: readonly Threshold[] = [
     workload: (clients) => ({ ...get(64), clients }),
   },
   {
+    name: 'pipelines-threads',
+    title: 'GET from 2 clients, depth',
+    sizes: [63, 64],
+    ioThreads: true,
+    workload: (pipeline) => ({ ...get(64), clients: 2, pipeline }),
+  },
+  {
+    name: 'lookahead-threads',
+    title: 'GET from 1 client, depth',
+    // A request has 34 bytes.
+    sizes: [960, 1024],
+    ioThreads: true,
+    workload: (pipeline) => ({ ...get(64), clients: 1, pipeline }),
+  },
+  {
     name: 'polling',
     title: 'GET, clients',
     sizes: [8, 9],
