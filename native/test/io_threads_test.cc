@@ -54,6 +54,31 @@ TEST(few_clients_are_lent_if_their_pipelines_overlap) {
   CHECK(windows.next(2, 100, kDeepPipeline - 1) == Lending::kNone);
 }
 
+TEST(leased_replies_outlive_their_turn) {
+  constexpr size_t kBytes = 40'000;
+  ReplyArena replies;
+  IoArenas arenas;
+  const auto turn = [&](char letter, size_t bytes) {
+    memset(replies.reserve(bytes), letter, bytes);
+    replies.commit(bytes);
+    arenas.begin(&replies, uint64_t{128} << 20);  // allows two spares
+    IoArenas::Lease lease = arenas.lease();
+    arenas.end();
+    replies.reset();
+    arenas.trim();
+    return lease;
+  };
+  CHECK(!turn('x', 100));
+  const char* const written = replies.position();
+  const IoArenas::Lease first = turn('a', kBytes);
+  IoArenas::Lease second = turn('b', kBytes);
+  CHECK(first && second);
+  CHECK(!turn('c', kBytes));
+  second.reset();
+  CHECK(turn('d', kBytes) != nullptr);
+  CHECK(std::string(written, kBytes) == std::string(kBytes, 'a'));
+}
+
 // A level-triggered poller on poll().
 class PollPoller final : public Poller {
  public:

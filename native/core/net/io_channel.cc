@@ -15,7 +15,7 @@ namespace kvasir {
 
 namespace {
 
-// Longer output gets blocks that are freed once they are sent.
+// Without a lease, longer output gets blocks that are freed once they are sent.
 constexpr size_t kMaxStagedBytes = 32 * 1024;
 // The longest incomplete request that a lookahead copies and parses again.
 constexpr size_t kMaxCarriedBytes = 4096;
@@ -53,12 +53,15 @@ Slice parse_whole_requests(RequestParser& parser, Slice bytes, const IoSettings&
 
 }  // namespace
 
-bool IoChannel::stage(Output* out) {
+bool IoChannel::stage(Output* out, IoArenas* arenas) {
   Sending state = Sending::kYes;
   sending_.compare_exchange_strong(state, Sending::kAwaited);
   if (state != Sending::kNo) return false;
-  if (out->turn_bytes() > kMaxStagedBytes) out->settle();
-  out->relocate_turn_bytes(reserve_bytes(staging_, out->turn_bytes()));
+  if (out->turn_bytes() > 0) lease_ = arenas->lease();
+  if (!lease_) {
+    if (out->turn_bytes() > kMaxStagedBytes) out->settle();
+    out->relocate_turn_bytes(reserve_bytes(staging_, out->turn_bytes()));
+  }
   output_.splice(*out);
   sending_.store(Sending::kYes, std::memory_order_relaxed);
   return true;
@@ -67,6 +70,7 @@ bool IoChannel::stage(Output* out) {
 Output& IoChannel::detach() {
   const std::lock_guard lock(mutex_);
   write_output();
+  lease_.reset();
   socket_ = nullptr;
   return output_;
 }
@@ -192,6 +196,7 @@ bool IoChannel::write_output() {
     if (n < 0) return false;
     output_.consume(static_cast<size_t>(n));
   }
+  lease_.reset();
   return !socket_->unsent();
 }
 

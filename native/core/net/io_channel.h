@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "net/connection.h"
+#include "net/io_arenas.h"
 #include "state/pending.h"
 
 namespace kvasir {
@@ -62,8 +63,9 @@ class IoChannel : public std::enable_shared_from_this<IoChannel> {
   Input& input() { return input_; }
   // Takes all of `out` for send(). Returns false if a batch is still in flight; a kSent report follows once
   // that batch is sent.
-  bool stage(Output* out);
-  // Ends the I/O thread's access, and tries to send the batch in flight. Returns the unsent part.
+  bool stage(Output* out, IoArenas* arenas);
+  // Ends the I/O thread's access, and tries to send the batch in flight. Returns the unsent part, which the
+  // caller must settle or clear at once.
   Output& detach();
 
   // --- I/O thread ---
@@ -105,7 +107,9 @@ class IoChannel : public std::enable_shared_from_this<IoChannel> {
 
   Input input_;
   std::atomic<Sending> sending_{Sending::kNo};
-  StrRef staging_;  // holds the bytes of output_ that were in the turn's arena
+  // The bytes of output_ that were in the turn's arena are either leased or copied to staging_.
+  IoArenas::Lease lease_;
+  StrRef staging_;
   Output output_;
 
   std::mutex mutex_;

@@ -86,6 +86,7 @@ void IoThreads::cron() {
   uint64_t busy_us = core_.counters.active_us;
   for (const IoThreadCounters& counters : counters_) busy_us += counters.active_us.load();
   load_.sample(core_.mono_us, busy_us);
+  arenas_.trim();
 }
 
 bool IoThreads::may_lend(const Connection& c) const {
@@ -216,7 +217,7 @@ bool IoThreads::send(Connection& c) {
   if (!c.socket_lent || !may_lend(c)) return false;
   const size_t bytes = c.out.bytes();
   if (bytes == 0) return true;
-  if (!c.channel->stage(&c.out)) return bytes <= kMaxWaitingOutput;
+  if (!c.channel->stage(&c.out, &arenas_)) return bytes <= kMaxWaitingOutput;
   c.channel->thread->queue_send(c.channel.get());
   c.last_interaction_s = core_.mono_s;
   c.soft_limit_since_s = 0;

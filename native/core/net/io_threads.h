@@ -61,6 +61,12 @@ class IoThreads final : private Pollable {
   // Hands the output to the connection's thread, or leaves it queued until the thread has sent the previous
   // output. Returns false if the caller has to send it.
   bool send(Connection& c);
+  // Between these calls, send() may leave output in `replies` instead of copying it. The arena must be reset
+  // next.
+  void begin_replies(ReplyArena* replies) {
+    if (active()) arenas_.begin(replies, core_.settings.maxmemory);
+  }
+  void end_replies() { arenas_.end(); }
   // Starts the work that the methods above have queued.
   void submit();
 
@@ -83,6 +89,7 @@ class IoThreads final : private Pollable {
   Poller* poller_;
   SocketEvents& events_;
   IoLoad load_;
+  IoArenas arenas_;
   size_t configured_ = 0;                       // the setting last applied; starting may have failed
   std::unique_ptr<Mailbox<IoReport>> mailbox_;  // created with the first thread
   Poller::Handle mailbox_handle_ = nullptr;

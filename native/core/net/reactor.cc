@@ -207,7 +207,9 @@ void Reactor::deliver() {
 }
 
 void Reactor::send_replies() {
+  io_threads_.begin_replies(&replies_);
   writer_.send_queued();
+  io_threads_.end_replies();
   replies_.reset();
 }
 

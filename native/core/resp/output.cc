@@ -1,6 +1,7 @@
 #include "resp/output.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/alloc.h"
 
@@ -37,6 +38,20 @@ void ReplyArena::next_chunk(size_t n) {
   }
   cur_ = chunks_[current_].data;
   end_ = cur_ + chunks_[current_].size;
+}
+
+size_t ReplyArena::used() const {
+  auto bytes = static_cast<size_t>(cur_ - chunks_[current_].data);
+  for (size_t i = 0; i < current_; i++) bytes += chunks_[i].size;
+  return shared_ ? bytes + shared_->used() : bytes;
+}
+
+void ReplyArena::swap_memory(ReplyArena& other) {
+  chunks_.swap(other.chunks_);
+  std::swap(current_, other.current_);
+  std::swap(cur_, other.cur_);
+  std::swap(end_, other.end_);
+  shared_.swap(other.shared_);
 }
 
 void ReplyArena::reset() {

@@ -8,6 +8,7 @@
 //          the key meanwhile replaces the key's buffer and leaves this one intact.
 //
 // Invariant: outside a turn no range is of kind `turn`; Output::settle() runs before the arena is reset.
+// Only output that an I/O thread is sending keeps such ranges: see IoChannel::stage().
 #pragma once
 
 #include <sys/uio.h>
@@ -51,6 +52,10 @@ class ReplyArena {
   }
   // The first chunk has overflowed: the replies should be sent now, while they are still in cache.
   [[nodiscard]] bool crowded() const { return current_ > 0 || (shared_ && shared_->current_ > 0); }
+  // Bytes since reset(), with those of shared() and the unused ends of full chunks.
+  [[nodiscard]] size_t used() const;
+  // What either arena has handed out stays valid, and then belongs to the other.
+  void swap_memory(ReplyArena& other);
   // Start of a new turn: everything handed out becomes invalid.
   void reset();
   // A position for rewind(), which invalidates everything reserved after it. It does not cover shared().
