@@ -28,7 +28,7 @@ Compares Kvasir with Valkey: the server on one core, the load on another, altern
   --server-core N    CPU of the server (0)
   --load-core N      CPU of the load generator (1)
   --features         measure prefetch, zero-copy replies, SIMD and Multipath TCP on and off instead
-  --threads          measure the main thread's busy time with and without I/O threads instead
+  --threads          measure requests a second and the main thread's busy time by io-threads, on all cores, instead
   --migration        measure slot migration under load instead
   --tries N          migrations per write rate (20)
   --rebalance        measure valkey-cli --cluster rebalance on 20 nodes instead
@@ -103,6 +103,8 @@ export interface ModeSettings extends Settings {
   programs: ServerProgram[];
   own: OwnLoad;
   cores: [server: number, load: number];
+  /** The other cores that the benchmark may use. */
+  spareCores: readonly number[];
   /** The names of the rows to measure; empty for all. */
   only: readonly string[];
   folder: string;

@@ -116,8 +116,7 @@ bool Driver::greet(int fd) {
   return true;
 }
 
-bool Driver::subscribe(Connection& c) {
-  const Command words{"SUBSCRIBE", options_.channel};
+bool Driver::call(Connection& c, const Command& words) {
   Batch batch;
   batch.append({words}, "");
   const std::string_view request = batch.prepare(1, numbers_, 0);
@@ -128,9 +127,9 @@ bool Driver::subscribe(Connection& c) {
     const ssize_t n = read(c.fd, buffer_.data(), buffer_.size());
     if (n <= 0) return fail(n == 0 ? "the server closed a new connection" : errno_text("read"));
     if (c.scanner.feed(buffer_.data(), static_cast<size_t>(n), counts) < 0)
-      return fail("no reply to SUBSCRIBE");
+      return fail("no reply to " + words[0]);
   }
-  return counts.errors == 0 || fail("SUBSCRIBE was answered " + counts.first_error);
+  return counts.errors == 0 || fail(words[0] + " was answered " + counts.first_error);
 }
 
 bool Driver::add(Role role, uint32_t number, bool greeted) {
@@ -141,8 +140,9 @@ bool Driver::add(Role role, uint32_t number, bool greeted) {
   c.role = role;
   c.number = number;
   connections_.push_back(std::move(made));
+  if (!options_.password.empty() && !call(c, {"AUTH", options_.password})) return false;
   if (greeted && !greet(c.fd)) return false;
-  if (role == Role::kSubscriber && !subscribe(c)) return false;
+  if (role == Role::kSubscriber && !call(c, {"SUBSCRIBE", options_.channel})) return false;
   if (role == Role::kProbe) prober_ = &c;
   if (fcntl(c.fd, F_SETFL, O_NONBLOCK) != 0) return fail(errno_text("fcntl"));
   epoll_event event{};

@@ -76,7 +76,7 @@ class Driver {
   bool connect_all();
   int connect_one();
   bool greet(int fd);
-  bool subscribe(Connection& c);
+  bool call(Connection& c, const Command& words);
   bool add(Role role, uint32_t number, bool greeted);
   bool send_requests(Connection& c, size_t count);
   bool flush(Connection& c);

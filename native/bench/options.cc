@@ -14,6 +14,7 @@ Loads one RESP server from one thread and prints a JSON object with throughput, 
   --host H --port P     TCP address (127.0.0.1, 6379)
   --socket PATH         Unix socket instead
   --mptcp               connect with Multipath TCP
+  --password TEXT       send AUTH on each connection
   --clients N           connections (50)
   --pipeline N          requests sent together on a connection (1); with --rate: outstanding at most
   --requests N          end after N requests
@@ -136,6 +137,8 @@ bool parse_options(int argc, char** argv, Options& out, std::string& error) {
       ok = parse<double>(value, 0.001, 1e8, out.rate);
     } else if (name == "--subscribers") {
       ok = parse<uint32_t>(value, 1, 100'000, out.subscribers);
+    } else if (name == "--password") {
+      out.password = value;
     } else if (name == "--channel") {
       out.channel = value;
     } else if (name == "--probe") {

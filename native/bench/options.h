@@ -30,6 +30,7 @@ struct Options {
   uint64_t seed = 1;
   uint64_t print = 0;  // print so many requests instead of sending any
   uint32_t subscribers = 0;
+  std::string password;
   std::string channel = "news";
   std::vector<Command> probe;  // asked every probe_ms; empty: none
   double probe_ms = 10;

@@ -1,6 +1,8 @@
 /** The requests whose instructions are counted, and the states of the server in which they run. */
+import { parseInfo } from '../../../src/base/info-text.js';
+import { isComplete, parseGroup } from '../../../src/client/group.js';
 import { encode, infoField, RespClient } from '../servers/resp.js';
-import { BenchServer, describeProgram } from '../servers/server.js';
+import { BenchServer, describeProgram, freePort } from '../servers/server.js';
 import { type ProfiledServer, waitFor } from './callgrind.js';
 
 const DEPTH = 32;
@@ -251,9 +253,35 @@ const PRODUCTION: Row[] = [
   },
 ];
 
+/** The limits are wide, so that no node takes a primary under callgrind for failed, or a replica for slow. */
+const GROUP_PARAMETERS =
+  '--failover-group main --cluster-node-timeout 60000 --durable-replica-max-lag 0'.split(' ');
+
+/** The primary of a group of three. */
+const GROUP: Row[] = [
+  {
+    name: 'GET, in a group',
+    request: get,
+    async prepare(client, { path, port }) {
+      const peer = `127.0.0.1:${port}`;
+      await configure('failover-peers', peer)(client);
+      for (let i = 0; i < 2; i++) {
+        const args = [...GROUP_PARAMETERS, '--cluster-port', `${await freePort()}`, '--failover-peers', peer];
+        await BenchServer.start(describeProgram('replica', path), 0, args);
+      }
+      await waitFor('the group', async () =>
+        isComplete(parseGroup(parseInfo(await client.command('INFO')))!, 3),
+      );
+      await fill(set)(client);
+    },
+  },
+  { name: 'SET, in a group', request: set },
+];
+
 export const SERIES: readonly Series[] = [
   { parameters: [], rows: STANDALONE },
   { parameters: [], rows: PRODUCTION },
   { parameters: ['--cluster-enabled', 'yes'], rows: CLUSTER },
   { parameters: [], rows: ELEMENTS },
+  { parameters: GROUP_PARAMETERS, rows: GROUP },
 ];

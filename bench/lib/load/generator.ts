@@ -130,6 +130,10 @@ export class OwnLoad implements LoadGenerator {
     return new OwnLoad([...prefix, ...this.command, ...options], this.core);
   }
 
+  onCore(core: number): OwnLoad {
+    return new OwnLoad(this.command, core);
+  }
+
   async run(server: BenchServer, r: LoadRequest): Promise<Sample> {
     const args = [
       '--clients',
@@ -161,6 +165,7 @@ export class OwnLoad implements LoadGenerator {
 
   async invoke(server: BenchServer, args: readonly string[]): Promise<OwnReport> {
     const fixed = ['--port', server.port, '--cpu', this.core, '--server-pid', server.pid].map(String);
+    if (server.password !== undefined) fixed.push('--password', server.password);
     const report = JSON.parse(
       await capture(this.command[0]!, [...this.command.slice(1), ...fixed, ...args]),
     ) as OwnReport;

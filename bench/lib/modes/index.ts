@@ -2,6 +2,7 @@
 
 import { wholeSeconds } from '../load/valkey-benchmark.js';
 import type { Flags, ModeName, ModeSettings, Settings } from '../options.js';
+import { allowedCores } from '../servers/host.js';
 import { requireBenchmark, secondPeer } from '../servers/programs.js';
 import { accessBench } from './access.js';
 import { backupBench } from './backup.js';
@@ -28,6 +29,7 @@ import { stallsBench } from './stalls.js';
 import { startBench } from './start.js';
 import { testKitBench } from './test-kit/main.js';
 import { threadsBench } from './threads.js';
+import { planCores } from './threads-curve.js';
 
 interface Mode {
   run(settings: ModeSettings, flags: Flags): Promise<void>;
@@ -37,7 +39,12 @@ interface Mode {
 
 export const MODES: Readonly<Record<ModeName, Mode>> = {
   features: { run: featuresBench, seconds: (s) => 26 + s.rounds * (23 + 26 * (s.seconds + s.warmup)) },
-  threads: { run: threadsBench, seconds: (s) => 15 + s.rounds * 8 * (s.seconds + s.warmup) },
+  threads: {
+    run: threadsBench,
+    seconds: (s) =>
+      planCores(s.loadCore, [...allowedCores()].slice(2)).counts.length *
+      (8 + s.rounds * 4 * (s.seconds + s.warmup)),
+  },
   migration: {
     run: migrationBench,
     seconds: (s) => 100 + s.rounds * 130 + s.tries * 55 + Math.min(s.tries, 5) * 60,

@@ -5,7 +5,7 @@ import { collectionMemoryScenarios, collectionScenarios } from './collections.js
 import { commandTimeScenarios } from './command-times.js';
 import { expiryScenarios } from './expiry.js';
 import { fragmentationScenarios } from './fragmentation.js';
-import { headlineScenarios } from './headlines.js';
+import { cacheScenarios, headlineScenarios } from './headlines.js';
 import { appendOnlyScenarios, persistenceScenarios } from './persistence.js';
 import { scriptScenarios } from './scripts.js';
 import { keyMemoryScenarios, stringScenarios } from './strings.js';
@@ -15,6 +15,7 @@ export function allScenarios(settings: ScenarioSettings): Scenario[] {
   const { keys, valueSize } = settings;
   return [
     ...headlineScenarios(keys, valueSize),
+    ...cacheScenarios(keys, valueSize),
     ...stringScenarios(keys, valueSize),
     ...collectionScenarios(settings),
     ...scriptScenarios(keys, valueSize),

@@ -1,6 +1,6 @@
 /**
- * The headline scenarios: the workloads that a new user tries first. They run under both load generators, and
- * against Redis as well as Valkey.
+ * The headline scenarios: the workloads that a new user tries first. They run against Redis as well as Valkey,
+ * and all but the cache under both load generators.
  */
 import { type Dataset, numbered, oneCommandEach, strings } from '../load/dataset.js';
 import { GENERATORS } from '../load/generator.js';
@@ -9,12 +9,46 @@ import type { LoadScenario } from './types.js';
 const LARGE_VALUES = 10_000;
 const LARGE_VALUE_BYTES = 16_384;
 const LISTS = 1000;
+/** More than any of the servers needs for a key and its TTL. */
+const KEY_OVERHEAD_BYTES = 128;
 
 /** The rows of the README's chart. */
 export const CHART_ROWS = ['get-c50', 'set-c50', 'get-p32', 'set-p32'];
 
 export function headlineName(row: string, generator: string): string {
   return `headline-${row}${generator === 'kvasir-load' ? '-own' : ''}`;
+}
+
+/** A cache as it is deployed: a memory limit that is not reached, a TTL on every key, and a password. */
+export function cacheScenarios(keys: number, valueSize: number): LoadScenario[] {
+  const commands = {
+    get: ['GET', 'key:__rand_int__'],
+    set: ['SET', 'key:__rand_int__', '__data__', 'EX', '3600'],
+  };
+  const maxmemory = Math.max(2 ** 30, 4 * keys * (valueSize + KEY_OVERHEAD_BYTES));
+  return [1, 32].flatMap((pipeline) =>
+    Object.entries(commands).map(
+      ([name, send]): LoadScenario => ({
+        kind: 'load',
+        name: `headline-cache-${name}-p${pipeline}`,
+        section: 'Headlines of a cache with maxmemory, TTLs and a password',
+        title: `${name === 'get' ? 'GET' : 'SET with EX'}, ${pipeline === 1 ? '50 clients' : `depth ${pipeline}`}`,
+        standard: true,
+        headline: 'kvasir-load',
+        clients: 50,
+        pipeline,
+        work: { send, keyspace: keys, valueSize },
+        dataset: {
+          name: `${keys} strings of ${valueSize} B with TTLs`,
+          keys,
+          steps: [oneCommandEach(keys, commands.set, valueSize)],
+        },
+        serverArgs: `--maxmemory ${maxmemory} --maxmemory-policy allkeys-lfu --requirepass benchmark`.split(
+          ' ',
+        ),
+      }),
+    ),
+  );
 }
 
 export function headlineScenarios(keys: number, valueSize: number): LoadScenario[] {

@@ -48,6 +48,8 @@ export class BenchServer {
     readonly client: RespClient,
     /** From the spawn to the first PONG. */
     readonly firstReplyMs: number,
+    /** The value of `--requirepass`, with which `client` and kvasir-load log in. */
+    readonly password: string | undefined,
   ) {}
 
   /**
@@ -65,6 +67,7 @@ export class BenchServer {
   ): Promise<BenchServer> {
     const folder = data ?? mkdtempSync(join(tmpdir(), 'kvasir-bench-'));
     const port = args.includes('--port') ? Number(args[args.indexOf('--port') + 1]) : await freePort();
+    const password = args.includes('--requirepass') ? args[args.indexOf('--requirepass') + 1] : undefined;
     const log = join(folder, 'log');
     const socket = namespace.length > 0 ? join(folder, 'socket') : null;
     const fd = openSync(log, 'w');
@@ -90,10 +93,11 @@ export class BenchServer {
       while (true) {
         if (died !== null) throw new Error(died);
         const client = await RespClient.open(socket ?? port).catch(() => null);
+        if (password !== undefined) await client?.command('AUTH', password);
         if (client && (await client.command('PING').catch(() => '')) === 'PONG') {
           const firstReplyMs = performance.now() - spawnedAt;
           const pid = Number(infoField(await client.command('INFO', 'server'), 'process_id') ?? child.pid);
-          const server = new BenchServer(program, port, pid, child, folder, client, firstReplyMs);
+          const server = new BenchServer(program, port, pid, child, folder, client, firstReplyMs, password);
           running.add(server);
           return server;
         }
@@ -119,9 +123,9 @@ export class BenchServer {
     process.kill(this.pid, 'SIGCONT');
   }
 
-  /** Gives the main thread one core, and all other threads another. */
-  pinThreads(mainCore: number, otherCore: number): void {
-    execFileSync('taskset', ['-a', '-cp', `${otherCore}`, `${this.pid}`]);
+  /** Gives the main thread one core, and all other threads a core or a list of them. */
+  pinThreads(mainCore: number, otherCores: number | string): void {
+    execFileSync('taskset', ['-a', '-cp', `${otherCores}`, `${this.pid}`]);
     execFileSync('taskset', ['-cp', `${mainCore}`, `${this.pid}`]);
   }
 

@@ -3,6 +3,7 @@ import { featureCells } from '../../../bench/lib/modes/features/main.js';
 import { checkPaths, mptcp } from '../../../bench/lib/modes/features/mptcp.js';
 import { figuresTable } from '../../../bench/lib/modes/scale/figures.js';
 import { mainThreadBetween, threadRows } from '../../../bench/lib/modes/threads.js';
+import { planCores, plotThreads } from '../../../bench/lib/modes/threads-curve.js';
 import { type ModeSettings, parseOptions } from '../../../bench/lib/options.js';
 import { replaceMarked } from '../../../bench/lib/report/format.js';
 import { EMPTY_SAMPLE } from '../../../bench/lib/report/results.js';
@@ -110,7 +111,7 @@ describe('the main thread', () => {
   it('is compared with itself without threads, and with Valkey in the same setting', () => {
     const side = (id: string, threaded: boolean, activeUs: number) => ({
       id,
-      threaded,
+      threads: threaded ? 2 : 1,
       samples: [{ ...EMPTY_SAMPLE, activeUs, mainCpuUs: 9, offloaded: 1, preempted: threaded }],
     });
     const rows = threadRows('GET', [
@@ -126,5 +127,22 @@ describe('the main thread', () => {
       '÷ Valkey': '▼ 1.25',
       'estimated ceiling, M req/s': '2.00',
     });
+  });
+});
+
+describe('the curve of I/O threads', () => {
+  it('shares a core with the load only on a host with two', () => {
+    expect(planCores(1, [])).toEqual({ counts: [1, 2], ioCores: [1], loadCores: [1] });
+    expect(planCores(1, [2])).toEqual({ counts: [1, 2], ioCores: [2], loadCores: [1] });
+    expect(planCores(1, [2, 3, 4, 5, 6, 7, 8, 9])).toEqual({
+      counts: [1, 2, 3, 4, 5],
+      ioCores: [2, 3, 4, 5],
+      loadCores: [1, 6, 7, 8, 9],
+    });
+  });
+
+  it('is drawn in proportion', () => {
+    const svg = plotThreads('', ['Kvasir'], [1, 2, 4], [{ title: 'GET', values: [[1, 2, 4]] }]);
+    expect(svg).toContain('points="70,156 245,116 420,36"');
   });
 });

@@ -270,7 +270,7 @@ describe('scenarios', () => {
     expect(standard).toContain('field-expiry-1-p999');
   });
 
-  it('run by default in less than 30 minutes, and 12 more for the headlines', () => {
+  it('run by default in less than 30 minutes, and 14 more for the headlines', () => {
     const standard = select({});
     expect(standard.filter((s) => s.kind === 'memory')).toHaveLength(26);
     expect(select({ full: true })).toHaveLength(all.length);
@@ -288,7 +288,7 @@ describe('scenarios', () => {
       2,
       true,
     );
-    expect(headlines).toBeLessThan(12 * 60);
+    expect(headlines).toBeLessThan(14 * 60);
     expect(seconds - headlines).toBeLessThan(30 * 60);
     expect(
       expectedSeconds(selectScenarios(full, { full: false }), { ...defaults, rounds: 10 }, 2, true),
