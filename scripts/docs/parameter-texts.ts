@@ -27,7 +27,8 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
     'client-output-buffer-limit':
       'Unsent output at which a client is closed: class, hard limit, soft limit, seconds.',
     'proto-max-bulk-len': 'Largest argument or string.',
-    'io-threads': 'Threads that read, parse, encrypt and write, the main thread included.',
+    'io-threads':
+      'Threads that read, parse, encrypt and write, the main thread included. `auto` [follows the CPUs](tuning.md#io-threads).',
     'command-slice-threshold':
       'Kvasir only. Number of elements from which a [long command](../guides/operating.md#long-commands) runs in slices, so that other clients are served meanwhile; 0 turns slicing off.',
     'busy-poll-us':

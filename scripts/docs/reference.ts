@@ -88,7 +88,7 @@ function allowedValues(parameter: Parameter): string {
     case 'flags':
       return `any of ${parameter.values.join(', ')}`;
     case 'int':
-      return integerRange(parameter);
+      return `${integerRange(parameter)}${parameter.auto ? ', auto' : ''}`;
     default:
       return 'text';
   }

@@ -83,7 +83,11 @@ export interface IntParameter<N extends string = string> extends Common<N> {
   readonly unit: Unit;
   readonly unsigned: boolean;
   readonly clamp: Clamp | null;
+  /** Also takes the word `auto`, which is stored as AUTO. `min` must be above that. */
+  readonly auto: boolean;
 }
+
+export const AUTO = 0n;
 
 /** Values outside this range are accepted, but clamped by CONFIG SET, and also at load time if `atLoad`. */
 export interface Clamp {
@@ -209,7 +213,7 @@ export function int<const N extends string>(
   max: number | bigint,
   initial: number,
   flags = 0,
-  extra: Extra & { unit?: Unit; unsigned?: boolean; clamp?: Clamp } = {},
+  extra: Extra & { unit?: Unit; unsigned?: boolean; clamp?: Clamp; auto?: boolean } = {},
 ): IntParameter<N> {
   return {
     type: 'int',
@@ -222,6 +226,7 @@ export function int<const N extends string>(
     unit: extra.unit ?? 'none',
     unsigned: extra.unsigned ?? false,
     clamp: extra.clamp ?? null,
+    auto: extra.auto ?? false,
   };
 }
 

@@ -121,7 +121,7 @@ export const parameters = [
   int('busy-poll-us', 0, 1000, 25, HIDDEN),
   int('command-slice-threshold', 0, 1_000_000_000, 10_000, HIDDEN),
   int('client-query-buffer-limit', MB, INT64_MAX, GB, DEBUG, { unit: 'memory', unsigned: true }),
-  int('io-threads', 1, 256, 1, DEBUG),
+  int('io-threads', 1, 256, 1, DEBUG, { auto: true }),
   int('max-new-connections-per-cycle', 1, 1000, 10, 0, { unsigned: true }),
   int('max-new-tls-connections-per-cycle', 1, 1000, 1, 0, { unsigned: true }),
   int('json.max-document-size', 0, INT64_MAX, 0, HIDDEN, { unit: 'memory' }),

@@ -5,15 +5,16 @@
 
 import { asciiLower, cString } from '../base/bytes.js';
 import { formatMemory, parseInteger, parseLoose, parseMemory } from './numbers.js';
-import type {
-  ChoiceParameter,
-  FlagSetParameter,
-  IntParameter,
-  Parameter,
-  ParseContext,
-  Parsed,
-  RewrittenLine,
-  ValidationContext,
+import {
+  AUTO,
+  type ChoiceParameter,
+  type FlagSetParameter,
+  type IntParameter,
+  type Parameter,
+  type ParseContext,
+  type Parsed,
+  type RewrittenLine,
+  type ValidationContext,
 } from './parameter.js';
 import { quote } from './quoting.js';
 
@@ -77,6 +78,7 @@ function parseNumber(unit: IntParameter['unit'], word: string): bigint | null {
 }
 
 function parseInt64(parameter: IntParameter, word: string): Parsed<bigint> {
+  if (parameter.auto && asciiLower(word) === 'auto') return { value: AUTO };
   const number = parseNumber(parameter.unit, word);
   if (number === null) return { error: notANumber[parameter.unit] };
   const value = BigInt.asIntN(64, number);
@@ -124,6 +126,7 @@ export function parseValue(
 }
 
 function formatNumber(parameter: IntParameter, value: bigint): string {
+  if (parameter.auto && value === AUTO) return 'auto';
   switch (parameter.unit) {
     case 'none':
       return value.toString();

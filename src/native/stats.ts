@@ -11,6 +11,7 @@ export interface NativeStats {
   mem_snapshots: number;
   mem_snapshots_peak: number;
   lru_clock: number;
+  io_threads: number;
   io_threads_active: number;
 }
 

@@ -128,6 +128,7 @@ uptime_in_seconds:${uptime}\r
 uptime_in_days:${Math.floor(uptime / 86400)}\r
 ${lines.rates}lru_clock:${stats.lru_clock}\r
 ${lines.files}io_threads_active:${stats.io_threads_active}\r
+io_threads:${stats.io_threads}\r
 ${lines.zone}${shutdownRemainingMs === null ? '' : `shutdown_in_milliseconds:${shutdownRemainingMs}\r\n`}\
 ${lines.listeners}`;
 }

@@ -2,7 +2,7 @@
 import { freemem, totalmem } from 'node:os';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { hardMemoryLimit } from './cgroup.js';
+import { hardMemoryLimit } from '../base/cgroup.js';
 
 export const MB = 1024 * 1024;
 /**

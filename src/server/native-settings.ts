@@ -4,6 +4,7 @@ import type { Log } from '../base/log.js';
 import { ServerError } from '../base/server-error.js';
 import { VALKEY_VERSION } from '../base/version.js';
 import { type Config, findParameter } from '../config/config.js';
+import { autoIoThreads } from '../config/io-threads.js';
 import type {
   BoolName,
   ChoiceName,
@@ -45,7 +46,7 @@ const COMMANDLOGS = [
   ['commandlog-reply-larger-than', 'commandlog-large-reply-max-len'],
 ] as const;
 
-/** Pushes all settings now, and each one again when it changes. */
+/** Pushes all settings but io-threads now, and each one again when it changes. */
 export function followConfig(native: NativeServer, config: Config, log: Log): void {
   pushParameters(native.parameters, config, Object.keys(native.parameters));
   native.settings.setServerVersion(VALKEY_VERSION);
@@ -61,6 +62,11 @@ export function followConfig(native: NativeServer, config: Config, log: Log): vo
   config.onApply('locale-collate', () =>
     native.settings.setCollation(config.str('locale-collate')) ? undefined : 'Invalid locale name',
   );
+  // A hook, because reading the CPU quota can fail.
+  config.onApply('io-threads', () => {
+    pushIoThreads(native, config);
+    return undefined;
+  });
   config.onChange((names) => {
     pushParameters(native.parameters, config, names);
     if (names.includes('client-output-buffer-limit')) pushOutputLimits(native, config);
@@ -79,6 +85,12 @@ export function followConfig(native: NativeServer, config: Config, log: Log): vo
   });
 }
 
+export function pushIoThreads(native: NativeServer, config: Config): void {
+  native.parameters['io-threads'](
+    config.text('io-threads') === 'auto' ? autoIoThreads() : config.int('io-threads'),
+  );
+}
+
 /** A backup finds a time by the AOF's timestamps. */
 function pushAofTimestamps(native: NativeServer, config: Config): void {
   native.parameters['aof-timestamp-enabled'](
@@ -89,7 +101,7 @@ function pushAofTimestamps(native: NativeServer, config: Config): void {
 function pushParameters(setters: ParameterSetters, config: Config, names: readonly string[]): void {
   for (const name of names) {
     const set = setters[name as keyof ParameterSetters];
-    if (set === undefined) continue;
+    if (set === undefined || name === 'io-threads') continue;
     const value = config.raw(findParameter(name)!);
     set((typeof value === 'bigint' ? Number(value) : (value ?? '')) as never);
   }

@@ -41,7 +41,7 @@ import type { ServerHost } from './host.js';
 import { endAbandonedImportMode } from './import-mode.js';
 import { closeListeners, openClusterBus, openListeners } from './listen.js';
 import { Loop } from './loop.js';
-import { followConfig } from './native-settings.js';
+import { followConfig, pushIoThreads } from './native-settings.js';
 import { Shutdown } from './shutdown.js';
 import { Tls } from './tls.js';
 
@@ -213,6 +213,8 @@ export class Server implements ServerContext {
     skipLoad = false,
     aofSections,
   }: StartOptions): Promise<void> {
+    // Not with the other settings, because the host applies server-cpulist after the constructor.
+    pushIoThreads(this.native, this.config);
     const { config, log } = this;
     if (config.str('failover-group') !== '') await this.#createGroup(ephemeralPort);
     // The controller's file may have shared users although the parameter is off.

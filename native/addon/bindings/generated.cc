@@ -1175,6 +1175,7 @@ Napi::Value to_js(Napi::Env env, const NativeStats& value) {
     "_mem_snapshots,"
     "_mem_snapshots_peak,"
     "_lru_clock,"
+    "_io_threads,"
     "_io_threads_active,"
   ") => ({"
     "'current_save_keys_processed': _current_save_keys_processed,"
@@ -1186,6 +1187,7 @@ Napi::Value to_js(Napi::Env env, const NativeStats& value) {
     "'mem_snapshots': _mem_snapshots,"
     "'mem_snapshots_peak': _mem_snapshots_peak,"
     "'lru_clock': _lru_clock,"
+    "'io_threads': _io_threads,"
     "'io_threads_active': _io_threads_active,"
   "})", {
     field_to_js(env, value.current_save_keys_processed),
@@ -1197,6 +1199,7 @@ Napi::Value to_js(Napi::Env env, const NativeStats& value) {
     field_to_js(env, value.mem_snapshots),
     field_to_js(env, value.mem_snapshots_peak),
     field_to_js(env, value.lru_clock),
+    field_to_js(env, value.io_threads),
     field_to_js(env, value.io_threads_active),
   });
 }

@@ -705,6 +705,7 @@ struct NativeStats {
   Number mem_snapshots;
   Number mem_snapshots_peak;
   Number lru_clock;
+  Number io_threads;
   Number io_threads_active;
 };
 

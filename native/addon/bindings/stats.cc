@@ -18,6 +18,7 @@ NativeStats StatsBinding::counters() {
       .mem_snapshots = snapshots.used(),
       .mem_snapshots_peak = snapshots.peak(),
       .lru_clock = core.keyspace.lru_clock,
+      .io_threads = threads.size(),
       .io_threads_active = threads.active() ? 1 : 0,
   };
 }

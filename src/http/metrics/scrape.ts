@@ -44,7 +44,8 @@ export async function scrape({ home, clustered }: Session): Promise<Exposition> 
   const info = parseInfo(`${text}\r\n${typeof clusterText === 'string' ? clusterText : ''}`);
   const metrics = new Exposition();
   addInstance(metrics, info);
-  metrics.gauge('redis_config_io_threads', 'The parameter io-threads.')(Number(config['io-threads']));
+  const ioThreads = config['io-threads'] === 'auto' ? info.io_threads : config['io-threads'];
+  metrics.gauge('redis_config_io_threads', 'The parameter io-threads.')(Number(ioThreads));
   // `kvasir console` also serves Valkey, which measures the fields that are constant in Kvasir.
   const isKvasir = 'mem_snapshots' in info;
   for (const { field, name, type, help, divisor } of isKvasir ? KVASIR_METRICS : FIELD_METRICS)

@@ -88,6 +88,21 @@ describe('io-threads', () => {
     expect(await info(admin, 'used_active_time_io_thread_1')).toBeUndefined();
   });
 
+  test('auto starts no thread on one CPU, and INFO and the metrics have the number', async () => {
+    const http = await freePort();
+    server = await startKvasir(['--io-threads', 'auto', '--server-cpulist', '0', '--http-port', `${http}`]);
+    const admin = await server.connect();
+    expect(await admin.send('CONFIG', 'GET', 'io-threads')).toEqual(['io-threads', 'auto']);
+    expect(await info(admin, 'io_threads')).toBe('1');
+    await admin.send('CONFIG', 'SET', 'io-threads', '3');
+    expect(await info(admin, 'io_threads')).toBe('3');
+    await admin.send('CONFIG', 'SET', 'io-threads', 'auto');
+    expect(await info(admin, 'io_threads')).toBe('1');
+    expect(await (await fetch(`http://127.0.0.1:${http}/metrics`)).text()).toContain(
+      '\nredis_config_io_threads 1\n',
+    );
+  });
+
   test('threads sleep under low load', async () => {
     server = await startKvasir(['--io-threads', '4']);
     const admin = await server.connect();

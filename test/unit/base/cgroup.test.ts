@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { hardMemoryLimit } from '../../../src/scripting/cgroup.js';
+import { cpuQuota, hardMemoryLimit } from '../../../src/base/cgroup.js';
 
 const V1 = '4:cpu:/other\n3:memory:/a/b\n0::/a/b';
 
@@ -18,6 +18,26 @@ test.each([
   ['v2 ancestor', '0::/a/b', { 'a/b/memory.max': 900, 'a/memory.max': 600 }, 600],
   ['no cgroup', '', {}, Infinity],
 ])('only hard limits count: %s', (_name, groups, files, limit) => {
+  expect(hardMemoryLimit(rootWith(groups, files))).toBe(limit);
+});
+
+const cfs = (folder: string, quota: number) => ({
+  [`${folder}/cpu.cfs_quota_us`]: quota,
+  [`${folder}/cpu.cfs_period_us`]: 1000,
+});
+
+test.each([
+  ['v1 without a quota', V1, cfs('cpu/other', -1), Infinity],
+  ['v1 ancestor', '5:cpuset:/x\n4:cpu,cpuacct:/a/b', { ...cfs('cpu/a/b', -1), ...cfs('cpu/a', 2500) }, 2.5],
+  ['v1 in a container, on a shared mount', '4:cpu,cpuacct:/a/b', cfs('cpu,cpuacct', 3000), 3],
+  ['v2 without a quota', '0::/a', { 'a/cpu.max': 'max 100000' }, Infinity],
+  ['v2 ancestor', '0::/a/b', { 'a/b/cpu.max': '4000 1000', 'a/cpu.max': '50000 100000' }, 0.5],
+  ['no cgroup', '', {}, Infinity],
+])('the CPU quota: %s', (_name, groups, files, cpus) => {
+  expect(cpuQuota(rootWith(groups, files))).toBe(cpus);
+});
+
+function rootWith(groups: string, files: object) {
   const root = mkdtempSync(join(tmpdir(), 'kvasir-cgroup-'));
   onTestFinished(() => rmSync(root, { recursive: true }));
   const write = (path: string, value: unknown) => {
@@ -26,5 +46,5 @@ test.each([
   };
   write('proc/self/cgroup', groups);
   for (const [name, value] of Object.entries(files)) write(`sys/fs/cgroup/${name}`, value);
-  expect(hardMemoryLimit(root)).toBe(limit);
-});
+  return root;
+}
