@@ -146,9 +146,9 @@ TEST(one_deep_pipeline) {
   std::string wire, expected, got;
   for (int i = 1; i <= 20'000; i++) {
     const std::string value(i % 2000 == 0 ? 3 * i : random() % 200, static_cast<char>('a' + i % 26));
-    wire += i % 3 == 0 ? "incr n\r\n*0\r\n" : request({"incr", "n"});
+    wire += i % 3 == 0 ? "ping\r\n*0\r\n" : request({"ping"});
     wire += request({"set", "k", value});
-    expected += ":" + std::to_string(i) + "\r\n+OK\r\n";
+    expected += "+PONG\r\n+OK\r\n";
     for (int n = 0; n < 2; n++) {
       wire += request({"get", "k"});
       expected += "$" + std::to_string(value.size()) + "\r\n" + value + "\r\n";
