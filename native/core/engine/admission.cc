@@ -236,7 +236,7 @@ Verdict Admission::check(Client& c, const Pending& p, Origin origin) {
         return Verdict::kRefused;
       case GroupRoute::kUnavailable:
         // Other nodes name a cut-off primary until they replace it, so its clients can come back to it.
-        dismiss_from_group(core_, c);
+        if (core_.has_led_group && !core_.is_replica()) dismiss_from_group(core_, c);
         reject(c, p, kNotServing);
         return Verdict::kRefused;
     }

@@ -67,6 +67,7 @@ std::string group_redirect(const Core& core, const Client& c) {
 
 void apply_group_state(Core& core, ClusterMap::State state) {
   const bool led = leads_group(core);
+  core.has_led_group |= led;
   core.cluster.set(std::move(state));
   if (led && !leads_group(core)) dismiss_clients(core);
 }

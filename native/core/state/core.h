@@ -331,7 +331,8 @@ class Core {
   }
 
   DebugSwitches debug;
-  ClusterMap cluster;  // cluster mode only
+  ClusterMap cluster;          // cluster mode only
+  bool has_led_group = false;  // in this run
   // Slots that have moved away, and whose keys are hidden until engine/slot_sweeper.h has deleted them.
   std::bitset<kSlotCount> moved_slots;
   // Imported slots whose source may delete its copy at any moment. Clients cannot flush them.
