@@ -81,6 +81,13 @@ export const infoSections: readonly InfoSection[] = [
     inUse: ({ native }) => native.info.hasSearchIndexes(),
     fields: ({ native }) => native.info.search(),
   },
+  // Valkey's clients detect search by this heading in INFO modules.
+  {
+    names: ['search_index_stats', 'modules'],
+    title: 'search_index_stats',
+    hidden: true,
+    fields: ({ native }) => native.info.search(),
+  },
   { names: ['keyspace'], title: 'Keyspace', fields: ({ native }) => native.info.keyspace() },
   { names: ['debug'], title: 'Debug', hidden: true, fields: ({ native }) => native.info.debug() },
 ];

@@ -49,6 +49,7 @@ async function expectSearchToWork(client: GlideClient | GlideClusterClient, prim
   expect(
     await GlideFt.info(client, 'i', { scope: 'PRIMARY', shardScope: 'ALLSHARDS', consistency: 'CONSISTENT' }),
   ).toMatchObject({ index_name: 'i', num_docs: 2, mode: 'PRIMARY', state: 'ready' });
+  expect(JSON.stringify(await client.customCommand(['INFO', 'modules']))).toContain('# search_index_stats');
   await expect(GlideFt.info(client, 'no')).rejects.toThrow("'no' not found in database 0");
   await expect(GlideFt.dropindex(client, 'no')).rejects.toThrow("'no' not found in database 0");
   await expect(GlideFt.create(client, 'no', [])).rejects.toThrow(
