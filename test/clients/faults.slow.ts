@@ -5,17 +5,21 @@ import { type Address, fieldsOf, infoOf, startNodes } from '../group-clients/hos
 import { startPrinter } from '../group-clients/programs.js';
 import { type Member, startCluster } from '../support/cluster.js';
 import { settled } from '../support/group.js';
+import { freePort } from '../support/kvasir.js';
 import { RespClient } from '../support/resp-client.js';
 import { jobReaches } from '../support/slot-migration.js';
 import { KEY_COUNT, LANGUAGES, type Mode, TTL_SECONDS } from './program.js';
 
-function startPrograms(mode: Mode, nodes: readonly Address[]) {
+function startPrograms(mode: Mode, nodes: readonly Address[], sentinels = nodes) {
   return LANGUAGES.flatMap(({ directory, programs }) =>
     programs.flatMap((program) => {
       const database = program.databases[mode];
       if (database === undefined) return [];
       const env = { MODE: mode, DATABASE: `${database}`, PREFIX: program.name };
-      return [{ ...program, database, acknowledged: startPrinter(program.command(directory), nodes, env) }];
+      const addresses = program.needsSentinelPort ? sentinels : nodes;
+      return [
+        { ...program, database, acknowledged: startPrinter(program.command(directory), addresses, env) },
+      ];
     }),
   );
 }
@@ -60,9 +64,11 @@ async function expectNoLoss(programs: readonly RunningProgram[], primaries: read
 }
 
 test('in a group: five failovers, a partition and a restart of all nodes', async () => {
-  const nodes = await startNodes('--busy-poll-us', 0);
+  const port = await freePort();
+  const nodes = await startNodes('--failover-sentinel-port', port, '--busy-poll-us', 0);
   await settled(nodes);
-  const programs = startPrograms('group', nodes);
+  const sentinels = nodes.map(({ host }) => ({ host, port }));
+  const programs = startPrograms('group', nodes, sentinels);
   const progress = (message: string) => expectAllKeysWritten(programs, message);
 
   await progress('at the start');

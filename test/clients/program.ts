@@ -29,6 +29,8 @@ export interface Program {
   readonly databases: Partial<Record<Mode, number>>;
   /** False if the client has no field TTLs, so that the program sets none. */
   readonly hasFieldTtls: boolean;
+  /** In a group, GROUP then lists each node's `failover-sentinel-port`. */
+  readonly needsSentinelPort?: boolean;
 }
 
 export interface Language {

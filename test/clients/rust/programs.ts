@@ -8,6 +8,7 @@ export default {
       command: (directory) => [`${directory}/target/debug/writer`],
       databases: { group: 1, cluster: 1 },
       hasFieldTtls: true,
+      needsSentinelPort: true,
     },
   ],
 } satisfies Language;
