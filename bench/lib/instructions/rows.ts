@@ -255,7 +255,7 @@ const PRODUCTION: Row[] = [
 
 /** The limits are wide, so that no node takes a primary under callgrind for failed, or a replica for slow. */
 const GROUP_PARAMETERS =
-  '--failover-group main --cluster-node-timeout 60000 --durable-replica-max-lag 0'.split(' ');
+  '--failover-group main --cluster-node-timeout 600000 --durable-replica-max-lag 0'.split(' ');
 
 /** The primary of a group of three. */
 const GROUP: Row[] = [
