@@ -10,16 +10,14 @@ import { RespClient } from '../support/resp-client.js';
 import { jobReaches } from '../support/slot-migration.js';
 import { KEY_COUNT, LANGUAGES, type Mode, TTL_SECONDS } from './program.js';
 
-function startPrograms(mode: Mode, nodes: readonly Address[], sentinels = nodes) {
+function startPrograms(mode: Mode, nodes: readonly Address[], hasSentinelPort = false) {
   return LANGUAGES.flatMap(({ directory, programs }) =>
     programs.flatMap((program) => {
       const database = program.databases[mode];
       if (database === undefined) return [];
       const env = { MODE: mode, DATABASE: `${database}`, PREFIX: program.name };
-      const addresses = program.needsSentinelPort ? sentinels : nodes;
-      return [
-        { ...program, database, acknowledged: startPrinter(program.command(directory), addresses, env) },
-      ];
+      if (mode === 'group' && Boolean(program.needsSentinelPort) !== hasSentinelPort) return [];
+      return [{ ...program, database, acknowledged: startPrinter(program.command(directory), nodes, env) }];
     }),
   );
 }
@@ -63,12 +61,17 @@ async function expectNoLoss(programs: readonly RunningProgram[], primaries: read
   }
 }
 
-test('in a group: five failovers, a partition and a restart of all nodes', async () => {
-  const port = await freePort();
+// With a Sentinel port, the data port refuses some Sentinel clients, so each kind of program gets its own group.
+const groupKinds = new Set(
+  LANGUAGES.flatMap(({ programs }) => programs.map(({ needsSentinelPort }) => Boolean(needsSentinelPort))),
+);
+
+test.each([...groupKinds])('in a group, with Sentinel port: %s', async (hasSentinelPort) => {
+  const port = hasSentinelPort ? await freePort() : 0;
   const nodes = await startNodes('--failover-sentinel-port', port, '--busy-poll-us', 0);
   await settled(nodes);
-  const sentinels = nodes.map(({ host }) => ({ host, port }));
-  const programs = startPrograms('group', nodes, sentinels);
+  const sentinels = hasSentinelPort ? nodes.map(({ host }) => ({ host, port })) : nodes;
+  const programs = startPrograms('group', sentinels, hasSentinelPort);
   const progress = (message: string) => expectAllKeysWritten(programs, message);
 
   await progress('at the start');
