@@ -94,7 +94,10 @@ function matching(bytes: string): readonly ParameterEntry[] {
   if (pattern === '*') return listed;
   if (hasWildcard(pattern)) {
     const candidates = OWN_FAMILY.test(pattern) ? [...known.values()].sort(byName) : listed;
-    return candidates.filter(({ name }) => globMatch(pattern, name, { ignoreCase: true }));
+    const [literal] = /^[a-z-]*/.exec(pattern)!;
+    return candidates.filter(
+      ({ name }) => name.startsWith(literal) && globMatch(pattern, name, { ignoreCase: true }),
+    );
   }
   const parameter = findParameter(bytes);
   return parameter === null ? [] : [{ name: pattern, parameter }];

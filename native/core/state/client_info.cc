@@ -1,7 +1,10 @@
 #include "state/client_info.h"
 
+#include <concepts>
+#include <string_view>
 #include <type_traits>
 
+#include "base/copy.h"
 #include "base/numbers.h"
 
 namespace kvasir {
@@ -37,24 +40,43 @@ namespace {
 
 class Line {
  public:
-  Line& operator()(const char* field, Slice value) {
-    if (!text_.empty()) text_ += ' ';
-    text_ += field;
-    text_ += '=';
-    text_.append(value.data, value.size);
+  [[gnu::always_inline]] Line& operator()(std::string_view field, Slice value) {
+    copy_short(begin_field(field, value.size), value.data, value.size);
+    size_ += value.size;
     return *this;
   }
-  template <class T>
-  requires std::is_integral_v<T> Line& operator()(const char* field, T value) {
-    char digits[24];
-    const size_t n = std::is_signed_v<T> ? format_i64(digits, static_cast<int64_t>(value))
-                                         : format_u64(digits, static_cast<uint64_t>(value));
-    return (*this)(field, Slice(digits, n));
+  template <std::integral T>
+  [[gnu::always_inline]] Line& operator()(std::string_view field, T value) {
+    char* const to = begin_field(field, kInt64Chars);
+    *to = '0';
+    size_ += value == 0            ? 1
+             : std::is_signed_v<T> ? format_i64(to, static_cast<int64_t>(value))
+                                   : format_u64(to, static_cast<uint64_t>(value));
+    return *this;
   }
-  std::string take() { return std::move(text_); }
+  std::string take() {
+    text_.resize(size_);
+    return std::move(text_);
+  }
 
  private:
+  static constexpr size_t kUsualBytes = 512;
+
+  // Writes the name, and returns room for a value of `bytes`.
+  [[gnu::always_inline]] char* begin_field(std::string_view field, size_t bytes) {
+    if (const size_t needed = size_ + field.size() + 2 + bytes; needed > text_.size()) [[unlikely]]
+      text_.resize(needed + kUsualBytes);
+    char* to = text_.data() + size_;
+    if (size_ > 0) *to++ = ' ';
+    copy_short(to, field.data(), field.size());
+    to += field.size();
+    *to++ = '=';
+    size_ = static_cast<size_t>(to - text_.data());
+    return to;
+  }
+
   std::string text_;
+  size_t size_ = 0;
 };
 
 // A client attribute is shown only up to its first NUL.
