@@ -267,7 +267,7 @@ uint32_t Keyspace::lfu_decayed(uint32_t lru) const {
   return periods >= count ? 0 : count - periods;
 }
 
-void Keyspace::touch_lfu(Entry* e) {
+[[gnu::flatten]] void Keyspace::touch_lfu(Entry* e) {
   uint32_t count = lfu_decayed(e->lru());
   if (count < 255) {
     const uint64_t base = count > 5 ? count - 5 : 0;

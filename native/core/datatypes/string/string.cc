@@ -155,11 +155,25 @@ void set_generic(Call& call, int value_arg, const SetOptions& options, int64_t d
   key.changed(kNotifyString, "set");
 }
 
+// set_generic() for a deadline without a condition, which is how a cache is filled.
+void set_until(Call& call, int value_arg, const SetOptions& options, int64_t deadline_ms) {
+  if (deadline_is_past(call, deadline_ms))
+    return set_generic(call, value_arg, options, deadline_ms, SetReply::kStatus);
+  KeyWriter key = write_key(call, call.key(1), Lookup::kUpsert);
+  store_string(call, key, value_arg, deadline_ms);
+  key.changed(kNotifyString, "set");
+  key.add_event(kNotifyGeneric, "expire");
+  key.finish();
+  call.reply().ok();
+  if (call.propagating() && !options.has(kOptPxat)) propagate_set_with_deadline(call, value_arg, deadline_ms);
+}
+
 [[gnu::noinline]] void set_with_options(Call& call) {
   SetOptions options;
   int64_t deadline_ms;
   if (!parse_set_options(call, OptionsOf::kSet, 3, call.argc(), &options)) return;
   if (!parse_deadline(call, options, &deadline_ms)) return;
+  if ((options.flags & ~kOptAnyTime) == 0) return set_until(call, 2, options, deadline_ms);
   set_generic(call, 2, options, deadline_ms, SetReply::kStatus);
 }
 
@@ -178,7 +192,7 @@ void setnx_command(Call& call) {
 void set_for_time(Call& call, TimeUnit unit) {
   int64_t deadline_ms;
   if (!parse_deadline(call, 2, unit, call.ks().now_ms, 1, &deadline_ms)) return;
-  set_generic(call, 3, {}, deadline_ms, SetReply::kStatus);
+  set_until(call, 3, {}, deadline_ms);
 }
 
 void setex_command(Call& call) { set_for_time(call, TimeUnit::kSeconds); }

@@ -34,7 +34,7 @@ class FieldSearch {
   }
   // As find(), for a caller that appends the field if it is missing.
   [[gnu::always_inline]] bool find_or_prepare(const PackedHashView& hash, Slice name) {
-    const bool is_new = added_ && add_to_filter(name);
+    const bool is_new = added_ && add_to_filter(*added_, name);
     if (!is_new && find(hash, name)) return true;
     forget_position();
     return false;
@@ -57,13 +57,14 @@ class FieldSearch {
  private:
   static constexpr Pos kNowhere{0, 0};
   static constexpr unsigned kIndexBits = 9;
+  using Filter = std::bitset<size_t{1} << kIndexBits>;
 
   void forget_position() {
     last_ = kNowhere;
     ascending_ = false;
   }
   // Returns true if the name is certainly new.
-  bool add_to_filter(Slice name) {
+  static bool add_to_filter(Filter& filter, Slice name) {
     uint64_t head = 0, tail = 0;
     if (name.size >= sizeof tail) {
       memcpy(&head, name.data, sizeof head);
@@ -72,7 +73,7 @@ class FieldSearch {
       for (const char c : name) tail = tail << 8 | static_cast<uint8_t>(c);
     }
     const uint64_t mixed = head + std::rotl(tail, 32);
-    auto bit = (*added_)[mixed * 0x9e3779b97f4a7c15 >> (64 - kIndexBits)];
+    auto bit = filter[mixed * 0x9e3779b97f4a7c15 >> (64 - kIndexBits)];
     const bool is_new = !bit;
     bit = true;
     return is_new;
@@ -80,7 +81,7 @@ class FieldSearch {
 
   Pos last_ = kNowhere;
   bool ascending_ = false;  // last_ is valid, and is not before the field found before it
-  std::optional<std::bitset<size_t{1} << kIndexBits>> added_;
+  std::optional<Filter> added_;
 };
 
 }  // namespace kvasir
