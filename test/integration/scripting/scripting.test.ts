@@ -355,3 +355,13 @@ test('functions survive a reload, and a dump', async () => {
   expect(await a.send('FUNCTION', 'RESTORE', payload, 'REPLACE')).toBe('OK');
   expect(textOf(await a.send('FUNCTION', 'RESTORE', `${payload}x`))).toContain('payload version or checksum');
 });
+
+test('TIME advances in a busy script, but its keys do not expire', async () => {
+  const source = `
+    local function now() local time = server.call('TIME') return time[1] * 1e6 + time[2] end
+    server.call('SET', 'k', 'kept', 'PX', 1)
+    local deadline, give_up = now() + 5000, os.clock() + 10
+    while now() < deadline and os.clock() < give_up do end
+    return {tostring(now() >= deadline), server.call('GET', 'k')}`;
+  expect(await a.send('EVAL', source, 0)).toEqual(['true', 'kept']);
+});

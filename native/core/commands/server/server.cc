@@ -52,8 +52,10 @@ void swapdb_command(Call& call) {
 }
 
 void time_command(Call& call) {
-  // The clock is frozen during a script.
-  const int64_t us = call.client.flags.fake ? call.execution.wall_us : call.core.clock.unix_us(wall_us());
+  // The clock is frozen during a script. It runs again once the script is busy, so that a script that waits
+  // for it ends.
+  const bool is_frozen = call.client.flags.fake && call.core.busy == nullptr;
+  const int64_t us = is_frozen ? call.execution.wall_us : call.core.clock.unix_us(wall_us());
   call.reply().array(2);
   call.reply().bulk_integer(us / 1000000);
   call.reply().bulk_integer(us % 1000000);
