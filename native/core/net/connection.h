@@ -143,6 +143,7 @@ class Connection final : public Client, public Pollable {
   bool handshaking = false;           // TLS
   bool unread = false;                // see SocketEvents::mark_unread()
   bool throttled = false;             // see SocketEvents::throttle()
+  bool has_backlog = false;           // the socket may still hold input that a throttle has delayed
   bool ended = false;                 // EOF follows the unread input
   bool expects_big = false;           // the last request had an argument with a buffer of its own
   Shape shape;                        // of the last request with a long last argument

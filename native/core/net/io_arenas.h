@@ -14,6 +14,8 @@ namespace kvasir {
 
 class IoArenas {
   struct Spare {
+    // As in Reactor: an eviction's message must not be the first to allocate this.
+    Spare() { arena.shared(); }
     std::atomic<uint32_t> readers{0};
     bool used = false;  // since the last trim()
     ReplyArena arena;

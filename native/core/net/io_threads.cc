@@ -96,7 +96,7 @@ bool IoThreads::may_lend(const Connection& c) const {
   const bool replicates = c.replica != nullptr || c.is_replication_source() || flags.slot_export;
   return authenticated && !replicates && !c.suspended && !c.half_closed && !c.counted_as_ended &&
          !c.writing && !c.closing && !c.handshaking && !c.has_unparsed && c.buffered_bytes == 0 &&
-         !flags.close_after_reply && !flags.debugs_scripts && !held_.throttles(c);
+         !flags.close_after_reply && !flags.debugs_scripts && !c.has_backlog && !held_.throttles(c);
 }
 
 void IoThreads::place(Connection& c) {

@@ -41,7 +41,7 @@ bool waits_while_busy(const Connection& c) {
 void RequestReader::on_readable(Connection& c, bool ended) {
   stats_.mark_active();
   if (turn_.halted) return;
-  if (ended && !std::exchange(c.ended, true) && (c.suspended || !c.buffered.empty()))
+  if (ended && !std::exchange(c.ended, true) && (c.suspended || c.has_backlog || !c.buffered.empty()))
     connections_.ended().add(c);
   read(c);
 }
@@ -182,6 +182,8 @@ void RequestReader::read_pending(Connection& c) {
 
 // `n` is the result of reading `asked` bytes. Returns false if there is nothing to parse.
 bool RequestReader::handle_read_result(Connection& c, ssize_t n, size_t asked) {
+  if (c.has_backlog) [[unlikely]]
+    c.has_backlog = n > 0 && (static_cast<size_t>(n) == asked || c.ended);
   Core& core = parts_.core;
   stats_.count_read();
   if (c.socket.unsent()) [[unlikely]]

@@ -48,6 +48,7 @@ class SocketEvents {
 
   // Leaves the connection's input in its socket until resume_throttled().
   void throttle(Connection& c) {
+    c.has_backlog = true;
     if (!std::exchange(c.throttled, true)) throttled_.push_back(c.handle);
   }
   [[nodiscard]] bool has_throttled() const { return !throttled_.empty(); }

@@ -1,4 +1,5 @@
 /** Which replies wait with `durable-replication`, on a primary and its replicas outside a cluster. */
+import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { setImmediate } from 'node:timers/promises';
 import { afterEach, describe, expect, test } from 'vitest';
@@ -202,6 +203,35 @@ describe('durable-replication outside a cluster', () => {
     resume();
     expect(await written).toEqual(Array.from({ length: count }, (_, i) => i + 1));
   });
+
+  test.each(['end', 'resetAndDestroy'] as const)(
+    'runs a paced pipeline whole, and before later writes, after %s()',
+    async (close) => {
+      const { server, admin, stall, resume } = await shard(1);
+      const [first, second] = [await server.connect(), await server.connect()];
+      const count = 40_000;
+      // Enlarges the TCP window, so that all of the pipeline reaches the server's socket.
+      for (let i = 0; i < 8; i++) await first.send('EXISTS', 'w'.repeat(1_000_000 + i));
+      await second.send('SET', 'n', 0);
+      stall();
+      const pipeline = `${'INCR n\r\n'.repeat(count)}SET x old\r\n`;
+      await new Promise((resolve) => first.socket.write(pipeline, resolve));
+      const sendQueue = () =>
+        `${execFileSync('ss', ['-Htn', `sport = ${first.socket.localPort} and dport = ${server.port}`])}`.split(
+          / +/,
+        )[2];
+      await expect.poll(sendQueue, { interval: 1 }).toBe('0');
+      await expect
+        .poll(() => admin.send('INFO', 'commandstats'), { interval: 1 })
+        .toMatch(/incr:calls=\d{5}/);
+      for (let i = 0; i < 20; i++) await admin.send('PING');
+      await once(first.socket[close](), close === 'end' ? 'finish' : 'close');
+      const written = second.send('SET', 'x', 'new');
+      resume();
+      await written;
+      expect(await second.send('MGET', 'n', 'x')).toEqual([`${count}`, 'new']);
+    },
+  );
 
   test('stops reading from a writer at the buffer limit', async () => {
     const { server, admin, stall, resume } = await shard(1, '--durable-replication-buffer-limit', '64kb');
