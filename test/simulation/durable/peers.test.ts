@@ -151,3 +151,16 @@ test("a stopping primary waits for a slow change of the controller's leader", ()
   simulation.until('the stop', () => stance !== '');
   expect(stance).toBe('replica');
 });
+
+test('a successor that stops before its first commit keeps its stopping members electable', () => {
+  const { simulation, primary, replicas } = steadyShard('cluster');
+  const [successor, other] = replicas;
+  other.fsyncMs = 5000;
+  primary.server.deliver(() => primary.node.role.leading!.switchover.begin(successor.id));
+  simulation.until('the switch', () => successor.stance === 'primary');
+  const ids = [primary.id, successor.id, other.id];
+  for (const host of [primary, other, successor]) host.server.deliver(() => host.node.departure.begin(false));
+  simulation.run(2000);
+  const { inSync, candidates } = simulation.state!.shardOf(ids[0]!)!;
+  expect([...inSync, ...candidates].sort()).toEqual(ids.sort());
+});

@@ -223,8 +223,11 @@ export class Primary {
     this.#inSync.awaitAll(recorded, world.now());
     const wanted = this.#inSync.members;
     const wantedIds = wanted.map((key) => memberOf(key).id);
+    // If this node stops before any write of its term, it can do without the first commit.
+    const stopsUnwritten = isLeaving && !store.isDiskFailing && progress.lastWrite <= this.#began.offset;
     this.keepsStoppedMembers =
-      this.#stopped.keep(store.state, shard, wantedIds, world.now(), isLeaving) && this.isAtRest;
+      this.#stopped.keep(store.state, shard, wantedIds, world.now(), isLeaving) &&
+      (this.isAtRest || stopsUnwritten);
     const keepsCandidates = wanted.length < settings.minReplicas || this.keepsStoppedMembers;
     const hasCandidates = shard.candidates.length > 0;
     if (
