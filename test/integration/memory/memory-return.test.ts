@@ -47,9 +47,10 @@ slabTest.concurrent.for([200, 20_000])(
 );
 
 slabTest.concurrent('the JavaScript heap shrinks after scripts', { timeout: 60_000 }, async (context) => {
-  const { client, reaches, idle } = await start(context);
+  // With little data and no limit, the young generation would not grow.
+  const { client, reaches, idle } = await start(context, '--maxmemory', '1gb');
   const script = 'local t = {} for i = 1, 80000 do t[i] = {i} end';
-  await client.pipeline(Array.from({ length: 30 }, () => ['EVAL', script, 0]));
+  for (let i = 0; i < 50; i++) await client.send('EVAL', script, 0);
   await reaches('used_memory_rss', (bytes) => bytes > idle + 30 * MB);
   await reaches('used_memory_rss', (bytes) => bytes < idle + 25 * MB);
 });
