@@ -18,11 +18,11 @@
 #include <string>
 
 #include "base/check.h"
-#include "base/memory_account.h"
-#include "base/stack_trace.h"
+#include "base/memory/memory_account.h"
+#include "base/system/stack_trace.h"
 #include "emergency_log.h"
 #include "keyspace/memory.h"
-#include "state/client_info.h"
+#include "state/clients/client_info.h"
 #include "state/core.h"
 
 namespace kvasir {

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/prefetch.h"
-#include "net/busy_poll.h"
+#include "net/turn/busy_poll.h"
 
 namespace kvasir {
 

@@ -19,7 +19,7 @@
 #include <functional>
 #include <memory>
 
-#include "base/memory_account.h"
+#include "base/memory/memory_account.h"
 #include "net/poller.h"
 
 namespace kvasir {

@@ -7,8 +7,8 @@
 #include <cstring>
 
 #include "addon_values.h"
-#include "base/numbers.h"
-#include "base/text.h"
+#include "base/math/numbers.h"
+#include "base/strings/text.h"
 
 namespace kvasir {
 

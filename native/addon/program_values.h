@@ -1,6 +1,6 @@
 // Converts values between scripts (src/scripting) and the core: the arguments of their commands, and replies.
 //
-// Lua gets strings as bytes, one per character (latin1). JavaScript gets them as text (base/text.h).
+// Lua gets strings as bytes, one per character (latin1). JavaScript gets them as text (base/strings/text.h).
 #pragma once
 
 #include <napi.h>
@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "base/slice.h"
+#include "base/strings/slice.h"
 
 namespace kvasir {
 

@@ -1,9 +1,9 @@
 #include "server_object.h"
 
 #include "addon_values.h"
-#include "base/alloc.h"
-#include "base/clock.h"
-#include "base/text.h"
+#include "base/memory/alloc.h"
+#include "base/strings/text.h"
+#include "base/system/clock.h"
 #include "crash_report.h"
 #include "state/events.h"
 
@@ -198,7 +198,7 @@ void ServerObject::enter_handler(Call& call) {
   const napi_value result = enter(on_upcall_, args, call);
   if (result == nullptr) return;
   // A result that is not a string means that the handler is asynchronous: the reply comes later, as the
-  // answer to a task (state/task.h).
+  // answer to a task (state/waiting/task.h).
   if (!write_string_reply(env, result, call.reply())) await_reply(call);
 }
 

@@ -7,7 +7,7 @@
 #include <optional>
 #include <string>
 
-#include "base/memory_account.h"
+#include "base/memory/memory_account.h"
 #include "bindings/generated.h"
 #include "engine/engine.h"
 #include "epoll_poller.h"
@@ -51,7 +51,7 @@ class ServerObject final : public Napi::ObjectWrap<ServerObject>, public Hooks {
 
   void enter_handler(Call& call);
   // Joins the arguments from `first` on into one string, and stores their end offsets in ends_. text: decode
-  // them with base/text.h. Returns nullptr on failure, after replying with an error.
+  // them with base/strings/text.h. Returns nullptr on failure, after replying with an error.
   napi_value join_arguments(Call& call, int first, bool text);
   // Returns nullptr if the function threw, after command_threw() has handled it.
   napi_value enter(const Napi::FunctionReference& function, std::span<const napi_value> args, Call& call);

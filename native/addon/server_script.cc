@@ -1,4 +1,4 @@
-// The path of a script's commands, from src/scripting into engine/scripts.h and back.
+// The path of a script's commands, from src/scripting into engine/scripting/scripts.h and back.
 //
 // A script's calls are as frequent as clients' commands, so this path is plain N-API: one function, one
 // string per argument, and a reply that is a JavaScript value as src/native/scripts.ts describes it.

@@ -7,7 +7,7 @@
 #include <cstring>
 #include <sstream>
 
-#include "base/clock.h"
+#include "base/system/clock.h"
 #include "tls_groups.h"
 
 namespace kvasir {

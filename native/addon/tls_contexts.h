@@ -4,7 +4,7 @@
 #include <memory>
 #include <string>
 
-#include "net/transport.h"
+#include "net/sockets/transport.h"
 #include "tls_transport.h"
 
 namespace kvasir {

@@ -6,7 +6,7 @@
 #include <memory>
 #include <string>
 
-#include "net/transport.h"
+#include "net/sockets/transport.h"
 #include "openssl_api.h"
 
 namespace kvasir {

@@ -1,10 +1,10 @@
 // What users may do: one request against the compiled rules of one user.
-#include "state/acl.h"
+#include "state/clients/acl.h"
 
 #include <initializer_list>
 
 #include "engine_fixture.h"
-#include "state/key_access.h"
+#include "state/requests/key_access.h"
 
 using namespace kvasir;
 

@@ -1,4 +1,4 @@
-#include "base/alloc.h"
+#include "base/memory/alloc.h"
 
 #include <sys/mman.h>
 #include <unistd.h>
@@ -13,7 +13,7 @@
 #include <thread>
 #include <vector>
 
-#include "base/background.h"
+#include "base/threads/background.h"
 #include "check.h"
 
 using namespace kvasir;

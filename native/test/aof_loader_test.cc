@@ -1,6 +1,6 @@
 // Loading an append-only file into an engine, and a base of commands written from one: what is loaded from it
 // is the same data set.
-#include "engine/aof_loader.h"
+#include "engine/persistence/aof_loader.h"
 
 #include <fcntl.h>
 #include <unistd.h>
@@ -12,7 +12,7 @@
 #include "commands/handlers.h"
 #include "keyspace/digest.h"
 #include "no_hooks.h"
-#include "persist/aof_object.h"
+#include "persist/aof/aof_object.h"
 
 using namespace kvasir;
 

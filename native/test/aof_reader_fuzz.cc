@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "persist/aof_reader.h"
+#include "persist/aof/aof_reader.h"
 
 using namespace kvasir;
 

@@ -1,5 +1,5 @@
 // The reader of append-only files: every file however it is cut, and what it refuses.
-#include "persist/aof_reader.h"
+#include "persist/aof/aof_reader.h"
 
 #include <unistd.h>
 

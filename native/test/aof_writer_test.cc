@@ -1,6 +1,6 @@
 // The writer of the append-only file: what is in the file after a flush, in all policies, and what happens
 // when the disk takes no more.
-#include "persist/aof_writer.h"
+#include "persist/aof/aof_writer.h"
 
 #include <fcntl.h>
 #include <signal.h>

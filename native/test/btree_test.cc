@@ -5,7 +5,7 @@
 #include <map>
 #include <string>
 
-#include "base/rng.h"
+#include "base/math/rng.h"
 #include "check.h"
 #include "types/stream/stream_nodes.h"
 

@@ -1,12 +1,12 @@
-#include "state/client_memory.h"
+#include "state/clients/client_memory.h"
 
 #include <memory>
 #include <vector>
 
-#include "base/rng.h"
+#include "base/math/rng.h"
 #include "check.h"
-#include "state/client.h"
-#include "state/transaction.h"
+#include "state/clients/client.h"
+#include "state/requests/transaction.h"
 
 using namespace kvasir;
 

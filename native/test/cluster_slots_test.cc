@@ -4,10 +4,10 @@
 
 #include "check.h"
 #include "engine/engine.h"
-#include "key_helpers.h"
+#include "keyspace/key_helpers.h"
 #include "keyspace/slot_deletion.h"
 #include "no_hooks.h"
-#include "state/cluster_map.h"
+#include "state/cluster/cluster_map.h"
 #include "state/events.h"
 #include "types/hash/hash.h"
 

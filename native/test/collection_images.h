@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "base/lzf.h"
+#include "base/strings/lzf.h"
 #include "check.h"
 #include "keyspace/keyspace.h"
 #include "types/hash/hash.h"

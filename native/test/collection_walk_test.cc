@@ -6,15 +6,15 @@
 #include <string>
 #include <vector>
 
-#include "base/background.h"
-#include "base/rng.h"
+#include "base/math/rng.h"
+#include "base/threads/background.h"
 #include "check.h"
 #include "collection_images.h"
 #include "command_bench.h"
 #include "commands/handlers.h"
 #include "keyspace/dict_upkeep.h"
 #include "keyspace/expire_cycle.h"
-#include "persist/aof_save.h"
+#include "persist/aof/aof_save.h"
 #include "rdb_fixture.h"
 
 namespace kvasir {

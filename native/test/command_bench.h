@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "base/strbuf.h"
+#include "base/strings/strbuf.h"
 #include "commands/handlers.h"
 #include "no_hooks.h"
 #include "state/core.h"

@@ -1,4 +1,4 @@
-#include "base/copy.h"
+#include "base/strings/copy.h"
 
 #include <string>
 

@@ -1,7 +1,7 @@
 #include <random>
 
-#include "base/crc16.h"
-#include "base/crc64.h"
+#include "base/hashing/crc16.h"
+#include "base/hashing/crc64.h"
 #include "check.h"
 
 using namespace kvasir;

@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
-#include "base/alloc.h"
-#include "base/rng.h"
+#include "base/math/rng.h"
+#include "base/memory/alloc.h"
 #include "check.h"
 
 using namespace kvasir;

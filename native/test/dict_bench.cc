@@ -9,8 +9,8 @@
 #include <cstring>
 #include <vector>
 
-#include "base/alloc.h"
-#include "base/rng.h"
+#include "base/math/rng.h"
+#include "base/memory/alloc.h"
 #include "dict/dict.h"
 
 namespace {

@@ -11,8 +11,8 @@
 #include <unordered_set>
 #include <vector>
 
-#include "base/alloc.h"
-#include "base/rng.h"
+#include "base/math/rng.h"
+#include "base/memory/alloc.h"
 #include "check.h"
 
 namespace {

@@ -14,12 +14,12 @@
 #include <memory>
 #include <sstream>
 
-#include "base/background.h"
+#include "base/threads/background.h"
 #include "commands/handlers.h"
 #include "engine/engine.h"
 #include "keyspace/value.h"
 #include "no_hooks.h"
-#include "persist/rdb_object.h"
+#include "persist/rdb/rdb_object.h"
 #include "resp/saved_request.h"
 
 using namespace kvasir;

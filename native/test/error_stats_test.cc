@@ -1,4 +1,4 @@
-#include "state/error_stats.h"
+#include "state/stats/error_stats.h"
 
 #include "check.h"
 

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "check.h"
-#include "key_helpers.h"
+#include "keyspace/key_helpers.h"
 
 using namespace kvasir;
 

@@ -3,8 +3,8 @@
 #include <string>
 
 #include "check.h"
-#include "key_helpers.h"
 #include "keyspace/dict_upkeep.h"
+#include "keyspace/key_helpers.h"
 
 using namespace kvasir;
 

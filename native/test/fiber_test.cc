@@ -1,4 +1,4 @@
-#include "base/fiber.h"
+#include "base/threads/fiber.h"
 
 #include <memory>
 #include <string>

@@ -1,4 +1,4 @@
-#include "persist/file_writer.h"
+#include "persist/files/file_writer.h"
 
 #include <fcntl.h>
 #include <unistd.h>
@@ -9,9 +9,9 @@
 #include <string>
 #include <utility>
 
-#include "base/crc64.h"
+#include "base/hashing/crc64.h"
 #include "check.h"
-#include "persist/rdb_io.h"
+#include "persist/rdb/rdb_io.h"
 #include "rdb_fixture.h"
 
 using namespace kvasir;

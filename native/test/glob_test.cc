@@ -1,4 +1,4 @@
-#include "base/glob.h"
+#include "base/strings/glob.h"
 
 #include <random>
 

@@ -4,7 +4,7 @@
 
 #include "check.h"
 #include "command_bench.h"
-#include "key_helpers.h"
+#include "keyspace/key_helpers.h"
 
 namespace kvasir {
 namespace {

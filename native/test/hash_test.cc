@@ -1,4 +1,4 @@
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 
 #include <random>
 

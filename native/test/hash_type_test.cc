@@ -5,11 +5,11 @@
 #include <set>
 #include <string>
 
-#include "base/alloc.h"
-#include "base/rng.h"
+#include "base/math/rng.h"
+#include "base/memory/alloc.h"
 #include "check.h"
 #include "keyspace/entry.h"
-#include "persist/rdb_object.h"
+#include "persist/rdb/rdb_object.h"
 #include "types/hash/hash.h"
 
 using namespace kvasir;

@@ -1,4 +1,4 @@
-#include "base/histogram.h"
+#include "base/math/histogram.h"
 
 #include <algorithm>
 #include <map>

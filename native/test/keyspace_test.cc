@@ -3,12 +3,12 @@
 #include <set>
 #include <string>
 
-#include "base/alloc.h"
-#include "base/background.h"
+#include "base/memory/alloc.h"
+#include "base/threads/background.h"
 #include "check.h"
-#include "key_helpers.h"
 #include "keyspace/dict_upkeep.h"
 #include "keyspace/digest.h"
+#include "keyspace/key_helpers.h"
 #include "keyspace/lazyfree.h"
 #include "keyspace/value.h"
 

@@ -5,8 +5,8 @@
 #include <deque>
 #include <string>
 
-#include "base/alloc.h"
-#include "base/rng.h"
+#include "base/math/rng.h"
+#include "base/memory/alloc.h"
 #include "check.h"
 
 using namespace kvasir;

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "base/rng.h"
+#include "base/math/rng.h"
 #include "check.h"
 
 using namespace kvasir;

@@ -1,6 +1,6 @@
-#include "engine/load_samples.h"
+#include "engine/stats/load_samples.h"
 
-#include "base/alloc.h"
+#include "base/memory/alloc.h"
 #include "check.h"
 
 using namespace kvasir;

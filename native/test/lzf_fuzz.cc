@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-#include "base/lzf.h"
+#include "base/strings/lzf.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const kvasir::Slice in(reinterpret_cast<const char*>(data), size);

@@ -1,10 +1,10 @@
 // LZF: what is compressed comes back, the room is respected, and bytes from outside do no harm.
-#include "base/lzf.h"
+#include "base/strings/lzf.h"
 
 #include <string>
 #include <vector>
 
-#include "base/rng.h"
+#include "base/math/rng.h"
 #include "check.h"
 
 using kvasir::lzf_compress;

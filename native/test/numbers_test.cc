@@ -1,4 +1,4 @@
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 
 #include <bit>
 #include <cmath>
@@ -6,7 +6,7 @@
 #include <limits>
 #include <random>
 
-#include "base/extended_float.h"
+#include "base/math/extended_float.h"
 #include "check.h"
 
 using namespace kvasir;

@@ -1,4 +1,4 @@
-#include "net/outbound_link.h"
+#include "net/outbound/outbound_link.h"
 
 #include <arpa/inet.h>
 #include <netinet/in.h>

@@ -2,7 +2,7 @@
 
 #include <functional>
 
-#include "base/rng.h"
+#include "base/math/rng.h"
 #include "check.h"
 #include "parser_driver.h"
 

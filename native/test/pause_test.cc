@@ -1,4 +1,4 @@
-#include "state/pause.h"
+#include "state/waiting/pause.h"
 
 #include <string>
 

@@ -4,7 +4,7 @@
 #include <cstdlib>
 #include <string>
 
-#include "net/payload_frame.h"
+#include "net/replication/payload_frame.h"
 
 using kvasir::PayloadFrame;
 

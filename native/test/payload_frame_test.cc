@@ -1,8 +1,8 @@
-#include "net/payload_frame.h"
+#include "net/replication/payload_frame.h"
 
 #include <vector>
 
-#include "base/rng.h"
+#include "base/math/rng.h"
 #include "check.h"
 
 using namespace kvasir;

@@ -1,4 +1,4 @@
-#include "state/pubsub.h"
+#include "state/messaging/pubsub.h"
 
 #include <map>
 #include <memory>
@@ -6,10 +6,10 @@
 #include <string>
 #include <vector>
 
-#include "base/rng.h"
+#include "base/math/rng.h"
 #include "check.h"
-#include "state/command_keys.h"
 #include "state/core.h"
+#include "state/requests/command_keys.h"
 
 using namespace kvasir;
 

@@ -1,6 +1,6 @@
 // The check of RDB files: what it says, and the figures it keeps. test/interop/check-rdb.test.ts compares it
 // with Valkey's program.
-#include "persist/rdb_check.h"
+#include "persist/rdb/rdb_check.h"
 
 #include <string>
 

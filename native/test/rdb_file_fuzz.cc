@@ -6,10 +6,10 @@
 #include <cstdlib>
 #include <iterator>
 
-#include "persist/dump_payload.h"
-#include "persist/rdb_check.h"
-#include "persist/rdb_load.h"
-#include "persist/rdb_reader.h"
+#include "persist/rdb/dump_payload.h"
+#include "persist/rdb/rdb_check.h"
+#include "persist/rdb/rdb_load.h"
+#include "persist/rdb/rdb_reader.h"
 #include "rdb_fixture.h"
 
 using namespace kvasir;

@@ -10,13 +10,13 @@
 #include <string>
 #include <vector>
 
-#include "base/clock.h"
-#include "key_helpers.h"
+#include "base/system/clock.h"
 #include "keyspace/digest.h"
+#include "keyspace/key_helpers.h"
 #include "keyspace/keyspace.h"
 #include "keyspace/value.h"
-#include "persist/rdb_load.h"
-#include "persist/rdb_save.h"
+#include "persist/rdb/rdb_load.h"
+#include "persist/rdb/rdb_save.h"
 #include "types/hash/hash.h"
 #include "types/list/list.h"
 #include "types/set/set.h"

@@ -1,12 +1,12 @@
 // RDB files, written and read back: whole, and cut into pieces at every byte.
-#include "persist/rdb_load.h"
+#include "persist/rdb/rdb_load.h"
 
 #include <cstring>
 #include <string>
 
-#include "base/crc64.h"
+#include "base/hashing/crc64.h"
 #include "check.h"
-#include "key_helpers.h"
+#include "keyspace/key_helpers.h"
 #include "rdb_fixture.h"
 
 using namespace kvasir;

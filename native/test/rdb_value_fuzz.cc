@@ -4,7 +4,7 @@
 #include <cstdlib>
 
 #include "keyspace/value.h"
-#include "persist/dump_payload.h"
+#include "persist/rdb/dump_payload.h"
 
 using namespace kvasir;
 

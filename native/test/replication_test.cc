@@ -1,5 +1,5 @@
 // The history of changes and who follows it: offsets, the backlog, what a replica passes on, WAIT.
-#include "state/replication.h"
+#include "state/replication/replication.h"
 
 #include <fcntl.h>
 #include <unistd.h>

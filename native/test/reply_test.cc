@@ -5,8 +5,8 @@
 #include <cmath>
 #include <vector>
 
-#include "base/alloc.h"
-#include "base/rng.h"
+#include "base/math/rng.h"
+#include "base/memory/alloc.h"
 #include "check.h"
 #include "output_script.h"
 #include "resp/reply_batch.h"

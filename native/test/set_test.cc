@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "base/rng.h"
+#include "base/math/rng.h"
 #include "check.h"
 #include "types/set/set_builder.h"
 #include "types/set/set_random.h"

@@ -1,5 +1,5 @@
-#include "base/sha1.h"
-#include "base/sha256.h"
+#include "base/hashing/sha1.h"
+#include "base/hashing/sha256.h"
 #include "check.h"
 
 using namespace kvasir;

@@ -4,7 +4,7 @@
 #include <cstdio>
 #include <vector>
 
-#include "base/rng.h"
+#include "base/math/rng.h"
 #include "simd/kernels.h"
 #include "types/hyperloglog/hyperloglog.h"
 

@@ -7,7 +7,7 @@
 #include <cstring>
 #include <vector>
 
-#include "base/rng.h"
+#include "base/math/rng.h"
 #include "check.h"
 #include "simd/kernels.h"
 

@@ -1,4 +1,4 @@
-#include "base/slice.h"
+#include "base/strings/slice.h"
 
 #include <string>
 

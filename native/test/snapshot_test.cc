@@ -5,17 +5,17 @@
 #include <map>
 #include <string>
 
-#include "base/background.h"
-#include "base/rng.h"
+#include "base/math/rng.h"
+#include "base/threads/background.h"
 #include "check.h"
 #include "command_bench.h"
 #include "commands/handlers.h"
-#include "engine/rehearsal.h"
-#include "key_helpers.h"
+#include "engine/scripting/rehearsal.h"
 #include "keyspace/dict_upkeep.h"
 #include "keyspace/digest.h"
 #include "keyspace/expire_cycle.h"
-#include "persist/rdb_object.h"
+#include "keyspace/key_helpers.h"
+#include "persist/rdb/rdb_object.h"
 
 namespace kvasir {
 namespace {

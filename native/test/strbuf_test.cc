@@ -1,4 +1,4 @@
-#include "base/strbuf.h"
+#include "base/strings/strbuf.h"
 
 #include "check.h"
 

@@ -4,7 +4,7 @@
 
 #include "check.h"
 #include "command_bench.h"
-#include "state/blocking.h"
+#include "state/waiting/blocking.h"
 
 namespace kvasir {
 namespace {

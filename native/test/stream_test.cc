@@ -1,7 +1,7 @@
 #include <memory>
 #include <string>
 
-#include "base/rng.h"
+#include "base/math/rng.h"
 #include "check.h"
 #include "replog/replication_log.h"
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "base/rng.h"
+#include "base/math/rng.h"
 #include "check.h"
 #include "datatypes/stream/descriptor.h"
 #include "persist/element_codec.h"

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "base/strbuf.h"
+#include "base/strings/strbuf.h"
 #include "check.h"
 #include "command_bench.h"
 #include "state/core.h"

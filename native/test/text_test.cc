@@ -1,7 +1,7 @@
 // Bytes as text, and back.
-#include "base/text.h"
+#include "base/strings/text.h"
 
-#include "base/rng.h"
+#include "base/math/rng.h"
 #include "check.h"
 
 using namespace kvasir;

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "check.h"
 #include "command_bench.h"
 

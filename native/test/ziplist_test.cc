@@ -4,9 +4,9 @@
 #include <string>
 #include <vector>
 
-#include "base/rng.h"
+#include "base/math/rng.h"
 #include "check.h"
-#include "persist/rdb_pack.h"
+#include "persist/rdb/rdb_pack.h"
 
 using namespace kvasir;
 

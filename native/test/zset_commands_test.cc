@@ -2,10 +2,10 @@
 // count as changes.
 #include <string>
 
-#include "base/rng.h"
+#include "base/math/rng.h"
 #include "check.h"
 #include "command_bench.h"
-#include "state/blocking.h"
+#include "state/waiting/blocking.h"
 
 namespace kvasir {
 namespace {

@@ -6,7 +6,7 @@
 #include <string>
 #include <utility>
 
-#include "base/rng.h"
+#include "base/math/rng.h"
 #include "check.h"
 #include "types/zset/zset_builder.h"
 

@@ -74,8 +74,8 @@ function eventsHeader(types: CppTypes, events: Declaration): string {
 #include <optional>
 #include <variant>
 
-#include "base/slice.h"
-#include "persist/load_types.h"
+#include "base/strings/slice.h"
+#include "persist/rdb/load_types.h"
 
 namespace kvasir {
 

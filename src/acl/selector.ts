@@ -20,7 +20,7 @@ export interface RuleContext {
   readonly warn: (message: string) => void;
 }
 
-/** Kinds of access to keys; as KeyPermission in native/core/state/acl.h. */
+/** Kinds of access to keys; as KeyPermission in native/core/state/clients/acl.h. */
 const READ = 1;
 const WRITE = 2;
 

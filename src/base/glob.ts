@@ -7,7 +7,7 @@
  * character in a class is compared with its case, and no pattern but the empty one matches the empty string.
  */
 
-/** Patterns with more runs of stars than this match nothing, as in native/core/base/glob.cc. */
+/** Patterns with more runs of stars than this match nothing, as in native/core/base/strings/glob.cc. */
 const MAX_STARS = 1000;
 const MISMATCH = -1;
 

@@ -9,7 +9,7 @@ import type { Member } from './view.js';
 
 const SAMPLE_KEYS = 16;
 const SAMPLED = { low: 0.75, high: 1.5 };
-/** Without an estimate, a target gives up a migration that displaces this share of its keys (native/core/engine/eviction.cc). */
+/** Without an estimate, a target gives up a migration that displaces this share of its keys (native/core/engine/memory/eviction.cc). */
 const REFUSED_SHARE = 0.4;
 /** The share of a cache that one migration replaces. Its keys can be evicted only after it has ended. */
 const STEP_SHARE = REFUSED_SHARE / 2;

@@ -1,6 +1,6 @@
 /**
  * Connects the control plane (control-plane.ts) to a server's sockets, files, data and replication. Its decisions reach the
- * data plane as a slot map (native/core/state/cluster_map.h), against which it checks requests.
+ * data plane as a slot map (native/core/state/cluster/cluster_map.h), against which it checks requests.
  */
 
 import { type LookupAddress, lookup } from 'node:dns';

@@ -7,7 +7,7 @@
 import type { CommandTrait } from './traits.js';
 
 /**
- * The bits of command flags. They are Valkey's, and native/core/state/command.h has the same. The gaps are flags of
+ * The bits of command flags. They are Valkey's, and native/core/state/requests/command.h has the same. The gaps are flags of
  * modules and of Sentinel.
  */
 export const COMMAND_FLAG = {
@@ -222,7 +222,7 @@ export interface NativeHandler {
   readonly element?: number;
 }
 
-/** What a write can need of a Valkey or Redis replica, with the bits of native/core/state/replica_features.h. */
+/** What a write can need of a Valkey or Redis replica, with the bits of native/core/state/replication/replica_features.h. */
 export const REPLICA_FEATURE = {
   json: 1 << 0,
   bloom: 1 << 1,

@@ -1,4 +1,4 @@
-/** What the core needs to know of a command beyond its flags, with the bits of `Trait` in native/core/state/command.h. */
+/** What the core needs to know of a command beyond its flags, with the bits of `Trait` in native/core/state/requests/command.h. */
 export const COMMAND_TRAIT = {
   /** It runs the queued commands. */
   runsTransaction: 1 << 0,

@@ -1,6 +1,6 @@
 /**
  * Connects a group's control plane (plane.ts) to a server's sockets, files, data and replication. Its decisions reach the data
- * plane as a map without slots (native/core/engine/group.h). The server loads this folder only if `failover-group` is set.
+ * plane as a map without slots (native/core/engine/cluster/group.h). The server loads this folder only if `failover-group` is set.
  */
 
 import { check } from '../base/check.js';

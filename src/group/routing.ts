@@ -1,4 +1,4 @@
-/** Tells the core where requests go, as a cluster map without slots (native/core/engine/group.h). */
+/** Tells the core where requests go, as a cluster map without slots (native/core/engine/cluster/group.h). */
 
 import { SLOTS } from '../base/slots.js';
 import type { NodeRecord } from '../controller/metadata/state.js';

@@ -1,4 +1,4 @@
-/** Compiled ACL users: native/core/state/acl.h. */
+/** Compiled ACL users: native/core/state/clients/acl.h. */
 import type { ClientId, Int } from './types.js';
 
 /** Patterns are bytes. `access`: 1 read, 2 write, 3 both. */
@@ -7,7 +7,7 @@ export interface CompiledKeyPattern {
   access: number;
 }
 
-/** See native/core/state/acl.h. Names and patterns are latin1 bytes. */
+/** See native/core/state/clients/acl.h. Names and patterns are latin1 bytes. */
 export interface CompiledSelector {
   allCommands: boolean;
   allKeys: boolean;

@@ -108,7 +108,7 @@ export interface NativeServer extends ServerBindings {
 
 export interface Addon extends FilesBinding, ImportBinding, ProcessBinding {
   NativeServer: new (options: NativeOptions, callbacks: NativeCallbacks) => NativeServer;
-  /** Converts between latin1 byte strings and text (native/core/base/text.h). */
+  /** Converts between latin1 byte strings and text (native/core/base/strings/text.h). */
   textOf(bytes: string): string;
   bytesOf(text: string): string;
 }

@@ -1,4 +1,4 @@
-/** The append-only file: native/core/persist/aof_writer.h and native/core/engine/aof_loader.h. */
+/** The append-only file: native/core/persist/aof/aof_writer.h and native/core/engine/persistence/aof_loader.h. */
 import type { ModuleDialect } from './settings.js';
 import type { Int, Setter, Uint64 } from './types.js';
 
@@ -50,7 +50,7 @@ export interface AofLockResult {
 }
 
 export interface AofBinding {
-  /** See native/core/persist/aof_lock.h. */
+  /** See native/core/persist/aof/aof_lock.h. */
   lock(directory: string, appendfilename: string): AofLockResult;
   unlock(): void;
   /** At start-up, takes over the last increment, which is open for appending and holds `size` synced bytes. */

@@ -2,7 +2,7 @@
 import type { SlotImportRecord } from './rdb.js';
 import type { ClientId, Int, Utf8 } from './types.js';
 
-/** native/core/state/cluster_map.h. Nodes are indices. Each has four endpoints: plain and TLS, over IPv4 and IPv6. */
+/** native/core/state/cluster/cluster_map.h. Nodes are indices. Each has four endpoints: plain and TLS, over IPv4 and IPv6. */
 export interface ClusterMapState {
   myself: number;
   /** Our primary, or `myself` on a primary; -1 if unknown. */
@@ -28,7 +28,7 @@ export interface ClusterBinding {
   setMap(map: ClusterMapState): void;
   /** The core's monotonic clock in ms. */
   clockMs(): number;
-  /** native/core/state/write_lease.h. Times are on the clockMs() clock; -1 is unlimited. */
+  /** native/core/state/cluster/write_lease.h. Times are on the clockMs() clock; -1 is unlimited. */
   setWriteLease(writesUntil: number, repliesUntil: number): void;
   /** Counts over all databases. */
   countKeys(slot: Int): number;

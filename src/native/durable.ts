@@ -1,4 +1,4 @@
-/** The commit offset of `durable-replication`: native/core/engine/committer.h. */
+/** The commit offset of `durable-replication`: native/core/engine/replication/committer.h. */
 import type { ClientId, Double, Setter, Uint64 } from './types.js';
 
 export interface CommitStats {

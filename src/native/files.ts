@@ -22,7 +22,7 @@ export interface RdbProfile {
 /** @cpp RdbCheck::Verdict */
 export type RdbVerdict = 'sound' | 'bad' | 'broken';
 
-/** The result of checking an RDB file: native/core/persist/rdb_check.h. */
+/** The result of checking an RDB file: native/core/persist/rdb/rdb_check.h. */
 export interface RdbFindings {
   readonly verdict: RdbVerdict;
   /** The report, as latin1 lines. */

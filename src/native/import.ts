@@ -13,7 +13,7 @@ export type RecordKind =
   | 'notice'
   | 'index';
 
-/** RdbRecord in native/core/persist/rdb_check.h. */
+/** RdbRecord in native/core/persist/rdb/rdb_check.h. */
 export interface DataRecord {
   kind: RecordKind;
   db: number;

@@ -1,7 +1,7 @@
 /** Outbound connections, and a replica's link to its primary. Progress is reported by the `link` event. */
 import type { ClientId, Int, Uint64 } from './types.js';
 
-/** native/core/net/outbound_link.h */
+/** native/core/net/outbound/outbound_link.h */
 export interface LinkTarget {
   /** IP addresses, tried in order. */
   addresses: readonly string[];

@@ -1,4 +1,4 @@
-/** Slot migration: native/core/engine/slot_export.h. Calls for a closed client do nothing. */
+/** Slot migration: native/core/engine/cluster/slot_export.h. Calls for a closed client do nothing. */
 import type { ClientId, Int } from './types.js';
 
 /** @wakesLoop */

@@ -65,7 +65,7 @@ export interface SignalLine {
   after: string;
 }
 
-/** A slot import in progress (native/core/persist/load_types.h). */
+/** A slot import in progress (native/core/persist/rdb/load_types.h). */
 export interface SlotImportRecord {
   name: string;
   /** The first and the last slot of each range. */
@@ -98,7 +98,7 @@ export interface SaveFileOptions {
   streamDb?: Int;
   /** Recorded both in an RDB and in the AOF format. */
   slotImports?: readonly SlotImportRecord[];
-  /** RDB only: slots in a key-by-key migration (native/core/persist/load_types.h). */
+  /** RDB only: slots in a key-by-key migration (native/core/persist/rdb/load_types.h). */
   openSlots?: string;
 }
 

@@ -1,7 +1,7 @@
 /** The replication log and the connections of replicas. Calls for a closed client do nothing. */
 import type { ClientId, Setter } from './types.js';
 
-/** native/core/state/replica_link.h describes the stages. @cpp ReplicaStage */
+/** native/core/state/replication/replica_link.h describes the stages. @cpp ReplicaStage */
 export type ReplicaStage =
   | 'none'
   | 'wait-save'
@@ -62,7 +62,7 @@ export interface ReplicaInfo {
   pendingOutput: boolean;
 }
 
-/** The replication log: native/core/state/replication.h. */
+/** The replication log: native/core/state/replication/replication.h. */
 export interface ReplicationLogState {
   recording: boolean;
   offset: number;

@@ -1,4 +1,4 @@
-/** Scripts and functions: native/core/engine/scripts.h. */
+/** Scripts and functions: native/core/engine/scripting/scripts.h. */
 import type { Int, Opaque, Setter, Uint64 } from './types.js';
 
 /** The decisions that native/addon/script_watchdog.h leaves to TypeScript. */

@@ -1,6 +1,6 @@
 /**
  * Loads the files of a manifest: the base, which may be an RDB file, then the increments. Behaviour and log lines match Valkey.
- * The core (native/core/engine/aof_loader.h) runs the commands in time slices. Between slices, clients can run the commands that
+ * The core (native/core/engine/persistence/aof_loader.h) runs the commands in time slices. Between slices, clients can run the commands that
  * are allowed during loading.
  */
 import { readSync } from 'node:fs';

@@ -3,7 +3,7 @@
  * shutdown.
  *
  * rewrite-schedule.ts decides when to rewrite, aof-store.ts changes the files, and
- * native/core/persist/aof_writer.h writes the increments.
+ * native/core/persist/aof/aof_writer.h writes the increments.
  */
 
 import { check } from '../base/check.js';

@@ -1,6 +1,6 @@
 /**
  * `kvasir check-rdb`: validates an RDB file, and with --stats summarizes its contents. The output matches valkey-check-rdb line
- * by line, because scripts parse it. The core (native/core/persist/rdb_check.h) produces the lines of the check itself.
+ * by line, because scripts parse it. The core (native/core/persist/rdb/rdb_check.h) produces the lines of the check itself.
  */
 import { writeFileSync } from 'node:fs';
 import { fromUtf8, toPath } from '../base/bytes.js';

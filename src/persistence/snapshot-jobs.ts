@@ -1,5 +1,5 @@
 /**
- * Background snapshots: BGSAVE, AOF rewrites and full syncs. The core writes them (native/core/engine/background_save.h).
+ * Background snapshots: BGSAVE, AOF rewrites and full syncs. The core writes them (native/core/engine/persistence/background_save.h).
  *
  * A job ends exactly once, and each subscriber receives the outcome exactly once, whatever the cause.
  */

@@ -2,7 +2,7 @@
  * The replication IDs and offsets of PSYNC. A history is the sequence of writes under one ID.
  *
  * A promoted server starts a new history and keeps the old ID as its second ID, so that replicas of the old primary
- * can continue with it. The core holds the current offset (native/core/state/replication.h).
+ * can continue with it. The core holds the current offset (native/core/state/replication/replication.h).
  */
 import { randomBytes } from 'node:crypto';
 import type { Log } from '../base/log.js';

@@ -1,4 +1,4 @@
-/** Flags that scripts and functions declare. The core checks them before a run (native/core/engine/scripts.h). */
+/** Flags that scripts and functions declare. The core checks them before a run (native/core/engine/scripting/scripts.h). */
 
 export const PROGRAM_FLAGS = {
   'no-writes': 1 << 0,

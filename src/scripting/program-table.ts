@@ -1,4 +1,4 @@
-/** The callable scripts and functions, indexed by the numbers that the core uses for them (native/core/engine/scripts.h). */
+/** The callable scripts and functions, indexed by the numbers that the core uses for them (native/core/engine/scripting/scripts.h). */
 import type { NativeServer } from '../native/addon.js';
 import type { NamedProgram } from './program.js';
 

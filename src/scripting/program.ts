@@ -32,7 +32,7 @@ export interface RegisteredFunction extends Program {
 export interface FunctionEngine {
   /** As FUNCTION LIST shows it. */
   readonly name: string;
-  /** Whether strings are text: valid UTF-8 is decoded, and other bytes are preserved (native/core/base/text.h). */
+  /** Whether strings are text: valid UTF-8 is decoded, and other bytes are preserved (native/core/base/strings/text.h). */
   readonly isText: boolean;
   /** The error for clients if the configuration turns the engine off. */
   readonly disabled?: string | undefined;

@@ -1,4 +1,4 @@
-/** The encoding of native/core/persist/search_record.h, in latin1 strings. */
+/** The encoding of native/core/persist/rdb/search_record.h, in latin1 strings. */
 
 export function encodeNumber(n: number): string {
   let bytes = '';

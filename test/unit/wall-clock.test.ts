@@ -53,7 +53,7 @@ test('only the listed files read the wall clock', () => {
   const readers = ['src', 'native/core', 'native/addon']
     .flatMap((top) => readdirSync(join(ROOT, top), { recursive: true }).map((name) => `${top}/${name}`))
     .filter((path) => /\.(ts|cc|h)$/.test(path) && WALL_CLOCK.test(readFileSync(join(ROOT, path), 'utf8')));
-  expect(readers).toContain('native/core/base/clock.h');
+  expect(readers).toContain('native/core/base/system/clock.h');
   expect(readers.filter((path) => !(basename(path) in ALLOWED))).toEqual([]);
 });
 

@@ -2,7 +2,7 @@
 #include <cerrno>
 #include <cstring>
 
-#include "base/clock.h"
+#include "base/system/clock.h"
 #include "generated.h"
 #include "keyspace/keyspace_loader.h"
 #include "types/json/document.h"

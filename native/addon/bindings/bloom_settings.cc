@@ -1,5 +1,5 @@
 // The bf.bloom-* parameters. The configuration has already checked their values.
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 #include "generated.h"
 
 namespace kvasir::js {

@@ -3,9 +3,9 @@
 #include <unordered_map>
 #include <utility>
 
-#include "base/clock.h"
-#include "engine/group.h"
-#include "engine/redirect.h"
+#include "base/system/clock.h"
+#include "engine/cluster/group.h"
+#include "engine/cluster/redirect.h"
 #include "generated.h"
 #include "search/commands/abandonment.h"
 #include "search/index/definitions.h"

@@ -14,13 +14,13 @@
 
 #include "../emergency_log.h"
 #include "../tls_contexts.h"
-#include "base/file_lock.h"
-#include "engine/aof_loader.h"
+#include "base/system/file_lock.h"
 #include "engine/engine.h"
-#include "engine/rehearsal.h"
+#include "engine/persistence/aof_loader.h"
+#include "engine/scripting/rehearsal.h"
 #include "net/reactor.h"
-#include "persist/aof_lock.h"
-#include "persist/rdb_check.h"
+#include "persist/aof/aof_lock.h"
+#include "persist/rdb/rdb_check.h"
 
 // Makes it a compile error if a result omits a field that TypeScript declares, or if a switch misses a value
 // of an enum.

@@ -5,13 +5,13 @@
 #include <ctime>
 
 #include "base/check.h"
-#include "base/glob.h"
+#include "base/strings/glob.h"
 #include "dict/table.h"
 #include "generated.h"
 #include "keyspace/digest.h"
 #include "keyspace/key_writer.h"
 #include "keyspace/value.h"
-#include "persist/rdb_object.h"
+#include "persist/rdb/rdb_object.h"
 #include "simd/kernels.h"
 #include "types/list/quicklist.h"
 

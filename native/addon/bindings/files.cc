@@ -5,7 +5,7 @@
 
 #include <cerrno>
 
-#include "base/file_size.h"
+#include "base/system/file_size.h"
 #include "generated.h"
 
 namespace kvasir::js {

@@ -1,14 +1,14 @@
 // Implements src/native/import.ts.
 #include <cmath>
 
-#include "base/crc16.h"
-#include "base/numbers.h"
+#include "base/hashing/crc16.h"
+#include "base/math/numbers.h"
 #include "generated.h"
 #include "keyspace/value.h"
-#include "persist/aof_object.h"
-#include "persist/dump_payload.h"
-#include "persist/rdb_reader.h"
-#include "persist/rdb_unsupported.h"
+#include "persist/aof/aof_object.h"
+#include "persist/foreign/rdb_unsupported.h"
+#include "persist/rdb/dump_payload.h"
+#include "persist/rdb/rdb_reader.h"
 #include "types/hash/hash.h"
 #include "types/json/document.h"
 #include "types/stream/stream.h"

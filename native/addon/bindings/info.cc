@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "base/info_text.h"
+#include "base/strings/info_text.h"
 #include "generated.h"
 #include "keyspace/lazyfree.h"
 #include "search/index/catalog.h"

@@ -1,7 +1,7 @@
 // Implements src/native/links.ts.
 #include "generated.h"
 #include "keyspace/keyspace_loader.h"
-#include "net/payload_sinks.h"
+#include "net/replication/payload_sinks.h"
 
 namespace kvasir::js {
 

@@ -1,6 +1,6 @@
 // Implements src/native/memory.ts.
-#include "base/alloc.h"
-#include "base/memory_account.h"
+#include "base/memory/alloc.h"
+#include "base/memory/memory_account.h"
 #include "dict/table.h"
 #include "generated.h"
 

@@ -3,7 +3,7 @@
 #include <cerrno>
 #include <cstring>
 
-#include "engine/import_room.h"
+#include "engine/cluster/import_room.h"
 #include "generated.h"
 
 namespace kvasir::js {

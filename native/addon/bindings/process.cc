@@ -17,11 +17,11 @@
 #include "../crash_report.h"
 #include "../v8_isolate.h"
 #include "../v8_workers.h"
-#include "base/alloc.h"
-#include "base/background.h"
-#include "base/clock.h"
-#include "base/hash.h"
-#include "base/thread_cpus.h"
+#include "base/hashing/hash.h"
+#include "base/memory/alloc.h"
+#include "base/system/clock.h"
+#include "base/threads/background.h"
+#include "base/threads/thread_cpus.h"
 #include "generated.h"
 
 namespace kvasir::js {

@@ -10,8 +10,8 @@
 #include "../interrupt.h"
 #include "generated.h"
 #include "keyspace/memory.h"
-#include "persist/aof_save.h"
-#include "persist/rdb_save.h"
+#include "persist/aof/aof_save.h"
+#include "persist/rdb/rdb_save.h"
 #include "search/index/saved_indexes.h"
 
 namespace kvasir::js {

@@ -1,6 +1,6 @@
 // Implements src/native/reactor.ts.
 #include "generated.h"
-#include "state/client_info.h"
+#include "state/clients/client_info.h"
 
 namespace kvasir::js {
 

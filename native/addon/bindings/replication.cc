@@ -6,7 +6,7 @@
 #include <cstring>
 #include <limits>
 
-#include "base/file_size.h"
+#include "base/system/file_size.h"
 #include "generated.h"
 
 namespace kvasir::js {

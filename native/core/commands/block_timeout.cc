@@ -3,7 +3,7 @@
 #include <cmath>
 #include <limits>
 
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 
 namespace kvasir {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 
 namespace kvasir {
 

@@ -2,7 +2,7 @@
 // and reports any symbol that one side lacks.
 #pragma once
 
-#include "state/command.h"
+#include "state/requests/command.h"
 #include "types/type_registry.h"
 
 namespace kvasir {

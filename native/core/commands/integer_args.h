@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <limits>
 
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 #include "state/core.h"
 
 namespace kvasir {

@@ -10,9 +10,9 @@
 #include <optional>
 #include <string>
 
-#include "base/slice.h"
-#include "state/command.h"
+#include "base/strings/slice.h"
 #include "state/module_dialects.h"
+#include "state/requests/command.h"
 #include "types/json/path.h"
 
 namespace kvasir::json {

@@ -5,7 +5,7 @@
 #include <functional>
 #include <utility>
 
-#include "base/time_slice.h"
+#include "base/threads/time_slice.h"
 #include "keyspace/key_writer.h"
 #include "state/core.h"
 
@@ -45,8 +45,8 @@ void search_in(const Call& call, const Entry& e, size_t elements, size_t total,
 
 // Runs `body`, which edits a collection and writes the reply, in time slices. The handler calls
 // KeyWriter::changed() as if the edit were already done. The body must not leave the collection empty, and
-// may move the collection only after its last yield point (base/time_slice.h). `source` is a second key that
-// the body reads. Precondition: the plan is kSliced.
+// may move the collection only after its last yield point (base/threads/time_slice.h). `source` is a second
+// key that the body reads. Precondition: the plan is kSliced.
 void edit_in_slices(const Call& call, KeyWriter& key, std::function<void(Collection&, Reply&)> body,
                     const Entry* source = nullptr);
 

@@ -49,10 +49,10 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/memory/relocator.h"
 #include "base/prefetch.h"
-#include "base/relocator.h"
-#include "base/same_bytes.h"
-#include "base/slice.h"
+#include "base/strings/same_bytes.h"
+#include "base/strings/slice.h"
 #include "dict/bucket.h"
 #include "dict/table.h"
 

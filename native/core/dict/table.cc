@@ -8,12 +8,12 @@
 #include <cstdio>
 #include <cstdlib>
 
-#include "base/alloc.h"
-#include "base/background.h"
 #include "base/check.h"
-#include "base/huge_page.h"
-#include "base/memory_account.h"
-#include "base/time_slice.h"
+#include "base/memory/alloc.h"
+#include "base/memory/huge_page.h"
+#include "base/memory/memory_account.h"
+#include "base/threads/background.h"
+#include "base/threads/time_slice.h"
 
 namespace kvasir::dict {
 namespace {

@@ -43,7 +43,7 @@ void table_discard(Bucket* table, size_t buckets, size_t first, size_t count);
 // in a virtual machine.
 void table_rehash_done(Bucket* table, size_t buckets);
 // As table_rehash_done(), for the first array of a dict, which is still empty. In a command that runs in time
-// slices, this call may yield (base/time_slice.h).
+// slices, this call may yield (base/threads/time_slice.h).
 void table_presized(Bucket* table, size_t buckets);
 // Bytes that table_try_alloc(buckets) occupies.
 size_t table_bytes(size_t buckets);
@@ -57,7 +57,8 @@ void child_free(Bucket* b);
 // Whether tables may start to change their size. kAvoid: only when they are very full or very empty; kForbid:
 // only when very full. A resize that has started goes on.
 enum class ResizePolicy : uint8_t { kAllow, kAvoid, kForbid };
-// Set or get the current server's resize policy (base/memory_account.h). May be called from any thread.
+// Set or get the current server's resize policy (base/memory/memory_account.h). May be called from any
+// thread.
 void set_resize_policy(ResizePolicy policy);
 ResizePolicy resize_policy();
 

@@ -3,7 +3,7 @@
 
 #include <cstdint>
 
-#include "engine/snapshot_upkeep.h"
+#include "engine/persistence/snapshot_upkeep.h"
 #include "keyspace/dict_upkeep.h"
 #include "keyspace/expire_cycle.h"
 #include "state/core.h"

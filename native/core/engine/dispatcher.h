@@ -105,8 +105,8 @@ class Dispatcher {
   // Runs one command of the execution. Returns its duration in nanoseconds.
   template <bool kPlain = false>
   [[gnu::always_inline]] inline uint64_t run_call(Execution& execution, Client& c, Pending& p);
-  // Sends the pushes (state/push.h) that the execution caused for its own client, and checks the output
-  // limits of the other receivers.
+  // Sends the pushes (state/messaging/push.h) that the execution caused for its own client, and checks the
+  // output limits of the other receivers.
   void finish_pushes();
 
   Core& core_;

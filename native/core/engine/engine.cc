@@ -1,8 +1,8 @@
 #include "engine/engine.h"
 
-#include "engine/group.h"
+#include "engine/cluster/group.h"
 #include "search/index/catalog.h"
-#include "state/client_registry.h"
+#include "state/clients/client_registry.h"
 #include "state/events.h"
 
 namespace kvasir {

@@ -1,8 +1,8 @@
 #include "engine/keyspace_signals.h"
 
 #include "engine/background.h"
-#include "engine/commandlog.h"
-#include "engine/propagator.h"
+#include "engine/replication/propagator.h"
+#include "engine/stats/commandlog.h"
 #include "state/core.h"
 
 namespace kvasir {

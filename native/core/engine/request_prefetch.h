@@ -4,7 +4,7 @@
 
 #include "keyspace/keyspace.h"
 #include "keyspace/value_prefetch.h"
-#include "state/pending.h"
+#include "state/requests/pending.h"
 
 namespace kvasir {
 

@@ -7,9 +7,9 @@
 #include <utility>
 
 #include "base/check.h"
-#include "engine/command_stats.h"
-#include "engine/group.h"
-#include "engine/propagator.h"
+#include "engine/cluster/group.h"
+#include "engine/replication/propagator.h"
+#include "engine/stats/command_stats.h"
 #include "state/core.h"
 
 namespace kvasir {

@@ -1,5 +1,5 @@
-// Ends the waits of blocked clients: for keys (state/blocking.h), for tasks (state/task.h), and for replicas
-// or the AOF (WAIT, WAITAOF).
+// Ends the waits of blocked clients: for keys (state/waiting/blocking.h), for tasks (state/waiting/task.h),
+// and for replicas or the AOF (WAIT, WAITAOF).
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
-// The running command's settings for reading and writing keys. An Execution (state/execution.h) sets and
-// clears them; background work sees the defaults and the current time.
+// The running command's settings for reading and writing keys. An Execution (state/requests/execution.h) sets
+// and clears them; background work sees the defaults and the current time.
 #pragma once
 
 #include <cstdint>

@@ -7,10 +7,10 @@
 #include <memory>
 #include <vector>
 
-#include "base/counted_allocator.h"
-#include "base/crc16.h"
-#include "base/hash.h"
-#include "base/memory_account.h"
+#include "base/hashing/crc16.h"
+#include "base/hashing/hash.h"
+#include "base/memory/counted_allocator.h"
+#include "base/memory/memory_account.h"
 #include "base/prefetch.h"
 #include "dict/dict.h"
 #include "keyspace/entry.h"

@@ -1,6 +1,6 @@
 #include "keyspace/defrag_scan.h"
 
-#include "base/clock.h"
+#include "base/system/clock.h"
 #include "keyspace/value.h"
 
 namespace kvasir {

@@ -5,8 +5,8 @@
 
 #include <limits>
 
-#include "base/sha1.h"
-#include "base/slice.h"
+#include "base/hashing/sha1.h"
+#include "base/strings/slice.h"
 #include "keyspace/keyspace.h"
 
 namespace kvasir {

@@ -1,6 +1,6 @@
 #include "keyspace/entry.h"
 
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 
 namespace kvasir {
 

@@ -19,10 +19,10 @@
 #include <cstdint>
 #include <cstring>
 
-#include "base/alloc.h"
 #include "base/check.h"
-#include "base/slice.h"
-#include "base/strbuf.h"
+#include "base/memory/alloc.h"
+#include "base/strings/slice.h"
+#include "base/strings/strbuf.h"
 #include "types/type.h"
 
 namespace kvasir {

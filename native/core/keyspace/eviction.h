@@ -15,7 +15,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/rng.h"
+#include "base/math/rng.h"
 #include "keyspace/keyspace.h"
 
 namespace kvasir {

@@ -1,6 +1,6 @@
 // The keys of a command that has logically taken effect but is still running in slices
-// (engine/sliced_commands.h). Keyspace completes that work before anything could observe it, so atomicity
-// does not depend on other commands being postponed.
+// (engine/slicing/sliced_commands.h). Keyspace completes that work before anything could observe it, so
+// atomicity does not depend on other commands being postponed.
 #pragma once
 
 #include "keyspace/database.h"

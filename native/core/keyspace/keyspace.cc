@@ -1,7 +1,7 @@
 #include "keyspace/keyspace.h"
 
 #include "base/check.h"
-#include "base/clock.h"
+#include "base/system/clock.h"
 #include "keyspace/lazyfree.h"
 #include "keyspace/value.h"
 

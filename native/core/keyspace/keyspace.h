@@ -1,7 +1,7 @@
 // The keyspace: all databases, with expiry on access, access statistics and LRU/LFU.
 //
 // Lookups return a const Entry, which gives out only read-only handles. The functions that change a key are
-// private: commands use KeyWriter, and loaders KeyspaceLoader (native/test/const_access_test.cc).
+// private: commands use KeyWriter, and loaders KeyspaceLoader (native/test/keyspace/const_access_test.cc).
 #pragma once
 
 #include <algorithm>
@@ -13,7 +13,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/rng.h"
+#include "base/math/rng.h"
 #include "keyspace/access_context.h"
 #include "keyspace/database.h"
 #include "keyspace/key_hold.h"

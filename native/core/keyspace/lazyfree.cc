@@ -2,8 +2,8 @@
 
 #include <memory>
 
-#include "base/background.h"
-#include "base/memory_account.h"
+#include "base/memory/memory_account.h"
+#include "base/threads/background.h"
 #include "keyspace/value.h"
 
 namespace kvasir {

@@ -1,7 +1,7 @@
 // The measure of the server's memory use.
 #pragma once
 
-#include "base/alloc.h"
+#include "base/memory/alloc.h"
 #include "dict/table.h"
 
 namespace kvasir {

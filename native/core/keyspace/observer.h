@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/slice.h"
+#include "base/strings/slice.h"
 #include "types/type.h"
 
 namespace kvasir {

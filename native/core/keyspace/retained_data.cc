@@ -3,7 +3,7 @@
 #include <memory>
 #include <utility>
 
-#include "base/background.h"
+#include "base/threads/background.h"
 #include "dict/scan_ahead.h"
 #include "keyspace/lazyfree.h"
 #include "keyspace/value.h"

@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "base/snapshot_memory.h"
+#include "base/memory/snapshot_memory.h"
 #include "keyspace/database.h"
 
 namespace kvasir {

@@ -4,7 +4,7 @@
 #include <numeric>
 #include <vector>
 
-#include "base/rng.h"
+#include "base/math/rng.h"
 #include "keyspace/value.h"
 
 namespace kvasir {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/clock.h"
-#include "base/string_pin.h"
+#include "base/strings/string_pin.h"
+#include "base/system/clock.h"
 #include "dict/scan_ahead.h"
 #include "keyspace/lazyfree.h"
 #include "keyspace/string_prefetch.h"

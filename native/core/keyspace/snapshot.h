@@ -27,7 +27,7 @@
 #include <unordered_set>
 #include <vector>
 
-#include "base/snapshot_memory.h"
+#include "base/memory/snapshot_memory.h"
 #include "keyspace/database.h"
 #include "keyspace/retained_data.h"
 #include "keyspace/snapshot_target.h"

@@ -8,7 +8,7 @@
 #include <memory>
 #include <string>
 
-#include "base/sha1.h"
+#include "base/hashing/sha1.h"
 #include "keyspace/entry.h"
 #include "types/collection_walk.h"
 #include "types/type_registry.h"

@@ -8,7 +8,7 @@
 #include <array>
 #include <cstdint>
 
-#include "base/slice.h"
+#include "base/strings/slice.h"
 #include "keyspace/database.h"
 
 namespace kvasir {

@@ -28,7 +28,7 @@ class Poller {
   virtual void remove(Handle h) = 0;
   // Nothing more is reported until watch().
   virtual void ignore(Handle h) = 0;
-  // Lets the following waits poll for this long before they sleep (net/busy_poll.h).
+  // Lets the following waits poll for this long before they sleep (net/turn/busy_poll.h).
   virtual void allow_busy_poll(uint32_t us) {}
   // While frozen, no event is reported and no turn runs. Not to be called in a turn.
   virtual void set_frozen(bool frozen) {}

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/clock.h"
-#include "engine/key_migration.h"
+#include "base/system/clock.h"
+#include "engine/cluster/key_migration.h"
 #include "state/events.h"
 
 namespace kvasir {

@@ -10,14 +10,14 @@
 #include <cstdint>
 
 #include "engine/engine.h"
-#include "net/client_cron.h"
-#include "net/ended_drain.h"
-#include "net/fsync_group.h"
-#include "net/listeners.h"
-#include "net/migrate_links.h"
-#include "net/outbound_links.h"
-#include "net/primary_share.h"
-#include "net/request_runner.h"
+#include "net/connections/client_cron.h"
+#include "net/connections/ended_drain.h"
+#include "net/connections/listeners.h"
+#include "net/outbound/migrate_links.h"
+#include "net/outbound/outbound_links.h"
+#include "net/replication/primary_share.h"
+#include "net/turn/fsync_group.h"
+#include "net/turn/request_runner.h"
 
 namespace kvasir {
 

@@ -49,7 +49,7 @@ void rdb_save_pending(RdbWriter& out, const StreamId& id, int64_t delivered_ms, 
 void rdb_save_consumer(RdbWriter& out, Slice name, int64_t seen_ms, int64_t active_ms, size_t pending);
 void rdb_save_raw_id(RdbWriter& out, const StreamId& id);
 
-// The commands for the parts of a stream; persist/aof_object.h gives their order.
+// The commands for the parts of a stream; persist/aof/aof_object.h gives their order.
 void aof_write_node(AofCommands& out, Slice key, const StreamId& id, const ListpackView& lp);
 void aof_write_group(AofCommands& out, Slice key, Slice group, const StreamId& last_id, int64_t entries_read);
 // Pending entries come in id order. Those that XNACK has released are collected with their ranks, and

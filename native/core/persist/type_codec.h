@@ -6,9 +6,9 @@
 #include <functional>
 #include <span>
 
-#include "persist/aof_object.h"
-#include "persist/rdb_module.h"
-#include "persist/rdb_object.h"
+#include "persist/aof/aof_object.h"
+#include "persist/rdb/rdb_module.h"
+#include "persist/rdb/rdb_object.h"
 #include "types/type_registry.h"
 
 namespace kvasir {

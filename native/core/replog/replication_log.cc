@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
-#include "base/alloc.h"
 #include "base/check.h"
-#include "base/copy.h"
-#include "base/numbers.h"
+#include "base/math/numbers.h"
+#include "base/memory/alloc.h"
+#include "base/strings/copy.h"
 
 namespace kvasir {
 

@@ -12,7 +12,7 @@
 #include <span>
 #include <vector>
 
-#include "base/slice.h"
+#include "base/strings/slice.h"
 
 namespace kvasir {
 

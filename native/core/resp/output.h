@@ -17,8 +17,8 @@
 #include <memory>
 #include <vector>
 
-#include "base/slice.h"
-#include "base/strbuf.h"
+#include "base/strings/slice.h"
+#include "base/strings/strbuf.h"
 
 namespace kvasir {
 

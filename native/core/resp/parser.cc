@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <climits>
 
-#include "base/alloc.h"
-#include "base/numbers.h"
+#include "base/math/numbers.h"
+#include "base/memory/alloc.h"
 
 namespace kvasir {
 

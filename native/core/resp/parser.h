@@ -18,8 +18,8 @@
 #include <cstring>
 #include <vector>
 
-#include "base/slice.h"
-#include "base/strbuf.h"
+#include "base/strings/slice.h"
+#include "base/strings/strbuf.h"
 
 namespace kvasir {
 

@@ -11,9 +11,9 @@
 #include <string>
 #include <utility>
 
-#include "base/copy.h"
-#include "base/numbers.h"
-#include "base/slice.h"
+#include "base/math/numbers.h"
+#include "base/strings/copy.h"
+#include "base/strings/slice.h"
 #include "resp/output.h"
 
 namespace kvasir {

@@ -4,9 +4,9 @@
 #include <cstring>
 #include <utility>
 
-#include "base/alloc.h"
 #include "base/check.h"
-#include "base/strbuf.h"
+#include "base/memory/alloc.h"
+#include "base/strings/strbuf.h"
 
 namespace kvasir {
 

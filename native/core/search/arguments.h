@@ -6,7 +6,7 @@
 #include <span>
 #include <string>
 
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 #include "search/error.h"
 
 namespace kvasir::search {

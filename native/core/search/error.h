@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "base/slice.h"
+#include "base/strings/slice.h"
 
 namespace kvasir::search {
 

@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "base/alloc.h"
-#include "base/counted_allocator.h"
-#include "base/slice.h"
+#include "base/memory/alloc.h"
+#include "base/memory/counted_allocator.h"
+#include "base/strings/slice.h"
 
 namespace kvasir::search {
 

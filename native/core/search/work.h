@@ -8,7 +8,7 @@
 #include <string>
 #include <utility>
 
-#include "base/time_slice.h"
+#include "base/threads/time_slice.h"
 #include "search/error.h"
 #include "search/limits.h"
 

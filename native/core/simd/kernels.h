@@ -14,7 +14,7 @@
 #include <cstdint>
 #include <span>
 
-#include "base/slice.h"
+#include "base/strings/slice.h"
 
 namespace kvasir::simd {
 

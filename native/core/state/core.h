@@ -15,43 +15,43 @@
 #include <vector>
 
 #include "base/check.h"
-#include "base/clock.h"
-#include "base/collation.h"
 #include "base/log_level.h"
-#include "base/rng.h"
-#include "base/strbuf.h"
-#include "base/subnets.h"
+#include "base/math/rng.h"
+#include "base/strings/collation.h"
+#include "base/strings/strbuf.h"
+#include "base/system/clock.h"
+#include "base/system/subnets.h"
 #include "keyspace/eviction.h"
 #include "keyspace/keyspace.h"
 #include "keyspace/local_edits.h"
-#include "persist/load_types.h"
-#include "state/acl.h"
-#include "state/blocking.h"
+#include "persist/rdb/load_types.h"
 #include "state/bloom_settings.h"
-#include "state/client.h"
-#include "state/cluster_map.h"
-#include "state/command.h"
-#include "state/commit_offsets.h"
-#include "state/error_stats.h"
-#include "state/execution.h"
-#include "state/hot_keys.h"
-#include "state/key_access.h"
-#include "state/migrate.h"
+#include "state/clients/acl.h"
+#include "state/clients/client.h"
+#include "state/cluster/cluster_map.h"
+#include "state/cluster/migrate.h"
+#include "state/cluster/write_lease.h"
+#include "state/messaging/monitors.h"
+#include "state/messaging/pubsub.h"
+#include "state/messaging/push.h"
+#include "state/messaging/tracking.h"
 #include "state/module_dialects.h"
-#include "state/monitors.h"
-#include "state/pause.h"
-#include "state/pending.h"
-#include "state/pubsub.h"
-#include "state/push.h"
-#include "state/replication.h"
+#include "state/replication/commit_offsets.h"
+#include "state/replication/replication.h"
+#include "state/requests/command.h"
+#include "state/requests/execution.h"
+#include "state/requests/key_access.h"
+#include "state/requests/pending.h"
+#include "state/requests/transaction.h"
 #include "state/server_clock.h"
-#include "state/sliced_work.h"
-#include "state/slot_stats.h"
+#include "state/stats/error_stats.h"
+#include "state/stats/hot_keys.h"
+#include "state/stats/slot_stats.h"
 #include "state/stream_followers.h"
-#include "state/task.h"
-#include "state/tracking.h"
-#include "state/transaction.h"
-#include "state/write_lease.h"
+#include "state/waiting/blocking.h"
+#include "state/waiting/pause.h"
+#include "state/waiting/sliced_work.h"
+#include "state/waiting/task.h"
 
 namespace kvasir {
 
@@ -333,7 +333,8 @@ class Core {
   DebugSwitches debug;
   ClusterMap cluster;          // cluster mode only
   bool has_led_group = false;  // in this run
-  // Slots that have moved away, and whose keys are hidden until engine/slot_sweeper.h has deleted them.
+  // Slots that have moved away, and whose keys are hidden until engine/cluster/slot_sweeper.h has deleted
+  // them.
   std::bitset<kSlotCount> moved_slots;
   // Imported slots whose source may delete its copy at any moment. Clients cannot flush them.
   std::bitset<kSlotCount> accepted_slots;

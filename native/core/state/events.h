@@ -6,8 +6,8 @@
 #include <optional>
 #include <variant>
 
-#include "base/slice.h"
-#include "persist/load_types.h"
+#include "base/strings/slice.h"
+#include "persist/rdb/load_types.h"
 
 namespace kvasir {
 

@@ -8,7 +8,7 @@
 #include <map>
 #include <unordered_map>
 
-#include "base/slice.h"
+#include "base/strings/slice.h"
 #include "keyspace/db_key.h"
 #include "types/stream/stream_id.h"
 

@@ -32,8 +32,8 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/slice.h"
-#include "base/snapshot_memory.h"
+#include "base/memory/snapshot_memory.h"
+#include "base/strings/slice.h"
 #include "dict/table.h"
 
 namespace kvasir {

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "base/relocator.h"
+#include "base/memory/relocator.h"
 #include "types/stream/stream_id.h"
 #include "types/type.h"
 

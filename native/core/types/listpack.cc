@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <cstdlib>
 
-#include "base/alloc.h"
 #include "base/check.h"
-#include "base/same_bytes.h"
+#include "base/memory/alloc.h"
+#include "base/strings/same_bytes.h"
 
 namespace kvasir {
 

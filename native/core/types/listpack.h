@@ -20,9 +20,9 @@
 #include <array>
 #include <cstdint>
 
-#include "base/copy.h"
-#include "base/numbers.h"
-#include "base/slice.h"
+#include "base/math/numbers.h"
+#include "base/strings/copy.h"
+#include "base/strings/slice.h"
 
 namespace kvasir {
 

@@ -8,8 +8,8 @@
 // The listpack is invalid until finish().
 #pragma once
 
-#include "base/alloc.h"
 #include "base/check.h"
+#include "base/memory/alloc.h"
 #include "types/listpack.h"
 
 namespace kvasir {

@@ -10,9 +10,9 @@
 #include <cstdint>
 #include <cstring>
 
-#include "base/alloc.h"
-#include "base/hash.h"
-#include "base/slice.h"
+#include "base/hashing/hash.h"
+#include "base/memory/alloc.h"
+#include "base/strings/slice.h"
 #include "dict/dict.h"
 
 namespace kvasir {

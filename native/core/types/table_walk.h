@@ -5,7 +5,7 @@
 // already passed; they are filtered out individually.
 #pragma once
 
-#include "base/clock.h"
+#include "base/system/clock.h"
 #include "dict/dict.h"
 #include "dict/scan_ahead.h"
 #include "types/collection_walk.h"

@@ -10,8 +10,8 @@
 #include <memory>
 #include <string>
 
-#include "base/sha1.h"
-#include "base/slice.h"
+#include "base/hashing/sha1.h"
+#include "base/strings/slice.h"
 
 namespace kvasir {
 

@@ -18,7 +18,7 @@ export class IndexCopier {
     private readonly warn: (text: string) => void,
   ) {}
 
-  /** `record`: the words of one command, as in native/core/persist/search_record.h. They run in order. */
+  /** `record`: the words of one command, as in native/core/persist/rdb/search_record.h. They run in order. */
   copy(db: number, record: Buffer): Promise<unknown> {
     this.#last = this.#last.then(() => this.#run(db, record.toString('latin1')));
     return this.#last;

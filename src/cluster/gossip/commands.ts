@@ -197,7 +197,7 @@ export class Commands {
     if (context.bumpEpoch()) context.notice(`ConfigEpoch updated after importing slot ${slot}`);
   }
 
-  /** Replaces our open slots with those recorded in our primary's snapshot (native/core/persist/load_types.h). */
+  /** Replaces our open slots with those recorded in our primary's snapshot (native/core/persist/rdb/load_types.h). */
   adoptOpenSlots(text: string): void {
     const { context } = this;
     const { table, now } = context;

@@ -63,7 +63,7 @@ export class Views {
     return this.view.myself.shardId;
   }
 
-  /** The migrating and importing slots, in the format of data files (native/core/persist/load_types.h). */
+  /** The migrating and importing slots, in the format of data files (native/core/persist/rdb/load_types.h). */
   openSlots(): string {
     const { importing, migrating } = this.view.table;
     const of = (slots: ReadonlyMap<number, ClusterNode>, sign: string) =>

@@ -1,5 +1,5 @@
 /**
- * Socket events are edge-triggered (native/core/net/request_reader.cc), so bytes or an EOF that remain after
+ * Socket events are edge-triggered (native/core/net/turn/request_reader.cc), so bytes or an EOF that remain after
  * a read must be read without another event.
  */
 import { connect, type Socket } from 'node:net';

@@ -1,6 +1,6 @@
 /**
  * Replication on a simulated server. It runs the real state machines of both sides (replica-core.ts, primary-core.ts), and stands
- * in for the native core: the log, acknowledgements and the commit offset (native/core/engine/committer.cc).
+ * in for the native core: the log, acknowledgements and the commit offset (native/core/engine/replication/committer.cc).
  */
 
 import { alarmInterval } from '../../../src/replication/in-sync-set.js';

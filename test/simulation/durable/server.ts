@@ -60,7 +60,7 @@ export class SimServer implements Endpoint {
   #frozen: (() => void)[] | null = null;
   #outbox: [Socket, unknown][] = [];
   #logged = 0;
-  /** The offset of the last change of each slot (native/core/engine/changed_keys.h). */
+  /** The offset of the last change of each slot (native/core/engine/replication/changed_keys.h). */
   readonly #changedAt = new Map<number, number>();
   readonly #sweeping = new Set<number>();
   #postponed: Request[] = [];

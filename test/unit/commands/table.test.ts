@@ -203,7 +203,10 @@ describe('rename', () => {
 
 describe('derived flags and categories', () => {
   test('the bits of flags are those of the native dispatcher', () => {
-    const header = readFileSync(new URL('../../../native/core/state/command.h', import.meta.url), 'utf8');
+    const header = readFileSync(
+      new URL('../../../native/core/state/requests/command.h', import.meta.url),
+      'utf8',
+    );
     const native = new Map<string, number>();
     for (const [, name, bit] of header.matchAll(/\bkCmd(\w+) = 1ULL << (\d+)/g)) {
       native.set(name!.toLowerCase(), 2 ** Number(bit));
@@ -215,7 +218,10 @@ describe('derived flags and categories', () => {
   });
 
   test('the bits of traits are those of the native dispatcher', () => {
-    const header = readFileSync(new URL('../../../native/core/state/command.h', import.meta.url), 'utf8');
+    const header = readFileSync(
+      new URL('../../../native/core/state/requests/command.h', import.meta.url),
+      'utf8',
+    );
     const members = /enum class Trait [^}]*/.exec(header)![0].matchAll(/\bk(\w)(\w+) = 1 << (\d+)/g);
     const native = [...members].map(([, first, rest, bit]) => [
       first!.toLowerCase() + rest,

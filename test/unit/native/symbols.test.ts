@@ -7,7 +7,7 @@ const native = join(import.meta.dirname, '../../../native');
 const TOO_NEW =
   /\b([fl]?stat|fstatat|gettid|pthread_sigmask)\(|\b(current_exception|exception_ptr)\b|<future>/;
 /** Calls fstat() only with musl. */
-const EXEMPT = 'core/base/file_size.h';
+const EXEMPT = 'core/base/system/file_size.h';
 
 test('the addon calls nothing that prebuilt binaries cannot have', () => {
   const offenders = readdirSync(native, { recursive: true, encoding: 'utf8' })

@@ -1,5 +1,5 @@
 // CLUSTER SLOT-STATS
-#include "state/slot_stats.h"
+#include "state/stats/slot_stats.h"
 
 #include <algorithm>
 

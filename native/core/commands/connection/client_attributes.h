@@ -1,7 +1,7 @@
 // Attributes that a client sets on itself: its name and its library.
 #pragma once
 
-#include "base/slice.h"
+#include "base/strings/slice.h"
 
 namespace kvasir {
 

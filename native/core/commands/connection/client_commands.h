@@ -2,7 +2,7 @@
 #pragma once
 
 #include "commands/handlers.h"
-#include "state/command.h"
+#include "state/requests/command.h"
 
 namespace kvasir {
 

@@ -3,8 +3,8 @@
 #include <climits>
 #include <cstring>
 
-#include "base/numbers.h"
-#include "state/client_info.h"
+#include "base/math/numbers.h"
+#include "state/clients/client_info.h"
 
 namespace kvasir {
 

@@ -2,7 +2,7 @@
 #include <limits>
 #include <vector>
 
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 #include "commands/block_timeout.h"
 #include "commands/connection/client_commands.h"
 #include "commands/connection/client_filter.h"

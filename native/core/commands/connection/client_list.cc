@@ -2,7 +2,7 @@
 #include "commands/connection/client_commands.h"
 #include "commands/connection/client_filter.h"
 #include "commands/handlers.h"
-#include "state/client_info.h"
+#include "state/clients/client_info.h"
 
 namespace kvasir {
 

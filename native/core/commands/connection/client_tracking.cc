@@ -1,5 +1,5 @@
 // CLIENT TRACKING, CACHING, GETREDIR, TRACKINGINFO: server-assisted client-side caching.
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 #include "commands/connection/client_commands.h"
 #include "commands/handlers.h"
 #include "state/core.h"

@@ -2,11 +2,11 @@
 #include <array>
 #include <climits>
 
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 #include "commands/connection/client_attributes.h"
 #include "commands/handlers.h"
-#include "state/acl.h"
-#include "state/auth.h"
+#include "state/clients/acl.h"
+#include "state/clients/auth.h"
 #include "state/core.h"
 
 namespace kvasir {

@@ -1,15 +1,15 @@
-// DUMP and RESTORE. persist/dump_payload.h has the format.
+// DUMP and RESTORE. persist/rdb/dump_payload.h has the format.
 #include "commands/generic/dump.h"
 
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 #include "commands/expire_args.h"
 #include "commands/handlers.h"
 #include "commands/memory_room.h"
 #include "commands/replica_needs.h"
 #include "commands/slicing.h"
-#include "persist/dump_payload.h"
-#include "persist/rdb_file.h"
-#include "persist/rdb_unsupported.h"
+#include "persist/foreign/rdb_unsupported.h"
+#include "persist/rdb/dump_payload.h"
+#include "persist/rdb/rdb_file.h"
 #include "state/core.h"
 
 namespace kvasir {

@@ -4,7 +4,7 @@
 #include <limits>
 #include <utility>
 
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 #include "commands/found_value.h"
 #include "commands/handlers.h"
 #include "commands/key_batch.h"

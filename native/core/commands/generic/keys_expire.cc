@@ -1,7 +1,7 @@
 // Key expiry commands: EXPIRE, TTL, PERSIST and their variants.
 #include <limits>
 
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 #include "commands/expire_args.h"
 #include "commands/generic/keys.h"
 #include "commands/handlers.h"

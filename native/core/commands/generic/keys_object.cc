@@ -1,7 +1,7 @@
 // OBJECT and MEMORY USAGE.
 #include <limits>
 
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 #include "commands/generic/keys.h"
 #include "commands/handlers.h"
 #include "keyspace/value.h"

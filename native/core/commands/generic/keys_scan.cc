@@ -4,9 +4,9 @@
 #include <string_view>
 #include <vector>
 
-#include "base/crc16.h"
-#include "base/glob.h"
-#include "base/numbers.h"
+#include "base/hashing/crc16.h"
+#include "base/math/numbers.h"
+#include "base/strings/glob.h"
 #include "commands/generic/keys.h"
 #include "commands/generic/keys_walk.h"
 #include "commands/handlers.h"

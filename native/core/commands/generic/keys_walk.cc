@@ -4,8 +4,8 @@
 #include <memory>
 #include <string>
 
-#include "base/glob.h"
-#include "base/time_slice.h"
+#include "base/strings/glob.h"
+#include "base/threads/time_slice.h"
 
 namespace kvasir {
 

@@ -1,11 +1,11 @@
-#include "state/migrate.h"
+#include "state/cluster/migrate.h"
 
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 #include "commands/found_value.h"
 #include "commands/generic/dump.h"
 #include "commands/generic/migrate_keys.h"
 #include "commands/handlers.h"
-#include "persist/aof_object.h"
+#include "persist/aof/aof_object.h"
 #include "state/core.h"
 
 namespace kvasir {

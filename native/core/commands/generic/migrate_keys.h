@@ -2,7 +2,7 @@
 
 #include <vector>
 
-#include "state/migrate.h"
+#include "state/cluster/migrate.h"
 
 namespace kvasir {
 

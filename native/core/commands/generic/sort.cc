@@ -3,8 +3,8 @@
 #include <memory>
 #include <vector>
 
-#include "base/crc16.h"
-#include "base/numbers.h"
+#include "base/hashing/crc16.h"
+#include "base/math/numbers.h"
 #include "commands/found_value.h"
 #include "commands/generic/sort_pattern.h"
 #include "commands/handlers.h"

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 #include "types/hash/hash.h"
 
 namespace kvasir {

@@ -1,9 +1,9 @@
 // SUBSCRIBE, PSUBSCRIBE, SSUBSCRIBE, their UNSUBSCRIBE counterparts, PUBLISH, SPUBLISH and PUBSUB.
-#include "base/glob.h"
+#include "base/strings/glob.h"
 #include "commands/handlers.h"
 #include "state/core.h"
 #include "state/events.h"
-#include "state/sentinel_channels.h"
+#include "state/messaging/sentinel_channels.h"
 
 namespace kvasir {
 

@@ -1,5 +1,5 @@
 // HOTKEYS GET and HOTKEYS RESET.
-#include "base/clock.h"
+#include "base/system/clock.h"
 #include "commands/handlers.h"
 #include "state/core.h"
 

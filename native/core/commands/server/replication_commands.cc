@@ -1,7 +1,7 @@
 // REPLCONF, WAIT and WAITAOF.
 #include <netdb.h>
 
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 #include "commands/block_timeout.h"
 #include "commands/handlers.h"
 #include "commands/integer_args.h"

@@ -1,5 +1,5 @@
 // Databases as a whole: DBSIZE, FLUSHALL, FLUSHDB, SWAPDB; and TIME.
-#include "base/clock.h"
+#include "base/system/clock.h"
 #include "commands/generic/keys.h"
 #include "commands/handlers.h"
 #include "state/core.h"

@@ -1,8 +1,8 @@
 // MULTI, EXEC, DISCARD, WATCH, UNWATCH.
 #include "commands/handlers.h"
 #include "commands/memory_room.h"
-#include "state/command_keys.h"
 #include "state/core.h"
+#include "state/requests/command_keys.h"
 
 namespace kvasir {
 

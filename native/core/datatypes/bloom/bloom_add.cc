@@ -8,8 +8,8 @@
 #include <optional>
 #include <vector>
 
-#include "base/numbers.h"
-#include "base/rng.h"
+#include "base/math/numbers.h"
+#include "base/math/rng.h"
 #include "datatypes/bloom/bloom_command.h"
 #include "datatypes/bloom/descriptor.h"
 

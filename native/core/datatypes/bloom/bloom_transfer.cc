@@ -1,7 +1,7 @@
 // BF.LOAD, BF.SCANDUMP and BF.LOADCHUNK. BF.SCANDUMP returns a header and then the filter's bitmaps in
 // pieces. The cursor that comes with a piece is 1 plus the offset of that piece's end in the concatenated
 // bitmaps.
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 #include "datatypes/bloom/bloom_command.h"
 #include "datatypes/bloom/descriptor.h"
 #include "types/bloom/serialized.h"

@@ -2,8 +2,8 @@
 #include <algorithm>
 #include <vector>
 
-#include "base/glob.h"
-#include "base/numbers.h"
+#include "base/math/numbers.h"
+#include "base/strings/glob.h"
 #include "commands/scan_args.h"
 #include "commands/slicing.h"
 #include "datatypes/hash/descriptor.h"

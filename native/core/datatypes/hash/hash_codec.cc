@@ -7,10 +7,10 @@
 #include <optional>
 #include <unordered_set>
 
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 #include "datatypes/hash/descriptor.h"
 #include "persist/element_codec.h"
-#include "persist/rdb_pack.h"
+#include "persist/rdb/rdb_pack.h"
 #include "persist/type_codec.h"
 #include "types/hash/hash.h"
 

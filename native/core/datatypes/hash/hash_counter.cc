@@ -1,8 +1,8 @@
 // HINCRBY and HINCRBYFLOAT.
 #include <cmath>
 
-#include "base/extended_float.h"
-#include "base/numbers.h"
+#include "base/math/extended_float.h"
+#include "base/math/numbers.h"
 #include "datatypes/hash/descriptor.h"
 #include "datatypes/hash/hash_value.h"
 

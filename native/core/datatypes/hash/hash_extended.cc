@@ -1,5 +1,5 @@
 // HSETEX, HGETEX and HGETDEL.
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 #include "commands/expire_args.h"
 #include "datatypes/hash/descriptor.h"
 #include "datatypes/hash/hash_deadline.h"

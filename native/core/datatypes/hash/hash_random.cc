@@ -4,7 +4,7 @@
 #include <unordered_set>
 #include <vector>
 
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 #include "commands/integer_args.h"
 #include "datatypes/hash/descriptor.h"
 #include "datatypes/hash/hash_value.h"

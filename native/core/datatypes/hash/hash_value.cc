@@ -2,7 +2,7 @@
 
 #include <limits>
 
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 #include "commands/replica_needs.h"
 
 namespace kvasir {

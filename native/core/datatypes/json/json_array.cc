@@ -1,5 +1,5 @@
 // JSON commands for arrays.
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 #include "datatypes/json/descriptor.h"
 #include "datatypes/json/json_format.h"
 

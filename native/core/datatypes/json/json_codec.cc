@@ -1,7 +1,7 @@
 // JSON documents in RDB files and the AOF. See docs/internals/formats.md.
 #include <cmath>
 
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 #include "datatypes/json/descriptor.h"
 #include "datatypes/json/json_dialect.h"
 #include "persist/type_codec.h"

@@ -3,7 +3,7 @@
 #include <unordered_map>
 #include <unordered_set>
 
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 #include "types/json/utf8.h"
 
 namespace kvasir::json {

@@ -2,8 +2,8 @@
 #include <cmath>
 #include <utility>
 
-#include "base/numbers.h"
-#include "base/portable_math.h"
+#include "base/math/numbers.h"
+#include "base/math/portable_math.h"
 #include "datatypes/json/descriptor.h"
 #include "datatypes/json/json_query.h"
 #include "types/json/builder.h"

@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <limits>
 
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 #include "commands/integer_args.h"
 #include "commands/slicing.h"
 #include "datatypes/list/descriptor.h"

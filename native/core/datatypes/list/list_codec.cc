@@ -2,10 +2,10 @@
 #include <optional>
 #include <string>
 
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 #include "datatypes/list/descriptor.h"
 #include "persist/element_codec.h"
-#include "persist/rdb_pack.h"
+#include "persist/rdb/rdb_pack.h"
 #include "persist/type_codec.h"
 #include "types/list/list.h"
 #include "types/ziplist.h"

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 #include "commands/block_timeout.h"
 #include "commands/integer_args.h"
 #include "datatypes/list/descriptor.h"

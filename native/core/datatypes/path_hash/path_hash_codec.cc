@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <string>
 
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 #include "datatypes/path_hash/descriptor.h"
 #include "persist/element_codec.h"
 #include "persist/type_codec.h"

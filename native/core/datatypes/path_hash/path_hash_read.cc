@@ -1,7 +1,7 @@
 // The reads of exact paths: PHGET, PHMGET, PHGETALL, PHPATHEXISTS, PHSCAN.
 #include <string>
 
-#include "base/glob.h"
+#include "base/strings/glob.h"
 #include "commands/scan_args.h"
 #include "commands/slicing.h"
 #include "datatypes/path_hash/path_hash_command.h"

@@ -1,8 +1,8 @@
 // Sets: adding, removing, moving and looking up members, counting and listing them.
 #include <vector>
 
-#include "base/glob.h"
-#include "base/numbers.h"
+#include "base/math/numbers.h"
+#include "base/strings/glob.h"
 #include "commands/scan_args.h"
 #include "commands/slicing.h"
 #include "datatypes/set/descriptor.h"

@@ -1,7 +1,7 @@
 // Sets as RDB objects and AOF commands.
 #include <algorithm>
 
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 #include "datatypes/set/descriptor.h"
 #include "persist/type_codec.h"
 #include "types/set/set.h"

@@ -3,7 +3,7 @@
 
 #include <limits>
 
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 #include "commands/integer_args.h"
 #include "commands/propagation_batch.h"
 #include "datatypes/set/descriptor.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 #include "commands/module_dialect.h"
 #include "commands/slicing.h"
 #include "datatypes/stream/descriptor.h"

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "base/numbers.h"
-#include "base/time_slice.h"
+#include "base/math/numbers.h"
+#include "base/threads/time_slice.h"
 #include "resp/reply_batch.h"
 
 namespace kvasir {

@@ -11,7 +11,7 @@
 // released entry is a pending entry that no consumer lists, with its rank as its time.
 #include <algorithm>
 
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 #include "datatypes/stream/descriptor.h"
 #include "datatypes/stream/producers_codec.h"
 #include "persist/element_codec.h"

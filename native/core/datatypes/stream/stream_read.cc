@@ -10,7 +10,7 @@
 #include "commands/block_timeout.h"
 #include "datatypes/stream/descriptor.h"
 #include "datatypes/stream/stream_args.h"
-#include "state/blocking.h"
+#include "state/waiting/blocking.h"
 #include "types/stream/delivery_order.h"
 
 namespace kvasir {

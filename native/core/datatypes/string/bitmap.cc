@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <cstring>
 
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 #include "datatypes/string/descriptor.h"
 #include "datatypes/string/string_value.h"
 #include "types/bitmap/bitmap.h"

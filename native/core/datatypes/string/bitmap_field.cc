@@ -4,7 +4,7 @@
 // remembered in between.
 #include <algorithm>
 
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 #include "datatypes/string/bitmap.h"
 #include "datatypes/string/descriptor.h"
 #include "types/bitmap/bitmap.h"

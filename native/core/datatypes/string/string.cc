@@ -3,7 +3,7 @@
 #include <limits>
 #include <vector>
 
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 #include "commands/expire_args.h"
 #include "commands/key_batch.h"
 #include "datatypes/string/descriptor.h"

@@ -2,7 +2,7 @@
 
 #include <array>
 
-#include "base/xxh3.h"
+#include "base/hashing/xxh3.h"
 #include "datatypes/string/descriptor.h"
 #include "datatypes/string/string_value.h"
 

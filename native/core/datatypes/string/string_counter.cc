@@ -2,8 +2,8 @@
 #include <cmath>
 #include <limits>
 
-#include "base/extended_float.h"
-#include "base/numbers.h"
+#include "base/math/extended_float.h"
+#include "base/math/numbers.h"
 #include "commands/found_value.h"
 #include "datatypes/string/descriptor.h"
 

@@ -4,8 +4,8 @@
 #include <cmath>
 #include <limits>
 
-#include "base/extended_float.h"
-#include "base/numbers.h"
+#include "base/math/extended_float.h"
+#include "base/math/numbers.h"
 #include "commands/expire_args.h"
 #include "datatypes/string/descriptor.h"
 #include "datatypes/string/string_value.h"

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 #include "datatypes/string/descriptor.h"
 #include "state/core.h"
 

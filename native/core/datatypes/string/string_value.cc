@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "base/copy.h"
-#include "base/numbers.h"
+#include "base/math/numbers.h"
+#include "base/strings/copy.h"
 
 namespace kvasir {
 

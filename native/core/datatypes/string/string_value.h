@@ -9,7 +9,7 @@
 //     longer values and those changed in place (APPEND, SETRANGE).
 #pragma once
 
-#include "base/string_pin.h"
+#include "base/strings/string_pin.h"
 #include "commands/found_value.h"
 
 namespace kvasir {

@@ -4,7 +4,7 @@
 #include <string>
 #include <unordered_map>
 
-#include "base/time_slice.h"
+#include "base/threads/time_slice.h"
 #include "datatypes/vector_set/descriptor.h"
 #include "persist/element_codec.h"
 

@@ -1,7 +1,7 @@
 // GEOADD, GEODIST, GEOHASH and GEOPOS.
 #include <vector>
 
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 #include "datatypes/zset/descriptor.h"
 #include "datatypes/zset/geo_args.h"
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 #include "datatypes/zset/descriptor.h"
 #include "datatypes/zset/geo_args.h"
 #include "types/zset/zset_builder.h"

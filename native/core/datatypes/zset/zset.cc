@@ -4,8 +4,8 @@
 #include <cmath>
 #include <vector>
 
-#include "base/glob.h"
-#include "base/numbers.h"
+#include "base/math/numbers.h"
+#include "base/strings/glob.h"
 #include "commands/scan_args.h"
 #include "commands/slicing.h"
 #include "datatypes/zset/descriptor.h"

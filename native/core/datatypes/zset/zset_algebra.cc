@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <cmath>
 
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 #include "datatypes/zset/descriptor.h"
 #include "datatypes/zset/zset_args.h"
 #include "types/set/set.h"

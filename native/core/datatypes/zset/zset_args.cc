@@ -5,7 +5,7 @@
 #include <cstdlib>
 #include <string>
 
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 #include "commands/propagation_batch.h"
 
 namespace kvasir {

@@ -8,10 +8,10 @@
 #include <optional>
 #include <string>
 
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 #include "datatypes/zset/descriptor.h"
 #include "persist/element_codec.h"
-#include "persist/rdb_pack.h"
+#include "persist/rdb/rdb_pack.h"
 #include "persist/type_codec.h"
 #include "types/zset/zset.h"
 #include "types/zset/zset_builder.h"

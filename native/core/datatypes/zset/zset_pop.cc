@@ -2,11 +2,11 @@
 #include <algorithm>
 #include <limits>
 
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 #include "commands/block_timeout.h"
 #include "datatypes/zset/descriptor.h"
 #include "datatypes/zset/zset_args.h"
-#include "state/blocking.h"
+#include "state/waiting/blocking.h"
 
 namespace kvasir {
 

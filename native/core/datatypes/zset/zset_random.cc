@@ -3,7 +3,7 @@
 #include <limits>
 #include <unordered_set>
 
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 #include "datatypes/zset/descriptor.h"
 #include "datatypes/zset/zset_args.h"
 

@@ -1,7 +1,7 @@
 // ZRANGE, ZRANGESTORE and the legacy range commands.
 #include <algorithm>
 
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 #include "commands/slicing.h"
 #include "datatypes/zset/descriptor.h"
 #include "datatypes/zset/zset_args.h"

@@ -4,7 +4,7 @@
 #include <cmath>
 #include <compare>
 
-#include "base/portable_math.h"
+#include "base/math/portable_math.h"
 #include "search/aggregate/functions.h"
 #include "search/index/text.h"
 #include "search/work.h"

@@ -3,7 +3,7 @@
 #include <cmath>
 #include <ctime>
 
-#include "base/portable_math.h"
+#include "base/math/portable_math.h"
 #include "search/index/field_values.h"
 #include "search/index/text.h"
 #include "search/work.h"

@@ -4,8 +4,8 @@
 #include <functional>
 #include <span>
 
-#include "base/hash.h"
-#include "base/rng.h"
+#include "base/hashing/hash.h"
+#include "base/math/rng.h"
 #include "dict/dict.h"
 #include "search/aggregate/aggregation.h"
 #include "search/work.h"

@@ -64,7 +64,7 @@ Coverage cover(const Call& call, Slice ranges, SlotClaim claim) {
   return coverage;
 }
 
-// For each open slot, its documents as strings of persist/search_record.h.
+// For each open slot, its documents as strings of persist/rdb/search_record.h.
 using KeysBySlot = std::map<unsigned, std::string>;
 
 bool has_document(const Index& index, const Overlay* overlay, Slice key) {

@@ -4,7 +4,7 @@
 #include <string_view>
 #include <utility>
 
-#include "base/slice.h"
+#include "base/strings/slice.h"
 
 namespace kvasir::search {
 

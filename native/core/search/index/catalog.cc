@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "base/background.h"
-#include "base/memory_account.h"
+#include "base/memory/memory_account.h"
+#include "base/threads/background.h"
 #include "keyspace/memory.h"
 #include "search/index/live_index.h"
 #include "search/limits.h"

@@ -4,8 +4,8 @@
 #include <cinttypes>
 #include <cstdio>
 
-#include "base/crc64.h"
-#include "persist/search_record.h"
+#include "base/hashing/crc64.h"
+#include "persist/rdb/search_record.h"
 #include "search/index/live_index.h"
 #include "search/limits.h"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <limits>
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "types/hash/hash.h"
 #include "types/json/document.h"
 #include "types/json/selection.h"

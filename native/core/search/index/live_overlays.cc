@@ -1,8 +1,8 @@
 // How a LiveIndex keeps its overlays up to date.
 #include <algorithm>
 
-#include "base/background.h"
-#include "base/clock.h"
+#include "base/system/clock.h"
+#include "base/threads/background.h"
 #include "search/index/live_index.h"
 
 namespace kvasir::search {

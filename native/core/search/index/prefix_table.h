@@ -5,7 +5,7 @@
 #include <span>
 #include <string>
 
-#include "base/slice.h"
+#include "base/strings/slice.h"
 
 namespace kvasir::search {
 

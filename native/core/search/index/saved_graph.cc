@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/xxh3.h"
-#include "persist/search_record.h"
+#include "base/hashing/xxh3.h"
+#include "persist/rdb/search_record.h"
 
 namespace kvasir::search {
 

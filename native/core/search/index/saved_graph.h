@@ -7,7 +7,7 @@
 //
 //   node   id, key (a length and its bytes), XXH3 of the vector, layers, and for each a count and the ids
 //
-// Numbers are those of persist/search_record.h.
+// Numbers are those of persist/rdb/search_record.h.
 #pragma once
 
 #include <optional>

@@ -2,8 +2,8 @@
 
 #include <set>
 
-#include "persist/aof_object.h"
-#include "persist/search_record.h"
+#include "persist/aof/aof_object.h"
+#include "persist/rdb/search_record.h"
 #include "search/index/live_index.h"
 #include "state/core.h"
 

@@ -8,13 +8,13 @@
 //                              vector field, and a piece of its graph (search/index/saved_graph.h)
 //   kvasir-search-ip-graph     the same for a field with the inner-product metric
 //
-// Numbers and strings are those of persist/search_record.h.
+// Numbers and strings are those of persist/rdb/search_record.h.
 #pragma once
 
 #include <string>
 #include <vector>
 
-#include "persist/rdb_file.h"
+#include "persist/rdb/rdb_file.h"
 #include "search/index/catalog.h"
 
 namespace kvasir::search {

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "base/slice.h"
+#include "base/strings/slice.h"
 
 namespace kvasir::search {
 

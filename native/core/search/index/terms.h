@@ -6,7 +6,7 @@
 #include <span>
 #include <string>
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "dict/dict.h"
 #include "search/index/trees.h"
 #include "search/work.h"

@@ -5,7 +5,7 @@
 #include <memory>
 #include <utility>
 
-#include "base/time_slice.h"
+#include "base/threads/time_slice.h"
 #include "search/memory.h"
 
 namespace kvasir::search {

@@ -1,11 +1,11 @@
 // The encoding of a part: one shard's share of the answer to a query. Each query command defines the order
-// of its items. Numbers and strings are those of persist/search_record.h.
+// of its items. Numbers and strings are those of persist/rdb/search_record.h.
 #pragma once
 
 #include <span>
 #include <string>
 
-#include "persist/search_record.h"
+#include "persist/rdb/search_record.h"
 #include "search/query/value.h"
 #include "search/work.h"
 

@@ -7,8 +7,8 @@
 #include <bitset>
 #include <string>
 
-#include "base/crc16.h"
-#include "persist/search_record.h"
+#include "base/hashing/crc16.h"
+#include "persist/rdb/search_record.h"
 #include "search/index/index.h"
 #include "search/work.h"
 
@@ -16,7 +16,7 @@ namespace kvasir::search {
 
 struct Scope {
   std::bitset<kSlotCount> slots;
-  // Strings of persist/search_record.h: keys of those slots that another shard has answered for.
+  // Strings of persist/rdb/search_record.h: keys of those slots that another shard has answered for.
   std::string excluded_keys;
 };
 

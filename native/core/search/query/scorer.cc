@@ -2,7 +2,7 @@
 
 #include <cmath>
 
-#include "base/portable_math.h"
+#include "base/math/portable_math.h"
 #include "search/query/matcher.h"
 
 namespace kvasir::search {

@@ -4,7 +4,7 @@
 #include <cmath>
 #include <cstdio>
 
-#include "base/time_slice.h"
+#include "base/threads/time_slice.h"
 
 namespace kvasir::search {
 

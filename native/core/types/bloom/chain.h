@@ -6,7 +6,7 @@
 #include <memory>
 #include <span>
 
-#include "base/alloc.h"
+#include "base/memory/alloc.h"
 #include "types/bloom/recipe.h"
 #include "types/type.h"
 

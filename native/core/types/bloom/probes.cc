@@ -1,6 +1,6 @@
 #include "types/bloom/probes.h"
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 
 namespace kvasir::bloom {
 

@@ -4,7 +4,7 @@
 #include <array>
 #include <cstdint>
 
-#include "base/slice.h"
+#include "base/strings/slice.h"
 
 namespace kvasir::bloom {
 

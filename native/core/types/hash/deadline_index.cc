@@ -5,10 +5,10 @@
 #include <cstdlib>
 #include <cstring>
 
-#include "base/alloc.h"
 #include "base/check.h"
+#include "base/memory/alloc.h"
+#include "base/memory/relocator.h"
 #include "base/prefetch.h"
-#include "base/relocator.h"
 
 namespace kvasir {
 

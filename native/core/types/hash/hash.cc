@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <limits>
 
-#include "base/alloc.h"
 #include "base/check.h"
-#include "base/time_slice.h"
+#include "base/memory/alloc.h"
+#include "base/threads/time_slice.h"
 #include "types/defrag.h"
 #include "types/table_walk.h"
 

@@ -20,8 +20,8 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "base/hash.h"
-#include "base/rng.h"
+#include "base/hashing/hash.h"
+#include "base/math/rng.h"
 #include "dict/dict.h"
 #include "types/collection_walk.h"
 #include "types/hash/deadline_index.h"

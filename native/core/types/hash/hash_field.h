@@ -14,10 +14,10 @@
 #include <limits>
 #include <utility>
 
-#include "base/alloc.h"
-#include "base/relocator.h"
-#include "base/slice.h"
-#include "base/strbuf.h"
+#include "base/memory/alloc.h"
+#include "base/memory/relocator.h"
+#include "base/strings/slice.h"
+#include "base/strings/strbuf.h"
 #include "types/type.h"
 
 namespace kvasir {

@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <bit>
 
-#include "base/alloc.h"
 #include "base/check.h"
-#include "base/copy.h"
-#include "base/numbers.h"
-#include "base/same_bytes.h"
+#include "base/math/numbers.h"
+#include "base/memory/alloc.h"
+#include "base/strings/copy.h"
+#include "base/strings/same_bytes.h"
 #include "types/listpack_appender.h"
 
 namespace kvasir {

@@ -26,7 +26,7 @@
 #include <limits>
 #include <string>
 
-#include "base/slice.h"
+#include "base/strings/slice.h"
 #include "types/hash/shared_names.h"
 #include "types/listpack.h"
 #include "types/type.h"

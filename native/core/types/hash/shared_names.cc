@@ -8,10 +8,10 @@
 #include <utility>
 #include <vector>
 
-#include "base/alloc.h"
 #include "base/check.h"
-#include "base/hash.h"
-#include "base/memory_account.h"
+#include "base/hashing/hash.h"
+#include "base/memory/alloc.h"
+#include "base/memory/memory_account.h"
 #include "types/hash/name_census.h"
 
 namespace kvasir {

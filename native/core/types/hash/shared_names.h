@@ -10,7 +10,7 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "base/slice.h"
+#include "base/strings/slice.h"
 
 namespace kvasir {
 

@@ -1,8 +1,8 @@
 // Defragments a long value that a hash shares with a search index. Neither could move it alone.
 #pragma once
 
-#include "base/hash.h"
-#include "base/relocator.h"
+#include "base/hashing/hash.h"
+#include "base/memory/relocator.h"
 #include "types/hash/hash.h"
 
 namespace kvasir {

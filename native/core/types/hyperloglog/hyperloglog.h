@@ -15,7 +15,7 @@
 #include <cstdint>
 #include <span>
 
-#include "base/slice.h"
+#include "base/strings/slice.h"
 #include "simd/kernels.h"
 
 namespace kvasir::hll {

@@ -4,7 +4,7 @@
 
 #include <span>
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "dict/dict.h"
 #include "types/json/cell.h"
 

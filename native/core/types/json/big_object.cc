@@ -1,6 +1,6 @@
 #include <new>
 
-#include "base/alloc.h"
+#include "base/memory/alloc.h"
 #include "types/json/big.h"
 
 namespace kvasir::json {

@@ -3,9 +3,9 @@
 
 #include <algorithm>
 
-#include "base/alloc.h"
-#include "base/copy.h"
-#include "base/slice.h"
+#include "base/memory/alloc.h"
+#include "base/strings/copy.h"
+#include "base/strings/slice.h"
 
 namespace kvasir::json {
 

@@ -2,7 +2,7 @@
 
 #include <bitset>
 
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 #include "types/json/big.h"
 
 namespace kvasir::json {

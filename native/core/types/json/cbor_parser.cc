@@ -1,6 +1,6 @@
 #include <cmath>
 
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 #include "types/json/builder.h"
 #include "types/json/parser.h"
 

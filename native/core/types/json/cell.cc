@@ -1,6 +1,6 @@
 #include "types/json/cell.h"
 
-#include "base/alloc.h"
+#include "base/memory/alloc.h"
 #include "types/json/big.h"
 
 namespace kvasir::json {

@@ -1,7 +1,7 @@
 #include "types/json/document.h"
 
-#include "base/alloc.h"
-#include "base/numbers.h"
+#include "base/math/numbers.h"
+#include "base/memory/alloc.h"
 #include "types/defrag.h"
 #include "types/json/big.h"
 

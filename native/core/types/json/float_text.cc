@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cmath>
 
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 
 namespace kvasir::json {
 

@@ -1,7 +1,7 @@
 #include <charconv>
 #include <cmath>
 
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 #include "types/json/builder.h"
 #include "types/json/parser.h"
 

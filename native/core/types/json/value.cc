@@ -4,7 +4,7 @@
 #include <charconv>
 #include <cmath>
 
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 #include "types/json/big.h"
 
 namespace kvasir::json {

@@ -15,7 +15,7 @@
 #include <cstdint>
 #include <cstring>
 
-#include "base/slice.h"
+#include "base/strings/slice.h"
 
 namespace kvasir::json {
 

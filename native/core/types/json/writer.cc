@@ -1,6 +1,6 @@
 #include "types/json/writer.h"
 
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 
 namespace kvasir::json {
 

@@ -1,7 +1,7 @@
 #include "types/list/list.h"
 
-#include "base/alloc.h"
 #include "base/check.h"
+#include "base/memory/alloc.h"
 #include "types/defrag.h"
 #include "types/list/list_walk.h"
 

@@ -4,7 +4,7 @@
 #include <bit>
 
 #include "base/check.h"
-#include "base/clock.h"
+#include "base/system/clock.h"
 
 namespace kvasir {
 

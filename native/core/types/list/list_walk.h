@@ -11,8 +11,8 @@
 #include <unordered_map>
 #include <vector>
 
-#include "base/alloc.h"
-#include "base/strbuf.h"
+#include "base/memory/alloc.h"
+#include "base/strings/strbuf.h"
 #include "types/collection_walk.h"
 #include "types/list/quicklist.h"
 

@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <cstdlib>
 
-#include "base/alloc.h"
 #include "base/check.h"
-#include "base/lzf.h"
-#include "base/relocator.h"
-#include "base/time_slice.h"
+#include "base/memory/alloc.h"
+#include "base/memory/relocator.h"
+#include "base/strings/lzf.h"
+#include "base/threads/time_slice.h"
 #include "types/list/list_walk.h"
 
 namespace kvasir {

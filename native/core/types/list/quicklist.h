@@ -18,8 +18,8 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "base/slice.h"
-#include "base/strbuf.h"
+#include "base/strings/slice.h"
+#include "base/strings/strbuf.h"
 #include "types/collection_walk.h"
 #include "types/listpack.h"
 #include "types/type.h"

@@ -1,4 +1,4 @@
-#include "base/alloc.h"
+#include "base/memory/alloc.h"
 #include "types/list/quicklist.h"
 
 namespace kvasir {

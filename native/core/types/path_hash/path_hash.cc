@@ -4,11 +4,11 @@
 #include <optional>
 #include <string>
 
-#include "base/alloc.h"
 #include "base/check.h"
-#include "base/clock.h"
-#include "base/numbers.h"
-#include "base/time_slice.h"
+#include "base/math/numbers.h"
+#include "base/memory/alloc.h"
+#include "base/system/clock.h"
+#include "base/threads/time_slice.h"
 #include "types/defrag.h"
 
 namespace kvasir {

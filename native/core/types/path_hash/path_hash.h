@@ -6,7 +6,7 @@
 
 #include <cstddef>
 
-#include "base/slice.h"
+#include "base/strings/slice.h"
 #include "types/collection_walk.h"
 #include "types/hash/hash.h"
 #include "types/member.h"

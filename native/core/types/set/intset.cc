@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <functional>
 
-#include "base/alloc.h"
 #include "base/check.h"
+#include "base/memory/alloc.h"
 
 namespace kvasir {
 

@@ -14,7 +14,7 @@
 #include <span>
 
 #include "base/check.h"
-#include "base/slice.h"
+#include "base/strings/slice.h"
 
 namespace kvasir {
 

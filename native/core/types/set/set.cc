@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "base/alloc.h"
-#include "base/numbers.h"
-#include "base/time_slice.h"
+#include "base/math/numbers.h"
+#include "base/memory/alloc.h"
+#include "base/threads/time_slice.h"
 #include "types/defrag.h"
 #include "types/table_walk.h"
 

@@ -13,7 +13,7 @@
 #include <cstdint>
 #include <span>
 
-#include "base/slice.h"
+#include "base/strings/slice.h"
 #include "types/collection_walk.h"
 #include "types/listpack.h"
 #include "types/member.h"

@@ -1,6 +1,6 @@
 #include "types/set/set_algebra.h"
 
-#include "base/numbers.h"
+#include "base/math/numbers.h"
 #include "base/prefetch.h"
 
 namespace kvasir {

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "base/check.h"
-#include "base/rng.h"
+#include "base/math/rng.h"
 #include "types/set/set.h"
 #include "types/set/set_builder.h"
 #include "types/table_walk.h"

@@ -27,8 +27,8 @@
 #include <type_traits>
 #include <utility>
 
-#include "base/alloc.h"
-#include "base/relocator.h"
+#include "base/memory/alloc.h"
+#include "base/memory/relocator.h"
 
 namespace kvasir {
 

@@ -2,8 +2,8 @@
 
 #include <bit>
 
-#include "base/time_slice.h"
-#include "base/xxh3.h"
+#include "base/hashing/xxh3.h"
+#include "base/threads/time_slice.h"
 
 namespace kvasir {
 

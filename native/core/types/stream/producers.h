@@ -11,8 +11,8 @@
 #include <string>
 #include <string_view>
 
-#include "base/counted_allocator.h"
-#include "base/slice.h"
+#include "base/memory/counted_allocator.h"
+#include "base/strings/slice.h"
 #include "types/stream/stream_id.h"
 
 namespace kvasir {

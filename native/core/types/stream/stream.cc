@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <new>
 
-#include "base/alloc.h"
-#include "base/time_slice.h"
+#include "base/memory/alloc.h"
+#include "base/threads/time_slice.h"
 #include "types/defrag.h"
 #include "types/stream/producers.h"
 #include "types/stream/stream_walk.h"

@@ -4,9 +4,9 @@
 #include <cstring>
 #include <new>
 
-#include "base/alloc.h"
 #include "base/check.h"
-#include "base/time_slice.h"
+#include "base/memory/alloc.h"
+#include "base/threads/time_slice.h"
 #include "types/stream/delivery_order.h"
 #include "types/stream/group_walk.h"
 

@@ -11,7 +11,7 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "base/slice.h"
+#include "base/strings/slice.h"
 #include "types/collection_walk.h"
 #include "types/stream/btree.h"
 #include "types/stream/stream_nodes.h"

@@ -8,8 +8,8 @@
 #include <cstdint>
 #include <cstring>
 
-#include "base/numbers.h"
-#include "base/slice.h"
+#include "base/math/numbers.h"
+#include "base/strings/slice.h"
 
 namespace kvasir {
 

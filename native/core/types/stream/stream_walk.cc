@@ -1,6 +1,6 @@
 #include "types/stream/stream_walk.h"
 
-#include "base/clock.h"
+#include "base/system/clock.h"
 
 namespace kvasir {
 

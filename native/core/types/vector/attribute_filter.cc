@@ -6,8 +6,8 @@
 #include <span>
 #include <string_view>
 
-#include "base/numbers.h"
-#include "base/portable_math.h"
+#include "base/math/numbers.h"
+#include "base/math/portable_math.h"
 #include "types/json/parser.h"
 
 namespace kvasir::vec {

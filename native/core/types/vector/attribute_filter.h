@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "base/slice.h"
+#include "base/strings/slice.h"
 
 namespace kvasir::vec {
 

@@ -5,9 +5,9 @@
 #include <cstddef>
 #include <type_traits>
 
-#include "base/alloc.h"
 #include "base/check.h"
-#include "base/relocator.h"
+#include "base/memory/alloc.h"
+#include "base/memory/relocator.h"
 
 namespace kvasir::vec {
 

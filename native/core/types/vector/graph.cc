@@ -4,9 +4,9 @@
 #include <cstring>
 #include <numeric>
 
+#include "base/math/rng.h"
 #include "base/prefetch.h"
-#include "base/rng.h"
-#include "base/time_slice.h"
+#include "base/threads/time_slice.h"
 #include "types/vector/linker.h"
 #include "types/vector/searcher.h"
 #include "types/vector/sketch.h"

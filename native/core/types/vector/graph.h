@@ -13,7 +13,7 @@
 #include <span>
 #include <vector>
 
-#include "base/strbuf.h"
+#include "base/strings/strbuf.h"
 #include "types/vector/node_table.h"
 #include "types/vector/space.h"
 
@@ -117,7 +117,7 @@ class Graph {
 
   // The nearest vectors that pass the filter, nearest first. There are fewer than `count` only if no more
   // qualify. A walk that would cost more than an exact scan gives way to one, so a narrow filter loses no
-  // recall. Has yield points (base/time_slice.h); while it is suspended, the graph may only be read.
+  // recall. Has yield points (base/threads/time_slice.h); while it is suspended, the graph may only be read.
   [[nodiscard]] std::vector<Neighbor> search(const Query& query) const;
 
   // Saving: a node's links in each of its layers. A pending node has no layers.

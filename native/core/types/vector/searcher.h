@@ -4,7 +4,7 @@
 #include <span>
 #include <vector>
 
-#include "base/time_slice.h"
+#include "base/threads/time_slice.h"
 #include "types/vector/graph.h"
 
 namespace kvasir::vec {

@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <span>
 
-#include "base/slice.h"
+#include "base/strings/slice.h"
 
 namespace kvasir::vec {
 

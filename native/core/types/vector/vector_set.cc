@@ -4,8 +4,8 @@
 #include <cstring>
 #include <string>
 
-#include "base/clock.h"
-#include "base/time_slice.h"
+#include "base/system/clock.h"
+#include "base/threads/time_slice.h"
 #include "types/defrag.h"
 
 namespace kvasir::vec {

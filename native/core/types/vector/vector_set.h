@@ -8,7 +8,7 @@
 #include <span>
 #include <vector>
 
-#include "base/rng.h"
+#include "base/math/rng.h"
 #include "types/collection_walk.h"
 #include "types/member.h"
 #include "types/stream/btree.h"

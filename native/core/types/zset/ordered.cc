@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "base/check.h"
-#include "base/time_slice.h"
+#include "base/threads/time_slice.h"
 
 namespace kvasir {
 

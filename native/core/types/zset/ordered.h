@@ -21,11 +21,11 @@
 #include <cstring>
 #include <span>
 
-#include "base/alloc.h"
 #include "base/check.h"
+#include "base/memory/alloc.h"
+#include "base/memory/relocator.h"
 #include "base/prefetch.h"
-#include "base/relocator.h"
-#include "base/slice.h"
+#include "base/strings/slice.h"
 #include "types/member.h"
 
 namespace kvasir {

@@ -7,10 +7,10 @@
 #include <cstring>
 #include <string>
 
-#include "base/alloc.h"
-#include "base/numbers.h"
+#include "base/math/numbers.h"
+#include "base/memory/alloc.h"
 #include "base/prefetch.h"
-#include "base/time_slice.h"
+#include "base/threads/time_slice.h"
 #include "types/defrag.h"
 #include "types/zset/zset_builder.h"
 #include "types/zset/zset_walk.h"

@@ -12,9 +12,9 @@
 #include <cstdint>
 #include <optional>
 
-#include "base/hash.h"
-#include "base/rng.h"
-#include "base/slice.h"
+#include "base/hashing/hash.h"
+#include "base/math/rng.h"
+#include "base/strings/slice.h"
 #include "dict/dict.h"
 #include "types/collection_walk.h"
 #include "types/listpack.h"
@@ -137,7 +137,7 @@ RankInterval zset_interval(CollectionView c, const ScoreRange& range);
 // Assumes that all scores are equal. Otherwise the interval is unspecified.
 RankInterval zset_interval(CollectionView c, const LexRange& range);
 // Removes the members with these ranks. The cost per member falls as their number grows. Has yield points
-// (base/time_slice.h).
+// (base/threads/time_slice.h).
 void zset_erase(Collection* c, RankInterval ranks);
 
 // Skiplist encoding only. Runs one step of a scan and calls emit(Slice member, double score) for each

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/alloc.h"
+#include "base/memory/alloc.h"
 
 namespace kvasir {
 

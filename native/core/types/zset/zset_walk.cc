@@ -1,6 +1,6 @@
 #include "types/zset/zset_walk.h"
 
-#include "base/clock.h"
+#include "base/system/clock.h"
 
 namespace kvasir {
 

@@ -1,6 +1,6 @@
 /**
  * A primary that is frozen or partitioned for a node timeout may be replaced without knowing it. So it holds a write lease,
- * which the native core enforces (native/core/state/write_lease.h). Pongs from a majority of primaries renew it.
+ * which the native core enforces (native/core/state/cluster/write_lease.h). Pongs from a majority of primaries renew it.
  *
  * Once the lease has expired, only answers to new pings count: older ones may have waited in a socket during the freeze. The
  * other primaries' answers do not show which node owns our slots now, so our replicas are pinged too.

@@ -1,0 +1,125 @@
+#include "base/strings/text.h"
+
+#include <cstdint>
+#include <cstring>
+
+namespace kvasir {
+
+namespace {
+
+constexpr char16_t kEscaped = 0xDC00;  // an invalid byte decodes to this plus its value
+
+bool is_continuation(uint8_t byte) { return (byte & 0xC0) == 0x80; }
+
+struct Character {
+  uint32_t code;
+  size_t size;  // in bytes; 0: invalid sequence
+};
+
+// Decodes a multibyte character at p, per Unicode 15, table 3-7: no overlong forms, no surrogates, nothing
+// above U+10FFFF.
+Character read_character(const uint8_t* p, size_t left) {
+  constexpr Character kNone{.code = 0, .size = 0};
+  const uint8_t first = p[0];
+  if (first < 0xC2 || first > 0xF4) return kNone;
+  const size_t size = first < 0xE0 ? 2 : first < 0xF0 ? 3 : 4;
+  if (left < size) return kNone;
+  uint32_t code = first & (0xFFU >> (size + 1));
+  for (size_t i = 1; i < size; i++) {
+    if (!is_continuation(p[i])) return kNone;
+    code = code << 6 | (p[i] & 0x3FU);
+  }
+  if (size == 3 && (code < 0x800 || (code >= 0xD800 && code < 0xE000))) return kNone;
+  if (size == 4 && (code < 0x10000 || code > 0x10FFFF)) return kNone;
+  return {.code = code, .size = size};
+}
+
+char* write_character(char* out, uint32_t code) {
+  const auto following = [code](int shift) { return static_cast<char>(0x80 | (code >> shift & 0x3F)); };
+  if (code < 0x80) {
+    *out++ = static_cast<char>(code);
+  } else if (code < 0x800) {
+    *out++ = static_cast<char>(0xC0 | code >> 6);
+    *out++ = following(0);
+  } else if (code < 0x10000) {
+    *out++ = static_cast<char>(0xE0 | code >> 12);
+    *out++ = following(6);
+    *out++ = following(0);
+  } else {
+    *out++ = static_cast<char>(0xF0 | code >> 18);
+    *out++ = following(12);
+    *out++ = following(6);
+    *out++ = following(0);
+  }
+  return out;
+}
+
+}  // namespace
+
+bool is_ascii(Slice bytes) {
+  const char* p = bytes.data;
+  size_t left = bytes.size;
+  uint64_t all = 0;
+  for (; left >= 8; p += 8, left -= 8) {
+    uint64_t word;
+    memcpy(&word, p, 8);
+    all |= word;
+  }
+  for (; left > 0; p++, left--) all |= static_cast<uint8_t>(*p);
+  return (all & 0x8080808080808080) == 0;
+}
+
+void decode_text(Slice bytes, std::u16string* text) {
+  const auto* p = reinterpret_cast<const uint8_t*>(bytes.data);
+  size_t left = bytes.size;
+  // No character has more units than bytes.
+  text->reserve(text->size() + left);
+  while (left > 0) {
+    size_t size = 1;
+    if (*p < 0x80) {
+      text->push_back(*p);
+    } else if (const Character c = read_character(p, left); c.size == 0) {
+      text->push_back(kEscaped + *p);
+    } else {
+      size = c.size;
+      if (c.code < 0x10000) {
+        text->push_back(static_cast<char16_t>(c.code));
+      } else {
+        text->push_back(static_cast<char16_t>(0xD7C0 + (c.code >> 10)));
+        text->push_back(static_cast<char16_t>(0xDC00 | (c.code & 0x3FF)));
+      }
+    }
+    p += size;
+    left -= size;
+  }
+}
+
+bool encode_ascii(std::u16string_view text, char* bytes) {
+  // Nearly all text is ASCII, so copy optimistically and check once at the end.
+  uint16_t all = 0;
+  for (size_t i = 0; i < text.size(); i++) {
+    all |= text[i];
+    bytes[i] = static_cast<char>(text[i]);
+  }
+  return all < 0x80;
+}
+
+size_t encode_text(std::u16string_view text, char* bytes) {
+  char* out = bytes;
+  for (size_t i = 0; i < text.size(); i++) {
+    const uint32_t unit = text[i];
+    if ((unit & 0xF800) != 0xD800) {
+      out = write_character(out, unit);
+    } else if (unit < 0xDC00 && i + 1 < text.size() && (text[i + 1] & 0xFC00) == 0xDC00) {
+      out = write_character(out, ((unit - 0xD7C0) << 10) + (text[++i] & 0x3FFU));
+    } else if (unit >= kEscaped + 0x80 && unit <= kEscaped + 0xFF) {
+      *out++ = static_cast<char>(unit);
+    } else {
+      // An unpaired surrogate becomes the replacement character.
+      out = write_character(out, 0xFFFD);
+    }
+  }
+  return static_cast<size_t>(out - bytes);
+}
+
+}  // namespace kvasir

@@ -1,0 +1,213 @@
+#include "engine/cluster/redirect.h"
+
+#include "commands/json_marks.h"
+#include "engine/cluster/slot_sweeper.h"
+#include "engine/scripting/scripts.h"
+#include "engine/waits.h"
+#include "state/core.h"
+#include "state/requests/command_keys.h"
+
+namespace kvasir {
+
+namespace {
+
+constexpr int kNoSlot = -1;
+constexpr int kCrossSlot = -2;
+
+// The slot of a request's keys, or of the channels that it is routed by.
+int slot_of(const Command& command, std::span<const Slice> argv) {
+  int slot = kNoSlot;
+  each_key(command, argv, [&](int i) {
+    const int one = static_cast<int>(key_slot(argv[static_cast<size_t>(i)]));
+    if (slot == kNoSlot) slot = one;
+    if (slot != one) slot = kCrossSlot;
+  });
+  return slot;
+}
+
+std::span<const Slice> arguments(const Request& r) { return {r.argv, r.argc}; }
+
+// `slot` is the slot of the keys in EXEC's conditions.
+int slot_of(const Transaction& t, int slot) {
+  for (const Transaction::Queued& q : t.queue) {
+    const bool known = q.hash != 0 && q.command->single_key();
+    const int one = known ? q.slot : slot_of(*q.command, arguments(q.request.view()));
+    if (one == kNoSlot) continue;
+    if (slot == kNoSlot) slot = one;
+    if (slot != one) return kCrossSlot;
+  }
+  return slot;
+}
+
+// The state of a request's keys in a slot that is being moved key by key.
+struct MovingKeys {
+  bool present = false, missing = false, several = false;
+  bool unstable = false;  // the request uses another database, whose keys may or may not have moved
+};
+
+class MovingKeysOf {
+ public:
+  MovingKeysOf(Core& core, int db, bool look_up) : core_(core), db_(db), look_up_(look_up) {}
+
+  void add(const Command& command, std::span<const Slice> argv) {
+    if (command.db_args == DbArgs::kSelect) {
+      int64_t id;
+      if (parse_i64(argv[1], &id) && id >= 0 && id < core_.keyspace.databases()) db_ = static_cast<int>(id);
+    }
+    each_key(command, argv, [&](int i) { add_key(argv[static_cast<size_t>(i)]); });
+    if (command.db_args == DbArgs::kMove || (command.db_args == DbArgs::kCopy && leaves_database(argv))) {
+      found_.unstable = true;
+    }
+  }
+  [[nodiscard]] const MovingKeys& found() const { return found_; }
+
+ private:
+  void add_key(Slice key) {
+    if (first_.data == nullptr) first_ = key;
+    if (!(key == first_)) found_.several = true;
+    if (!look_up_) return;
+    constexpr uint32_t kPeekFlags =
+        Keyspace::kNoTouch | Keyspace::kNoStats | Keyspace::kNoNotify | Keyspace::kNoExpire;
+    Keyspace& ks = core_.keyspace;
+    (ks.lookup_read(ks.db(db_), ks.ref(key), kPeekFlags) == nullptr ? found_.missing : found_.present) = true;
+  }
+  // COPY source destination [DB n] [REPLACE]
+  [[nodiscard]] bool leaves_database(std::span<const Slice> argv) const {
+    for (size_t i = 3; i + 1 < argv.size(); i++) {
+      if (!equals_nocase(argv[i], "db")) continue;
+      int64_t id;
+      if (!parse_i64(argv[++i], &id) || id != db_) return true;
+    }
+    return false;
+  }
+
+  Core& core_;
+  int db_;
+  bool look_up_;
+  Slice first_;
+  MovingKeys found_;
+};
+
+std::string to_node(const char* word, int slot, const NodeEndpoints& node, const Client& c) {
+  return std::string(word) + ' ' + std::to_string(slot) + ' ' + node.of(c.over_tls(), c.over_ipv6());
+}
+
+// The slots in which a new key can be created on this shard only.
+std::bitset<kSlotCount> exclusive_slots(const ClusterMap& map) {
+  std::bitset<kSlotCount> slots;
+  for (size_t slot = 0; slot < kSlotCount; slot++) slots[slot] = map.in_shard(static_cast<int>(slot));
+  for (const auto& [slot, node] : map.state().migrating) slots.reset(static_cast<size_t>(slot));
+  return slots;
+}
+
+constexpr const char* kDown = "CLUSTERDOWN The cluster is down";
+constexpr const char* kUnbound = "CLUSTERDOWN Hash slot not served";
+constexpr const char* kUnstable = "TRYAGAIN Multiple keys request during rehashing of slot";
+
+}  // namespace
+
+int slot_of_command(const CommandTable& table, std::span<const Slice> argv) {
+  const Command* command = json::find_logged(table, argv[0]);
+  if (command != nullptr && command->is_container && argv.size() > 1) {
+    command = CommandTable::find_sub(command, argv[1]);
+  }
+  return command == nullptr ? kNoSlot : std::max(slot_of(*command, argv), kNoSlot);
+}
+
+int slot_of_request(const Client& c, const Pending& p) {
+  const Command& cmd = *p.command;
+  if (cmd.has(Trait::kRunsTransaction))
+    return c.transaction == nullptr ? kNoSlot : slot_of(*c.transaction, slot_of(cmd, arguments(p.request)));
+  return p.hash != 0 && cmd.single_key() ? p.slot : slot_of(cmd, arguments(p.request));
+}
+
+std::string redirect_error(Core& core, const Scripts& scripts, const Client& c, const Pending& p) {
+  const Command& cmd = *p.command;
+  const ClusterMap& map = core.cluster;
+  const Transaction* run = cmd.has(Trait::kRunsTransaction) ? c.transaction.get() : nullptr;
+  const int slot = slot_of_request(c, p);
+  if (slot == kCrossSlot) return "CROSSSLOT Keys in request don't hash to the same slot";
+  if (slot == kNoSlot || map.served(slot)) return {};
+  const int owner = map.owner(slot);
+  if (owner == ClusterMap::kNobody) return kUnbound;
+
+  const uint64_t own =
+      cmd.program == Program::kNone ? cmd.flags : scripts.command_flags(cmd, arguments(p.request));
+  const uint64_t flags = own | (run != nullptr ? run->command_flags : 0);
+  const bool writes = (flags & kCmdWrite) != 0;
+  const bool sharded = (flags & kCmdPubsub) != 0;  // other pub/sub has no keys
+  const bool moves_here = map.primary() || c.flags.readonly;
+  const bool migrating = moves_here && map.in_shard(slot) && map.migrating(slot);
+  const bool importing = moves_here && !migrating && map.importing(slot);
+  MovingKeys keys;
+  if (migrating || importing) {
+    MovingKeysOf moving(core, c.db, !sharded && (c.transaction == nullptr || run != nullptr));
+    moving.add(cmd, arguments(p.request));
+    if (run != nullptr) {
+      for (const Transaction::Queued& q : run->queue) moving.add(*q.command, arguments(q.request.view()));
+    }
+    keys = moving.found();
+    if (keys.unstable) return kUnstable;
+  }
+  if (!map.up()) {
+    const Settings& s = core.settings;
+    if (sharded ? !s.cluster_allow_pubsubshard_when_down : !s.cluster_allow_reads_when_down) return kDown;
+    if (!sharded && writes) return "CLUSTERDOWN The cluster is down and only accepts read commands";
+  }
+  // MIGRATE always runs locally while the slot is migrating or importing.
+  if ((migrating || importing) && cmd.has(Trait::kMovesKeys) && map.primary()) return {};
+  if (migrating && keys.missing) {
+    if (keys.present) return kUnstable;
+    return to_node("ASK", slot, map.endpoints(map.target(slot)), c);
+  }
+  if (importing && (c.flags.asking || (flags & kCmdAsking) != 0)) {
+    return keys.several && keys.missing ? kUnstable : "";
+  }
+  if ((c.flags.readonly || sharded) && !writes && !map.primary() && map.in_shard(slot)) return {};
+  if (owner == map.state().myself) return {};
+  return to_node("MOVED", slot, map.endpoints(owner), c);
+}
+
+void apply_cluster_state(Core& core, Waits& waits, SlotSweeper& sweeper, ClusterMap::State state) {
+  if (core.slot_stats.on()) {
+    // Compares owners by endpoint, because node indexes differ between states.
+    const auto owner = [](const ClusterMap::State& s, size_t slot) {
+      const int node = s.owners[slot];
+      return node == ClusterMap::kNobody ? std::string_view()
+                                         : std::string_view(s.nodes[static_cast<size_t>(node)].plain);
+    };
+    for (size_t slot = 0; slot < kSlotCount; slot++) {
+      if (owner(core.cluster.state(), slot) != owner(state, slot))
+        core.slot_stats.reset(static_cast<int>(slot));
+    }
+  }
+  const ClusterMap& map = core.cluster;
+  const auto tracked = core.tracking.interested() ? exclusive_slots(map) : std::bitset<kSlotCount>();
+  core.cluster.set(std::move(state));
+  if (tracked.any()) core.tracking.slots_left(tracked & ~exclusive_slots(map));
+  core.hot_keys.forget_slots([&](int slot) { return !map.in_shard(slot); });
+  // Redirects clients that are blocked on keys now served elsewhere, since they would wait forever.
+  std::vector<std::pair<Client*, std::string>> redirected;
+  for (const auto& [id, c] : core.clients) {
+    if (c->blocked != Blocked::kKeys || c->waits->places.empty()) continue;
+    if (!map.up()) {
+      redirected.emplace_back(c, kDown);
+      continue;
+    }
+    // All keys of a blocked client are in one slot, so the first key decides.
+    const int slot = static_cast<int>(key_slot(c->waits->places.front().key->name));
+    const int owner = map.owner(slot);
+    const bool reads =
+        c->flags.readonly && c->last_command != nullptr && (c->last_command->flags & kCmdWrite) == 0;
+    if (owner == map.state().myself || map.importing(slot) || (reads && map.in_shard(slot))) continue;
+    redirected.emplace_back(
+        c, owner == ClusterMap::kNobody ? kUnbound : to_node("MOVED", slot, map.endpoints(owner), *c));
+  }
+  for (const auto& [c, error] : redirected) waits.reject(*c, error);
+  core.pubsub.leave_shard_channels(
+      [&](Slice channel) { return !map.in_shard(static_cast<int>(key_slot(channel))); });
+  // Finishes sweeping the slots that are ours again, or the sweep would delete their new keys too.
+  sweeper.finish([&](int slot) { return map.owner(slot) == map.state().myself || map.importing(slot); });
+}
+
+}  // namespace kvasir

@@ -1,0 +1,71 @@
+#include "engine/cluster/slot_sweeper.h"
+
+#include <algorithm>
+
+#include "base/system/clock.h"
+#include "state/events.h"
+
+namespace kvasir {
+
+namespace {
+constexpr size_t kChainsPerStep = 32;
+constexpr uint64_t kSweepSliceUs = 1000;
+}  // namespace
+
+void SlotSweeper::sweep(int slot) {
+  // A queued slot is hidden. So are the slots of a failed import, and their job reveals them.
+  const bool hidden = core_->keyspace.db(0).hidden(slot);
+  const auto same = [&](const SlotDeletion& d) { return d.slot() == slot; };
+  if (hidden && std::any_of(slots_.begin(), slots_.end(), same)) return;
+  slots_.emplace_back(slot);
+  if (!hidden) set_moved(slot, true);
+}
+
+void SlotSweeper::set_moved(int slot, bool moved) {
+  if (core_->moved_slots.test(static_cast<size_t>(slot)) == moved) return;
+  core_->moved_slots.set(static_cast<size_t>(slot), moved);
+  Keyspace& ks = core_->keyspace;
+  for (int i = 0; i < ks.databases(); i++) ks.db(i).hide(slot, moved);
+}
+
+void SlotSweeper::finish(const std::function<bool(int slot)>& is_ours) {
+  const size_t finished = std::erase_if(slots_, [&](SlotDeletion& d) {
+    if (!is_ours(d.slot())) return false;
+    while (step(d)) {
+    }
+    return true;
+  });
+  if (finished > 0 && slots_.empty()) core_->hooks->emit(SlotsSweptEvent{});
+}
+
+void SlotSweeper::forget() {
+  if (slots_.empty()) return;
+  for (const SlotDeletion& d : slots_) set_moved(d.slot(), false);
+  slots_.clear();
+  core_->hooks->emit(SlotsSweptEvent{});
+}
+
+bool SlotSweeper::step(SlotDeletion& deletion) {
+  Keyspace& ks = core_->keyspace;
+  const bool lazy = ks.lazyfree_server_del;
+  const size_t chains = ks.changes_may_be_slow() ? 1 : kChainsPerStep;
+  const bool more = deletion.step(ks, lazy, chains, [&](KeyWriter& key) {
+    signals_->propagate_delete(ks.db(key.db().id()), key.name(), lazy);
+    key.attribute_to_server();
+    key.changed_without_event();
+  });
+  if (!more) set_moved(deletion.slot(), false);
+  return more;
+}
+
+bool SlotSweeper::run() {
+  const uint64_t until_us = mono_us() + kSweepSliceUs;
+  while (!slots_.empty() && mono_us() < until_us) {
+    if (step(slots_.front())) continue;
+    slots_.pop_front();
+    if (slots_.empty()) core_->hooks->emit(SlotsSweptEvent{});
+  }
+  return !slots_.empty();
+}
+
+}  // namespace kvasir

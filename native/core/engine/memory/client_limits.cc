@@ -1,0 +1,112 @@
+#include "engine/memory/client_limits.h"
+
+#include <algorithm>
+
+#include "engine/cluster/slot_export.h"
+#include "engine/replication/replication_throttle.h"
+#include "state/clients/client_info.h"
+#include "state/clients/client_registry.h"
+#include "state/core.h"
+
+namespace kvasir {
+
+namespace {
+// Reply memory granted to a client that has not authenticated: enough for errors.
+constexpr size_t kUnauthenticatedOutput = 1024;
+// Clients are evicted after their output has been offered to the socket, which may take this much at once.
+// Output that exceeds maxmemory-clients by more is not worth completing.
+constexpr size_t kSocketBufferBytes = size_t{8} << 20;
+
+bool reads_log(const Client& c) { return c.flags.replica && c.replica != nullptr; }
+}  // namespace
+
+ClientLimits::ClientLimits(Core* core, const Parts& parts) : core_(*core), parts_(parts) {}
+
+OutputLimit ClientLimits::limit_of(const Client& c) const {
+  OutputLimit limit = core_.settings.output_limits[static_cast<size_t>(c.client_class()) % 3];
+  // The backlog is kept anyway, so a replica may lag by that much.
+  if (reads_log(c) && limit.hard_bytes != 0) {
+    limit.hard_bytes = std::max(limit.hard_bytes, core_.replication.backlog_size);
+    // Throttling gives the replica time to catch up, as long as the hard limit bounds the memory.
+    if (parts_.throttle.active() && c.replica->streams()) limit.soft_bytes = 0;
+  }
+  return limit;
+}
+
+bool ClientLimits::admit_output(Client& c, size_t bytes) {
+  if (c.flags.output_dropped || c.flags.close_asap) return false;
+  // The limit of these links applies to the changes that they have yet to be sent.
+  if (reads_log(c) || c.flags.slot_export) return true;
+  const Settings& settings = core_.settings;
+  const size_t used = c.limited_output(settings.enforce_reply_list, bytes);
+  const uint64_t hard_bytes = limit_of(c).hard_bytes;
+  if (hard_bytes == 0 || used < hard_bytes) {
+    const size_t all_clients = client_memory_limit(settings.maxmemory_clients, settings.maxmemory);
+    if (all_clients == 0 || !c.evictable() || used - std::min(used, kSocketBufferBytes) <= all_clients)
+      return true;
+    c.flags.over_client_memory = true;
+  }
+  c.flags.output_dropped = true;
+  return false;
+}
+
+bool ClientLimits::is_over_output_limit(Client& c) {
+  const size_t used = reads_log(c)          ? c.replica->behind()
+                      : c.flags.slot_export ? parts_.exports.remaining(c)
+                                            : c.limited_output(core_.settings.enforce_reply_list);
+  if (used == 0) {
+    c.soft_limit_since_s = 0;
+    return false;
+  }
+  if (core_.settings.auth_required && !c.flags.ever_authenticated && used > kUnauthenticatedOutput)
+    return true;
+  const OutputLimit limit = limit_of(c);
+  if (limit.hard_bytes != 0 && used >= limit.hard_bytes) return true;
+  if (limit.soft_bytes == 0 || used < limit.soft_bytes) {
+    c.soft_limit_since_s = 0;
+    return false;
+  }
+  if (c.soft_limit_since_s == 0) c.soft_limit_since_s = core_.mono_s;
+  return core_.mono_s - c.soft_limit_since_s > limit.soft_seconds;
+}
+
+bool ClientLimits::enforce_output_limit(Client& c) {
+  if (c.flags.fake || c.flags.close_asap) return false;
+  if (!c.flags.output_dropped && !is_over_output_limit(c)) return false;
+  if (c.flags.over_client_memory) {
+    evict(c);
+    return true;
+  }
+  core_.log(LogLevel::kWarning,
+            "Client %s scheduled to be closed ASAP for overcoming of output buffer limits.",
+            client_info(core_, c, core_.settings.hide_user_data_from_log).c_str());
+  core_.counters.output_buffer_limit_disconnections++;
+  report_close_reason(core_, c, "Output buffer limit reached (client-output-buffer-limit)");
+  core_.hooks->close(c);
+  return true;
+}
+
+void ClientLimits::evict(Client& c) {
+  core_.log(LogLevel::kNotice, "Evicting client: %s",
+            client_info(core_, c, core_.settings.hide_user_data_from_log).c_str());
+  core_.counters.evicted_clients++;
+  report_close_reason(core_, c, "Client memory limit reached (maxmemory-clients)");
+  core_.hooks->close(c);
+  // The client is freed only at the end of the turn. Until then its output would cause key evictions.
+  c.out.clear();
+}
+
+void ClientLimits::evict_clients() {
+  const size_t limit = client_memory_limit(core_.settings.maxmemory_clients, core_.settings.maxmemory);
+  if (limit == 0) return;
+  while (core_.client_memory.limited_bytes() > limit) {
+    Client* c = core_.client_memory.largest();
+    if (c == nullptr) {
+      core_.log(LogLevel::kWarning, "Over client maxmemory after evicting all evictable clients");
+      return;
+    }
+    evict(*c);
+  }
+}
+
+}  // namespace kvasir

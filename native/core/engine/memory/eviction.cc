@@ -1,0 +1,272 @@
+#include "engine/memory/eviction.h"
+
+#include <algorithm>
+#include <cmath>
+#include <limits>
+#include <utility>
+
+#include "base/memory/alloc.h"
+#include "base/system/clock.h"
+#include "base/threads/background.h"
+#include "engine/cluster/slot_export.h"
+#include "engine/replication/held_replies.h"
+#include "engine/replication/propagator.h"
+#include "engine/slicing/sliced_commands.h"
+#include "engine/stats/commandlog.h"
+#include "keyspace/key_writer.h"
+#include "keyspace/lazyfree.h"
+#include "keyspace/memory.h"
+#include "keyspace/value.h"
+#include "replog/replication_log.h"
+#include "search/index/catalog.h"
+#include "state/core.h"
+
+namespace kvasir {
+
+namespace {
+
+// Keys evicted between clock checks.
+constexpr unsigned kKeysPerCheck = 16;
+// Freeing up to this many allocations is quicker than waiting for the background thread to do it.
+constexpr size_t kLazyEvictionEffort = 1024;
+// While eviction waits, memory may grow by this share of maxmemory, or by the minimum.
+constexpr size_t kMarginShare = 64, kMinMargin = size_t{1} << 20;
+// The share of the evictable keys that one slot import may displace.
+constexpr size_t kImportDisplacesPercent = 40;
+constexpr uint64_t kNoTimeLimit = std::numeric_limits<uint64_t>::max();
+
+// The time budget of one run: up to 0.5 ms for tenacity 10, then 15 % more for each step, about two minutes
+// at 99, and unlimited at 100.
+uint64_t time_limit_us(int64_t tenacity) {
+  if (tenacity >= 100) return kNoTimeLimit;
+  if (tenacity <= 10) return static_cast<uint64_t>(std::max<int64_t>(0, tenacity)) * 50;
+  // Uses long double, because powl, unlike pow, has the same symbol version in every glibc.
+  const auto factor = static_cast<double>(std::pow(static_cast<long double>(1.15), tenacity - 10));
+  return static_cast<uint64_t>(500.0 * factor);
+}
+
+}  // namespace
+
+Eviction::Eviction(Core* core, const Parts& parts) : core_(*core), parts_(parts), sampler_(&core->keyspace) {}
+
+// The replication log counts up to the configured backlog size. The excess is kept only for slow readers and
+// is exempt.
+size_t Eviction::not_counted() const {
+  const size_t held = parts_.stream.held_bytes();
+  const Replication& r = core_.replication;
+  size_t bytes = r.recording() ? held - std::min<size_t>(held, r.backlog_size) : held;
+  // A diskless sync and a slot export pass their snapshots through the connections' output buffers.
+  for (const Client* replica : r.replicas()) bytes += replica->out.block_memory();
+  // The memory of unauthenticated clients is exempt, or they could cause keys to be evicted.
+  if (core_.settings.auth_required) bytes += core_.client_memory.unauthenticated_bytes();
+  // Replies that wait for a stalled replica are sent as soon as it resumes or is replaced.
+  bytes += parts_.held.bytes();
+  // A postponed request may never run.
+  bytes += core_.delays.input_bytes();
+  // Evicting a key that a running search still needs frees its memory when the search ends.
+  bytes += core_.search->retained.total();
+  return bytes + parts_.exports.output_memory() + core_.keyspace.snapshot_memory().exempt();
+}
+
+size_t Eviction::excess() const {
+  const auto limit = static_cast<size_t>(core_.settings.maxmemory);
+  if (limit == 0) return 0;
+  if (used_memory() <= limit) return 0;
+  // The exempt bytes are read first, because the background thread frees memory before it stops counting that
+  // memory as exempt.
+  const size_t exempt = not_counted();
+  size_t used = used_memory();
+  used -= std::min(used, exempt);
+  return used > limit ? used - limit : 0;
+}
+
+bool Eviction::is_idle() const {
+  return !running_ && exceeded_since_us_ == 0 &&
+         used_memory() <= static_cast<size_t>(core_.settings.maxmemory);
+}
+
+uint64_t Eviction::present_exceeded_us() const {
+  return exceeded_since_us_ == 0 ? 0 : mono_us() - exceeded_since_us_;
+}
+
+EvictResult Eviction::note(EvictResult result) {
+  running_ = result == EvictResult::kRunning;
+  if (result == EvictResult::kOk) backlog_ = {};
+  if (result != EvictResult::kOk) {
+    if (exceeded_since_us_ == 0) exceeded_since_us_ = mono_us();
+  } else if (exceeded_since_us_ != 0) {
+    exceeded_us_ += present_exceeded_us();
+    exceeded_since_us_ = 0;
+  }
+  return result;
+}
+
+bool Eviction::refuses_import(uint64_t client_id) {
+  const KeyIndex from = core_.settings.eviction.candidates;
+  const auto [at, is_new] = imports_.try_emplace(client_id);
+  ImportStart& start = at->second;
+  if (is_new) start = {sampler_.candidates(from), evicted_, nullptr};
+  const size_t most = start.candidates * kImportDisplacesPercent / 100;
+  // Both must hold: clients also delete keys, and replace evicted ones.
+  if (evicted_ - start.evicted <= most || sampler_.candidates(from) + most >= start.candidates) return false;
+  if (!start.within_estimate || !start.within_estimate()) return true;
+  // Measuring is slow, so the next check comes after the same share of the remaining keys.
+  expect_import(client_id, start.within_estimate);
+  return false;
+}
+
+void Eviction::expect_import(uint64_t client_id, std::function<bool()> within_estimate) {
+  imports_[client_id] = {sampler_.candidates(core_.settings.eviction.candidates), evicted_,
+                         std::move(within_estimate)};
+}
+
+bool Eviction::admit_growth(size_t input) {
+  const size_t over = std::max(excess(), input) - input;
+  if (!backlog_.growth.allows(over, input)) {
+    least_refused_input_ = std::min(least_refused_input_, input);
+    return false;
+  }
+  backlog_.growth.admit(over, input);
+  return true;
+}
+
+bool Eviction::released() {
+  if (least_refused_input_ == SIZE_MAX ||
+      (running_ && !backlog_.growth.allows(excess(), least_refused_input_)))
+    return false;
+  least_refused_input_ = SIZE_MAX;
+  return true;
+}
+
+EvictResult Eviction::run(bool urgent) { return run_for({.at_least_us = 0, .even_if_behind = urgent}); }
+
+EvictResult Eviction::run_slice(uint64_t clients_us) {
+  return run_for({.at_least_us = clients_us, .even_if_behind = true});
+}
+
+EvictResult Eviction::run_for(Budget budget) {
+  // Ignore the limit: the primary decides what to evict, or the data must not change now.
+  if (core_.is_loading() || (core_.is_replica() && core_.settings.replica_ignore_maxmemory) ||
+      core_.pauses.scope() != PauseScope::kNone || core_.cannot_commit()) {
+    running_ = false;
+    backlog_ = {};
+    return EvictResult::kOk;
+  }
+  const size_t over = excess();
+  const EvictResult result = reduce(over, budget);
+  // That may have taken long. The next command's TTLs, timeout and duration count from now.
+  if (over > 0) core_.update_clock();
+  return result;
+}
+
+EvictResult Eviction::reduce(size_t over, Budget budget) {
+  const Keyspace& ks = core_.keyspace;
+  while (over > 0 && core_.keyspace.snapshots().measure_retained()) over = excess();
+  while (over > 0 && parts_.sliced.continue_deletion()) over = excess();
+  if (over == 0) return note(EvictResult::kOk);
+  const Settings& settings = core_.settings;
+  if (std::exchange(backlog_rule_, settings.eviction) != settings.eviction) backlog_ = {};
+  if (settings.eviction.order == EvictionOrder::kNone || (ks.import_mode && !core_.is_replica())) {
+    backlog_ = {};
+    return note(EvictResult::kFail);
+  }
+  const uint64_t limit_us = std::max(time_limit_us(settings.maxmemory_eviction_tenacity), budget.at_least_us);
+  // An index that is restoring a graph does not shrink, so the time for evicting goes to that first.
+  if (search::Catalog& indexes = *core_.search; indexes.is_restoring()) {
+    indexes.continue_restoring(limit_us);
+    return indexes.is_restoring() ? note(EvictResult::kRunning) : run_for(budget);
+  }
+  if (limit_us == kNoTimeLimit) {
+    backlog_.growth.observe(over, 0);
+    backlog_.growth.lower_to_limit();
+  } else {
+    backlog_.growth.observe(over,
+                            std::max(static_cast<size_t>(settings.maxmemory) / kMarginShare, kMinMargin));
+    if (backlog_.is_out_of_time && !budget.even_if_behind) return note(EvictResult::kRunning);
+  }
+  const uint64_t began_us = mono_us();
+  const EvictResult result = evict(over, limit_us);
+  parts_.latency.sample("eviction-cycle", static_cast<int64_t>(mono_us() - began_us));
+  return note(result);
+}
+
+EvictResult Eviction::evict(size_t bytes, uint64_t limit_us) {
+  const Settings& settings = core_.settings;
+  const uint64_t began_us = mono_us();
+  backlog_.is_out_of_time = false;
+  // Counts only memory freed in the keyspace. Propagation and invalidations may allocate more than a deletion
+  // frees, but that memory is temporary.
+  for (size_t keys = 0, freed = 0; freed < bytes;) {
+    // Asked before the excess, which is final only once nothing is pending.
+    const bool waits = await_frees();
+    if (excess() == 0) break;
+    if (waits) return EvictResult::kRunning;
+    if (!sampler_.pick(settings.eviction, static_cast<size_t>(settings.maxmemory_samples), &pick_)) {
+      backlog_.growth.lower_to_limit();
+      return EvictResult::kFail;
+    }
+    const auto key_bytes = static_cast<size_t>(std::max<int64_t>(evict_key(pick_), 0));
+    freed += key_bytes;
+    backlog_.due_bytes -= std::min(backlog_.due_bytes, key_bytes);
+    backlog_.growth.note_evicted(key_bytes);
+    const bool is_check_due = ++keys % kKeysPerCheck == 0 || !core_.search->empty();
+    if (is_check_due && mono_us() - began_us > limit_us) {
+      backlog_.is_out_of_time = true;
+      return EvictResult::kRunning;
+    }
+  }
+  return EvictResult::kOk;
+}
+
+bool Eviction::await_frees() {
+  std::shared_ptr<std::atomic<bool>>& done = backlog_.frees_done;
+  const bool is_pending = lazyfree_stats().pending > 0;
+  if (done != nullptr && (!is_pending || done->load())) {
+    done.reset();
+    mem_collect();
+  }
+  if (!is_pending) {
+    backlog_.due_bytes = 0;
+  } else if (done == nullptr && backlog_.due_bytes == 0) {
+    backlog_.due_bytes = excess();
+    done = std::make_shared<std::atomic<bool>>(false);
+    run_in_background([done] { done->store(true); });
+  }
+  // Otherwise the server looks idle, and the background thread goes on collapsing huge pages.
+  if (done != nullptr) mem_note_work(mono_us());
+  return done != nullptr;
+}
+
+int64_t Eviction::evict_key(const EvictionSampler::Pick& pick) {
+  Keyspace& ks = core_.keyspace;
+  const Settings& settings = core_.settings;
+  const bool lazy = settings.lazyfree_lazy_eviction;
+  const bool timed = settings.latency_monitor_threshold_ms > 0;
+  const uint64_t began_us = timed ? mono_us() : 0;
+  // A value that a snapshot retains no longer counts, as if it had been freed.
+  const auto counted = [&] {
+    return static_cast<int64_t>(used_memory() - ks.snapshots().total_retained_bytes());
+  };
+  const int64_t before = counted();
+  KeyWriter key(ks, *pick.db, pick.ref(), Lookup::kRaw);
+  const bool in_background = lazy && value_free_effort(*key.entry()) > kLazyEvictionEffort;
+  key.remove(in_background);
+  if (in_background) backlog_.due_bytes = 0;
+  const int64_t freed = before - counted();
+  if (timed) parts_.latency.sample("eviction-del", static_cast<int64_t>(mono_us() - began_us));
+  ks.stats.evicted++;
+  evicted_++;
+  key.changed_uncounted();
+  // Unlike an expired key, an evicted one would come back from the RDB file.
+  ks.count_unsaved(1);
+  key.add_event(kNotifyEvicted, "evicted");
+  // A search index lets go of the key only now, and may have the last reference to its vectors.
+  const int64_t with_indexes = counted();
+  key.finish();
+  pick.db->free_slot_if_empty(pick.slot);
+  const int64_t freed_afterwards = std::max<int64_t>(with_indexes - counted(), 0);
+  parts_.propagator.record_delete(pick.db->id(), pick.key, lazy);
+  return freed + freed_afterwards;
+}
+
+}  // namespace kvasir

@@ -1,0 +1,80 @@
+// Holds back replies that expose data until the preceding writes are committed
+// (state/replication/commit_offsets.h). They also wait while a primary has no lease
+// (src/controller/node/roles/lease.ts). Output stays in the client's buffer, so the limits on client memory
+// apply to it.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "engine/replication/changed_keys.h"
+#include "state/core.h"
+
+namespace kvasir {
+
+class HeldReplies {
+ public:
+  struct Stats {
+    uint64_t released = 0;   // batches of replies
+    uint64_t wait_us = 0;    // total wait of those batches
+    double recent_us = 0;    // a moving average
+    uint64_t abandoned = 0;  // connections closed
+  };
+
+  explicit HeldReplies(Core* core) : changed_keys(core), core_(*core) {}
+
+  // Whether this request's reply can expose data that are not committed.
+  [[nodiscard]] bool exposes_data(const Pending& p) const;
+
+  // Replies are being held, or will be after a write.
+  [[nodiscard]] bool in_use() const { return core_.commits.enabled || !clients_.empty(); }
+  // The number of bytes at the front of c.out that may be sent.
+  size_t sendable(Client& c);
+  // Queues the output that the commit offset now covers.
+  void release();
+  // Closes the clients whose replies will not be committed, so that they see an unknown outcome.
+  void abandon_all(const char* reason);
+  void abandon_writers(const char* reason);
+  void abandon_older_than(uint64_t age_us);
+  // Closes one client that is only kept for its held replies, to make room for a new one.
+  void abandon_one_ended();
+  void forget(Client& c);
+
+  // Held replies and uncommitted log together exceed durable-replication-buffer-limit.
+  [[nodiscard]] bool over_limit() const { return over_limit_; }
+  // The client's input must not be read for now, because of over_limit(), or because its pipeline is so far
+  // ahead of the replicas that the writes of other clients would queue behind it.
+  [[nodiscard]] bool throttles(const Client& c) const {
+    return over_limit_ ? has_uncommitted(c) : !clients_.empty() && !c.held.parts.empty() && is_far_ahead(c);
+  }
+
+  [[nodiscard]] size_t clients() const { return clients_.size(); }
+  [[nodiscard]] uint64_t bytes() const { return bytes_; }
+  Stats stats;
+  ChangedKeys changed_keys;
+  // From then on another node may have been elected; 0: never.
+  uint64_t lease_ends_us = 0;
+
+ private:
+  [[nodiscard]] bool lacks_lease(uint64_t now_us) const {
+    return lease_ends_us != 0 && now_us >= lease_ends_us && core_.commits.enabled && !core_.is_replica();
+  }
+  [[nodiscard]] bool has_uncommitted(const Client& c) const;
+  [[nodiscard]] bool has_uncommitted_write(const Client& c) const;
+  [[nodiscard]] bool is_far_ahead(const Client& c) const;
+  void examine(Client& c);
+  bool release_parts(Client& c, int64_t committed, uint64_t now_us);
+  template <class Predicate>
+  void abandon_if(const char* reason, const Predicate& matches);
+
+  Core& core_;
+  std::vector<Client*> clients_;  // clients that have held output
+  uint64_t bytes_ = 0;
+  int64_t released_offset_ = -1;
+  uint64_t advanced_us_ = 0;     // when that offset last changed
+  bool has_unresolved_ = false;  // a part has the offset kUnresolved
+  bool awaits_lease_ = false;    // a part may wait for the lease alone
+  bool over_limit_ = false;
+};
+
+}  // namespace kvasir

@@ -1,0 +1,78 @@
+// A connected socket, plain or wrapped in a TLS transport, and the options shared by inbound and outbound
+// sockets.
+#pragma once
+
+#include <netinet/in.h>
+#include <sys/socket.h>
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "net/sockets/transport.h"
+
+// Older system headers lack this constant.
+#ifndef IPPROTO_MPTCP
+#define IPPROTO_MPTCP 262
+#endif
+
+namespace kvasir {
+
+// A dead peer is noticed after about twice the interval; 0 turns the probes off.
+void set_keepalive(int fd, int64_t interval_s);
+// Sets TCP_NODELAY.
+void set_nodelay(int fd, bool on = true);
+
+// Owns the descriptor and the transport. On a plain socket, each call adds one branch to the system call.
+class Socket {
+ public:
+  explicit Socket(int descriptor = -1) : fd_(descriptor) {}
+  Socket(Socket&& other) noexcept
+      : fd_(std::exchange(other.fd_, -1)), transport_(std::move(other.transport_)) {}
+  Socket& operator=(Socket&& other) noexcept {
+    close();
+    fd_ = std::exchange(other.fd_, -1);
+    transport_ = std::move(other.transport_);
+    return *this;
+  }
+  ~Socket() { close(); }
+  void close();
+
+  [[nodiscard]] int fd() const { return fd_; }
+  // nullptr for a plain socket.
+  [[nodiscard]] Transport* transport() const { return transport_.get(); }
+  // Installs the transport and returns the previous one.
+  std::unique_ptr<Transport> wrap(std::unique_ptr<Transport> transport) {
+    return std::exchange(transport_, std::move(transport));
+  }
+
+  // As recv(), readv() and sendmsg().
+  ssize_t receive(char* p, size_t n) {
+    if (transport_ == nullptr) [[likely]]
+      return ::recv(fd_, p, n, 0);
+    const iovec part{p, n};
+    return transport_->receive(&part, 1);
+  }
+  ssize_t receive(const iovec* parts, int count) {
+    if (transport_ == nullptr) [[likely]]
+      return ::readv(fd_, parts, count);
+    return transport_->receive(parts, count);
+  }
+  ssize_t send(const iovec* parts, int count);
+
+  // See Transport.
+  [[nodiscard]] bool ended() const { return transport_ != nullptr && transport_->ended(); }
+  [[nodiscard]] bool unsent() const { return transport_ != nullptr && transport_->unsent(); }
+
+  // Returns and clears the pending error, such as that of a reset after EOF; 0: none.
+  [[nodiscard]] int take_error() const;
+  // Describes the failure of the call that has just set errno.
+  [[nodiscard]] std::string error() const;
+
+ private:
+  int fd_;
+  std::unique_ptr<Transport> transport_;
+};
+
+}  // namespace kvasir

@@ -1,0 +1,436 @@
+#include "net/turn/request_runner.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+#include "keyspace/string_prefetch.h"
+#include "state/clients/client_info.h"
+
+namespace kvasir {
+
+namespace {
+
+// prefetch_bytes() runs this many requests ahead. Prefetching a whole batch would cause more cache misses
+// than a CPU can overlap.
+constexpr ptrdiff_t kBytesLookahead = 2;
+// Up to these sizes of a SET and of a GET's reply, prefetch_entries() covers about the whole entry.
+constexpr size_t kShortRequestBytes = EntryTraits::kPrefetchedBytes + 20;
+constexpr size_t kShortReplyBytes = EntryTraits::kPrefetchedBytes - 16;
+constexpr size_t kBatchWithoutPrefetch = 16;
+// Requests whose prefetches are issued in a row. A TLB miss stalls other instructions but not other
+// prefetches, so a group shares that wait. Much larger groups exceed the misses that a CPU can overlap.
+constexpr size_t kPrefetchGroup = 4;
+
+// A printable excerpt of the query buffer for the log: all of it, or its two ends.
+std::string query_sample(Slice rest) {
+  constexpr size_t kShown = 128;
+  std::string text(1, '\'');
+  if (rest.size < kShown) {
+    text.append(rest.data, rest.size);
+  } else {
+    text.append(rest.data, kShown / 2);
+    text.append("' (... more ").append(std::to_string(rest.size - kShown)).append(" bytes ...) '");
+    text.append(rest.end() - kShown / 2, kShown / 2);
+  }
+  text.push_back('\'');
+  for (char& c : text) {
+    if (c < ' ' || c > '~') c = '.';
+  }
+  return text;
+}
+
+// CLIENT REPLY SKIP mutes one request.
+void advance_reply_skip(Connection& c) {
+  if (c.flags.reply_skip || c.flags.reply_skip_next) [[unlikely]] {
+    c.flags.reply_skip = c.flags.reply_skip_next;
+    c.flags.reply_skip_next = false;
+  }
+}
+
+// Inside MULTI a command is only queued, so the check is made at EXEC, for all queued commands.
+bool request_consumes_data(const Connection& c, const Pending& p) {
+  if (p.command == nullptr) return false;
+  if (c.transaction == nullptr) return consumes_data(*p.command);
+  return p.command->has(Trait::kRunsTransaction) &&
+         std::ranges::any_of(c.transaction->queue,
+                             [](const auto& queued) { return consumes_data(*queued.command); });
+}
+
+}  // namespace
+
+void RequestRunner::run_queued(const ReplyArena& replies, const std::function<void()>& deliver) {
+  // Executing may queue more requests, such as those that followed an AUTH.
+  while (reader_.has_requests()) {
+    reader_.swap_queue(&running_);
+    run_batches(replies, deliver);
+    running_.clear();
+  }
+}
+
+// While a batch runs, the entries of the next batch and the buckets of the one after it are prefetched. A
+// SELECT in between only wastes a prefetch.
+void RequestRunner::run_batches(const ReplyArena& replies, const std::function<void()>& deliver) {
+  const auto max_batch =
+      static_cast<size_t>(std::max<int64_t>(1, parts_.core.settings.prefetch_batch_max_size));
+  const bool prefetching = max_batch > 1 && running_.size() > 1;
+  const size_t batch = prefetching ? max_batch : kBatchWithoutPrefetch;
+  const std::span<QueuedRequest> all(running_);
+  const auto part = [all](size_t from, size_t count) {
+    return from < all.size() ? all.subspan(from, std::min(count, all.size() - from)) : all.last(0);
+  };
+  if (prefetching) {
+    prefetch_buckets(part(0, 2 * batch));
+    prefetch_entries(part(0, batch));
+  }
+  DispatchBatch decisions;
+  const auto deliver_replies = [&] {
+    deliver();
+    decisions.reset();
+  };
+  for (size_t i = 0; i < all.size(); i += batch) {
+    const size_t end = std::min(i + batch, all.size());
+    const bool with_bytes = prefetching && (prefetch_values(part(i, batch)) || had_long_replies_);
+    const auto replies_before = reinterpret_cast<uintptr_t>(replies.position());
+    for (size_t j = i; j < end; j += kPrefetchGroup) {
+      const size_t group = std::min(kPrefetchGroup, end - j);
+      if (prefetching && j + batch < all.size()) {
+        if (j + 2 * batch < all.size()) prefetch_buckets(part(j + 2 * batch, group));
+        prefetch_entries(part(j + batch, group));
+      }
+      for (QueuedRequest& item : all.subspan(j, group)) {
+        if (with_bytes && &all.back() - &item >= kBytesLookahead) prefetch_bytes((&item)[kBytesLookahead]);
+        running_item_ = &item;
+        run(item, &decisions);
+        if (replies.crowded()) [[unlikely]]
+          deliver_replies();
+      }
+    }
+    // A change of the arena's chunk gives an arbitrary difference, and at worst a useless prefetch.
+    had_long_replies_ =
+        reinterpret_cast<uintptr_t>(replies.position()) - replies_before > (end - i) * kShortReplyBytes;
+    if (replica_feed_.flush_due()) deliver_replies();
+  }
+}
+
+void RequestRunner::prefetch_buckets(std::span<const QueuedRequest> items) {
+  for (const QueuedRequest& item : items) {
+    parts_.prefetch.bucket(item.pending, item.db);
+    if (item.from_io_thread)
+      prefetch_range(item.pending.request.argv, item.pending.request.argc * sizeof(Slice));
+  }
+}
+
+void RequestRunner::prefetch_entries(std::span<const QueuedRequest> items) {
+  uint64_t entries = items.size();
+  for (const QueuedRequest& item : items) {
+    if (item.pending.hash == 0) [[unlikely]]
+      entries--;
+    parts_.prefetch.entry(item.pending, item.db);
+  }
+  parts_.core.counters.prefetch_entries += entries;
+}
+
+// Returns whether the size or origin of a request calls for prefetch_bytes().
+bool RequestRunner::prefetch_values(std::span<QueuedRequest> items) {
+  parts_.core.counters.prefetch_batches++;
+  bool needs_bytes = false;
+  for (QueuedRequest& item : items) {
+    parts_.prefetch.add_value(&item.pending, item.db);
+    if (item.from_io_thread || item.pending.request.wire_bytes > kShortRequestBytes) [[unlikely]]
+      needs_bytes = true;
+  }
+  parts_.prefetch.run_values();
+  return needs_bytes;
+}
+
+// Prefetches the arguments, and the part of a string value that prefetch_entries() does not cover.
+void RequestRunner::prefetch_bytes(const QueuedRequest& item) {
+  const Pending& p = item.pending;
+  if (item.from_io_thread) prefetch_range(p.request.argv[0].data, p.request.wire_bytes);
+  if (p.hash == 0) return;
+  const Entry* entry = parts_.core.keyspace.db(item.db).guess(KeyRef({}, p.hash, p.slot));
+  if (entry != nullptr) prefetch_string(*entry);
+}
+
+void RequestRunner::run_remaining_except(const Connection* busy) {
+  std::vector<QueuedRequest> others;
+  const auto take = [&](QueuedRequest& item) {
+    const Connection* const c = item.connection.get();
+    if (c == nullptr || c == busy || c->is_replication_source() || c->flags.slot_export ||
+        item.state == QueuedRequest::State::kDone) {
+      return;
+    }
+    others.push_back(item);
+    item.state = QueuedRequest::State::kDone;
+    // Cleared, because the request's arguments will have been freed when the interrupted batch resumes and
+    // prefetches them.
+    item.pending = {};
+    item.from_io_thread = false;
+  };
+  for (QueuedRequest& item : running_) {
+    if (&item > running_item_) take(item);
+  }
+  std::ranges::for_each(set_aside_, take);
+  for (QueuedRequest& item : others) run_alone(item);
+}
+
+void RequestRunner::run_queued_while_busy() {
+  while (reader_.has_requests()) {
+    std::vector<QueuedRequest> items;
+    reader_.swap_queue(&items);
+    for (QueuedRequest& item : items) run_alone(item);
+  }
+}
+
+void RequestRunner::run_alone(QueuedRequest& item) {
+  DispatchBatch decisions;
+  run(item, &decisions);
+}
+
+inline void RequestRunner::run(QueuedRequest& item, DispatchBatch* decisions) {
+  using State = QueuedRequest::State;
+  Connection* const c = item.connection.get();
+  if (item.state == State::kRequest) [[likely]] {
+    if (c != nullptr) [[likely]] {
+      execute(*c, item.pending, decisions);
+    } else {
+      item.pending.request.release_buffers();
+    }
+    return;
+  }
+  decisions->reset();
+  if (c != nullptr && item.state == State::kResume) {
+    run_resumed(*c);
+  } else if (c != nullptr && item.state == State::kProtocolError) {
+    // The protocol error must follow the replies to the saved requests. It is detected again when the
+    // remaining input is parsed.
+    if (c->suspended) {
+      c->has_unparsed = true;
+    } else if (!c->flags.close_after_reply) {
+      report_protocol_error(*c);
+    }
+  }
+}
+
+// Drops the request and returns false if the connection is ending.
+inline bool RequestRunner::begin_request(Connection& c, Pending& p) {
+  DCHECK(!c.closing);
+  connections_.touch(c);
+  // Set again, because the cached clock was stale when the request was read.
+  c.last_interaction_s = parts_.core.mono_s;
+  if (!turn_.halted && !c.flags.close_after_reply) return true;
+  p.request.release_buffers();
+  return false;
+}
+
+inline void RequestRunner::execute(Connection& c, Pending& p, DispatchBatch* decisions) {
+  if (c.turn_requests > 0) c.turn_requests--;
+  if (!begin_request(c, p)) return;
+  if (c.suspended || c.half_closed) [[unlikely]] {
+    if (c.suspended) {
+      c.saved.push_back(SavedRequest(p.request));
+      return;
+    }
+    if (reject_if_half_closed(c, p)) return;
+  }
+  const Executed how = parts_.dispatcher.execute(c, p, decisions);
+  if (how != Executed::kDone) [[unlikely]] {
+    suspend(c, p, how);
+    return;
+  }
+  decisions->was_plain() ? finish_request<true>(c, p) : finish_request(c, p);
+  if (c.has_unparsed && !c.closing) [[unlikely]]
+    reader_.parse_rest(c);
+}
+
+// A half-closed client (read_ahead.h) may be gone, so it must not pop or claim data. One that is
+// known to be gone needs no reads. Returns true if the request is done with.
+bool RequestRunner::reject_if_half_closed(Connection& c, Pending& p) {
+  if (!c.half_closed) return false;
+  if (c.peer_gone && c.transaction == nullptr && p.command != nullptr &&
+      (p.command->flags & kCmdReadonly) != 0) {
+    c.last_command = p.command;
+    Dispatcher::wait_ended(c);
+    finish_request(c, p);
+    return true;
+  }
+  if (!request_consumes_data(c, p)) return false;
+  if (c.transaction != nullptr) {
+    c.transaction->refused = true;
+    return false;
+  }
+  c.reply.muted = c.flags.reply_off || c.flags.reply_skip;
+  c.reply.error(
+      "ERR Command not executed: it takes data, and the client closed its connection while waiting");
+  p.command->rejected++;
+  parts_.stats.count_errors(c, nullptr);
+  finish_request(c, p);
+  return true;
+}
+
+template <bool kPlain>
+inline void RequestRunner::finish_request(Connection& c, Pending& p) {
+  p.request.release_buffers();
+  if constexpr (!kPlain) advance_reply_skip(c);
+  if ((!kPlain && c.flags.replica) || c.flags.output_dropped) [[unlikely]] {
+    if (c.flags.output_dropped) parts_.client_limits.enforce_output_limit(c);
+    if (c.flags.replica && !c.flags.monitor && !c.out.empty()) replica_feed_.close_if_replied(c);
+  }
+  if (!c.flush_queued && (!c.out.empty() || c.flags.close_after_reply)) writer_.queue_flush(c);
+  if constexpr (!kPlain) parts_.client_limits.client_changed(c);
+  // Checked now, so that a pipeline cannot pile up replies beyond the output limit before the turn ends.
+  if (c.out.bytes() > Client::kExemptOutput || parts_.core.settings.enforce_reply_list) {
+    if constexpr (kPlain) parts_.client_limits.client_changed(c);
+    parts_.client_limits.enforce_output_limit(c);
+  }
+}
+
+void RequestRunner::report_protocol_error(Connection& c) {
+  Core& core = parts_.core;
+  c.reply.muted = c.flags.reply_off || c.flags.reply_skip || c.is_replication_source();
+  c.reply.error(parse_error_reply(c.parser.error(), c.parser.got()));
+  parts_.stats.count_errors(c, nullptr);
+  const LogLevel level = c.flags.primary ? LogLevel::kWarning : LogLevel::kVerbose;
+  if (!core.logs(level)) {
+    // The message would not be logged, so it is not formatted.
+  } else if (core.settings.hide_user_data_from_log) {
+    core.log(level, "Protocol error (%s) from client: %s. Query buffer: *redacted*",
+             parse_error_log(c.parser.error()), client_info(core, c, true).c_str());
+  } else {
+    core.log(level, "Protocol error (%s) from client: %s. Query buffer: %s",
+             parse_error_log(c.parser.error()), client_info(core, c, false).c_str(),
+             query_sample(c.parser.pending()).c_str());
+  }
+  c.flags.protocol_error = true;
+  if (c.flags.primary) {
+    if (c.parser.error() == ParseError::kReplicatedInline) {
+      core.log(
+          LogLevel::kWarning,
+          "WARNING: Receiving inline protocol from primary, primary stream corruption? Closing the primary "
+          "connection and discarding the cached primary.");
+    }
+    return connections_.close(c);
+  }
+  c.flags.close_after_reply = true;
+  writer_.queue_flush(c);
+}
+
+// The request, which has blocked or was postponed, becomes the first saved one.
+void RequestRunner::suspend(Connection& c, Pending& p, Executed how) {
+  if (c.closing) {
+    p.request.release_buffers();
+    return;
+  }
+  if (!c.suspended) {
+    c.suspended = true;
+    parts_.core.blocked_clients++;
+    io_threads_.recall(c);
+    if (c.ended || c.socket.ended()) connections_.ended().add(c);
+  }
+  SavedRequest request(p.request);
+  if (how == Executed::kPostponed) {
+    // Drops dead handles, which would otherwise accumulate during a long pause.
+    if (postponed_.size() > 2 * parts_.core.blocked_clients) {
+      std::erase_if(postponed_, [](const ConnectionHandle handle) { return !handle.alive(); });
+    }
+    postponed_.push_back(c.handle);
+    if (c.resumed != nullptr) c.postponed_wait = *c.resumed;
+  } else if (c.waits != nullptr) {
+    for (const auto& [i, value] : c.waits->new_args) request.set_arg(i, value);
+  }
+  c.saved.push_front(std::move(request));
+  if (how == Executed::kPostponed) parts_.core.delays.set(&c.delay, {c.delay.reason, c.waiting_input()});
+  // The poller is edge-triggered and will not repeat these events.
+  if (c.ended || c.half_closed || c.input_deferred || c.socket.ended()) events_.mark_unread(c);
+}
+
+// Runs the first saved request.
+void RequestRunner::run_saved(Connection& c) {
+  CHECK(c.suspended && !c.saved.empty());
+  parts_.core.delays.set(&c.delay, {});
+  Pending p = reader_.take_saved(c);
+  if (request_consumes_data(c, p)) read_ahead_.probe(c);
+  if (c.closing) {
+    p.request.release_buffers();
+    return;
+  }
+  if (begin_request(c, p) && !reject_if_half_closed(c, p)) {
+    DispatchBatch decisions;
+    const Executed how = parts_.dispatcher.execute(c, p, &decisions);
+    if (how != Executed::kDone) {
+      suspend(c, p, how);
+      return;
+    }
+    finish_request(c, p);
+  }
+  resume(c);
+}
+
+void RequestRunner::run_resumed(Connection& c) {
+  if (!c.saved.empty()) {
+    const std::optional<ResumedWait> wait = std::exchange(c.postponed_wait, std::nullopt);
+    c.resumed = wait ? &*wait : nullptr;
+    run_saved(c);
+    c.resumed = nullptr;
+    return;
+  }
+  end_suspension(c);
+  if (c.has_unparsed) reader_.parse_rest(c);
+}
+
+void RequestRunner::rerun(Connection& c) {
+  if (!c.closing) run_saved(c);
+}
+
+void RequestRunner::unblocked(Connection& c) {
+  if (c.flags.output_dropped) parts_.client_limits.enforce_output_limit(c);
+  if (c.closing) return;
+  CHECK(c.suspended && !c.saved.empty());
+  c.saved.pop_front();
+  Dispatcher::wait_ended(c);
+  advance_reply_skip(c);
+  writer_.queue_flush(c);
+  resume(c);
+}
+
+// This can be called at any time, so it only queues work and neither parses nor
+// executes. Saved requests are queued one at a time, because a slot export that throttles writes admits only
+// a few before it postpones the rest again.
+void RequestRunner::resume(Connection& c) {
+  if (c.closing) return;
+  c.blocked = Blocked::kNo;
+  if (!c.saved.empty() || c.has_unparsed) {
+    reader_.queue_resume(c);
+  } else {
+    end_suspension(c);
+  }
+  if (!turn_.running && (reader_.has_requests() || events_.has_unread())) poller_->wake();
+}
+
+void RequestRunner::end_suspension(Connection& c) {
+  CHECK(c.suspended);
+  c.suspended = false;
+  c.sliced.waiting_since_us = 0;
+  parts_.core.blocked_clients--;
+  if (std::exchange(c.input_deferred, false) || !c.buffered.empty()) events_.mark_unread(c);
+}
+
+void RequestRunner::resume_postponed() {
+  std::vector<Connection*> list;
+  for (const ConnectionHandle handle : std::exchange(postponed_, {})) {
+    if (Connection* const c = handle.get()) list.push_back(c);
+  }
+  // MIGRATEs go last, in their order: the first one would postpone the other requests again.
+  std::stable_partition(list.begin(), list.end(), [](const Connection* c) {
+    return c->last_command == nullptr || c->last_command->key_rule != KeyRule::kMigrate;
+  });
+  // A slot export or the replication throttle may let only one write through. Keeping the order is fair,
+  // because a client that has run is postponed again after those that have not.
+  for (Connection* c : list) {
+    // EndedDrain may have resumed it out of turn.
+    if (c->blocked == Blocked::kPostponed) resume(*c);
+  }
+}
+
+}  // namespace kvasir

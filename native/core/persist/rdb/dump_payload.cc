@@ -1,0 +1,70 @@
+#include "persist/rdb/dump_payload.h"
+
+#include <cstring>
+
+#include "base/hashing/crc64.h"
+#include "persist/foreign/rdb_redis.h"
+#include "persist/rdb/rdb_file.h"
+
+namespace kvasir {
+
+void append_payload_footer(std::string* payload, size_t start, uint16_t version) {
+  payload->append(reinterpret_cast<const char*>(&version), 2);
+  RdbWriter(payload, false).le64(crc64({payload->data() + start, payload->size() - start}));
+}
+
+void append_payload(std::string* payload, const Entry& e, bool compress, uint16_t version) {
+  const size_t start = payload->size();
+  RdbWriter out(payload, compress);
+  out.byte(static_cast<uint8_t>(rdb_type_of(e)));
+  rdb_save_value(out, e);
+  append_payload_footer(payload, start, rdb_version_for(e.type(), version));
+}
+
+void stream_payload(const Entry& e, bool compress, uint16_t version, const std::function<void(Slice)>& emit) {
+  std::string part;
+  uint64_t crc = 0;
+  const std::function<void()> drain = [&] {
+    crc = crc64(crc, part.data(), part.size());
+    emit(part);
+    part.clear();
+  };
+  RdbWriter out(&part, compress, &drain);
+  out.byte(static_cast<uint8_t>(rdb_type_of(e)));
+  rdb_save_value(out, e);
+  version = rdb_version_for(e.type(), version);
+  part.append(reinterpret_cast<const char*>(&version), 2);
+  out.le64(crc64(crc, part.data(), part.size()));
+  emit(part);
+}
+
+std::string portable_payload(const Entry& e, bool compress) {
+  const bool old_type = static_cast<uint8_t>(rdb_type_of(e)) < kFirstForeignType;
+  std::string payload;
+  append_payload(&payload, e, compress, old_type ? kRdbOldVersion : kRdbVersion);
+  return payload;
+}
+
+std::optional<uint16_t> payload_version(Slice payload, bool verify_checksum) {
+  if (payload.size < kPayloadFooterBytes) return std::nullopt;
+  uint16_t version;
+  uint64_t crc;
+  memcpy(&version, payload.end() - kPayloadFooterBytes, 2);
+  memcpy(&crc, payload.end() - 8, 8);
+  // Redis propagates HIMPORT as a RESTORE without a checksum.
+  if (crc == 0 && is_recent_redis_version(version)) return version;
+  if (version < 1 || (verify_checksum && crc64({payload.data, payload.size - 8}) != crc)) return std::nullopt;
+  return version;
+}
+
+RdbLoaded load_payload(RdbInput& in, Slice key, int64_t expire_ms, const EncodingLimits& limits,
+                       Entry** out) {
+  uint8_t type;
+  if (!in.byte(&type)) return RdbLoaded::kCorrupt;
+  while (is_redis_opcode(type, in.version)) {
+    if (!rdb_read_redis_record(in, type) || !in.byte(&type)) return RdbLoaded::kCorrupt;
+  }
+  return rdb_load_value(in, type, key, expire_ms, limits, out);
+}
+
+}  // namespace kvasir

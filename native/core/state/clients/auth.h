@@ -1,0 +1,25 @@
+// Authentication: resolves a name and a password to a user.
+#pragma once
+
+#include <span>
+#include <string>
+
+#include "base/strings/slice.h"
+
+namespace kvasir {
+
+class Core;
+struct Client;
+
+// Authenticates the client as `user` if the password is correct and the user is enabled. Otherwise counts and
+// logs the failure, and leaves the client unchanged.
+bool authenticate(Core& core, Client& c, Slice user, Slice password);
+
+// Authenticates the client as the first existing user named by its certificate. If the certificate names
+// none, the client keeps its user.
+void authenticate_by_certificate(Core& core, Client& c, std::span<const std::string> names);
+
+// Gives a new client the default user. The client is authenticated if that user needs no password.
+void set_default_user(Core& core, Client& c);
+
+}  // namespace kvasir
