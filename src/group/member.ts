@@ -3,7 +3,6 @@
 import { encodeFrame } from '../bus/frames.js';
 import type { BusLink } from '../bus/link.js';
 import type { NodeRecord } from '../controller/metadata/state.js';
-import { addressOf } from '../controller/metadata/state.js';
 import { slowVotersNeeded } from '../controller/metadata/voters.js';
 import { ControllerNode } from '../controller/node/controller-node.js';
 import type { Envelope, Message } from '../controller/node/messages.js';
@@ -18,7 +17,7 @@ import type { GroupLinks } from './links.js';
 import { Readers } from './readers.js';
 import { dataShard, hasSuccessor, replacedNode, usableVoters, whyFailoverIsManual } from './roster.js';
 import type { Standing } from './standing.js';
-import { GROUP_TERMS } from './texts.js';
+import { GROUP_TERMS, slowDisksText } from './texts.js';
 import type { GroupWorld } from './world.js';
 
 /** The longest that the first writes of a new group wait for its other nodes, in ms. */
@@ -196,9 +195,8 @@ export class Member {
     const left = usableVoters(state).filter(({ id }) => id !== primary.id).length;
     if (2 * left <= state.voters.length)
       return `the loss of the primary would leave ${left} of ${state.voters.length} voters`;
-    const slow = slowVotersNeeded(state, primary.id).map(addressOf);
-    if (slow.length > 0)
-      return `a failover would be slow: fsync takes more than a second on ${slow.join(' and ')}`;
+    const slow = slowVotersNeeded(state, primary.id);
+    if (slow.length > 0) return `a failover would be slow: ${slowDisksText(slow)}`;
     return hasSuccessor(state) ? null : 'no replica that may be promoted is up and in sync';
   }
 

@@ -6,10 +6,10 @@ import { ErrorReply, NullArray, type Reply, Status } from '../base/reply.js';
 import { KVASIR_VERSION, REDIS_VERSION, VALKEY_VERSION } from '../base/version.js';
 import type { Config } from '../config/config.js';
 import type { NodeRecord } from '../controller/metadata/state.js';
-import { addressOf } from '../controller/metadata/state.js';
 import { clientAddress, instanceAddress, type Transport } from './addresses.js';
 import type { Member } from './member.js';
 import { dataShard, majorityOf, usableVoters } from './roster.js';
+import { slowDisksText } from './texts.js';
 import type { Instance } from './watch.js';
 
 /** The connection is closed instead, where possible. Some clients believe a null reply, and ask no other node. */
@@ -127,9 +127,7 @@ export class SentinelReplies {
       ({ health, description }) => health === 'up' && description.slowDisk,
     );
     if (problem === null && slow.length > 0)
-      return new ErrorReply(
-        `NOQUORUM A failover would be slow: fsync takes more than a second on ${slow.map(addressOf).join(' and ')}.`,
-      );
+      return new ErrorReply(`NOQUORUM A failover would be slow: ${slowDisksText(slow)}.`);
     return problem === null
       ? new Status(`OK ${usable} usable Sentinels. Quorum and failover authorization can be reached`)
       : new ErrorReply(`NOQUORUM Failover is not automatic: ${problem}.`);

@@ -1,8 +1,10 @@
 /** The controller's notices and refusals in the terms of a group. */
+
 import { STALE } from '../controller/metadata/changes.js';
 import { LAST_COPY } from '../controller/metadata/node-rules.js';
 import { UNCONFIRMED } from '../controller/metadata/rules.js';
 import { NOT_IN_SYNC } from '../controller/metadata/shard-rules.js';
+import { addressOf, type NodeRecord } from '../controller/metadata/state.js';
 import { NOT_A_MEMBER, TOO_MANY_COMMANDS } from '../controller/node/commands/command-queue.js';
 import type { Terms } from '../controller/texts.js';
 
@@ -36,4 +38,8 @@ const REFUSALS = new Map([
 
 export function describeRefusal(refusal: string): string {
   return REFUSALS.get(refusal) ?? refusal;
+}
+
+export function slowDisksText(nodes: readonly NodeRecord[]): string {
+  return `fsync takes more than a second on ${nodes.map(addressOf).join(' and ')}`;
 }
