@@ -25,8 +25,11 @@ export function openFilesLimit(limits = readProcessLimits()): [number, number] |
 export function freeDescriptors(): number {
   try {
     const lowest = openSync(LIMITS, 'r');
-    closeSync(lowest);
-    return (openFilesLimit()?.[0] ?? Infinity) - lowest;
+    try {
+      return (openFilesLimit(readFileSync(lowest, 'latin1'))?.[0] ?? Infinity) - lowest;
+    } finally {
+      closeSync(lowest);
+    }
   } catch (error) {
     return errorCode(error) === 'EMFILE' ? 0 : Infinity;
   }
