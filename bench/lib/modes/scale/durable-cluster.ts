@@ -35,7 +35,7 @@ const MOST_MIGRATIONS = 100;
 const ENDED = ['success', 'failed', 'cancelled'];
 const SETTLE_SECONDS = 5;
 const IDLE_SECONDS = 15;
-const WAIT_SECONDS = 300;
+const WAIT_SECONDS = 900;
 const POLL_MS = 250;
 
 const cluster = ({ client }: Member, ...args: (string | number)[]): Promise<string> =>
@@ -202,6 +202,8 @@ async function measure(fleet: Fleet, nodes: number): Promise<Figures> {
     process.stderr.write(
       `${nodes} nodes: ${name} took ${seconds.toFixed(1)} s; the live servers have had ${cpu.toFixed(1)} s of CPU\n`,
     );
+    // A run is long, so a late failure should not take the earlier figures with it.
+    if (result !== undefined) process.stderr.write(`${JSON.stringify(result)}\n`);
     return [result, seconds];
   };
   try {
