@@ -114,9 +114,12 @@ function lossesBetweenRows(row: Row, { rows }: Table): string[] {
   });
 }
 
-/** For tables that compare a cost with that of another run of Kvasir. */
-function lossesToReference({ measured, reference, ratio }: Row): string[] {
-  return exceeds(measured, reference) ? [`${measured} against ${reference}; ratio: ${ratio}`] : [];
+/** For tables that compare a cost or a rate with that of another run of Kvasir. */
+function lossesToReference(row: Row): string[] {
+  const { measured, reference, ratio } = row;
+  const isRate = /^Thousand \w+ a second/.test(labelOf(row));
+  const isLoss = isRate ? exceeds(reference, measured) : exceeds(measured, reference);
+  return isLoss ? [`${measured} against ${reference}; ratio: ${ratio}`] : [];
 }
 
 function resultLosses(row: Row, table: Table): string[] {
