@@ -38,7 +38,7 @@ bool has_all(const std::string& have, Slice asked) {
 
 // Whether the peer address is "ip:port" or "[ip6]:port" with this ip. A Unix socket's "path:0" never matches.
 bool ip_matches(const Client& c, Slice ip) {
-  const std::string address = c.peer_address();
+  const std::string& address = c.peer_address();
   const size_t colon = address.rfind(':');
   if (colon == std::string::npos || address[colon + 1] == '0') return false;
   std::string_view host(address.data(), colon);
@@ -170,6 +170,22 @@ bool ClientFilter::matches(const Core& core, const Client& c, const Client& me) 
   if (max_age_s_ != 0 && core.mono_s - c.created_ms / 1000 < max_age_s_) return false;
   if (idle_s_ != 0 && core.mono_s - c.last_interaction_s < idle_s_) return false;
   return !any(is_, c, false) && !any(not_, c, true);
+}
+
+std::vector<Client*> ClientFilter::select(const Call& call) const {
+  const Core& core = call.core;
+  std::vector<Client*> selected;
+  const auto consider = [&](Client* c) {
+    if (matches(core, *c, call.client)) selected.push_back(c);
+  };
+  if (is_.ids) {
+    for (const uint64_t id : *is_.ids) {
+      if (const auto found = core.clients.find(id); found != core.clients.end()) consider(found->second);
+    }
+  } else {
+    for (const auto& [id, c] : core.clients) consider(c);
+  }
+  return selected;
 }
 
 }  // namespace kvasir

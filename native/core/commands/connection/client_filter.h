@@ -4,7 +4,8 @@
 #pragma once
 
 #include <optional>
-#include <unordered_set>
+#include <set>
+#include <vector>
 
 #include "state/core.h"
 
@@ -18,19 +19,21 @@ class ClientFilter {
   void set_addr(Slice addr) { is_.addr = addr; }
   void set_skip_me(bool skip) { skip_me_ = skip; }
 
-  // The filter points into the arguments of the call that it was parsed from, which must still be alive.
-  [[nodiscard]] bool matches(const Core& core, const Client& c, const Client& me) const;
+  // The matching clients, in the order of their ids. The filter points into the arguments of the call that it
+  // was parsed from.
+  [[nodiscard]] std::vector<Client*> select(const Call& call) const;
 
  private:
   // The terms of the positive filters, or of the NOT- filters.
   struct Terms {
-    std::optional<std::unordered_set<uint64_t>> ids;
+    std::optional<std::set<uint64_t>> ids;
     std::optional<ClientClass> type;
     std::optional<Slice> addr, laddr, flags, name, lib_name, lib_ver, capa, ip;
     const User* user = nullptr;
     int db = -1;
   };
   bool parse_term(Call& call, Slice word, bool negative, int* at);
+  [[nodiscard]] bool matches(const Core& core, const Client& c, const Client& me) const;
   // Whether any given term evaluates to `value` for the client.
   static bool any(const Terms& t, const Client& c, bool value);
 

@@ -22,10 +22,7 @@ void kill_command(Call& call) {
   } else if (!filter.parse(call, 2)) {
     return;
   }
-  std::vector<Client*> matching;
-  for (const auto& [id, c] : call.core.clients) {
-    if (filter.matches(call.core, *c, call.client)) matching.push_back(c);
-  }
+  const std::vector<Client*> matching = filter.select(call);
   for (Client* c : matching) {
     if (c != &call.client) call.core.hooks->close(*c);
   }

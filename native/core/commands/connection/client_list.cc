@@ -21,8 +21,7 @@ void list_command(Call& call) {
   ClientFilter filter;
   if (!filter.parse(call, 2)) return;
   std::string text;
-  for (const auto& [id, c] : call.core.clients) {
-    if (!filter.matches(call.core, *c, call.client)) continue;
+  for (const Client* c : filter.select(call)) {
     text += client_info(call.core, *c, false);
     text += '\n';
   }

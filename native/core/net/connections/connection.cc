@@ -48,7 +48,7 @@ void Connection::output_added() { handler_->on_output(*this); }
 void Connection::rerun() { handler_->on_rerun(*this); }
 void Connection::unblocked() { handler_->on_unblocked(*this); }
 
-std::string Connection::peer_address() const {
+const std::string& Connection::peer_address() const {
   if (peer_.empty()) peer_ = flags.unix_socket ? local_address() : peer_of(socket.fd()).text();
   return peer_;
 }

@@ -50,7 +50,7 @@ class Connection final : public Client, public Pollable {
 
   void on_ready(bool readable, bool writable, bool ended) override;
 
-  [[nodiscard]] std::string peer_address() const override;
+  [[nodiscard]] const std::string& peer_address() const override;
   [[nodiscard]] std::string local_address() const override;
   [[nodiscard]] std::string peer_ip() const override;
   [[nodiscard]] std::string local_ip() const override;

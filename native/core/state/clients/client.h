@@ -141,9 +141,11 @@ struct Client {
   size_t output_backlog = 0;
 
   // --- socket state, implemented by Connection ---
-  [[nodiscard]] virtual std::string peer_address() const {
-    return "";
-  }  // "ip:port", "[ip6]:port" or "path:0"
+  // "ip:port", "[ip6]:port" or "path:0"
+  [[nodiscard]] virtual const std::string& peer_address() const {
+    static const std::string kNone;
+    return kNone;
+  }
   [[nodiscard]] virtual std::string local_address() const { return ""; }
   [[nodiscard]] virtual std::string peer_ip() const { return ""; }
   [[nodiscard]] virtual std::string local_ip() const { return ""; }
