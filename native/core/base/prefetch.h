@@ -16,4 +16,15 @@ inline void prefetch(const void* p) {
 #endif
 }
 
+// Also takes the line away from other cores. x86-64 processors without the instruction ignore it.
+inline void prefetch_for_write(const void* p) {
+#if defined(__x86_64__)
+  asm volatile("prefetchw %0" : : "m"(*static_cast<const char*>(p)));
+#elif defined(__aarch64__)
+  asm volatile("prfm pstl1keep, [%0]" : : "r"(p));
+#else
+  __builtin_prefetch(p, 1);
+#endif
+}
+
 }  // namespace kvasir

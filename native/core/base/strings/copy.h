@@ -19,6 +19,8 @@ template <size_t kSize>
 [[gnu::always_inline]] inline void copy_short(char* to, const char* from, size_t n) {
   DCHECK(n == 0 || to + n <= from || from + n <= to);
   if (n > 64) {
+    // Hides any upper bound of n, with which gcc would choose `rep movsq` over the faster library function.
+    asm("" : "+r"(n));
     memcpy(to, from, n);
   } else if (n >= 32) {
     copy_both_ends<32>(to, from, n);

@@ -16,6 +16,7 @@
 #include <mutex>
 #include <vector>
 
+#include "base/prefetch.h"
 #include "net/connections/connection.h"
 #include "net/threads/io_arenas.h"
 #include "state/requests/pending.h"
@@ -61,6 +62,12 @@ class IoChannel : public std::enable_shared_from_this<IoChannel> {
   bool last_read_filled = false;  // of the last Input that was collected
   // Valid from a kInput report to the next allow_read(), and after detach().
   Input& input() { return input_; }
+  // Prefetches the fields that the I/O thread has written, and that a turn will write again.
+  void prefetch_state() const {
+    prefetch_for_write(this);
+    prefetch_for_write(&sending_);
+    prefetch_for_write(&mutex_);
+  }
   // Takes all of `out` for send(). Returns false if a batch is still in flight; a kSent report follows once
   // that batch is sent.
   bool stage(Output* out, IoArenas* arenas);

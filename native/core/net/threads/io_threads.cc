@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <system_error>
 
+#include "keyspace/string_prefetch.h"
+
 namespace kvasir {
 
 namespace {
@@ -13,6 +15,7 @@ constexpr uint8_t kTurnsBeforeLending = 8;
 // The most output that may stay queued while the I/O thread sends the previous batch. Above this, send()
 // returns false, because queued output counts against the output buffer limits.
 constexpr size_t kMaxWaitingOutput = 512 * 1024;
+constexpr ptrdiff_t kReportLookahead = 2;
 
 void lend_parser(Connection& c) {
   c.lent_parser_sizes = c.parser_sizes();
@@ -35,6 +38,12 @@ void drop_channel(Connection& c) {
 // Whether the last read left input that IoChannel::look_ahead() can parse.
 bool input_waits(const Connection& c) {
   return !c.over_tls() && (c.channel != nullptr ? c.channel->last_read_filled : c.unread);
+}
+
+void prefetch_input(const IoReport& report) {
+  if (report.kind != IoReport::Kind::kInput || report.channel->connection == nullptr) return;
+  const std::vector<Pending>& requests = report.channel->input().requests;
+  prefetch_range(requests.data(), requests.size() * sizeof(Pending));
 }
 
 void publish(std::atomic<int64_t>* setting, int64_t value) {
@@ -177,7 +186,9 @@ void IoThreads::forget(Connection& c) {
 void IoThreads::collect(const std::function<void(Connection&, const IoChannel::Input&)>& receive) {
   if (mailbox_ == nullptr) return;
   mailbox_->take(&reports_);
+  for (const IoReport& report : reports_) report.channel->prefetch_state();
   for (IoReport& report : reports_) {
+    if (&reports_.back() - &report >= kReportLookahead) prefetch_input((&report)[kReportLookahead]);
     Connection* const c = report.channel->connection;
     if (c == nullptr) continue;
     if (report.kind == IoReport::Kind::kSent) {

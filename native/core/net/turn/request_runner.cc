@@ -13,7 +13,8 @@ namespace {
 
 // prefetch_bytes() runs this many requests ahead. Prefetching a whole batch would cause more cache misses
 // than a CPU can overlap.
-constexpr ptrdiff_t kBytesLookahead = 2;
+constexpr ptrdiff_t kBytesLookahead = 4;
+constexpr size_t kReplyLookaheadBytes = 1536;
 // Up to these sizes of a SET and of a GET's reply, prefetch_entries() covers about the whole entry.
 constexpr size_t kShortRequestBytes = EntryTraits::kPrefetchedBytes + 20;
 constexpr size_t kShortReplyBytes = EntryTraits::kPrefetchedBytes - 16;
@@ -99,7 +100,8 @@ void RequestRunner::run_batches(const ReplyArena& replies, const std::function<v
         prefetch_entries(part(j + batch, group));
       }
       for (QueuedRequest& item : all.subspan(j, group)) {
-        if (with_bytes && &all.back() - &item >= kBytesLookahead) prefetch_bytes((&item)[kBytesLookahead]);
+        if (with_bytes && &all.back() - &item >= kBytesLookahead)
+          prefetch_bytes((&item)[kBytesLookahead], replies);
         running_item_ = &item;
         run(item, &decisions);
         if (replies.crowded()) [[unlikely]]
@@ -145,12 +147,25 @@ bool RequestRunner::prefetch_values(std::span<QueuedRequest> items) {
 }
 
 // Prefetches the arguments, and the part of a string value that prefetch_entries() does not cover.
-void RequestRunner::prefetch_bytes(const QueuedRequest& item) {
+void RequestRunner::prefetch_bytes(const QueuedRequest& item, const ReplyArena& replies) {
   const Pending& p = item.pending;
-  if (item.from_io_thread) prefetch_range(p.request.argv[0].data, p.request.wire_bytes);
+  if (item.from_io_thread) {
+    prefetch_range(p.request.argv[0].data, p.request.wire_bytes);
+    prefetch_reply_room(replies);
+  }
   if (p.hash == 0) return;
   const Entry* entry = parts_.core.keyspace.db(item.db).guess(KeyRef({}, p.hash, p.slot));
   if (entry != nullptr) prefetch_string(*entry);
+}
+
+// An I/O thread was the last to read a leased arena, so each store to a new line would wait for that core.
+void RequestRunner::prefetch_reply_room(const ReplyArena& replies) {
+  const auto position = reinterpret_cast<uintptr_t>(replies.position());
+  uintptr_t line =
+      prefetched_room_ - position > kReplyLookaheadBytes + kCacheLineBytes ? position : prefetched_room_;
+  for (; line < position + kReplyLookaheadBytes; line += kCacheLineBytes)
+    prefetch_for_write(reinterpret_cast<const void*>(line));
+  prefetched_room_ = line;
 }
 
 void RequestRunner::run_remaining_except(const Connection* busy) {

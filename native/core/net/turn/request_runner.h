@@ -64,7 +64,8 @@ class RequestRunner {
   void prefetch_buckets(std::span<const QueuedRequest> items);
   void prefetch_entries(std::span<const QueuedRequest> items);
   [[gnu::noinline]] bool prefetch_values(std::span<QueuedRequest> items);
-  [[gnu::noinline]] void prefetch_bytes(const QueuedRequest& item);
+  [[gnu::noinline]] void prefetch_bytes(const QueuedRequest& item, const ReplyArena& replies);
+  void prefetch_reply_room(const ReplyArena& replies);
   void run_alone(QueuedRequest& item);
   [[gnu::always_inline]] inline void run(QueuedRequest& item, DispatchBatch* decisions);
   [[gnu::always_inline]] inline bool begin_request(Connection& c, Pending& p);
@@ -90,6 +91,7 @@ class RequestRunner {
   ReplicaFeed& replica_feed_;
   std::vector<QueuedRequest> running_, set_aside_;
   const QueuedRequest* running_item_ = nullptr;  // in running_
+  uintptr_t prefetched_room_ = 0;                // where prefetch_reply_room() has stopped
   bool had_long_replies_ = false;                // in the last batch
   std::vector<ConnectionHandle> postponed_;
 };
