@@ -246,3 +246,17 @@ test('payloads of old encodings are read, and wrong ones refused', async () => {
   }
   await client.send('DEBUG', 'SET-SKIP-CHECKSUM-VALIDATION', 0);
 });
+
+test('members with long common prefixes have their ranks, and can be removed', async () => {
+  const members = Array.from({ length: 3000 }, (_, i) => {
+    const text = `${'m'.repeat([0, 255, 256, 600, 1024][i % 5]!)}${'az'[i % 2]}${'n'.repeat((i % 7) * 100)}${i}`;
+    return { score: i % 3, text };
+  });
+  await client.send('ZADD', 'z', ...members.flatMap(({ score, text }) => [score, text]));
+  members.sort((a, b) => a.score - b.score || (a.text < b.text ? -1 : 1));
+  const ranks = await Promise.all(members.map(({ text }) => client.send('ZRANK', 'z', text)));
+  expect(ranks).toEqual(members.map((_, rank) => rank));
+  const half = (parity: number) => members.filter((_, rank) => rank % 2 === parity).map(({ text }) => text);
+  expect(await client.send('ZREM', 'z', ...half(0))).toBe(1500);
+  expect(await client.send('ZRANGE', 'z', 0, -1)).toEqual(half(1));
+});

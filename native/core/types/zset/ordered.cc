@@ -16,6 +16,31 @@ void shift(T* array, unsigned from, unsigned to, unsigned n) {
   memmove(array + to, array + from, n * sizeof(T));
 }
 
+// Compares the probes of one binary search with its target. A probe lies between the last ones below and
+// above the target, so the prefix that those share with the target need not be read again.
+class NarrowingComparer {
+ public:
+  explicit NarrowingComparer(Slice target) : target_(target) {}
+
+  bool is_not_above(Slice probe) {
+    const size_t size = std::min(probe.size, target_.size);
+    if (size < kBlock) return compare(probe, target_) <= 0;
+    size_t same = std::min(same_below_, same_above_);
+    DCHECK(same <= size);
+    while (same + kBlock <= size && memcmp(probe.data + same, target_.data + same, kBlock) == 0)
+      same += kBlock;
+    const bool result =
+        compare({probe.data + same, probe.size - same}, {target_.data + same, target_.size - same}) <= 0;
+    (result ? same_below_ : same_above_) = same;
+    return result;
+  }
+
+ private:
+  static constexpr size_t kBlock = 256;
+  const Slice target_;
+  size_t same_below_ = 0, same_above_ = 0;
+};
+
 }  // namespace
 
 OrderedMembers::~OrderedMembers() {
@@ -86,11 +111,11 @@ OrderedMembers::Place OrderedMembers::last() const {
 }
 
 OrderedMembers::Leaf* OrderedMembers::locate(Path* path, const ScoredMember* m, unsigned* at) const {
-  const Slice bytes = m->bytes();
+  NarrowingComparer comparer(m->bytes());
   // By (I1) the member is in the last child whose smallest member is not above it.
   void* node = root_;
   const auto not_above = [&](double score, const ScoredMember* x) {
-    return score != m->score ? score < m->score : x == m || compare(x->bytes(), bytes) <= 0;
+    return score != m->score ? score < m->score : x == m || comparer.is_not_above(x->bytes());
   };
   for (unsigned level = 0; level < height_; level++) {
     auto* inner = static_cast<Inner*>(node);
