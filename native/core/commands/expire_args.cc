@@ -8,8 +8,16 @@ namespace kvasir {
 
 namespace {
 
+// A word of up to eight bytes as a number. It equals that of an option, which has only letters, if the two
+// differ at most in case.
+constexpr uint64_t pack_option(std::string_view word) {
+  uint64_t packed = 0;
+  for (const char c : word) packed = packed << 8 | static_cast<unsigned char>(c) | 0x20;
+  return packed;
+}
+
 struct OptionRule {
-  Slice word;
+  uint64_t word;
   uint32_t flag;
   uint32_t excluded_by;  // options that must not precede it
   uint32_t commands;     // bit per OptionsOf
@@ -23,30 +31,28 @@ constexpr uint32_t kKeepOrPersist = kOptKeepTtl | kOptPersist;
 constexpr uint32_t kAnyCondition = kOptNx | kOptXx | kOptAnyComparison;
 
 constexpr OptionRule kRules[] = {
-    {std::string_view("EX"), kOptEx, kKeepOrPersist | kOptPx | kOptExat | kOptPxat, kSetters | kGetters,
-     true},
-    {std::string_view("PX"), kOptPx, kKeepOrPersist | kOptEx | kOptExat | kOptPxat, kSetters | kGetters,
-     true},
-    {std::string_view("EXAT"), kOptExat, kKeepOrPersist | kOptEx | kOptPx | kOptPxat, kSetters | kGetters,
-     true},
-    {std::string_view("PXAT"), kOptPxat, kKeepOrPersist | kOptEx | kOptPx | kOptExat, kSetters | kGetters,
-     true},
-    {std::string_view("NX"), kOptNx, kOptXx | kOptIfeq, kSetters, false},
-    {std::string_view("XX"), kOptXx, kOptNx | kOptIfeq, kSetters, false},
-    {std::string_view("GET"), kOptGet, 0, bit(OptionsOf::kSet), false},
-    {std::string_view("IFEQ"), kOptIfeq, kAnyCondition, bit(OptionsOf::kSet), true},
-    {std::string_view("KEEPTTL"), kOptKeepTtl, kOptPersist | kOptAnyTime, kSetters, false},
-    {std::string_view("PERSIST"), kOptPersist, kOptKeepTtl | kOptAnyTime, kGetters, false},
-    {std::string_view("FNX"), kOptFnx, kOptFxx, bit(OptionsOf::kHsetex), false},
-    {std::string_view("FXX"), kOptFxx, kOptFnx, bit(OptionsOf::kHsetex), false},
-    {std::string_view("IFNE"), kOptIfne, kAnyCondition & ~kOptIfne, bit(OptionsOf::kSet), true},
-    {std::string_view("IFDEQ"), kOptIfdeq, kAnyCondition & ~kOptIfdeq, bit(OptionsOf::kSet), true},
-    {std::string_view("IFDNE"), kOptIfdne, kAnyCondition & ~kOptIfdne, bit(OptionsOf::kSet), true},
+    {pack_option("EX"), kOptEx, kKeepOrPersist | kOptPx | kOptExat | kOptPxat, kSetters | kGetters, true},
+    {pack_option("PX"), kOptPx, kKeepOrPersist | kOptEx | kOptExat | kOptPxat, kSetters | kGetters, true},
+    {pack_option("EXAT"), kOptExat, kKeepOrPersist | kOptEx | kOptPx | kOptPxat, kSetters | kGetters, true},
+    {pack_option("PXAT"), kOptPxat, kKeepOrPersist | kOptEx | kOptPx | kOptExat, kSetters | kGetters, true},
+    {pack_option("NX"), kOptNx, kOptXx | kOptIfeq, kSetters, false},
+    {pack_option("XX"), kOptXx, kOptNx | kOptIfeq, kSetters, false},
+    {pack_option("GET"), kOptGet, 0, bit(OptionsOf::kSet), false},
+    {pack_option("IFEQ"), kOptIfeq, kAnyCondition, bit(OptionsOf::kSet), true},
+    {pack_option("KEEPTTL"), kOptKeepTtl, kOptPersist | kOptAnyTime, kSetters, false},
+    {pack_option("PERSIST"), kOptPersist, kOptKeepTtl | kOptAnyTime, kGetters, false},
+    {pack_option("FNX"), kOptFnx, kOptFxx, bit(OptionsOf::kHsetex), false},
+    {pack_option("FXX"), kOptFxx, kOptFnx, bit(OptionsOf::kHsetex), false},
+    {pack_option("IFNE"), kOptIfne, kAnyCondition & ~kOptIfne, bit(OptionsOf::kSet), true},
+    {pack_option("IFDEQ"), kOptIfdeq, kAnyCondition & ~kOptIfdeq, bit(OptionsOf::kSet), true},
+    {pack_option("IFDNE"), kOptIfdne, kAnyCondition & ~kOptIfdne, bit(OptionsOf::kSet), true},
 };
 
 const OptionRule* find_rule(Slice word) {
+  if (word.size > sizeof(uint64_t)) return nullptr;
+  const uint64_t packed = pack_option(word.view());
   for (const OptionRule& rule : kRules) {
-    if (equals_nocase(rule.word, word)) return &rule;
+    if (rule.word == packed) return &rule;
   }
   return nullptr;
 }
@@ -84,8 +90,8 @@ bool parse_set_options(const Call& call, OptionsOf command, int from, int to, Se
   return true;
 }
 
-bool parse_deadline(const Call& call, int arg, TimeUnit unit, int64_t base_ms, int64_t min,
-                    int64_t* deadline_ms) {
+[[gnu::flatten]] bool parse_deadline(const Call& call, int arg, TimeUnit unit, int64_t base_ms, int64_t min,
+                                     int64_t* deadline_ms) {
   int64_t time;
   if (!parse_i64(call.arg(arg), &time)) {
     call.not_an_integer();
@@ -155,7 +161,7 @@ int64_t deadline_as_reply(int64_t deadline_ms, TimeUnit unit, bool remaining, in
   return static_cast<int64_t>((static_cast<uint64_t>(ms) + 500) / 1000);
 }
 
-void invalid_expire_time(const Call& call) {
+[[gnu::noinline]] void invalid_expire_time(const Call& call) {
   call.reply().errorf("ERR invalid expire time in '%s' command", call.command.fullname.c_str());
 }
 

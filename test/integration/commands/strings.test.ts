@@ -2,7 +2,7 @@
 
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { type RunningKvasir, startKvasir } from '../../support/kvasir.js';
-import { encodeCommand, type RespArgument, type RespClient } from '../../support/resp-client.js';
+import { encodeCommand, type RespArgument, type RespClient, RespError } from '../../support/resp-client.js';
 
 let server: RunningKvasir;
 let client: RespClient;
@@ -245,4 +245,11 @@ test('nulls in RESP3', async () => {
     '%2\r\n$7\r\nmatches\r\n*1\r\n*2\r\n*2\r\n:0\r\n:2\r\n*2\r\n:0\r\n:2\r\n$3\r\nlen\r\n:3\r\n',
   );
   three.close();
+});
+
+test('an option of SET matches in any case, and with no other bytes', async () => {
+  expect(await client.send('SET', 'k', 'v', 'eX', 100)).toBe('OK');
+  expect(await client.send('SET', 'k', 'v', 'KeepTtl')).toBe('OK');
+  for (const word of ['', '\0NX', ' NX', 'N\x18', 'xKEEPTTL', 'xxxxxxxxNX'])
+    expect(await client.send('SET', 'k', 'v', word), word).toEqual(new RespError('ERR syntax error'));
 });
