@@ -319,18 +319,20 @@ void Listpack::shrink_to(size_t bytes) {
 Listpack::Pos Listpack::splice(Pos at, size_t old_size, const Encoded& e) {
   // The text may point into this listpack.
   const auto* from = reinterpret_cast<const uint8_t*>(e.text.data);
-  if (e.text.size > 0 && from >= p_ && from < p_ + bytes()) {
-    const std::string copy = e.text.str();
-    Encoded detached = e;
-    detached.text = copy;
-    return splice(at, old_size, detached);
-  }
+  if (e.text.size > 0 && from >= p_ && from < p_ + bytes()) [[unlikely]]
+    return splice_copy(at, old_size, e);
   resize_at(at, old_size, e.size());
   e.write(p_ + at);
   return at;
 }
 
-Listpack::Pos Listpack::insert_before(Pos at, Slice text) {
+[[gnu::noinline]] Listpack::Pos Listpack::splice_copy(Pos at, size_t old_size, Encoded e) {
+  const std::string copy = e.text.str();
+  e.text = copy;
+  return splice(at, old_size, e);
+}
+
+[[gnu::flatten]] Listpack::Pos Listpack::insert_before(Pos at, Slice text) {
   splice(at, 0, encode(text));
   count_changed(1);
   return at;

@@ -250,6 +250,7 @@ class Listpack : public ListpackView {
   static uint8_t* write_back(uint8_t* p, size_t body);
   // Replaces the `old_size` bytes at `at` with the element.
   Pos splice(Pos at, size_t old_size, const Encoded& e);
+  Pos splice_copy(Pos at, size_t old_size, Encoded e);
   void resize_at(Pos at, size_t old_size, size_t new_size);
   // Sets a smaller size, and reallocates if less than half of the allocation is in use.
   void shrink_to(size_t bytes);

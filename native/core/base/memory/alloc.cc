@@ -138,13 +138,15 @@ bool is_quiet(uint64_t now_us) {
 }
 
 // Lives until the process ends: objects may be freed after the last destructor.
+[[gnu::noinline]] Arena* create_arena() {
+  auto* fresh = new Arena;
+  fresh->slabs = static_cast<Slab*>(fresh->chunks.reserve(sizeof(Slab)));
+  if (range.size != 0) fresh->large.reserve(range.size / 4);
+  return fresh;
+}
+
 Arena& arena() {
-  static Arena* const a = [] {
-    auto* fresh = new Arena;
-    fresh->slabs = static_cast<Slab*>(fresh->chunks.reserve(sizeof(Slab)));
-    if (range.size != 0) fresh->large.reserve(range.size / 4);
-    return fresh;
-  }();
+  static Arena* const a = create_arena();
   return *a;
 }
 
@@ -475,7 +477,7 @@ void mem_return_lines(bool second) {
 
 void* mem_calloc(size_t size) { return memset(mem_alloc(size), 0, size); }
 
-void* mem_realloc(void* p, size_t size) {
+[[gnu::noinline]] void* mem_realloc(void* p, size_t size) {
   if (p == nullptr) return mem_alloc(size);
   size_t have;
   if (in_range(p)) {

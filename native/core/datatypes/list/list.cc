@@ -39,8 +39,8 @@ void push(Call& call, ListEnd end, bool only_existing) {
   if (!key.exists() && only_existing) return call.reply().integer(0);
   const EncodingLimits& limits = encoding_limits(call);
   const int count = call.argc() - 2;
-  size_t bytes = 0;
-  for (int i = 2; i < call.argc(); i++) bytes += call.arg(i).size;
+  size_t bytes = call.arg(2).size;
+  for (int i = 3; i < call.argc(); i++) bytes += call.arg(i).size;
 
   if (!key.exists()) {
     // Allocate the exact size up front, unless the list is large enough to be split into nodes.

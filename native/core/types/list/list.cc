@@ -53,6 +53,17 @@ void try_listpack(Collection& c, const ListNodeLimit& limit) {
   if (void* lp = Quicklist::dissolve(quicklist(c), limit)) c = {Encoding::kListpack, lp};
 }
 
+[[gnu::noinline]] void convert_to_quicklist(Collection& c, const EncodingLimits& limits) {
+  Listpack lp = listpack(c);
+  Quicklist* q = Quicklist::make(limits);
+  if (lp.empty()) {
+    lp.destroy();
+  } else {
+    q->append_listpack(lp);
+  }
+  c = {Encoding::kQuicklist, q};
+}
+
 }  // namespace
 
 const CollectionOps kListOps = {list_size, duplicate,   destroy,   free_effort, bytes,
@@ -66,16 +77,9 @@ size_t list_size(CollectionView c) { return is_listpack(c) ? listpack(c).size() 
 
 void list_prepare(Collection& c, size_t bytes, size_t count, const EncodingLimits& limits) {
   if (!is_listpack(c)) return;
-  Listpack lp = listpack(c);
+  const Listpack lp = listpack(c);
   const ListNodeLimit limit = ListNodeLimit::of(limits.list_max_listpack_size);
-  if (!limit.exceeded(lp.bytes() + bytes, lp.size() + count)) return;
-  Quicklist* q = Quicklist::make(limits);
-  if (lp.empty()) {
-    lp.destroy();
-  } else {
-    q->append_listpack(lp);
-  }
-  c = {Encoding::kQuicklist, q};
+  if (limit.exceeded(lp.bytes() + bytes, lp.size() + count)) convert_to_quicklist(c, limits);
 }
 
 void list_shrunk(Collection& c, const EncodingLimits& limits) {
