@@ -53,9 +53,13 @@ class LogHistogram {
     const double share = std::min(percentile, 100.0) / 100 * static_cast<double>(count_) + 0.5;
     const uint64_t wanted = std::max<uint64_t>(1, static_cast<uint64_t>(share));
     uint64_t seen = 0;
-    for (size_t i = 0; i < kCounters; i++) {
-      seen += at(i);
-      if (seen >= wanted) return percentile == 0.0 ? lowest(i) : highest(i);
+    for (size_t first = 0; first < kCounters; first += kHalf) {
+      const uint64_t* const segment = segments_[first / kHalf];
+      if (segment == nullptr) continue;
+      for (size_t i = 0; i < kHalf; i++) {
+        seen += segment[i];
+        if (seen >= wanted) return percentile == 0.0 ? lowest(first + i) : highest(first + i);
+      }
     }
     return 0;
   }
