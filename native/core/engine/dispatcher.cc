@@ -159,7 +159,7 @@ inline Dispatcher::Result Dispatcher::admit_and_dispatch(Client& c, Pending& p, 
   if (!kPlain && c.transaction != nullptr && !p.command->has(Trait::kSkipsQueue)) {
     queue(c, p);
   } else {
-    if (core_.commits.enabled && parts_.held.exposes_data(p)) [[unlikely]] {
+    if (core_.commits.enabled && !c.flags.exposes_data && parts_.held.exposes_data(p)) [[unlikely]] {
       // The EXEC of a refused transaction runs nothing.
       if (c.transaction == nullptr || !c.transaction->refused) c.flags.exposes_data = true;
     }

@@ -71,6 +71,12 @@ void KeyWriter::queue_event(uint32_t event_class, const char* event) {
 }
 
 void KeyWriter::finish_pending() {
+  if (pending_ != kNotifyObservers) return finish_all();
+  pending_ = 0;
+  ks_.modified(db_, key_.key, key_.hash, true);
+}
+
+[[gnu::noinline]] void KeyWriter::finish_all() {
   bool emptied = false;
   if ((pending_ & kStore) != 0) {
     const CollectionOps& ops = *value_ops(entry_->type());

@@ -183,6 +183,7 @@ class KeyWriter {
   void store_collection();
   void queue_event(uint32_t event_class, const char* event);
   void finish_pending();
+  void finish_all();
   void inform_observers() {
     if (ks_.observers.any(kObserveChanges)) pending_ |= kNotifyObservers;
   }

@@ -54,7 +54,7 @@ class KeyObserver {
   friend class KeyObservers;
   KeyObservers& list_;
   const uint8_t topics_;
-  bool active_ = false;
+  uint8_t active_topics_ = 0;  // all of topics_, or none
 };
 
 class KeyObservers {
@@ -66,7 +66,7 @@ class KeyObservers {
   void each(ObserverTopic topic, F&& call) const {
     if (!any(topic)) return;
     for (KeyObserver* observer : observers_) {
-      if (observer->active_ && (observer->topics_ & topic) != 0) call(*observer);
+      if ((observer->active_topics_ & topic) != 0) call(*observer);
     }
   }
 
@@ -82,7 +82,7 @@ class KeyObservers {
   void update() {
     active_topics_ = 0;
     for (const KeyObserver* observer : observers_) {
-      if (observer->active_ && !muted_) active_topics_ |= observer->topics_;
+      if (!muted_) active_topics_ |= observer->active_topics_;
     }
   }
 
@@ -102,7 +102,8 @@ KeyObserver::~KeyObserver() {
 }
 
 void KeyObserver::set_observing(bool active) {
-  if (std::exchange(active_, active) != active) list_.update();
+  const uint8_t topics = active ? topics_ : 0;
+  if (std::exchange(active_topics_, topics) != topics) list_.update();
 }
 
 }  // namespace kvasir

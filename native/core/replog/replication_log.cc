@@ -43,6 +43,15 @@ void ReplicationLog::release(Block* b) {
 }
 
 void ReplicationLog::write(const char* p, size_t n) {
+  if (n == 0 || tail_ == nullptr || n > tail_->cap - tail_->used) [[unlikely]]
+    return write_in_parts(p, n);
+  char* const to = tail_->data + tail_->used;
+  tail_->used += static_cast<uint32_t>(n);
+  offset_ += n;
+  memcpy(to, p, n);
+}
+
+[[gnu::noinline]] void ReplicationLog::write_in_parts(const char* p, size_t n) {
   while (n > 0) {
     if (tail_ == nullptr || tail_->used == tail_->cap) grow(n);
     const size_t take = std::min<size_t>(n, tail_->cap - tail_->used);

@@ -71,6 +71,7 @@ class ReplicationLog {
   bool write_in_tail(std::span<const Slice> argv);
   [[gnu::noinline]] void write_across_blocks(std::span<const Slice> argv);
   void write(const char* p, size_t n);
+  void write_in_parts(const char* p, size_t n);
   void write_header(char type, size_t n);
   void write_bulk(Slice s);
   Block* grow(size_t n);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <span>
 #include <utility>
 
 #include "base/hashing/hash.h"
@@ -11,10 +12,10 @@ namespace kvasir {
 
 namespace {
 
-constexpr uint32_t kChangeEntries = 1 << 14;
+constexpr uint16_t kChangeEntries = 1 << 14;
 
-std::array<uint32_t, 2> change_entries_of(uint64_t hash) {
-  return {static_cast<uint32_t>(hash % kChangeEntries), static_cast<uint32_t>((hash >> 32) % kChangeEntries)};
+std::array<uint16_t, 2> change_entries_of(uint64_t hash) {
+  return {static_cast<uint16_t>(hash % kChangeEntries), static_cast<uint16_t>((hash >> 32) % kChangeEntries)};
 }
 
 }  // namespace
@@ -24,14 +25,15 @@ ChangedKeys::ChangedKeys(Core* core)
 
 void ChangedKeys::reset() {
   offsets_ = std::vector<int64_t>(core_.commits.enabled ? kChangeEntries : 0, -1);
-  marked_.clear();
+  marked_ = std::vector<uint16_t>(offsets_.size());
+  marked_count_ = 0;
   mark_all();
   set_observing(core_.commits.enabled);
 }
 
 void ChangedKeys::mark(uint64_t hash) {
-  for (const uint32_t entry : change_entries_of(hash)) {
-    if (std::exchange(offsets_[entry], kUnstamped) != kUnstamped) marked_.push_back(entry);
+  for (const uint16_t entry : change_entries_of(hash)) {
+    if (std::exchange(offsets_[entry], kUnstamped) != kUnstamped) marked_[marked_count_++] = entry;
   }
   // A read that deletes an expired key or field shows that deletion.
   if (core_.execution != nullptr) core_.execution->client.flags.exposes_data = true;
@@ -41,8 +43,8 @@ void ChangedKeys::stamp() {
   // A script logs its changes only at its end.
   if (core_.execution != nullptr || core_.busy != nullptr) return;
   const int64_t offset = core_.commits.last_write(core_.replication.offset());
-  for (const uint32_t entry : marked_) offsets_[entry] = offset;
-  marked_.clear();
+  for (const uint16_t entry : std::span(marked_).first(marked_count_)) offsets_[entry] = offset;
+  marked_count_ = 0;
   if (floor_ == kUnstamped) floor_ = offset;
 }
 

@@ -36,8 +36,9 @@ class ChangedKeys final : public KeyObserver {
 
   Core& core_;
   std::vector<int64_t> offsets_;  // a key has two entries, and the lower one counts
-  std::vector<uint32_t> marked_;  // the entries that are kUnstamped
-  int64_t floor_ = kUnstamped;    // the last change of all keys
+  std::vector<uint16_t> marked_;  // the entries that are kUnstamped, with room for all
+  size_t marked_count_ = 0;
+  int64_t floor_ = kUnstamped;  // the last change of all keys
 };
 
 }  // namespace kvasir
