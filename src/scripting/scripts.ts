@@ -61,6 +61,7 @@ export class Scripts {
   /** The scripts from EVAL, least recently used first. */
   readonly #evaluated = new Set<number>();
   #lastUsed = -1;
+  #lastEvaluated = -1;
   #evaluatedBytes = 0;
   #evaluatedLimit = Infinity;
   evicted = 0;
@@ -97,7 +98,10 @@ export class Scripts {
 
   /** For EVAL: like use(), but takes a source, and adds it to the cache if it is new. */
   evaluate(source: string): NamedProgram {
-    return this.use(this.#bySource.get(source) ?? this.#add(source, true));
+    // Comparing a source is much cheaper than hashing it.
+    if (this.#lastEvaluated < 0 || this.#at(this.#lastEvaluated).source !== source)
+      this.#lastEvaluated = this.#bySource.get(source) ?? this.#add(source, true);
+    return this.use(this.#lastEvaluated);
   }
 
   /** Returns a script ready to run, and marks it as recently used. Throws a LibraryError if it cannot be compiled. */
@@ -211,6 +215,7 @@ export class Scripts {
   #remove(number: number): void {
     const script = this.#at(number);
     if (script.evaluated) this.#pin(number);
+    if (number === this.#lastEvaluated) this.#lastEvaluated = -1;
     this.#byDigest.delete(script.name);
     if (script.repeated) this.#bySource.delete(script.source);
     this.retained.remove('script', script.size);
