@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { named } from '../../filter.js';
 import { alternate } from '../../load/rounds.js';
 import { ratioCell } from '../../report/comparison.js';
-import { markdownTable, provenance } from '../../report/format.js';
+import { markdownTable, provenance, versions } from '../../report/format.js';
 import { median } from '../../report/stats.js';
 import type { ServerProgram } from '../../servers/server.js';
 import type { LoadStats } from './load.js';
@@ -188,7 +188,7 @@ export async function migrationBench(settings: {
   const text = [
     `# ${MOVING_SLOTS} slots move while they are written to`,
     '',
-    `${provenance(`--migration${only.length > 0 ? ` --only ${only.join()}` : ''} --rounds ${rounds} --tries ${tries}`)}; the source on core ${cores[0]}, the target and the writers on core ${cores[1]}. ` +
+    `${provenance(`--migration${only.length > 0 ? ` --only ${only.join()}` : ''} --rounds ${rounds} --tries ${tries}`)}; ${versions(programs)}. The source is on core ${cores[0]}, and the target and the writers are on core ${cores[1]}. ` +
       `Medians (range) of tries that alternate between the servers. Writers: ${CONNECTIONS} connections, SET to keys of these slots.`,
     '',
     markdownTable(summary),
