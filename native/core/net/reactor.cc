@@ -236,8 +236,7 @@ void Reactor::finish_turn() {
   // Output of background work is sent now. If it waited for the next turn, the invalidation messages for
   // evicted keys would count as used memory and cause more evictions.
   if (engine_->wants_turn() || writer_.has_queued()) deliver();
-  if (!engine_->held.over_limit())
-    events_.resume_throttled([this](const Connection& c) { return !c.ended && engine_->held.throttles(c); });
+  if (!engine_->held.over_limit()) events_.resume_throttled();
   // With durable-replication, a replica that holds back a reply must ask its primary for the commit offset.
   // This sends the request.
   if (engine_->core.commits.enabled && engine_->committer.has_unrequested_wait()) deliver();
@@ -340,7 +339,6 @@ void Reactor::cron(int64_t hz) {
   }
   next_cron_us_ = mono_us();
   run_cron();
-  if (events_.has_throttled()) poller_->wake();
   wake_for_deadlines();
 }
 

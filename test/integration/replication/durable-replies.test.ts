@@ -1,8 +1,9 @@
 /** Which replies wait with `durable-replication`, on a primary and its replicas outside a cluster. */
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
-import { setImmediate } from 'node:timers/promises';
-import { afterEach, describe, expect, test } from 'vitest';
+import { type AddressInfo, connect, createServer } from 'node:net';
+import { setImmediate, setTimeout } from 'node:timers/promises';
+import { afterEach, describe, expect, onTestFinished, test } from 'vitest';
 import { parseInfo } from '../../../src/base/info-text.js';
 import { type RunningKvasir, startKvasir } from '../../support/kvasir.js';
 import { infoField, linked } from '../../support/replication.js';
@@ -205,7 +206,7 @@ describe('durable-replication outside a cluster', () => {
   });
 
   test.each(['end', 'resetAndDestroy'] as const)(
-    'runs a paced pipeline whole, and before later writes, after %s()',
+    'runs a huge pipeline whole, and before later writes, after %s()',
     async (close) => {
       const { server, admin, stall, resume } = await shard(1);
       const [first, second] = [await server.connect(), await server.connect()];
@@ -232,6 +233,52 @@ describe('durable-replication outside a cluster', () => {
       expect(await second.send('MGET', 'n', 'x')).toEqual([`${count}`, 'new']);
     },
   );
+
+  test('reads a huge pipeline at once while commits lag, so that its end is seen', async () => {
+    const { server, admin } = await start(...DURABLE);
+    const heldAcks: (() => void)[] = [];
+    let holdsAcks = false;
+    const proxy = createServer((replica) => {
+      const primary = connect(server.port, '127.0.0.1').setNoDelay();
+      for (const socket of [primary, replica.setNoDelay()]) socket.on('error', () => {});
+      primary.pipe(replica);
+      replica.on('data', (bytes) =>
+        holdsAcks ? heldAcks.push(() => primary.write(bytes)) : primary.write(bytes),
+      );
+    }).listen(0, '127.0.0.1');
+    onTestFinished(() => void proxy.close());
+    await once(proxy, 'listening');
+    await start(...DURABLE, '--replicaof', '127.0.0.1', `${(proxy.address() as AddressInfo).port}`);
+    await shows(admin, 'durable_in_sync_replicas', 1);
+    const [earlier, writer] = [await server.connect(), await server.connect()];
+    holdsAcks = true;
+    for (let i = 0; i < 300; i++) {
+      earlier.send('SET', 'key', i).catch(() => {});
+      await expect.poll(() => heldAcks.length, { interval: 1 }).toBeGreaterThan(i);
+    }
+    writer.socket.write('INCR n\r\n'.repeat(30_000));
+    for (const release of heldAcks.splice(0)) {
+      release();
+      await admin.send('PING');
+      await setTimeout(5);
+    }
+    expect(await admin.send('INFO', 'commandstats')).toContain('cmdstat_incr:calls=30000,');
+  });
+
+  test('does not take a writer that the buffer limit holds back for idle', async () => {
+    const { server, admin, stall, resume } = await shard(1, '--durable-replication-buffer-limit', '64kb');
+    const writer = await server.connect();
+    stall();
+    writer.socket.write(
+      `CLIENT REPLY OFF\r\n*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$100000\r\n${'x'.repeat(100_000)}\r\n`,
+    );
+    await expect.poll(() => infoField(admin, 'db0')).toMatch(/^keys=1,/);
+    writer.socket.write('INCR n\r\n');
+    await admin.send('CONFIG', 'SET', 'timeout', 1);
+    await admin.closed();
+    resume();
+    await expect.poll(async () => (await server.connect()).send('GET', 'n')).toBe('1');
+  });
 
   test('stops reading from a writer at the buffer limit', async () => {
     const { server, admin, stall, resume } = await shard(1, '--durable-replication-buffer-limit', '64kb');

@@ -14,8 +14,6 @@ namespace {
 // until it ends, but their events are already in the subscribers' output.
 constexpr int64_t kUnresolved = std::numeric_limits<int64_t>::max();
 constexpr double kRecentWeight = 1.0 / 64;
-constexpr uint64_t kMaxHeldCommands = 8192;
-constexpr uint64_t kStalledCommitUs = 100'000;
 
 bool replicates(const Client& c) {
   return (c.flags.replica && !c.flags.monitor) || c.flags.primary || c.flags.slot_import ||
@@ -53,7 +51,7 @@ void HeldReplies::examine(Client& c) {
     const bool may_be_stale = lacks_lease(mono_us());
     if (parts.empty() ? may_be_stale || offset > commits.committed() : offset > parts.back().offset) {
       if (parts.empty()) clients_.push_back(&c);
-      parts.push_back({begin, offset, core_.mono_us, c.commands});
+      parts.push_back({begin, offset, core_.mono_us});
       has_unresolved_ |= offset == kUnresolved;
       awaits_lease_ |= may_be_stale;
     }
@@ -82,7 +80,7 @@ void HeldReplies::release() {
       return c->held.parts.empty();
     });
   }
-  if (std::exchange(released_offset_, committed) != committed) advanced_us_ = core_.mono_us;
+  released_offset_ = committed;
   const auto uncommitted = static_cast<uint64_t>(last_write - std::min(last_write, committed));
   over_limit_ = bytes_ + uncommitted > static_cast<uint64_t>(core_.settings.durable_buffer_limit);
 }
@@ -100,13 +98,6 @@ bool HeldReplies::release_parts(Client& c, int64_t committed, uint64_t now_us) {
   bytes_ -= (kept == parts.end() ? c.held.examined : kept->begin) - parts.front().begin;
   parts.erase(parts.begin(), kept);
   return true;
-}
-
-// While commits stall, a throttle would help no other client, and unread input could hide the connection's
-// end.
-bool HeldReplies::is_far_ahead(const Client& c) const {
-  return c.commands - c.held.parts.front().commands > kMaxHeldCommands &&
-         core_.mono_us < advanced_us_ + kStalledCommitUs;
 }
 
 bool HeldReplies::has_uncommitted_write(const Client& c) const {

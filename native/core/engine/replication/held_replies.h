@@ -42,11 +42,8 @@ class HeldReplies {
 
   // Held replies and uncommitted log together exceed durable-replication-buffer-limit.
   [[nodiscard]] bool over_limit() const { return over_limit_; }
-  // The client's input must not be read for now, because of over_limit(), or because its pipeline is so far
-  // ahead of the replicas that the writes of other clients would queue behind it.
-  [[nodiscard]] bool throttles(const Client& c) const {
-    return over_limit_ ? has_uncommitted(c) : !clients_.empty() && !c.held.parts.empty() && is_far_ahead(c);
-  }
+  // The client's input must not be read until over_limit() ends.
+  [[nodiscard]] bool throttles(const Client& c) const { return over_limit_ && has_uncommitted(c); }
 
   [[nodiscard]] size_t clients() const { return clients_.size(); }
   [[nodiscard]] uint64_t bytes() const { return bytes_; }
@@ -61,7 +58,6 @@ class HeldReplies {
   }
   [[nodiscard]] bool has_uncommitted(const Client& c) const;
   [[nodiscard]] bool has_uncommitted_write(const Client& c) const;
-  [[nodiscard]] bool is_far_ahead(const Client& c) const;
   void examine(Client& c);
   bool release_parts(Client& c, int64_t committed, uint64_t now_us);
   template <class Predicate>
@@ -71,7 +67,6 @@ class HeldReplies {
   std::vector<Client*> clients_;  // clients that have held output
   uint64_t bytes_ = 0;
   int64_t released_offset_ = -1;
-  uint64_t advanced_us_ = 0;     // when that offset last changed
   bool has_unresolved_ = false;  // a part has the offset kUnresolved
   bool awaits_lease_ = false;    // a part may wait for the lease alone
   bool over_limit_ = false;

@@ -51,17 +51,14 @@ class SocketEvents {
     c.has_backlog = true;
     if (!std::exchange(c.throttled, true)) throttled_.push_back(c.handle);
   }
-  [[nodiscard]] bool has_throttled() const { return !throttled_.empty(); }
-  template <class Predicate>
-  void resume_throttled(const Predicate& must_wait) {
-    std::erase_if(throttled_, [&](const ConnectionHandle handle) {
+  void resume_throttled() {
+    for (const ConnectionHandle handle : throttled_) {
       Connection* const c = handle.get();
-      if (c == nullptr) return true;
-      if (must_wait(*c)) return false;
+      if (c == nullptr) continue;
       c->throttled = false;
       mark_unread(*c);
-      return true;
-    });
+    }
+    throttled_.clear();
   }
 
  private:

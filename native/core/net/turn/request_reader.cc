@@ -77,8 +77,7 @@ void RequestReader::read(Connection& c) {
     read_ahead_.read(c);
     return;
   }
-  // A pipeline that has ended is not paced: it would count as abandoned, and its pops would be refused.
-  if (parts_.held.throttles(c) && (!c.ended || parts_.held.over_limit())) [[unlikely]] {
+  if (parts_.held.throttles(c)) [[unlikely]] {
     events_.throttle(c);
     // Writes that stayed in the socket would run after those of the client's next connection.
     if (c.ended && !c.read_eof && !c.is_replication_link()) read_ahead_.read(c);

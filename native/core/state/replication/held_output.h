@@ -9,10 +9,9 @@ namespace kvasir {
 
 struct HeldOutput {
   struct Part {
-    uint64_t begin;     // its position; it ends where the next part begins
-    int64_t offset;     // the replication offset that must be committed
-    uint64_t held_us;   // monotonic
-    uint64_t commands;  // Client::commands at that time
+    uint64_t begin;    // its position; it ends where the next part begins
+    int64_t offset;    // the replication offset that must be committed
+    uint64_t held_us;  // monotonic
   };
   std::vector<Part> parts;
   uint64_t examined = 0;  // the position up to which output is held or released
