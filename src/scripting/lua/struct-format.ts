@@ -18,7 +18,7 @@ import type { LuaValue } from './value.js';
 
 const MAX_INTEGER_WIDTH = 32;
 const MAX_COUNT = 2 ** 31 - 1;
-const TOKEN = /([ciI!])(\d+)|[^ ]/g;
+const TOKEN = /([ciI!])(\d+)|x+|[^ ]/g;
 const DEFAULT_COUNTS: Readonly<Record<string, number>> = {
   b: 1,
   B: 1,
@@ -175,7 +175,9 @@ const TERMINATED_STRING: Field = {
   },
 };
 
-const PADDING: Field = { width: 1, alignment: 1, encode: () => '\0', decode: (input) => input.take(1) };
+function padding(width: number): Field {
+  return { width, alignment: 1, encode: () => '\0'.repeat(width), decode: (input) => input.take(width) };
+}
 
 /** Lazy, so that a long format needs no memory and errors come in the order of the fields. */
 export function* parseFormat(format: string, onUnknown: (option: string) => void): Generator<Field> {
@@ -185,7 +187,7 @@ export function* parseFormat(format: string, onUnknown: (option: string) => void
     if (option === '\0') return;
     const count = digits === undefined ? DEFAULT_COUNTS[option] : Number(digits);
     if (option === '<' || option === '>') bigEndian = option === '>';
-    else if (option === 'x') yield PADDING;
+    else if (option[0] === 'x') yield padding(option.length);
     else if (option === 's') yield TERMINATED_STRING;
     else if (count === undefined) onUnknown(option);
     else if (count > MAX_COUNT) raise('integral size overflow');
