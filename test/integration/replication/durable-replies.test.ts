@@ -319,6 +319,44 @@ describe('durable-replication outside a cluster', () => {
     expect(await second.send('LLEN', 'jobs')).toBe(1);
   });
 
+  test.each(['ON', 'OFF'])(
+    'holds up no writer behind a connection that ends at the buffer limit, with CLIENT REPLY %s',
+    async (mode) => {
+      const limits = ['--durable-replication-buffer-limit', '64kb', '--min-replicas-to-write', '1'];
+      const { server, admin, stall } = await shard(1, ...limits);
+      const [first, second] = [await server.connect(), await server.connect()];
+      stall();
+      first.socket.write(
+        `CLIENT REPLY ${mode}\r\nSET a ${'x'.repeat(40_000)}\r\nSET b ${'x'.repeat(40_000)}\r\n`,
+      );
+      await expect.poll(() => infoField(admin, 'db0')).toMatch(/^keys=2,/);
+      await once(first.socket.end('INCR n\r\n'), 'finish');
+      second.write('SET later 1\r\n');
+      await expect.poll(() => infoField(admin, 'db0')).toMatch(/^keys=4,/);
+      await admin.send('CONFIG', 'SET', 'cluster-node-timeout', 500);
+      await second.closed();
+    },
+  );
+
+  test('loses no write of more than a thousand connections that end at the buffer limit', async () => {
+    const { server, admin, stall, resume } = await shard(1, '--durable-replication-buffer-limit', '64kb');
+    stall();
+    const written = (await server.connect()).send('SET', 'large', 'x'.repeat(100_000));
+    await shows(admin, 'durable_held_clients', 1);
+    const count = 1100;
+    for (let i = 0; i < count; i++) {
+      const { socket } = await server.connect();
+      socket.write('CLIENT REPLY OFF\r\nINCR n\r\n');
+      await admin.send('PING');
+      await once(socket.end('INCR n\r\n'), 'finish');
+      socket.destroy();
+    }
+    resume();
+    await written;
+    expect(await infoField(admin, 'dropped_waiting_clients')).toBe('0');
+    await expect.poll(() => admin.send('GET', 'n')).toBe(`${2 * count}`);
+  });
+
   test('runs all of a bulk load whose client leaves during a slow commit', async () => {
     const { server, admin, stall, resume } = await shard(1);
     const writer = await server.connect();

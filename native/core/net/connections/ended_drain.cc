@@ -63,8 +63,7 @@ void EndedDrain::run(const std::function<void()>& run_queued) {
       ended.dequeue(*c);
       if (c->delay.reason == Delay::kMigrate && ended.is_over_limit()) drop(*c);
     } else {
-      const bool waits = c->suspended || c->throttled;
-      while (waits && ended.is_over_limit() && ended.last() != c) drop(*ended.last());
+      while (c->suspended && ended.is_over_limit() && ended.last() != c) drop(*ended.last());
       break;
     }
   }
@@ -101,7 +100,7 @@ bool EndedDrain::drain(Connection& c, uint64_t until_us, const std::function<voi
       if (std::exchange(has_read, true) && c.unread && mono_us() >= until_us) return false;
       c.parser.compact();
       reader_.rewind(input);
-      if (!reader_.read_again(c)) return !c.counted_as_ended || !c.throttled;
+      if (!reader_.read_again(c)) return true;
     } else if (c.blocked == Blocked::kPostponed && std::exchange(retries, false)) {
       runner_.resume(c);
     } else if (c.blocked != Blocked::kSlices || !parts_.sliced.complete_for(c)) {

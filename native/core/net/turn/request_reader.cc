@@ -78,10 +78,10 @@ void RequestReader::read(Connection& c) {
     return;
   }
   if (parts_.held.throttles(c)) [[unlikely]] {
-    events_.throttle(c);
-    // Writes that stayed in the socket would run after those of the client's next connection.
-    if (c.ended && !c.read_eof && !c.is_replication_link()) read_ahead_.read(c);
-    return;
+    if (!c.ended && !c.half_closed) return events_.throttle(c);
+    // No sender is left to slow down, and all later writes wait for these requests, so they run now.
+    if (!c.half_closed) read_ahead_.read(c);
+    if (c.closing) return;
   }
   if (c.transaction != nullptr && enforce_input_limit(c)) [[unlikely]]
     return;
