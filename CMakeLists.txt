@@ -38,6 +38,9 @@ endif()
 if(KVASIR_CHECKED OR KVASIR_TESTS OR KVASIR_FUZZ OR KVASIR_SANITIZE)
   set(KVASIR_CHECKED ON)
   add_compile_definitions(KVASIR_CHECKED=1)
+else()
+  # A failed CHECK names its file without the folder of the build machine.
+  add_compile_options("-fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=")
 endif()
 if(KVASIR_SANITIZE)
   # A finding of UndefinedBehaviorSanitizer ends the program. The checks then also compile to less code.
@@ -63,7 +66,8 @@ list(FILTER CORE_SOURCES INCLUDE REGEX "^native/core/")
 list(FILTER ADDON_SOURCES INCLUDE REGEX "^native/addon/")
 
 # Shared headers take most of a file's compile time, so each top-level folder is compiled as one unit. Left out are files with their
-# own instruction set, and those that give the same names to the functions of different data types.
+# own instruction set, and those that give the same names to the functions of different data types. scripts/native.mjs groups
+# them in the same way for node-gyp, and reads the expression from here.
 if(KVASIR_UNITY)
   set(GROUPED ${KVASIR_SOURCES})
   list(FILTER GROUPED EXCLUDE REGEX

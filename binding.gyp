@@ -3,7 +3,7 @@
   "targets": [
     {
       "target_name": "kvasir",
-      "sources": ["<!@(grep \"^[^#]\" native/sources.txt)"],
+      "sources": ["<!@(node -e \"import('./scripts/native.mjs').then((native) => console.log(...native.writeUnits()))\")"],
       "include_dirs": ["native/core", "<!(node -p \"require('node-addon-api').include_dir\")"],
       "defines": ["NAPI_VERSION=9", "NAPI_CPP_EXCEPTIONS", "NODE_API_SWALLOW_UNTHROWABLE_EXCEPTIONS", "NDEBUG"],
       "cflags!": ["-fno-exceptions"],

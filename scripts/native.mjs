@@ -8,7 +8,18 @@
  *   node-gyp   without cmake; uses binding.gyp and needs python
  */
 import { spawn, spawnSync } from 'node:child_process';
-import { accessSync, constants, existsSync, readdirSync, realpathSync, rmSync, statSync } from 'node:fs';
+import {
+  accessSync,
+  constants,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { createRequire } from 'node:module';
 import { availableParallelism } from 'node:os';
 import { delimiter, dirname, join, resolve } from 'node:path';
@@ -96,6 +107,25 @@ export function compilePlan(dir = root) {
   };
 }
 
+/**
+ * Writes the compilation units for binding.gyp: one for each top-level folder, as in CMakeLists.txt.
+ * @param {string} dir the package's root
+ * @returns {string[]} the files to compile, relative to `dir`
+ */
+export function writeUnits(dir = root) {
+  const read = (name) => readFileSync(join(dir, name), 'utf8');
+  const apart = new RegExp(/GROUPED EXCLUDE REGEX\s+"(.*)"/.exec(read('CMakeLists.txt'))[1]);
+  const sources = read('native/sources.txt').match(/^native\/\S+/gm);
+  const units = new Map();
+  for (const source of sources.filter((name) => !apart.test(name))) {
+    const unit = source.replace(/^native\/(?:core\/)?([a-z]+)\/.*/, 'build/units/$1.cc');
+    units.set(unit, `${units.get(unit) ?? ''}#include "../../${source}"\n`);
+  }
+  mkdirSync(join(dir, 'build/units'), { recursive: true });
+  for (const [unit, text] of units) writeFileSync(join(dir, unit), text);
+  return [...units.keys(), ...sources.filter((name) => apart.test(name))];
+}
+
 /** Whether the build folder was made by the other tool (cmake or node-gyp), so that it cannot be reused. */
 function isForeignBuild(dir, tool) {
   const build = join(dir, 'build');
@@ -112,7 +142,12 @@ function isForeignBuild(dir, tool) {
 export function run(command, { cwd = root, env = process.env, onOutput = () => {} } = {}) {
   return new Promise((done) => {
     const [program, ...args] = command;
-    const child = spawn(program, args, { cwd, env, stdio: ['ignore', 'pipe', 'pipe'] });
+    // CCACHE_BASEDIR keeps the folder out of ccache's keys, so that copies of the package share results.
+    const child = spawn(program, args, {
+      cwd,
+      env: { ...env, CCACHE_BASEDIR: cwd },
+      stdio: ['ignore', 'pipe', 'pipe'],
+    });
     let output = '';
     const take = (chunk) => {
       const text = String(chunk);

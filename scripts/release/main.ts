@@ -119,7 +119,7 @@ function release(work: string): void {
   run(source, ['git', 'checkout', '--quiet', '--detach', commit]);
   packChart(source, version, join(files, `kvasir-chart-${version}.tgz`));
   run(source, ['npm', 'ci', '--include=dev', ...NPM_OPTIONS]);
-  run(source, ['npm', 'run', 'build:prebuilds'], { CCACHE_BASEDIR: source, CCACHE_NOHASHDIR: '1' });
+  run(source, ['npm', 'run', 'build:prebuilds']);
   run(source, ['npm', 'pack', '--loglevel=warn', '--ignore-scripts=false', `--pack-destination=${files}`]);
   tryTarball(join(files, `kvasir-${version}.tgz`), join(work, 'project'), source, version);
   const sums = checksums(files);

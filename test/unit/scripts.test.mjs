@@ -1,5 +1,14 @@
 import { execFileSync } from 'node:child_process';
-import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
@@ -13,6 +22,7 @@ import {
   root,
   tryAddon,
   withProgress,
+  writeUnits,
 } from '../../scripts/native.mjs';
 import { checkNodeVersion, dependenciesAreFresh } from '../../scripts/setup.mjs';
 import { connectHint, serverArguments } from '../../scripts/start.mjs';
@@ -34,6 +44,17 @@ describe('build tools', () => {
     const path = ['a', 'b', 'c'].map((name) => join(dir, name)).join(':');
     expect(findProgram('tool', path)).toBe(join(dir, 'c/tool'));
     expect(findProgram('other', path)).toBeNull();
+  });
+
+  test('the units for node-gyp hold each source once, and keep instruction sets apart', () => {
+    for (const name of ['CMakeLists.txt', 'native/sources.txt']) cpSync(join(root, name), join(dir, name));
+    const sourcesIn = (name) => readFileSync(join(dir, name), 'utf8').match(/native\/\S+\.cc/g);
+    const sources = sourcesIn('native/sources.txt');
+    const units = writeUnits(dir);
+    const compiled = units.flatMap((unit) => (unit.startsWith('build/') ? sourcesIn(unit) : unit));
+    expect(compiled.sort()).toEqual([...new Set(sources)].sort());
+    expect(units).toContain('build/units/net.cc');
+    expect(units).toEqual(expect.arrayContaining(sources.filter((name) => name.includes('/simd/'))));
   });
 
   test('compilePlan prefers CMake and falls back to node-gyp', () => {
