@@ -63,6 +63,17 @@ test('every mode installs and upgrades under the restricted policy', async () =>
   await expect(deploy('cluster', 'cluster.shards=3')).rejects.toThrow('confirmScaleDownTo=6');
   await deploy('cluster', 'cluster.shards=3,confirmScaleDownTo=6');
   await expect.poll(() => pods('cluster-kvasir')).toHaveLength(6);
+  expect(await deploy('group', 'cluster.shards=5')).toContain('no effect with mode=group');
+
+  const config = () => kubectl('get', 'configmap', 'server-kvasir', '--output=yaml');
+  await expect(
+    deploy('server', 'persistence.enabled=false,persistence.storageClass=,backup.existingClaim='),
+  ).rejects.toThrow('cannot change persistence.enabled');
+  await expect(deploy('server', 'config.appendonly=false')).rejects.toThrow('confirmAppendonly=no');
+  expect(await config()).not.toContain('appendonly no');
+  await deploy('server', 'config.appendonly=false,confirmAppendonly=no');
+  expect(await config()).toContain('appendonly no');
+  await expect(deploy('server', 'config.appendonly=yes')).rejects.toThrow('confirmAppendonly=yes');
 
   const release = temporaryDirectory();
   await run('git', '-C', packageRoot, 'archive', `--output=${release}/0.4.0.tar`, '000d5f56', 'deploy');
@@ -81,7 +92,7 @@ test('every mode installs and upgrades under the restricted policy', async () =>
   }
   await deploy(
     'cache',
-    'image.repository=kvasir,mode=server,persistence.enabled=false,service.type=NodePort',
+    'image.repository=kvasir,mode=server,persistence.enabled=false,service.type=NodePort,resources.limits.memory=512Mi',
   );
   await expect.poll(() => pods('cache-kvasir')).toHaveLength(1);
 

@@ -48,6 +48,20 @@ test.each([
   );
 });
 
+test.each([
+  [{ resources: { limits: null, requests: { memory: '128Mi' } } }, '1024mb'],
+  [{ resources: { limits: null, requests: { memory: '6Gi' } } }, '4096mb'],
+  [{ resources: { limits: null, requests: null } }, '1024mb'],
+  [{ config: { maxmemory: null }, global: { imageRegistry: null, imagePullSecrets: null } }, '0'],
+])('%j gives maxmemory %s', (values, size) => {
+  expect(rendered(values, 'ConfigMap').data['kvasir.conf']).toContain(`\nmaxmemory ${size}\n`);
+});
+
+test('the storage class "-" means none', () => {
+  const { spec } = rendered({ global: { storageClass: '-' } }, 'StatefulSet');
+  expect(spec.volumeClaimTemplates[0].spec.storageClassName).toBe('');
+});
+
 test("a group's pods know their place, and port 26379 leads to their Sentinel port", () => {
   const values = { config: { 'failover-sentinel-port': 5000 } };
   const [{ args, ports }] = rendered(values, 'StatefulSet').spec.template.spec.containers;
@@ -144,6 +158,15 @@ test('the chart is a dependency with a condition', () => {
 
 test.each([
   [{ config: { maxmemory: '2GB' } }, 'not below the memory limit'],
+  [{ resources: { requests: { memory: '4Gi' } } }, 'above the memory limit'],
+  [{ resources: { limit: { memory: '4Gi' } } }, "'limit'"],
+  [{ cluster: { shards: 5 } }, 'no effect with mode=group'],
+  [{ mode: 'server', group: { nodes: 5 } }, 'no effect with mode=server'],
+  [{ persistence: { enabled: false, size: '1Gi' } }, 'need persistence.enabled'],
+  [{ mode: 'server', persistence: { enabled: false }, backup: { s3: 's3://a' } }, 'none would expire'],
+  [{ image: { repository: 'r.example:5000/kvasir:1' } }, 'Move it to image.tag'],
+  [{ config: { 'failover-sentinel-port': 6380 } }, 'already use the port'],
+  [{ fullnameOverride: 'cache-' }, 'end with a letter or digit'],
   [{ enabled: false }, 'condition'],
   [{ mode: 'cluster', persistence: { enabled: false } }, 'without its volume'],
   [{ podLabels: { 'app.kubernetes.io/name': 'other' } }, 'app.kubernetes.io/name'],

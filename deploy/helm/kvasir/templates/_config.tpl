@@ -60,3 +60,8 @@ js-functions-enabled admin
 {{- end }}
 {{- end }}
 {{- end -}}
+
+{{/* Takes the text of a configuration file. A container's default is yes. */}}
+{{- define "kvasir.appendonly" -}}
+{{- regexMatch "(?mi)^appendonly no$" . | ternary "no" "yes" -}}
+{{- end -}}

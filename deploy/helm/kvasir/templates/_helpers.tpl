@@ -3,8 +3,8 @@
 {{- define "kvasir.name" -}}
 {{- $base := .Values.nameOverride | default "kvasir" -}}
 {{- $name := .Values.fullnameOverride | default (contains $base .Release.Name | ternary .Release.Name (print .Release.Name "-" $base)) -}}
-{{- if not (regexMatch "^[a-z][-a-z0-9]{0,48}$" $name) -}}
-{{- fail (printf "The name %s must start with a letter, and have no dot and at most 49 characters. Choose another release name, or set fullnameOverride." $name) -}}
+{{- if not (regexMatch "^[a-z]([-a-z0-9]{0,47}[a-z0-9])?$" $name) -}}
+{{- fail (printf "The name %s must start with a letter, end with a letter or digit, and have no dot and at most 49 characters. Choose another release name, or set fullnameOverride." $name) -}}
 {{- end -}}
 {{- $name -}}
 {{- end -}}
@@ -14,6 +14,14 @@
 {{- mul .Values.cluster.shards (add1 .Values.cluster.replicasPerShard) -}}
 {{- else -}}
 {{- eq .Values.mode "group" | ternary .Values.group.nodes 1 -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Names the changed values that belong to another mode. */}}
+{{- define "kvasir.unusedValues" -}}
+{{- range $mode, $defaults := dict "cluster" (dict "shards" 3 "replicasPerShard" 1) "group" (dict "name" "main" "nodes" 3) -}}
+{{- if and (ne $mode $.Values.mode) (ne (get $.Values $mode | toJson) (toJson $defaults)) -}}
+The values under "{{ $mode }}" have no effect with mode={{ $.Values.mode }}. {{ end -}}
 {{- end -}}
 {{- end -}}
 
@@ -47,7 +55,7 @@
 {{- $class := (.Values.global).storageClass | default (.Values.global).defaultStorageClass | default "" -}}
 {{- if $class -}}
 {{- range dig "spec" "volumeClaimTemplates" list (lookup "apps/v1" "StatefulSet" .Release.Namespace (include "kvasir.name" .)) -}}
-{{- $class = .spec.storageClassName | default "" -}}
+{{- $class = .spec.storageClassName | default (hasKey .spec "storageClassName" | ternary "-" "") -}}
 {{- end -}}
 {{- end -}}
 {{- .Values.persistence.storageClass | default $class -}}

@@ -11,11 +11,12 @@
 {{/* Two thirds of the memory limit, but at least 96 MiB less, because Node's own memory does not shrink with the data. */}}
 {{- define "kvasir.maxmemory" -}}
 {{- $limit := (.Values.resources.limits).memory -}}
-{{- $bytes := $limit | default (.Values.resources.requests).memory | default "1536Mi" | include "kvasir.bytes" | int64 -}}
+{{- $request := (.Values.resources.requests).memory | default 0 | include "kvasir.bytes" -}}
+{{- $bytes := $limit | default (max $request (mul 1536 1048576)) | include "kvasir.bytes" | int64 -}}
 {{- if hasKey .Values.config "maxmemory" -}}
-{{- $given := include "kvasir.parameterValue" .Values.config.maxmemory -}}
+{{- $given := include "kvasir.parameterValue" (.Values.config.maxmemory | default 0) -}}
 {{- if and $limit (ge (include "kvasir.bytes" $given | int64) $bytes) -}}
-{{- fail (printf "config.maxmemory (%s) is not below the memory limit (%v), so the kernel would kill the pods. Set it to about two thirds of the limit." $given $limit) -}}
+{{- fail (printf "config.maxmemory (%s) is not below the memory limit (%v), so the kernel would kill the pods. Set it to about two thirds of the limit. If you have not set it, replace --reuse-values with --reset-then-reuse-values." $given $limit) -}}
 {{- end -}}
 {{- $given -}}
 {{- else -}}
@@ -23,4 +24,16 @@
 {{- if lt $mb 128 }}{{ fail "A pod needs at least 128Mi of memory to leave room for maxmemory." }}{{ end -}}
 {{- min (div (mul $mb 2) 3) (sub $mb 96) }}mb
 {{- end -}}
+{{- end -}}
+
+{{/* Kubernetes refuses a request above the limit, so the default request follows a lower limit. */}}
+{{- define "kvasir.resources" -}}
+{{- $resources := deepCopy .Values.resources -}}
+{{- $request := ($resources.requests).memory -}}
+{{- $limit := ($resources.limits).memory -}}
+{{- if and $request $limit (gt (include "kvasir.bytes" $request | int64) (include "kvasir.bytes" $limit | int64)) -}}
+{{- if ne (toString $request) "1536Mi" }}{{ fail (printf "The memory request (%v) is above the memory limit (%v)." $request $limit) }}{{ end -}}
+{{- $_ := set $resources.requests "memory" $limit -}}
+{{- end -}}
+{{- toYaml $resources -}}
 {{- end -}}

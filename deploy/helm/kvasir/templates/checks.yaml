@@ -16,19 +16,40 @@
 {{- if not (include "kvasir.isPersistent" .) }}
 {{- if eq .Values.mode "cluster" }}
 {{- fail "A cluster's pod does not join again by itself without its volume. Keep persistence.enabled; a cache needs only a small persistence.size." }}
-{{- else if .Values.persistence.storageClass }}
-{{- fail "persistence.storageClass needs persistence.enabled." }}
+{{- else if or .Values.persistence.storageClass (ne .Values.persistence.size "8Gi") }}
+{{- fail "persistence.size and persistence.storageClass need persistence.enabled." }}
+{{- else if and (eq .Values.mode "server") (or .Values.backup.s3 .Values.backup.existingClaim) }}
+{{- fail "A server's backup needs persistence.enabled. Each new pod would start another backup, and none would expire." }}
 {{- end }}
 {{- end }}
 {{- if and .Values.topologySpreadConstraints (eq .Values.spreadOverZones "required") }}
 {{- fail "topologySpreadConstraints replaces spreadOverZones. Set only one." }}
 {{- end }}
+{{- if and .Release.IsInstall (include "kvasir.unusedValues" .) }}
+{{- fail (print (include "kvasir.unusedValues" .) "Set mode, or remove them.") }}
+{{- end }}
+{{- if regexMatch "^[^@]*:[^/@]*$" .Values.image.repository }}
+{{- fail "image.repository has a tag. Move it to image.tag." }}
+{{- end }}
+{{- if has (include "kvasir.sentinelPort" .) (list "6379" "6380" "9121" "16379") }}
+{{- fail "The pods already use the port in config.failover-sentinel-port." }}
+{{- end }}
 
+{{- /* When Kubernetes refuses a StatefulSet, Helm has already changed the ConfigMap, so these checks come first. */}}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "kvasir.name" .) }}
 {{- $layout := include "kvasir.layout" $ }}
 {{- $installed := dig "annotations" "kvasir/layout" $layout .metadata }}
 {{- if ne $installed $layout }}
 {{- fail (printf "An upgrade cannot change '%s' into '%s'. Install a second release, and copy the data with kvasir import." $installed $layout) }}
+{{- end }}
+{{- if ne (empty .spec.volumeClaimTemplates) (empty (include "kvasir.isPersistent" $)) }}
+{{- fail "An upgrade cannot change persistence.enabled. Install a second release, and copy the data with kvasir import." }}
+{{- end }}
+{{- $config := include "kvasir.config" $ }}
+{{- $appendonly := include "kvasir.appendonly" $config }}
+{{- $before := lookup "v1" "ConfigMap" $.Release.Namespace .metadata.name | dig "data" "kvasir.conf" $config | include "kvasir.appendonly" }}
+{{- if not (has $appendonly (list $before (include "kvasir.parameterValue" $.Values.confirmAppendonly))) }}
+{{- fail (printf "With a changed appendonly, the pods would load other files than they have written. Follow docs/guides/helm.md, then set confirmAppendonly=%s." $appendonly) }}
 {{- end }}
 {{- $pods := include "kvasir.pods" $ | int }}
 {{- if and (lt $pods (int .spec.replicas)) (ne $pods (int $.Values.confirmScaleDownTo)) }}

@@ -164,7 +164,7 @@ spec:
                   {{- end }}
           {{- end }}
           resources:
-            {{- toYaml .Values.resources | nindent 12 }}
+            {{- include "kvasir.resources" . | nindent 12 }}
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: config, mountPath: /etc/kvasir, readOnly: true }
@@ -191,7 +191,8 @@ spec:
         {{- toYaml . | nindent 8 }}
         {{- end }}
   {{- if not (include "kvasir.isPersistent" .) }}
-        - { name: data, emptyDir: { sizeLimit: {{ .Values.persistence.size }} } }
+        # No sizeLimit: all pods would pass it, and be evicted, at the same time.
+        - { name: data, emptyDir: {} }
   {{- else }}
   volumeClaimTemplates:
     - metadata:
@@ -202,7 +203,7 @@ spec:
           requests:
             storage: {{ .Values.persistence.size }}
         {{- with include "kvasir.storageClass" . }}
-        storageClassName: {{ quote . }}
+        storageClassName: {{ eq . "-" | ternary "" . | quote }}
         {{- end }}
   {{- end }}
 {{- if and .Values.disruptionBudget (ne .Values.mode "server") }}
