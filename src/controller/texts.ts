@@ -56,7 +56,7 @@ export function describeWait(wait: Wait, terms: Terms): WaitText {
     case 'majority':
       return {
         reason: 'waiting for a majority of voters',
-        advice: `Start more than half of ${wait.voters.join(', ') || 'the other nodes'}, and check their bus ports and free disk space. ${lastResort('the node with the highest durable_copy_term and durable_copy_offset')}`,
+        advice: `Start more than half of ${wait.voters.join(', ') || 'the other nodes'}, and check their bus ports, cluster-bus-password and free disk space. ${lastResort('the node with the highest durable_copy_term and durable_copy_offset')}`,
       };
     case 'previous-process':
       return {

@@ -23,7 +23,7 @@ const LONG_TESTS: Record<string, string[]> = {
   'test/integration/http/console.': [],
   'test/integration/memory/': ['maxmemory'],
   'test/integration/persistence/': ['aof', 'bgsave', 'dump', 'rdb', 'rdb-newest', 'release-files', 'restart'],
-  'test/integration/replication/': ['durable-replies', 'replication'],
+  'test/integration/replication/': ['durable-limits', 'durable-replies', 'replication'],
   'test/integration/scripting/script-limits.': [],
   'test/integration/search/cluster-changes.': [],
   'test/integration/server/': ['commandlog', 'info', 'monitor', 'program', 'shutdown'],

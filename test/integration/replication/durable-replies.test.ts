@@ -3,47 +3,15 @@ import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { setImmediate, setTimeout } from 'node:timers/promises';
-import { afterEach, describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { parseInfo } from '../../../src/base/info-text.js';
-import { type RunningKvasir, startKvasir } from '../../support/kvasir.js';
+import { DURABLE, QUICK_SYNC, shard, shows, start } from '../../support/durable-shard.js';
 import { infoField, linked } from '../../support/replication.js';
-import { type RespClient, RespError } from '../../support/resp-client.js';
+import { RespError } from '../../support/resp-client.js';
 import { WAIT_MS } from '../../support/timeouts.js';
 import { findValkeyServer, startValkey } from '../../support/valkey.js';
 
-const DURABLE = ['--durable-replication', 'yes', '--cluster-node-timeout', '600000'];
-const QUICK_SYNC = ['--repl-diskless-sync-delay', '0', '--save', ''];
-
 describe('durable-replication outside a cluster', () => {
-  const servers: RunningKvasir[] = [];
-  afterEach(async () => {
-    for (const server of servers.splice(0)) await server.kill();
-  });
-
-  async function start(...options: string[]) {
-    const server = await startKvasir([...QUICK_SYNC, ...options]);
-    servers.push(server);
-    return { server, admin: await server.connect() };
-  }
-
-  const shows = (client: RespClient, name: string, value: string | number) =>
-    expect.poll(() => infoField(client, name), { timeout: WAIT_MS }).toBe(String(value));
-
-  async function shard(replicaCount: number, ...options: string[]) {
-    const primary = await start(...DURABLE, ...options);
-    const replicas = [];
-    for (let i = 0; i < replicaCount; i++)
-      replicas.push(await start(...DURABLE, '--replicaof', '127.0.0.1', `${primary.server.port}`));
-    await shows(primary.admin, 'durable_in_sync_replicas', replicaCount);
-    const { pid } = replicas[0]!.server;
-    return {
-      ...primary,
-      replicas,
-      stall: () => process.kill(pid, 'SIGSTOP'),
-      resume: () => process.kill(pid, 'SIGCONT'),
-    };
-  }
-
   test.each([
     ['one thread', []],
     ['I/O threads', ['--io-threads', '2', '--io-threads-always-active', 'yes']],
@@ -263,98 +231,6 @@ describe('durable-replication outside a cluster', () => {
       await setTimeout(5);
     }
     expect(await admin.send('INFO', 'commandstats')).toContain('cmdstat_incr:calls=30000,');
-  });
-
-  test('does not take a writer that the buffer limit holds back for idle', async () => {
-    const { server, admin, stall, resume } = await shard(1, '--durable-replication-buffer-limit', '64kb');
-    const writer = await server.connect();
-    stall();
-    writer.socket.write(
-      `CLIENT REPLY OFF\r\n*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$100000\r\n${'x'.repeat(100_000)}\r\n`,
-    );
-    await expect.poll(() => infoField(admin, 'db0')).toMatch(/^keys=1,/);
-    writer.socket.write('INCR n\r\n');
-    await admin.send('CONFIG', 'SET', 'timeout', 1);
-    await admin.closed();
-    resume();
-    await expect.poll(async () => (await server.connect()).send('GET', 'n')).toBe('1');
-  });
-
-  test('stops reading from a writer at the buffer limit', async () => {
-    const { server, admin, stall, resume } = await shard(1, '--durable-replication-buffer-limit', '64kb');
-    const writer = await server.connect();
-    stall();
-    const written = writer.pipeline(
-      Array.from({ length: 2000 }, (_, i) => ['SET', `k${i}`, 'x'.repeat(1000)]),
-    );
-    const keys = async () => Number(/keys=(\d+)/.exec((await infoField(admin, 'db0')) ?? '')?.[1]);
-    await expect.poll(keys).toBeGreaterThan(60);
-    for (let i = 0; i < 100; i++) await admin.send('PING');
-    expect(await keys()).toBeLessThan(200);
-    resume();
-    expect(new Set(await written)).toEqual(new Set(['OK']));
-  });
-
-  test.each([
-    ['one thread', []],
-    ['I/O threads', ['--io-threads', '2', '--io-threads-always-active', 'yes']],
-  ])('keeps the order of a writer that reconnects at the buffer limit, with %s', async (_, options) => {
-    const limit = ['--durable-replication-buffer-limit', '64kb'];
-    const { server, admin, stall, resume } = await shard(1, ...limit, ...options);
-    const first = await server.connect();
-    await first.send('RPUSH', 'jobs', 'job');
-    stall();
-    first.send('SET', 'large', 'x'.repeat(100_000)).catch(() => {});
-    await shows(admin, 'durable_held_clients', 1);
-    await once(first.socket.end('LPOP jobs\r\nRPUSH order old\r\n'), 'finish');
-    const second = await server.connect();
-    const written = second.send('RPUSH', 'order', 'new');
-    await expect
-      .poll(() => admin.send('INFO', 'everything'))
-      .toMatch(/^(blocked_clients:1|durable_held_clients:2)/m);
-    resume();
-    await written;
-    await first.closed();
-    expect(await second.send('LRANGE', 'order', 0, -1)).toEqual(['old', 'new']);
-    expect(await second.send('LLEN', 'jobs')).toBe(1);
-  });
-
-  test.each(['ON', 'OFF'])(
-    'holds up no writer behind a connection that ends at the buffer limit, with CLIENT REPLY %s',
-    async (mode) => {
-      const limits = ['--durable-replication-buffer-limit', '64kb', '--min-replicas-to-write', '1'];
-      const { server, admin, stall } = await shard(1, ...limits);
-      const [first, second] = [await server.connect(), await server.connect()];
-      stall();
-      first.socket.write(
-        `CLIENT REPLY ${mode}\r\nSET a ${'x'.repeat(40_000)}\r\nSET b ${'x'.repeat(40_000)}\r\n`,
-      );
-      await expect.poll(() => infoField(admin, 'db0')).toMatch(/^keys=2,/);
-      await once(first.socket.end('INCR n\r\n'), 'finish');
-      second.write('SET later 1\r\n');
-      await expect.poll(() => infoField(admin, 'db0')).toMatch(/^keys=4,/);
-      await admin.send('CONFIG', 'SET', 'cluster-node-timeout', 500);
-      await second.closed();
-    },
-  );
-
-  test('loses no write of more than a thousand connections that end at the buffer limit', async () => {
-    const { server, admin, stall, resume } = await shard(1, '--durable-replication-buffer-limit', '64kb');
-    stall();
-    const written = (await server.connect()).send('SET', 'large', 'x'.repeat(100_000));
-    await shows(admin, 'durable_held_clients', 1);
-    const count = 1100;
-    for (let i = 0; i < count; i++) {
-      const { socket } = await server.connect();
-      socket.write('CLIENT REPLY OFF\r\nINCR n\r\n');
-      await admin.send('PING');
-      await once(socket.end('INCR n\r\n'), 'finish');
-      socket.destroy();
-    }
-    resume();
-    await written;
-    expect(await infoField(admin, 'dropped_waiting_clients')).toBe('0');
-    await expect.poll(() => admin.send('GET', 'n')).toBe(`${2 * count}`);
   });
 
   test('runs all of a bulk load whose client leaves during a slow commit', async () => {

@@ -23,6 +23,8 @@ namespace {
 constexpr size_t kMaxUnauthenticatedInput = 256 * 1024;
 constexpr size_t kMaxUnauthenticatedMemory = 32 << 20;
 constexpr size_t kOrdinaryAuthInput = 4096;
+// The part of the reserved descriptors that the replicas of a durable server may take.
+constexpr size_t kReplicaDescriptors = 8;
 
 const char kProtectedMode[] =
     "-DENIED Running in protected mode because protected mode is enabled and no password is set for the "
@@ -80,7 +82,6 @@ bool ConnectionTable::is_at_maxclients(bool priority) const {
 }
 
 bool ConnectionTable::make_room_in_reserve(bool lacks_descriptors) {
-  if (!engine_->core.commits.enabled) return false;
   if (!reserve_.is_full() && !lacks_descriptors) return true;
   Connection* const oldest = reserve_.oldest_unidentified();
   if (oldest != nullptr) dismiss_from_reserve(*oldest);
@@ -138,16 +139,19 @@ Connection* ConnectionTable::admit(int fd, ListenerKind kind, bool loopback) {
   Socket socket(fd);
   const Subnets& subnets = core.settings.priority_subnets;
   const bool priority = !subnets.empty() && subnets.contains(peer_of(fd).ip);
-  if (is_at_maxclients(priority)) engine_->held.abandon_one_ended();
-  const bool at_maxclients = is_at_maxclients(priority);
   const bool lacks_descriptors = is_reserved_descriptor(core, fd, priority);
-  if (at_maxclients ? kind == ListenerKind::kUnix || !make_room_in_reserve(lacks_descriptors)
-                    : lacks_descriptors) {
-    if (!at_maxclients && !std::exchange(logged_open_files_limit_, true)) {
-      core.log(
-          LogLevel::kWarning,
-          "Refusing clients below maxclients because few file descriptors are left. Increase 'ulimit -n'.");
-    }
+  if (lacks_descriptors || is_at_maxclients(priority)) engine_->held.abandon_one_ended();
+  const bool at_maxclients = is_at_maxclients(priority);
+  if (lacks_descriptors && !at_maxclients && !std::exchange(logged_open_files_limit_, true)) {
+    core.log(
+        LogLevel::kWarning,
+        "Refusing clients below maxclients because few file descriptors are left. Increase 'ulimit -n'.");
+  }
+  const bool is_full = at_maxclients || lacks_descriptors;
+  const bool in_reserve =
+      is_full && core.commits.enabled && kind != ListenerKind::kUnix &&
+      (reserve_.size() < kReplicaDescriptors || (at_maxclients && make_room_in_reserve(lacks_descriptors)));
+  if (is_full && !in_reserve) {
     // A TLS client cannot read a reply before the handshake.
     if (kind != ListenerKind::kTls) refuse_for_maxclients(socket);
     count_rejection(priority);
@@ -171,7 +175,7 @@ Connection* ConnectionTable::admit(int fd, ListenerKind kind, bool loopback) {
     return nullptr;
   }
   Connection* const added = insert(std::move(c));
-  if (added != nullptr && at_maxclients) reserve_.add(*added);
+  if (added != nullptr && in_reserve) reserve_.add(*added);
   if (added != nullptr && core.logs(LogLevel::kVerbose)) {
     core.log(LogLevel::kVerbose, "Accepted %s", added->peer_address().c_str());
   }

@@ -38,7 +38,7 @@ size_t ReadAhead::buffer_limit(const Connection& c) const {
 }
 
 void ReadAhead::read(Connection& c) {
-  DCHECK(c.suspended || c.ended);
+  DCHECK(c.suspended || c.ended || c.over_tls());
   const size_t limit = buffer_limit(c);
   fill(c, std::min(limit, c.buffered_bytes + kReadAheadPerTurn));
   if (c.closing) return;

@@ -31,9 +31,10 @@ RequestParser::Limits limits_of(const Core& core, const Connection& c) {
 
 // Whether the connection must not be read during a long command, when requests are refused. A replication
 // source or the target of a slot export would not repeat a refused request. On other connections, new
-// requests must not overtake queued ones.
+// requests must not overtake queued ones, and input that the server itself has delayed must not be refused.
 bool waits_while_busy(const Connection& c) {
-  return c.is_replication_source() || c.flags.slot_export || c.turn_requests > 0;
+  return c.is_replication_source() || c.flags.slot_export || c.turn_requests > 0 || c.has_backlog ||
+         c.counted_as_ended;
 }
 
 }  // namespace
@@ -78,10 +79,11 @@ void RequestReader::read(Connection& c) {
     return;
   }
   if (parts_.held.throttles(c)) [[unlikely]] {
-    if (!c.ended && !c.half_closed) return events_.throttle(c);
-    // No sender is left to slow down, and all later writes wait for these requests, so they run now.
-    if (!c.half_closed) read_ahead_.read(c);
+    // TLS can end without a FIN, which only a read reveals.
+    if (!c.half_closed && (c.ended || c.over_tls())) read_ahead_.read(c);
     if (c.closing) return;
+    if (!c.half_closed) return events_.throttle(c);
+    // No sender is left to slow down, and all later writes wait for these requests, so they run now.
   }
   if (c.transaction != nullptr && enforce_input_limit(c)) [[unlikely]]
     return;
