@@ -70,6 +70,8 @@ test('every mode installs and upgrades under the restricted policy', async () =>
     deploy('server', 'persistence.enabled=false,persistence.storageClass=,backup.existingClaim='),
   ).rejects.toThrow('cannot change persistence.enabled');
   await expect(deploy('server', 'config.appendonly=false')).rejects.toThrow('confirmAppendonly=no');
+  for (const change of ['persistence.size=16Gi', 'persistence.storageClass=slow'])
+    await expect(deploy('server', change)).rejects.toThrow('cannot change persistence.size or');
   expect(await config()).not.toContain('appendonly no');
   await deploy('server', 'config.appendonly=false,confirmAppendonly=no');
   expect(await config()).toContain('appendonly no');

@@ -40,6 +40,7 @@ test('parameters are written as the server reads them', () => {
 test.each([
   ['512Mi', '341mb'],
   ['1.5Gi', '1024mb'],
+  ['1288490188800m', '818mb'],
   ['3G', '1907mb'],
   [134_217_728, '32mb'],
 ])('a memory limit of %s gives maxmemory %s', (memory, size) => {
@@ -167,6 +168,7 @@ test.each([
   [{ image: { repository: 'r.example:5000/kvasir:1' } }, 'Move it to image.tag'],
   [{ config: { 'failover-sentinel-port': 6380 } }, 'already use the port'],
   [{ fullnameOverride: 'cache-' }, 'end with a letter or digit'],
+  [{ config: { maxmemory: '' } }, 'not a size'],
   [{ enabled: false }, 'condition'],
   [{ mode: 'cluster', persistence: { enabled: false } }, 'without its volume'],
   [{ podLabels: { 'app.kubernetes.io/name': 'other' } }, 'app.kubernetes.io/name'],

@@ -8,13 +8,18 @@
 {{- mulf $number $unit | int64 -}}
 {{- end -}}
 
+{{/* For Kubernetes, unlike the server, "m" is a thousandth. */}}
+{{- define "kvasir.quantity" -}}
+{{- if hasSuffix "m" (toString .) }}{{ div (trimSuffix "m" .) 1000 }}{{ else }}{{ include "kvasir.bytes" . }}{{ end -}}
+{{- end -}}
+
 {{/* Two thirds of the memory limit, but at least 96 MiB less, because Node's own memory does not shrink with the data. */}}
 {{- define "kvasir.maxmemory" -}}
 {{- $limit := (.Values.resources.limits).memory -}}
-{{- $request := (.Values.resources.requests).memory | default 0 | include "kvasir.bytes" -}}
-{{- $bytes := $limit | default (max $request (mul 1536 1048576)) | include "kvasir.bytes" | int64 -}}
+{{- $request := (.Values.resources.requests).memory | default 0 | include "kvasir.quantity" -}}
+{{- $bytes := $limit | default (max $request (mul 1536 1048576)) | include "kvasir.quantity" | int64 -}}
 {{- if hasKey .Values.config "maxmemory" -}}
-{{- $given := include "kvasir.parameterValue" (.Values.config.maxmemory | default 0) -}}
+{{- $given := include "kvasir.parameterValue" (kindIs "invalid" .Values.config.maxmemory | ternary 0 .Values.config.maxmemory) -}}
 {{- if and $limit (ge (include "kvasir.bytes" $given | int64) $bytes) -}}
 {{- fail (printf "config.maxmemory (%s) is not below the memory limit (%v), so the kernel would kill the pods. Set it to about two thirds of the limit. If you have not set it, replace --reuse-values with --reset-then-reuse-values." $given $limit) -}}
 {{- end -}}
@@ -31,7 +36,7 @@
 {{- $resources := deepCopy .Values.resources -}}
 {{- $request := ($resources.requests).memory -}}
 {{- $limit := ($resources.limits).memory -}}
-{{- if and $request $limit (gt (include "kvasir.bytes" $request | int64) (include "kvasir.bytes" $limit | int64)) -}}
+{{- if and $request $limit (gt (include "kvasir.quantity" $request | int64) (include "kvasir.quantity" $limit | int64)) -}}
 {{- if ne (toString $request) "1536Mi" }}{{ fail (printf "The memory request (%v) is above the memory limit (%v)." $request $limit) }}{{ end -}}
 {{- $_ := set $resources.requests "memory" $limit -}}
 {{- end -}}

@@ -45,6 +45,12 @@
 {{- if ne (empty .spec.volumeClaimTemplates) (empty (include "kvasir.isPersistent" $)) }}
 {{- fail "An upgrade cannot change persistence.enabled. Install a second release, and copy the data with kvasir import." }}
 {{- end }}
+{{- range .spec.volumeClaimTemplates }}
+{{- $resized := ne (include "kvasir.quantity" .spec.resources.requests.storage) (include "kvasir.quantity" $.Values.persistence.size) }}
+{{- if or $resized (ne (.spec.storageClassName | default "") (include "kvasir.storageClass" $ | trimPrefix "-")) }}
+{{- fail "An upgrade cannot change persistence.size or the storage class. To enlarge the volumes, edit their claims." }}
+{{- end }}
+{{- end }}
 {{- $config := include "kvasir.config" $ }}
 {{- $appendonly := include "kvasir.appendonly" $config }}
 {{- $before := lookup "v1" "ConfigMap" $.Release.Namespace .metadata.name | dig "data" "kvasir.conf" $config | include "kvasir.appendonly" }}
