@@ -144,24 +144,45 @@ test('does not answer BUSY to the delayed writes of a connection that ends durin
   expect(await admin.send('GET', 'n')).toBe('100');
 });
 
-test('frees the replies of ended connections above the limit, and keeps their writes', async () => {
+test('refuses the reads of ended connections while others fill the limit, and loses no reply', async () => {
   const { server, admin, stall, resume } = await shard(1, ...LIMIT);
-  await admin.send('SET', 'value', 'x'.repeat(4000));
+  const value = 'x'.repeat(100_000);
+  await admin.send('SET', 'value', value);
+  await admin.send('RPUSH', 'jobs', 'job');
   stall();
-  const waiting = (await server.connect()).send('SET', 'other', 1);
-  for (let i = 0; i < 20; i++)
-    (await server.connect()).socket.end(`INCR n\r\n${'GET value\r\n'.repeat(100)}INCR n\r\n`);
-  await expect.poll(() => admin.send('INFO', 'commandstats')).toContain('cmdstat_incr:calls=40,');
-  await shows(admin, 'durable_held_clients', 1);
+  const endAtLimit = async (heldClients: number) => {
+    const client = await server.connect();
+    const requests = [
+      ['INCR', 'n'],
+      ['GET', 'value'],
+    ];
+    const before = client.pipeline(requests);
+    await shows(admin, 'durable_held_clients', heldClients);
+    const after = client.pipeline(requests);
+    await once(client.socket.end(), 'finish');
+    await expect.poll(() => admin.send('INFO', 'commandstats')).toContain(`incr:calls=${2 * heldClients},`);
+    return [before, after];
+  };
+  const replies = [...(await endAtLimit(1)), ...(await endAtLimit(2))];
+  replies.push((await server.connect()).pipeline([['LPOP', 'jobs'], ['QUIT']]));
+  await shows(admin, 'durable_held_clients', 3);
   resume();
-  expect(await waiting).toBe('OK');
-  expect(await admin.send('GET', 'n')).toBe('40');
+  expect(await Promise.all(replies)).toEqual([
+    [1, value],
+    [2, value],
+    [3, value],
+    [4, expect.any(RespError)],
+    ['job', 'OK'],
+  ]);
 });
 
 test('admits a replica when clients have taken the file descriptors below maxclients', async () => {
   const { server, admin } = await start(...DURABLE);
   execFileSync('prlimit', [`--pid=${server.pid}`, '--nofile=128']);
   while ((await (await server.connect()).send('PING').catch(() => null)) === 'PONG');
+  for (let i = 0; i < 10; i++) await server.connect();
+  await admin.send('PING');
+  expect(await (await server.connect()).send('REPLCONF', 'listening-port', 1)).toBe('OK');
   await start(...DURABLE, '--replicaof', '127.0.0.1', `${server.port}`);
   await shows(admin, 'durable_in_sync_replicas', 1);
 });

@@ -14,9 +14,6 @@ namespace {
 // until it ends, but their events are already in the subscribers' output.
 constexpr int64_t kUnresolved = std::numeric_limits<int64_t>::max();
 constexpr double kRecentWeight = 1.0 / 64;
-// How long a client that has sent EOF keeps its replies while held replies exceed their limit. It has
-// probably gone, and its retries add more replies.
-constexpr uint64_t kEndedHoldUs = 250'000;
 
 bool replicates(const Client& c) {
   return (c.flags.replica && !c.flags.monitor) || c.flags.primary || c.flags.slot_import ||
@@ -142,10 +139,8 @@ void HeldReplies::abandon_writers(const char* reason) {
 }
 
 void HeldReplies::abandon_older_than(uint64_t age_us) {
-  const bool is_full = bytes_ > static_cast<uint64_t>(core_.settings.durable_buffer_limit);
   const auto is_old = [&](const Client& c) {
-    const uint64_t limit_us = is_full && c.flags.close_after_reply ? std::min(age_us, kEndedHoldUs) : age_us;
-    return !c.held.parts.empty() && c.held.parts.front().held_us + limit_us < core_.mono_us;
+    return !c.held.parts.empty() && c.held.parts.front().held_us + age_us < core_.mono_us;
   };
   if (std::ranges::any_of(clients_, [&](const Client* c) { return is_old(*c); }))
     abandon_if("they have waited too long", is_old);

@@ -136,6 +136,7 @@ class Connection final : public Client, public Pollable {
   bool suspended : 1 = false;
   bool half_closed : 1 = false;       // its input ended while it was suspended; see net/turn/read_ahead.h
   bool peer_gone : 1 = false;         // see ConnectionTable::lose_peer()
+  bool refuses_reads : 1 = false;     // half-closed while the held replies of others exceed their limit
   bool counted_as_ended : 1 = false;  // see net/connections/ended_connections.h
   bool input_deferred = false;        // ReadAhead left input or EOF in the socket
   bool read_eof = false;              // ReadAhead has buffered all input

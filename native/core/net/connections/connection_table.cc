@@ -148,9 +148,11 @@ Connection* ConnectionTable::admit(int fd, ListenerKind kind, bool loopback) {
         "Refusing clients below maxclients because few file descriptors are left. Increase 'ulimit -n'.");
   }
   const bool is_full = at_maxclients || lacks_descriptors;
+  // A dismissed connection keeps its descriptor until the turn ends.
+  const bool may_dismiss = at_maxclients || closed_.size() < kReplicaDescriptors;
   const bool in_reserve =
       is_full && core.commits.enabled && kind != ListenerKind::kUnix &&
-      (reserve_.size() < kReplicaDescriptors || (at_maxclients && make_room_in_reserve(lacks_descriptors)));
+      (reserve_.size() < kReplicaDescriptors || (may_dismiss && make_room_in_reserve(lacks_descriptors)));
   if (is_full && !in_reserve) {
     // A TLS client cannot read a reply before the handshake.
     if (kind != ListenerKind::kTls) refuse_for_maxclients(socket);

@@ -31,7 +31,7 @@ bool consumes_data(const Command& command) {
 size_t ReadAhead::buffer_limit(const Connection& c) const {
   if (c.is_replication_link() || c.needs_authentication(core_.settings.auth_required)) return 0;
   if (c.delay.reason == Delay::kPause || waits_for_keys_or_replicas(c)) return SIZE_MAX;
-  if (!c.ended) return kThrottledReadAhead;
+  if (!c.ended) return c.suspended ? kThrottledReadAhead : size_t{kReadSize};
   // No writer is left to slow down, and the input must outlast a reset.
   return std::clamp(static_cast<size_t>(core_.settings.client_query_buffer_limit) / 2, kThrottledReadAhead,
                     kMaxProbeBytes);

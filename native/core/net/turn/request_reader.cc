@@ -84,6 +84,9 @@ void RequestReader::read(Connection& c) {
     if (c.closing) return;
     if (!c.half_closed) return events_.throttle(c);
     // No sender is left to slow down, and all later writes wait for these requests, so they run now.
+    // Only reads could add much to the held replies. A client that fills the limit by itself keeps them.
+    const auto limit = static_cast<uint64_t>(parts_.core.settings.durable_buffer_limit);
+    c.refuses_reads = parts_.held.bytes() > limit + c.out.bytes();
   }
   if (c.transaction != nullptr && enforce_input_limit(c)) [[unlikely]]
     return;

@@ -263,21 +263,22 @@ inline void RequestRunner::execute(Connection& c, Pending& p, DispatchBatch* dec
 // known to be gone needs no reads. Returns true if the request is done with.
 bool RequestRunner::reject_if_half_closed(Connection& c, Pending& p) {
   if (!c.half_closed) return false;
-  if (c.peer_gone && c.transaction == nullptr && p.command != nullptr &&
-      (p.command->flags & kCmdReadonly) != 0) {
+  const bool reads =
+      c.transaction == nullptr && p.command != nullptr && (p.command->flags & kCmdReadonly) != 0;
+  if (reads && c.peer_gone) {
     c.last_command = p.command;
     Dispatcher::wait_ended(c);
     finish_request(c, p);
     return true;
   }
-  if (!request_consumes_data(c, p)) return false;
+  if (reads ? !c.refuses_reads : !request_consumes_data(c, p)) return false;
   if (c.transaction != nullptr) {
     c.transaction->refused = true;
     return false;
   }
   c.reply.muted = c.flags.reply_off || c.flags.reply_skip;
-  c.reply.error(
-      "ERR Command not executed: it takes data, and the client closed its connection while waiting");
+  c.reply.errorf("ERR Command not executed: %s, and the client closed its connection while waiting",
+                 reads ? "too many replies are held" : "it takes data");
   p.command->rejected++;
   parts_.stats.count_errors(c, nullptr);
   finish_request(c, p);
