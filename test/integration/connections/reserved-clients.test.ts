@@ -57,17 +57,24 @@ test('priority clients may take more than is reserved, and keep their class afte
   expect(await infoField(admin, 'connected_priority_clients', 'clients')).toBe('3');
 });
 
-test('the connections stay reserved when descriptors run out before maxclients', async () => {
-  const limited = await startKvasir(['--priority-subnets', OPS, '--maxclients-reserved', '4'], {
-    wrapper: ['prlimit', '--nofile=128'],
-  });
-  onTestFinished(() => limited.kill());
-  const admits = async (localAddress: string) =>
-    (await (await limited.connect({ localAddress })).send('PING').catch(() => null)) === 'PONG';
-  while (await admits(APP));
-  await limited.logged(/few file descriptors are left/);
-  for (let i = 0; i < 4; i++) expect(await admits(OPS)).toBe(true);
-});
+test.each(['no', 'yes'])(
+  'the connections stay reserved when descriptors run out before maxclients, with durable-replication %s',
+  async (durable) => {
+    const limited = await startKvasir(
+      ['--priority-subnets', OPS, '--maxclients-reserved', '4', '--durable-replication', durable],
+      {
+        wrapper: ['prlimit', '--nofile=128'],
+      },
+    );
+    onTestFinished(() => limited.kill());
+    const admits = async (localAddress: string) =>
+      (await (await limited.connect({ localAddress })).send('PING').catch(() => null)) === 'PONG';
+    while (await admits(APP));
+    await limited.logged(/few file descriptors are left/);
+    for (let i = 0; i < 10; i++) await admits(APP);
+    for (let i = 0; i < 4; i++) expect(await admits(OPS)).toBe(true);
+  },
+);
 
 test('nothing is reserved without subnets', async () => {
   await configure('', 5);

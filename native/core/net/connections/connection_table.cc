@@ -58,8 +58,11 @@ bool is_reserved_descriptor(const Core& core, int fd, bool priority) {
   if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return false;
   const size_t cluster_nodes = core.cluster.state().nodes.size();
   rlim_t reserved = std::min<rlim_t>(kFileDescriptors + kPerNode * cluster_nodes, limit.rlim_cur / 4);
-  if (!priority && !core.settings.priority_subnets.empty())
+  if (!priority && !core.settings.priority_subnets.empty()) {
     reserved += static_cast<rlim_t>(core.settings.maxclients_reserved);
+    // The replica reserve and the connections just dismissed from it must not take those.
+    if (core.commits.enabled) reserved += 2 * kReplicaDescriptors;
+  }
   return static_cast<rlim_t>(fd) + reserved >= limit.rlim_cur;
 }
 
