@@ -58,6 +58,10 @@ test.each([
   expect(rendered(values, 'ConfigMap').data['kvasir.conf']).toContain(`\nmaxmemory ${size}\n`);
 });
 
+test('values of another mode still render, as they do in 0.4.0', () => {
+  expect(rendered({ mode: 'server', group: { nodes: 5 } }, 'StatefulSet').spec.replicas).toBe(1);
+});
+
 test('the storage class "-" means none', () => {
   const { spec } = rendered({ global: { storageClass: '-' } }, 'StatefulSet');
   expect(spec.volumeClaimTemplates[0].spec.storageClassName).toBe('');
@@ -161,8 +165,6 @@ test.each([
   [{ config: { maxmemory: '2GB' } }, 'not below the memory limit'],
   [{ resources: { requests: { memory: '4Gi' } } }, 'above the memory limit'],
   [{ resources: { limit: { memory: '4Gi' } } }, "'limit'"],
-  [{ cluster: { shards: 5 } }, 'no effect with mode=group'],
-  [{ mode: 'server', group: { nodes: 5 } }, 'no effect with mode=server'],
   [{ persistence: { enabled: false, size: '1Gi' } }, 'need persistence.enabled'],
   [{ mode: 'server', persistence: { enabled: false }, backup: { s3: 's3://a' } }, 'none would expire'],
   [{ image: { repository: 'r.example:5000/kvasir:1' } }, 'Move it to image.tag'],

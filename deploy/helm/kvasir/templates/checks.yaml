@@ -25,9 +25,6 @@
 {{- if and .Values.topologySpreadConstraints (eq .Values.spreadOverZones "required") }}
 {{- fail "topologySpreadConstraints replaces spreadOverZones. Set only one." }}
 {{- end }}
-{{- if and .Release.IsInstall (include "kvasir.unusedValues" .) }}
-{{- fail (print (include "kvasir.unusedValues" .) "Set mode, or remove them.") }}
-{{- end }}
 {{- if regexMatch "^[^@]*:[^/@]*$" .Values.image.repository }}
 {{- fail "image.repository has a tag. Move it to image.tag." }}
 {{- end }}
