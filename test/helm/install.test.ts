@@ -72,6 +72,7 @@ test('every mode installs and upgrades under the restricted policy', async () =>
   await expect(deploy('server', 'config.appendonly=false')).rejects.toThrow('confirmAppendonly=no');
   for (const change of ['persistence.size=16Gi', 'persistence.storageClass=slow'])
     await expect(deploy('server', change)).rejects.toThrow('cannot change persistence.size or');
+  await expect(deploy('group', 'persistence.storageClass=-')).rejects.toThrow('or the storage class');
   expect(await config()).not.toContain('appendonly no');
   await deploy('server', 'config.appendonly=false,confirmAppendonly=no');
   expect(await config()).toContain('appendonly no');

@@ -38,6 +38,15 @@ test('parameters are written as the server reads them', () => {
 });
 
 test.each([
+  ['250m', '250m'],
+  [0.25, 0.25],
+  ['2', '500m'],
+])('a CPU limit of %s gives a request of %s', (cpu, request) => {
+  const { spec } = rendered({ resources: { limits: { cpu } } }, 'StatefulSet');
+  expect(spec.template.spec.containers[0].resources.requests.cpu).toBe(request);
+});
+
+test.each([
   ['512Mi', '341mb'],
   ['1.5Gi', '1024mb'],
   ['1288490188800m', '818mb'],
@@ -164,6 +173,7 @@ test('the chart is a dependency with a condition', () => {
 test.each([
   [{ config: { maxmemory: '2GB' } }, 'not below the memory limit'],
   [{ resources: { requests: { memory: '4Gi' } } }, 'above the memory limit'],
+  [{ resources: { requests: { cpu: 2 }, limits: { cpu: '1500m' } } }, 'above the cpu limit'],
   [{ resources: { limit: { memory: '4Gi' } } }, "'limit'"],
   [{ persistence: { enabled: false, size: '1Gi' } }, 'need persistence.enabled'],
   [{ mode: 'server', persistence: { enabled: false }, backup: { s3: 's3://a' } }, 'none would expire'],

@@ -50,12 +50,17 @@ The values under "{{ $mode }}" have no effect with mode={{ $.Values.mode }}. {{ 
 {{- if dig "enabled" true .Values.persistence }}yes{{ end -}}
 {{- end -}}
 
+{{/* The class of a claim as values name it: "" is the default class, and "-" is none. */}}
+{{- define "kvasir.claimClass" -}}
+{{- .spec.storageClassName | default (hasKey .spec "storageClassName" | ternary "-" "") -}}
+{{- end -}}
+
 {{/* An installed StatefulSet cannot change its class, so a global one applies only to a new release. */}}
 {{- define "kvasir.storageClass" -}}
 {{- $class := (.Values.global).storageClass | default (.Values.global).defaultStorageClass | default "" -}}
 {{- if $class -}}
 {{- range dig "spec" "volumeClaimTemplates" list (lookup "apps/v1" "StatefulSet" .Release.Namespace (include "kvasir.name" .)) -}}
-{{- $class = .spec.storageClassName | default (hasKey .spec "storageClassName" | ternary "-" "") -}}
+{{- $class = include "kvasir.claimClass" . -}}
 {{- end -}}
 {{- end -}}
 {{- .Values.persistence.storageClass | default $class -}}

@@ -44,7 +44,7 @@
 {{- end }}
 {{- range .spec.volumeClaimTemplates }}
 {{- $resized := ne (include "kvasir.quantity" .spec.resources.requests.storage) (include "kvasir.quantity" $.Values.persistence.size) }}
-{{- if or $resized (ne (.spec.storageClassName | default "") (include "kvasir.storageClass" $ | trimPrefix "-")) }}
+{{- if or $resized (ne (include "kvasir.claimClass" .) (include "kvasir.storageClass" $)) }}
 {{- fail "An upgrade cannot change persistence.size or the storage class. To enlarge the volumes, edit their claims." }}
 {{- end }}
 {{- end }}

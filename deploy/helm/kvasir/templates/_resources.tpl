@@ -13,6 +13,10 @@
 {{- if hasSuffix "m" (toString .) }}{{ div (trimSuffix "m" .) 1000 }}{{ else }}{{ include "kvasir.bytes" . }}{{ end -}}
 {{- end -}}
 
+{{- define "kvasir.millicores" -}}
+{{- if hasSuffix "m" (toString .) }}{{ trimSuffix "m" . }}{{ else }}{{ mulf . 1000 | int64 }}{{ end -}}
+{{- end -}}
+
 {{/* Two thirds of the memory limit, but at least 96 MiB less, because Node's own memory does not shrink with the data. */}}
 {{- define "kvasir.maxmemory" -}}
 {{- $limit := (.Values.resources.limits).memory -}}
@@ -34,11 +38,14 @@
 {{/* Kubernetes refuses a request above the limit, so the default request follows a lower limit. */}}
 {{- define "kvasir.resources" -}}
 {{- $resources := deepCopy .Values.resources -}}
-{{- $request := ($resources.requests).memory -}}
-{{- $limit := ($resources.limits).memory -}}
-{{- if and $request $limit (gt (include "kvasir.quantity" $request | int64) (include "kvasir.quantity" $limit | int64)) -}}
-{{- if ne (toString $request) "1536Mi" }}{{ fail (printf "The memory request (%v) is above the memory limit (%v)." $request $limit) }}{{ end -}}
-{{- $_ := set $resources.requests "memory" $limit -}}
+{{- range $name, $default := dict "cpu" "500m" "memory" "1536Mi" -}}
+{{- $request := get ($resources.requests | default dict) $name -}}
+{{- $limit := get ($resources.limits | default dict) $name -}}
+{{- $amount := eq $name "cpu" | ternary "kvasir.millicores" "kvasir.quantity" -}}
+{{- if and $request $limit (gt (include $amount $request | int64) (include $amount $limit | int64)) -}}
+{{- if ne (toString $request) $default }}{{ fail (printf "The %s request (%v) is above the %s limit (%v)." $name $request $name $limit) }}{{ end -}}
+{{- $_ := set $resources.requests $name $limit -}}
+{{- end -}}
 {{- end -}}
 {{- toYaml $resources -}}
 {{- end -}}
