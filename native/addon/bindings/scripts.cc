@@ -93,7 +93,10 @@ void ScriptsBinding::serve_while_busy(const ProgramKind& kind) {
   reactor.serve_while_busy();
 }
 
-void ScriptsBinding::end_busy() { core.busy = nullptr; }
+void ScriptsBinding::end_busy() {
+  core.busy = nullptr;
+  reactor.end_busy();
+}
 
 std::vector<std::string> ScriptsBinding::libraries() { return core.libraries; }
 

@@ -287,6 +287,7 @@ void Reactor::serve_while_busy() {
   }
   reader_.compact_parsers(busy);
   reader_.rewind(input);
+  if (connections_.release_closed_while_busy(busy)) listeners_.resume();
   if (!between_turns) return;
   turn_.running = false;
   poller_->wake();

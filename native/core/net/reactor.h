@@ -39,6 +39,8 @@ class Reactor final : private ConnectionHandler {
   void turn();
   // Called from a long command: reads and answers the other clients, usually with the error in Core::busy.
   void serve_while_busy();
+  // Called when that command ends.
+  void end_busy() { connections_.end_busy(); }
   // Runs the periodic work as soon as no request is in progress, and then `hz` times a second after a turn.
   // An idle server wakes for it only once a second.
   void cron(int64_t hz);
@@ -113,17 +115,17 @@ class Reactor final : private ConnectionHandler {
                         &io_threads_,
                         &connections_,
                         &read_ahead_};
-  RequestRunner runner_{
-      {engine_->client_limits, engine_->core, engine_->dispatcher, engine_->prefetch, engine_->stats},
-      poller_,
-      &turn_,
-      &events_,
-      &io_threads_,
-      &connections_,
-      &reader_,
-      &read_ahead_,
-      &writer_,
-      &replica_feed_};
+  RequestRunner runner_{{engine_->client_limits, engine_->core, engine_->dispatcher, engine_->held,
+                         engine_->prefetch, engine_->stats},
+                        poller_,
+                        &turn_,
+                        &events_,
+                        &io_threads_,
+                        &connections_,
+                        &reader_,
+                        &read_ahead_,
+                        &writer_,
+                        &replica_feed_};
   EndedDrain ended_drain_{{engine_->admission, engine_->core, engine_->sliced, engine_->stats},
                           &connections_,
                           &reader_,

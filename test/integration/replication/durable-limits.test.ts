@@ -176,6 +176,26 @@ test('refuses the reads of ended connections while others fill the limit, and lo
   ]);
 });
 
+test('does not let an ended connection delete what it was refused to read', async () => {
+  const { server, admin, stall, resume } = await shard(1, ...LIMIT);
+  const [other, client] = [await server.connect(), await server.connect()];
+  await admin.send('SET', 'value', 'x'.repeat(100_000));
+  await admin.send('RPUSH', 'jobs', 'job');
+  stall();
+  const held = [other.send('GETDEL', 'value'), client.send('INCR', 'n')];
+  await shows(admin, 'durable_held_clients', 2);
+  const replies = client.pipeline([
+    ['LRANGE', 'jobs', 0, -1],
+    ['DEL', 'jobs'],
+  ]);
+  client.socket.end();
+  await expect.poll(() => admin.send('INFO', 'commandstats')).toContain('cmdstat_del:');
+  resume();
+  await Promise.all(held);
+  expect(await replies).toEqual([expect.any(RespError), expect.any(RespError)]);
+  expect(await admin.send('LLEN', 'jobs')).toBe(1);
+});
+
 test('admits a replica when clients have taken the file descriptors below maxclients', async () => {
   const { server, admin } = await start(...DURABLE);
   execFileSync('prlimit', [`--pid=${server.pid}`, '--nofile=128']);

@@ -101,6 +101,28 @@ test('other clients get BUSY during a long script, and can kill it', async () =>
   expect(await b.send('PING')).toBe('PONG');
 });
 
+test.each([0, 2000])(
+  'requests behind a blocking command get no BUSY, with %d requests before the script',
+  async (count) => {
+    const worker = await server.connect();
+    const popped = worker.send('BLPOP', 'jobs', 0);
+    await expect.poll(() => b.send('INFO', 'clients')).toContain('blocked_clients:1\r');
+    const counted = worker.pipeline(Array.from({ length: 10_000 }, () => ['INCR', 'n']));
+    await expect.poll(() => b.send('CLIENT', 'LIST')).toMatch(/ qbuf=21\d{4} /);
+    const endless = a.pipeline([
+      ['RPUSH', 'jobs', 'job'],
+      // More than one read of these puts the script into the turn that parses the worker's requests.
+      ...Array.from({ length: count }, () => ['GET', 'n']),
+      ['EVAL', 'while true do end', '0'],
+    ]);
+    await expect.poll(() => b.send('GET', 'n')).toEqual(BUSY);
+    await b.send('SCRIPT', 'KILL');
+    await Promise.all([popped, endless]);
+    expect((await counted).at(-1)).toBe(10_000);
+    worker.close();
+  },
+);
+
 test('pcall does not keep a script alive', async () => {
   const endless = a.send('EVAL', 'while true do pcall(function() while true do end end) end', '0');
   expect(await after(b, 'NOTBUSY', 'SCRIPT', 'KILL')).toBe('OK');

@@ -136,7 +136,7 @@ class Connection final : public Client, public Pollable {
   bool suspended : 1 = false;
   bool half_closed : 1 = false;       // its input ended while it was suspended; see net/turn/read_ahead.h
   bool peer_gone : 1 = false;         // see ConnectionTable::lose_peer()
-  bool refuses_reads : 1 = false;     // half-closed while the held replies of others exceed their limit
+  bool refuses_rest : 1 = false;      // see RequestRunner::reject_if_half_closed()
   bool counted_as_ended : 1 = false;  // see net/connections/ended_connections.h
   bool input_deferred = false;        // ReadAhead left input or EOF in the socket
   bool read_eof = false;              // ReadAhead has buffered all input
@@ -145,6 +145,7 @@ class Connection final : public Client, public Pollable {
   bool unread = false;                // see SocketEvents::mark_unread()
   bool throttled = false;             // see SocketEvents::throttle()
   bool has_backlog = false;           // the socket may still hold input that a throttle has delayed
+  bool read_was_delayed = false;      // the last read took input that the server had delayed
   bool ended = false;                 // EOF follows the unread input
   bool expects_big = false;           // the last request had an argument with a buffer of its own
   Shape shape;                        // of the last request with a long last argument

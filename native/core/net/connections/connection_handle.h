@@ -20,7 +20,7 @@ class ConnectionHandle {
 
   // False from the moment that the connection is closed.
   [[nodiscard]] bool alive() const { return slot_->id == id_; }
-  // Returns nullptr unless alive(). The pointer is valid until ConnectionTable::free_closed().
+  // Returns nullptr unless alive(). The pointer is valid until ConnectionTable frees closed connections.
   [[nodiscard]] Connection* get() const { return alive() ? slot_->connection : nullptr; }
 
  private:

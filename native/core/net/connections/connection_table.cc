@@ -84,7 +84,10 @@ bool ConnectionTable::is_at_maxclients(bool priority) const {
          settings.maxclients - settings.maxclients_reserved;
 }
 
-bool ConnectionTable::make_room_in_reserve(bool lacks_descriptors) {
+bool ConnectionTable::make_room_in_reserve(bool at_maxclients, bool lacks_descriptors) {
+  if (reserve_.size() < kReplicaDescriptors) return true;
+  // A dismissed connection keeps its descriptor until the turn ends.
+  if (!at_maxclients && closed_.size() >= kReplicaDescriptors) return false;
   if (!reserve_.is_full() && !lacks_descriptors) return true;
   Connection* const oldest = reserve_.oldest_unidentified();
   if (oldest != nullptr) dismiss_from_reserve(*oldest);
@@ -151,11 +154,8 @@ Connection* ConnectionTable::admit(int fd, ListenerKind kind, bool loopback) {
         "Refusing clients below maxclients because few file descriptors are left. Increase 'ulimit -n'.");
   }
   const bool is_full = at_maxclients || lacks_descriptors;
-  // A dismissed connection keeps its descriptor until the turn ends.
-  const bool may_dismiss = at_maxclients || closed_.size() < kReplicaDescriptors;
-  const bool in_reserve =
-      is_full && core.commits.enabled && kind != ListenerKind::kUnix &&
-      (reserve_.size() < kReplicaDescriptors || (may_dismiss && make_room_in_reserve(lacks_descriptors)));
+  const bool in_reserve = is_full && core.commits.enabled && kind != ListenerKind::kUnix &&
+                          make_room_in_reserve(at_maxclients, lacks_descriptors);
   if (is_full && !in_reserve) {
     // A TLS client cannot read a reply before the handshake.
     if (kind != ListenerKind::kTls) refuse_for_maxclients(socket);
@@ -168,6 +168,7 @@ Connection* ConnectionTable::admit(int fd, ListenerKind kind, bool loopback) {
     socket.wrap(std::move(transport));
   }
   auto c = create(std::move(socket));
+  if (core.busy != nullptr) first_id_while_busy_ = std::min(first_id_while_busy_, c->id);
   c->loopback = loopback;
   c->flags.unix_socket = kind == ListenerKind::kUnix;
   c->flags.priority = priority;
@@ -323,14 +324,30 @@ void ConnectionTable::lose_peer(Connection& c) {
   if (!turn_.running) poller_->wake();
 }
 
+void ConnectionTable::erase(uint64_t id) {
+  auto entry = connections_.extract(id);
+  CHECK(!entry.empty());
+  unregister_client(engine_->core, *entry.mapped());
+  destroy(std::move(entry.mapped()));
+}
+
 void ConnectionTable::free_closed() {
-  for (const uint64_t id : closed_) {
-    auto entry = connections_.extract(id);
-    CHECK(!entry.empty());
-    unregister_client(engine_->core, *entry.mapped());
-    destroy(std::move(entry.mapped()));
-  }
+  for (const uint64_t id : closed_) erase(id);
   closed_.clear();
+}
+
+bool ConnectionTable::release_closed_while_busy(const Connection* busy) {
+  bool released = false;
+  std::erase_if(closed_, [&](uint64_t id) {
+    Connection& c = *connections_.at(id);
+    if (&c == busy) return false;
+    released |= c.socket.fd() >= 0;
+    c.socket.close();
+    if (id < first_id_while_busy_) return false;
+    erase(id);
+    return true;
+  });
+  return released;
 }
 
 void ConnectionTable::verify() const {

@@ -70,8 +70,13 @@ class ConnectionTable {
   void dismiss_from_reserve(Connection& c);
   EndedConnections& ended() { return ended_; }
   [[nodiscard]] bool has_closed() const { return !closed_.empty(); }
-  // The only place where connections are freed. No command may be running.
+  // No command may be running.
   void free_closed();
+  // Stands in for free_closed() during a long command of `busy`. Frees only the connections that were
+  // accepted meanwhile, which the interrupted turn cannot refer to, and closes the sockets of the others.
+  // Returns whether that freed a descriptor.
+  bool release_closed_while_busy(const Connection* busy);
+  void end_busy() { first_id_while_busy_ = UINT64_MAX; }
   // Aborts unless slots, clients, indexes and accounts agree. For checked builds, after free_closed().
   void verify() const;
 
@@ -95,9 +100,10 @@ class ConnectionTable {
   std::unique_ptr<Connection> create(Socket socket);
   Connection* insert(std::unique_ptr<Connection> c);
   void destroy(std::unique_ptr<Connection> c);
+  void erase(uint64_t id);
   [[nodiscard]] bool has_delayed_requests(const Connection& c) const;
   [[nodiscard]] bool is_at_maxclients(bool priority) const;
-  bool make_room_in_reserve(bool lacks_descriptors);
+  bool make_room_in_reserve(bool at_maxclients, bool lacks_descriptors);
   void count_rejection(bool priority);
   bool refuse_if_protected(Connection& c);
   void finish_handshake(Connection& c);
@@ -115,6 +121,7 @@ class ConnectionTable {
   std::unordered_map<uint64_t, std::unique_ptr<Connection>> connections_;
   std::vector<uint64_t> closed_;  // ids of the connections that wait for free_closed()
   std::vector<ConnectionHandle> touched_;
+  uint64_t first_id_while_busy_ = UINT64_MAX;  // accepted during the running long command
   bool logged_open_files_limit_ = false;
   EndedConnections ended_{&engine_->core};
   ReplicaReserve reserve_;

@@ -31,7 +31,7 @@ class Listeners {
   ListenResult listen_unix(const std::string& path, int mode, const std::string& group, int backlog);
   void close();
   void close(ListenerKind kind);
-  // After an error such as EMFILE a socket stays readable, so it is not polled until the cron calls this.
+  // After an error such as EMFILE a socket stays readable, so it is not polled until this is called.
   void resume();
   // Resumes the TLS listeners that stopped accepting because HandshakePool::backlogged() was true.
   void resume_backlogged();

@@ -1,4 +1,4 @@
-// Reads the sockets of suspended connections (blocked or postponed clients) without parsing.
+// Reads the sockets of blocked, postponed and throttled clients without parsing.
 //
 // The end of a connection comes after its input: a FIN waits behind a full receive window, and TLS's
 // close_notify is a record like any other. So the end can be detected only by reading. The input goes to
@@ -10,6 +10,7 @@
 //   - a wait for keys or replicas ends as if it had timed out, and so does any later one;
 //   - a wait for a pause ends the connection, and its requests are dropped;
 //   - otherwise the requests that arrived run in order, except those that take data (see consumes_data()).
+//     While other clients' held replies fill their limit, they run only up to the first read.
 #pragma once
 
 #include "net/connections/connection_table.h"

@@ -29,12 +29,17 @@ RequestParser::Limits limits_of(const Core& core, const Connection& c) {
   return limits;
 }
 
+// For an ended connection without buffered input: reading on only ends its wait or closes it.
+bool has_nothing_to_run(const Connection& c) {
+  return c.suspended ? c.blocked == Blocked::kKeys && c.saved.size() == 1 : c.read_eof;
+}
+
 // Whether the connection must not be read during a long command, when requests are refused. A replication
 // source or the target of a slot export would not repeat a refused request. On other connections, new
 // requests must not overtake queued ones, and input that the server itself has delayed must not be refused.
 bool waits_while_busy(const Connection& c) {
   return c.is_replication_source() || c.flags.slot_export || c.turn_requests > 0 || c.has_backlog ||
-         c.counted_as_ended;
+         !c.buffered.empty() || (c.counted_as_ended && !has_nothing_to_run(c));
 }
 
 }  // namespace
@@ -60,6 +65,7 @@ void RequestReader::receive() {
 
 void RequestReader::begin_read(Connection& c) {
   c.read_turn = turn_.number;
+  c.read_was_delayed = c.has_backlog || !c.buffered.empty();
   connections_.touch(c);
   c.turn_bytes = 0;
   c.turn_requests = 0;
@@ -82,11 +88,8 @@ void RequestReader::read(Connection& c) {
     // TLS can end without a FIN, which only a read reveals.
     if (!c.half_closed && (c.ended || c.over_tls())) read_ahead_.read(c);
     if (c.closing) return;
+    // After EOF no sender is left to slow down, and all later writes wait for these requests, so they run.
     if (!c.half_closed) return events_.throttle(c);
-    // No sender is left to slow down, and all later writes wait for these requests, so they run now.
-    // Only reads could add much to the held replies. A client that fills the limit by itself keeps them.
-    const auto limit = static_cast<uint64_t>(parts_.core.settings.durable_buffer_limit);
-    c.refuses_reads = parts_.held.bytes() > limit + c.out.bytes();
   }
   if (c.transaction != nullptr && enforce_input_limit(c)) [[unlikely]]
     return;

@@ -173,7 +173,7 @@ void RequestRunner::run_remaining_except(const Connection* busy) {
   const auto take = [&](QueuedRequest& item) {
     const Connection* const c = item.connection.get();
     if (c == nullptr || c == busy || c->is_replication_source() || c->flags.slot_export ||
-        item.state == QueuedRequest::State::kDone) {
+        c->read_was_delayed || item.state == QueuedRequest::State::kDone) {
       return;
     }
     others.push_back(item);
@@ -259,6 +259,11 @@ inline void RequestRunner::execute(Connection& c, Pending& p, DispatchBatch* dec
     reader_.parse_rest(c);
 }
 
+bool RequestRunner::others_fill_held_replies(const Connection& c) const {
+  const auto limit = static_cast<uint64_t>(parts_.core.settings.durable_buffer_limit);
+  return parts_.held.throttles(c) && parts_.held.bytes() > limit + c.out.bytes();
+}
+
 // A half-closed client (read_ahead.h) may be gone, so it must not pop or claim data. One that is
 // known to be gone needs no reads. Returns true if the request is done with.
 bool RequestRunner::reject_if_half_closed(Connection& c, Pending& p) {
@@ -271,14 +276,17 @@ bool RequestRunner::reject_if_half_closed(Connection& c, Pending& p) {
     finish_request(c, p);
     return true;
   }
-  if (reads ? !c.refuses_reads : !request_consumes_data(c, p)) return false;
+  const bool muted = c.flags.reply_off || c.flags.reply_skip;
+  // The rest is refused too, because a later write may delete what the read should have returned.
+  if (reads && !muted && others_fill_held_replies(c)) c.refuses_rest = true;
+  if (c.refuses_rest ? p.command == nullptr : !request_consumes_data(c, p)) return false;
   if (c.transaction != nullptr) {
     c.transaction->refused = true;
     return false;
   }
-  c.reply.muted = c.flags.reply_off || c.flags.reply_skip;
+  c.reply.muted = muted;
   c.reply.errorf("ERR Command not executed: %s, and the client closed its connection while waiting",
-                 reads ? "too many replies are held" : "it takes data");
+                 c.refuses_rest ? "too many replies are held" : "it takes data");
   p.command->rejected++;
   parts_.stats.count_errors(c, nullptr);
   finish_request(c, p);

@@ -8,6 +8,7 @@
 
 #include "engine/dispatcher.h"
 #include "engine/memory/client_limits.h"
+#include "engine/replication/held_replies.h"
 #include "engine/request_prefetch.h"
 #include "engine/stats/command_stats.h"
 #include "net/turn/reply_writer.h"
@@ -22,6 +23,7 @@ class RequestRunner {
     ClientLimits& client_limits;
     Core& core;
     Dispatcher& dispatcher;
+    HeldReplies& held;
     RequestPrefetch& prefetch;
     CommandStats& stats;
   };
@@ -72,6 +74,7 @@ class RequestRunner {
   [[gnu::always_inline]] inline void execute(Connection& c, Pending& p, DispatchBatch* decisions);
   void run_resumed(Connection& c);
   void run_saved(Connection& c);
+  [[nodiscard]] bool others_fill_held_replies(const Connection& c) const;
   bool reject_if_half_closed(Connection& c, Pending& p);
   template <bool kPlain = false>
   [[gnu::always_inline]] inline void finish_request(Connection& c, Pending& p);
