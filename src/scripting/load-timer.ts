@@ -20,12 +20,9 @@ export class LoadTimer {
 
   constructor(readonly cause: LoadCause) {}
 
-  /** A stored library gets at least half of its limit as CPU time, however long the process is stopped or throttled. */
+  /** A library gets at least half of its limit as CPU time, however long the process is stopped or throttled. */
   isOver(graceMs = 0): boolean {
     const limit = LIMIT_MS[this.cause] + graceMs;
-    return (
-      performance.now() - this.#began > limit &&
-      (this.cause === 'command' || cpuMs() - this.#beganCpu > limit / 2)
-    );
+    return performance.now() - this.#began > limit && cpuMs() - this.#beganCpu > limit / 2;
   }
 }
