@@ -123,6 +123,29 @@ test.each([0, 2000])(
   },
 );
 
+test.each([
+  {
+    wait: 'a pause',
+    begin: ['CLIENT', 'PAUSE', 600_000, 'WRITE'],
+    first: ['PING'],
+    end: ['CLIENT', 'UNPAUSE'],
+  },
+  { wait: 'a blocking command', begin: ['PING'], first: ['BLPOP', 'jobs', 0], end: ['RPUSH', 'jobs', 1, 2] },
+])('a write that resumes with a long script after $wait gets no BUSY', async ({ begin, first, end }) => {
+  const writer = await server.connect();
+  await b.send(...begin);
+  const endless = a.pipeline([first, ['EVAL', 'while true do end', 0]]);
+  await expect.poll(() => b.send('INFO', 'clients')).toContain('blocked_clients:1\r');
+  const written = writer.pipeline([first, ['INCR', 'n']]);
+  await expect.poll(() => b.send('INFO', 'clients')).toContain('blocked_clients:2\r');
+  await b.send(...end);
+  await expect.poll(() => b.send('GET', 'n')).toEqual(BUSY);
+  await b.send('SCRIPT', 'KILL');
+  await endless;
+  expect((await written).at(-1)).toBe(1);
+  writer.close();
+});
+
 test('pcall does not keep a script alive', async () => {
   const endless = a.send('EVAL', 'while true do pcall(function() while true do end end) end', '0');
   expect(await after(b, 'NOTBUSY', 'SCRIPT', 'KILL')).toBe('OK');

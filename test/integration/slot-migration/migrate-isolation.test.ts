@@ -190,6 +190,19 @@ test('a failover aborts the migration, and both nodes keep the key', async () =>
   for (const { client } of [primary, replica]) expect(await client.send('KEYS', '*')).toEqual(['k']);
 });
 
+test("a half-closed client's refused pop uses up its ASKING", async () => {
+  const [from, to] = await cluster(2, 0);
+  const slot = Number(await mover.send('CLUSTER', 'KEYSLOT', 'b'));
+  await to.client.send('CLUSTER', 'SETSLOT', slot, 'IMPORTING', from.id);
+  const client = await to.server.connect();
+  const replies = client.pipeline([['WAIT', 1, 0], ['ASKING'], ['LPOP', 'b'], ['RPUSH', 'b', 'job']]);
+  client.socket.end();
+  expect((await replies).slice(2)).toMatchObject([
+    { message: expect.stringMatching(/^ERR Command not executed/) },
+    { message: expect.stringMatching(/^MOVED /) },
+  ]);
+});
+
 test('a client that follows ASK loses no write during resharding', async () => {
   const [from, to] = await cluster(2, 0);
   const keys = Array.from({ length: 100 }, (_, i) => `{b}${i}`);

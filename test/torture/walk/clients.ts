@@ -392,6 +392,27 @@ async function compareAndSet(session: Session): Promise<void> {
 const spin = (seconds: string): string =>
   `local stop = os.clock() + ${seconds} while os.clock() < stop do end`;
 
+/** A request that has waited behind a blocking command must not get BUSY. */
+async function resumeWithBusyScript(session: Session): Promise<void> {
+  const key = `${VOLATILE_PREFIX}${session.id}`;
+  const [producer, scripter, worker] = [
+    await session.connect(),
+    await session.connect(),
+    await session.connect(),
+  ];
+  session.walk.mayRefuseWrites = true;
+  const wait = ['BLPOP', key, 1];
+  const [, [job, echo]] = await Promise.all([
+    scripter.pipeline([wait, ['EVAL_RO', spin('0.05'), 0]]),
+    sleep(5).then(() => worker.pipeline([wait, ['ECHO', key]])),
+    sleep(20).then(() => producer.send('RPUSH', key, 'job', 'job')),
+  ]);
+  const gotBusy = echo instanceof RespError && echo.message.startsWith('BUSY');
+  if (session.node.kind === 'kvasir' && Array.isArray(job) && gotBusy)
+    throw new Finding(`${session.node.name} replies BUSY to a request behind a blocking command`);
+  await producer.send('DEL', key);
+}
+
 const TRANSFER = `server.call('DECRBY', KEYS[1], 1) ${spin('ARGV[1]')} return server.call('INCRBY', KEYS[2], 1)`;
 const ALLOWED_WHILE_BUSY = [['SCRIPT', 'KILL'], ['FUNCTION', 'STATS'], ['HELLO', '2'], ['UNWATCH'], ['PING']];
 
@@ -406,6 +427,7 @@ export const CLIENT_ACTIONS: readonly Action[] = [
   clientAction('long commands', 'primary', overlapLongCommands),
   clientAction('compare and set', 'primary', compareAndSet),
   clientAction('short deadlines', 'primary', useShortDeadlines),
+  clientAction('resume with a busy script', 'primary', resumeWithBusyScript),
   {
     name: 'busy script that writes',
     target: 'primary',

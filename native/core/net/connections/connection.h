@@ -109,6 +109,7 @@ class Connection final : public Client, public Pollable {
   [[nodiscard]] bool may_have_buffered_input() const {
     return !buffered.empty() || socket.transport() != nullptr;
   }
+  [[nodiscard]] bool has_delayed_input() const { return has_backlog || !buffered.empty(); }
   void add_buffered(Slice bytes);
   // Moves at most `room` bytes from `buffered` to `to` and returns their number.
   size_t take_buffered(char* to, size_t room);
@@ -145,7 +146,7 @@ class Connection final : public Client, public Pollable {
   bool unread = false;                // see SocketEvents::mark_unread()
   bool throttled = false;             // see SocketEvents::throttle()
   bool has_backlog = false;           // the socket may still hold input that a throttle has delayed
-  bool read_was_delayed = false;      // the last read took input that the server had delayed
+  bool read_was_delayed = false;      // the server has delayed the last read's requests, so they get no BUSY
   bool ended = false;                 // EOF follows the unread input
   bool expects_big = false;           // the last request had an argument with a buffer of its own
   Shape shape;                        // of the last request with a long last argument

@@ -294,7 +294,7 @@ bool ConnectionTable::has_delayed_requests(const Connection& c) const {
       c.resumed != nullptr || c.flags.close_after_reply) {
     return false;
   }
-  const bool more = c.saved.size() > 1 || c.turn_requests > 0 || c.has_backlog || !c.buffered.empty();
+  const bool more = c.saved.size() > 1 || c.turn_requests > 0 || c.has_delayed_input();
   if (!c.suspended) return more;
   switch (c.blocked) {
     case Blocked::kNo:

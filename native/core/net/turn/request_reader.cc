@@ -38,8 +38,8 @@ bool has_nothing_to_run(const Connection& c) {
 // source or the target of a slot export would not repeat a refused request. On other connections, new
 // requests must not overtake queued ones, and input that the server itself has delayed must not be refused.
 bool waits_while_busy(const Connection& c) {
-  return c.is_replication_source() || c.flags.slot_export || c.turn_requests > 0 || c.has_backlog ||
-         !c.buffered.empty() || (c.counted_as_ended && !has_nothing_to_run(c));
+  return c.is_replication_source() || c.flags.slot_export || c.turn_requests > 0 || c.has_delayed_input() ||
+         (c.counted_as_ended && !has_nothing_to_run(c));
 }
 
 }  // namespace
@@ -47,7 +47,7 @@ bool waits_while_busy(const Connection& c) {
 void RequestReader::on_readable(Connection& c, bool ended) {
   stats_.mark_active();
   if (turn_.halted) return;
-  if (ended && !std::exchange(c.ended, true) && (c.suspended || c.has_backlog || !c.buffered.empty()))
+  if (ended && !std::exchange(c.ended, true) && (c.suspended || c.has_delayed_input()))
     connections_.ended().add(c);
   read(c);
 }
@@ -65,7 +65,7 @@ void RequestReader::receive() {
 
 void RequestReader::begin_read(Connection& c) {
   c.read_turn = turn_.number;
-  c.read_was_delayed = c.has_backlog || !c.buffered.empty();
+  c.read_was_delayed = c.has_delayed_input();
   connections_.touch(c);
   c.turn_bytes = 0;
   c.turn_requests = 0;

@@ -270,12 +270,13 @@ bool RequestRunner::reject_if_half_closed(Connection& c, Pending& p) {
   if (!c.half_closed) return false;
   const bool reads =
       c.transaction == nullptr && p.command != nullptr && (p.command->flags & kCmdReadonly) != 0;
-  if (reads && c.peer_gone) {
+  const auto finish_unexecuted = [&] {
     c.last_command = p.command;
     Dispatcher::wait_ended(c);
     finish_request(c, p);
     return true;
-  }
+  };
+  if (reads && c.peer_gone) return finish_unexecuted();
   const bool muted = c.flags.reply_off || c.flags.reply_skip;
   // The rest is refused too, because a later write may delete what the read should have returned.
   if (reads && !muted && others_fill_held_replies(c)) c.refuses_rest = true;
@@ -289,8 +290,7 @@ bool RequestRunner::reject_if_half_closed(Connection& c, Pending& p) {
                  c.refuses_rest ? "too many replies are held" : "it takes data");
   p.command->rejected++;
   parts_.stats.count_errors(c, nullptr);
-  finish_request(c, p);
-  return true;
+  return finish_unexecuted();
 }
 
 template <bool kPlain>
@@ -348,6 +348,7 @@ void RequestRunner::suspend(Connection& c, Pending& p, Executed how) {
   }
   if (!c.suspended) {
     c.suspended = true;
+    c.read_was_delayed = true;
     parts_.core.blocked_clients++;
     io_threads_.recall(c);
     if (c.ended || c.socket.ended()) connections_.ended().add(c);
