@@ -157,13 +157,13 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
     'no-appendfsync-on-rewrite': 'Skip syncs during a save or rewrite.',
   },
   Backup: {
-    'backup-to': 'Directory or `s3://bucket/prefix` for the [backup](../guides/backup.md).',
-    'backup-retention': 'Seconds for which a time stays restorable; 0 deletes nothing.',
-    'backup-upload-interval-ms': 'With an AOF: time between uploads of new writes.',
-    'backup-base-interval': 'With an AOF: longest time between full copies, in seconds.',
-    'backup-snapshot-interval': 'Without an AOF: seconds between snapshots.',
+    'backup-to': 'Kvasir only. Directory or `s3://bucket/prefix` for the [backup](../guides/backup.md).',
+    'backup-retention': 'Kvasir only. Seconds for which a time stays restorable; 0 deletes nothing.',
+    'backup-upload-interval-ms': 'Kvasir only. With an AOF: time between uploads of new writes.',
+    'backup-base-interval': 'Kvasir only. With an AOF: longest time between full copies, in seconds.',
+    'backup-snapshot-interval': 'Kvasir only. Without an AOF: seconds between snapshots.',
     'backup-disk-limit':
-      'Size of replaced AOF files that may wait for the store; 0 for four times the rewritten AOF, and at least 1 GB.',
+      'Kvasir only. Size of replaced AOF files that may wait for the store; 0 for four times the rewritten AOF, and at least 1 GB.',
   },
   Replication: {
     replicaof: 'Host and port of the primary. At run time, use REPLICAOF.',
@@ -198,7 +198,7 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
     'replica-ignore-maxmemory': 'Leave eviction to the primary.',
     'replica-ignore-disk-write-errors': 'Keep applying writes that cannot be persisted.',
     'replica-lazy-flush': 'Free the old data in the background at a full sync.',
-    'replica-priority': 'Rank for promotion by Sentinel, lowest first; 0 for never.',
+    'replica-priority': 'Rank for promotion in a group or by Sentinel, lowest first; 0 for never.',
     'replica-announced': 'Let Sentinel list this replica.',
     'replica-announce-ip': 'Address reported to the primary.',
     'replica-announce-port': 'Port reported to the primary.',
@@ -221,7 +221,7 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
     'shared-users':
       'Kvasir only. The nodes of a group or durable cluster [share their users and roles](shared-users.md).',
     'cluster-bus-password':
-      'Kvasir only. [Passwords](group-operations.md#passwords) of which a node needs one to use the bus. `nopass` also admits nodes without.',
+      'Kvasir only. [Passwords](../guides/security.md#the-cluster-bus) of which a node needs one to use the bus. `nopass` also admits nodes without.',
     'cluster-port': 'Bus port; 0 for the client port plus 10000.',
     'cluster-config-file': 'File in which the node keeps its view of the cluster.',
     'cluster-config-save-behavior': 'With `best-effort`, keep running if that file cannot be written.',
@@ -285,7 +285,7 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
     'hash-max-listpack-entries': 'Most fields of a compact hash.',
     'hash-max-listpack-value': 'Longest field or value of a compact hash.',
     'hash-share-field-names':
-      'Small hashes with the same field names store them once. Turning it off leaves existing hashes as they are.',
+      'Kvasir only. Small hashes with the same field names store them once. Turning it off leaves existing hashes as they are.',
     'set-max-intset-entries': 'Most members of a compact set of integers.',
     'set-max-listpack-entries': 'Most members of another compact set.',
     'set-max-listpack-value': 'Longest member of a compact set.',
@@ -297,11 +297,11 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
       'Longest compact text of a [JSON](json.md) document; 0 for the fixed limit of 512 MB.',
     'json.max-path-limit': 'Deepest nesting of a JSON document.',
     'module-dialect':
-      "Whether JSON and Bloom commands follow Valkey's or Redis's [dialect](json.md#dialects).",
+      "Kvasir only. Whether JSON and Bloom commands follow Valkey's or Redis's [dialect](json.md#dialects).",
     'aof-json-dialect':
-      'The dialect of JSON writes in an AOF that [does not name it](differences.md#replayed-writes).',
+      'Kvasir only. The dialect of JSON writes in an AOF that [does not name it](differences.md#replayed-writes).',
     'replica-features':
-      'The [features](compatibility.md#writes-that-a-replica-lacks) that all Valkey or Redis replicas have.',
+      'Kvasir only. The [features](compatibility.md#writes-that-a-replica-lacks) that all Valkey or Redis replicas have.',
     'bf.bloom-capacity': 'Capacity of a new [Bloom filter](bloom.md).',
     'bf.bloom-fp-rate': 'Error rate of a new Bloom filter, above 0 and below 1.',
     'bf.bloom-expansion': 'Factor by which the capacity grows along a chain of filters; 0 for no scaling.',
@@ -344,7 +344,7 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
     'cluster-ping-interval': 'Milliseconds between pings; 0 for half the node timeout.',
     'io-threads-always-active': 'Use I/O threads even under light load.',
     'key-load-delay': 'Microseconds of delay per key loaded.',
-    'debug-force-defrag': 'Defragment continuously, and move data out of dense slabs too.',
+    'debug-force-defrag': 'Kvasir only. Defragment continuously, and move data out of dense slabs too.',
     'rdb-key-save-delay': 'Microseconds of delay per key saved.',
     'loading-process-events-interval-bytes': 'Bytes loaded between chances to answer clients.',
   },

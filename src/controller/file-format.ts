@@ -1,4 +1,4 @@
-/** The controller's file: a complete record on the first line, then one change on each (docs/internals/formats.md). */
+/** The controller's file: a complete record on the first line, then one change on each (docs/internals/controller.md). */
 
 import { createHash } from 'node:crypto';
 import { parseAs } from './guards.js';

@@ -1,4 +1,4 @@
-/** Validates the controller's messages and saved records, which are JSON (docs/internals/formats.md). */
+/** Validates the controller's messages and saved records, which are JSON (docs/internals/controller.md). */
 
 import type { Announced } from '../base/announced.js';
 import { addressOrNone, isAcceptable } from '../base/announced.js';
