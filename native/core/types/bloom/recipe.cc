@@ -5,6 +5,8 @@
 #include <cmath>
 #include <numbers>
 
+#include "base/math/portable_math.h"
+
 namespace kvasir::bloom {
 
 namespace {
@@ -36,7 +38,8 @@ double redis_hashes(double bits_per_item) { return std::ceil(kRedisLn2 * bits_pe
 
 Status redis_shape(uint64_t capacity, double error, bool exact_size, Shape* out) {
   if (error == 0) return Status::kErrorRateUnderflow;
-  const double per_item = -std::log(error) / kRedisLn2Squared;
+  // This value is stored, so its last bit must not depend on the C library.
+  const double per_item = -portable_log(error) / kRedisLn2Squared;
   const double needed = static_cast<double>(capacity) * per_item;
   if (needed > static_cast<double>(kMaxBytes * 8)) return Status::kTooLarge;
   *out = {.capacity = capacity,
