@@ -5,6 +5,8 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type * as ast from '@babel/types';
+import type { Parameter } from '../../src/config/parameter.js';
+import { parameters } from '../../src/config/parameters.js';
 import { block, CppTypes, pascalCase, snakeCase } from './cpp-types.js';
 import {
   alternativesOf,
@@ -35,8 +37,8 @@ function method(types: CppTypes, member: ast.TSTypeElement): Method {
   const name = nameOf(member.key);
   const returned = member.typeAnnotation ?? unsupported(member, 'the return type is missing');
   const result = types.translate(returned.typeAnnotation, 'result');
-  const parameters = member.parameters.map(fieldOf).map((field) => parameter(types, field.name, field.type));
-  return { name, declaration: `${result} ${snakeCase(name)}(${parameters.join(', ')});` };
+  const list = member.parameters.map(fieldOf).map((field) => parameter(types, field.name, field.type));
+  return { name, declaration: `${result} ${snakeCase(name)}(${list.join(', ')});` };
 }
 
 /** A property of type Setter<Value, 'variable'> needs no handwritten C++. */
@@ -45,13 +47,30 @@ function setter(types: CppTypes, member: ast.TSTypeElement): Method {
   if (type.type !== 'TSTypeReference' || nameOf(type) !== 'Setter')
     unsupported(member, 'expected a method or a Setter');
   const [value, variable] = type.typeParameters!.params;
-  const signature = `void ${snakeCase(name)}(${parameter(types, 'value', value!)})`;
-  return { name, declaration: `${signature} { assign(${nameOf(variable!)}, value); }` };
+  return assignment(types, name, value!, nameOf(variable!));
+}
+
+function assignment(types: CppTypes, name: string, value: ast.TSType, variable: string): Method {
+  const signature = `void ${snakeCase(name)}(${parameter(types, 'value', value)})`;
+  return { name, declaration: `${signature} { assign(${variable}, value); }` };
+}
+
+function valueType(type: Parameter['type']): ast.TSType {
+  if (type === 'bool') return { type: 'TSBooleanKeyword' };
+  return type === 'int' ? { type: 'TSNumberKeyword' } : { type: 'TSStringKeyword' };
+}
+
+/** The setters of the configuration parameters that name a C++ variable. */
+function variableSetters(types: CppTypes): Method[] {
+  return parameters.flatMap(({ name, type, variable }) =>
+    variable === null ? [] : [assignment(types, name, valueType(type), variable)],
+  );
 }
 
 /** Defines the class of a binding and returns its method table. */
 function defineBinding(types: CppTypes, { name, type }: Declaration, context: string): string {
   const methods = membersOf(type).map((member) => method(types, member));
+  if (name === 'ParametersBinding') methods.push(...variableSetters(types));
   types.definitions.add(
     block(
       `struct ${name} : ${context}`,
@@ -150,7 +169,8 @@ export function syncBindings(root: string, write: boolean): void {
   for (const [file, text] of generateBindings(root)) {
     const path = join(root, file);
     if (existsSync(path) && readFileSync(path, 'utf8') === text) continue;
-    if (!write) throw new Error(`${file} does not match src/native: run "npm run bindings".`);
+    if (!write)
+      throw new Error(`${file} does not match src/native and src/config/parameters: run "npm run bindings".`);
     writeFileSync(path, text);
   }
 }

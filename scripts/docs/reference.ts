@@ -3,8 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { type Command, CommandTable, KNOWN_GROUPS } from '../../src/commands/registry.js';
 import { formatSyntax } from '../../src/commands/syntax.js';
-import { findParameter } from '../../src/config/config.js';
-import { NOT_APPLICABLE_PARAMETERS } from '../../src/config/not-applicable.js';
+import { ownFamilies } from '../../src/config/config.js';
 import {
   HIDDEN,
   IMMUTABLE,
@@ -14,9 +13,10 @@ import {
   type Parameter,
   PROTECTED,
 } from '../../src/config/parameter.js';
+import { withoutEffect } from '../../src/config/parameters/without-effect.js';
+import { PARAMETER_SECTIONS } from '../../src/config/parameters.js';
 import { defaultValue, formatValue } from '../../src/config/values.js';
 import { NOT_APPLICABLE_FIELDS } from '../../src/observability/not-applicable.js';
-import { PARAMETER_TEXTS } from './parameter-texts.js';
 
 type Section = [heading: string, body: string];
 
@@ -94,24 +94,24 @@ function allowedValues(parameter: Parameter): string {
   }
 }
 
-function parameterRow([name, text]: [string, string]): string[] {
-  const parameter = findParameter(name)!;
+function parameterRow(parameter: Parameter): string[] {
   const notes = [
-    text,
+    parameter.origin === 'kvasir' ? 'Kvasir only.' : '',
+    parameter.description,
     parameter.flags & IMMUTABLE ? '*Start-up only.*' : '',
     parameter.flags & PROTECTED ? '*Protected.*' : '',
     parameter.flags & HIDDEN ? '*Hidden.*' : '',
     parameter.alias === null ? '' : `Alias: ${code(parameter.alias)}.`,
   ];
   const initial = formatValue(parameter, defaultValue(parameter));
-  return [code(name), code(initial), allowedValues(parameter), notes.filter(Boolean).join(' ')];
+  return [code(parameter.name), code(initial), allowedValues(parameter), notes.filter(Boolean).join(' ')];
 }
 
 export function configurationPage(): string {
-  const sections = Object.entries(PARAMETER_TEXTS).map(
-    ([heading, texts]): Section => [
+  const sections = Object.entries(PARAMETER_SECTIONS).map(
+    ([heading, rows]): Section => [
       heading,
-      table(['Parameter', 'Default', 'Values', 'Meaning'], Object.entries(texts).map(parameterRow)),
+      table(['Parameter', 'Default', 'Values', 'Meaning'], rows.map(parameterRow)),
     ],
   );
   return page(
@@ -121,7 +121,7 @@ export function configurationPage(): string {
 
 Sizes are bytes, or have a unit: \`kb\`, \`mb\`, \`gb\` (powers of 1024) or \`k\`, \`m\`, \`g\` (powers of 1000). \`CONFIG SET\` changes a *protected*
 parameter only with \`enable-protected-configs\`. \`CONFIG GET\` finds a *hidden* one only by its full name, or by a pattern
-that starts with \`bf\`, \`durable\`, \`failover\`, \`http\` or \`json\`.`,
+that starts with one of these words: ${ownFamilies().map(code).join(', ')}.`,
     [
       ...sections,
       [
@@ -144,7 +144,7 @@ export function compatibilityPage(): string {
     'These are accepted and have no effect. Setting one logs a notice.',
     table(
       ['Parameter', 'Reason'],
-      NOT_APPLICABLE_PARAMETERS.map(({ names, reason }) => [list(names), reason]),
+      withoutEffect.map(({ name, description }) => [code(name), description]),
     ),
     '### Fields',
     'These exist for tools that expect them. Do not alert on them.',

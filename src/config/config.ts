@@ -7,7 +7,6 @@
 import { asciiLower, cString, oneLine, trimBytes } from '../base/bytes.js';
 import { globMatch, hasWildcard } from '../base/glob.js';
 import { ProcessDirectory, type WorkingDirectory } from './directory.js';
-import { notApplicableNotices } from './not-applicable.js';
 import {
   DENY_LOADING,
   HIDDEN,
@@ -21,6 +20,7 @@ import {
   type ValidationContext,
   VOLATILE,
 } from './parameter.js';
+import { withoutEffect } from './parameters/without-effect.js';
 import {
   type BoolName,
   type ChoiceName,
@@ -79,11 +79,19 @@ const known: ReadonlyMap<string, ParameterEntry> = new Map(
 /** The names and aliases that patterns match, in the order of CONFIG GET. */
 const listed = [...known.values()].filter(({ parameter }) => (parameter.flags & HIDDEN) === 0).sort(byName);
 
+let families: readonly string[] | undefined;
+
 /**
- * A pattern that starts like this also matches hidden parameters. Valkey has no name that it could match, so every
- * reply that Valkey would give, such as the one to `CONFIG GET *`, stays the same.
+ * The first words of our own parameters with which none of Valkey's starts. A pattern that starts with one also matches
+ * hidden parameters. Every reply that Valkey would give, such as the one to `CONFIG GET *`, stays the same.
  */
-const OWN_FAMILY = /^(bf|durable|failover|http|json)/i;
+export function ownFamilies(): readonly string[] {
+  if (families !== undefined) return families;
+  const valkey = [...known.values()].filter(({ parameter }) => parameter.origin === 'valkey');
+  const words = parameters.flatMap(({ name, origin }) => (origin === 'valkey' ? [] : name.split(/[-.]/, 1)));
+  families = [...new Set(words)].filter((word) => !valkey.some(({ name }) => name.startsWith(word))).sort();
+  return families;
+}
 
 function byName(a: ParameterEntry, b: ParameterEntry): number {
   return a.name < b.name ? -1 : 1;
@@ -93,7 +101,10 @@ function matching(bytes: string): readonly ParameterEntry[] {
   const pattern = cString(bytes);
   if (pattern === '*') return listed;
   if (hasWildcard(pattern)) {
-    const candidates = OWN_FAMILY.test(pattern) ? [...known.values()].sort(byName) : listed;
+    const start = asciiLower(pattern);
+    const candidates = ownFamilies().some((word) => start.startsWith(word))
+      ? [...known.values()].sort(byName)
+      : listed;
     const [literal] = /^[a-z-]*/.exec(pattern)!;
     return candidates.filter(
       ({ name }) => name.startsWith(literal) && globMatch(pattern, name, { ignoreCase: true }),
@@ -342,7 +353,8 @@ export class Config implements ValidationContext {
 
   /** Logs a notice for each of the parameters that has no effect; by default, of those given at start-up. */
   logNotApplicable(names: readonly string[] = [...this.#loadedNames]): void {
-    for (const notice of notApplicableNotices(names)) this.log('notice', notice);
+    for (const { name, description } of withoutEffect)
+      if (names.includes(name)) this.log('notice', `The parameter '${name}' has no effect. ${description}`);
     const codec = this.choice('rdbcompression');
     if (names.includes('rdbcompression') && (codec === 'lz4' || codec === 'zstd'))
       this.log(

@@ -1,5 +1,5 @@
 // What a configuration parameter is: its type, the values it admits, its default, and its traits. The constructors
-// here make the entries of the table in parameters.ts; literal types are kept, so that `config.int('maxclients')` is
+// here make the entries of the table in parameters/; literal types are kept, so that `config.int('maxclients')` is
 // checked when the program is compiled.
 //
 // Integers are signed 64-bit BigInts, as in Valkey's own storage: an unsigned parameter above 2^63 is held as its
@@ -22,6 +22,9 @@ export const DENY_LOADING = 32;
 /** The value names an external resource (a file), so setting the same value applies it again. */
 export const VOLATILE = 64;
 
+export const KB = 1024;
+export const MB = 1024 * KB;
+export const GB = 1024 * MB;
 export const INT_MIN = -(2 ** 31);
 export const INT_MAX = 2 ** 31 - 1;
 export const UINT_MAX = 2 ** 32 - 1;
@@ -36,10 +39,16 @@ export interface ValidationContext {
   titleVariables(title: string): Readonly<Record<string, string>>;
 }
 
+/** `module` is one of Valkey's modules. */
+export type Origin = 'valkey' | 'module' | 'kvasir';
+
 interface Common<N extends string> {
   readonly name: N;
   readonly alias: string | null;
   readonly flags: number;
+  readonly origin: Origin;
+  readonly description: string;
+  readonly variable: string | null;
 }
 
 export interface BoolParameter<N extends string = string> extends Common<N> {
@@ -132,23 +141,35 @@ export type Parameter =
   // biome-ignore lint/suspicious/noExplicitAny: the value type is the parameter's own and never leaves its functions
   | SpecialParameter<string, any>;
 
-interface Extra {
+interface Details {
+  /** Markdown for docs/reference/configuration.md. */
+  description: string;
+  /** `valkey` by default. Any other implies HIDDEN, so that `CONFIG GET *` gives Valkey's reply. */
+  origin?: Origin;
+  flags?: number;
   alias?: string;
+}
+
+interface ScalarDetails extends Details {
+  /** The C++ variable that follows the value, below `core` or `engine`. `npm run bindings` generates its setter. */
+  variable?: string;
+}
+
+function common<N extends string>(name: N, details: ScalarDetails): Common<N> {
+  const { description, origin = 'valkey', flags = 0, alias = null, variable = null } = details;
+  return { name, alias, flags: origin === 'valkey' ? flags : flags | HIDDEN, origin, description, variable };
 }
 
 export function bool<const N extends string>(
   name: N,
   initial: boolean,
-  flags = 0,
-  extra: Extra & { valid?: (value: boolean) => Verdict } = {},
+  details: ScalarDetails & { valid?: (value: boolean) => Verdict },
 ): BoolParameter<N> {
   return {
     type: 'bool',
-    name,
-    alias: extra.alias ?? null,
-    flags,
+    ...common(name, details),
     default: initial,
-    valid: extra.valid ?? null,
+    valid: details.valid ?? null,
   };
 }
 
@@ -156,16 +177,13 @@ export function choice<const N extends string, const V extends string>(
   name: N,
   values: readonly V[],
   initial: NoInfer<V>,
-  flags = 0,
-  extra: Extra & { synonyms?: Readonly<Record<string, NoInfer<V>>> } = {},
+  details: Details & { synonyms?: Readonly<Record<string, NoInfer<V>>> },
 ): ChoiceParameter<N, V> {
   return {
     type: 'choice',
-    name,
-    alias: extra.alias ?? null,
-    flags,
+    ...common(name, details),
     values,
-    synonyms: extra.synonyms ?? {},
+    synonyms: details.synonyms ?? {},
     default: initial,
   };
 }
@@ -173,38 +191,33 @@ export function choice<const N extends string, const V extends string>(
 export function flagSet<const N extends string, const V extends string>(
   name: N,
   values: readonly V[],
-  flags = 0,
-  extra: Extra & { valid?: (value: readonly string[]) => Verdict } = {},
+  details: Details & { valid?: (value: readonly string[]) => Verdict },
 ): FlagSetParameter<N, V> {
-  return { type: 'flags', name, alias: extra.alias ?? null, flags, values, valid: extra.valid ?? null };
+  return { type: 'flags', ...common(name, details), values, valid: details.valid ?? null };
 }
 
-type TextExtra = Extra & { valid?: (value: string, environment: ValidationContext) => Verdict };
+type TextDetails = ScalarDetails & { valid?: (value: string, environment: ValidationContext) => Verdict };
 
 export function text<const N extends string>(
   name: N,
   initial: string | null,
-  flags = 0,
-  extra: TextExtra = {},
+  details: TextDetails,
 ): TextParameter<N> {
   return {
     type: 'text',
-    name,
-    alias: extra.alias ?? null,
-    flags,
+    ...common(name, details),
     binary: false,
     default: initial,
-    valid: extra.valid ?? null,
+    valid: details.valid ?? null,
   };
 }
 
 export function bytes<const N extends string>(
   name: N,
   initial: string | null,
-  flags = 0,
-  extra: TextExtra = {},
+  details: TextDetails,
 ): TextParameter<N> {
-  return { ...text(name, initial, flags, extra), binary: true };
+  return { ...text(name, initial, details), binary: true };
 }
 
 export function int<const N extends string>(
@@ -212,21 +225,18 @@ export function int<const N extends string>(
   min: number | bigint,
   max: number | bigint,
   initial: number,
-  flags = 0,
-  extra: Extra & { unit?: Unit; unsigned?: boolean; clamp?: Clamp; auto?: boolean } = {},
+  details: ScalarDetails & { unit?: Unit; unsigned?: boolean; clamp?: Clamp; auto?: boolean },
 ): IntParameter<N> {
   return {
     type: 'int',
-    name,
-    alias: extra.alias ?? null,
-    flags,
+    ...common(name, details),
     min: BigInt(min),
     max: BigInt(max),
     default: BigInt(initial),
-    unit: extra.unit ?? 'none',
-    unsigned: extra.unsigned ?? false,
-    clamp: extra.clamp ?? null,
-    auto: extra.auto ?? false,
+    unit: details.unit ?? 'none',
+    unsigned: details.unsigned ?? false,
+    clamp: details.clamp ?? null,
+    auto: details.auto ?? false,
   };
 }
 
@@ -241,10 +251,9 @@ export interface Codec<V> {
 export function special<const N extends string, V>(
   name: N,
   codec: Codec<V>,
-  flags = 0,
-  extra: Extra = {},
+  details: Details,
 ): SpecialParameter<N, V> {
-  return { type: 'special', name, alias: extra.alias ?? null, flags, ...codec };
+  return { type: 'special', ...common(name, details), ...codec };
 }
 
 /** Takes several words after its name. */

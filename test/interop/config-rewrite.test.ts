@@ -4,6 +4,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { configRewrite, configSet } from '../../src/config/commands.js';
+import { parameters } from '../../src/config/parameters.js';
 import {
   context,
   load,
@@ -185,15 +186,14 @@ describe.skipIf(peer === undefined)('CONFIG REWRITE compared with Valkey 9.1.2',
       const users = words(await server.send('ACL', 'LIST')).map((line) => line.slice('user '.length));
       expect(await server.send('DEBUG', 'CONFIG-REWRITE-FORCE-ALL')).toBe('+OK\r\n');
       expect(resp2(configRewrite(config, { users: () => users, force: true }))).toBe('+OK\r\n');
-      // Parameters that Valkey does not know.
-      const ours = readFileSync(join(cwd, 'ours.conf'), 'latin1').replace(
-        /^(http-console-writes no|http-port 0|http-tls no|debug-force-defrag no|import-mode-client 0|io-uring yes|machine-name ""|failover-[a-z-]+ (no|0)|durable-replication no|durable-replica-[a-z-]+ \d+|durable-replication-buffer-limit 32mb|busy-poll-us \d+|command-slice-threshold \d+|snapshot-memory-limit 32mb|hash-share-field-names yes|client-default-resp 2|js-functions-enabled yes|json\.[a-z-]+ \d+|reported-redis-version \S+|module-dialect valkey|aof-json-dialect auto|replica-features none|shared-users no|bf\.[a-z-]+ \S+|script-memory-limit 1gb)\n/gm,
-        '',
-      );
+      const unknownToValkey = [
+        ...parameters.filter(({ origin }) => origin !== 'valkey').map(({ name }) => name),
+        ...NEW_PARAMETERS,
+        'client-default-resp',
+      ];
       // Valkey 9.2 also writes the two size thresholds of the command log with units.
-      const normalized = ours
-        .replace(new RegExp(`^(${NEW_PARAMETERS.join('|')}) .*\n`, 'gm'), '')
-        .replace(/^backup-[a-z-]+ \d+\n/gm, '')
+      const normalized = readFileSync(join(cwd, 'ours.conf'), 'latin1')
+        .replace(new RegExp(`^(${unknownToValkey.join('|')}) .*\n`, 'gm'), '')
         .replaceAll('-larger-than 1mb', '-larger-than 1048576');
       expect(normal(normalized)).toEqual(normal(readFileSync(join(cwd, 'f.conf'), 'latin1')));
       const again = load(cwd, ['ours.conf']);

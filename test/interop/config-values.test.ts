@@ -264,57 +264,6 @@ function attempts(parameter: Parameter, name: string): string[] {
   return values.filter((value) => !isUnsafeToSet(name, value));
 }
 
-/** Parameters of our own. */
-const unknownToValkey = [
-  'debug-force-defrag',
-  'http-allowed-hosts',
-  'http-bind',
-  'http-console-writes',
-  'http-port',
-  'http-tls',
-  'import-mode-client',
-  'io-uring',
-  'machine-name',
-  'reported-redis-version',
-  'busy-poll-us',
-  'command-slice-threshold',
-  'cluster-bus-password',
-  'shared-users',
-  'failover-group',
-  'failover-peers',
-  'failover-port',
-  'failover-tls-port',
-  'failover-sentinel-port',
-  'failover-sentinel-password',
-  'failover-witness',
-  'durable-replica-max-lag',
-  'durable-replica-timeout',
-  'durable-replication',
-  'durable-replication-buffer-limit',
-  'snapshot-memory-limit',
-  'hash-share-field-names',
-  'client-default-resp',
-  'js-functions-enabled',
-  'json.max-document-size',
-  'json.max-path-limit',
-  'module-dialect',
-  'aof-json-dialect',
-  'backup-base-interval',
-  'backup-disk-limit',
-  'backup-retention',
-  'backup-snapshot-interval',
-  'backup-to',
-  'backup-upload-interval-ms',
-  'replica-features',
-  'bf.bloom-capacity',
-  'bf.bloom-expansion',
-  'bf.bloom-fp-rate',
-  'bf.bloom-memory-usage-limit',
-  'bf.bloom-tightening-ratio',
-  'bf.bloom-use-random-seed',
-  'script-memory-limit',
-];
-
 /** Parameters that Valkey 9.2 has added, or given more values. */
 const changedInValkey92 = [
   ...NEW_PARAMETERS,
@@ -325,7 +274,8 @@ const changedInValkey92 = [
 ];
 
 const names = (parameters as readonly Parameter[])
-  .filter((parameter) => !unknownToValkey.includes(parameter.name))
+  // Valkey has client-default-resp only in a build that logs requests.
+  .filter(({ origin, name }) => origin === 'valkey' && name !== 'client-default-resp')
   .filter((parameter) => !changedInValkey92.includes(parameter.name))
   .flatMap((parameter) =>
     [parameter.name, parameter.alias].filter((name) => name !== null).map((name) => ({ name, parameter })),

@@ -365,11 +365,6 @@ enum class PropagationErrorBehavior : uint8_t { kIgnore, kPanic, kPanicOnReplica
 enum class LogThreshold : uint8_t { kDebug, kVerbose, kNotice, kWarning, kNothing };
 
 struct ParametersBinding : BindingContext {
-  void maxclients(int64_t value) { assign(core.settings.maxclients, value); }
-  void maxclients_reserved(int64_t value) { assign(core.settings.maxclients_reserved, value); }
-  void proto_max_bulk_len(int64_t value) { assign(core.settings.proto_max_bulk_len, value); }
-  void json_max_document_size(int64_t value) { assign(core.settings.json_max_document_bytes, value); }
-  void json_max_path_limit(int64_t value) { assign(core.settings.json_max_depth, value); }
   void module_dialect(const ModuleDialect& value) { assign(core.dialects.chosen, value); }
   void replica_features(const std::vector<std::string>& names);
   void aof_use_rdb_preamble(bool enabled);
@@ -379,90 +374,13 @@ struct ParametersBinding : BindingContext {
   void bf_bloom_tightening_ratio(const std::string& ratio);
   void bf_bloom_use_random_seed(bool enabled);
   void bf_bloom_memory_usage_limit(uint64_t bytes);
-  void client_query_buffer_limit(int64_t value) { assign(core.settings.client_query_buffer_limit, value); }
-  void hash_max_listpack_entries(int64_t value) { assign(core.settings.encodings.hash_max_listpack_entries, value); }
-  void hash_max_listpack_value(int64_t value) { assign(core.settings.encodings.hash_max_listpack_value, value); }
-  void hash_share_field_names(bool value) { assign(core.settings.encodings.hash_share_field_names, value); }
-  void list_max_listpack_size(int64_t value) { assign(core.settings.encodings.list_max_listpack_size, value); }
-  void list_compress_depth(int64_t value) { assign(core.settings.encodings.list_compress_depth, value); }
-  void set_max_intset_entries(int64_t value) { assign(core.settings.encodings.set_max_intset_entries, value); }
-  void set_max_listpack_entries(int64_t value) { assign(core.settings.encodings.set_max_listpack_entries, value); }
-  void set_max_listpack_value(int64_t value) { assign(core.settings.encodings.set_max_listpack_value, value); }
-  void zset_max_listpack_entries(int64_t value) { assign(core.settings.encodings.zset_max_listpack_entries, value); }
-  void zset_max_listpack_value(int64_t value) { assign(core.settings.encodings.zset_max_listpack_value, value); }
-  void stream_node_max_bytes(int64_t value) { assign(core.settings.encodings.stream_node_max_bytes, value); }
-  void stream_node_max_entries(int64_t value) { assign(core.settings.encodings.stream_node_max_entries, value); }
-  void hll_sparse_max_bytes(int64_t value) { assign(core.settings.encodings.hll_sparse_max_bytes, value); }
   void activedefrag(bool enabled);
-  void active_defrag_ignore_bytes(int64_t value) { assign(engine.defrag.settings.ignore_bytes, value); }
-  void active_defrag_threshold_lower(int64_t value) { assign(engine.defrag.settings.threshold_lower, value); }
-  void active_defrag_threshold_upper(int64_t value) { assign(engine.defrag.settings.threshold_upper, value); }
-  void active_defrag_cycle_min(int64_t value) { assign(engine.defrag.settings.cycle_min, value); }
-  void active_defrag_cycle_max(int64_t value) { assign(engine.defrag.settings.cycle_max, value); }
-  void active_defrag_cycle_us(int64_t value) { assign(engine.defrag.settings.cycle_us, value); }
-  void active_defrag_max_scan_fields(int64_t value) { assign(engine.defrag.scan.max_fields, value); }
-  void debug_force_defrag(bool value) { assign(engine.defrag.scan.relocator.force, value); }
-  void rdbchecksum(bool value) { assign(core.settings.rdb_checksum, value); }
-  void rdb_key_save_delay(int64_t value) { assign(core.settings.rdb_key_save_delay_us, value); }
-  void timeout(int64_t value) { assign(core.settings.timeout_s, value); }
-  void tcp_keepalive(int64_t value) { assign(core.settings.tcp_keepalive_s, value); }
   void io_threads(int64_t value) { assign(core.settings.io_threads, value); }
-  void io_threads_always_active(bool value) { assign(core.settings.io_threads_always_active, value); }
-  void busy_poll_us(int64_t value) { assign(core.settings.busy_poll_us, value); }
-  void command_slice_threshold(int64_t value) { assign(core.settings.slice_threshold, value); }
-  void prefetch_batch_max_size(int64_t value) { assign(core.settings.prefetch_batch_max_size, value); }
-  void min_string_size_avoid_copy_reply(int64_t value) { assign(core.settings.min_string_size_avoid_copy_reply, value); }
-  void min_string_size_avoid_copy_reply_threaded(int64_t value) { assign(core.settings.min_string_size_avoid_copy_reply_threaded, value); }
-  void min_io_threads_avoid_copy_reply(int64_t value) { assign(core.settings.min_io_threads_avoid_copy_reply, value); }
-  void repl_disable_tcp_nodelay(bool value) { assign(core.settings.repl_disable_tcp_nodelay, value); }
-  void max_new_connections_per_cycle(int64_t value) { assign(core.settings.max_new_connections_per_cycle, value); }
-  void max_new_tls_connections_per_cycle(int64_t value) { assign(core.settings.max_new_tls_connections_per_cycle, value); }
-  void active_expire_effort(int64_t value) { assign(core.settings.active_expire_effort, value); }
-  void client_default_resp(int64_t value) { assign(core.settings.client_default_resp, value); }
-  void min_replicas_to_write(int64_t value) { assign(core.settings.min_replicas_to_write, value); }
-  void min_replicas_max_lag(int64_t value) { assign(core.settings.min_replicas_max_lag_s, value); }
-  void durable_replication_buffer_limit(int64_t value) { assign(core.settings.durable_buffer_limit, value); }
-  void tls_cluster(bool value) { assign(core.settings.tls_cluster, value); }
-  void protected_mode(bool value) { assign(core.settings.protected_mode, value); }
-  void latency_tracking(bool value) { assign(core.settings.latency_tracking, value); }
-  void activerehashing(bool value) { assign(core.settings.activerehashing, value); }
-  void commandlog_execution_slower_than(int64_t value) { assign(core.settings.commandlog_execution_slower_than_us, value); }
-  void commandlog_request_larger_than(int64_t value) { assign(core.settings.commandlog_request_larger_than, value); }
-  void commandlog_reply_larger_than(int64_t value) { assign(core.settings.commandlog_reply_larger_than, value); }
-  void commandlog_slow_execution_max_len(int64_t value) { assign(core.settings.commandlog_slow_max_len, value); }
-  void commandlog_large_request_max_len(int64_t value) { assign(core.settings.commandlog_large_request_max_len, value); }
-  void commandlog_large_reply_max_len(int64_t value) { assign(core.settings.commandlog_large_reply_max_len, value); }
-  void hide_user_data_from_log(bool value) { assign(core.settings.hide_user_data_from_log, value); }
-  void lazyfree_lazy_user_del(bool value) { assign(core.settings.lazyfree_lazy_user_del, value); }
-  void lazyfree_lazy_user_flush(bool value) { assign(core.settings.lazyfree_lazy_user_flush, value); }
-  void maxmemory_clients(int64_t value) { assign(core.settings.maxmemory_clients, value); }
-  void maxmemory_samples(int64_t value) { assign(core.settings.maxmemory_samples, value); }
-  void maxmemory_eviction_tenacity(int64_t value) { assign(core.settings.maxmemory_eviction_tenacity, value); }
-  void lazyfree_lazy_eviction(bool value) { assign(core.settings.lazyfree_lazy_eviction, value); }
   void cluster_allow_reads_when_down(bool value) { assign(core.settings.cluster_allow_reads_when_down, value); }
-  void cluster_allow_pubsubshard_when_down(bool value) { assign(core.settings.cluster_allow_pubsubshard_when_down, value); }
-  void replica_serve_stale_data(bool value) { assign(core.settings.replica_serve_stale_data, value); }
   void replica_ignore_disk_write_errors(bool value) { assign(core.settings.replica_ignore_disk_write_errors, value); }
-  void dual_channel_replication_enabled(bool value) { assign(core.settings.dual_channel, value); }
-  void repl_diskless_sync(bool value) { assign(core.settings.diskless_sync, value); }
-  void appendonly(bool value) { assign(core.settings.aof_enabled, value); }
-  void replica_ignore_maxmemory(bool value) { assign(core.settings.replica_ignore_maxmemory, value); }
-  void extended_redis_compatibility(bool value) { assign(core.settings.extended_redis_compat, value); }
-  void availability_zone(const std::string& value) { assign(core.settings.availability_zone, value); }
-  void key_load_delay(int64_t value) { assign(core.settings.load_pace.key_delay_us, value); }
-  void loading_process_events_interval_bytes(int64_t value) { assign(core.settings.load_pace.event_bytes, value); }
   void notify_keyspace_events(int64_t value) { assign(core.keyspace.interest_notify, value); }
-  void tracking_table_max_keys(int64_t value) { assign(core.tracking.max_keys, value); }
-  void no_appendfsync_on_rewrite(bool value) { assign(engine.aof.no_appendfsync_on_rewrite, value); }
   void aof_timestamp_enabled(bool value) { assign(engine.aof.timestamps, value); }
-  void lazyfree_lazy_expire(bool value) { assign(core.keyspace.lazyfree_expire, value); }
-  void lazyfree_lazy_server_del(bool value) { assign(core.keyspace.lazyfree_server_del, value); }
-  void lfu_log_factor(int64_t value) { assign(core.keyspace.lfu_log_factor, value); }
-  void lfu_decay_time(int64_t value) { assign(core.keyspace.lfu_decay_minutes, value); }
-  void repl_backlog_size(int64_t value) { assign(core.replication.backlog_size, value); }
-  void replica_read_only(bool value) { assign(core.keyspace.replica_read_only, value); }
   void snapshot_memory_limit(uint64_t bytes);
-  void repl_throttling_enabled(bool value) { assign(engine.throttle.enabled, value); }
   void rdbcompression(const std::string& codec);
   void rdb_version_check(const VersionCheck& check);
   void appendfsync(const FsyncPolicy& policy);
@@ -475,6 +393,88 @@ struct ParametersBinding : BindingContext {
   void propagation_error_behavior(const PropagationErrorBehavior& behavior);
   void loglevel(const LogThreshold& level);
   void import_mode(bool enabled);
+  void tcp_keepalive(int64_t value) { assign(core.settings.tcp_keepalive_s, value); }
+  void timeout(int64_t value) { assign(core.settings.timeout_s, value); }
+  void maxclients(int64_t value) { assign(core.settings.maxclients, value); }
+  void maxclients_reserved(int64_t value) { assign(core.settings.maxclients_reserved, value); }
+  void max_new_connections_per_cycle(int64_t value) { assign(core.settings.max_new_connections_per_cycle, value); }
+  void client_query_buffer_limit(int64_t value) { assign(core.settings.client_query_buffer_limit, value); }
+  void proto_max_bulk_len(int64_t value) { assign(core.settings.proto_max_bulk_len, value); }
+  void command_slice_threshold(int64_t value) { assign(core.settings.slice_threshold, value); }
+  void busy_poll_us(int64_t value) { assign(core.settings.busy_poll_us, value); }
+  void prefetch_batch_max_size(int64_t value) { assign(core.settings.prefetch_batch_max_size, value); }
+  void min_string_size_avoid_copy_reply(int64_t value) { assign(core.settings.min_string_size_avoid_copy_reply, value); }
+  void min_string_size_avoid_copy_reply_threaded(int64_t value) { assign(core.settings.min_string_size_avoid_copy_reply_threaded, value); }
+  void min_io_threads_avoid_copy_reply(int64_t value) { assign(core.settings.min_io_threads_avoid_copy_reply, value); }
+  void tracking_table_max_keys(int64_t value) { assign(core.tracking.max_keys, value); }
+  void protected_mode(bool value) { assign(core.settings.protected_mode, value); }
+  void hide_user_data_from_log(bool value) { assign(core.settings.hide_user_data_from_log, value); }
+  void tls_cluster(bool value) { assign(core.settings.tls_cluster, value); }
+  void max_new_tls_connections_per_cycle(int64_t value) { assign(core.settings.max_new_tls_connections_per_cycle, value); }
+  void availability_zone(const std::string& value) { assign(core.settings.availability_zone, value); }
+  void extended_redis_compatibility(bool value) { assign(core.settings.extended_redis_compat, value); }
+  void rdbchecksum(bool value) { assign(core.settings.rdb_checksum, value); }
+  void appendonly(bool value) { assign(core.settings.aof_enabled, value); }
+  void no_appendfsync_on_rewrite(bool value) { assign(engine.aof.no_appendfsync_on_rewrite, value); }
+  void repl_backlog_size(int64_t value) { assign(core.replication.backlog_size, value); }
+  void repl_throttling_enabled(bool value) { assign(engine.throttle.enabled, value); }
+  void repl_diskless_sync(bool value) { assign(core.settings.diskless_sync, value); }
+  void dual_channel_replication_enabled(bool value) { assign(core.settings.dual_channel, value); }
+  void repl_disable_tcp_nodelay(bool value) { assign(core.settings.repl_disable_tcp_nodelay, value); }
+  void durable_replication_buffer_limit(int64_t value) { assign(core.settings.durable_buffer_limit, value); }
+  void min_replicas_to_write(int64_t value) { assign(core.settings.min_replicas_to_write, value); }
+  void min_replicas_max_lag(int64_t value) { assign(core.settings.min_replicas_max_lag_s, value); }
+  void replica_read_only(bool value) { assign(core.keyspace.replica_read_only, value); }
+  void replica_serve_stale_data(bool value) { assign(core.settings.replica_serve_stale_data, value); }
+  void replica_ignore_maxmemory(bool value) { assign(core.settings.replica_ignore_maxmemory, value); }
+  void cluster_allow_pubsubshard_when_down(bool value) { assign(core.settings.cluster_allow_pubsubshard_when_down, value); }
+  void maxmemory_samples(int64_t value) { assign(core.settings.maxmemory_samples, value); }
+  void maxmemory_eviction_tenacity(int64_t value) { assign(core.settings.maxmemory_eviction_tenacity, value); }
+  void maxmemory_clients(int64_t value) { assign(core.settings.maxmemory_clients, value); }
+  void lfu_log_factor(int64_t value) { assign(core.keyspace.lfu_log_factor, value); }
+  void lfu_decay_time(int64_t value) { assign(core.keyspace.lfu_decay_minutes, value); }
+  void active_expire_effort(int64_t value) { assign(core.settings.active_expire_effort, value); }
+  void activerehashing(bool value) { assign(core.settings.activerehashing, value); }
+  void active_defrag_ignore_bytes(int64_t value) { assign(engine.defrag.settings.ignore_bytes, value); }
+  void active_defrag_threshold_lower(int64_t value) { assign(engine.defrag.settings.threshold_lower, value); }
+  void active_defrag_threshold_upper(int64_t value) { assign(engine.defrag.settings.threshold_upper, value); }
+  void active_defrag_cycle_min(int64_t value) { assign(engine.defrag.settings.cycle_min, value); }
+  void active_defrag_cycle_max(int64_t value) { assign(engine.defrag.settings.cycle_max, value); }
+  void active_defrag_cycle_us(int64_t value) { assign(engine.defrag.settings.cycle_us, value); }
+  void active_defrag_max_scan_fields(int64_t value) { assign(engine.defrag.scan.max_fields, value); }
+  void lazyfree_lazy_eviction(bool value) { assign(core.settings.lazyfree_lazy_eviction, value); }
+  void lazyfree_lazy_expire(bool value) { assign(core.keyspace.lazyfree_expire, value); }
+  void lazyfree_lazy_server_del(bool value) { assign(core.keyspace.lazyfree_server_del, value); }
+  void lazyfree_lazy_user_del(bool value) { assign(core.settings.lazyfree_lazy_user_del, value); }
+  void lazyfree_lazy_user_flush(bool value) { assign(core.settings.lazyfree_lazy_user_flush, value); }
+  void hash_max_listpack_entries(int64_t value) { assign(core.settings.encodings.hash_max_listpack_entries, value); }
+  void hash_max_listpack_value(int64_t value) { assign(core.settings.encodings.hash_max_listpack_value, value); }
+  void hash_share_field_names(bool value) { assign(core.settings.encodings.hash_share_field_names, value); }
+  void set_max_intset_entries(int64_t value) { assign(core.settings.encodings.set_max_intset_entries, value); }
+  void set_max_listpack_entries(int64_t value) { assign(core.settings.encodings.set_max_listpack_entries, value); }
+  void set_max_listpack_value(int64_t value) { assign(core.settings.encodings.set_max_listpack_value, value); }
+  void zset_max_listpack_entries(int64_t value) { assign(core.settings.encodings.zset_max_listpack_entries, value); }
+  void zset_max_listpack_value(int64_t value) { assign(core.settings.encodings.zset_max_listpack_value, value); }
+  void list_max_listpack_size(int64_t value) { assign(core.settings.encodings.list_max_listpack_size, value); }
+  void list_compress_depth(int64_t value) { assign(core.settings.encodings.list_compress_depth, value); }
+  void json_max_document_size(int64_t value) { assign(core.settings.json_max_document_bytes, value); }
+  void json_max_path_limit(int64_t value) { assign(core.settings.json_max_depth, value); }
+  void stream_node_max_bytes(int64_t value) { assign(core.settings.encodings.stream_node_max_bytes, value); }
+  void stream_node_max_entries(int64_t value) { assign(core.settings.encodings.stream_node_max_entries, value); }
+  void hll_sparse_max_bytes(int64_t value) { assign(core.settings.encodings.hll_sparse_max_bytes, value); }
+  void commandlog_execution_slower_than(int64_t value) { assign(core.settings.commandlog_execution_slower_than_us, value); }
+  void commandlog_request_larger_than(int64_t value) { assign(core.settings.commandlog_request_larger_than, value); }
+  void commandlog_reply_larger_than(int64_t value) { assign(core.settings.commandlog_reply_larger_than, value); }
+  void commandlog_slow_execution_max_len(int64_t value) { assign(core.settings.commandlog_slow_max_len, value); }
+  void commandlog_large_request_max_len(int64_t value) { assign(core.settings.commandlog_large_request_max_len, value); }
+  void commandlog_large_reply_max_len(int64_t value) { assign(core.settings.commandlog_large_reply_max_len, value); }
+  void latency_tracking(bool value) { assign(core.settings.latency_tracking, value); }
+  void client_default_resp(int64_t value) { assign(core.settings.client_default_resp, value); }
+  void io_threads_always_active(bool value) { assign(core.settings.io_threads_always_active, value); }
+  void key_load_delay(int64_t value) { assign(core.settings.load_pace.key_delay_us, value); }
+  void debug_force_defrag(bool value) { assign(engine.defrag.scan.relocator.force, value); }
+  void rdb_key_save_delay(int64_t value) { assign(core.settings.rdb_key_save_delay_us, value); }
+  void loading_process_events_interval_bytes(int64_t value) { assign(core.settings.load_pace.event_bytes, value); }
 };
 
 struct SaveFailure {

@@ -277,6 +277,8 @@ it("finds Kvasir's own parameters only by a pattern that starts with their famil
   const names = (pattern: string) => [...new Config().get([pattern]).keys()];
   expect(names('DURABLE-REPLICATION*')).toEqual(['durable-replication', 'durable-replication-buffer-limit']);
   expect(names('failover-*port')).toEqual(['failover-port', 'failover-sentinel-port', 'failover-tls-port']);
+  expect(names('backup-ret*')).toEqual(['backup-retention']);
+  expect(names('busy-*')).toEqual(['busy-reply-threshold']);
   expect(names('*durable*')).toEqual([]);
   expect(names('*')).not.toContain('durable-replication');
 });

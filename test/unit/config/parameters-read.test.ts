@@ -2,7 +2,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { NOT_APPLICABLE_PARAMETERS } from '../../../src/config/not-applicable.js';
+import type { Parameter } from '../../../src/config/parameter.js';
+import { withoutEffect } from '../../../src/config/parameters/without-effect.js';
 import { parameters } from '../../../src/config/parameters.js';
 
 const root = join(import.meta.dirname, '../../..');
@@ -32,16 +33,17 @@ const READ_IN: Record<string, string> = {
   'latency-tracking-info-percentiles': 'observability',
 };
 
-function isRead(name: string): boolean {
+function isRead({ name, variable: path }: Parameter): boolean {
   const folder = READ_IN[name];
   const source = folder === undefined ? controlPlane : code(`src/${folder}`, /^(?!parameters).*\.ts$/);
   if (source.includes(`'${name}'`) || new RegExp(`^  '?${name}'?\\(`, 'm').test(bindings)) return true;
-  const variable = new RegExp(`^  '?${name}'?: Setter<[^>]*\\.(\\w+)'`, 'm').exec(bindings)?.[1];
+  const variable =
+    path?.split('.').at(-1) ?? new RegExp(`^  '?${name}'?: Setter<[^>]*\\.(\\w+)'`, 'm').exec(bindings)?.[1];
   // One occurrence is the variable's declaration.
   return variable !== undefined && (core.match(new RegExp(`\\b${variable}\\b`, 'g'))?.length ?? 0) > 1;
 }
 
 test('the parameters that nothing reads are those listed as not applicable', () => {
-  const unread = parameters.map(({ name }) => name).filter((name) => !isRead(name));
-  expect(unread.sort()).toEqual(NOT_APPLICABLE_PARAMETERS.flatMap(({ names }) => names).sort());
+  const unread = parameters.filter((parameter) => !isRead(parameter)).map(({ name }) => name);
+  expect(unread.sort()).toEqual(withoutEffect.map(({ name }) => name).sort());
 });
