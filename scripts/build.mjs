@@ -9,7 +9,7 @@
 import { createHash } from 'node:crypto';
 import { cpSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath, pathToFileURL } from 'node:url';
+import { fileURLToPath } from 'node:url';
 import {
   compile,
   findProgram,
@@ -21,6 +21,7 @@ import {
   tryAddon,
   withProgress,
 } from './native.mjs';
+import { bundleScript, loadEsbuild } from './run.mjs';
 import { checkNodeVersion, installDependencies, main } from './setup.mjs';
 
 const ADDON = join(root, 'build/Release/kvasir.node');
@@ -53,19 +54,9 @@ async function buildInfo() {
   return { sha, dirty, id };
 }
 
-function loadEsbuild() {
-  const esbuild = findTool('esbuild');
-  if (esbuild === null) throw new Error('esbuild is not installed: run npm ci');
-  return import(pathToFileURL(esbuild).href);
-}
-
 /** Imports scripts/NAME.ts. */
 async function importScript(name) {
-  const { build } = await loadEsbuild();
-  const outfile = join(root, '.cache/scripts', `${name}.mjs`);
-  const entryPoints = [join(root, 'scripts', `${name}.ts`)];
-  await build({ entryPoints, outfile, bundle: true, platform: 'node', format: 'esm', packages: 'external' });
-  return import(pathToFileURL(outfile).href);
+  return import(await bundleScript(`scripts/${name}.ts`));
 }
 
 /** Bundles the browser console with its libraries and their licences. src/http/page.ts inlines it into one document. */

@@ -2,7 +2,7 @@
  * The `tidy` section of .ci/run: clang-tidy on the units of a build tree. Runs in the package root.
  * A unit that has passed is not checked again until a file that it reads, its flags, the checks or clang-tidy change.
  *
- *   tidy.js TREE PATTERN CLANG-TIDY [ARGUMENT...]     PATTERN selects units by their path
+ *   tidy.ts TREE PATTERN CLANG-TIDY [ARGUMENT...]     PATTERN selects units by their path
  */
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
