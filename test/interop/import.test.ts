@@ -2,11 +2,11 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { KINDS, keyCommands } from '../../bench/lib/modes/redis-dataset.js';
 import { compareStates } from '../../src/cli/import/key-state.js';
 import { type RunningKvasir, startKvasir } from '../support/kvasir.js';
 import { addressOf, expectEqualData, run, runImport, startFollowing } from '../support/moving.js';
 import { findRedisServer, startRedis } from '../support/redis.js';
+import { KINDS, keyCommands } from '../support/redis-dataset.js';
 import { infoField } from '../support/replication.js';
 import type { RespClient } from '../support/resp-client.js';
 import type { RunningValkey } from '../support/valkey.js';

@@ -2,7 +2,6 @@
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { KINDS, keyCommands, keyName, SMALL_LIMITS } from '../../bench/lib/modes/redis-dataset.js';
 import { startCluster } from '../support/cluster.js';
 import { valkeyNode } from '../support/cluster-cli.js';
 import { startKvasir } from '../support/kvasir.js';
@@ -16,6 +15,7 @@ import {
   startFollowing,
 } from '../support/moving.js';
 import { findRedisServer, startRedis } from '../support/redis.js';
+import { KINDS, keyCommands, keyName, SMALL_LIMITS } from '../support/redis-dataset.js';
 import { infoField, until } from '../support/replication.js';
 import type { RespClient } from '../support/resp-client.js';
 import { TEST_MS } from '../support/timeouts.js';

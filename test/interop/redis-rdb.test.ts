@@ -2,10 +2,10 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
-import { KINDS, keyCommands, keyName, SMALL_LIMITS } from '../../bench/lib/modes/redis-dataset.js';
 import { type RunningKvasir, startKvasir } from '../support/kvasir.js';
 import { expectEqualData, run, startTool } from '../support/moving.js';
 import { findRedisServer, startRedis } from '../support/redis.js';
+import { KINDS, keyCommands, keyName, SMALL_LIMITS } from '../support/redis-dataset.js';
 import { infoField, linked } from '../support/replication.js';
 import { type RespClient, RespError } from '../support/resp-client.js';
 import { findValkeyServer, type RunningValkey, startValkey } from '../support/valkey.js';

@@ -6,7 +6,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { portsOf } from '../../bench/lib/servers/ports.js';
+import { portsOf } from './port-range.js';
 import { RespClient, type RespClientOptions } from './resp-client.js';
 import { WAIT_MS } from './timeouts.js';
 

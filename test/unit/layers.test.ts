@@ -83,3 +83,14 @@ test('the benchmarks have no import cycle either', () => {
   expect(graph.get('../bench/lib/main.ts')).toContain('../bench/lib/options.ts');
   expect(cyclesIn(graph)).toEqual([]);
 });
+
+test('tests and benchmarks share only test/support', () => {
+  const importsBelow = (folder: string) =>
+    readdirSync(join(packageRoot, folder), { recursive: true, encoding: 'utf8' })
+      .filter((file) => file.endsWith('.ts'))
+      .flatMap((file) => importsOf(join('..', folder, file)).map((target) => `${file} -> ${target}`));
+  expect(importsBelow('bench/lib').filter((line) => /-> \.\.\/test\/(?!support\/)/.test(line))).toEqual([]);
+  const ofBench = importsBelow('test').filter((line) => line.includes('-> ../bench/'));
+  expect(ofBench).not.toEqual([]);
+  expect(ofBench.filter((line) => !line.startsWith('unit/bench/'))).toEqual([]);
+});

@@ -1,12 +1,12 @@
 /** Compares Kvasir with Redis on the time to load a file that Redis 8.8 wrote. */
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { keyCommands, SMALL_LIMITS } from '../../../test/support/redis-dataset.js';
 import type { ModeSettings } from '../options.js';
 import { provenance, publishTable } from '../report/format.js';
 import { median } from '../report/stats.js';
 import { loadSeconds } from '../scenarios/persistence.js';
 import { BenchServer, type ServerProgram } from '../servers/server.js';
-import { keyCommands, SMALL_LIMITS } from './redis-dataset.js';
 
 const KEYS = 1_000_000;
 const BATCH = 2000;

@@ -3,7 +3,7 @@ import { mkdtempSync, openSync, readdirSync, readFileSync, rmSync } from 'node:f
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { portsOf } from './ports.js';
+import { portsOf } from '../../../test/support/port-range.js';
 import { infoField, RespClient } from './resp.js';
 
 export interface ServerProgram {

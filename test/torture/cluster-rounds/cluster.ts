@@ -2,10 +2,10 @@
 import { appendFileSync, cpSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { FaultyDisk } from '../../support/faulty-disk.js';
+import { addHost, createRouter, nodeAddress, onHost, PORT } from '../../support/namespaces.js';
 import { type RespArgument, RespError } from '../../support/resp-client.js';
 import { eventually, Finding, ServerProcess } from '../walk/process.js';
 import { type Event, eventsInLog } from './excuses.js';
-import { addHost, createRouter, nodeAddress, onHost, PORT } from './network.js';
 import { isDurable, type Plan, type RoundSettings } from './plan.js';
 
 /** Each shard's initial slots, and a key whose slot never leaves that shard. */

@@ -2,13 +2,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Queue, Worker } from 'bullmq';
 import { Cluster as ClusterClient, Redis } from 'ioredis';
+import { PORT } from '../../support/namespaces.js';
 import { RespError } from '../../support/resp-client.js';
 import { keyLabel, type State } from '../state.js';
 import { eventually, Finding } from '../walk/process.js';
 import type { Cluster, Node } from './cluster.js';
 import type { Witness } from './excuses.js';
 import { CHECKPOINT, type Counts, type Loss } from './history.js';
-import { PORT } from './network.js';
 import { GROUP_NAME } from './plan.js';
 
 export const QUEUE_NAME = '{jobs}';

@@ -7,8 +7,8 @@ import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { UNSHARE_ARGUMENTS } from '../../support/namespaces.js';
 import type { Counts } from './history.js';
-import { UNSHARE_ARGUMENTS } from './network.js';
 import type { RoundSettings } from './plan.js';
 
 export interface RoundResult {

@@ -1,7 +1,7 @@
 /** The settings of a cluster round (round.ts). */
 import type { Random } from '../../interop/differential/random.js';
+import { FAILOVER_PORT, nodeAddress, PORT } from '../../support/namespaces.js';
 import type { Parameters, Program } from '../walk/process.js';
-import { FAILOVER_PORT, nodeAddress, PORT } from './network.js';
 
 /**
  * `default` allows the losses in docs/reference/guarantees.md, and the others allow none. `durable` turns on durable-replication,

@@ -1,11 +1,11 @@
 /** Adds a shard to a durable cluster, or removes one, while other faults go on. Each step is repeated until it shows. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '../../interop/differential/random.js';
+import { PORT } from '../../support/namespaces.js';
 import type { RespArgument } from '../../support/resp-client.js';
 import { parseInfo } from '../server.js';
 import { eventually } from '../walk/process.js';
 import { BARRIER_KEYS, type Cluster, type Node } from './cluster.js';
-import { PORT } from './network.js';
 import { View } from './settle.js';
 
 const RETRY_MS = 300;

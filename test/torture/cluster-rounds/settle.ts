@@ -1,11 +1,11 @@
 /** Waits until the cluster agrees and its replicas equal their primaries, and reads its data. */
 import { parseGroup } from '../../../src/client/group.js';
+import { PORT } from '../../support/namespaces.js';
 import { RespError, type RespValue } from '../../support/resp-client.js';
 import { parseInfo, toRecord } from '../server.js';
 import { assertSameState, readKeys, type State } from '../state.js';
 import { eventually } from '../walk/process.js';
 import { BARRIER_KEYS, type Cluster, type Node } from './cluster.js';
-import { PORT } from './network.js';
 import { confirmation, GROUP_NAME, isConfirmed, isDurable } from './plan.js';
 
 /** A line of CLUSTER NODES. */

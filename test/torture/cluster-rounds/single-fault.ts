@@ -4,10 +4,10 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '../../interop/differential/random.js';
+import { PORT, partition } from '../../support/namespaces.js';
 import { type RespArgument, RespClient, type RespValue } from '../../support/resp-client.js';
 import { eventually, Finding } from '../walk/process.js';
 import { BARRIER_KEYS, type Cluster, type Node } from './cluster.js';
-import { PORT, partition } from './network.js';
 
 const DEFAULT_NODE_TIMEOUT = 15_000;
 /** Added to each target, in ms, because the nodes may share a few cores. The sum stays far below the node timeout. */

@@ -3,12 +3,12 @@ import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '../../interop/differential/random.js';
+import { clientAddress, FAILOVER_PORT, PORT } from '../../support/namespaces.js';
 import { type RespArgument, RespClient, RespError, type RespValue } from '../../support/resp-client.js';
 import { Finding, isDisconnection } from '../walk/process.js';
 import type { Cluster, Node } from './cluster.js';
 import type { Witness } from './excuses.js';
 import { ACCOUNTS, type Counts, History, type SlotData, type Write } from './history.js';
-import { clientAddress, FAILOVER_PORT, PORT } from './network.js';
 import { confirmation, GROUP_NAME, isConfirmed } from './plan.js';
 
 type Command = readonly RespArgument[];

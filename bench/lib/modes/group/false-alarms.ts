@@ -5,7 +5,7 @@ import { readFileSync, rmSync } from 'node:fs';
 import { connect, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { nodeAddress, PORT } from '../../../../test/torture/cluster-rounds/network.js';
+import { nodeAddress, PORT } from '../../../../test/support/namespaces.js';
 import { ask, deploy, HOSTS, launchMember, OUTSIDE, type Setup, untilComplete } from './hosts.js';
 import { runBusyScript } from './wait-trial.js';
 import { SentinelWriter } from './writer.js';

@@ -1,10 +1,10 @@
-/** Three servers on hosts of their own (test/torture/cluster-rounds/network.ts). The calling process is their router. */
+/** Three servers on hosts of their own (test/support/namespaces.ts). The calling process is their router. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdirSync, openSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseInfo } from '../../../../src/base/info-text.js';
 import { isComplete, parseGroup } from '../../../../src/client/group.js';
-import { nodeAddress, onHost, PORT, partition } from '../../../../test/torture/cluster-rounds/network.js';
+import { nodeAddress, onHost, PORT, partition } from '../../../../test/support/namespaces.js';
 import { until } from '../../servers/nodes.js';
 import { RespClient } from '../../servers/resp.js';
 import { NAME } from './writer.js';

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { UNSHARE_ARGUMENTS } from '../../../../test/torture/cluster-rounds/network.js';
+import { UNSHARE_ARGUMENTS } from '../../../../test/support/namespaces.js';
 import type { Setup } from './hosts.js';
 import type { Trials } from './trial-process.js';
 

@@ -1,5 +1,5 @@
 /** Compares a failover group with Valkey and three Sentinels: what each fault costs the clients, and the rate of SET. */
-import { namespaceObstacle } from '../../../../test/torture/cluster-rounds/network.js';
+import { namespaceObstacle } from '../../../../test/support/namespaces.js';
 import { named } from '../../filter.js';
 import { sampleRounds } from '../../load/rounds.js';
 import type { ModeSettings } from '../../options.js';

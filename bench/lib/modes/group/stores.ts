@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { Agent, type IncomingMessage, request } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { clientAddress, nodeAddress, PORT } from '../../../../test/torture/cluster-rounds/network.js';
+import { clientAddress, nodeAddress, PORT } from '../../../../test/support/namespaces.js';
 import { until } from '../../servers/nodes.js';
 import { RespClient } from '../../servers/resp.js';
 import { type Deployment, deploy, HOSTS, launch, OUTSIDE, type Setup } from './hosts.js';

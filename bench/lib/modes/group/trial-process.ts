@@ -1,5 +1,5 @@
 /** The process of one trial. Its argument and its output are JSON. Its servers end with it, because it has a PID namespace. */
-import { addHost, createRouter } from '../../../../test/torture/cluster-rounds/network.js';
+import { addHost, createRouter } from '../../../../test/support/namespaces.js';
 import { falseAlarmTrial } from './false-alarms.js';
 import { HOSTS, OUTSIDE } from './hosts.js';
 import { readTrial } from './reads.js';

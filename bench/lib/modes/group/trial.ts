@@ -1,6 +1,6 @@
 /** One fault of the primary, while two clients write. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { PORT } from '../../../../test/torture/cluster-rounds/network.js';
+import { PORT } from '../../../../test/support/namespaces.js';
 import { until } from '../../servers/nodes.js';
 import { ask, cutOff, deploy, hostOf, OUTSIDE, type Setup } from './hosts.js';
 import { type Outcome, outcomeOf } from './outcome.js';

@@ -1,7 +1,7 @@
 /** One slow or lost node of three, while one client writes and another reads a key that nobody writes. */
 import type { ChildProcess } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { PORT } from '../../../../test/torture/cluster-rounds/network.js';
+import { PORT } from '../../../../test/support/namespaces.js';
 import { until } from '../../servers/nodes.js';
 import { ask, cutOff, type Setup } from './hosts.js';
 import { startStore } from './stores.js';

@@ -1,6 +1,6 @@
 /** A client in Sentinel mode without a library's back-off, so that the servers alone decide how long it cannot write. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { clientAddress, PORT } from '../../../../test/torture/cluster-rounds/network.js';
+import { clientAddress, PORT } from '../../../../test/support/namespaces.js';
 import { RespClient } from '../../servers/resp.js';
 import type { Acknowledgement } from './outcome.js';
 
