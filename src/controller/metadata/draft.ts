@@ -1,4 +1,5 @@
 /** Collects the effects of a batch of changes on top of the committed state, which stays untouched. */
+import { check } from '../../base/check.js';
 import type { Header, Metadata, Move, NodeRecord, Patch, ShardRecord, Users, Write } from './state.js';
 
 class Overlay<Record extends { readonly id: string }> {
@@ -81,7 +82,11 @@ export class Draft {
   }
 
   updateNode(id: string, fields: Partial<NodeRecord>): void {
-    this.nodes.put({ ...this.nodes.get(id)!, ...fields });
+    const old = this.nodes.get(id)!;
+    const node = { ...old, ...fields };
+    check(node.incarnation >= old.incarnation, "a node's incarnation only advances");
+    check(node.shard === old.shard || node.incarnation > old.incarnation, 'a node changes its shard as a new incarnation');
+    this.nodes.put(node);
   }
 
   /** Raises the version, which makes requests stale. A new term also closes the shard's moves. */

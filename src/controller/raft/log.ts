@@ -55,6 +55,7 @@ export class Log<Data> {
   }
 
   confirmSave(): void {
+    check(this.#savingIndex <= this.lastIndex, 'only entries of the log count as saved');
     this.#savedIndex = this.#savingIndex;
   }
 
@@ -84,6 +85,7 @@ export class Log<Data> {
   /** Drops the entries up to `index`. */
   compact(index: number): void {
     if (index <= this.#base.index) return;
+    check(index <= this.lastIndex, 'only entries of the log are compacted');
     const base = { index, term: this.termAt(index)!, voters: this.#configurationAt(index).voters };
     this.#entries = this.after(index);
     this.#base = base;
@@ -91,6 +93,7 @@ export class Log<Data> {
   }
 
   reset(base: Base): void {
+    check(base.index > this.#base.index, 'the base only advances');
     this.#base = base;
     this.#configuration = base;
     this.#entries = [];

@@ -308,8 +308,14 @@ export class Raft<Data> {
     this.#campaignAt = now + timeout + this.host.random(timeout);
   }
 
+  #setVote(vote: Vote): void {
+    const isFirstVote = vote.term === this.term && this.#vote.votedFor === null;
+    check(vote.term > this.term || isFirstVote, 'terms only advance, and each has one vote');
+    this.#vote = vote;
+  }
+
   #enterTerm(term: number, votedFor: string | null): void {
-    this.#vote = { term, votedFor };
+    this.#setVote({ term, votedFor });
     this.#heldVotes = [];
     this.#owed = null;
   }
@@ -351,7 +357,7 @@ export class Raft<Data> {
       : (this.#vote.votedFor ?? from) === from;
     const granted = isCurrent && isFree;
     if (granted && !pre) {
-      if (this.#vote.votedFor === null) this.#vote = { term, votedFor: from };
+      if (this.#vote.votedFor === null) this.#setVote({ term, votedFor: from });
       this.#follow(term, null);
     }
     this.#send(from, { type: 'voted', pre, granted }, granted ? term : this.term);

@@ -177,6 +177,7 @@ export class Store {
   /** As the sole voter, continues from a state that is ahead of our log. */
   continueLog(): void {
     const { index, voters } = this.state;
+    check(index > this.raft.lastIndex, 'a log is continued only from a state that has all its entries');
     // Each term of a sole voter has an entry, so no lost term exceeds the index.
     const term = Math.max(this.raft.term, index);
     this.raft = this.#newRaft({ vote: { term, votedFor: null }, base: { index, term, voters }, entries: [] });
