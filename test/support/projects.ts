@@ -11,37 +11,88 @@ const RELEASE_FOLDERS = /^test\/integration\/(deployment|embedding|memory|server
 /** Mocks, fake timers and a changed directory could reach the next file of a shared worker. */
 const CHANGES_PROCESS = /\bvi\.|process\.chdir/;
 
-/** `npm test` without arguments leaves out the paths that start with a key, except for the files listed with it. */
-const LONG_TESTS: Record<string, string[]> = {
+/**
+ * `npm test` without arguments leaves out the long tests. In these folders, that is all files but the listed ones, which keep an
+ * end-to-end test of each subsystem and of each feature of Valkey 9.
+ */
+const SHORT_FILES: Record<string, string[]> = {
   'test/interop/': [],
-  'test/integration/backup/': ['flushes', 'server'],
-  'test/integration/cli/': ['durable-tools', 'shell'],
-  'test/integration/cluster/': ['cluster', 'durable-cluster'],
+  'test/integration/access/': ['acl', 'tls'],
+  'test/integration/backup/': ['server'],
+  'test/integration/cli/': ['shell'],
+  'test/integration/cluster/': ['cluster'],
   'test/integration/deployment/': [],
   'test/integration/embedding/': ['embedding-api', 'test-kit'],
-  'test/integration/group/': ['membership'],
-  'test/integration/http/console.': [],
+  'test/integration/group/': ['finding'],
+  'test/integration/http/': ['http-api', 'http-metrics'],
   'test/integration/memory/': ['maxmemory'],
-  'test/integration/persistence/': ['aof', 'bgsave', 'dump', 'rdb', 'rdb-newest', 'release-files', 'restart'],
-  'test/integration/replication/': ['durable-limits', 'durable-replies', 'replication'],
-  'test/integration/scripting/script-limits.': [],
-  'test/integration/search/cluster-changes.': [],
-  'test/integration/server/': ['commandlog', 'info', 'monitor', 'program', 'shutdown'],
-  'test/integration/slot-migration/': ['migrate', 'slot-migration-faults'],
-  'test/simulation/': [
-    'durable/commits',
-    'durable/copies',
-    'durable/durable',
-    'durable/eligibility',
-    'durable/lost-host',
-    'simulation',
+  'test/integration/persistence/': ['aof', 'bgsave', 'dump', 'release-files'],
+  'test/integration/replication/': ['replication'],
+  'test/integration/search/': [
+    'aggregate',
+    'clients',
+    'errors',
+    'hybrid',
+    'queries',
+    'recorded-answers',
+    'text',
+    'values',
+    'vectors',
+  ],
+  'test/integration/server/': ['commandlog', 'info', 'monitor'],
+  'test/integration/slot-migration/': ['databases', 'migrate'],
+  'test/simulation/': ['durable/cut-off'],
+};
+
+/** The long tests of the other folders. They start many processes, try many inputs, or compile C++. */
+const LONG_FILES: Record<string, string[]> = {
+  'test/docs/': ['recipes', 'transcripts'],
+  'test/integration/clients/': ['bullmq-resharding'],
+  'test/integration/commands/': ['execution', 'interleaving', 'long-commands', 'path-hash-keys'],
+  'test/integration/connections/': [
+    'busy-reconnects',
+    'connection-endings',
+    'connection-lifetime',
+    'half-close',
+    'io-threads-recall',
+    'reserved-clients',
+    'resets',
+  ],
+  'test/integration/modules/': [
+    'bloom-keys',
+    'json-keys',
+    'json-limits',
+    'modules-replayed',
+    'vector-set-keys',
+  ],
+  'test/integration/scripting/': [
+    'js-access',
+    'js-growing-array',
+    'js-stored',
+    'library-portability',
+    'script-copies',
+    'script-limits',
+  ],
+  'test/unit/': [
+    'bench/load',
+    'ci-run',
+    'cli/programs',
+    'cluster/convergence',
+    'cluster/large',
+    'controller/decoders',
+    'controller/verify',
   ],
 };
 
-function isLong(file: string): boolean {
-  return Object.entries(LONG_TESTS).some(
-    ([start, kept]) => file.startsWith(start) && !kept.some((name) => file === `${start}${name}.test.ts`),
+function isListed(file: string, folders: Record<string, string[]>): boolean {
+  return Object.entries(folders).some(([folder, names]) =>
+    names.some((name) => file === `${folder}${name}.test.ts`),
   );
+}
+
+function isLong(file: string): boolean {
+  const isInLongFolder = Object.keys(SHORT_FILES).some((folder) => file.startsWith(folder));
+  return isInLongFolder ? !isListed(file, SHORT_FILES) : isListed(file, LONG_FILES);
 }
 
 function projectOf(file: string): string {
