@@ -49,6 +49,8 @@ if(KVASIR_SANITIZE)
   add_compile_definitions(KVASIR_PLAIN_MALLOC=1)
 elseif(CMAKE_BUILD_TYPE STREQUAL "Release" AND KVASIR_LTO AND NOT KVASIR_FUZZ)
   set(CMAKE_INTERPROCEDURAL_OPTIMIZATION ON)
+  # Each partition is a process that reads the shared types and inline functions again. The default is 128.
+  add_link_options($<$<CXX_COMPILER_ID:GNU>:--param=lto-partitions=24>)
 endif()
 
 if(KVASIR_FUZZ)
@@ -58,23 +60,27 @@ endif()
 
 # One list of sources for cmake and node-gyp: native/sources.txt.
 file(STRINGS native/sources.txt KVASIR_SOURCES REGEX "^[^#]")
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS native/sources.txt)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS native/sources.txt native/units.txt)
 list(REMOVE_DUPLICATES KVASIR_SOURCES)
 set(CORE_SOURCES ${KVASIR_SOURCES})
 set(ADDON_SOURCES ${KVASIR_SOURCES})
 list(FILTER CORE_SOURCES INCLUDE REGEX "^native/core/")
 list(FILTER ADDON_SOURCES INCLUDE REGEX "^native/addon/")
 
-# Shared headers take most of a file's compile time, so each top-level folder is compiled as one unit. Left out are files with their
-# own instruction set, and those that give the same names to the functions of different data types. scripts/native.mjs groups
-# them in the same way for node-gyp, and reads the expression from here.
 if(KVASIR_UNITY)
-  set(GROUPED ${KVASIR_SOURCES})
-  list(FILTER GROUPED EXCLUDE REGEX
-    "^native/(core/(simd/|types/[a-z]+/(hash|list|set|stream|zset)[.]cc|datatypes/[a-z]+/[a-z]+_codec[.]cc)|addon/bindings/generated[.]cc)")
-  foreach(source ${GROUPED})
-    string(REGEX REPLACE "^native/(core/)?([a-z]+)/.*" "\\2" folder ${source})
-    set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${folder})
+  file(STRINGS native/units.txt UNIT_RULES REGEX "^[^#]")
+  foreach(source ${KVASIR_SOURCES})
+    string(REGEX REPLACE "^native/(core/)?([a-z]+)/.*" "\\2" unit ${source})
+    foreach(rule ${UNIT_RULES})
+      string(REGEX REPLACE ".* " "^native/" pattern ${rule})
+      if(source MATCHES ${pattern})
+        string(REGEX REPLACE " .*" "" unit ${rule})
+        break()
+      endif()
+    endforeach()
+    if(NOT unit STREQUAL "-")
+      set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${unit})
+    endif()
   endforeach()
 endif()
 

@@ -12,6 +12,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import {
   compile,
+  corePlan,
   findProgram,
   findTool,
   isFresh,
@@ -22,7 +23,7 @@ import {
   withProgress,
 } from './native.mjs';
 import { bundleScript, loadEsbuild } from './run.mjs';
-import { checkNodeVersion, installDependencies, main } from './setup.mjs';
+import { checkNodeVersion, dependenciesAreFresh, installDependencies, main } from './setup.mjs';
 
 const ADDON = join(root, 'build/Release/kvasir.node');
 /** Written last, so that its mtime marks a complete dist/. */
@@ -36,6 +37,21 @@ export async function buildNative(force = false) {
     if (loadError !== '') throw new Error(`build/Release/kvasir.node does not load: ${loadError}`);
     // The linker does not run if a change has no effect on the output, so mark the addon as fresh.
     utimesSync(ADDON, new Date(), new Date());
+  });
+}
+
+/** Installs missing dependencies, and meanwhile compiles the core. */
+export async function installAndCompileCore() {
+  const plan = dependenciesAreFresh() || isFresh(ADDON, NATIVE_INPUTS) ? null : corePlan();
+  if (plan === null) return installDependencies();
+  let report = () => {};
+  const core = compile(root, (progress) => report(progress), plan);
+  // A failure is reported after the installation, which must not be left half done.
+  core.catch(() => {});
+  await installDependencies();
+  await withProgress('Compiling the core', (update) => {
+    report = update;
+    return core;
   });
 }
 
@@ -142,7 +158,7 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
       );
     if (install) {
       checkNodeVersion();
-      await installDependencies();
+      await (native || !ts ? installAndCompileCore() : installDependencies());
     }
     if (native || !ts) await buildNative(force);
     if (ts || !native) await buildTypeScript(force);

@@ -68,32 +68,60 @@ function findNodeGyp() {
   return null;
 }
 
+function launcher() {
+  const ccache = findProgram('ccache');
+  return ccache === null ? [] : [`CMAKE_CXX_COMPILER_LAUNCHER=${ccache}`];
+}
+
+/** CMake cannot change the generator of a build folder. */
+function generatorFor(dir) {
+  const cache = join(dir, 'build/CMakeCache.txt');
+  const used = existsSync(cache) && /^CMAKE_GENERATOR:INTERNAL=(.+)/m.exec(readFileSync(cache, 'utf8'))?.[1];
+  return used || (findProgram('ninja') === null ? 'Unix Makefiles' : 'Ninja');
+}
+
+function cmakePlan(cmake, dir, definitions) {
+  const build = join(dir, 'build');
+  const options = [
+    'CMAKE_BUILD_TYPE=Release',
+    `CMAKE_LIBRARY_OUTPUT_DIRECTORY=${join(build, 'Release')}`,
+    ...launcher(),
+    ...definitions,
+  ].map((definition) => `-D${definition}`);
+  return {
+    tool: 'cmake',
+    commands: [
+      [cmake, '-S', dir, '-B', build, '-G', generatorFor(dir), ...options],
+      [cmake, '--build', build, '--config', 'Release', '--parallel', String(availableParallelism())],
+    ],
+  };
+}
+
+/** The commands that compile only the core, which needs no npm package, or null without cmake. */
+export function corePlan(dir = root) {
+  const cmake = findProgram('cmake');
+  // cmake-js sets this flag later, and a change of flags would compile the core again.
+  return cmake && cmakePlan(cmake, dir, ['KVASIR_ADDON=OFF', 'CMAKE_CXX_FLAGS=-DBUILDING_NODE_EXTENSION']);
+}
+
 /**
  * The commands that compile the addon here, in order, or null when this machine cannot.
  * @param {string} dir the package's root
  */
 export function compilePlan(dir = root) {
   const cmake = findProgram('cmake');
-  const ccache = findProgram('ccache');
   const jobs = String(availableParallelism());
   if (cmake !== null) {
+    // Configuring every time also repairs a build folder whose configuration was interrupted.
+    const definitions = ['KVASIR_ADDON=ON', `KVASIR_NODE=${process.execPath}`];
     const cmakeJs = resolveModule('cmake-js/bin/cmake-js', dir);
-    if (cmakeJs !== null) {
-      const launcher = ccache === null ? [] : [`--CDCMAKE_CXX_COMPILER_LAUNCHER=${ccache}`];
-      const args = [cmakeJs, 'build', '--directory', dir, '--parallel', jobs, ...launcher];
-      return { tool: 'cmake-js', commands: [[process.execPath, ...args]] };
-    }
-    const build = join(dir, 'build');
+    if (cmakeJs === null) return cmakePlan(cmake, dir, definitions);
+    const options = [...definitions, ...launcher()].map((definition) => `--CD${definition}`);
     return {
-      tool: 'cmake',
+      tool: 'cmake-js',
       commands: [
-        [
-          ...[cmake, '-S', dir, '-B', build, '-DCMAKE_BUILD_TYPE=Release'],
-          `-DKVASIR_NODE=${process.execPath}`,
-          `-DCMAKE_LIBRARY_OUTPUT_DIRECTORY=${join(build, 'Release')}`,
-          ...(ccache === null ? [] : [`-DCMAKE_CXX_COMPILER_LAUNCHER=${ccache}`]),
-        ],
-        [cmake, '--build', build, '--config', 'Release', '--parallel', jobs],
+        [process.execPath, cmakeJs, 'configure', '--directory', dir, '-G', generatorFor(dir), ...options],
+        [process.execPath, cmakeJs, 'build', '--directory', dir, '--parallel', jobs],
       ],
     };
   }
@@ -108,22 +136,38 @@ export function compilePlan(dir = root) {
 }
 
 /**
- * Writes the compilation units for binding.gyp: one for each top-level folder, as in CMakeLists.txt.
+ * Groups the sources by native/units.txt.
+ * @param {string} dir the package's root
+ * @returns {{units: Map<string, string[]>, alone: string[]}}
+ */
+export function readUnits(dir = root) {
+  const lines = (name) => readFileSync(join(dir, 'native', name), 'utf8').match(/^[^#\n].*/gm);
+  const rules = lines('units.txt').map((line) => line.split(' '));
+  const units = new Map();
+  const alone = [];
+  for (const source of new Set(lines('sources.txt'))) {
+    const rule = rules.find(([, pattern]) => new RegExp(`^native/${pattern}`).test(source));
+    const unit = rule?.[0] ?? /^native\/(?:core\/)?([a-z]+)\//.exec(source)[1];
+    if (unit === '-') alone.push(source);
+    else units.set(unit, [...(units.get(unit) ?? []), source]);
+  }
+  return { units, alone };
+}
+
+/**
+ * Writes the compilation units for binding.gyp.
  * @param {string} dir the package's root
  * @returns {string[]} the files to compile, relative to `dir`
  */
 export function writeUnits(dir = root) {
-  const read = (name) => readFileSync(join(dir, name), 'utf8');
-  const apart = new RegExp(/GROUPED EXCLUDE REGEX\s+"(.*)"/.exec(read('CMakeLists.txt'))[1]);
-  const sources = read('native/sources.txt').match(/^native\/\S+/gm);
-  const units = new Map();
-  for (const source of sources.filter((name) => !apart.test(name))) {
-    const unit = source.replace(/^native\/(?:core\/)?([a-z]+)\/.*/, 'build/units/$1.cc');
-    units.set(unit, `${units.get(unit) ?? ''}#include "../../${source}"\n`);
-  }
+  const { units, alone } = readUnits(dir);
   mkdirSync(join(dir, 'build/units'), { recursive: true });
-  for (const [unit, text] of units) writeFileSync(join(dir, unit), text);
-  return [...units.keys(), ...sources.filter((name) => apart.test(name))];
+  const written = [...units].map(([unit, sources]) => {
+    const file = `build/units/${unit}.cc`;
+    writeFileSync(join(dir, file), sources.map((source) => `#include "../../${source}"\n`).join(''));
+    return file;
+  });
+  return [...written, ...alone];
 }
 
 /** Whether the build folder was made by the other tool (cmake or node-gyp), so that it cannot be reused. */
@@ -167,8 +211,7 @@ export function run(command, { cwd = root, env = process.env, onOutput = () => {
  * @param {(progress: string) => void} onProgress
  * @throws Error with the whole output of the tool that failed
  */
-export async function compile(dir = root, onProgress = () => {}) {
-  const plan = compilePlan(dir);
+export async function compile(dir = root, onProgress = () => {}, plan = compilePlan(dir)) {
   if (plan === null) {
     throw new Error(
       'Compiling Kvasir takes a C++20 compiler and cmake (or node-gyp and python).\n' +
@@ -219,7 +262,13 @@ export function newest(paths) {
 }
 
 /** The addon's build inputs, relative to the package root. */
-export const NATIVE_INPUTS = ['native/core', 'native/addon', 'native/sources.txt', 'CMakeLists.txt'];
+export const NATIVE_INPUTS = [
+  'native/core',
+  'native/addon',
+  'native/sources.txt',
+  'native/units.txt',
+  'CMakeLists.txt',
+];
 
 /** Whether a product exists and none of its inputs (relative to `dir`) is newer. */
 export function isFresh(product, inputs, dir = root) {

@@ -4,9 +4,9 @@
  */
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { buildNative, buildTypeScript } from './build.mjs';
+import { buildNative, buildTypeScript, installAndCompileCore } from './build.mjs';
 import { root } from './native.mjs';
-import { checkNodeVersion, installDependencies, main } from './setup.mjs';
+import { checkNodeVersion, main } from './setup.mjs';
 
 /** kvasir-server's arguments, with PORT unless a port is among them. */
 export function serverArguments(args, env) {
@@ -28,7 +28,7 @@ export function connectHint(args) {
 if (process.argv[1] && import.meta.url === pathToFileURL(process.argv[1]).href) {
   await main(async () => {
     checkNodeVersion();
-    await installDependencies();
+    await installAndCompileCore();
     await buildNative();
     await buildTypeScript();
     const args = serverArguments(process.argv.slice(2), process.env);

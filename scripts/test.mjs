@@ -1,13 +1,13 @@
 /** `npm test`: sets up, builds, and runs the tests. Arguments are vitest's (`npm test -- test/unit/base/log.test.ts`). */
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
-import { buildNative, buildTypeScript } from './build.mjs';
+import { buildNative, buildTypeScript, installAndCompileCore } from './build.mjs';
 import { findTool, root } from './native.mjs';
-import { checkNodeVersion, installDependencies, main } from './setup.mjs';
+import { checkNodeVersion, main } from './setup.mjs';
 
 await main(async () => {
   checkNodeVersion();
-  await installDependencies();
+  await installAndCompileCore();
   await buildNative();
   await buildTypeScript();
   const vitest = join(findTool('vitest/package.json'), '../vitest.mjs');

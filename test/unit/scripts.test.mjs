@@ -47,13 +47,13 @@ describe('build tools', () => {
   });
 
   test('the units for node-gyp hold each source once, and keep instruction sets apart', () => {
-    for (const name of ['CMakeLists.txt', 'native/sources.txt']) cpSync(join(root, name), join(dir, name));
+    for (const name of ['native/units.txt', 'native/sources.txt']) cpSync(join(root, name), join(dir, name));
     const sourcesIn = (name) => readFileSync(join(dir, name), 'utf8').match(/native\/\S+\.cc/g);
     const sources = sourcesIn('native/sources.txt');
     const units = writeUnits(dir);
     const compiled = units.flatMap((unit) => (unit.startsWith('build/') ? sourcesIn(unit) : unit));
     expect(compiled.sort()).toEqual([...new Set(sources)].sort());
-    expect(units).toContain('build/units/net.cc');
+    expect(units).toContain('build/units/server.cc');
     expect(units).toEqual(expect.arrayContaining(sources.filter((name) => name.includes('/simd/'))));
   });
 

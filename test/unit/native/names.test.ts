@@ -1,6 +1,7 @@
-// CMake compiles a folder as one unit. There, two local functions of one name become overloads, and a call can silently reach the wrong one.
+// CMake compiles many files as one unit. There, two local functions of one name become overloads, and a call can silently reach the wrong one.
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { readUnits } from '../../../scripts/native.mjs';
 
 const read = (path) => readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8');
 
@@ -13,13 +14,9 @@ function localFunctions(source) {
 }
 
 test('functions in anonymous namespaces have names that are unique within their unit', () => {
-  const compiledAlone = new RegExp(/EXCLUDE REGEX\s+"(.*)"/.exec(read('CMakeLists.txt'))[1]);
-  const files = read('native/sources.txt')
-    .split('\n')
-    .filter((line) => line.startsWith('native/') && !compiledAlone.test(line));
+  const files = [...readUnits().units].flatMap(([unit, sources]) => sources.map((file) => [unit, file]));
   const owners = new Map();
-  for (const file of new Set(files)) {
-    const unit = /^native\/(?:core\/)?([a-z]+)\//.exec(file)[1];
+  for (const [unit, file] of files) {
     for (const name of localFunctions(read(file))) {
       owners.set(`${unit} ${name}`, [...(owners.get(`${unit} ${name}`) ?? []), file]);
     }

@@ -21,7 +21,7 @@ namespace kvasir {
 namespace {
 
 bool is_digit(char c) { return c >= '0' && c <= '9'; }
-bool is_space(char c) { return c == ' ' || (c >= '\t' && c <= '\r'); }
+bool is_c_space(char c) { return c == ' ' || (c >= '\t' && c <= '\r'); }
 
 // The host program may have set a locale whose decimal point is a comma.
 locale_t c_locale() {
@@ -170,7 +170,7 @@ bool parse_u64(const Slice& s, uint64_t* out) {
   }
   const char* p = s.data;
   const char* const end = p + (s.size == 0 ? 0 : strnlen(p, s.size));
-  while (p != end && is_space(*p)) p++;
+  while (p != end && is_c_space(*p)) p++;
   const bool negative = p != end && *p == '-';
   if (p != end && (*p == '-' || *p == '+')) p++;
   if (p == end) return false;
@@ -226,7 +226,7 @@ bool parse_u64(const Slice& s, uint64_t* out) {
 }
 
 bool parse_long_double(const Slice& s, long double* out) {
-  if (s.size == 0 || s.size >= kLongDoubleChars || is_space(s[0])) return false;
+  if (s.size == 0 || s.size >= kLongDoubleChars || is_c_space(s[0])) return false;
   if (int64_t whole; parse_i64(s, &whole)) {
     *out = static_cast<long double>(whole);
     return true;

@@ -12,10 +12,6 @@
 #include <atomic>
 #include <cstdint>
 
-#if defined(__x86_64__)
-#include <x86intrin.h>
-#endif
-
 namespace kvasir {
 
 namespace clock_detail {
@@ -33,7 +29,8 @@ inline uint64_t read_ns(clockid_t id) {
 
 [[gnu::always_inline]] inline uint64_t counter() {
 #if defined(__x86_64__)
-  return __rdtsc();
+  // __rdtsc() needs <x86intrin.h>, which would slow the compilation of nearly every file.
+  return __builtin_ia32_rdtsc();
 #elif defined(__aarch64__)
   uint64_t v;
   asm volatile("mrs %0, cntvct_el0" : "=r"(v));

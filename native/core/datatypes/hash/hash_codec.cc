@@ -101,7 +101,7 @@ std::optional<Listpack> read_pack(RdbInput& in, RdbType type) {
 }
 
 // Of the compact RDB types, only zipmaps are checked against hash-max-listpack-value.
-bool too_long(const ListpackView& lp, const EncodingLimits& limits) {
+bool has_long_item(const ListpackView& lp, const EncodingLimits& limits) {
   for (Listpack::Pos at = lp.first(); at != Listpack::kNone; at = lp.next(at)) {
     if (lp.get(at).size() > static_cast<size_t>(limits.hash_max_listpack_value)) return true;
   }
@@ -116,7 +116,7 @@ RdbLoaded load_pack(RdbInput& in, RdbType type, const EncodingLimits& limits, Co
     return RdbLoaded::kEmpty;
   }
   *c = hash_of_listpack(*lp, limits);
-  if (type == RdbType::kHashZipmap && too_long(*lp, limits)) hash_to_table(c);
+  if (type == RdbType::kHashZipmap && has_long_item(*lp, limits)) hash_to_table(c);
   lp->destroy();
   return RdbLoaded::kOk;
 }

@@ -14,7 +14,7 @@ constexpr size_t kUsableEvictablePercent = 90;
 // An import is within its estimate up to these shares of the estimate and of maxmemory above it.
 constexpr size_t kEstimateErrorShare = 4, kMaxmemoryErrorShare = 20;
 
-size_t evictable_bytes(Core& core, const SlotMask& visible, size_t visible_dataset) {
+size_t evictable_in(Core& core, const SlotMask& visible, size_t visible_dataset) {
   const EvictionRule& rule = core.settings.eviction;
   if (rule.order == EvictionOrder::kNone || core.keyspace.import_mode) return 0;
   const size_t sampled = estimate_slot_memory(core.keyspace, visible, rule.candidates);
@@ -40,7 +40,7 @@ size_t import_room(Engine& engine, size_t dataset) {
   const size_t hidden_bytes = estimate_slot_memory(ks, hidden);
   const size_t visible_dataset = dataset - std::min(dataset, hidden_bytes + ks.snapshot_memory().exempt());
   const size_t available = engine.eviction.not_counted() + hidden_bytes +
-                           evictable_bytes(core, ~hidden, visible_dataset) / 100 * kUsableEvictablePercent;
+                           evictable_in(core, ~hidden, visible_dataset) / 100 * kUsableEvictablePercent;
   const size_t used = used_memory(), limit = core.settings.maxmemory;
   return limit - std::min(limit, used - std::min(used, available));
 }

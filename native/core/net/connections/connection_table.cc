@@ -43,7 +43,7 @@ const char kProtectedMode[] =
     "outside.\r\n";
 
 // Best effort: the socket is closed next.
-void refuse(Socket& socket, const char* why) {
+void send_refusal(Socket& socket, const char* why) {
   iovec part{const_cast<char*>(why), strlen(why)};
   static_cast<void>(socket.send(&part, 1));
 }
@@ -67,7 +67,7 @@ bool is_reserved_descriptor(const Core& core, int fd, bool priority) {
 }
 
 void refuse_for_maxclients(Socket& socket) {
-  refuse(socket, ("-" + std::string(kMaxClientsError) + "\r\n").c_str());
+  send_refusal(socket, ("-" + std::string(kMaxClientsError) + "\r\n").c_str());
 }
 
 }  // namespace
@@ -219,7 +219,7 @@ Connection* ConnectionTable::adopt(Socket socket, std::deque<std::string> receiv
 bool ConnectionTable::refuse_if_protected(Connection& c) {
   Core& core = engine_->core;
   if (!core.settings.protected_mode || !core.users.standard().nopass || c.peer_is_loopback()) return false;
-  refuse(c.socket, kProtectedMode);
+  send_refusal(c.socket, kProtectedMode);
   core.counters.connections_rejected++;
   return true;
 }
