@@ -85,7 +85,10 @@ export class Draft {
     const old = this.nodes.get(id)!;
     const node = { ...old, ...fields };
     check(node.incarnation >= old.incarnation, "a node's incarnation only advances");
-    check(node.shard === old.shard || node.incarnation > old.incarnation, 'a node changes its shard as a new incarnation');
+    check(
+      node.shard === old.shard || node.incarnation > old.incarnation,
+      'a node changes its shard as a new incarnation',
+    );
     this.nodes.put(node);
   }
 
