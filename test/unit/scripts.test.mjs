@@ -1,4 +1,4 @@
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import {
   chmodSync,
   cpSync,
@@ -26,6 +26,7 @@ import {
 } from '../../scripts/native.mjs';
 import { checkNodeVersion, dependenciesAreFresh } from '../../scripts/setup.mjs';
 import { connectHint, serverArguments } from '../../scripts/start.mjs';
+import { WAIT_MS } from '../support/timeouts.js';
 
 let dir;
 beforeEach(() => {
@@ -138,6 +139,21 @@ describe('the addon', () => {
 });
 
 describe('npm start', () => {
+  test.each([
+    [0, /Compiling the core: done/],
+    [1, /cmake failed with exit code 1/],
+  ])('compiles the core during the installation, and reports the exit code %i after it', (code, message) => {
+    cpSync(join(root, 'scripts'), join(dir, 'scripts'), { recursive: true });
+    const program = (name, text) => writeFileSync(join(dir, name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
+    program('npm', 'until [ -e compiling ]; do sleep 0.02; done');
+    program('cmake', `if [ "$1" = --build ]; then touch compiling; exit ${code}; fi`);
+    const script = "import('./scripts/build.mjs').then((build) => build.installAndCompileCore())";
+    const options = { cwd: dir, env: { PATH: `${dir}:${process.env.PATH}` }, timeout: WAIT_MS };
+    const { status, stdout, stderr } = spawnSync(process.execPath, ['-e', script], options);
+    expect(status).toBe(code);
+    expect(`${stdout}${stderr}`.split('(npm ci): done')[1]).toMatch(message);
+  });
+
   test('uses PORT unless --port is given', () => {
     expect(serverArguments([], {})).toEqual([]);
     expect(serverArguments(['a.conf'], { PORT: '7000' })).toEqual(['a.conf', '--port', '7000']);
