@@ -172,6 +172,7 @@ export class Archiver {
     // The owner of the lowest slot applies retention for all shards.
     if (claim !== null && claim.slots[0]?.[0] === claim.assigned[0]?.[0])
       this.#publisher.prune(origin.id, now);
+    else if (claim !== null) this.#status.setConflict(undefined);
   }
 
   #detectClockJump(now: number): void {

@@ -23,6 +23,7 @@ const MIN_DISK_LIMIT = 1 << 30;
 const MIN_FREE_BYTES = 64 << 20;
 const LONGEST_RESTART_DELAY_MS = 60_000;
 const LONGEST_PRUNE_INTERVAL_MS = 3600 * 1000;
+const CONFLICT_INTERVAL_MS = 60_000;
 /** After the clock has jumped ahead, retention waits this long for a correction. */
 const CLOCK_DOUBT_MS = 24 * 3600 * 1000;
 const LOADING_PARAMETERS = parameters.map(({ name }) => name).filter(affectsLoading);
@@ -44,6 +45,8 @@ export class Publisher {
   #setbacks = { count: 0, until: 0 };
   /** Infinity while retention runs. */
   #prunedAt = -Infinity;
+  /** The last `requestedTime` whose data retention has seen in the store. */
+  #checkedRequest = 0;
   #retentionWaitsUntil: number | null = null;
   /** `location` as it was configured. */
   readonly #destination: string;
@@ -127,19 +130,24 @@ export class Publisher {
     }
   }
 
-  /** Applies retention to the deployment of `id`, if that is due. */
+  /** Looks for conflicts in the deployment of `id` and applies retention, if that is due. */
   prune(id: string, now: number): void {
     const { boundary, config, log } = this.deps;
     const retentionMs = config.int('backup-retention') * 1000;
-    if (retentionMs === 0 || monotonicMs() < (this.#retentionWaitsUntil ?? 0)) return;
+    if (this.#prunedAt === Infinity || monotonicMs() < (this.#retentionWaitsUntil ?? 0)) return;
     this.#retentionWaitsUntil = null;
-    const intervalMs = Math.min(retentionMs / 4, LONGEST_PRUNE_INTERVAL_MS);
-    if (monotonicMs() - this.#prunedAt < intervalMs) return;
+    const longestMs = this.status.conflict === undefined ? LONGEST_PRUNE_INTERVAL_MS : CONFLICT_INTERVAL_MS;
+    if (this.#checkedRequest !== this.requestedTime && this.requestedTime <= this.status.restorable)
+      this.#checkedRequest = this.requestedTime;
+    else if (monotonicMs() - this.#prunedAt < Math.min(retentionMs / 4 || Infinity, longestMs)) return;
     this.#prunedAt = Infinity;
     const open = this.#chains.map(({ header }) => header.name);
     const request = { id, now, retentionMs, clockDoubtMs: this.#clockDoubtMs, open };
     const pruned = this.#uploader.send({ type: 'prune', ...request }).then((result) => {
       this.#prunedAt = monotonicMs();
+      if (result.kind === 'done') this.status.setConflict(result.pruned!.conflict);
+      // Without retention, the server needs no right to read the store.
+      if (retentionMs === 0) return;
       const { removed, problems } =
         result.kind === 'done' ? result.pruned! : { removed: [], problems: [result.error] };
       for (const name of removed) log.notice(`Removed the expired backup chain ${name}.`);

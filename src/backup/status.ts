@@ -28,6 +28,7 @@ export class BackupStatus {
   /** The value of `#restorable` when a slot was opened; null while none is open. */
   #beforeOpenSlots: number | null = null;
   #gaps = 0;
+  #conflict: string | undefined;
   #warnings: readonly string[] = [];
   #lastError = { text: '', time: 0 };
   /** When the present failure was last logged; null while the backup works. */
@@ -48,6 +49,20 @@ export class BackupStatus {
     if (!isHealthy || this.#failureLoggedAt === null) return;
     this.#failureLoggedAt = null;
     this.#log?.notice('The backup works again.');
+  }
+
+  get restorable(): number {
+    return this.#restorable;
+  }
+
+  get conflict(): string | undefined {
+    return this.#conflict;
+  }
+
+  setConflict(text: string | undefined): void {
+    if (text !== undefined && text !== this.#conflict)
+      this.noteError(`Old backups were not removed. ${text}`);
+    this.#conflict = text;
   }
 
   clockWentBack(ms: number): void {
@@ -114,6 +129,7 @@ export class BackupStatus {
       ['backup_restorable_time', seconds(this.#restorable)],
       ['backup_age_seconds', seconds(ageMs)],
       ['backup_interval_seconds', Math.ceil(duty.intervalMs / 1000)],
+      ['backup_conflict', this.#conflict ?? ''],
       ...history,
     ];
   }

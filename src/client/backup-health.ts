@@ -23,6 +23,7 @@ export async function checkBackups(nodes: readonly BackupNode[]): Promise<Settin
   for (const [i, { name, shouldWrite }] of nodes.entries()) {
     const info = infos[i];
     if (info?.backup_warning) warnings.push(`${name}: ${info.backup_warning}`);
+    if (info?.backup_conflict) errors.push(`The backup of ${name} is ambiguous. ${info.backup_conflict}`);
     if (!shouldWrite || info?.backup_state === 'ok') continue;
     if (!info) warnings.push(`The backup of ${name} was not checked, because INFO failed.`);
     else if (

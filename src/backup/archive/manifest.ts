@@ -116,6 +116,11 @@ export interface Manifest extends ChainHeader, Coverage {
 /** What the choice of chains needs of a manifest. */
 export type ChainSummary = Omit<Manifest, 'baseFormat' | 'settings' | 'indexes' | 'parts'>;
 
+export interface ChainSpan {
+  readonly chain: ChainSummary;
+  readonly span: Span;
+}
+
 /** A snapshot stands for the times until the next was due. */
 export const coveredUntil = ({ snapshotIntervalMs }: ChainSummary, { to }: Span): number =>
   to + (snapshotIntervalMs === null ? 0 : snapshotIntervalMs + SNAPSHOT_SLACK_MS);

@@ -4,7 +4,6 @@ import { nextIteration } from '../../base/timers.js';
 import { BackupError, inParallel, type Store } from '../store/store.js';
 import { readCatalog } from './catalog.js';
 import { auditChain, readManifest } from './chain-reader.js';
-import { describeClones } from './clones.js';
 import { CHAIN_FILE, type ChainSummary, MANIFEST, startOfChain } from './manifest.js';
 import { type Piece, supersedes, Timeline } from './timeline.js';
 
@@ -18,6 +17,7 @@ export interface PruneRequest {
   /** Selects the deployment: that of the newest chain with this ID. */
   readonly id: string;
   readonly now: number;
+  /** 0 only looks for conflicts. */
   readonly retentionMs: number;
   /** A gap looks the same as a start with the clock ahead. So no chain ages until this long after one. */
   readonly clockDoubtMs?: number;
@@ -29,6 +29,8 @@ export interface Pruned {
   readonly removed: string[];
   /** What was skipped. An unreadable chain is reported once. */
   readonly problems: string[];
+  /** One of Timeline.conflicts. Nothing was removed. */
+  readonly conflict?: string | undefined;
 }
 
 /** Undefined while the base is incomplete. */
@@ -52,7 +54,10 @@ export class Retention {
     this.#settled = new Map(settled.map((chain) => [chain.name, chain]));
     const own = all.reduce((last, { id, name }) => (id === request.id && name > last ? name : last), '');
     const chains = deployments.find((one) => one.some(({ name }) => name === own)) ?? [];
-    const { needed, expired } = selectExpired(chains, request);
+    const timeline = new Timeline(chains, request.now);
+    const [conflict] = timeline.conflicts;
+    if (conflict !== undefined || request.retentionMs === 0) return { removed: [], problems: [], conflict };
+    const { needed, expired } = selectExpired(chains, timeline, request);
     for (const { name } of needed) this.#settled.delete(name);
     if (expired.some(({ spans }) => spans.length > 0))
       for (const { name } of needed) await auditChain(store, await readManifest(store, name));
@@ -88,11 +93,10 @@ export class Retention {
  */
 function selectExpired(
   chains: readonly ChainSummary[],
+  timeline: Timeline,
   { now, retentionMs, clockDoubtMs = 0, open }: PruneRequest,
 ): { needed: ReadonlySet<ChainSummary>; expired: ChainSummary[] } {
   check(retentionMs > 0, 'a retention of 0 deletes nothing');
-  const timeline = new Timeline(chains);
-  if (timeline.clones.length > 0) throw new BackupError(describeClones(timeline.clones[0]!));
   const piecesAt = (time: number): readonly Piece[] => {
     const plan = timeline.plan(time);
     return plan.kind === 'covered' ? plan.pieces : [];
@@ -115,7 +119,11 @@ function selectExpired(
   const misdated = others.filter(
     (chain) => (endOf(chain) ?? 0) > now && old.some((later) => supersedes(later, chain)),
   );
-  return { needed, expired: [...misdated, ...old, ...abandoned] };
+  const expired = new Set([...misdated, ...old, ...abandoned]);
+  // Without its first chains, a term may seem to begin during a misdated lower one. They stay until that one expires too.
+  const left = chains.filter((chain) => !expired.has(chain));
+  const leavesConflict = old.length > 0 && new Timeline(left, now).conflicts.length > 0;
+  return { needed, expired: leavesConflict ? abandoned : [...expired] };
 }
 
 /** Removes the manifest last, so that an interrupted removal is taken up again. */

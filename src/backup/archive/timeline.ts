@@ -1,15 +1,18 @@
 /** Decides which chain holds each slot of a deployment at a given time. A server or a group owns all slots. */
 import { check } from '../../base/check.js';
 import { contains, intersect, overlaps, type Slots, subtract, union } from '../../base/slots.js';
-import { areOrdered, findClones, type RunPeriod } from './clones.js';
-import { type ChainSummary, CLOCK_JUMP_MS, coveredUntil, MAX_CLOCK_SKEW_MS, type Span } from './manifest.js';
+import { areOrdered, describeClones, findClones, type RunPeriod } from './clones.js';
+import { describeFork, type Fork, findForks, shardOf } from './forks.js';
+import {
+  type ChainSpan,
+  type ChainSummary,
+  CLOCK_JUMP_MS,
+  coveredUntil,
+  MAX_CLOCK_SKEW_MS,
+  type Span,
+} from './manifest.js';
 
 const VIEW_LAG_MS = 60_000;
-
-interface ChainSpan {
-  readonly chain: ChainSummary;
-  readonly span: Span;
-}
 
 interface Entry extends ChainSpan {
   /** It restores no later time. */
@@ -110,10 +113,11 @@ function withoutFollowed(entries: readonly Entry[]): Entry[] {
 
 export class Timeline {
   readonly clones: readonly (readonly [RunPeriod, RunPeriod])[];
+  readonly #forks: readonly Fork[];
   /** The earliest beginning first. */
   readonly #entries: readonly Entry[];
 
-  constructor(chains: readonly ChainSummary[]) {
+  constructor(chains: readonly ChainSummary[], now = Date.now()) {
     this.#entries = chains
       .flatMap((chain) =>
         chain.spans.map((span) => ({ chain, span, until: coveredUntil(chain, span), successors: [] })),
@@ -121,6 +125,12 @@ export class Timeline {
       .sort((a, b) => a.span.from - b.span.from);
     findSuccessors(this.#entries);
     this.clones = findClones(chains);
+    this.#forks = findForks(this.#entries, now);
+  }
+
+  /** Describes the writers between which only an operator can choose. */
+  get conflicts(): string[] {
+    return [...this.clones.map(describeClones), ...this.#forks.map(describeFork)];
   }
 
   /** `time` is a whole second, or Infinity for the newest data of each slot. */
@@ -169,7 +179,8 @@ export class Timeline {
     const edges = new Set<number>();
     for (const { span, until } of entries)
       edges.add(nextSecond(span.from)).add(nextSecond(span.to)).add(nextSecond(until));
-    for (const run of this.clones.flat()) edges.add(nextSecond(run.coveredUntil));
+    for (const run of [...this.clones.flat(), ...this.#forks.map(({ lower }) => lower)])
+      edges.add(nextSecond(run.coveredUntil));
     const times = Float64Array.from(edges).sort();
     const ranges: TimeRange[] = [];
     const gaps: TimeRange[] = [];
@@ -212,9 +223,21 @@ export class Timeline {
         ) ?? this.#cloneOf(piece, time);
       if (rival !== undefined) return { kind: 'unclear', chains: [chain.name, rival.chain.name] };
     }
+    const fork = this.#forks.find((one) => isInDoubt(one, pieces, time));
+    if (fork !== undefined) return { kind: 'unclear', chains: this.#choicesAt(fork, time) };
     return pieces.length > 0 && missing.length === 0
       ? { kind: 'covered', pieces }
       : { kind: 'gap', slots: missing };
+  }
+
+  /** The last chain before `time` on each side. Either side may have had failovers of its own. */
+  #choicesAt({ lower }: Fork, time: number): [string, string] {
+    const lastOf = (isHigher: boolean): string =>
+      this.#entries.findLast(
+        ({ chain, span }) =>
+          span.from < time && shardOf(chain) === shardOf(lower.chain) && isHigher === span.term > lower.term,
+      )!.chain.name;
+    return [lastOf(false), lastOf(true)];
   }
 
   #cloneOf(piece: Piece, time: number): RunPeriod | undefined {
@@ -225,6 +248,13 @@ export class Timeline {
     }
     return undefined;
   }
+}
+
+/** The newest data are in doubt, and so are the times that the higher term would hide. */
+function isInDoubt({ lower, higher }: Fork, pieces: readonly Piece[], time: number): boolean {
+  if (time === Infinity) return true;
+  const isDisputed = Math.max(lower.from, higher.from) < time && time <= lower.coveredUntil;
+  return isDisputed && !pieces.some(({ chain }) => chain.run === lower.chain.run);
 }
 
 interface Choice {

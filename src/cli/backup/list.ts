@@ -1,5 +1,4 @@
 /** `kvasir backup list` */
-import { describeClones } from '../../backup/archive/clones.js';
 import { type ChainSummary, formatTime } from '../../backup/archive/manifest.js';
 import { Timeline, type TimeRange } from '../../backup/archive/timeline.js';
 import { ToolError } from '../../client/errors.js';
@@ -52,7 +51,7 @@ function summarize(chains: readonly ChainSummary[]) {
     restorable: ranges.map(format),
     gaps: gaps.map(format),
     flushes: flushes.sort((a, b) => a.time.localeCompare(b.time)),
-    warnings: timeline.clones.map(describeClones),
+    warnings: timeline.conflicts,
   };
 }
 

@@ -221,6 +221,7 @@ function explainRefusal(
   if (plan.kind === 'unclear')
     return [
       `Two chains claim the same data at that time: ${plan.chains.join(' and ')}. Choose one with --chain.`,
+      '"kvasir backup list --chains" shows their times.',
       ...advice,
     ];
   if (plan.slots.length === 0)

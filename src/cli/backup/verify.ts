@@ -2,7 +2,6 @@
 
 import { tmpdir } from 'node:os';
 import { DamageError, listParts, readManifest, readParts } from '../../backup/archive/chain-reader.js';
-import { describeClones } from '../../backup/archive/clones.js';
 import { type ChainSummary, formatTime } from '../../backup/archive/manifest.js';
 import { Timeline } from '../../backup/archive/timeline.js';
 import { BackupError, type Store } from '../../backup/store/store.js';
@@ -39,7 +38,7 @@ export async function verify(source: string, options: VerifyOptions, report: Rep
   for (const chains of archive.deployments) {
     const unread = new Set(isWhole ? chains : []);
     const timeline = new Timeline([...unread]);
-    for (const pair of timeline.clones) problems.add(describeClones(pair));
+    for (const conflict of timeline.conflicts) problems.add(conflict);
     for (const { first, last } of timeline.survey().gaps) {
       report.warning(
         `The backup of ${nameOfDeployment(chains)} has a gap from ${formatTime(first)} to ${formatTime(last)}.`,

@@ -1,7 +1,13 @@
 /** The present data reach the store, or something says that they do not. */
-import { readdirSync, rmSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import {
+  encodeManifest,
+  MANIFEST,
+  type Manifest,
+  newChainName,
+} from '../../../src/backup/archive/manifest.js';
 import { backupInfo, backupTool, startServer, TestStore } from '../../support/backup.js';
 import { startGroup } from '../../support/group.js';
 import { KvasirProcess } from '../../support/kvasir-process.js';
@@ -121,4 +127,31 @@ test('likely mistakes are flagged', async () => {
     await server.logged(new RegExp(warning));
     expect((await backupInfo(client)).backup_warning).toContain(warning);
   }
+});
+
+test("a drill's higher term is reported, and does not hide the live group's backup", async () => {
+  const store = new TestStore();
+  const [node] = await startGroup(1, ...store.options, '--appendonly', 'yes', '--backup-retention', '0');
+  const backUp = async () => expect(await backupTool(['now', node!.address])).toMatchObject({ code: 0 });
+  await backUp();
+  const path = join(store.path, readdirSync(store.path)[0]!, MANIFEST);
+  const live: Manifest = JSON.parse(readFileSync(path, 'utf8')).chain;
+  const span = live.spans[0]!;
+  const spans = [{ ...span, term: span.term + 1, from: span.from - 9000, to: span.from - 5000 }];
+  const name = newChainName(spans[0]!.from);
+  mkdirSync(join(store.path, name));
+  writeFileSync(
+    join(store.path, name, MANIFEST),
+    encodeManifest({ ...live, name, run: 'drill', spans, parts: [] }),
+  );
+  await backUp();
+  await expect.poll(() => node!.send('INFO', 'backup')).toMatch(/backup_conflict:Chain/);
+  const status = await new ToolProcess([...KVASIR, 'group', 'status', node!.address]).finish();
+  for (const { code, stdout, stderr } of [status, await backupTool(['verify', store.path])]) {
+    expect(stdout + stderr).toMatch(new RegExp(`${live.name}.*${name}`));
+    expect(code).toBe(1);
+  }
+  rmSync(join(store.path, name), { recursive: true });
+  await backUp();
+  await expect.poll(() => node!.send('INFO', 'backup')).toContain('backup_conflict:\r\n');
 });

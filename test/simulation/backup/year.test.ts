@@ -128,7 +128,7 @@ class Year {
     const { deployments, unreadable } = await readCatalog(store);
     expect(unreadable).toEqual([]);
     expect(deployments.length).toBe(1);
-    const timeline = new Timeline(deployments[0]!);
+    const timeline = new Timeline(deployments[0]!, START + machine.monotonicMs);
     expect(timeline.clones).toEqual([]);
     for (const { time, values } of states) {
       const restored = await restore(timeline, time);

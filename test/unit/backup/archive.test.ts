@@ -62,8 +62,8 @@ function chain(
 const snapshot = (time: number, fields: Partial<Manifest> = {}, term = 1): Manifest =>
   chain(time, time, { term }, { snapshotIntervalMs: 100_000, ...fields });
 
-function chosen(chains: Manifest[], second: number): string {
-  const plan = new Timeline(chains).plan(second * 1000);
+function chosen(chains: Manifest[], second: number, now = Infinity): string {
+  const plan = new Timeline(chains, now * 1000).plan(second * 1000);
   if (plan.kind !== 'covered') return plan.kind;
   return plan.pieces
     .map((piece) => `${chains.indexOf(piece.chain)}:${piece.slots}`)
@@ -73,19 +73,45 @@ function chosen(chains: Manifest[], second: number): string {
 
 describe('the timeline', () => {
   test("a deposed primary never fills its successor's gap", () => {
-    const chains = [chain(0, 30), chain(10, 20, { term: 2 })];
+    const chains = [chain(0, 30), chain(10, 20, { term: 2 }), chain(99, 100, { term: 2 })];
     expect([5, 15, 25, Infinity].map((second) => chosen(chains, second))).toEqual([
       '0:0,16383',
       '1:0,16383',
       'gap',
-      '1:0,16383',
+      '2:0,16383',
     ]);
-    expect(new Timeline(chains).ranges()).toEqual([{ first: 1000, last: 20_000 }]);
+    expect(new Timeline(chains).ranges()[0]).toEqual({ first: 1000, last: 20_000 });
   });
 
-  test("a group's newest data are those of its last term, whatever the clocks say", () => {
+  test("a group's newest data are those of its last term, if an earlier one is dated in the future", () => {
     const chains = [chain(100, 200, {}, { kind: 'group' }), chain(10, 20, { term: 2 }, { kind: 'group' })];
-    expect(chosen(chains, Infinity)).toBe('1:0,16383');
+    expect(chosen(chains, Infinity, 30)).toBe('1:0,16383');
+  });
+
+  test.each([
+    ['a drill has ended', [chain(0, 30), chain(10, 20, { term: 2 })]],
+    ['a drill still runs', [chain(0, 30), chain(10, 31, { term: 2 })]],
+    ['a drill outlives the original', [chain(0, 100), chain(10, 900, { term: 2 })]],
+    ['a drill has had a failover', [chain(0, 30), chain(15, 20, { term: 3 }), chain(10, 15, { term: 2 })]],
+    ['the original has had one', [chain(25, 30, { term: 2 }), chain(10, 20, { term: 3 }), chain(0, 25)]],
+    ['older volumes have replaced the group', [chain(25, 900, { term: 2 }), chain(0, 20, { term: 5 })]],
+    [
+      'the backup has snapshots',
+      [snapshot(25, { run: 'r' }), snapshot(10, {}, 2), snapshot(0, { run: 'r' })],
+    ],
+  ])('both choices are named if %s', (_, chains) => {
+    const ofGroup = chains.map((one) => ({ ...one, kind: 'group' as const }));
+    const ofCluster = chains.map((one) => ({ ...one, id: one.run, shard: 's' }));
+    for (const written of [ofGroup, ofCluster]) {
+      const timeline = new Timeline(written);
+      expect(timeline.plan(Infinity)).toEqual({
+        kind: 'unclear',
+        chains: [chains[0]!.name, chains[1]!.name],
+      });
+      expect(['unclear', '0:0,16383']).toContain(chosen(written, 28));
+      expect(timeline.plan(5000).kind).toBe('covered');
+      expect(timeline.conflicts[0]).toContain(chains[0]!.name);
+    }
   });
 
   test('a slot that both sides of a handover claim comes from the target', () => {
@@ -130,7 +156,7 @@ describe('the timeline', () => {
   test("a shard's later primary continues one that it never knew, and whose clock was ahead", () => {
     const chains = [snapshot(500, { shard: 's' }), snapshot(100, { id: 'c', shard: 's' }, 3)];
     expect(groupByDeployment([...chains, snapshot(100, { id: 'd', shard: 't' })])).toHaveLength(2);
-    expect(chosen(chains, Infinity)).toBe('1:0,16383');
+    expect(chosen(chains, Infinity, 110)).toBe('1:0,16383');
   });
 
   test("a primary's clock that was behind for a moment does not hide the earlier terms", () => {
@@ -222,10 +248,20 @@ describe('retention', () => {
     expect(await removed([...old, chain(700, 850), chain(990, 1000)], 200_000)).toEqual([0]);
   });
 
-  test('stops for a clone', async () => {
-    await expect(
-      removed([snapshot(10, { run: 'r' }), snapshot(20), snapshot(990, { run: 'r' })]),
-    ).rejects.toThrow('Two processes');
+  test.each([1, 2])('stops for a clone with term %i, which it reports even if it is off', async (term) => {
+    const store = new MemoryStore();
+    await put(store, snapshot(10, { run: 'r' }), snapshot(20, {}, term), snapshot(990, { run: 'r' }));
+    for (const retentionMs of [request.retentionMs, 0])
+      expect(await new Retention(store).prune({ ...request, retentionMs })).toMatchObject({
+        removed: [],
+        conflict: expect.stringContaining('another backup-to'),
+      });
+  });
+
+  test('keeps the start of a term while a misdated chain would otherwise pass for a rival', async () => {
+    const later = [chain(0, 200, { term: 2 }, { run: 'r' }), chain(200, 1000, { term: 2 }, { run: 'r' })];
+    expect(await removed([...later, chain(100, 300)])).toEqual([]);
+    expect(await removed([...later, chain(100, 240)])).toEqual([0, 2]);
   });
 
   test('deletes a chain from the future with its successor', async () => {
