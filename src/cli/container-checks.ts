@@ -59,10 +59,7 @@ function readAclFile(config: Config, file: string): string {
   }
 }
 
-/**
- * Refuses to start if the server would ignore the RDB file, start empty and later overwrite the file. The
- * volume of a Redis or Valkey container has only an RDB file.
- */
+/** Refuses to start if an empty AOF would hide the RDB file, which the server would later overwrite. */
 export function requireNoIgnoredData({ config }: ServerSetup): void {
   if (!config.bool('appendonly')) return;
   const volume = config.directory.path;
@@ -70,11 +67,9 @@ export function requireNoIgnoredData({ config }: ServerSetup): void {
   const aofDirectory = config.str('appenddirname');
   const exists = (name: string): boolean => sizeOf(joinPath(volume, name)) !== undefined;
   if (!exists(joinPath(aofDirectory, `${aof}.manifest`))) {
-    const hasOldAof = [aof, joinPath(aofDirectory, aof)].some((name) => sizeOf(joinPath(volume, name)));
-    if (!exists(rdb) || hasOldAof) return;
+    if (!exists(rdb) || sizeOf(joinPath(volume, aof)) !== 0) return;
     throw new ConfigError(
-      `${volume} has ${rdb} but no append-only file or an empty one, so its data would not be loaded. ` +
-        `Rename ${rdb} to ${aof}, or pass --appendonly no.`,
+      `${volume} has ${rdb}, but the empty ${aof} would be loaded instead. Remove ${aof}.`,
     );
   }
   // A replica that was killed in its first sync has the same files, and synchronizes again.
@@ -85,7 +80,7 @@ export function requireNoIgnoredData({ config }: ServerSetup): void {
   if (ignored === undefined) return;
   throw new ConfigError(
     `${volume} has ${ignored}, but the empty append-only file of an earlier start would be loaded instead. ` +
-      `Remove ${aofDirectory}${ignored === aof ? '' : ` and rename ${rdb} to ${aof}, or pass --appendonly no`}.`,
+      `Remove ${aofDirectory}.`,
   );
 }
 

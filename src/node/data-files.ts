@@ -143,7 +143,7 @@ export class DataFiles {
     const loadedFile = aof.foundAtStart || rdb.loader.foundAtStart;
     // An empty file may be the only copy that has the last deletions.
     const found = (isControlled() && loadedFile) || native.cluster.hasKeys();
-    // A node of a group that has no AOF loads its RDB file instead, for which the record of an AOF does not vouch.
+    // A node that has no AOF loads its RDB file instead, for which the record of an AOF does not vouch.
     const isSubstitute = config.bool('appendonly') && rdb.loader.foundAtStart;
     const complete = !isSubstitute && isComplete(this.#durability, config, loadedFile, found);
     const intact = complete && found;

@@ -25,7 +25,7 @@ import {
 } from './aof-load.js';
 import { type AofObserver, type AofPaths, AofStore, type BaseFormat, type BaseWatcher } from './aof-store.js';
 import { error, monotonicSeconds, type ReplyEffect, replyOf, status } from './effects.js';
-import { hasData, sizeOf } from './file-contents.js';
+import { sizeOf } from './file-contents.js';
 import {
   INITIAL,
   type RewriteEffect,
@@ -176,10 +176,11 @@ export class AppendOnlyFile {
 
   /**
    * With `appendonly yes`, locks and loads the files and opens the last one for writing. If there are none, `loadRdb` loads
-   * the RDB file, whose data become the first base. With `sections`, the AOF stays off after the load.
+   * the RDB file, whose data become the first base. That base appears by a rename, so after a crash the next start finds either
+   * all of it or no AOF. With `sections`, the AOF stays off after the load.
    * @throws ServerError, after logging why.
    */
-  async start(loadRdb: (() => Promise<void>) | null = null, sections?: AofSections): Promise<void> {
+  async start(loadRdb: () => Promise<void>, sections?: AofSections): Promise<void> {
     const { config, log, rewriteNow } = this.#deps;
     const store = this.#store;
     const enabled = config.bool('appendonly');
@@ -207,27 +208,15 @@ export class AppendOnlyFile {
     if (this.foundAtStart) {
       const seconds = ((performance.now() - began) / 1000).toFixed(3);
       log.notice(`DB loaded from append only file: ${seconds} seconds`);
-    } else if (loadRdb !== null && sizeOf(rdb)) {
+    } else if (sizeOf(rdb)) {
       await loadRdb();
       if (this.#closed) return;
-    } else if (hasData(rdb)) {
-      this.#warnOfIgnoredRdb();
     }
     if (sections !== undefined) return;
     const format = this.#baseFormat();
     store.openAtStart(format, (path) => rewriteNow(path, format));
     this.#state = { ...this.#state, mode: 'on' };
     store.deleteHistory();
-  }
-
-  #warnOfIgnoredRdb(): void {
-    const { config, log } = this.#deps;
-    const rdb = config.str('dbfilename');
-    log.warning(
-      `WARNING: ${rdb} is not loaded, because appendonly is yes and there is no append-only file yet. The server starts EMPTY, ` +
-        `and its next save overwrites ${rdb}. To keep that data, stop with SHUTDOWN NOSAVE, remove ${config.str('appenddirname')}, ` +
-        `and rename ${rdb} to ${config.str('appendfilename')}.`,
-    );
   }
 
   /** DEBUG LOADAOF. Returns false if it failed. */

@@ -265,8 +265,7 @@ export class Server implements ServerContext {
       this.replication.restored();
     };
     if (!this.config.bool('appendonly')) await loadRdb();
-    // A node that ignored its RDB file would count as empty, and the group's first sync would overwrite the file.
-    await this.aof.start(this.group === null ? null : loadRdb, aofSections);
+    await this.aof.start(loadRdb, aofSections);
   }
 
   /** Ends the server as a crash would: nothing is saved, and no pending reply or cluster vote is sent. */

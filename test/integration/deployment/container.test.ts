@@ -263,21 +263,17 @@ test('without a password it starts only if told to', async () => {
     expect((await (await start(...args)).kill(STOPSIGNAL)).code).toBe(0);
 });
 
-test('a volume with only an RDB file is refused, and the remedy loads it', async () => {
+test('a volume with only an RDB file is loaded, and refused if it also has an empty AOF', async () => {
   const { volume, run, start, cli } = await createContainer();
   const writer = await start('--appendonly', 'no');
   await cli('set', 'a', '1');
   await writer.kill(STOPSIGNAL);
-  expect(await run().exited).toMatchObject({
-    code: 1,
-    stderr: expect.stringContaining('Rename dump.rdb to appendonly.aof, or pass --appendonly no.'),
-  });
   // Redis 6 leaves an empty AOF when it is started with appendonly on a volume that has only an RDB file.
   writeFileSync(join(volume, 'appendonly.aof'), '');
   const server = run();
   await expect.poll(() => server.stdout + server.stderr).toMatch(/Ready to accept|FATAL/);
-  expect(server.stderr).toContain('Rename dump.rdb to appendonly.aof');
-  renameSync(join(volume, 'dump.rdb'), join(volume, 'appendonly.aof'));
+  expect(server.stderr).toContain('Remove appendonly.aof.');
+  rmSync(join(volume, 'appendonly.aof'));
   await start();
   expect(await cli('get', 'a')).toBe('1');
 });
@@ -346,7 +342,7 @@ test('a file that is copied in after a start without writes is refused, and the 
     expect(server.stdout).not.toContain('Ready to accept');
     expect(await server.exited).toMatchObject({ code: 1, stderr: expect.stringContaining(remedy) });
   };
-  await expectRefusal('Remove appendonlydir and rename dump.rdb to appendonly.aof');
+  await expectRefusal('Remove appendonlydir.');
   renameSync(join(volume, 'dump.rdb'), join(volume, 'appendonly.aof'));
   await expectRefusal('Remove appendonlydir.');
   rmSync(join(volume, 'appendonlydir'), { recursive: true });

@@ -5,7 +5,6 @@ import {
   mkdtempSync,
   readdirSync,
   readFileSync,
-  renameSync,
   rmSync,
   statSync,
   writeFileSync,
@@ -71,30 +70,47 @@ async function field(client: RespClient, name: string): Promise<string> {
 }
 
 describe('a first AOF beside an RDB file', () => {
-  async function startBeside(...write: string[]) {
+  async function saved(): Promise<string> {
     const directory = newDirectory();
     const saver = await start(directory, '--appendonly', 'no');
-    const client = await saver.connect();
-    await client.send(...write);
-    await client.send('SAVE');
+    await (await saver.connect()).pipeline([['SET', 'k', '1'], ['SAVE']]);
     await saver.kill();
-    return { directory, server: await start(directory) };
+    return directory;
   }
 
-  test('warns that its keys are not loaded, and the remedy loads them', async () => {
-    const { directory, server } = await startBeside('SET', 'k', 'v');
-    expect(server.log).toContain('WARNING: dump.rdb is not loaded');
+  async function incrementAndCrash(directory: string, ...options: string[]) {
+    const server = await start(directory, ...options);
+    const reply = await (await server.connect()).send('INCR', 'k');
     await server.kill();
-    rmSync(join(directory, 'appendonlydir'), { recursive: true });
-    renameSync(join(directory, 'dump.rdb'), join(directory, 'appendonly.aof'));
-    const repaired = await start(directory);
-    expect(await (await repaired.connect()).send('GET', 'k')).toBe('v');
-    expect(repaired.log).not.toContain('is not loaded');
+    return reply;
+  }
+
+  test.each(['yes', 'no'])('has its data, and then replaces it (RDB base: %s)', async (preamble) => {
+    const directory = await saved();
+    expect(await incrementAndCrash(directory, '--aof-use-rdb-preamble', preamble)).toBe(2);
+    expect(await incrementAndCrash(directory)).toBe(3);
   });
 
-  test('does not warn if it has no keys', async () => {
-    const { server } = await startBeside('PING');
-    expect(server.log).not.toContain('is not loaded');
+  test('survives a crash before each of its files', async () => {
+    const directory = await saved();
+    const files = ['1.base.rdb', '1.incr.aof', 'manifest'];
+    await incrementAndCrash(directory);
+    for (let written = 0; written < files.length; written++) {
+      writeFileSync(join(directory, 'appendonlydir/appendonly.aof.1.incr.aof'), '');
+      for (const file of files.slice(written))
+        rmSync(join(directory, `appendonlydir/appendonly.aof.${file}`));
+      expect(await incrementAndCrash(directory)).toBe(2);
+    }
+  });
+
+  test('is not created if that file is damaged', async () => {
+    const directory = await saved();
+    const path = join(directory, 'dump.rdb');
+    const damaged = readFileSync(path).subarray(0, -12);
+    writeFileSync(path, damaged);
+    expect((await refuses(directory)).code).toBe(1);
+    expect(readFileSync(path)).toEqual(damaged);
+    expect(readdirSync(join(directory, 'appendonlydir'))).toEqual([]);
   });
 });
 
