@@ -20,6 +20,7 @@ const BUILT_IN: readonly [RegExp, BuiltIn][] = [
   [/^(valkey|redis?)?search$/, { feature: 'search' }],
   [/^(vset|vectorsets?)$/, { feature: 'vector sets' }],
   [/^(valkey)?lua$/, { feature: 'Lua' }],
+  [/^(valkey|redis)?tls$/, { feature: 'TLS' }],
 ];
 
 const LACKING: readonly [RegExp, string][] = [

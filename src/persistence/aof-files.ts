@@ -168,7 +168,7 @@ export class AofFiles {
       return Manifest.parse(bytes);
     } catch (error) {
       if (!(error instanceof ManifestError)) throw error;
-      for (const line of manifestErrorLines(error)) this.#log.warning(line);
+      for (const line of manifestErrorLines(error)) this.#log.warning(line.trim());
       throw new AofFatal();
     }
   }

@@ -347,6 +347,7 @@ describe('loading', () => {
     expect(code).toBe(1);
     expect(log).toMatch('*** FATAL AOF MANIFEST FILE ERROR ***');
     expect(log).toMatch('Invalid AOF manifest file format');
+    expect(log).not.toContain('\\x0a');
   });
 
   test('the single file of an old server moves into the directory', async () => {

@@ -280,7 +280,8 @@ describe('CONFIG REWRITE', () => {
   });
 
   it.each(['valkey', 'redis'])('keeps loadmodule lines, and module-dialect %s beside them', (dialect) => {
-    const modules = 'loadmodule /lib/rejson.so\nloadmodule /lib/libsearch.so threads 2\n';
+    const modules =
+      'loadmodule /lib/rejson.so\nloadmodule /lib/libsearch.so threads 2\nloadmodule tls.so\nloadmodule valkey-tls.so\n';
     const config = load([write('a.conf', modules)]);
     config.assign('module-dialect', dialect);
     const text = rewrittenText(config, modules, nobody);
