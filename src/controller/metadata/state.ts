@@ -283,11 +283,14 @@ export function holdersOf({ inSync, candidates }: ShardRecord): string[] {
   return [...inSync, ...candidates];
 }
 
-/** The nodes whose pulses with this one count for the lease, and against a lost host. */
-export function pulsePartnersOf(shard: ShardRecord, node: string): string[] {
-  const holders = holdersOf(shard);
-  if (node === shard.primary) return holders.filter((id) => id !== node);
-  return holders.includes(node) ? [shard.primary] : [];
+/** The nodes whose reports count when this one's host seems lost. Only electable nodes can have a primary replaced. */
+export function observersOf(shard: ShardRecord, node: string): string[] {
+  return node === shard.primary ? holdersOf(shard).filter((id) => id !== node) : [shard.primary];
+}
+
+/** The shard whose primary exchanges pulses with the node. A group's witness has another of its own. */
+export function pulsingShardOf(state: Metadata, node: string, isGroup: boolean): ShardRecord | undefined {
+  return isGroup ? [...state.shards.values()].find(({ slots }) => slots.length > 0) : state.shardOf(node);
 }
 
 export function isLedBy(shard: ShardRecord, node: string): boolean {

@@ -17,6 +17,16 @@ describe.each(['group', 'cluster'] as const)('a %s', (kind) => {
     expect(longestOutage(simulation, SLOT, 3500)).toBeLessThan(3000);
   });
 
+  test('finds a replica lost that writes have put out of sync first', () => {
+    const { simulation, primary, replicas } = steadyShard(kind);
+    const [lost] = replicas;
+    lost.losePower();
+    longestOutage(simulation, SLOT, 1500);
+    expect(simulation.shardOf(primary)!.inSync).not.toContain(lost.id);
+    longestOutage(simulation, SLOT, 2000);
+    expect(primary.node.store.state.nodes.get(lost.id)!.health).toBe('gone');
+  });
+
   test('keeps a primary that is busy for 10 s, and probes it only a few times', () => {
     const { simulation, primary } = steadyShard(kind);
     const { term } = simulation.shardOf(primary)!;

@@ -1,6 +1,6 @@
 /** The leader's knowledge of the other processes: their heartbeats and reports, and what answers at their addresses. */
 import type { Report } from '../../metadata/election.js';
-import { type Health, type NodeRecord, pulsePartnersOf } from '../../metadata/state.js';
+import { type Health, type NodeRecord, observersOf, pulsingShardOf } from '../../metadata/state.js';
 import type { MessageOf, Suspect } from '../messages.js';
 import type { PeerTable } from '../peers/peer-table.js';
 import type { Peers } from '../peers/peers.js';
@@ -191,7 +191,9 @@ export class Liveness {
     const process = this.#of(node.process);
     if (process.isDead || this.table.watch(node, process.heardAt) !== 'lost') return;
     this.#dueBy(this.world.now() + TICK);
-    const partners = pulsePartnersOf(state.shardOf(id)!, id)
+    const shard = pulsingShardOf(state, id, this.world.settings.description.confirms === true);
+    if (shard === undefined) return;
+    const partners = observersOf(shard, id)
       .map((other) => state.nodes.get(other)!)
       .filter((other) => this.isLive(other));
     const hasLostIt = (other: NodeRecord) =>

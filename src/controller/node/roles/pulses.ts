@@ -2,7 +2,13 @@
  * Sends and answers the pulses that fill the table of peers. A primary sends them to its shard, or to its whole group, and a node
  * that stops sends them to the voters.
  */
-import { nodeOfVoter, pulsePartnersOf, type ShardRecord } from '../../metadata/state.js';
+import {
+  holdersOf,
+  nodeOfVoter,
+  observersOf,
+  pulsingShardOf,
+  type ShardRecord,
+} from '../../metadata/state.js';
 import type { Envelope, Message, MessageOf, Suspect } from '../messages.js';
 import type { Store } from '../storage/store.js';
 import { pulseInterval, SILENT_PULSES } from '../timing.js';
@@ -37,10 +43,8 @@ export class Pulses {
     return this.world.settings.description.confirms === true;
   }
 
-  /** The shard whose primary sends us pulses. A witness has another of its own. */
   get #shard(): ShardRecord | undefined {
-    const { myShard, state } = this.store;
-    return this.#isGroup ? [...state.shards.values()].find(({ slots }) => slots.length > 0) : myShard;
+    return pulsingShardOf(this.store.state, this.store.id, this.#isGroup);
   }
 
   /** The nodes with which our role exchanges pulses. A cluster that is still forming has no clients to protect. */
@@ -54,14 +58,16 @@ export class Pulses {
     return (this.#isGroup ? [...state.nodes.keys()] : shard.nodes).filter((other) => other !== id);
   }
 
-  /** Watches the hosts of our partners. Returns those that the leader should hear of: only electable nodes count. */
+  /** Watches the hosts of our partners. Returns those that the leader should hear of. */
   watchHosts(): Suspect[] {
     const { id, state } = this.store;
     const suspects: Suspect[] = [];
     for (const other of this.#partners) {
       const node = state.nodes.get(other)!;
-      const counts = pulsePartnersOf(this.#shard!, id).includes(other);
-      const verdict = counts || node.health === 'up' ? this.contacts.table.watch(node) : 'alive';
+      const shard = this.#shard!;
+      const counts = observersOf(shard, other).includes(id);
+      if (node.health !== 'up' && !(counts && holdersOf(shard).includes(other))) continue;
+      const verdict = this.contacts.table.watch(node);
       if (counts && verdict !== 'alive') suspects.push([other, verdict]);
     }
     return suspects;
