@@ -232,8 +232,11 @@ export class BusSockets<Link extends BusLink = BusLink> {
     );
     socket.on('error', (error) =>
       this.#guard(link, () => {
-        if (!link.inbound && (error as NodeJS.ErrnoException).syscall === 'connect')
-          links.linkFailed(link, error.message);
+        // A name with several addresses has an error for each, and has refused only if all have.
+        const errors: NodeJS.ErrnoException[] = error instanceof AggregateError ? error.errors : [error];
+        const { syscall, message } = errors.find(({ code }) => code !== 'ECONNREFUSED') ?? errors[0]!;
+        if (!link.inbound && (syscall === 'connect' || syscall === 'getaddrinfo'))
+          links.linkFailed(link, message);
       }),
     );
     socket.on('close', () =>

@@ -53,6 +53,7 @@ export class Listeners {
   /** The last opening of the listeners. */
   #opening: Promise<unknown> = Promise.resolve();
   #isClosed = false;
+  #isSuspended = false;
 
   constructor(
     private readonly config: Config,
@@ -80,13 +81,20 @@ export class Listeners {
     );
   }
 
+  /** New connections are refused while the port is suspended. Existing ones stay. */
+  setSuspended(isSuspended: boolean): void {
+    if (isSuspended === this.#isSuspended) return;
+    this.#isSuspended = isSuspended;
+    this.rebind();
+  }
+
   close(): void {
     this.#isClosed = true;
     this.#stop();
   }
 
   async #open(host: string, port: number): Promise<NodeJS.ErrnoException | null> {
-    if (this.#isClosed) return null;
+    if (this.#isClosed || this.#isSuspended) return null;
     const server = this.create();
     const backlog = Math.max(this.leastBacklog, this.config.int('tcp-backlog'));
     this.#servers.push(server.unref());

@@ -17,7 +17,9 @@ export class ClientPorts {
       if (config.int(name) === 0) continue;
       const port = new PrimaryPort(deps, name !== 'failover-port');
       this.#relays.push(port);
+      // Only to fail the start if the port is taken.
       await port.listen(config.int(name));
+      port.setSuspended(true);
     }
     if (config.int('failover-sentinel-port') === 0) return;
     const isProtected = () => deps.isProtected() && config.str('failover-sentinel-password') === '';
@@ -25,11 +27,16 @@ export class ClientPorts {
     await this.#sentinel.listen(config.int('failover-sentinel-port'));
   }
 
-  leadTo(primary: Description | undefined): void {
-    for (const port of this.#relays)
+  /** A node that may not relay refuses connections, so that clients try another. */
+  leadTo(primary: Description | undefined, mayRelay: boolean): void {
+    for (const port of this.#relays) {
+      port.setSuspended(!mayRelay);
       port.leadTo(
-        primary?.ip ? { host: primary.ip, port: port.isTls ? primary.tlsPort : primary.tcpPort } : null,
+        mayRelay && primary?.ip
+          ? { host: primary.ip, port: port.isTls ? primary.tlsPort : primary.tcpPort }
+          : null,
       );
+    }
   }
 
   publish(channel: string, message: string): void {

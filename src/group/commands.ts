@@ -15,7 +15,7 @@ import { Newcomer } from './newcomer.js';
 import type { GroupPlane } from './plane.js';
 import type { ReplicaLogin } from './replica-login.js';
 import { dataShard, hasSuccessor } from './roster.js';
-import { SentinelReplies, sentinelInfo, UNKNOWN_PRIMARY } from './sentinel.js';
+import { type PortStats, SentinelReplies, sentinelInfo, UNKNOWN_PRIMARY } from './sentinel.js';
 import { obstacleOf } from './status.js';
 import { describeRefusal } from './texts.js';
 import { type Instance, watch } from './watch.js';
@@ -57,8 +57,8 @@ export class GroupCommands {
     return reply === UNKNOWN_PRIMARY ? null : reply;
   }
 
-  sentinelInfo(sections: readonly string[], client: Transport): Reply {
-    return sentinelInfo(this.config, this.host.plane.id, this.#repliesFor(client), sections);
+  sentinelInfo(sections: readonly string[], client: Transport, stats: PortStats): Reply {
+    return sentinelInfo(this.config, this.host.plane.id, this.#repliesFor(client), sections, stats);
   }
 
   sentinel(args: readonly string[], client: Transport): Reply {

@@ -19,7 +19,11 @@ interface Contact {
   standing: Standing | null;
   /** When the oldest unanswered question was sent. */
   askedAt: number | null;
+  /** Why the last link could not connect. */
+  error?: string | undefined;
 }
+
+export type SilentPeer = Peer & Pick<Contact, 'error'>;
 
 export class Discovery {
   /** The entry at which this process has answered. */
@@ -42,8 +46,10 @@ export class Discovery {
     return this.#contacts.flatMap(({ peer, standing }) => (standing === null ? [] : [{ peer, standing }]));
   }
 
-  get silent(): Peer[] {
-    return this.#contacts.filter(({ standing }) => standing === null).map(({ peer }) => peer);
+  get silent(): SilentPeer[] {
+    return this.#contacts
+      .filter(({ standing }) => standing === null)
+      .map(({ peer, error }) => ({ ...peer, error }));
   }
 
   configure(peers: readonly Peer[]): void {
@@ -99,13 +105,15 @@ export class Discovery {
   }
 
   /** Returns false if the link is not ours. */
-  closed(link: BusLink): boolean {
+  closed(link: BusLink, error?: string): boolean {
     const contact = this.#contacts.find((one) => one.link === link);
-    if (contact !== undefined) this.#disconnect(contact);
+    if (contact !== undefined) this.#disconnect(contact, error);
     return contact !== undefined;
   }
 
-  #disconnect(contact: Contact): void {
+  #disconnect(contact: Contact, error?: string): void {
+    // Node may append the source port, which would make each attempt a new reason.
+    contact.error = error?.replace(/ - Local .*/, '');
     if (contact.link !== null) this.links.close(contact.link);
     contact.link = contact.standing = contact.askedAt = null;
   }

@@ -353,7 +353,7 @@ export class Group {
     this.#writeMap();
     if (member !== null) this.#announcer.update(member);
     // Without its start entry, this process may run on a copy of a member's directory.
-    this.#ports.leadTo(member?.node.store.isRegistered ? member.announcedPrimary?.description : undefined);
+    this.#ports.leadTo(member?.announcedPrimary?.description, member?.node.store.isRegistered === true);
   }
 
   /** Derives the routing and the pause of writes, which also stops expiry. */

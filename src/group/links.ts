@@ -9,7 +9,7 @@ const IDLE = 60_000;
 
 export interface LinkListener {
   received(link: BusLink, bytes: Buffer): void;
-  closed(link: BusLink, how: Closing): void;
+  closed(link: BusLink, how: Closing, error?: string): void;
 }
 
 export class GroupLinks implements BusLinks {
@@ -60,7 +60,7 @@ export class GroupLinks implements BusLinks {
   }
 
   linkFailed(link: BusLink, error: string): void {
-    this.#end(link, error.includes('ECONNREFUSED') ? 'refused' : 'failed');
+    this.#end(link, error.includes('ECONNREFUSED') ? 'refused' : 'failed', error);
   }
 
   linkDown(link: BusLink): void {
@@ -89,9 +89,9 @@ export class GroupLinks implements BusLinks {
     return link;
   }
 
-  #end(link: BusLink, how: Closing): void {
+  #end(link: BusLink, how: Closing, error?: string): void {
     if (link.closed) return;
     this.close(link);
-    this.listener.closed(link, how);
+    this.listener.closed(link, how, error);
   }
 }

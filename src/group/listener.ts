@@ -61,6 +61,10 @@ export abstract class Listener<Dependencies extends PortDependencies = PortDepen
     this.#listeners.rebind();
   }
 
+  setSuspended(isSuspended: boolean): void {
+    this.#listeners.setSuspended(isSuspended);
+  }
+
   close(): void {
     this.#listeners.close();
   }

@@ -3,6 +3,7 @@
  * peers must back one founder's claim. A backer makes no claim of its own until that one is withdrawn, so only one log begins.
  */
 
+import { isIP } from 'node:net';
 import { randomId } from '../base/node-id.js';
 import { SLOTS } from '../base/slots.js';
 import { formatPeer } from '../config/peers.js';
@@ -11,7 +12,7 @@ import type { Image } from '../controller/metadata/state.js';
 import type { Saved } from '../controller/node/storage/saved.js';
 import { firstSaved } from '../controller/node/storage/saved.js';
 import { asPartial, type Copy } from '../shard/copy.js';
-import type { Discovery } from './discovery.js';
+import type { Discovery, SilentPeer } from './discovery.js';
 import {
   type Answer,
   chooseFounder,
@@ -27,6 +28,14 @@ import type { GroupWorld, Identity } from './world.js';
 const PATIENCE = 1000;
 
 const waiting = (reason: string): Obstacle => ({ reason, isError: false });
+
+/** The error has the address that was tried. A host may resolve its own name to one at which the server does not listen. */
+function describeSilent({ error, ...peer }: SilentPeer): string {
+  if (error === undefined) return formatPeer(peer);
+  const isLocalName = isIP(peer.host) === 0 && / (127\.[\d.]+|::1):\d+/.test(error);
+  const hint = isLocalName ? '; the name has a loopback address here, so check /etc/hosts and bind' : '';
+  return `${formatPeer(peer)} (${error}${hint})`;
+}
 
 export class Newcomer {
   id: string;
@@ -153,7 +162,9 @@ export class Newcomer {
         return error(`${formatPeer(twin.peer)} and ${formatPeer(peer)} are the same node`);
     }
     if (silent.length > 0)
-      return waiting(`a new group needs all its peers; waiting for ${silent.map(formatPeer).join(' and ')}`);
+      return waiting(
+        `a new group needs all its peers; waiting for ${silent.map(describeSilent).join(' and ')}`,
+      );
     return peers.some((peer) => myself !== null && formatPeer(peer) === formatPeer(myself))
       ? null
       : waiting('this node is not in failover-peers, so it waits for them to form the group');

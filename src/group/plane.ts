@@ -58,7 +58,7 @@ export class GroupPlane {
     this.#file = randomId(world);
     this.links = new GroupLinks(world, {
       received: (link, bytes) => this.#received(link, bytes),
-      closed: (link, how) => this.discovery.closed(link) || this.member?.node.closed(link, how),
+      closed: (link, how, error) => this.discovery.closed(link, error) || this.member?.node.closed(link, how),
     });
     this.#names = new PeerNames(this.links, () => encodeStanding(this.#standing(false)));
     this.discovery = new Discovery(world, this.links, this.#process);

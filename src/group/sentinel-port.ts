@@ -1,6 +1,7 @@
 /** The connections of `failover-sentinel-port`. They never reach the core, so they have no way to the data. */
 import { isIPv6, type Socket } from 'node:net';
 import { createServer, type Server } from 'node:tls';
+import { monotonicMs } from '../base/clock.js';
 import { useRealTicks } from '../base/real-ticks.js';
 import type { PeerTls } from '../bus/bus-sockets.js';
 import {
@@ -12,6 +13,7 @@ import {
   plainIp,
   TOO_MANY,
 } from './listener.js';
+import type { PortStats } from './sentinel.js';
 import { parseRequest } from './sentinel-request.js';
 import { type SentinelHost, SentinelSession } from './sentinel-session.js';
 
@@ -30,6 +32,12 @@ export class SentinelPort extends Listener<SentinelPortDependencies> {
   /** Performs the TLS handshakes, with the settings that it was created from. */
   #secured: { readonly server: Server; readonly tls: PeerTls; readonly check: string } | null = null;
   #lastId = 0;
+  readonly #startedAt = monotonicMs();
+  readonly #stats = (): PortStats => ({
+    uptimeMs: monotonicMs() - this.#startedAt,
+    clients: this.#sessions.size,
+    connectionsReceived: this.#lastId,
+  });
 
   constructor(deps: SentinelPortDependencies) {
     super(deps, 'the Sentinel port');
@@ -77,16 +85,20 @@ export class SentinelPort extends Listener<SentinelPortDependencies> {
   }
 
   #serve(client: Socket, tls: boolean): void {
-    const session = new SentinelSession(this.deps, {
-      id: ++this.#lastId,
-      tls,
-      ipv6: isIPv6(plainIp(client.remoteAddress)),
-      write: (bytes) => {
-        if (client.writableLength > OUTPUT_LIMIT) client.destroy();
-        else if (client.writable) client.write(bytes, 'latin1');
+    const session = new SentinelSession(
+      this.deps,
+      {
+        id: ++this.#lastId,
+        tls,
+        ipv6: isIPv6(plainIp(client.remoteAddress)),
+        write: (bytes) => {
+          if (client.writableLength > OUTPUT_LIMIT) client.destroy();
+          else if (client.writable) client.write(bytes, 'latin1');
+        },
+        end: () => hangUp(client, ''),
       },
-      end: () => hangUp(client, ''),
-    });
+      this.#stats,
+    );
     const limitIdleTime = () =>
       client.setTimeout(
         session.isSubscribed ? 0 : Math.min(this.deps.config.int('timeout') * 1000, LONGEST_TIMER),

@@ -17,7 +17,7 @@ import { VALKEY_VERSION } from '../base/version.js';
 import type { Config } from '../config/config.js';
 import type { Transport } from './addresses.js';
 import type { GroupCommands } from './commands.js';
-import { UNKNOWN_PRIMARY } from './sentinel.js';
+import { type PortStats, UNKNOWN_PRIMARY } from './sentinel.js';
 
 /** The most bytes in the names of a client's channels, and in those of its patterns. */
 const SUBSCRIPTION_BYTES = 4096;
@@ -83,6 +83,7 @@ export class SentinelSession {
   constructor(
     private readonly host: SentinelHost,
     private readonly client: Client,
+    private readonly stats: () => PortStats,
   ) {
     this.#wasOpen = this.#password === '';
   }
@@ -167,7 +168,7 @@ export class SentinelSession {
       case 'quit':
         return OK;
       case 'info':
-        return commands.sentinelInfo(rest, this.client);
+        return commands.sentinelInfo(rest, this.client, this.stats());
       case 'ping':
         return this.#isOnlySubscriber ? ['pong', rest[0] ?? ''] : (rest[0] ?? new Status('PONG'));
       case 'role':

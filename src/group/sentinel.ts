@@ -170,12 +170,19 @@ export class SentinelReplies {
   }
 }
 
+export interface PortStats {
+  readonly uptimeMs: number;
+  readonly clients: number;
+  readonly connectionsReceived: number;
+}
+
 /** INFO on `failover-sentinel-port`. A newcomer has no `replies`. */
 export function sentinelInfo(
   config: Config,
   id: string,
   replies: SentinelReplies | null,
   wanted: readonly string[],
+  stats: PortStats,
 ): Reply {
   const sections: Record<string, Fields> = {
     Server: {
@@ -187,7 +194,11 @@ export function sentinelInfo(
       server_mode: 'sentinel',
       run_id: id,
       tcp_port: config.int('failover-sentinel-port'),
+      uptime_in_seconds: Math.floor(stats.uptimeMs / 1000),
+      uptime_in_days: Math.floor(stats.uptimeMs / 86_400_000),
     },
+    Clients: { connected_clients: stats.clients, maxclients: config.int('maxclients'), blocked_clients: 0 },
+    Stats: { total_connections_received: stats.connectionsReceived },
     Sentinel: {
       sentinel_masters: Number(replies !== null),
       sentinel_tilt: 0,

@@ -202,7 +202,7 @@ test.skipIf(outsideIp === undefined)('failover-port does not make a remote clien
   expect(errorOf(await (await from(outsideIp!)).send('DEBUG', 'SLEEP', 0))).toMatch(/not allowed/);
 });
 
-test('a node that loads its data names the primary, but relays nothing', async () => {
+test('a node that loads its data names the primary, and opens failover-port only afterwards', async () => {
   const { nodes, ports } = await startWith('--failover-port');
   const [primary, node] = nodes;
   await primary.send('MSET', ...Array.from({ length: 2000 }, (_, i) => [i, randomBytes(1100)]).flat());
@@ -217,10 +217,13 @@ test('a node that loads its data names the primary, but relays nothing', async (
   await expect
     .poll(() => node.send('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', NAME))
     .toEqual(['127.0.0.1', `${primary.port}`]);
-  const [reply] = await once(connect(ports.get(node)!, '127.0.0.1').end('SET a 1\r\n'), 'data');
-  expect(`${reply}`).toMatch(/^-MASTERDOWN/);
+  await expect(once(connect(ports.get(node)!, '127.0.0.1'), 'connect')).rejects.toThrow('ECONNREFUSED');
   expect(errorOf(await node.send('GET', 'a'))).toMatch(/^(LOADING|MASTERDOWN)/);
   expect((await node.info()).loading).toBe('1');
+  await node.send('CONFIG', 'SET', 'key-load-delay', 0);
+  await expect
+    .poll(async () => (await RespClient.connect({ port: ports.get(node)! })).send('SET', 'a', 1))
+    .toBe('OK');
 });
 
 test('a node that knows no primary closes the connection, on both ports', async () => {

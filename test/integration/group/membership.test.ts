@@ -1,7 +1,7 @@
 /** Groups of real processes: formation, failover, and changes of the members. */
 import { copyFileSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import {
   errorOf,
   GroupNode,
@@ -13,6 +13,7 @@ import {
   startGroup,
 } from '../../support/group.js';
 import { freePort, runKvasir, startKvasir } from '../../support/kvasir.js';
+import { KvasirProcess } from '../../support/kvasir-process.js';
 
 test('three nodes with the same line form a standalone server that survives crashes', async () => {
   const nodes = await groupNodes(3);
@@ -238,4 +239,20 @@ test('records CONFIG SET appendonly no before the next command', async () => {
     .pipeline([['MULTI'], ['CONFIG', 'SET', 'appendonly', 'no'], ['DEBUG', 'SLEEP', 1000], ['EXEC']])
     .catch(() => {});
   await expect.poll(recorded).not.toContain('durability');
+});
+
+test('a node whose name leads to an address outside bind says so', async () => {
+  const [node] = (await groupNodes(1)) as [GroupNode];
+  const server = await KvasirProcess.launch(
+    node.directory,
+    [
+      ...['--bind', '127.0.0.2', '--cluster-port', `${node.busPort}`],
+      ...['--failover-group', 'main', '--failover-peers', `localhost:${node.port}@${node.busPort}`],
+    ],
+    { port: node.port },
+  );
+  onTestFinished(() => server.kill());
+  await expect
+    .poll(() => server.log)
+    .toMatch(/waiting for localhost.*(127\.0\.0\.1|::1):.*check \/etc\/hosts/);
 });

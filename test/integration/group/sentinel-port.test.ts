@@ -17,6 +17,7 @@ test('the port is a Sentinel with its own login and channels, and no data', asyn
   expect(await open.send('INFO')).toMatch(
     new RegExp(`redis_mode:sentinel.*status=ok,address=${primary.address},slaves=2,sentinels=3`, 's'),
   );
+  expect(await open.send('INFO', 'all')).toMatch(/uptime_in_seconds:\d+\r.*connected_clients:1\r/s);
   expect(await open.send('ROLE')).toEqual(['sentinel', [NAME]]);
   const others = (await open.send('SENTINEL', 'SENTINELS', NAME)) as string[][];
   expect(others.map((one) => Number(one[one.indexOf('port') + 1])).sort()).toEqual(
