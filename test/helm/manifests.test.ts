@@ -67,6 +67,26 @@ test.each([
   expect(rendered(values, 'ConfigMap').data['kvasir.conf']).toContain(`\nmaxmemory ${size}\n`);
 });
 
+test.each([
+  ['256Mi', {}, ['replica 21mb 21mb 60']],
+  ['1Gi', { maxmemory: 0 }, ['replica 184mb 64mb 60']],
+  ['1536Mi', {}, []],
+  ['1536Mi', { maxmemory: '1500mb' }, ['replica 16mb 16mb 60']],
+  ['256Mi', { 'client-output-buffer-limit': 'replica 0 0 0' }, ['replica 21mb 21mb 60', 'replica 0 0 0']],
+])("a memory limit of %s with %j bounds a replica's buffer", (memory, config, limits) => {
+  const text = rendered({ resources: { limits: { memory } }, config }, 'ConfigMap').data['kvasir.conf'];
+  expect(text.match(/(?<=^client-output-buffer-limit ).*/gm) ?? []).toEqual(limits);
+});
+
+test("only the console's Service keeps a client on one pod, unless a value asks for it", () => {
+  const pinning = (service: object) =>
+    parseObjects(render({ service }))
+      .filter(({ spec }) => spec?.sessionAffinity === 'ClientIP')
+      .map(({ metadata }) => metadata.name);
+  expect(pinning({ type: 'LoadBalancer' })).toEqual(['kvasir-console']);
+  expect(pinning({ sessionAffinity: 'ClientIP' })).toEqual(['kvasir', 'kvasir-console']);
+});
+
 test('values of another mode still render, as they do in 0.4.0', () => {
   expect(rendered({ mode: 'server', group: { nodes: 5 } }, 'StatefulSet').spec.replicas).toBe(1);
 });

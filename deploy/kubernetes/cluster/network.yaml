@@ -36,16 +36,26 @@ spec:
     - { name: client, port: 6379, targetPort: client }
     - { name: http, port: 9121, targetPort: http }
 ---
-# Any ready node, for clients and the console.
+# Any ready node, for clients.
 apiVersion: v1
 kind: Service
 metadata:
   name: kvasir
 spec:
-  # The console's requests must stay on one node.
-  sessionAffinity: ClientIP
   selector:
     app.kubernetes.io/name: kvasir
   ports:
     - { name: client, port: 6379, targetPort: client }
+    - { name: http, port: 9121, targetPort: http }
+---
+# The console's requests must stay on one node.
+apiVersion: v1
+kind: Service
+metadata:
+  name: kvasir-console
+spec:
+  sessionAffinity: ClientIP
+  selector:
+    app.kubernetes.io/name: kvasir
+  ports:
     - { name: http, port: 9121, targetPort: http }

@@ -19,13 +19,14 @@ import { applyPlan, planCluster, requireDistinct, requireEnoughNodes, showPlan }
 import { follow, runAddNode, runDelNode } from './command-nodes.js';
 import type { Context } from './context.js';
 import { promotionAdvice } from './fix-promotions.js';
-import { readSites } from './placement.js';
+import { applyMove, readSites, unreplicated } from './placement.js';
 import {
   isAlone,
   remainingCreation,
   replacedNodes,
   replicaAssignments,
   spreadAssignments,
+  surplusAssignments,
 } from './plan-form.js';
 import { requireSameMode } from './require-durable.js';
 import { ClusterWatcher } from './restart/watcher.js';
@@ -112,8 +113,34 @@ async function completeCluster(given: Context, listed: readonly Member[], replic
     nodes = (await ClusterView.of(nodes).refresh()).members;
     context = { ...given, access: withAddresses(given.access, nodes) };
   }
-  if (nodes.some(({ replica, slots }) => !replica && slots.count === 0))
-    await assignReplicas(context, seed.address, nodes, replicas);
+  const hasSpares = nodes.some(({ replica, slots }) => !replica && slots.count === 0);
+  if (hasSpares) await assignReplicas(context, seed.address, nodes, replicas);
+  if (replicas > 0 && !(hasSpares && context.dryRun))
+    await fillShards(context, seed.address, nodes, replicas);
+}
+
+/** The removal of nodes can leave some shards with too many replicas, and others with none. @throws ToolError */
+function fillShards(
+  context: Context,
+  seed: Address,
+  listed: readonly Member[],
+  replicas: number,
+): Promise<void> {
+  return ClusterView.use(seed, context.access, async (view) => {
+    const { absent, members } = view;
+    // A node that is down would look like a missing replica.
+    const surplus = absent.length > 0 ? [] : surplusAssignments(members, listed, replicas);
+    const moves =
+      surplus.length > 0 ? spreadAssignments(members, surplus, await readSites(members, members)) : [];
+    for (const { node, primary } of moves)
+      await applyMove(context, view, { replica: node, from: view.member(node.primaryId!), to: primary });
+    const bare = unreplicated(view).filter((node) => !moves.some(({ primary }) => primary === node));
+    if (bare.length > 0)
+      throw new ToolError(
+        `No replica is left for ${bare.map(({ name }) => name).join(' and ')}. Add nodes, or empty a shard with ` +
+          '"kvasir cluster rebalance --weight NODE=0". Then run this command again.',
+      );
+  });
 }
 
 /** A node that has lost its files returns with a new ID. Its old ID is removed once a replica has taken its slots. */

@@ -65,10 +65,17 @@ function planMoves(view: ClusterView, { hostOf, zoneOf }: Sites<Member>): Move[]
   return ordered;
 }
 
-/** Warns of replicas that would fail with their primary, unless all nodes would. Returns the moves that help. */
+/** The primaries that have slots and no replica, not even one that is down. */
+export function unreplicated({ absent, members, primaries }: ClusterView): Member[] {
+  const followed = new Set([...members, ...absent].map(({ primaryId }) => primaryId));
+  return primaries.filter(({ id, slots }) => slots.count > 0 && !followed.has(id));
+}
+
+/** Warns of missing replicas, and of those that would fail with their primary, unless all nodes would. Returns the moves that help. */
 export async function showPlacement({ report }: Context, view: ClusterView): Promise<Move[]> {
   const { members } = view;
   if (!members.some(({ replica }) => replica)) return [];
+  for (const { name } of unreplicated(view)) report.warning(`${name} has no replica.`);
   const sites = await readSites(members, members);
   const levels = { host: sites.hostOf, zone: (node: Member) => sites.zoneOf(sites.hostOf(node)) };
   for (const primary of view.primaries) {
@@ -141,8 +148,10 @@ export async function repairPlacement(
 
 const describe = ({ replica, to }: Move): string => `${replica.name} becomes a replica of ${to.name}`;
 
-async function applyMove(context: Context, view: ClusterView, move: Move): Promise<void> {
+/** @throws ToolError */
+export async function applyMove(context: Context, view: ClusterView, move: Move): Promise<void> {
   const { replica, to } = move;
+  if (context.dryRun) return context.report.step(describe(move));
   if (!(await waitForSync(context, view)))
     throw new ToolError('Timed out waiting for all replicas to be in sync. Run "kvasir cluster check".');
   const now = await view.refresh();

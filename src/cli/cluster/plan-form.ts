@@ -97,6 +97,29 @@ export function replicaAssignments<N extends NodeState>(
   });
 }
 
+/** Gives the shards with fewer than `replicas` the listed replicas that other shards have beyond that number. */
+export function surplusAssignments<N extends NodeState>(
+  all: readonly N[],
+  listed: readonly NodeState[],
+  replicas: number,
+): { node: N; primary: N }[] {
+  const shards = all
+    .filter(({ replica, slots }) => !replica && slots.count > 0)
+    .map((primary) => ({
+      primary,
+      nodes: all.filter((node) => node.replica && node.primaryId === primary.id),
+    }));
+  const isListed = ({ id }: N): boolean => listed.some((node) => node.id === id);
+  return shards
+    .flatMap(({ nodes }) => nodes.filter(isListed).slice(replicas))
+    .flatMap((node) => {
+      const poorest = shards.reduce((a, b) => (b.nodes.length < a.nodes.length ? b : a));
+      if (poorest.nodes.length >= replicas) return [];
+      poorest.nodes.push(node);
+      return [{ node, primary: poorest.primary }];
+    });
+}
+
 /** Exchanges the primaries of `assignments` so that the new replicas are far from their shards. No other replica moves. */
 export function spreadAssignments<N extends NodeState>(
   all: readonly N[],

@@ -48,6 +48,28 @@ describe('form', () => {
     expect(await nodesOf(old)).toContain(fresh.id);
   });
 
+  test.each(['yes', 'no'])(
+    'leaves no shard without a replica after a removal (durable: %s)',
+    async (durable) => {
+      const nodes = await startNodes(6, '--durable-replication', durable, '--cluster-migration-barrier', '9');
+      await form(0, nodes, '--replicas', 1);
+      const kept = nodes.slice(0, 4);
+      const seed = addressOf(kept[0]!);
+      for (const node of nodes.slice(4)) await tool(0, 'del-node', seed, addressOf(node));
+      expect(await form(1, kept, '--replicas', 1)).toContain('No replica is left');
+      expect(await tool(0, 'check', seed)).toContain('has no replica.');
+      const emptied = await primaryOf(kept[3]!);
+      await tool(0, 'rebalance', seed, '--weight', `${emptied}=0`, '--yes');
+      await expect.poll(() => Promise.all(kept.map(primaryOf))).not.toContain(emptied);
+      await form(0, kept, '--replicas', 1);
+      const owners = kept
+        .slice(0, 3)
+        .map(({ id }) => id)
+        .filter((id) => id !== emptied);
+      expect((await Promise.all(kept.map(primaryOf))).sort()).toEqual(['-', '-', ...owners.sort()]);
+    },
+  );
+
   test('does not merge two clusters', async () => {
     const [[a], [b]] = [await createCluster(1), await createCluster(1)];
     expect(await form(1, [a, b])).toContain('are in different clusters. Nothing was changed.');

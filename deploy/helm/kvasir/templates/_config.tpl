@@ -52,6 +52,11 @@ js-functions-enabled admin
 {{- end }}
 {{- end }}
 {{- end }}
+{{- with include "kvasir.replicaBuffer" . }}
+
+# The writes that a lost replica has not read must fit in the pod's memory limit.
+client-output-buffer-limit replica {{ . }}mb {{ min . 64 }}mb 60
+{{- end }}
 
 # Keep maxmemory at about two thirds of the pod's memory limit.
 {{- range $name, $value := set (deepCopy .Values.config) "maxmemory" (include "kvasir.maxmemory" .) }}

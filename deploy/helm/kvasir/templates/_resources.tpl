@@ -35,6 +35,17 @@
 {{- end -}}
 {{- end -}}
 
+{{/* In MiB: two thirds of what maxmemory and Node leave of the memory limit. Empty if the server's default fits. */}}
+{{- define "kvasir.replicaBuffer" -}}
+{{- with (.Values.resources.limits).memory -}}
+{{- $limit := include "kvasir.quantity" . | int64 -}}
+{{- $data := include "kvasir.maxmemory" $ | include "kvasir.bytes" | int64 | default (div (mul $limit 2) 3) -}}
+{{- $room := sub (div (sub $limit $data) 1048576) 64 -}}
+{{- $mb := max 16 (div (mul $room 2) 3) -}}
+{{- if lt $mb 256 }}{{ $mb }}{{ end -}}
+{{- end -}}
+{{- end -}}
+
 {{/* Kubernetes refuses a request above the limit, so the default request follows a lower limit. */}}
 {{- define "kvasir.resources" -}}
 {{- $resources := deepCopy .Values.resources -}}

@@ -15,16 +15,14 @@ spec:
     - { name: client, port: 6379, targetPort: client }
     - { name: http, port: 9121, targetPort: http }
 ---
-# Any ready node, for clients and the console.
+# Any ready node, for clients.
 apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}
   {{- include "kvasir.metadata" (list $ $service.labels $service.annotations) }}
 spec:
-  {{- include "kvasir.fields" (list 2 (pick $service "type" "clusterIP" "loadBalancerClass" "loadBalancerSourceRanges" "externalTrafficPolicy")) }}
-  # The console's requests must stay on one node.
-  sessionAffinity: ClientIP
+  {{- include "kvasir.fields" (list 2 (pick $service "type" "clusterIP" "loadBalancerClass" "loadBalancerSourceRanges" "externalTrafficPolicy" "sessionAffinity")) }}
   selector:
     app.kubernetes.io/name: {{ $name }}
   ports:
@@ -37,6 +35,19 @@ spec:
     {{- else }}
     - { name: client, {{ $port }}, targetPort: client }
     {{- end }}
+    - { name: http, port: 9121, targetPort: http }
+---
+# The console's requests must stay on one node.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}-console
+  {{- include "kvasir.metadata" (list $ dict dict) }}
+spec:
+  sessionAffinity: ClientIP
+  selector:
+    app.kubernetes.io/name: {{ $name }}
+  ports:
     - { name: http, port: 9121, targetPort: http }
 {{- if eq .Values.mode "cluster" }}
 ---
