@@ -184,7 +184,23 @@ describe('on hashes', () => {
   });
 
   test.each([
-    ['@g:{c;d}', 'Syntax error at offset 5 near c'],
+    ...['@alice', '-x7Kq', 'Q3 - plans', 'report (final).pdf', 'files/a%20b', '~/[a];b', '2*3'],
+    ...['$5.00', 'US$', '"a" side', '"open', "'90s 'hits", "w'out"],
+  ])('finds the tag %s without escapes', async (tag) => {
+    await must(s.client, ['HSET', 'd:9', 'g', tag]);
+    for (const dialect of [1, 2])
+      for (const query of [`@g:{${tag}}`, `@g:{${tag}*}`, `@g:{ "x|y" | ${tag} | z }`])
+        expect(await s.client.send('FT.SEARCH', 'i', query, 'NOCONTENT', 'DIALECT', dialect)).toEqual([
+          1,
+          'd:9',
+        ]);
+  });
+
+  test.each([
+    ['@g:{c @g:{d}', 'Syntax error at offset 9 near g'],
+    ['@g:{c', 'Syntax error'],
+    ['@g:{*}', 'Syntax error'],
+    ['@g:{$none}', 'No such parameter `none`'],
     ['(dog', 'Syntax error'],
     ['@zz:{a}', 'Unknown field at offset 0 near zz'],
     ['@g:(a)', 'Expected a TEXT field at offset 0 near g'],

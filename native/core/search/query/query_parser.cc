@@ -412,26 +412,38 @@ class QueryParser {
     in_.expect("}");
     return on_field(field, std::move(clause));
   }
+  // Whether at most a star is left of the tag.
+  [[nodiscard]] bool sees_tag_end(size_t ahead) const {
+    while (is_blank(in_.peek(ahead))) ahead++;
+    if (in_.peek(ahead) == '*') ahead++;
+    while (is_blank(in_.peek(ahead))) ahead++;
+    return in_.peek(ahead) == '|' || in_.peek(ahead) == '}';
+  }
+  [[nodiscard]] bool sees_quoted_tag(size_t ahead) const {
+    return sees_tag_end(ahead + in_.quoted_size(ahead));
+  }
+  [[nodiscard]] bool sees_parameter_tag() const {
+    if (in_.peek() != '$') return false;
+    size_t end = 1;
+    while (in_.sees_word(end)) end += in_.peek(end) == '\\' ? 2 : 1;
+    return end > 1 && sees_tag_end(end);
+  }
+  // Clients of valkey-search escape no punctuation, so quotes and `$` count only if they make the whole tag.
   Pattern tag() {
     in_.skip_blanks();
-    if (sees_wildcard()) return wildcard();
+    if (sees_wildcard() && sees_quoted_tag(1)) return wildcard();
     const bool star_before = in_.accept("*");
     Pattern pattern;
-    pattern.text = sees_quotation()    ? without_escapes(in_.quoted())
-                   : in_.peek() == '$' ? in_.text_parameter()
-                                       : bare_tag();
+    pattern.text = sees_quotation() && sees_quoted_tag(0) ? without_escapes(in_.quoted())
+                   : sees_parameter_tag()                 ? in_.text_parameter()
+                                                          : bare_tag();
     pattern.kind = kind_by_stars(star_before, in_.accept("*"));
     return pattern;
   }
-  // A run of blanks between its words stands for one space.
+  // A run of blanks between its words stands for one space. A `{` shows that a `}` was forgotten.
   std::string bare_tag() {
     std::string text;
-    if (in_.peek() == '-' && is_digit(in_.peek(1))) text.push_back(in_.take());
-    // Clients of valkey-search do not escape UUIDs and email addresses.
-    const auto sees_inner_sign = [&] {
-      return !text.empty() && text.back() != ' ' && (in_.sees("-") || in_.sees("@") || in_.sees(":"));
-    };
-    while (!in_.done() && (kQuerySigns.find(in_.peek()) == std::string_view::npos || sees_inner_sign())) {
+    while (!in_.done() && in_.peek() != '{' && (is_blank(in_.peek()) || !sees_tag_end(0))) {
       if (in_.sees_word()) {
         text += in_.word();
       } else if (is_blank(in_.peek())) {

@@ -27,6 +27,11 @@ class QueryScanner {
   }
   // Whether the quote that comes next is closed later.
   [[nodiscard]] bool sees_quoted() const { return closing_quote() != std::string_view::npos; }
+  // Of the quotation that begins `ahead`, with its quotes; 0 if it is not closed.
+  [[nodiscard]] size_t quoted_size(size_t ahead) const {
+    const size_t end = closing_quote(ahead);
+    return end == std::string_view::npos ? 0 : end + 1 - at_ - ahead;
+  }
   // Whether `=>` and this bracket come next.
   [[nodiscard]] bool sees_arrow(char bracket) const {
     const size_t after = sees("=>") ? text_.find_first_not_of(" \t\r\n", at_ + 2) : std::string_view::npos;
@@ -111,9 +116,9 @@ class QueryScanner {
   }
 
  private:
-  [[nodiscard]] size_t closing_quote() const {
-    for (size_t i = at_ + 1; i < text_.size(); i += text_[i] == '\\' ? 2 : 1) {
-      if (text_[i] == peek()) return i;
+  [[nodiscard]] size_t closing_quote(size_t ahead = 0) const {
+    for (size_t i = at_ + ahead + 1; i < text_.size(); i += text_[i] == '\\' ? 2 : 1) {
+      if (text_[i] == peek(ahead)) return i;
     }
     return std::string_view::npos;
   }
