@@ -135,11 +135,13 @@ function fillShards(
     for (const { node, primary } of moves)
       await applyMove(context, view, { replica: node, from: view.member(node.primaryId!), to: primary });
     const bare = unreplicated(view).filter((node) => !moves.some(({ primary }) => primary === node));
-    if (bare.length > 0)
-      throw new ToolError(
-        `No replica is left for ${bare.map(({ name }) => name).join(' and ')}. Add nodes, or empty a shard with ` +
-          '"kvasir cluster rebalance --weight NODE=0". Then run this command again.',
-      );
+    if (bare.length === 0) return;
+    const problem = `No replica is left for ${bare.map(({ name }) => name).join(' and ')}.`;
+    // Such a list cannot fill its shards, as while nodes are added one by one.
+    if (listed.length % (replicas + 1) !== 0) return context.report.warning(problem);
+    throw new ToolError(
+      `${problem} Add nodes, or empty a shard with "kvasir cluster rebalance --weight NODE=0". Then run this command again.`,
+    );
   });
 }
 
