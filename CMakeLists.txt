@@ -49,8 +49,6 @@ if(KVASIR_SANITIZE)
   add_compile_definitions(KVASIR_PLAIN_MALLOC=1)
 elseif(CMAKE_BUILD_TYPE STREQUAL "Release" AND KVASIR_LTO AND NOT KVASIR_FUZZ)
   set(CMAKE_INTERPROCEDURAL_OPTIMIZATION ON)
-  # Each partition is a process that reads the shared types and inline functions again. The default is 128.
-  add_link_options($<$<CXX_COMPILER_ID:GNU>:--param=lto-partitions=24>)
 endif()
 
 if(KVASIR_FUZZ)
