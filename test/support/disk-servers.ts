@@ -9,6 +9,8 @@ export class DiskServer {
   readonly disk = new FaultyDisk();
   process!: KvasirProcess;
   client!: RespClient;
+  /** Further variables for the next `launch`. */
+  env: Record<string, string> = {};
   readonly #options: readonly string[];
 
   private constructor(options: readonly string[]) {
@@ -27,7 +29,9 @@ export class DiskServer {
 
   async launch(...options: string[]): Promise<void> {
     const { directory, env } = this.disk;
-    this.process = await KvasirProcess.launch(directory, [...this.#options, ...options], { env });
+    this.process = await KvasirProcess.launch(directory, [...this.#options, ...options], {
+      env: { ...env, ...this.env },
+    });
     await this.process.ready();
     this.client = await this.process.connect();
   }

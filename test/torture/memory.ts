@@ -18,10 +18,11 @@ const BUFFERS = [
   'mem_clients_normal',
   'mem_cluster_slot_import',
   'mem_cluster_slot_export',
+  'snapshot_queued_bytes',
 ];
 
 const withoutBuffers = (info: Info): number =>
-  BUFFERS.reduce((used, name) => used - Number(info[name]), Number(info.used_memory));
+  BUFFERS.reduce((used, name) => used - Number(info[name] ?? 0), Number(info.used_memory));
 
 export class MemoryBound {
   /** The highest memory use of the server under test, in excess of the largest data set. */

@@ -66,6 +66,7 @@ std::string InfoBinding::clients(uint64_t cluster_links, const std::optional<dou
   for (size_t i = 1; i < kDelayNames.size(); i++)
     text.field((std::string("postponed_for_") + kDelayNames[i]).c_str(),
                core.delays.clients(static_cast<Delay>(i)));
+  text.field("postponed_for_spill", 0);  // for programs written against 0.5.0
   return text.take();
 }
 
@@ -103,6 +104,7 @@ std::string InfoBinding::memory(uint64_t pending_stream, uint64_t cluster_links,
   text.field("mem_fragmentation_bytes", whole(m.fragmentation.bytes));
   text.field("mem_not_counted_for_evict", eviction.not_counted());
   text.field("mem_snapshots", snapshots.used());
+  text.field("snapshot_queued_bytes", snapshots.bytes(SnapshotMemory::Account::kQueued));
   text.field("snapshot_spilled_bytes", snapshots.bytes(SnapshotMemory::Account::kSpilled));
   text.field("hash_names_saved_bytes", SharedNames::saved_bytes());
   text.field("mem_replication_backlog", whole(m.backlog));

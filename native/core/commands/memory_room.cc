@@ -24,13 +24,6 @@ size_t measure_memory(const Core& core, Execution& execution) {
   return used;
 }
 
-// Half of the system's spare memory. The rest is for copies in the replication log, and for snapshots.
-size_t process_ceiling(const Settings& settings, const Execution& execution) {
-  const size_t base = std::max(static_cast<size_t>(settings.maxmemory), execution.memory_at_start);
-  const size_t spare = bytes_above(static_cast<size_t>(settings.system_memory), base + kRuntimeBytes);
-  return base + std::max(spare / 2, base / 4) + kCeilingMargin;
-}
-
 size_t evictable_bytes(const Call& call) {
   const Settings& settings = call.core.settings;
   if (settings.eviction.order == EvictionOrder::kNone || settings.import_mode || call.execution.out_of_memory)
@@ -45,7 +38,7 @@ size_t evictable_bytes(const Call& call) {
 }
 
 size_t memory_ceiling(const Call& call) {
-  const size_t bearable = process_ceiling(call.core.settings, call.execution);
+  const size_t bearable = process_ceiling(call.core.settings, call.execution.memory_at_start);
   if (call.execution.changed) return bearable;
   const size_t limit = static_cast<size_t>(call.core.settings.maxmemory) + evictable_bytes(call);
   // A request that may run over maxmemory, such as a script with allow-oom, has the same margin as any other.
@@ -53,6 +46,19 @@ size_t memory_ceiling(const Call& call) {
 }
 
 }  // namespace
+
+// Allows half of the system's spare memory. The rest is for the replication log and for fragmentation.
+size_t process_ceiling(const Settings& settings, size_t used) {
+  const size_t base = std::max(static_cast<size_t>(settings.maxmemory), used);
+  const size_t spare = bytes_above(static_cast<size_t>(settings.system_memory), base + kRuntimeBytes);
+  return base + std::max(spare / 2, base / 4) + kCeilingMargin;
+}
+
+size_t snapshot_ceiling(const Settings& settings, size_t used) {
+  if (settings.system_memory == 0) return SIZE_MAX;
+  return std::min(process_ceiling(settings, used),
+                  bytes_above(static_cast<size_t>(settings.system_memory), kRuntimeBytes));
+}
 
 size_t memory_room(const Call& call, size_t request_bytes) {
   if (!has_memory_ceiling(call.core, call.execution)) return SIZE_MAX;
@@ -69,7 +75,7 @@ bool endangers_process(const Core& core, Execution& execution, const Command& co
     return false;
   }
   const size_t used = measure_memory(core, execution);
-  return used > process_ceiling(core.settings, execution);
+  return used > process_ceiling(core.settings, execution.memory_at_start);
 }
 
 }  // namespace kvasir

@@ -11,6 +11,11 @@ namespace kvasir {
 
 inline constexpr const char* kNoMemoryRoom = "OOM command not allowed when used memory > 'maxmemory'.";
 
+// The memory that the process can bear for a while, if it otherwise takes `used` bytes or maxmemory.
+size_t process_ceiling(const Settings& settings, size_t used = 0);
+// The same, but never more than the system has: unlike a script, a snapshot can fail without harm.
+size_t snapshot_ceiling(const Settings& settings, size_t used);
+
 // For commands that can build far more than their request holds: the bytes that the command may allocate now,
 // for a value that it was sent as `request_bytes`. SIZE_MAX if there is no limit.
 size_t memory_room(const Call& call, size_t request_bytes);

@@ -16,7 +16,6 @@
 #include "engine/scripting/scripts.h"
 #include "engine/slicing/sliced_commands.h"
 #include "engine/stats/command_stats.h"
-#include "keyspace/value.h"
 #include "persist/aof/aof_writer.h"
 #include "search/commands/unsupported.h"
 #include "state/core.h"
@@ -60,13 +59,6 @@ bool may_have_flag(const Client& c, const Command& command, uint64_t flags, uint
 
 bool may_wait_for_memory(const Client& c) {
   return !c.flags.primary && !c.flags.fake && c.resumed == nullptr;
-}
-
-bool passes_full_spill_queue(Keyspace& ks, const Client& c, const Pending& p) {
-  constexpr size_t kSmallValueBytes = 1024, kSamples = 5;
-  if (!p.command->single_key() || !ks.snapshot_memory().has_room_for_small_writes()) return false;
-  const Entry* const e = ks.db(c.db).find(ks.ref(p.request.argv[p.command->first_key]));
-  return e == nullptr || (!ks.hold().covers(e) && value_bytes(*e, kSamples) <= kSmallValueBytes);
 }
 
 // In a cluster, a command that changes an index waits for requests that its node sends, also to itself
@@ -411,9 +403,9 @@ Delay Admission::find_write_delay(const Client& c, const Pending& p, uint64_t fl
   const uint64_t first_ended = core_.delays.first_ended_client;
   if (first_ended == c.id) return Delay::kNone;
   const bool is_exempt = is_exempt_from_throttle(c, p);
-  if (!is_exempt && !is_queued(c, command) && may_have_flag(c, command, flags, kCmdWrite)) {
-    if (first_ended != 0 && !is_part_of_index_change(c, command)) return Delay::kEndedClient;
-    if (spill_is_full_ && !passes_full_spill_queue(core_.keyspace, c, p)) return Delay::kSpill;
+  if (first_ended != 0 && !is_exempt && !is_queued(c, command) &&
+      may_have_flag(c, command, flags, kCmdWrite) && !is_part_of_index_change(c, command)) {
+    return Delay::kEndedClient;
   }
   const bool is_gated = parts_.exports.any() && parts_.exports.gated(slot_of_request(c, p));
   return is_gated || (!is_exempt && parts_.throttle.holds_write()) ? Delay::kThrottle : Delay::kNone;
@@ -491,11 +483,9 @@ bool Admission::refresh_pauses() {
   const bool released = parts_.sliced.released();
   const bool unthrottled = parts_.throttle.update();
   const bool has_room = parts_.eviction.released();
-  spill_is_full_ = core_.keyspace.snapshot_memory().spill_queue_full();
-  gates_writes_ = parts_.exports.any() || parts_.throttle.active() || spill_is_full_;
+  gates_writes_ = parts_.exports.any() || parts_.throttle.active();
   const Delays& delays = core_.delays;
   return pause_scope_ < before || opened || released || unthrottled || has_room ||
-         (!spill_is_full_ && delays.clients(Delay::kSpill) > 0) ||
          (delays.first_ended_client == 0 && delays.clients(Delay::kEndedClient) > 0);
 }
 

@@ -112,8 +112,7 @@ class Admission {
   Core& core_;
   const Parts parts_;
   PauseScope pause_scope_ = PauseScope::kNone;  // the strictest seen since the last refresh_pauses()
-  bool gates_writes_ = false;  // a slot export, the replication throttle or a spill may postpone writes
-  bool spill_is_full_ = false;
+  bool gates_writes_ = false;  // a slot export or the replication throttle may postpone writes
 };
 
 }  // namespace kvasir

@@ -57,7 +57,7 @@ void Background::cron(int64_t hz) {
 
 void Background::expire_all_due() {
   DCHECK(core_.execution == nullptr);
-  if (!expires_actively()) return;
+  if (!deletes_expired()) return;
   Keyspace& ks = core_.keyspace;
   // A key normally lives through the millisecond of its expiry time, but a stopped clock never leaves that.
   ks.now_ms++;

@@ -54,10 +54,14 @@ class Background {
   // A slice of the running long command. True: the loop should turn again soon.
   bool run_long_command(uint64_t clients_us);
   // Whether this server deletes expired keys at the moment.
-  [[nodiscard]] bool expires_actively() const {
+  [[nodiscard]] bool deletes_expired() const {
     const Keyspace& ks = core_.keyspace;
     return core_.debug.active_expire && !ks.mode.replica && !ks.import_mode && !ks.expire_paused &&
            !ks.is_loading();
+  }
+  // Each deletion may add a value to the spill queue, so the cycle rests while that is full.
+  [[nodiscard]] bool expires_actively() const {
+    return deletes_expired() && core_.keyspace.snapshot_memory().has_queue_room();
   }
 
   Core& core_;

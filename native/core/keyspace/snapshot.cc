@@ -1,6 +1,7 @@
 #include "keyspace/snapshot.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <utility>
 
 #include "base/strings/string_pin.h"
@@ -115,6 +116,8 @@ void SnapshotWalk::step_scan(uint64_t until_us) {
 
 void SnapshotWalk::deliver(const DictScan& scan, Entry* e, Cause cause) {
   delivered_++;
+  if (cause == Cause::kWrite) owner_.enforce_ceiling();
+  if (error_ != 0) return;
   if (!refused_ && !try_open(scan, e, cause)) refused_ = !target_.entry(scan.db, scan.slot, *e);
 }
 
@@ -165,6 +168,7 @@ std::unique_ptr<SnapshotWalk> Snapshots::start(std::vector<std::unique_ptr<Datab
                                                SnapshotTarget* target,
                                                const std::function<bool(int slot)>& wanted) {
   std::unique_ptr<SnapshotWalk> walk(new SnapshotWalk(this, target));
+  if (walks_.empty()) peak_used_ = used_memory();
   walks_.push_back(walk.get());
   update_active();
   std::vector<SnapshotTarget::Size> sizes(dbs.size());
@@ -254,6 +258,18 @@ bool Snapshots::retain(Database::Contents* contents) {
     move_to_front(walk->open_);
   }
   return flushed != nullptr;
+}
+
+void Snapshots::enforce_ceiling() {
+  if (!memory().is_overshooting() || !ceiling_for) return;
+  const size_t used = used_memory();
+  peak_used_ = std::max(peak_used_, used);
+  if (used + memory().copies() <= ceiling_for(peak_used_)) return;
+  for (SnapshotWalk* walk : walks_) {
+    if (walk->error_ != 0 || walk->done() || !walk->target_.may_fail()) continue;
+    walk->error_ = ENOMEM;
+    reached_ceiling_ = true;
+  }
 }
 
 bool Snapshots::measure_flushed() {

@@ -25,6 +25,7 @@
 #include <memory>
 #include <unordered_map>
 #include <unordered_set>
+#include <utility>
 #include <vector>
 
 #include "base/memory/snapshot_memory.h"
@@ -71,7 +72,8 @@ class SnapshotWalk {
   // Continues the oldest open collection, and nothing else.
   void step_open_collection(uint64_t until_us) { step_collection(open_.begin(), until_us); }
   [[nodiscard]] bool refused() const { return refused_; }
-  // The errno of a failed read from a spill file, or 0. After an error the snapshot is incomplete.
+  // The errno of a failed read from a spill file, ENOMEM at the ceiling, or 0. After an error the snapshot is
+  // incomplete.
   [[nodiscard]] int error() const { return error_; }
   // Keys at the start, and keys delivered or opened so far.
   [[nodiscard]] size_t keys() const { return keys_; }
@@ -144,6 +146,10 @@ class Snapshots {
   // brings memory back within the budget and cleans up after abandoned walks. Returns true if there is more
   // that does not wait for the spill thread.
   bool maintain(uint64_t until_us);
+  // Fails the walks that keep values, if their copies have taken the process to its ceiling.
+  void enforce_ceiling();
+  // Whether that has happened since the last call.
+  bool take_reached_ceiling() { return std::exchange(reached_ceiling_, false); }
   // Makes memory().exempt() more exact. Returns false if it is exact already. A step can take as long as
   // reading one whole collection, so call it only when keys would otherwise be evicted.
   bool measure_retained();
@@ -154,6 +160,8 @@ class Snapshots {
 
   // The scan opens a collection (delivers it in pieces) if its CollectionOps::walk_effort is at least this.
   size_t open_from = 2048;
+  // The limit on used_memory plus SnapshotMemory::copies(), given the peak of the former. Empty: none.
+  std::function<size_t(size_t used)> ceiling_for;
 
  private:
   friend class SnapshotWalk;
@@ -173,7 +181,8 @@ class Snapshots {
   void release_if_unused(const void* value);
   void update_active() { active_ = !walks_.empty() || !abandoned_.empty(); }
 
-  bool active_ = false;
+  bool active_ = false, reached_ceiling_ = false;
+  size_t peak_used_ = 0;  // since the oldest walk began
   std::vector<SnapshotWalk*> walks_;
   std::list<DictScan> abandoned_;
   std::unordered_map<const void*, Retained> retained_;  // by the value's address

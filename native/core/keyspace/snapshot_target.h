@@ -34,6 +34,8 @@ class SnapshotTarget {
   [[nodiscard]] virtual bool wants_database(int /*db*/) const { return true; }
   // False: only keys and expiry times are read, so no collection is opened.
   [[nodiscard]] virtual bool wants_values() const { return true; }
+  // Whether the walk is given up when snapshots exhaust the memory.
+  [[nodiscard]] virtual bool may_fail() const { return wants_values(); }
   // Backpressure: while true the walk pauses. A write to a key that is not delivered yet still delivers that
   // key.
   [[nodiscard]] virtual bool full() const { return false; }

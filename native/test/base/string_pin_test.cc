@@ -112,18 +112,18 @@ TEST(the_spill_queue_is_full_until_its_data_is_written_or_dropped) {
     const auto memory = budget(size_t{1} << 20);
     std::promise<void> disk;
     run_on_spill_thread([stall = disk.get_future().share()] { stall.wait(); });
-    const std::string text(100000, 'x');
+    const std::string text(200000, 'x');
     std::string read(text.size(), '\0');
     const SpillExtent first = memory->spill(text);
-    CHECK(!memory->spill_queue_full());
+    CHECK(memory->has_queue_room());
     SpillExtent second = memory->spill(text);
-    CHECK(memory->spill_queue_full());
+    CHECK(!memory->has_queue_room());
     CHECK(second.read(0, read.size(), read.data()) && read == text);
     if (dropped) second = {};
-    CHECK_EQ(memory->reopen_spill_queue(), dropped);
+    CHECK_EQ(memory->has_queue_room(), dropped);
     disk.set_value();
     background_drain();
-    CHECK(memory->reopen_spill_queue() && !memory->spill_queue_full());
+    CHECK(memory->has_queue_room());
     CHECK(memory->used() < 1000);
 
     CHECK(!first.fetch());

@@ -88,7 +88,10 @@ describe('memory', () => {
     await times(6000, (i) => ['SET', i, noise(12_000), 'EX', 9999]);
     const before = resident();
     await duringStalledSync(async () => {
-      await times(6000, (i) => ['EXPIRE', i, 5000]);
+      for (let from = 0; from < 6000; from += 50) {
+        await times(50, (i) => ['EXPIRE', from + i, 5000]);
+        await untilInfo('snapshot_queued_bytes', (bytes) => bytes === 0);
+      }
       expect(await info('current_cow_peak')).toBeLessThan(LIMIT);
       expect(await info('snapshot_spilled_bytes')).toBeGreaterThan(32 * MB);
       if (!SANITIZED) expect(resident() - before).toBeLessThan(32 * MB);

@@ -1,5 +1,6 @@
 /** The event loop never waits for a spill file. Each read of such a file ends with a `write-back` check, which can be held. */
 import { expect, test } from 'vitest';
+import { cgroupOf } from '../../support/cgroup.js';
 import { DiskServer } from '../../support/disk-servers.js';
 
 const script = (call: string) => ['EVAL', `for i = 1, 150 do server.call(${call}) end`, 0];
@@ -51,23 +52,64 @@ test.each([
   ).toEqual(['OK', digest]);
 });
 
-test('a bulk load waits for a stalled spill, and small writes go on', async () => {
-  const server = await DiskServer.start('--snapshot-memory-limit', '8mb', '--enable-debug-command', 'yes');
-  const { client, disk } = server;
-  await client.send('DEBUG', 'POPULATE', 5000, 'key', 4000);
-  const stall = disk.hold('write');
+const MB = 2 ** 20;
+const KEYS = 5000;
+const OVERWRITES = Array.from({ length: KEYS }, (_, i) => ['SET', `key:${i}`, 'y'.repeat(4000)]);
+
+async function startFilled(systemMemory?: number) {
+  const server = await DiskServer.start('--snapshot-memory-limit', '2mb', '--enable-debug-command', 'yes');
+  if (systemMemory) {
+    const cgroup = cgroupOf(systemMemory);
+    server.env = { ...cgroup, LD_PRELOAD: `${cgroup.LD_PRELOAD} ${server.disk.env.LD_PRELOAD}` };
+    await server.process.kill();
+    await server.launch('--save', '');
+  }
+  await server.client.send('DEBUG', 'POPULATE', KEYS, 'key', 4000);
+  return { server, client: server.client, figure: async (name: string) => Number(await server.info(name)) };
+}
+
+test('writes go on while the disk stalls a save, and evict nothing', async () => {
+  const { server, client, figure } = await startFilled();
+  const maxmemory = (await figure('used_memory')) + 4 * MB;
+  await client.send('CONFIG', 'SET', 'maxmemory-policy', 'allkeys-lru', 'maxmemory', maxmemory);
+  const digest = await client.send('DEBUG', 'DIGEST');
+  const stall = server.disk.hold('write');
   await client.send('BGSAVE');
-  const loader = await server.process.connect();
-  const loaded = loader.pipeline(
-    Array.from({ length: 5000 }, (_, i) => ['SET', `key:${i}`, 'y'.repeat(1000)]),
-  );
-  await expect.poll(() => server.info('postponed_for_spill')).toBe('1');
-  expect(
-    await client.pipeline([
-      ['INCR', 'hits'],
-      ['INCR', 'hits'],
-    ]),
-  ).toEqual([1, 2]);
+  expect(new Set(await client.pipeline(OVERWRITES))).toEqual(new Set(['OK']));
+  expect(await figure('snapshot_queued_bytes')).toBeGreaterThan(10 * MB);
+  expect(await figure('evicted_keys')).toBe(0);
   stall.end();
-  expect(new Set(await loaded)).toEqual(new Set(['OK']));
+  await expect.poll(() => figure('rdb_bgsave_in_progress')).toBe(0);
+  await client.send('DEBUG', 'RELOAD', 'NOSAVE');
+  expect(await client.send('DEBUG', 'DIGEST')).toBe(digest);
+});
+
+test('active expiry rests while the spill queue is full', async () => {
+  const { server, client, figure } = await startFilled();
+  const stall = server.disk.hold('write');
+  const expire = `for i = 0, ${KEYS - 1} do server.call('PEXPIRE', 'key:' .. i, 1) end`;
+  await client.pipeline([['EVAL', expire, 0], ['BGSAVE']]);
+  await expect.poll(() => figure('snapshot_queued_bytes')).toBeGreaterThan(MB / 2);
+  // The cron runs several times during this wait.
+  await client.send('BLPOP', 'nothing', 0.5);
+  expect(await figure('expired_keys')).toBeLessThan(KEYS / 2);
+  expect(await client.send('INCR', 'views')).toBe(1);
+  stall.end();
+  await expect.poll(() => figure('expired_keys')).toBe(KEYS);
+});
+
+test.each([
+  ['a pipeline', OVERWRITES],
+  ['a transaction', [['MULTI'], ...OVERWRITES.map(([, key]) => ['SETRANGE', key, 0, 'y']), ['EXEC']]],
+])("a save fails when %s takes it to the process's ceiling, and the server goes on", async (_, writes) => {
+  const { server, client, figure } = await startFilled(96 * MB);
+  const stall = server.disk.hold('write');
+  await client.send('BGSAVE');
+  await client.pipeline(writes);
+  await server.process.logged(/A snapshot was given up/);
+  expect(await figure('current_cow_peak')).toBeLessThan(12 * MB);
+  await expect.poll(() => figure('snapshot_queued_bytes')).toBe(0);
+  stall.end();
+  await expect.poll(() => server.info('rdb_last_bgsave_status')).toBe('err');
+  expect(await client.pipeline([['GETRANGE', `key:${KEYS - 1}`, 0, 0], ['SAVE']])).toEqual(['y', 'OK']);
 });

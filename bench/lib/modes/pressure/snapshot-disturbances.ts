@@ -27,6 +27,17 @@ async function untilSaved(c: Context): Promise<void> {
   ok((await c.info('rdb_last_bgsave_status')) === 'ok', 'the save failed');
 }
 
+async function saveToStalledDisk(c: Context, meanwhile: () => Promise<unknown>): Promise<void> {
+  const disk = c.deployment.disk!;
+  for (const operation of ['write', 'write-back', 'sync'] as const) disk.hold(operation);
+  await Promise.all([c.call('BGSAVE').then(meanwhile), sleep(c.durationMs).then(() => disk.heal())]);
+  await untilSaved(c);
+  ok(
+    disk.calls().some(({ outcome }) => outcome === 'held'),
+    'no call waited for the disk',
+  );
+}
+
 async function migrate(
   tag: string,
   { client: source }: BenchServer,
@@ -69,18 +80,20 @@ export const SNAPSHOT_DISTURBANCES: readonly Disturbance[] = [
       await c.call('CONFIG', 'SET', 'rdbcompression', 'no');
       await storeStrings(c, 'key', 20_000, 4000);
     },
+    run: (c) => saveToStalledDisk(c, () => storeStrings(c, 'key', 20_000, 4000)),
+  },
+  {
+    name: 'save-mass-expiry',
+    title: 'BGSAVE to a stalled disk, while 400 MB expire',
+    deployment: 'faultyDisk',
+    async prepare(c) {
+      await c.call('CONFIG', 'SET', 'rdbcompression', 'no');
+      await c.call('DEBUG', 'SET-ACTIVE-EXPIRE', 0);
+      await c.fill(80_000, "redis.call('SET', 'key:' .. i, ARGV[1], 'PX', 100)", ['x'.repeat(5000)]);
+    },
     async run(c) {
-      const disk = c.deployment.disk!;
-      for (const operation of ['write', 'write-back', 'sync'] as const) disk.hold(operation);
-      await Promise.all([
-        c.call('BGSAVE').then(() => storeStrings(c, 'key', 20_000, 4000)),
-        sleep(c.durationMs).then(() => disk.heal()),
-      ]);
-      await untilSaved(c);
-      ok(
-        disk.calls().some(({ outcome }) => outcome === 'held'),
-        'no call waited for the disk',
-      );
+      await saveToStalledDisk(c, () => c.call('DEBUG', 'SET-ACTIVE-EXPIRE', 1));
+      await c.expectAtLeast('expired_keys', 1);
     },
   },
   {

@@ -89,7 +89,6 @@ SpillExtent SnapshotMemory::spill(Slice data) {
   auto block = std::make_shared<SpillBlock>();
   block->bytes = std::make_shared<const std::string>(data.data, data.size);
   block->charge = SnapshotCharge(this, Account::kQueued, data.size);
-  if (bytes(Account::kQueued) > queue_limit()) queue_full_ = true;
   // Destructors get here, and shared_from_this() could throw.
   run_on_spill_thread([self = weak_from_this().lock(), weak = std::weak_ptr(block), data_set = mem_used()] {
     self->write_block(weak, data_set);
@@ -137,12 +136,6 @@ std::shared_ptr<SpillFile> SnapshotMemory::append(Slice data, size_t data_set_by
   file_ = file;
   if (file == nullptr) spill_from_us_ = mono_us() + kSpillRetryUs;
   return file;
-}
-
-bool SnapshotMemory::reopen_spill_queue() {
-  if (bytes(Account::kQueued) > queue_limit()) return false;
-  queue_full_ = false;
-  return true;
 }
 
 void SnapshotMemory::start_read(std::function<void()> read) {

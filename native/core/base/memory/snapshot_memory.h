@@ -52,6 +52,8 @@ class SnapshotMemory : public std::enable_shared_from_this<SnapshotMemory> {
   [[nodiscard]] size_t bytes(Account account) const { return accounts_[static_cast<size_t>(account)]; }
   // The memory that counts against the limit.
   [[nodiscard]] size_t used() const { return unqueued() + bytes(Account::kQueued); }
+  // The memory outside used_memory.
+  [[nodiscard]] size_t copies() const { return bytes(Account::kBuffers) + bytes(Account::kQueued); }
   // The part of used_memory that must not cause eviction.
   [[nodiscard]] size_t exempt() const { return bytes(Account::kRetained) + bytes(Account::kFlushed); }
   [[nodiscard]] size_t peak() const { return peak_; }
@@ -65,16 +67,9 @@ class SnapshotMemory : public std::enable_shared_from_this<SnapshotMemory> {
   [[nodiscard]] size_t read_ahead_limit() const { return limit_ / 4; }
   // True if the limit is exceeded and spilling can help now.
   [[nodiscard]] bool should_spill() const { return unqueued() > limit_ && has_queue_room() && can_spill(); }
-  // Whether background work may add to the spill queue. It has a share beyond that of clients' writes.
-  [[nodiscard]] bool has_queue_room() const { return bytes(Account::kQueued) <= 2 * queue_limit(); }
-  // Whether clients' writes must wait for the spill thread. Stays true until reopen_spill_queue() succeeds.
-  [[nodiscard]] bool spill_queue_full() const { return queue_full_.load(std::memory_order_relaxed); }
-  // Writes that copy little have a larger share, so that one client's bulk load does not stop them.
-  [[nodiscard]] bool has_room_for_small_writes() const {
-    return bytes(Account::kQueued) <= 4 * queue_limit();
-  }
-  // Returns false if the queue is still over its limit.
-  bool reopen_spill_queue();
+  // Whether background work may add to the spill queue. Writes always may.
+  [[nodiscard]] bool has_queue_room() const { return bytes(Account::kQueued) <= limit_ / 4; }
+  [[nodiscard]] bool is_overshooting() const { return copies() > limit_; }
 
   // Sets the directory for spill files. If it is empty, nothing is ever spilled.
   void set_directory(std::string directory);
@@ -95,7 +90,6 @@ class SnapshotMemory : public std::enable_shared_from_this<SnapshotMemory> {
  private:
   friend class SnapshotCharge;
   [[nodiscard]] size_t unqueued() const { return bytes(Account::kBuffers) + bytes(Account::kRetained); }
-  [[nodiscard]] size_t queue_limit() const { return limit_ / 8; }
   [[nodiscard]] bool can_spill() const;
   void adjust(Account account, size_t from, size_t to);
   // These two run on the spill thread. append() returns the file that now ends with the data, or nullptr.
@@ -107,7 +101,6 @@ class SnapshotMemory : public std::enable_shared_from_this<SnapshotMemory> {
   std::atomic<size_t> limit_{size_t{32} << 20};
   std::atomic<uint64_t> spill_from_us_{UINT64_MAX};  // monotonic time; in the future after a failure
   std::atomic<int> spill_error_{0};
-  std::atomic<bool> queue_full_{false};
   std::atomic<size_t> pending_reads_{0};
   uint64_t read_started_us_ = 0;
   std::mutex mutex_;  // guards the next two; never held during I/O

@@ -13,7 +13,7 @@ namespace kvasir {
 void run_in_background(std::function<void()> job);
 // For jobs that a stalled disk can block.
 void run_on_disk_thread(std::function<void()> job);
-// For the spill files of snapshots, on which clients' writes may wait. `ahead`: the job overtakes those that
+// For the spill files of snapshots. `ahead`: the job overtakes those that
 // are queued.
 void run_on_spill_thread(std::function<void()> job, bool ahead = false);
 // Blocks until nothing is left to do (orderly shutdown, tests).

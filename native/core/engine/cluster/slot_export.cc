@@ -59,8 +59,8 @@ struct SlotExports::Job {
   uint64_t chunks_needed = 0;
   // Change bytes sent minus snapshot bytes sent, clamped. Used to share the bandwidth equally.
   int64_t balance = 0;
-  bool exhausted = false;   // the walk has nothing more
-  bool unreadable = false;  // a part of the snapshot is lost
+  bool exhausted = false;         // the walk has nothing more
+  const char* failure = nullptr;  // why a part of the snapshot is lost
   uint64_t began_us = 0;
   uint64_t keys = 0;         // estimated keys in the snapshot
   uint64_t walk_due_us = 0;  // rdb-key-save-delay
@@ -338,15 +338,16 @@ void SlotExports::set_gate(Job& job, bool closed) {
   if (!closed) opened_ = true;
 }
 
-bool SlotExports::abort_unreadable(Job& job, int error) {
-  core_.log(LogLevel::kWarning, "Slot export cannot read its spill file: %s", strerror(error));
-  job.unreadable = true;
+bool SlotExports::abort_snapshot(Job& job, int error) {
+  job.failure = error == ENOMEM ? "The source has no memory left for the snapshot"
+                                : "Cannot read the snapshot's spill file";
+  core_.log(LogLevel::kWarning, "Slot export failed. %s: %s", job.failure, strerror(error));
   return false;
 }
 
 bool SlotExports::send_snapshot_block(Job& job) {
   Slice block;
-  if (!job.snapshot->read(&block)) return abort_unreadable(job, errno);
+  if (!job.snapshot->read(&block)) return abort_snapshot(job, errno);
   if (block.empty()) return true;
   job.snapshot_end = job.sent + block.size;
   job.emit_bytes(block);
@@ -355,7 +356,6 @@ bool SlotExports::send_snapshot_block(Job& job) {
 }
 
 bool SlotExports::step_snapshot(Job& job, uint64_t until_us) {
-  if (job.walk->error() != 0) return abort_unreadable(job, job.walk->error());
   ExportSnapshot& snapshot = *job.snapshot;
   const bool delayed = mono_us() < job.walk_due_us;
   const bool change_is_next = !snapshot.inside_chunk() && job.change_is_next(delayed);
@@ -390,6 +390,7 @@ bool SlotExports::step(Job& job, uint64_t until_us) {
   const Client& c = *job.client;
   if (c.flags.close_asap) return false;
   while (job.walk != nullptr) {
+    if (job.walk->error() != 0) return abort_snapshot(job, job.walk->error());
     // If the output is full, the event loop calls this function again once the socket has taken some output.
     if (c.out.bytes() >= kMaxWaitingBytes || !step_snapshot(job, until_us)) return false;
     if (mono_us() >= until_us) return true;
@@ -453,7 +454,7 @@ bool SlotExports::run() {
   bool more = false;
   const uint64_t each = kExportSliceUs / jobs_.size();
   // Closing a client removes its job from jobs_, so failed clients are closed after the iteration.
-  std::vector<Client*> failed;
+  std::vector<std::pair<Client*, const char*>> failed;
   for (const auto& job : jobs_) {
     // Admission redirects a request before it tests the gate, so the writers need not wait for end().
     if (job->closed && !job->redirected && !core_.cluster.in_shard(job->any_slot)) {
@@ -464,10 +465,10 @@ bool SlotExports::run() {
     const uint64_t now = mono_us();
     if (step(*job, now + each)) more = true;
     update_gate(*job, now);
-    if (job->unreadable) failed.push_back(job->client);
+    if (job->failure != nullptr) failed.emplace_back(job->client, job->failure);
   }
-  for (Client* client : failed) {
-    report_close_reason(core_, *client, "Cannot read the snapshot's spill file");
+  for (const auto& [client, reason] : failed) {
+    report_close_reason(core_, *client, reason);
     core_.hooks->close(*client);
   }
   return more;

@@ -121,7 +121,7 @@ class SlotExports {
   // Takes one step while the snapshot lasts. Returns false if there is none to take now.
   bool step_snapshot(Job& job, uint64_t until_us);
   bool send_snapshot_block(Job& job);
-  bool abort_unreadable(Job& job, int error);
+  bool abort_snapshot(Job& job, int error);
   void update_gate(Job& job, uint64_t now_us);
   void hold(Job& job, uint64_t now_us, uint64_t us = kLongestHoldUs);
   [[nodiscard]] uint64_t ceiling() const;

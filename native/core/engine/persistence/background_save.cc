@@ -105,6 +105,7 @@ bool BackgroundSaves::run() {
   for (size_t i = 0; i < jobs_.size();) {
     Job& job = *jobs_[i];
     const uint64_t began = mono_us();
+    if (job.walk != nullptr && job.walk->error() != 0) job.due_us = began;
     if (began >= job.due_us && run_slice(job, began, began + slice)) more = true;
     job.peak_memory = std::max(job.peak_memory, core_.keyspace.snapshot_memory().peak());
     if (job.walk != nullptr || !job.writer->done()) {

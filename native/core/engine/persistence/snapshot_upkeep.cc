@@ -5,6 +5,7 @@
 
 #include "base/system/clock.h"
 #include "base/threads/background.h"
+#include "commands/memory_room.h"
 #include "state/core.h"
 
 namespace kvasir {
@@ -19,29 +20,28 @@ constexpr size_t kTrimFromBytes = size_t{12} << 20;
 
 }  // namespace
 
+SnapshotUpkeep::SnapshotUpkeep(Core* core) : core_(*core) {
+  core->keyspace.snapshots().ceiling_for = [core](size_t used) {
+    return snapshot_ceiling(core->settings, used);
+  };
+}
+
 bool SnapshotUpkeep::run(uint64_t clients_us) {
   SnapshotMemory& memory = core_.keyspace.snapshot_memory();
-  bool more;
-  if (awaits_queue_) {
-    // The writes that have waited get a turn before the next slice can fill the queue again.
-    more = memory.reopen_spill_queue();
-    awaits_queue_ = !more;
-  } else {
-    more = maintain(clients_us);
-    awaits_queue_ = memory.spill_queue_full();
-  }
+  const bool more = maintain(clients_us);
   if (memory.read_started_us() == 0) return more;
   return memory.collect_reads() || more || mono_us() < memory.read_started_us() + kCachedReadUs;
 }
 
 uint64_t SnapshotUpkeep::due_us() const {
   const SnapshotMemory& memory = core_.keyspace.snapshot_memory();
-  return memory.spill_queue_full() || memory.read_started_us() != 0 ? core_.mono_us : 0;
+  return !memory.has_queue_room() || memory.read_started_us() != 0 ? core_.mono_us : 0;
 }
 
 bool SnapshotUpkeep::maintain(uint64_t clients_us) {
   Snapshots& snapshots = core_.keyspace.snapshots();
   if (!snapshots.active() && !unfinished() && !snapshots.memory().should_spill()) return false;
+  snapshots.enforce_ceiling();
   // While snapshots exceed their memory budget, a slice is twice as long as the clients' work before it, so
   // that spilling keeps up with the writers.
   const uint64_t wanted_us = snapshots.memory().should_spill() ? 2 * clients_us : clients_us;
@@ -56,6 +56,11 @@ void SnapshotUpkeep::cron() {
               "Cannot write a snapshot spill file in the data directory: %s. Snapshot data stays in memory "
               "and may exceed snapshot-memory-limit.",
               strerror(error));
+  }
+  if (core_.keyspace.snapshots().take_reached_ceiling()) {
+    core_.log(LogLevel::kWarning,
+              "A snapshot was given up, because the old values that it had to keep would have exhausted the "
+              "memory. Use a faster disk, or leave more memory above maxmemory.");
   }
   if (core_.keyspace.snapshots().active() || memory.used() != 0) return;
   if (memory.reset_peak() >= kTrimFromBytes) run_in_background(mem_return_large);

@@ -10,7 +10,7 @@ class Core;
 
 class SnapshotUpkeep {
  public:
-  explicit SnapshotUpkeep(Core* core) : core_(*core) {}
+  explicit SnapshotUpkeep(Core* core);
 
   // Runs one slice, whose length follows `clients_us`, the time spent on clients since the previous slice.
   // Returns true if the loop should run again soon.
@@ -25,8 +25,7 @@ class SnapshotUpkeep {
   bool maintain(uint64_t clients_us);
 
   Core& core_;
-  bool awaits_queue_ = false;  // the spill queue was full after the last slice
-  bool unfinished_ = false;    // the last slice left work
+  bool unfinished_ = false;  // the last slice left work
 };
 
 }  // namespace kvasir

@@ -115,7 +115,7 @@ void FileWriter::run() {
   if (!options_.cpus.empty()) run_thread_on(options_.cpus);
   while (std::unique_ptr<Chunk> chunk = next()) {
     const size_t size = chunk->size();
-    const bool written = error().operation == nullptr && write_chunk(*chunk);
+    if (error().operation == nullptr) write_chunk(*chunk);
     chunk->clear();
     const bool reusable = chunk->bytes.capacity() <= 4 * ChunkSink::kChunkBytes;
     bool room;
@@ -123,10 +123,6 @@ void FileWriter::run() {
       const std::lock_guard<std::mutex> lock(mutex_);
       waiting_bytes_ -= size;
       if (reusable && spare_.size() < kMaxSpareChunks) spare_.push_back(std::move(chunk));
-      if (!written) {
-        waiting_.clear();
-        waiting_bytes_ = 0;
-      }
       room = was_backlogged_ && !full();
       if (room) was_backlogged_ = false;
       progress_.notify_all();
@@ -145,8 +141,12 @@ void FileWriter::run() {
 }
 
 bool FileWriter::fail(const char* operation, int number) {
+  // The queue is freed at once, and outside the lock: the thread may be waiting for the disk.
+  decltype(waiting_) dropped;
   const std::lock_guard<std::mutex> lock(mutex_);
   if (error_.operation == nullptr) error_ = {operation, number};
+  dropped.swap(waiting_);
+  for (const auto& chunk : dropped) waiting_bytes_ -= chunk->size();
   return false;
 }
 

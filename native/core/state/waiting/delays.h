@@ -16,12 +16,11 @@ enum class Delay : uint8_t {
   kThrottle,  // of replication or of a slot export
   kMigrate,
   kMemory,
-  kSpill,
   kEndedClient,  // see Delays::first_ended_client
 };
 // The names in INFO, by Delay.
-inline constexpr std::array kDelayNames = {"none",     "pause",   "handover", "slices", "search",
-                                           "throttle", "migrate", "memory",   "spill",  "ended_client"};
+inline constexpr std::array kDelayNames = {"none",     "pause",   "handover", "slices",      "search",
+                                           "throttle", "migrate", "memory",   "ended_client"};
 
 // A client's entry, from the time that its request is postponed until that is tried again.
 struct ClientDelay {
