@@ -83,6 +83,22 @@ const DELAYS: Record<string, (step: Step) => Promise<unknown>> = {
     await waitFor('an eviction', async () => Number((await subject.info('stats')).evicted_keys) > 0);
     await subject.configure({ maxmemory: 0 });
   },
+  async 'a stalled server with I/O threads, and pooled connections'(step) {
+    const { subject, writers } = step;
+    const before = (await subject.call(
+      'CONFIG',
+      'GET',
+      'io-threads',
+      'io-threads-always-active',
+    )) as string[];
+    await subject.configure({ 'io-threads': 3, 'io-threads-always-active': 'yes' });
+    await Promise.all(writers.map((writer) => writer.attempt(TIMEOUT_MS).then(() => writer.openSpare())));
+    subject.stall(4 * PATIENCE_MS);
+    await Promise.all(
+      writers.map((writer) => writer.attempt(PATIENCE_MS).then(() => writer.attempt(TIMEOUT_MS))),
+    );
+    await subject.call('CONFIG', 'SET', ...before);
+  },
   async 'a stalled server'(step) {
     await retry(step, [], 2);
     step.subject.stall(4 * PATIENCE_MS);

@@ -32,6 +32,8 @@ export class RetryingWriter {
   readonly attempts: Attempt[] = [];
   #client: RespClient | undefined;
   #connection = 0;
+  /** A connection that is open before it is needed, as in a pool. */
+  #spare: [RespClient, number] | undefined;
 
   constructor(
     private readonly server: Server,
@@ -45,7 +47,7 @@ export class RetryingWriter {
     const client = this.#client ?? (await this.#connect());
     const replies = await Promise.race([
       client.pipeline([...random.pick([[], ...ahead]), ...this.#write(this.attempts.length)]),
-      sleep(random.int(0, patienceMs)),
+      sleep(random.int(0, patienceMs), undefined, { ref: false }),
     ]);
     if (replies) this.#expectNoError(replies.flat());
     else await this.close();
@@ -64,13 +66,23 @@ export class RetryingWriter {
     return ((await this.server.call('LRANGE', this.key, 0, -1)) as string[]).map(Number);
   }
 
-  /** Waits for a reply first, as libraries do for HELLO. */
+  /** Lets the next retry be sent while the server is still stalled. */
+  async openSpare(): Promise<void> {
+    this.#spare ??= await this.#open();
+  }
+
   async #connect(): Promise<RespClient> {
-    this.#client = await this.server.connect();
-    const id = await this.#client.send('CLIENT', 'ID');
-    this.#expectNoError([id]);
-    this.#connection = id as number;
+    [this.#client, this.#connection] = this.#spare ?? (await this.#open());
+    this.#spare = undefined;
     return this.#client;
+  }
+
+  /** Waits for a reply first, as libraries do for HELLO. */
+  async #open(): Promise<[RespClient, number]> {
+    const client = await this.server.connect();
+    const id = await client.send('CLIENT', 'ID');
+    this.#expectNoError([id]);
+    return [client, id as number];
   }
 
   #write(serial: number): Pipeline {

@@ -297,6 +297,17 @@ describe.each(['1', '3'])('with io-threads %s', (threads) => {
       expect(await admin.send('EXISTS', 'jobs', 'written')).toBe(1);
     });
 
+    const MOVE = ['LMOVE', 'jobs', 'taken', 'LEFT', 'LEFT'];
+    test.each([
+      { name: 'DEL', commands: [MOVE, ['DEL', 'jobs']] },
+      { name: 'a script', commands: [MOVE, ['EVAL', "redis.call('DEL', 'jobs')", 0]] },
+      { name: 'a transaction', commands: [MOVE, ['MULTI'], ['FLUSHDB'], ['EXEC']] },
+      { name: 'LTRIM after a transaction', commands: [['MULTI'], MOVE, ['EXEC'], ['LTRIM', 'jobs', 1, 0]] },
+    ])('does not delete with $name what it was refused to take', async ({ commands }) => {
+      const finish = await abandon([['RPUSH', 'jobs', 'a'], ...commands, ['LLEN', 'jobs']]);
+      expect((await finish()).slice(-2)).toMatchObject([{ message: expect.any(String) }, 1]);
+    });
+
     test('holds up no write if it only reads', async () => {
       const client = await server.connect();
       const wait = await states.find((state) => state.survivesReset)!.begin();

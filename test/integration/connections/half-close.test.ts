@@ -40,6 +40,27 @@ describe.each(['1', '3'])('with io-threads %s', (threads) => {
     await expect.poll(() => raw.destroyed, { timeout: 20_000 }).toBe(true);
   });
 
+  test.each([
+    ['busy', 'idle'],
+    ['idle', 'busy'],
+    ['busy', 'busy'],
+  ])('a write abandoned on a %s connection runs before a newer one on a %s connection', async (...kinds) => {
+    const server = await start([]);
+    const admin = await server.connect();
+    for (let round = 0; round < 10; round++) {
+      const clients = [await server.connect(), await server.connect()];
+      for (const [i, client] of clients.entries()) if (kinds[i] === 'busy') await client.send('PING');
+      await admin.send('PING');
+      await admin.send('PING');
+      process.kill(server.pid, 'SIGSTOP');
+      await once(clients[0].socket.end('SET k old\r\n'), 'finish');
+      const newer = clients[1].send('SET', 'k', 'new');
+      process.kill(server.pid, 'SIGCONT');
+      await Promise.all([newer, clients[0].closed()]);
+      expect(await admin.send('GET', 'k')).toBe('new');
+    }
+  });
+
   test('a client gets its replies while a script is busy', async () => {
     const server = await start(['--busy-reply-threshold', '1']);
     const [busy, client] = await Promise.all([server.connect(), server.connect()]);

@@ -195,7 +195,7 @@ test("a half-closed client's refused pop uses up its ASKING", async () => {
   const slot = Number(await mover.send('CLUSTER', 'KEYSLOT', 'b'));
   await to.client.send('CLUSTER', 'SETSLOT', slot, 'IMPORTING', from.id);
   const client = await to.server.connect();
-  const replies = client.pipeline([['WAIT', 1, 0], ['ASKING'], ['LPOP', 'b'], ['RPUSH', 'b', 'job']]);
+  const replies = client.pipeline([['WAIT', 1, 0], ['ASKING'], ['LPOP', 'b'], ['LLEN', 'b']]);
   client.socket.end();
   expect((await replies).slice(2)).toMatchObject([
     { message: expect.stringMatching(/^ERR Command not executed/) },

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "net/connections/connection_handle.h"
+#include "net/connections/refused_keys.h"
 #include "net/connections/saved_requests.h"
 #include "net/poller.h"
 #include "net/sockets/socket.h"
@@ -123,6 +124,7 @@ class Connection final : public Client, public Pollable {
   SavedRequests saved;
   // Set if the first saved request had been blocked before it was postponed.
   std::optional<ResumedWait> postponed_wait;
+  std::unique_ptr<RefusedKeys> refused_keys;  // nullptr: none
   // Input received by ReadAhead or an outbound link, to be parsed before the socket is read again. The first
   // buffered_at bytes of the first piece are consumed.
   std::deque<std::string> buffered;

@@ -133,7 +133,7 @@ void IoThreads::lend(Connection& c) {
     c.lendable_turns = 0;
     return;
   }
-  poller_->ignore(c.poll_handle);
+  poller_->watch(c.poll_handle, false, false);
   c.channel = std::move(channel);
   c.socket_lent = true;
   lend_parser(c);
@@ -196,18 +196,27 @@ void IoThreads::collect(const std::function<void(Connection&, const IoChannel::I
     } else if (report.kind == IoReport::Kind::kStalled) {
       recall(*c);
     } else {
-      const IoChannel::Input& input = collected_.emplace_back(std::move(report.channel))->input();
-      core_.counters.threaded_reads++;
-      c->parser_lent = false;
-      c->channel->last_read_filled = input.filled;
-      if (!c->socket_lent) {
-        drop_channel(*c);
-        events_.mark_unread(*c);
-      }
-      receive(*c, input);
+      receive(*c, take_input(*c, std::move(report.channel)));
     }
   }
   reports_.clear();
+}
+
+const IoChannel::Input& IoThreads::take_input(Connection& c, std::shared_ptr<IoChannel> channel) {
+  const IoChannel::Input& input = collected_.emplace_back(std::move(channel))->input();
+  core_.counters.threaded_reads++;
+  c.parser_lent = false;
+  c.channel->last_read_filled = input.filled;
+  if (!c.socket_lent) {
+    drop_channel(c);
+    events_.mark_unread(c);
+  }
+  return input;
+}
+
+const IoChannel::Input* IoThreads::recall_with_input(Connection& c) {
+  recall(c);
+  return c.channel == nullptr ? nullptr : &take_input(c, c.channel);
 }
 
 void IoThreads::resume_reading() {

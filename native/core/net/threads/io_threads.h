@@ -9,6 +9,8 @@
 //
 // I/O threads handle only that cycle. For anything else, such as a blocked client, a full socket, EOF or
 // replication, the main thread recalls the connection and serves it as it does without threads.
+// The main thread's poller still reports the end of a lent connection, so that the requests which a client
+// has abandoned run before those of its next connection.
 #pragma once
 
 #include <deque>
@@ -56,6 +58,9 @@ class IoThreads final : private Pollable {
 
   // Passes each connection's parsed input to `receive`. The input stays valid until resume_reading().
   void collect(const std::function<void(Connection&, const IoChannel::Input&)>& receive);
+  // Recalls a connection that has a channel, and collects its parsed input without waiting for the thread's
+  // report. Returns nullptr if there is none.
+  const IoChannel::Input* recall_with_input(Connection& c);
   // Called when the collected requests have run and the parsers are compacted.
   void resume_reading();
   // Hands the output to the connection's thread, or leaves it queued until the thread has sent the previous
@@ -81,6 +86,7 @@ class IoThreads final : private Pollable {
   [[nodiscard]] bool may_lend(const Connection& c) const;
   void lend(Connection& c);
   void take_back(Connection& c);
+  const IoChannel::Input& take_input(Connection& c, std::shared_ptr<IoChannel> channel);
   Output& detach(Connection& c);
 
   IoSettings settings_;

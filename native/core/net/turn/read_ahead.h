@@ -9,7 +9,8 @@
 //
 //   - a wait for keys or replicas ends as if it had timed out, and so does any later one;
 //   - a wait for a pause ends the connection, and its requests are dropped;
-//   - otherwise the requests that arrived run in order, except those that take data (see consumes_data()).
+//   - otherwise the requests that arrived run in order, except those that take data (see consumes_data())
+//     and later writes to their keys.
 //     While other clients' held replies fill their limit, they run only up to the first read.
 #pragma once
 

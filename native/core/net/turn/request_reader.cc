@@ -47,6 +47,11 @@ bool waits_while_busy(const Connection& c) {
 void RequestReader::on_readable(Connection& c, bool ended) {
   stats_.mark_active();
   if (turn_.halted) return;
+  if (ended && c.channel != nullptr && parts_.core.busy == nullptr) [[unlikely]] {
+    if (const IoChannel::Input* const input = io_threads_.recall_with_input(c)) queue_parsed(c, *input);
+    if (c.closing) return;
+    connections_.ended().add(c);
+  }
   if (ended && !std::exchange(c.ended, true) && (c.suspended || c.has_delayed_input()))
     connections_.ended().add(c);
   read(c);

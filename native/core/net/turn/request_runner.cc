@@ -49,13 +49,39 @@ void advance_reply_skip(Connection& c) {
   }
 }
 
-// Inside MULTI a command is only queued, so the check is made at EXEC, for all queued commands.
-bool request_consumes_data(const Connection& c, const Pending& p) {
+// Whether test(command, arguments) holds for a command that the request runs. Inside MULTI a command is only
+// queued, and EXEC runs them all.
+template <class Test>
+bool runs_any(const Connection& c, const Pending& p, const Test& test) {
   if (p.command == nullptr) return false;
-  if (c.transaction == nullptr) return consumes_data(*p.command);
+  if (c.transaction == nullptr) return test(*p.command, p.args());
   return p.command->has(Trait::kRunsTransaction) &&
-         std::ranges::any_of(c.transaction->queue,
-                             [](const auto& queued) { return consumes_data(*queued.command); });
+         std::ranges::any_of(c.transaction->queue, [&](const auto& queued) {
+           return test(*queued.command, queued.request.args());
+         });
+}
+
+bool request_consumes_data(const Connection& c, const Pending& p) {
+  return runs_any(c, p, [](const Command& command, auto) { return consumes_data(command); });
+}
+
+// Why a half-closed client's request is refused, or nullptr.
+const char* find_refusal(const Connection& c, const Pending& p) {
+  if (c.refuses_rest && p.command != nullptr) return "too many replies are held";
+  if (request_consumes_data(c, p)) return "it takes data";
+  const auto is_affected = [&](const Command& command, auto argv) {
+    return c.refused_keys->affects(command, argv);
+  };
+  return c.refused_keys != nullptr && runs_any(c, p, is_affected) ? "it may depend on a refused command"
+                                                                  : nullptr;
+}
+
+void remember_refused_keys(Connection& c, const Pending& p) {
+  if (c.refused_keys == nullptr) c.refused_keys = std::make_unique<RefusedKeys>();
+  runs_any(c, p, [&](const Command& command, auto argv) {
+    c.refused_keys->add(command, argv);
+    return false;
+  });
 }
 
 }  // namespace
@@ -280,14 +306,15 @@ bool RequestRunner::reject_if_half_closed(Connection& c, Pending& p) {
   const bool muted = c.flags.reply_off || c.flags.reply_skip;
   // The rest is refused too, because a later write may delete what the read should have returned.
   if (reads && !muted && others_fill_held_replies(c)) c.refuses_rest = true;
-  if (c.refuses_rest ? p.command == nullptr : !request_consumes_data(c, p)) return false;
+  const char* const reason = find_refusal(c, p);
+  if (reason == nullptr) return false;
+  if (!c.refuses_rest) remember_refused_keys(c, p);
   if (c.transaction != nullptr) {
     c.transaction->refused = true;
     return false;
   }
   c.reply.muted = muted;
-  c.reply.errorf("ERR Command not executed: %s, and the client closed its connection while waiting",
-                 c.refuses_rest ? "too many replies are held" : "it takes data");
+  c.reply.errorf("ERR Command not executed: %s, and the client closed its connection while waiting", reason);
   p.command->rejected++;
   parts_.stats.count_errors(c, nullptr);
   return finish_unexecuted();
