@@ -108,7 +108,7 @@ TEST(more_samples_are_more_accurate) {
 
 TEST(the_least_frequently_used_go_first) {
   Fixture f;
-  f.ks.lfu = true;
+  f.ks.access_data = AccessData::kFrequency;
   const int n = 20000;
   const uint32_t minute = f.ks.lfu_clock;
   for (int i = 0; i < n; i++) {

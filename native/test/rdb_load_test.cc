@@ -413,7 +413,7 @@ TEST(claims_are_not_believed) {
 TEST(use_of_keys) {
   for (const bool lfu : {false, true}) {
     Data data, other;
-    data.ks.lfu = other.ks.lfu = lfu;
+    data.ks.access_data = other.ks.access_data = lfu ? AccessData::kFrequency : AccessData::kIdleTime;
     data.ks.lru_clock = other.ks.lru_clock = 100000;
     data.string(0, "a", "1");
     data.ks.set_access(raw_entry(data.ks, data.ks.db(0), data.ks.ref("a")), 77, 5000);

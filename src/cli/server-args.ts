@@ -84,6 +84,6 @@ Instead of running a server:
 
 Examples:
   kvasir-server --bind 127.0.0.1 --dir /var/lib/kvasir --appendonly yes
-  kvasir-server --save '' --maxmemory 2gb --maxmemory-policy allkeys-lfu
+  kvasir-server --save '' --maxmemory 2gb --maxmemory-policy allkeys-adaptive
   kvasir-server /etc/kvasir.conf --port 6380 --replicaof 10.0.0.1 6379
 `;

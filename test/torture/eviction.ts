@@ -13,6 +13,7 @@ import { type Outcome, type Shadow, withoutRefused } from './shadow.js';
 export const POLICIES = [
   ...['allkeys-lru', 'allkeys-lfu', 'allkeys-random'],
   ...['volatile-lru', 'volatile-lfu', 'volatile-random', 'volatile-ttl', 'noeviction'],
+  ...['allkeys-adaptive', 'volatile-adaptive'],
 ];
 
 export const LAZY_FREEING = ['eviction', 'expire', 'server-del', 'user-del', 'user-flush'].map(

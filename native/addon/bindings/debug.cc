@@ -63,10 +63,10 @@ std::optional<std::string> DebugBinding::object(int db, const std::string& key, 
                   serialized_length(*e, core.settings.rdb_compression));
   }
   const size_t rest = sizeof text - static_cast<size_t>(n);
-  if (ks.lfu) {
+  if (ks.access_data == AccessData::kFrequency) {
     n += snprintf(text + n, rest, " lfu_freq:%u lfu_access_time_minutes:%u", ks.lfu_frequency(*e),
                   e->lru() >> 8);
-  } else {
+  } else if (ks.access_data == AccessData::kIdleTime) {
     n += snprintf(text + n, rest, " lru:%u lru_seconds_idle:%u", e->lru(), ks.idle_seconds(*e));
   }
   if (e->encoding() == Encoding::kQuicklist) {

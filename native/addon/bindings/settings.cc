@@ -70,6 +70,7 @@ void ParametersBinding::enable_module_command(const CommandAccess& access) {
 void ParametersBinding::maxmemory(int64_t bytes) {
   core.settings.maxmemory = bytes;
   MemoryAccount::current().table_growth_limit = static_cast<size_t>(bytes);
+  core.keyspace.track_access_for(core.settings.eviction, static_cast<size_t>(core.settings.maxmemory));
   engine.eviction.begin();
 }
 
@@ -80,7 +81,7 @@ void ParametersBinding::activedefrag(bool enabled) {
 
 void ParametersBinding::maxmemory_policy(const std::string& policy) {
   core.settings.eviction = EvictionRule::parse(policy);
-  core.keyspace.lfu = core.settings.eviction.order == EvictionOrder::kLfu;
+  core.keyspace.track_access_for(core.settings.eviction, static_cast<size_t>(core.settings.maxmemory));
 }
 
 void ParametersBinding::cluster_slot_stats_enabled(bool enabled) {

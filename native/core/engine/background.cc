@@ -13,6 +13,7 @@
 #include "engine/slicing/sliced_commands.h"
 #include "engine/stats/commandlog.h"
 #include "engine/waits.h"
+#include "keyspace/adaptive/adaptive_policy.h"
 #include "search/index/catalog.h"
 #include "state/core.h"
 #include "state/events.h"
@@ -47,6 +48,7 @@ void Background::cron(int64_t hz) {
     }
   }
   snapshot_upkeep_.cron();
+  if (ks.adaptive != nullptr) ks.adaptive->cron();
   if (parts_.loading.is_idle()) SharedNames::end_idle_load(core_.mono_us);
   core_.search->cron();
   core_.hot_keys.rotate_if_due(core_.mono_us);

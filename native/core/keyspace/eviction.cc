@@ -2,11 +2,15 @@
 
 #include <algorithm>
 
+#include "keyspace/adaptive/adaptive_policy.h"
+
 namespace kvasir {
 
 namespace {
 constexpr unsigned kChoicesPerSum = 256;
-}
+// Sizes differ much more than ages, so an adaptive policy gains from a larger sample.
+constexpr size_t kAdaptiveSampleFactor = 3;
+}  // namespace
 
 EvictionRule EvictionRule::parse(std::string_view name) {
   EvictionRule rule;
@@ -23,6 +27,7 @@ EvictionRule EvictionRule::parse(std::string_view name) {
   if (order == "lfu") rule.order = EvictionOrder::kLfu;
   if (order == "ttl") rule.order = EvictionOrder::kTtl;
   if (order == "random") rule.order = EvictionOrder::kRandom;
+  if (order == "adaptive") rule.order = EvictionOrder::kAdaptive;
   return rule;
 }
 
@@ -33,6 +38,7 @@ bool EvictionSampler::pick(const EvictionRule& rule, size_t samples, Pick* out) 
   }
   if (rule.order == EvictionOrder::kNone) return false;
   if (rule.order == EvictionOrder::kRandom) return pick_random(rule.candidates, out);
+  if (rule.order == EvictionOrder::kAdaptive) samples *= kAdaptiveSampleFactor;
   samples = std::clamp<size_t>(samples, 1, kMaxSamples);
   // A round may find only deleted keys. Those leave the pool, so the next round finds an existing key if
   // there is any.
@@ -54,7 +60,8 @@ bool EvictionSampler::pick_from_pool(KeyIndex from, Pick* out) {
     Candidate& best = pool_[--size_];
     Database& db = ks_.db(best.db);
     // Since it was sampled, the slot may have been migrated away and be importing again.
-    if (db.hidden(best.key.slot) || db.find(best.key.ref(), from) == nullptr) continue;
+    const Entry* const e = db.hidden(best.key.slot) ? nullptr : db.find(best.key.ref(), from);
+    if (e == nullptr || (rule_.order == EvictionOrder::kAdaptive && score(*e) < best.score)) continue;
     std::swap(*out, best.key);
     out->db = &db;
     return true;
@@ -69,12 +76,24 @@ size_t EvictionSampler::candidates(KeyIndex from) const {
 }
 
 // A database is chosen by its number of keys. Taking turns would empty the small ones first.
-bool EvictionSampler::pick_random(KeyIndex from, Pick* out) {
+Database* EvictionSampler::choose_database(KeyIndex from) {
   const size_t all = candidates(from);
-  if (all == 0) return false;
+  if (all == 0) return nullptr;
   int id = 0;
   for (size_t rank = rng_.below(all); rank >= keys(ks_.db(id), from); id++) rank -= keys(ks_.db(id), from);
-  Database& db = ks_.db(id);
+  return &ks_.db(id);
+}
+
+size_t EvictionSampler::sample(KeyIndex from, std::span<const Entry*> out) {
+  Database* const db = choose_database(from);
+  return db == nullptr ? 0
+                       : db->slot(choose_slot(*db, from))->dict(from).sample(rng_, out.data(), out.size());
+}
+
+bool EvictionSampler::pick_random(KeyIndex from, Pick* out) {
+  Database* const chosen = choose_database(from);
+  if (chosen == nullptr) return false;
+  Database& db = *chosen;
   out->slot = choose_slot(db, from);
   const Entry* e = db.slot(out->slot)->dict(from).random(rng_);
   out->db = &db;
@@ -134,6 +153,8 @@ uint64_t EvictionSampler::score(const Entry& e) const {
       return ks_.idle_seconds(e);
     case EvictionOrder::kLfu:
       return 255 - ks_.lfu_frequency(e);
+    case EvictionOrder::kAdaptive:
+      return ks_.adaptive->score(e);
     default:
       return ~static_cast<uint64_t>(e.expire_ms());
   }

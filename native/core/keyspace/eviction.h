@@ -3,7 +3,8 @@
 // The order of keys (by access time, access count or deadline) is estimated, not stored. Each pick samples a
 // few random keys of every database into a small pool sorted by eviction score, and takes the best. The rest
 // stay in the pool, so over many picks it holds the best of a large part of the keyspace. A pooled key that
-// has since been deleted is skipped; one that has since been accessed may still be evicted.
+// has since been deleted is skipped; one that has since been accessed may still be evicted, except by an
+// adaptive policy.
 //
 // Invariant: all pooled keys were scored by one rule (order and candidates). They fill [0, size), worst
 // first.
@@ -11,6 +12,7 @@
 
 #include <array>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -20,7 +22,7 @@
 
 namespace kvasir {
 
-enum class EvictionOrder : uint8_t { kNone, kLru, kLfu, kTtl, kRandom };
+enum class EvictionOrder : uint8_t { kNone, kLru, kLfu, kTtl, kRandom, kAdaptive };
 
 // A value of maxmemory-policy.
 struct EvictionRule {
@@ -49,6 +51,8 @@ class EvictionSampler {
   bool pick(const EvictionRule& rule, size_t samples, Pick* out);
   // The number of keys that the rule may evict.
   [[nodiscard]] size_t candidates(KeyIndex from) const;
+  // Draws some of them from one random slot. Returns their number.
+  size_t sample(KeyIndex from, std::span<const Entry*> out);
 
  private:
   static constexpr size_t kPoolSize = 16;
@@ -72,6 +76,8 @@ class EvictionSampler {
   size_t draw_from_slot(Database& db, int slot, size_t samples);
   void offer(const Database& db, int slot, const Entry& e);
   [[nodiscard]] uint64_t score(const Entry& e) const;
+  // Returns nullptr if no database has a candidate.
+  Database* choose_database(KeyIndex from);
   int choose_slot(Database& db, KeyIndex from);
   static size_t keys(const Database& db, KeyIndex from) {
     return from == KeyIndex::kAll ? db.size() : db.expires_size();

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "keyspace/adaptive/adaptive_policy.h"
 #include "keyspace/value.h"
 
 namespace kvasir {
@@ -11,7 +12,11 @@ void KeyWriter::find(Lookup lookup) {
     entry_ = const_cast<Entry*>(ks_.lookup_read(db_, key_));
   } else {
     slot_ = db_.find_slot(key_);
-    if (!slot_) return;
+    if (!slot_) {
+      if (lookup == Lookup::kDelete && ks_.adaptive != nullptr)
+        ks_.adaptive->on_delete_missing(db_, key_.hash);
+      return;
+    }
     Entry* const e = slot_.get();
     if (lookup == Lookup::kWrite && ks_.expired(*e)) return ks_.expire_for_write(db_, key_);
     if (lookup == Lookup::kDelete && ks_.expire_if_due(db_, key_, *e) == Expiry::kDeleted) return;
@@ -20,7 +25,7 @@ void KeyWriter::find(Lookup lookup) {
   }
   if (entry_ == nullptr) return;
   ks_.changing(db_, key_, entry_);
-  if (lookup == Lookup::kWrite && !ks_.no_touch) ks_.touch(entry_);
+  if (lookup == Lookup::kWrite && !ks_.no_touch) ks_.touch_for_write(entry_);
 }
 
 EntrySlot KeyWriter::slot() const {

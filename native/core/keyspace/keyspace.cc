@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/system/clock.h"
+#include "keyspace/adaptive/adaptive_policy.h"
 #include "keyspace/lazyfree.h"
 #include "keyspace/value.h"
 
@@ -21,6 +22,8 @@ const Entry* Keyspace::lookup_read_slow(Database& db, const KeyRef& k, EntrySlot
   if (slot && !(flags & kNoExpire)) expire_if_due(db, k, *slot.get());
   if (!(flags & kNoNotify)) notify(kNotifyKeyMiss, "keymiss", k.key, db);
   if (!(flags & kNoStats)) stats.misses++;
+  if (adaptive != nullptr && !(flags & kNoTouch) && !no_touch) [[unlikely]]
+    adaptive->on_miss(db, k.hash);
   return nullptr;
 }
 
@@ -54,7 +57,11 @@ void Keyspace::delete_expired(Database& db, const KeyRef& k) {
 
 void Keyspace::add(Database& db, const KeyRef& k, const EntryInsertPoint& room, Entry* e) {
   table_version_++;
-  init_access(e);
+  if (access_data == AccessData::kAdaptive) [[unlikely]] {
+    adaptive->on_add(db, k.hash, e);
+  } else {
+    e->set_lru(initial_access());
+  }
   db.insert_at(k, room, e);
   if (snapshots_.active()) [[unlikely]]
     snapshots_.added(db.mutable_slot(k.slot), k.slot, *e);
@@ -74,7 +81,7 @@ bool Keyspace::load(Database& db, const KeyRef& k, Entry* e) {
   DCHECK(open_writers_.empty());
   EntryInsertPoint room;
   if (db.find_or_prepare(k, &room)) return false;
-  init_access(e);
+  e->set_lru(initial_access());
   db.insert_at(k, room, e);
   db.count_collection(e->type(), true);
   if (e->expire_ms() != kNoExpiry) db.insert_expiring(k, e);
@@ -116,6 +123,8 @@ void Keyspace::remove(Database& db, const KeyRef& k, bool lazy) {
 Entry* Keyspace::take(Database& db, const KeyRef& k, const EntrySlot& slot) {
   changing(db, k, slot.get());
   table_version_++;
+  if (adaptive != nullptr) [[unlikely]]
+    adaptive->on_remove(*slot.get());
   Entry* e = db.erase_at(k, slot);
   db.count_collection(e->type(), false);
   if (may_be_indexed(*e)) unindex_hash(db, k.slot, e);
@@ -177,6 +186,7 @@ void Keyspace::remember_replica_key(const Database& db, const Entry& e) {
 
 void Keyspace::announce_flush(int db) {
   complete_held_work();
+  if (adaptive != nullptr && db == -1) adaptive->forget();
   signals_->flushed(db);
   observers.each(kObserveDatabases, [&](KeyObserver& o) { o.before_flush(db); });
 }
@@ -251,14 +261,37 @@ const Entry* Keyspace::random_entry(Database& db, Rng& rng) {
   return nullptr;
 }
 
-void Keyspace::init_access(Entry* e) {
-  if (lfu) {
-    e->set_lru((lfu_minutes() << 8) |
-               5);  // a new key starts with a count of 5, or it would be evicted at once
-  } else {
-    e->set_lru(lru_clock);
+void Keyspace::track_access_for(const EvictionRule& rule, size_t maxmemory) {
+  if (rule.order != EvictionOrder::kAdaptive) {
+    adaptive.reset();
+    access_data = rule.order == EvictionOrder::kLfu ? AccessData::kFrequency : AccessData::kIdleTime;
+    return;
+  }
+  if (adaptive == nullptr) {
+    const uint32_t newest = access_data == AccessData::kFrequency ? lfu_minutes() << 8 | 0xff : lru_clock;
+    adaptive = std::make_unique<AdaptivePolicy>(this, newest);
+  }
+  access_data = AccessData::kAdaptive;
+  adaptive->configure(rule.candidates, maxmemory);
+}
+
+uint32_t Keyspace::initial_access() const {
+  if (access_data == AccessData::kIdleTime) return lru_clock;
+  // A new key starts with an LFU count of 5, or it would be evicted at once.
+  return access_data == AccessData::kFrequency ? lfu_minutes() << 8 | 5 : adaptive->initial_stamp();
+}
+
+void Keyspace::set_access(Entry* e, int64_t frequency, int64_t idle_s) const {
+  if (access_data == AccessData::kFrequency) {
+    if (frequency >= 0) e->set_lru(lfu_minutes() << 8 | static_cast<uint32_t>(frequency));
+  } else if (idle_s >= 0) {
+    e->set_lru(adaptive != nullptr ? adaptive->initial_stamp(idle_s)
+                                   : lru_clock - static_cast<uint32_t>(idle_s));
   }
 }
+
+[[gnu::flatten]] void Keyspace::touch_adaptive(Entry* e) const { adaptive->on_read(e); }
+[[gnu::flatten]] void Keyspace::touch_adaptive_for_write(Entry* e) const { adaptive->on_write(e); }
 
 uint32_t Keyspace::lfu_decayed(uint32_t lru) const {
   const uint32_t count = lru & 0xff;

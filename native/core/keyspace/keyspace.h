@@ -79,7 +79,12 @@ enum class Expiry : uint8_t {
   kDeleted,  // expired and deleted
 };
 
+class AdaptivePolicy;
 class KeyWriter;
+struct EvictionRule;
+
+// What the access bits of entries hold, which follows from maxmemory-policy.
+enum class AccessData : uint8_t { kIdleTime, kFrequency, kAdaptive };
 
 struct ServerMode {
   enum class Load : uint8_t {
@@ -224,14 +229,20 @@ class Keyspace : public AccessContext {
   // after a number of tries and returns an expired one.
   const Entry* random_entry(Database& db, Rng& rng);
 
+  // To be called when maxmemory or its policy has changed.
+  void track_access_for(const EvictionRule& rule, size_t maxmemory);
   void touch(Entry* e) {
-    if (lfu) {
-      touch_lfu(e);
-    } else {
-      e->set_lru(lru_clock);
-    }
+    if (access_data == AccessData::kIdleTime) [[likely]]
+      return e->set_lru(lru_clock);
+    access_data == AccessData::kFrequency ? touch_lfu(e) : touch_adaptive(e);
   }
-  void init_access(Entry* e);
+  void touch_for_write(Entry* e) {
+    if (access_data == AccessData::kIdleTime) [[likely]]
+      return e->set_lru(lru_clock);
+    access_data == AccessData::kFrequency ? touch_lfu(e) : touch_adaptive_for_write(e);
+  }
+  // The access bits of a key without a history.
+  [[nodiscard]] uint32_t initial_access() const;
   // The LFU count after decay.
   [[nodiscard]] uint32_t lfu_frequency(const Entry& e) const { return lfu_decayed(e.lru()); }
   // Seconds since the last access (LRU policies), modulo the 24-bit clock.
@@ -239,13 +250,7 @@ class Keyspace : public AccessContext {
 
   // Sets access data from RESTORE or an RDB file: the LFU count or the idle seconds, whichever the policy
   // uses. -1: unknown.
-  void set_access(Entry* e, int64_t frequency, int64_t idle_s) const {
-    if (lfu) {
-      if (frequency >= 0) e->set_lru(lfu_minutes() << 8 | static_cast<uint32_t>(frequency));
-    } else if (idle_s >= 0) {
-      e->set_lru(lru_clock - static_cast<uint32_t>(idle_s));
-    }
-  }
+  void set_access(Entry* e, int64_t frequency, int64_t idle_s) const;
 
   // Frees an entry. If `lazy` is set and freeing is expensive, the background thread does it.
   void free_entry(Entry* e, bool lazy);
@@ -253,7 +258,8 @@ class Keyspace : public AccessContext {
   // --- settings and state that other modules maintain ---
   uint32_t lru_clock = 0;  // seconds, 24 bits
   uint32_t lfu_clock = 0;  // minutes
-  bool lfu = false;        // maxmemory-policy is an LFU one
+  AccessData access_data = AccessData::kIdleTime;
+  std::unique_ptr<AdaptivePolicy> adaptive;  // with AccessData::kAdaptive
   uint32_t lfu_log_factor = 10;
   uint32_t lfu_decay_minutes = 1;
   ServerMode mode;
@@ -294,7 +300,7 @@ class Keyspace : public AccessContext {
       if (!slot) return slot;
     }
     changing(db, k, slot.get());
-    if (!no_touch) touch(slot.get());
+    if (!no_touch) touch_for_write(slot.get());
     return slot;
   }
   [[gnu::noinline]] EntrySlot expire_and_prepare(Database& db, const KeyRef& k, EntryInsertPoint* room) {
@@ -361,6 +367,8 @@ class Keyspace : public AccessContext {
   void expire_for_write(Database& db, const KeyRef& k);
   void remember_replica_key(const Database& db, const Entry& e);
   [[gnu::noinline]] void touch_lfu(Entry* e);
+  [[gnu::noinline]] void touch_adaptive(Entry* e) const;
+  [[gnu::noinline]] void touch_adaptive_for_write(Entry* e) const;
   [[nodiscard]] uint32_t lfu_decayed(uint32_t lru) const;
   [[nodiscard]] uint32_t lfu_minutes() const { return lfu_clock & 0xffff; }
 

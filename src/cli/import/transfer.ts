@@ -149,7 +149,7 @@ export class Transfer {
   async #fallBackToScan(source: Deployment, reason: string): Promise<null> {
     for (const shard of this.options.scan ? [] : source.shards) {
       const memory = await shard.info('memory');
-      const evictsByUse = Number(memory.maxmemory) > 0 && /l[rf]u/.test(memory.maxmemory_policy!);
+      const evictsByUse = Number(memory.maxmemory) > 0 && /l[rf]u|adaptive/.test(memory.maxmemory_policy!);
       if (shard.readsTouchKeys && evictsByUse)
         throw new ToolError(
           `${reason} A copy by SCAN would change which keys ${shard.name} evicts. Add --scan to accept that, or import an RDB file.`,

@@ -9,6 +9,8 @@ const evictionPolicies = [
   'allkeys-lfu',
   'allkeys-random',
   'noeviction',
+  'allkeys-adaptive',
+  'volatile-adaptive',
 ] as const;
 
 export const memory = [
@@ -18,10 +20,11 @@ export const memory = [
     unsigned: true,
   }),
   choice('maxmemory-policy', evictionPolicies, 'noeviction', {
-    description: 'Keys to evict. `volatile` policies consider only keys with a TTL.',
+    description:
+      'Keys to evict. `volatile` policies consider only keys with a TTL. Only Kvasir has the [`adaptive`](../guides/cache.md) ones.',
   }),
   int('maxmemory-samples', 1, 64, 5, {
-    description: 'Keys compared per eviction.',
+    description: 'Keys compared per eviction; three times as many with an adaptive policy.',
     variable: 'core.settings.maxmemory_samples',
   }),
   int('maxmemory-eviction-tenacity', 0, 100, 10, {

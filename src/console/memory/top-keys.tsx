@@ -85,7 +85,9 @@ export function HottestKeys({ keys, hotKeys, onOpen }: TopKeysProps & { hotKeys:
       aside={<span class="muted">{lfu ? 'most often' : 'most recently'} used in the sample</span>}
     >
       {measured.length === 0 ? (
-        <Empty title="Not available">This needs the command OBJECT.</Empty>
+        <Empty title="Not available">
+          This needs the command OBJECT, and a maxmemory-policy that is not adaptive.
+        </Empty>
       ) : (
         <Ranking
           keys={measured}

@@ -28,7 +28,7 @@ void object_refcount_command(Call& call) {
 void object_idletime_command(Call& call) {
   const Entry* e = object_lookup(call);
   if (e == nullptr) return;
-  if (call.ks().lfu) {
+  if (call.ks().access_data != AccessData::kIdleTime) {
     return call.reply().error(
         "ERR An LFU maxmemory policy is selected, idle time not tracked. Please note that when switching "
         "between "
@@ -40,7 +40,7 @@ void object_idletime_command(Call& call) {
 void object_freq_command(Call& call) {
   const Entry* e = object_lookup(call);
   if (e == nullptr) return;
-  if (!call.ks().lfu) {
+  if (call.ks().access_data != AccessData::kFrequency) {
     return call.reply().error(
         "ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when "
         "switching "

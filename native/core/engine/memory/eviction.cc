@@ -13,6 +13,7 @@
 #include "engine/replication/propagator.h"
 #include "engine/slicing/sliced_commands.h"
 #include "engine/stats/commandlog.h"
+#include "keyspace/adaptive/adaptive_policy.h"
 #include "keyspace/key_writer.h"
 #include "keyspace/lazyfree.h"
 #include "keyspace/memory.h"
@@ -207,6 +208,7 @@ EvictResult Eviction::evict(size_t bytes, uint64_t limit_us) {
     }
     const auto key_bytes = static_cast<size_t>(std::max<int64_t>(evict_key(pick_), 0));
     freed += key_bytes;
+    if (core_.keyspace.adaptive != nullptr) core_.keyspace.adaptive->on_evicted(key_bytes);
     backlog_.due_bytes -= std::min(backlog_.due_bytes, key_bytes);
     backlog_.growth.note_evicted(key_bytes);
     const bool is_check_due = ++keys % kKeysPerCheck == 0 || !core_.search->empty();
@@ -250,6 +252,7 @@ int64_t Eviction::evict_key(const EvictionSampler::Pick& pick) {
   const int64_t before = counted();
   KeyWriter key(ks, *pick.db, pick.ref(), Lookup::kRaw);
   const bool in_background = lazy && value_free_effort(*key.entry()) > kLazyEvictionEffort;
+  if (ks.adaptive != nullptr) ks.adaptive->on_evict(*pick.db, pick.hash, *key.entry());
   key.remove(in_background);
   if (in_background) backlog_.due_bytes = 0;
   const int64_t freed = before - counted();

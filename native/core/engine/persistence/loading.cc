@@ -102,9 +102,9 @@ void Loading::begin_pushed(const Pushed& how) {
     // Copies the state from which new entries are initialized.
     aside_->mode = {.load = ServerMode::Load::kBlocking, .replica = true};
     aside_->now_ms = into->now_ms;
-    aside_->lru_clock = into->lru_clock;
+    aside_->lru_clock = into->adaptive != nullptr ? into->initial_access() : into->lru_clock;
     aside_->lfu_clock = into->lfu_clock;
-    aside_->lfu = into->lfu;
+    if (into->adaptive == nullptr) aside_->access_data = into->access_data;
     staged_libraries_.clear();
     into = aside_.get();
     libraries = &staged_libraries_;

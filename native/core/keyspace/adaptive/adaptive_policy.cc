@@ -1,0 +1,164 @@
+#include "keyspace/adaptive/adaptive_policy.h"
+
+#include <bit>
+
+#include "keyspace/value.h"
+
+namespace kvasir {
+
+namespace {
+
+constexpr uint32_t kTicksPerCensus = 4, kTicksPerLearning = 16;
+constexpr size_t kCensusDraws = 32, kKeysPerDraw = 8, kCensusBuckets = 64;
+constexpr int64_t kMinKeysPerTick = 4;
+constexpr uint32_t kMaxTickMinutes = 60;
+// The table of evicted keys has this many places for each key in the cache, within a share of maxmemory.
+constexpr size_t kEvictedPerResident = 3, kEvictedKeysShare = 50;
+constexpr size_t kMaxScoredBytes = 64 * 1024;
+constexpr size_t kTableBytesPerKey = 16;
+
+uint64_t hash_with_database(const Database& db, uint64_t hash) {
+  return hash ^ static_cast<uint64_t>(db.id()) * 0x9e3779b97f4a7c15U;
+}
+
+size_t scored_bytes(const Entry& e) {
+  constexpr size_t kMaxMeasuredEffort = 1024, kMeasuredElements = 4;
+  if (value_free_effort(e) > kMaxMeasuredEffort) return kMaxScoredBytes;
+  return std::min(value_bytes(e, kMeasuredElements) + kTableBytesPerKey, kMaxScoredBytes);
+}
+
+}  // namespace
+
+AdaptivePolicy::AdaptivePolicy(Keyspace* ks, uint32_t newest)
+    : now_(newest), ks_(*ks), sampler_(ks), was_replica_(ks->mode.replica) {}
+
+void AdaptivePolicy::configure(KeyIndex candidates, size_t maxmemory) {
+  if (std::exchange(candidates_, candidates) != candidates) forget();
+  maxmemory_ = maxmemory;
+  begin_tick();
+}
+
+void AdaptivePolicy::forget() {
+  model_.forget();
+  evicted_ = {};
+  has_evicted_ = false;
+}
+
+void AdaptivePolicy::cron() {
+  if (std::exchange(was_replica_, ks_.mode.replica) != ks_.mode.replica) forget();
+  ks_.lfu_clock >= minute_due_ ? tick() : tick_if_due();
+  // Growth counts from the lowest level, also after a deletion.
+  if (maxmemory_ != 0)
+    memory_due_ = std::min(memory_due_,
+                           static_cast<int64_t>(used_memory() + maxmemory_ / ReuseModel::kTicksPerTurnover));
+}
+
+void AdaptivePolicy::tick_if_due() {
+  if (keys_left_ <= 0 || static_cast<int64_t>(used_memory()) > memory_due_) tick();
+}
+
+void AdaptivePolicy::tick() {
+  now_ = (now_ & ~kTickMask) | ((now_ + 1) & kTickMask);
+  // Loaded keys cannot be read, which says nothing about them.
+  if (now_ % kTicksPerCensus == 0 && !ks_.is_loading()) {
+    take_census();
+    if (now_ % kTicksPerLearning == 0) model_.learn();
+  }
+  begin_tick();
+}
+
+void AdaptivePolicy::begin_tick() {
+  const size_t keys = sampler_.candidates(candidates_), used = std::max<size_t>(used_memory(), 1);
+  // A cache that is still filling counts with the keys that it will hold.
+  const double capacity = static_cast<double>(keys) *
+                          std::clamp(static_cast<double>(maxmemory_) / static_cast<double>(used), 1.0, 64.0);
+  keys_left_ = std::max(static_cast<int64_t>(capacity) / ReuseModel::kTicksPerTurnover, kMinKeysPerTick);
+  memory_due_ =
+      maxmemory_ == 0 ? INT64_MAX : static_cast<int64_t>(used + maxmemory_ / ReuseModel::kTicksPerTurnover);
+  minute_due_ = ks_.lfu_clock + kMaxTickMinutes;
+  if (has_evicted_) evicted_.resize(keys * kEvictedPerResident, maxmemory_ / kEvictedKeysShare);
+}
+
+// Estimates how many keys have each class and age.
+void AdaptivePolicy::take_census() {
+  const auto key_ticks = static_cast<float>(sampler_.candidates(candidates_) * kTicksPerCensus);
+  for (size_t i = 0; i < kCensusDraws; i++) {
+    const Entry* drawn[kKeysPerDraw];
+    const size_t n = sampler_.sample(candidates_, drawn);
+    for (const Entry* e : std::span(drawn, n))
+      model_.record_exposure(class_of(*e), age_of(*e), key_ticks / static_cast<float>(kCensusDraws * n),
+                             true);
+  }
+  const float weight = static_cast<float>(evicted_.buckets() * kTicksPerCensus) / kCensusBuckets;
+  for (size_t i = 0; i < kCensusBuckets; i++) {
+    for (const EvictedKey key : evicted_.bucket(rng_.next())) {
+      if (key.tag != 0) model_.record_exposure(key.key_class, age_of(key), weight, false);
+    }
+  }
+}
+
+void AdaptivePolicy::on_miss(const Database& db, uint64_t hash) {
+  EvictedKey* const key = evicted_.find(hash_with_database(db, hash));
+  if (key == nullptr) return;
+  if (age_of(*key) >= ReuseModel::kBurstTicks)
+    key->key_class = model_.record_read(key->key_class, age_of(*key));
+  key->tick = now_ & EvictedKey::kTickMask;
+}
+
+void AdaptivePolicy::on_add(const Database& db, uint64_t hash, Entry* e) {
+  keys_left_--;
+  tick_if_due();
+  uint32_t key_class = 0;
+  if (EvictedKey* const key = evicted_.find(hash_with_database(db, hash))) {
+    key_class = ReuseModel::class_after_write(key->key_class, age_of(*key));
+    *key = {};
+  }
+  e->set_lru(stamp(key_class));
+}
+
+void AdaptivePolicy::on_remove(const Entry& e) {
+  if (!std::exchange(is_evicting_, false) && is_candidate(e)) model_.record_deletion(class_of(e), age_of(e));
+}
+
+void AdaptivePolicy::on_delete_missing(const Database& db, uint64_t hash) {
+  if (EvictedKey* const key = evicted_.find(hash_with_database(db, hash))) *key = {};
+}
+
+void AdaptivePolicy::on_evict(const Database& db, uint64_t hash, const Entry& e) {
+  if (ks_.expired(e)) return;
+  is_evicting_ = has_evicted_ = true;
+  hash = hash_with_database(db, hash);
+  const std::span<EvictedKey> bucket = evicted_.bucket(hash);
+  if (bucket.empty() || age_of(e) >= ReuseModel::kMaxAge) return;
+  const auto worth = [&](EvictedKey key) {
+    if (key.tag == 0) return -1.0F;
+    return model_.is_trained() ? model_.density(key.key_class, age_of(key))
+                               : 1 / static_cast<float>(age_of(key) + 1);
+  };
+  *std::ranges::min_element(bucket, {}, worth) = {EvictedKey::tag_of(hash), class_of(e),
+                                                  e.lru() & EvictedKey::kTickMask};
+}
+
+void AdaptivePolicy::on_evicted(size_t freed_bytes) {
+  evicted_.note_eviction(freed_bytes);
+  memory_due_ -= static_cast<int64_t>(freed_bytes);
+  tick_if_due();
+}
+
+uint32_t AdaptivePolicy::initial_stamp(int64_t idle_s) const {
+  const auto age = static_cast<uint32_t>(std::min<int64_t>(idle_s, kTickMask / 2));
+  return (now_ & ~kTickMask) | ((now_ - age) & kTickMask);
+}
+
+uint64_t AdaptivePolicy::score(const Entry& e) const {
+  // A long command may be changing the value.
+  if (ks_.hold().covers(&e)) return 0;
+  if (ks_.expired(e)) return UINT64_MAX;
+  const uint32_t age = age_of(e);
+  if (age < ReuseModel::kRecentTicks || !model_.is_trained()) return age;
+  // Floats that are not negative have the order of their bits.
+  const float worth = model_.density(class_of(e), age) / static_cast<float>(scored_bytes(e));
+  return uint64_t{~std::bit_cast<uint32_t>(worth)} << kTickBits | age;
+}
+
+}  // namespace kvasir

@@ -1,0 +1,81 @@
+// The policies allkeys-adaptive and volatile-adaptive: evict the key with the fewest expected reads per byte.
+// This class keeps the logical clock, and feeds ReuseModel with the keyspace's events. See
+// docs/internals/eviction.md.
+#pragma once
+
+#include <cstdint>
+
+#include "keyspace/adaptive/evicted_keys.h"
+#include "keyspace/adaptive/reuse_model.h"
+#include "keyspace/eviction.h"
+
+namespace kvasir {
+
+class AdaptivePolicy {
+ public:
+  // `newest` has the access bits of a key that was just used under the previous policy. The clock goes on
+  // from there, so the existing keys keep their order of age.
+  AdaptivePolicy(Keyspace* ks, uint32_t newest);
+
+  void configure(KeyIndex candidates, size_t maxmemory);
+  void cron();
+  // The data set is gone, or its readers have changed.
+  void forget();
+
+  [[gnu::always_inline]] void on_read(Entry* e) {
+    const uint32_t age = age_of(*e);
+    if (age == 0) return;
+    const bool counts = age >= ReuseModel::kBurstTicks && is_candidate(*e);
+    e->set_lru(stamp(counts ? model_.record_read(class_of(*e), age) : class_of(*e)));
+  }
+  void on_write(Entry* e) const {
+    e->set_lru(stamp(ReuseModel::class_after_write(class_of(*e), age_of(*e))));
+  }
+  void on_miss(const Database& db, uint64_t hash);
+  // The entry is about to be inserted.
+  void on_add(const Database& db, uint64_t hash, Entry* e);
+  // The entry is about to be removed, for any reason.
+  void on_remove(const Entry& e);
+  // Precedes on_remove() for an eviction.
+  void on_evict(const Database& db, uint64_t hash, const Entry& e);
+  void on_evicted(size_t freed_bytes);
+  void on_delete_missing(const Database& db, uint64_t hash);
+
+  // The access bits of a key without a history, which has been idle for `idle_s` elsewhere.
+  [[nodiscard]] uint32_t initial_stamp(int64_t idle_s = 0) const;
+  // The highest is evicted first.
+  [[nodiscard]] uint64_t score(const Entry& e) const;
+
+ private:
+  // An entry's access bits have its class above the tick of its last access.
+  static constexpr unsigned kTickBits = 19;
+  static constexpr uint32_t kTickMask = (1U << kTickBits) - 1;
+
+  [[nodiscard]] uint32_t stamp(uint32_t key_class) const { return now_ ^ key_class << kTickBits; }
+  [[nodiscard]] uint32_t class_of(const Entry& e) const { return (e.lru() ^ now_) >> kTickBits; }
+  [[nodiscard]] uint32_t age_of(const Entry& e) const { return (now_ - e.lru()) & kTickMask; }
+  [[nodiscard]] uint32_t age_of(EvictedKey key) const { return (now_ - key.tick) & EvictedKey::kTickMask; }
+  [[nodiscard]] bool is_candidate(const Entry& e) const {
+    return candidates_ == KeyIndex::kAll || e.expire_ms() != kNoExpiry;
+  }
+  void tick_if_due();
+  void tick();
+  void begin_tick();
+  void take_census();
+
+  uint32_t now_;  // the stamp of class 0. Its bits above the tick never change.
+  KeyIndex candidates_ = KeyIndex::kAll;
+  ReuseModel model_;
+  Keyspace& ks_;
+  EvictionSampler sampler_;
+  EvictedKeys evicted_;
+  Rng rng_;
+  size_t maxmemory_ = 0;
+  bool was_replica_, has_evicted_ = false, is_evicting_ = false;
+  // The tick ends with the first of these.
+  int64_t keys_left_ = 0;
+  int64_t memory_due_ = 0;  // a level of used_memory, which evictions lower
+  uint32_t minute_due_ = 0;
+};
+
+}  // namespace kvasir
