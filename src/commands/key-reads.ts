@@ -1,4 +1,4 @@
-/** Chooses the commands with the trait `readsOnlyKeys`. A command that is left out only waits longer under durable-replication. */
+/** Chooses the commands with the traits `readsOnlyKeys` and `loadsStrings`. A command that is left out only waits longer. */
 import type { CommandGroup } from './spec.js';
 
 /** Every change that their read-only commands can show is reported to the keyspace's observers. */
@@ -12,4 +12,13 @@ const OTHERS = [
 /** For a read-only command that has keys. */
 export function readsOnlyKeys(group: CommandGroup, fullName: string): boolean {
   return GROUPS.includes(group) || OTHERS.includes(fullName.toLowerCase());
+}
+
+const STRING_GROUPS: readonly CommandGroup[] = ['string', 'bitmap', 'hyperloglog', 'scripting'];
+const WITHOUT_OLD_VALUE = ['set', 'setex', 'psetex', 'setnx', 'mset', 'msetex', 'msetnx', 'strlen'];
+const COPYING = ['copy', 'dump', 'migrate'];
+
+/** For a command that has keys. */
+export function loadsStrings(group: CommandGroup, fullName: string): boolean {
+  return STRING_GROUPS.includes(group) ? !WITHOUT_OLD_VALUE.includes(fullName) : COPYING.includes(fullName);
 }

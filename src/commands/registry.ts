@@ -20,7 +20,7 @@ import { hashCommands } from './hash.js';
 import { hashExpiryCommands } from './hash-expiry.js';
 import { hyperloglogCommands } from './hyperloglog.js';
 import { jsonCommands } from './json.js';
-import { readsOnlyKeys } from './key-reads.js';
+import { loadsStrings, readsOnlyKeys } from './key-reads.js';
 import { listCommands } from './list.js';
 import { pathHashCommands } from './path-hash.js';
 import { pubsubCommands } from './pubsub.js';
@@ -279,7 +279,12 @@ function toNative(command: Command): NativeCommand {
     element: COLLECTIONS.has(command.group) ? elementOf(spec) : -1,
     keySpecs: ([] as number[]).concat(...command.keySpecs.map(encodeKeySpec)),
     replicaNeeds: mask(REPLICA_FEATURE, replicaNeedsOf(command)),
-    traits: mask(COMMAND_TRAIT, spec.traits ?? []) | (isKeyRead ? COMMAND_TRAIT.readsOnlyKeys : 0),
+    traits:
+      mask(COMMAND_TRAIT, spec.traits ?? []) |
+      (isKeyRead ? COMMAND_TRAIT.readsOnlyKeys : 0) |
+      (command.keySpecs.length > 0 && loadsStrings(command.group, command.fullName)
+        ? COMMAND_TRAIT.loadsStrings
+        : 0),
     keyRule: GET_KEYS_NAMES.indexOf(spec.getKeys ?? 'none'),
     dbArgs: DB_ARGS_NAMES.indexOf(spec.dbArgs ?? 'none'),
   };

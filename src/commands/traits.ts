@@ -38,6 +38,8 @@ export const COMMAND_TRAIT = {
   readsOnlyKeys: 1 << 17,
   /** A replica sends it in its handshake, so a connection beyond `maxclients` may run it. */
   opensReplication: 1 << 18,
+  /** It reads the values of its keys if they are strings, so a tier prefetches them (key-reads.ts). */
+  loadsStrings: 1 << 19,
 } as const;
 
 export type CommandTrait = keyof typeof COMMAND_TRAIT;

@@ -17,6 +17,7 @@ import { ARRAY_SETTINGS, findModule, moduleSettingRefusal } from './modules.js';
 import { isMultiple } from './parameter.js';
 import { parameters } from './parameters.js';
 import { quote, splitWords } from './quoting.js';
+import { checkTier } from './tier.js';
 
 const VERSION = '9.1.2';
 const COMMAND_LINE = 'the command line';
@@ -366,7 +367,7 @@ class Loader {
     }
     if (config.bool('cluster-enabled') && config.value('replicaof') !== null)
       throw new ConfigError('replicaof directive not allowed in cluster mode');
-    const problem = checkGroup(config);
+    const problem = checkGroup(config) ?? checkTier(config);
     if (problem !== null) throw new ConfigError(problem);
     config.loaded();
   }

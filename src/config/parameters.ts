@@ -16,6 +16,7 @@ import { security } from './parameters/security.js';
 import { server } from './parameters/server.js';
 import { snapshots } from './parameters/snapshots.js';
 import { testing } from './parameters/testing.js';
+import { tier } from './parameters/tier.js';
 import { tls } from './parameters/tls.js';
 import { withoutEffect } from './parameters/without-effect.js';
 
@@ -34,6 +35,7 @@ export const PARAMETER_SECTIONS = {
   Group: group,
   Cluster: cluster,
   Memory: memory,
+  Tier: tier,
   'Data types': dataTypes,
   'Logging and monitoring': monitoring,
   'For tests': testing,

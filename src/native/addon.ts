@@ -28,6 +28,7 @@ import type { ProgramReply, ScriptsBinding } from './scripts.js';
 import type { ParametersBinding, SettingsBinding } from './settings.js';
 import type { StatsBinding } from './stats.js';
 import type { TestingBinding } from './testing.js';
+import type { TierBinding } from './tier.js';
 import type { TlsBinding } from './tls.js';
 
 export interface NativeOptions {
@@ -85,6 +86,7 @@ export interface ServerBindings {
   readonly debug: DebugBinding;
   readonly debugger: DebuggerBinding;
   readonly durable: DurableBinding;
+  readonly tier: TierBinding;
   readonly info: InfoBinding;
   readonly latency: LatencyBinding;
   readonly links: LinksBinding;

@@ -7,8 +7,10 @@ export interface MigrationBinding {
   beginImport(client: ClientId): void;
   /** The bytes that the slots' keys take here, from a sample. */
   estimateMemory(slots: readonly Int[]): number;
+  /** The part of that in strings which a tier can hold. */
+  estimateTierable(slots: readonly Int[]): number;
   /** The bytes that all imports together may take, including what they hold already; null without maxmemory. */
-  importRoom(): number | null;
+  importRoom(tierable: number): number | null;
   /** Lets an import evict as many keys as it takes to store `bytes`. */
   admitImport(client: ClientId, slots: readonly Int[], bytes: number): void;
   /** Converts an outbound link into an export client. Returns 0 if it is closed. */

@@ -73,6 +73,12 @@ export const infoSections: readonly InfoSection[] = [
     inUse: ({ config }) => config.str('backup-to') !== '',
     fields: ({ backup }) => formatFields(backup?.infoFields() ?? []),
   },
+  {
+    names: ['tier'],
+    title: 'Tier',
+    inUse: ({ config }) => config.str('tier-dir') !== '',
+    fields: ({ native }) => native.tier.info(),
+  },
   { names: ['scriptingengines'], title: 'Scripting Engines', fields: scriptingFields },
   { names: ['hotkeys'], title: 'Hotkeys', fields: ({ native }) => native.info.hotKeys() },
   {

@@ -17,6 +17,7 @@ const DEFAULT_SECTIONS: ReadonlySet<string> = new Set([
   'group',
   'users',
   'backup',
+  'tier',
   'search',
   'keyspace',
 ]);

@@ -8,6 +8,8 @@ import type { SignalLine } from '../native/rdb.js';
 export interface ServerHost {
   /** No application shares the thread, so the server blocks in its own poll and keeps the event loop alive. */
   readonly ownsThread: boolean;
+  /** The process is one of our programs, which the server may end. */
+  readonly ownsProcess?: true;
   /** Absolute path of the program, latin1 bytes. */
   readonly executable?: string;
   readonly supervised?: ServerContext['supervised'];

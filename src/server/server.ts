@@ -43,6 +43,7 @@ import { closeListeners, openClusterBus, openListeners } from './listen.js';
 import { Loop } from './loop.js';
 import { followConfig, pushIoThreads } from './native-settings.js';
 import { Shutdown } from './shutdown.js';
+import { openTier } from './tier.js';
 import { Tls } from './tls.js';
 
 /** How often stop() checks on replicas and on the first AOF rewrite. */
@@ -125,6 +126,7 @@ export class Server implements ServerContext {
       this.rdb = this.#createRdb(slots);
       // First, because replication overrides one of the settings.
       followConfig(native, config, log);
+      openTier(native, config, host);
       this.replication = this.#createReplication();
       this.shutdown = this.#createShutdown();
       this.backup = new Backup(this);

@@ -223,6 +223,7 @@ export function migrationWorld(data: KeyedData): { world: MigrationWorld; accept
     selectDatabaseZero: () => {},
     markImport: () => {},
     estimateMemory: () => 0,
+    estimateTierable: () => 0,
     importRoom: () => null,
     admitImport: () => {},
     hide: (slots, hidden) => data.hide(slots, hidden),

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/strings/glob.h"
 #include "dict/table.h"
+#include "engine/tier/tier.h"
 #include "generated.h"
 #include "keyspace/digest.h"
 #include "keyspace/key_writer.h"
@@ -93,6 +94,7 @@ void DebugBinding::populate(int db_index, uint64_t count, const std::string& nam
     const std::string number = std::to_string(i);
     // Valkey formats the key name in a 128-byte buffer, so it is truncated to the same length.
     const std::string key = (prefix + number).substr(0, 127);
+    if (engine.tier != nullptr) engine.tier->make_room();
     KeyWriter writer(ks, db, ks.ref(key));
     if (writer.exists()) continue;
     value = "value:" + number;

@@ -1568,6 +1568,11 @@ constexpr Method<BindingContext> kDurableBinding[] = {
   {"setAlarmMs", invoke_method<&DurableBinding::set_alarm_ms>},
 };
 
+constexpr Method<BindingContext> kTierBinding[] = {
+  {"open", invoke_method<&TierBinding::open>},
+  {"info", invoke_method<&TierBinding::info>},
+};
+
 constexpr Method<BindingContext> kInfoBinding[] = {
   {"clients", invoke_method<&InfoBinding::clients>},
   {"memory", invoke_method<&InfoBinding::memory>},
@@ -1617,6 +1622,7 @@ constexpr Method<BindingContext> kMemoryBinding[] = {
 constexpr Method<BindingContext> kMigrationBinding[] = {
   {"beginImport", invoke_method<&MigrationBinding::begin_import>},
   {"estimateMemory", invoke_method<&MigrationBinding::estimate_memory>},
+  {"estimateTierable", invoke_method<&MigrationBinding::estimate_tierable>},
   {"importRoom", invoke_method<&MigrationBinding::import_room>},
   {"admitImport", invoke_method<&MigrationBinding::admit_import>},
   {"convertLink", invoke_method<&MigrationBinding::convert_link>},
@@ -1921,6 +1927,7 @@ std::vector<ServerBinding> server_bindings() {
     {"debug", kDebugBinding, false},
     {"debugger", kDebuggerBinding, false},
     {"durable", kDurableBinding, false},
+    {"tier", kTierBinding, false},
     {"info", kInfoBinding, false},
     {"latency", kLatencyBinding, false},
     {"links", kLinksBinding, true},

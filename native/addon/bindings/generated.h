@@ -221,6 +221,11 @@ struct DurableBinding : BindingContext {
   void set_alarm_ms(int64_t value) { assign(engine.committer.alarm_ms, value); }
 };
 
+struct TierBinding : BindingContext {
+  std::string open(const std::string& directory, uint64_t size, bool forced);
+  std::string info();
+};
+
 struct InfoBinding : BindingContext {
   std::string clients(uint64_t cluster_links, const std::optional<double>& migration_pause_ms);
   std::string memory(uint64_t pending_stream, uint64_t cluster_links, const std::string& script_and_limit_lines);
@@ -341,7 +346,8 @@ struct MemoryBinding : BindingContext {
 struct MigrationBinding : BindingContext {
   void begin_import(uint64_t client);
   Number estimate_memory(const std::vector<int>& slots);
-  std::variant<Number, std::monostate> import_room();
+  Number estimate_tierable(const std::vector<int>& slots);
+  std::variant<Number, std::monostate> import_room(int64_t tierable);
   void admit_import(uint64_t client, const std::vector<int>& slots, int64_t bytes);
   uint64_t convert_link(int link);
   std::string begin_export(uint64_t client, const std::vector<int>& slots, const std::string& mark);

@@ -52,7 +52,7 @@ std::string InfoBinding::clients(uint64_t cluster_links, const std::optional<dou
   text.field("maxclients", core.settings.maxclients);
   text.field("client_recent_max_input_buffer", core.client_peaks.input());
   text.field("client_recent_max_output_buffer", core.client_peaks.output());
-  text.field("blocked_clients", core.blocked_clients);
+  text.field("blocked_clients", core.blocked_clients - core.delays.clients(Delay::kDisk));
   text.field("tracking_clients", core.tracking.trackers());
   text.field("pubsub_clients", core.pubsub.clients());
   text.field("watching_clients", core.watched.clients());

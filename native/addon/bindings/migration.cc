@@ -3,6 +3,7 @@
 #include <cerrno>
 #include <cstring>
 
+#include "base/tier/tier_file.h"
 #include "engine/cluster/import_room.h"
 #include "generated.h"
 
@@ -28,12 +29,19 @@ void MigrationBinding::begin_import(uint64_t client) {
 }
 
 Number MigrationBinding::estimate_memory(const std::vector<int>& slots) {
-  return std::min(estimate_slot_memory(core.keyspace, slot_mask_of(slots)), used_memory());
+  return std::min(estimate_slot_memory(core.keyspace, slot_mask_of(slots)),
+                  used_memory() + TierFile::current_cold_bytes());
 }
 
-std::variant<Number, std::monostate> MigrationBinding::import_room() {
+Number MigrationBinding::estimate_tierable(const std::vector<int>& slots) {
+  const TierableBytes bytes = estimate_tierable_bytes(sample_keys(core.keyspace, slot_mask_of(slots)));
+  return bytes.resident + bytes.cold;
+}
+
+std::variant<Number, std::monostate> MigrationBinding::import_room(int64_t tierable) {
   if (core.settings.maxmemory == 0) return std::monostate{};
-  return kvasir::import_room(engine, static_cast<size_t>(MemoryBinding{*this}.stats(0, 0).dataset.value));
+  return kvasir::import_room(engine, static_cast<size_t>(MemoryBinding{*this}.stats(0, 0).dataset.value),
+                             static_cast<size_t>(tierable));
 }
 
 void MigrationBinding::admit_import(uint64_t client, const std::vector<int>& slots, int64_t bytes) {

@@ -1,4 +1,5 @@
 // Implements src/native/stats.ts.
+#include "base/tier/tier_file.h"
 #include "generated.h"
 #include "keyspace/lazyfree.h"
 
@@ -30,6 +31,7 @@ void StatsBinding::reset() {
   engine.eviction.reset_stats();
   core.slot_stats.reset();
   lazyfree_reset_stats();
+  if (core.tier != nullptr) core.tier->stats = {};
   engine.defrag.reset_stats();
   engine.aof.reset_stats();
   engine.held.stats = {};

@@ -40,7 +40,8 @@ size_t evictable_bytes(const Call& call) {
 size_t memory_ceiling(const Call& call) {
   const size_t bearable = process_ceiling(call.core.settings, call.execution.memory_at_start);
   if (call.execution.changed) return bearable;
-  const size_t limit = static_cast<size_t>(call.core.settings.maxmemory) + evictable_bytes(call);
+  const size_t limit = static_cast<size_t>(call.core.settings.maxmemory) +
+                       std::max(evictable_bytes(call), MemoryAccount::current().tier_room);
   // A request that may run over maxmemory, such as a script with allow-oom, has the same margin as any other.
   return std::min(bearable, std::max(limit, call.execution.memory_at_start) + kCeilingMargin);
 }

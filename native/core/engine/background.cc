@@ -12,6 +12,7 @@
 #include "engine/persistence/loading.h"
 #include "engine/slicing/sliced_commands.h"
 #include "engine/stats/commandlog.h"
+#include "engine/tier/tier.h"
 #include "engine/waits.h"
 #include "keyspace/adaptive/adaptive_policy.h"
 #include "search/index/catalog.h"
@@ -48,6 +49,11 @@ void Background::cron(int64_t hz) {
     }
   }
   snapshot_upkeep_.cron();
+  if (parts_.tier != nullptr) {
+    parts_.tier->cron();
+    // The sweep may have left an excess that no request comes to evict.
+    if (parts_.tier->state() != Tier::State::kOk && !parts_.eviction.running()) parts_.eviction.begin();
+  }
   if (ks.adaptive != nullptr) ks.adaptive->cron();
   if (parts_.loading.is_idle()) SharedNames::end_idle_load(core_.mono_us);
   core_.search->cron();
@@ -121,10 +127,13 @@ bool Background::between_turns() {
     }
   }
   parts_.sliced.start_queued();
+  if (parts_.tier != nullptr) parts_.tier->run_slice(clients_us);
   if (parts_.eviction.running() && parts_.eviction.run_slice(clients_us) == EvictResult::kRunning)
     more = true;
+  const bool sweeps = tier_wants_time();
+  if (sweeps) more = true;
   const bool is_unfinished =
-      snapshot_upkeep_.unfinished() || !parts_.sliced.is_idle() || parts_.eviction.running();
+      sweeps || snapshot_upkeep_.unfinished() || !parts_.sliced.is_idle() || parts_.eviction.running();
   slices_ended_cpu_us_ = is_unfinished ? thread_cpu_us() : 0;
   if (core_.waiting.any_ready() && !core_.is_loading()) {
     // Eviction and expiry can unblock a client, which resumes in the next turn.
@@ -140,11 +149,14 @@ bool Background::between_turns() {
   return expire_cycle_.unfinished() || more;
 }
 
+bool Background::tier_wants_time() const { return parts_.tier != nullptr && parts_.tier->wants_time(); }
+
 bool Background::is_idle() const {
   return !flushed_ && parts_.loading.is_idle() && !parts_.saves.any() && !snapshot_upkeep_.unfinished() &&
          !parts_.sweeper.any() && !parts_.exports.any() && !parts_.eviction.running() &&
          !core_.waiting.any_ready() && !expire_cycle_.wants_time() && !parts_.defrag.is_due(core_.mono_us) &&
-         !core_.tracking.to_broadcast() && parts_.sliced.is_idle() && core_.search->is_idle();
+         !core_.tracking.to_broadcast() && parts_.sliced.is_idle() && core_.search->is_idle() &&
+         !tier_wants_time();
 }
 
 }  // namespace kvasir

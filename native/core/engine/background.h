@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 
 #include "engine/persistence/snapshot_upkeep.h"
 #include "keyspace/dict_upkeep.h"
@@ -18,6 +19,7 @@ class Loading;
 class SlicedCommands;
 class SlotExports;
 class SlotSweeper;
+class Tier;
 class Waits;
 
 class Background {
@@ -31,6 +33,7 @@ class Background {
     BackgroundSaves& saves;
     SlicedCommands& sliced;
     SlotSweeper& sweeper;
+    const std::unique_ptr<Tier>& tier;
     Waits& waits;
   };
 
@@ -53,6 +56,7 @@ class Background {
  private:
   // A slice of the running long command. True: the loop should turn again soon.
   bool run_long_command(uint64_t clients_us);
+  [[nodiscard]] bool tier_wants_time() const;
   // Whether this server deletes expired keys at the moment.
   [[nodiscard]] bool deletes_expired() const {
     const Keyspace& ks = core_.keyspace;

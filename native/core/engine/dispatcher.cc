@@ -18,6 +18,7 @@
 #include "engine/scripting/scripts.h"
 #include "engine/stats/command_stats.h"
 #include "engine/stats/command_stats_inl.h"
+#include "engine/tier/tier.h"
 #include "engine/waits.h"
 #include "state/core.h"
 #include "state/events.h"
@@ -184,6 +185,8 @@ Executed Dispatcher::execute(Client& c, Pending& p) {
   // has saved its request.
   if (how != Executed::kDone) return how;
   end_request(c, p.command);
+  if (core_.tier != nullptr && p.command != nullptr && core_.busy == nullptr) [[unlikely]]
+    parts_.tier->after_command(c.db, *p.command, p.args());
   if (core_.waiting.any_ready()) [[unlikely]]
     parts_.waits.serve_ready();
   return how;
@@ -246,6 +249,7 @@ void Dispatcher::replay(Client& c, Pending& p) {
   c.reply.first_error = &error;
   c.last_command = p.command;
   run(c, p, Origin::kFile, false);
+  if (core_.tier != nullptr) parts_.tier->make_room();
   c.reply.first_error = nullptr;
   if (!error.empty()) parts_.stats.report_unexpected_error(c, error);
 }
@@ -260,6 +264,10 @@ void Dispatcher::run_nested(Client& c, Pending& p) {
   run_call(execution, c, p);
   execution.depth--;
   c.flags.no_blocking = outer_no_blocking;
+  if (core_.tier != nullptr) [[unlikely]] {
+    parts_.tier->after_command(c.db, *p.command, p.args());
+    parts_.tier->make_room();
+  }
 }
 
 void Dispatcher::queue(Client& c, Pending& p) {

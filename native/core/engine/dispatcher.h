@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 
 #include "state/core.h"
 
@@ -15,6 +16,7 @@ class HeldReplies;
 class PrimaryStream;
 class Propagator;
 class Scripts;
+class Tier;
 class Waits;
 
 enum class Executed : uint8_t {
@@ -53,6 +55,7 @@ class Dispatcher {
     Propagator& propagator;
     Scripts& scripts;
     CommandStats& stats;
+    const std::unique_ptr<Tier>& tier;
     Waits& waits;
   };
 

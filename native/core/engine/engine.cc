@@ -1,6 +1,7 @@
 #include "engine/engine.h"
 
 #include "engine/cluster/group.h"
+#include "engine/tier/tier.h"
 #include "search/index/catalog.h"
 #include "state/clients/client_registry.h"
 #include "state/events.h"
@@ -15,6 +16,15 @@ Engine::Engine(int databases, bool clustered, Hooks* hooks)
 }
 
 Engine::~Engine() = default;
+
+int Engine::open_tier(const std::string& directory, uint64_t size, bool is_forced) {
+  CHECK(tier == nullptr);
+  MemoryAccount::current().tier = TierFile::create(directory, size);
+  core.tier = TierFile::current();
+  if (core.tier == nullptr) return errno;
+  tier = std::make_unique<Tier>(&core, &eviction, is_forced);
+  return 0;
+}
 
 void Engine::forget(Client& c) {
   sliced.forget(c);

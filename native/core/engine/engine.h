@@ -51,13 +51,14 @@ class Engine final : public Executor, private AofListener {
   ReplicationLog stream;
   Core core;
   const std::unique_ptr<search::Catalog> search;
+  std::unique_ptr<Tier> tier;  // nullptr: the server has none
   CommandLog commandlog;
   LatencyMonitor latency{&core};
   AofWriter aof{&stream, this};
   LoadSamples load;
-  Loading loading{&core, {load}};
+  Loading loading{&core, {load, tier}};
   BackgroundSaves saves{&core, {aof}};
-  Eviction eviction{&core, {exports, held, latency, propagator, sliced, stream}};
+  Eviction eviction{&core, {exports, held, latency, propagator, sliced, stream, tier}};
   SlotSweeper sweeper{&core, &signals};
   SlotExports exports{&core, {admission}};
   Defragmenter defrag{&core.keyspace, search.get()};
@@ -65,8 +66,8 @@ class Engine final : public Executor, private AofListener {
   RequestPrefetch prefetch{&core.keyspace};
   Admission admission{&core,
                       {aof, client_limits, eviction, exports, propagator, scripts, sliced, stats, throttle}};
-  Dispatcher dispatcher{&core,
-                        {admission, client_limits, held, primary_stream, propagator, scripts, stats, waits}};
+  Dispatcher dispatcher{
+      &core, {admission, client_limits, held, primary_stream, propagator, scripts, stats, tier, waits}};
   CommandStats stats{&core, {commandlog, latency, load, stream}};
   Propagator propagator{&core, {aof, committer, dispatcher, exports, stats, stream, sweeper}};
   PrimaryStream primary_stream{&core, {aof, committer, propagator, stream}};
@@ -74,7 +75,8 @@ class Engine final : public Executor, private AofListener {
   HeldReplies held{&core};
   Committer committer{&core, {aof, held, primary_stream, propagator}};
   ClientLimits client_limits{&core, {exports, throttle}};
-  Background background{&core, {defrag, eviction, exports, latency, loading, saves, sliced, sweeper, waits}};
+  Background background{&core,
+                        {defrag, eviction, exports, latency, loading, saves, sliced, sweeper, tier, waits}};
   SlicedCommands sliced{&core, {client_limits, stats}};
   ReplicationThrottle throttle{&core, {stream}};
 
@@ -91,6 +93,8 @@ class Engine final : public Executor, private AofListener {
   }
   // commands_done() has work to do even if no client sends a request.
   [[nodiscard]] bool wants_turn() const { return core.tracking.to_broadcast(); }
+  // Gives the server a tier, before it has data. Returns an errno, or 0.
+  int open_tier(const std::string& directory, uint64_t size, bool is_forced);
   // Removes a client that is being closed from everything that refers to it.
   void forget(Client& c);
 

@@ -24,7 +24,7 @@ struct EntryTraits {
   static constexpr bool kTracksUsage = true;
   static bool growth_allowed(size_t bytes, double) {
     const size_t limit = MemoryAccount::current().table_growth_limit;
-    return limit == 0 || used_memory() + bytes <= limit;
+    return limit == 0 || used_memory() + bytes <= limit + MemoryAccount::current().tier_room;
   }
   [[gnu::always_inline]] static Slice key(Elem e) { return e->key(); }
   static uint64_t hash(Slice key) { return hash_bytes(key); }
@@ -226,6 +226,7 @@ class Database {
   friend class DictUpkeep;
   friend class DefragScan;
   friend class KeyWriter;
+  friend class TierSweep;
 
   void count_collection(Type type, bool more) {
     if (type == Type::kString) return;

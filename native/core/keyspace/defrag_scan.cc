@@ -55,7 +55,7 @@ void DefragScan::step_unfinished(Database& db, uint64_t until_us) {
 Entry* DefragScan::visit(Database& db, SlotDicts& dicts, Entry* e, uint64_t until_us) {
   const uint64_t hits = relocator.hits;
   if (relocator.should_move(e)) e = move_entry(db, dicts, e);
-  if (e->has_buffer()) {
+  if (e->has_resident_buffer()) {
     e->set_buffer(relocator.relocate_buffer(e->buffer()));
   } else if (may_scan_collection(*e)) {
     e->set_pointer(relocator.relocate(e->pointer<void>()));

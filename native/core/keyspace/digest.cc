@@ -1,5 +1,6 @@
 #include "keyspace/digest.h"
 
+#include "keyspace/tier/cold_values.h"
 #include "keyspace/value.h"
 
 namespace kvasir {
@@ -33,13 +34,13 @@ Sha1::Digest digest_dataset(Keyspace& ks) {
     if (db.size() == 0) continue;
     digest_mix(&all, BigEndian(static_cast<uint32_t>(i)).slice());
     for (int s = db.next_slot(KeyIndex::kAll, 0); s >= 0; s = db.next_slot(KeyIndex::kAll, s + 1)) {
-      EntryDict::ConstIterator it(db.slot(s)->keys);
-      while (const Entry* e = it.next()) {
+      scan_reading_ahead(db.slot(s)->keys, [&](const Entry& e) {
         Sha1::Digest one{};
-        digest_mix(&one, e->key());
-        digest_entry(&one, *e, ks.field_clock().hidden_before);
+        digest_mix(&one, e.key());
+        digest_entry(&one, e, ks.field_clock().hidden_before);
         digest_xor(&all, {reinterpret_cast<const char*>(one.data()), one.size()});
-      }
+        return true;
+      });
     }
   }
   return all;

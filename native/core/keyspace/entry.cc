@@ -1,6 +1,7 @@
 #include "keyspace/entry.h"
 
 #include "base/math/numbers.h"
+#include "base/tier/tier_file.h"
 
 namespace kvasir {
 
@@ -124,8 +125,15 @@ Entry* Entry::rebuild(Slice key, int64_t expire_ms) {
   return e;
 }
 
+StrBuf* Entry::load_cold_value() {
+  set_buffer(TierFile::current()->load(cold_ref()).take());
+  return pointer<StrBuf>();
+}
+
+void Entry::release_cold_value() const { TierFile::current()->release(cold_ref()); }
+
 void Entry::destroy(Entry* e) {
-  if (e->has_buffer()) e->buffer()->release();
+  if (e->has_buffer()) e->is_cold() ? e->release_cold_value() : e->buffer()->release();
   mem_free(e);
 }
 
@@ -142,7 +150,7 @@ size_t Entry::string_size() const {
     char tmp[24];
     return format_i64(tmp, int_value());
   }
-  return buffer()->size();
+  return is_cold() ? cold_ref().size() : buffer()->size();
 }
 
 }  // namespace kvasir

@@ -3,9 +3,10 @@
 //
 //   | header 8 | deadline 8, if any | value word 8, if any | key length 4, if above 255 | key | tail |
 //
-// The value is either the word or the tail. The word is an int64, a StrBuf* (long string) or a pointer to a
-// collection. The tail is an embedded string or an int32. It comes last, so that overwriting a string with
-// one of similar length happens in place; its length is in the header.
+// The value is either the word or the tail. The word is an int64, a StrBuf* (long string), a ColdRef (string
+// in the tier's file) or a pointer to a collection. The tail is an embedded string or an int32. It comes
+// last, so that overwriting a string with one of similar length happens in place; its length is in the
+// header.
 //
 // `encoding` is what OBJECT ENCODING reports, and follows Valkey's embstr/raw rules. kEmbedded tells whether
 // the bytes are really embedded: we embed longer strings than Valkey does.
@@ -23,6 +24,7 @@
 #include "base/memory/alloc.h"
 #include "base/strings/slice.h"
 #include "base/strings/strbuf.h"
+#include "base/tier/cold_ref.h"
 #include "types/type.h"
 
 namespace kvasir {
@@ -102,10 +104,21 @@ class Entry {
     if (narrow == v) memcpy(embedded_data(), &narrow, sizeof narrow);
     return narrow == v;
   }
-  [[nodiscard]] const StrBuf* buffer() const { return pointer<StrBuf>(); }
-  [[nodiscard]] StrBuf* buffer() { return pointer<StrBuf>(); }
+  // Loads a cold value, so only the event loop may call it. The entry does not move.
+  [[nodiscard]] StrBuf* buffer() {
+    if (word() & 1) [[unlikely]]
+      return load_cold_value();
+    return pointer<StrBuf>();
+  }
+  [[nodiscard]] const StrBuf* buffer() const { return const_cast<Entry*>(this)->buffer(); }
   void set_buffer(StrBuf* b) { set_word(reinterpret_cast<uint64_t>(b)); }
   [[nodiscard]] bool has_buffer() const { return type() == Type::kString && !embedded() && !is_int(); }
+  [[nodiscard]] bool is_cold() const { return has_buffer() && (word() & 1) != 0; }
+  [[nodiscard]] bool has_resident_buffer() const { return has_buffer() && (word() & 1) == 0; }
+  [[nodiscard]] ColdRef cold_ref() const { return {word()}; }
+  void set_cold_ref(ColdRef ref) { set_word(ref.word); }
+  // The size of the value if it is in the tier's file, otherwise 0.
+  [[nodiscard]] size_t cold_bytes() const { return is_cold() ? cold_ref().size() : 0; }
   template <class T>
   [[nodiscard, gnu::always_inline]] const T* pointer() const {
     return reinterpret_cast<const T*>(word());
@@ -174,6 +187,8 @@ class Entry {
     const Slice k = key();
     return k.data + k.size;
   }
+  [[gnu::noinline]] StrBuf* load_cold_value();
+  [[gnu::noinline]] void release_cold_value() const;
   static Entry* make(Slice key, int64_t expire_ms, unsigned value_flag, size_t tail);
 
   uint32_t lru_walk_;  // lru 24 | walk 8

@@ -185,9 +185,12 @@ class Keyspace : public AccessContext {
   // --- keys of a command that runs in slices (key_hold.h) ---
   [[nodiscard]] const KeyHold& hold() const { return hold_; }
   void set_hold(const KeyHold& hold) { hold_ = hold; }
-  // Whether one change of a key can take long, because it may reach a search index. A slice of background
-  // work then reads the clock after each key.
-  [[nodiscard]] bool changes_may_be_slow() const { return observers.any(kObserveChanges); }
+  // Whether one change of a key can take long, because it may reach a search index or read a cold value for a
+  // snapshot. A slice of background work then reads the clock after each key.
+  [[nodiscard]] bool changes_may_be_slow() const {
+    return observers.any(kObserveChanges) ||
+           (snapshots_.active() && MemoryAccount::current().tier != nullptr);
+  }
   // Stores the final collection of the hold's target.
   void store_held_target(const Collection& c);
   // Must be called before reading values without lookup_read().
@@ -201,6 +204,9 @@ class Keyspace : public AccessContext {
     if (e == hold_.target) complete_held_edit();
     return e;
   }
+
+  // Checked builds only.
+  [[nodiscard]] bool has_open_writer() const { return !open_writers_.empty(); }
 
   // --- point-in-time views (snapshot.h) ---
   // Starts a snapshot walk. Returns nullptr if Snapshots::kMost walks already cover one of the slots.

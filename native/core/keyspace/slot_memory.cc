@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/math/rng.h"
+#include "keyspace/tier/cold_values.h"
 #include "keyspace/value.h"
 
 namespace kvasir {
@@ -36,7 +37,7 @@ std::vector<const Entry*> sample_entries(const std::vector<const EntryDict*>& di
 
 }  // namespace
 
-size_t estimate_slot_memory(Keyspace& ks, const SlotMask& slots, KeyIndex index) {
+KeySample sample_keys(Keyspace& ks, const SlotMask& slots, KeyIndex index) {
   std::vector<const EntryDict*> dicts;
   size_t keys = 0, tables = 0;
   for (int id = 0; id < ks.databases(); id++) {
@@ -54,13 +55,25 @@ size_t estimate_slot_memory(Keyspace& ks, const SlotMask& slots, KeyIndex index)
   sample.erase(std::unique(sample.begin(), sample.end()), sample.end());
   // The value that a long command is writing must not be read.
   std::erase(sample, ks.hold().target);
+  return {std::move(sample), keys, tables};
+}
+
+TierableBytes estimate_tierable_bytes(const KeySample& sample) {
+  if (sample.entries.empty()) return {};
+  TierableBytes sum;
+  for (const Entry* e : sample.entries) (e->is_cold() ? sum.cold : sum.resident) += tierable_bytes(*e);
+  return {sum.resident * sample.keys / sample.entries.size(), sum.cold * sample.keys / sample.entries.size()};
+}
+
+size_t estimate_slot_memory(Keyspace& ks, const SlotMask& slots, KeyIndex index) {
+  const auto [sample, keys, tables] = sample_keys(ks, slots, index);
   std::vector<size_t> sizes(sample.size());
   std::ranges::transform(sample, sizes.begin(),
-                         [](const Entry* e) { return value_bytes(*e, kSampledElements); });
+                         [](const Entry* e) { return value_bytes(*e, kSampledElements) + e->cold_bytes(); });
   const size_t bytes_per_element = std::reduce(sizes.begin(), sizes.end()) / kFurtherElements + 1;
   for (size_t i = 0; i < sizes.size(); i++) {
     if (const size_t elements = sizes[i] / bytes_per_element; elements > kSampledElements)
-      sizes[i] = value_bytes(*sample[i], elements);
+      sizes[i] = value_bytes(*sample[i], elements) + sample[i]->cold_bytes();
   }
   std::ranges::sort(sizes);
   const size_t measured = tables + std::reduce(sizes.begin(), sizes.end());

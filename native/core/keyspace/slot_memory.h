@@ -3,6 +3,7 @@
 
 #include <bitset>
 #include <cstddef>
+#include <vector>
 
 #include "keyspace/keyspace.h"
 
@@ -10,8 +11,21 @@ namespace kvasir {
 
 using SlotMask = std::bitset<Database::kSlots>;
 
-// The bytes of the slots' keys in `index` and of their tables, in all databases, hidden or not. It reads
-// about a thousand keys at most, and errs low if a few of many keys hold most of the bytes.
+// About a thousand random entries of the slots in all databases, hidden or not, or all if they are fewer.
+struct KeySample {
+  std::vector<const Entry*> entries;
+  size_t keys = 0, table_bytes = 0;  // of the slots
+};
+KeySample sample_keys(Keyspace& ks, const SlotMask& slots, KeyIndex index = KeyIndex::kAll);
+
+// The bytes of the slots' strings that a tier can hold.
+struct TierableBytes {
+  size_t resident = 0, cold = 0;
+};
+TierableBytes estimate_tierable_bytes(const KeySample& sample);
+
+// The bytes of the slots' keys in `index` and of their tables, in all databases, hidden or not, with cold
+// values. It reads about a thousand keys at most, and errs low if a few of many keys hold most of the bytes.
 size_t estimate_slot_memory(Keyspace& ks, const SlotMask& slots, KeyIndex index = KeyIndex::kAll);
 
 }  // namespace kvasir

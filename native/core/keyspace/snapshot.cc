@@ -9,6 +9,7 @@
 #include "dict/scan_ahead.h"
 #include "keyspace/lazyfree.h"
 #include "keyspace/string_prefetch.h"
+#include "keyspace/tier/cold_values.h"
 #include "keyspace/value.h"
 
 namespace kvasir {
@@ -37,6 +38,8 @@ template <class Visit, class Pause>
 bool scan_dict(DictScan& scan, uint64_t until_us, const Visit& visit, const Pause& pause) {
   ScanAhead<EntryDict> ahead(&scan.dicts->keys, scan.cursor);
   std::vector<Entry*> chain;
+  // Any chain may wait for the disk.
+  const bool may_be_slow = TierFile::current() != nullptr;
   for (unsigned n = 1;; n++) {
     // The cache misses of a chain's values overlap if all are prefetched before the first is copied.
     scan.cursor = ahead.step([&](Entry* e) {
@@ -45,7 +48,7 @@ bool scan_dict(DictScan& scan, uint64_t until_us, const Visit& visit, const Paus
     for (Entry* e : chain) visit(e);
     chain.clear();
     if (scan.cursor == 0) break;
-    if (pause() || (n % kChainsPerClockCheck == 0 && mono_us() >= until_us)) return false;
+    if (pause() || ((may_be_slow || n % kChainsPerClockCheck == 0) && mono_us() >= until_us)) return false;
   }
   scan.dicts->scans[scan.bit] = nullptr;
   return true;
@@ -117,8 +120,13 @@ void SnapshotWalk::step_scan(uint64_t until_us) {
 void SnapshotWalk::deliver(const DictScan& scan, Entry* e, Cause cause) {
   delivered_++;
   if (cause == Cause::kWrite) owner_.enforce_ceiling();
-  if (error_ != 0) return;
-  if (!refused_ && !try_open(scan, e, cause)) refused_ = !target_.entry(scan.db, scan.slot, *e);
+  if (error_ != 0 || refused_) return;
+  if (e->is_cold() && target_.wants_values()) [[unlikely]] {
+    if (cause == Cause::kScan) TierFile::current()->read_ahead(e->cold_ref());
+    refused_ = !target_.entry(scan.db, scan.slot, *resident_copy(*e));
+  } else if (!try_open(scan, e, cause)) {
+    refused_ = !target_.entry(scan.db, scan.slot, *e);
+  }
 }
 
 bool SnapshotWalk::try_open(const DictScan& scan, Entry* e, Cause cause) {
@@ -270,6 +278,19 @@ void Snapshots::enforce_ceiling() {
     walk->error_ = ENOMEM;
     reached_ceiling_ = true;
   }
+}
+
+bool Snapshots::give_up_flushed() {
+  bool any = false;
+  for (SnapshotWalk* walk : walks_) {
+    if (!walk->holds_flushed() || !walk->target_.may_fail()) continue;
+    walk->error_ = ENOSPC;
+    any = true;
+    while (starts_with_flushed(walk->open_)) walk->close(walk->open_.begin());
+    for (; starts_with_flushed(walk->scans_); walk->scans_.pop_front())
+      walk->scans_.front().dicts->scans[walk->scans_.front().bit] = nullptr;
+  }
+  return any;
 }
 
 bool Snapshots::measure_flushed() {

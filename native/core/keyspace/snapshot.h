@@ -150,6 +150,8 @@ class Snapshots {
   void enforce_ceiling();
   // Whether that has happened since the last call.
   bool take_reached_ceiling() { return std::exchange(reached_ceiling_, false); }
+  // Fails the walks that hold a flushed database with ENOSPC, and frees it. Returns false if there is none.
+  bool give_up_flushed();
   // Makes memory().exempt() more exact. Returns false if it is exact already. A step can take as long as
   // reading one whole collection, so call it only when keys would otherwise be evicted.
   bool measure_retained();

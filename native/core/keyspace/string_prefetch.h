@@ -26,7 +26,7 @@ inline void prefetch_string(const Entry& entry) {
   if (entry.embedded()) {
     const Slice value = entry.embedded_value();
     prefetch_range(value.data, value.size);
-  } else if (entry.has_buffer()) {
+  } else if (entry.has_resident_buffer()) {
     prefetch_range(entry.buffer(), 2 * kCacheLineBytes);
   }
 }

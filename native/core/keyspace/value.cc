@@ -1,5 +1,7 @@
 #include "keyspace/value.h"
 
+#include "base/tier/tier_file.h"
+
 namespace kvasir {
 
 namespace {
@@ -18,9 +20,10 @@ Entry* string_duplicate(const Entry& e, Slice key, int64_t expire_ms) {
   return Entry::make_buffer(key, const_cast<StrBuf*>(e.buffer())->retain(), expire_ms);
 }
 
-size_t string_bytes(const Entry& e) { return e.has_buffer() ? e.buffer()->footprint() : 0; }
+size_t string_bytes(const Entry& e) { return e.has_resident_buffer() ? e.buffer()->footprint() : 0; }
 
 void string_mix(const Entry& e, Sha1::Digest* digest) {
+  if (e.is_cold()) return digest_mix(digest, TierFile::current()->read(e.cold_ref())->slice());
   char tmp[24];
   digest_mix(digest, e.string_value(tmp));
 }

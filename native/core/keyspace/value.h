@@ -38,7 +38,8 @@ bool value_walked(const Entry& e);
 // Frees the entry and its value. May run on any thread once the entry is unreachable.
 void value_destroy(Entry* e);
 
-// Bytes of the entry and its value. For a large collection it is extrapolated from `samples` elements.
+// Bytes of the entry and its value in memory. For a large collection it is extrapolated from `samples`
+// elements.
 size_t value_bytes(const Entry& e, size_t samples);
 
 // DEBUG HTSTATS-KEY; false if the value is not kept in a hash table.

@@ -6,6 +6,8 @@
 #include "base/check.h"
 #include "base/system/clock.h"
 #include "engine/cluster/key_migration.h"
+#include "engine/tier/tier.h"
+#include "net/tier/cold_reads.h"
 #include "state/events.h"
 
 namespace kvasir {
@@ -52,6 +54,11 @@ Reactor::Reactor(Engine* engine, Poller* poller) : engine_(engine), poller_(poll
 }
 
 Reactor::~Reactor() { shutdown(); }
+
+void Reactor::start_cold_reads() {
+  cold_reads_ = std::make_unique<ColdReads>(&engine_->core, poller_, &runner_, engine_->tier->is_forced());
+  runner_.cold_reads = cold_reads_.get();
+}
 
 void Reactor::halt() {
   turn_.halted = true;
@@ -129,6 +136,7 @@ void Reactor::collect_handshakes() {
 }
 
 void Reactor::resume_waiting_clients() {
+  if (cold_reads_ != nullptr) cold_reads_->resume(connections_.touched());
   if (engine_->admission.refresh_pauses()) runner_.resume_postponed();
   if (engine_->core.migration != nullptr && !turn_.halted) {
     if (migrate_links_.run()) poller_->wake();

@@ -34,6 +34,9 @@ class Reactor final : private ConnectionHandler {
     migrate_links_.secure(transports);
   }
 
+  // To be called once the engine has a tier. Throws std::system_error.
+  void start_cold_reads();
+
   // Called after the poller has reported all ready sockets. No reply is sent before the writes that it
   // acknowledges are as durable as appendfsync requires.
   void turn();
@@ -134,6 +137,7 @@ class Reactor final : private ConnectionHandler {
   ClientCron client_cron_{{engine_->client_limits, engine_->core}, &connections_, &io_threads_};
   PrimaryShare primary_share_;
   FsyncGroup fsync_group_;
+  std::unique_ptr<ColdReads> cold_reads_;
 
   int64_t cron_hz_ = 0;                            // 0: the cron has not started
   uint64_t next_cron_us_ = 0;                      // mono_us()

@@ -277,6 +277,7 @@ class Core {
   Hooks* hooks;
   Executor* executor = nullptr;
   search::Catalog* search = nullptr;  // the engine's
+  TierFile* tier = nullptr;           // nullptr: the server has none
   Rng rng;
 
   Users users;

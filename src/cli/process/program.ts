@@ -149,6 +149,7 @@ function hostServer(
   let restartDelayMs: number | null = null;
   const server: Server = new Server(setup, {
     ownsThread: true,
+    ownsProcess: true,
     executable: fromUtf8(resolve(start.cwd, start.program)),
     supervised: supervisor.active === 'none' ? 'no' : supervisor.active,
     restart: (gracefully, delayMs) => {

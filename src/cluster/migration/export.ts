@@ -153,7 +153,7 @@ export class ExportJob extends Job {
     this.setState('waiting-to-snapshot');
     this.sendControl('ACK');
     const bytes = world.estimateMemory(this.slots);
-    if (bytes > 0) this.sendControl('CAPA', SIZE, `${bytes}`);
+    if (bytes > 0) this.sendControl('CAPA', SIZE, `${bytes}`, `${world.estimateTierable(this.slots)}`);
     world.log('notice', `Beginning snapshot of slot migration ${this.description}.`);
     const error = world.exportSlots(this.client, this.slots, syncSlots('SNAPSHOT-EOF'));
     if (error !== '') {

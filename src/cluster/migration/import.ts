@@ -33,6 +33,7 @@ export class ImportJob extends Job {
   #lease: number | null = null;
   /** See SIZE; null: the source has not sent one. */
   #estimate: number | null = null;
+  #tierable = 0;
   #bytesReceived = 0;
   /** Since when the received data have been safe. */
   #awaitedSince = 0;
@@ -72,16 +73,18 @@ export class ImportJob extends Job {
   }
 
   /** Fails the import before it has evicted a key, unless it fits beside the other imports among `jobs`. */
-  estimateReceived(bytes: string, jobs: readonly Job[]): void {
+  estimateReceived(bytes: string, tierable: string | undefined, jobs: readonly Job[]): void {
     const { world } = this;
     if (this.state !== 'receiving-snapshot' || this.#estimate !== null || !/^\d{1,15}$/.test(bytes)) return;
     this.#estimate = Number(bytes);
-    let room = world.importRoom();
+    // An older source does not tell, so its import is tried.
+    this.#tierable = Number(/^\d{1,15}$/.test(tierable ?? '') ? tierable : bytes);
+    const others = jobs.filter(
+      (job): job is ImportJob => job instanceof ImportJob && job !== this && job.inProgress,
+    );
+    let room = world.importRoom(others.reduce((sum, job) => sum + job.#tierable, this.#tierable));
     if (room === null) return;
-    for (const job of jobs) {
-      if (job instanceof ImportJob && job !== this && job.inProgress)
-        room -= Math.max(job.#estimate ?? 0, world.estimateMemory(job.slots));
-    }
+    for (const job of others) room -= Math.max(job.#estimate ?? 0, world.estimateMemory(job.slots));
     if (this.#estimate <= room) world.admitImport(this.client, this.slots, this.#estimate);
     else
       this.outOfMemory(

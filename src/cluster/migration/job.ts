@@ -57,7 +57,7 @@ export const EPOCH = 'kvasir-epoch';
  */
 export const LEASE = 'kvasir-lease';
 
-/** A SYNCSLOTS CAPA argument before the snapshot: about how many bytes of memory the slots take on the source. */
+/** A SYNCSLOTS CAPA argument before the snapshot: about how many bytes of memory the slots take on the source, and how many of them a tier can hold. */
 export const SIZE = 'kvasir-size';
 
 /**

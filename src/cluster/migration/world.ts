@@ -155,8 +155,10 @@ export interface MigrationWorld extends MigrationBus {
   markImport(client: number): void;
   /** The bytes that the slots' keys take here, from a sample. */
   estimateMemory(slots: readonly number[]): number;
+  /** The part of that in strings which a tier can hold. */
+  estimateTierable(slots: readonly number[]): number;
   /** The bytes that all imports together may take, including what they hold already; null without maxmemory. */
-  importRoom(): number | null;
+  importRoom(tierable: number): number | null;
   /** Lets an import evict as many keys as it takes to store `bytes`. */
   admitImport(client: number, slots: readonly number[], bytes: number): void;
   /** Hides or reveals the slots' keys. Before hiding, it completes any running deletion of those keys. */

@@ -174,6 +174,7 @@ export class SimMigration {
       selectDatabaseZero: () => {},
       markImport: () => {},
       estimateMemory: () => 0,
+      estimateTierable: () => 0,
       importRoom: () => null,
       admitImport: () => {},
       hide: (slots, hidden) => hidden && server.finishSweeps(slots),

@@ -202,6 +202,7 @@ class Node {
       proceedSoon: () => {},
       markImport: () => {},
       estimateMemory: () => 0,
+      estimateTierable: () => 0,
       importRoom: () => null,
       admitImport: () => {},
       hide: (slots, hidden) => done.push(`${hidden ? 'hide' : 'show'} ${slots.join()}`),

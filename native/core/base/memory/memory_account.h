@@ -24,6 +24,7 @@ enum class ResizePolicy : uint8_t;
 }
 
 class NameCensus;
+class TierFile;
 
 class MemoryAccount : public std::enable_shared_from_this<MemoryAccount> {
  public:
@@ -52,6 +53,9 @@ class MemoryAccount : public std::enable_shared_from_this<MemoryAccount> {
   // memory above this limit, since that would evict keys. Above the fill level kGrowAboveHard (dict/dict.h)
   // it grows anyway.
   size_t table_growth_limit = 0;
+  std::shared_ptr<TierFile> tier;  // set at start-up, or never
+  // An estimate of the memory that moving strings to that file can free.
+  size_t tier_room = 0;
 
  private:
   explicit MemoryAccount(alloc_detail::HeapFront* own) : heap(own) {}

@@ -9,6 +9,7 @@
 #include "base/memory/spill_file.h"
 #include "base/system/clock.h"
 #include "base/threads/background.h"
+#include "base/tier/tier_file.h"
 
 namespace kvasir {
 
@@ -90,9 +91,9 @@ SpillExtent SnapshotMemory::spill(Slice data) {
   block->bytes = std::make_shared<const std::string>(data.data, data.size);
   block->charge = SnapshotCharge(this, Account::kQueued, data.size);
   // Destructors get here, and shared_from_this() could throw.
-  run_on_spill_thread([self = weak_from_this().lock(), weak = std::weak_ptr(block), data_set = mem_used()] {
-    self->write_block(weak, data_set);
-  });
+  run_on_spill_thread(
+      [self = weak_from_this().lock(), weak = std::weak_ptr(block),
+       data_set = mem_used() + TierFile::current_cold_bytes()] { self->write_block(weak, data_set); });
   return {std::move(block), data.size};
 }
 

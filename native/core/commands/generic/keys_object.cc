@@ -59,7 +59,7 @@ void memory_usage_command(Call& call) {
   }
   const Entry* e = call.ks().peek(call.db(), call.key(2));
   if (e == nullptr) return call.reply().null();
-  call.reply().integer(static_cast<int64_t>(value_bytes(*e, static_cast<size_t>(samples))));
+  call.reply().integer(static_cast<int64_t>(value_bytes(*e, static_cast<size_t>(samples)) + e->cold_bytes()));
 }
 
 }  // namespace

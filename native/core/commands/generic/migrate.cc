@@ -1,6 +1,7 @@
 #include "state/cluster/migrate.h"
 
 #include "base/math/numbers.h"
+#include "commands/cold_keys.h"
 #include "commands/found_value.h"
 #include "commands/generic/dump.h"
 #include "commands/generic/migrate_keys.h"
@@ -111,6 +112,7 @@ void migrate_command(Call& call) {
   // A client's MIGRATE is postponed while another is in flight, so this error can only come from a MIGRATE in
   // a hand-written AOF.
   if (core.migration != nullptr) return call.reply().error("ERR another MIGRATE is in progress");
+  if (!admit_cold_keys(call)) return;
 
   std::unique_ptr<KeyMigration> migration = prepare_migration(call, o);
   if (migration->keys.empty()) return call.reply().status("NOKEY");

@@ -143,11 +143,24 @@ class Sort {
   void load(const Entry* e);
   // Sorts. Returns false if a weight is not a number.
   bool order();
+  // Whether the cold values of BY, or after order() those of GET, can be loaded.
+  bool weights_fit() {
+    return !o_.by || lookup_.fits(elements_.size(), [this](size_t i) { return weight_lookup(i); });
+  }
+  bool results_fit() {
+    return lookup_.fits(size() * o_.get.size(), [this](size_t i) { return result_lookup(i); });
+  }
   void reply();
   // Stores the result as a list at the destination, and replies with its length.
   void store();
 
  private:
+  [[nodiscard]] SortLookup::Wanted weight_lookup(size_t i) const {
+    return {o_.by ? &*o_.by : nullptr, elements_[i].text};
+  }
+  [[nodiscard]] SortLookup::Wanted result_lookup(size_t i) const {
+    return {&o_.get[i % o_.get.size()], elements_[static_cast<size_t>(first_) + i / o_.get.size()].text};
+  }
   void window(size_t elements);
   void load_list(CollectionView c);
   void load_set(CollectionView c);
@@ -268,10 +281,7 @@ void Sort::weigh(Sortable* s, const SortValue& v) {
 bool Sort::order() {
   if (o_.by) {
     lookup_.run(
-        elements_.size(),
-        [&](size_t i) {
-          return SortLookup::Wanted{&*o_.by, elements_[i].text};
-        },
+        elements_.size(), [&](size_t i) { return weight_lookup(i); },
         [&](size_t i, const SortValue& v) { weigh(&elements_[i], v); });
   } else {
     for (Sortable& s : elements_) weigh(&s, {true, s.text, nullptr});
@@ -324,10 +334,7 @@ void Sort::results(F&& f) {
   }
   const size_t patterns = o_.get.size();
   lookup_.run(
-      size() * patterns,
-      [&](size_t i) {
-        return SortLookup::Wanted{&o_.get[i % patterns], first[i / patterns].text};
-      },
+      size() * patterns, [&](size_t i) { return result_lookup(i); },
       [&](size_t /*i*/, const SortValue& v) { f(v); });
 }
 
@@ -403,9 +410,11 @@ void sort_generic(const Call& call, bool may_store) {
   }
   Sort sort(call, options);
   sort.load(e);
+  if (options.sorted && !sort.weights_fit()) return call.reply().error(kTooMuchToLoad);
   if (options.sorted && !sort.order()) {
     return call.reply().error("ERR One or more scores can't be converted into double");
   }
+  if (!sort.results_fit()) return call.reply().error(kTooMuchToLoad);
   options.store != 0 ? sort.store() : sort.reply();
 }
 

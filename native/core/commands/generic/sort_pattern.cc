@@ -42,6 +42,15 @@ void SortLookup::prepare(size_t i, const Wanted& wanted) {
   call_.db().prefetch_bucket(k);
 }
 
+void SortLookup::add_cold_value(const Wanted& wanted, size_t* bytes) {
+  if (!wanted.pattern->refers() || wanted.pattern->has_field()) return;
+  std::string& key = batch_[0].key;
+  wanted.pattern->key_of(wanted.element, &key);
+  const Entry* const e = call_.db().find(call_.ks().ref(key));
+  if (e != nullptr && e->is_cold() && (*bytes += e->cold_bytes()) <= kMaxPrefetchedColdBytes)
+    call_.core.tier->prefetch(e->cold_ref());
+}
+
 void SortLookup::prefetch(size_t i) const {
   const Lookup& l = batch_[i];
   if (l.wanted.pattern->refers()) call_.db().prefetch_entry(KeyRef({}, l.hash, l.slot));

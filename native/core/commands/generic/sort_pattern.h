@@ -11,6 +11,7 @@
 #include <array>
 #include <string>
 
+#include "commands/cold_keys.h"
 #include "state/core.h"
 
 namespace kvasir {
@@ -55,6 +56,13 @@ class SortLookup {
       for (size_t i = 0; i < n; i++) use(from + i, value(i));
     }
   }
+  // Whether the process can bear loading the cold values that run() would.
+  template <class Plan>
+  bool fits(size_t count, Plan&& plan) {
+    size_t bytes = 0;
+    for (size_t i = 0; call_.core.tier != nullptr && i < count; i++) add_cold_value(plan(i), &bytes);
+    return can_load(call_, bytes);
+  }
   struct Wanted {
     const SortPattern* pattern;
     Slice element;
@@ -70,6 +78,7 @@ class SortLookup {
     int slot = 0;
   };
   void prepare(size_t i, const Wanted& wanted);
+  void add_cold_value(const Wanted& wanted, size_t* bytes);
   void prefetch(size_t i) const;
   SortValue value(size_t i);
 

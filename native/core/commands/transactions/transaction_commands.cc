@@ -1,4 +1,5 @@
 // MULTI, EXEC, DISCARD, WATCH, UNWATCH.
+#include "commands/cold_keys.h"
 #include "commands/handlers.h"
 #include "commands/memory_room.h"
 #include "state/core.h"
@@ -114,6 +115,10 @@ void exec_command(Call& call) {
   bool lacks_memory = false;
   for (size_t i = 0; i < queue.size(); i++) {
     if (i % kPrefetched == 0) prefetch_keys(call, queue, i);
+    for (size_t j = i;
+         call.core.tier != nullptr && i % kPrefetched == 0 && j < std::min(i + kPrefetched, queue.size());
+         j++)
+      prefetch_cold_values(call.core, c.db, *queue[j].command, queue[j].request.args());
     Transaction::Queued& queued = queue[i];
     // If an earlier command has deleted the client's user, the remaining commands must not run with the
     // default user's rights.

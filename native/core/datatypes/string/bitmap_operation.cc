@@ -3,6 +3,7 @@
 #include <cstring>
 #include <vector>
 
+#include "commands/cold_keys.h"
 #include "commands/key_batch.h"
 #include "commands/propagation_batch.h"
 #include "datatypes/string/bitmap.h"
@@ -115,6 +116,7 @@ void bitop_command(Call& call) {
     return call.reply().errorf("ERR BITOP %s must be called with at least two source keys.",
                                kBitOpNames[static_cast<size_t>(op)]);
   }
+  if (!admit_cold_keys(call)) return;
   const bool propagate_result = op >= BitOp::kOne && call.propagating();
   Keyspace& ks = call.ks();
   Database& db = call.db();

@@ -5,6 +5,7 @@
 #include <cstring>
 #include <utility>
 
+#include "commands/cold_keys.h"
 #include "commands/key_batch.h"
 #include "datatypes/string/descriptor.h"
 
@@ -63,6 +64,7 @@ void pfadd_command(Call& call) {
 // Merges the keys from argument 1 on into raw registers, and sets *dense if any is dense. Returns false after
 // replying with an error.
 bool merge_keys(const Call& call, uint8_t* raw, bool* dense) {
+  if (!admit_cold_keys(call)) return false;
   std::array<Slice, 16> waiting;  // dense HyperLogLogs, to be merged in one pass
   size_t n = 0;
   const bool valid = for_each_key(call, 1, call.argc(), 1, [&](int, const KeyRef& k) {

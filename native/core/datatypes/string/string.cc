@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/math/numbers.h"
+#include "commands/cold_keys.h"
 #include "commands/expire_args.h"
 #include "commands/key_batch.h"
 #include "datatypes/string/descriptor.h"
@@ -28,6 +29,7 @@ struct Digits {
 [[gnu::flatten]] void get_command(Call& call) { reply_value_of(call, call.key(1)); }
 
 [[gnu::flatten]] void mget_command(Call& call) {
+  if (!admit_cold_keys(call)) return;
   Keyspace& ks = call.ks();
   Database& db = call.db();
   call.reply().array(call.argc() - 1);

@@ -61,7 +61,7 @@ bool overwrite_in_place(Core& core, Entry* e, const NewValue& v) {
     e->set_embedded_size(v.bytes.size);
     return true;
   }
-  if (v.embeds()) return false;
+  if (v.embeds() || e->is_cold()) return false;
   if (v.is_int) {
     if (e->has_buffer()) e->buffer()->release();
     e->set_encoding(Encoding::kInt);

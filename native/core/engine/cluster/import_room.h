@@ -12,7 +12,8 @@ class Engine;
 
 // The bytes that all imports together may take, including what they hold already: free memory, and most of
 // what eviction can free. `dataset` is used_memory_dataset. Precondition: maxmemory is set.
-size_t import_room(Engine& engine, size_t dataset);
+// A tier adds room for up to `tierable` bytes, the part of the imports that it can hold.
+size_t import_room(Engine& engine, size_t dataset, size_t tierable);
 
 // Lets the client's import, which has no keys yet, displace any number of keys until it has clearly taken
 // more than `bytes`.

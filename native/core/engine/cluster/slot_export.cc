@@ -339,8 +339,9 @@ void SlotExports::set_gate(Job& job, bool closed) {
 }
 
 bool SlotExports::abort_snapshot(Job& job, int error) {
-  job.failure = error == ENOMEM ? "The source has no memory left for the snapshot"
-                                : "Cannot read the snapshot's spill file";
+  job.failure = error == ENOMEM   ? "The source has no memory left for the snapshot"
+                : error == ENOSPC ? "The source's disk has no room left for the snapshot"
+                                  : "Cannot read the snapshot's spill file";
   core_.log(LogLevel::kWarning, "Slot export failed. %s: %s", job.failure, strerror(error));
   return false;
 }

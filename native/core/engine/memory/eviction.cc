@@ -13,6 +13,7 @@
 #include "engine/replication/propagator.h"
 #include "engine/slicing/sliced_commands.h"
 #include "engine/stats/commandlog.h"
+#include "engine/tier/tier.h"
 #include "keyspace/adaptive/adaptive_policy.h"
 #include "keyspace/key_writer.h"
 #include "keyspace/lazyfree.h"
@@ -30,8 +31,6 @@ namespace {
 constexpr unsigned kKeysPerCheck = 16;
 // Freeing up to this many allocations is quicker than waiting for the background thread to do it.
 constexpr size_t kLazyEvictionEffort = 1024;
-// While eviction waits, memory may grow by this share of maxmemory, or by the minimum.
-constexpr size_t kMarginShare = 64, kMinMargin = size_t{1} << 20;
 // The share of the evictable keys that one slot import may displace.
 constexpr size_t kImportDisplacesPercent = 40;
 constexpr uint64_t kNoTimeLimit = std::numeric_limits<uint64_t>::max();
@@ -70,6 +69,11 @@ size_t Eviction::not_counted() const {
 }
 
 size_t Eviction::excess() const {
+  const size_t over = bytes_over_limit();
+  return parts_.tier == nullptr ? over : over - std::min(over, parts_.tier->exempt_bytes());
+}
+
+size_t Eviction::bytes_over_limit() const {
   const auto limit = static_cast<size_t>(core_.settings.maxmemory);
   if (limit == 0) return 0;
   if (used_memory() <= limit) return 0;
@@ -146,6 +150,7 @@ EvictResult Eviction::run_slice(uint64_t clients_us) {
 }
 
 EvictResult Eviction::run_for(Budget budget) {
+  const Tier::State tier = parts_.tier == nullptr ? Tier::State::kExhausted : parts_.tier->make_room();
   // Ignore the limit: the primary decides what to evict, or the data must not change now.
   if (core_.is_loading() || (core_.is_replica() && core_.settings.replica_ignore_maxmemory) ||
       core_.pauses.scope() != PauseScope::kNone || core_.cannot_commit()) {
@@ -153,6 +158,8 @@ EvictResult Eviction::run_for(Budget budget) {
     backlog_ = {};
     return EvictResult::kOk;
   }
+  if (tier == Tier::State::kOk) return note(EvictResult::kOk);
+  if (tier == Tier::State::kWriteError) return note(EvictResult::kFail);
   const size_t over = excess();
   const EvictResult result = reduce(over, budget);
   // That may have taken long. The next command's TTLs, timeout and duration count from now.
@@ -181,8 +188,7 @@ EvictResult Eviction::reduce(size_t over, Budget budget) {
     backlog_.growth.observe(over, 0);
     backlog_.growth.lower_to_limit();
   } else {
-    backlog_.growth.observe(over,
-                            std::max(static_cast<size_t>(settings.maxmemory) / kMarginShare, kMinMargin));
+    backlog_.growth.observe(over, growth_margin(static_cast<size_t>(settings.maxmemory)));
     if (backlog_.is_out_of_time && !budget.even_if_behind) return note(EvictResult::kRunning);
   }
   const uint64_t began_us = mono_us();
@@ -195,6 +201,10 @@ EvictResult Eviction::evict(size_t bytes, uint64_t limit_us) {
   const Settings& settings = core_.settings;
   const uint64_t began_us = mono_us();
   backlog_.is_out_of_time = false;
+  const bool frees_file = parts_.tier != nullptr && parts_.tier->state() == Tier::State::kFull;
+  // The sweep takes over again as soon as the file has room, so no write waits for the rest. Far above the
+  // limit, each run must therefore gain on the writes.
+  if (frees_file && bytes > static_cast<size_t>(settings.maxmemory) / 8) limit_us = kNoTimeLimit;
   // Counts only memory freed in the keyspace. Propagation and invalidations may allocate more than a deletion
   // frees, but that memory is temporary.
   for (size_t keys = 0, freed = 0; freed < bytes;) {
@@ -206,12 +216,13 @@ EvictResult Eviction::evict(size_t bytes, uint64_t limit_us) {
       backlog_.growth.lower_to_limit();
       return EvictResult::kFail;
     }
-    const auto key_bytes = static_cast<size_t>(std::max<int64_t>(evict_key(pick_), 0));
+    const auto key_bytes = static_cast<size_t>(std::max<int64_t>(evict_key(pick_, frees_file), 0));
     freed += key_bytes;
     if (core_.keyspace.adaptive != nullptr) core_.keyspace.adaptive->on_evicted(key_bytes);
     backlog_.due_bytes -= std::min(backlog_.due_bytes, key_bytes);
     backlog_.growth.note_evicted(key_bytes);
-    const bool is_check_due = ++keys % kKeysPerCheck == 0 || !core_.search->empty();
+    const bool is_check_due = ++keys % kKeysPerCheck == 0 || !core_.search->empty() ||
+                              (core_.tier != nullptr && core_.keyspace.snapshots().active());
     if (is_check_due && mono_us() - began_us > limit_us) {
       backlog_.is_out_of_time = true;
       return EvictResult::kRunning;
@@ -239,7 +250,7 @@ bool Eviction::await_frees() {
   return done != nullptr;
 }
 
-int64_t Eviction::evict_key(const EvictionSampler::Pick& pick) {
+int64_t Eviction::evict_key(const EvictionSampler::Pick& pick, bool frees_file) {
   Keyspace& ks = core_.keyspace;
   const Settings& settings = core_.settings;
   const bool lazy = settings.lazyfree_lazy_eviction;
@@ -251,6 +262,7 @@ int64_t Eviction::evict_key(const EvictionSampler::Pick& pick) {
   };
   const int64_t before = counted();
   KeyWriter key(ks, *pick.db, pick.ref(), Lookup::kRaw);
+  const auto cold_bytes = static_cast<int64_t>(frees_file ? key.entry()->cold_bytes() : 0);
   const bool in_background = lazy && value_free_effort(*key.entry()) > kLazyEvictionEffort;
   if (ks.adaptive != nullptr) ks.adaptive->on_evict(*pick.db, pick.hash, *key.entry());
   key.remove(in_background);
@@ -269,7 +281,7 @@ int64_t Eviction::evict_key(const EvictionSampler::Pick& pick) {
   pick.db->free_slot_if_empty(pick.slot);
   const int64_t freed_afterwards = std::max<int64_t>(with_indexes - counted(), 0);
   parts_.propagator.record_delete(pick.db->id(), pick.key, lazy);
-  return freed + freed_afterwards;
+  return freed + freed_afterwards + cold_bytes;
 }
 
 }  // namespace kvasir

@@ -31,6 +31,7 @@ class Propagator;
 class ReplicationLog;
 class SlicedCommands;
 class SlotExports;
+class Tier;
 
 enum class EvictResult : uint8_t {
   kOk,       // within the limit, or eviction is suspended
@@ -47,6 +48,7 @@ class Eviction {
     Propagator& propagator;
     SlicedCommands& sliced;
     ReplicationLog& stream;
+    const std::unique_ptr<Tier>& tier;
   };
 
   Eviction(Core* core, const Parts& parts);
@@ -80,6 +82,7 @@ class Eviction {
 
   // Bytes of used_memory that do not count (mem_not_counted_for_evict).
   [[nodiscard]] size_t not_counted() const;
+  [[nodiscard]] size_t bytes_over_limit() const;
   // Time spent over the limit, in µs: in total, and in the current period (0 if within the limit).
   [[nodiscard]] uint64_t exceeded_us() const { return exceeded_us_ + present_exceeded_us(); }
   [[nodiscard]] uint64_t present_exceeded_us() const;
@@ -109,15 +112,15 @@ class Eviction {
   };
 
   EvictResult run_for(Budget budget);
-  // Bytes above the limit.
+  // The part of bytes_over_limit() for which keys may be evicted.
   [[nodiscard]] size_t excess() const;
   // Takes the current excess, and evicts keys for what other means cannot free.
   EvictResult reduce(size_t over, Budget budget);
   EvictResult evict(size_t bytes, uint64_t limit_us);
   // Whether eviction must wait for the background thread. Begins or ends that wait.
   bool await_frees();
-  // Returns the bytes freed in the keyspace and in search indexes.
-  int64_t evict_key(const EvictionSampler::Pick& pick);
+  // Returns the bytes freed in the keyspace and in search indexes, or in a tier's full file.
+  int64_t evict_key(const EvictionSampler::Pick& pick, bool frees_file);
   EvictResult note(EvictResult result);
 
   Core& core_;

@@ -12,6 +12,9 @@
 
 namespace kvasir {
 
+// How far memory may grow above maxmemory while the work that frees it is behind.
+inline size_t growth_margin(size_t maxmemory) { return std::max(maxmemory / 64, size_t{1} << 20); }
+
 class GrowthLimit {
  public:
   // To be called before each request and at the end of each turn, so that a rise since admit() is the

@@ -6,6 +6,7 @@
 
 #include "base/math/numbers.h"
 #include "base/system/clock.h"
+#include "commands/cold_keys.h"
 #include "commands/json_marks.h"
 
 namespace kvasir {
@@ -125,6 +126,10 @@ AofLoader::Status AofLoader::run(uint64_t us) {
     }
     for (const Item& item : batch_) engine_->prefetch.bucket(item.pending, client_.db);
     for (const Item& item : batch_) engine_->prefetch.entry(item.pending, client_.db);
+    for (const Item& item : batch_) {
+      if (engine_->core.tier != nullptr && item.pending.command != nullptr)
+        prefetch_cold_values(engine_->core, client_.db, *item.pending.command, item.pending.args());
+    }
     for (Item& item : batch_) {
       apply(item.annotation);
       if (!check(item)) return Status::kBadCommand;

@@ -8,6 +8,7 @@
 
 #include "base/system/file_size.h"
 #include "engine/stats/load_samples.h"
+#include "engine/tier/tier.h"
 #include "keyspace/keyspace_loader.h"
 #include "persist/rdb/rdb_load.h"
 #include "search/index/saved_indexes.h"
@@ -31,7 +32,8 @@ Signals muted_signals;
 
 }  // namespace
 
-Loading::Loading(Core* core, const Parts& parts) : core_(*core), parts_(parts) {}
+Loading::Loading(Core* core, const Parts& parts)
+    : core_(*core), parts_(parts), make_room_([this] { parts_.tier->make_room(); }) {}
 
 Loading::~Loading() {
   loader_.reset();
@@ -59,6 +61,7 @@ RdbLoadOptions Loading::with_settings(RdbLoadOptions options) const {
   const int64_t system_ms = wall_ms();
   options.clock_offset_ms = core_.clock.unix_us(system_ms * 1000) / 1000 - system_ms;
   options.pace = &core_.settings.load_pace;
+  options.after_key = parts_.tier == nullptr ? nullptr : &make_room_;
   return options;
 }
 

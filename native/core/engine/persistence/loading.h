@@ -17,6 +17,7 @@ namespace kvasir {
 
 class Core;
 class LoadSamples;
+class Tier;
 class Keyspace;
 class RdbLoader;
 
@@ -24,6 +25,7 @@ class Loading {
  public:
   struct Parts {
     LoadSamples& load;
+    const std::unique_ptr<Tier>& tier;
   };
 
   Loading(Core* core, const Parts& parts);
@@ -94,6 +96,7 @@ class Loading {
 
   Core& core_;
   const Parts parts_;
+  const std::function<void()> make_room_;  // in the tier
   int fd_ = -1;
   std::unique_ptr<RdbLoader> loader_;
   LoadProgress progress_;

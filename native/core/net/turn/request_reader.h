@@ -25,6 +25,7 @@ struct QueuedRequest {
   // Only such entries may stay in the queue when the turn's arenas are reset.
   enum class State : uint8_t { kRequest, kResume, kProtocolError, kDone } state = State::kRequest;
   bool from_io_thread = false;  // the arguments are in another CPU's cache
+  bool has_waited_for_disk = false;
 };
 
 class RequestReader {

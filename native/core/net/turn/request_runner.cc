@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "keyspace/string_prefetch.h"
+#include "net/tier/cold_reads.h"
 #include "state/clients/client_info.h"
 
 namespace kvasir {
@@ -90,6 +91,8 @@ void RequestRunner::run_queued(const ReplyArena& replies, const std::function<vo
   // Executing may queue more requests, such as those that followed an AUTH.
   while (reader_.has_requests()) {
     reader_.swap_queue(&running_);
+    if (cold_reads != nullptr) [[unlikely]]
+      cold_reads->prepare(running_);
     run_batches(replies, deliver);
     running_.clear();
   }
@@ -373,13 +376,7 @@ void RequestRunner::suspend(Connection& c, Pending& p, Executed how) {
     p.request.release_buffers();
     return;
   }
-  if (!c.suspended) {
-    c.suspended = true;
-    c.read_was_delayed = true;
-    parts_.core.blocked_clients++;
-    io_threads_.recall(c);
-    if (c.ended || c.socket.ended()) connections_.ended().add(c);
-  }
+  if (!c.suspended) begin_suspension(c);
   SavedRequest request(p.request);
   if (how == Executed::kPostponed) {
     // Drops dead handles, which would otherwise accumulate during a long pause.
@@ -395,6 +392,39 @@ void RequestRunner::suspend(Connection& c, Pending& p, Executed how) {
   if (how == Executed::kPostponed) parts_.core.delays.set(&c.delay, {c.delay.reason, c.waiting_input()});
   // The poller is edge-triggered and will not repeat these events.
   if (c.ended || c.half_closed || c.input_deferred || c.socket.ended()) events_.mark_unread(c);
+}
+
+void RequestRunner::begin_suspension(Connection& c) {
+  c.suspended = true;
+  c.read_was_delayed = true;
+  parts_.core.blocked_clients++;
+  io_threads_.recall(c);
+  if (c.ended || c.socket.ended()) connections_.ended().add(c);
+}
+
+void RequestRunner::await_disk(Connection& c, std::span<QueuedRequest> requests) {
+  begin_suspension(c);
+  for (QueuedRequest& item : requests) {
+    c.saved.push_back(SavedRequest(item.pending.request));
+    item = QueuedRequest(c);
+    item.state = QueuedRequest::State::kDone;
+  }
+  c.turn_requests = 0;
+  c.blocked = Blocked::kPostponed;
+  parts_.core.delays.set(&c.delay, {Delay::kDisk, c.waiting_input()});
+}
+
+void RequestRunner::resume_after_disk(Connection& c) {
+  parts_.core.delays.set(&c.delay, {});
+  c.blocked = Blocked::kNo;
+  // The connection is not read again before they have run.
+  c.read_turn = turn_.number;
+  for (QueuedRequest item(c); !c.saved.empty(); c.turn_requests++) {
+    item.pending = reader_.take_saved(c);
+    item.has_waited_for_disk = true;
+    reader_.requeue(item);
+  }
+  end_suspension(c);
 }
 
 // Runs the first saved request.

@@ -17,6 +17,8 @@
 
 namespace kvasir {
 
+class ColdReads;
+
 class RequestRunner {
  public:
   struct Parts {
@@ -60,6 +62,12 @@ class RequestRunner {
   void resume_postponed();
   // Lets a suspended client go on with its first saved request.
   void resume(Connection& c);
+  // Saves all requests of the connection, and suspends it until resume_after_disk().
+  void await_disk(Connection& c, std::span<QueuedRequest> requests);
+  // Queues them again together, so that no other request comes between them. To be called in a turn.
+  void resume_after_disk(Connection& c);
+
+  ColdReads* cold_reads = nullptr;  // with a tier
 
  private:
   void run_batches(const ReplyArena& replies, const std::function<void()>& deliver);
@@ -80,6 +88,7 @@ class RequestRunner {
   [[gnu::always_inline]] inline void finish_request(Connection& c, Pending& p);
   void report_protocol_error(Connection& c);
   void suspend(Connection& c, Pending& p, Executed how);
+  void begin_suspension(Connection& c);
   void end_suspension(Connection& c);
 
   const Parts parts_;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -34,7 +35,8 @@ struct RdbLoadOptions {
   // True for a file, whose errors get check-rdb diagnostics. False for a socket, where an early end is a
   // connection error.
   bool from_file = true;
-  const LoadPace* pace = nullptr;  // must outlive the loader; nullptr: no throttling
+  const LoadPace* pace = nullptr;                    // must outlive the loader; nullptr: no throttling
+  const std::function<void()>* after_key = nullptr;  // likewise; it may move any entry
 };
 
 enum class RdbLoadResult : uint8_t {

@@ -76,6 +76,7 @@ bool RdbLoader::pause(bool starving) {
 }
 
 void RdbLoader::between_keys() {
+  if (options_.after_key != nullptr) (*options_.after_key)();
   if (options_.pace == nullptr) return;
   const int64_t delay = options_.pace->key_delay_us;
   if (delay >= 1000) {

@@ -5,6 +5,7 @@
 #include <iterator>
 #include <utility>
 
+#include "keyspace/tier/cold_values.h"
 #include "persist/rdb/rdb_object.h"
 #include "types/type_registry.h"
 
@@ -171,11 +172,12 @@ bool deliver_all(Keyspace& ks, SnapshotTarget& target, const std::function<void(
     for (int s = 0; s < db.slot_count(); s++) {
       const SlotDicts* const dicts = db.slot(s);
       if (dicts == nullptr) continue;
-      EntryDict::ConstIterator it(dicts->keys);
-      while (const Entry* e = it.next()) {
-        if (!target.entry(i, s, *e)) return false;
+      const bool is_complete = scan_reading_ahead(dicts->keys, [&](const Entry& e) {
+        if (!(e.is_cold() ? target.entry(i, s, *resident_copy(e)) : target.entry(i, s, e))) return false;
         after_each();
-      }
+        return true;
+      });
+      if (!is_complete) return false;
     }
   }
   target.end();

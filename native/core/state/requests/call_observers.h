@@ -5,7 +5,7 @@ namespace kvasir {
 
 class CallObservers {
  public:
-  enum Observer : unsigned { kMonitors = 1, kHotKeys = 2 };
+  enum Observer : unsigned { kMonitors = 1, kHotKeys = 2, kForcedTier = 4 };
 
   [[nodiscard]] bool any() const { return active_ != 0; }
   [[nodiscard]] bool has(Observer observer) const { return (active_ & observer) != 0; }

@@ -72,6 +72,7 @@ enum class Trait : uint32_t {
   kTakesPatterns = 1 << 16,
   kReadsOnlyKeys = 1 << 17,
   kOpensReplication = 1 << 18,
+  kLoadsStrings = 1 << 19,
 };
 
 // Whether a command runs a script (engine/scripting/scripts.h) and, if so, whether its first argument is

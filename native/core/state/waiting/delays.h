@@ -17,10 +17,11 @@ enum class Delay : uint8_t {
   kMigrate,
   kMemory,
   kEndedClient,  // see Delays::first_ended_client
+  kDisk,         // see net/tier/cold_reads.h
 };
 // The names in INFO, by Delay.
-inline constexpr std::array kDelayNames = {"none",     "pause",   "handover", "slices",      "search",
-                                           "throttle", "migrate", "memory",   "ended_client"};
+inline constexpr std::array kDelayNames = {"none",     "pause",   "handover", "slices",       "search",
+                                           "throttle", "migrate", "memory",   "ended_client", "disk"};
 
 // A client's entry, from the time that its request is postponed until that is tried again.
 struct ClientDelay {

@@ -1,0 +1,136 @@
+#include "keyspace/tier/tier_sweep.h"
+
+#include <functional>
+#include <map>
+
+#include "dict/scan_ahead.h"
+#include "keyspace/slot_memory.h"
+#include "keyspace/tier/cold_values.h"
+
+namespace kvasir {
+
+namespace {
+constexpr size_t kMovedPercent = 25;
+constexpr unsigned kChainsPerSweepStep = 64;
+constexpr size_t kBytesPerSweepStep = 32 * 1024;
+}  // namespace
+
+uint32_t TierSweep::idleness(const Entry& e) const {
+  return ks_.access_data == AccessData::kFrequency ? 255 - ks_.lfu_frequency(e) : ks_.idle_seconds(e);
+}
+
+bool TierSweep::can_move(const Entry& e) const {
+  if (e.is_cold() || ks_.hold().covers(&e)) return false;
+  if (!is_forced) return tierable_bytes(e) != 0;
+  return e.type() == Type::kString && e.encoding() == Encoding::kRaw && e.string_size() <= ColdRef::kMaxSize;
+}
+
+bool TierSweep::is_idle(const Entry& e) {
+  const uint32_t idle = idleness(e);
+  return is_forced || idle > threshold_ || (idle == threshold_ && rng_.below(100) < tie_percent_);
+}
+
+size_t TierSweep::sample() {
+  const KeySample sample = sample_keys(ks_, SlotMask().set());
+  std::map<uint32_t, size_t, std::greater<>> bytes_by_idleness;
+  size_t total = 0;
+  for (const Entry* e : sample.entries) {
+    if (const size_t bytes = e->is_cold() ? 0 : tierable_bytes(*e); bytes != 0) {
+      bytes_by_idleness[idleness(*e)] += bytes;
+      total += bytes;
+    }
+  }
+  // Stays for strings that are too rare for the sample.
+  threshold_ = 0;
+  tie_percent_ = kMovedPercent;
+  size_t left = total * kMovedPercent / 100;
+  for (const auto& [idle, bytes] : bytes_by_idleness) {
+    threshold_ = idle;
+    tie_percent_ = 100 * left / bytes;
+    if (bytes >= left) break;
+    left -= bytes;
+  }
+  return estimate_tierable_bytes(sample).resident;
+}
+
+SlotDicts* TierSweep::find_dicts() {
+  for (; db_ < ks_.databases(); db_++, slot_ = 0, cursor_ = 0) {
+    Database& db = ks_.db(db_);
+    for (; slot_ < db.slot_count(); slot_++, cursor_ = 0) {
+      SlotDicts* const dicts = db.mutable_slot(slot_);
+      if (dicts != nullptr && !dicts->keys.empty()) return dicts;
+    }
+  }
+  db_ = 0;
+  return nullptr;
+}
+
+TierSweep::Step TierSweep::step(size_t wanted) {
+  if (!std::exchange(is_in_lap_, true)) {
+    lap_ = {};
+    file_.mark_for_cleaning();
+  }
+  SlotDicts* const dicts = find_dicts();
+  if (dicts == nullptr) {
+    is_in_lap_ = false;
+    return {.ends_lap = true};
+  }
+  Step step;
+  const size_t write_limit = lap_.written_bytes + std::clamp<size_t>(wanted, 1, kBytesPerSweepStep);
+  ScanAhead<EntryDict> ahead(&dicts->keys, cursor_);
+  for (unsigned n = 0; n < kChainsPerSweepStep && lap_.written_bytes < write_limit; n++) {
+    cursor_ = ahead.step([&](Entry* e) {
+      if (!e->is_cold() || file_.is_marked(e->cold_ref())) chain_.push_back(e);
+    });
+    for (Entry* e : chain_) {
+      if (e->is_cold()) {
+        clean(e);
+      } else if (can_move(*e)) {
+        lap_.met_bytes += e->string_size();
+        if (wanted != 0 && is_idle(*e)) step.moved_bytes += move(*dicts, e);
+      }
+    }
+    chain_.clear();
+    if (cursor_ != 0) continue;
+    slot_++;
+    break;
+  }
+  return step;
+}
+
+void TierSweep::move_key(Database& db, const KeyRef& k) {
+  if (const EntrySlot slot = db.find_slot(k); slot && can_move(*slot.get()))
+    move(*db.mutable_slot(k.slot), slot.get());
+}
+
+size_t TierSweep::move(SlotDicts& dicts, Entry* e) {
+  DCHECK(!ks_.has_open_writer());
+  ColdRef ref{};
+  if (file_.is_full() || !file_.append(e->string_value(nullptr), TierFile::Purpose::kMove, &ref)) return 0;
+  if (e->embedded()) {
+    Entry* const shell = Entry::make_buffer(e->key(), nullptr, e->expire_ms());
+    shell->set_lru(e->lru());
+    shell->set_walk_bits(e->walk_bits());
+    const uint64_t hash = hash_bytes(e->key());
+    if (e->expire_ms() != kNoExpiry) dicts.expires.find_slot(e->key(), hash).set(shell);
+    dicts.keys.find_slot(e->key(), hash).set(shell);
+    Entry::free_shell(std::exchange(e, shell));
+  } else {
+    e->buffer()->release();
+  }
+  e->set_cold_ref(ref);
+  lap_.written_bytes += ref.size();
+  return ref.size();
+}
+
+void TierSweep::clean(Entry* e) {
+  const ColdRef old = e->cold_ref();
+  file_.read_ahead(old);
+  ColdRef ref{};
+  if (!file_.append(file_.read(old)->slice(), TierFile::Purpose::kClean, &ref)) return;
+  e->set_cold_ref(ref);
+  file_.release(old);
+  lap_.written_bytes += ref.size();
+}
+
+}  // namespace kvasir
