@@ -6,6 +6,7 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { findValkeyServer } from '../../scripts/peers.js';
+import { FORCED_TIER } from '../support/tier.js';
 import { type Difference, run } from './differential/driver.js';
 import { groups } from './differential/grammar/index.js';
 import type { Group } from './differential/grammar/pattern.js';
@@ -133,6 +134,19 @@ describe.skipIf(valkey === undefined || !kvasirBuilt)('Kvasir compared with Valk
   it.each(SEEDS)('gives the same replies to random commands, seed %i', async (seed) => {
     const result = await run(sides, { seed, commands: COMMANDS, groups });
     expect(findings(result.differences)).toBe('');
+  });
+
+  it('gives the same replies with all raw strings in a tier', async () => {
+    const tiered = await Server.start(kvasir, FORCED_TIER);
+    try {
+      const result = await run(
+        { ...sides, subject: tiered.endpoint },
+        { seed: 4, commands: 2 * COMMANDS, groups },
+      );
+      expect(findings(result.differences)).toBe('');
+    } finally {
+      await tiered.stop();
+    }
   });
 
   it.each(SEEDS)('gives the same replies to malformed input, seed %i', async (seed) => {

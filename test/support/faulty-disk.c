@@ -281,6 +281,12 @@ ssize_t pwrite(int fd, const void* data, size_t size, off_t offset) {
   return write_file(fd, &(struct iovec){(void*)data, size}, 1, offset);
 }
 
+ssize_t pread(int fd, void* data, size_t size, off_t offset) {
+  File file;
+  if (find_by_fd(&file, fd) && fails("read", "read", &file, offset, offset)) return -1;
+  return syscall(SYS_pread64, fd, data, size, offset);
+}
+
 int ftruncate(int fd, off_t size) {
   File file;
   if (!find_by_fd(&file, fd)) return syscall(SYS_ftruncate, fd, size);
@@ -323,6 +329,7 @@ int unlink(const char* name) {
 int open64(const char*, int, ...) __attribute__((alias("open")));
 int truncate64(const char*, off64_t) __attribute__((alias("truncate")));
 int ftruncate64(int, off64_t) __attribute__((alias("ftruncate")));
+ssize_t pread64(int, void*, size_t, off64_t) __attribute__((alias("pread")));
 ssize_t pwrite64(int, const void*, size_t, off64_t) __attribute__((alias("pwrite")));
 ssize_t pwritev64(int, const struct iovec*, int, off64_t) __attribute__((alias("pwritev")));
 #endif

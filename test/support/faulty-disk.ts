@@ -20,12 +20,13 @@ import { constants, tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-/** `sync` is fsync and fdatasync of a file, `write-back` a sync_file_range that waits, `create` an open that may create a file. */
+/** `sync` is fsync and fdatasync of a file, `write-back` a sync_file_range that waits, `read` a pread, `create` an open that may create a file. */
 export type DiskOperation =
   | 'sync'
   | 'write-back'
   | 'directory-sync'
   | 'write'
+  | 'read'
   | 'truncate'
   | 'create'
   | 'rename'

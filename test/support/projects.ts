@@ -41,6 +41,7 @@ const SHORT_FILES: Record<string, string[]> = {
   ],
   'test/integration/server/': ['commandlog', 'info', 'monitor'],
   'test/integration/slot-migration/': ['databases', 'migrate'],
+  'test/integration/tier/': ['tier'],
   'test/simulation/': ['durable/cut-off'],
 };
 

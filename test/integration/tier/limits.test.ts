@@ -1,0 +1,86 @@
+/** A tier whose file or memory is full. */
+import { expect, test } from 'vitest';
+import { cgroupOf } from '../../support/cgroup.js';
+import { infoField } from '../../support/replication.js';
+import { figure, fill, MB, startTiered, valueFor, wrongKeys } from '../../support/tier.js';
+
+const OOM = expect.stringMatching(/^OOM /);
+const SIZE = 20_000;
+
+test('random overwrites and reads of a nearly full file refuse nothing', async () => {
+  const { client } = await startTiered();
+  const keys = 1750;
+  expect(await fill(client, 'k', keys, SIZE)).toEqual([]);
+  for (let batch = 0, state = 1; batch < 200; batch++) {
+    const names = Array.from({ length: 40 }, () => {
+      state = (state * 48271) % 2147483647;
+      return `k${state % keys}`;
+    });
+    expect(new Set(await client.pipeline(names.map((key) => ['SET', key, valueFor(key, SIZE)])))).toEqual(
+      new Set(['OK']),
+    );
+  }
+  // Only cleaning has read.
+  expect(await figure(client, 'tier_reads')).toBeGreaterThan(0);
+  expect(await wrongKeys(client, 'k', keys, SIZE)).toEqual([]);
+});
+
+test('a full file refuses writes, serves reads, and takes writes after a flush', async () => {
+  const { client } = await startTiered();
+  expect(await fill(client, 'k', 1800, SIZE)).toEqual([]);
+  expect(await fill(client, 'more', 500, SIZE)).toContainEqual(OOM);
+  expect(await infoField(client, 'tier_status')).toBe('full');
+  expect(await wrongKeys(client, 'k', 1800, SIZE)).toEqual([]);
+  expect(await figure(client, 'used_memory')).toBeLessThan(10 * MB);
+  await client.send('FLUSHALL', 'ASYNC');
+  expect(await fill(client, 'k', 1800, SIZE)).toEqual([]);
+});
+
+test('a cache with a full file evicts about one key for each new one', async () => {
+  const { client } = await startTiered(['--maxmemory-policy', 'allkeys-lru']);
+  expect(await fill(client, 'k', 5000, SIZE)).toEqual([]);
+  expect(await client.send('DBSIZE')).toBeGreaterThan(1900);
+  expect(await figure(client, 'used_memory_peak')).toBeLessThan(11 * MB);
+});
+
+test('memory that is full of short values refuses writes, and reads of cold ones evict nothing', async () => {
+  const { client } = await startTiered();
+  await fill(client, 'k', 800, SIZE);
+  expect(await fill(client, 'short', 40_000, 250)).toContainEqual(OOM);
+  expect(await infoField(client, 'tier_status')).toBe('exhausted');
+  await client.send('DEL', ...Array.from({ length: 7000 }, (_, i) => `short${i}`));
+  await client.send('CONFIG', 'SET', 'maxmemory-policy', 'allkeys-lru');
+  expect(await wrongKeys(client, 'k', 800, SIZE)).toEqual([]);
+  expect(await figure(client, 'evicted_keys')).toBe(0);
+  expect(await figure(client, 'used_memory_peak')).toBeLessThan(12 * MB);
+});
+
+test('no command or script loads more than the process can bear', async () => {
+  const { client } = await startTiered([], { env: cgroupOf(80 * MB) });
+  await fill(client, 'k', 1200, SIZE);
+  const ids = Array.from({ length: 1200 }, (_, i) => i);
+  const keys = ids.map((id) => `k${id}`);
+  await client.send('RPUSH', 'ids', ...ids);
+  for (const command of [
+    ['MGET', ...keys],
+    ['BITOP', 'OR', 'all', ...keys],
+    ['PFCOUNT', ...keys],
+    ['SORT', 'ids', 'GET', 'k*'],
+    ['SORT', 'ids', 'BY', 'k*', 'ALPHA'],
+  ])
+    expect(await client.send(...command)).toMatchObject({ message: OOM });
+  expect(await figure(client, 'tier_reads')).toBe(0);
+  expect(
+    await client.send('EVAL', "for i = 0, 1199 do server.call('SETRANGE', 'k' .. i, 0, 'x') end", 0),
+  ).toBe(null);
+  expect(await figure(client, 'used_memory_peak')).toBeLessThan(11 * MB);
+});
+
+test('a load that cannot fit stops the server, and names the setting', async () => {
+  const primary = await startTiered(['--tier-size', '128mb']);
+  await fill(primary.client, 'k', 3000, SIZE);
+  const { server, client } = await startTiered([], { env: cgroupOf(80 * MB) });
+  await client.send('REPLICAOF', '127.0.0.1', primary.server.port);
+  expect(await server.exit()).toEqual([1, null]);
+  expect(server.log).toMatch(/Raise tier-size. The server has run out of memory/);
+});
