@@ -42,6 +42,9 @@ Compares Kvasir with Valkey: the server on one core, the load on another, altern
   --access           measure TLS, new connections, ACL rules and functions instead
   --console          measure the cost of an open console and of scrapes instead, with --saved-keys keys
   --memory           measure the memory of sessions, counters, hashes and sorted sets beside Valkey and Redis instead
+  --misses           measure the miss ratios of eviction policies instead; a cache takes --seconds (4) to turn over
+  --trace FILE       for --misses: replay up to --keys requests of this file instead of generated loads; may be repeated
+  --policy NAME      for --pressure: Kvasir's maxmemory-policy in the rows that evict (allkeys-lru)
   --start            measure the time to the first reply and the memory after --seconds of idling instead
   --redis            measure the loading of a Redis 8.8 file beside Redis instead
   --json             measure JSON documents beside valkey-json instead
@@ -71,6 +74,7 @@ const MODES = [
   'access',
   'console',
   'memory',
+  'misses',
   'start',
   'redis',
   'json',
@@ -87,6 +91,7 @@ export type ModeName = (typeof MODES)[number];
 
 /** The modes that have their own defaults. */
 const MODE_TIMES: Partial<Record<ModeName, { rounds: string; seconds: string; warmup?: string }>> = {
+  misses: { rounds: '1', seconds: '4' },
   pressure: { rounds: '3', seconds: '2' },
   cliffs: { rounds: '3', seconds: '0.25', warmup: '0.05' },
 };
@@ -95,6 +100,7 @@ export interface Settings extends BenchSettings {
   savedKeys: number;
   tries: number;
   nodes: number;
+  policy?: string;
 }
 
 /** The settings plus the resolved programs and paths. */
@@ -134,6 +140,9 @@ const FLAGS = {
   access: { type: 'boolean', default: false },
   console: { type: 'boolean', default: false },
   memory: { type: 'boolean', default: false },
+  misses: { type: 'boolean', default: false },
+  trace: { type: 'string', multiple: true },
+  policy: { type: 'string' },
   start: { type: 'boolean', default: false },
   redis: { type: 'boolean', default: false },
   json: { type: 'boolean', default: false },
@@ -184,6 +193,8 @@ export function parseOptions(argv: readonly string[]): {
   const [mode, second] = MODES.filter((name) => values[name]);
   const conflict = second ?? (['quick', 'section', 'full', 'load'] as const).find((name) => values[name]);
   if (mode && conflict) throw new Error(`--${mode} cannot be combined with --${conflict}`);
+  if (values.trace && mode !== 'misses') throw new Error('--trace needs --misses');
+  if (values.policy && mode !== 'pressure') throw new Error('--policy needs --pressure');
   if (values.quick && (values.only || values.section || values.full))
     throw new Error('--quick cannot be combined with --only, --section or --full');
   if (values.load !== undefined && values.load !== 'own' && values.load !== 'valkey-benchmark') {
@@ -197,6 +208,7 @@ export function parseOptions(argv: readonly string[]): {
     seconds: numberOption('seconds', values.seconds ?? time.seconds, 0.1, 3600, false),
     warmup: numberOption('warmup', values.warmup ?? time.warmup, 0, 3600, false),
     expirySeconds: numberOption('expiry-seconds', values['expiry-seconds'], 1, 3600, false),
+    ...(values.policy && { policy: values.policy }),
     tries: numberOption('tries', values.tries, 1, 1000),
     nodes: numberOption('nodes', values.nodes ?? (values.scale ? '2000' : '100'), 6, 2000),
     keys: numberOption('keys', values.keys, 1, 1e9),

@@ -261,7 +261,7 @@ function attempts(parameter: Parameter, name: string): string[] {
     values.push(...Object.keys(parameter.synonyms), parameter.default);
   } else if (parameter.type === 'bool') values.push(...texts.slice(0, 7), '1', 'true', 'yes\0x', 'no');
   else values.push(...texts, '1', '-1');
-  return values.filter((value) => !isUnsafeToSet(name, value));
+  return values.filter((value) => !isUnsafeToSet(name, value) && !/-adaptive$/i.test(value));
 }
 
 /** Parameters that Valkey 9.2 has added, or given more values. */
@@ -377,7 +377,7 @@ describe.skipIf(peer === undefined)('compared with Valkey 9.1.2', () => {
           ]);
           const ourReply = resp2(configSet(config, [name, value], context));
           const ourShown = resp2(configGet(config, [name]));
-          if (ourReply !== reply || ourShown !== shown)
+          if (ourReply.replace(', allkeys-adaptive, volatile-adaptive', '') !== reply || ourShown !== shown)
             differences.push(
               `${name} ${JSON.stringify(value)}: ${JSON.stringify([reply, shown, ourReply, ourShown])}`,
             );

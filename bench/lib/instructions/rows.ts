@@ -219,6 +219,12 @@ const PRODUCTION: Row[] = [
   },
   { name: 'SET, maxmemory and LFU', request: set },
   {
+    name: 'GET, maxmemory and adaptive',
+    request: get,
+    prepare: configure('maxmemory-policy', 'allkeys-adaptive'),
+  },
+  { name: 'SET, maxmemory and adaptive', request: set },
+  {
     name: 'GET, maxmemory-clients',
     request: get,
     prepare: configure('maxmemory-clients', '5%', 'maxmemory-policy', 'allkeys-lru'),

@@ -19,6 +19,7 @@ import { jsonBench } from './json.js';
 import { memoryBench } from './memory.js';
 import { migrationBench } from './migration/main.js';
 import { rebalanceBench } from './migration/rebalance.js';
+import { missesBench } from './misses/main.js';
 import { DISTURBANCES, pressureBench } from './pressure/main.js';
 import { redisLoadBench } from './redis-load.js';
 import { durableScaleBench } from './scale/durable-cluster.js';
@@ -65,6 +66,10 @@ export const MODES: Readonly<Record<ModeName, Mode>> = {
   },
   console: { run: consoleBench, seconds: (s) => 55 + s.rounds * 81 },
   memory: { run: (s, flags) => memoryBench(s, secondPeer(flags['redis-server'])), seconds: () => 90 },
+  misses: {
+    run: (s, flags) => missesBench(s, secondPeer(flags['redis-server']), flags.trace ?? []),
+    seconds: (s) => 60 + 170 * s.seconds,
+  },
   start: { run: startBench, seconds: (s) => 1 + s.rounds * 4 * (0.1 + s.seconds) },
   redis: {
     run(settings, flags) {

@@ -14,7 +14,7 @@ const TOP = 76;
 const SERVERS = ['kvasir', 'valkey', 'redis', 'floor'] as const;
 const COLOUR = { kvasir: '#1f6feb', valkey: '#8c959f', redis: '#d0d7de', floor: '#f2e2b6' };
 
-function text(x: number, y: number, content: string, size = 13): string {
+export function text(x: number, y: number, content: string, size = 13): string {
   const escaped = content.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');
   return `<text x="${x.toFixed(1)}" y="${y}" font-size="${size}" fill="#1f2328">${escaped}</text>`;
 }

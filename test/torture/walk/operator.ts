@@ -145,7 +145,12 @@ export const OPERATOR_ACTIONS: readonly Action[] = [
       await walk.configure(
         node,
         'maxmemory-policy',
-        random.pick(['allkeys-random', 'allkeys-lru', 'volatile-ttl']),
+        random.pick([
+          'allkeys-random',
+          'allkeys-lru',
+          'volatile-ttl',
+          ...(node.kind === 'kvasir' ? ['allkeys-adaptive', 'volatile-adaptive'] : []),
+        ]),
       );
       await walk.configure(node, 'maxmemory-eviction-tenacity', random.pick([0, 10]));
       await walk.configure(node, 'maxmemory', random.pick([1, '3mb', '6mb', 0]));

@@ -41,6 +41,10 @@ export class Context {
     return Math.round(this.settings.seconds * 1000);
   }
 
+  get policy(): string {
+    return (this.deployment.server.program.id === 'kvasir' && this.settings.policy) || 'allkeys-lru';
+  }
+
   get endpoint(): Endpoint {
     const { server, tlsPort } = this.deployment;
     return { port: tlsPort ?? server.port, tls: tlsPort !== undefined };
@@ -77,7 +81,7 @@ export class Context {
   /** Makes the server a cache with room for `factor` times its present memory. Returns that limit. */
   async limitMemory(factor: number): Promise<number> {
     const limit = Math.round(factor * (await this.figure('used_memory')));
-    await this.call('CONFIG', 'SET', 'maxmemory-policy', 'allkeys-lru', 'maxmemory', limit);
+    await this.call('CONFIG', 'SET', 'maxmemory-policy', this.policy, 'maxmemory', limit);
     return limit;
   }
 

@@ -60,7 +60,7 @@ export async function pressureBench(settings: ModeSettings): Promise<void> {
   }
   publish(folder, 'pressure.md', [
     '# Under pressure',
-    `${provenance(`--pressure --rounds ${rounds} --seconds ${seconds}`)}; ${versions(programs)}, in that order in each cell. Medians of alternating rounds.`,
+    `${provenance(`--pressure --rounds ${rounds} --seconds ${seconds}${settings.policy ? ` --policy ${settings.policy}` : ''}`)}; ${versions(programs)}, in that order in each cell. Medians of alternating rounds.`,
     '![The figures of the table](pressure.svg)',
     markdownTable(results.map(tableRow)),
     LEGEND,

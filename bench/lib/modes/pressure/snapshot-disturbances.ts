@@ -126,7 +126,7 @@ export const SNAPSHOT_DISTURBANCES: readonly Disturbance[] = [
     },
     async run(c) {
       const { server } = c.deployment;
-      const cache = ['--maxmemory', `${await c.limitMemory(1.5)}`, '--maxmemory-policy', 'allkeys-lru'];
+      const cache = ['--maxmemory', `${await c.limitMemory(1.5)}`, '--maxmemory-policy', c.policy];
       const folder = server.keepData();
       await until('the exit', async () => !existsSync(`/proc/${server.pid}`));
       const args = [...ARGUMENTS, ...cache, '--port', `${server.port}`];
