@@ -130,9 +130,10 @@ void ReuseModel::learn() {
   }
   is_trained_ = evidence >= kTrainingReads;
   if (!is_trained_) return;
-  const ByAge overall = overall_rates();
+  // Keys that reach a new number of reads are assumed to go on as they did before.
+  ByAge by_reads = overall_rates();
   for (uint32_t first = 0; first < kClasses; first += kIntervals) {
-    const ByAge by_reads = refine_rates(overall, first, kIntervals);
+    by_reads = refine_rates(by_reads, first, kIntervals);
     for (uint32_t key_class = first; key_class < first + kIntervals; key_class++)
       compute_densities(key_class, refine_rates(by_reads, key_class, 1));
   }
