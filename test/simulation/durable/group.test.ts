@@ -206,3 +206,17 @@ test('an election without a complete copy does not wait for a node that was repl
   simulation.untilSettled();
   expect(simulation.state!.nodes.has(formerId)).toBe(false);
 });
+
+test("a witness's lost host is found before the node timeout", () => {
+  const simulation = new Simulation(1, { nodeTimeout: 15_000 });
+  const hosts = [false, false, true].map((isWitness) => addNode(simulation, isWitness));
+  listPeers(simulation);
+  for (const host of hosts) host.start();
+  simulation.run(10_000);
+  const { id } = hosts[2]!;
+  const health = () => hosts[0]!.node.store.state.nodes.get(id)!.health;
+  expect(health()).toBe('up');
+  hosts[2]!.losePower();
+  simulation.run(4000);
+  expect(health()).toBe('gone');
+});
