@@ -1,11 +1,17 @@
-# The development build (KVASIR_DEV): each file is compiled alone, with assertions, on top of a precompiled header.
+# The development build (KVASIR_DEV): with assertions and precompiled headers, and without link-time optimisation.
 #
-# Parsing the shared headers is three quarters of a file's compile time. Clang loads a precompiled header lazily and g++ does not,
-# so clang needs about half the time here.
-set(KVASIR_UNITY OFF)
+# Clang loads a precompiled header lazily, so it can compile each file alone. g++ reads all of it for each file, so it keeps
+# the large units, and does not optimise them.
 set(KVASIR_LTO OFF)
 set(KVASIR_CHECKED ON)
-set(KVASIR_OPTIMIZE -O1)
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+  set(KVASIR_UNITY OFF)
+  set(KVASIR_OPTIMIZE -O1)
+else()
+  set(KVASIR_OPTIMIZE -O0)
+  # Without optimisation it warns of branches that a constant length rules out.
+  add_compile_options(-Wno-stringop-overread)
+endif()
 add_compile_options(-ffile-prefix-map=${CMAKE_SOURCE_DIR}/=)
 
 find_program(KVASIR_GOLD ld.gold)

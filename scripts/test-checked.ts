@@ -79,10 +79,16 @@ function printFindings(reports: string): number {
 }
 
 await main(async (args) => {
-  requirePrograms('clang++', 'patchelf');
+  requirePrograms('clang++', 'ninja', 'patchelf');
   await linkNode();
   const launcher = `-DCMAKE_CXX_COMPILER_LAUNCHER=${findOnPath('ccache') ?? ''}`;
-  await buildAddon(TREE, '-DKVASIR_SANITIZE=address,undefined', launcher);
+  await buildAddon(
+    TREE,
+    '-GNinja',
+    '-DCMAKE_CXX_COMPILER=clang++',
+    '-DKVASIR_SANITIZE=address,undefined',
+    launcher,
+  );
   if (args[0] === '--build') return 0;
   const reports = mkdtempSync(join(tmpdir(), 'kvasir-checked-'));
   const code = await runOn(TREE, args, environment(reports));

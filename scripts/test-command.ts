@@ -22,15 +22,20 @@ export async function execute(...command: string[]): Promise<void> {
   if (code !== 0) throw new Error(`${command.join(' ')} failed with exit code ${code}`);
 }
 
-/** Builds the addon with clang. `tree` is an absolute path, and also gets the C++ tests as targets. */
+/** `tree` is an absolute path, and also gets the C++ tests as targets. */
 export async function buildAddon(tree: string, ...options: string[]): Promise<void> {
-  requirePrograms('clang++', 'cmake', 'ninja');
+  requirePrograms('cmake');
+  // CMake reads these only for a new tree, which then keeps its compiler and its generator.
+  const preferred = [
+    ...(findOnPath('clang++') && !process.env.CXX ? ['CXX=clang++'] : []),
+    ...(findOnPath('ninja') && !process.env.CMAKE_GENERATOR ? ['CMAKE_GENERATOR=Ninja'] : []),
+  ];
   await execute(
-    ...['cmake', '-S', '.', '-B', tree, '-G', 'Ninja', '--log-level=WARNING', '-DCMAKE_CXX_COMPILER=clang++'],
+    ...['env', ...preferred, 'cmake', '-S', '.', '-B', tree, '--log-level=WARNING'],
     `-DCMAKE_LIBRARY_OUTPUT_DIRECTORY=${join(tree, 'build/Release')}`,
     ...['-DKVASIR_ADDON=ON', '-DKVASIR_TESTS=ON', ...options],
   );
-  await execute('ninja', '-C', tree, '-j', `${availableParallelism()}`, 'kvasir');
+  await execute('cmake', '--build', tree, '-j', `${availableParallelism()}`, '--target', 'kvasir');
 }
 
 function commandFor(args: readonly string[]): readonly string[] {
