@@ -7,6 +7,7 @@
  * server runs. Renaming changes a command's lookup name, never its full name, which ACL rules, COMMAND INFO and statistics use.
  */
 
+import { isCollectionGroup, TYPE_OF_GROUP } from '../base/key-types.js';
 import type { NativeCommand } from '../native/commands.js';
 import { bitmapCommands } from './bitmap.js';
 import { bloomCommands } from './bloom.js';
@@ -276,7 +277,7 @@ function toNative(command: Command): NativeCommand {
     firstKey: legacyKeys.firstKey,
     lastKey: legacyKeys.lastKey,
     keyStep: legacyKeys.keyStep,
-    element: COLLECTIONS.has(command.group) ? elementOf(spec) : -1,
+    element: isCollectionGroup(command.group) ? elementOf(spec) : -1,
     keySpecs: ([] as number[]).concat(...command.keySpecs.map(encodeKeySpec)),
     replicaNeeds: mask(REPLICA_FEATURE, replicaNeedsOf(command)),
     traits:
@@ -290,30 +291,8 @@ function toNative(command: Command): NativeCommand {
   };
 }
 
-const COLLECTIONS: ReadonlySet<CommandGroup> = new Set([
-  'list',
-  'set',
-  'hash',
-  'sorted-set',
-  'stream',
-  'geo',
-  'json',
-  'bloom',
-  'pathhash',
-  'vector-sets',
-]);
-
-const FEATURE_OF_GROUP: Partial<Record<CommandGroup, ReplicaFeature>> = {
-  json: 'json',
-  bloom: 'bloom',
-  search: 'search',
-  'vector-sets': 'vector-sets',
-  pathhash: 'valkey-9.2',
-};
-
 export function replicaNeedsOf({ group, spec }: Command): ReplicaFeature[] {
-  const shared = FEATURE_OF_GROUP[group];
-  return [...(shared === undefined ? [] : [shared]), ...(spec.replicaNeeds ?? [])];
+  return [...(TYPE_OF_GROUP.get(group)?.replicaNeeds ?? []), ...(spec.replicaNeeds ?? [])];
 }
 
 function elementOf({ handler }: CommandSpec): number {

@@ -299,4 +299,10 @@ const BETWEEN_NODES = [
   }),
 ];
 
-export const searchCommands = group('search', [...replicatedForms, ...BETWEEN_NODES, ...COMMANDS]);
+export const searchCommands = group(
+  'search',
+  [...replicatedForms, ...BETWEEN_NODES, ...COMMANDS].map((spec) => ({
+    ...spec,
+    replicaNeeds: ['search', ...(spec.replicaNeeds ?? [])],
+  })),
+);

@@ -4,6 +4,7 @@
  *
  * Names of flags, categories and types are those that COMMAND INFO, COMMAND DOCS and ACL CAT show to clients.
  */
+import type { KeyTypeGroup } from '../base/key-types.js';
 import type { CommandTrait } from './traits.js';
 
 /**
@@ -105,27 +106,15 @@ function bits<T extends string>(names: readonly T[]): Readonly<Record<T, number>
 }
 
 export type CommandGroup =
+  | KeyTypeGroup
   | 'generic'
-  | 'string'
-  | 'list'
-  | 'set'
-  | 'sorted-set'
-  | 'hash'
   | 'pubsub'
   | 'transactions'
   | 'connection'
   | 'server'
   | 'scripting'
-  | 'hyperloglog'
   | 'cluster'
-  | 'geo'
-  | 'stream'
-  | 'bitmap'
-  | 'json'
-  | 'bloom'
-  | 'vector-sets'
-  | 'search'
-  | 'pathhash';
+  | 'search';
 
 export type BeginSearch =
   | { readonly type: 'index'; readonly index: number }
@@ -222,7 +211,7 @@ export interface NativeHandler {
   readonly element?: number;
 }
 
-/** What a write can need of a Valkey or Redis replica, with the bits of native/core/state/replication/replica_features.h. */
+/** What a write can need of a Valkey or Redis replica, with the bits of native/core/types/replica_features.h. */
 export const REPLICA_FEATURE = {
   json: 1 << 0,
   bloom: 1 << 1,

@@ -12,8 +12,6 @@ export interface Address {
 export interface FailoverReplica extends Address {
   online: boolean;
   ackOffset: number;
-  /** It is too old for a type in the data. It acknowledges the writes of that type, but does not have them. */
-  lacksType?: boolean;
   /** It was sent a write that it may have refused. */
   missedWrites?: boolean;
 }
@@ -98,10 +96,7 @@ function request(state: FailoverState, event: FailoverEvent & { type: 'request' 
     if (!replica.online) return refuse('FAILOVER target replica is not online.');
   }
   const candidates = target === null ? replicas : [find(replicas, target)!];
-  if (!force && candidates.every((r) => r.lacksType)) {
-    return refuse('FAILOVER would lose the path hashes, which replicas before 9.2 do not have.');
-  }
-  if (!force && !candidates.some(hasAllData)) {
+  if (!force && candidates.every((r) => r.missedWrites)) {
     return refuse('FAILOVER would lose writes that the replica may have refused. See replica-features.');
   }
   const targetName = target === null ? 'any replica' : `${target.host}:${target.port}`;
@@ -111,8 +106,6 @@ function request(state: FailoverState, event: FailoverEvent & { type: 'request' 
   };
 }
 
-const hasAllData = ({ lacksType, missedWrites }: FailoverReplica): boolean => !lacksType && !missedWrites;
-
 function tick(state: FailoverState, event: FailoverEvent & { type: 'tick' }): FailoverStep {
   if (state.phase !== 'waiting') return { state, effects: [] };
   if (state.deadline !== null && state.deadline <= event.now) {
@@ -121,7 +114,7 @@ function tick(state: FailoverState, event: FailoverEvent & { type: 'tick' }): Fa
     return follow(state, state.target, `FAILOVER to ${host}:${port} time out exceeded, failing over.`);
   }
   const caughtUp = (r: FailoverReplica | undefined) =>
-    r !== undefined && r.ackOffset === event.offset && (state.force || hasAllData(r));
+    r !== undefined && r.ackOffset === event.offset && (state.force || !r.missedWrites);
   const replica = state.target === null ? event.replicas.find(caughtUp) : find(event.replicas, state.target);
   if (replica === undefined || !caughtUp(replica)) return { state, effects: [] };
   const target = { host: replica.host, port: replica.port };

@@ -100,11 +100,6 @@ export class PrimarySide {
     return this.replicas.filter(({ observer }) => !observer);
   }
 
-  /** Whether the data has a type that is newer than the replica, which has therefore rejected its commands. */
-  lacksType(replica: ReplicaInfo): boolean {
-    return isTooOld(replica, this.#deps.native.rdb.neededVersion());
-  }
-
   /** The snapshot of a full sync is being written. */
   get saving(): boolean {
     return this.#snapshot !== null;

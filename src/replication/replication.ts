@@ -239,7 +239,6 @@ export class Replication {
         port: replica.port,
         online: replica.stage === 'online',
         ackOffset: replica.receivedOffset,
-        lacksType: this.primarySide.lacksType(replica),
         missedWrites: replica.missedWrites,
       }));
   }

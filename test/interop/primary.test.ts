@@ -187,9 +187,10 @@ describe.skipIf(binary === undefined)('a Valkey replica of data with a path hash
     const old = await replica(source.server.port);
     await linked(old.client);
     await source.client.send(...PATH_HASH);
+    await source.server.logged(/was sent a write that needs 'valkey-9.2'/);
     for (const target of [[], ['TO', '127.0.0.1', old.server.port]]) {
       expect(await source.client.send('FAILOVER', ...target)).toMatchObject({
-        message: expect.stringContaining('would lose the path hashes'),
+        message: expect.stringContaining('would lose writes'),
       });
     }
     const current = await primary('--replicaof', '127.0.0.1', `${source.server.port}`);

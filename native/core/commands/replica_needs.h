@@ -16,9 +16,7 @@ inline void note_inapplicable(const Call& call, ReplicaKind kind) {
   note_needs(call, kind == ReplicaKind::kRedis ? kFeatureValkey : kFeatureRedis);
 }
 
-// What a replica needs to hold a value of this type.
-ReplicaFeatures needs_of_type(Type type);
-// The same for all types in the data set.
+// What a replica needs to hold all types in the data set.
 ReplicaFeatures needs_of_data(Keyspace& keyspace);
 
 }  // namespace kvasir

@@ -16,12 +16,13 @@ namespace kvasir {
 
 namespace {
 
-// Fails to compile for an id that is too large or used twice.
+// Fails to compile for an id that is too large or used twice, and for an incomplete descriptor.
 consteval std::array<TypeDescriptor, kMaxTypes> index_by_id(std::initializer_list<TypeDescriptor> types) {
   std::array<TypeDescriptor, kMaxTypes> table{};
   for (const TypeDescriptor& type : types) {
     TypeDescriptor& row = table.at(static_cast<size_t>(type.id));
     if (row.name != nullptr) throw "two types have the same id";
+    if (type.replica_needs == TypeDescriptor::kUndeclared) throw "a type must declare replica_needs";
     row = type;
   }
   return table;

@@ -9,6 +9,7 @@
 #include <string>
 #include <unordered_map>
 
+#include "types/replica_features.h"
 #include "types/type.h"
 
 namespace kvasir {
@@ -21,12 +22,18 @@ using HandlerMap = std::unordered_map<std::string, void (*)(Call&)>;
 using RegisterCommands = void (*)(HandlerMap& map);
 
 struct TypeDescriptor {
+  static constexpr ReplicaFeatures kUndeclared = UINT16_MAX;
+
   Type id = Type::kString;
   const char* name = nullptr;  // as TYPE replies it; nullptr: no type has this id
   // `ops` and `codec` are nullptr for strings, whose Entry holds the value itself.
   const CollectionOps* ops = nullptr;
   const TypeCodec* codec = nullptr;
   std::span<const RegisterCommands> commands;
+  // What a Valkey or Redis replica needs to hold such a value. The registry does not compile without it.
+  ReplicaFeatures replica_needs = kUndeclared;
+  // What it also needs to repeat a COPY. Most of Redis's modules cannot copy their values.
+  ReplicaFeatures copy_needs = 0;
   // Optional: a value without elements, which the target key holds as a placeholder while COPY runs in
   // slices.
   Collection (*make_empty)() = nullptr;

@@ -1,7 +1,7 @@
 /** One page of a value, by type. */
 import type { ComponentChildren, VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import type { KeyType } from '../../base/key-types.js';
+import { KEY_TYPES, type ListedType } from '../../base/key-types.js';
 import type { Bytes, Excerpt, ValuePage, ValueRow } from '../../http/api/contract.js';
 import { decodeUtf8, hexDump, printable } from '../bytes.js';
 import { Segmented } from '../components/controls.js';
@@ -36,7 +36,7 @@ function streamFields({ values }: ValueRow): VNode[] {
     ));
 }
 
-const BLOOM_COLUMNS = [labelColumn('Property'), valueColumn('Value')];
+const PROPERTY_COLUMNS = [labelColumn('Property'), valueColumn('Value')];
 
 const COLUMNS: Readonly<Record<string, Column<ValueRow>[]>> = {
   list: [labelColumn('Index'), valueColumn('Element')],
@@ -61,9 +61,7 @@ const COLUMNS: Readonly<Record<string, Column<ValueRow>[]>> = {
     { title: 'Member or index', kind: 'data', cell: ({ label }) => <ExcerptText {...label!} /> },
     valueColumn('JSON'),
   ],
-  bloomfltr: BLOOM_COLUMNS,
-  'MBbloom--': BLOOM_COLUMNS,
-} satisfies Record<Exclude<KeyType, 'string'>, Column<ValueRow>[]>;
+} satisfies Record<Exclude<ListedType, 'string'>, Column<ValueRow>[]>;
 
 /** For each type with editable rows, a function that returns a row's field, index or member. */
 const ELEMENT_NAMES: Readonly<Record<string, (row: ValueRow) => Excerpt>> = {
@@ -135,7 +133,7 @@ function editColumn({ page, onEdit }: ViewProps): Column<ValueRow>[] {
 
 function RowsView(props: ViewProps): VNode {
   const { type, rows, groups } = props.page;
-  const columns = COLUMNS[type];
+  const columns = KEY_TYPES.get(type)?.summary ? PROPERTY_COLUMNS : COLUMNS[type];
   if (columns === undefined) return <Empty title="The console cannot show values of this type" />;
   return (
     <>

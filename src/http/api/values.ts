@@ -1,5 +1,5 @@
 /** Reads one page of a value of any type. */
-import { isKeyType, KEY_TYPES, type KeyType } from '../../base/key-types.js';
+import { isListedType, KEY_TYPES, type KeyTypeInfo, type ListedType } from '../../base/key-types.js';
 import type { Connection } from '../../client/connection.js';
 import { HttpError } from '../errors.js';
 import { countOf, listOf, pairsOf, recordOf } from '../replies.js';
@@ -126,14 +126,18 @@ async function readJson({ node, key, cursor, count, length, memory }: PageReques
   };
 }
 
-/** A Bloom filter cannot list its items, so the rows are its properties. */
-async function readBloom({ node, key }: PageRequest): Promise<Rows> {
-  const properties = pairsOf(await node.ask(['BF.INFO', key]));
+/** For a type that cannot list its items, the rows are its properties. */
+async function readProperties(
+  node: Connection,
+  key: Bytes,
+  { command, count }: NonNullable<KeyTypeInfo['summary']>,
+): Promise<Rows & { length: number }> {
+  const properties = pairsOf(await node.ask([command, key]));
   const rows = properties.map(([name, value]) => ({
     label: excerpt(name),
     values: [excerpt(String(value ?? 'none'))],
   }));
-  return { rows, next: null };
+  return { length: Number(properties.find(([name]) => name === count)?.[1] ?? 0), rows, next: null };
 }
 
 /** A row has a path and some of its fields. */
@@ -174,9 +178,7 @@ interface Reader {
   read(request: PageRequest): Promise<Rows>;
 }
 
-const BLOOM_READER: Reader = { length: (node, key) => node.ask(['BF.CARD', key]), read: readBloom };
-
-const READERS: Readonly<Record<KeyType, Reader>> = {
+const READERS: Readonly<Record<ListedType, Reader>> = {
   string: { read: readString },
   list: { read: readList },
   set: { read: readSet },
@@ -186,11 +188,9 @@ const READERS: Readonly<Record<KeyType, Reader>> = {
   pathhash: { read: readPathHash },
   vectorset: { read: readVectorSet },
   'ReJSON-RL': { length: jsonLength, read: readJson },
-  bloomfltr: BLOOM_READER,
-  'MBbloom--': BLOOM_READER,
 };
 
-function lengthOf(type: KeyType, node: Connection, key: Bytes): Promise<unknown> | undefined {
+function lengthOf(type: ListedType, node: Connection, key: Bytes): Promise<unknown> | undefined {
   const command = KEY_TYPES.get(type)?.elements?.command;
   return command === undefined ? READERS[type].length?.(node, key) : node.ask([command, key]);
 }
@@ -212,7 +212,9 @@ export const readValue: Endpoint<'value'> = async (session, input) => {
     memory,
     encoding: typeof encoding === 'string' ? encoding : null,
   };
-  if (!isKeyType(type)) return { ...summary, length: 0, rows: [], next: null };
+  const properties = KEY_TYPES.get(type)?.summary;
+  if (properties) return { ...summary, ...(await readProperties(node, key, properties)) };
+  if (!isListedType(type)) return { ...summary, length: 0, rows: [], next: null };
   const length = Number((await lengthOf(type, node, key)) ?? 0);
   const count = Math.max(1, Math.min(PAGE_ROWS, Math.floor((PAGE_BYTES * length) / (memory || 1))));
   return {

@@ -11,6 +11,7 @@
 #include "persist/rdb/dump_payload.h"
 #include "persist/rdb/rdb_file.h"
 #include "state/core.h"
+#include "types/type_registry.h"
 
 namespace kvasir {
 
@@ -80,7 +81,7 @@ ReplicaFeatures needs_of_payload(Slice payload, Type type) {
                                  : version > kRdbOldVersion ? kFeatureRedis
                                                             : 0;
   const bool extended = static_cast<RdbType>(payload[0]) == RdbType::kExtendedStream;
-  return reader | needs_of_type(type) | (extended ? kFeatureRedisStreams : 0);
+  return reader | descriptor_of(type).replica_needs | (extended ? kFeatureRedisStreams : 0);
 }
 
 // RESTORE key ttl payload [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]

@@ -169,9 +169,7 @@ void copy_command(Call& call) {
                        call.core.waiting.next_in_queue({id, target.key.str()}, 0) != nullptr;
   const Slicing how = make_empty == nullptr || awaited ? Slicing::kWhole : plan_whole_value(call, *e);
   if (how == Slicing::kQueued) return;
-  // Redis's modules cannot copy these values.
-  if ((needs_of_type(e->type()) & (kFeatureVectorSets | kFeatureBloom)) != 0)
-    note_inapplicable(call, ReplicaKind::kRedis);
+  note_needs(call, descriptor_of(e->type()).copy_needs);
   Entry* copy = how == Slicing::kWhole
                     ? value_duplicate(*e, target.key, e->expire_ms())
                     : Entry::make_collection(target.key, e->type(), make_empty(), e->expire_ms());

@@ -26,6 +26,8 @@ inline constexpr TypeDescriptor kValkeyBloomType = {
     .ops = &kBloomOps,
     .codec = &kValkeyBloomCodec,
     .commands = kBloomCommands,
+    .replica_needs = kFeatureBloom | kFeatureValkey,
+    .copy_needs = kFeatureValkey,
 };
 
 inline constexpr TypeDescriptor kRedisBloomType = {
@@ -34,6 +36,8 @@ inline constexpr TypeDescriptor kRedisBloomType = {
     .ops = &kBloomOps,
     .codec = &kRedisBloomCodec,
     .commands = {},
+    .replica_needs = kFeatureBloom | kFeatureRedis,
+    .copy_needs = kFeatureValkey,
 };
 
 }  // namespace kvasir

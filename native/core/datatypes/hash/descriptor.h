@@ -25,6 +25,7 @@ inline constexpr TypeDescriptor kHashType = {
     .ops = &kHashOps,
     .codec = &kHashCodec,
     .commands = kHashCommands,
+    .replica_needs = 0,
     .make_empty =
         [] {
           return Collection{Encoding::kPackedListpack, PackedHash::make().data()};

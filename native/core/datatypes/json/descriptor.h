@@ -27,6 +27,7 @@ inline constexpr TypeDescriptor kJsonType = {
     .ops = &kJsonOps,
     .codec = &kJsonCodec,
     .commands = kJsonCommands,
+    .replica_needs = kFeatureJson,
 };
 
 }  // namespace kvasir

@@ -24,6 +24,7 @@ inline constexpr TypeDescriptor kListType = {
     .ops = &kListOps,
     .codec = &kListCodec,
     .commands = kListCommands,
+    .replica_needs = 0,
     .make_empty = [] { return list_make(); },
 };
 

@@ -26,6 +26,7 @@ inline constexpr TypeDescriptor kPathHashType = {
     .ops = &kPathHashOps,
     .codec = &kPathHashCodec,
     .commands = kPathHashCommands,
+    .replica_needs = kFeatureValkey92,
     .make_empty = PathHash::make,
 };
 

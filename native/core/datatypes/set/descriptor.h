@@ -24,6 +24,7 @@ inline constexpr TypeDescriptor kSetType = {
     .ops = &kSetOps,
     .codec = &kSetCodec,
     .commands = kSetCommands,
+    .replica_needs = 0,
     .make_empty =
         [] {
           return Collection{Encoding::kListpack, Listpack::make().data()};

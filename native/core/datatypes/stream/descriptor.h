@@ -28,6 +28,7 @@ inline constexpr TypeDescriptor kStreamType = {
     .ops = &kStreamOps,
     .codec = &kStreamCodec,
     .commands = kStreamCommands,
+    .replica_needs = 0,
     .make_empty = Stream::make,
 };
 

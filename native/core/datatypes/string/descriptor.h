@@ -27,6 +27,7 @@ inline constexpr TypeDescriptor kStringType = {
     .id = Type::kString,
     .name = "string",
     .commands = kStringCommands,
+    .replica_needs = 0,
 };
 
 }  // namespace kvasir

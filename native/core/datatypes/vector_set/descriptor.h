@@ -26,6 +26,8 @@ inline constexpr TypeDescriptor kVectorSetType = {
     .ops = &kVectorSetOps,
     .codec = &kVectorSetCodec,
     .commands = kVectorSetCommands,
+    .replica_needs = kFeatureVectorSets,
+    .copy_needs = kFeatureValkey,
     .make_empty = [] { return vec::VectorSet::make(vec::SetFormat({})); },
 };
 

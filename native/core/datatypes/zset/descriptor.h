@@ -28,6 +28,7 @@ inline constexpr TypeDescriptor kZsetType = {
     .ops = &kZsetOps,
     .codec = &kZsetCodec,
     .commands = kZsetCommands,
+    .replica_needs = 0,
     .make_empty =
         [] {
           return Collection{Encoding::kListpack, Listpack::make().data()};

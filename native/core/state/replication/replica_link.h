@@ -6,7 +6,7 @@
 #include <string>
 
 #include "replog/replication_log.h"
-#include "state/replication/replica_features.h"
+#include "types/replica_features.h"
 
 namespace kvasir {
 

@@ -11,7 +11,7 @@
 
 #include "base/math/histogram.h"
 #include "base/strings/slice.h"
-#include "state/replication/replica_features.h"
+#include "types/replica_features.h"
 
 namespace kvasir {
 
