@@ -2,6 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import { type Command, CommandTable, KNOWN_GROUPS } from '../../src/commands/registry.js';
+import { SKETCH_GROUPS } from '../../src/commands/sketches.js';
 import { formatSyntax } from '../../src/commands/syntax.js';
 import { ownFamilies } from '../../src/config/config.js';
 import {
@@ -48,7 +49,8 @@ function commandRow({ parent, spec, group }: Command): string[] {
 }
 
 function since({ origin, since }: Command['spec'], group: string): string {
-  if (origin === 'module') return `[module ${since}](${group}.md)`;
+  const page = SKETCH_GROUPS.some((one) => one.group === group) ? 'sketches' : group;
+  if (origin === 'module') return `[module ${since}](${page}.md)`;
   return origin === 'redis' ? `[Redis ${since}](redis-commands.md)` : since;
 }
 

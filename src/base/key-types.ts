@@ -64,6 +64,34 @@ const TABLE = {
   'ReJSON-RL': { title: 'JSON', alias: 'json', groups: ['json'], replicaNeeds: ['json'] },
   bloomfltr: { title: 'Bloom filters', ...BLOOM },
   'MBbloom--': { title: 'Bloom filters from Redis', ...BLOOM },
+  MBbloomCF: {
+    title: 'Cuckoo filters',
+    alias: 'cuckoo',
+    summary: { command: 'CF.INFO', count: 'Number of items inserted' },
+    groups: ['cuckoo'],
+    replicaNeeds: ['sketches'],
+  },
+  'CMSk-TYPE': {
+    title: 'Count-min sketches',
+    alias: 'cms',
+    summary: { command: 'CMS.INFO', count: 'count' },
+    groups: ['cms'],
+    replicaNeeds: ['sketches'],
+  },
+  'TopK-TYPE': {
+    title: 'Top-k lists',
+    alias: 'topk',
+    summary: { command: 'TOPK.INFO', count: 'k' },
+    groups: ['topk'],
+    replicaNeeds: ['sketches'],
+  },
+  'TDIS-TYPE': {
+    title: 'T-digests',
+    alias: 'tdigest',
+    summary: { command: 'TDIGEST.INFO', count: 'Observations' },
+    groups: ['tdigest'],
+    replicaNeeds: ['sketches'],
+  },
 } as const satisfies Record<string, KeyTypeInfo>;
 
 /** A reply to TYPE. Code that differs by type is a Record of these, so that the compiler finds a missing type. */

@@ -6,15 +6,15 @@ export interface BuiltInModule {
   readonly name: string;
   /** The release whose commands are implemented, as major * 10000 + minor * 100 + patch. */
   readonly version: number;
-  readonly group: CommandGroup;
+  readonly groups: readonly CommandGroup[];
 }
 
 export const BUILT_IN_MODULES: readonly BuiltInModule[] = [
-  { name: 'json', version: 10100, group: 'json' },
-  { name: 'ReJSON', version: 20600, group: 'json' },
-  { name: 'bf', version: 10001, group: 'bloom' },
-  { name: 'vectorset', version: 1, group: 'vector-sets' },
-  { name: 'search', version: 21000, group: 'search' },
+  { name: 'json', version: 10100, groups: ['json'] },
+  { name: 'ReJSON', version: 20600, groups: ['json'] },
+  { name: 'bf', version: 10001, groups: ['bloom', 'cuckoo', 'cms', 'topk', 'tdigest'] },
+  { name: 'vectorset', version: 1, groups: ['vector-sets'] },
+  { name: 'search', version: 21000, groups: ['search'] },
 ];
 
 export function builtInModule(name: string): BuiltInModule | undefined {

@@ -34,6 +34,7 @@ import { serverConfigCommands } from './server-config.js';
 import { serverDiagnosticsCommands } from './server-diagnostics.js';
 import { serverHotkeysCommands } from './server-hotkeys.js';
 import { setCommands } from './set.js';
+import { SKETCH_GROUPS } from './sketches.js';
 import { sortedSetCommands } from './sorted-set.js';
 import { sortedSetAlgebraCommands } from './sorted-set-algebra.js';
 import {
@@ -59,6 +60,7 @@ import { vectorSetCommands } from './vector-set.js';
 export const ALL_GROUPS: readonly CommandGroupSpec[] = [
   bitmapCommands,
   bloomCommands,
+  ...SKETCH_GROUPS,
   searchCommands,
   clusterCommands,
   connectionCommands,

@@ -77,6 +77,10 @@ export const ACL_CATEGORY_NAMES = [
   'bloom',
   'pathhash',
   'search',
+  'cuckoo',
+  'cms',
+  'topk',
+  'tdigest',
 ] as const;
 
 export type AclCategory = (typeof ACL_CATEGORY_NAMES)[number];
@@ -226,6 +230,7 @@ export const REPLICA_FEATURE = {
   'valkey-9.2': 1 << 10,
   'redis-json': 1 << 11,
   'redis-streams': 1 << 12,
+  sketches: 1 << 13,
 } as const;
 export type ReplicaFeature = keyof typeof REPLICA_FEATURE;
 

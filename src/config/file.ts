@@ -328,7 +328,6 @@ class Loader {
     const module = findModule(path);
     if (typeof module === 'string') return module;
     config.log('notice', `${path} is not loaded, because Kvasir has ${module.feature} built in.`);
-    if (module.lacking) config.log('warning', `Kvasir lacks these commands of ${path}: ${module.lacking}.`);
     if (hasArguments) config.log('warning', `The arguments of ${path} have no effect.`);
     if (!module.isRedisDialect || this.given.has('module-dialect')) return null;
     return config.load(findParameter('module-dialect')!, ['redis'], false);

@@ -5,7 +5,6 @@ export interface BuiltIn {
   readonly feature: string;
   /** The module follows Redis's rules, where Valkey has other ones. */
   readonly isRedisDialect?: true;
-  readonly lacking?: string;
 }
 
 /** By file name, without `lib`, separators, version and extension. */
@@ -13,10 +12,7 @@ const BUILT_IN: readonly [RegExp, BuiltIn][] = [
   [/^(valkey)?json$/, { feature: 'JSON' }],
   [/^(re|redis)json$/, { feature: 'JSON', isRedisDialect: true }],
   [/^(valkey)?bloom$/, { feature: 'Bloom filters' }],
-  [
-    /^(re|redis)bloom$/,
-    { feature: 'Bloom filters', isRedisDialect: true, lacking: 'CF.*, CMS.*, TOPK.* and TDIGEST.*' },
-  ],
+  [/^(re|redis)bloom$/, { feature: 'Bloom filters', isRedisDialect: true }],
   [/^(valkey|redis?)?search$/, { feature: 'search' }],
   [/^(vset|vectorsets?)$/, { feature: 'vector sets' }],
   [/^(valkey)?lua$/, { feature: 'Lua' }],
@@ -48,9 +44,8 @@ export const ARRAY_SETTINGS: readonly string[] = [
 ];
 
 const SETTING_OWNERS: readonly [RegExp, string][] = [
-  [/^(search|json|bf)[.-]/, 'The module is built in, but has no such setting'],
+  [/^(search|json|bf|cf)[.-]/, 'The module is built in, but has no such setting'],
   [/^ts[.-]/, 'Kvasir lacks time series (TS.*)'],
-  [/^cf-/, 'Kvasir lacks cuckoo filters (CF.*)'],
   [/^ldap\./, 'Kvasir lacks LDAP authentication'],
 ];
 

@@ -123,8 +123,8 @@ export function commandList({ server, client }: TableCall, args: string[]): Repl
   const filter = args[4]!;
   switch (args[3]!.toLowerCase()) {
     case 'module': {
-      const group = builtInModule(filter)?.group;
-      return names(server.commands, (command) => command.group === group);
+      const groups = builtInModule(filter)?.groups ?? [];
+      return names(server.commands, (command) => groups.includes(command.group));
     }
     case 'aclcat': {
       const bit = (ACL_CATEGORY_NAMES as readonly string[]).indexOf(filter.toLowerCase());

@@ -37,6 +37,7 @@ test.each(
       'docs/guides/sizing.md',
       'docs/reference/json.md',
       'docs/reference/bloom.md',
+      'docs/reference/sketches.md',
       'docs/reference/vector-sets.md',
       'docs/reference/search.md',
     ],

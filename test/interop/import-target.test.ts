@@ -100,6 +100,8 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
       source.client,
       'JSON.SET json $ 1',
       'BF.ADD bloom a',
+      'CF.ADD cuckoo a',
+      'TDIGEST.CREATE digest',
       'VADD vectors VALUES 1 1 e',
       'PHSET paths p FIELDS 1 a 1',
       'HSETEX h EX 9000 FIELDS 1 a 1',
@@ -108,6 +110,8 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
     const output = await runImport(1, source.address, target.address, '--flush');
     expect(output.match(/(?<=cannot hold keys such as ')\w+/g)?.sort()).toEqual([
       'bloom',
+      'cuckoo',
+      'digest',
       'json',
       'paths',
       'vectors',

@@ -59,6 +59,9 @@ const CLASSIC: Cases = {
 const KVASIR_ONLY: Cases = {
   json: ['JSON.SET json $ {"a":[1,2]}', 'JSON.SET json $.a [2,1]'],
   bloom: ['BF.ADD bloom a', 'BF.ADD bloom b'],
+  cuckoo: ['CF.ADD cuckoo a', 'CF.ADD cuckoo b'],
+  counts: ['CMS.INITBYDIM counts 4 2', 'CMS.INCRBY counts a 1'],
+  digest: ['TDIGEST.CREATE digest', 'TDIGEST.ADD digest 1'],
   paths: ['PHSET paths p FIELDS 1 a 1', 'PHSET paths p FIELDS 1 a 2'],
   vectors: ['VADD vectors VALUES 2 1 2 e', 'VADD vectors VALUES 2 1 3 e'],
 };

@@ -52,6 +52,8 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
         ['MULTI', PATH_HASH, 'SET k lost', 'DEL p', 'EXEC'],
         [['EVAL', "return server.call('JSON.SET', 'j', '$', '1')", 0]],
         ['BF.ADD f a'],
+        ['CF.RESERVE c 8'],
+        await restore('TOPK.RESERVE t 1', 't'),
         ['FT.CREATE i SCHEMA f TAG'],
         [VECTOR],
         ...(kind === 'Valkey'

@@ -19,6 +19,7 @@ import type { Call, Namespace, Operation } from './operation.js';
 import { pathHashes } from './path-hash-grammar.js';
 import { recentAdditions } from './recent-grammar.js';
 import { searchIndexes } from './search-grammar.js';
+import { sketches } from './sketch-grammar.js';
 import { streamAdditions } from './stream-grammar.js';
 import { vectorSets } from './vector-set-grammar.js';
 
@@ -77,7 +78,7 @@ export class Generator {
       ...(profile.withoutRedis ? [] : [redisAdditions, recentAdditions]),
       ...(profile.withoutModules
         ? []
-        : [json, jsonGrowth, bloom, pathHashes, vectorSets, searchIndexes, streamAdditions]),
+        : [json, jsonGrowth, bloom, sketches, pathHashes, vectorSets, searchIndexes, streamAdditions]),
       otherWrites(templates),
       ...(profile.cache ? [cacheTraffic] : []),
     ];

@@ -103,6 +103,11 @@ async function readValue(client: RespClient, key: string, type: string): Promise
     }
     case 'ReJSON-RL':
       return { text: await list(['JSON.MGET', key, '.']) };
+    case 'MBbloomCF':
+    case 'CMSk-TYPE':
+    case 'TopK-TYPE':
+    case 'TDIS-TYPE':
+      return { digest: await list(['DEBUG', 'DIGEST-VALUE', key]) };
     case 'bloomfltr':
     case 'MBbloom--': {
       const pieces: string[] = [];

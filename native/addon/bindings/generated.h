@@ -465,6 +465,11 @@ struct ParametersBinding : BindingContext {
   void list_compress_depth(int64_t value) { assign(core.settings.encodings.list_compress_depth, value); }
   void json_max_document_size(int64_t value) { assign(core.settings.json_max_document_bytes, value); }
   void json_max_path_limit(int64_t value) { assign(core.settings.json_max_depth, value); }
+  void cf_initial_size(int64_t value) { assign(core.settings.cuckoo.capacity, value); }
+  void cf_bucket_size(int64_t value) { assign(core.settings.cuckoo.bucket_size, value); }
+  void cf_max_iterations(int64_t value) { assign(core.settings.cuckoo.max_iterations, value); }
+  void cf_expansion_factor(int64_t value) { assign(core.settings.cuckoo.expansion, value); }
+  void cf_max_expansions(int64_t value) { assign(core.settings.cuckoo.max_tables, value); }
   void stream_node_max_bytes(int64_t value) { assign(core.settings.encodings.stream_node_max_bytes, value); }
   void stream_node_max_entries(int64_t value) { assign(core.settings.encodings.stream_node_max_entries, value); }
   void hll_sparse_max_bytes(int64_t value) { assign(core.settings.encodings.hll_sparse_max_bytes, value); }

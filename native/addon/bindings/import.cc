@@ -9,6 +9,7 @@
 #include "persist/foreign/rdb_unsupported.h"
 #include "persist/rdb/dump_payload.h"
 #include "persist/rdb/rdb_reader.h"
+#include "persist/type_codec.h"
 #include "types/hash/hash.h"
 #include "types/json/document.h"
 #include "types/stream/stream.h"
@@ -160,6 +161,9 @@ std::optional<std::string> ImportBinding::payload_digest(const Bytes& payload, i
   digest_mix(&digest, type_name(entry->type()));
   if (entry->type() == kJson) {
     mix_json_value(json::root_of(entry->collection()), &digest);
+  } else if (const TypeCodec* codec = codec_of(entry->type());
+             codec != nullptr && codec->mix_repeatable != nullptr) {
+    codec->mix_repeatable(entry->collection(), &digest);
   } else {
     value_mix(*entry, &digest, now_ms);
   }

@@ -7,6 +7,7 @@
 #include "datatypes/list/descriptor.h"
 #include "datatypes/path_hash/descriptor.h"
 #include "datatypes/set/descriptor.h"
+#include "datatypes/sketch/descriptor.h"
 #include "datatypes/stream/descriptor.h"
 #include "datatypes/string/descriptor.h"
 #include "datatypes/vector_set/descriptor.h"
@@ -42,6 +43,10 @@ constinit const std::array<TypeDescriptor, kMaxTypes> kTypeRegistry = index_by_i
     kRedisBloomType,
     kPathHashType,
     kVectorSetType,
+    sketch::kCuckooType,
+    sketch::kCountMinType,
+    sketch::kTopKType,
+    sketch::kTDigestType,
 });
 
 }  // namespace kvasir

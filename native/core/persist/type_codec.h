@@ -28,6 +28,8 @@ struct TypeCodec {
   RdbLoaded (*rdb_load)(RdbInput& in, RdbType type, const EncodingLimits& limits, Collection* c) = nullptr;
   // Used instead of the four members above, for a type that is stored as a module value.
   const ModuleCodec* module = nullptr;
+  // For a type that only Redis shares: its payloads carry kRdbOldVersion, because Redis refuses kRdbVersion.
+  bool dumps_for_redis = false;
 
   // Writes the commands that rebuild the value.
   void (&aof_write)(AofCommands& out, Slice key, CollectionView c);
@@ -41,7 +43,14 @@ struct TypeCodec {
   // elements.
   void (*rdb_save_metadata)(RdbWriter& out, CollectionView c) = nullptr;
   void (*aof_write_metadata)(AofCommands& out, Slice key, CollectionView c) = nullptr;
+
+  // For a type whose commands do not repeat exactly what they did in Redis: a digest of the part that they do
+  // repeat. The importer compares only that.
+  void (*mix_repeatable)(CollectionView c, Sha1::Digest* digest) = nullptr;
 };
+
+// rdb_save_value() for a collection without its entry.
+void rdb_save_collection(RdbWriter& out, Type type, CollectionView c);
 
 // Returns nullptr for strings.
 inline const TypeCodec* codec_of(Type type) { return descriptor_of(type).codec; }

@@ -31,6 +31,7 @@
 #include "state/cluster/cluster_map.h"
 #include "state/cluster/migrate.h"
 #include "state/cluster/write_lease.h"
+#include "state/cuckoo_settings.h"
 #include "state/messaging/monitors.h"
 #include "state/messaging/pubsub.h"
 #include "state/messaging/push.h"
@@ -113,6 +114,7 @@ struct Settings {
   int64_t commandlog_large_reply_max_len = 128;
   EncodingLimits encodings;
   bloom::Settings bloom;
+  CuckooSettings cuckoo;
   int64_t json_max_depth = 128;
   int64_t json_max_document_bytes = 0;  // 0: only the fixed limit
   bool cluster_allow_reads_when_down = false, cluster_allow_pubsubshard_when_down = true;

@@ -26,13 +26,16 @@ enum ReplicaFeature : uint16_t {
   kFeatureRedisJson = 1 << 11,
   // XNACK and idempotent producers. It can be declared too.
   kFeatureRedisStreams = 1 << 12,
+  // RedisBloom's types other than Bloom filters. It can be declared too.
+  kFeatureSketches = 1 << 13,
 };
 using ReplicaFeatures = uint16_t;
 
 inline constexpr const char* kReplicaFeatureNames[] = {
-    "json",  "bloom",  "search",   "vector-sets", "javascript", "field-expiry", "msetex",
-    "redis", "valkey", "valkey-9", "valkey-9.2",  "redis-json", "redis-streams"};
+    "json",  "bloom",  "search",   "vector-sets", "javascript", "field-expiry",  "msetex",
+    "redis", "valkey", "valkey-9", "valkey-9.2",  "redis-json", "redis-streams", "sketches"};
 inline constexpr size_t kReplicaFeatureCount = sizeof kReplicaFeatureNames / sizeof *kReplicaFeatureNames;
-inline constexpr ReplicaFeatures kDeclarableFeatures = (kFeatureRedis - 1) | kFeatureRedisStreams;
+inline constexpr ReplicaFeatures kDeclarableFeatures =
+    (kFeatureRedis - 1) | kFeatureRedisStreams | kFeatureSketches;
 
 }  // namespace kvasir

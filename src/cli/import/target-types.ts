@@ -1,4 +1,5 @@
 /** Finds the kinds of value that the target cannot hold, such as JSON in a Valkey without that module. */
+import { KEY_TYPES } from '../../base/key-types.js';
 import { ReplyReader } from '../../base/reply-reader.js';
 import { openAddon } from '../../native/addon.js';
 import type { DataRecord } from '../../native/import.js';
@@ -15,13 +16,19 @@ const VECTOR_SET_HEADER = Buffer.from('0781bde72da2bb1eb400', 'hex');
 export const isVectorSet = (payload: Buffer): boolean =>
   VECTOR_SET_HEADER.equals(payload.subarray(0, MODULE_HEADER_BYTES));
 
+/** A module's ID begins with the nine characters of its type name, in the alphabet of base64url. */
+const moduleTypeOf = (payload: Buffer): string =>
+  payload.toString('base64url', 2, MODULE_HEADER_BYTES).slice(0, 9);
+
 function commandsThatBuild({ key, data }: DataRecord): Set<string> {
   if (isVectorSet(data)) return new Set(['VADD']);
   const names = new Set<string>();
   new ReplyReader((args) => names.add(String((args as Buffer[])[0]))).push(
     openAddon().payloadCommands(data, key)!,
   );
-  return names;
+  // Every target has RESTORE, so ask for one of the type's own commands.
+  const own = names.has('RESTORE') ? KEY_TYPES.get(moduleTypeOf(data))?.summary?.command : undefined;
+  return own === undefined ? names : new Set([own]);
 }
 
 export class TargetTypes {

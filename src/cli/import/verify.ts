@@ -34,6 +34,7 @@ export interface Coverage {
 const NEVER_COMPARED = [
   "streams' counters, delivery times and consumers without pending entries",
   'the order of members and the spelling of numbers in JSON',
+  'the counts of top-k lists and the centroids of t-digests',
   'the links of vector sets',
 ];
 

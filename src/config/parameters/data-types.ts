@@ -25,6 +25,7 @@ const replicaFeatures = [
   'field-expiry',
   'msetex',
   'redis-streams',
+  'sketches',
 ] as const;
 
 export const dataTypes = [
@@ -136,9 +137,34 @@ export const dataTypes = [
     origin: 'module',
   }),
   int('bf.bloom-memory-usage-limit', 0, INT64_MAX, 128 * MB, {
-    description: 'Largest Bloom filter that a client may create or grow.',
+    description: 'Largest Bloom filter or [sketch](sketches.md#limits) that a client may create or grow.',
     origin: 'module',
     unit: 'memory',
+  }),
+  int('cf-initial-size', 2, 2 ** 30, 1024, {
+    description: 'Capacity of a new [cuckoo filter](sketches.md#cuckoo-filters).',
+    origin: 'module',
+    variable: 'core.settings.cuckoo.capacity',
+  }),
+  int('cf-bucket-size', 1, 255, 2, {
+    description: 'Items in each bucket of a new cuckoo filter.',
+    origin: 'module',
+    variable: 'core.settings.cuckoo.bucket_size',
+  }),
+  int('cf-max-iterations', 1, 65535, 20, {
+    description: 'Items that a new cuckoo filter moves to make room for one, before it grows.',
+    origin: 'module',
+    variable: 'core.settings.cuckoo.max_iterations',
+  }),
+  int('cf-expansion-factor', 0, 32768, 1, {
+    description: 'Factor by which the tables of a new cuckoo filter grow; 0 for a single table.',
+    origin: 'module',
+    variable: 'core.settings.cuckoo.expansion',
+  }),
+  int('cf-max-expansions', 1, 65536, 32, {
+    description: 'Number of tables at which a cuckoo filter refuses further items.',
+    origin: 'module',
+    variable: 'core.settings.cuckoo.max_tables',
   }),
   int('stream-node-max-bytes', 0, INT64_MAX, 4096, {
     description: 'Size of a stream node.',

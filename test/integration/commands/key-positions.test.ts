@@ -20,6 +20,10 @@ const LFU = ['--maxmemory-policy', 'allkeys-lfu', '--lfu-log-factor', '0', '--lf
 const SAMPLES: Record<string, string> = {
   json: 'JSON.SET sample $ [1]',
   bloom: 'BF.ADD sample 1',
+  cuckoo: 'CF.ADD sample 1',
+  cms: 'CMS.INITBYDIM sample 1 1',
+  topk: 'TOPK.RESERVE sample 1',
+  tdigest: 'TDIGEST.CREATE sample',
   pathhash: 'PHSET sample a FIELDS 1 a 1',
   'vector-sets': 'VADD sample VALUES 1 1 a',
   geo: 'GEOADD sample 1 1 member',

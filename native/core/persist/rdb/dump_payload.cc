@@ -5,8 +5,18 @@
 #include "base/hashing/crc64.h"
 #include "persist/foreign/rdb_redis.h"
 #include "persist/rdb/rdb_file.h"
+#include "persist/type_codec.h"
 
 namespace kvasir {
+
+namespace {
+
+uint16_t footer_version(Type type, uint16_t wanted) {
+  const TypeCodec* const codec = codec_of(type);
+  return codec != nullptr && codec->dumps_for_redis ? kRdbOldVersion : rdb_version_for(type, wanted);
+}
+
+}  // namespace
 
 void append_payload_footer(std::string* payload, size_t start, uint16_t version) {
   payload->append(reinterpret_cast<const char*>(&version), 2);
@@ -18,7 +28,7 @@ void append_payload(std::string* payload, const Entry& e, bool compress, uint16_
   RdbWriter out(payload, compress);
   out.byte(static_cast<uint8_t>(rdb_type_of(e)));
   rdb_save_value(out, e);
-  append_payload_footer(payload, start, rdb_version_for(e.type(), version));
+  append_payload_footer(payload, start, footer_version(e.type(), version));
 }
 
 void stream_payload(const Entry& e, bool compress, uint16_t version, const std::function<void(Slice)>& emit) {
@@ -32,7 +42,7 @@ void stream_payload(const Entry& e, bool compress, uint16_t version, const std::
   RdbWriter out(&part, compress, &drain);
   out.byte(static_cast<uint8_t>(rdb_type_of(e)));
   rdb_save_value(out, e);
-  version = rdb_version_for(e.type(), version);
+  version = footer_version(e.type(), version);
   part.append(reinterpret_cast<const char*>(&version), 2);
   out.le64(crc64(crc, part.data(), part.size()));
   emit(part);

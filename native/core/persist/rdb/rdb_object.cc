@@ -74,7 +74,9 @@ RdbLoaded load_module_value(RdbInput& in, Type* type, Collection* c) {
   return ended ? RdbLoaded::kEmpty : RdbLoaded::kCorrupt;
 }
 
-void save_collection(RdbWriter& out, Type type, CollectionView c) {
+}  // namespace
+
+void rdb_save_collection(RdbWriter& out, Type type, CollectionView c) {
   const TypeCodec& codec = *codec_of(type);
   if (codec.module == nullptr) return codec.rdb_save(out, c);
   out.length(rdb_module_id(type_name(type), codec.module->versions.front()));
@@ -82,8 +84,6 @@ void save_collection(RdbWriter& out, Type type, CollectionView c) {
   codec.module->save(parts, c);
   parts.end();
 }
-
-}  // namespace
 
 bool rdb_type_known(uint8_t type, int version) {
   Type unused;
@@ -147,7 +147,7 @@ uint16_t rdb_version_for(Type type, uint16_t version) {
 
 void rdb_save_value(RdbWriter& out, const Entry& e) {
   if (e.type() != Type::kString) {
-    save_collection(out, e.type(), e.collection());
+    rdb_save_collection(out, e.type(), e.collection());
   } else if (e.is_int()) {
     out.integer_string(e.int_value());
   } else if (e.has_buffer()) {
