@@ -1,14 +1,11 @@
 #include "script_watchdog.h"
 
-#include <dlfcn.h>
-
-#include <algorithm>
-#include <array>
 #include <chrono>
 #include <tuple>
 #include <vector>
 
 #include "addon_values.h"
+#include "deferred_calls.h"
 #include "v8_workers.h"
 
 namespace kvasir {
@@ -22,38 +19,9 @@ constexpr int kIdleIntervals = 20;
 constexpr size_t kShallowStack = 384 << 10;
 // Stack for the server's JavaScript. V8 needs 40 KB just to compile a function on its first call.
 constexpr size_t kServerStack = 128 << 10;
-// The supervisor does not run with less than kServerStack left. A script that stays there for this many
-// interrupts is terminated, because nothing else could stop it.
-constexpr int kMaxFailedInterrupts = 50;
 
 // An interrupt cannot be withdrawn and may arrive after its watchdog is gone, so it carries no pointer.
 thread_local ScriptWatchdog* active_watchdog = nullptr;
-// The consecutive interrupts of the running script in which the supervisor could not run.
-thread_local int failed_interrupts = 0;
-
-// Up to Node 23, all regular expressions of an isolate write their match offsets to one buffer. A global
-// replace or match collects several matches there, and can be interrupted between them. Any expression that
-// the interrupt runs would overwrite them, so this class restores the buffer. Later versions give a nested
-// expression a buffer of its own, and lack the symbol.
-class SavedRegExpMatches {
- public:
-  explicit SavedRegExpMatches(void* isolate) {
-    static const auto buffer_of = reinterpret_cast<int32_t* (*)(void*)>(dlsym(
-        RTLD_DEFAULT, "_ZN2v88internal17ExternalReference32address_of_static_offsets_vectorEPNS0_7IsolateE"));
-    if (buffer_of == nullptr) return;
-    buffer_ = buffer_of(isolate);
-    std::copy_n(buffer_, saved_.size(), saved_.begin());
-  }
-  ~SavedRegExpMatches() {
-    if (buffer_ != nullptr) std::ranges::copy(saved_, buffer_);
-  }
-  SavedRegExpMatches(const SavedRegExpMatches&) = delete;
-  SavedRegExpMatches& operator=(const SavedRegExpMatches&) = delete;
-
- private:
-  int32_t* buffer_ = nullptr;
-  std::array<int32_t, 128> saved_{};  // V8's kJSRegexpStaticOffsetsVectorSize
-};
 
 uintptr_t stack_address() { return reinterpret_cast<uintptr_t>(__builtin_frame_address(0)); }
 
@@ -64,9 +32,9 @@ void discard_exception(napi_env env) {
 
 }  // namespace
 
-ScriptWatchdog::ScriptWatchdog(const Napi::Object& supervisor)
-    : env_(supervisor.Env()),
-      supervisor_(Napi::Persistent(supervisor)),
+ScriptWatchdog::ScriptWatchdog(Napi::Env env, std::function<bool()> check)
+    : env_(env),
+      check_(std::move(check)),
       stack_probe_(Napi::Persistent(env_.RunScript("() => {}").As<Napi::Function>())) {}
 
 ScriptWatchdog::~ScriptWatchdog() {
@@ -85,7 +53,6 @@ std::optional<napi_value> ScriptWatchdog::watch(napi_value function, std::span<c
   ScriptWatchdog* const outer = std::exchange(active_watchdog, this);
   const uintptr_t outer_base = std::exchange(stack_base_, stack_address());
   const bool was_in_script = std::exchange(in_script_, true);
-  failed_interrupts = 0;
   napi_value result = nullptr;
   const napi_status status =
       napi_call_function(env_, env_.Undefined(), function, args.size(), args.data(), &result);
@@ -99,52 +66,32 @@ std::optional<napi_value> ScriptWatchdog::watch(napi_value function, std::span<c
   return std::nullopt;
 }
 
-bool ScriptWatchdog::ServerCall::may_proceed() const {
-  const Napi::Env env = watchdog_.env_;
-  if (watchdog_.terminating_) {
+void ScriptWatchdog::terminate() {
+  terminating_ = true;
+  isolate_.terminate_execution();
+}
+
+bool ScriptWatchdog::may_call_server() const {
+  if (terminating_) {
     // This fails only if an exception is pending already or the thread is ending. Either stops the script.
-    std::ignore = napi_throw_error(env, nullptr, "the script is being terminated");
+    std::ignore = napi_throw_error(env_, nullptr, "the script is being terminated");
     return false;
   }
-  if (watchdog_.stack_base_ - stack_address() < kShallowStack) return true;
+  if (stack_base_ < stack_address() + kShallowStack) return true;
   // Tests for kServerStack bytes of free stack by calling a function with that many bytes of arguments. V8
   // throws its stack overflow error if they do not fit.
-  const std::vector<napi_value> args(kServerStack / sizeof(void*), env.Undefined());
-  return napi_call_function(env, args[0], watchdog_.stack_probe_.Value(), args.size(), args.data(),
-                            nullptr) == napi_ok;
+  const std::vector<napi_value> args(kServerStack / sizeof(void*), env_.Undefined());
+  return napi_call_function(env_, args[0], stack_probe_.Value(), args.size(), args.data(), nullptr) ==
+         napi_ok;
 }
 
-void ScriptWatchdog::on_interrupt(void* isolate, void* /*data*/) {
+void ScriptWatchdog::on_interrupt(void* /*isolate*/, void* /*data*/) {
   ScriptWatchdog* const self = active_watchdog;
+  if (self == nullptr || !self->can_interrupt_ || !self->in_script_ || self->terminating_) return;
   // Interrupt requests accumulate during a slow command. Only one of them needs handling.
-  if (self == nullptr || !self->in_script_ || self->terminating_ || !self->interrupt_due_.exchange(false))
-    return;
-  const Napi::HandleScope handles(self->env_);
-  const ServerCall call(self);
-  const SavedRegExpMatches matches(isolate);
-  const napi_value must_stop = call.may_proceed() ? self->ask_supervisor("interrupt", 0) : nullptr;
-  discard_exception(self->env_);
-  failed_interrupts = must_stop == nullptr ? failed_interrupts + 1 : 0;
-  self->terminating_ = self->is_true(must_stop) || failed_interrupts >= kMaxFailedInterrupts;
-  if (self->terminating_) self->isolate_.terminate_execution();
-}
-
-napi_value ScriptWatchdog::ask_supervisor(const char* method, size_t argument) const {
-  const napi_value supervisor = supervisor_.Value();
-  const napi_value number = Napi::Number::New(env_, static_cast<double>(argument));
-  napi_value function = nullptr;
-  napi_value result = nullptr;
-  if (napi_get_named_property(env_, supervisor, method, &function) == napi_ok &&
-      napi_call_function(env_, supervisor, function, 1, &number, &result) == napi_ok) {
-    return result;
-  }
-  discard_exception(env_);
-  return nullptr;
-}
-
-bool ScriptWatchdog::is_true(napi_value value) const {
-  bool result = false;
-  return value != nullptr && napi_get_value_bool(env_, value, &result) == napi_ok && result;
+  if (!self->interrupt_due_.exchange(false)) return;
+  const InterruptScope interrupt;
+  if (self->check_()) self->terminate();
 }
 
 void ScriptWatchdog::start_timer() {

@@ -5,6 +5,7 @@
 #include "base/strings/text.h"
 #include "base/system/clock.h"
 #include "crash_report.h"
+#include "deferred_calls.h"
 #include "state/events.h"
 
 namespace kvasir {
@@ -107,7 +108,8 @@ ServerObject::~ServerObject() {
   kept_.aof_loader.reset();
   reactor_.reset();
   poller_.reset();
-  watchdog_.reset();
+  supervisor_.reset();
+  drop_deferred_calls(this);
   kept_.dry_run.reset();
   engine_.reset();
 }
@@ -127,6 +129,7 @@ void ServerObject::turn() {
 }
 
 void ServerObject::enter_js() {
+  DCHECK(!in_v8_interrupt());
   if (!in_turn_ || scope_) return;
   handles_.emplace(Env());
   scope_.emplace(Env(), async_);
@@ -146,6 +149,8 @@ void ServerObject::notify_js(const Notify& notify) {
 }
 
 void ServerObject::upcall(Call& call) {
+  if (engine_->core.busy != nullptr && in_v8_interrupt()) [[unlikely]]
+    return supervisor_->answer_in_interrupt(call);
   const HeapGrowthScope growth;
   std::optional<ProgramCall> program;
   if (call.command.program != Program::kNone) {
@@ -228,7 +233,7 @@ napi_value ServerObject::join_arguments(Call& call, int first, bool text) {
   } else {
     status = napi_create_string_latin1(Env(), argument_bytes_.data(), argument_bytes_.size(), &joined);
   }
-  if (argument_bytes_.size() > ScriptWatchdog::kUncheckedBytes) std::string().swap(argument_bytes_);
+  if (argument_bytes_.size() > ScriptSupervisor::kUncheckedBytes) std::string().swap(argument_bytes_);
   if (status == napi_ok) return joined;
   // V8's strings have at most 2^29 characters.
   call.reply().error("ERR the total size of the arguments is too large for this command");
@@ -248,6 +253,7 @@ napi_value ServerObject::enter(const Napi::FunctionReference& function, std::spa
 }
 
 void ServerObject::log(LogLevel level, Slice message) {
+  if (in_v8_interrupt()) return defer_log(this, level, message);
   notify_js([&](Napi::Env env) {
     on_log_.Call({Napi::Number::New(env, static_cast<int>(level)), latin1(env, message)});
   });
@@ -266,6 +272,12 @@ void ServerObject::await_reply(const Call& call) {
 void ServerObject::close(Client& c) { reactor_->connections().close(static_cast<Connection&>(c)); }
 
 void ServerObject::emit(const Event& event) {
+  if (in_v8_interrupt()) {
+    // These end the server, which must not wait for the script.
+    if (std::holds_alternative<AofFailedEvent>(event) || std::holds_alternative<PanicEvent>(event))
+      supervisor_->abandon();
+    return defer_event(this, event);
+  }
   notify_js([&](Napi::Env env) { on_event_.Call({js::event_to_js(env, event)}); });
 }
 
@@ -308,7 +320,9 @@ Napi::Value ServerObject::stop(const Napi::CallbackInfo& info) {
     // The callbacks indirectly refer to this object. Without a reset, the cycle would never be collected.
     on_upcall_.Reset();
     on_program_.Reset();
-    watchdog_.reset();
+    on_terminated_.Reset();
+    supervisor_.reset();
+    drop_deferred_calls(this);
     on_task_.Reset();
     on_log_.Reset();
     on_event_.Reset();

@@ -13,7 +13,7 @@
 #include "epoll_poller.h"
 #include "net/reactor.h"
 #include "program_values.h"
-#include "script_watchdog.h"
+#include "script_supervisor.h"
 
 namespace kvasir {
 
@@ -72,14 +72,14 @@ class ServerObject final : public Napi::ObjectWrap<ServerObject>, public Hooks {
   std::unique_ptr<EpollPoller> poller_;
   js::BindingState kept_;
   std::unique_ptr<Reactor> reactor_;
-  Napi::FunctionReference on_upcall_, on_program_, on_task_, on_log_, on_event_;
+  Napi::FunctionReference on_upcall_, on_program_, on_terminated_, on_task_, on_log_, on_event_;
   Napi::Reference<Napi::Int32Array> offsets_;
   std::span<int32_t> ends_;  // the contents of offsets_
   std::string argument_bytes_;
   std::vector<std::string> program_words_;  // command names in lower and upper case, for scripts
   ProgramStrings program_strings_;  // arguments of the command that a script runs, or the script's result
   std::unique_ptr<ReplyConstants> reply_constants_;
-  std::unique_ptr<ScriptWatchdog> watchdog_;
+  std::unique_ptr<ScriptSupervisor> supervisor_;
   Napi::AsyncContext async_;
   bool in_turn_ = false;
   std::optional<Napi::HandleScope> handles_;

@@ -38,14 +38,14 @@ size_t count_separators(std::span<const Slice> argv) {
 }
 
 // Returns the reply of a script's command, or an error in its place if the script cannot hold it.
-Slice checked_reply(Slice reply, bool text, const ScriptWatchdog& watchdog) {
+Slice checked_reply(Slice reply, bool text, ScriptSupervisor& supervisor) {
   if (reply.size < kLargeReply) return reply;
   const std::optional<size_t> bytes = program_reply_size(reply, text);
   if (!bytes)
     return Slice(
         "-ERR the reply is too large for a script: the limits are 536870888 bytes per string and 67108864 "
         "elements per array\r\n");
-  return watchdog.has_room(*bytes) ? reply : Slice(Scripts::kNoRoomForReply);
+  return supervisor.has_room_for(*bytes) ? reply : Slice(Scripts::kNoRoomForReply);
 }
 
 }  // namespace
@@ -90,8 +90,9 @@ napi_value ServerObject::call_from_script(napi_env env, napi_callback_info info)
   if (self.engine_ == nullptr || !self.engine_->scripts.running()) {
     throw Napi::Error::New(env, "no script is running");
   }
-  const ScriptWatchdog::ServerCall server_call(self.watchdog_.get());
-  if (!server_call.may_proceed()) return nullptr;
+  ScriptSupervisor& supervisor = *self.supervisor_;
+  const ScriptWatchdog::ServerCall server_call(&supervisor.watchdog);
+  if (!supervisor.watchdog.may_call_server() || !supervisor.admit_command()) return nullptr;
   std::vector<napi_value> many;
   napi_value* args = few;
   if (argc > kFewArguments) {
@@ -111,7 +112,7 @@ napi_value ServerObject::call_from_script(napi_env env, napi_callback_info info)
     throw Napi::TypeError::New(env, "command arguments must be strings");
   }
   const Slice reply = self.engine_->scripts.call(strings.all());
-  return program_reply(env, checked_reply(reply, kText, *self.watchdog_), kText, *self.reply_constants_);
+  return program_reply(env, checked_reply(reply, kText, supervisor), kText, *self.reply_constants_);
 } catch (const Napi::Error& error) {
   error.ThrowAsJavaScriptException();
   return nullptr;
@@ -121,7 +122,7 @@ napi_value ServerObject::call_from_script(napi_env env, napi_callback_info info)
 Napi::Value ServerObject::script_caller(bool text) {
   const Napi::Env env = Env();
   if (reply_constants_ == nullptr) reply_constants_ = std::make_unique<ReplyConstants>(env);
-  engine_->scripts.has_room = [this](size_t bytes) { return watchdog_->has_room(bytes); };
+  engine_->scripts.has_room = [this](size_t bytes) { return supervisor_->has_room_for(bytes); };
   napi_value f;
   check_status(env, napi_create_function(env, "call", NAPI_AUTO_LENGTH,
                                          text ? call_from_script<true> : call_from_script<false>, this, &f));
@@ -138,10 +139,10 @@ bool ServerObject::check_argument_size(Call& call) {
                : bytes + call.argv.size() * kBytesPerArgument;
   };
   // Short arguments are not scanned: they fit even if every byte is a separator.
-  if (needed(bytes) < ScriptWatchdog::kUncheckedBytes || call.is_replay()) return true;
+  if (needed(bytes) < ScriptSupervisor::kUncheckedBytes || call.is_replay()) return true;
   const size_t words = is_handler ? count_separators(call.argv) : 0;
-  if (needed(words) < ScriptWatchdog::kUncheckedBytes) return true;
-  if (words <= kMaxWords && watchdog_->has_room(needed(words))) return true;
+  if (needed(words) < ScriptSupervisor::kUncheckedBytes) return true;
+  if (words <= kMaxWords && supervisor_->has_room_for(needed(words))) return true;
   call.reply().error("ERR not enough memory for the arguments in the JavaScript heap");
   return false;
 }
@@ -161,8 +162,8 @@ void ServerObject::enter_program(Call& call, const ProgramCall& program) {
   check_status(env, napi_create_int32(env, call.argc() - first, &args[4]));
   args[5] = join_arguments(call, first, program.text);
   if (args[5] == nullptr) return;
-  const std::optional<napi_value> returned = watchdog_->watch(on_program_.Value(), args);
-  const napi_value result = returned ? *returned : watchdog_->reply_after_termination();
+  const std::optional<napi_value> returned = supervisor_->watchdog.watch(on_program_.Value(), args);
+  const napi_value result = returned ? *returned : static_cast<napi_value>(on_terminated_.Call({}));
   program_strings_.clear();
   if (result == nullptr) throw Napi::Error::New(env);
   napi_valuetype type;

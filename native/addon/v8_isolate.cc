@@ -2,6 +2,7 @@
 
 #include <dlfcn.h>
 
+#include <array>
 #include <cstddef>
 
 namespace kvasir {
@@ -21,6 +22,27 @@ class IsolateMethod {
  private:
   void (*function_)(void*, Args...);
 };
+
+constexpr const char* kRequestInterrupt = "_ZN2v87Isolate16RequestInterruptEPFvPS0_PvES2_";
+constexpr const char* kTerminateExecution = "_ZN2v87Isolate18TerminateExecutionEv";
+constexpr const char* kCancelTermination = "_ZN2v87Isolate24CancelTerminateExecutionEv";
+// The bits of v8::GCType for a scavenge, a minor and a major mark-sweep.
+constexpr int kCollectionPauses = 1 | 2 | 4;
+
+// An output parameter of V8, with room for the fields that follow the known ones.
+template <class Known>
+struct PaddedOutput {
+  Known known{};
+  std::array<size_t, 64> rest{};
+};
+
+enum class MemoryPressure : int { kModerate = 1, kCritical = 2 };
+
+void notify_memory_pressure(void* isolate, MemoryPressure level) {
+  static const IsolateMethod<MemoryPressure> method(
+      "_ZN2v87Isolate26MemoryPressureNotificationENS_19MemoryPressureLevelE");
+  method(isolate, level);
+}
 
 size_t raise_heap_limit(void* isolate, size_t current_limit, size_t /*initial_limit*/) {
   static const IsolateMethod<double> restore_below("_ZN2v87Isolate36AutomaticallyRestoreInitialHeapLimitEd");
@@ -47,19 +69,25 @@ void V8Isolate::set_stack_limit(uintptr_t address) const {
   method(isolate_, address);
 }
 
+bool V8Isolate::can_interrupt() const {
+  static const bool has_functions = dlsym(RTLD_DEFAULT, kRequestInterrupt) != nullptr &&
+                                    dlsym(RTLD_DEFAULT, kTerminateExecution) != nullptr &&
+                                    dlsym(RTLD_DEFAULT, kCancelTermination) != nullptr;
+  return has_functions && isolate_ != nullptr;
+}
+
 void V8Isolate::request_interrupt(void (*callback)(void*, void*)) const {
-  static const IsolateMethod<decltype(callback), void*> method(
-      "_ZN2v87Isolate16RequestInterruptEPFvPS0_PvES2_");
+  static const IsolateMethod<decltype(callback), void*> method(kRequestInterrupt);
   method(isolate_, callback, nullptr);
 }
 
 void V8Isolate::terminate_execution() const {
-  static const IsolateMethod<> method("_ZN2v87Isolate18TerminateExecutionEv");
+  static const IsolateMethod<> method(kTerminateExecution);
   method(isolate_);
 }
 
 void V8Isolate::cancel_termination() const {
-  static const IsolateMethod<> method("_ZN2v87Isolate24CancelTerminateExecutionEv");
+  static const IsolateMethod<> method(kCancelTermination);
   method(isolate_);
 }
 
@@ -76,14 +104,30 @@ void V8Isolate::end_heap_growth() const {
 }
 
 void V8Isolate::on_collection(CollectionCallback before, CollectionCallback after) const {
-  // The bits of v8::GCType for a scavenge, a minor and a major mark-sweep.
-  constexpr int kPauses = 1 | 2 | 4;
   static const IsolateMethod<CollectionCallback, int> add_prologue(
       "_ZN2v87Isolate21AddGCPrologueCallbackEPFvPS0_NS_6GCTypeENS_15GCCallbackFlagsEES2_");
   static const IsolateMethod<CollectionCallback, int> add_epilogue(
       "_ZN2v87Isolate21AddGCEpilogueCallbackEPFvPS0_NS_6GCTypeENS_15GCCallbackFlagsEES2_");
-  add_prologue(isolate_, before, kPauses);
-  add_epilogue(isolate_, after, kPauses);
+  add_prologue(isolate_, before, kCollectionPauses);
+  add_epilogue(isolate_, after, kCollectionPauses);
+}
+
+void V8Isolate::add_collection_observer(CollectionObserver observer, void* data) const {
+  static const IsolateMethod<CollectionObserver, void*, int> add_prologue(
+      "_ZN2v87Isolate21AddGCPrologueCallbackEPFvPS0_NS_6GCTypeENS_15GCCallbackFlagsEPvES4_S2_");
+  static const IsolateMethod<CollectionObserver, void*, int> add_epilogue(
+      "_ZN2v87Isolate21AddGCEpilogueCallbackEPFvPS0_NS_6GCTypeENS_15GCCallbackFlagsEPvES4_S2_");
+  add_prologue(isolate_, observer, data, kCollectionPauses);
+  add_epilogue(isolate_, observer, data, kCollectionPauses);
+}
+
+void V8Isolate::remove_collection_observer(CollectionObserver observer, void* data) const {
+  static const IsolateMethod<CollectionObserver, void*> remove_prologue(
+      "_ZN2v87Isolate24RemoveGCPrologueCallbackEPFvPS0_NS_6GCTypeENS_15GCCallbackFlagsEPvES4_");
+  static const IsolateMethod<CollectionObserver, void*> remove_epilogue(
+      "_ZN2v87Isolate24RemoveGCEpilogueCallbackEPFvPS0_NS_6GCTypeENS_15GCCallbackFlagsEPvES4_");
+  remove_prologue(isolate_, observer, data);
+  remove_epilogue(isolate_, observer, data);
 }
 
 void V8Isolate::set_oom_handler(OomHandler handler) const {
@@ -92,11 +136,30 @@ void V8Isolate::set_oom_handler(OomHandler handler) const {
   method(isolate_, handler);
 }
 
-void V8Isolate::shrink_heap() const {
-  constexpr int kModeratePressure = 1;
-  static const IsolateMethod<int> method(
-      "_ZN2v87Isolate26MemoryPressureNotificationENS_19MemoryPressureLevelE");
-  method(isolate_, kModeratePressure);
+void V8Isolate::shrink_heap() const { notify_memory_pressure(isolate_, MemoryPressure::kModerate); }
+
+void V8Isolate::collect_garbage() const { notify_memory_pressure(isolate_, MemoryPressure::kCritical); }
+
+V8Isolate::HeapStatistics V8Isolate::heap_statistics() const {
+  static const IsolateMethod<void*> method("_ZN2v87Isolate17GetHeapStatisticsEPNS_14HeapStatisticsE");
+  PaddedOutput<HeapStatistics> output;
+  method(isolate_, &output);
+  return output.known;
+}
+
+size_t V8Isolate::space_used(std::string_view name) const {
+  struct Space {
+    const char* name;
+    size_t size, used_size;
+  };
+  static const auto read_space = reinterpret_cast<bool (*)(void*, void*, size_t)>(
+      dlsym(RTLD_DEFAULT, "_ZN2v87Isolate22GetHeapSpaceStatisticsEPNS_19HeapSpaceStatisticsEm"));
+  if (read_space == nullptr || isolate_ == nullptr) return 0;
+  PaddedOutput<Space> output;
+  for (size_t i = 0; read_space(isolate_, &output, i); i++) {
+    if (name == output.known.name) return output.known.used_size;
+  }
+  return 0;
 }
 
 }  // namespace kvasir

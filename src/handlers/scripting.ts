@@ -23,8 +23,8 @@ function loading(fn: () => Reply): Reply {
 const killHandler =
   (kind: ProgramKind): TsHandler =>
   ({ server }) => {
-    const refusal = server.programs.execution.kill(kind);
-    return refusal === null ? OK : new ErrorReply(refusal);
+    const refusal = server.native.scripts.kill(kind);
+    return refusal === undefined ? OK : new ErrorReply(refusal);
   };
 
 const syntaxError = (container: string, name: string): ErrorReply =>
@@ -172,7 +172,7 @@ export const functionStats: TsHandler = ({ server }) => {
         ? new MapReply([
             ['name', running.name],
             ['command', server.native.scripts.calledBy()!],
-            ['duration_ms', execution.durationMs],
+            ['duration_ms', server.native.scripts.durationMs()],
           ])
         : null,
     ],

@@ -1,4 +1,7 @@
-/** Events that the core emits. They are delivered synchronously, often in the middle of a turn. */
+/**
+ * Events that the core emits. They are delivered synchronously, often in the middle of a turn. The exception is in
+ * native/addon/deferred_calls.h.
+ */
 import type { LoadResult } from './rdb.js';
 import type { ClientId, Int, Uint64 } from './types.js';
 
@@ -25,6 +28,12 @@ export type NativeEvent =
   // Fatal: the AOF cannot be written, or a propagated command cannot be applied.
   | { type: 'aof-failed' }
   | { type: 'panic' }
+  // The running script has passed busy-reply-threshold.
+  | { type: 'script-busy'; ms: Uint64 }
+  // The running script has written, and is refused memory.
+  | { type: 'script-out-of-memory' }
+  // SHUTDOWN NOSAVE has terminated the running script, so the server must end.
+  | { type: 'script-shutdown'; client: ClientId }
   // Progress of an outbound link. `text` is the line or the error.
   | { type: 'link'; link: Int; status: LinkStatus; text: string }
   // REPLCONF ACK from a replica that is finishing a full sync.

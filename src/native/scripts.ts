@@ -1,21 +1,5 @@
 /** Scripts and functions: native/core/engine/scripting/scripts.h. */
-import type { Int, Opaque, Setter, Uint64 } from './types.js';
-
-/** The decisions that native/addon/script_watchdog.h leaves to TypeScript. */
-export interface ScriptSupervisor {
-  /** Called every 10 ms at an arbitrary point of a script. Returns true to terminate it. */
-  interrupt(): boolean;
-  /** The script was terminated, and none of its `finally` blocks has run. Returns the reply. */
-  terminated(): ProgramReply;
-  /** Whether the heap can take this many more bytes. */
-  hasRoom(bytes: number): boolean;
-}
-
-/** `written`: the script has made changes that will not be undone. */
-export interface ScriptState {
-  written: boolean;
-  fromPrimary: boolean;
-}
+import type { Double, Int, Opaque, Setter, Uint64 } from './types.js';
 
 export interface ScriptsBinding {
   /** Returns the function with which a Lua script runs commands. */
@@ -24,8 +8,18 @@ export interface ScriptsBinding {
   textCaller(): Opaque<(...argv: CommandArgument[]) => ReplyValue>;
   /** The names that a numeric CommandArgument refers to. */
   commandNames(): string[];
-  /** Must be called once, before the first command. */
-  supervise(supervisor: Opaque<ScriptSupervisor>): void;
+  /**
+   * Must be called once, before the first command. Returns the limits that this Node cannot keep in full.
+   * @param cells see src/scripting/supervision.ts
+   * @param terminated returns the reply of a script that was terminated. None of its `finally` blocks has run.
+   */
+  supervise(
+    cells: Opaque<Int32Array>,
+    heapSizeLimit: Uint64,
+    terminated: Opaque<() => ProgramReply>,
+  ): string[];
+  /** For the first two, 0 is no limit. */
+  setLimits(busyMs: number, growthBytes: number, heapBytes: number, arrayBytes: Uint64): void;
   /** Calls `work` with the watchdog's interrupts on. Returns undefined if it was terminated. */
   watch<T extends NonNullable<unknown>>(work: Opaque<() => T>): Opaque<T | undefined>;
   /** From now on a full heap raises V8's limit instead of aborting the process. */
@@ -43,12 +37,23 @@ export interface ScriptsBinding {
   replicateTo(targets: number): void;
   /** Checks the ACL permissions of the client whose command or script is running; undefined for an unknown command. */
   mayRun(argv: readonly string[]): boolean | undefined;
-  state(): ScriptState;
   /** The command that started the running script, if one is running. */
   calledBy(): string[] | undefined;
-  /** Runs one turn in which other clients get -BUSY. */
-  serveWhileBusy(kind: ProgramKind): void;
-  endBusy(): void;
+  /** Answers other clients if the script is busy. Returns why it must stop, if it must. */
+  tick(): string | undefined;
+  /** Makes the script stop, or returns the error that says why it cannot be killed. */
+  kill(kind: ProgramKind): string | undefined;
+  /** For shutdown: stops the script even if it has written. */
+  abandon(): void;
+  /** After a termination: delivers the events that have waited, and returns the reason. */
+  takeStopReason(): string | undefined;
+  /** Ends the BUSY replies. Returns the bytes by which the run has grown the heap. */
+  endRun(): number;
+  durationMs(): number;
+  /** Whether the heap can take `bytes` more, and the system `outside` beyond those. */
+  hasRoom(bytes: Double, outside: Double): boolean;
+  /** The bytes of the largest JavaScript object since the last call. */
+  takeLargestAllocation(): number;
   /** The sources of the function libraries, which snapshots store. */
   libraries(): string[];
   clearLibraries(): void;

@@ -1,34 +1,36 @@
 /**
- * Supervises the running script. After busy-reply-threshold other clients get BUSY replies, and may kill the
- * script unless it has written. A script that needs too much memory is stopped.
- *
- * This class is called in two ways. Scripts count their steps and call tick(). The watchdog calls interrupt()
- * on a timer, which covers steps that take long or allocate much.
+ * The running script. Tells the supervisor (native/addon/script_supervisor.h) what is running, passes the script's ticks on to it,
+ * and cleans up after a termination.
  */
 
 import type { Log } from '../base/log.js';
 import type { Config } from '../config/config.js';
 import type { NativeServer } from '../native/addon.js';
-import type { ProgramKind, ProgramReply, ScriptSupervisor } from '../native/scripts.js';
+import type { ProgramKind, ProgramReply } from '../native/scripts.js';
 import type { HasRoom } from './copies.js';
-import { HeapLimit } from './heap-limit.js';
+import { collectGarbage, heapCapacity, heapSizeLimit, MB, systemMemory } from './heap.js';
 import { releaseRunningLibrary } from './js/engine.js';
-import { type LoadCause, LoadTimer } from './load-timer.js';
+import { LOAD_LIMIT_MS, type LoadCause, LoadTimer } from './load-timer.js';
 import { recoverFromTermination } from './lua/state.js';
 import { ScriptStopped } from './lua/value.js';
 import { LibraryError, type NamedProgram } from './program.js';
 import type { RetainedMemory } from './retained-memory.js';
+import { CELL, PHASE } from './supervision.js';
 
-/** How often other clients are answered while a script is busy. */
-const INTERVAL_MS = 5;
-/** An interrupt answers other clients only if tick() is overdue by this many ms. */
-const OVERDUE_MS = 100;
+/** The least time between two ticks that reach the supervisor. */
+const TICK_INTERVAL_MS = 1;
 /**
  * The time beyond its limit that a library gets while it is still compiling, or is inside a single
  * built-in call.
  */
 const LOAD_GRACE_MS = 2000;
-const LOAD_TIMEOUT = 'FUNCTION LOAD timeout';
+/**
+ * A run that used more than this is followed by a garbage collection, so that its garbage does not hide the
+ * next run's growth.
+ */
+const LARGE_RUN = 128 * MB;
+/** A container can be resized, so its limit is read again while scripts run. */
+const SYSTEM_MEMORY_INTERVAL_MS = 1000;
 
 export interface ExecutionDependencies {
   readonly config: Config;
@@ -36,64 +38,82 @@ export interface ExecutionDependencies {
   readonly native: NativeServer;
 }
 
-export class Execution implements ScriptSupervisor {
+export class Execution {
+  readonly #cells = new Int32Array(Object.keys(CELL).length);
   #running: NamedProgram | null = null;
-  /** performance.now() at the running script's first tick or interrupt; 0: there was none yet. */
-  #began = 0;
-  #nextAnswer = 0;
-  #busy = false;
-  /** Null unless compile() is running. Only a library has a timer. */
-  #compiling: { readonly timer: LoadTimer | null; readonly isReplayed: boolean } | null = null;
-  #stop: string | null = null;
-  /** Created by the first memory check, which most runs never get. */
-  #heap: HeapLimit | null = null;
-  /** Set while the script is calling this object, so that an interrupt does not re-enter it. */
-  #entered = false;
+  /** Null unless a library is being loaded. */
+  #loadTimer: LoadTimer | null = null;
+  #nextTick = 0;
+  #nextSystemMemory = 0;
 
   constructor(
     private readonly deps: ExecutionDependencies,
     private readonly retained: RetainedMemory,
-  ) {}
+  ) {
+    const { config, log, native } = deps;
+    for (const lack of native.scripts.supervise(this.#cells, heapSizeLimit(), () => this.#terminated()))
+      log.warning(`WARNING: with Node ${process.versions.node}, ${lack}.`);
+    const pushLimits = () =>
+      native.scripts.setLimits(
+        Math.min(config.int('busy-reply-threshold'), Number.MAX_SAFE_INTEGER),
+        Math.min(config.int('script-memory-limit'), Number.MAX_SAFE_INTEGER),
+        heapCapacity(),
+        retained.arrays.lastSize,
+      );
+    pushLimits();
+    config.onChange(pushLimits);
+  }
 
   get running(): NamedProgram | null {
     return this.#running;
   }
 
-  get durationMs(): number {
-    return this.#began === 0 ? 0 : Math.floor(performance.now() - this.#began);
-  }
-
   begin(program: NamedProgram): void {
-    this.#began = 0;
-    this.#stop = null;
     this.#running = program;
+    this.#cells[CELL.isFunction] = program.kind === 'function' ? 1 : 0;
+    this.#cells[CELL.phase] = program.isText ? PHASE.javaScript : PHASE.lua;
   }
 
   end(): void {
+    this.#cells[CELL.phase] = PHASE.idle;
+    if (this.#cells[CELL.wasChecked] !== 0) this.#endCheckedRun();
     this.#running = null;
-    this.#compiling = null;
-    this.#heap?.end();
-    this.#heap = null;
-    if (!this.#busy) return;
-    this.deps.native.scripts.endBusy();
-    this.#busy = false;
+  }
+
+  #endCheckedRun(): void {
+    if (this.deps.native.scripts.endRun() > LARGE_RUN) collectGarbage();
+    if (this.#running === null || this.#running.isText) this.retained.arrays.check();
+    if (this.#running?.kind !== 'script') this.retained.sample();
+    this.#followSystemMemory();
+  }
+
+  #followSystemMemory(): void {
+    const now = performance.now();
+    if (now < this.#nextSystemMemory) return;
+    this.#nextSystemMemory = now + SYSTEM_MEMORY_INTERVAL_MS;
+    try {
+      this.deps.native.settings.setSystemMemory(systemMemory());
+    } catch {
+      // No file descriptor is free, so the last reading stays.
+    }
   }
 
   /** Compiles a script, or loads a library, within the limits. Throws a LibraryError beyond them. */
   compile<T extends object>(kind: ProgramKind, work: () => T, cause: LoadCause = 'command'): T {
     if (this.#running !== null) return work();
-    this.#stop = null;
+    this.#loadTimer = kind === 'function' ? new LoadTimer(cause) : null;
+    this.#cells[CELL.loadLimitMs] = kind === 'function' ? LOAD_LIMIT_MS[cause] + LOAD_GRACE_MS : 0;
     try {
       return this.watch(() => {
-        const timer = kind === 'function' ? new LoadTimer(cause) : null;
-        this.#compiling = { timer, isReplayed: cause !== 'command' };
+        this.#cells[CELL.phase] = cause === 'command' ? PHASE.compiling : PHASE.compilingStored;
         try {
           return work();
         } finally {
-          this.#compiling = null;
+          this.#cells[CELL.phase] = PHASE.idle;
         }
       });
     } finally {
+      this.#loadTimer = null;
       this.end();
     }
   }
@@ -105,10 +125,11 @@ export class Execution implements ScriptSupervisor {
   watch<T extends NonNullable<unknown>>(work: () => T): T {
     const result = this.deps.native.scripts.watch(work);
     if (result !== undefined) return result;
+    this.#cells[CELL.phase] = PHASE.idle;
     throw new LibraryError(this.#recover());
   }
 
-  terminated(): ProgramReply {
+  #terminated(): ProgramReply {
     const reason = this.#recover();
     this.end();
     return { encoded: `-ERR ${reason}\r\n` };
@@ -119,131 +140,39 @@ export class Execution implements ScriptSupervisor {
    * termination.
    */
   #recover(): string {
-    // The watchdog terminates a script on its own if interrupt() keeps failing for lack of stack.
-    const reason = this.#stop ?? 'stack overflow';
-    this.#compiling = null;
-    this.#entered = false;
+    const { scripts } = this.deps.native;
     recoverFromTermination();
     releaseRunningLibrary((spin) => {
-      // The function still counts as running, so the next interrupt terminates `spin`.
-      this.#stop = reason;
-      this.#nextAnswer = -Infinity;
-      this.deps.native.scripts.watch(spin);
+      this.#cells[CELL.phase] = PHASE.spinning;
+      scripts.watch(spin);
+      this.#cells[CELL.phase] = PHASE.idle;
     });
-    this.#stop = null;
-    return reason;
+    return scripts.takeStopReason() ?? 'the script was terminated';
   }
 
   /** To be called by scripts every ten thousand steps or so. Throws ScriptStopped if the script has to end. */
   readonly tick = (): void => {
+    if (this.#loadTimer?.isOver()) throw new ScriptStopped('FUNCTION LOAD timeout');
     const now = performance.now();
-    if (this.#compiling?.timer?.isOver()) throw new ScriptStopped(LOAD_TIMEOUT);
-    if (this.#running === null) return;
-    this.#entered = true;
-    try {
-      this.#answerClients(now, 0);
-    } finally {
-      this.#entered = false;
-    }
-    if (this.#stop !== null) throw new ScriptStopped(this.#stop);
+    if (this.#running === null || now < this.#nextTick) return;
+    const stopReason = this.deps.native.scripts.tick();
+    if (stopReason !== undefined) throw new ScriptStopped(stopReason);
+    this.#nextTick = now + TICK_INTERVAL_MS;
   };
 
-  interrupt(): boolean {
-    if (this.#entered || !this.#isActive) return false;
-    const now = performance.now();
-    // Do not terminate a killed script yet. It gets time to stop at its next tick(), where it can report its
-    // line.
-    if (this.#stop !== null && now < this.#nextAnswer + OVERDUE_MS) return false;
-    this.#stop ??= this.#memoryRefusal(0);
-    if (this.#compiling?.timer?.isOver(LOAD_GRACE_MS)) this.#stop ??= LOAD_TIMEOUT;
-    if (this.#stop === null && this.#running !== null) this.#answerClients(now, OVERDUE_MS);
-    return this.#stop !== null;
-  }
+  readonly hasRoom: HasRoom = (bytes, outside = 0) => this.deps.native.scripts.hasRoom(bytes, outside);
 
-  readonly hasRoom: HasRoom = (bytes, outside = 0) => {
-    if (!this.#isActive) return new HeapLimit().refusal(bytes, Infinity, outside) === null;
-    const wasEntered = this.#entered;
-    this.#entered = true;
-    try {
-      return this.#memoryRefusal(bytes, outside) === null;
-    } finally {
-      this.#entered = wasEntered;
-    }
-  };
-
-  get #isActive(): boolean {
-    return this.#running !== null || this.#compiling !== null;
-  }
-
-  #memoryRefusal(bytes: number, outside = 0): string | null {
-    const { config, native } = this.deps;
-    // A script that has written is exempt from script-memory-limit, because stopping it would leave its
-    // writes half done.
-    const mustFinish =
-      this.#running !== null && (native.scripts.state().written || native.scripts.isReplaying());
-    const isExempt = mustFinish || this.#compiling?.isReplayed;
-    const limit = isExempt ? Infinity : config.int('script-memory-limit') || Infinity;
-    const arrayRefusal = this.#arrayRefusal();
-    this.retained.sample();
-    this.#heap ??= new HeapLimit(this.#compiling?.isReplayed);
-    const refusal = arrayRefusal ?? this.#heap.refusal(bytes, limit, outside);
-    if (refusal !== null && mustFinish) {
-      this.deps.log.warning(
-        `Script ${this.#running!.name} ran out of memory after writing. Its writes are not rolled back.`,
-      );
-    }
-    return refusal;
-  }
-
-  #arrayRefusal(): string | null {
-    // Lua's tables have their own limit.
-    if (this.#running !== null && !this.#running.isText) return null;
-    return this.retained.arrays.isReached() ? 'not enough memory: an array is too long' : null;
-  }
-
-  /** Answers other clients if an answer is overdue by at least `delay` ms. */
-  #answerClients(now: number, delay: number): void {
-    if (this.#began === 0) {
-      this.#nextAnswer = now + (this.deps.config.int('busy-reply-threshold') || Infinity);
-      this.#began = now;
-    }
-    if (now < this.#nextAnswer + delay) return;
-    if (!this.#busy) this.#becomeBusy(now);
-    this.deps.native.scripts.serveWhileBusy(this.#running!.kind);
-    this.#nextAnswer = performance.now() + INTERVAL_MS;
-  }
-
-  #becomeBusy(now: number): void {
+  logBusy(ms: number): void {
     const { kind, name } = this.#running!;
     this.deps.log.warning(
-      `Slow script detected: still in execution after ${Math.floor(now - this.#began)} milliseconds. You can try killing ` +
+      `Slow script detected: still in execution after ${ms} milliseconds. You can try killing ` +
         `the script using the ${kind.toUpperCase()} KILL command. Script name is: ${name}.`,
     );
-    this.#busy = true;
   }
 
-  /** Makes the script stop at its next tick. Returns an error if it cannot be killed, otherwise null. */
-  kill(kind: ProgramKind): string | null {
-    if (this.#running === null) return 'NOTBUSY No scripts in execution right now.';
-    if (this.#running.kind !== kind) {
-      return `BUSY Valkey is busy running a script. You can only call ${this.#running.kind.toUpperCase()} KILL or SHUTDOWN NOSAVE.`;
-    }
-    const { written, fromPrimary } = this.deps.native.scripts.state();
-    if (fromPrimary) {
-      return 'UNKILLABLE The busy script was sent by a master instance in the context of replication and cannot be killed.';
-    }
-    if (written) {
-      return (
-        'UNKILLABLE Sorry the script already executed write commands against the dataset. You can either wait the script ' +
-        'termination or kill the server in a hard way using the SHUTDOWN NOSAVE command.'
-      );
-    }
-    this.#stop = `Script killed by user with ${kind.toUpperCase()} KILL.`;
-    return null;
-  }
-
-  /** For shutdown: stops the script even if it has written. */
-  abandon(): void {
-    this.#stop = 'The server is shutting down.';
+  logOutOfMemory(): void {
+    this.deps.log.warning(
+      `Script ${this.#running!.name} ran out of memory after writing. Its writes are not rolled back.`,
+    );
   }
 }

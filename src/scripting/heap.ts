@@ -1,5 +1,5 @@
-/** The JavaScript heap of this thread: its size, its use, and the room that is left. All values are bytes. */
-import { freemem, totalmem } from 'node:os';
+/** The JavaScript heap of this thread: its size and its use. All values are bytes. */
+import { totalmem } from 'node:os';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { hardMemoryLimit } from '../base/cgroup.js';
@@ -24,12 +24,11 @@ function sizeFromFlags(): number {
   return (Number(megabytes) || Infinity) * MB + YOUNG_GENERATION;
 }
 
+export const heapSizeLimit = (): number => getHeapStatistics().heap_size_limit;
+
 // Read once, because the addon raises V8's limit when it is reached.
-let size = Math.min(getHeapStatistics().heap_size_limit, sizeFromFlags());
+let size = Math.min(heapSizeLimit(), sizeFromFlags());
 let standalone = false;
-/** The last reading of the free memory, plus the heap in use at that time. */
-let roomWithoutHeap = Infinity;
-let reserve = 0;
 let gc: ((options?: { type: 'minor' }) => void) | undefined;
 
 /** The memory of the machine, or the cgroup's hard limit if that is less. @throws if no file descriptor is free. */
@@ -39,8 +38,6 @@ export const systemMemory = (): number => Math.min(totalmem(), hardMemoryLimit()
 export function claimHeap(): void {
   standalone = true;
   if (sizeFromFlags() === Infinity) size = systemMemory();
-  // Takes the first reading while file descriptors are free.
-  systemRoom();
 }
 
 /** False if the heap is shared with an embedding application. */
@@ -59,30 +56,13 @@ export const heapUsed = (): number => getHeapStatistics().used_heap_size;
 
 export const heapResident = (): number => getHeapStatistics().total_physical_size;
 
-/** Negative if the heap is over its capacity. */
-export const heapRoom = (): number => heapCapacity() - heapUsed();
-
-/** The bytes that the process can still allocate, less a reserve or, with `usesReserve`, an eighth of it. */
-export function systemRoom(usesReserve = false): number {
-  const heap = heapInUse();
-  try {
-    const total = systemMemory();
-    reserve = Math.min(Math.max(total / 32, 64 * MB), 512 * MB);
-    // process.availableMemory() would count a cgroup's page cache as used.
-    roomWithoutHeap = Math.min(freemem(), total - process.memoryUsage.rss()) + heap;
-  } catch {
-    // Reading /proc needs a free file descriptor. Without one, use the last reading.
-  }
-  return roomWithoutHeap - heap - (usesReserve ? reserve / 8 : reserve);
-}
-
 /** Runs a full collection. Returns its duration in ms. */
 export function collectGarbage(): number {
   if (gc === undefined) {
     // Only contexts that are created while the flag is set get the function.
     setFlagsFromString('--expose-gc');
     try {
-      gc = runInNewContext('gc') as () => void;
+      gc = (runInNewContext('globalThis.gc') as typeof gc) ?? (() => {});
     } finally {
       setFlagsFromString('--no-expose-gc');
     }

@@ -7,7 +7,7 @@
  */
 export type LoadCause = 'command' | 'replay' | 'retry';
 
-const LIMIT_MS: Record<LoadCause, number> = { command: 500, replay: 10_000, retry: 1000 };
+export const LOAD_LIMIT_MS: Record<LoadCause, number> = { command: 500, replay: 10_000, retry: 1000 };
 
 function cpuMs(): number {
   const { user, system } = process.cpuUsage();
@@ -21,8 +21,8 @@ export class LoadTimer {
   constructor(readonly cause: LoadCause) {}
 
   /** A library gets at least half of its limit as CPU time, however long the process is stopped or throttled. */
-  isOver(graceMs = 0): boolean {
-    const limit = LIMIT_MS[this.cause] + graceMs;
+  isOver(): boolean {
+    const limit = LOAD_LIMIT_MS[this.cause];
     return performance.now() - this.#began > limit && cpuMs() - this.#beganCpu > limit / 2;
   }
 }

@@ -45,7 +45,6 @@ export class Programs {
     const { native, log } = deps;
     this.retained = new RetainedMemory(native);
     this.execution = new Execution(deps, this.retained);
-    native.scripts.supervise(this.execution);
     if (ownsHeap()) native.scripts.growHeap();
     const calls: ScriptCalls = {
       call: native.scripts.bytesCaller(),
@@ -98,10 +97,6 @@ export class Programs {
     this.scripts.trim();
     this.functions.retryFailed();
     this.retained.tick(this.functions.libraries.some(({ engine }) => engine.isText));
-  }
-
-  close(): void {
-    this.retained.arrays.pause();
   }
 
   /** For NativeCallbacks.program. */

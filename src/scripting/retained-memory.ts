@@ -35,7 +35,7 @@ export class RetainedMemory {
     script: { source: 0, compiled: 0 },
     function: { source: 0, compiled: 0 },
   };
-  readonly arrays = new ArrayLimit();
+  readonly arrays = new ArrayLimit(() => this.native.scripts.takeLargestAllocation());
   #measured = 0;
   #lastInUse = 0;
   #grownSince = Infinity;
@@ -106,8 +106,7 @@ export class RetainedMemory {
   /** Called from the server's cron. */
   tick(hasJavaScript: boolean): void {
     // A short call may have ended before its first memory check.
-    if (!hasJavaScript) this.arrays.pause();
-    else if (this.arrays.isReached()) this.sample();
+    if (hasJavaScript && this.arrays.check()) this.sample();
     if (!ownsHeap()) return;
     const now = performance.now();
     const hasGrown = heapInUse() > Math.max(this.#lastInUse, SERVER_HEAP) + MEASURED_GROWTH.bytes;

@@ -289,7 +289,7 @@ export class Server implements ServerContext {
 
   /** The script stops halfway, so its writes must reach neither a replica nor the append-only file. */
   #abandonScript(): void {
-    this.programs.execution.abandon();
+    this.native.scripts.abandon();
     this.native.reactor.dropConnections();
     this.native.aof.discard();
   }
@@ -307,7 +307,6 @@ export class Server implements ServerContext {
     release(() => this.replication.replicaSide.close());
     release(() => this.rdb.close());
     release(() => this.aof.close());
-    release(() => this.programs.close());
     release(() => this.#loop.stop());
     this.boundary.close();
     await backupStopped;
@@ -325,6 +324,13 @@ export class Server implements ServerContext {
     'acl-denied': (refusal) => this.acl.refused(refusal),
     'aof-failed': () => this.#fail('ERR_KVASIR_FATAL', 'The append-only file cannot be written.'),
     panic: () => this.#fail('ERR_KVASIR_FATAL', 'A propagated command cannot be applied.'),
+    'script-busy': ({ ms }) => this.programs.execution.logBusy(ms),
+    'script-out-of-memory': () => this.programs.execution.logOutOfMemory(),
+    'script-shutdown': ({ client }) => {
+      if (this.ended) return;
+      this.shutdown.abort();
+      this.shutdown.request(new Set(['nosave', 'now', 'force']), this.native.reactor.describeClient(client));
+    },
     link: ({ link, status, text }) => {
       if (this.cluster?.migrations.linkEvent(link, status, text)) return;
       this.replication.replicaSide.linkEvent(link, status, text);

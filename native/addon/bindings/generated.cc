@@ -114,6 +114,39 @@ Napi::Value to_js(Napi::Env env, const PanicEvent& value) {
 }
 
 template <>
+Napi::Value to_js(Napi::Env env, const ScriptBusyEvent& value) {
+  return make_object(env, "("
+    "_ms,"
+  ") => ({"
+    "'type': 'script-busy',"
+    "'ms': _ms,"
+  "})", {
+    field_to_js(env, value.ms),
+  });
+}
+
+template <>
+Napi::Value to_js(Napi::Env env, const ScriptOutOfMemoryEvent& value) {
+  return make_object(env, "("
+  ") => ({"
+    "'type': 'script-out-of-memory',"
+  "})", {
+  });
+}
+
+template <>
+Napi::Value to_js(Napi::Env env, const ScriptShutdownEvent& value) {
+  return make_object(env, "("
+    "_client,"
+  ") => ({"
+    "'type': 'script-shutdown',"
+    "'client': _client,"
+  "})", {
+    field_to_js(env, value.client),
+  });
+}
+
+template <>
 Napi::Value to_js(Napi::Env env, const LinkStatus& value) {
   switch (value) {
     case LinkStatus::kConnected: return latin1(env, "connected");
@@ -1150,20 +1183,6 @@ ProgramKind from_js(const Napi::Value& value) {
 }
 
 template <>
-Napi::Value to_js(Napi::Env env, const ScriptState& value) {
-  return make_object(env, "("
-    "_written,"
-    "_from_primary,"
-  ") => ({"
-    "'written': _written,"
-    "'fromPrimary': _from_primary,"
-  "})", {
-    field_to_js(env, value.written),
-    field_to_js(env, value.from_primary),
-  });
-}
-
-template <>
 Napi::Value to_js(Napi::Env env, const NativeStats& value) {
   return make_object(env, "("
     "_current_save_keys_processed,"
@@ -1823,6 +1842,7 @@ constexpr Method<BindingContext> kScriptsBinding[] = {
   {"textCaller", invoke_method<&ScriptsBinding::text_caller>},
   {"commandNames", invoke_method<&ScriptsBinding::command_names>},
   {"supervise", invoke_method<&ScriptsBinding::supervise>},
+  {"setLimits", invoke_method<&ScriptsBinding::set_limits>},
   {"watch", invoke_method<&ScriptsBinding::watch>},
   {"growHeap", invoke_method<&ScriptsBinding::grow_heap>},
   {"setRetainedBytes", invoke_method<&ScriptsBinding::set_retained_bytes>},
@@ -1832,10 +1852,15 @@ constexpr Method<BindingContext> kScriptsBinding[] = {
   {"setResp", invoke_method<&ScriptsBinding::set_resp>},
   {"replicateTo", invoke_method<&ScriptsBinding::replicate_to>},
   {"mayRun", invoke_method<&ScriptsBinding::may_run>},
-  {"state", invoke_method<&ScriptsBinding::state>},
   {"calledBy", invoke_method<&ScriptsBinding::called_by>},
-  {"serveWhileBusy", invoke_method<&ScriptsBinding::serve_while_busy>},
-  {"endBusy", invoke_method<&ScriptsBinding::end_busy>},
+  {"tick", invoke_method<&ScriptsBinding::tick>},
+  {"kill", invoke_method<&ScriptsBinding::kill>},
+  {"abandon", invoke_method<&ScriptsBinding::abandon>},
+  {"takeStopReason", invoke_method<&ScriptsBinding::take_stop_reason>},
+  {"endRun", invoke_method<&ScriptsBinding::end_run>},
+  {"durationMs", invoke_method<&ScriptsBinding::duration_ms>},
+  {"hasRoom", invoke_method<&ScriptsBinding::has_room>},
+  {"takeLargestAllocation", invoke_method<&ScriptsBinding::take_largest_allocation>},
   {"libraries", invoke_method<&ScriptsBinding::libraries>},
   {"clearLibraries", invoke_method<&ScriptsBinding::clear_libraries>},
   {"addLibrary", invoke_method<&ScriptsBinding::add_library>},

@@ -662,16 +662,12 @@ struct ReplicationBinding : BindingContext {
 
 enum class ProgramKind : uint8_t { kScript, kFunction };
 
-struct ScriptState {
-  bool written;
-  bool from_primary;
-};
-
 struct ScriptsBinding : BindingContext {
   Napi::Value bytes_caller();
   Napi::Value text_caller();
   std::vector<std::string> command_names();
-  void supervise(const Napi::Value& supervisor);
+  std::vector<std::string> supervise(const Napi::Value& cells, uint64_t heap_size_limit, const Napi::Value& terminated);
+  void set_limits(int64_t busy_ms, int64_t growth_bytes, int64_t heap_bytes, uint64_t array_bytes);
   Napi::Value watch(const Napi::Value& work);
   void grow_heap();
   void set_retained_bytes(uint64_t bytes);
@@ -681,10 +677,15 @@ struct ScriptsBinding : BindingContext {
   void set_resp(int64_t version);
   void replicate_to(int64_t targets);
   std::optional<bool> may_run(const std::vector<std::string>& argv);
-  ScriptState state();
   std::optional<std::vector<std::string>> called_by();
-  void serve_while_busy(const ProgramKind& kind);
-  void end_busy();
+  std::optional<std::string> tick();
+  std::optional<std::string> kill(const ProgramKind& kind);
+  void abandon();
+  std::optional<std::string> take_stop_reason();
+  Number end_run();
+  Number duration_ms();
+  bool has_room(double bytes, double outside);
+  Number take_largest_allocation();
   std::vector<std::string> libraries();
   void clear_libraries();
   void add_library(const std::string& source);

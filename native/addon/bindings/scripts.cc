@@ -24,6 +24,10 @@ ProgramNames& names_of(Engine& engine, ProgramKind kind) {
   return kind == ProgramKind::kScript ? engine.scripts.by_digest : engine.scripts.functions;
 }
 
+std::optional<std::string> optional_text(const char* text) {
+  return text == nullptr ? std::nullopt : std::optional<std::string>(text);
+}
+
 }  // namespace
 
 Napi::Value ScriptsBinding::bytes_caller() { return server.script_caller(false); }
@@ -35,13 +39,27 @@ std::vector<std::string> ScriptsBinding::command_names() {
   return server.program_words_;
 }
 
-void ScriptsBinding::supervise(const Napi::Value& supervisor) {
-  server.watchdog_ = std::make_unique<ScriptWatchdog>(supervisor.As<Napi::Object>());
+std::vector<std::string> ScriptsBinding::supervise(const Napi::Value& cells, uint64_t heap_size_limit,
+                                                   const Napi::Value& terminated) {
+  server.on_terminated_ = Napi::Persistent(terminated.As<Napi::Function>());
+  server.supervisor_ = std::make_unique<ScriptSupervisor>(&engine, &reactor, &kept,
+                                                          cells.As<Napi::Int32Array>(), heap_size_limit);
+  std::vector<std::string> lacks;
+  if (!server.supervisor_->watchdog.can_interrupt())
+    lacks.emplace_back("a script cannot be stopped inside a built-in function");
+  if (!server.supervisor_->memory.reads_heap())
+    lacks.emplace_back("the memory of a script is estimated from the size of the process");
+  return lacks;
+}
+
+void ScriptsBinding::set_limits(int64_t busy_ms, int64_t growth_bytes, int64_t heap_bytes,
+                                uint64_t array_bytes) {
+  server.supervisor_->limits = {busy_ms, growth_bytes, heap_bytes, array_bytes};
 }
 
 Napi::Value ScriptsBinding::watch(const Napi::Value& work) {
   const HeapGrowthScope growth;
-  return {env, server.watchdog_->watch(work, {}).value_or(env.Undefined())};
+  return {env, server.supervisor_->watchdog.watch(work, {}).value_or(env.Undefined())};
 }
 
 void ScriptsBinding::grow_heap() { V8Isolate().begin_heap_growth(); }
@@ -70,12 +88,6 @@ std::optional<bool> ScriptsBinding::may_run(const std::vector<std::string>& argv
   return engine.scripts.may_run(std::vector<Slice>(argv.begin(), argv.end()));
 }
 
-ScriptState ScriptsBinding::state() {
-  const Client* caller = engine.scripts.caller();
-  return {.written = engine.scripts.has_written() && kept.dry_run == nullptr,
-          .from_primary = caller != nullptr && caller->client_class() == ClientClass::kPrimary};
-}
-
 std::optional<std::vector<std::string>> ScriptsBinding::called_by() {
   if (!engine.scripts.running()) return std::nullopt;
   std::vector<std::string> argv;
@@ -83,19 +95,31 @@ std::optional<std::vector<std::string>> ScriptsBinding::called_by() {
   return argv;
 }
 
-void ScriptsBinding::serve_while_busy(const ProgramKind& kind) {
-  const ScriptWatchdog::ServerCall server_call(server.watchdog_.get());
-  if (!server_call.may_proceed()) return;
-  core.busy =
-      kind == ProgramKind::kScript
-          ? "BUSY Valkey is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE."
-          : "BUSY Valkey is busy running a script. You can only call FUNCTION KILL or SHUTDOWN NOSAVE.";
-  reactor.serve_while_busy();
+std::optional<std::string> ScriptsBinding::tick() { return optional_text(server.supervisor_->tick()); }
+
+std::optional<std::string> ScriptsBinding::kill(const ProgramKind& kind) {
+  return optional_text(server.supervisor_->kill(kind == ProgramKind::kFunction));
 }
 
-void ScriptsBinding::end_busy() {
-  core.busy = nullptr;
-  reactor.end_busy();
+void ScriptsBinding::abandon() { server.supervisor_->abandon(); }
+
+std::optional<std::string> ScriptsBinding::take_stop_reason() {
+  return optional_text(server.supervisor_->take_stop_reason());
+}
+
+Number ScriptsBinding::end_run() { return server.supervisor_->end_run(); }
+
+Number ScriptsBinding::duration_ms() { return server.supervisor_->duration_ms(); }
+
+bool ScriptsBinding::has_room(double bytes, double outside) {
+  // A script chooses these sizes, and their sum must not overflow.
+  constexpr double kBeyondAnyMemory = 0x1p60;
+  if (!(bytes + outside < kBeyondAnyMemory)) return false;
+  return server.supervisor_->has_room({static_cast<int64_t>(bytes), static_cast<int64_t>(outside)});
+}
+
+Number ScriptsBinding::take_largest_allocation() {
+  return server.supervisor_->memory.take_largest_allocation();
 }
 
 std::vector<std::string> ScriptsBinding::libraries() { return core.libraries; }

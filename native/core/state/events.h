@@ -42,6 +42,17 @@ struct AofFailedEvent {
 struct PanicEvent {
 };
 
+struct ScriptBusyEvent {
+  uint64_t ms;
+};
+
+struct ScriptOutOfMemoryEvent {
+};
+
+struct ScriptShutdownEvent {
+  uint64_t client;
+};
+
 enum class LinkStatus : uint8_t { kConnected, kLine, kReceived, kUnwritable, kFull, kFailed };
 
 struct LinkEvent {
@@ -125,6 +136,9 @@ using EventVariant = std::variant<
   AclDeniedEvent,
   AofFailedEvent,
   PanicEvent,
+  ScriptBusyEvent,
+  ScriptOutOfMemoryEvent,
+  ScriptShutdownEvent,
   LinkEvent,
   ReplicaSyncAckEvent,
   ReplicaAckEvent,

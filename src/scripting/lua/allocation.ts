@@ -1,6 +1,6 @@
 /**
  * Memory checks for operations that allocate a lot at once. Gradual growth is left to the watchdog
- * (../execution.ts).
+ * (native/addon/script_supervisor.h).
  */
 
 import type { HasRoom } from '../copies.js';

@@ -6,8 +6,8 @@ vi.mock(import('../../../src/scripting/array-limit.js'), async (original) => {
   const { ArrayLimit } = await original();
   return {
     ArrayLimit: class extends ArrayLimit {
-      constructor() {
-        super(2 ** 22);
+      constructor(takeLargestAllocation: () => number) {
+        super(takeLargestAllocation, 2 ** 22);
       }
     },
   };

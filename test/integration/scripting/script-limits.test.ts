@@ -122,6 +122,15 @@ describe('the memory of a running script', () => {
     expect(await send('EVAL', source, 0)).toContain('script-memory-limit');
   });
 
+  test('script-memory-limit stops an operation that never ticks', async () => {
+    const { server, send } = await start(['--script-memory-limit', '16mb']);
+    await send('FUNCTION', 'LOAD', js('return Array.from({ length: 4e6 }, Array).length'));
+    expect(await send('FCALL', 'f', 0)).toContain('script-memory-limit');
+    const decode = "return #cjson.decode('[' .. ('[1],'):rep(1e6) .. '1]')";
+    expect(await send('EVAL', decode, 0)).toContain('script-memory-limit');
+    expect(server.log).not.toContain('WARNING: with Node');
+  });
+
   test('script-memory-limit stops only a script that has not written', async () => {
     const { send } = await start(['--script-memory-limit', '32mb'], []);
     const fill = 'local t = {} for i = 1, 1500000 do t[i] = {id = i, n = 1} end';
@@ -227,8 +236,7 @@ test('find and gsub take a long literal whose start also occurs earlier', async 
 });
 
 describe('a global replacement that is interrupted keeps its matches', () => {
-  // Each line makes the expression backtrack, where V8 takes interrupts. The memory checks of a run that has
-  // allocated this much use regular expressions themselves.
+  // Each line makes the expression backtrack, where V8 takes interrupts.
   const words = 'word '.repeat(40);
 
   test('in Lua', async () => {
@@ -278,8 +286,7 @@ describe('KILL', () => {
     }
   });
 
-  // Whichever comes first: a tick that has room to read the KILL, or the watchdog's limit for a full stack.
-  test('or the watchdog stops Lua at the end of the stack', async () => {
+  test('stops Lua at the end of the stack', async () => {
     const { connect, send } = await start(['--busy-reply-threshold', '20']);
     const admin = await connect();
     for (const source of [
@@ -287,8 +294,8 @@ describe('KILL', () => {
       'local function f() pcall(f) while true do pcall(redis.call, "info") end end f()',
     ]) {
       const reply = send('EVAL', source, 0);
-      await expect.poll(() => Promise.race([reply, admin('SCRIPT', 'KILL')])).toMatch(/^(OK|ERR .*)$/);
-      expect(await reply, source).toMatch(/^ERR stack overflow$|Script killed by user/);
+      await expect.poll(() => admin('SCRIPT', 'KILL')).toBe('OK');
+      expect(await reply, source).toContain('Script killed by user');
       expect(await send('EVAL', 'return 1', 0)).toBe(1);
     }
   });
@@ -313,16 +320,56 @@ describe('KILL', () => {
   });
 
   test('is refused after a write, where SHUTDOWN NOSAVE still works', async () => {
-    const { server, connect, send } = await start(['--busy-reply-threshold', '20']);
+    const { server, connect, send } = await start(['--busy-reply-threshold', '20', '--appendonly', 'yes']);
+    await send('SET', 'k', 0);
     const admin = await connect();
     await send('FUNCTION', 'LOAD', js("server.call('SET', 'k', 1); /^([a-z]+)+\\1$/.test(args[0])"));
     const call = send('FCALL', 'f', 0, text);
     await expect.poll(() => admin('FUNCTION', 'KILL')).toMatch(/^UNKILLABLE/);
+    for (const options of [[], ['SAVE'], ['NOSAVE', 'SAFE']])
+      expect(await admin('SHUTDOWN', ...options)).toMatch(/^BUSY/);
     await Promise.allSettled([call, admin('SHUTDOWN', 'NOSAVE')]);
     expect(await server.exit()).toEqual([0, null]);
+    await server.restart();
+    expect(await (await connect())('GET', 'k')).toBe('0');
   });
 
-  test('is not needed for a regular expression that hangs at the end of the stack', async () => {
+  test('inside a regular expression follows ACLs, and the events of that time arrive afterwards', async () => {
+    const { server, connect, send } = await start(['--busy-reply-threshold', '20']);
+    await send('ACL', 'SETUSER', 'reader', 'on', '>secret', '+ping');
+    await send('FUNCTION', 'LOAD', js('/^([a-z]+)+\\1$/.test(args[0])'));
+    const reply = send('FCALL', 'f', 0, text);
+    const admin = await connect();
+    await expect.poll(() => admin('PING')).toMatch(/^BUSY/);
+    const reader = await connect();
+    expect(await reader('AUTH', 'reader', 'secret')).toBe('OK');
+    expect(await reader('FUNCTION', 'KILL')).toMatch(/^NOPERM/);
+    expect(await reader('SHUTDOWN', 'NOSAVE')).toMatch(/^NOPERM/);
+    expect(await admin('SCRIPT', 'KILL')).toMatch(/^BUSY .* FUNCTION KILL/);
+    // Its handler is JavaScript, which must not run inside V8's interrupt.
+    expect(await admin('FUNCTION', 'STATS')).toMatch(/^BUSY/);
+    expect(await admin('FUNCTION', 'KILL')).toBe('OK');
+    expect(await reply).toContain('Script killed by user');
+    expect(`${await admin('ACL', 'LOG')}`).toMatch(
+      /shutdown,username,reader.*function\|kill,username,reader/,
+    );
+    await server.logged(/Slow script detected.*name is: f\./);
+  });
+
+  test('and FUNCTION STATS work between slow commands', async () => {
+    const { connect, send } = await start(['--busy-reply-threshold', '20', '--enable-debug-command', 'yes']);
+    await send('DEBUG', 'SET-DISABLE-DENY-SCRIPTS', 1);
+    const loop = "while true do pcall(server.call, 'debug', 'sleep', '0.03') end";
+    await send('FUNCTION', 'LOAD', `#!lua name=lib\nserver.register_function('f', function() ${loop} end)`);
+    const admin = await connect();
+    const reply = send('FCALL', 'f', 0);
+    await expect.poll(async () => `${await admin('FUNCTION', 'STATS')}`).toMatch(/^running_script,name,f/);
+    expect(await admin('FUNCTION', 'KILL')).toBe('OK');
+    expect(await reply).toContain('Script killed by user');
+    expect(await send('EVAL', 'return 1', 0)).toBe(1);
+  });
+
+  test('stops a regular expression that hangs at the end of the stack', async () => {
     const { connect, send } = await start(['--busy-reply-threshold', '20']);
     const body = `const pattern = /^([a-z]+)+\\1$/;
       pattern.test('aa'), pattern.test('aa');
@@ -332,13 +379,11 @@ describe('KILL', () => {
       };
       descend()`;
     await send('FUNCTION', 'LOAD', js(body));
-    expect(await send('FCALL', 'f', 0, text, 0)).toBe('ERR stack overflow');
-    // A frame's size depends on V8's tier. Where the server has room to run, KILL ends the script instead.
     const admin = await connect();
-    for (const framesLeft of [50, 300, 600, 1200]) {
+    for (const framesLeft of [0, 50, 300, 600, 1200]) {
       const reply = send('FCALL', 'f', 0, text, framesLeft);
-      await expect.poll(() => Promise.race([reply, admin('FUNCTION', 'KILL')])).toMatch(/^(OK|ERR .*)$/);
-      expect(await reply).toMatch(/^ERR stack overflow$|Script killed by user/);
+      await expect.poll(() => admin('FUNCTION', 'KILL')).toBe('OK');
+      expect(await reply).toContain('Script killed by user');
     }
     expect(await send('FCALL', 'f', 0, 'aa', 0)).toBe(null);
   });
