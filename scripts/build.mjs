@@ -8,6 +8,7 @@
  */
 import { createHash } from 'node:crypto';
 import { cpSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import {
@@ -53,6 +54,30 @@ export async function installAndCompileCore() {
     report = update;
     return core;
   });
+}
+
+/** Not tagged with a C library, so the loader prefers a portable prebuilt addon. */
+export const HOST_ADDON = join(root, `prebuilds/linux-${process.arch}/host.node`);
+
+/** Puts this machine's own build into a package that has no portable addon for it. Without a compiler, only warns. */
+export async function packHostAddon() {
+  if (process.platform !== 'linux') return;
+  try {
+    // The loader takes the addon from the folder that this variable names.
+    if (!process.env.KVASIR_PREBUILD) await buildNative();
+    cpSync(createRequire(import.meta.url)('node-gyp-build').resolve(root), HOST_ADDON, { dereference: true });
+  } catch (error) {
+    console.error(`The package has no addon for this machine.\n${error.message}`);
+  }
+}
+
+/** npm's `prepare` hook, the only one that an install from git runs. */
+async function prepare() {
+  // `npm ci --omit=dev` runs it too.
+  if (findTool('typescript/package.json') === null) return;
+  await buildTypeScript();
+  // npm sets this variable in the clone of a git dependency.
+  if (process.env._PACOTE_NO_PREPARE_) await packHostAddon();
 }
 
 /** The build identity that `--version` and INFO report. */
@@ -144,9 +169,7 @@ export async function buildTypeScript(force = false) {
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
   await main(async () => {
     const args = new Set(process.argv.slice(2));
-    // npm's `prepare` hook, the only one that an install from git runs. `npm ci --omit=dev` runs it too,
-    // without TypeScript installed.
-    if (args.has('--prepare')) return findTool('typescript/package.json') && buildTypeScript();
+    if (args.has('--prepare')) return prepare();
     if (args.has('--bindings')) return syncBindings(true);
     const force = args.delete('--force');
     const native = args.delete('--native');

@@ -1,7 +1,6 @@
 /**
- * npm's install hook. It compiles the addon, unless a prebuilt or previously compiled one loads. It does
- * nothing in a checkout, where `npm run build` (or `npm start`, `npm test`) builds the addon and shows
- * progress.
+ * Compiles the addon of an installed package, unless a prebuilt or previously compiled one loads. Users run it
+ * themselves: pnpm fails on a package with an install hook. In a checkout, `npm run build` builds the addon.
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,7 +13,7 @@ const loadError = forced ? 'npm_config_build_from_source asks for it' : tryAddon
 if (loadError === '') {
   // The usual case: nothing to do or print.
 } else if (process.platform !== 'linux') {
-  // A project that depends on Kvasir must still install on a developer's laptop.
+  // A project that runs this in its own hook must still install on a developer's laptop.
   console.log('kvasir: the server needs Linux, so the native addon is not compiled on this system.');
 } else if (checkout) {
   console.log('kvasir: a checkout; "npm run build" compiles the addon.');

@@ -5,12 +5,13 @@
  * There are three ways to build build/Release/kvasir.node, all from native/sources.txt and without network access:
  *   cmake-js   with cmake and the development dependencies (a checkout)
  *   cmake      with cmake alone (a machine without a matching prebuilt addon)
- *   node-gyp   without cmake; uses binding.gyp and needs python
+ *   node-gyp   without cmake; uses native/addon.gyp and needs python
  */
 import { spawn, spawnSync } from 'node:child_process';
 import {
   accessSync,
   constants,
+  copyFileSync,
   existsSync,
   mkdirSync,
   readdirSync,
@@ -155,7 +156,7 @@ export function readUnits(dir = root) {
 }
 
 /**
- * Writes the compilation units for binding.gyp.
+ * Writes the compilation units for native/addon.gyp.
  * @param {string} dir the package's root
  * @returns {string[]} the files to compile, relative to `dir`
  */
@@ -220,6 +221,8 @@ export async function compile(dir = root, onProgress = () => {}, plan = compileP
   }
   if (isForeignBuild(dir, plan.tool)) rmSync(join(dir, 'build'), { recursive: true });
   onProgress(plan.tool);
+  const gypFile = join(dir, 'binding.gyp');
+  if (plan.tool === 'node-gyp') copyFileSync(join(dir, 'native/addon.gyp'), gypFile);
   for (const command of plan.commands) {
     const { code, output } = await run(command, {
       cwd: dir,
@@ -229,6 +232,7 @@ export async function compile(dir = root, onProgress = () => {}, plan = compileP
         if (step) onProgress(`${plan.tool} ${step[1]}`);
       },
     });
+    rmSync(gypFile, { force: true });
     if (code !== 0)
       throw new Error(`${output}\n${plan.tool} failed with exit code ${code}: ${command.join(' ')}`);
   }

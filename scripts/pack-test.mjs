@@ -309,8 +309,11 @@ await main(async () => {
       ['--allow-git=all', `git+file://${source}`],
       FULL ? {} : { KVASIR_PREBUILD: root },
     );
-    execute('node', ['node_modules/kvasir/scripts/install.mjs'], { cwd: cloned.dir, env: cloned.env });
-    await checkServes(cloned, join(FULL ? cloned.kvasir : root, 'build/Release/kvasir.node'), 'git URL');
+    await checkServes(
+      { ...cloned, env: process.env },
+      join(cloned.kvasir, PREBUILD, '../host.node'),
+      'git URL',
+    );
 
     if (FULL) await checkNodeGyp(work, tarball, essentials);
   } finally {

@@ -4,16 +4,17 @@
  *   node scripts/prebuild.mjs [x64] [arm64] [x64-musl] [--if-stale] [--available]        (no target: all)
  *
  * --available leaves out, and names, the targets that this machine's toolchains cannot build. Without it they
- * are errors.
+ * are errors. If that leaves none for this machine, the package gets the machine's own build.
  *
  * The glibc ones run wherever Node 20 runs: glibc 2.28 and the libstdc++ of GCC 8 (Debian 10, RHEL 8).
  * libstdc++ is not linked statically, because that would require a newer glibc. x64 is built on an x64
  * machine; arm64 natively or with a cross-compiler. The musl one, for Alpine, is built by zig and contains
  * its C++ library.
  */
-import { chmodSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { dirname, join } from 'node:path';
+import { HOST_ADDON, packHostAddon } from './build.mjs';
 import { isAbove, lowerVersions, neededVersions, parseVersion } from './elf-versions.mjs';
 import { findProgram, isFresh, NATIVE_INPUTS, root, run, withProgress } from './native.mjs';
 import { main } from './setup.mjs';
@@ -135,6 +136,7 @@ await main(async () => {
   const unknown = wanted.find((target) => !(target in TARGETS));
   if (unknown !== undefined)
     throw new Error(`unknown target ${unknown}; known: ${Object.keys(TARGETS).join(' ')}`);
+  rmSync(HOST_ADDON, { force: true });
   for (const target of wanted.length > 0 ? wanted : Object.keys(TARGETS)) {
     if (ifStale && isFresh(productOf(target), NATIVE_INPUTS)) continue;
     // An addon built from older sources must not be packed.
@@ -144,8 +146,11 @@ await main(async () => {
     } catch (error) {
       if (!available || !(error instanceof ToolchainError)) throw error;
       console.error(
-        `Left out the prebuilt addon for ${error.message}\nOn that target, installing compiles the addon.`,
+        `Left out the prebuilt addon for ${error.message}\nOn that target, scripts/install.mjs compiles the addon.`,
       );
     }
   }
+  const isGlibc = process.report.getReport().header.glibcVersionRuntime !== undefined;
+  if (available && !existsSync(productOf(isGlibc ? process.arch : `${process.arch}-musl`)))
+    await packHostAddon();
 });

@@ -58,6 +58,20 @@ function checkComplete(file: string): void {
   }
 }
 
+/** To tell the C library, the loader looks for /etc/alpine-release unless $LIBC is set. The permission model forbids that look. */
+function requireLoader(): Loader {
+  const needsLibc = process.permission !== undefined && !process.env.LIBC;
+  if (needsLibc) {
+    const { header } = process.report.getReport() as { header: { glibcVersionRuntime?: string } };
+    process.env.LIBC = header.glibcVersionRuntime === undefined ? 'musl' : 'glibc';
+  }
+  try {
+    return createRequire(import.meta.url)('node-gyp-build');
+  } finally {
+    if (needsLibc) delete process.env.LIBC;
+  }
+}
+
 /** Bun and Deno load the addon, but lack libuv functions that it calls, and such a call ends the process. */
 export const FOREIGN_RUNTIME = ['Bun', 'Deno'].find((name) => name.toLowerCase() in process.versions);
 
@@ -84,7 +98,7 @@ export function loadAddon(root = packageRoot): unknown {
         'webpack: externals, Vite: ssr.external, Next.js: serverExternalPackages) and deploy it in node_modules.',
     );
   }
-  const load = createRequire(import.meta.url)('node-gyp-build') as Loader;
+  const load = requireLoader();
   let found: string | null = null;
   try {
     found = load.resolve(root);

@@ -46,7 +46,7 @@ beforeAll(async () => {
     environments.set(npm, await createEnvironment(join(work, `bin-${npm}`), npm));
     expect(await shell(npm, work, 'npm --version')).toMatch(new RegExp(`^${npm}\\.`));
   }
-  // The first command in a new clone. Without cmake, it packs no prebuilt addon.
+  // The first command in a new clone. Without cmake, it packs the machine's own build.
   await run(work, ['git', 'clone', '--quiet', packageRoot, clone]);
   await shell(VERSIONS[0]!, clone, 'npm pack');
 });
@@ -54,16 +54,26 @@ afterAll(() => rmSync(work, { recursive: true }));
 
 test.each(VERSIONS)('npm %i installs the tarball, and the remedy in the load error works', async (npm) => {
   const project = createProject(join(work, `tarball-${npm}`));
-  await shell(npm, project, `cp ../clone/*.tgz . && ${INSTALL_TARBALL} && ${COMPILE}`);
+  await shell(npm, project, `cp ../clone/*.tgz . && ${INSTALL_TARBALL}`);
   expect(await shell(npm, project, PING)).toBe('PONG\n');
 
-  const error = await shell(npm, project, `rm -r node_modules/kvasir/build && ! ${PING} 2>&1`);
+  const error = await shell(npm, project, `rm -r node_modules/kvasir/prebuilds && ! ${PING} 2>&1`);
   await shell(npm, project, /^ {2}node ".*"$/m.exec(error)?.[0] ?? expect.fail(`no remedy in: ${error}`));
   expect(await shell(npm, project, PING)).toBe('PONG\n');
 });
 
 test.each(VERSIONS)('npm %i installs from a git URL', async (npm) => {
   const project = createProject(join(work, `git-${npm}`));
-  await shell(npm, project, `${INSTALL_GIT.replace('/path/to/kvasir', clone)} && ${COMPILE}`);
+  const install = INSTALL_GIT.replace('/path/to/kvasir', clone);
+  await shell(npm, project, install);
   expect(await shell(npm, project, PING)).toBe('PONG\n');
+  await shell(npm, project, `rm -r node_modules/kvasir/prebuilds && ${COMPILE}`);
+  expect(await shell(npm, project, PING)).toBe('PONG\n');
+});
+
+test('pnpm installs the tarball with its default settings', async () => {
+  const pnpm = join(await installTool(`@pnpm/exe.linux-${process.arch}`, 12), 'pnpm');
+  const project = createProject(join(work, 'pnpm'));
+  await shell(12, project, `'${pnpm}' add --store-dir ../store ../clone/*.tgz`);
+  expect(await shell(12, project, PING)).toBe('PONG\n');
 });

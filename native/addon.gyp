@@ -1,4 +1,5 @@
 # The addon for machines without cmake. Sources and flags are those of CMakeLists.txt.
+# scripts/native.mjs copies this file to binding.gyp for a build. Package managers take that name for an install script.
 {
   "targets": [
     {
