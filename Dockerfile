@@ -31,6 +31,8 @@ RUN install -d -o 1000 -g 1000 -m 750 /data
 
 # The plans of "kvasir cluster reshard" and "rebalance" are kept on the volume.
 ENV PATH=/opt/kvasir/bin:$PATH XDG_STATE_HOME=/data/.state
+# Spares the server a second start of Node to set this flag.
+ENV NODE_OPTIONS=--max-semi-space-size=8
 # The base image's user "node". Kubernetes can verify runAsNonRoot only for a number.
 USER 1000:1000
 WORKDIR /data

@@ -38,6 +38,7 @@ export class Image {
     const PATH = [join(this.#root, 'bin'), dirname(process.execPath), process.env.PATH].join(delimiter);
     return new ToolProcess(['env', '-C', directory, ...command], {
       PATH,
+      NODE_OPTIONS: /^ENV NODE_OPTIONS=(.*)$/m.exec(DOCKERFILE)![1],
       KVASIR_PASSWORD: undefined,
       ...env,
     });

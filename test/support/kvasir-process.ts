@@ -6,6 +6,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { SEMI_SPACE_FLAG } from '../../src/cli/launch/semi-space-flag.js';
 import { portsOf } from './port-range.js';
 import { RespClient, type RespClientOptions } from './resp-client.js';
 import { WAIT_MS } from './timeouts.js';
@@ -55,7 +56,7 @@ export class KvasirProcess {
   ) {
     const { config, path = '', nodeFlags = [], env, wrapper = [], node = [process.execPath] } = settings;
     const [program, ...args] = [
-      ...[...wrapper, ...node, ...nodeFlags, settings.program ?? KVASIR_SERVER],
+      ...[...wrapper, ...node, SEMI_SPACE_FLAG, ...nodeFlags, settings.program ?? KVASIR_SERVER],
       ...(config === undefined ? [] : [config]),
       ...['--port', `${port}`, '--bind', '127.0.0.1', '--dir', directory, '--save', ''],
       ...(path === '' ? [] : ['--unixsocket', path]),

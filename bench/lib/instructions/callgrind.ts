@@ -52,6 +52,8 @@ export class ProfiledServer {
     const options = `--port ${port} --bind 127.0.0.1 --busy-poll-us 0 --activedefrag no --repl-diskless-sync-delay 0 --auto-aof-rewrite-percentage 0`;
     const server = [
       process.execPath,
+      // Without it the server would exec, and leave valgrind.
+      '--max-semi-space-size=8',
       path,
       '--dir',
       this.#folder,

@@ -8,7 +8,7 @@ import { compileCached } from './code-cache.js';
 import { limitHeapGrowth } from './heap-growth.js';
 import { exitOnEarlySignals } from './init-signals.js';
 import { disableMemoryReducer } from './memory-reducer.js';
-import { holdYoungGeneration } from './young-generation.js';
+import { execWithSemiSpace, freeSemiSpaceOfWorkers } from './semi-space.js';
 
 /** An export of a bundle. It calls `started` once, when the code that such a run typically needs has run. */
 export type Main = (started: () => void) => Promise<void>;
@@ -24,7 +24,7 @@ function launch(bundle: string, entry: string, use: string, onStarted?: () => vo
   disableMemoryReducer();
   if (bundle === 'kvasir-server.js') {
     limitHeapGrowth();
-    holdYoungGeneration();
+    freeSemiSpaceOfWorkers();
   }
   const { script, saveCache } = compileCached(file, use);
   const main: Main = script.runInThisContext()(createRequire(file), file)[entry];
@@ -45,6 +45,7 @@ const serverUse = (): string =>
 
 /** Runs `kvasir-server`. */
 export function launchServer(onServing?: () => void): void {
+  execWithSemiSpace();
   launch('kvasir-server.js', 'main', serverUse(), onServing);
 }
 
@@ -52,6 +53,7 @@ export function launchServer(onServing?: () => void): void {
 export function launchTools(): void {
   const command = process.argv[2] ?? '';
   if (command === 'server' || command === 'container') {
+    execWithSemiSpace();
     if (process.pid === 1) exitOnEarlySignals();
     launch('kvasir-server.js', 'commandMain', command === 'server' ? serverUse() : command);
   } else {

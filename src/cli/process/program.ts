@@ -16,7 +16,6 @@ import { claimHeap } from '../../scripting/heap.js';
 import { configure, type ServerSetup } from '../../server/configure.js';
 import { ListenError } from '../../server/listen.js';
 import { Server } from '../../server/server.js';
-import { fitYoungGeneration } from '../launch/young-generation.js';
 import type { ServerStart } from '../server.js';
 import { disableCodeGeneration } from './code-generation.js';
 import { applyCpuLists } from './cpu-affinity.js';
@@ -143,7 +142,6 @@ function hostServer(
 
   const trimmer: HeapTrimmer = new HeapTrimmer(config, openAddon(), () => {
     const { used, rss, resident } = server.native.memory.stats(0, 0);
-    fitYoungGeneration(Math.max(used, config.int('maxmemory')));
     return { used, overhead: rss - resident - server.programs.retained.total };
   });
   let restartDelayMs: number | null = null;

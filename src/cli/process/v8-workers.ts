@@ -4,6 +4,7 @@ import { opendirSync, readFileSync } from 'node:fs';
 const DEFAULT_POOL_SIZE = 4;
 /** The main thread and the platform's timer thread are created before the workers. */
 const FIRST_WORKER = 2;
+const LAST_NODE_OF_KNOWN_ORDER = 22;
 
 /**
  * Returns the IDs of this process's threads in order of creation. readdirSync() would not keep that order.
@@ -28,7 +29,8 @@ export function findV8Workers(): number[] {
     const named = ids.filter((id) =>
       readFileSync(`/proc/self/task/${id}/comm`, 'latin1').includes('V8Worker'),
     );
-    if (named.length > 0) return named;
+    if (named.length > 0 || Number.parseInt(process.versions.node, 10) > LAST_NODE_OF_KNOWN_ORDER)
+      return named;
     const flags = `${process.env.NODE_OPTIONS} ${process.execArgv.join(' ')}`;
     // These flags change the number of workers, or start a tracing thread before them.
     if (/--(v8[-_]pool[-_]size|trace[-_]event)/.test(flags)) return [];

@@ -47,8 +47,7 @@ slabTest.concurrent.for([200, 20_000])(
 );
 
 slabTest.concurrent('the JavaScript heap shrinks after scripts', { timeout: 60_000 }, async (context) => {
-  // With little data and no limit, the young generation would not grow.
-  const { client, reaches, idle } = await start(context, '--maxmemory', '1gb');
+  const { client, reaches, idle } = await start(context);
   const script = 'local t = {} for i = 1, 80000 do t[i] = {i} end';
   for (let i = 0; i < 50; i++) await client.send('EVAL', script, 0);
   await reaches('used_memory_rss', (bytes) => bytes > idle + 30 * MB);

@@ -1,4 +1,5 @@
 /** One supervised server process of a local cluster. */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, createReadStream, fstatSync, openSync } from 'node:fs';
 import { join } from 'node:path';
@@ -7,6 +8,7 @@ import { monotonicMs } from '../../../base/clock.js';
 import { packageRoot } from '../../../base/package-root.js';
 import { formatAddress } from '../../../client/address.js';
 import { ToolError } from '../../../client/errors.js';
+import { semiSpaceFlags } from '../../launch/semi-space-flag.js';
 import type { Report } from '../screen.js';
 import type { NodeLayout } from './layout.js';
 import { prepareConfig } from './node-config.js';
@@ -90,7 +92,7 @@ export class NodeProcess {
       const log = openSync(this.logFile, 'a');
       this.#logStart = fstatSync(log).size;
       // Detached, so that Ctrl+C reaches only the supervisor. Standard input keeps passwords out of the process list.
-      const child = spawn(process.execPath, [ENTRY, configFile, '-'], {
+      const child = spawn(process.execPath, [...semiSpaceFlags(), ENTRY, configFile, '-'], {
         cwd: directory,
         detached: true,
         stdio: ['pipe', log, log, 'ipc'],

@@ -1,0 +1,65 @@
+/** How the programs start Node, and what they need of it. */
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { readFileSync, realpathSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { delimiter, dirname, join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { packageRoot } from '../../../src/base/package-root.js';
+import { SEMI_SPACE_FLAG } from '../../../src/cli/launch/semi-space-flag.js';
+import { freePort, KVASIR_SERVER } from '../../support/kvasir.js';
+
+const OWN_SIZE = '--max-semi-space-size=2';
+
+test.each([
+  ['kvasir-server', [KVASIR_SERVER], '', [SEMI_SPACE_FLAG]],
+  ['node kvasir-server', [process.execPath, KVASIR_SERVER], '', [SEMI_SPACE_FLAG]],
+  ['kvasir server', [join(packageRoot, 'bin/kvasir'), 'server'], '', [SEMI_SPACE_FLAG]],
+  ['a size on the command line', [process.execPath, OWN_SIZE, KVASIR_SERVER], '', [OWN_SIZE]],
+  ['a size in NODE_OPTIONS', [KVASIR_SERVER], OWN_SIZE, []],
+])(
+  '%s: the semi-space is limited, and the PID, input and signals stay',
+  async (_name, command, NODE_OPTIONS, flags) => {
+    const PATH = dirname(process.execPath) + delimiter + process.env.PATH;
+    const child = spawn(command[0]!, [...command.slice(1), '-'], {
+      cwd: tmpdir(),
+      env: { ...process.env, PATH, NODE_OPTIONS },
+    });
+    onTestFinished(() => void child.kill('SIGKILL'));
+    let log = '';
+    child.stdout.on('data', (chunk) => {
+      log += chunk;
+    });
+    child.stdin.end(
+      `port ${await freePort()}\nbind 127.0.0.1\nsave ""\ndbfilename none-${child.pid}\nset-proc-title no\n`,
+    );
+    await expect.poll(() => log).toMatch(new RegExp(`^${child.pid}:.*Ready to accept`, 'm'));
+    expect(
+      readFileSync(`/proc/${child.pid}/cmdline`, 'latin1').match(/--max-semi-space-size=\d+/g) ?? [],
+    ).toEqual(flags);
+    child.kill('SIGTERM');
+    expect(await once(child, 'close')).toEqual([0, null]);
+  },
+);
+
+test.each(['Dockerfile', 'package.json'])('%s has the same flag', (file) => {
+  expect(readFileSync(join(packageRoot, file), 'utf8')).toContain(SEMI_SPACE_FLAG);
+});
+
+test('the documented flags of the permission model suffice', () => {
+  const isKnown = (flag: string) => process.allowedNodeEnvironmentFlags.has(flag);
+  const outside = [
+    realpathSync(join(packageRoot, 'node_modules')),
+    process.env.KVASIR_PREBUILD ?? packageRoot,
+  ].filter((folder) => !folder.startsWith(packageRoot));
+  const flags = [
+    ['--permission', '--experimental-permission'].find(isKnown)!,
+    ...['--allow-addons', '--allow-net', '--no-warnings'].filter(isKnown),
+    ...[packageRoot, ...outside].map((folder) => `--allow-fs-read=${folder}`),
+  ];
+  const program = `const server = require('./dist/bundle/index.cjs').createServer();
+    server.listen().then(() => server.call('EVAL', "return #('x'):rep(2e7)", 0)).then(console.log).then(() => server.close())`;
+  expect(
+    execFileSync(process.execPath, [...flags, '-e', program], { cwd: packageRoot, encoding: 'utf8' }),
+  ).toContain('20000000');
+});
