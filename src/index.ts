@@ -12,6 +12,7 @@ export type {
   CloseOptions,
   CommandArgument,
   ListenOptions,
+  RestEndpoint,
   ServerConfig,
   ServerOptions,
 } from './embedded/types.js';

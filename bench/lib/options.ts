@@ -40,6 +40,7 @@ Compares Kvasir with Valkey: the server on one core, the load on another, altern
   --durable          measure durable-replication beside asynchronous replication and Valkey's WAIT instead
   --group            measure faults, GET and SET of a group beside Valkey with Sentinel and etcd instead; needs root
   --access           measure TLS, new connections, ACL rules and functions instead
+  --rest             measure rest-port beside a plain node:http server instead
   --console          measure the cost of an open console and of scrapes instead, with --saved-keys keys
   --memory           measure the memory of sessions, counters, hashes and sorted sets beside Valkey and Redis instead
   --misses           measure the miss ratios of eviction policies instead; a cache takes --seconds (4) to turn over
@@ -73,6 +74,7 @@ const MODES = [
   'group',
   'access',
   'console',
+  'rest',
   'memory',
   'misses',
   'start',
@@ -138,6 +140,7 @@ const FLAGS = {
   durable: { type: 'boolean', default: false },
   group: { type: 'boolean', default: false },
   access: { type: 'boolean', default: false },
+  rest: { type: 'boolean', default: false },
   console: { type: 'boolean', default: false },
   memory: { type: 'boolean', default: false },
   misses: { type: 'boolean', default: false },

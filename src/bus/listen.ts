@@ -102,7 +102,9 @@ export class Listeners {
       // The handler stays, because an error while accepting one connection must not affect the others.
       server.on('error', resolve);
       for (const event of ['listening', 'close']) server.once(event, () => resolve(null));
-      withRealTicks(() => server.listen({ host, port, ipv6Only: host.includes(':'), backlog }));
+      withRealTicks(() =>
+        server.listen({ host, port, ipv6Only: host.includes(':'), backlog, exclusive: true }),
+      );
     });
   }
 

@@ -366,6 +366,8 @@ class Loader {
     }
     if (config.bool('cluster-enabled') && config.value('replicaof') !== null)
       throw new ConfigError('replicaof directive not allowed in cluster mode');
+    if (config.bool('cluster-enabled') && config.int('rest-port') !== 0)
+      throw new ConfigError('rest-port cannot be combined with cluster-enabled');
     const problem = checkGroup(config) ?? checkTier(config);
     if (problem !== null) throw new ConfigError(problem);
     config.loaded();

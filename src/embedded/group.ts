@@ -20,7 +20,7 @@ const RESERVED_OPTIONS: readonly string[] = [
   ...['failover-group', 'failover-peers', 'failover-witness', 'failover-tls-port', 'failover-sentinel-port'],
 ];
 
-/** All other options go to every node, except `http-port` and `failover-port`, which go to the first. */
+/** All other options go to every node, except `http-port`, `rest-port` and `failover-port`, which go to the first. */
 export type GroupOptions = ServerOptions & {
   /** The name that Sentinel clients ask for. Default 'main'. */
   name?: string | undefined;
@@ -144,7 +144,7 @@ export async function createGroup(options: GroupOptions = {}): Promise<EmbeddedG
         // A forming group warns of what it waits for.
         loglevel: shared.logfile === undefined ? 'nothing' : undefined,
         ...Object.fromEntries(given),
-        ...(i > 0 && { 'http-port': 0, 'failover-port': 0 }),
+        ...(i > 0 && { 'http-port': 0, 'rest-port': 0, 'failover-port': 0 }),
         'failover-group': name,
         'failover-witness': i > replicas,
       }),

@@ -4,6 +4,7 @@ import { fromUtf8, toUtf8 } from '../base/bytes.js';
 import { ServerError } from '../base/server-error.js';
 import { nextIteration } from '../base/timers.js';
 import { parseBindAddress } from '../config/bind-address.js';
+import type { Config } from '../config/config.js';
 import { PrivateDirectory } from '../config/directory.js';
 import { checkDescriptor } from '../native/descriptors.js';
 import { Server, type StartOptions } from '../server/server.js';
@@ -11,7 +12,7 @@ import { configureEmbedded, type DirectiveLine, type EmbeddedSetup } from './opt
 import { type ClockSetting, SYSTEM_CLOCK } from './testing/clock-setting.js';
 import type { AskKit } from './testing/control.js';
 import { Kit } from './testing/kit.js';
-import type { Address, ListenOptions } from './types.js';
+import type { Address, ListenOptions, RestEndpoint } from './types.js';
 
 /** How many of the latest log warnings are quoted in an error. */
 const QUOTED_WARNINGS = 5;
@@ -20,6 +21,8 @@ const QUOTED_WARNINGS = 5;
 export interface InstanceSpec {
   readonly lines: readonly DirectiveLine[];
   readonly listen: ListenOptions;
+  /** As in StartOptions. */
+  readonly restPort?: number | undefined;
   /** The base directory for relative paths. */
   readonly cwd: string;
   /**
@@ -35,6 +38,7 @@ export interface InstanceSpec {
 export interface Endpoint {
   readonly address: Address;
   readonly url: string;
+  readonly rest: RestEndpoint | undefined;
 }
 
 /** Implemented on the caller's thread by LocalInstance, and across threads by WorkerInstance. */
@@ -76,6 +80,7 @@ export class LocalInstance implements Instance {
     this.#listen = spec.listen;
     this.#startOptions = {
       ephemeralPort: applyListenOptions(setup, spec),
+      restPort: spec.restPort,
       skipLoad: !setup.usesFiles && !spec.resumes,
     };
     this.#server = new Server(setup, { ownsThread, onTurn: () => this.#kit.clock.follow() });
@@ -112,6 +117,7 @@ export class LocalInstance implements Instance {
     return {
       address: { host, port, path: this.#listen.path ?? path },
       url: formatUrl({ host, port, path }, config.int('tls-port')),
+      rest: describeRest(config, host),
     };
   }
 
@@ -168,9 +174,24 @@ function applyListenOptions({ config, given }: EmbeddedSetup, { listen, cwd }: I
   return path === undefined && !(given.has('port') && otherListener);
 }
 
-function formatUrl({ host, port, path }: Address, tlsPort: number): string {
+function hostInUrl(host: string): string {
   const reachable = host === '0.0.0.0' ? '127.0.0.1' : host === '::' ? '::1' : host;
-  const name = reachable.includes(':') ? `[${reachable}]` : reachable;
+  return reachable.includes(':') ? `[${reachable}]` : reachable;
+}
+
+function describeRest(config: Config, host: string): RestEndpoint | undefined {
+  const port = config.int('rest-port');
+  if (port === 0) return undefined;
+  // Without a password any token is right, but the client needs one.
+  const password = config.str('requirepass') || 'none';
+  return {
+    url: `${config.bool('rest-tls') ? 'https' : 'http'}://${hostInUrl(host)}:${port}`,
+    token: password.includes(':') ? `default:${password}` : password,
+  };
+}
+
+function formatUrl({ host, port, path }: Address, tlsPort: number): string {
+  const name = hostInUrl(host);
   if (port !== 0) return `redis://${name}:${port}`;
   return tlsPort !== 0 ? `rediss://${name}:${tlsPort}` : `unix://${path}`;
 }

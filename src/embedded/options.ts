@@ -74,7 +74,9 @@ export function checkOptions<T extends object>(options: T): T {
 
 function unknownOption(name: string): TypeError {
   const meant =
-    name.toLowerCase() === 'username' ? 'user' : nearestDirective(name, [...CLIENT_NAMES.keys(), 'worker']);
+    name.toLowerCase() === 'username'
+      ? 'user'
+      : nearestDirective(name, [...CLIENT_NAMES.keys(), 'worker', 'rest']);
   const hint = meant === undefined || meant === name ? '' : `. Did you mean '${meant}'?`;
   return invalidArgument(`There is no configuration parameter '${name}'${hint}`);
 }

@@ -31,6 +31,7 @@ import type {
   CloseOptions,
   CommandArgument,
   ListenOptions,
+  RestEndpoint,
   ServerConfig,
   ServerOptions,
 } from './types.js';
@@ -62,6 +63,7 @@ export class EmbeddedServer extends EventEmitter<{ listening: [Address]; close: 
   readonly #lines: readonly DirectiveLine[];
   readonly #inWorker: boolean;
   readonly #usesFiles: boolean;
+  readonly #servesRest: boolean;
   #run: Run | undefined;
   #referenced = true;
   /** Unsettled calls of listen(), call() and close(). They keep the process alive despite unref(). */
@@ -70,20 +72,25 @@ export class EmbeddedServer extends EventEmitter<{ listening: [Address]; close: 
   readonly #snapshots = new WeakMap<Snapshot, { state: ServerState; clock: ClockSetting }>();
   /** Where the last run listened. */
   #lastListen: ListenOptions = {};
+  #lastRestPort = 0;
   /** The scratch directory of a run that crashed on request, with the files for a restart. */
   #remains: string | undefined;
 
   /** @throws TypeError for an unknown option or an invalid value. */
   constructor(options: ServerOptions | ServerConfig = {}) {
     super();
-    const { worker = false, ...directives } = checkOptions(options ?? {});
+    const { worker = false, rest = false, ...directives } = checkOptions(options ?? {});
     if (typeof worker !== 'boolean') throw invalidArgument('worker: expected true or false');
+    if (typeof rest !== 'boolean') throw invalidArgument('rest: expected true or false');
     // Fails here, with the remedy, on an unsupported system or inside an application's bundle. Under Bun and Deno, listen() fails.
     if (FOREIGN_RUNTIME === undefined) openAddon();
     this.#inWorker = worker;
     this.#lines = toDirectiveLines(directives);
     const { config, given, usesFiles } = configureEmbedded(this.#lines, new PrivateDirectory());
+    if (rest && config.bool('cluster-enabled'))
+      throw invalidArgument('rest cannot be combined with cluster-enabled');
     this.#usesFiles = usesFiles;
+    this.#servesRest = rest;
     const warning = describeInapplicable(config, given);
     if (warning !== null) process.emitWarning(warning, { code: 'KVASIR_PROCESS_OPTION' });
     const control = this.#createControl();
@@ -111,6 +118,18 @@ export class EmbeddedServer extends EventEmitter<{ listening: [Address]; close: 
     return endpoint.url;
   }
 
+  /**
+   * For @upstash/redis: `new Redis(server.rest)`. The token is for the `password` that the server started with.
+   * @throws unless the server is listening with the option `rest` or `rest-port`.
+   */
+  get rest(): RestEndpoint {
+    const endpoint = this.#run?.instance.endpoint;
+    if (endpoint === undefined) throw closedError();
+    if (endpoint.rest === undefined)
+      throw new ServerError('ERR_KVASIR_CONFIG', 'server.rest needs the option `rest: true`.');
+    return { ...endpoint.rest };
+  }
+
   /** Resolves when the data are loaded and clients are served. */
   listen(where?: number | ListenOptions, host?: string): Promise<Address>;
   listen(options?: ListenOptions): Promise<Address>;
@@ -124,7 +143,7 @@ export class EmbeddedServer extends EventEmitter<{ listening: [Address]; close: 
     }
     if (this.#run !== undefined)
       throw new ServerError('ERR_SERVER_ALREADY_LISTEN', 'The server is listening already.');
-    const run = this.#begin(listen);
+    const run = this.#begin(listen, where === this.#lastListen ? this.#lastRestPort : 0);
     this.#run = run;
     let endpoint: Endpoint;
     try {
@@ -135,6 +154,7 @@ export class EmbeddedServer extends EventEmitter<{ listening: [Address]; close: 
     }
     run.listened = true;
     this.#lastListen = { ...listen, port: endpoint.address.port || undefined };
+    this.#lastRestPort = Number(endpoint.rest?.url.split(':').at(-1) ?? 0);
     this.emit('listening', endpoint.address);
     return endpoint.address;
   }
@@ -222,13 +242,14 @@ export class EmbeddedServer extends EventEmitter<{ listening: [Address]; close: 
     return this;
   }
 
-  #begin(listen: ListenOptions): Run {
+  #begin(listen: ListenOptions, restPort: number): Run {
     const resumes = this.#remains !== undefined;
     const scratch = this.#remains ?? resolve(tmpdir(), `kvasir-${randomBytes(12).toString('hex')}`);
     this.#remains = undefined;
     const spec = {
       lines: this.#lines,
       listen,
+      restPort: this.#servesRest ? restPort : undefined,
       cwd: process.cwd(),
       scratch,
       resumes,

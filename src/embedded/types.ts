@@ -9,7 +9,7 @@ type Word = (string & {}) | number | bigint | boolean;
 /** One value, the words of one line, or several lines. `undefined` means "not given". */
 type OptionValue = Word | readonly Word[] | readonly (readonly Word[])[] | undefined;
 
-/** The directives of valkey.conf, and `worker`. */
+/** The directives of valkey.conf, `worker` and `rest`. */
 export type ServerOptions = {
   [Name in ParameterName | 'include' | 'rename-command' | 'user' | 'role']?:
     | OptionValue
@@ -17,6 +17,8 @@ export type ServerOptions = {
 } & {
   /** Serve from a worker thread, so that the application and the server do not block each other. */
   worker?: boolean | undefined;
+  /** Serve Upstash's HTTP protocol, on `rest-port` or else on a free port. See `EmbeddedServer.rest`. */
+  rest?: boolean | undefined;
   /** Another name for `requirepass`. */
   password?: string | undefined;
   /** Another name for `bind`. */
@@ -44,6 +46,12 @@ export interface Address {
   port: number;
   /** '' without a Unix socket. */
   path: string;
+}
+
+/** The options for `new Redis()` of @upstash/redis. */
+export interface RestEndpoint {
+  url: string;
+  token: string;
 }
 
 /** Strings are sent as UTF-8. */

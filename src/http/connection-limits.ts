@@ -1,13 +1,15 @@
 /** Bounds the open HTTP connections, so that no peer can keep another one, such as a health probe, from connecting. */
 import type { Socket } from 'node:net';
 
-const MAX_PER_PEER = 256;
-const MAX_CONNECTIONS = 512;
-
 export class ConnectionLimits {
   /** By peer address, oldest first. */
   readonly #peers = new Map<string, Set<Socket>>();
   #count = 0;
+
+  constructor(
+    private readonly maxConnections: number,
+    private readonly maxPerPeer: number,
+  ) {}
 
   /**
    * Closes a connection beyond its peer's limit. At the overall limit, the oldest connection of the peer that has the
@@ -16,14 +18,14 @@ export class ConnectionLimits {
   add(socket: Socket): void {
     const peer = socket.remoteAddress ?? '';
     const own = this.#peers.get(peer) ?? new Set();
-    if (own.size >= MAX_PER_PEER) {
+    if (own.size >= this.maxPerPeer) {
       socket.destroy();
       return;
     }
     this.#peers.set(peer, own.add(socket));
     this.#count++;
     socket.once('close', () => this.#remove(peer, socket));
-    if (this.#count <= MAX_CONNECTIONS) return;
+    if (this.#count <= this.maxConnections) return;
     const [largest, [oldest]] = [...this.#peers].reduce((a, b) => (b[1].size > a[1].size ? b : a));
     this.#remove(largest, oldest!);
     oldest!.destroy();

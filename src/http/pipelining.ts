@@ -18,6 +18,9 @@ export function limitPipelining(): typeof ServerResponse {
     pipelined += Math.max(count - 1, 0) - Math.max((unanswered.get(socket) ?? 0) - 1, 0);
     unanswered.set(socket, count);
   };
+  const answered = (socket: Socket): void => {
+    if (unanswered.has(socket)) setUnanswered(socket, unanswered.get(socket)! - 1);
+  };
   return class<Request extends IncomingMessage> extends ServerResponse<Request> {
     constructor(...args: [request: Request]) {
       super(...args);
@@ -35,9 +38,10 @@ export function limitPipelining(): typeof ServerResponse {
         return;
       }
       setUnanswered(socket, earlier + 1);
-      this.once('finish', () => {
-        if (unanswered.has(socket)) setUnanswered(socket, unanswered.get(socket)! - 1);
-      });
+      // A pipeline counts until the iteration of the event loop ends, so that it cannot keep other clients waiting.
+      this.on('finish', () =>
+        unanswered.get(socket) === 1 ? answered(socket) : setImmediate(answered, socket),
+      );
     }
   };
 }

@@ -11,7 +11,6 @@ import { loadPage } from './page.js';
 import type { ConnectionPool } from './pool.js';
 import { checkHost, checkOrigin, readCredentials, readJson } from './request.js';
 import { Session } from './session.js';
-import { socketOf } from './sliced-socket.js';
 
 /**
  * The limit on concurrent requests, not counting health probes. It also bounds the client connections to each
@@ -82,7 +81,7 @@ export class Router {
     if (path !== '/metrics' || !backend.needsPassword?.(readCredentials(request)?.user))
       checkHost(request, backend.allowedHosts());
     checkOrigin(request, path === '/');
-    backend.admit?.(socketOf(request));
+    backend.admit?.(request.socket);
     const response = this.#withSession(request, async (session) => {
       if (path !== '/' && path !== '/metrics') return this.#callEndpoint(session, request, path);
       if (!reads) return wrongMethod('GET, HEAD');
@@ -100,10 +99,10 @@ export class Router {
     if (this.#active >= MAX_ACTIVE_REQUESTS) throw new HttpError(503, 'Too many HTTP requests at once.');
     this.#active++;
     try {
-      const { remoteAddress: host = '?', remotePort: port = 0 } = socketOf(request);
+      const { remoteAddress: host = '?', remotePort: port = 0 } = request.socket;
       const origin = formatAddress({ host, port });
       const credentials = readCredentials(request);
-      if (credentials !== null) this.backend.admit?.(socketOf(request), credentials.user);
+      if (credentials !== null) this.backend.admit?.(request.socket, credentials.user);
       return await Session.use(this.backend, this.pool, credentials, origin, run);
     } finally {
       this.#active--;

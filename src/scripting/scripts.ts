@@ -236,7 +236,10 @@ export function header(source: string): { body: string; flags: number | null } {
   for (const option of options) {
     if (!option.startsWith('flags=')) throw new LibraryError(`Unknown lua shebang option: ${option}`);
     const names = option.slice('flags='.length);
-    const bits = programFlags(names === '' ? [] : names.split(','));
+    // Upstash's flag permits a script to run beside other commands. Running it alone meets that.
+    const bits = programFlags(
+      names === '' ? [] : names.split(',').filter((name) => name !== 'allow-key-locking'),
+    );
     if (typeof bits !== 'number')
       throw new LibraryError(`Unexpected flag in script shebang: ${bits.unknown}`);
     flags |= bits;

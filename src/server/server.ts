@@ -39,7 +39,7 @@ import { disownData } from './former-member.js';
 import { seedHashes } from './hash-seed.js';
 import type { ServerHost } from './host.js';
 import { endAbandonedImportMode } from './import-mode.js';
-import { closeListeners, openClusterBus, openListeners } from './listen.js';
+import { closeListeners, findFreePort, openClusterBus, openListeners } from './listen.js';
 import { Loop } from './loop.js';
 import { followConfig, pushIoThreads } from './native-settings.js';
 import { Shutdown } from './shutdown.js';
@@ -52,6 +52,8 @@ const STOP_POLL_MS = 10;
 export interface StartOptions {
   /** Listen on a free TCP port that the system chooses. */
   readonly ephemeralPort?: boolean;
+  /** For a `rest-port` that is not set; 0 for a free port. Clients are served before it is open. */
+  readonly restPort?: number | undefined;
   /** Start empty without looking for data files. */
   readonly skipLoad?: boolean;
   /** Load the AOF with this as its last increment, but neither sync nor continue it. For a temporary server. */
@@ -89,7 +91,8 @@ export class Server implements ServerContext {
   #group: Group | null = null;
   #state: 'starting' | 'serving' | 'ended' = 'starting';
   /** Resolves to the function that stops the HTTP service. */
-  #http: Promise<() => void> | undefined;
+  /** Each resolves with the function that stops the service. */
+  readonly #httpServices: Promise<() => void>[] = [];
   #resolveStopped!: (outcome: Promise<Error | null>) => void;
 
   /** @throws ServerError if the ACL users, nodes.conf, the locale or the hash seed are unusable. */
@@ -212,6 +215,7 @@ export class Server implements ServerContext {
 
   async #listenAndLoad({
     ephemeralPort = false,
+    restPort,
     skipLoad = false,
     aofSections,
   }: StartOptions): Promise<void> {
@@ -223,10 +227,11 @@ export class Server implements ServerContext {
     this.users.check();
     if (config.str('backup-to') !== '') await this.backup.configure();
     // Starts before the client listeners, because there must be no await between opening those and starting the load.
-    if (!this.ended && config.int('http-port') !== 0) {
-      this.#http = import('./http.js').then(({ startHttp }) => startHttp(this));
-      await this.#http;
-    }
+    if (this.ended) return;
+    const isRestLate = restPort !== undefined && config.int('rest-port') === 0;
+    if (isRestLate) config.assign('rest-port', `${restPort || findFreePort(this)}`);
+    const httpStarted = this.#startHttpServices(ephemeralPort);
+    if (this.#httpServices.length > (isRestLate ? 1 : 0)) await httpStarted;
     if (this.ended) return;
     this.#loop.start();
     const kinds = openListeners(this, ephemeralPort);
@@ -257,6 +262,22 @@ export class Server implements ServerContext {
         `WARNING: You specified a maxmemory value of ${maxmemory} bytes, less than 1MB. Is a unit missing?`,
       );
     }
+    if (isRestLate) await httpStarted;
+  }
+
+  #startHttpServices(ephemeralPort: boolean): Promise<unknown> {
+    const { config } = this;
+    if (config.int('http-port') !== 0)
+      this.#httpServices.push(import('./http.js').then(({ startHttp }) => startHttp(this)));
+    if (config.int('rest-port') !== 0) {
+      const isTlsOnly = !ephemeralPort && config.int('port') === 0 && config.int('tls-port') !== 0;
+      if (isTlsOnly && !config.wasLoaded('rest-tls')) config.derive('rest-tls', 'yes');
+      this.#httpServices.push(import('./rest.js').then(({ startRest }) => startRest(this)));
+    }
+    const started = Promise.all(this.#httpServices);
+    // The start may end before it awaits this.
+    started.catch(() => {});
+    return started;
   }
 
   async #load(aofSections: AofSections | undefined): Promise<void> {
@@ -299,9 +320,9 @@ export class Server implements ServerContext {
     // The shutdown may have begun inside a turn, which must finish and send its replies first.
     await nextIteration();
     // start() reports a failure to listen.
-    const stopHttp = await this.#http?.catch(() => undefined);
+    const httpServices = await Promise.allSettled(this.#httpServices);
     const release = (step: () => void): void => this.boundary.run('the shutdown', 'continue', step);
-    release(() => stopHttp?.());
+    for (const service of httpServices) if (service.status === 'fulfilled') release(service.value);
     release(() => this.search?.close());
     release(() => (this.cluster ?? this.group)?.close());
     release(() => this.replication.replicaSide.close());

@@ -97,7 +97,7 @@ export class Tls {
 
   /** Whether node:tls needs the certificate files too, for the cluster bus or HTTP. */
   get #usedByNode(): boolean {
-    return this.#config.bool('tls-cluster') || this.#config.bool('http-tls');
+    return this.#config.bool('tls-cluster') || this.#config.bool('http-tls') || this.#config.bool('rest-tls');
   }
 
   /** Called after a change while TLS is off, so that turning it on reloads the configuration. */
@@ -280,7 +280,7 @@ export class Tls {
     };
   }
 
-  /** For `http-tls`. */
+  /** For `http-tls` and `rest-tls`. */
   get serverOptions(): SecureContextOptions {
     return this.#peer!().server;
   }

@@ -22,6 +22,7 @@ import { rebalanceBench } from './migration/rebalance.js';
 import { missesBench } from './misses/main.js';
 import { DISTURBANCES, pressureBench } from './pressure/main.js';
 import { redisLoadBench } from './redis-load.js';
+import { restBench } from './rest.js';
 import { durableScaleBench } from './scale/durable-cluster.js';
 import { peersBench } from './scale/peers.js';
 import { processesBench } from './scale/real-cluster.js';
@@ -65,6 +66,7 @@ export const MODES: Readonly<Record<ModeName, Mode>> = {
     seconds: (s) => 5 + s.rounds * (12 + 16 * wholeSeconds(s.seconds)),
   },
   console: { run: consoleBench, seconds: (s) => 55 + s.rounds * 81 },
+  rest: { run: restBench, seconds: (s) => 20 + s.rounds * 8 * s.seconds },
   memory: { run: (s, flags) => memoryBench(s, secondPeer(flags['redis-server'])), seconds: () => 90 },
   misses: {
     run: (s, flags) => missesBench(s, secondPeer(flags['redis-server']), flags.trace ?? []),

@@ -28,4 +28,16 @@ export const http = [
     description: 'Further host names that requests may use; `*.example.com` for subdomains.',
     origin: 'kvasir',
   }),
+  int('rest-port', 0, 65535, 0, {
+    description:
+      "Port for [commands over HTTP](../guides/serverless.md) in Upstash's protocol, at the addresses of `bind`; 0 for none.",
+    origin: 'kvasir',
+    flags: IMMUTABLE,
+  }),
+  bool('rest-tls', false, {
+    description:
+      'Serve HTTPS on `rest-port`, with the `tls-` parameters. On by default if `tls-port` is the only TCP port.',
+    origin: 'kvasir',
+    flags: IMMUTABLE,
+  }),
 ] as const;

@@ -10,7 +10,7 @@ import type { ServerOptions } from '../types.js';
 import { controlOf } from './control.js';
 
 const IDLE = Symbol.for('kvasir.idleServers');
-const PORT_OPTIONS = ['port', 'tls-port', 'http-port'];
+const PORT_OPTIONS = ['port', 'tls-port', 'http-port', 'rest-port'];
 
 type IdleServers = Map<ServerLifetime, 'waiting' | 'finished'>;
 

@@ -38,7 +38,7 @@ function blocks({ fullName, flags }: Command, args: readonly Bytes[]): boolean {
   return false;
 }
 
-function isProtected({ fullName, flags }: Command, args: readonly Bytes[]): boolean {
+export function isProtected({ fullName, flags }: Command, args: readonly Bytes[]): boolean {
   if (fullName !== 'config|set') return (flags & COMMAND_FLAG.protected) !== 0;
   const names = args.filter((_, i) => i >= 2 && i % 2 === 0);
   return names.some((name) => (findParameter(name.split('\0')[0]!)?.flags ?? 0) & PROTECTED);

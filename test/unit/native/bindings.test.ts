@@ -40,9 +40,8 @@ test('an unsupported type is reported with its position', () => {
 test('the core emits every event', () => {
   const events = captures(read('native/core/state/events.h'), /^struct (\w+Event) /gm);
   expect(events).toContain('AofFailedEvent');
-  expect(new Set(captures(core + read('native/addon/server_object.cc'), /\bemit\(\s*(\w+)\{/g))).toEqual(
-    new Set(events),
-  );
+  const addon = read('native/addon/server_object.cc') + read('native/addon/script_supervisor.cc');
+  expect(new Set(captures(core + addon, /\bemit\(\s*(\w+)\{/g))).toEqual(new Set(events));
 });
 
 test('every field of the settings is set and is read', () => {

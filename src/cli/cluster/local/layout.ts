@@ -60,6 +60,7 @@ const BUS_PORT_OFFSET = 10_000;
 const PORT_PARAMETERS = [
   'cluster-port',
   'http-port',
+  'rest-port',
   'failover-port',
   'failover-tls-port',
   'failover-sentinel-port',

@@ -1,0 +1,140 @@
+/** Answers requests in Upstash's HTTP protocol. See docs/guides/serverless.md. */
+import { once } from 'node:events';
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { HttpError } from '../errors.js';
+import { admitCaller } from './access.js';
+import type { RestBackend } from './backend.js';
+import { badRequest, parseCommands, parseUrl, type RestUrl, readBody, type Words } from './input.js';
+import { HeldBytes, MAX_SUBSCRIBERS, SMALL_BYTES } from './limits.js';
+import { Links } from './links.js';
+import { ReplyCursor } from './resp.js';
+import { checkCommands } from './rules.js';
+import { type RestCall, Runner } from './runner.js';
+import { streamMessages } from './subscription.js';
+import { keepTickShape } from './tick-shape.js';
+
+const METHODS = ['GET', 'HEAD', 'POST', 'PUT'];
+
+type Route = 'command' | 'pipeline' | 'multi-exec' | 'subscription';
+type Format = 'text' | 'base64' | 'resp2';
+
+function routeOf({ path }: RestUrl): Route {
+  const first = path[0]?.toLowerCase();
+  if (path.length === 1 && (first === 'pipeline' || first === 'multi-exec')) return first;
+  return first === 'subscribe' || first === 'psubscribe' ? 'subscription' : 'command';
+}
+
+function formatOf({ headers }: IncomingMessage): Format {
+  const { 'upstash-encoding': encoding, 'upstash-response-format': format = 'json' } = headers;
+  if (format === 'json' && (encoding === undefined || encoding === 'base64')) return encoding ?? 'text';
+  if (format === 'resp2' && encoding === undefined) return format;
+  throw badRequest('Send "Upstash-Encoding: base64", "Upstash-Response-Format: resp2", or neither.');
+}
+
+function commandsOf(route: Route, { path, query }: RestUrl, body: Buffer): Words[] {
+  if (route === 'command' && path.length > 0)
+    return [[...path, ...(body.length > 0 ? [body.toString('latin1')] : []), ...query]];
+  if (query.length > 0) throw badRequest('Only a command in the path takes arguments from the query.');
+  return parseCommands(body, route !== 'command');
+}
+
+function respond(response: ServerResponse, status: number, body: string | Buffer): void {
+  if (status === 401) response.setHeader('WWW-Authenticate', 'Bearer');
+  if (status === 405) response.setHeader('Allow', METHODS.join(', '));
+  response.writeHead(status, {
+    'Content-Type': typeof body === 'string' ? 'application/json' : 'application/octet-stream',
+    'Content-Length': Buffer.byteLength(body),
+    'Cache-Control': 'no-store',
+  });
+  response.end(body);
+}
+
+export class RestRouter {
+  readonly #links: Links;
+  readonly #runner: Runner;
+  readonly #held = { bytes: 0 };
+  #subscribers = 0;
+
+  constructor(private readonly backend: RestBackend) {
+    keepTickShape();
+    this.#links = new Links(backend);
+    this.#runner = new Runner(this.#links);
+  }
+
+  /** Requests that are sent ahead on one connection run in their order. */
+  handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    if (response.socket !== null) return this.#answer(request, response);
+    return once(response, 'socket').then(() => this.#answer(request, response));
+  }
+
+  close(): void {
+    this.#links.close();
+  }
+
+  async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    if (request.socket.destroyed) return;
+    const held = new HeldBytes(this.#held);
+    try {
+      await this.#serve(request, response, held);
+    } catch (error) {
+      held.release();
+      const isExpected = error instanceof HttpError;
+      if (!isExpected) this.backend.logError(`Internal error in an HTTP request: ${(error as Error).stack}`);
+      const { status, message } = isExpected ? error : new HttpError(500, 'ERR Internal error. See the log.');
+      respond(response, status, JSON.stringify({ error: message }));
+    }
+    if (held.isSmall || response.destroyed) held.release();
+    else response.on('close', () => held.release());
+  }
+
+  async #serve(request: IncomingMessage, response: ServerResponse, held: HeldBytes): Promise<void> {
+    const { backend } = this;
+    const { method, headers } = request;
+    if (!METHODS.includes(method!)) throw new HttpError(405, `ERR Allowed methods: ${METHODS.join(', ')}.`);
+    const url = parseUrl(request.url!);
+    const caller = admitCaller(request, url.token, backend);
+    if (!backend.hasStarted()) throw new HttpError(503, 'LOADING The server is loading its data.');
+    if ('transfer-encoding' in headers || Number(headers['content-length']) > SMALL_BYTES)
+      await this.#links.verify(caller);
+    const body = await readBody(request, held);
+    const call = { caller, response, held };
+    const route = routeOf(url);
+    if (route === 'subscription') return this.#subscribe(call, url);
+
+    const format = formatOf(request);
+    const commands = commandsOf(route, url, body);
+    const replies = await this.#run(call, commands, route === 'multi-exec');
+    const cursor = new ReplyCursor(replies, format === 'base64');
+    const status = route === 'command' && cursor.isAtError ? 400 : 200;
+    if (format === 'resp2') return respond(response, status, replies);
+    if (route === 'multi-exec') cursor.line();
+    const json = route === 'command' ? cursor.outcome() : cursor.outcomes(commands.length);
+    held.release();
+    held.add(json.length);
+    respond(response, status, json);
+  }
+
+  #run(call: RestCall, commands: readonly Words[], isTransaction: boolean): Promise<Buffer> {
+    let isShareable: boolean;
+    try {
+      isShareable = checkCommands(commands, this.backend.commands, isTransaction);
+    } catch (refusal) {
+      // It would tell a caller without the password how commands were renamed.
+      return this.#links.verify(call.caller).then(() => Promise.reject(refusal));
+    }
+    return isTransaction
+      ? this.#runner.runTransaction(call, commands)
+      : this.#runner.run(call, commands, isShareable);
+  }
+
+  async #subscribe(call: RestCall, { path, query }: RestUrl): Promise<void> {
+    if (query.length > 0) throw badRequest('Write a question mark in a channel or a pattern as %3F.');
+    const link = await this.#links.acquire(call.caller);
+    if (this.#subscribers >= MAX_SUBSCRIBERS) {
+      this.#links.release(link);
+      throw new HttpError(503, `ERR There are already ${MAX_SUBSCRIBERS} subscriptions over HTTP.`);
+    }
+    this.#subscribers++;
+    await streamMessages(link, path, call).finally(() => this.#subscribers--);
+  }
+}

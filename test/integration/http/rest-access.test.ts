@@ -1,0 +1,100 @@
+/** `rest-port`: tokens, ACLs, other origins, protected mode and TLS. */
+import { readFileSync } from 'node:fs';
+import { networkInterfaces } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { Certificates } from '../../support/certificates.js';
+import { freePort } from '../../support/kvasir.js';
+import { startRestServer } from '../../support/rest.js';
+import { temporaryDirectory } from '../../support/tool-process.js';
+
+const as = (token: string) => ({ headers: { authorization: token && `Bearer ${token}` } });
+const error = (part: string) => ({ error: expect.stringContaining(part) });
+
+test('a token is a password or names a user, and changes apply to the next request', async () => {
+  const { server, send } = await startRestServer({ password: 'a:b', user: 'app:web on >p:w ~app:* +@all' });
+  const whoAmI = async (token: string) => (await send('/acl/whoami', undefined, as(token)))[1];
+  expect(
+    await Promise.all([server.rest.token, 'a:b', 'app:web:p:w', 'p:w', 'app:web:a:b', ''].map(whoAmI)),
+  ).toEqual([
+    ...['default', 'default', 'app:web'].map((result) => ({ result })),
+    ...['WRONGPASS', 'WRONGPASS', 'NOAUTH'].map(error),
+  ]);
+  expect(await send('/ping?_token=a%3Ab', undefined, as(''))).toEqual([200, { result: 'PONG' }]);
+  for (const path of ['/get/other', '/subscribe/c'])
+    expect(await send(path, undefined, as('app:web:p:w'))).toEqual([400, error('NOPERM')]);
+  await server.call('CONFIG', 'SET', 'requirepass', 'new');
+  await server.call('ACL', 'DELUSER', 'app:web');
+  for (const token of ['a:b', 'app:web:p:w']) expect(await whoAmI(token)).toEqual(error('WRONGPASS'));
+  expect(await whoAmI('new')).toEqual({ result: 'default' });
+});
+
+test('nothing runs behind a failed login or a refused MULTI', async () => {
+  const { server, send } = await startRestServer({ user: ['a on >pw ~* +incr', 'b on >pw ~* +incr +multi'] });
+  for (const token of ['a:wrong', 'deleted:pw']) {
+    await send('/ping');
+    expect(await send('/incr/n', undefined, as(token))).toEqual([401, error('WRONGPASS')]);
+  }
+  for (const token of ['a:pw', 'b:pw'])
+    expect(await send('/multi-exec', [['INCR', 'n']], as(token))).toEqual([400, error('NOPERM')]);
+  expect(await send('/dbsize')).toEqual([200, { result: 0 }]);
+  expect(await server.call('DBSIZE')).toBe(0);
+});
+
+test("tokens reach no log, and ACL LOG has the caller's address", async () => {
+  const logfile = join(temporaryDirectory(), 'log');
+  const { server, send } = await startRestServer({
+    password: 'hush',
+    logfile,
+    loglevel: 'debug',
+    'slowlog-log-slower-than': 0,
+  });
+  await send('/ping?_token=hush', undefined, as(''));
+  await send('/ping', undefined, { ...as('hush:hush'), localAddress: '127.0.0.2' });
+  const logs = JSON.stringify([
+    await server.call('ACL', 'LOG'),
+    await server.call('SLOWLOG', 'GET', -1),
+    readFileSync(logfile, 'utf8'),
+  ]);
+  expect(logs).toContain(' addr=127.0.0.2:');
+  expect(logs).not.toContain('hush');
+});
+
+test('a page of another origin runs nothing, even without a password', async () => {
+  const { server, send } = await startRestServer();
+  for (const headers of [
+    { origin: 'https://page.example' },
+    { 'sec-fetch-site': 'cross-site' },
+    { host: 'page.example' },
+  ])
+    expect((await send('/incr/n', undefined, { headers }))[0]).toBe(403);
+  for (const path of ['/incr/n', '/incr/n?_token=x'])
+    expect(await send(path, undefined, as(''))).toEqual([401, error('NOAUTH')]);
+  expect(await server.call('DBSIZE')).toBe(0);
+});
+
+const host = Object.values(networkInterfaces())
+  .flat()
+  .find((one) => one?.family === 'IPv4' && !one.address.startsWith('127.'))?.address;
+
+test.skipIf(host === undefined)('protected mode applies', async () => {
+  const { server, send } = await startRestServer({ host });
+  expect(await send('/ping', undefined, { host })).toEqual([403, error('DENIED')]);
+  await server.call('CONFIG', 'SET', 'requirepass', 'pw');
+  expect(await send('/ping', undefined, { host, ...as('pw') })).toEqual([200, { result: 'PONG' }]);
+});
+
+test('a server with only a TLS port serves HTTPS, and asks for certificates', async () => {
+  const certificates = new Certificates();
+  onTestFinished(() => certificates.remove());
+  const { server, send } = await startRestServer({
+    port: 0,
+    'tls-port': await freePort(),
+    'tls-cert-file': certificates.path('server.crt'),
+    'tls-key-file': certificates.path('server.key'),
+    'tls-ca-cert-file': certificates.ca,
+  });
+  expect(server.rest.url).toMatch(/^https:/);
+  expect(await send('/ping', undefined, certificates.client())).toEqual([200, { result: 'PONG' }]);
+  expect(await send('/ping', undefined, certificates.client(null))).toEqual([401, error('certificate')]);
+});
