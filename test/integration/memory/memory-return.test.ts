@@ -50,6 +50,6 @@ slabTest.concurrent('the JavaScript heap shrinks after scripts', { timeout: 60_0
   const { client, reaches, idle } = await start(context);
   const script = 'local t = {} for i = 1, 80000 do t[i] = {i} end';
   for (let i = 0; i < 50; i++) await client.send('EVAL', script, 0);
-  await reaches('used_memory_rss', (bytes) => bytes > idle + 30 * MB);
-  await reaches('used_memory_rss', (bytes) => bytes < idle + 25 * MB);
+  await reaches('used_memory_rss', (bytes) => bytes > idle + 20 * MB);
+  await reaches('used_memory_rss', (bytes) => bytes < idle + 15 * MB);
 });
