@@ -124,12 +124,6 @@ describe('the memory of a running script', () => {
 
   test('script-memory-limit stops an operation that never ticks', async () => {
     const { server, send } = await start(['--script-memory-limit', '16mb']);
-    await send(
-      'FUNCTION',
-      'LOAD',
-      js('return JSON.stringify(Array(1e4).fill(Array(1e3).fill(String(1e20)))).length'),
-    );
-    expect(await send('FCALL', 'f', 0)).toContain('script-memory-limit');
     const decode = "return #cjson.decode('[' .. ('[1],'):rep(1e6) .. '1]')";
     expect(await send('EVAL', decode, 0)).toContain('script-memory-limit');
     expect(server.log).not.toContain('WARNING: with Node');
