@@ -1,4 +1,4 @@
-/** The miss ratios of the eviction policies, on real servers with equal maxmemory. */
+/** The miss ratios of the eviction policies, on real servers with equal room below maxmemory. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { named } from '../../filter.js';
@@ -13,6 +13,7 @@ import {
   versions,
 } from '../../report/format.js';
 import { linePlot } from '../../report/line-plot.js';
+import { infoField } from '../../servers/resp.js';
 import { BenchServer, type ServerProgram } from '../../servers/server.js';
 import { BATCH, type Misses, replay } from './replay.js';
 import { generatedTraces, readTrace, type Trace } from './traces.js';
@@ -20,8 +21,6 @@ import { generatedTraces, readTrace, type Trace } from './traces.js';
 const MB = 2 ** 20;
 /** Of a trace's distinct bytes. */
 const SHARES = [0.05, 0.1, 0.2];
-/** What an empty server takes. */
-const BASE_BYTES = MB;
 const EQUAL_SIZE = 800;
 const SIZINGS = ['equal', 'mixed'] as const;
 
@@ -33,13 +32,13 @@ interface Side {
 interface Point {
   readonly trace: string;
   readonly sizing: (typeof SIZINGS)[number];
-  readonly maxmemory: number;
+  readonly room: number;
   /** By side: Kvasir's adaptive policy and LRU, then each peer's LRU and LFU. */
   readonly misses: readonly Misses[];
 }
 
 const nameOf = ({ program, policy }: Side): string => `${serverName(program.id)} ${policy}`;
-const memoryOf = ({ maxmemory }: Point): string => `${significant(maxmemory / MB)} MB`;
+const memoryOf = ({ room }: Point): string => `${significant(room / MB)} MB`;
 
 const RATIOS: Record<string, (misses: readonly Misses[]) => number> = {
   "÷ Valkey's better": ([ours, , lru, lfu]) => ours!.requests / Math.min(lru!.requests, lfu!.requests),
@@ -75,20 +74,22 @@ async function measure(mixed: Trace, sides: readonly Side[], settings: ModeSetti
     const trace = sizing === 'mixed' ? mixed : { ...mixed, sizes: mixed.sizes.map(() => EQUAL_SIZE) };
     for (const share of SHARES) {
       const room = Math.round(share * trace.sizes.reduce((sum, size) => sum + size));
-      if (room < BASE_BYTES / 4)
+      if (room < MB / 4)
         throw new Error(`${trace.name} has too few distinct bytes for a cache: it needs 5 MB`);
-      const maxmemory = room + BASE_BYTES;
       const servers: BenchServer[] = [];
       for (const { program, policy } of sides) {
-        const args = `--maxmemory ${maxmemory} --maxmemory-policy allkeys-${policy} --latency-tracking no`;
-        servers.push(await BenchServer.start(program, settings.cores.join(), args.split(' ')));
+        const args = `--maxmemory-policy allkeys-${policy} --latency-tracking no`;
+        const server = await BenchServer.start(program, settings.cores.join(), args.split(' '));
+        const empty = Number(infoField(await server.client.command('INFO', 'memory'), 'used_memory'));
+        await server.client.command('CONFIG', 'SET', 'maxmemory', `${empty + room}`);
+        servers.push(server);
       }
       const run = (server: BenchServer) =>
         replay(server.client, trace, room / settings.seconds).finally(() => server.kill());
       runs.push(async () => ({
         trace: trace.name,
         sizing,
-        maxmemory,
+        room,
         misses: await Promise.all(servers.map(run)),
       }));
     }
@@ -129,11 +130,12 @@ export async function missesBench(
         ...ratioCells(points.filter((point) => point.sizing === sizing)),
       })),
     ),
-    `![Misses against maxmemory](${page}.svg)`,
+    `![Misses against memory](${page}.svg)`,
     '## Missed requests (and bytes), in percent',
     markdownTable(points.map((point) => tableRow(point, sides))),
     '## Method',
-    `Each server starts empty, with a \`maxmemory\` of 1 MB plus ${SHARES.map((share) => `${100 * share} %`).join(', ')} of the distinct bytes. ` +
+    `Each server starts empty, with a \`maxmemory\` of what it then uses plus ${SHARES.map((share) => `${100 * share} %`).join(', ')} of the distinct bytes. ` +
+      'An empty Kvasir uses about 1 MB more than its peers, which would otherwise decide the results of such small caches. ' +
       `The client reads ${BATCH} keys with STRLEN, which counts as an access like GET, and then stores the missing ones. ` +
       `LRU clocks count seconds, so it takes at least ${seconds} s to write as much as the cache holds. ` +
       `Equal sizes are ${EQUAL_SIZE} bytes. Mixed sizes are the recorded ones, or log-normal with a median of 400 bytes. ` +
