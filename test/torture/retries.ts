@@ -75,7 +75,9 @@ const DELAYS: Record<string, (step: Step) => Promise<unknown>> = {
   },
   async eviction(step) {
     const { subject } = step;
-    const fill = "for i = 1, 20000 do server.call('SET', 'ballast:' .. i, ARGV[1], 'EX', 10000) end";
+    // Hashes, which stay in memory even with a tier.
+    const fill =
+      "for i = 1, 20000 do server.call('HSET', 'ballast:' .. i, 'f', ARGV[1]) server.call('EXPIRE', 'ballast:' .. i, 10000) end";
     await subject.call('EVAL', fill, 0, 'x'.repeat(1000));
     const maxmemory = Number((await subject.info('memory')).used_memory);
     await subject.configure({ 'maxmemory-policy': 'volatile-lru', maxmemory });

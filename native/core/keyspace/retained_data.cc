@@ -54,7 +54,10 @@ bool FlushedDatabase::measure() {
   const SlotDicts& dicts = *unmeasured_.back();
   ScanAhead<const EntryDict> ahead(&dicts.keys, cursor_);
   for (unsigned n = 0; n < kChainsPerStep; n++) {
-    cursor_ = ahead.step([&](const Entry* e) { size.add(*e); });
+    cursor_ = ahead.step([&](const Entry* e) {
+      size.add(*e);
+      cold_bytes += e->cold_bytes();
+    });
     if (cursor_ != 0) continue;
     size.add(dicts.keys.mem_bytes() + dicts.expires.mem_bytes());
     unmeasured_.pop_back();

@@ -49,6 +49,7 @@ class FlushedDatabase {
 
   Database::Contents contents;
   RetainedSize size;
+  size_t cold_bytes = 0;  // in a tier's file, as far as measured
 
  private:
   std::vector<const SlotDicts*> unmeasured_;

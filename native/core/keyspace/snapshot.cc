@@ -280,7 +280,13 @@ void Snapshots::enforce_ceiling() {
   }
 }
 
-bool Snapshots::give_up_flushed() {
+bool Snapshots::give_up_flushed(size_t min_cold_bytes) {
+  for (size_t cold_bytes = 0; cold_bytes < min_cold_bytes;) {
+    const bool was_incomplete = measure_flushed();
+    cold_bytes = 0;
+    for (const auto& db : flushed_) cold_bytes += db.lock()->cold_bytes;
+    if (!was_incomplete && cold_bytes < min_cold_bytes) return false;
+  }
   bool any = false;
   for (SnapshotWalk* walk : walks_) {
     if (!walk->holds_flushed() || !walk->target_.may_fail()) continue;

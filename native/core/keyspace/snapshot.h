@@ -150,8 +150,9 @@ class Snapshots {
   void enforce_ceiling();
   // Whether that has happened since the last call.
   bool take_reached_ceiling() { return std::exchange(reached_ceiling_, false); }
-  // Fails the walks that hold a flushed database with ENOSPC, and frees it. Returns false if there is none.
-  bool give_up_flushed();
+  // If the flushed databases have at least so many cold bytes, fails the walks that hold them with ENOSPC,
+  // frees them and returns true.
+  bool give_up_flushed(size_t min_cold_bytes);
   // Makes memory().exempt() more exact. Returns false if it is exact already. A step can take as long as
   // reading one whole collection, so call it only when keys would otherwise be evicted.
   bool measure_retained();

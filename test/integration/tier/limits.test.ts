@@ -84,3 +84,30 @@ test('a load that cannot fit stops the server, and names the setting', async () 
   expect(await server.exit()).toEqual([1, null]);
   expect(server.log).toMatch(/Raise tier-size. The server has run out of memory/);
 });
+
+test('reads of a full file make no room for writes', async () => {
+  const { client } = await startTiered();
+  expect(await fill(client, 'k', 11_000, 4096)).toContainEqual(OOM);
+  const before = Number(await client.send('DBSIZE'));
+  for (let i = 0; i < 400; i++)
+    await client.pipeline([
+      ...Array.from({ length: 20 }, (_, j) => ['GETRANGE', `k${20 * i + j}`, 0, 0]),
+      ['SET', `new${i}`, valueFor('new', 4096)],
+    ]);
+  expect(await client.send('DBSIZE')).toBeLessThan(before + 50);
+});
+
+test('a save of a full cache survives the flush of a small database', async () => {
+  const { client } = await startTiered(['--maxmemory-policy', 'allkeys-lru']);
+  await fill(client, 'k', 2300, SIZE);
+  await client.pipeline([
+    ['SELECT', 1],
+    ['SET', 'a', 1],
+    ['BGSAVE'],
+    ['FLUSHDB'],
+    ['SETRANGE', 'b', MB / 2, 'x'],
+    ['PING'],
+  ]);
+  await expect.poll(() => figure(client, 'rdb_bgsave_in_progress')).toBe(0);
+  expect(await infoField(client, 'rdb_last_bgsave_status')).toBe('ok');
+});

@@ -5,6 +5,7 @@
 // process, because no reply would be right.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <deque>
@@ -65,7 +66,8 @@ class TierFile {
   [[nodiscard]] size_t cold_bytes() const { return cold_bytes_; }
   // Values may fill half of the file. The rest keeps cleaning cheap.
   [[nodiscard]] size_t capacity() const { return regions_.size() * kRegionBytes / 2; }
-  [[nodiscard]] bool is_full() const { return cold_bytes() >= capacity(); }
+  [[nodiscard]] size_t room() const { return capacity() - std::min(capacity(), cold_bytes()); }
+  [[nodiscard]] bool is_full() const { return room() == 0; }
   // The memory that load() has ever allocated.
   [[nodiscard]] uint64_t loaded_bytes() const { return loaded_bytes_; }
 

@@ -202,9 +202,6 @@ EvictResult Eviction::evict(size_t bytes, uint64_t limit_us) {
   const uint64_t began_us = mono_us();
   backlog_.is_out_of_time = false;
   const bool frees_file = parts_.tier != nullptr && parts_.tier->state() == Tier::State::kFull;
-  // The sweep takes over again as soon as the file has room, so no write waits for the rest. Far above the
-  // limit, each run must therefore gain on the writes.
-  if (frees_file && bytes > static_cast<size_t>(settings.maxmemory) / 8) limit_us = kNoTimeLimit;
   // Counts only memory freed in the keyspace. Propagation and invalidations may allocate more than a deletion
   // frees, but that memory is temporary.
   for (size_t keys = 0, freed = 0; freed < bytes;) {

@@ -22,6 +22,8 @@ constexpr size_t kMinMovableShare = 10;
 constexpr size_t kMovedPerSampleShare = 16;
 // A rest lasts so many times as long as the lap before it.
 constexpr uint64_t kRestPerLap = 20, kMinRestUs = 10'000, kMaxRestUs = 10'000'000;
+// Flushed keys that take less of a full file are not worth a failed snapshot.
+constexpr size_t kFlushedShare = 16;
 constexpr int64_t kTierWarningSeconds = 60;
 
 const char* describe_problem(Tier::State state) {
@@ -50,9 +52,13 @@ size_t Tier::maxmemory() const { return static_cast<size_t>(core_.settings.maxme
 
 Tier::State Tier::state() const {
   if (file_.write_error() != 0) return State::kWriteError;
-  if (file_.is_full()) return State::kFull;
+  if (file_.room() <= eviction_.bytes_over_limit()) return State::kFull;
   if (phase_ == Phase::kMoving) return State::kOk;
   return file_.has_free_region() ? State::kExhausted : State::kFull;
+}
+
+size_t Tier::exempt_bytes() const {
+  return phase_ == Phase::kMoving ? file_.room() : std::min(file_.room(), loaded_excess_);
 }
 
 bool Tier::can_sweep() const {
@@ -68,8 +74,8 @@ size_t Tier::observe() {
   // Leaves out large hash tables, whose growth is too much for one request to pay.
   const size_t memory = mem_used();
   owed_bytes_ = std::min(over, owed_bytes_ + memory - std::min(memory, std::exchange(seen_memory_, memory)));
-  exempt_bytes_ = std::min<size_t>(
-      over, exempt_bytes_ + file_.loaded_bytes() - std::exchange(seen_loaded_bytes_, file_.loaded_bytes()));
+  loaded_excess_ = std::min<size_t>(
+      over, loaded_excess_ + file_.loaded_bytes() - std::exchange(seen_loaded_bytes_, file_.loaded_bytes()));
   if (phase_ == Phase::kMoving) return over;
   const size_t enough = maxmemory() / kMinMovableShare;
   exhausted_excess_ = std::min(exhausted_excess_, over);
@@ -90,7 +96,8 @@ Tier::State Tier::make_room() {
   if (owed_bytes_ > 0 && phase_ == Phase::kMoving && (is_urgent || over > growth_margin(maxmemory())))
     sweep(owed_bytes_, is_urgent ? UINT64_MAX : mono_us() + kTierSliceUs);
   if (state() == State::kOk) return State::kOk;
-  if (state() == State::kFull && core_.keyspace.snapshots().give_up_flushed()) has_failed_snapshot_ = true;
+  if (state() == State::kFull && core_.keyspace.snapshots().give_up_flushed(file_.capacity() / kFlushedShare))
+    has_failed_snapshot_ = true;
   if (state() != State::kWriteError && lazyfree_stats().pending > 0) {
     if (!is_urgent) return State::kOk;
     if (state() == State::kFull || cannot_refuse_writes()) await_frees();
@@ -123,8 +130,7 @@ void Tier::sample() {
   movable_bytes_ = sweep_.sample();
   sampled_at_ = core_.keyspace.lru_clock;
   moved_since_sample_ = 0;
-  const size_t file_room = file_.capacity() - std::min(file_.capacity(), file_.cold_bytes());
-  MemoryAccount::current().tier_room = std::min({movable_bytes_, file_room, maxmemory()}) / 4 * 3;
+  MemoryAccount::current().tier_room = std::min({movable_bytes_, file_.room(), maxmemory()}) / 4 * 3;
 }
 
 void Tier::sweep(size_t bytes, uint64_t until_us) {
@@ -143,8 +149,9 @@ void Tier::sweep(size_t bytes, uint64_t until_us) {
     if (now_us >= until_us || (bytes == 0 ? phase_ != Phase::kChecking : moved >= bytes)) break;
   }
   owed_bytes_ -= std::min(owed_bytes_, moved);
-  exempt_bytes_ -= std::min(exempt_bytes_, moved);
-  seen_memory_ = mem_used();
+  const size_t before = std::exchange(seen_memory_, mem_used());
+  const size_t freed = before - std::min(before, seen_memory_);
+  loaded_excess_ -= std::min(loaded_excess_, std::max(moved, freed));
 }
 
 void Tier::end_lap() {
@@ -159,7 +166,7 @@ void Tier::end_lap() {
   phase_ = Phase::kResting;
   rest_until_us_ = mono_us() + std::clamp(kRestPerLap * lap_us, kMinRestUs, kMaxRestUs);
   // Loaded values may have been deleted since.
-  exempt_bytes_ = std::min(exempt_bytes_, 2 * std::max(lap.met_bytes, movable_bytes_));
+  loaded_excess_ = std::min(loaded_excess_, 2 * std::max(lap.met_bytes, movable_bytes_));
 }
 
 bool Tier::wants_time() const {
@@ -190,7 +197,7 @@ void Tier::cron() {
         LogLevel::kWarning,
         "A snapshot was given up, because the flushed keys that it still needed filled the tier's file.");
   const bool evicts = core_.settings.eviction.order != EvictionOrder::kNone && !cannot_refuse_writes();
-  const bool is_stuck = observe() > exempt_bytes_ && state() != State::kOk && !evicts;
+  const bool is_stuck = observe() > 0 && state() != State::kOk && !evicts;
   if ((!is_stuck && state() != State::kWriteError) || core_.mono_s < next_warning_s_) return;
   next_warning_s_ = core_.mono_s + kTierWarningSeconds;
   core_.log(LogLevel::kWarning, "%s (%s)", describe_problem(state()),

@@ -21,7 +21,7 @@ class Tier {
  public:
   enum class State : uint8_t {
     kOk,
-    kFull,        // the file is, so maxmemory-policy applies
+    kFull,        // the file cannot take the excess, so maxmemory-policy applies
     kExhausted,   // little of the memory holds strings that can move, so maxmemory-policy applies
     kWriteError,  // writes that may allocate are refused, and nothing is evicted
   };
@@ -40,8 +40,9 @@ class Tier {
 
   [[nodiscard]] State state() const;
   [[nodiscard]] bool is_forced() const { return sweep_.is_forced; }
-  // The memory above maxmemory that reads have loaded. It must cause no eviction.
-  [[nodiscard]] size_t exempt_bytes() const { return exempt_bytes_; }
+  // The memory above maxmemory that must cause no eviction: what the file can still take, but no more than
+  // reads have loaded if the sweep is exhausted.
+  [[nodiscard]] size_t exempt_bytes() const;
 
  private:
   // Brings the members up to date with the memory in use. Returns the bytes above maxmemory.
@@ -63,8 +64,8 @@ class Tier {
 
   size_t seen_memory_ = 0;
   uint64_t seen_loaded_bytes_ = 0;
-  size_t owed_bytes_ = 0;  // added above maxmemory, and not moved yet
-  size_t exempt_bytes_ = 0;
+  size_t owed_bytes_ = 0;     // added above maxmemory, and not moved yet
+  size_t loaded_excess_ = 0;  // loaded above maxmemory, and not made up for yet
 
   uint32_t sampled_at_ = 0;  // Keyspace::lru_clock
   size_t moved_since_sample_ = SIZE_MAX;

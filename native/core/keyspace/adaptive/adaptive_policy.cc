@@ -11,6 +11,7 @@ namespace {
 constexpr uint32_t kTicksPerCensus = 4, kTicksPerLearning = 16;
 constexpr size_t kCensusDraws = 32, kKeysPerDraw = 8, kCensusBuckets = 64;
 constexpr int64_t kMinKeysPerTick = 4;
+constexpr size_t kMinCountedShare = 8;
 constexpr uint32_t kMaxTickMinutes = 60;
 // The table of evicted keys has this many places for each key in the cache, within a share of maxmemory.
 constexpr size_t kEvictedPerResident = 3, kEvictedKeysShare = 50;
@@ -69,8 +70,10 @@ void AdaptivePolicy::tick() {
 
 void AdaptivePolicy::begin_tick() {
   const size_t keys = sampler_.candidates(candidates_), used = std::max<size_t>(used_memory(), 1);
+  // All new keys advance the clock, which must not race if few of them are candidates.
+  const size_t counted = std::max(keys, sampler_.candidates(KeyIndex::kAll) / kMinCountedShare);
   // A cache that is still filling counts with the keys that it will hold.
-  const double capacity = static_cast<double>(keys) *
+  const double capacity = static_cast<double>(counted) *
                           std::clamp(static_cast<double>(maxmemory_) / static_cast<double>(used), 1.0, 64.0);
   keys_left_ = std::max(static_cast<int64_t>(capacity) / ReuseModel::kTicksPerTurnover, kMinKeysPerTick);
   memory_due_ =
