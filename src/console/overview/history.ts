@@ -17,7 +17,9 @@ export type Measure =
   | 'hitRate'
   | 'unsaved'
   | 'replicated'
-  | 'lag';
+  | 'lag'
+  | 'tierRead'
+  | 'tierWritten';
 
 /** `time` is the server's, in Unix seconds. */
 export type Point = { readonly time: number } & Partial<Record<Measure, number | null>>;
@@ -74,6 +76,10 @@ export function addSample(previous: History | undefined, { info: text, latency }
       info.master_replid === previous.info.master_replid ? growth('master_repl_offset') / seconds : null,
     p50: percentile(previous.latency, latency, 0.5),
     p99: percentile(previous.latency, latency, 0.99),
+    ...(info.tier_status !== undefined && {
+      tierRead: growth('tier_read_bytes') / seconds,
+      tierWritten: growth('tier_written_bytes') / seconds,
+    }),
   };
   return { info, latency, points: [...kept, point], commands };
 }

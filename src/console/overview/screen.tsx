@@ -20,6 +20,7 @@ import { Chart } from './chart.js';
 import { GroupCard } from './group.js';
 import type { CommandRate, History } from './history.js';
 import { PersistenceStatus, ReplicationStatus } from './status.js';
+import { TierChart } from './tier.js';
 
 const TOP_COMMANDS = 10;
 
@@ -104,6 +105,7 @@ function Dashboard({ info, points, latency, commands }: History): VNode {
         >
           <ReplicationStatus info={info} />
         </Chart>
+        <TierChart info={info} points={points} />
       </div>
       <Card title="Busiest commands">
         {commands.length === 0 ? (

@@ -12,6 +12,7 @@ import { addDurable } from './durable.js';
 import { Exposition } from './exposition.js';
 import { FIELD_METRICS } from './fields.js';
 import { addGroup } from './group.js';
+import { addTier } from './tier.js';
 
 const STATUS_VALUES: Readonly<Record<string, number>> = { ok: 1, up: 1, err: 0, fail: 0, down: 0 };
 const INSTANCE_LABELS =
@@ -57,6 +58,7 @@ export async function scrape({ home, clustered }: Session): Promise<Exposition> 
   addDurable(metrics, info);
   addGroup(metrics, info);
   addBackup(metrics, info);
+  addTier(metrics, info);
   addCluster(metrics, info);
   if (migrations !== null) addMigrations(metrics, migrations);
   return metrics;

@@ -7,6 +7,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { ClusterLoad, ioredisClient } from '../../support/cluster-clients.js';
 import { findOnPath, startHttpServer } from '../../support/http.js';
 import { freePort } from '../../support/kvasir.js';
+import { fill, startTiered } from '../../support/tier.js';
 import { WAIT_MS } from '../../support/timeouts.js';
 
 const executablePath = process.env.CHROMIUM ?? findOnPath('chromium');
@@ -69,6 +70,12 @@ describe.skipIf(!executablePath)('console', () => {
     };
     return { page, click, go, see, signIn, move };
   }
+
+  test('the overview shows a tier', async () => {
+    const port = await freePort();
+    await fill((await startTiered(['--http-port', `${port}`])).client, 'k', 400, 50_000);
+    await (await open(port)).see(/^1\d\S*\sMi?B of 3\d/, 'Tier');
+  });
 
   test('an operator switches a group over, and the console follows the primary', async () => {
     const port = await freePort();
