@@ -46,6 +46,7 @@ Compares Kvasir with Valkey: the server on one core, the load on another, altern
   --misses           measure the miss ratios of eviction policies instead; a cache takes --seconds (4) to turn over
   --trace FILE       for --misses: replay up to --keys requests of this file instead of generated loads; may be repeated
   --policy NAME      for --pressure: Kvasir's maxmemory-policy in the rows that evict (allkeys-lru)
+  --tier             measure a tier beside Kvrocks instead, on --keys values of 1024 bytes, in 3 rounds of 2 s; --only picks parts
   --start            measure the time to the first reply and the memory after --seconds of idling instead
   --redis            measure the loading of a Redis 8.8 file beside Redis instead
   --json             measure JSON documents beside valkey-json instead
@@ -77,6 +78,7 @@ const MODES = [
   'rest',
   'memory',
   'misses',
+  'tier',
   'start',
   'redis',
   'json',
@@ -94,6 +96,7 @@ export type ModeName = (typeof MODES)[number];
 /** The modes that have their own defaults. */
 const MODE_TIMES: Partial<Record<ModeName, { rounds: string; seconds: string; warmup?: string }>> = {
   misses: { rounds: '1', seconds: '4' },
+  tier: { rounds: '3', seconds: '2' },
   pressure: { rounds: '3', seconds: '2' },
   cliffs: { rounds: '3', seconds: '0.25', warmup: '0.05' },
 };
@@ -146,6 +149,7 @@ const FLAGS = {
   misses: { type: 'boolean', default: false },
   trace: { type: 'string', multiple: true },
   policy: { type: 'string' },
+  tier: { type: 'boolean', default: false },
   start: { type: 'boolean', default: false },
   redis: { type: 'boolean', default: false },
   json: { type: 'boolean', default: false },
@@ -170,7 +174,7 @@ const FLAGS = {
   'expiry-seconds': { type: 'string', default: '60' },
   keys: { type: 'string', default: '1000000' },
   'saved-keys': { type: 'string', default: '5000000' },
-  'value-size': { type: 'string', default: '64' },
+  'value-size': { type: 'string' },
   'server-core': { type: 'string', default: '0' },
   'load-core': { type: 'string', default: '1' },
   results: { type: 'string' },
@@ -216,7 +220,7 @@ export function parseOptions(argv: readonly string[]): {
     nodes: numberOption('nodes', values.nodes ?? (values.scale ? '2000' : '100'), 6, 2000),
     keys: numberOption('keys', values.keys, 1, 1e9),
     savedKeys: numberOption('saved-keys', values['saved-keys'], 1000, 1e9),
-    valueSize: numberOption('value-size', values['value-size'], 0, 2 ** 29),
+    valueSize: numberOption('value-size', values['value-size'] ?? (values.tier ? '1024' : '64'), 0, 2 ** 29),
     serverCore: numberOption('server-core', values['server-core'], 0, 1023),
     loadCore: numberOption('load-core', values['load-core'], 0, 1023),
   };

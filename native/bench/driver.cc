@@ -40,7 +40,8 @@ Driver::Driver(const Options& options)
     : options_(options),
       workload_(options.mix, options.rate > 0 ? 1 : options.pipeline, make_data(options.value_size),
                 options.seed),
-      numbers_(options.keyspace, options.sequential, options.seed, static_cast<uint64_t>(wall_us())),
+      numbers_(options.keyspace, options.sequential, options.seed, static_cast<uint64_t>(wall_us()),
+               options.zipf),
       buffer_(kReadBytes),
       probe_(options.probe) {}
 

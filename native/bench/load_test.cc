@@ -303,4 +303,22 @@ TEST(options) {
   }
 }
 
+TEST(zipf_reaches_every_key_in_inverse_proportion_to_its_rank) {
+  Numbers numbers(100, false, 1, 0, 0.99);
+  std::vector<int> counts(100);
+  for (int i = 0; i < 200'000; i++) counts.at(numbers.key())++;
+  std::sort(counts.rbegin(), counts.rend());
+  CHECK(counts[99] > 0);
+  CHECK(counts[1] > 9 * counts[19] && counts[1] < 11 * counts[19]);
+}
+
+TEST(noise_is_new_in_each_request) {
+  Batch batch;
+  batch.append({{"<__noise__>"}}, make_data(13));
+  Numbers numbers(1, false, 1, 0);
+  const std::string first(batch.prepare(1, numbers, 0));
+  CHECK(first.starts_with("*1\r\n$15\r\n<") && first.ends_with(">\r\n"));
+  CHECK(batch.prepare(1, numbers, 0) != first);
+}
+
 TEST_MAIN()

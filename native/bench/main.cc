@@ -85,7 +85,7 @@ void print_json(const Options& o, const Result& r) {
 void print_requests(const Options& o) {
   using namespace kvasir::load;
   Workload workload(o.mix, 1, make_data(o.value_size), o.seed);
-  Numbers numbers(o.keyspace, o.sequential, o.seed, static_cast<uint64_t>(wall_us()));
+  Numbers numbers(o.keyspace, o.sequential, o.seed, static_cast<uint64_t>(wall_us()), o.zipf);
   for (uint64_t i = 0; i < o.print; i++) {
     const std::string_view bytes = workload.next().prepare(1, numbers, 0);
     fwrite(bytes.data(), 1, bytes.size(), stdout);

@@ -24,6 +24,7 @@ Loads one RESP server from one thread and prints a JSON object with throughput, 
   --keyspace N          keys are numbered from 0 to N-1 (1000000)
   --value-size N        bytes of __data__ (64)
   --sequential          number the keys in order instead of at random
+  --zipf S              draw the keys by Zipf's law with this exponent, at most 0.999 (0: uniformly)
   --fill N              write the keys 0 to N-1 once: --sequential --requests N --keyspace N, --mix set
   --rate R              open loop: R requests a second on a fixed timetable; latency counts from the
                         scheduled time, so a stall of the server is not hidden
@@ -50,6 +51,7 @@ Commands parted by a lone ";" are sent together and count as one request. In an 
   __last+N__            N more than the __rand:LOW-HIGH__ or __serial__ before it in the same request
   __client__            the number of the connection, from 0 on, 12 digits
   __data__              the value
+  __noise__             as many random bytes, new in each request
 )";
 
 namespace {
@@ -131,6 +133,8 @@ bool parse_options(int argc, char** argv, Options& out, std::string& error) {
       ok = parse<uint64_t>(value, 1, kMaxKeyspace, out.keyspace);
     } else if (name == "--value-size") {
       ok = parse<size_t>(value, 0, size_t{512} << 20, out.value_size);
+    } else if (name == "--zipf") {
+      ok = parse<double>(value, 0, 0.999, out.zipf);
     } else if (name == "--fill") {
       ok = parse<uint64_t>(value, 1, kMaxKeyspace, fill);
     } else if (name == "--rate") {
@@ -172,6 +176,10 @@ bool parse_options(int argc, char** argv, Options& out, std::string& error) {
   if (out.mix.empty()) out.mix = parse_mix("get");
   if (out.requests > 0 && out.warmup > 0 && out.sequential) {
     error = "a warm-up would use up keys of a sequential run of fixed length";
+    return false;
+  }
+  if (out.zipf > 0 && out.sequential) {
+    error = "--zipf needs random keys";
     return false;
   }
   if (out.mptcp && !out.socket.empty()) {

@@ -22,6 +22,7 @@ struct Options {
   uint64_t keyspace = 1'000'000;
   size_t value_size = 64;
   bool sequential = false;
+  double zipf = 0;    // the exponent; 0: uniform
   double rate = 0;    // requests per second on a fixed timetable; 0: as fast as replies come
   double drain = 10;  // seconds to wait for replies after the last request
   int cpu = -1;

@@ -73,6 +73,8 @@ struct Placeholder {
     Patch& p = out.patch;
     if (name == "data") {
       out.data = true;
+    } else if (name == "noise") {
+      p.kind = Patch::Kind::kNoise;
     } else if (name == "rand_int") {
       p.kind = Patch::Kind::kKey;
       p.width = kDigits;
@@ -185,6 +187,7 @@ void Batch::append(const std::vector<Command>& commands, std::string_view data) 
           continue;
         }
         if (p.patch.sets_last()) last_width = p.patch.width;
+        if (p.patch.kind == Patch::Kind::kNoise) p.patch.width = static_cast<int>(data.size());
         p.patch.at = value.size();
         found.push_back(p.patch);
         value.append(static_cast<size_t>(p.patch.width), '0');
@@ -224,6 +227,9 @@ std::string_view Batch::prepare(size_t count, Numbers& numbers, uint64_t client)
         break;
       case Patch::Kind::kLast:
         put_number(end, last + p.low, p.width);
+        break;
+      case Patch::Kind::kNoise:
+        numbers.fill_with_noise(end - p.width, static_cast<size_t>(p.width));
         break;
       case Patch::Kind::kClient:
         put_number(end, client, p.width);

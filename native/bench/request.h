@@ -11,6 +11,7 @@
 //   __last+N__        N more than the __rand:…__ or __serial__ before it in the request, just as wide
 //   __client__        the number of the connection, 12 digits
 //   __data__          the value
+//   __noise__         as many random bytes, new in each request
 #pragma once
 
 #include <cstdint>
@@ -43,7 +44,7 @@ bool parse_sequence(const std::vector<std::string>& words, std::vector<Command>&
 
 // A number to be written into a request.
 struct Patch {
-  enum class Kind : uint8_t { kKey, kRandom, kSerial, kLast, kClient };
+  enum class Kind : uint8_t { kKey, kRandom, kSerial, kLast, kClient, kNoise };
   size_t at;     // offset of the first digit
   uint64_t low;  // kRandom: the smallest; kLast: what is added
   uint64_t span;

@@ -32,6 +32,7 @@ import { startBench } from './start.js';
 import { testKitBench } from './test-kit/main.js';
 import { threadsBench } from './threads.js';
 import { planCores } from './threads-curve.js';
+import { tierBench } from './tier/main.js';
 
 interface Mode {
   run(settings: ModeSettings, flags: Flags): Promise<void>;
@@ -72,6 +73,7 @@ export const MODES: Readonly<Record<ModeName, Mode>> = {
     run: (s, flags) => missesBench(s, secondPeer(flags['redis-server']), flags.trace ?? []),
     seconds: (s) => 60 + 170 * s.seconds,
   },
+  tier: { run: tierBench, seconds: (s) => 0.0006 * s.keys + 45 * s.rounds * (s.seconds + s.warmup) },
   start: { run: startBench, seconds: (s) => 1 + s.rounds * 4 * (0.1 + s.seconds) },
   redis: {
     run(settings, flags) {

@@ -29,6 +29,10 @@ export function findOrBuildOwnLoad(root: string): string {
   return findOrBuild(root, 'kvasir-load', '');
 }
 
+export function findOrBuildPageCacheLimit(root: string): string {
+  return findOrBuild(root, 'kvasir-page-cache', 'page_cache');
+}
+
 /** A server that only answers GET and SET. */
 export function findOrBuildFloor(root: string): ServerProgram {
   return { id: 'floor', path: findOrBuild(root, 'kvasir-floor', 'floor'), version: '' };

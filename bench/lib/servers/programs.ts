@@ -1,11 +1,13 @@
 /** Selects the peers and their tools for a run, and installs missing peers. */
 import { spawnSync } from 'node:child_process';
-import { dirname, resolve } from 'node:path';
+import { homedir } from 'node:os';
+import { dirname, join, resolve } from 'node:path';
 import {
   findOnPath,
   findRedisServer,
   findValkeyProgram,
   findValkeyServer,
+  isExecutable,
   redisPeer,
   requireValkeyServer,
 } from '../../../scripts/peers.js';
@@ -47,6 +49,17 @@ function findOrInstallRedis(): string | undefined {
     `Redis is missing. Run "micromamba ${install.join(' ')}", or pass --redis-server PATH.\n`,
   );
   return undefined;
+}
+
+export function findOrInstallKvrocks(): ServerProgram {
+  const folder = resolve(process.env.KVROCKS_PEER || join(homedir(), '.cache/kvrocks-peer'));
+  const [path, install] = [join(folder, 'bin/kvrocks'), micromambaArguments(folder, 'kvrocks=2.14')];
+  if (!isExecutable(path)) {
+    process.stderr.write(`Installing Kvrocks in ${folder} ...\n`);
+    spawnSync('micromamba', install, { stdio: 'inherit' });
+  }
+  if (isExecutable(path)) return describeProgram('kvrocks', path);
+  throw new Error(`Kvrocks is missing. Run "micromamba ${install.join(' ')}", or set KVROCKS_PEER.`);
 }
 
 /** option: the value of --redis-server. */

@@ -1,4 +1,5 @@
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, openSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -76,7 +77,8 @@ export class BenchServer {
       'taskset',
       ['-c', String(core), ...namespace, program.path, '--port', String(port), '--dir', folder]
         .concat(socket === null ? ['--bind', '127.0.0.1'] : ['--unixsocket', socket])
-        .concat(['--save', '', '--appendonly', 'no', '--maxclients', '4000'])
+        .concat(program.id === 'kvrocks' ? [] : ['--save', '', '--appendonly', 'no'])
+        .concat(['--maxclients', '4000'])
         .concat(args),
       { stdio: ['ignore', fd, fd] },
     );
@@ -129,10 +131,12 @@ export class BenchServer {
     execFileSync('taskset', ['-cp', `${mainCore}`, `${this.pid}`]);
   }
 
-  /** Resident memory in bytes. */
-  residentBytes(): number {
-    const match = /^VmRSS:\s+(\d+) kB$/m.exec(readFileSync(`/proc/${this.pid}/status`, 'utf8'));
-    if (!match) throw new Error('no VmRSS');
+  /** Resident memory in bytes, now or at its peak. */
+  residentBytes(field: 'VmRSS' | 'VmHWM' = 'VmRSS'): number {
+    const match = new RegExp(`^${field}:\\s+(\\d+) kB$`, 'm').exec(
+      readFileSync(`/proc/${this.pid}/status`, 'utf8'),
+    );
+    if (!match) throw new Error(`no ${field}`);
     return Number(match[1]) * 1024;
   }
 
@@ -170,6 +174,14 @@ export class BenchServer {
   /** Kills the server and returns its data folder, which the caller then owns. */
   keepData(): string {
     this.kill(true);
+    return this.folder;
+  }
+
+  /** As keepData(), but waits until the process has given back its memory and disk space. */
+  async stop(): Promise<string> {
+    const exited = once(this.child, 'exit');
+    this.kill(true);
+    await exited;
     return this.folder;
   }
 
