@@ -11,6 +11,7 @@ import type { Config } from '../config/config.js';
 import { parameters } from '../config/parameters.js';
 import type { AppendOnlyFile } from '../persistence/aof.js';
 import { affectsLoading, type ChainHeader, formatTime } from './archive/manifest.js';
+import { tierSettings } from './archive/tier-settings.js';
 import { Chain } from './chain.js';
 import type { BackupShard } from './shard.js';
 import type { BackupStatus } from './status.js';
@@ -186,7 +187,10 @@ export class Publisher {
     if (!chain.isSealed) chain.addPeers(shard.peers());
     this.beforePublish(chain);
     const result = await chain.publish(
-      Object.fromEntries(LOADING_PARAMETERS.map((name) => [name, config.text(name)])),
+      {
+        ...Object.fromEntries(LOADING_PARAMETERS.map((name) => [name, config.text(name)])),
+        ...tierSettings((name) => config.text(name)),
+      },
       (chain.publishedTo ?? Infinity) < this.requestedTime,
     );
     if (chain.isClosed) return;

@@ -3,8 +3,18 @@ import { type Fields, infoRows } from '../base/info-text.js';
 import { NodeError } from './errors.js';
 import { readInfo } from './info.js';
 import { type Move, slotSet } from './node-state.js';
-import { dataMemory, describeFit, fits, megabytes, type Room, roomOf } from './room.js';
-import { memoryPerSlot } from './slot-usage.js';
+import {
+  coldBytes,
+  dataBytes,
+  describeFit,
+  fits,
+  freeFor,
+  limitOf,
+  megabytes,
+  type Room,
+  roomOf,
+} from './room.js';
+import { memoryPerSlot, tierablePerSlot } from './slot-usage.js';
 import type { Member } from './view.js';
 
 const SAMPLE_KEYS = 16;
@@ -70,32 +80,43 @@ export class MoveRoom {
     const info = await readInfo(connection);
     const room = roomOf(name, info);
     if (room.free === Infinity) return;
-    const need = { bytes: 0, ...SAMPLED };
-    const unevictable = { bytes: 0, ...SAMPLED };
+    const need = { bytes: 0, tierable: 0, ...SAMPLED };
+    const unevictable = { bytes: 0, tierable: 0, ...SAMPLED };
     // Slots that it gives away before its last import make room.
     for (const move of this.moves.slice(0, this.moves.findLastIndex(({ to }) => to.id === id) + 1)) {
       if (move.to.id !== id && move.from.id !== id) continue;
       const source = await readInfo(this.memberOf(move.from.id).connection);
+      const sampled = await this.#measure(move);
       const bytes =
-        Math.min(await this.#measure(move), Number(source.used_memory)) * (move.to.id === id ? 1 : -1);
+        Math.min(sampled, Number(source.used_memory) + coldBytes(source)) * (move.to.id === id ? 1 : -1);
+      const tierable = room.tier && sampled > 0 ? (bytes * (await this.#measureTierable(move))) / sampled : 0;
+      const staying = 1 - evictableShare(room, source);
       need.bytes += bytes;
-      unevictable.bytes += bytes * (1 - evictableShare(room, source));
+      need.tierable += tierable;
+      unevictable.bytes += bytes * staying;
+      unevictable.tierable += tierable * staying;
     }
     need.bytes = Math.max(0, need.bytes);
     const text = describeFit(need, room);
-    const evictable = dataMemory(info) * evictableShare(room, info);
-    const lacking = need.bytes - room.free;
-    if (fits(need, room.free) === 'yes') this.notes.push(text);
-    else if (fits(unevictable, room.free + evictable) === 'no')
-      this.obstacles.push(`${text} Raise it, or move fewer slots.`);
+    const evictable = dataBytes(info) * evictableShare(room, info);
+    const free = freeFor(room, need.tierable + (room.tier?.movable ?? 0));
+    const lacking = need.bytes - free;
+    if (fits(need, room) === 'yes') this.notes.push(text);
+    else if (fits(unevictable, { ...room, free: room.free + evictable }) === 'no')
+      this.obstacles.push(`${text} Raise ${limitOf(room)}, or move fewer slots.`);
     else if (room.evicts === 'none') this.warnings.push(text);
     else {
       this.warnings.push(
         `${text} It ${lacking > 0 ? `will evict about ${megabytes(lacking)} of` : 'may evict'} keys.`,
       );
       this.needsSteps ||= lacking > evictable * REFUSED_SHARE;
-      this.#stepBytes.set(id, (room.free + evictable) * STEP_SHARE);
+      this.#stepBytes.set(id, (free + evictable) * STEP_SHARE);
     }
+  }
+
+  async #measureTierable({ from, slots }: Move): Promise<number> {
+    const bytes = await tierablePerSlot([{ ...this.memberOf(from.id), slots }], SAMPLE_KEYS);
+    return bytes.reduce((sum, size) => sum + size, 0);
   }
 
   async #measure({ from, slots }: Move): Promise<number> {

@@ -9,7 +9,7 @@ import type { NativeServer } from '../native/addon.js';
 import type { ServerHost } from './host.js';
 
 /** The magic numbers of tmpfs and ramfs. */
-const IN_MEMORY = [0x01021994, 0x858458f6];
+export const IN_MEMORY = [0x01021994, 0x858458f6];
 
 function checkDirectory(directory: string, size: number): string | null {
   try {

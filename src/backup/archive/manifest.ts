@@ -201,7 +201,7 @@ function decodeWithoutParts(bytes: Buffer, name: string): ChainSummary | null {
 const hasLists = ({ follows, spans, peers, flushes, indexes }: Manifest): boolean =>
   [follows, spans, peers, flushes, indexes].every(Array.isArray);
 
-/** Whether a manifest records this parameter. A restore applies no others, whatever a manifest says. */
+/** Whether a manifest records this parameter. Apart from those of tier-settings.ts, a restore applies no others. */
 export function affectsLoading(parameter: string): boolean {
   return /^((cluster-)?databases|proto-max-bulk-len|js-functions-enabled|script-memory-limit|(module|aof-json)-dialect|(json\.|bf\.|stream-node-|hll-).+|\w+-max-(listpack|intset)-\w+)$/.test(
     parameter,

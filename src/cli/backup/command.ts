@@ -39,6 +39,7 @@ export function addBackupCommand(program: Command): void {
       )
       .option('--before-flush', 'stop just before the last FLUSHALL or FLUSHDB, or the last up to --at')
       .option('--chain <name>', "use only this chain, and so only one shard's keys")
+      .option('--tier-dir <directory>', "where to keep cold values if the server had a tier; '' for memory")
       .option(
         '--config <file>',
         "take the rename-command lines and file names of the server's configuration file",

@@ -4,6 +4,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { listParts, neededParts, readManifest, readParts } from '../../backup/archive/chain-reader.js';
 import type { Part } from '../../backup/archive/manifest.js';
+import { recordedTier } from '../../backup/archive/tier-settings.js';
 import type { Piece } from '../../backup/archive/timeline.js';
 import type { Store } from '../../backup/store/store.js';
 import { fromUtf8, toUtf8 } from '../../base/bytes.js';
@@ -16,6 +17,7 @@ import type { Report } from '../cluster/screen.js';
 import { readText } from '../read-text.js';
 import { writeSections } from './log-sections.js';
 import { type ScratchServer, withScratchServer } from './scratch.js';
+import { placeTier } from './scratch-tier.js';
 
 const DEFAULT_NAMES = {
   dbfilename: 'dump.rdb',
@@ -31,6 +33,7 @@ export interface ReplayContext {
   readonly scratch: string;
   /** The server's configuration file, for its rename-command lines and file names. */
   readonly config: string | undefined;
+  readonly tierDir: string | undefined;
   readonly report: Report;
 }
 
@@ -75,6 +78,8 @@ export async function replay<T>(
     lines.push(['cluster-enabled', 'yes']);
   }
   report.step(`Loading chain ${chain.name}`);
+  const recorded = recordedTier(chain);
+  const tier = recorded && placeTier(recorded, context);
   const { base, log, logLength } = neededParts(piece, await listParts(store, chain));
   const files = createAof(directory, chain.baseFormat === 'rdb' ? 'rdb' : 'aof');
   const progress = report.progress(base.length + log.length, 'files');
@@ -87,7 +92,7 @@ export async function replay<T>(
     }
   }
   const aofSections = () => writeSections(log, read(log, logLength), files.increment);
-  const settings = { directory, chain, lines: [...lines, ...renames], time, aofSections };
+  const settings = { directory, chain, lines: [...lines, ...renames], time, tier, aofSections };
   try {
     await writeFile(files.base, read(base, Infinity));
     return await withScratchServer(settings, (scratch) => {

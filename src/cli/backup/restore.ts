@@ -9,10 +9,10 @@ import {
   renameSync,
   rmdirSync,
 } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { readManifest } from '../../backup/archive/chain-reader.js';
 import { ALL_SLOTS } from '../../backup/archive/manifest.js';
+import { recordedTier } from '../../backup/archive/tier-settings.js';
 import type { Piece } from '../../backup/archive/timeline.js';
 import { fromUtf8 } from '../../base/bytes.js';
 import { globMatch } from '../../base/glob.js';
@@ -33,7 +33,14 @@ import { Writer } from '../import/writer.js';
 import { howToContinue } from './advice.js';
 import { LiveRestore } from './live-restore.js';
 import { createAof, type FileNames, fileNames, type ReplayContext, replay } from './replay.js';
-import { countKeys, type ScratchServer, withScratchDirectory, withScratchServer } from './scratch.js';
+import {
+  countKeys,
+  footprintOf,
+  type ScratchServer,
+  withScratchDirectory,
+  withScratchServer,
+} from './scratch.js';
+import { type Footprint, placeMergedTier, temporaryParent } from './scratch-tier.js';
 import {
   flushedDatabases,
   onlyDeployment,
@@ -54,6 +61,7 @@ export interface RestoreOptions extends SelectOptions, AccessOptions {
   readonly flush?: boolean;
   readonly undo?: boolean;
   readonly undoDir?: string;
+  readonly tierDir?: string;
   readonly config?: string;
 }
 
@@ -111,6 +119,7 @@ export async function restore(
     writers: new Set(chains.map(({ id }) => id)),
     options,
     config,
+    tierDir: options.tierDir,
     report,
   };
   await (dir === undefined ? fillTarget(target!, job) : writeDirectory(dir, job));
@@ -127,8 +136,9 @@ async function fillTarget(name: string, job: Job): Promise<void> {
   const endpoint = endpointOf(await withAskedPassword({ ...server, ...options }));
   // A wrong address or password shows before the download.
   await findPrimary(endpoint);
-  await withScratchDirectory(tmpdir(), async (scratch) => {
-    const file = await replayAll(
+  const parent = await temporaryParent(job.store, job.pieces);
+  await withScratchDirectory(parent, async (scratch) => {
+    const { file } = await replayAll(
       job,
       scratch,
       options.beforeFlush && !options.flush ? flushedDatabases : undefined,
@@ -157,7 +167,7 @@ async function fillTarget(name: string, job: Job): Promise<void> {
       if (keys === 0 && !options.flush) report.warning(NO_KEYS);
       if (options.dryRun) return report.ok(DRY_RUN);
       if (overwrites && options.undo !== false)
-        await saveUndoCopy(target, { parent: options.undoDir ?? tmpdir(), scratch }, report);
+        await saveUndoCopy(target, { parent: options.undoDir ?? parent, scratch }, report);
       const advice = (isFlushed: boolean): string =>
         howToContinue(job.pieces, options, { isOwnBackup, isFlushed });
       // A tool that is killed can give no advice.
@@ -218,14 +228,16 @@ async function writeDirectory(dir: string, job: Job): Promise<void> {
     };
     if (chain.kind !== 'cluster' && options.match === undefined)
       return replay(pieces[0]!, { ...job, scratch }, install);
-    const file = await replayAll(job, scratch);
+    const { file, footprints } = await replayAll(job, scratch);
     const databases = manifests.flatMap(({ settings }) => [
       settings.databases,
       settings['cluster-databases'],
     ]);
     const lines = [['databases', `${Math.max(...databases.map(Number))}`]];
     report.step('Collecting the keys');
-    return withScratchServer({ directory: scratch, chain, lines, time }, async (server) => {
+    const recorded = manifests.map(recordedTier).find((one) => one !== null);
+    const tier = recorded ? placeMergedTier(recorded, footprints, { ...job, scratch }) : null;
+    return withScratchServer({ directory: scratch, chain, lines, time, tier }, async (server) => {
       await Deployment.use(server.endpoint, async (target) => {
         const writer = new Writer(target, {}, false, new Findings((line) => report.warning(line)));
         for await (const records of file.records(true)) await writer.write(records);
@@ -235,7 +247,7 @@ async function writeDirectory(dir: string, job: Job): Promise<void> {
   };
   if (options.dryRun)
     return report.ok(
-      `${await withScratchDirectory(tmpdir(), write)} keys can be restored to ${dir}. ${DRY_RUN}`,
+      `${await withScratchDirectory(await temporaryParent(job.store, pieces), write)} keys can be restored to ${dir}. ${DRY_RUN}`,
     );
   mkdirSync(dir, { recursive: true, mode: 0o700 });
   try {
@@ -279,12 +291,16 @@ async function replayAll(
   job: Job,
   scratch: string,
   databasesOf: (piece: Piece) => readonly number[] | null = () => null,
-): Promise<RdbFile> {
+): Promise<{ file: RdbFile; footprints: Footprint[] }> {
   const patterns = job.options.match?.map((pattern) => fromUtf8(pattern));
   const libraries = new Map<string | undefined, string>();
+  const footprints: Footprint[] = [];
   const selections: RdbSelection[] = [];
   for (const piece of job.pieces) {
-    const path = await replay(piece, { ...job, scratch }, ({ save }) => save());
+    const path = await replay(piece, { ...job, scratch }, (server) => {
+      footprints.push(footprintOf(server));
+      return server.save();
+    });
     const databases = databasesOf(piece);
     if (databases !== null) job.report.line(`Restoring only database ${databases.join(' and ')}.`);
     const slots = new SlotSet();
@@ -305,5 +321,5 @@ async function replayAll(
     };
     selections.push({ path, keeps });
   }
-  return RdbFile.select(selections);
+  return { file: await RdbFile.select(selections), footprints };
 }

@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { constants } from 'node:os';
 import { join, resolve } from 'node:path';
 import { affectsLoading, type Manifest } from '../../backup/archive/manifest.js';
+import type { RecordedTier } from '../../backup/archive/tier-settings.js';
 import { fromUtf8 } from '../../base/bytes.js';
 import { infoRows, parseInfo } from '../../base/info-text.js';
 import { ServerError } from '../../base/server-error.js';
@@ -11,9 +12,12 @@ import { ToolError } from '../../client/errors.js';
 import { findParameter } from '../../config/config.js';
 import { PrivateDirectory } from '../../config/directory.js';
 import { configureEmbedded, type DirectiveLine } from '../../embedded/options.js';
+import { infoText } from '../../observability/info.js';
 import type { AofSections } from '../../persistence/aof-load.js';
+import type { ServerSetup } from '../../server/configure.js';
 import { Server } from '../../server/server.js';
 import type { Endpoint } from '../access.js';
+import type { Footprint } from './scratch-tier.js';
 
 const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 const QUOTED_WARNINGS = 5;
@@ -53,12 +57,25 @@ export interface ScratchSettings {
   readonly lines: readonly DirectiveLine[];
   /** The server's clock stands still at this time, so that no more keys expire. */
   readonly time: number;
+  readonly tier: RecordedTier | null;
   readonly aofSections?: AofSections;
+}
+
+/** @throws ToolError if its tier cannot be opened */
+function createServer(setup: ServerSetup): Server {
+  try {
+    return new Server(setup, { ownsThread: false, ownsProcess: true });
+  } catch (error) {
+    if (!(error instanceof ServerError)) throw error;
+    throw new ToolError(
+      `${error.message}\nChoose another directory with --tier-dir, or load into memory with --tier-dir ''.`,
+    );
+  }
 }
 
 /** Runs `work` once a server in this process has loaded the directory. @throws ToolError */
 export async function withScratchServer<T>(
-  { directory, chain, lines, time, aofSections }: ScratchSettings,
+  { directory, chain, lines, time, tier, aofSections }: ScratchSettings,
   work: (scratch: ScratchServer) => Promise<T> | T,
 ): Promise<T> {
   const password = randomBytes(20).toString('hex');
@@ -71,16 +88,23 @@ export async function withScratchServer<T>(
     // Compression would be most of the save's CPU time.
     rdbcompression: 'no',
     logfile: '/dev/null',
+    'maxmemory-clients': '0',
     requirepass: password,
     'cluster-bus-password': password,
   };
   const setup = configureEmbedded([...recorded, ...Object.entries(fixed), ...lines], new PrivateDirectory());
+  if (tier !== null) {
+    // Not directives, because the free space may not allow their ratio.
+    setup.config.assign('tier-dir', fromUtf8(tier.directory));
+    setup.config.assign('tier-size', `${tier.size}`);
+    setup.config.assign('maxmemory', `${tier.maxmemory}`);
+  }
   let warnings: string[] = [];
   setup.log.onWarning = (text) => {
     warnings = [...warnings, text.trim()].slice(-QUOTED_WARNINGS);
   };
   const failure = (text: string): ToolError => new ToolError([text, ...warnings].join('\n  '));
-  const server = new Server(setup, { ownsThread: false });
+  const server = createServer(setup);
   const keepAlive = setInterval(() => {}, 1000);
   const save = (): string => {
     if (!server.rdb.save({ keepCache: true, unlogged: true }))
@@ -105,6 +129,11 @@ export async function withScratchServer<T>(
     await server.stop(new Set(['nosave', 'now', 'force']));
     clearInterval(keepAlive);
   }
+}
+
+export function footprintOf({ server }: ScratchServer): Footprint {
+  const info = parseInfo(infoText(server, ['memory', 'tier']));
+  return { memory: Number(info.used_memory), coldBytes: Number(info.tier_cold_bytes ?? 0) };
 }
 
 export function countKeys({ server }: ScratchServer): number {

@@ -4,6 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { open, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { affectsLoading, type ChainSummary, newChainName } from '../../backup/archive/manifest.js';
+import { TIER_PARAMETERS, tierSettings } from '../../backup/archive/tier-settings.js';
 import { DirectoryStore } from '../../backup/store/directory.js';
 import { BackupError } from '../../backup/store/store.js';
 import { ChainWriter } from '../../backup/upload/chain-writer.js';
@@ -111,5 +112,8 @@ async function loadingSettings(shard: Shard): Promise<Record<string, string>> {
   const pairs = words.flatMap((name, i) =>
     i % 2 === 0 && affectsLoading(name) ? [[name, words[i + 1]]] : [],
   );
-  return { databases, 'cluster-databases': databases, ...Object.fromEntries(pairs) };
+  // Patterns do not match Kvasir's own parameters.
+  const values = await Promise.all(TIER_PARAMETERS.map((name) => shard.setting(name)));
+  const tier = tierSettings((name) => values[TIER_PARAMETERS.indexOf(name)]);
+  return { databases, 'cluster-databases': databases, ...Object.fromEntries(pairs), ...tier };
 }

@@ -1,6 +1,5 @@
 /** `kvasir backup verify` */
 
-import { tmpdir } from 'node:os';
 import { DamageError, listParts, readManifest, readParts } from '../../backup/archive/chain-reader.js';
 import { type ChainSummary, formatTime } from '../../backup/archive/manifest.js';
 import { Timeline } from '../../backup/archive/timeline.js';
@@ -11,12 +10,14 @@ import { counted } from '../../client/node-state.js';
 import type { Report } from '../cluster/screen.js';
 import { replay } from './replay.js';
 import { countKeys, withScratchDirectory } from './scratch.js';
+import { temporaryParent } from './scratch-tier.js';
 import { ageOf, nameOfDeployment, openArchive, type SelectOptions, selectPieces } from './select.js';
 import { parseDuration } from './time.js';
 
 const DELETION_POLL_MS = 500;
 
 export interface VerifyOptions extends SelectOptions {
+  readonly tierDir?: string;
   readonly config?: string;
   readonly maxAge?: string;
 }
@@ -45,7 +46,7 @@ export async function verify(source: string, options: VerifyOptions, report: Rep
       );
       gapCount++;
     }
-    await withScratchDirectory(tmpdir(), async (scratch) => {
+    try {
       const pieces = selectPieces(archive, chains, options, report);
       const ageMs = ageOf(pieces);
       if (ageMs > maxAgeMs)
@@ -56,12 +57,21 @@ export async function verify(source: string, options: VerifyOptions, report: Rep
         problems.add(
           `The backup of ${nameOfDeployment(chains)} has a time in the future, so its age is unknown.`,
         );
+      const parent = await temporaryParent(store, pieces);
       for (const piece of pieces) {
-        const keys = await replay(piece, { store, scratch, config: options.config, report }, countKeys);
+        const keys = await withScratchDirectory(parent, (scratch) =>
+          replay(
+            piece,
+            { store, scratch, config: options.config, tierDir: options.tierDir, report },
+            countKeys,
+          ),
+        );
         report.ok(`Chain ${piece.chain.name} loads, with ${keys} keys.`);
         if (piece.span === piece.chain.spans.at(-1)) unread.delete(piece.chain);
       }
-    }).catch(collect);
+    } catch (error) {
+      collect(error);
+    }
     for (const chain of unread)
       await checkFiles(store, chain, report)
         .catch((error) => ignoreIfDeleted(store, chain, error, report))

@@ -10,7 +10,8 @@ import { isClusterNode, readInfo, requireDataServer } from '../../client/info.js
 import { databases, keysByDatabase } from '../../client/keys.js';
 import { counted } from '../../client/node-state.js';
 import { ReconnectingConnection } from '../../client/reconnecting.js';
-import { dataMemory, describeFit, fits, roomOf } from '../../client/room.js';
+import { dataBytes, describeFit, fits, KEY_OVERHEAD_BYTES, roomOf } from '../../client/room.js';
+import { COLD_ENTRY_BYTES, measureKeys, tierableOfPayload } from '../../client/tierable.js';
 import { ClusterView } from '../../client/view.js';
 import { quote } from '../../config/quoting.js';
 import {
@@ -127,13 +128,30 @@ async function importKeys(
 
 /** Only warns, because it assumes that the keys spread evenly over the slots. */
 async function reportRoom({ report }: Context, view: ClusterView, source: Requester): Promise<void> {
-  const bytes = dataMemory(await readInfo(source, 'memory'));
+  const bytes = dataBytes(await readInfo(source));
+  let share: number | undefined;
   for (const { name, connection, slots } of view.primaries) {
-    const room = roomOf(name, parseInfo(String(await connection.request(['INFO', 'memory']))));
-    const need = { bytes: (bytes * slots.count) / SLOTS, low: 0.5, high: 2 };
-    if (fits(need, room.free) !== 'yes') report.warning(describeFit(need, room));
+    const room = roomOf(name, parseInfo(String(await connection.request(['INFO']))));
+    if (room.tier) share ??= await tierableShare(source);
+    const part = (bytes * slots.count) / SLOTS;
+    const need = { bytes: part, tierable: part * (share ?? 0), low: 0.5, high: 2 };
+    if (fits(need, room) !== 'yes') report.warning(describeFit(need, room));
     else if (room.free !== Infinity) report.line(describeFit(need, room));
   }
+}
+
+/** The share of the source's data that can move to a tier, by the first keys of a scan of each database. */
+async function tierableShare(source: Requester): Promise<number> {
+  const total = { bytes: 0, tierable: 0 };
+  for (const [db, count] of await keysByDatabase(source)) {
+    await source.ask(['SELECT', db]);
+    const [, keys] = (await source.ask(['SCAN', 0, 'COUNT', SCAN_COUNT])) as [string, string[]];
+    if (keys.length === 0) continue;
+    const { bytes, tierable } = await measureKeys(source, keys);
+    total.bytes += (bytes / keys.length + KEY_OVERHEAD_BYTES) * count;
+    total.tierable += (tierable / keys.length) * count;
+  }
+  return total.tierable / (total.bytes || 1);
 }
 
 /** MIGRATE carries only keys. Names the source's function libraries that some primary lacks, or has with other code. */
@@ -161,13 +179,18 @@ async function evictedKeys({ primaries }: ClusterView): Promise<number> {
 }
 
 /** The larger of the key's size on the source and in Kvasir. MEMORY USAGE alone may be refused, or count a compressed list. */
-async function keyBytes(source: Requester, key: string): Promise<number> {
+async function keyBytes(source: Requester, key: string): Promise<[bytes: number, resident: number]> {
   const [usage, dump] = await Promise.all([
     source.request(['MEMORY', 'USAGE', key, 'SAMPLES', 0]),
     source.ask(['DUMP', key]),
   ]);
-  if (typeof dump !== 'string') return 0;
-  return Math.max(decodedBytes(key, Buffer.from(dump, 'latin1')), typeof usage === 'number' ? usage : 0);
+  if (typeof dump !== 'string') return [0, 0];
+  const payload = Buffer.from(dump, 'latin1');
+  const bytes = Math.max(decodedBytes(key, payload), typeof usage === 'number' ? usage : 0);
+  return [
+    bytes,
+    KEY_OVERHEAD_BYTES + (tierableOfPayload(payload) > 0 ? key.length + COLD_ENTRY_BYTES : bytes),
+  ];
 }
 
 /** Yields each key with the reply to its MIGRATE. */
@@ -198,7 +221,7 @@ async function* migrateDatabase(
     // One at a time: MIGRATE blocks the source, for the whole timeout if the target is unreachable.
     for (const [i, key] of keys.entries()) {
       const { target, guard } = owners.find(({ target }) => target.primary.slots.has(Number(keySlots[i])))!;
-      await guard?.reserve(await keyBytes(source, key));
+      await guard?.reserve(...(await keyBytes(source, key)));
       yield [key, await target.migrate(db, key)];
     }
     await Promise.all(owners.map(({ guard }) => guard?.check()));

@@ -1,18 +1,20 @@
-/** Estimates whether the keys fit below the `maxmemory` of each target shard. */
+/** Estimates whether the keys fit below the `maxmemory` of each target shard, and into its tier. */
 import { SLOTS } from '../../base/slots.js';
 import {
   describeFit,
   describeRoom,
   fits,
   KEY_OVERHEAD_BYTES,
+  limitOf,
   type Room,
   roomOf,
   SLOT_OVERHEAD_BYTES,
 } from '../../client/room.js';
+import { COLD_ENTRY_BYTES, tierableOfPayload, tierableOfUsage } from '../../client/tierable.js';
 import { Config } from '../../config/config.js';
 import { openAddon } from '../../native/addon.js';
 import type { DataRecord } from '../../native/import.js';
-import { Deployment, type KeyName, type Shard } from './deployment.js';
+import { Deployment, type KeyName, type Shard, text } from './deployment.js';
 import { KeySizes } from './key-sizes.js';
 import { hasExpired, NO_DEADLINE } from './key-state.js';
 import type { Source } from './source.js';
@@ -42,6 +44,8 @@ interface Budget {
   /** In a cluster, the slots of each database whose tables are in `needed`. */
   readonly tables: Set<number>;
   needed: number;
+  /** The part of `needed` that can move to the shard's tier. */
+  tierable: number;
 }
 
 export class Capacity {
@@ -61,7 +65,7 @@ export class Capacity {
     const budgets = new Map<Shard, Budget>();
     for (const shard of target.shards) {
       const databases = (await shard.databases()).map(([db]) => db);
-      const room = roomOf(shard.name, await shard.info('memory'), flush && databases.length > 0);
+      const room = roomOf(shard.name, await shard.info('default'), flush && databases.length > 0);
       if (room.free === Infinity) continue;
       const isKvasir = (await shard.info('server')).kvasir_version !== undefined;
       budgets.set(shard, {
@@ -72,6 +76,7 @@ export class Capacity {
         occupied: new Set(flush ? [] : databases),
         tables: new Set(),
         needed: 0,
+        tierable: 0,
       });
     }
     return budgets.size === 0 ? null : new Capacity(source, target, budgets);
@@ -85,12 +90,19 @@ export class Capacity {
     if (budget === undefined || hasExpired(record.deadline, target.now())) return;
     const size = budget.sizes.add(record);
     let bytes = budget.isKvasir ? size?.bytes : size?.unshared;
+    const hasTier = budget.room.tier !== undefined;
+    let tierable = hasTier && size !== undefined ? tierableOfPayload(record.data) : 0;
+    // The file does not round sizes up as the allocator does.
+    if (tierable > 0) bytes = tierable + record.key.length + COLD_ENTRY_BYTES;
     if (bytes === undefined && source instanceof Deployment) {
       this.#rough = true;
       bytes = await memoryUsage(source.shardOf(record.key), record);
+      if (hasTier) tierable = await tierableUsage(source.shardOf(record.key), record, bytes ?? 0);
     }
     this.#unknown ||= bytes === undefined;
     const replaced = budget.occupied.has(record.db) ? ((await memoryUsage(shard, record)) ?? 0) : 0;
+    if (hasTier && replaced > 0) tierable -= await tierableUsage(shard, record, replaced);
+    budget.tierable += tierable;
     const overhead = KEY_OVERHEAD_BYTES + (record.deadline === NO_DEADLINE ? 0 : DEADLINE_BYTES);
     budget.needed += (bytes ?? 0) + (replaced > 0 ? -replaced : overhead);
     if (!target.clustered || budget.occupied.has(record.db)) return;
@@ -103,12 +115,13 @@ export class Capacity {
   verdict({ isRestore = false, allowsEviction = false }): { obstacles: string[]; doubts: string[] } {
     const obstacles: string[] = [];
     const doubts: string[] = [];
-    for (const { needed, room, sameEncodings } of this.budgets.values()) {
-      const need = { bytes: needed, ...(sameEncodings && !this.#rough ? MEASURED : ROUGH) };
-      const fit = fits(need, room.free);
-      if (fit === 'no') obstacles.push(`${describeFit(need, room)} Raise it.`);
-      else if (isRestore && needed * RESTORE_MARGIN > room.free && !(allowsEviction && room.evicts === 'all'))
-        obstacles.push(`${describeFit(need, room)} Raise it for the restore.`);
+    for (const { needed, tierable, room, sameEncodings } of this.budgets.values()) {
+      const need = { bytes: needed, tierable, ...(sameEncodings && !this.#rough ? MEASURED : ROUGH) };
+      const fit = fits(need, room);
+      const lacksMargin = fits({ ...need, low: RESTORE_MARGIN }, room) === 'no';
+      if (fit === 'no') obstacles.push(`${describeFit(need, room)} Raise ${limitOf(room)}.`);
+      else if (isRestore && lacksMargin && !(allowsEviction && room.evicts === 'all'))
+        obstacles.push(`${describeFit(need, room)} Raise ${limitOf(room)} for the restore.`);
       else if (this.#unknown)
         doubts.push(`The keys may not fit: the source refuses MEMORY USAGE, and ${describeRoom(room)}.`);
       else if (fit === 'perhaps') doubts.push(describeFit(need, room));
@@ -123,6 +136,10 @@ export class Capacity {
 async function memoryUsage(shard: Shard, { db, key }: KeyName): Promise<number | undefined> {
   const reply = (await shard.request(['MEMORY', 'USAGE', key], db)) ?? 0;
   return typeof reply === 'number' ? reply : undefined;
+}
+
+async function tierableUsage(shard: Shard, { db, key }: KeyName, usage: number): Promise<number> {
+  return tierableOfUsage(key, text(await shard.request(['TYPE', key], db)), usage);
 }
 
 async function hasDefaultEncodings(shard: Shard): Promise<boolean> {
