@@ -9,6 +9,7 @@ import { until } from '../../servers/nodes.js';
 import { type BenchServer, freePort } from '../../servers/server.js';
 import {
   BASE_SHARE,
+  infoOf,
   MB,
   newFolder,
   PATIENCE_SECONDS,
@@ -90,7 +91,12 @@ export class Check {
     const remove = (path: string) => rmSync(path, { recursive: true, force: true });
     process.once('exit', () => [store, folder].map(remove));
     await server.client.command('CONFIG', 'SET', 'appendonly', 'yes', 'backup-to', store);
-    const writes = await this.#writeDuring(untilField(server, 'backup_state', 'ok'), server, 'backup');
+    const hasBase = async () => Number((await infoOf(server)).backup_restorable_time) > 0;
+    const writes = await this.#writeDuring(
+      until('the backup', hasBase, PATIENCE_SECONDS, 100),
+      server,
+      'backup',
+    );
     await this.#backupTool('now', `127.0.0.1:${server.port}`);
     const [digest, peak] = [await digestOf(server), peakOf(server)];
     remove(await server.stop());
@@ -114,11 +120,14 @@ export class Check {
       return job.includes('state\nsuccess');
     };
     const batch = (i: number) => writeBatch(this.settings, 'migration', i);
-    const batches = await writeDuring(until('the migration', hasEnded, PATIENCE_SECONDS), (i) =>
-      source.client.pipeline(batch(i)).catch((error: Error) => {
-        if (!error.message.startsWith('MOVED')) throw error;
-        return target.client.pipeline(batch(i));
-      }),
+    const batches = await writeDuring(
+      this.settings,
+      until('the migration', hasEnded, PATIENCE_SECONDS),
+      (i) =>
+        source.client.pipeline(batch(i)).catch((error: Error) => {
+          if (!error.message.startsWith('MOVED')) throw error;
+          return target.client.pipeline(batch(i));
+        }),
     );
     const peaks = [source, target].map(peakOf);
     const [digest, reference] = await Promise.all([
@@ -167,7 +176,10 @@ export class Check {
   }
 
   async #writeDuring(work: Promise<void>, { client }: BenchServer, seed: string): Promise<number> {
-    return BATCH * (await writeDuring(work, (i) => client.pipeline(writeBatch(this.settings, seed, i))));
+    return (
+      BATCH *
+      (await writeDuring(this.settings, work, (i) => client.pipeline(writeBatch(this.settings, seed, i))))
+    );
   }
 
   #addRow(step: string, writes: number, peaks: readonly number[]): void {

@@ -69,7 +69,8 @@ export async function start(
   return server;
 }
 
-const infoOf = async ({ client }: BenchServer): Promise<Fields> => parseInfo(await client.command('INFO'));
+export const infoOf = async ({ client }: BenchServer): Promise<Fields> =>
+  parseInfo(await client.command('INFO'));
 
 export const untilField = (server: BenchServer, field: string, value: string): Promise<void> =>
   until(`${field}:${value}`, async () => (await infoOf(server))[field] === value, PATIENCE_SECONDS, 50);

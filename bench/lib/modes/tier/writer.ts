@@ -4,7 +4,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Settings } from '../../options.js';
 
 export const BATCH = 20;
-const PAUSE_MS = 10;
+/** Writes a second. A small data set gets fewer, or they would outgrow it. */
+const rateFor = (keys: number): number => Math.min(2000, keys / 100);
 
 /** Half of the writes need the old value. Sending a batch twice changes nothing. */
 export function writeBatch({ keys, valueSize }: Settings, seed: string, batch: number): string[][] {
@@ -20,12 +21,13 @@ export function writeBatch({ keys, valueSize }: Settings, seed: string, batch: n
 
 /** Calls `send` with 0, 1 and so on until `work` has ended, and returns the number of calls. */
 export async function writeDuring(
+  { keys }: Settings,
   work: Promise<unknown>,
   send: (batch: number) => Promise<unknown>,
 ): Promise<number> {
   let [batches, hasEnded] = [0, false];
   const write = async (): Promise<void> => {
-    for (; !hasEnded; await sleep(PAUSE_MS)) await send(batches++);
+    for (; !hasEnded; await sleep((1000 * BATCH) / rateFor(keys))) await send(batches++);
   };
   const end = (): void => {
     hasEnded = true;
