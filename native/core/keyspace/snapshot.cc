@@ -269,10 +269,11 @@ bool Snapshots::retain(Database::Contents* contents) {
 }
 
 void Snapshots::enforce_ceiling() {
-  if (!memory().is_overshooting() || !ceiling_for) return;
+  if (memory().copies() + memory().exempt() <= memory().allowance() || !ceiling_for) return;
   const size_t used = used_memory();
-  peak_used_ = std::max(peak_used_, used);
-  if (used + memory().copies() <= ceiling_for(peak_used_)) return;
+  peak_used_ = std::max(peak_used_, used - std::min(used, memory().exempt()));
+  if (used + memory().copies() <= std::max(ceiling_for(peak_used_), peak_used_ + memory().allowance()))
+    return;
   for (SnapshotWalk* walk : walks_) {
     if (walk->error_ != 0 || walk->done() || !walk->target_.may_fail()) continue;
     walk->error_ = ENOMEM;

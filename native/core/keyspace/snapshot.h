@@ -146,7 +146,7 @@ class Snapshots {
   // brings memory back within the budget and cleans up after abandoned walks. Returns true if there is more
   // that does not wait for the spill thread.
   bool maintain(uint64_t until_us);
-  // Fails the walks that keep values, if their copies have taken the process to its ceiling.
+  // Fails the walks that keep values, if those have taken the process to its ceiling.
   void enforce_ceiling();
   // Whether that has happened since the last call.
   bool take_reached_ceiling() { return std::exchange(reached_ceiling_, false); }

@@ -113,3 +113,13 @@ test.each([
   await expect.poll(() => server.info('rdb_last_bgsave_status')).toBe('err');
   expect(await client.pipeline([['GETRANGE', `key:${KEYS - 1}`, 0, 0], ['SAVE']])).toEqual(['y', 'OK']);
 });
+
+test('flushed keys that a save still needs count towards the ceiling', async () => {
+  const { server, client, figure } = await startFilled(96 * MB);
+  server.disk.hold('write');
+  await client.pipeline([['BGSAVE'], ['FLUSHDB']]);
+  await expect.poll(() => figure('mem_not_counted_for_evict')).toBeGreaterThan(15 * MB);
+  await client.pipeline(OVERWRITES);
+  await server.process.logged(/A snapshot was given up/);
+  await expect.poll(() => figure('used_memory')).toBeLessThan(30 * MB);
+});

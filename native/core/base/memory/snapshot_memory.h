@@ -69,7 +69,8 @@ class SnapshotMemory : public std::enable_shared_from_this<SnapshotMemory> {
   [[nodiscard]] bool should_spill() const { return unqueued() > limit_ && has_queue_room() && can_spill(); }
   // Whether background work may add to the spill queue. Writes always may.
   [[nodiscard]] bool has_queue_room() const { return bytes(Account::kQueued) <= limit_ / 4; }
-  [[nodiscard]] bool is_overshooting() const { return copies() > limit_; }
+  // What snapshots may always add to the process. Some data is spilled only above the limit.
+  [[nodiscard]] size_t allowance() const { return limit_ + limit_ / 2; }
 
   // Sets the directory for spill files. If it is empty, nothing is ever spilled.
   void set_directory(std::string directory);
