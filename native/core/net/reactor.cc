@@ -173,9 +173,14 @@ void Reactor::catch_up_with_primary() {
 // Runs the queued requests and, if they need an fsync, those that arrive meanwhile.
 void Reactor::fill_fsync_group() {
   constexpr int kMaxPasses = 8;
+  // A late request passes the input of other connections. After a longer time, that may be a write which
+  // its client has given up.
+  constexpr uint64_t kMaxLateUs = 2000;
+  const uint64_t began_us = engine_->core.mono_us;
   for (int pass = 0; pass < kMaxPasses && reader_.has_requests(); pass++) {
     runner_.run_queued(replies_, [this] { deliver(); });
     if (engine_->aof.waiting() == 0) return;
+    if (mono_us() > began_us + kMaxLateUs) break;
     fsync_group_.read_late_clients(reader_);
     // Updates the clock, or a late request could see a key that had expired before it was sent.
     engine_->core.update_clock();

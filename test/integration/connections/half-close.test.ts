@@ -61,6 +61,29 @@ describe.each(['1', '3'])('with io-threads %s', (threads) => {
     }
   });
 
+  test('a write abandoned during a slow command runs before a newer one that could share its fsync', async () => {
+    const server = await start([
+      '--appendonly',
+      'yes',
+      '--appendfsync',
+      'always',
+      '--enable-debug-command',
+      'yes',
+    ]);
+    const [slow, old, newer] = await Promise.all([1, 2, 3].map(() => server.connect()));
+    await old.send('PING');
+    await newer.send('SET', 'k', 'first');
+    const slept = slow.pipeline([
+      ['INCR', 'n'],
+      ['DEBUG', 'LOG', 'sleeping'],
+      ['DEBUG', 'SLEEP', 0.5],
+    ]);
+    await server.logged(/sleeping/);
+    await once(old.socket.end('SET k old\r\n'), 'finish');
+    await Promise.all([newer.send('SET', 'k', 'new'), old.closed(), slept]);
+    expect(await slow.send('GET', 'k')).toBe('new');
+  });
+
   test('a client gets its replies while a script is busy', async () => {
     const server = await start(['--busy-reply-threshold', '1']);
     const [busy, client] = await Promise.all([server.connect(), server.connect()]);

@@ -55,6 +55,9 @@ void RequestReader::on_readable(Connection& c, bool ended) {
   if (ended && !std::exchange(c.ended, true) && (c.suspended || c.has_delayed_input()))
     connections_.ended().add(c);
   read(c);
+  // Otherwise a lent connection that ends later would pass this one.
+  if (ended && c.turn_requests > 0 && io_threads_.active() && parts_.core.busy == nullptr)
+    connections_.ended().add(c);
 }
 
 void RequestReader::receive() {
