@@ -88,6 +88,11 @@ describe('the timeline', () => {
     expect(chosen(chains, Infinity, 30)).toBe('1:0,16383');
   });
 
+  test('a replaced primary that wakes for a moment is no rival', () => {
+    const stopped = [chain(0, 10, {}, { run: 'r' }), chain(20, 20, {}, { run: 'r' })];
+    expect(new Timeline([...stopped, chain(13, 25, { term: 2 })]).conflicts).toEqual([]);
+  });
+
   test.each([
     ['a drill has ended', [chain(0, 30), chain(10, 20, { term: 2 })]],
     ['a drill still runs', [chain(0, 30), chain(10, 31, { term: 2 })]],
