@@ -25,7 +25,7 @@ import {
 } from './aof-load.js';
 import { type AofObserver, type AofPaths, AofStore, type BaseFormat, type BaseWatcher } from './aof-store.js';
 import { error, monotonicSeconds, type ReplyEffect, replyOf, status } from './effects.js';
-import { sizeOf } from './file-contents.js';
+import { hasData, sizeOf } from './file-contents.js';
 import {
   INITIAL,
   type RewriteEffect,
@@ -208,6 +208,10 @@ export class AppendOnlyFile {
     if (this.foundAtStart) {
       const seconds = ((performance.now() - began) / 1000).toFixed(3);
       log.notice(`DB loaded from append only file: ${seconds} seconds`);
+      if (!native.cluster.hasKeys() && hasData(rdb))
+        log.warning(
+          `The append-only file has no keys, so the data in ${rdb} is not loaded, and the next save replaces it. To use it, run SHUTDOWN NOSAVE and remove the append-only files.`,
+        );
     } else if (sizeOf(rdb)) {
       await loadRdb();
       if (this.#closed) return;

@@ -91,6 +91,16 @@ describe('a first AOF beside an RDB file', () => {
     expect(await incrementAndCrash(directory)).toBe(3);
   });
 
+  test('that is empty and hides a later RDB file is reported', async () => {
+    const directory = await saved();
+    const path = join(directory, 'dump.rdb');
+    const rdb = readFileSync(path);
+    rmSync(path);
+    await (await start(directory)).kill();
+    writeFileSync(path, rdb);
+    expect((await start(directory)).log).toMatch(/has no keys, so the data in .*dump.rdb is not loaded/);
+  });
+
   test('survives a crash before each of its files', async () => {
     const directory = await saved();
     const files = ['1.base.rdb', '1.incr.aof', 'manifest'];
