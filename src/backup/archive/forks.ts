@@ -68,8 +68,8 @@ function periodsByShardAndTerm(spans: readonly ChainSpan[]): Map<string, Map<num
     const end = { chain, slots, to, coveredUntil: coveredUntil(chain, span) };
     const last = open.get(chain.run);
     // A primary that wakes from a stop claims its old term until it hears from the other nodes.
-    if (last?.term === term && from > last.coveredUntil + USUAL_OVERLAP_MS && to - from <= USUAL_OVERLAP_MS)
-      continue;
+    const isBrief = chain.snapshotIntervalMs === null && to - from <= USUAL_OVERLAP_MS;
+    if (isBrief && last?.term === term && from > last.to + USUAL_OVERLAP_MS) continue;
     if (last?.term === term && from <= last.coveredUntil + CLOCK_JUMP_MS) {
       if (to >= last.to) Object.assign(last, end);
       continue;
