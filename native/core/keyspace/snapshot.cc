@@ -326,6 +326,8 @@ bool Snapshots::maintain(uint64_t until_us) {
 }
 
 bool Snapshots::maintain_once(uint64_t until_us) {
+  // The ceiling needs their size even while they cannot be serialized.
+  if (!memory().has_queue_room() && measure_flushed()) return true;
   const bool over_budget = memory().should_spill();
   if (over_budget && StringPin::spill_orphan(&memory())) return true;
   for (SnapshotWalk* walk : walks_) {
