@@ -101,6 +101,7 @@ void Reactor::on_close(Connection& c) {
 void Reactor::turn() {
   turn_.running = true;
   engine_->core.update_clock();
+  const uint64_t began_us = engine_->core.mono_us;
   io_threads_.apply_settings();
   collect_handshakes();
   reader_.receive();
@@ -115,7 +116,7 @@ void Reactor::turn() {
   if (engine_->core.replication.primary != nullptr) [[unlikely]]
     catch_up_with_primary();
   if (engine_->aof.active() && engine_->aof.policy() == FsyncPolicy::kAlways) [[unlikely]]
-    fill_fsync_group();
+    fill_fsync_group(began_us);
   // A commit may end a WAIT, which queues that client's next request.
   bool committed;
   do {
@@ -171,16 +172,15 @@ void Reactor::catch_up_with_primary() {
 }
 
 // Runs the queued requests and, if they need an fsync, those that arrive meanwhile.
-void Reactor::fill_fsync_group() {
+void Reactor::fill_fsync_group(uint64_t turn_began_us) {
   constexpr int kMaxPasses = 8;
   // A late request passes the input of other connections. After a longer time, that may be a write which
   // its client has given up.
   constexpr uint64_t kMaxLateUs = 2000;
-  const uint64_t began_us = engine_->core.mono_us;
   for (int pass = 0; pass < kMaxPasses && reader_.has_requests(); pass++) {
     runner_.run_queued(replies_, [this] { deliver(); });
     if (engine_->aof.waiting() == 0) return;
-    if (mono_us() > began_us + kMaxLateUs) break;
+    if (mono_us() > turn_began_us + kMaxLateUs) break;
     fsync_group_.read_late_clients(reader_);
     // Updates the clock, or a late request could see a key that had expired before it was sent.
     engine_->core.update_clock();

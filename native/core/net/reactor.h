@@ -69,7 +69,7 @@ class Reactor final : private ConnectionHandler {
   void collect_handshakes();
   void resume_waiting_clients();
   void catch_up_with_primary();
-  void fill_fsync_group();
+  void fill_fsync_group(uint64_t turn_began_us);
   bool commit();
   bool persist();
   void deliver();

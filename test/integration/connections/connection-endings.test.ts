@@ -301,6 +301,14 @@ describe.each(['1', '3'])('with io-threads %s', (threads) => {
     test.each([
       { name: 'DEL', commands: [MOVE, ['DEL', 'jobs']] },
       { name: 'a script', commands: [MOVE, ['EVAL', "redis.call('DEL', 'jobs')", 0]] },
+      {
+        name: 'DEL behind a refused script',
+        commands: [
+          ['LPOP', 'other'],
+          ['EVAL', "redis.call('COPY', 'jobs', 'kept')", 0],
+          ['DEL', 'jobs'],
+        ],
+      },
       { name: 'a transaction', commands: [MOVE, ['MULTI'], ['FLUSHDB'], ['EXEC']] },
       { name: 'LTRIM after a transaction', commands: [['MULTI'], MOVE, ['EXEC'], ['LTRIM', 'jobs', 1, 0]] },
     ])('does not delete with $name what it was refused to take', async ({ commands }) => {

@@ -84,6 +84,18 @@ describe.each(['1', '3'])('with io-threads %s', (threads) => {
     expect(await slow.send('GET', 'k')).toBe('new');
   });
 
+  test('an abandoned write that takes several reads runs before a newer one', async () => {
+    const server = await start([]);
+    const [old, newer, admin] = await Promise.all([1, 2, 3].map(() => server.connect()));
+    for (const client of [old, newer, admin]) await client.send('PING');
+    process.kill(server.pid, 'SIGSTOP');
+    await once(old.socket.end(`SET k ${'x'.repeat(40_000)}\r\n`), 'finish');
+    const written = newer.send('SET', 'k', 'new');
+    process.kill(server.pid, 'SIGCONT');
+    await Promise.all([written, old.closed()]);
+    expect(await admin.send('STRLEN', 'k')).toBe(3);
+  });
+
   test('a client gets its replies while a script is busy', async () => {
     const server = await start(['--busy-reply-threshold', '1']);
     const [busy, client] = await Promise.all([server.connect(), server.connect()]);

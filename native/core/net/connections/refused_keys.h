@@ -15,6 +15,7 @@ class RefusedKeys {
  public:
   void add(const Command& command, std::span<const Slice> argv) {
     if (!command.accepts(argv.size())) return;
+    are_unknown_ |= command.program != Program::kNone || command.db_args == DbArgs::kSwapdb;
     each_key(command, argv, [&](int i) { hashes_.insert(hash_bytes(argv[static_cast<size_t>(i)])); });
   }
 
@@ -26,11 +27,12 @@ class RefusedKeys {
       has_keys = true;
       names_one |= hashes_.contains(hash_bytes(argv[static_cast<size_t>(i)]));
     });
-    return names_one || !has_keys || command.program != Program::kNone;
+    return are_unknown_ || names_one || !has_keys || command.program != Program::kNone;
   }
 
  private:
   std::unordered_set<uint64_t> hashes_;
+  bool are_unknown_ = false;  // a refused command might have moved any key
 };
 
 }  // namespace kvasir

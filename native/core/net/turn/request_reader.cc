@@ -1,5 +1,6 @@
 #include "net/turn/request_reader.h"
 
+#include <sys/ioctl.h>
 #include <sys/uio.h>
 
 #include <algorithm>
@@ -42,6 +43,11 @@ bool waits_while_busy(const Connection& c) {
          (c.counted_as_ended && !has_nothing_to_run(c));
 }
 
+bool has_further_input(const Connection& c) {
+  int unread = 0;
+  return c.parser.has_pending() || (ioctl(c.socket.fd(), FIONREAD, &unread) == 0 && unread > 0);
+}
+
 }  // namespace
 
 void RequestReader::on_readable(Connection& c, bool ended) {
@@ -50,13 +56,20 @@ void RequestReader::on_readable(Connection& c, bool ended) {
   if (ended && c.channel != nullptr && parts_.core.busy == nullptr) [[unlikely]] {
     if (const IoChannel::Input* const input = io_threads_.recall_with_input(c)) queue_parsed(c, *input);
     if (c.closing) return;
-    connections_.ended().add(c);
   }
   if (ended && !std::exchange(c.ended, true) && (c.suspended || c.has_delayed_input()))
     connections_.ended().add(c);
   read(c);
-  // Otherwise a lent connection that ends later would pass this one.
-  if (ended && c.turn_requests > 0 && io_threads_.active() && parts_.core.busy == nullptr)
+  if (!ended || c.closing || c.read_turn != turn_.number || parts_.core.busy != nullptr) return;
+  // Newer writes must pass neither the rest of its input nor, since I/O threads deliver requests out of
+  // order, the writes that it has queued.
+  const auto is_own_write = [&](const QueuedRequest& item) {
+    const Command* const command = item.pending.command;
+    return item.connection.get() == &c && command != nullptr &&
+           (command->may_write() || command->has(Trait::kRunsTransaction));
+  };
+  const auto queued = std::span(queue_).last(std::min<size_t>(c.turn_requests, queue_.size()));
+  if (has_further_input(c) || (io_threads_.size() > 1 && std::ranges::any_of(queued, is_own_write)))
     connections_.ended().add(c);
 }
 
