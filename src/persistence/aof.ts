@@ -208,7 +208,7 @@ export class AppendOnlyFile {
     if (this.foundAtStart) {
       const seconds = ((performance.now() - began) / 1000).toFixed(3);
       log.notice(`DB loaded from append only file: ${seconds} seconds`);
-      if (!native.cluster.hasKeys() && hasData(rdb))
+      if (!this.#deps.native.cluster.hasKeys() && hasData(rdb))
         log.warning(
           `The append-only file has no keys, so the data in ${rdb} is not loaded, and the next save replaces it. To use it, run SHUTDOWN NOSAVE and remove the append-only files.`,
         );
