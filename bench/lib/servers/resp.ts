@@ -67,12 +67,14 @@ export class RespClient {
   }
 
   /** Sends `count` commands that are encoded already. */
-  exchange(requests: string | Buffer, count: number): Promise<string[]> {
+  exchange(requests: string | Buffer | Buffer[], count: number): Promise<string[]> {
     const replies = Array.from(
       { length: count },
       () => new Promise<string>((resolve, reject) => this.waiting.push({ resolve, reject })),
     );
-    this.socket.write(requests);
+    this.socket.cork();
+    for (const part of Array.isArray(requests) ? requests : [requests]) this.socket.write(part);
+    this.socket.uncork();
     return Promise.all(replies);
   }
 

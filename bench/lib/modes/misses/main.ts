@@ -84,8 +84,14 @@ async function measure(mixed: Trace, sides: readonly Side[], settings: ModeSetti
         await server.client.command('CONFIG', 'SET', 'maxmemory', `${empty + room}`);
         servers.push(server);
       }
-      const run = (server: BenchServer) =>
-        replay(server.client, trace, room / settings.seconds).finally(() => server.kill());
+      const run = (server: BenchServer, i: number) =>
+        replay(server.client, trace, room / settings.seconds)
+          .catch((error: Error) => {
+            throw new Error(
+              `${nameOf(sides[i]!)} on ${trace.name}, ${sizing} sizes, ${room} bytes: ${error.message}`,
+            );
+          })
+          .finally(() => server.kill());
       runs.push(async () => ({
         trace: trace.name,
         sizing,

@@ -1,6 +1,6 @@
 /** A look-aside cache: it reads each key of a trace, and stores those that are missing. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { RespClient } from '../../servers/resp.js';
+import { encode, type RespClient } from '../../servers/resp.js';
 import type { Trace } from './traces.js';
 
 /** In percent of the requests, and of their bytes. */
@@ -16,20 +16,29 @@ export async function replay(client: RespClient, trace: Trace, maxBytesPerSecond
   const began = performance.now();
   const storedAt = new Map<number, number>();
   const missed = { requests: 0, bytes: 0 };
-  let writes: string[][] = [];
+  const filler = Buffer.alloc(
+    sizes.reduce((a, b) => Math.max(a, b)),
+    'x',
+  );
+  const setEnd = Buffer.from(lifetime ? '\r\n$2\r\nEX\r\n$5\r\n86400\r\n' : '\r\n');
+  /** The parts of each request. */
+  let writes: Buffer[][] = [];
   for (let at = 0; at < requests.length; at += BATCH) {
     // The servers go at their own pace, so a deadline is set when it is due.
     for (const [key, stored] of storedAt) {
       if (stored + lifetime! > at) break;
       storedAt.delete(key);
-      writes.push(['PEXPIRE', `key:${key}`, '1']);
+      writes.push([Buffer.from(encode(['PEXPIRE', `key:${key}`, '1']))]);
     }
     const keys = requests.slice(at, at + BATCH);
-    const replies = await client.pipeline([...writes, ...keys.map((key) => ['STRLEN', `key:${key}`])]);
+    const reads = Buffer.from(keys.map((key) => `STRLEN key:${key}\r\n`).join(''));
+    const replies = await client.exchange([...writes.flat(), reads], writes.length + keys.length);
     const missing = new Set(keys.filter((_, i) => replies[writes.length + i] === '0'));
     writes = [];
     for (const key of missing) {
-      writes.push(['SET', `key:${key}`, 'x'.repeat(sizes[key]!), ...(lifetime ? ['EX', '86400'] : [])]);
+      const name = `key:${key}`;
+      const head = `*${lifetime ? 5 : 3}\r\n$3\r\nSET\r\n$${name.length}\r\n${name}\r\n$${sizes[key]}\r\n`;
+      writes.push([Buffer.from(head), filler.subarray(0, sizes[key]), setEnd]);
       missed.requests++;
       missed.bytes += sizes[key]!;
       storedAt.delete(key);
