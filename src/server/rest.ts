@@ -1,5 +1,6 @@
 /** Serves `rest-port`. The server imports this module only if that port is set. */
 import type { Socket } from 'node:net';
+import type { ErrorBoundary } from '../base/error-boundary.js';
 import { freeDescriptors } from '../base/open-files.js';
 import { ServerError } from '../base/server-error.js';
 import { Listeners } from '../bus/listen.js';
@@ -23,7 +24,7 @@ function targetOf({ group, tls }: HttpDependencies): Target | null {
 
 /** Listens at every `bind` address and returns the function that stops the service. @throws ServerError */
 export async function startRest(
-  server: HttpDependencies & { readonly serving: boolean },
+  server: HttpDependencies & { readonly serving: boolean; readonly boundary: ErrorBoundary },
 ): Promise<() => void> {
   const { config, log, tls } = server;
   const secure = config.bool('rest-tls');
@@ -38,9 +39,12 @@ export async function startRest(
   });
   const servers = new HttpServers(HTTP_LIMITS, router, backend);
   const listeners = new Listeners(config, () =>
-    servers.create(secure ? () => tls.serverOptions : undefined).on('connection', (socket: Socket) => {
-      if (freeDescriptors() < SPARE_DESCRIPTORS) socket.destroy();
-    }),
+    servers.create(secure ? () => tls.serverOptions : undefined).on(
+      'connection',
+      server.boundary.wrap('a connection to rest-port', 'continue', (socket: Socket) => {
+        if (freeDescriptors() < SPARE_DESCRIPTORS) socket.destroy();
+      }),
+    ),
   );
   const stop = (): void => {
     listeners.close();
