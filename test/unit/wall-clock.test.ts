@@ -41,6 +41,7 @@ const ALLOWED: Record<string, string> = {
   'log.ts': 'log timestamp',
   'certificate.ts': 'validity of a generated certificate',
   'command-backup.ts': 'time of a backup',
+  'timeline.ts': 'whether a backup is dated in the future',
   'select.ts': 'relative times of a restore',
   'deployment.ts': 'key expiry in an import, corrected by the clock of the servers',
   'definitions.ts': 'version of the search indexes in a cluster',

@@ -107,8 +107,8 @@ test('parameters survive the configuration file', () => {
   // The first three parameters name files that loading would open. The last is a client ID, which is never
   // written to the file.
   const fixed = ['dir', 'logfile', 'cluster-enabled', 'import-mode-client'];
-  // Most combinations of a group's parameters are refused.
-  const varied = parameters.filter(({ name }) => !fixed.includes(name) && !name.startsWith('failover-'));
+  // Most combinations of a group's or a tier's parameters are refused.
+  const varied = parameters.filter(({ name }) => !fixed.includes(name) && !/^failover-|\btier\b/.test(name));
   for (let round = 0; round < 150; round++) {
     const config = loaded('');
     for (const parameter of varied) {
