@@ -170,6 +170,9 @@ class Stage {
   async act(step: SceneStep): Promise<Map<number, Map<string, string>>> {
     const actor = this.clients[step.client]!;
     const expected = actor.received + 1;
+    const before = step.commands.some(({ args }) => STRING_READ.test(args[0] ?? ''))
+      ? (await this.clientFields()).get(step.client)
+      : undefined;
     actor.write(step.commands.map(({ args }) => encode(this.arguments(args))).join(''));
     if (step.brief && !(await actor.until(() => actor.received >= expected || actor.closed))) {
       throw new Error('no reply to a command that waits for a moment');
@@ -180,7 +183,8 @@ class Stage {
       if (state === undefined) break;
       const read = Number(state.get('tot-net-in')) >= actor.sent;
       const blocked = state.get('flags')!.includes('b');
-      if (read && (blocked || Number(state.get('qbuf')) === 0)) break;
+      const waitsForDisk = blocked && before !== undefined && hasNotBegun(step, before, state);
+      if (read && !waitsForDisk && (blocked || Number(state.get('qbuf')) === 0)) break;
       if (Date.now() > deadline) throw new Error('a step is not read to its end');
     }
     if (step.pause !== undefined) await new Promise((resolve) => setTimeout(resolve, step.pause));
@@ -281,10 +285,26 @@ function masked(reply: Reply, ids: ReadonlyMap<string, number>): Reply {
  */
 function alike(a: Buffer, b: Buffer, stages: PerSide<Stage>, allowed: ReadonlySet<RuleName>): boolean {
   if (a.equals(b) || equalIgnoringProse(a, b)) return true;
+  // An argument in a MONITOR line may equal the id of a client on one server only.
+  const withNumbers = (frame: Buffer): string => JSON.stringify(masked(parseReply(frame), new Map()));
+  if (withNumbers(a) === withNumbers(b)) return true;
   const [x, y] = [masked(parseReply(a), stages.subject.ids), masked(parseReply(b), stages.reference.ids)];
   if (JSON.stringify(x) === JSON.stringify(y)) return true;
   for (const name of allowed) if (rules[name].same(x, y)) return true;
   return false;
+}
+
+const STRING_READ = /^(m?get|getrange|substr|getbit|bitcount|bitpos|bitfield_ro|lcs|dump)$/i;
+
+/** A client that waits for a tier's disk shows as blocked, but none of the step's commands has become its last one. */
+function hasNotBegun(step: SceneStep, before: Map<string, string>, now: Map<string, string>): boolean {
+  if (
+    before.get('flags')!.includes('b') ||
+    ['cmd', 'tot-cmds'].some((field) => before.get(field) !== now.get(field))
+  )
+    return false;
+  const first = step.commands[0]!.args[0]!.toLowerCase();
+  return STRING_READ.test(first) || first !== now.get('cmd');
 }
 
 interface PerSide<T> {
