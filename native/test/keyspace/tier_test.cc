@@ -86,3 +86,5 @@ TEST(regions_are_reused_while_the_background_thread_frees_records) {
 }
 
 }  // namespace
+
+TEST_MAIN()
