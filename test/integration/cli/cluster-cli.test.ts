@@ -432,8 +432,9 @@ describe.each(kinds)('on nodes of %s', (_kind, kind) => {
 
     await cli(['del-node', a.address, e.id]);
     expect(await infoField(e.client, 'role')).toBe('master');
-    expect((await cli(['check', c.address])).match(/WARNING[^:\n]*/g)).toEqual([
-      'WARNING] library lib differs',
+    expect((await cli(['check', c.address])).match(/WARNING.*/g)).toEqual([
+      expect.stringContaining('WARNING] library lib differs'),
+      expect.stringMatching(/ has no replica\.$/),
     ]);
     expect(await refused(['del-node', f.address, f.id])).toContain('is the only node of its cluster');
   });
@@ -576,7 +577,9 @@ test.skipIf(valkey === undefined)('Kvasir and Valkey nodes in one cluster', asyn
   }
   expect(await Promise.all([a, b].map(slotsOf))).toEqual([8192, 8192]);
   await filled([a, b], count);
-  expect(await cli(['check', c.address])).not.toContain('WARNING');
+  expect((await cli(['check', c.address])).match(/WARNING.*/g)).toEqual([
+    expect.stringMatching(/ has no replica\.$/),
+  ]);
 });
 
 /** Starts a proxy for a node that answers GETSLOTMIGRATIONS itself and forwards everything else. Returns its address. */

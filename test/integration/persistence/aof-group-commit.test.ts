@@ -1,6 +1,6 @@
 /**
- * With `appendfsync always`, a write that arrives during an event loop iteration shares that iteration's
- * fsync.
+ * With `appendfsync always`, a write that arrives during a long event loop iteration waits for the next one,
+ * because it could pass an abandoned write of another connection.
  */
 import { expect, test } from 'vitest';
 import { DiskServer } from '../../support/disk-servers.js';
@@ -34,7 +34,7 @@ async function startWithLateWrite() {
   return { server, early, late, held, resume: () => save.end(), syncs: () => count('ok', '.incr.aof') };
 }
 
-test('a late write is acknowledged after the shared fsync, and survives a power loss', async () => {
+test('a late write is acknowledged after its own fsync, and survives a power loss', async () => {
   const { server, early, late, held, resume, syncs } = await startWithLateWrite();
   const before = syncs();
   const sync = server.disk.hold('sync', INCREMENT);
@@ -47,12 +47,12 @@ test('a late write is acknowledged after the shared fsync, and survives a power 
     'OK',
     'OK',
   ]);
-  expect(syncs()).toBe(before + 1);
+  expect(syncs()).toBe(before + 2);
   await server.losePower();
   expect(await server.client.send('MGET', 'early', 'late')).toEqual(['1', '1']);
 });
 
-test('a late write is not acknowledged if the shared fsync fails', async () => {
+test('a late write is not acknowledged if the fsync before it fails', async () => {
   const { server, late, resume } = await startWithLateWrite();
   server.disk.fail('sync', { ...INCREMENT, once: true });
   resume();

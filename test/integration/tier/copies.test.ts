@@ -40,6 +40,15 @@ test('a replica that is nearly full synchronizes again under writes', async () =
   expect(await fill(primary.client, 'k', KEYS / 2, SIZE + 1)).toEqual([]);
   await linked(replica.client);
   await same(primary.client, replica.client);
+  await expect.poll(() => figure(replica.client, 'used_memory')).toBeLessThan(9 * MB);
+});
+
+// Without writes, because the peak includes the replication log, which does not count against maxmemory.
+test('such a replica stays near maxmemory while it loads', async () => {
+  const [primary, replica] = await Promise.all([startTiered(), startTiered()]);
+  await Promise.all([fill(primary.client, 'k', KEYS, SIZE), fill(replica.client, 'old', KEYS, SIZE)]);
+  await replica.client.send('REPLICAOF', '127.0.0.1', primary.server.port);
+  await linked(replica.client);
   expect(await figure(replica.client, 'used_memory_peak')).toBeLessThan(14 * MB);
 });
 
