@@ -137,15 +137,17 @@ describe.skipIf(valkey === undefined || !kvasirBuilt)('Kvasir compared with Valk
   });
 
   it('gives the same replies with all raw strings in a tier', async () => {
-    const tiered = await Server.start(kvasir, FORCED_TIER);
+    // The shared reference keeps the parameters that earlier runs have set.
+    const [tiered, fresh] = await Promise.all([Server.start(kvasir, FORCED_TIER), Server.start(valkey!)]);
     try {
       const result = await run(
-        { ...sides, subject: tiered.endpoint },
+        { subject: tiered.endpoint, reference: fresh.endpoint },
         { seed: 4, commands: 2 * COMMANDS, groups },
       );
       expect(findings(result.differences)).toBe('');
     } finally {
       await tiered.stop();
+      await fresh.stop();
     }
   });
 
