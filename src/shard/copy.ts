@@ -1,6 +1,6 @@
 /**
- * What a node's data and data files are worth in an election (docs/internals/copy.md). The record changes only through
- * nextRecord(), which is pure. The controller's file stores it.
+ * What a node's data and data files are worth in an election (docs/internals/durable-replication.md).
+ * The record changes only through nextRecord(), which is pure. The controller's file stores it.
  */
 
 import { check } from '../base/check.js';

@@ -64,7 +64,7 @@ describe.skipIf(binary === undefined)('Lua edge cases', () => {
     "t = redis.call('mget', unpack(ARGV)) for i = 1, 11 do t[i] = has(i) end table.insert(t, 0)",
   ])('the length of a table with holes: %s', (build) => compare(lengthsAfter(build)));
 
-  // Tables that also have non-numeric keys are a known difference (docs/reference/differences.md).
+  // Tables that also have non-numeric keys are a known difference (docs/reference/scripting.md).
   test.each([
     [
       0,

@@ -54,7 +54,7 @@ async function finishRound(server: Awaited<ReturnType<typeof start>>, replicas: 
 
 /**
  * Ignores max-deleted-entry-id, which ACKED trimming raises, and entries-read, which is estimated from it.
- * See docs/reference/differences.md.
+ * See docs/reference/redis-commands.md.
  */
 const redisTolerance: Tolerance = (aspect, expected, actual) =>
   clockTolerance(true)(aspect, expected, actual) ||

@@ -71,7 +71,7 @@ function hugePageKb(pid: number): number {
 
 test("the unit's filter in kill mode costs neither the server nor its huge pages", async () => {
   const groups = /^SystemCallFilter=(.*)/m.exec(readPage('deploy/kvasir.service'))![1]!;
-  expect(readPage('docs/reference/rare-cases.md')).toContain(`| \`SystemCallFilter\` | \`${groups}\``);
+  expect(readPage('docs/guides/deployment.md')).toContain(`| \`SystemCallFilter\` | \`${groups}\``);
   const calls = await Promise.all(['@default', ...groups.split(' ')].map(systemCalls));
   const program = join(temporaryDirectory(), 'syscall-filter');
   await run(import.meta.dirname, ['cc', 'syscall-filter.c', '-lseccomp', '-o', program]);

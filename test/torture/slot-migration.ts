@@ -100,7 +100,7 @@ export async function migrateWithFault(
     await victim.kill();
     await victim.start();
     // The source has allowed the target to take the slots (a grant). If the target never answers, the slots
-    // are unavailable for a while (docs/reference/rare-cases.md, "Interrupted handovers").
+    // are unavailable for a while (docs/reference/cluster-operations.md, "Slots in doubt").
     await waitFor('open grants to end', async () =>
       (await jobsOf(source)).every(({ state }) => state !== 'failover-granted'),
     );

@@ -53,7 +53,7 @@ async function startWorkload(name: string) {
         await queue.add('job', { n: added }, { delay: added % 5 === 0 ? 20 : 0 });
         added++;
       } catch (error) {
-        // A script cannot create the job's undeclared key in a slot that is moving key by key (docs/reference/rare-cases.md).
+        // A script cannot create the job's undeclared key in a slot that is moving key by key (docs/reference/cluster-operations.md).
         if (!String(error).includes('non local key')) throw error;
       }
     }

@@ -187,7 +187,7 @@ test('check, fix and CLUSTER INFO show the slots of an interrupted handover', as
   await source.client.send('SET', 'b', 1);
   await target.client.send('DEBUG', 'SLOTMIGRATION', 'PREVENT-FAILOVER', 1);
   // The source cannot tell who owns the slots until every primary has answered it. Kill one primary, so that
-  // the slots stay "in doubt" (docs/reference/rare-cases.md).
+  // the slots stay "in doubt" (docs/reference/cluster-operations.md).
   process.kill(bystander.server.pid, 'SIGKILL');
   await source.client.send('CLUSTER', 'MIGRATESLOTS', 'SLOTSRANGE', 3000, 3999, 'NODE', target.id);
   await expect.poll(() => jobs(source)).toContain('failover-granted');

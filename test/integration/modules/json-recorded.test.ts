@@ -1,7 +1,7 @@
 /**
  * Replays the recorded replies of Valkey 9.1.2 with valkey-json (commit 5e2f9fd) to commands of
  * `differential/grammar/json.ts`. Each line of the recording is a command and its RESP2 reply. For an error,
- * only its class is recorded. The cases in docs/reference/differences.md are left out.
+ * only its class is recorded. The differences in docs/reference/json.md are left out.
  */
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';

@@ -1,6 +1,6 @@
 /**
  * `kvasir cluster` against a scripted node that has slots in doubt: their owner is unknown after an
- * interrupted migration (docs/reference/rare-cases.md).
+ * interrupted migration (docs/reference/cluster-operations.md).
  */
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
