@@ -210,10 +210,8 @@ int EpollHub::timeout_ms(int ms) {
 // Waits for events, perhaps after busy polling. The timeout and the result are those of epoll_wait().
 int EpollHub::wait(int ms) {
   const uint32_t limit_us = alone() && pollers_[0] != nullptr ? pollers_[0]->busy_poll_us_ : 0;
-  int n = busy_poll_.wait(ms, limit_us,
-                          [this](int timeout) { return epoll_wait(epoll_, events_, kMaxEvents, timeout); });
-  // After a stop of the process, the next turn must not take the requests of I/O threads alone.
-  if (n < 0) n = epoll_wait(epoll_, events_, kMaxEvents, 0);
+  const int n = busy_poll_.wait(
+      ms, limit_us, [this](int timeout) { return epoll_wait(epoll_, events_, kMaxEvents, timeout); });
   if (n > 0) busy_poll_.note_client(events_[0].data.ptr);
   return n;
 }

@@ -32,7 +32,7 @@ class Poller {
   virtual void allow_busy_poll(uint32_t us) {}
   // While frozen, no event is reported and no turn runs. Not to be called in a turn.
   virtual void set_frozen(bool frozen) {}
-  // Dispatches ready events without waiting. Used in the middle of a long turn.
+  // Dispatches ready events without waiting. Used within a turn.
   virtual void poll() = 0;
   // Makes the loop run another turn without waiting for events.
   virtual void wake() = 0;

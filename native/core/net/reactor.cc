@@ -103,6 +103,9 @@ void Reactor::turn() {
   engine_->core.update_clock();
   const uint64_t began_us = engine_->core.mono_us;
   io_threads_.apply_settings();
+  // A thread may have read a request after the loop's last poll. The connections that ended before it was
+  // sent must be known, because their writes go first.
+  if (io_threads_.take_reports()) poller_->poll();
   collect_handshakes();
   reader_.receive();
   links_.run();
@@ -282,6 +285,7 @@ void Reactor::serve_while_busy() {
   if (busy != nullptr) busy->read_turn = turn_.number;
   std::vector<QueuedRequest> queued_earlier;
   reader_.swap_queue(&queued_earlier);
+  io_threads_.take_reports();
   poller_->poll();
   collect_handshakes();
   reader_.receive();

@@ -183,9 +183,13 @@ void IoThreads::forget(Connection& c) {
   drop_channel(c);
 }
 
+bool IoThreads::take_reports() {
+  DCHECK(reports_.empty());
+  if (mailbox_ != nullptr) mailbox_->take(&reports_);
+  return !reports_.empty();
+}
+
 void IoThreads::collect(const std::function<void(Connection&, const IoChannel::Input&)>& receive) {
-  if (mailbox_ == nullptr) return;
-  mailbox_->take(&reports_);
   for (const IoReport& report : reports_) report.channel->prefetch_state();
   for (IoReport& report : reports_) {
     if (&reports_.back() - &report >= kReportLookahead) prefetch_input((&report)[kReportLookahead]);

@@ -56,6 +56,8 @@ class IoThreads final : private Pollable {
   // Called when the connection closes.
   void forget(Connection& c);
 
+  // Takes what the threads have reported, for the next collect(). Returns false if there is nothing.
+  bool take_reports();
   // Passes each connection's parsed input to `receive`. The input stays valid until resume_reading().
   void collect(const std::function<void(Connection&, const IoChannel::Input&)>& receive);
   // Recalls a connection that has a channel, and collects its parsed input without waiting for the thread's
