@@ -23,6 +23,8 @@ export interface Dataset {
   name: string;
   /** DBSIZE once the server is filled. */
   keys: number;
+  /** Whether the server must have evicted some of them. */
+  overflows?: boolean;
   steps: readonly FillStep[];
 }
 

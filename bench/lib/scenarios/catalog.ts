@@ -3,6 +3,7 @@
 import { named, words } from '../filter.js';
 import { collectionMemoryScenarios, collectionScenarios } from './collections.js';
 import { commandTimeScenarios } from './command-times.js';
+import { evictionScenarios } from './eviction.js';
 import { expiryScenarios } from './expiry.js';
 import { fragmentationScenarios } from './fragmentation.js';
 import { cacheScenarios, headlineScenarios } from './headlines.js';
@@ -21,6 +22,7 @@ export function allScenarios(settings: ScenarioSettings): Scenario[] {
     ...scriptScenarios(keys, valueSize),
     ...commandTimeScenarios(),
     ...expiryScenarios(keys, valueSize),
+    ...evictionScenarios(),
     ...appendOnlyScenarios(keys, valueSize),
     ...persistenceScenarios(settings.savedKeys),
     ...keyMemoryScenarios(),

@@ -101,12 +101,16 @@ function hasFloor(s: Scenario): s is LoadScenario {
   return s.kind === 'load' && s.headline !== undefined && typeof s.work.send === 'string';
 }
 
+function argsOf(s: Timed, server: string): string[] {
+  return [...s.serverArgs, ...(s.kind === 'load' && server === 'kvasir' ? (s.kvasirArgs ?? []) : [])];
+}
+
 /** Scenarios with the same key share a server process or a whole measurement. */
 function groupKey(s: Scenario): string {
   if (s.kind === 'memory' || s.kind === 'fragmentation') return s.name;
   if (s.kind === 'expiry') return JSON.stringify([s.kind, s.hashes, s.fields]);
   if (s.kind === 'persistence') return JSON.stringify([s.kind, s.task, s.dataset.name]);
-  return JSON.stringify([s.dataset.name, s.serverArgs, headlineOf(s) !== undefined]);
+  return JSON.stringify([s.dataset.name, argsOf(s, 'kvasir'), headlineOf(s) !== undefined]);
 }
 
 function groups(scenarios: readonly Scenario[]): Scenario[][] {
@@ -159,8 +163,8 @@ function requestOf(s: LoadScenario | LatencyScenario, settings: MeasureSettings,
 async function fill(server: BenchServer, dataset: Dataset, own: OwnLoad): Promise<void> {
   await own.fill(server, dataset.steps);
   const size = Number(await server.client.command('DBSIZE'));
-  if (size !== dataset.keys)
-    throw new Error(`${server.program.id} holds ${size} keys instead of ${dataset.keys}`);
+  if (dataset.overflows ? size >= dataset.keys : size !== dataset.keys)
+    throw new Error(`${server.program.id} holds ${size} keys after a fill with ${dataset.keys}`);
 }
 
 class Measurement {
@@ -215,7 +219,7 @@ class Measurement {
       for (const program of inRoundOrder([...programs, ...more], round)) {
         progress(`round ${round + 1}: ${program.id}: ${first.dataset.name}`);
         const isFloor = program === floor && hasFloor(first);
-        const args = isFloor ? ['--value-size', `${first.work.valueSize}`] : first.serverArgs;
+        const args = isFloor ? ['--value-size', `${first.work.valueSize}`] : argsOf(first, program.id);
         const server = await BenchServer.start(program, serverCore, args);
         servers.push(server);
         if (!isFloor) await fill(server, first.dataset, own);

@@ -24,6 +24,8 @@ export interface LoadScenario extends Common {
   pipeline: number;
   dataset: Dataset;
   serverArgs: string[];
+  /** Further options, which the peers do not have. */
+  kvasirArgs?: string[];
 }
 
 /** An open loop at half of Valkey's peak, judged by p99 measured from each request's scheduled time. */

@@ -10,6 +10,7 @@ namespace {
 constexpr unsigned kChoicesPerSum = 256;
 // Sizes differ much more than ages, so an adaptive policy gains from a larger sample.
 constexpr size_t kAdaptiveSampleFactor = 3;
+constexpr size_t kMaxPicksPerDraw = 4;
 }  // namespace
 
 EvictionRule EvictionRule::parse(std::string_view name) {
@@ -31,15 +32,25 @@ EvictionRule EvictionRule::parse(std::string_view name) {
   return rule;
 }
 
+EvictionSampler::EvictionSampler(Keyspace* ks) : ks_(*ks) {
+  for (size_t i = 0; i < kPoolSize; i++) pool_[i].candidate = i;
+}
+
 bool EvictionSampler::pick(const EvictionRule& rule, size_t samples, Pick* out) {
   if (!(rule == rule_)) {
     rule_ = rule;
-    size_ = 0;
+    size_ = picks_left_ = 0;
   }
   if (rule.order == EvictionOrder::kNone) return false;
   if (rule.order == EvictionOrder::kRandom) return pick_random(rule.candidates, out);
   if (rule.order == EvictionOrder::kAdaptive) samples *= kAdaptiveSampleFactor;
   samples = std::clamp<size_t>(samples, 1, kMaxSamples);
+  // A draw costs less per key if it is large, so one serves several picks. A cluster's slots are too small.
+  if (rule.order == EvictionOrder::kAdaptive && !ks_.clustered()) {
+    if (picks_left_ > 0 && --picks_left_ > 0 && pick_from_pool(rule.candidates, out)) return true;
+    picks_left_ = std::min(kMaxSamples / samples, kMaxPicksPerDraw);
+    samples *= picks_left_;
+  }
   // A round may find only deleted keys. Those leave the pool, so the next round finds an existing key if
   // there is any.
   while (true) {
@@ -57,14 +68,16 @@ bool EvictionSampler::pick(const EvictionRule& rule, size_t samples, Pick* out) 
 
 bool EvictionSampler::pick_from_pool(KeyIndex from, Pick* out) {
   while (size_ > 0) {
-    Candidate& best = pool_[--size_];
+    const Rank rank = pool_[--size_];
+    Candidate& best = candidates_[rank.candidate];
     Database& db = ks_.db(best.db);
-    // Since it was sampled, the slot may have been migrated away and be importing again.
-    const Entry* const e = db.hidden(best.key.slot) ? nullptr : db.find(best.key.ref(), from);
-    if (e == nullptr || (rule_.order == EvictionOrder::kAdaptive && score(*e) < best.score)) continue;
-    std::swap(*out, best.key);
     out->db = &db;
-    return true;
+    out->key.swap(best.key);
+    out->hash = hash_bytes(out->key);
+    out->slot = best.slot;
+    // Since it was sampled, the slot may have been migrated away and be importing again.
+    const Entry* const e = db.hidden(out->slot) ? nullptr : db.find(out->ref(), from);
+    if (e != nullptr && (rule_.order != EvictionOrder::kAdaptive || score(*e) >= rank.score)) return true;
   }
   return false;
 }
@@ -120,7 +133,8 @@ void EvictionSampler::draw(Database& db, size_t samples) {
 size_t EvictionSampler::draw_from_slot(Database& db, int slot, size_t samples) {
   const Entry* drawn[kMaxSamples];
   const size_t n = db.slot(slot)->dict(rule_.candidates).sample(rng_, drawn, samples);
-  for (size_t i = 0; i < n; i++) EntryTraits::prefetch(drawn[i]);
+  // A score needs only the entry's header.
+  for (size_t i = 0; i < n; i++) prefetch(drawn[i]);
   for (size_t i = 0; i < n; i++) offer(db, slot, *drawn[i]);
   return n;
 }
@@ -128,23 +142,18 @@ size_t EvictionSampler::draw_from_slot(Database& db, int slot, size_t samples) {
 void EvictionSampler::offer(const Database& db, int slot, const Entry& e) {
   const uint64_t points = score(e);
   size_t at = 0;
-  while (at < size_ && pool_[at].score < points) at++;
   if (size_ == kPoolSize) {
-    if (at == 0) return;
-    // Drops the worst candidate and reuses its string's memory.
-    at--;
-    std::rotate(pool_.begin(), pool_.begin() + 1, pool_.begin() + static_cast<ptrdiff_t>(at) + 1);
+    if (points <= pool_[0].score) return;
+    // Replaces the worst candidate.
+    for (; at + 1 < size_ && pool_[at + 1].score < points; at++) std::swap(pool_[at], pool_[at + 1]);
   } else {
-    std::rotate(pool_.begin() + static_cast<ptrdiff_t>(at), pool_.begin() + static_cast<ptrdiff_t>(size_),
-                pool_.begin() + static_cast<ptrdiff_t>(size_) + 1);
-    size_++;
+    for (at = size_++; at > 0 && pool_[at - 1].score >= points; at--) std::swap(pool_[at], pool_[at - 1]);
   }
-  Candidate& c = pool_[at];
-  c.score = points;
+  pool_[at].score = points;
+  Candidate& c = candidates_[pool_[at].candidate];
   c.db = db.id();
-  c.key.key.assign(e.key().data, e.key().size);
-  c.key.hash = hash_bytes(e.key());
-  c.key.slot = slot;
+  c.slot = slot;
+  c.key.assign(e.key().data, e.key().size);
 }
 
 uint64_t EvictionSampler::score(const Entry& e) const {

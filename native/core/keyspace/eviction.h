@@ -44,7 +44,7 @@ class EvictionSampler {
     [[nodiscard]] KeyRef ref() const { return {key, hash, slot}; }
   };
 
-  explicit EvictionSampler(Keyspace* ks) : ks_(*ks) {}
+  explicit EvictionSampler(Keyspace* ks);
 
   // Picks an existing key to evict; false if there is no candidate. samples (1..64): keys sampled per
   // database (maxmemory-samples).
@@ -59,9 +59,13 @@ class EvictionSampler {
   static constexpr size_t kMaxSamples = 64;
 
   struct Candidate {
-    uint64_t score = 0;  // the highest is evicted first
     int db = 0;
-    Pick key;  // without its database, which SWAPDB and FLUSHALL may change
+    int slot = 0;
+    std::string key;
+  };
+  struct Rank {
+    uint64_t score = 0;    // the highest is evicted first
+    size_t candidate = 0;  // an index into candidates_
   };
   // Prefix sums of a database's keys per slot, for choosing a slot weighted by its size. They are not updated
   // on changes, but rebuilt after `left` more choices.
@@ -86,8 +90,11 @@ class EvictionSampler {
   Keyspace& ks_;
   Rng rng_;
   EvictionRule rule_;
-  std::array<Candidate, kPoolSize> pool_;
+  std::array<Candidate, kPoolSize> candidates_;
+  // The first size_ are in use, by ascending score. The others name the free candidates.
+  std::array<Rank, kPoolSize> pool_;
   size_t size_ = 0;
+  size_t picks_left_ = 0;  // before the next draw
   std::vector<SlotShares> shares_[2];
 };
 
