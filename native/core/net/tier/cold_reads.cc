@@ -38,6 +38,10 @@ bool ColdReads::may_be_cold(const QueuedRequest& request) const {
 
 void ColdReads::prepare(std::span<QueuedRequest> requests) {
   if (core_.tier->cold_keys() == 0 || core_.is_loading()) return;
+  const auto reads_values = [&](const QueuedRequest& request) {
+    return request.pending.command != nullptr && reads_cold_values(core_.keyspace, *request.pending.command);
+  };
+  if (std::ranges::none_of(requests, reads_values)) return;
   const auto db = [&](size_t i) -> const Database& { return core_.keyspace.db(requests[i].db); };
   const auto key = [&](size_t i) { return KeyRef({}, requests[i].pending.hash, requests[i].pending.slot); };
   prefetched_bytes_ = 0;
