@@ -15,6 +15,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { findOutdatedResults } from './results.js';
 
 /** npm runs its scripts in the package's root. */
 const root = process.cwd();
@@ -53,6 +54,11 @@ function checkPreconditions(version: string, tag: string | undefined): void {
   const changes = git('status', '--porcelain');
   if (changes !== '')
     throw new Error(`A release needs a clean commit. Commit or remove these changes:\n${changes}`);
+  const outdated = findOutdatedResults(root);
+  if (outdated.length > 0)
+    throw new Error(
+      `These results are older than the previous release: ${outdated.join(', ')}. Run npm run bench:published.`,
+    );
   const chart = readFileSync(join(root, CHART, 'Chart.yaml'), 'utf8').split('\n');
   for (const line of [`version: ${version}`, `appVersion: ${version}`]) {
     if (!chart.includes(line)) throw new Error(`${CHART}/Chart.yaml lacks "${line}".`);

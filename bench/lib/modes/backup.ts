@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { strings } from '../load/dataset.js';
 import type { LoadRequest } from '../load/generator.js';
 import type { ModeSettings } from '../options.js';
-import { provenance, publishTable, significant } from '../report/format.js';
+import { provenance, publishTable, significant, versions } from '../report/format.js';
 import { median } from '../report/stats.js';
 import { infoField } from '../servers/resp.js';
 import { BenchServer } from '../servers/server.js';
@@ -175,7 +175,7 @@ export async function backupBench(settings: ModeSettings): Promise<void> {
   const head = [
     '# Backups',
     '',
-    `${provenance(`--backup --keys ${keys} --rounds ${rounds}`)}. The servers have an AOF with \`everysec\`, and the store is a local directory. ` +
+    `${provenance(`--backup --keys ${keys} --rounds ${rounds}`)}; ${versions(settings.programs.slice(0, 1))}. The servers have an AOF with \`everysec\`, and the store is a local directory. ` +
       `All values are the same ${VALUE_BYTES} B, so they compress well. Memory is measured once, and the other figures are medians of the rounds.`,
     '',
     `A server with a backup and one without take ${TURNS} turns of a second under each load, while the other is paused. Busy polling is off. ` +

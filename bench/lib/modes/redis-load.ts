@@ -3,7 +3,7 @@ import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { keyCommands, SMALL_LIMITS } from '../../../test/support/redis-dataset.js';
 import type { ModeSettings } from '../options.js';
-import { provenance, publishTable } from '../report/format.js';
+import { provenance, publishTable, versions } from '../report/format.js';
 import { median } from '../report/stats.js';
 import { loadSeconds } from '../scenarios/persistence.js';
 import { BenchServer, type ServerProgram } from '../servers/server.js';
@@ -45,7 +45,7 @@ export async function redisLoadBench(
   const head = [
     '# Loading a Redis file',
     '',
-    `${provenance('--redis')}; ${redis.version}. Load time from each server's log, on core ${core}, with the file in the page cache; medians of ${rounds} rounds.`,
+    `${provenance('--redis')}; ${versions(programs.slice(0, 1))}, ${redis.version}. Load time from each server's log, on core ${core}, with the file in the page cache; medians of ${rounds} rounds.`,
     '',
     '| scenario | Kvasir, s | Redis, s | ratio |',
     '|---|---:|---:|---:|',

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import type { ModeSettings } from '../options.js';
-import { provenance, publishTable } from '../report/format.js';
+import { provenance, publishTable, versions } from '../report/format.js';
 import { median } from '../report/stats.js';
 import { BenchServer, freePort } from '../servers/server.js';
 
@@ -151,7 +151,7 @@ export async function restBench(settings: ModeSettings): Promise<void> {
   const head = [
     '# Commands over HTTP',
     '',
-    `${provenance('--rest')}; one key of ${valueSize} B, with a password; medians of ${rounds} runs of ${seconds} s. ` +
+    `${provenance('--rest')}; ${versions(settings.programs.slice(0, 1))}; one key of ${valueSize} B, with a password; medians of ${rounds} runs of ${seconds} s. ` +
       'The `node:http` server reads each request and sends the same response, without parsing the body. Each server has one core.',
     '',
     '| request | connections | Kvasir, requests/s | `node:http`, requests/s | ratio | Kvasir, CPU µs | `node:http`, CPU µs |',

@@ -320,7 +320,7 @@ describe('scenarios', () => {
       const keys = s.dataset.steps.reduce((sum, step) => {
         if (typeof step.send === 'string') return sum + step.keyspace;
         const commands = step.send.join(' ').split(' ; ');
-        if (commands[0]!.startsWith('SCRIPT ')) return sum;
+        if (/^(SCRIPT|GET) /.test(commands[0]!)) return sum;
         return (
           sum +
           commands.reduce(

@@ -8,7 +8,7 @@ import { promisify } from 'node:util';
 import { SLOTS } from '../../../../src/base/slots.js';
 import { alternate } from '../../load/rounds.js';
 import { ratioCell } from '../../report/comparison.js';
-import { provenance, publishTable } from '../../report/format.js';
+import { provenance, publishTable, versions } from '../../report/format.js';
 import { median } from '../../report/stats.js';
 import { type BenchNode, startCluster, until } from '../../servers/nodes.js';
 import type { ServerProgram } from '../../servers/server.js';
@@ -89,7 +89,7 @@ export async function rebalanceBench(settings: {
   const head = [
     `# valkey-cli rebalances ${NODES} primaries`,
     '',
-    `${provenance(`--rebalance --rounds ${rounds}`)}. Each round moves about 60 empty slots, one at a time, between one node and the others. ` +
+    `${provenance(`--rebalance --rounds ${rounds}`)}; ${versions(settings.programs)}. Each round moves about 60 empty slots, one at a time, between one node and the others. ` +
       'The nodes share two cores and one disk. Medians (range) of rounds that alternate between the servers, without a warm-up.',
     '',
     '| Per moved slot | Kvasir | Valkey | Kvasir ÷ Valkey |',

@@ -174,10 +174,12 @@ export class Comparison {
 
   #addRow(title: string, figures: readonly (number | null)[]): void {
     const ratio = (other?: number | null) => (other ? (figures[0]! / other).toFixed(2) : '');
+    const peer = figures[this.sides.findIndex(({ program }) => program.id === 'kvrocks')];
+    const loses = peer && (title.endsWith('req/s') ? figures[0]! < peer : figures[0]! > peer);
     const row = {
       Load: title,
       ...Object.fromEntries(this.sides.map(({ name }, i) => [name, significant(figures[i]!)])),
-      'Tier ÷ Kvrocks': ratio(figures[this.sides.findIndex(({ program }) => program.id === 'kvrocks')]),
+      'Tier ÷ Kvrocks': `${loses ? '▼ ' : ''}${ratio(peer)}`,
       'Tier ÷ memory': ratio(figures.at(-1)),
     };
     printRow(row);

@@ -1,0 +1,54 @@
+/** `npm run bench:published`: measures the published set at the current commit. It runs in the package root. */
+import { execFileSync, spawnSync } from 'node:child_process';
+import { mkdirSync, rmSync } from 'node:fs';
+import { cpus, loadavg } from 'node:os';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
+import { measureRemaining, PUBLISHED_RUNS } from './runs.js';
+
+const WINDOW_MS = 3000;
+const MAX_BUSY_CORES = 0.1;
+/** The first run publishes the load average, which takes minutes to fall after a build. */
+const MAX_FIRST_LOAD = 0.2;
+
+const git = (...args: string[]): string => execFileSync('git', args, { encoding: 'utf8' }).trimEnd();
+const succeeds = (...args: string[]): boolean =>
+  spawnSync(process.execPath, args, { stdio: 'inherit' }).status === 0;
+const busyMs = (): number =>
+  cpus().reduce((sum, { times }) => sum + times.user + times.nice + times.sys + times.irq, 0);
+
+async function waitUntilIdle(maxLoad: number): Promise<void> {
+  console.log('Waiting until the machine is idle.');
+  execFileSync('sync');
+  while (true) {
+    const before = busyMs();
+    await sleep(WINDOW_MS);
+    if (busyMs() - before < MAX_BUSY_CORES * WINDOW_MS && loadavg()[0]! <= maxLoad) return;
+  }
+}
+
+async function main(): Promise<void> {
+  const jsonModule = parseArgs({ options: { 'json-module': { type: 'string' } } }).values['json-module'];
+  if (jsonModule === undefined) throw new Error('Name the library of valkey-json with --json-module PATH.');
+  const changes = git('status', '--porcelain', '--', '.', ':!bench/results', ':!docs');
+  if (changes !== '') throw new Error(`Results name a commit, so commit these changes first:\n${changes}`);
+  // The build records its commit only when it bundles.
+  rmSync('dist/build-info.json', { force: true });
+  if (!succeeds('scripts/build.mjs')) throw new Error('The build has failed.');
+  mkdirSync('.cache/bench', { recursive: true });
+  const journal = `.cache/bench/published-${git('rev-parse', 'HEAD')}`;
+  const failed = await measureRemaining(PUBLISHED_RUNS, journal, async (run) => {
+    console.log(`\n> npm run bench -- ${run}`);
+    await waitUntilIdle(run === PUBLISHED_RUNS[0] ? MAX_FIRST_LOAD : Infinity);
+    const args = run.split(' ');
+    return succeeds('bench/run.mjs', ...args, ...(args[0] === '--json' ? ['--json-module', jsonModule] : []));
+  });
+  if (failed.length > 0)
+    throw new Error(`These runs failed. The same command repeats them:\n${failed.join('\n')}`);
+  console.log('All runs are done. Run npm run docs, and commit the results.');
+}
+
+await main().catch((error: Error) => {
+  console.error(error.message);
+  process.exitCode = 1;
+});

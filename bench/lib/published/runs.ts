@@ -1,0 +1,47 @@
+/** The runs behind the published figures, and which of them a commit still needs. */
+import { appendFileSync, existsSync, readFileSync } from 'node:fs';
+
+/** The options of `npm run bench`. Left out are --scale and the vector searches, which take hours. */
+export const PUBLISHED_RUNS: readonly string[] = [
+  '--full --rounds 3',
+  '--access --rounds 3',
+  '--backup --keys 500000 --rounds 3',
+  '--cliffs --rounds 1',
+  '--cluster --rounds 3',
+  '--costs --rounds 3 --seconds 0.5',
+  '--durable --rounds 3',
+  '--features --rounds 3',
+  '--group --rounds 3',
+  '--json --rounds 3 --seconds 0.5',
+  '--memory',
+  '--migration --rounds 3 --tries 3',
+  '--misses',
+  '--peers --rounds 3',
+  '--pressure',
+  '--processes --nodes 100 --rounds 1',
+  '--rebalance',
+  '--redis',
+  '--rest',
+  '--search --only documents',
+  '--stalls --rounds 3',
+  '--start',
+  '--sweep --rounds 3 --seconds 0.5',
+  '--test-kit',
+  '--threads --seconds 0.5',
+  '--tier',
+];
+
+/** Measures the runs that the journal file does not list, and adds each success to it. Returns the failed runs. */
+export async function measureRemaining(
+  runs: readonly string[],
+  journal: string,
+  measure: (run: string) => Promise<boolean>,
+): Promise<string[]> {
+  const done = existsSync(journal) ? readFileSync(journal, 'utf8').split('\n') : [];
+  const failed: string[] = [];
+  for (const run of runs.filter((run) => !done.includes(run))) {
+    if (await measure(run)) appendFileSync(journal, `${run}\n`);
+    else failed.push(run);
+  }
+  return failed;
+}

@@ -1,0 +1,26 @@
+/** Finds the published results that are too old for a release. */
+import { execFileSync } from 'node:child_process';
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+/** These take hours to measure. */
+const MAY_BE_OLDER = ['scale.md', 'simulation.md', 'search-fashion-mnist.md', 'search-generated.md'];
+const NAMED_COMMIT = /Kvasir (?:server v=\S+ sha=)?([0-9a-f]{8})\b/g;
+
+/** The pages that name no commit, or one from before package.json got the previous version. */
+export function findOutdatedResults(root: string): string[] {
+  const git = (...args: string[]): string[] =>
+    execFileSync('git', args, { cwd: root, encoding: 'utf8' }).trim().split('\n');
+  const previous = git('log', '--format=%H', '-G^  "version"', '--', 'package.json')[1];
+  if (previous === undefined)
+    throw new Error('This clone lacks the previous release. Run git fetch --unshallow.');
+  const recent = [previous, ...git('rev-list', `${previous}..HEAD`)];
+  const folder = join(root, 'bench/results');
+  return readdirSync(folder).filter((page) => {
+    if (!page.endsWith('.md') || MAY_BE_OLDER.includes(page)) return false;
+    const named = [...readFileSync(join(folder, page), 'utf8').matchAll(NAMED_COMMIT)];
+    return (
+      named.length === 0 || named.some(([, short]) => !recent.some((commit) => commit.startsWith(short!)))
+    );
+  });
+}

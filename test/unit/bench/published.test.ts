@@ -1,0 +1,57 @@
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { parseOptions } from '../../../bench/lib/options.js';
+import { measureRemaining, PUBLISHED_RUNS } from '../../../bench/lib/published/runs.js';
+import { findOutdatedResults } from '../../../scripts/release/results.js';
+
+function newFolder() {
+  const folder = mkdtempSync(join(tmpdir(), 'kvasir-published-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  return folder;
+}
+
+test('each published run has valid options and a mode of its own', () => {
+  const modes = PUBLISHED_RUNS.map((run) => parseOptions(run.split(' ')).mode);
+  expect(new Set(modes).size).toBe(modes.length);
+});
+
+test('a second attempt repeats only the runs that failed', async () => {
+  const journal = join(newFolder(), 'journal');
+  const seen = [];
+  const attempt = (failing) =>
+    measureRemaining(['a', 'b', 'c'], journal, async (run) => {
+      seen.push(run);
+      return run !== failing;
+    });
+  expect(await attempt('b')).toEqual(['b']);
+  expect(await attempt('none')).toEqual([]);
+  expect(seen).toEqual(['a', 'b', 'c', 'b']);
+});
+
+test('results from before the previous version, or without a commit, are outdated', () => {
+  const root = newFolder();
+  const git = (...args) =>
+    execFileSync('git', ['-c', 'user.name=test', '-c', 'user.email=test@example.com', ...args], {
+      cwd: root,
+      encoding: 'utf8',
+    });
+  git('init', '-q');
+  const [old, previous, current] = ['0.1.0', '0.2.0', '0.3.0'].map((version) => {
+    writeFileSync(join(root, 'package.json'), JSON.stringify({ version }, null, 2));
+    git('add', '.');
+    git('commit', '-qm', version);
+    return git('rev-parse', 'HEAD').slice(0, 8);
+  });
+  mkdirSync(join(root, 'bench/results'), { recursive: true });
+  for (const [page, text] of Object.entries({
+    fresh: `Kvasir ${previous}, Kvasir server v=9.1.2 sha=${current}:0, Redis server v=8.8.0 sha=46690297:0`,
+    mixed: `Kvasir ${current}, Kvasir server v=9.1.2 sha=${old}:0`,
+    scale: `Kvasir ${old}`,
+    unnamed: 'Valkey 9.1.2',
+  }))
+    writeFileSync(join(root, `bench/results/${page}.md`), text);
+  expect(findOutdatedResults(root)).toEqual(['mixed.md', 'unnamed.md']);
+});
