@@ -102,8 +102,7 @@ export const dataTypes = [
     origin: 'kvasir',
   }),
   choice('aof-json-dialect', aofJsonDialects, 'auto', {
-    description:
-      'The dialect of JSON writes in an AOF that [does not name it](differences.md#replayed-writes).',
+    description: 'The dialect of JSON writes in an AOF that [does not name it](json.md#replayed-writes).',
     origin: 'kvasir',
   }),
   flagSet('replica-features', replicaFeatures, {

@@ -98,7 +98,7 @@ export const networking = [
   }),
   int('busy-poll-us', 0, 1000, 25, {
     description:
-      'Microseconds for which the server polls for the next request before it sleeps, if it has a few busy clients or is near saturation; 0 saves CPU time and adds latency.',
+      'Microseconds of polling for requests before the server sleeps, with a few busy clients or near saturation; 0 saves CPU time and adds latency.',
     origin: 'kvasir',
     variable: 'core.settings.busy_poll_us',
   }),

@@ -53,7 +53,7 @@ export const server = [
   }),
   text('machine-name', '', {
     description:
-      'The machine of a node that has an address of its own, as a pod does. The cluster tools spread each shard over machines, and the controller its voters.',
+      'The machine of a node with its own address, such as a pod. The cluster tools spread each shard over machines, and the controller its voters.',
     origin: 'kvasir',
   }),
   bool('extended-redis-compatibility', false, {
