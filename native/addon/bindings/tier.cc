@@ -24,7 +24,10 @@ std::string TierBinding::info() {
   text.field("tier_enabled", core.tier == nullptr ? 0 : 1);
   if (core.tier == nullptr) return text.take();
   const TierFile& file = *core.tier;
-  text.field("tier_status", kStates[static_cast<size_t>(engine.tier->state())]);
+  // Eviction keeps a full file just below its capacity.
+  Tier::State state = engine.tier->state();
+  if (state == Tier::State::kOk && file.room() < file.capacity() / 100) state = Tier::State::kFull;
+  text.field("tier_status", kStates[static_cast<size_t>(state)]);
   text.field("tier_cold_keys", file.cold_keys());
   text.field("tier_cold_bytes", file.cold_bytes());
   text.field("tier_capacity_bytes", file.capacity());

@@ -37,14 +37,31 @@ test.each(['read', 'write-back'] as const)('a failed %s stops the server', async
   expect(server.log).toMatch(/tier-dir has lost data/);
 });
 
+function openTierFile(pid: number) {
+  const paths = readdirSync(`/proc/${pid}/fd`).map((fd) => `/proc/${pid}/fd/${fd}`);
+  return openSync(paths.find((path) => statSync(path, { throwIfNoEntry: false })?.size === 64 * MB)!, 'r+');
+}
+
+test('intact records from an earlier use of their region stop the server', async () => {
+  const { server, client } = await startTiered(['--debug-force-tier', 'yes']);
+  const file = openTierFile(server.pid);
+  const [stale, current] = [Buffer.alloc(4 * MB), Buffer.alloc(4 * MB)];
+  await fill(client, 'k', 1000, SIZE);
+  readSync(file, stale, 0, stale.length, 0);
+  for (let pass = 0; pass < 3; pass++) await fill(client, 'k', 1000, SIZE);
+  readSync(file, current, 0, current.length, 0);
+  expect(current.equals(stale)).toBe(false);
+  writeSync(file, stale, 0, stale.length, 0);
+  closeSync(file);
+  await expect(wrongKeys(client, 'k', 1000, SIZE)).rejects.toThrow();
+  await server.exit();
+  expect(server.log).toMatch(/wrong checksum/);
+});
+
 test('intact records at the wrong place stop the server', async () => {
   const { server, client } = await startTiered();
   await fill(client, 'k', 1200, SIZE);
-  const paths = readdirSync(`/proc/${server.pid}/fd`).map((fd) => `/proc/${server.pid}/fd/${fd}`);
-  const file = openSync(
-    paths.find((path) => statSync(path, { throwIfNoEntry: false })?.size === 64 * MB)!,
-    'r+',
-  );
+  const file = openTierFile(server.pid);
   const region = Buffer.alloc(4 * MB);
   readSync(file, region, 0, region.length, 0);
   writeSync(file, region, 0, region.length, region.length);

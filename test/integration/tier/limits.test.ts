@@ -40,6 +40,7 @@ test('a cache with a full file evicts about one key for each new one', async () 
   const { client } = await startTiered(['--maxmemory-policy', 'allkeys-lru']);
   expect(await fill(client, 'k', 5000, SIZE)).toEqual([]);
   expect(await client.send('DBSIZE')).toBeGreaterThan(1900);
+  await expect.poll(() => infoField(client, 'tier_status')).toBe('full');
   expect(await figure(client, 'used_memory_peak')).toBeLessThan(11 * MB);
 });
 
@@ -53,6 +54,22 @@ test('memory that is full of short values refuses writes, and reads of cold ones
   expect(await wrongKeys(client, 'k', 800, SIZE)).toEqual([]);
   expect(await figure(client, 'evicted_keys')).toBe(0);
   expect(await figure(client, 'used_memory_peak')).toBeLessThan(12 * MB);
+});
+
+test('buffers of a client that exhaust the sweep evict nothing', async () => {
+  const { server, client } = await startTiered(['--maxmemory', '16mb', '--maxmemory-policy', 'allkeys-lru']);
+  await fill(client, 'k', 800, SIZE);
+  for (let i = 0; i < 3; i++) await client.send('SETRANGE', `immovable${i}`, 4_100_000, 'x');
+  const slow = await server.connect();
+  slow.socket.pause();
+  // The kernel's buffers take the first replies.
+  for (let i = 0; (await figure(client, 'mem_clients_normal')) < 3.7 * MB; i++) {
+    slow.write(`GET k${i % 800}\r\n`);
+    await client.send('SET', 'other', i);
+  }
+  await expect.poll(() => infoField(client, 'tier_status')).toBe('exhausted');
+  expect(await client.send('SET', 'other', 0)).toBe('OK');
+  expect(await figure(client, 'evicted_keys')).toBe(0);
 });
 
 test('no command or script loads more than the process can bear', async () => {

@@ -19,6 +19,8 @@ constexpr uint64_t kTierSliceUs = 250, kMaxTierSliceUs = 10'000;
 constexpr size_t kUrgentShare = 8;
 // With fewer resident strings, the sweep would move the hot ones again and again.
 constexpr size_t kMinMovableShare = 10;
+// Above the default of maxmemory-clients, which one reply can exceed.
+constexpr size_t kExemptBuffersShare = 3;
 constexpr size_t kMovedPerSampleShare = 16;
 // A rest lasts so many times as long as the lap before it.
 constexpr uint64_t kRestPerLap = 20, kMinRestUs = 10'000, kMaxRestUs = 10'000'000;
@@ -58,7 +60,10 @@ Tier::State Tier::state() const {
 }
 
 size_t Tier::exempt_bytes() const {
-  return phase_ == Phase::kMoving ? file_.room() : std::min(file_.room(), loaded_excess_);
+  if (phase_ == Phase::kMoving) return file_.room();
+  // Evicting a cold key frees only its entry, so a passing peak of buffers would cost most of the data.
+  const size_t buffers = std::min(core_.client_memory.limited_bytes(), maxmemory() / kExemptBuffersShare);
+  return std::min(file_.room(), loaded_excess_ + buffers);
 }
 
 bool Tier::can_sweep() const {

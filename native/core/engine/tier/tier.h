@@ -41,7 +41,7 @@ class Tier {
   [[nodiscard]] State state() const;
   [[nodiscard]] bool is_forced() const { return sweep_.is_forced; }
   // The memory above maxmemory that must cause no eviction: what the file can still take, but no more than
-  // reads have loaded if the sweep is exhausted.
+  // loaded values and client buffers if the sweep is exhausted.
   [[nodiscard]] size_t exempt_bytes() const;
 
  private:
