@@ -2,7 +2,7 @@
 
 import { once } from 'node:events';
 import { monotonicMs } from '../../base/clock.js';
-import { NodeError, ToolError } from '../../client/errors.js';
+import { ConnectionLostError, NodeError, ToolError } from '../../client/errors.js';
 import { CommandTable } from '../../commands/registry.js';
 import type { Progress, Report } from '../cluster/screen.js';
 import { Deployment } from './deployment.js';
@@ -80,7 +80,11 @@ export class Transfer {
       const remedy = this.#targetWasEmpty
         ? '--replace, which keeps the keys that the source has deleted since. Only if no client has written to the target, --flush starts afresh'
         : "--replace. --flush would also delete the target's own keys";
-      throw new ToolError(`${error.message}\n${state} To repeat it, add ${remedy}.`);
+      const hint =
+        error instanceof ConnectionLostError && !this.#verified
+          ? '\nIf that node has logged "Evicting client", raise its maxmemory-clients above the largest key.'
+          : '';
+      throw new ToolError(`${error.message}\n${state} To repeat it, add ${remedy}.${hint}`);
     } finally {
       this.#progress?.end();
       this.#detach();

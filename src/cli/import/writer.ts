@@ -25,7 +25,7 @@ export interface WritePolicy {
  * one request.
  */
 const MAX_RESTORE_BYTES = 32 << 20;
-const REQUEST_LIMITS = ['proto-max-bulk-len', 'client-query-buffer-limit'];
+const REQUEST_LIMITS = ['proto-max-bulk-len', 'client-query-buffer-limit', 'maxmemory-clients'];
 const COMMAND_BATCH_BYTES = 256 << 10;
 
 export const UNFINISHED_MIGRATION =
@@ -222,8 +222,17 @@ export class Writer {
 
 /** Half of a lower limit of the target, which leaves room for the key and for the requests that follow. */
 async function readRestoreLimit(target: Deployment): Promise<number> {
-  const limits = await target.each((shard) => Promise.all(REQUEST_LIMITS.map((name) => shard.setting(name))));
-  return Math.min(MAX_RESTORE_BYTES, ...limits.flat().map((limit) => Number(limit) / 2 || Infinity));
+  const limits = await target.each((shard) =>
+    Promise.all(
+      REQUEST_LIMITS.map(async (name) => {
+        const limit = await shard.setting(name);
+        return limit?.endsWith('%')
+          ? (Number.parseInt(limit, 10) / 100) * Number(await shard.setting('maxmemory'))
+          : Number(limit);
+      }),
+    ),
+  );
+  return Math.min(MAX_RESTORE_BYTES, ...limits.flat().map((limit) => Math.floor(limit / 2) || Infinity));
 }
 
 /** In a cluster it has the key's slot. It is the same in every run, so that a repeated restore removes what was left. */

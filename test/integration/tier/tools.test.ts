@@ -61,6 +61,21 @@ test("an import counts the target's file as room only for strings that can move"
   expect(await wrongKeys(to.client, 'k', KEYS, SIZE)).toEqual([]);
 });
 
+test("an import copies a hash above the target's maxmemory-clients, and names that limit when it cannot verify it", async () => {
+  const [from, to] = await Promise.all(
+    [['--maxmemory-clients', '0'], []].map((options) =>
+      startTiered(['--maxmemory', '16mb', '--rdbcompression', 'no', ...options]),
+    ),
+  );
+  for (let i = 0; i < 300; i++) await from.client.send('HSET', 'hash', i, 'x'.repeat(20_000));
+  const copy = new ToolProcess([...KVASIR, 'import', addressOf(from), addressOf(to), '--no-follow']);
+  expect(await copy.finish()).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('raise its maxmemory-clients'),
+  });
+  expect(await to.client.send('HLEN', 'hash')).toBe(300);
+});
+
 test('a cluster import fills the file of a cache, and stops before it evicts', async () => {
   const [from, [to]] = await Promise.all([startTiered(), createCluster(1, 0, ...SMALL_TIER, ...EVICTS)]);
   const move = (code: number) => tool(code, 'import', addressOf(to), '--from', addressOf(from));
