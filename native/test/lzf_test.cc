@@ -62,21 +62,6 @@ TEST(runs_become_short) {
   CHECK_EQ(compress("no repetition here", 14, &packed), 0U);
 }
 
-TEST(text_and_repetitions_after_noise_are_compressed) {
-  Rng rng(3);
-  std::string noise(3000, '\0'), prose;
-  for (char& byte : noise) byte = static_cast<char>(rng.next());
-  for (int i = 0; i < 200; i++) prose += "the value of item " + std::to_string(i);
-  for (const std::string& rest : {prose, noise + noise}) {
-    const std::string text = noise + rest;
-    std::vector<char> packed;
-    const size_t n = compress(text, noise.size() + rest.size() / 3, &packed);
-    std::string back(text.size(), '\0');
-    CHECK_EQ(lzf_decompress({packed.data(), n}, back.data(), back.size()), text.size());
-    CHECK(back == text);
-  }
-}
-
 TEST(damaged_bytes_do_no_harm) {
   Rng rng(2);
   for (int round = 0; round < 20000; round++) {

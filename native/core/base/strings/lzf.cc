@@ -13,9 +13,6 @@ constexpr size_t kMaxLiterals = 32;
 constexpr size_t kMaxDistance = 8192;
 constexpr size_t kMinMatch = 3;
 constexpr size_t kMaxMatch = 264;
-// After so many bytes without a match, the data is probably compressed or encrypted. Positions are then
-// skipped until the next match.
-constexpr size_t kSkipAfterBytes = 256, kSkippedPositions = 16;
 
 // Remembers where each three-byte sequence occurred last. Positions are numbered on from one input to the
 // next, so stale entries are recognised without clearing the table.
@@ -92,10 +89,7 @@ size_t lzf_compress(Slice in, char* out, size_t room) {
   size_t encoded = 0;  // input bytes that the output covers
   for (size_t at = 0; at < trigrams; at = std::max(at + 1, encoded)) {
     const size_t distance = index.find_and_insert(at);
-    if (distance == 0) {
-      if (at - encoded >= kSkipAfterBytes) at += kSkippedPositions;
-      continue;
-    }
+    if (distance == 0) continue;
     const char* const match = in.data + at;
     const char* const limit = match + std::clamp(trigrams - at, kMinMatch, kMaxMatch);
     const auto length = static_cast<size_t>(
