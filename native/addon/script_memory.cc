@@ -16,6 +16,8 @@ constexpr int64_t kSmallRun = 16 << 20;
 constexpr int64_t kCollectionStep = 24 << 20;
 // The first collection may only finish an incremental one, which keeps what has died since it began.
 constexpr int kCollectionsBeforeRefusal = 2;
+// This much scratch is not charged, because other threads, such as V8's compilers, also grow the process.
+constexpr int64_t kUnchargedScratch = 32 << 20;
 constexpr const char* kNewLargeObjects = "new_large_object_space";
 
 // 0 while no file descriptor is free.
@@ -40,15 +42,33 @@ ScriptMemory::Usage ScriptMemory::usage() const {
           static_cast<int64_t>(heap.used_heap_size + heap.external_memory)};
 }
 
+std::optional<int64_t> ScriptMemory::read_baseline() const {
+  const int64_t total = usage().total;
+  return total == 0 ? std::nullopt : std::optional(total);
+}
+
+void ScriptMemory::update_scratch(Scratch* scratch) const {
+  const int64_t resident = process_resident_bytes();
+  if (!reads_heap_ || resident == 0) return;
+  const V8Isolate::HeapStatistics heap = isolate_.heap_statistics();
+  scratch->peak_heap =
+      std::max(scratch->peak_heap, static_cast<int64_t>(heap.total_physical_size + heap.external_memory));
+  const int64_t reading = resident - scratch->peak_heap;
+  scratch->bytes += reading - scratch->last_reading.value_or(reading);
+  scratch->last_reading = reading;
+}
+
 const char* ScriptMemory::refusal(Run* run, const Limits& limits, Request request) {
   const char* reason = measure(run, limits, request);
-  if (reason == nullptr || usage().total + request.bytes + request.outside < run->collect_above)
-    return nullptr;
+  const auto in_use = [&] {
+    return usage().total + std::max<int64_t>(run->scratch.bytes - kUnchargedScratch, 0);
+  };
+  if (reason == nullptr || in_use() + request.bytes + request.outside < run->collect_above) return nullptr;
   for (int i = 0; i < kCollectionsBeforeRefusal && reason != nullptr; i++) {
     isolate_.collect_garbage();
     reason = measure(run, limits, request);
   }
-  run->collect_above = reason == nullptr ? usage().total + kCollectionStep : 0;
+  run->collect_above = reason == nullptr ? in_use() + kCollectionStep : 0;
   return reason;
 }
 
@@ -57,7 +77,7 @@ const char* ScriptMemory::measure(Run* run, const Limits& limits, Request reques
   if (used.total == 0) return nullptr;
   run->baseline = std::min(run->baseline, used.total);
   run->growth = used.total - run->baseline;
-  const int64_t needed = run->growth + request.bytes;
+  const int64_t needed = std::max(run->growth + request.bytes, run->scratch.bytes - kUnchargedScratch);
   if (needed > limits.growth) return "not enough memory: the script exceeds script-memory-limit";
   if (needed + request.outside < kSmallRun) return nullptr;
   if (needed >= kSmallRun && used.heap + request.bytes > limits.heap)

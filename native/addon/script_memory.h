@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 
 #include "v8_isolate.h"
 
@@ -20,11 +21,19 @@ class ScriptMemory {
     int64_t bytes = 0;
     int64_t outside = 0;  // only the system's memory limits these, such as the core's copies of a string
   };
-  // The memory of one run is the growth of the heap since the run's first check.
+  // The memory that one long built-in holds outside V8's statistics, as JSON.stringify does on Node 24. It is
+  // estimated as the growth of the process that the heap does not explain.
+  struct Scratch {
+    int64_t bytes = 0;
+    int64_t peak_heap = 0;  // V8 returns freed pages late, so its present size would explain too little
+    std::optional<int64_t> last_reading;
+  };
+  // The memory of one run is the growth of the heap from its lowest reading, or its scratch if that is more.
   struct Run {
     int64_t baseline = INT64_MAX;
     int64_t growth = 0;
     int64_t collect_above = 0;
+    Scratch scratch;
   };
 
   // heap_size_limit: as node:v8 reports it. If V8's statistics do not give the same value here, their layout
@@ -35,6 +44,11 @@ class ScriptMemory {
   ScriptMemory& operator=(const ScriptMemory&) = delete;
 
   [[nodiscard]] bool reads_heap() const { return reads_heap_; }
+
+  // For a run that is about to begin.
+  [[nodiscard]] std::optional<int64_t> read_baseline() const;
+  // Adds the growth since the last reading.
+  void update_scratch(Scratch* scratch) const;
 
   // Why the run cannot go on and allocate more, or nullptr. Collects garbage before it refuses.
   const char* refusal(Run* run, const Limits& limits, Request request);

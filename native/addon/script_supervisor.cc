@@ -51,12 +51,25 @@ const char* ScriptSupervisor::busy_error() const {
              : "BUSY Valkey is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.";
 }
 
+void ScriptSupervisor::take_baseline(std::span<const Slice> arguments) {
+  // Short runs share a reading.
+  const int64_t now_ms = mono_ms();
+  if (std::exchange(baseline_ms_, now_ms) == now_ms) return;
+  baseline_ = memory.read_baseline();
+  // The function's copy of its arguments, of up to two bytes per character, is not its own growth.
+  int64_t copy = 0;
+  for (const Slice& argument : arguments) copy += 2 * static_cast<int64_t>(argument.size);
+  if (baseline_) *baseline_ += copy;
+}
+
 int64_t ScriptSupervisor::begin_check() {
   const int64_t now_ms = mono_ms();
   if (std::exchange(cells_[kWasChecked], 1) == 0) {
     run_.began_ms = now_ms;
     run_.next_answer_ms = limits.busy_ms == 0 ? kNeverMs : now_ms + std::min(limits.busy_ms, kNeverMs);
     if (!is_running()) run_.began_cpu_ms = script_cpu_ms();
+    if (baseline_ && (phase() == Phase::kJavaScript || phase() == Phase::kCompiling))
+      run_.memory.baseline = *baseline_;
   }
   return now_ms;
 }
@@ -67,6 +80,7 @@ int64_t ScriptSupervisor::duration_ms() const {
 
 const char* ScriptSupervisor::tick() {
   const int64_t now_ms = begin_check();
+  run_.memory.scratch = {};
   const bool is_due = now_ms >= run_.next_answer_ms;
   const bool checks_memory = watchdog.take_missed_interrupt();
   if (!is_due && !run_.is_tick_overdue && !checks_memory) return run_.stop_reason;
@@ -91,6 +105,7 @@ bool ScriptSupervisor::on_interrupt() {
   const bool is_overdue = now_ms >= run_.next_answer_ms + kTickOverdueMs;
   // A script that a tick has stopped gets time to report its line.
   if (run_.stop_reason != nullptr) return is_overdue;
+  if (phase() == Phase::kJavaScript) memory.update_scratch(&run_.memory.scratch);
   run_.stop_reason = memory_refusal({});
   if (run_.stop_reason != nullptr) return true;
   if (!is_running()) {
@@ -143,6 +158,8 @@ void ScriptSupervisor::answer_clients(int64_t now_ms) {
     core_.hooks->emit(ScriptBusyEvent{static_cast<uint64_t>(now_ms - run_.began_ms)});
   core_.busy = busy_error();
   reactor_.serve_while_busy();
+  // The buffers of other clients are not the script's.
+  run_.memory.scratch.last_reading.reset();
   run_.next_answer_ms = mono_ms() + kAnswerIntervalMs;
 }
 

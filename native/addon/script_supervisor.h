@@ -10,6 +10,8 @@
 #include <napi.h>
 
 #include <cstdint>
+#include <optional>
+#include <span>
 
 #include "bindings/context.h"
 #include "engine/engine.h"
@@ -47,12 +49,18 @@ class ScriptSupervisor {
   [[nodiscard]] int64_t duration_ms() const;
   bool has_room(ScriptMemory::Request request);
 
+  // To be called before a JavaScript function or a compilation, whose first check may come only after a
+  // built-in has allocated much. Lua checks before its large allocations.
+  void take_baseline(std::span<const Slice> arguments);
   bool has_room_for(size_t bytes) {
     return bytes < kUncheckedBytes || has_room({.bytes = static_cast<int64_t>(bytes)});
   }
   // To be called before each command of a script, inside a ServerCall. False, with an exception pending, if
   // the script must not run it.
-  [[nodiscard]] bool admit_command() { return !run_.is_tick_overdue || tick_at_command(); }
+  [[nodiscard]] bool admit_command() {
+    run_.memory.scratch = {};
+    return !run_.is_tick_overdue || tick_at_command();
+  }
   void answer_in_interrupt(Call& call);
 
   Limits limits;
@@ -91,6 +99,8 @@ class ScriptSupervisor {
   Napi::Reference<Napi::Int32Array> cells_owner_;
   int32_t* cells_;
   Run run_;
+  std::optional<int64_t> baseline_;
+  int64_t baseline_ms_ = 0;
 };
 
 }  // namespace kvasir

@@ -162,6 +162,7 @@ void ServerObject::enter_program(Call& call, const ProgramCall& program) {
   check_status(env, napi_create_int32(env, call.argc() - first, &args[4]));
   args[5] = join_arguments(call, first, program.text);
   if (args[5] == nullptr) return;
+  if (program.text) supervisor_->take_baseline(call.argv);
   const std::optional<napi_value> returned = supervisor_->watchdog.watch(on_program_.Value(), args);
   const napi_value result = returned ? *returned : static_cast<napi_value>(on_terminated_.Call({}));
   program_strings_.clear();

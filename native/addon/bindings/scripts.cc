@@ -59,6 +59,7 @@ void ScriptsBinding::set_limits(int64_t busy_ms, int64_t growth_bytes, int64_t h
 
 Napi::Value ScriptsBinding::watch(const Napi::Value& work) {
   const HeapGrowthScope growth;
+  server.supervisor_->take_baseline({});
   return {env, server.supervisor_->watchdog.watch(work, {}).value_or(env.Undefined())};
 }
 

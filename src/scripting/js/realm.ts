@@ -140,6 +140,8 @@ export function realm(library: string, hostApi: HostApi, words: string, maxParts
   const MAX_DEPTH = 100;
   /** V8 sorts all properties of an object again for each one beyond these, which takes seconds. */
   const MAX_PROPERTIES = 2 ** 23 - 1;
+  /** A longer array may be sparse, and so much smaller than its copy. */
+  const MAX_UNINTERRUPTED_COPY = 2 ** 20;
   const LEVELS = ['debug', 'verbose', 'notice', 'warning'];
   const FLAGS = ['no-writes', 'allow-oom', 'allow-stale', 'no-cluster', 'allow-cross-slot-keys'];
   const NAME = /^[A-Za-z0-9_]+$/;
@@ -533,6 +535,21 @@ export function realm(library: string, hostApi: HostApi, words: string, maxParts
   }
   // Each JSON value takes at least one character and a separator.
   bound(JSON, 'parse', 2 * maxParts);
+
+  // V8 takes no interrupt inside Array.from, which can make any amount of memory from a small input. It takes them when it enters a
+  // callback that is written in JavaScript.
+  const arrayFrom = Array.from;
+  const unchanged = (value: unknown) => value;
+  Array.from = function from(this: unknown, items: unknown, map: unknown = undefined, receiver?: unknown) {
+    const isCopy = isArray(items)
+      ? items.length <= MAX_UNINTERRUPTED_COPY
+      : items instanceof SetClass || items instanceof MapClass;
+    let callback = map;
+    if (typeof map === 'function')
+      callback = (value: unknown, index: number) => apply(map, receiver, [value, index]);
+    else if (map === undefined && !isCopy) callback = unchanged;
+    return apply(arrayFrom, this, [items, callback]);
+  };
 
   Object.preventExtensions(Object.prototype);
   Object.preventExtensions(Array.prototype);

@@ -124,9 +124,29 @@ describe('the memory of a running script', () => {
 
   test('script-memory-limit stops an operation that never ticks', async () => {
     const { server, send } = await start(['--script-memory-limit', '16mb']);
+    // Each result is garbage at once, so only a check inside the operation can see it.
+    for (const body of [
+      'return JSON.stringify(Array(1e4).fill(Array(1e3).fill(String(1e20)))).length',
+      'return Array.from({ length: 4e6 }, Array).length',
+      'return Array.from(Array.prototype.entries.call({ length: 4e6 })).length',
+    ]) {
+      const { send } = await start(['--script-memory-limit', '16mb']);
+      await send('FUNCTION', 'LOAD', js(body));
+      expect(await send('FCALL', 'f', 0), body).toContain('script-memory-limit');
+    }
     const decode = "return #cjson.decode('[' .. ('[1],'):rep(1e6) .. '1]')";
     expect(await send('EVAL', decode, 0)).toContain('script-memory-limit');
     expect(server.log).not.toContain('WARNING: with Node');
+  });
+
+  test('script-memory-limit counts what JavaScript allocates before its first check', async () => {
+    const { send } = await start(['--script-memory-limit', '16mb']);
+    // The large string asks for a check, whether or not an interrupt has come.
+    const check = "server.sha1hex('x'.repeat(2 ** 20))";
+    const body = `const kept = new Uint8Array(2e8); ${check}; server.log('debug', kept[0])`;
+    await send('FUNCTION', 'LOAD', js(body));
+    expect(await send('FCALL', 'f', 0)).toContain('not enough memory');
+    expect(await send('FUNCTION', 'LOAD', 'REPLACE', `${js('')}; ${body}`)).toContain('not enough memory');
   });
 
   test('script-memory-limit stops only a script that has not written', async () => {
@@ -233,6 +253,20 @@ test('find and gsub take a long literal whose start also occurs earlier', async 
   expect(await send('EVAL', source, 0)).toEqual([[11, 311], [], ['aaaaaaaaaa!', 1]]);
 });
 
+test('Array.from behaves as outside a library', async () => {
+  const { send } = await start();
+  const body = `class List extends Array {}
+    const refusal = (...given) => { try { Array.from(...given) } catch (error) { return error.name } };
+    return JSON.stringify([
+      ['ab', [1, , 2], new Set([1]), new Map([[1, 2]]), { length: 1 }, 5].map((items) => Array.from(items)),
+      Array.from('ab', function (...given) { return [this.n, given] }, { n: 1 }),
+      [List.from('a') instanceof List, Array.from.name, Array.from.length, Object.keys(Array)],
+      [refusal(), refusal([], null)],
+    ])`;
+  await send('FUNCTION', 'LOAD', js(body));
+  expect(await send('FCALL', 'f', 0)).toBe(new Function(body)());
+});
+
 describe('a global replacement that is interrupted keeps its matches', () => {
   // Each line makes the expression backtrack, where V8 takes interrupts.
   const words = 'word '.repeat(40);
@@ -315,6 +349,16 @@ describe('KILL', () => {
       await send('FCALL', 'f', 0, 'aa');
       expect(await send('GET', 'n')).toBe('1');
     }
+  });
+
+  test('stops JavaScript inside Array.from', async () => {
+    const { connect, send } = await start(['--busy-reply-threshold', '20']);
+    const admin = await connect();
+    // A built-in as the callback, which is slow and allocates nothing.
+    await send('FUNCTION', 'LOAD', js("Array.from({ length: 1e6 }, [].includes, Array(2e6).fill(''))"));
+    const reply = send('FCALL', 'f', 0);
+    await expect.poll(() => admin('FUNCTION', 'KILL')).toBe('OK');
+    expect(await reply).toContain('Script killed by user');
   });
 
   test('is refused after a write, where SHUTDOWN NOSAVE still works', async () => {
