@@ -24,7 +24,11 @@ function targetOf({ group, tls }: HttpDependencies): Target | null {
 
 /** Listens at every `bind` address and returns the function that stops the service. @throws ServerError */
 export async function startRest(
-  server: HttpDependencies & { readonly serving: boolean; readonly boundary: ErrorBoundary },
+  server: HttpDependencies & {
+    readonly serving: boolean;
+    readonly ended: boolean;
+    readonly boundary: ErrorBoundary;
+  },
 ): Promise<() => void> {
   const { config, log, tls } = server;
   const secure = config.bool('rest-tls');
@@ -34,7 +38,7 @@ export async function startRest(
   const router = new RestRouter({
     ...backend,
     hasUser: (name) => server.acl.get(name) !== undefined,
-    hasStarted: () => server.serving,
+    state: () => (server.ended ? 'ended' : server.serving ? 'serving' : 'loading'),
     target: () => targetOf(server),
   });
   const servers = new HttpServers(HTTP_LIMITS, router, backend);
@@ -48,8 +52,7 @@ export async function startRest(
   );
   const stop = (): void => {
     listeners.close();
-    servers.closeConnections();
-    router.close();
+    router.close(() => servers.closeConnections());
   };
   const port = config.int('rest-port');
   try {

@@ -17,8 +17,7 @@ type Shared =
 /** The server behind `rest-port`, which always runs in this process. */
 export interface RestBackend extends Required<Pick<Backend, Shared>> {
   hasUser(name: string): boolean;
-  /** False until the data have been loaded. */
-  hasStarted(): boolean;
+  state(): 'loading' | 'serving' | 'ended';
   /** Null while a group has no primary. */
   target(): Target | null;
 }

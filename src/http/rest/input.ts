@@ -3,7 +3,15 @@ import { isAscii, isUtf8 } from 'node:buffer';
 import type { IncomingMessage } from 'node:http';
 import { fromUtf8 } from '../../base/bytes.js';
 import { HttpError } from '../errors.js';
-import { type HeldBytes, MAX_BODY_MB, MAX_COMMANDS, MB, overloaded, SMALL_BYTES } from './limits.js';
+import {
+  type HeldBytes,
+  MAX_ARGUMENTS,
+  MAX_BODY_MB,
+  MAX_COMMANDS,
+  MB,
+  overloaded,
+  SMALL_BYTES,
+} from './limits.js';
 
 export type Words = readonly string[];
 
@@ -30,8 +38,9 @@ export function parseUrl(url: string): RestUrl {
   const query: string[] = [];
   let token: string | undefined;
   for (const field of mark < 0 ? [] : url.slice(mark + 1).split('&')) {
-    const words = field.replaceAll('+', ' ').split(/=(.*)/, 2).filter(Boolean).map(percentDecode);
-    if (words[0] === '_token') token = words[1];
+    if (field === '') continue;
+    const words = field.replaceAll('+', ' ').split(/=(.*)/, 2).map(percentDecode);
+    if (words[0] === '_token') token = words[1] || undefined;
     else query.push(...words);
   }
   return { path: path === '' ? [] : path.replace(/\/$/, '').split('/').map(percentDecode), query, token };
@@ -110,6 +119,10 @@ export function parseCommands(body: Buffer, isList: boolean): Words[] {
   const isAsciiOnly = isAscii(body) && !text.includes('\\u');
   if (!isAsciiOnly && !isUtf8(body)) throw badRequest('The body is not valid UTF-8.');
   let commands = parseList(text, isList);
+  let count = 0;
+  for (const command of commands) if (Array.isArray(command)) count += command.length - 1;
+  if (count > MAX_ARGUMENTS)
+    throw new HttpError(413, `ERR A request has at most ${MAX_ARGUMENTS} arguments.`);
   if (commands.some(hasNumber) && INEXACT_NUMBER.test(text)) commands = parseList(quoteNumbers(text), isList);
   return commands.map((command) => wordsOf(command, isAsciiOnly));
 }

@@ -6,11 +6,14 @@ export const MB = 2 ** 20;
 export const MAX_BODY_MB = 16;
 export const MAX_REPLY_MB = 16;
 export const MAX_COMMANDS = 10_000;
+/** Of all commands of a request. Each takes about 100 bytes on its way, however short it is. */
+export const MAX_ARGUMENTS = 1_000_000;
 export const MAX_SUBSCRIBERS = 1024;
 /** The sum of the timeouts of a request's blocking commands. */
 export const MAX_BLOCK_S = 30;
 export const MAX_REPLY_WAIT_S = 60;
 export const MAX_PRIMARY_WAIT_S = 10;
+export const MAX_LOAD_WAIT_S = 10;
 /** Every request may hold this much, even before its token is checked. */
 export const SMALL_BYTES = 32 * 1024;
 const MAX_HELD_MB = 256;

@@ -35,6 +35,9 @@ async function askAtLogin(link: Link, words: Words): Promise<ReplyCursor> {
   throw new HttpError(message.startsWith('WRONGPASS') ? 401 : 503, message);
 }
 
+/** The service has stopped before any command of the request was sent. */
+export class Stopped extends Error {}
+
 export class Links {
   readonly #all = new Set<Link>();
   readonly #idle: Link[] = [];
@@ -49,9 +52,13 @@ export class Links {
     this.release(await this.#acquireAt(() => 'local', caller));
   }
 
-  /** A link to where commands run, logged in as the caller. It must be released or closed. @throws HttpError */
-  acquire(caller: Caller): Promise<Link> {
-    return this.#acquireAt(() => this.backend.target(), caller);
+  /**
+   * A link to where commands run, logged in as the caller. It must be released or closed.
+   * @param isAbandoned ends the wait for a primary
+   * @throws HttpError
+   */
+  acquire(caller: Caller, isAbandoned = () => caller.socket.destroyed): Promise<Link> {
+    return this.#acquireAt(() => this.backend.target(), caller, isAbandoned);
   }
 
   release(link: Link): void {
@@ -65,12 +72,16 @@ export class Links {
     for (const link of this.#all) link.close();
   }
 
-  async #acquireAt(choose: () => Target | null, caller: Caller): Promise<Link> {
+  async #acquireAt(choose: () => Target | null, caller: Caller, isAbandoned = () => false): Promise<Link> {
     const deadline = monotonicMs() + MAX_PRIMARY_WAIT_S * 1000;
-    for (; !this.#isClosed && monotonicMs() < deadline; await sleep(RETRY_MS)) {
+    let isVerified = false;
+    for (; !this.#isClosed && !isAbandoned() && monotonicMs() < deadline; await sleep(RETRY_MS)) {
       const target = choose();
       // Another node cannot apply protected mode to the caller, so its word alone is not enough.
-      if (target !== 'local') await this.verify(caller);
+      if (target !== 'local' && !isVerified) {
+        await this.verify(caller);
+        isVerified = true;
+      }
       if (target === null) continue;
       try {
         const link = this.#takeIdle(target) ?? (await this.#open(target));
@@ -81,6 +92,7 @@ export class Links {
         if (!(error instanceof LinkLost || error instanceof NodeError)) throw error;
       }
     }
+    if (this.#isClosed) throw new Stopped();
     throw new HttpError(
       503,
       `MASTERDOWN No primary has answered within ${MAX_PRIMARY_WAIT_S} seconds. Nothing has run.`,

@@ -1,19 +1,22 @@
 /** Answers requests in Upstash's HTTP protocol. See docs/guides/serverless.md. */
 import { once } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { monotonicMs } from '../../base/clock.js';
+import { sleep } from '../../base/timers.js';
 import { HttpError } from '../errors.js';
 import { admitCaller } from './access.js';
 import type { RestBackend } from './backend.js';
 import { badRequest, parseCommands, parseUrl, type RestUrl, readBody, type Words } from './input.js';
-import { HeldBytes, MAX_SUBSCRIBERS, SMALL_BYTES } from './limits.js';
-import { Links } from './links.js';
+import { HeldBytes, MAX_LOAD_WAIT_S, MAX_SUBSCRIBERS, SMALL_BYTES } from './limits.js';
+import { Links, Stopped } from './links.js';
 import { ReplyCursor } from './resp.js';
-import { checkCommands } from './rules.js';
+import { checkCommands, type Sharing } from './rules.js';
 import { type RestCall, Runner } from './runner.js';
 import { streamMessages } from './subscription.js';
 import { keepTickShape } from './tick-shape.js';
 
 const METHODS = ['GET', 'HEAD', 'POST', 'PUT'];
+const LOAD_POLL_MS = 50;
 
 type Route = 'command' | 'pipeline' | 'multi-exec' | 'subscription';
 type Format = 'text' | 'base64' | 'resp2';
@@ -67,8 +70,13 @@ export class RestRouter {
     return once(response, 'socket').then(() => this.#answer(request, response));
   }
 
-  close(): void {
+  /**
+   * Ends subscriptions and running requests with an error, and then calls `disconnect`. Upstash's client would repeat a request
+   * that has no response, and would not report a stream that is cut off.
+   */
+  close(disconnect: () => void): void {
     this.#links.close();
+    setImmediate(disconnect);
   }
 
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -78,6 +86,8 @@ export class RestRouter {
       await this.#serve(request, response, held);
     } catch (error) {
       held.release();
+      // Without a response the client tries again.
+      if (error instanceof Stopped) return void response.destroy();
       const isExpected = error instanceof HttpError;
       if (!isExpected) this.backend.logError(`Internal error in an HTTP request: ${(error as Error).stack}`);
       const { status, message } = isExpected ? error : new HttpError(500, 'ERR Internal error. See the log.');
@@ -92,8 +102,9 @@ export class RestRouter {
     const { method, headers } = request;
     if (!METHODS.includes(method!)) throw new HttpError(405, `ERR Allowed methods: ${METHODS.join(', ')}.`);
     const url = parseUrl(request.url!);
+    if (backend.state() === 'loading') await this.#waitForLoad();
+    if (backend.state() === 'ended') throw new Stopped();
     const caller = admitCaller(request, url.token, backend);
-    if (!backend.hasStarted()) throw new HttpError(503, 'LOADING The server is loading its data.');
     if ('transfer-encoding' in headers || Number(headers['content-length']) > SMALL_BYTES)
       await this.#links.verify(caller);
     const body = await readBody(request, held);
@@ -114,21 +125,31 @@ export class RestRouter {
     respond(response, status, json);
   }
 
+  /** Upstash's client gives up at any status, so a short restart must not produce one. */
+  async #waitForLoad(): Promise<void> {
+    const deadline = monotonicMs() + MAX_LOAD_WAIT_S * 1000;
+    while (this.backend.state() === 'loading') {
+      if (monotonicMs() > deadline) throw new HttpError(503, 'LOADING The server is loading its data.');
+      await sleep(LOAD_POLL_MS);
+    }
+  }
+
   #run(call: RestCall, commands: readonly Words[], isTransaction: boolean): Promise<Buffer> {
-    let isShareable: boolean;
+    let sharing: Sharing;
     try {
-      isShareable = checkCommands(commands, this.backend.commands, isTransaction);
+      sharing = checkCommands(commands, this.backend.commands, isTransaction);
     } catch (refusal) {
       // It would tell a caller without the password how commands were renamed.
       return this.#links.verify(call.caller).then(() => Promise.reject(refusal));
     }
     return isTransaction
       ? this.#runner.runTransaction(call, commands)
-      : this.#runner.run(call, commands, isShareable);
+      : this.#runner.run(call, commands, sharing);
   }
 
   async #subscribe(call: RestCall, { path, query }: RestUrl): Promise<void> {
     if (query.length > 0) throw badRequest('Write a question mark in a channel or a pattern as %3F.');
+    if (call.response.req.method === 'HEAD') throw badRequest('A response to HEAD cannot carry events.');
     const link = await this.#links.acquire(call.caller);
     if (this.#subscribers >= MAX_SUBSCRIBERS) {
       this.#links.release(link);

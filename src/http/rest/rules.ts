@@ -19,9 +19,13 @@ const REFUSALS: readonly [names: RegExp, reason: string][] = [
 /** These can wait for long while the server goes on. */
 const WAITING = /^(ft\.|migrate$)/;
 
+/** With which other requests a request may share a connection. Reads keep apart, so that they go on while writes are paused. */
+export type Sharing = 'none' | 'reads' | 'writes';
+
 interface Rule {
   readonly refusal: string | undefined;
   readonly isShareable: boolean;
+  readonly mayWrite: boolean;
 }
 
 const rules = new WeakMap<Command, Rule>();
@@ -33,6 +37,7 @@ function ruleOf(command: Command): Rule {
     rule = {
       refusal: REFUSALS.find(([names]) => names.test(fullName))?.[1],
       isShareable: (flags & (COMMAND_FLAG.admin | COMMAND_FLAG.blocking)) === 0 && !WAITING.test(fullName),
+      mayWrite: (flags & (COMMAND_FLAG.write | COMMAND_FLAG.may_replicate)) !== 0,
     };
     rules.set(command, rule);
   }
@@ -55,15 +60,16 @@ function blockSeconds({ fullName, flags }: Command, words: Words): number {
 }
 
 /**
- * Returns whether other requests may follow these commands on their connection.
+ * Returns which other requests may follow these commands on their connection.
  * @throws HttpError for all of them if one is refused: after a SELECT or a MULTI, the rest would not do what was meant.
  */
 export function checkCommands(
   commands: readonly Words[],
   table: CommandTable,
   isTransaction: boolean,
-): boolean {
+): Sharing {
   let isShareable = !isTransaction;
+  let mayWrite = false;
   let seconds = 0;
   for (const words of commands) {
     const command = table.resolve(words);
@@ -83,11 +89,13 @@ export function checkCommands(
         `${command.fullName.replace('|', ' ').toUpperCase()} is not available over HTTP. ${refusal}`,
       );
     isShareable &&= rule.isShareable;
+    mayWrite ||= rule.mayWrite;
     if (!isTransaction) seconds += blockSeconds(command, words);
   }
   if (seconds > MAX_BLOCK_S)
     throw badRequest(
       `Over HTTP, blocking commands need timeouts above 0, of at most ${MAX_BLOCK_S} seconds in all.`,
     );
-  return isShareable;
+  if (!isShareable) return 'none';
+  return mayWrite ? 'writes' : 'reads';
 }

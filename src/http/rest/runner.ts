@@ -10,6 +10,7 @@ import { type HeldBytes, SMALL_BYTES } from './limits.js';
 import { type Link, LinkLost, type Receiver } from './link.js';
 import type { Links } from './links.js';
 import { encodeCommands, ReplyCursor } from './resp.js';
+import type { Sharing } from './rules.js';
 
 const MULTI = encodeCommands([['MULTI']]);
 const EXEC = encodeCommands([['EXEC']]);
@@ -71,10 +72,10 @@ export class Runner {
   constructor(private readonly links: Links) {}
 
   /** Resolves with one reply for each command. */
-  run(call: RestCall, commands: readonly Words[], isShareable: boolean): Promise<Buffer> {
+  run(call: RestCall, commands: readonly Words[], sharing: Sharing): Promise<Buffer> {
     return new Promise((resolve, reject) => {
       const job = { call, text: encodeCommands(commands), count: commands.length, resolve, reject };
-      if (isShareable && job.text.length <= SMALL_BYTES) this.#addToBatch(job);
+      if (sharing !== 'none' && job.text.length <= SMALL_BYTES) this.#addToBatch(job, sharing);
       else this.#start([job]);
     });
   }
@@ -106,10 +107,10 @@ export class Runner {
     }
   }
 
-  #addToBatch(job: Job): void {
+  #addToBatch(job: Job, sharing: Sharing): void {
     const { socket, user, password } = job.call.caller;
     // The name of a user has no spaces.
-    const key = `${socket.remoteAddress} ${user} ${password}`;
+    const key = `${sharing} ${socket.remoteAddress} ${user} ${password}`;
     if (this.#batches.size === 0) setImmediate(() => this.#startBatches());
     const batch = this.#batches.get(key);
     if (batch === undefined) this.#batches.set(key, [job]);
@@ -124,7 +125,7 @@ export class Runner {
 
   #start(jobs: readonly Job[]): void {
     this.links
-      .acquire(jobs[0]!.call.caller)
+      .acquire(jobs[0]!.call.caller, () => jobs.every(({ call }) => call.caller.socket.destroyed))
       .then((link) => dispatch(link, jobs, () => this.links.release(link)))
       .catch((error) => {
         for (const job of jobs) job.reject(error);

@@ -1,10 +1,13 @@
 /** `rest-port`: the protocol and its limits. */
+import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { createCluster, createGroup, createServer } from 'kvasir';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { freePort, startKvasir } from '../../support/kvasir.js';
 import { restClient, startRestServer, upstash } from '../../support/rest.js';
+import { WAIT_MS } from '../../support/timeouts.js';
+import { temporaryDirectory } from '../../support/tool-process.js';
 
 const MB = 2 ** 20;
 const error = (part: string) => ({ error: expect.stringContaining(part) });
@@ -24,6 +27,8 @@ test('a command is a JSON body, or a path with a body and a query', async () => 
   expect(await send('/set/a%2Fb?EX=100&NX', '{"any": "text"')).toEqual([200, { result: 'OK' }]);
   expect(await server.call('GET', 'a/b')).toBe('{"any": "text"');
   expect(await server.call('TTL', 'a/b')).toBeGreaterThan(0);
+  await send('/hset/h?a=&b=&');
+  expect(await send('/hgetall/h')).toEqual([200, { result: ['a', '', 'b', ''] }]);
   expect(await send('/get/none')).toEqual([200, { result: null }]);
   expect(await send('/', '["GET", "\\u00e9"]')).toEqual([400, error('WRONGTYPE')]);
   expect(await send('/nothing')).toEqual([400, error('unknown command')]);
@@ -75,6 +80,8 @@ test('bad input and commands with state are refused, with the rest of their requ
       error('not available over HTTP'),
     ]);
   expect(await send('/incr/n', undefined, { method: 'OPTIONS' })).toEqual([405, error('methods')]);
+  const head = { method: 'HEAD', headers: { authorization: 'Bearer x' } };
+  expect((await fetch(`${server.rest.url}/subscribe/c`, head)).status).toBe(400);
   expect(await server.call('DBSIZE')).toBe(0);
 });
 
@@ -87,6 +94,7 @@ test('concurrent requests get their own replies, also beside one that is too lar
   );
   expect(await send('/set/k', 'x'.repeat(16 * MB + 1))).toEqual([413, error('larger than 16 MB')]);
   expect(await send('/pipeline', Array(10_001).fill(['PING']))).toEqual([413, error('10000 commands')]);
+  expect(await send('/', `["RPUSH","l"${',1'.repeat(1e6)}]`)).toEqual([413, error('1000000 arguments')]);
 });
 
 test('unread replies are limited together, and freed with their connections', async () => {
@@ -120,6 +128,32 @@ test('a blocking command needs a short timeout, delays no other request, and end
   await blocked(1);
   await send('/rpush/l/a');
   expect(await popped).toEqual([200, { result: ['l', 'a'] }]);
+});
+
+test('a read does not wait for a paused write that arrived with it', async () => {
+  const { server } = await startRestServer();
+  const [writer, reader] = [open(server.rest.url), open(server.rest.url)];
+  const ask = async (socket: Socket, path: string) => {
+    socket.write(raw(path));
+    return `${await once(socket, 'data')}`;
+  };
+  await Promise.all([ask(writer, '/ping'), ask(reader, '/ping')]);
+  await server.call('CLIENT', 'PAUSE', 600_000, 'WRITE');
+  const written = ask(writer, '/incr/n');
+  expect(await ask(reader, '/get/n')).toContain('{"result":null}');
+  await server.call('CLIENT', 'UNPAUSE');
+  expect(await written).toContain('{"result":1}');
+});
+
+test('a shutdown answers subscribers, and requests that the client would repeat', async () => {
+  const { server, redis } = await startRestServer();
+  const ended = new Promise((resolve) => redis.subscribe('c').on('error', resolve));
+  await expect.poll(() => server.call('PUBLISH', 'c', '1')).toBe(1);
+  const outcome = Promise.allSettled([redis.exec(['BLPOP', 'l', 30])]);
+  await expect.poll(() => server.call('INFO', 'clients')).toContain('blocked_clients:1');
+  await server.close({ save: false });
+  expect(await ended).toMatchObject({ message: expect.stringContaining('subscription has ended') });
+  expect(await outcome).toMatchObject([{ reason: { message: expect.stringContaining('may or may not') } }]);
 });
 
 test('requests that are sent ahead run in their order', async () => {
@@ -169,6 +203,21 @@ test('a standalone server keeps what it has acknowledged', async () => {
   await server.restart({ crash: true });
   expect(await send('/incr/n')).toEqual([200, { result: 2 }]);
   await expect(startRestServer({ 'rest-port': port })).rejects.toThrow(`port ${port} (rest)`);
+});
+
+test('a request waits while the data load', async () => {
+  const options = { dir: temporaryDirectory(), 'rest-port': await freePort(), rdbcompression: false };
+  const { server, send } = await startRestServer(options);
+  await server.call('EVAL', "for i = 1, 100 do redis.call('set', i, ('x'):rep(1024)) end", 0);
+  await server.close({ save: true });
+  const started = startRestServer({
+    ...options,
+    'key-load-delay': 3000,
+    'loading-process-events-interval-bytes': 1024,
+  });
+  const response = await vi.waitFor(() => send('/dbsize'), { timeout: WAIT_MS, interval: 5 });
+  await started;
+  expect(response).toEqual([200, { result: 100 }]);
 });
 
 test('every node of a group serves, before and after a failover', async () => {
