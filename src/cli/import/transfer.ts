@@ -82,7 +82,7 @@ export class Transfer {
         : "--replace. --flush would also delete the target's own keys";
       const hint =
         error instanceof ConnectionLostError && !this.#verified
-          ? '\nIf that node has logged "Evicting client", raise its maxmemory-clients above the largest key.'
+          ? '\nIf that node has logged "Evicting client", raise its maxmemory-clients, or set it to 0 during the import.'
           : '';
       throw new ToolError(`${error.message}\n${state} To repeat it, add ${remedy}.${hint}`);
     } finally {

@@ -61,6 +61,7 @@ test('buffers of a client that exhaust the sweep evict nothing', async () => {
   await fill(client, 'k', 800, SIZE);
   for (let i = 0; i < 3; i++) await client.send('SETRANGE', `immovable${i}`, 4_100_000, 'x');
   const slow = await server.connect();
+  const id = await slow.send('CLIENT', 'ID');
   slow.socket.pause();
   // The kernel's buffers take the first replies.
   for (let i = 0; (await figure(client, 'mem_clients_normal')) < 3.7 * MB; i++) {
@@ -68,7 +69,12 @@ test('buffers of a client that exhaust the sweep evict nothing', async () => {
     await client.send('SET', 'other', i);
   }
   await expect.poll(() => infoField(client, 'tier_status')).toBe('exhausted');
-  expect(await client.send('SET', 'other', 0)).toBe('OK');
+  expect(
+    await client.pipeline([
+      ['CLIENT', 'KILL', 'ID', id],
+      ['SET', 'other', 0],
+    ]),
+  ).toEqual([1, 'OK']);
   expect(await figure(client, 'evicted_keys')).toBe(0);
 });
 

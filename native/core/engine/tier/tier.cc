@@ -62,7 +62,7 @@ Tier::State Tier::state() const {
 size_t Tier::exempt_bytes() const {
   if (phase_ == Phase::kMoving) return file_.room();
   // Evicting a cold key frees only its entry, so a passing peak of buffers would cost most of the data.
-  const size_t buffers = std::min(core_.client_memory.limited_bytes(), maxmemory() / kExemptBuffersShare);
+  const size_t buffers = std::min(buffer_bytes_, maxmemory() / kExemptBuffersShare);
   return std::min(file_.room(), loaded_excess_ + buffers);
 }
 
@@ -75,6 +75,7 @@ bool Tier::cannot_refuse_writes() const {
 }
 
 size_t Tier::observe() {
+  buffer_bytes_ = std::max(buffer_bytes_, core_.client_memory.limited_bytes());
   const size_t over = eviction_.bytes_over_limit();
   // Leaves out large hash tables, whose growth is too much for one request to pay.
   const size_t memory = mem_used();
@@ -179,6 +180,7 @@ bool Tier::wants_time() const {
 }
 
 void Tier::run_slice(uint64_t clients_us) {
+  buffer_bytes_ = 0;
   const size_t over = observe();
   if (over > 0 || phase_ == Phase::kChecking)
     sweep(over, mono_us() + std::clamp(clients_us, kTierSliceUs, kMaxTierSliceUs));

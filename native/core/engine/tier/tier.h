@@ -66,6 +66,8 @@ class Tier {
   uint64_t seen_loaded_bytes_ = 0;
   size_t owed_bytes_ = 0;     // added above maxmemory, and not moved yet
   size_t loaded_excess_ = 0;  // loaded above maxmemory, and not made up for yet
+  // The peak of client buffers in this turn. Those of a closed client are freed only at its end.
+  size_t buffer_bytes_ = 0;
 
   uint32_t sampled_at_ = 0;  // Keyspace::lru_clock
   size_t moved_since_sample_ = SIZE_MAX;

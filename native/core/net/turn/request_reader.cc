@@ -68,7 +68,11 @@ void RequestReader::on_readable(Connection& c, bool ended) {
     return item.connection.get() == &c && command != nullptr &&
            (command->may_write() || command->has(Trait::kRunsTransaction));
   };
-  const auto queued = std::span(queue_).last(std::min<size_t>(c.turn_requests, queue_.size()));
+  // An earlier poll of this turn may have queued its requests.
+  const bool was_read_last =
+      c.turn_requests == 0 || (!queue_.empty() && queue_.back().connection.get() == &c);
+  const auto queued = std::span(queue_).last(was_read_last ? std::min<size_t>(c.turn_requests, queue_.size())
+                                                           : queue_.size());
   if (has_further_input(c) || (io_threads_.size() > 1 && std::ranges::any_of(queued, is_own_write)))
     connections_.ended().add(c);
 }
