@@ -78,7 +78,8 @@ const char* ScriptMemory::measure(Run* run, const Limits& limits, Request reques
   run->baseline = std::min(run->baseline, used.total);
   run->growth = used.total - run->baseline;
   const int64_t needed = std::max(run->growth + request.bytes, run->scratch.bytes - kUnchargedScratch);
-  if (needed > limits.growth) return "not enough memory: the script exceeds script-memory-limit";
+  if (needed - run->arguments > limits.growth)
+    return "not enough memory: the script exceeds script-memory-limit";
   if (needed + request.outside < kSmallRun) return nullptr;
   if (needed >= kSmallRun && used.heap + request.bytes > limits.heap)
     return "not enough memory: the JavaScript heap is full";

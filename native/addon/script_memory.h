@@ -32,6 +32,7 @@ class ScriptMemory {
   struct Run {
     int64_t baseline = INT64_MAX;
     int64_t growth = 0;
+    int64_t arguments = 0;  // room for the function's copy of them, beyond Limits::growth
     int64_t collect_above = 0;
     Scratch scratch;
   };

@@ -54,12 +54,10 @@ const char* ScriptSupervisor::busy_error() const {
 void ScriptSupervisor::take_baseline(std::span<const Slice> arguments) {
   // Short runs share a reading.
   const int64_t now_ms = mono_ms();
-  if (std::exchange(baseline_ms_, now_ms) == now_ms) return;
-  baseline_ = memory.read_baseline();
-  // The function's copy of its arguments, of up to two bytes per character, is not its own growth.
-  int64_t copy = 0;
-  for (const Slice& argument : arguments) copy += 2 * static_cast<int64_t>(argument.size);
-  if (baseline_) *baseline_ += copy;
+  if (std::exchange(baseline_ms_, now_ms) != now_ms) baseline_ = memory.read_baseline();
+  // A character takes up to two bytes.
+  argument_bytes_ = 0;
+  for (const Slice& argument : arguments) argument_bytes_ += 2 * static_cast<int64_t>(argument.size);
 }
 
 int64_t ScriptSupervisor::begin_check() {
@@ -68,8 +66,10 @@ int64_t ScriptSupervisor::begin_check() {
     run_.began_ms = now_ms;
     run_.next_answer_ms = limits.busy_ms == 0 ? kNeverMs : now_ms + std::min(limits.busy_ms, kNeverMs);
     if (!is_running()) run_.began_cpu_ms = script_cpu_ms();
-    if (baseline_ && (phase() == Phase::kJavaScript || phase() == Phase::kCompiling))
+    if (baseline_ && (phase() == Phase::kJavaScript || phase() == Phase::kCompiling)) {
       run_.memory.baseline = *baseline_;
+      run_.memory.arguments = argument_bytes_;
+    }
   }
   return now_ms;
 }

@@ -101,6 +101,7 @@ class ScriptSupervisor {
   Run run_;
   std::optional<int64_t> baseline_;
   int64_t baseline_ms_ = 0;
+  int64_t argument_bytes_ = 0;
 };
 
 }  // namespace kvasir

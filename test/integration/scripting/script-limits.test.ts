@@ -149,6 +149,14 @@ describe('the memory of a running script', () => {
     expect(await send('FUNCTION', 'LOAD', 'REPLACE', `${js('')}; ${body}`)).toContain('not enough memory');
   });
 
+  test('script-memory-limit does not count the arguments of a function', async () => {
+    const { send } = await start(['--script-memory-limit', '16mb']);
+    const source = `#!js name=sizes
+      server.registerFunction('count', (keys, args) => { server.sha1hex('x'.repeat(2 ** 20)); return args.length })`;
+    await send('FUNCTION', 'LOAD', source);
+    expect(await send('FCALL', 'count', 0, ...Array(100).fill('x'.repeat(500_000)))).toBe(100);
+  });
+
   test('script-memory-limit stops only a script that has not written', async () => {
     const { send } = await start(['--script-memory-limit', '32mb'], []);
     const fill = 'local t = {} for i = 1, 1500000 do t[i] = {id = i, n = 1} end';
