@@ -15,7 +15,8 @@ endif()
 add_compile_options(-ffile-prefix-map=${CMAKE_SOURCE_DIR}/=)
 
 find_program(KVASIR_GOLD ld.gold)
-if(KVASIR_GOLD)
+# With g++'s objects, gold gives a file-local thread_local of the initial-exec model the wrong offset.
+if(KVASIR_GOLD AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   add_link_options(-fuse-ld=gold)
 endif()
 # A thin archive names its members instead of copying them.

@@ -92,6 +92,13 @@ const TABLE = {
     groups: ['tdigest'],
     replicaNeeds: ['sketches'],
   },
+  'TSDB-TYPE': {
+    title: 'Time series',
+    alias: 'timeseries',
+    summary: { command: 'TS.INFO', count: 'totalSamples' },
+    groups: ['time-series'],
+    replicaNeeds: ['time-series'],
+  },
 } as const satisfies Record<string, KeyTypeInfo>;
 
 /** A reply to TYPE. Code that differs by type is a Record of these, so that the compiler finds a missing type. */

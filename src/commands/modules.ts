@@ -15,6 +15,7 @@ export const BUILT_IN_MODULES: readonly BuiltInModule[] = [
   { name: 'bf', version: 10001, groups: ['bloom', 'cuckoo', 'cms', 'topk', 'tdigest'] },
   { name: 'vectorset', version: 1, groups: ['vector-sets'] },
   { name: 'search', version: 21000, groups: ['search'] },
+  { name: 'timeseries', version: 80800, groups: ['time-series'] },
 ];
 
 export function builtInModule(name: string): BuiltInModule | undefined {

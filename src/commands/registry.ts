@@ -53,6 +53,7 @@ import {
 import { streamCommands } from './stream.js';
 import { streamGroupsCommands } from './stream-groups.js';
 import { stringCommands } from './string.js';
+import { timeSeriesCommands } from './time-series.js';
 import { COMMAND_TRAIT } from './traits.js';
 import { transactionsCommands } from './transactions.js';
 import { vectorSetCommands } from './vector-set.js';
@@ -61,6 +62,7 @@ export const ALL_GROUPS: readonly CommandGroupSpec[] = [
   bitmapCommands,
   bloomCommands,
   ...SKETCH_GROUPS,
+  timeSeriesCommands,
   searchCommands,
   clusterCommands,
   connectionCommands,

@@ -81,6 +81,7 @@ export const ACL_CATEGORY_NAMES = [
   'cms',
   'topk',
   'tdigest',
+  'timeseries',
 ] as const;
 
 export type AclCategory = (typeof ACL_CATEGORY_NAMES)[number];
@@ -231,6 +232,7 @@ export const REPLICA_FEATURE = {
   'redis-json': 1 << 11,
   'redis-streams': 1 << 12,
   sketches: 1 << 13,
+  'time-series': 1 << 14,
 } as const;
 export type ReplicaFeature = keyof typeof REPLICA_FEATURE;
 

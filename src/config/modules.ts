@@ -14,15 +14,13 @@ const BUILT_IN: readonly [RegExp, BuiltIn][] = [
   [/^(valkey)?bloom$/, { feature: 'Bloom filters' }],
   [/^(re|redis)bloom$/, { feature: 'Bloom filters', isRedisDialect: true }],
   [/^(valkey|redis?)?search$/, { feature: 'search' }],
+  [/^(redis)?timeseries$/, { feature: 'time series' }],
   [/^(vset|vectorsets?)$/, { feature: 'vector sets' }],
   [/^(valkey)?lua$/, { feature: 'Lua' }],
   [/^(valkey|redis)?tls$/, { feature: 'TLS' }],
 ];
 
-const LACKING: readonly [RegExp, string][] = [
-  [/timeseries/, 'time series (TS.*)'],
-  [/ldap/, 'LDAP authentication'],
-];
+const LACKING: readonly [RegExp, string][] = [[/ldap/, 'LDAP authentication']];
 
 /** What stands in for the module at `path`, or the reason why a server cannot start with it. */
 export function findModule(path: string): BuiltIn | string {
@@ -44,8 +42,7 @@ export const ARRAY_SETTINGS: readonly string[] = [
 ];
 
 const SETTING_OWNERS: readonly [RegExp, string][] = [
-  [/^(search|json|bf|cf)[.-]/, 'The module is built in, but has no such setting'],
-  [/^ts[.-]/, 'Kvasir lacks time series (TS.*)'],
+  [/^(search|json|bf|cf|ts)[.-]/, 'The module is built in, but has no such setting'],
   [/^ldap\./, 'Kvasir lacks LDAP authentication'],
 ];
 

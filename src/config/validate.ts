@@ -7,6 +7,7 @@ import type { ValidationContext, Verdict } from './parameter.js';
 const MAX_IP_LENGTH = 45;
 const MAX_HOST_LENGTH = 255;
 const MAX_HASH_SEED_LENGTH = 256;
+const DECIMAL = /^(\d+(\.\d*)?|\.\d+)(e[-+]?\d+)?$/i;
 
 export function mptcpAvailable(enabled: boolean): Verdict {
   return enabled && process.platform !== 'linux' ? 'MPTCP is not supported on this platform' : null;
@@ -21,10 +22,25 @@ export function fileName(parameter: string, kind: 'filename' | 'dirname'): (valu
 }
 
 export function fraction(value: string): Verdict {
-  const isDecimal = /^(\d+(\.\d*)?|\.\d+)(e[-+]?\d+)?$/i.test(value);
-  return isDecimal && Number(value) > 0 && Number(value) < 1
+  return DECIMAL.test(value) && Number(value) > 0 && Number(value) < 1
     ? null
     : 'argument must be a number above 0 and below 1';
+}
+
+export function nonNegativeNumber(value: string): Verdict {
+  return DECIMAL.test(value) && Number.isFinite(Number(value))
+    ? null
+    : 'argument must be a number of at least 0';
+}
+
+/** The limits on digits keep each time below 2^63 ms. */
+const COMPACTION_RULE =
+  /^(min|max|sum|avg|count(nan|all)?|first|last|range|(std|var)\.[ps]|twa):(?!0+\D)(\d{1,11}[mshd])(:\d{1,11}[mshd]){1,2}$/i;
+
+export function compactionPolicy(value: string): Verdict {
+  return value.split(';').every((rule) => rule === '' || COMPACTION_RULE.test(rule))
+    ? null
+    : 'argument must be rules such as avg:1M:30d, separated by semicolons';
 }
 
 export function clusterConfigFile(value: string): Verdict {

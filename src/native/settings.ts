@@ -44,6 +44,8 @@ export interface ParametersBinding {
   'bf.bloom-tightening-ratio'(ratio: string): void;
   'bf.bloom-use-random-seed'(enabled: boolean): void;
   'bf.bloom-memory-usage-limit'(bytes: Uint64): void;
+  'ts-duplicate-policy': Setter<string, 'core.settings.time_series.duplicate_policy'>;
+  'ts-encoding': Setter<string, 'core.settings.time_series.encoding'>;
   activedefrag(enabled: boolean): void;
   'io-threads': Setter<number, 'core.settings.io_threads'>;
   'cluster-allow-reads-when-down': Setter<boolean, 'core.settings.cluster_allow_reads_when_down'>;

@@ -38,6 +38,7 @@ test.each(
       'docs/reference/json.md',
       'docs/reference/bloom.md',
       'docs/reference/sketches.md',
+      'docs/reference/time-series.md',
       'docs/reference/vector-sets.md',
       'docs/reference/search.md',
     ],

@@ -18,7 +18,7 @@ test.for([
     dialect: 'redis',
     peer: findRedisServer(),
     file: 'etc/redis.conf',
-    modules: ['rejson', 'redisbloom', 'redisearch'],
+    modules: ['rejson', 'redisbloom', 'redistimeseries', 'redisearch'],
   },
 ])('$file', async ({ dialect, peer, file, modules }, { skip }) => {
   skip(peer === undefined);

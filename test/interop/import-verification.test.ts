@@ -62,6 +62,7 @@ const KVASIR_ONLY: Cases = {
   cuckoo: ['CF.ADD cuckoo a', 'CF.ADD cuckoo b'],
   counts: ['CMS.INITBYDIM counts 4 2', 'CMS.INCRBY counts a 1'],
   digest: ['TDIGEST.CREATE digest', 'TDIGEST.ADD digest 1'],
+  series: ['TS.ADD series 1 1', 'TS.ADD series 2 1'],
   paths: ['PHSET paths p FIELDS 1 a 1', 'PHSET paths p FIELDS 1 a 2'],
   vectors: ['VADD vectors VALUES 2 1 2 e', 'VADD vectors VALUES 2 1 3 e'],
 };

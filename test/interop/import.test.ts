@@ -75,7 +75,7 @@ describe.skipIf(findRedisServer() === undefined)('kvasir import', () => {
     const config = join(redis.directory, 'redis.conf');
     writeFileSync(
       config,
-      '# comment\ndir /nowhere\nloadmodule redistimeseries.so\nmaxmemory 1gb\nlookahead 8\nhz fast\n',
+      '# comment\ndir /nowhere\nloadmodule redisgears.so\nmaxmemory 1gb\nlookahead 8\nhz fast\n',
     );
     await run(source, 'SET a 1', 'ARSET array 0 x', 'ACL SETUSER app');
     const output = await runImport(1, '--check', '--config', config, from, to);

@@ -53,6 +53,7 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
         [['EVAL', "return server.call('JSON.SET', 'j', '$', '1')", 0]],
         ['BF.ADD f a'],
         ['CF.RESERVE c 8'],
+        ['TS.ADD series 1 1'],
         await restore('TOPK.RESERVE t 1', 't'),
         ['FT.CREATE i SCHEMA f TAG'],
         [VECTOR],

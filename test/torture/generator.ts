@@ -21,6 +21,7 @@ import { recentAdditions } from './recent-grammar.js';
 import { searchIndexes } from './search-grammar.js';
 import { sketches } from './sketch-grammar.js';
 import { streamAdditions } from './stream-grammar.js';
+import { timeSeries } from './time-series-grammar.js';
 import { vectorSets } from './vector-set-grammar.js';
 
 const table = new CommandTable();
@@ -78,7 +79,17 @@ export class Generator {
       ...(profile.withoutRedis ? [] : [redisAdditions, recentAdditions]),
       ...(profile.withoutModules
         ? []
-        : [json, jsonGrowth, bloom, sketches, pathHashes, vectorSets, searchIndexes, streamAdditions]),
+        : [
+            json,
+            jsonGrowth,
+            bloom,
+            sketches,
+            timeSeries,
+            pathHashes,
+            vectorSets,
+            searchIndexes,
+            streamAdditions,
+          ]),
       otherWrites(templates),
       ...(profile.cache ? [cacheTraffic] : []),
     ];
@@ -131,6 +142,8 @@ export class Generator {
     }
     const patterns = name.startsWith('sort') && args.some((arg) => /^(by|get)$/i.test(arg));
     if (this.profile.cluster && (positions.size === 0 || patterns)) return [];
+    // MIGRATE can separate the keys of a rule, and a RENAME then ends the rule.
+    if (this.profile.cluster && name === 'ts.createrule') return [];
     // Drop the flush's options, such as ASYNC: the step decides whether freeing is lazy (scenarios.ts).
     if (this.profile.cache && name.startsWith('flush')) args.length = 1;
 

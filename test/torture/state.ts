@@ -107,6 +107,7 @@ async function readValue(client: RespClient, key: string, type: string): Promise
     case 'CMSk-TYPE':
     case 'TopK-TYPE':
     case 'TDIS-TYPE':
+    case 'TSDB-TYPE':
       return { digest: await list(['DEBUG', 'DIGEST-VALUE', key]) };
     case 'bloomfltr':
     case 'MBbloom--': {

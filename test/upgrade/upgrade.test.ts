@@ -146,14 +146,18 @@ test('a replica that runs the release counts for WAIT after the writes that it h
   await cluster.verify();
 });
 
-test('a replica that runs the release does not count after a sketch, and has it once it is upgraded', async () => {
+test('a replica that runs the release does not count after a sketch or a time series, and has it once it is upgraded', async () => {
   const cluster = await ReleaseCluster.start(1, [], []);
   const [release, current] = cluster.shards[0] as [Node, Node];
   await restart(cluster, current);
   await handOver(cluster, release);
-  const writes = ['CF.ADD f a', 'CMS.INITBYDIM c 4 2', 'TOPK.RESERVE t 3', 'TDIGEST.CREATE d'].map((line) =>
-    line.split(' '),
-  );
+  const writes = [
+    'CF.ADD f a',
+    'CMS.INITBYDIM c 4 2',
+    'TOPK.RESERVE t 3',
+    'TDIGEST.CREATE d',
+    'TS.ADD s 1 1',
+  ].map((line) => line.split(' '));
   for (const write of writes) expect(await current.send(...write)).not.toBeInstanceOf(Error);
   expect(await current.send('WAIT', 1, 200)).toBe(0);
   await restart(cluster, release);

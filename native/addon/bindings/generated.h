@@ -380,6 +380,8 @@ struct ParametersBinding : BindingContext {
   void bf_bloom_tightening_ratio(const std::string& ratio);
   void bf_bloom_use_random_seed(bool enabled);
   void bf_bloom_memory_usage_limit(uint64_t bytes);
+  void ts_duplicate_policy(const std::string& value) { assign(core.settings.time_series.duplicate_policy, value); }
+  void ts_encoding(const std::string& value) { assign(core.settings.time_series.encoding, value); }
   void activedefrag(bool enabled);
   void io_threads(int64_t value) { assign(core.settings.io_threads, value); }
   void cluster_allow_reads_when_down(bool value) { assign(core.settings.cluster_allow_reads_when_down, value); }
@@ -470,6 +472,11 @@ struct ParametersBinding : BindingContext {
   void cf_max_iterations(int64_t value) { assign(core.settings.cuckoo.max_iterations, value); }
   void cf_expansion_factor(int64_t value) { assign(core.settings.cuckoo.expansion, value); }
   void cf_max_expansions(int64_t value) { assign(core.settings.cuckoo.max_tables, value); }
+  void ts_retention_policy(int64_t value) { assign(core.settings.time_series.retention, value); }
+  void ts_chunk_size_bytes(int64_t value) { assign(core.settings.time_series.chunk_bytes, value); }
+  void ts_ignore_max_time_diff(int64_t value) { assign(core.settings.time_series.ignore_time, value); }
+  void ts_ignore_max_val_diff(const std::string& value) { assign(core.settings.time_series.ignore_value, value); }
+  void ts_compaction_policy(const std::string& value) { assign(core.settings.time_series.compaction_policy, value); }
   void stream_node_max_bytes(int64_t value) { assign(core.settings.encodings.stream_node_max_bytes, value); }
   void stream_node_max_entries(int64_t value) { assign(core.settings.encodings.stream_node_max_entries, value); }
   void hll_sparse_max_bytes(int64_t value) { assign(core.settings.encodings.hll_sparse_max_bytes, value); }

@@ -10,6 +10,7 @@
 #include "datatypes/sketch/descriptor.h"
 #include "datatypes/stream/descriptor.h"
 #include "datatypes/string/descriptor.h"
+#include "datatypes/time_series/descriptor.h"
 #include "datatypes/vector_set/descriptor.h"
 #include "datatypes/zset/descriptor.h"
 
@@ -20,12 +21,15 @@ namespace {
 // Fails to compile for an id that is too large or used twice, and for an incomplete descriptor.
 consteval std::array<TypeDescriptor, kMaxTypes> index_by_id(std::initializer_list<TypeDescriptor> types) {
   std::array<TypeDescriptor, kMaxTypes> table{};
+  int indexed = 0;
   for (const TypeDescriptor& type : types) {
     TypeDescriptor& row = table.at(static_cast<size_t>(type.id));
     if (row.name != nullptr) throw "two types have the same id";
     if (type.replica_needs == TypeDescriptor::kUndeclared) throw "a type must declare replica_needs";
+    if (type.make_index != nullptr) indexed++;
     row = type;
   }
+  if (indexed > 1) throw "a database has only one ValueIndex";
   return table;
 }
 
@@ -47,6 +51,7 @@ constinit const std::array<TypeDescriptor, kMaxTypes> kTypeRegistry = index_by_i
     sketch::kCountMinType,
     sketch::kTopKType,
     sketch::kTDigestType,
+    ts::kSeriesType,
 });
 
 }  // namespace kvasir

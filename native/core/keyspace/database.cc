@@ -85,6 +85,12 @@ void Database::hide(int s, bool hidden) {
   }
 }
 
+void Database::update_value_index(const Entry& e, bool added) {
+  if (value_index_ == nullptr) value_index_ = descriptor_of(e.type()).make_index();
+  added ? value_index_->add(e) : value_index_->remove(e);
+  if (collections(e.type()) == 0) value_index_.reset();
+}
+
 Database::Contents Database::detach() {
   Contents c;
   c.usage = std::exchange(usage_, std::make_unique<TableUsage>());
@@ -93,6 +99,7 @@ Database::Contents Database::detach() {
   c.hash_deadlines = std::move(hash_deadlines_);
   dated_hashes_ = hidden_keys_ = hidden_expires_ = 0;
   collections_ = {};
+  c.value_index = std::move(value_index_);
   if (clustered_) {
     c.slots = take_directory();
   } else {
@@ -109,6 +116,7 @@ void Database::swap(Database& other) noexcept {
   std::swap(hash_deadlines_, other.hash_deadlines_);
   std::swap(dated_hashes_, other.dated_hashes_);
   std::swap(collections_, other.collections_);
+  std::swap(value_index_, other.value_index_);
   std::swap(hidden_, other.hidden_);
   std::swap(hidden_keys_, other.hidden_keys_);
   std::swap(hidden_expires_, other.hidden_expires_);

@@ -15,7 +15,9 @@
 #include "dict/dict.h"
 #include "keyspace/entry.h"
 #include "keyspace/memory.h"
+#include "keyspace/value_index.h"
 #include "types/hash/hash.h"
+#include "types/type_registry.h"
 
 namespace kvasir {
 
@@ -202,6 +204,8 @@ class Database {
 
   // The number of keys of a type, hidden ones included. Strings are not counted, to keep SET cheap.
   [[nodiscard]] size_t collections(Type type) const { return collections_[static_cast<size_t>(type)]; }
+  // nullptr while the database has no key of the indexed type.
+  [[nodiscard]] ValueIndex* value_index() { return value_index_.get(); }
 
   // The data that detach() moves to the caller (FLUSHDB frees it, SWAPDB and loading exchange it).
   struct Contents {
@@ -209,6 +213,7 @@ class Database {
     std::unique_ptr<SlotDicts> single;
     SlotDirectory slots;
     HashDeadlines hash_deadlines;
+    std::unique_ptr<ValueIndex> value_index;
     size_t keys = 0;
     size_t expires = 0;
   };
@@ -228,11 +233,15 @@ class Database {
   friend class KeyWriter;
   friend class TierSweep;
 
-  void count_collection(Type type, bool more) {
+  void count_collection(const Entry& e, bool more) {
+    const Type type = e.type();
     if (type == Type::kString) return;
     size_t& count = collections_[static_cast<size_t>(type)];
     more ? count++ : count--;
+    if (descriptor_of(type).make_index != nullptr) [[unlikely]]
+      update_value_index(e, more);
   }
+  [[gnu::noinline]] void update_value_index(const Entry& e, bool added);
   void insert_expiring(const KeyRef& k, Entry* e) {
     slot_for_insert(k.slot).expires.insert_new(e, k.hash);
     expires_++;
@@ -324,6 +333,7 @@ class Database {
   static constexpr size_t kMaxSparseSlots = 1024;
   std::vector<int> sparse_;
   std::array<size_t, kMaxTypes> collections_ = {};
+  std::unique_ptr<ValueIndex> value_index_;
 
  public:
   static constexpr int kSlotBits = 14;

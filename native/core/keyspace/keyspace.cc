@@ -71,7 +71,7 @@ void Keyspace::add(Database& db, const KeyRef& k, const EntryInsertPoint& room, 
   }
   if (may_be_indexed(*e)) file(db, k.slot, e);
   if (e->type() != Type::kString) {
-    db.count_collection(e->type(), true);
+    db.count_collection(*e, true);
     ready(db, k.key, e->type());
   }
   notify(kNotifyNew, "new", k.key, db);
@@ -83,7 +83,7 @@ bool Keyspace::load(Database& db, const KeyRef& k, Entry* e) {
   if (db.find_or_prepare(k, &room)) return false;
   e->set_lru(initial_access());
   db.insert_at(k, room, e);
-  db.count_collection(e->type(), true);
+  db.count_collection(*e, true);
   if (e->expire_ms() != kNoExpiry) db.insert_expiring(k, e);
   if (may_be_indexed(*e)) file(db, k.slot, e);
   return true;
@@ -107,10 +107,11 @@ void Keyspace::replace(Database& db, const KeyRef& k, EntrySlot slot, Entry* e) 
   } else if (has) {
     db.insert_expiring(k, e);
   }
+  DCHECK(old->type() != e->type() || descriptor_of(e->type()).make_index == nullptr);
   // As in Valkey, clients blocked on the new type are not woken: only adding or growing a key wakes them.
   if (old->type() != e->type()) {
-    db.count_collection(old->type(), false);
-    db.count_collection(e->type(), true);
+    db.count_collection(*old, false);
+    db.count_collection(*e, true);
     gone(db, k.key);
   }
   free_entry(old, lazyfree_server_del);
@@ -126,7 +127,7 @@ Entry* Keyspace::take(Database& db, const KeyRef& k, const EntrySlot& slot) {
   if (adaptive != nullptr) [[unlikely]]
     adaptive->on_remove(*slot.get());
   Entry* e = db.erase_at(k, slot);
-  db.count_collection(e->type(), false);
+  db.count_collection(*e, false);
   if (may_be_indexed(*e)) unindex_hash(db, k.slot, e);
   if (e->has_expiry_slot() && e->expire_ms() != kNoExpiry)
     db.erase_expiring(KeyRef(e->key(), k.hash, k.slot));

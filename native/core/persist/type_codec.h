@@ -50,7 +50,9 @@ struct TypeCodec {
 };
 
 // rdb_save_value() for a collection without its entry.
-void rdb_save_collection(RdbWriter& out, Type type, CollectionView c);
+void rdb_save_collection(RdbWriter& out, Slice key, Type type, CollectionView c);
+// TypeCodec::aof_write for a module type whose state no other command can set.
+void aof_write_restore(AofCommands& out, Slice key, Type type, CollectionView c);
 
 // Returns nullptr for strings.
 inline const TypeCodec* codec_of(Type type) { return descriptor_of(type).codec; }

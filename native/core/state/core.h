@@ -49,6 +49,7 @@
 #include "state/stats/hot_keys.h"
 #include "state/stats/slot_stats.h"
 #include "state/stream_followers.h"
+#include "state/time_series_settings.h"
 #include "state/waiting/blocking.h"
 #include "state/waiting/pause.h"
 #include "state/waiting/sliced_work.h"
@@ -145,6 +146,7 @@ struct Settings {
   bool extended_redis_compat = false;
   std::string availability_zone;  // empty: none
   std::string server_version, redis_version;
+  TimeSeriesSettings time_series;
 };
 
 struct Counters {

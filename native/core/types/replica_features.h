@@ -28,14 +28,15 @@ enum ReplicaFeature : uint16_t {
   kFeatureRedisStreams = 1 << 12,
   // RedisBloom's types other than Bloom filters. It can be declared too.
   kFeatureSketches = 1 << 13,
+  kFeatureTimeSeries = 1 << 14,  // can be declared too
 };
 using ReplicaFeatures = uint16_t;
 
 inline constexpr const char* kReplicaFeatureNames[] = {
-    "json",  "bloom",  "search",   "vector-sets", "javascript", "field-expiry",  "msetex",
-    "redis", "valkey", "valkey-9", "valkey-9.2",  "redis-json", "redis-streams", "sketches"};
+    "json",   "bloom",    "search",     "vector-sets", "javascript",    "field-expiry", "msetex",     "redis",
+    "valkey", "valkey-9", "valkey-9.2", "redis-json",  "redis-streams", "sketches",     "time-series"};
 inline constexpr size_t kReplicaFeatureCount = sizeof kReplicaFeatureNames / sizeof *kReplicaFeatureNames;
 inline constexpr ReplicaFeatures kDeclarableFeatures =
-    (kFeatureRedis - 1) | kFeatureRedisStreams | kFeatureSketches;
+    (kFeatureRedis - 1) | kFeatureRedisStreams | kFeatureSketches | kFeatureTimeSeries;
 
 }  // namespace kvasir

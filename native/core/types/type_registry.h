@@ -15,6 +15,7 @@
 namespace kvasir {
 
 struct Call;
+class ValueIndex;  // keyspace/value_index.h
 struct TypeCodec;  // persist/type_codec.h
 
 // Command handlers by symbol: "get", "client|list".
@@ -37,6 +38,10 @@ struct TypeDescriptor {
   // Optional: a value without elements, which the target key holds as a placeholder while COPY runs in
   // slices.
   Collection (*make_empty)() = nullptr;
+  // Optional, for at most one type: creates the index that a database keeps of such values.
+  std::unique_ptr<ValueIndex> (*make_index)() = nullptr;
+  // Optional, for values that name each other: called when RENAME has moved one and closed both keys.
+  void (*after_rename)(const Call& call, Slice from, Slice to) = nullptr;
 };
 
 // Indexed by Type.

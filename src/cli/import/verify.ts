@@ -35,6 +35,7 @@ const NEVER_COMPARED = [
   "streams' counters, delivery times and consumers without pending entries",
   'the order of members and the spelling of numbers in JSON',
   'the counts of top-k lists and the centroids of t-digests',
+  'the rules and options of time series, apart from the retention',
   'the links of vector sets',
 ];
 

@@ -11,7 +11,7 @@ import {
   text,
   UINT_MAX,
 } from '../parameter.js';
-import { fraction } from '../validate.js';
+import { compactionPolicy, fraction, nonNegativeNumber } from '../validate.js';
 
 const moduleDialects = ['valkey', 'redis'] as const;
 const aofJsonDialects = ['auto', ...moduleDialects] as const;
@@ -26,6 +26,7 @@ const replicaFeatures = [
   'msetex',
   'redis-streams',
   'sketches',
+  'time-series',
 ] as const;
 
 export const dataTypes = [
@@ -164,6 +165,42 @@ export const dataTypes = [
     description: 'Number of tables at which a cuckoo filter refuses further items.',
     origin: 'module',
     variable: 'core.settings.cuckoo.max_tables',
+  }),
+  int('ts-retention-policy', 0, INT64_MAX, 0, {
+    description: 'Retention of a new [time series](time-series.md) in milliseconds; 0 for no limit.',
+    origin: 'module',
+    variable: 'core.settings.time_series.retention',
+  }),
+  int('ts-chunk-size-bytes', 48, MB, 4096, {
+    description: 'Chunk size of a new time series, rounded down to a multiple of 8.',
+    origin: 'module',
+    variable: 'core.settings.time_series.chunk_bytes',
+  }),
+  choice('ts-duplicate-policy', ['block', 'last', 'first', 'min', 'max', 'sum'], 'block', {
+    description: 'What a new time series does with a second sample for the same time.',
+    origin: 'module',
+  }),
+  int('ts-ignore-max-time-diff', 0, INT64_MAX, 0, {
+    description: 'First argument of `IGNORE` for a new time series.',
+    origin: 'module',
+    variable: 'core.settings.time_series.ignore_time',
+  }),
+  text('ts-ignore-max-val-diff', '0', {
+    description: 'Second argument of `IGNORE` for a new time series.',
+    origin: 'module',
+    variable: 'core.settings.time_series.ignore_value',
+    valid: nonNegativeNumber,
+  }),
+  text('ts-compaction-policy', '', {
+    description:
+      '[Rules](time-series.md#compaction-rules) for each time series that is created by its first sample.',
+    origin: 'module',
+    variable: 'core.settings.time_series.compaction_policy',
+    valid: compactionPolicy,
+  }),
+  choice('ts-encoding', ['compressed', 'uncompressed'], 'compressed', {
+    description: 'Encoding of the time series that `ts-compaction-policy` creates.',
+    origin: 'module',
   }),
   int('stream-node-max-bytes', 0, INT64_MAX, 4096, {
     description: 'Size of a stream node.',

@@ -25,6 +25,11 @@ export const withoutEffect = [
     description: 'Kvasir never forks for a save or a full sync.',
     flags: HIDDEN,
   }),
+  int('ts-num-threads', 1, 16, 3, {
+    description: 'Kvasir does not query time series across shards.',
+    origin: 'module',
+    flags: IMMUTABLE,
+  }),
   text('ignore-warnings', '', {
     description: 'The only warning that it can name is about fork, which Kvasir does not use.',
   }),

@@ -159,6 +159,12 @@ export interface ValueRow {
   readonly ttlMs?: number | null;
 }
 
+export interface SeriesPlot {
+  /** 1 if the points are the samples themselves. */
+  readonly bucketMs: number;
+  readonly points: [timeMs: number, value: number][];
+}
+
 export interface ValuePage {
   /** 'none' if the key does not exist. */
   readonly type: string;
@@ -173,6 +179,8 @@ export interface ValuePage {
   readonly json?: Bytes | null;
   /** Only for a stream. Null if the user may not list them. */
   readonly groups?: StreamGroups | null;
+  /** Only for a time series: its samples, or the averages of buckets if there are many. */
+  readonly plot?: SeriesPlot;
 }
 
 /** The first consumer groups of a stream, and the total number of groups. */

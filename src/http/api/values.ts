@@ -7,6 +7,7 @@ import { type Bytes, MAX_WHOLE_BYTES, type StreamGroups, type ValuePage } from '
 import type { Endpoint } from './input.js';
 import { jsonLength, jsonRows, jsonText } from './json-values.js';
 import { excerpt, openKey } from './keys.js';
+import { readSeries } from './series-values.js';
 
 const STRING_PAGE_BYTES = 16_000;
 const PAGE_ROWS = 100;
@@ -212,6 +213,7 @@ export const readValue: Endpoint<'value'> = async (session, input) => {
     memory,
     encoding: typeof encoding === 'string' ? encoding : null,
   };
+  if (type === 'TSDB-TYPE') return { ...summary, ...(await readSeries(node, key)) };
   const properties = KEY_TYPES.get(type)?.summary;
   if (properties) return { ...summary, ...(await readProperties(node, key, properties)) };
   if (!isListedType(type)) return { ...summary, length: 0, rows: [], next: null };

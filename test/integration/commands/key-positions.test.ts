@@ -24,6 +24,7 @@ const SAMPLES: Record<string, string> = {
   cms: 'CMS.INITBYDIM sample 1 1',
   topk: 'TOPK.RESERVE sample 1',
   tdigest: 'TDIGEST.CREATE sample',
+  'time-series': 'TS.ADD sample 1 1',
   pathhash: 'PHSET sample a FIELDS 1 a 1',
   'vector-sets': 'VADD sample VALUES 1 1 a',
   geo: 'GEOADD sample 1 1 member',

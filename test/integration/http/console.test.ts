@@ -77,6 +77,18 @@ describe.skipIf(!executablePath)('console', () => {
     await (await open(port)).see(/^1\d\S*\sMi?B of 3\d/, 'Tier');
   });
 
+  test('a time series is plotted', async () => {
+    const port = await freePort();
+    const { server } = await startHttpServer({ 'http-port': port });
+    for (const minute of [1, 2, 5])
+      await server.call('TS.ADD', 'kitchen', 1.8e12 + minute * 60_000, 20 + 1 / minute);
+    const { page, go, see } = await open(port);
+    await go('Keys');
+    await page.getByRole('button', { name: 'kitchen' }).click();
+    await see('20.2', 'Value');
+    await page.locator('.chart canvas').waitFor();
+  });
+
   test('an operator switches a group over, and the console follows the primary', async () => {
     const port = await freePort();
     const group = await createGroup({ 'http-port': port, 'http-console-writes': 'yes' });

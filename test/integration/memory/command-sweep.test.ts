@@ -41,6 +41,7 @@ const SAMPLES: Record<string, string[]> = {
   topk: ['TOPK.RESERVE', 'topk', '10'],
   leader: ['TOPK.ADD', 'topk', LARGE],
   tdigest: ['TDIGEST.CREATE', 'tdigest'],
+  'time-series': ['TS.ADD', 'time-series', '1', '1', 'LABELS', '1', LARGE],
   'vector-sets': ['VADD', 'vector-sets', 'VALUES', '1', '1', LARGE],
   attributes: ['VADD', 'vector-sets', 'VALUES', '1', '1', '1', 'SETATTR', JSON.stringify({ a: LARGE })],
   search: 'FT.CREATE search PREFIX 1 hash SCHEMA 1 AS f TAG 1 AS t TEXT'.split(' '),

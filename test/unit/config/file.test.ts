@@ -107,8 +107,8 @@ describe('a configuration file', () => {
       'Kvasir lacks x.so, and cannot load modules. Remove the line if you do not need it.',
     ],
     [
-      'loadmodule ./redistimeseries.so\n',
-      'Kvasir lacks time series (TS.*), and cannot load modules. Remove the line if you do not need it.',
+      'loadmodule ./libvalkey_ldap.so\n',
+      'Kvasir lacks LDAP authentication, and cannot load modules. Remove the line if you do not need it.',
     ],
     ['search.reader-threads 4\n', 'The module is built in, but has no such setting. Remove the line.'],
     ['sentinel\n', 'sentinel mode is not supported by this server'],

@@ -244,6 +244,7 @@ export const NOT_SWEPT: readonly (readonly [reason: string, patterns: string])[]
   ['Valkey needs a module for them; see `--json`', 'json.*'],
   ['Valkey needs a module for them', 'bf.* ft.*'],
   ['Valkey has no sketches', 'cf.* cms.* tdigest.* topk.*'],
+  ['Valkey has no time series', 'ts.*'],
   [
     'Valkey has no vector sets',
     'vadd vcard vdim vemb vgetattr vinfo vismember vlinks vload vrandmember vrange vrem vsetattr vsim',

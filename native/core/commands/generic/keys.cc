@@ -2,6 +2,7 @@
 #include "commands/generic/keys.h"
 
 #include <limits>
+#include <optional>
 #include <utility>
 
 #include "base/math/numbers.h"
@@ -92,11 +93,17 @@ void declare_move(KeyWriter& source, const char* source_event, KeyWriter& target
   target.add_event(kNotifyGeneric, target_event);
 }
 
-void rename(Call& call, bool only_if_new) {
+// Returns the type of the key if it has moved.
+std::optional<Type> move_to_new_name(Call& call, bool only_if_new) {
   KeyWriter source = write_key(call, 1);
-  if (!source.exists()) return call.reply().error(kNoSuchKey);
+  if (!source.exists()) {
+    call.reply().error(kNoSuchKey);
+    return std::nullopt;
+  }
+  const Type type = source.entry()->type();
   const auto done = [&](bool renamed) {
     only_if_new ? call.reply().integer(renamed ? 1 : 0) : call.reply().ok();
+    return renamed ? std::optional(type) : std::nullopt;
   };
   if (call.arg(1) == call.arg(2)) return done(false);
   KeyWriter target = write_key(call, 2);
@@ -108,7 +115,13 @@ void rename(Call& call, bool only_if_new) {
   target.set(shell->rebuild(target.name(), shell->expire_ms()));
   Entry::free_shell(shell);
   declare_move(source, "rename_from", target, "rename_to");
-  done(true);
+  return done(true);
+}
+
+void rename(Call& call, bool only_if_new) {
+  const std::optional<Type> type = move_to_new_name(call, only_if_new);
+  if (type && descriptor_of(*type).after_rename != nullptr)
+    descriptor_of(*type).after_rename(call, call.arg(1), call.arg(2));
 }
 
 void rename_command(Call& call) { rename(call, false); }

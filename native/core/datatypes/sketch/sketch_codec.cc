@@ -190,12 +190,7 @@ bool load_t_digest(ModuleReader& in, Collection* c) {
 // No command of these types sets their state.
 template <class S>
 void write_restore(AofCommands& out, Slice key, CollectionView c) {
-  std::string payload;
-  RdbWriter writer(&payload, false);
-  writer.byte(static_cast<uint8_t>(RdbType::kModule));
-  rdb_save_collection(writer, S::kType, c);
-  append_payload_footer(&payload, 0, kRdbOldVersion);
-  out.command({"RESTORE", key, "0", payload});
+  aof_write_restore(out, key, S::kType, c);
 }
 
 template <class S>

@@ -26,6 +26,8 @@ Rehearsal::~Rehearsal() {
   for (const Kept& kept : kept_) {
     const std::string name = kept.copy->key().str();
     KeyWriter key(ks_, ks_.db(kept.db), ks_.ref(name), Lookup::kRaw);
+    // Replacing a value by one of the same type would bypass its index.
+    if (key.exists() && descriptor_of(key.entry()->type()).make_index != nullptr) key.remove(false);
     key.set(kept.copy);
     key.changed_uncounted();
     kept.copy->set_lru(kept.access);

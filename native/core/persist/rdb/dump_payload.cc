@@ -31,6 +31,15 @@ void append_payload(std::string* payload, const Entry& e, bool compress, uint16_
   append_payload_footer(payload, start, footer_version(e.type(), version));
 }
 
+void aof_write_restore(AofCommands& out, Slice key, Type type, CollectionView c) {
+  std::string payload;
+  RdbWriter writer(&payload, false);
+  writer.byte(static_cast<uint8_t>(RdbType::kModule));
+  rdb_save_collection(writer, key, type, c);
+  append_payload_footer(&payload, 0, kRdbOldVersion);
+  out.command({"RESTORE", key, "0", payload});
+}
+
 void stream_payload(const Entry& e, bool compress, uint16_t version, const std::function<void(Slice)>& emit) {
   std::string part;
   uint64_t crc = 0;

@@ -26,7 +26,10 @@ constexpr unsigned rdb_module_version(uint64_t id) { return id & 1023; }
 
 class ModuleWriter {
  public:
-  explicit ModuleWriter(RdbWriter& out) : out_(out) {}
+  explicit ModuleWriter(RdbWriter& out, Slice key = "") : out_(out), key_(key) {}
+
+  // The key of a value that is saved whole.
+  [[nodiscard]] Slice key() const { return key_; }
 
   void integer(uint64_t n) { tag(RdbModulePart::kUnsigned).length(n); }
   void real(double v) { tag(RdbModulePart::kDouble).real(v); }
@@ -40,6 +43,7 @@ class ModuleWriter {
   }
 
   RdbWriter& out_;
+  Slice key_;
 };
 
 // Every read returns false if the input ends or the next part is of another kind.

@@ -76,11 +76,11 @@ RdbLoaded load_module_value(RdbInput& in, Type* type, Collection* c) {
 
 }  // namespace
 
-void rdb_save_collection(RdbWriter& out, Type type, CollectionView c) {
+void rdb_save_collection(RdbWriter& out, Slice key, Type type, CollectionView c) {
   const TypeCodec& codec = *codec_of(type);
   if (codec.module == nullptr) return codec.rdb_save(out, c);
   out.length(rdb_module_id(type_name(type), codec.module->versions.front()));
-  ModuleWriter parts(out);
+  ModuleWriter parts(out, key);
   codec.module->save(parts, c);
   parts.end();
 }
@@ -147,7 +147,7 @@ uint16_t rdb_version_for(Type type, uint16_t version) {
 
 void rdb_save_value(RdbWriter& out, const Entry& e) {
   if (e.type() != Type::kString) {
-    rdb_save_collection(out, e.type(), e.collection());
+    rdb_save_collection(out, e.key(), e.type(), e.collection());
   } else if (e.is_int()) {
     out.integer_string(e.int_value());
   } else if (e.has_buffer()) {

@@ -307,6 +307,15 @@ bool may_access_prefixes(const Core& core, const User* user, const Command& comm
   });
 }
 
+bool may_access_key(const Core& core, const User* user, const Command& command, std::span<const Slice> argv,
+                    int db, Slice key, uint32_t flags) {
+  if (user == nullptr || !user->restricted) return true;
+  Check check(core, command, argv, db);
+  return std::ranges::any_of(user->selectors, [&](const Selector& s) {
+    return (s.all_keys || s.may_access(key, flags)) && check.check_selector(s).allowed();
+  });
+}
+
 std::string acl_denied(Core& core, const Client& c, const Command& command, std::span<const Slice> argv,
                        AclVerdict verdict, AclContext context) {
   core.counters.acl_denied[static_cast<size_t>(verdict.denied)]++;

@@ -147,6 +147,10 @@ bool may_access_prefixes(const Core& core, const User* user, const Command& comm
                          std::span<const Slice> argv, int db, std::span<const std::string> prefixes,
                          uint8_t access);
 
+// Whether one selector allows both the request and the use (KeyFlag bits) of a key that it does not name.
+bool may_access_key(const Core& core, const User* user, const Command& command, std::span<const Slice> argv,
+                    int db, Slice key, uint32_t flags);
+
 // Where a request was refused, for ACL LOG.
 enum class AclContext : uint8_t { kToplevel, kMulti, kScript };
 

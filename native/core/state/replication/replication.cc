@@ -13,8 +13,9 @@ namespace {
 
 constexpr uint32_t kVersionOfRelease02 = 0x090200;
 // Kvasir 0.2 stops acknowledging when a write fails, so this must exclude only what it would misread.
-constexpr auto kFeaturesOfRelease02 = static_cast<ReplicaFeatures>(
-    ~(kFeatureSearch | kFeatureVectorSets | kFeatureRedisJson | kFeatureRedisStreams | kFeatureSketches));
+constexpr auto kFeaturesOfRelease02 =
+    static_cast<ReplicaFeatures>(~(kFeatureSearch | kFeatureVectorSets | kFeatureRedisJson |
+                                   kFeatureRedisStreams | kFeatureSketches | kFeatureTimeSeries));
 
 ReleaseProbe probe_after_ack(const ReplicaLink& link, int64_t offset) {
   if (link.kind() != ReplicaKind::kValkey || link.version != kVersionOfRelease02 || link.observer)

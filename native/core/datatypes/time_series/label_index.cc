@@ -1,0 +1,88 @@
+#include "datatypes/time_series/label_index.h"
+
+#include <map>
+#include <set>
+
+#include "datatypes/time_series/descriptor.h"
+
+namespace kvasir::ts {
+
+namespace {
+
+class LabelIndex final : public ValueIndex {
+ public:
+  using Keys = std::set<Text, std::less<>, CountedAllocator<Text>>;
+
+  void add(const Entry& e) override {
+    for (const Label& label : as_series(e.collection()).labels)
+      keys_[term(label.name.slice(), label.value.slice())].emplace(e.key());
+  }
+
+  void remove(const Entry& e) override {
+    const Text key(e.key());
+    for (const Label& label : as_series(e.collection()).labels) {
+      const auto found = keys_.find(term(label.name.slice(), label.value.slice()));
+      if (found == keys_.end()) continue;  // a series may repeat a label
+      found->second.erase(key);
+      if (found->second.empty()) keys_.erase(found);
+    }
+  }
+
+  template <class Visit>
+  void for_each_set(const Matcher& matcher, const Visit& visit) const {
+    for (const Slice value : matcher.values) {
+      if (const auto found = keys_.find(term(matcher.label, value)); found != keys_.end())
+        visit(found->second);
+    }
+  }
+
+ private:
+  // Two labels may share a term, because a query tests each candidate.
+  static Text term(Slice name, Slice value) {
+    Text text(name);
+    text.append("=").append(value.view());
+    return text;
+  }
+
+  std::map<Text, Keys, std::less<>, CountedAllocator<std::pair<const Text, Keys>>> keys_;
+};
+
+}  // namespace
+
+std::unique_ptr<ValueIndex> make_label_index() { return std::make_unique<LabelIndex>(); }
+
+bool Matcher::matches(const Labels& labels) const {
+  if (values.empty()) return (find_label(labels, label) != nullptr) == negated;
+  return negated != std::ranges::any_of(labels, [&](const Label& one) {
+           return one.name.slice() == label && std::ranges::binary_search(values, one.value.slice().view());
+         });
+}
+
+std::vector<const Entry*> find_series(const Keyspace& ks, Database& db, std::span<const Matcher> matchers) {
+  const auto* const index = static_cast<const LabelIndex*>(db.value_index());
+  if (index == nullptr) return {};
+  const Matcher& narrowest = *std::ranges::min_element(matchers, {}, [&](const Matcher& matcher) -> size_t {
+    if (!matcher.is_selective()) return SIZE_MAX;
+    size_t count = 0;
+    index->for_each_set(matcher, [&](const LabelIndex::Keys& keys) { count += keys.size(); });
+    return count;
+  });
+  std::vector<const Entry*> found;
+  index->for_each_set(narrowest, [&](const LabelIndex::Keys& keys) {
+    for (const Text& key : keys) {
+      const Entry* const e = db.find(ks.ref(key.slice()));
+      CHECK(e != nullptr && e->type() == kSeries);
+      const Labels& labels = as_series(e->collection()).labels;
+      if (!ks.expired(*e) &&
+          std::ranges::all_of(matchers, [&](const Matcher& m) { return m.matches(labels); }))
+        found.push_back(e);
+    }
+  });
+  if (narrowest.values.size() > 1) {
+    std::ranges::sort(found, {}, [](const Entry* e) { return e->key().view(); });
+    found.erase(std::unique(found.begin(), found.end()), found.end());
+  }
+  return found;
+}
+
+}  // namespace kvasir::ts

@@ -1,0 +1,172 @@
+#include "datatypes/time_series/rules.h"
+
+namespace kvasir::ts {
+
+namespace {
+
+// A restored value can name any key.
+bool can_link(const Call& call, Slice a, Slice b) {
+  return a != b && (!call.ks().clustered() || key_slot(a) == key_slot(b));
+}
+
+const Series* peek_other(const Call& call, Slice own, const Text& other) {
+  if (!can_link(call, own, other.slice())) return nullptr;
+  const Entry* const e = call.db().find(call.ks().ref(other.slice()));
+  return e == nullptr || call.ks().expired(*e) ? nullptr : series_in(e);
+}
+
+// Calls use(KeyWriter&, const Series&) if the other key is a series, and returns its result.
+template <class Use>
+bool open_other(const Call& call, Slice own, const Text& other, const Use& use) {
+  if (!can_link(call, own, other.slice())) return false;
+  KeyWriter key = write_key(call, call.ks().ref(other.slice()));
+  const Series* const series = series_in(key.entry());
+  return series != nullptr && use(key, *series);
+}
+
+template <class Edit>
+void edit_destination(const Call& call, Slice source, const Rule& rule, const char* event, const Edit& edit) {
+  open_other(call, source, rule.destination, [&](KeyWriter& key, const Series& series) {
+    if (!series.has_source(source)) return false;
+    edit(as_series(key.edit()));
+    key.changed_uncounted();
+    key.add_event(kNotifyGeneric, event);
+    return true;
+  });
+}
+
+void rewrite_bucket(const Series& source, const Rule& rule, Time time, Series& destination) {
+  const Span bucket = rule.buckets.around(time);
+  if (bucket.to >= source.samples.last().time) return;
+  const Accumulator state = source.aggregate(rule.state.kind, bucket);
+  if (!state.empty()) destination.put({bucket.from, state.result()});
+}
+
+// While a slot moves key by key, a missing destination may be on the other node.
+bool may_have_distant_destination(const Call& call, const Entry& source) {
+  const Vector<Rule>& rules = as_series(source.collection()).rules;
+  if (rules.empty() || !call.ks().clustered() || call.is_replay()) return false;
+  const int slot = call.ks().ref(source.key()).slot;
+  return (call.core.cluster.migrating(slot) || call.core.cluster.importing(slot)) &&
+         std::ranges::any_of(rules, [&](const Rule& rule) {
+           return call.db().find(call.ks().ref(rule.destination.slice())) == nullptr;
+         });
+}
+
+void reopen(const Series& source, Rule& rule) {
+  rule.open = source.samples.empty() ? Rule::kNotStarted : rule.buckets.around(source.samples.last().time);
+  rule.state = source.aggregate(rule.state.kind, rule.open);
+}
+
+}  // namespace
+
+bool is_linked(const Call& call, const Entry& source, const Rule& rule) {
+  const Series* const destination = peek_other(call, source.key(), rule.destination);
+  return destination != nullptr && destination->has_source(source.key());
+}
+
+const Rule* rule_into(const Call& call, const Entry& destination) {
+  const Series& series = as_series(destination.collection());
+  const Series* const source =
+      series.source.empty() ? nullptr : peek_other(call, destination.key(), series.source[0]);
+  return source == nullptr ? nullptr : source->rule_for(destination.key());
+}
+
+bool find_open_bucket(const Call& call, const Entry& destination, std::optional<Sample>* out) {
+  const Rule* const rule = rule_into(call, destination);
+  if (rule == nullptr) return true;
+  const Series& series = as_series(destination.collection());
+  if (!check_linked_key(call, series.source[0].slice(), kKeyAccess)) return false;
+  if (rule->has_started() && (series.samples.empty() || rule->open.from > series.samples.last().time))
+    *out = Sample{rule->open.from, rule->state.result()};
+  return true;
+}
+
+bool check_destinations(const Call& call, const Entry& source) {
+  if (may_have_distant_destination(call, source)) {
+    call.reply().error("TRYAGAIN Multiple keys request during rehashing of slot");
+    return false;
+  }
+  return !is_restricted(call) ||
+         std::ranges::all_of(as_series(source.collection()).rules, [&](const Rule& rule) {
+           return !is_linked(call, source, rule) ||
+                  check_linked_key(call, rule.destination.slice(), kKeyUpdate);
+         });
+}
+
+void settle_links(const Call& call, const Entry& e) {
+  const auto settle = [&](const Text& other) {
+    open_other(call, e.key(), other, [](KeyWriter&, const Series&) { return true; });
+  };
+  const Series& series = as_series(e.collection());
+  for (const Text& key : series.source) settle(key);
+  for (const Rule& rule : series.rules) settle(rule.destination);
+}
+
+void discard_unlinked_rules(const Call& call, KeyWriter& source) {
+  std::erase_if(as_series(source.edit()).rules,
+                [&](const Rule& rule) { return !is_linked(call, *source.entry(), rule); });
+}
+
+void compact_appended(const Call& call, KeyWriter& source) {
+  Series& series = as_series(source.edit());
+  for (Rule& rule : series.rules) {
+    if (const std::optional<Sample> closed = rule.advance(series.samples.last()))
+      edit_destination(call, source.name(), rule, "ts.add:dest",
+                       [sample = *closed](Series& destination) { destination.put(sample); });
+  }
+}
+
+void compact_changed(const Call& call, KeyWriter& source, Time time) {
+  Series& series = as_series(source.edit());
+  for (Rule& rule : series.rules) {
+    if (rule.buckets.around(time).contains(series.samples.last().time)) {
+      reopen(series, rule);
+    } else {
+      edit_destination(call, source.name(), rule, "ts.add:dest",
+                       [&](Series& destination) { rewrite_bucket(series, rule, time, destination); });
+    }
+  }
+}
+
+void compact_erased(const Call& call, KeyWriter& source, Span span) {
+  Series& series = as_series(source.edit());
+  for (Rule& rule : series.rules) {
+    const Time was_open = rule.open.from;
+    if (span.to >= was_open) reopen(series, rule);
+    edit_destination(call, source.name(), rule, "ts.del", [&](Series& destination) {
+      destination.samples.erase({rule.buckets.around(span.from).from, span.to});
+      if (series.samples.empty()) return;
+      if (rule.open.from < was_open) destination.samples.erase(rule.open);
+      for (const Time edge : {span.from, span.to}) rewrite_bucket(series, rule, edge, destination);
+    });
+  }
+}
+
+void relink_renamed(const Call& call, Slice from, Slice to) {
+  const auto relink_destination = [&](KeyWriter& key, const Series& destination) {
+    if (!destination.has_source(from)) return false;
+    as_series(key.edit()).source[0] = Text(to);
+    key.changed_uncounted();
+    return true;
+  };
+  const auto relink_source = [&](KeyWriter& key, const Series& source) {
+    if (source.rule_for(from) == nullptr) return false;
+    Vector<Rule>& rules = as_series(key.edit()).rules;
+    std::erase_if(rules, [&](const Rule& rule) { return rule.destination.slice() == to; });
+    for (Rule& rule : rules) {
+      if (rule.destination.slice() == from) rule.destination = Text(to);
+    }
+    key.changed_uncounted();
+    return true;
+  };
+  KeyWriter renamed = write_key(call, call.ks().ref(to), Lookup::kRaw);
+  Series& series = as_series(renamed.edit());
+  std::erase_if(series.rules, [&](const Rule& rule) {
+    return !open_other(call, to, rule.destination, relink_destination);
+  });
+  std::erase_if(series.source, [&](const Text& key) { return !open_other(call, to, key, relink_source); });
+  renamed.changed_uncounted();
+}
+
+}  // namespace kvasir::ts

@@ -1,0 +1,55 @@
+// Consecutive samples, compressed or plain. Copies share their buffer until one of them changes.
+#pragma once
+
+#include <optional>
+
+#include "types/time_series/sample.h"
+#include "types/time_series/shared_buffer.h"
+
+namespace kvasir::ts {
+
+class Chunk {
+ public:
+  // What the code of the next sample depends on.
+  struct Tail {
+    Sample sample;
+    Time interval = 0;
+    uint32_t bits = 0;
+    uint8_t leading = 32, trailing = 32;  // the zeros around the window of value bits
+  };
+  // Redis lets late samples grow a chunk beyond the largest CHUNK_SIZE.
+  static constexpr size_t kMaxBytes = 4 << 20;
+
+  Chunk(Sample first, bool compressed);
+  // Returns nothing unless `data` starts with `count` samples in order. A plain chunk ignores `first`.
+  static std::optional<Chunk> parse(Sample first, bool compressed, uint64_t count, Slice data);
+
+  // Returns false if the chunk would exceed `max_bytes`. Precondition: the sample is later than last().
+  bool append(Sample sample, size_t max_bytes);
+  // Replaces *out with the samples up to that time.
+  void decode(std::vector<Sample>* out, Time until = kMaxTime) const;
+
+  [[nodiscard]] Sample first() const { return first_; }
+  [[nodiscard]] Sample last() const { return tail_.sample; }
+  [[nodiscard]] const Tail& tail() const { return tail_; }
+  [[nodiscard]] size_t size() const { return count_; }
+  // Whole words.
+  [[nodiscard]] Slice data() const {
+    return {reinterpret_cast<const char*>(buffer_.words()), (size_t{tail_.bits} + 63) / 64 * 8};
+  }
+  [[nodiscard]] size_t allocated() const { return mem_usable(buffer_.words()); }
+  void defrag(Relocator& relocator) { buffer_.defrag(relocator); }
+
+ private:
+  bool reserve(unsigned bits, size_t max_bytes);
+  void put(uint64_t value, unsigned bits);
+  bool append_compressed(Sample sample, size_t max_bytes);
+
+  SharedBuffer buffer_{32, ""};
+  Sample first_;
+  Tail tail_;
+  uint32_t count_ = 1;
+  bool compressed_;
+};
+
+}  // namespace kvasir::ts

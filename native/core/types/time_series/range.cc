@@ -1,0 +1,208 @@
+#include "types/time_series/range.h"
+
+#include <queue>
+
+namespace kvasir::ts {
+
+namespace {
+
+bool passes_filters(const RangeQuery& query, Sample sample) {
+  return (query.times.empty() || std::ranges::binary_search(query.times, sample.time)) &&
+         (!query.values || (sample.value >= query.values->min && sample.value <= query.values->max));
+}
+
+// The part of the query's span that lies between the oldest and the newest sample.
+Span covered_span(const RangeQuery& query, const Samples& samples, Time horizon) {
+  if (samples.empty()) return {0, -1};
+  return {std::max({query.span.from, horizon, samples.first().time}),
+          std::min(query.span.to, samples.last().time)};
+}
+
+// Finds the numbers on both sides of a time. A series of calls in one direction decodes each chunk only a few
+// times.
+class Neighbours {
+ public:
+  Neighbours(const Samples& samples, Time horizon) : samples_(samples), horizon_(horizon) {}
+
+  std::optional<Sample> before(Time time) {
+    const auto next = seek(time);
+    return next == numbers_.begin() ? std::nullopt : std::optional(next[-1]);
+  }
+  std::optional<Sample> at_or_after(Time time) {
+    const auto next = seek(time);
+    return next == numbers_.end() ? std::nullopt : std::optional(*next);
+  }
+
+ private:
+  std::vector<Sample>::iterator seek(Time time) {
+    if (!known_.contains(time)) load(time);
+    return std::ranges::lower_bound(numbers_, time, {}, &Sample::time);
+  }
+
+  void load(Time time) {
+    constexpr size_t kEachSide = 1024;
+    numbers_.clear();
+    const auto collect = [&](Span span, bool reverse) {
+      const size_t enough = numbers_.size() + kEachSide;
+      samples_.scan(span, reverse, [&](Sample sample) {
+        if (!std::isnan(sample.value)) numbers_.push_back(sample);
+        return numbers_.size() < enough;
+      });
+      return numbers_.size() == enough;
+    };
+    known_.from = collect({horizon_, time - 1}, true) ? numbers_.back().time + 1 : 0;
+    std::reverse(numbers_.begin(), numbers_.end());
+    known_.to = collect({std::max(time, horizon_), kMaxTime}, false) ? numbers_.back().time : kMaxTime;
+  }
+
+  const Samples& samples_;
+  Time horizon_;
+  Span known_{0, -1};
+  std::vector<Sample> numbers_;
+};
+
+class BucketScan {
+ public:
+  BucketScan(const RangeQuery& query, const Samples& samples, Time horizon, const RowSink& sink)
+      : query_(query),
+        samples_(samples),
+        sink_(sink),
+        span_(covered_span(query, samples, horizon)),
+        starts_(samples, horizon),
+        ends_(samples, horizon),
+        rows_left_(query.limit) {}
+
+  void run() {
+    if (span_.from > span_.to) return;
+    if (query_.fills_edges()) open(query_.reverse ? span_.to : span_.from);
+    samples_.scan(span_, query_.reverse, [&](Sample sample) {
+      if (!passes_filters(query_, sample)) return true;
+      if (!bucket_.contains(sample.time) && !advance_to(sample.time, sample)) return false;
+      for (Accumulator& state : states_) state.add(sample);
+      previous_ = sample;
+      return true;
+    });
+    if (query_.fills_edges()) advance_to(query_.reverse ? span_.from : span_.to, std::nullopt);
+    if (rows_left_ > 0 && !states_.empty()) close(std::nullopt);
+  }
+
+ private:
+  // The edges of a time-weighted average.
+  [[nodiscard]] Time start() const { return std::max(bucket_.from, query_.span.from); }
+  [[nodiscard]] Time end() const { return std::min(saturated_sum(bucket_.to, 1), query_.span.to); }
+
+  // The nearest number on one side of the bucket, whatever the filters.
+  std::optional<Sample> outside(bool later) {
+    if (!later) return starts_.before(start());
+    const Time last = std::min(bucket_.to, query_.span.to);
+    return last == kMaxTime ? std::nullopt : ends_.at_or_after(last + 1);
+  }
+
+  // The sample towards which a bucket's area extends, given the adjacent one of this scan.
+  std::optional<Sample> neighbour(std::optional<Sample> adjacent, bool later) {
+    if (!adjacent) return outside(later);
+    return std::isnan(adjacent->value) ? std::nullopt : adjacent;
+  }
+
+  void open(Time time) {
+    bucket_ = query_.buckets.around(time);
+    states_.clear();
+    for (const Aggregator kind : query_.aggregators) {
+      Accumulator& state = states_.emplace_back(kind);
+      if (kind != Aggregator::kTwa) continue;
+      if (const auto sample = neighbour(previous_, query_.reverse))
+        state.lead_in(*sample, query_.reverse ? end() : start());
+    }
+  }
+
+  double result(Accumulator& state, std::optional<Sample> next) {
+    if (state.kind == Aggregator::kLast) {
+      if (!state.empty()) last_value_ = state.value;
+      return last_value_;
+    }
+    if (state.kind != Aggregator::kTwa) return state.result();
+    if (state.empty()) {
+      const auto a = outside(false), b = outside(true);
+      return a && b ? (interpolate(*a, *b, start()) + interpolate(*a, *b, end())) / 2 : kNan;
+    }
+    if (const auto sample = neighbour(next, !query_.reverse))
+      state.lead_out(*sample, query_.reverse ? start() : end());
+    return state.result();
+  }
+
+  void close(std::optional<Sample> next) {
+    if (!query_.reports_empty && std::ranges::all_of(states_, &Accumulator::empty)) return;
+    row_.clear();
+    for (Accumulator& state : states_) row_.push_back(result(state, next));
+    rows_left_ = sink_(saturated_sum(bucket_.from, query_.report_offset), row_) ? rows_left_ - 1 : 0;
+    points_.pass();
+  }
+
+  // Returns false if no more rows are wanted.
+  bool advance_to(Time time, std::optional<Sample> next) {
+    if (states_.empty()) open(time);
+    while (rows_left_ > 0 && !bucket_.contains(time)) {
+      close(next);
+      const Time adjacent = query_.reverse ? bucket_.from - 1 : bucket_.to + 1;
+      open(query_.reports_empty ? adjacent : time);
+    }
+    return rows_left_ > 0;
+  }
+
+  const RangeQuery& query_;
+  const Samples& samples_;
+  const RowSink& sink_;
+  const Span span_;
+  Neighbours starts_, ends_;
+  size_t rows_left_;
+  Span bucket_{0, -1};
+  std::optional<Sample> previous_;
+  double last_value_ = kNan;
+  std::vector<Accumulator> states_;
+  std::vector<double> row_;
+  YieldPoints points_;
+};
+
+}  // namespace
+
+void run_query(const RangeQuery& query, const Samples& samples, Time horizon, const RowSink& sink) {
+  if (!query.aggregators.empty()) return BucketScan(query, samples, horizon, sink).run();
+  size_t left = query.limit;
+  samples.scan(covered_span(query, samples, horizon), query.reverse, [&](Sample sample) {
+    return !passes_filters(query, sample) || (sink(sample.time, {&sample.value, 1}) && --left > 0);
+  });
+}
+
+size_t count_empty_buckets(const RangeQuery& query, const Samples& samples, Time horizon) {
+  const Span span = covered_span(query, samples, horizon);
+  if (!query.reports_empty || span.from > span.to) return 0;
+  return std::min(query.limit, static_cast<size_t>((span.to - span.from) / query.buckets.duration) + 2);
+}
+
+void reduce(const RangeQuery& query, std::span<const Vector<Sample>> lists, Aggregator reducer,
+            const RowSink& sink) {
+  using Head = std::pair<Time, size_t>;  // a list's next time, negated in reverse, and its index
+  std::priority_queue<Head, std::vector<Head>, std::greater<>> heads;
+  std::vector<size_t> positions(lists.size());
+  const Time sign = query.reverse ? -1 : 1;
+  const auto enqueue = [&](size_t i) {
+    if (positions[i] < lists[i].size()) heads.emplace(sign * lists[i][positions[i]].time, i);
+  };
+  for (size_t i = 0; i < lists.size(); i++) enqueue(i);
+  YieldPoints points;
+  for (size_t rows = 0; rows < query.limit && !heads.empty(); rows++) {
+    const Time time = heads.top().first;
+    Accumulator state(reducer);
+    while (!heads.empty() && heads.top().first == time) {
+      const size_t i = heads.top().second;
+      heads.pop();
+      state.add(lists[i][positions[i]++]);
+      enqueue(i);
+      points.pass();
+    }
+    const double value = state.empty() && reducer == Aggregator::kSum ? kNan : state.result();
+    if (!sink(sign * time, {&value, 1})) return;
+  }
+}
+
+}  // namespace kvasir::ts

@@ -1,0 +1,68 @@
+// The samples of a series, in order of time, as a list of chunks. A copy shares the chunks' buffers.
+#pragma once
+
+#include <span>
+
+#include "base/threads/time_slice.h"
+#include "types/time_series/chunk.h"
+
+namespace kvasir::ts {
+
+class Samples {
+ public:
+  static constexpr bool is_chunk_size(int64_t bytes) {
+    return bytes >= 48 && bytes <= 1 << 20 && bytes % 8 == 0;
+  }
+
+  [[nodiscard]] bool empty() const { return chunks_.empty(); }
+  [[nodiscard]] Sample first() const { return chunks_.front().first(); }
+  [[nodiscard]] Sample last() const { return chunks_.back().last(); }
+  [[nodiscard]] const Vector<Chunk>& chunks() const { return chunks_; }
+  [[nodiscard]] std::span<const Chunk> chunks_in(Span span) const;
+  [[nodiscard]] size_t count(Span span) const;
+  [[nodiscard]] std::optional<double> find(Time time) const;
+  // The first or last sample in the span that is not NaN.
+  [[nodiscard]] std::optional<Sample> find_number(Span span, bool reverse) const;
+  // An upper bound on the saved size, apart from the last chunk's padding.
+  [[nodiscard]] size_t bytes() const { return data_bytes_ + chunks_.size() * 112; }
+
+  // Calls visit(Sample) until it returns false.
+  template <class Visit>
+  void scan(Span span, bool reverse, const Visit& visit) const {
+    const std::span<const Chunk> chunks = chunks_in(span);
+    const YieldPoints points;
+    std::vector<Sample> decoded;
+    for (size_t i = 0; i < chunks.size(); i++) {
+      chunks[reverse ? chunks.size() - 1 - i : i].decode(&decoded, span.to);
+      const std::span<Sample> wanted(std::ranges::lower_bound(decoded, span.from, {}, &Sample::time),
+                                     decoded.end());
+      if (reverse) std::reverse(wanted.begin(), wanted.end());
+      for (const Sample sample : wanted) {
+        if (!visit(sample)) return;
+      }
+      points.check();
+    }
+  }
+
+  // Adds the sample, or replaces the one with its time.
+  void put(Sample sample);
+  // Precondition: the chunk starts after last().
+  void push(Chunk chunk);
+  // Returns the number of deleted samples.
+  size_t erase(Span span);
+  void drop_chunks_before(Time time);
+  void defrag(size_t chunk, Relocator& relocator);
+
+  uint32_t chunk_bytes = 4096;
+  bool compressed = true;  // may change only while empty()
+
+ private:
+  void append(Sample sample);
+  // Replaces `count` chunks from `at` on.
+  void replace(size_t at, size_t count, std::span<const Sample> samples);
+
+  Vector<Chunk> chunks_;
+  size_t data_bytes_ = 0;
+};
+
+}  // namespace kvasir::ts

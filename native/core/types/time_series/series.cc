@@ -1,0 +1,166 @@
+#include "types/time_series/series.h"
+
+#include "types/defrag.h"
+
+namespace kvasir::ts {
+
+std::optional<double> resolve_duplicate(Policy policy, double old_value, double new_value) {
+  if (policy == Policy::kFirst) return std::isnan(old_value) ? new_value : old_value;
+  if (policy == Policy::kLast) return std::isnan(new_value) ? old_value : new_value;
+  if (policy == Policy::kBlock || std::isnan(old_value) != std::isnan(new_value)) return std::nullopt;
+  if (policy == Policy::kSum) return old_value + new_value;
+  return policy == Policy::kMin ? std::min(new_value, old_value) : std::max(new_value, old_value);
+}
+
+const Text* find_label(const Labels& labels, Slice name) {
+  for (const Label& label : labels) {
+    if (label.name.slice() == name) return &label.value;
+  }
+  return nullptr;
+}
+
+std::optional<Sample> Rule::advance(Sample sample) {
+  std::optional<Sample> closed;
+  if (!open.contains(sample.time)) {
+    const Span next = buckets.around(sample.time);
+    Accumulator fresh(state.kind);
+    if (has_started() && sample.time > open.to) {
+      if (state.kind == Aggregator::kTwa && !state.empty()) {
+        fresh.lead_in(state.previous, next.from);
+        if (state.takes(sample.value)) state.lead_out(sample, open.to + 1);
+      }
+      if (!state.empty()) closed = Sample{open.from, state.result()};
+    }
+    state = fresh;
+    open = next;
+  }
+  state.add(sample);
+  return closed;
+}
+
+bool Series::put(Sample sample) {
+  if (samples.bytes() >= kMaxSampleBytes) [[unlikely]] {
+    if (retention == 0 || samples.chunks().front().last().time >= sample.time - retention) return false;
+    samples.drop_chunks_before(sample.time - retention);
+  }
+  const size_t chunks = samples.chunks().size();
+  samples.put({sample.time, canonical(sample.value)});
+  if (samples.chunks().size() > chunks) samples.drop_chunks_before(horizon());
+  return true;
+}
+
+Accumulator Series::aggregate(Aggregator kind, Span bucket) const {
+  Accumulator state(kind);
+  const bool is_weighted = kind == Aggregator::kTwa;
+  if (is_weighted) {
+    if (const auto before = samples.find_number(retained({0, bucket.from - 1}), true))
+      state.lead_in(*before, bucket.from);
+  }
+  samples.scan(retained(bucket), false, [&](Sample sample) {
+    state.add(sample);
+    return true;
+  });
+  if (is_weighted && bucket.to < kMaxTime) {
+    if (const auto after = samples.find_number({bucket.to + 1, kMaxTime}, false))
+      state.lead_out(*after, bucket.to + 1);
+  }
+  return state;
+}
+
+const Rule* Series::rule_for(Slice destination) const {
+  for (const Rule& rule : rules) {
+    if (rule.destination.slice() == destination) return &rule;
+  }
+  return nullptr;
+}
+
+namespace {
+
+template <class... Numbers>
+void mix_numbers(Sha1::Digest* digest, Numbers... numbers) {
+  (digest_mix(digest, {reinterpret_cast<const char*>(&numbers), sizeof numbers}), ...);
+}
+
+void mix_series(CollectionView c, Sha1::Digest* digest) {
+  const Series& series = as_series(c);
+  mix_contents(c, digest);
+  mix_numbers(digest, series.policy, series.ignore_time, series.ignore_value, series.samples.chunk_bytes,
+              series.samples.compressed);
+  for (const Text& key : series.source) digest_mix(digest, key.slice());
+  for (const Rule& rule : series.rules) {
+    digest_mix(digest, rule.destination.slice());
+    mix_numbers(digest, rule.buckets, rule.open, rule.state.kind, canonical(rule.state.result()));
+  }
+}
+
+// Calls visit(container) for each container that has an allocation, apart from the samples.
+template <class S, class Visit>
+void for_each_allocation(S& series, const Visit& visit) {
+  const auto one = [&]<class Container>(Container& container) {
+    if (container.capacity() > Container().capacity()) visit(container);
+  };
+  one(series.labels);
+  one(series.rules);
+  one(series.source);
+  for (auto& label : series.labels) {
+    one(label.name);
+    one(label.value);
+  }
+  for (auto& rule : series.rules) one(rule.destination);
+  for (auto& key : series.source) one(key);
+}
+
+size_t series_bytes(CollectionView c, size_t /*samples*/) {
+  const Series& series = as_series(c);
+  size_t bytes = mem_usable(c.data) + series.samples.chunks().capacity() * sizeof(Chunk);
+  for (const Chunk& chunk : series.samples.chunks()) bytes += chunk.allocated();
+  for_each_allocation(series, [&](const auto& container) { bytes += mem_usable(container.data()); });
+  return bytes;
+}
+
+bool defrag_series(const Collection& c, DefragCursor& cursor, Relocator& relocator) {
+  Series& series = as_series(c);
+  if (cursor.index == 0) {
+    for_each_allocation(series, [&]<class Container>(Container& container) {
+      if (relocator.should_move(container.data())) Container(container).swap(container);
+    });
+  }
+  if (cursor.index < series.samples.chunks().size()) series.samples.defrag(cursor.index++, relocator);
+  return cursor.index < series.samples.chunks().size();
+}
+
+}  // namespace
+
+void mix_contents(CollectionView c, Sha1::Digest* digest) {
+  const Series& series = as_series(c);
+  mix_numbers(digest, series.retention);
+  for (const Label& label : series.labels) {
+    digest_mix(digest, label.name.slice());
+    digest_mix(digest, label.value.slice());
+  }
+  series.samples.scan(series.retained(), false, [&](Sample sample) {
+    mix_numbers(digest, Sample{sample.time, canonical(sample.value)});
+    return true;
+  });
+}
+
+constinit const CollectionOps kSeriesOps = {
+    .size = nullptr,
+    .duplicate =
+        [](CollectionView c) {
+          return Collection{Encoding::kRaw, new Series(as_series(c))};
+        },
+    .destroy = [](Collection c) { delete &as_series(c); },
+    .free_effort =
+        [](CollectionView c) {
+          return 1 + as_series(c).samples.chunks().size() + as_series(c).labels.size();
+        },
+    .bytes = series_bytes,
+    .mix = mix_series,
+    .walk_effort = [](CollectionView) { return size_t{0}; },
+    .open_walk = nullptr,
+    .walked = [](CollectionView) { return false; },
+    .defrag = defrag_series,
+};
+
+}  // namespace kvasir::ts
