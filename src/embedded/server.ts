@@ -300,6 +300,8 @@ export class EmbeddedServer extends EventEmitter<{ listening: [Address]; close: 
   async #finishCommands(): Promise<void> {
     if (this.#operations > 0) await this.#run?.client?.drain();
     await afterSentCommands();
+    // An HTTP request takes more iterations, because it connects and logs in first.
+    if (this.#run?.instance.endpoint?.rest !== undefined) await this.#clock.settle();
   }
 
   #createControl(): Control {

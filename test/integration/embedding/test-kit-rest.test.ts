@@ -2,7 +2,7 @@
 import { Ratelimit } from '@upstash/ratelimit';
 import { useServer } from 'kvasir';
 import * as vitest from 'vitest';
-import { upstash } from '../../support/rest.js';
+import { restClient, upstash } from '../../support/rest.js';
 
 const { expect, onTestFinished, test, vi } = vitest;
 const server = useServer(vitest, { rest: true });
@@ -22,6 +22,14 @@ test.each([
   vi.setSystemTime(Date.now() + 180_000);
   expect(await redis.keys('*')).toEqual([]);
   expect(await take()).toBe(true);
+});
+
+test('a reset comes after requests that were not awaited', async () => {
+  const send = restClient(server.rest);
+  const responses = Promise.all([send('/incr/a'), send('/incr/b'), send('/multi-exec', [['INCR', 'c']])]);
+  await server.reset();
+  expect((await responses).map(([status]) => status)).toEqual([200, 200, 200]);
+  expect(await server.call('KEYS', '*')).toEqual([]);
 });
 
 test.each([1, 2])('the URL outlasts a test that closes the server (%i)', async () => {
