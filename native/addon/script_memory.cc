@@ -77,8 +77,9 @@ const char* ScriptMemory::measure(Run* run, const Limits& limits, Request reques
   if (used.total == 0) return nullptr;
   run->baseline = std::min(run->baseline, used.total);
   run->growth = used.total - run->baseline;
-  const int64_t needed = std::max(run->growth + request.bytes, run->scratch.bytes - kUnchargedScratch);
-  if (needed - run->arguments > limits.growth)
+  const int64_t needed = run->growth + request.bytes;
+  // Scratch is only an estimate, so the checks that also stop a script that has written leave it out.
+  if (std::max(needed, run->scratch.bytes - kUnchargedScratch) - run->arguments > limits.growth)
     return "not enough memory: the script exceeds script-memory-limit";
   if (needed + request.outside < kSmallRun) return nullptr;
   if (needed >= kSmallRun && used.heap + request.bytes > limits.heap)
