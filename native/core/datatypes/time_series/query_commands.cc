@@ -17,6 +17,7 @@ struct ShownLabels {
 struct Grouping {
   Text label;
   Aggregator reducer = Aggregator::kSum;
+  RangeQuery result;  // has the direction and the limit of the reduced rows
 };
 
 // The words up to the next option.
@@ -165,13 +166,16 @@ void write_groups(Reply& reply, const RangeQuery& query, std::span<const RangeIn
     size_t held = 0;
     for (const RangeInput* member : members) {
       member->run(query, collect_into(&lists.emplace_back(), reply, held));
+      if (query.reverse != grouping.result.reverse) std::ranges::reverse(lists.back());
       held += lists.back().size();
     }
     Vector<Sample> cells;
-    reduce(query, lists, grouping.reducer, collect_into(&cells, reply, held));
+    reduce(grouping.result, lists, grouping.reducer, collect_into(&cells, reply, held));
     reply_collected(reply, cells, 1);
   }
 }
+
+bool depends_on_direction(Aggregator kind) { return kind == Aggregator::kFirst || kind == Aggregator::kLast; }
 
 bool queryindex_command(const Call& call) {
   std::vector<const Entry*> entries;
@@ -224,6 +228,13 @@ bool mrange_command(const Call& call) {
   if (!select_series(call, matchers, &entries) ||
       (group && !parse_grouping(call, *group, query, &grouping)) || !check_readable(call, entries))
     return false;
+  grouping.result.reverse = kReverse;
+  grouping.result.limit = query.limit;
+  // Within groups, `first` and `last` follow the order of time in both directions.
+  if (kReverse && group && std::ranges::any_of(query.aggregators, depends_on_direction)) {
+    query.reverse = false;
+    query.limit = SIZE_MAX;
+  }
   return answer_range(call, entries, std::move(query),
                       [shown, grouping, is_grouped = group.has_value()](Reply& reply, const RangeQuery& range,
                                                                         std::span<const RangeInput> inputs) {
