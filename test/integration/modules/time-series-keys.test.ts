@@ -112,10 +112,17 @@ test('a source takes no samples while MIGRATE separates it from a destination', 
   onTestFinished(() => Promise.all(nodes.map(({ server }) => server.kill())));
   const [source, target] = nodes.map(({ client }) => client) as [RespClient, RespClient];
   const migrate = (key: string) => `MIGRATE 127.0.0.1 ${nodes[1]!.server.port} ${key} 0 60000`;
-  await run(source, ...CREATE.slice(0, 3), 'TS.ADD {b}raw 1 5');
+  await run(source, ...CREATE.slice(0, 3), 'TS.ADD {b}raw 1 5', 'TS.CREATE {b}other');
   await run(target, `CLUSTER SETSLOT 3300 IMPORTING ${await ask(source, 'CLUSTER MYID')}`);
   await run(source, `CLUSTER SETSLOT 3300 MIGRATING ${await ask(target, 'CLUSTER MYID')}`, migrate('{b}avg'));
   expect(await ask(source, 'TS.ADD {b}raw 99 1')).toMatchObject(refusal(/^TRYAGAIN/));
+  for (const command of [
+    'TS.MADD {b}other 1 1 {b}raw 99 1',
+    'TS.CREATERULE {b}raw {b}other AGGREGATION sum 10',
+    'TS.CREATERULE {b}other {b}raw AGGREGATION sum 10',
+  ])
+    expect(await ask(source, command), command).toMatchObject(refusal(/^TRYAGAIN/));
+  expect(await ask(source, 'TS.GET {b}other')).toEqual([]);
   await run(source, migrate('{b}raw'));
   expect((await run(target, 'ASKING', 'TS.ADD {b}raw 99 1', 'ASKING', 'TS.GET {b}avg'))[3]).toEqual([0, '5']);
 });

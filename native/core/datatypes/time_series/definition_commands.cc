@@ -169,6 +169,7 @@ bool createrule_command(const Call& call) {
   if (call.arg(1) == call.arg(2)) return fail(call, "the source key and destination key should be different");
   for (const int arg : {1, 2}) {
     const KeyWriter key = write_key(call, arg);
+    if (!check_not_separated(call, key.entry())) return false;
     if (series_in(key.entry()) != nullptr) settle_links(call, *key.entry());
   }
   KeyWriter source = write_key(call, 1), destination = write_key(call, 2);

@@ -82,11 +82,14 @@ bool find_open_bucket(const Call& call, const Entry& destination, std::optional<
   return true;
 }
 
+bool check_not_separated(const Call& call, const Entry* e) {
+  if (series_in(e) == nullptr || !may_have_distant_destination(call, *e)) return true;
+  call.reply().error("TRYAGAIN Multiple keys request during rehashing of slot");
+  return false;
+}
+
 bool check_destinations(const Call& call, const Entry& source) {
-  if (may_have_distant_destination(call, source)) {
-    call.reply().error("TRYAGAIN Multiple keys request during rehashing of slot");
-    return false;
-  }
+  if (!check_not_separated(call, &source)) return false;
   return !is_restricted(call) ||
          std::ranges::all_of(as_series(source.collection()).rules, [&](const Rule& rule) {
            return !is_linked(call, source, rule) ||

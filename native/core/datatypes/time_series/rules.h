@@ -16,6 +16,9 @@ bool find_open_bucket(const Call& call, const Entry& destination, std::optional<
 // Whether all destinations are on this node, and the user may write them. If not, an error was replied.
 bool check_destinations(const Call& call, const Entry& source);
 
+// False: the entry is a series with a destination that may be on another node, and an error was replied.
+bool check_not_separated(const Call& call, const Entry* e);
+
 // A write must call this before its effect depends on the functions above, with no writer open on another
 // key. It expires the keys that the series names, and hands them to snapshots.
 void settle_links(const Call& call, const Entry& e);
