@@ -47,7 +47,8 @@ bool EvictionSampler::pick(const EvictionRule& rule, size_t samples, Pick* out) 
   samples = std::clamp<size_t>(samples, 1, kMaxSamples);
   // A draw costs less per key if it is large, so one serves several picks. A cluster's slots are too small.
   if (rule.order == EvictionOrder::kAdaptive && !ks_.clustered()) {
-    if (picks_left_ > 0 && --picks_left_ > 0 && pick_from_pool(rule.candidates, out)) return true;
+    if (picks_left_ > 0) picks_left_--;
+    if (picks_left_ > 0 && pick_from_pool(rule.candidates, out)) return true;
     picks_left_ = std::min(kMaxSamples / samples, kMaxPicksPerDraw);
     samples *= picks_left_;
   }
