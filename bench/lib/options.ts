@@ -51,6 +51,9 @@ Compares Kvasir with Valkey: the server on one core, the load on another, altern
   --redis            measure the loading of a Redis 8.8 file beside Redis instead
   --json             measure JSON documents beside valkey-json instead
   --json-module PATH the library of valkey-json, which Valkey loads for --json
+  --types            measure sketches and time series beside Redis instead, in 3 rounds of 0.5 s; --only picks rows
+  --bloom-module PATH  the library of RedisBloom, which Redis loads for --types
+  --time-series-module PATH  the library of RedisTimeSeries, likewise
   --search           measure search instead, on up to --keys vectors or documents; --only fashion-mnist,generated,documents
   --stalls           measure how long heavy commands make other clients wait instead
   --pressure         measure retrying clients through disturbances of --seconds (2) instead, in 3 rounds; --only picks some
@@ -82,6 +85,7 @@ const MODES = [
   'start',
   'redis',
   'json',
+  'types',
   'search',
   'stalls',
   'pressure',
@@ -98,6 +102,7 @@ const MODE_TIMES: Partial<Record<ModeName, { rounds: string; seconds: string; wa
   misses: { rounds: '1', seconds: '4' },
   tier: { rounds: '3', seconds: '2' },
   pressure: { rounds: '3', seconds: '2' },
+  types: { rounds: '3', seconds: '0.5', warmup: '0.1' },
   cliffs: { rounds: '3', seconds: '0.25', warmup: '0.05' },
 };
 
@@ -159,6 +164,9 @@ const FLAGS = {
   pressure: { type: 'boolean', default: false },
   cliffs: { type: 'boolean', default: false },
   'json-module': { type: 'string' },
+  types: { type: 'boolean', default: false },
+  'bloom-module': { type: 'string' },
+  'time-series-module': { type: 'string' },
   costs: { type: 'boolean', default: false },
   sweep: { type: 'boolean', default: false },
   'test-kit': { type: 'boolean', default: false },

@@ -16,6 +16,8 @@ export interface LoadRequest {
   sharedCore?: boolean;
   /** Seconds to wait for late replies; overrides kvasir-load's default. */
   drain?: number;
+  /** Whether nil is a regular reply, and not the sign of a missing key. */
+  allowsNil?: boolean;
 }
 
 export const GENERATORS = ['valkey-benchmark', 'kvasir-load'] as const;
@@ -96,8 +98,8 @@ function workArguments(work: Work): string[] {
   return [...args.map(String), ...send];
 }
 
-export function sampleOf(report: OwnReport): Sample {
-  if (report.nulls > 0) throw new Error(`${report.nulls} replies were nil: keys are missing`);
+export function sampleOf(report: OwnReport, allowsNil = false): Sample {
+  if (report.nulls > 0 && !allowsNil) throw new Error(`${report.nulls} replies were nil: keys are missing`);
   if (report.unanswered > 0) throw new Error(`${report.unanswered} requests went unanswered`);
   if (report.requests === 0) throw new Error('no request was answered');
   return {
@@ -150,7 +152,7 @@ export class OwnLoad implements LoadGenerator {
       .concat(r.drain === undefined ? [] : ['--drain', r.drain])
       .concat(r.sharedCore === true ? ['--leave-cpu'] : []);
     const report = await this.invoke(server, [...args.map(String), ...workArguments(r.work)]);
-    return { ...sampleOf(report), residentMb: server.residentBytes() / 2 ** 20 };
+    return { ...sampleOf(report, r.allowsNil), residentMb: server.residentBytes() / 2 ** 20 };
   }
 
   /** Runs every step once, with sequential key numbers. */

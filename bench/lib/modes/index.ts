@@ -33,6 +33,7 @@ import { testKitBench } from './test-kit/main.js';
 import { threadsBench } from './threads.js';
 import { planCores } from './threads-curve.js';
 import { tierBench } from './tier/main.js';
+import { TYPE_WORKLOADS, typesBench } from './types/main.js';
 
 interface Mode {
   run(settings: ModeSettings, flags: Flags): Promise<void>;
@@ -89,6 +90,16 @@ export const MODES: Readonly<Record<ModeName, Mode>> = {
       return jsonBench(settings, flags['json-module']);
     },
     seconds: (s) => 5 + s.rounds * 8 * (s.seconds + s.warmup),
+  },
+  types: {
+    run(settings, flags) {
+      const { 'bloom-module': bloom, 'time-series-module': series } = flags;
+      if (!bloom || !series) throw new Error('--types needs --bloom-module and --time-series-module');
+      const redis = secondPeer(flags['redis-server']);
+      if (redis === null) throw new Error('--types needs a Redis server');
+      return typesBench(settings, redis, [bloom, series]);
+    },
+    seconds: (s) => 20 + s.rounds * 2 * TYPE_WORKLOADS.length * (s.seconds + s.warmup),
   },
   search: {
     run: (s, flags) => searchBench(s, () => secondPeer(flags['redis-server'])),

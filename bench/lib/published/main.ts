@@ -10,6 +10,11 @@ const WINDOW_MS = 3000;
 const MAX_BUSY_CORES = 0.1;
 /** The first run publishes the load average, which takes minutes to fall after a build. */
 const MAX_FIRST_LOAD = 0.2;
+const MODULES = {
+  'json-module': 'valkey-json',
+  'bloom-module': 'RedisBloom',
+  'time-series-module': 'RedisTimeSeries',
+};
 
 const git = (...args: string[]): string => execFileSync('git', args, { encoding: 'utf8' }).trimEnd();
 const succeeds = (...args: string[]): boolean =>
@@ -27,9 +32,19 @@ async function waitUntilIdle(maxLoad: number): Promise<void> {
   }
 }
 
+/** The options that name the peers' modules. Every run gets them. */
+function moduleOptions(): string[] {
+  const options = Object.fromEntries(Object.keys(MODULES).map((name) => [name, { type: 'string' as const }]));
+  const { values } = parseArgs({ options });
+  return Object.entries(MODULES).flatMap(([option, module]) => {
+    const path = values[option];
+    if (path === undefined) throw new Error(`Name the library of ${module} with --${option} PATH.`);
+    return [`--${option}`, path];
+  });
+}
+
 async function main(): Promise<void> {
-  const jsonModule = parseArgs({ options: { 'json-module': { type: 'string' } } }).values['json-module'];
-  if (jsonModule === undefined) throw new Error('Name the library of valkey-json with --json-module PATH.');
+  const modules = moduleOptions();
   const changes = git('status', '--porcelain', '--', '.', ':!bench/results', ':!docs');
   if (changes !== '') throw new Error(`Results name a commit, so commit these changes first:\n${changes}`);
   // The build records its commit only when it bundles.
@@ -40,8 +55,7 @@ async function main(): Promise<void> {
   const failed = await measureRemaining(PUBLISHED_RUNS, journal, async (run) => {
     console.log(`\n> npm run bench -- ${run}`);
     await waitUntilIdle(run === PUBLISHED_RUNS[0] ? MAX_FIRST_LOAD : Infinity);
-    const args = run.split(' ');
-    return succeeds('bench/run.mjs', ...args, ...(args[0] === '--json' ? ['--json-module', jsonModule] : []));
+    return succeeds('bench/run.mjs', ...run.split(' '), ...modules);
   });
   if (failed.length > 0)
     throw new Error(`These runs failed. The same command repeats them:\n${failed.join('\n')}`);

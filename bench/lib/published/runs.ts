@@ -29,6 +29,7 @@ export const PUBLISHED_RUNS: readonly string[] = [
   '--test-kit',
   '--threads --seconds 0.5',
   '--tier',
+  '--types',
 ];
 
 /** Measures the runs that the journal file does not list, and adds each success to it. Returns the failed runs. */
