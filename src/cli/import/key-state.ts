@@ -5,6 +5,7 @@ import { openAddon } from '../../native/addon.js';
 import { type Deployment, type KeyName, type Reply, text } from './deployment.js';
 
 export const NO_DEADLINE = '-1';
+export const ANOTHER_VALUE = 'has another value on the target';
 export const ONLY_ON_TARGET = 'exists only on the target';
 
 export interface KeyState {
@@ -78,7 +79,7 @@ export function compareStates(
     return actual === '' || hasExpired(target.deadline, now + tolerance.lateMs) ? null : ONLY_ON_TARGET;
   if (actual === '')
     return hasExpired(source.deadline, now + tolerance.earlyMs) ? null : 'is missing on the target';
-  if (expected === undefined || expected !== actual) return 'has another value on the target';
+  if (expected === undefined || expected !== actual) return ANOTHER_VALUE;
   return sameDeadline ? null : 'has another deadline on the target';
 }
 

@@ -6,6 +6,7 @@ import { NodeError, ToolError } from '../../client/errors.js';
 import { requireDataServer } from '../../client/info.js';
 import { builtInModule } from '../../commands/modules.js';
 import { CommandTable } from '../../commands/registry.js';
+import { openAddon } from '../../native/addon.js';
 import type { DataRecord } from '../../native/import.js';
 import type { Report } from '../cluster/screen.js';
 import { Capacity } from './capacity.js';
@@ -14,6 +15,7 @@ import { Findings } from './findings.js';
 import { compareStates, describeKey, hasExpired, readKey } from './key-state.js';
 import { libraryConflict, libraryName } from './library.js';
 import { RdbFile } from './rdb-file.js';
+import { isSeries, readRules, ruleObstacle, UNCHECKED_RULES } from './series.js';
 import {
   readRecords,
   requireNoOpenSlots,
@@ -21,7 +23,7 @@ import {
   type Source,
   sourceReplication,
 } from './source.js';
-import { TargetTypes } from './target-types.js';
+import { hasModuleType, TargetTypes } from './target-types.js';
 import { beyondDatabaseZero, missingDatabase, UNFINISHED_MIGRATION, type WritePolicy } from './writer.js';
 
 const NAMED_DIFFERENCES = 10;
@@ -58,6 +60,19 @@ export interface CopyPlan {
 const OLDEST_TARGET = 7.2;
 /** Applications notice when these differ. */
 const COMPARED_SETTINGS = ['appendonly', 'maxmemory', 'maxmemory-policy', 'notify-keyspace-events'];
+/** Redis logs the creation of a key without these, so the target applies its own. */
+const CREATION_SETTINGS = [
+  'cf-bucket-size',
+  'cf-expansion-factor',
+  'cf-initial-size',
+  'cf-max-iterations',
+  'ts-compaction-policy',
+  'ts-duplicate-policy',
+  'ts-ignore-max-time-diff',
+  'ts-ignore-max-val-diff',
+  'ts-retention-policy',
+];
+const QUERIES_BY_LABEL = ['ts.mget', 'ts.mrange', 'ts.mrevrange', 'ts.queryindex'];
 
 /** @throws ToolError if the import cannot succeed with these options */
 export async function preflight(
@@ -102,6 +117,13 @@ export async function preflight(
   const capacity = target && (await Capacity.of(source, target, options.flush ?? false));
   const types = target && new TargetTypes(target);
   const notices = new Set<string>();
+  const warnOnce = (notice: string): void => {
+    if (!notices.has(notice)) report.warning(notice);
+    notices.add(notice);
+  };
+  const brokenRules = options.skipUnsupported
+    ? new Findings((line) => report.warning(`Left out: ${line}`), limit)
+    : unsupported;
   const plan: CopyPlan = {
     keys: 0,
     expired: 0,
@@ -116,11 +138,7 @@ export async function preflight(
       const { kind, db, data } = record;
       if (kind === 'unsupported-key' || kind === 'unsupported-data') unsupported.add(data.toString('latin1'));
       if (kind === 'slot-import') obstacles.push(UNFINISHED_MIGRATION);
-      if (kind === 'notice') {
-        const notice = data.toString('latin1');
-        if (!notices.has(notice)) report.warning(notice);
-        notices.add(notice);
-      }
+      if (kind === 'notice') warnOnce(data.toString('latin1'));
       if (kind === 'library' && target !== null) {
         const library = data.toString('latin1');
         plan.libraries.add(library);
@@ -133,6 +151,14 @@ export async function preflight(
       countKey(plan, record, target);
       databases.add(db);
       await types?.check(record);
+    }
+    if (target?.clustered && records.some(isSeries)) {
+      if (source instanceof RdbFile) warnOnce(UNCHECKED_RULES);
+      else
+        for (const line of (await readRules(source, records)).flatMap(
+          (rule) => ruleObstacle(rule, target) ?? [],
+        ))
+          brokenRules.add(line);
     }
     const found = findConflict === null ? [] : await Promise.all(records.map(findConflict));
     for (const [i, conflict] of found.entries()) {
@@ -218,6 +244,13 @@ async function lacksEngine(target: Deployment, library: string): Promise<boolean
   return Array.isArray(engines) && !engines.some((engine) => text(engine).toLowerCase() === needed);
 }
 
+/** compareStates() covers only the part of these types that Redis's commands repeat. A restore compares all. */
+function differsBeyondDigest({ db, key, data }: DataRecord, present: Buffer): boolean {
+  if (!['TSDB-TYPE', 'TopK-TYPE', 'TDIS-TYPE'].some((type) => hasModuleType(data, type))) return false;
+  const [a, b] = [data, present].map((payload) => Buffer.from(openAddon().convertPayload(payload, key, db)));
+  return !a!.equals(b!);
+}
+
 async function conflictFinder(
   target: Deployment,
   { flush, isRestore }: PreflightOptions,
@@ -233,9 +266,27 @@ async function conflictFinder(
     if (!isRestore)
       return (await target.exists(record)) ? `Key ${describeKey(record)} exists on the target.` : null;
     const present = await readKey(target, record);
-    const differs = present.data !== null && compareStates(record, present, target.now()) !== null;
+    const differs =
+      present.data !== null &&
+      (compareStates(record, present, target.now()) !== null || differsBeyondDigest(record, present.data));
     return differs ? `Key ${describeKey(record)} exists with another value or TTL.` : null;
   };
+}
+
+/** @param used The commands that the source's clients have used. */
+function* seriesWarnings(
+  source: Deployment,
+  target: Deployment | null,
+  used: readonly string[],
+): Generator<string> {
+  if (source.info.valkey_version === undefined && used.some((name) => /^ts\.(in|de)crby$/.test(name)))
+    yield 'Redis replicates TS.INCRBY and TS.DECRBY without its clock. Unless clients give a TIMESTAMP, the increments during the import get the time at which they reach the target.';
+  if (!target?.clustered) return;
+  // The check reads no values from such a source.
+  if (source.readsTouchKeys && used.some((name) => name.startsWith('ts.'))) yield UNCHECKED_RULES;
+  const refused = QUERIES_BY_LABEL.filter((name) => used.includes(name));
+  if (refused.length > 0)
+    yield `Clients of the source have used commands that a Kvasir cluster refuses: ${refused.join(', ').toUpperCase()}.`;
 }
 
 /** Hosted servers forbid some of these commands, so none of them is required. */
@@ -253,6 +304,7 @@ async function* serverWarnings(source: Deployment, target: Deployment | null): A
       .map((name) => name.toUpperCase())
       .sort()
       .join(', ')}.`;
+  yield* seriesWarnings(source, target, used);
 
   if (source.readsTouchKeys)
     yield 'The source refuses CLIENT NO-TOUCH. A copy by SCAN makes its keys recently used; a copy by replication does not, but takes a second snapshot to verify.';
@@ -287,9 +339,13 @@ async function* serverWarnings(source: Deployment, target: Deployment | null): A
   const aheadMs = target.clockOffsetMs - source.clockOffsetMs;
   if (Math.abs(aheadMs) > CLOCK_TOLERANCE_MS)
     yield `Keys will expire ${Math.round(Math.abs(aheadMs) / 1000)} s ${aheadMs > 0 ? 'early' : 'late'} on the target, because its clock differs from the source's.`;
-  for (const name of COMPARED_SETTINGS) {
+  for (const name of [...COMPARED_SETTINGS, ...CREATION_SETTINGS]) {
     const [theirs, ours] = [await from.setting(name), await to.setting(name)];
-    if (theirs !== undefined && ours !== undefined && theirs !== ours)
-      yield `${name} is '${theirs}' on the source and '${ours}' on the target.`;
+    if (theirs === undefined || ours === undefined || theirs === ours || Number(theirs) === Number(ours))
+      continue;
+    const advice = CREATION_SETTINGS.includes(name)
+      ? ' Make them equal, or new keys will differ, which can stop the import.'
+      : '';
+    yield `${name} is '${theirs}' on the source and '${ours}' on the target.${advice}`;
   }
 }

@@ -21,6 +21,7 @@ import {
   toClientSyntax,
   withDialect,
 } from './rewrite.js';
+import { usesTargetClock } from './series.js';
 import { UnknownCommands } from './unknown-commands.js';
 import type { Writer } from './writer.js';
 
@@ -57,6 +58,8 @@ export class Replayer {
   readonly #pending: Promise<unknown>[] = [];
   /** The source's cached scripts, by SHA-1. Before version 7, Redis can replicate a script instead of its writes. */
   readonly #scripts = new Map<string, Buffer>();
+  /** The series that have samples with the target's time, each as its database, a space and its key. */
+  readonly #retimed = new Set<string>();
   readonly #unknownCommands: UnknownCommands;
 
   constructor(
@@ -108,6 +111,10 @@ export class Replayer {
 
   async drain(): Promise<void> {
     await Promise.all(this.#pending.splice(0));
+  }
+
+  hasRetimed({ db, key }: KeyName): boolean {
+    return this.#retimed.has(`${db} ${key}`);
   }
 
   rememberScript(source: Buffer): void {
@@ -163,6 +170,7 @@ export class Replayer {
       }
       this.#replaceOwnKeys(name, words, keys);
     }
+    if (usesTargetClock(name, words)) this.#retimed.add(`${this.db} ${first}`);
     const parts = writer.target.clustered && !source.clustered ? splitByKey(name, args, keys) : null;
     const fromRedis = source.info.valkey_version === undefined;
     if (name.startsWith('json.')) this.context.importMode.requireDialect(dialectOf(words[0]!, fromRedis));

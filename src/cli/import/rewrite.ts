@@ -111,8 +111,8 @@ export function withDialect(
 /** One command per key, with the key first, if the keys are independent. A propagated command has already met its NX or XX condition. */
 export function splitByKey(name: string, args: Buffer[], keys: KeyReference[]): Argument[][] | null {
   if (name === 'del' || name === 'unlink') return keys.map(({ position }) => [name, args[position]!]);
-  if (name === 'json.mset') {
-    // The paths of one key stay together, because they are all checked before the first is set.
+  if (name === 'json.mset' || name === 'ts.madd') {
+    // The triples of one key stay together, because JSON.MSET checks all paths before it sets the first.
     const byKey = new Map<string, Argument[]>();
     for (const { position } of keys) {
       const key = args[position]!.toString('latin1');

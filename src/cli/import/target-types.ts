@@ -20,6 +20,9 @@ export const isVectorSet = (payload: Buffer): boolean =>
 const moduleTypeOf = (payload: Buffer): string =>
   payload.toString('base64url', 2, MODULE_HEADER_BYTES).slice(0, 9);
 
+export const hasModuleType = (payload: Buffer, type: string): boolean =>
+  payload[0] === RDB_TYPE_MODULE && moduleTypeOf(payload) === type;
+
 function commandsThatBuild({ key, data }: DataRecord): Set<string> {
   if (isVectorSet(data)) return new Set(['VADD']);
   const names = new Set<string>();

@@ -15,6 +15,7 @@ import type { PreflightOptions } from './preflight.js';
 import { SyncRefusedError } from './psync-link.js';
 import { RdbFile } from './rdb-file.js';
 import { SLOTS_MOVED } from './replayer.js';
+import { type CompactionRule, copyRule, readRules } from './series.js';
 import { readRecords, requireNoOpenSlots, type Source, sourceOffset } from './source.js';
 import { SourceGuard } from './source-guard.js';
 import { Verifier } from './verify.js';
@@ -176,10 +177,15 @@ export class Transfer {
   async #copyOnce(): Promise<void> {
     const writer = new Writer(this.target, this.options, false, this.#skipped);
     const advance = this.#startProgress('Copying');
-    for await (const records of readRecords(this.source, true)) {
+    const { source } = this;
+    const rules: CompactionRule[][] = [];
+    for await (const records of readRecords(source, true)) {
       advance(await writer.write(records));
+      const found = source instanceof Deployment ? await readRules(source, records) : [];
+      if (found.length > 0) rules.push(found);
       await this.#requireNoEvictions();
     }
+    for (const batch of rules) await Promise.all(batch.map((rule) => copyRule(rule, writer)));
     this.#print(
       'ok',
       `Copied ${writer.copied} keys.${writer.expired > 0 ? ` ${writer.expired} more had expired.` : ''}`,
@@ -248,8 +254,9 @@ export class Transfer {
     const differences = new Findings((line) => this.#print('error', line));
     const advance = this.#startProgress('Verifying');
     const verifier = new Verifier(this.source, writer, this.#followers, differences, advance);
-    const { compared, notCompared } = await verifier.run(this.#targetWasEmpty);
+    const { compared, notCompared, warnings } = await verifier.run(this.#targetWasEmpty);
     await this.#requireNoEvictions();
+    for (const line of warnings) this.#print('warning', line);
     if (differences.count > 0) throw new ToolError(`Verification failed. Differences: ${differences.count}.`);
     this.#verified = true;
     this.#print('ok', `Verified: ${new Intl.ListFormat('en-GB').format(compared)} are equal.`);

@@ -4,9 +4,10 @@ import { ReplyError } from '../../base/reply-reader.js';
 import { NodeError } from '../../client/errors.js';
 import type { DataRecord } from '../../native/import.js';
 import { CLOCK_TOLERANCE_MS, type Deployment, infoFields, type KeyName, type Reply } from './deployment.js';
-import type { Findings } from './findings.js';
+import { Findings } from './findings.js';
 import type { Follower } from './follower.js';
 import {
+  ANOTHER_VALUE,
   compareStates,
   type DeadlineTolerance,
   deadlineCommand,
@@ -21,6 +22,7 @@ import {
 } from './key-state.js';
 import { libraryName } from './library.js';
 import { RdbFile } from './rdb-file.js';
+import { isAggregatedDifferently } from './series.js';
 import { type Source, sourceOffset } from './source.js';
 import type { Writer } from './writer.js';
 
@@ -28,6 +30,8 @@ import type { Writer } from './writer.js';
 export interface Coverage {
   readonly compared: string[];
   readonly notCompared: string[];
+  /** They name the series that differ for a reason that no repetition would remove. */
+  readonly warnings: string[];
 }
 
 /** The properties that payloadDigest() leaves out. */
@@ -43,6 +47,8 @@ export class Verifier {
   /** The largest difference between two deadlines of a key that was accepted. */
   #deadlineErrorMs = 0;
   #targetWasEmpty = true;
+  readonly #warnings: string[] = [];
+  readonly #inexact = new Findings((line) => this.#warnings.push(line));
 
   /** @param followers One for each shard of the source, or none. */
   constructor(
@@ -67,7 +73,9 @@ export class Verifier {
     if (targetWasEmpty) compared.push(source instanceof RdbFile ? 'the number of keys' : 'the set of keys');
     else notCompared.push('keys that only the target has, because it was not empty');
     if (writer.skipped.count > 0) notCompared.push('skipped items');
-    return { compared, notCompared: [...notCompared, ...NEVER_COMPARED] };
+    if (this.#inexact.count > 0)
+      notCompared.push(`time series that the target has computed differently (${this.#inexact.count})`);
+    return { compared, notCompared: [...notCompared, ...NEVER_COMPARED], warnings: this.#warnings };
   }
 
   /** Returns the file's libraries. A file cannot be asked for one key, so surplus keys are found by counting. */
@@ -138,7 +146,7 @@ export class Verifier {
     for (const shard of this.writer.target.shards) {
       for await (const names of shard.scan()) {
         if (names.length > 0 && !(await source.hasDatabase(names[0]!.db))) {
-          for (const name of names) this.#report(name, ONLY_ON_TARGET);
+          for (const name of names) await this.#report(name, ONLY_ON_TARGET);
           continue;
         }
         const found = await Promise.all(names.map((name) => source.exists(name)));
@@ -207,7 +215,7 @@ export class Verifier {
       // The read can expire the key on the source, and that deletion is logged after the offset that was
       // read. So compare twice.
       if ((await this.#compareAtOffset(source, follower, name)) !== null)
-        this.#report(name, await this.#compareAtOffset(source, follower, name));
+        await this.#report(name, await this.#compareAtOffset(source, follower, name));
     }
   }
 
@@ -239,10 +247,23 @@ export class Verifier {
     }
   }
 
-  #report(name: KeyName, difference: string | null): void {
+  /** Why the replayed commands cannot give the key exactly the source's value, or null. */
+  async #inexactCause(name: KeyName): Promise<string | null> {
+    const { source, followers, writer } = this;
+    if (source instanceof RdbFile || followers.length === 0) return null;
+    if (followers.some(({ replayer }) => replayer.hasRetimed(name)))
+      return "its increments since the snapshot have the target's times";
+    return (await isAggregatedDifferently(source, writer.target, name))
+      ? 'each side has computed its own aggregates since the snapshot'
+      : null;
+  }
+
+  async #report(name: KeyName, difference: string | null): Promise<void> {
     // A key that has expired on the source is not copied, so the target's own key of that name stays.
     if (difference === ONLY_ON_TARGET && !this.#targetWasEmpty) return;
-    if (difference !== null && !this.writer.isSkipped(name))
-      this.differences.add(`Key ${describeKey(name)} ${difference}.`);
+    if (difference === null || this.writer.isSkipped(name)) return;
+    const cause = difference === ANOTHER_VALUE ? await this.#inexactCause(name) : null;
+    if (cause === null) this.differences.add(`Key ${describeKey(name)} ${difference}.`);
+    else this.#inexact.add(`Key ${describeKey(name)} ${difference}: ${cause}.`);
   }
 }
