@@ -77,6 +77,18 @@ test('a replica stays identical, despite other parameters, reads, random decay a
   expect(await infoField(client, 'sync_full', 'stats')).toBe('1');
 });
 
+test("a replayed creation without properties, as Redis logs it, gets this server's defaults", async () => {
+  const { client } = await start('--cf-initial-size', '4096');
+  await run(
+    client,
+    'CF.ADD own a',
+    'CONFIG SET import-mode yes',
+    'CLIENT IMPORT-SOURCE ON',
+    'CF.ADD replayed a',
+  );
+  expect(await client.send('CF.INFO', 'replayed')).toEqual(await client.send('CF.INFO', 'own'));
+});
+
 test('sketches move with their slot', async () => {
   const [source, target] = await startCluster(2);
   onTestFinished(() => Promise.all([source!.server.kill(), target!.server.kill()]));
@@ -132,4 +144,13 @@ test('the console lists their properties', async () => {
   expect(pages.map(({ rows }) => rows[0].label.bytes)).toEqual(['Size', 'width', 'k', 'Compression']);
   const increments = ITEMS.split(' ').reduce((sum, word, i) => sum + (i % 2) * Number(word), 0);
   expect(pages.map(({ length }) => length)).toEqual([300, increments, 5, 300]);
+});
+
+test('a t-digest loads although its means have overflowed in Redis', async () => {
+  const { client } = await start('--rdbcompression', 'no');
+  const bytesOf = (value: number) => Buffer.from(Float64Array.of(value).buffer).toString('latin1');
+  const [, , dump] = await run(client, 'TDIGEST.CREATE t', 'TDIGEST.ADD t 2 2.1 2.2 9', 'DUMP t');
+  const payload = String(dump).replace(bytesOf(2.1), bytesOf(-Infinity)).replace(bytesOf(2.2), bytesOf(NaN));
+  await run(client, 'DEBUG SET-SKIP-CHECKSUM-VALIDATION 1', ['RESTORE', 'copy', 0, payload]);
+  expect(await client.send('TDIGEST.BYRANK', 'copy', 0, 1, 2, 3)).toEqual(['2', '2', '9', '9']);
 });

@@ -77,7 +77,7 @@ test('the commands that Redis propagates are replayed without an error, whatever
   const log = [
     'CF.INSERT f c 16 i a',
     'CF.ADD f b',
-    'CF.RESERVE full 4 EXPANSION 0 ignored 1',
+    'CF.RESERVE full 4 BUCKETSIZE 2 EXPANSION 0 ignored 1',
     ...Array<string>(3).fill('CF.ADD full a'),
     'TOPK.RESERVE t 2',
     'TOPK.INCRBY t a 2 b x c 1',
@@ -92,7 +92,7 @@ test('the commands that Redis propagates are replayed without an error, whatever
     await run(await own.connect(), 'DEBUG LOADAOF', 'CF.DEBUG f', 'TOPK.LIST t', 'DBSIZE', 'INFO errorstats'),
   ).toEqual([
     'OK',
-    expect.stringContaining('bktsize:2 buckets:8 items:2'),
+    expect.stringContaining('bktsize:9 buckets:2 items:2'),
     ['a'],
     5,
     expect.not.stringContaining('errorstat_'),

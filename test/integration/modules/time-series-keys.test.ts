@@ -1,5 +1,6 @@
 /** Time series as keys: persistence, replication, clusters, rules, the label index, permissions and memory. */
 import { join } from 'node:path';
+import { inspect } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { startCluster } from '../../support/cluster.js';
 import { startHttpServer } from '../../support/http.js';
@@ -107,24 +108,58 @@ test('in a cluster, rules stay in their slot and move with it, and queries by la
   expect(await read(target!.client)).toEqual(expected);
 });
 
-test('a source takes no samples while MIGRATE separates it from a destination', async () => {
+/** Runs the commands on the first of two nodes, and then opens the slot of {b} for a move to the second. */
+async function openSlot(...commands: string[]) {
   const nodes = await startCluster(2);
   onTestFinished(() => Promise.all(nodes.map(({ server }) => server.kill())));
   const [source, target] = nodes.map(({ client }) => client) as [RespClient, RespClient];
-  const migrate = (key: string) => `MIGRATE 127.0.0.1 ${nodes[1]!.server.port} ${key} 0 60000`;
-  await run(source, ...CREATE.slice(0, 3), 'TS.ADD {b}raw 1 5', 'TS.CREATE {b}other');
+  await run(source, ...commands);
   await run(target, `CLUSTER SETSLOT 3300 IMPORTING ${await ask(source, 'CLUSTER MYID')}`);
-  await run(source, `CLUSTER SETSLOT 3300 MIGRATING ${await ask(target, 'CLUSTER MYID')}`, migrate('{b}avg'));
-  expect(await ask(source, 'TS.ADD {b}raw 99 1')).toMatchObject(refusal(/^TRYAGAIN/));
-  for (const command of [
-    'TS.MADD {b}other 1 1 {b}raw 99 1',
-    'TS.CREATERULE {b}raw {b}other AGGREGATION sum 10',
-    'TS.CREATERULE {b}other {b}raw AGGREGATION sum 10',
-  ])
-    expect(await ask(source, command), command).toMatchObject(refusal(/^TRYAGAIN/));
-  expect(await ask(source, 'TS.GET {b}other')).toEqual([]);
-  await run(source, migrate('{b}raw'));
+  await run(source, `CLUSTER SETSLOT 3300 MIGRATING ${await ask(target, 'CLUSTER MYID')}`);
+  const migrate = (key: string) => `MIGRATE 127.0.0.1 ${nodes[1]!.server.port} ${key} 0 60000`;
+  return { source, target, migrate, server: nodes[0]!.server };
+}
+
+test.each(['{b}raw', '{b}avg'])('MIGRATE of %s takes along and locks the keys of its rules', async (key) => {
+  const { source, target, migrate, server } = await openSlot(
+    ...CREATE,
+    'DEL {b}twa {b}first',
+    'TS.CREATE {b}first',
+  );
+  // The rule of a deleted destination is no obstacle, on either node.
+  await run(source, 'TS.ADD {b}raw 1 5');
+  const blocked = () => infoField(source, 'blocked_clients', 'clients');
+  await run(target, 'CLIENT PAUSE 600000 WRITE');
+  const moved = ask(await server.connect(), migrate(key));
+  await expect.poll(blocked).toBe('1');
+  const added = ask(await server.connect(), 'TS.ADD {b}raw 99 1');
+  await expect.poll(blocked).toBe('2');
+  await run(target, 'CLIENT UNPAUSE');
+  expect([await moved, await added]).toMatchObject(['OK', refusal(/^ASK/)]);
+  expect(await run(source, 'KEYS *', migrate('{b}count'))).toEqual([['{b}first'], 'NOKEY']);
   expect((await run(target, 'ASKING', 'TS.ADD {b}raw 99 1', 'ASKING', 'TS.GET {b}avg'))[3]).toEqual([0, '5']);
+});
+
+test('the keys of a rule all stay if MIGRATE cannot move one of them', async () => {
+  const { source, target, migrate } = await openSlot(...CREATE);
+  await run(source, 'ACL SETUSER app on nopass ~{b}avg +@all', 'AUTH app x');
+  expect(await ask(source, migrate('{b}avg'))).toMatchObject(refusal(/^NOPERM/));
+  await run(source, 'AUTH default x');
+  await run(target, 'ASKING', 'SET {b}count taken');
+  expect(await ask(source, migrate('{b}avg'))).toMatchObject(refusal(/BUSYKEY/));
+  expect(await run(source, 'DBSIZE', `${migrate('{b}avg')} REPLACE`, 'DBSIZE')).toEqual([7, 'OK', 0]);
+});
+
+test('the label index holds a long key once, however many labels it has', async () => {
+  const { client } = await start();
+  const usedMemory = async () => Number(await infoField(client, 'used_memory', 'memory'));
+  const keys = ['a', 'b', 'c'].map((end) => end.padStart(30_000, 'k'));
+  await run(client, `TS.CREATE short LABELS ${Array.from({ length: 1000 }, (_, i) => `l${i} v`).join(' ')}`);
+  const before = await usedMemory();
+  await run(client, ['RESTORE', keys[1]!, 0, String(await ask(client, 'DUMP short'))]);
+  await run(client, `COPY short ${keys[2]}`, `RENAME short ${keys[0]}`);
+  expect((await usedMemory()) - before).toBeLessThan(10_000_000);
+  expect(await ask(client, 'TS.QUERYINDEX l7=v')).toEqual(keys);
 });
 
 test('the label index follows each way in which a key appears or goes', async () => {
@@ -194,11 +229,53 @@ test('rules and queries respect the permissions for keys that a request does not
     'MRANGE - + FILTER l=v',
   ])
     expect(await ask(client, `TS.${command}`), command).toMatchObject(refusal(/^NOPERM/));
+  for (const command of ['INFO in', 'INFO out DEBUG', 'ADD in 1 1', 'GET out LATEST'])
+    expect(inspect(await ask(client, `TS.${command}`), { depth: null }), command).not.toContain('secret');
   expect(await ask(client, 'TS.MADD in 1 1 out 1 1')).toMatchObject([refusal(/^NOPERM/), 1]);
   expect(await run(client, 'TS.QUERYINDEX l=v', 'TS.MGET FILTER key=in')).toEqual([
     ['in', 'out'],
     [['in', [], []]],
   ]);
+});
+
+test('ACL LOG has the refusals of keys that a request does not name', async () => {
+  const { client } = await start();
+  await run(client, ...CREATE, 'TS.CREATE secret LABELS room a', 'ACL SETUSER app on nopass ~{b}raw +@all');
+  await run(client, 'AUTH app x', 'CLIENT SETNAME caller');
+  await ask(client, 'TS.MGET FILTER room=a');
+  expect(String(await ask(client, 'ACL LOG 1'))).toContain('context,toplevel,object,secret');
+  await client.send('EVAL', "return redis.call('TS.ADD', KEYS[1], 1, 1)", 1, '{b}raw');
+  expect(String(await ask(client, 'ACL LOG 1'))).toMatch(/context,(lua|script),.*name=caller/);
+});
+
+test('a query by label counts as an access, and MEMORY USAGE includes the label index', async () => {
+  const { client } = await start(
+    '--maxmemory-policy',
+    'allkeys-lfu',
+    '--lfu-log-factor',
+    '0',
+    '--lfu-decay-time',
+    '0',
+  );
+  const queries = ['TS.MGET FILTER l=v', 'TS.MRANGE - + FILTER l=v'];
+  const [, before] = await run(client, 'TS.CREATE a LABELS l v', 'OBJECT FREQ a');
+  await run(client, ...queries, 'CLIENT NO-TOUCH ON', ...queries);
+  expect(await ask(client, 'OBJECT FREQ a')).toBe(Number(before) + 2);
+
+  const usedMemory = async () => Number(await infoField(client, 'used_memory', 'memory'));
+  await run(client, `TS.ALTER a LABELS ${Array.from({ length: 200 }, (_, i) => `l${i} v`).join(' ')}`);
+  const used = await usedMemory();
+  await run(client, ...Array.from({ length: 500 }, (_, i) => `COPY a ${i}`));
+  expect((500 * Number(await ask(client, 'MEMORY USAGE a'))) / ((await usedMemory()) - used)).toBeGreaterThan(
+    0.8,
+  );
+});
+
+test('a replayed TS.CREATERULE replaces a rule that Redis would have dropped', async () => {
+  const { client } = await start();
+  await run(client, ...CREATE.slice(0, 3), 'CONFIG SET import-mode yes', 'CLIENT IMPORT-SOURCE ON');
+  await run(client, 'TS.CREATERULE {b}raw {b}avg AGGREGATION max 5');
+  expect(await ask(client, 'TS.INFO {b}raw')).toContainEqual([['{b}avg', 5, 'MAX', 0]]);
 });
 
 test('a long query sees one moment while its series change', async () => {

@@ -123,3 +123,31 @@ test('a damaged value is refused, or gives a series that works and can be loaded
   const [before, , after] = await run(client, 'DEBUG DIGEST', 'DEBUG RELOAD', 'DEBUG DIGEST');
   expect(after).toBe(before);
 });
+
+test('samples that Redis has saved out of order are sorted, within a chunk and across chunks', async () => {
+  const bytesOf = (time: number) => Buffer.from(BigInt64Array.of(BigInt(time)).buffer).toString('latin1');
+  await run(client, 'TS.CREATE k ENCODING UNCOMPRESSED CHUNK_SIZE 48');
+  for (let i = 1; i <= 9; i++) await run(client, `TS.ADD k ${100 + i} ${i}`);
+  const payload = String(await ask('DUMP k'))
+    .replace(bytesOf(104), bytesOf(102))
+    .replace(bytesOf(109), bytesOf(50));
+  await run(client, ['RESTORE', 'sorted', 0, payload]);
+  expect(((await ask('TS.RANGE sorted - +')) as unknown[]).join(' ')).toBe(
+    '50,9 101,1 102,4 103,3 105,5 106,6 107,7 108,8',
+  );
+});
+
+test('values with few decimals are printed in their shortest form', async () => {
+  const values = [
+    '1',
+    '-1.001',
+    '10.01',
+    '99.9',
+    '1.0005',
+    '999999999.999',
+    '1000000000.5',
+    '2.0000000000000004',
+  ];
+  await run(client, ...values.map((value, i) => `TS.ADD k ${i} ${value}`));
+  expect(await ask('TS.RANGE k - +')).toEqual([...values.entries()]);
+});

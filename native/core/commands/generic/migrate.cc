@@ -1,9 +1,12 @@
 #include "state/cluster/migrate.h"
 
+#include <algorithm>
+
 #include "base/math/numbers.h"
 #include "commands/cold_keys.h"
 #include "commands/found_value.h"
 #include "commands/generic/dump.h"
+#include "commands/generic/linked_keys.h"
 #include "commands/generic/migrate_keys.h"
 #include "commands/handlers.h"
 #include "persist/aof/aof_object.h"
@@ -97,6 +100,36 @@ std::unique_ptr<KeyMigration> prepare_migration(const Call& call, const Options&
   return migration;
 }
 
+// A slot that moves key by key must not separate linked keys. False: an error was replied.
+bool add_linked_keys(const Call& call, const Options& o, KeyMigration* migration) {
+  if (o.copy || !call.ks().clustered()) return true;
+  const int slot = call.key(o.first_key).slot;
+  if (!call.core.cluster.migrating(slot) && !call.core.cluster.importing(slot)) return true;
+  const Client& c = call.client;
+  for (std::string& key : find_linked_keys(call.ks(), call.db(), migration->keys)) {
+    if (c.user != nullptr && c.user->restricted &&
+        !may_access_key(call.core, c.user, call.command, call.argv, c.db, key, kKeyAccess | kKeyDelete)) {
+      call.reply().error("NOPERM No permissions to move the other key of a compaction rule");
+      return false;
+    }
+    append_restore(call, *call.db().find(call.ks().ref(key)), o.replace, &migration->commands);
+    migration->keys.push_back(std::move(key));
+  }
+  return true;
+}
+
+// Sorted. These stay on this node, even if the target has accepted them.
+std::vector<std::string> keys_linked_to_failed(Keyspace& ks, const KeyMigration& migration) {
+  if (!ks.clustered() || migration.accepted.empty()) return {};
+  std::vector<std::string> failed;
+  for (size_t i = 0; i < migration.keys.size(); i++) {
+    if (i >= migration.accepted.size() || !migration.accepted[i]) failed.push_back(migration.keys[i]);
+  }
+  std::vector<std::string> linked = find_linked_keys(ks, ks.db(migration.source_db), failed);
+  std::sort(linked.begin(), linked.end());
+  return linked;
+}
+
 void reply_to_migrate(const Call& call, const std::string& error) {
   error.empty() ? call.reply().ok() : call.reply().error(error);
 }
@@ -116,6 +149,7 @@ void migrate_command(Call& call) {
 
   std::unique_ptr<KeyMigration> migration = prepare_migration(call, o);
   if (migration->keys.empty()) return call.reply().status("NOKEY");
+  if (!add_linked_keys(call, o, migration.get())) return;
   core.migrate_transport->start(migration.get());
   if (!migration->done && call.may_block()) {
     migration->locked.insert(migration->keys.begin(), migration->keys.end());
@@ -135,11 +169,12 @@ void migrate_command(Call& call) {
 std::vector<Slice> delete_migrated_keys(Keyspace& ks, const KeyMigration& migration) {
   if (migration.copy) return {};
   Database& db = ks.db(migration.source_db);
+  const std::vector<std::string> kept = keys_linked_to_failed(ks, migration);
   std::vector<Slice> del;
   for (size_t i = 0; i < migration.accepted.size(); i++) {
     const Slice key = migration.keys[i];
-    if (!migration.accepted[i] || !KeyWriter(ks, db, ks.ref(key), Lookup::kRaw).del(ks.lazyfree_server_del))
-      continue;
+    if (!migration.accepted[i] || std::binary_search(kept.begin(), kept.end(), migration.keys[i])) continue;
+    if (!KeyWriter(ks, db, ks.ref(key), Lookup::kRaw).del(ks.lazyfree_server_del)) continue;
     if (del.empty()) del.emplace_back("DEL");
     del.push_back(key);
   }

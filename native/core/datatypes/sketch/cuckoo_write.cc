@@ -2,7 +2,7 @@
 //
 // The creation of a filter is propagated as a CF.RESERVE with every property, and refused items are left out,
 // so a copy does not depend on its server's parameters. A replayed command that leaves properties out comes
-// from Redis, and gets Redis's stock defaults.
+// from Redis, and gets this server's defaults.
 #include <bit>
 #include <vector>
 
@@ -15,11 +15,7 @@ namespace {
 constexpr const char* kFilterExists = "ERR item exists";
 constexpr const char* kTooManyTables = "Maximum expansions reached";
 
-CuckooSettings cuckoo_defaults(const Call& call) {
-  return is_replayed(call) ? CuckooSettings() : call.core.settings.cuckoo;
-}
-
-// A Redis primary may have a smaller cf-bucket-size than the stock one.
+// A Redis primary may have a smaller cf-bucket-size than this server.
 bool has_valid_capacity(const Call& call, const CuckooSettings& wanted) {
   return (wanted.capacity >= 2 * wanted.bucket_size || is_replayed(call)) &&
          wanted.capacity <= CuckooFilter::kMaxCapacity;
@@ -52,7 +48,7 @@ bool reserve_filter(const Call& call, KeyWriter& key, const CuckooSettings& want
 
 void cf_reserve_command(Call& call) {
   if (call.argc() % 2 == 0) return reply_wrong_arity(call);
-  CuckooSettings wanted = cuckoo_defaults(call);
+  CuckooSettings wanted = call.core.settings.cuckoo;
   if (!parse_i64(call.arg(2), &wanted.capacity)) return call.reply().error("Bad capacity");
   int understood = 3;
   const auto option = [&](const std::string& name, int64_t least, int64_t most, int64_t* out) {
@@ -152,13 +148,13 @@ void insert_items(const Call& call, const Insertion& how, const CuckooSettings& 
 
 template <bool kUnique>
 void cf_add_command(Call& call) {
-  insert_items(call, {.unique = kUnique}, cuckoo_defaults(call));
+  insert_items(call, {.unique = kUnique}, call.core.settings.cuckoo);
 }
 
 template <bool kUnique>
 void cf_insert_command(Call& call) {
   Insertion how = {.unique = kUnique, .as_array = true};
-  CuckooSettings wanted = cuckoo_defaults(call);
+  CuckooSettings wanted = call.core.settings.cuckoo;
   for (int at = 2; at < call.argc(); at++) {
     // Redis recognises an option by its first letter, and propagates it unchanged.
     const auto is = [&, word = call.arg(at)](Slice name) {

@@ -28,6 +28,8 @@ struct PartWriter {
 struct PartReader {
   ModuleReader& in;
   size_t bytes = 0;
+  // Redis can save a rule's destination out of order, if clients write to it too.
+  std::vector<Sample> unordered{};
 
   [[nodiscard]] bool expect(bool valid) const { return valid || in.input().refuse("Invalid time series"); }
   bool charge(size_t more) {
@@ -189,9 +191,13 @@ bool load_chunk(PartReader& read, Series& series) {
             : read(derived, count, derived, data)))
     return false;
   if (count == 0) return true;
-  std::optional<Chunk> chunk =
-      Chunk::parse({time, std::bit_cast<double>(value)}, samples.compressed, count, data);
-  if (!chunk || (!samples.empty() && chunk->first().time <= samples.last().time)) return read.expect(false);
+  const Sample first{time, std::bit_cast<double>(value)};
+  std::optional<Chunk> chunk = Chunk::parse(first, samples.compressed, count, data);
+  if (!chunk || (!samples.empty() && chunk->first().time <= samples.last().time)) {
+    return read.expect(count <= Series::kMaxSampleBytes / sizeof(Sample) - read.unordered.size()) &&
+           read.charge(count * sizeof(Sample)) &&
+           read.expect(Chunk::parse_unordered(first, samples.compressed, count, data, &read.unordered));
+  }
   if (!read.charge(sizeof(Chunk) + chunk->data().size)) return false;
   samples.push(std::move(*chunk));
   return true;
@@ -208,6 +214,7 @@ bool load_series(ModuleReader& in, Collection* c) {
       if (!load_item(read, *series)) return false;
     }
   }
+  series->samples.put_all(std::move(read.unordered));
   *c = {Encoding::kRaw, series.release()};
   return true;
 }

@@ -47,12 +47,19 @@ inline bool may_use(const Call& call, Slice key, uint32_t flags) {
          may_access_key(call.core, call.client.user, call.command, call.argv, call.client.db, key, flags);
 }
 
+// Adds the refusal of such a key to ACL LOG, and returns the message. Does not reply.
+inline std::string log_denied_key(const Call& call, Slice key) {
+  const Slice argv[] = {call.arg(0), key};
+  const AclContext context = call.client.flags.fake     ? AclContext::kScript
+                             : call.execution.depth > 0 ? AclContext::kMulti
+                                                        : AclContext::kToplevel;
+  return acl_denied(call.core, call.execution.client, call.command, argv, {Denied::kKey, 1}, context);
+}
+
 // As may_use(), for the other key of a rule.
 inline bool check_linked_key(const Call& call, Slice key, uint32_t flags) {
   if (may_use(call, key, flags)) return true;
-  const Slice argv[] = {call.arg(0), key};
-  call.reply().error("NOPERM " + acl_denied(call.core, call.client, call.command, argv, {Denied::kKey, 1},
-                                            AclContext::kToplevel));
+  call.reply().error("NOPERM " + log_denied_key(call, key));
   return false;
 }
 

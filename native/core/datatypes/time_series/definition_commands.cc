@@ -1,7 +1,6 @@
 // TS.CREATE, TS.ALTER, TS.CREATERULE and TS.DELETERULE, and the creation of a series by its first sample.
 #include <charconv>
 
-#include "commands/memory_room.h"
 #include "datatypes/time_series/arguments.h"
 #include "datatypes/time_series/rules.h"
 
@@ -17,16 +16,6 @@ Series default_series(const TimeSeriesSettings& settings) {
   parse_double(settings.ignore_value, &series.ignore_value);
   parse_name(settings.duplicate_policy, &series.policy);
   return series;
-}
-
-// The index holds a copy of the key for each label.
-bool check_index_room(const Call& call, Slice key, const Labels& labels) {
-  const size_t bytes = key.size * labels.size();
-  if (bytes > Series::kMaxLabelBytes && !is_replayed(call))
-    return fail(call, "the key is too long for so many labels");
-  if (bytes <= memory_room(call, key.size)) return true;
-  call.reply().error(kNoMemoryRoom);
-  return false;
 }
 
 // Names every option, so that a replica's parameters have no effect.
@@ -119,7 +108,6 @@ bool create_command(const Call& call) {
   if (!parse_options(call, call.argv.subspan(2), &series)) return false;
   KeyWriter key = write_key(call, 1);
   if (key.exists()) return fail(call, "key already exists");
-  if (!check_index_room(call, key.name(), series.labels)) return false;
   store_series(call, key, std::move(series));
   key.add_event(kNotifyGeneric, "ts.create");
   call.propagation().suppress();
@@ -131,8 +119,7 @@ bool alter_command(const Call& call) {
   Series given;
   if (!parse_options(call, words, &given)) return false;
   KeyWriter key = write_key(call, 1);
-  if (require(call, key.entry()) == nullptr || !check_index_room(call, key.name(), given.labels))
-    return false;
+  if (require(call, key.entry()) == nullptr) return false;
   Series& series = as_series(key.edit());
   if (after(words, "retention")) series.retention = given.retention;
   if (after(words, "chunk_size")) series.samples.chunk_bytes = given.samples.chunk_bytes;
@@ -169,20 +156,22 @@ bool createrule_command(const Call& call) {
   if (call.arg(1) == call.arg(2)) return fail(call, "the source key and destination key should be different");
   for (const int arg : {1, 2}) {
     const KeyWriter key = write_key(call, arg);
-    if (!check_not_separated(call, key.entry())) return false;
     if (series_in(key.entry()) != nullptr) settle_links(call, *key.entry());
   }
   KeyWriter source = write_key(call, 1), destination = write_key(call, 2);
   if (require(call, source.entry()) == nullptr) return false;
-  if (rule_into(call, *source.entry()) != nullptr)
+  // Redis drops the rules of copied keys. A replayed command replaces those that were kept here.
+  const bool is_checked = !is_replayed(call);
+  if (is_checked && rule_into(call, *source.entry()) != nullptr)
     return fail(call, "the source key already has a source rule");
   if (require(call, destination.entry()) == nullptr) return false;
-  if (count_linked_rules(call, *destination.entry()) > 0)
+  if (is_checked && count_linked_rules(call, *destination.entry()) > 0)
     return fail(call, "the destination key already has a dst rule");
-  if (rule_into(call, *destination.entry()) != nullptr)
+  if (is_checked && rule_into(call, *destination.entry()) != nullptr)
     return fail(call, "the destination key already has a src rule");
   if (count_linked_rules(call, *source.entry()) >= Series::kMaxRules)
     return fail(call, "the source key has too many rules");
+  as_series(destination.edit()).source.clear();
   discard_unlinked_rules(call, source);
   as_series(source.edit()).source.clear();
   as_series(destination.edit()).rules.clear();
@@ -216,9 +205,7 @@ bool deleterule_command(const Call& call) {
 bool create_for_sample(const Call& call, KeyWriter& key, int from) {
   const TimeSeriesSettings& settings = call.core.settings.time_series;
   Series series = default_series(settings);
-  if (!parse_options(call, call.argv.subspan(from), &series) ||
-      !check_index_room(call, key.name(), series.labels))
-    return false;
+  if (!parse_options(call, call.argv.subspan(from), &series)) return false;
   const std::vector<DefaultRule> rules = default_rules(settings.compaction_policy, key.name());
   if (rules.size() > Series::kMaxRules) return fail(call, "ts-compaction-policy has too many rules");
   for (const DefaultRule& wanted : rules) {

@@ -9,23 +9,36 @@ namespace kvasir::ts {
 
 namespace {
 
+// Keeps most results in order of key, at a cost that does not grow with a key's length.
+struct ByPrefix {
+  bool operator()(const Text* a, const Text* b) const {
+    constexpr size_t kCompared = 256;
+    const int order = a->compare(0, kCompared, *b, 0, kCompared);
+    return order != 0 ? order < 0 : std::less<>()(a, b);
+  }
+};
+
 class LabelIndex final : public ValueIndex {
  public:
-  using Keys = std::set<Text, std::less<>, CountedAllocator<Text>>;
+  using Keys = std::set<const Text*, ByPrefix, CountedAllocator<const Text*>>;
 
   void add(const Entry& e) override {
-    for (const Label& label : as_series(e.collection()).labels)
-      keys_[term(label.name.slice(), label.value.slice())].emplace(e.key());
+    const Labels& labels = as_series(e.collection()).labels;
+    if (labels.empty()) return;
+    const Text& name = *names_.emplace(e.key()).first;
+    for (const Label& label : labels) keys_[term(label.name.slice(), label.value.slice())].insert(&name);
   }
 
   void remove(const Entry& e) override {
-    const Text key(e.key());
+    const auto name = names_.find(Text(e.key()));
+    if (name == names_.end()) return;
     for (const Label& label : as_series(e.collection()).labels) {
       const auto found = keys_.find(term(label.name.slice(), label.value.slice()));
       if (found == keys_.end()) continue;  // a series may repeat a label
-      found->second.erase(key);
+      found->second.erase(&*name);
       if (found->second.empty()) keys_.erase(found);
     }
+    names_.erase(name);
   }
 
   template <class Visit>
@@ -44,6 +57,8 @@ class LabelIndex final : public ValueIndex {
     return text;
   }
 
+  // One copy of each key, however many labels it has.
+  std::set<Text, std::less<>, CountedAllocator<Text>> names_;
   std::map<Text, Keys, std::less<>, CountedAllocator<std::pair<const Text, Keys>>> keys_;
 };
 
@@ -69,8 +84,8 @@ std::vector<const Entry*> find_series(const Keyspace& ks, Database& db, std::spa
   });
   std::vector<const Entry*> found;
   index->for_each_set(narrowest, [&](const LabelIndex::Keys& keys) {
-    for (const Text& key : keys) {
-      const Entry* const e = db.find(ks.ref(key.slice()));
+    for (const Text* key : keys) {
+      const Entry* const e = db.find(ks.ref(key->slice()));
       CHECK(e != nullptr && e->type() == kSeries);
       const Labels& labels = as_series(e->collection()).labels;
       if (!ks.expired(*e) &&
@@ -78,10 +93,9 @@ std::vector<const Entry*> find_series(const Keyspace& ks, Database& db, std::spa
         found.push_back(e);
     }
   });
-  if (narrowest.values.size() > 1) {
-    std::ranges::sort(found, {}, [](const Entry* e) { return e->key().view(); });
-    found.erase(std::unique(found.begin(), found.end()), found.end());
-  }
+  const auto key_of = [](const Entry* e) { return e->key().view(); };
+  if (!std::ranges::is_sorted(found, {}, key_of)) std::ranges::sort(found, {}, key_of);
+  found.erase(std::unique(found.begin(), found.end()), found.end());
   return found;
 }
 

@@ -62,10 +62,17 @@ bool select_series(const Call& call, Words words, std::vector<const Entry*>* out
   return true;
 }
 
-// A result without some of the series would look complete.
-bool check_readable(const Call& call, std::span<const Entry* const> entries) {
-  if (std::ranges::all_of(entries, [&](const Entry* e) { return may_use(call, e->key(), kKeyAccess); }))
+// Counts an access to each series, for eviction. It fails if the user may not read one, because a result
+// without that series would look complete.
+bool access_all(const Call& call, std::span<const Entry* const> entries) {
+  const auto denied =
+      std::ranges::find_if(entries, [&](const Entry* e) { return !may_use(call, e->key(), kKeyAccess); });
+  if (denied == entries.end()) {
+    for (const Entry* e : entries)
+      call.ks().lookup_read(call.db(), call.ks().ref(e->key()), Keyspace::kNoStats | Keyspace::kNoExpire);
     return true;
+  }
+  log_denied_key(call, (*denied)->key());
   call.reply().error(
       "NOPERM TSDB: current user doesn't have read permission to one or more keys that match the specified "
       "filter");
@@ -192,7 +199,7 @@ bool mget_command(const Call& call) {
   ShownLabels shown;
   std::vector<const Entry*> entries;
   if (!parse_shown_labels(call, &shown) || !select_series(call, *filter, &entries) ||
-      !check_readable(call, entries))
+      !access_all(call, entries))
     return false;
   std::vector<std::optional<Sample>> open_buckets(entries.size());
   if (after(call.argv, "latest")) {
@@ -226,7 +233,7 @@ bool mrange_command(const Call& call) {
   std::vector<const Entry*> entries;
   Grouping grouping;
   if (!select_series(call, matchers, &entries) ||
-      (group && !parse_grouping(call, *group, query, &grouping)) || !check_readable(call, entries))
+      (group && !parse_grouping(call, *group, query, &grouping)) || !access_all(call, entries))
     return false;
   grouping.result.reverse = kReverse;
   grouping.result.limit = query.limit;

@@ -53,7 +53,9 @@ Reply& property(Reply& reply, const char* name) {
 void reply_rules(const Call& call, const Entry& e) {
   Reply& reply = call.reply();
   const Vector<Rule>& rules = as_series(e.collection()).rules;
-  const auto is_shown = [&](const Rule& rule) { return is_linked(call, e, rule); };
+  const auto is_shown = [&](const Rule& rule) {
+    return is_linked(call, e, rule) && may_use(call, rule.destination.slice(), kKeyAccess);
+  };
   begin_named_items(reply, std::ranges::count_if(rules, is_shown));
   for (const Rule& rule : rules) {
     if (!is_shown(rule)) continue;
@@ -101,7 +103,9 @@ bool info_command(const Call& call) {
   series.policy == Policy::kUnset ? reply.null() : reply.status(name_of(series.policy));
   reply_labels(property(reply, "labels"), series.labels);
   reply.status("sourceKey");
-  rule_into(call, *e) == nullptr ? reply.null() : reply.bulk(series.source[0].slice());
+  const bool shows_source =
+      rule_into(call, *e) != nullptr && may_use(call, series.source[0].slice(), kKeyAccess);
+  shows_source ? reply.bulk(series.source[0].slice()) : reply.null();
   reply.status("rules");
   reply_rules(call, *e);
   property(reply, "ignoreMaxTimeDiff").integer(series.ignore_time);

@@ -62,6 +62,22 @@ size_t format_value(char* out, double v) {
   return size + format_i64(out + size, decimal.exponent);
 }
 
+// Most measurements have at most three decimals, and then the same text in both protocols. Such a decimal is
+// too far inside its double's rounding interval for format_double() to miss it. Returns 0 for other values.
+size_t format_thousandths(char* out, double v) {
+  const double magnitude = std::abs(v);
+  if (!(magnitude >= 1 && magnitude < 1e9)) return 0;
+  const double scaled = std::nearbyint(magnitude * 1000);
+  if (scaled / 1000 != magnitude) return 0;
+  const auto thousandths = static_cast<int64_t>(scaled);
+  const auto fraction = static_cast<unsigned>(thousandths % 1000);
+  const size_t size = format_i64(out, (v < 0 ? -thousandths : thousandths) / 1000);
+  out[size] = '.';
+  memcpy(out + size + 1, two_digits(fraction / 10), 2);
+  out[size + 3] = static_cast<char>('0' + fraction % 10);
+  return size + (fraction != 0 ? 2 : 0) + (fraction % 100 != 0 ? 1 : 0) + (fraction % 10 != 0 ? 1 : 0);
+}
+
 size_t estimate_elements(const RangeQuery& query, const Series& series) {
   size_t samples = 0;
   const bool reports_each = query.aggregators.empty() && query.times.empty() && !query.values;
@@ -105,7 +121,10 @@ void reply_row(Reply& reply, Time time, std::span<const double> values) {
   size += format_length_line(text + size, ':', time);
   for (const double v : values) {
     text[size++] = reply.resp == 2 ? '+' : ',';
-    size += reply.resp == 2 ? format_value(text + size, v) : format_double(text + size, canonical(v));
+    size_t digits = format_thousandths(text + size, v);
+    if (digits == 0)
+      digits = reply.resp == 2 ? format_value(text + size, v) : format_double(text + size, canonical(v));
+    size += digits;
     memcpy(text + size, "\r\n", 2);
     reply.raw({text, std::exchange(size, 0) + 2});
   }

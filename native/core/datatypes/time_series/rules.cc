@@ -1,24 +1,43 @@
 #include "datatypes/time_series/rules.h"
 
+#include <unordered_set>
+
+#include "commands/generic/linked_keys.h"
+
 namespace kvasir::ts {
 
 namespace {
 
 // A restored value can name any key.
-bool can_link(const Call& call, Slice a, Slice b) {
-  return a != b && (!call.ks().clustered() || key_slot(a) == key_slot(b));
+bool can_link(const Keyspace& ks, Slice a, Slice b) {
+  return a != b && (!ks.clustered() || key_slot(a) == key_slot(b));
 }
 
-const Series* peek_other(const Call& call, Slice own, const Text& other) {
-  if (!can_link(call, own, other.slice())) return nullptr;
-  const Entry* const e = call.db().find(call.ks().ref(other.slice()));
-  return e == nullptr || call.ks().expired(*e) ? nullptr : series_in(e);
+const Series* peek_other(const Keyspace& ks, Database& db, Slice own, const Text& other) {
+  if (!can_link(ks, own, other.slice())) return nullptr;
+  const Entry* const e = db.find(ks.ref(other.slice()));
+  return e == nullptr || ks.expired(*e) ? nullptr : series_in(e);
+}
+
+// Calls visit(std::string_view) with the other key of each linked rule from or to this key.
+template <class Visit>
+void for_each_link(const Keyspace& ks, Database& db, Slice key, const Visit& visit) {
+  const Series* const series = series_in(db.find(ks.ref(key)));
+  if (series == nullptr) return;
+  for (const Text& name : series->source) {
+    const Series* const source = peek_other(ks, db, key, name);
+    if (source != nullptr && source->rule_for(key) != nullptr) visit(name);
+  }
+  for (const Rule& rule : series->rules) {
+    const Series* const destination = peek_other(ks, db, key, rule.destination);
+    if (destination != nullptr && destination->has_source(key)) visit(rule.destination);
+  }
 }
 
 // Calls use(KeyWriter&, const Series&) if the other key is a series, and returns its result.
 template <class Use>
 bool open_other(const Call& call, Slice own, const Text& other, const Use& use) {
-  if (!can_link(call, own, other.slice())) return false;
+  if (!can_link(call.ks(), own, other.slice())) return false;
   KeyWriter key = write_key(call, call.ks().ref(other.slice()));
   const Series* const series = series_in(key.entry());
   return series != nullptr && use(key, *series);
@@ -42,17 +61,6 @@ void rewrite_bucket(const Series& source, const Rule& rule, Time time, Series& d
   if (!state.empty()) destination.put({bucket.from, state.result()});
 }
 
-// While a slot moves key by key, a missing destination may be on the other node.
-bool may_have_distant_destination(const Call& call, const Entry& source) {
-  const Vector<Rule>& rules = as_series(source.collection()).rules;
-  if (rules.empty() || !call.ks().clustered() || call.is_replay()) return false;
-  const int slot = call.ks().ref(source.key()).slot;
-  return (call.core.cluster.migrating(slot) || call.core.cluster.importing(slot)) &&
-         std::ranges::any_of(rules, [&](const Rule& rule) {
-           return call.db().find(call.ks().ref(rule.destination.slice())) == nullptr;
-         });
-}
-
 void reopen(const Series& source, Rule& rule) {
   rule.open = source.samples.empty() ? Rule::kNotStarted : rule.buckets.around(source.samples.last().time);
   rule.state = source.aggregate(rule.state.kind, rule.open);
@@ -61,14 +69,14 @@ void reopen(const Series& source, Rule& rule) {
 }  // namespace
 
 bool is_linked(const Call& call, const Entry& source, const Rule& rule) {
-  const Series* const destination = peek_other(call, source.key(), rule.destination);
+  const Series* const destination = peek_other(call.ks(), call.db(), source.key(), rule.destination);
   return destination != nullptr && destination->has_source(source.key());
 }
 
 const Rule* rule_into(const Call& call, const Entry& destination) {
   const Series& series = as_series(destination.collection());
   const Series* const source =
-      series.source.empty() ? nullptr : peek_other(call, destination.key(), series.source[0]);
+      series.source.empty() ? nullptr : peek_other(call.ks(), call.db(), destination.key(), series.source[0]);
   return source == nullptr ? nullptr : source->rule_for(destination.key());
 }
 
@@ -82,14 +90,7 @@ bool find_open_bucket(const Call& call, const Entry& destination, std::optional<
   return true;
 }
 
-bool check_not_separated(const Call& call, const Entry* e) {
-  if (series_in(e) == nullptr || !may_have_distant_destination(call, *e)) return true;
-  call.reply().error("TRYAGAIN Multiple keys request during rehashing of slot");
-  return false;
-}
-
 bool check_destinations(const Call& call, const Entry& source) {
-  if (!check_not_separated(call, &source)) return false;
   return !is_restricted(call) ||
          std::ranges::all_of(as_series(source.collection()).rules, [&](const Rule& rule) {
            return !is_linked(call, source, rule) ||
@@ -173,3 +174,16 @@ void relink_renamed(const Call& call, Slice from, Slice to) {
 }
 
 }  // namespace kvasir::ts
+
+std::vector<std::string> kvasir::find_linked_keys(const Keyspace& ks, Database& db,
+                                                  const std::vector<std::string>& keys) {
+  if (db.collections(ts::kSeries) == 0) return {};
+  std::vector<std::string_view> all(keys.begin(), keys.end());
+  std::unordered_set<std::string_view> seen(keys.begin(), keys.end());
+  for (size_t i = 0; i < all.size(); i++) {
+    ts::for_each_link(ks, db, all[i], [&](std::string_view other) {
+      if (seen.insert(other).second) all.push_back(other);
+    });
+  }
+  return {all.begin() + std::ssize(keys), all.end()};
+}

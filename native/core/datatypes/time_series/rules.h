@@ -13,11 +13,8 @@ const Rule* rule_into(const Call& call, const Entry& destination);
 // For LATEST: the aggregate of the source's open bucket, if it is newer than all samples. False: an error was
 // replied.
 bool find_open_bucket(const Call& call, const Entry& destination, std::optional<Sample>* out);
-// Whether all destinations are on this node, and the user may write them. If not, an error was replied.
+// Whether the user may write all destinations. If not, an error was replied.
 bool check_destinations(const Call& call, const Entry& source);
-
-// False: the entry is a series with a destination that may be on another node, and an error was replied.
-bool check_not_separated(const Call& call, const Entry* e);
 
 // A write must call this before its effect depends on the functions above, with no writer open on another
 // key. It expires the keys that the series names, and hands them to snapshots.

@@ -94,10 +94,6 @@ bool add_command(const Call& call) {
 
 bool madd_command(const Call& call) {
   if (call.argc() % 3 != 1) return fail_arity(call);
-  // Clients retry only if TRYAGAIN is the whole reply.
-  for (int at = 1; call.ks().clustered() && at < call.argc(); at += 3) {
-    if (!check_not_separated(call, call.db().find(call.key(at)))) return false;
-  }
   const std::string now = std::to_string(call.ks().now_ms);
   std::vector<Slice> stored;
   call.reply().array(call.argc() / 3);

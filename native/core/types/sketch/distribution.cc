@@ -56,7 +56,15 @@ double Distribution::value_at(double rank) const {
   if (rank >= weight - 1) return max;
   size_t i = 0;
   double before = 0;
-  while (i < centroids.size() && before + spread_of(centroids[i]) <= rank) before += centroids[i++].weight;
+  // Starts at the nearer end. Sums of weights are exact, so both give the same result.
+  if (rank <= weight / 2) {
+    while (i < centroids.size() && before + spread_of(centroids[i]) <= rank) before += centroids[i++].weight;
+  } else {
+    i = centroids.size();
+    before = weight;
+    while (i > 0 && before - centroids[i - 1].weight + spread_of(centroids[i - 1]) > rank)
+      before -= centroids[--i].weight;
+  }
   const Ramp ramp = ramp_to(*this, i, before);
   return rank <= ramp.begin ? ramp.low : ramp.value_at(rank);
 }

@@ -2,7 +2,6 @@
 
 #include <cmath>
 #include <numbers>
-#include <vector>
 
 #include "base/math/portable_math.h"
 
@@ -14,14 +13,16 @@ bool TDigest::restore(std::span<const Centroid> centroids, double min, double ma
   if (centroids.empty()) return true;
   min_ = min;
   max_ = max;
-  for (const Centroid& c : centroids) {
-    if (!std::isfinite(c.mean) || c.weight < 1 || c.weight != std::floor(c.weight)) return false;
+  centroids_ = Array<Centroid>(centroids);
+  for (Centroid& c : centroids_) {
+    // In Redis, the mean of values near the largest double can overflow.
+    if (!std::isfinite(c.mean)) c.mean = c.mean < 0 ? min : max;
+    if (c.weight < 1 || c.weight != std::floor(c.weight)) return false;
     weight_ += c.weight;
     // In Redis, rounding can carry a mean past an extreme.
     min_ = std::min(min_, c.mean);
     max_ = std::max(max_, c.mean);
   }
-  centroids_ = Array<Centroid>(centroids);
   size_ = merged_size_ = centroids.size();
   merged_weight_ = weight_;
   return weight_ <= kMaxWeight && std::isfinite(min) && std::isfinite(max);
@@ -31,40 +32,58 @@ std::span<const Centroid> TDigest::sorted() const {
   Centroid* const first = centroids_.begin();
   if (sorted_ < size_) {
     const auto by_mean = [](const Centroid& a, const Centroid& b) { return a.mean < b.mean; };
-    std::stable_sort(first + sorted_, first + size_, by_mean);
-    std::inplace_merge(first, first + sorted_, first + size_, by_mean);
+    if (sorted_ + 1 == size_) {
+      const Centroid added = first[sorted_];
+      Centroid* const place = std::upper_bound(first, first + sorted_, added, by_mean);
+      std::copy_backward(place, first + sorted_, first + size_);
+      *place = added;
+    } else {
+      std::stable_sort(first + sorted_, first + size_, by_mean);
+      std::inplace_merge(first, first + sorted_, first + size_, by_mean);
+    }
     sorted_ = size_;
   }
   return {first, size_};
 }
 
 // Returns the number of centroids. `out` may be the digest's own array, which must not be empty.
-size_t TDigest::compress_into(Centroid* out) const {
+[[gnu::flatten]] size_t TDigest::compress_into(Centroid* out) const {
   const std::span<const Centroid> all = sorted();
   out[0] = all[0];
   if (all.size() == 1) return 1;
   const double scale =
       static_cast<double>(compression_) / (2 * std::numbers::pi * weight_ * portable_log(weight_));
-  const auto room_at = [&](double rank) { return rank / weight_ * (1 - rank / weight_); };
-  size_t last = 0;
-  double before = 0;
+  size_t count = 0;
+  Centroid open = all[0];
+  // `rank` is at the upper edge of the open centroid, and the two rooms are at its edges.
+  const auto room_at = [total = weight_](double rank) { return rank / total * (1 - rank / total); };
+  double rank = open.weight, lower_room = 0, upper_room = room_at(rank);
   for (const Centroid next : all.subspan(1)) {
-    const double joined = out[last].weight + next.weight;
-    if (joined * scale <= std::min(room_at(before), room_at(before + joined))) {
-      out[last] = {combined_mean(out[last], next), joined};
+    rank += next.weight;
+    const double joined = open.weight + next.weight, room = room_at(rank);
+    if (joined * scale <= std::min(lower_room, room)) {
+      open = {combined_mean(open, next), joined};
     } else {
-      before += out[last].weight;
-      out[++last] = next;
+      out[count++] = open;
+      open = next;
+      lower_room = upper_room;
     }
+    upper_room = room;
   }
-  return last + 1;
+  out[count] = open;
+  return count + 1;
+}
+
+void TDigest::grow(size_t centroids) const {
+  if (!centroids_.try_grow(centroids)) abort_out_of_memory(centroids * sizeof(Centroid));
 }
 
 void TDigest::compress() {
   size_ = sorted_ = merged_size_ = compress_into(centroids_.begin());
   merged_weight_ = weight_;
   compressions_++;
-  summary_ = {};
+  summary_size_ = 0;
+  centroids_ = Array<Centroid>(sorted());
 }
 
 void TDigest::add(Centroid centroid) {
@@ -72,14 +91,13 @@ void TDigest::add(Centroid centroid) {
   if (size_ + 1 >= capacity()) compress();
   if (size_ == centroids_.size()) {
     // With a tiny compression and a huge weight, a few more centroids than the capacity can remain.
-    const size_t room = std::max<size_t>(size_ + 1, std::min<size_t>(2 * size_ + 4, capacity()));
-    if (!centroids_.try_grow(room)) abort_out_of_memory(room * sizeof(Centroid));
+    grow(std::max<size_t>(size_ + 1, std::min<size_t>(size_ + size_ / 2 + 4, capacity())));
   }
   centroids_[size_++] = centroid;
   weight_ += centroid.weight;
   min_ = std::min(min_, centroid.mean);
   max_ = std::max(max_, centroid.mean);
-  summary_ = {};
+  summary_size_ = 0;
 }
 
 void TDigest::merge(const TDigest& other) {
@@ -91,18 +109,17 @@ void TDigest::merge(const TDigest& other) {
 }
 
 Distribution TDigest::distribution() const {
-  if (summary_.size() == 0 && size_ > 0) {
-    std::vector<Centroid> compressed(size_);
-    compressed.resize(compress_into(compressed.data()));
-    summary_ = Array<Centroid>(compressed);
+  if (summary_size_ == 0 && size_ > 0) {
+    const std::unique_ptr<Centroid[]> summary(new Centroid[size_]);
+    summary_size_ = compress_into(summary.get());
+    if (size_ + summary_size_ > centroids_.size())
+      grow(mem_good_size((size_ + summary_size_) * sizeof(Centroid)) / sizeof(Centroid));
+    std::copy_n(summary.get(), summary_size_, centroids_.begin() + size_);
   }
-  return {{summary_.begin(), summary_.size()}, weight_, min_, max_};
+  return {{centroids_.begin() + size_, summary_size_}, weight_, min_, max_};
 }
 
-void TDigest::defrag(size_t, Relocator& relocator) {
-  centroids_.defrag(relocator);
-  summary_.defrag(relocator);
-}
+void TDigest::defrag(size_t, Relocator& relocator) { centroids_.defrag(relocator); }
 
 void TDigest::mix(Sha1::Digest* digest) const {
   mix_numbers(digest, compression_, min_, max_);

@@ -37,12 +37,12 @@ class TDigest : public Sketch {
   void add(Centroid centroid);
   void merge(const TDigest& other);
 
-  // Both are valid until the next write.
+  // Both are valid until the next write or call of distribution().
   [[nodiscard]] std::span<const Centroid> sorted() const;
   [[nodiscard]] Distribution distribution() const;
 
   [[nodiscard]] uint64_t bytes() const { return sizeof(TDigest) + size_ * sizeof(Centroid); }
-  [[nodiscard]] size_t allocated() const { return centroids_.allocated() + summary_.allocated(); }
+  [[nodiscard]] size_t allocated() const { return centroids_.allocated(); }
   [[nodiscard]] size_t parts() const { return 1; }
   void defrag(size_t part, Relocator& relocator);
   void mix(Sha1::Digest* digest) const;
@@ -50,6 +50,7 @@ class TDigest : public Sketch {
  private:
   size_t compress_into(Centroid* out) const;
   void compress();
+  void grow(size_t centroids) const;
 
   uint64_t compression_, compressions_ = 0;
   size_t size_ = 0, merged_size_ = 0;
@@ -57,7 +58,7 @@ class TDigest : public Sketch {
   double min_ = DBL_MAX, max_ = -DBL_MAX;
   mutable Array<Centroid> centroids_;  // the first size_ are used, and the first sorted_ are in order
   mutable size_t sorted_ = 0;
-  mutable Array<Centroid> summary_;  // the compressed copy for queries; a write empties it
+  mutable size_t summary_size_ = 0;  // of the compressed copy for queries, which follows them until a write
 };
 
 }  // namespace kvasir::sketch

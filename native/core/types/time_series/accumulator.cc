@@ -37,42 +37,55 @@ void Accumulator::lead_out(Sample outside, Time edge) {
   if (!empty()) add_to_area({edge, interpolate(previous, outside, edge)});
 }
 
-void Accumulator::add(Sample sample) {
+[[gnu::flatten]] void Accumulator::add_all(std::span<const Sample> samples) {
   using enum Aggregator;
-  const double v = sample.value;
-  if (!takes(v)) return;
+  Accumulator state = *this;  // a local copy can stay in registers
+  const auto each = [&](const auto& step) {
+    for (const Sample& sample : samples) {
+      if (!state.takes(sample.value)) continue;
+      step(sample);
+      state.count++;
+    }
+  };
   switch (kind) {
     case kMin:
     case kMax:
     case kRange:
-      min = std::min(min, v);
-      max = std::max(max, v);
+      each([&](Sample s) {
+        state.min = std::min(state.min, s.value);
+        state.max = std::max(state.max, s.value);
+      });
       break;
     case kStdP:
     case kStdS:
     case kVarP:
     case kVarS:
-      squares += v * v;
-      [[fallthrough]];
+      each([&](Sample s) {
+        state.squares += s.value * s.value;
+        state.value += s.value;
+      });
+      break;
     case kSum:
-      value += v;
+      each([&](Sample s) { state.value += s.value; });
       break;
     case kAvg:
-      add_to_mean(v);
+      each([&](Sample s) { state.add_to_mean(s.value); });
       break;
     case kCount:
     case kCountNan:
     case kCountAll:
-      value++;
+      each([&](Sample) { state.value++; });
       break;
     case kFirst:
     case kLast:
-      if (empty() || kind == kLast) value = v;
+      each([&](Sample s) {
+        if (state.empty() || kind == kLast) state.value = s.value;
+      });
       break;
     case kTwa:
-      add_to_area(sample);
+      each([&](Sample s) { state.add_to_area(s); });
   }
-  count++;
+  *this = state;
 }
 
 double Accumulator::variance(uint64_t divisor) const {

@@ -3,6 +3,7 @@
 
 #include <cfloat>
 #include <optional>
+#include <span>
 
 #include "types/time_series/sample.h"
 
@@ -41,7 +42,8 @@ struct Accumulator {
     return kind == Aggregator::kCountAll || std::isnan(v) == (kind == Aggregator::kCountNan);
   }
   // Samples come in order of time, rising or falling. Those that it does not take are skipped.
-  void add(Sample sample);
+  void add(Sample sample) { add_all({&sample, 1}); }
+  void add_all(std::span<const Sample> samples);
   // For kTwa, before the first add() and after the last: extends the area to the bucket's edge, towards a
   // sample beyond it.
   void lead_in(Sample outside, Time edge);

@@ -25,7 +25,7 @@ struct Decoder {
   Chunk::Tail tail;
 
   // At least 57 bits.
-  [[nodiscard]] uint64_t peek() const {
+  [[nodiscard, gnu::always_inline]] uint64_t peek() const {
     const size_t at = tail.bits / 8;
     uint64_t word = 0;
     if (at + 8 <= data.size) [[likely]] {
@@ -49,15 +49,22 @@ struct Decoder {
 
   // Returns false for an invalid window.
   [[gnu::always_inline]] bool next() {
-    const unsigned ones = std::min<unsigned>(std::countr_one(peek()), kLongestPrefix);
-    tail.bits += std::min(ones + 1, kLongestPrefix);
-    if (ones > 0)
+    // Branches, unlike computed lengths, let the processor start on the next sample early.
+    uint64_t code = peek();
+    if ((code & 1) == 0) {
+      tail.bits++;
+      code >>= 1;
+    } else {
+      const unsigned ones = std::min<unsigned>(std::countr_one(code), kLongestPrefix);
+      tail.bits += std::min(ones + 1, kLongestPrefix);
       tail.interval = wrapping_sum(tail.interval, sign_extended(take(kChangeBits[ones]), kChangeBits[ones]));
+      code = peek();
+    }
     tail.sample.time = wrapping_sum(tail.sample.time, tail.interval);
 
-    const uint64_t code = peek();
-    tail.bits += 1 + (code & 1);
+    tail.bits++;
     if ((code & 1) == 0) return true;
+    tail.bits++;
     if ((code & 2) != 0) {
       tail.bits += kWindowBits;
       tail.leading = code >> 2 & 31;
@@ -69,7 +76,7 @@ struct Decoder {
     return true;
   }
 
-  bool next_plain() {
+  [[gnu::always_inline]] bool next_plain() {
     if (tail.bits / 8 + sizeof(Sample) > data.size) return false;
     memcpy(&tail.sample, data.data + tail.bits / 8, sizeof(Sample));
     tail.bits += 8 * sizeof(Sample);
@@ -96,18 +103,37 @@ std::optional<Chunk> Chunk::parse(Sample first, bool compressed, uint64_t count,
         in.tail.bits > data.size * 8)
       return std::nullopt;
   }
-  chunk.tail_ = in.tail;
-  const uint32_t bits = in.tail.bits;
-  if (bits > 0) chunk.buffer_ = SharedBuffer(chunk.data().size, {data.data, (bits + 7) / 8});
-  if (bits % 64 != 0) chunk.buffer_.words()[bits / 64] &= low_bits(UINT64_MAX, bits % 64);
+  chunk.adopt(data, in.tail, 0);
   return chunk;
+}
+
+bool Chunk::parse_unordered(Sample first, bool compressed, uint64_t count, Slice data,
+                            std::vector<Sample>* out) {
+  if (data.size > kMaxBytes) return false;
+  Decoder in{data, {first}};
+  for (uint64_t i = 0; i < count; i++) {
+    const bool decoded = compressed ? i == 0 || in.next() : in.next_plain();
+    if (!decoded || in.tail.sample.time < 0 || in.tail.bits > data.size * 8) return false;
+    out->push_back(in.tail.sample);
+  }
+  return true;
+}
+
+void Chunk::adopt(Slice codes, Tail tail, size_t min_capacity) {
+  tail_ = tail;
+  const uint32_t bits = tail.bits;
+  if (bits > 0) buffer_ = SharedBuffer(std::max(data().size, min_capacity), {codes.data, (bits + 7) / 8});
+  if (bits % 64 != 0) buffer_.words()[bits / 64] &= low_bits(UINT64_MAX, bits % 64);
+}
+
+void Chunk::grow(size_t needed, size_t max_bytes) {
+  buffer_ = SharedBuffer(std::min(mem_good_size(needed * 3 / 2), max_bytes), data());
 }
 
 bool Chunk::reserve(unsigned bits, size_t max_bytes) {
   const size_t needed = (size_t{tail_.bits} + bits + 63) / 64 * 8;
   if (needed > max_bytes) return false;
-  if (needed > buffer_.capacity() || buffer_.is_shared())
-    buffer_ = SharedBuffer(std::min(mem_good_size(needed * 3 / 2), max_bytes), data());
+  if (needed > buffer_.capacity() || buffer_.is_shared()) grow(needed, max_bytes);
   return true;
 }
 
@@ -152,7 +178,7 @@ bool Chunk::append_compressed(Sample sample, size_t max_bytes) {
   return true;
 }
 
-bool Chunk::append(Sample sample, size_t max_bytes) {
+[[gnu::flatten]] bool Chunk::append(Sample sample, size_t max_bytes) {
   DCHECK(sample.time > last().time);
   if (compressed_) {
     if (!append_compressed(sample, max_bytes)) return false;
@@ -166,15 +192,39 @@ bool Chunk::append(Sample sample, size_t max_bytes) {
   return true;
 }
 
-void Chunk::decode(std::vector<Sample>* out, Time until) const {
-  out->clear();
-  out->reserve(count_ + 1);
+void Chunk::decode(std::vector<Sample>* out, Span span) const {
   Decoder in{data(), {first_}};
   if (!compressed_) in.next_plain();
-  for (uint32_t left = count_; left > 0 && in.tail.sample.time <= until; left--) {
-    out->push_back({in.tail.sample.time, in.tail.sample.value});
+  size_t left = count_;
+  for (; left > 0 && in.tail.sample.time < span.from; left--) compressed_ ? in.next() : in.next_plain();
+  out->resize(span.from == span.to ? std::min<size_t>(left, 1) : left);
+  Sample* next = out->data();
+  for (const Sample* const end = next + out->size(); next != end && in.tail.sample.time <= span.to; next++) {
+    next->time = in.tail.sample.time;
+    next->value = in.tail.sample.value;
     compressed_ ? in.next() : in.next_plain();
   }
+  out->resize(next - out->data());
+}
+
+[[gnu::flatten]] std::optional<Chunk> Chunk::with(Sample sample, size_t max_bytes) const {
+  DCHECK(sample.time > first_.time && sample.time <= last().time);
+  Chunk chunk(first_, compressed_);
+  Decoder in{data(), chunk.tail_};
+  Tail kept = in.tail;
+  uint32_t count = 0;
+  for (; in.tail.sample.time < sample.time; count++) {
+    kept = in.tail;
+    compressed_ ? in.next() : in.next_plain();
+  }
+  chunk.count_ = count;
+  chunk.adopt(data(), kept, buffer_.capacity());
+  if (!chunk.append(sample, max_bytes)) return std::nullopt;
+  for (; count < count_; count++) {
+    if (in.tail.sample.time != sample.time && !chunk.append(in.tail.sample, max_bytes)) return std::nullopt;
+    compressed_ ? in.next() : in.next_plain();
+  }
+  return chunk;
 }
 
 }  // namespace kvasir::ts

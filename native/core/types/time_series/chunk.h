@@ -23,11 +23,17 @@ class Chunk {
   Chunk(Sample first, bool compressed);
   // Returns nothing unless `data` starts with `count` samples in order. A plain chunk ignores `first`.
   static std::optional<Chunk> parse(Sample first, bool compressed, uint64_t count, Slice data);
+  // As parse(), for samples in any order, which it appends to *out.
+  static bool parse_unordered(Sample first, bool compressed, uint64_t count, Slice data,
+                              std::vector<Sample>* out);
 
   // Returns false if the chunk would exceed `max_bytes`. Precondition: the sample is later than last().
   bool append(Sample sample, size_t max_bytes);
-  // Replaces *out with the samples up to that time.
-  void decode(std::vector<Sample>* out, Time until = kMaxTime) const;
+  // A copy that has the sample instead of any other with its time, or nothing if it would exceed `max_bytes`.
+  // Only the later samples are encoded again. Precondition: it is later than first(), and not than last().
+  [[nodiscard]] std::optional<Chunk> with(Sample sample, size_t max_bytes) const;
+  // Replaces *out with the samples in the span.
+  void decode(std::vector<Sample>* out, Span span = {}) const;
 
   [[nodiscard]] Sample first() const { return first_; }
   [[nodiscard]] Sample last() const { return tail_.sample; }
@@ -41,6 +47,9 @@ class Chunk {
   void defrag(Relocator& relocator) { buffer_.defrag(relocator); }
 
  private:
+  // Takes the codes up to `tail`.
+  void adopt(Slice codes, Tail tail, size_t min_capacity);
+  [[gnu::noinline]] void grow(size_t needed, size_t max_bytes);
   bool reserve(unsigned bits, size_t max_bytes);
   void put(uint64_t value, unsigned bits);
   bool append_compressed(Sample sample, size_t max_bytes);

@@ -75,12 +75,12 @@ class BucketScan {
   void run() {
     if (span_.from > span_.to) return;
     if (query_.fills_edges()) open(query_.reverse ? span_.to : span_.from);
-    samples_.scan(span_, query_.reverse, [&](Sample sample) {
-      if (!passes_filters(query_, sample)) return true;
-      if (!bucket_.contains(sample.time) && !advance_to(sample.time, sample)) return false;
-      for (Accumulator& state : states_) state.add(sample);
-      previous_ = sample;
-      return true;
+    std::vector<Sample> passed;
+    samples_.scan_runs(span_, query_.reverse, [&](std::span<const Sample> run) {
+      if (query_.times.empty() && !query_.values) return add_run(run);
+      passed.assign(run.begin(), run.end());
+      std::erase_if(passed, [&](Sample sample) { return !passes_filters(query_, sample); });
+      return add_run(passed);
     });
     if (query_.fills_edges()) advance_to(query_.reverse ? span_.from : span_.to, std::nullopt);
     if (rows_left_ > 0 && !states_.empty()) close(std::nullopt);
@@ -147,6 +147,20 @@ class BucketScan {
       open(query_.reports_empty ? adjacent : time);
     }
     return rows_left_ > 0;
+  }
+
+  // Returns false if no more rows are wanted.
+  bool add_run(std::span<const Sample> run) {
+    while (!run.empty()) {
+      if (!advance_to(run[0].time, run[0])) return false;
+      size_t count = 1;
+      while (count + 8 <= run.size() && bucket_.contains(run[count + 7].time)) count += 8;
+      while (count < run.size() && bucket_.contains(run[count].time)) count++;
+      for (Accumulator& state : states_) state.add_all(run.first(count));
+      previous_ = run[count - 1];
+      run = run.subspan(count);
+    }
+    return true;
   }
 
   const RangeQuery& query_;

@@ -17,8 +17,8 @@ size_t Samples::count(Span span) const {
     if (span.contains(chunk.first().time) && span.contains(chunk.last().time)) {
       n += chunk.size();
     } else {
-      chunk.decode(&decoded, span.to);
-      n += std::ranges::count_if(decoded, [&](Sample s) { return s.time >= span.from; });
+      chunk.decode(&decoded, span);
+      n += decoded.size();
     }
   }
   return n;
@@ -79,7 +79,14 @@ void Samples::replace(size_t at, size_t count, std::span<const Sample> samples) 
 
 void Samples::put(Sample sample) {
   if (empty() || sample.time > last().time) return append(sample);
-  const Chunk& chunk = chunks_in({sample.time, kMaxTime}).front();
+  Chunk& chunk = chunks_[chunks_in({sample.time, kMaxTime}).data() - chunks_.data()];
+  if (sample.time > chunk.first().time) {
+    if (std::optional<Chunk> changed = chunk.with(sample, chunk_bytes)) {
+      data_bytes_ = data_bytes_ - chunk.data().size + changed->data().size;
+      chunk = std::move(*changed);
+      return;
+    }
+  }
   std::vector<Sample> decoded;
   chunk.decode(&decoded);
   const auto place = std::ranges::lower_bound(decoded, sample.time, {}, &Sample::time);
@@ -91,12 +98,32 @@ void Samples::put(Sample sample) {
   replace(&chunk - chunks_.data(), 1, decoded);
 }
 
+void Samples::put_all(std::vector<Sample> added) {
+  if (added.empty()) return;
+  // Of the samples with one time, the one to keep now comes first.
+  std::reverse(added.begin(), added.end());
+  std::stable_sort(added.begin(), added.end(), [](Sample a, Sample b) { return a.time < b.time; });
+  Samples old;
+  old.chunks_.swap(chunks_);
+  data_bytes_ = 0;
+  const auto append_if_new = [&](Sample sample) {
+    if (empty() || sample.time > last().time) append(sample);
+  };
+  auto next = added.begin();
+  old.scan({}, false, [&](Sample sample) {
+    for (; next != added.end() && next->time <= sample.time; ++next) append_if_new(*next);
+    append_if_new(sample);
+    return true;
+  });
+  std::for_each(next, added.end(), append_if_new);
+}
+
 size_t Samples::erase(Span span) {
   const size_t erased = count(span);
   if (erased == 0) return 0;
   const std::span<const Chunk> chunks = chunks_in(span);
   std::vector<Sample> kept, last_chunk;
-  chunks.front().decode(&kept, span.from - 1);
+  chunks.front().decode(&kept, {0, span.from - 1});
   chunks.back().decode(&last_chunk);
   kept.insert(kept.end(), std::ranges::upper_bound(last_chunk, span.to, {}, &Sample::time), last_chunk.end());
   replace(chunks.data() - chunks_.data(), chunks.size(), kept);

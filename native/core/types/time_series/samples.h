@@ -26,26 +26,29 @@ class Samples {
   // An upper bound on the saved size, apart from the last chunk's padding.
   [[nodiscard]] size_t bytes() const { return data_bytes_ + chunks_.size() * 112; }
 
-  // Calls visit(Sample) until it returns false.
+  // Calls visit(std::span<const Sample>) with the samples of each chunk, until it returns false.
   template <class Visit>
-  void scan(Span span, bool reverse, const Visit& visit) const {
+  void scan_runs(Span span, bool reverse, const Visit& visit) const {
     const std::span<const Chunk> chunks = chunks_in(span);
     const YieldPoints points;
     std::vector<Sample> decoded;
     for (size_t i = 0; i < chunks.size(); i++) {
-      chunks[reverse ? chunks.size() - 1 - i : i].decode(&decoded, span.to);
-      const std::span<Sample> wanted(std::ranges::lower_bound(decoded, span.from, {}, &Sample::time),
-                                     decoded.end());
-      if (reverse) std::reverse(wanted.begin(), wanted.end());
-      for (const Sample sample : wanted) {
-        if (!visit(sample)) return;
-      }
+      chunks[reverse ? chunks.size() - 1 - i : i].decode(&decoded, span);
+      if (reverse) std::reverse(decoded.begin(), decoded.end());
+      if (!visit(std::span<const Sample>(decoded))) return;
       points.check();
     }
+  }
+  // Calls visit(Sample) until it returns false.
+  template <class Visit>
+  void scan(Span span, bool reverse, const Visit& visit) const {
+    scan_runs(span, reverse, [&](std::span<const Sample> run) { return std::ranges::all_of(run, visit); });
   }
 
   // Adds the sample, or replaces the one with its time.
   void put(Sample sample);
+  // As put() for each in turn, but it encodes the whole series once.
+  void put_all(std::vector<Sample> added);
   // Precondition: the chunk starts after last().
   void push(Chunk chunk);
   // Returns the number of deleted samples.

@@ -56,8 +56,8 @@ Accumulator Series::aggregate(Aggregator kind, Span bucket) const {
     if (const auto before = samples.find_number(retained({0, bucket.from - 1}), true))
       state.lead_in(*before, bucket.from);
   }
-  samples.scan(retained(bucket), false, [&](Sample sample) {
-    state.add(sample);
+  samples.scan_runs(retained(bucket), false, [&](std::span<const Sample> run) {
+    state.add_all(run);
     return true;
   });
   if (is_weighted && bucket.to < kMaxTime) {
@@ -115,7 +115,8 @@ size_t series_bytes(CollectionView c, size_t /*samples*/) {
   size_t bytes = mem_usable(c.data) + series.samples.chunks().capacity() * sizeof(Chunk);
   for (const Chunk& chunk : series.samples.chunks()) bytes += chunk.allocated();
   for_each_allocation(series, [&](const auto& container) { bytes += mem_usable(container.data()); });
-  return bytes;
+  // Its own nodes in the label index: one for the key, and one for each label.
+  return bytes + (series.labels.empty() ? 0 : 64 + 48 * series.labels.size());
 }
 
 bool defrag_series(const Collection& c, DefragCursor& cursor, Relocator& relocator) {
