@@ -11,6 +11,8 @@ import { ratioCell } from '../../report/comparison.js';
 import { markdownTable, provenance, versions } from '../../report/format.js';
 import { median } from '../../report/stats.js';
 import type { ServerProgram } from '../../servers/server.js';
+import { BREAKDOWN_METHOD, type Breakdown, BreakdownRecorder } from './breakdown.js';
+import { withFloor } from './floor.js';
 import type { LoadStats } from './load.js';
 import { LoadProcess } from './load-process.js';
 import { MOVING_SLOTS, Pair } from './pair.js';
@@ -31,6 +33,9 @@ interface Attempt extends LoadStats {
   ms: number | null;
   /** Keys that lost their last acknowledged write; 0 if the writers failed, since nothing can be verified then. */
   wrong: number;
+  /** These two are for Kvasir's migrations. */
+  breakdown?: Breakdown;
+  floor?: Attempt;
 }
 
 const writesPerSecond = ({ acknowledged, seconds }: LoadStats) => Math.round(acknowledged / seconds);
@@ -64,14 +69,28 @@ function scenarios(tries: number, rounds: number): Scenario[] {
   ];
 }
 
-async function runAttempt(pair: Pair, load: LoadProcess, from: 0 | 1, rate: number): Promise<Attempt> {
+async function underLoad(
+  load: LoadProcess,
+  rate: number,
+  work: () => Promise<number | null>,
+): Promise<Attempt> {
   await load.order({ order: 'start', connections: CONNECTIONS, depth: DEPTH, rate });
   await sleep(AROUND_MS);
-  const ms = await pair.move(from, LIMIT_SECONDS);
+  const ms = await work();
   await sleep(AROUND_MS);
   const figures = await load.order({ order: 'stop' });
   const wrong = figures.failure === null ? await load.order({ order: 'verify' }) : 0;
   return { ...figures, ms, wrong };
+}
+
+async function runAttempt(pair: Pair, load: LoadProcess, from: 0 | 1, rate: number): Promise<Attempt> {
+  const [source, target] = [pair.servers[from], pair.servers[1 - from]!];
+  const recorder = new BreakdownRecorder(source, target);
+  const attempt = await underLoad(load, rate, () =>
+    recorder.record(() => pair.move(from, LIMIT_SECONDS, () => recorder.sample())),
+  );
+  if (source.program.id === 'kvasir' && attempt.ms !== null) attempt.breakdown = await recorder.result();
+  return attempt;
 }
 
 /**
@@ -90,10 +109,12 @@ async function* measure(
     const ports = pair.servers.map(({ port }) => port) as [number, number];
     const { perTag, valueBytes, collections } = scenario;
     await load.order({ order: 'fill', ports, tags: await pair.tags(), perTag, valueBytes, collections });
-    log(`${program.id}: ${((await pair.usedMemory(0)) / 2 ** 30).toFixed(2)} GB in ${MOVING_SLOTS} slots`);
+    const bytes = await pair.usedMemory(0);
+    log(`${program.id}: ${(bytes / 2 ** 30).toFixed(2)} GB in ${MOVING_SLOTS} slots`);
     const tries: Attempt[] = [];
     let from: 0 | 1 = 0;
     for (let i = 0; i < scenario.tries; i++) {
+      pair.pin(from, cores);
       const one = await runAttempt(pair, load, from, scenario.rate);
       tries.push(one);
       log(`${program.id} ${i + 1}: ${describe(one)}`);
@@ -101,6 +122,11 @@ async function* measure(
       // Wait until the server without the slots has deleted their keys. That is the old source, or the target
       // of a failed move.
       if (one.failure === null) await pair.cleared(from === 0 ? 1 : 0);
+      if (one.breakdown !== undefined) {
+        pair.pin(from, cores);
+        one.floor = await withFloor(bytes, cores, (copy) => underLoad(load, scenario.rate, copy));
+        log(`floor ${i + 1}: ${describe(one.floor)}`);
+      }
       yield one;
       const incomplete = tries.slice(-MAX_INCOMPLETE).filter(({ ms }) => ms === null).length;
       if (one.failure !== null || incomplete === MAX_INCOMPLETE) return;
@@ -141,6 +167,20 @@ function row(scenario: Scenario, id: string, tries: readonly Attempt[]): string 
   return `| ${cells.join(' | ')} |`;
 }
 
+function breakdownRows(title: string, tries: readonly Attempt[]): Record<string, string>[] {
+  const all = tries.map(({ breakdown }) => breakdown).filter((one) => one !== undefined);
+  if (all.length === 0) return [];
+  const medians = Object.keys(all[0]!).map((name) => [name, median(all.map((one) => one[name]!)).toFixed(0)]);
+  return [
+    {
+      'Kvasir, ms': title,
+      ...Object.fromEntries(medians),
+      'first handover': `${all[0]!.handover}`,
+      "writers' own longest stall": formatValue(median(tries.map(({ stallMs }) => stallMs))),
+    },
+  ];
+}
+
 /** The ratios of Kvasir's medians to a peer's. */
 function ratios(title: string, ours: readonly Attempt[], theirs: readonly Attempt[]): Record<string, string> {
   const ratio = (of: (one: Attempt) => number | null): number | null => {
@@ -173,6 +213,7 @@ export async function migrationBench(settings: {
   const chosen = named(scenarios(tries, rounds), only);
   const rows: string[] = [];
   const summary: Record<string, string>[] = [];
+  const breakdowns: Record<string, string>[] = [];
   const results: { scenario: Scenario; server: string; tries: Attempt[] }[] = [];
   for (const scenario of chosen) {
     process.stderr.write(`${scenario.title}\n`);
@@ -184,6 +225,9 @@ export async function migrationBench(settings: {
       results.push({ scenario, server: program.version, tries: list });
       rows.push(row(scenario, program.id, list));
     }
+    const floors = lists[0]!.flatMap(({ floor }) => floor ?? []);
+    if (floors.length > 0) rows.push(row(scenario, 'floor', floors));
+    breakdowns.push(...breakdownRows(scenario.title, lists[0]!));
   }
   const text = [
     `# ${MOVING_SLOTS} slots move while they are written to`,
@@ -196,6 +240,15 @@ export async function migrationBench(settings: {
     '| scenario | server | ms | p99 ms | longest gap ms | writes/s | completed | acknowledged writes lost |',
     '|---|---|---:|---:|---:|---:|---:|---:|',
     ...rows,
+    '',
+    "The floor moves no slots. Beside Kvasir and the same writers, a process on the source's core sends as many bytes as " +
+      "the source has in memory, and one on the target's core keeps them.",
+    '',
+    '## Where the time goes',
+    '',
+    markdownTable(breakdowns),
+    '',
+    BREAKDOWN_METHOD,
     '',
   ].join('\n');
   process.stdout.write(`\n${text}`);

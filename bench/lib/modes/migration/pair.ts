@@ -34,8 +34,14 @@ export class Pair {
     return [...tags.values()];
   }
 
+  /** Gives server `from` the first core, and the other server the second. */
+  pin(from: 0 | 1, [first, second]: [number, number]): void {
+    this.servers[from].pinThreads(first, first);
+    this.servers[1 - from]!.pinThreads(second, second);
+  }
+
   /** Migrates the slots away from server `from`. Returns the duration in ms, or null on failure or timeout. */
-  async move(from: 0 | 1, limitSeconds: number): Promise<number | null> {
+  async move(from: 0 | 1, limitSeconds: number, onPoll: () => Promise<void>): Promise<number | null> {
     const { client } = this.servers[from];
     const began = performance.now();
     const range = ['SLOTSRANGE', '0', `${MOVING_SLOTS - 1}`];
@@ -50,7 +56,8 @@ export class Pair {
         await client.command('CLUSTER', 'CANCELSLOTMIGRATIONS');
         return null;
       }
-      await sleep(5);
+      await onPoll();
+      await sleep(20);
     }
   }
 
