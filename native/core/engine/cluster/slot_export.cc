@@ -18,7 +18,8 @@ namespace kvasir {
 
 namespace {
 
-constexpr uint64_t kExportSliceUs = 1000;
+// Within these limits, a slice lasts as long as the rest of the turn since the previous one.
+constexpr uint64_t kMinExportSliceUs = 250, kMaxExportSliceUs = 1000;
 constexpr size_t kChunkBytes = 64 << 10;
 constexpr uint64_t kFreeUs = 5000;  // how long the gate stays open between closing attempts
 // The write gate (slot_export.h) reopens once this many bytes may be written, or after kLongestHoldUs at the
@@ -116,7 +117,9 @@ struct SlotExports::Job {
     queued -= queue.front().size();
     queue.pop_front();
     if (sealed > 0) sealed--;
-    if (answers_probes && sent - probe_offset >= kProbeIntervalBytes) send_probe();
+    // It does not wait for the first answer. The target would seem stalled throughout the changes that were
+    // sent until then, and the writers would be held.
+    if (walk == nullptr && sent - probe_offset >= kProbeIntervalBytes) send_probe();
   }
   void send_queued() {
     while (!queue.empty() && client->out.bytes() < kMaxWaitingBytes) send_piece();
@@ -453,7 +456,8 @@ void SlotExports::update_gate(Job& job, uint64_t now_us) {
 bool SlotExports::run() {
   if (jobs_.empty()) return false;
   bool more = false;
-  const uint64_t each = kExportSliceUs / jobs_.size();
+  const uint64_t others_us = slice_ended_us_ == 0 ? 0 : mono_us() - slice_ended_us_;
+  const uint64_t each = std::clamp(others_us, kMinExportSliceUs, kMaxExportSliceUs) / jobs_.size();
   // Closing a client removes its job from jobs_, so failed clients are closed after the iteration.
   std::vector<std::pair<Client*, const char*>> failed;
   for (const auto& job : jobs_) {
@@ -472,6 +476,7 @@ bool SlotExports::run() {
     report_close_reason(core_, *client, reason);
     core_.hooks->close(*client);
   }
+  slice_ended_us_ = more ? mono_us() : 0;
   return more;
 }
 

@@ -137,6 +137,7 @@ class SlotExports {
   std::bitset<kSlotCount> gate_;
   size_t gates_ = 0;  // jobs whose gates are closed
   bool opened_ = false;
+  uint64_t slice_ended_us_ = 0;  // 0: the last slice left no work
 };
 
 }  // namespace kvasir
