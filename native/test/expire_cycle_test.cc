@@ -102,6 +102,7 @@ TEST(a_cycle_is_cut_into_slices_and_ends_with_its_budget) {
   CHECK(after_one > 35000U);
   int slices = 1;
   while (f.cycle.unfinished() && slices < 1000) {
+    g_now += 2 * ExpireCycle::kSliceUs;
     // No slice takes more than its limit, give or take the readings around the check.
     CHECK(f.cycle.between_turns() <= ExpireCycle::kSliceUs + 4 * g_per_reading);
     slices++;
@@ -112,6 +113,19 @@ TEST(a_cycle_is_cut_into_slices_and_ends_with_its_budget) {
   CHECK_EQ(f.ks.stats.expired_time_cap_reached, 1U);
   CHECK(f.ks.stats.expire_cycle_cpu_us >= 25000U);
   CHECK(f.ks.db(0).size() > 0U);
+}
+
+TEST(a_slice_lasts_as_long_as_the_turn_before_it) {
+  Fixture f;
+  f.fill(0, 40000, 1);
+  f.ks.now_ms += 2;
+  g_per_reading = 50;
+  const uint64_t slack = 4 * g_per_reading;
+  CHECK(f.cycle.begin(10) <= ExpireCycle::kMinSliceUs + slack);
+  CHECK(f.cycle.between_turns() <= ExpireCycle::kMinSliceUs + slack);
+  g_now += 600;
+  const uint64_t spent = f.cycle.between_turns();
+  CHECK(spent >= 600 && spent <= 600 + slack);
 }
 
 TEST(fast_cycles_follow_a_cycle_that_ran_out_of_time_with_pauses) {

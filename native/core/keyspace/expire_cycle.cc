@@ -43,6 +43,7 @@ uint64_t ExpireCycle::begin(int64_t hz) {
 void ExpireCycle::start(bool all_databases, uint64_t budget_us) {
   active_ = true;
   budget_us_ = budget_us;
+  slice_ended_us_ = 0;
   databases_left_ = ks_.databases();
   database_quota_ = all_databases ? ks_.databases() : std::min(kDatabasesPerCycle, ks_.databases());
   sampled_ = expired_ = hashes_sampled_ = hashes_due_ = 0;
@@ -58,8 +59,10 @@ uint64_t ExpireCycle::between_turns() {
     last_fast_us_ = from;
     start(true, limit);
   }
-  const End end = run(std::min(kSliceUs, budget_us_));
-  const uint64_t spent = clock_() - from;
+  const uint64_t turn_us = slice_ended_us_ == 0 ? 0 : from - slice_ended_us_;
+  const End end = run(std::min(std::clamp(turn_us, kMinSliceUs, kSliceUs), budget_us_));
+  slice_ended_us_ = clock_();
+  const uint64_t spent = slice_ended_us_ - from;
   budget_us_ -= std::min(budget_us_, spent);
   if (end == End::kFinished || budget_us_ == 0) finish(end);
   ks_.stats.expire_cycle_cpu_us += spent;

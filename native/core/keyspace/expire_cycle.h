@@ -9,9 +9,10 @@
 // database's deadline index yields the next hash with an expired field, and a step removes a few of them
 // (field_expiry.cc).
 //
-// Unlike in Valkey, a slow cycle does not use its 25 ms in one piece. It runs in slices of kSliceUs between
-// turns, and its unused time is dropped when the next cycle starts. The work per second is the same, and no
-// client waits for longer than a slice.
+// Unlike in Valkey, a slow cycle does not use its 25 ms in one piece. It runs in slices between
+// turns, and its unused time is dropped when the next cycle starts. A slice lasts as long as the turn before
+// it, from kMinSliceUs to kSliceUs. The work per second is the same, and no client waits for longer than a
+// slice.
 #pragma once
 
 #include <cstdint>
@@ -23,7 +24,7 @@ namespace kvasir {
 class ExpireCycle {
  public:
   using Clock = uint64_t (*)();  // monotonic, in microseconds
-  static constexpr uint64_t kSliceUs = 1000;
+  static constexpr uint64_t kMinSliceUs = 200, kSliceUs = 1000;
 
   explicit ExpireCycle(Keyspace* ks, Clock clock) : ks_(*ks), clock_(clock) {}
 
@@ -57,9 +58,10 @@ class ExpireCycle {
 
   // --- the current cycle ---
   bool active_ = false;
-  uint64_t budget_us_ = 0;  // time left
-  int databases_left_ = 0;  // databases not visited yet
-  int database_quota_ = 0;  // how many more databases with expiring keys may be visited
+  uint64_t budget_us_ = 0;       // time left
+  uint64_t slice_ended_us_ = 0;  // 0: it has had no slice
+  int databases_left_ = 0;       // databases not visited yet
+  int database_quota_ = 0;       // how many more databases with expiring keys may be visited
   uint64_t sampled_ = 0, expired_ = 0;
   uint64_t hashes_sampled_ = 0, hashes_due_ = 0;
 
