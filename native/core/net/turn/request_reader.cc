@@ -15,6 +15,8 @@ namespace kvasir {
 namespace {
 
 constexpr size_t kProbeSize = 1024;  // a short first read avoids copying a big argument
+// The link of a slot import carries a snapshot and the writes of many clients.
+constexpr size_t kImportReadSize = 128 * 1024;
 // Extra space after an expected request: if a read does not fill it, the socket is known to be empty.
 constexpr size_t kSlack = 256;
 // Number of reads for which shape prediction (read_shaped) is off after a misprediction.
@@ -118,13 +120,14 @@ void RequestReader::read(Connection& c) {
   }
   if (c.transaction != nullptr && enforce_input_limit(c)) [[unlikely]]
     return;
+  const size_t last_read = c.turn_bytes;
   begin_read(c);
   if (!c.buffered.empty()) [[unlikely]] {
     read_buffered(c);
     return;
   }
   if (c.parser.has_pending()) {
-    read_pending(c);
+    read_pending(c, last_read);
     return;
   }
   if (c.predicts_shape()) {
@@ -191,11 +194,13 @@ void RequestReader::read_buffered(Connection& c) {
 }
 
 // Appends to the incomplete request that the parser holds.
-void RequestReader::read_pending(Connection& c) {
+void RequestReader::read_pending(Connection& c, size_t last_read) {
+  const size_t most = c.flags.slot_import ? kImportReadSize : kReadSize;
   size_t room = 0;
-  char* p = c.parser.read_buffer(kPendingReadSize, &room);
+  // Only a connection that has just sent much gets a larger buffer.
+  char* p = c.parser.read_buffer(last_read >= kPendingReadSize ? most : kPendingReadSize, &room);
   if (!c.parser.reading_big()) {
-    room = std::min<size_t>(room, kReadSize);
+    room = std::min(room, most);
     const ssize_t n = c.socket.receive(p, room);
     if (!handle_read_result(c, n, room)) return;
     c.parser.did_read(static_cast<size_t>(n));

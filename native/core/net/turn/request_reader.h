@@ -81,7 +81,7 @@ class RequestReader {
   void begin_read(Connection& c);
   void queue_parsed(Connection& c, const IoChannel::Input& input);
   void read_buffered(Connection& c);
-  void read_pending(Connection& c);
+  void read_pending(Connection& c, size_t last_read);
   void read_shaped(Connection& c);
   void read_big(Connection& c);
   bool handle_read_result(Connection& c, ssize_t n, size_t asked);
