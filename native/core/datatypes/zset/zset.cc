@@ -295,25 +295,27 @@ void zscan_command(Call& call) {
   const Output::Mark mark = reply.begin_aggregate();
   ReplyBatch batch(reply);
   int64_t n = 0;
-  const auto emit = [&](const Slice& member, double score) {
-    batch.bulk(member);
-    n++;
-    if (options.names_only) return;
+  for (const auto& [member, score] : members) {
     char text[kDoubleChars];
-    const size_t size = big ? format_double_long(text, score) : format_double(text, score);
-    batch.bulk({text, std::min(size, sizeof text)});
+    batch.bulk(member);
+    if (!options.names_only) batch.bulk({text, std::min(format_double_long(text, score), sizeof text)});
     n++;
-  };
-  for (const auto& [member, score] : members) emit(member, score);
+  }
   if (!big) {
+    const ListpackView listpack(c.data);
     char tmp[kInt64Chars + 1];
-    for (ZsetCursor at(c, 0); at.valid(); at.next()) {
-      const Slice member = at.member(tmp);
-      if (!options.filtered || glob_match(options.pattern, member)) emit(member, at.score());
+    Listpack::Pos at = listpack.first();
+    for (size_t left = zset_size(c); left > 0; left--) {
+      const Slice member = listpack.take(&at).str(tmp);
+      const ListpackItem score = listpack.take(&at);
+      if (options.filtered && !glob_match(options.pattern, member)) continue;
+      batch.bulk(member);
+      if (!options.names_only) batch.bulk(score.str(tmp));
+      n++;
     }
   }
   batch.flush();
-  reply.end_array(mark, n);
+  reply.end_array(mark, options.names_only ? n : 2 * n);
 }
 
 }  // namespace
