@@ -21,13 +21,16 @@ size_t bytes_of_job(const DiskWaiter::Job& job) {
   return bytes;
 }
 
+bool reads_values(Keyspace& keyspace, const QueuedRequest& request) {
+  return request.pending.command != nullptr && reads_cold_values(keyspace, *request.pending.command);
+}
+
 }  // namespace
 
 // Decides most requests for hot keys without comparing keys.
 bool ColdReads::may_be_cold(const QueuedRequest& request) const {
   const Pending& p = request.pending;
-  if (p.command == nullptr || request.has_waited_for_disk || !reads_cold_values(core_.keyspace, *p.command))
-    return false;
+  if (request.has_waited_for_disk || !reads_values(core_.keyspace, request)) return false;
   if (!p.command->single_key()) return true;
   const Database& db = core_.keyspace.db(request.db);
   const Entry* e = db.guess(KeyRef({}, p.hash, p.slot));
@@ -38,10 +41,8 @@ bool ColdReads::may_be_cold(const QueuedRequest& request) const {
 
 void ColdReads::prepare(std::span<QueuedRequest> requests) {
   if (core_.tier->cold_keys() == 0 || core_.is_loading()) return;
-  const auto reads_values = [&](const QueuedRequest& request) {
-    return request.pending.command != nullptr && reads_cold_values(core_.keyspace, *request.pending.command);
-  };
-  if (std::ranges::none_of(requests, reads_values)) return;
+  if (std::ranges::none_of(requests, [&](const QueuedRequest& r) { return reads_values(core_.keyspace, r); }))
+    return;
   const auto db = [&](size_t i) -> const Database& { return core_.keyspace.db(requests[i].db); };
   const auto key = [&](size_t i) { return KeyRef({}, requests[i].pending.hash, requests[i].pending.slot); };
   prefetched_bytes_ = 0;
