@@ -46,6 +46,9 @@ Ramp ramp_to(const Distribution& d, size_t i, double before) {
 double combined_mean(Centroid lower, Centroid upper) {
   const double weight = lower.weight + upper.weight;
   double mean = lower.mean + (upper.mean - lower.mean) * upper.weight / weight;
+  // Compression waits for each mean in turn. A predicted branch, unlike a clamp, adds nothing to that wait.
+  if (mean >= lower.mean && mean <= upper.mean) [[likely]]
+    return mean;
   if (!std::isfinite(mean))
     mean = lower.mean * (lower.weight / weight) + upper.mean * (upper.weight / weight);
   return std::clamp(mean, lower.mean, upper.mean);

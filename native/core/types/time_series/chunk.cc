@@ -207,6 +207,16 @@ void Chunk::decode(std::vector<Sample>* out, Span span) const {
   out->resize(next - out->data());
 }
 
+bool Chunk::append_codes(const Chunk& other, uint32_t from_bit, size_t max_bytes) {
+  if (!reserve(other.tail_.bits - from_bit, max_bytes)) return false;
+  Decoder in{other.data(), {.sample = {}, .bits = from_bit}};
+  while (const unsigned bits = std::min(other.tail_.bits - in.tail.bits, 56U)) put(in.take(bits), bits);
+  const uint32_t total = tail_.bits;
+  tail_ = other.tail_;
+  tail_.bits = total;
+  return true;
+}
+
 [[gnu::flatten]] std::optional<Chunk> Chunk::with(Sample sample, size_t max_bytes) const {
   DCHECK(sample.time > first_.time && sample.time <= last().time);
   Chunk chunk(first_, compressed_);
@@ -222,6 +232,13 @@ void Chunk::decode(std::vector<Sample>* out, Span span) const {
   if (!chunk.append(sample, max_bytes)) return std::nullopt;
   for (; count < count_; count++) {
     if (in.tail.sample.time != sample.time && !chunk.append(in.tail.sample, max_bytes)) return std::nullopt;
+    // Once both are in the same state, the remaining codes stay as they are.
+    if (in.tail.sample.time != sample.time && in.tail.interval == chunk.tail_.interval &&
+        in.tail.leading == chunk.tail_.leading && in.tail.trailing == chunk.tail_.trailing) {
+      if (!chunk.append_codes(*this, in.tail.bits, max_bytes)) return std::nullopt;
+      chunk.count_ += count_ - count - 1;
+      break;
+    }
     compressed_ ? in.next() : in.next_plain();
   }
   return chunk;

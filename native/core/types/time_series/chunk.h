@@ -30,7 +30,8 @@ class Chunk {
   // Returns false if the chunk would exceed `max_bytes`. Precondition: the sample is later than last().
   bool append(Sample sample, size_t max_bytes);
   // A copy that has the sample instead of any other with its time, or nothing if it would exceed `max_bytes`.
-  // Only the later samples are encoded again. Precondition: it is later than first(), and not than last().
+  // Only the samples just after it are encoded again. Precondition: it is later than first(), and not than
+  // last().
   [[nodiscard]] std::optional<Chunk> with(Sample sample, size_t max_bytes) const;
   // Replaces *out with the samples in the span.
   void decode(std::vector<Sample>* out, Span span = {}) const;
@@ -53,6 +54,8 @@ class Chunk {
   bool reserve(unsigned bits, size_t max_bytes);
   void put(uint64_t value, unsigned bits);
   bool append_compressed(Sample sample, size_t max_bytes);
+  // Precondition: this chunk's tail is that of `other` at that bit. It does not count the samples.
+  bool append_codes(const Chunk& other, uint32_t from_bit, size_t max_bytes);
 
   SharedBuffer buffer_{32, ""};
   Sample first_;
