@@ -33,7 +33,7 @@ import type {
   Statement,
   Vararg,
 } from './syntax.js';
-import { constructorSizes } from './table-shape.js';
+import { capacityFor, constructorSizes } from './table-shape.js';
 import { DIRECT_TAIL_CALLS } from './tail-calls.js';
 
 /** `server.call` and its usual aliases. They get their position as `this`, so that an error needs no stack trace. */
@@ -55,7 +55,7 @@ export const IMPORTS = [
   'modulo',
   'power',
   'exponentiate',
-  'globalSlot',
+  'globalPlace',
   'negate',
   'length',
   'concatenate',
@@ -90,10 +90,10 @@ export function compile(main: FunctionBody, coroutines: boolean, kind: ChunkKind
   const chunk = new Chunk(coroutines, debugged ? new DebugLines() : undefined, kind === 'script');
   const body = chunk.surrounding(functionSource(chunk, main));
   const globals = [...chunk.globals].map(
-    ([name, variable]) => `const ${variable}=globalSlot(globals,${quote(name)});`,
+    ([name, variable]) => `const ${variable}=globalPlace(globals,${quote(name)});`,
   );
   // A false match inside a string only adds an unused import.
-  const used: string[] = IMPORTS.filter((name) => name === 'globalSlot' || body.includes(name));
+  const used: string[] = IMPORTS.filter((name) => name === 'globalPlace' || body.includes(name));
   if (debugged) used.push('enter');
   return layOut(
     `'use strict';const {${used.join(',')}}=imports;const {isArray}=Array;const {floor,min,max}=Math;let steps=0;` +
@@ -102,7 +102,7 @@ export function compile(main: FunctionBody, coroutines: boolean, kind: ChunkKind
 }
 
 class Chunk {
-  /** Names of globals and the variables that hold their slots. */
+  /** Names of globals and the variables that hold their places. */
   readonly globals = new Map<string, string>();
   /** Declarations of hoisted functions, and names of hoisted variables. */
   readonly functions: string[] = [];
@@ -518,7 +518,7 @@ class FunctionCompiler {
         return nameOf(expression.local);
       case 'global':
         return (
-          `(${this.chunk.global(expression.name)}.value??` +
+          `(globals.entries[${this.chunk.global(expression.name)}]??` +
           `${at(expression.line)}field(globals,${quote(expression.name)}))`
         );
       case 'index': {
@@ -684,6 +684,10 @@ class FunctionCompiler {
         : `...constructorSizes(${counted}+${list}.length,${keyed})`;
     if (positional.length === fields.length)
       return `new LuaTable(${this.#list(positional.map((each) => each.value))},${sizes})`;
+    if (fields.every(({ key }) => key?.type === 'string')) {
+      const entries = fields.map(({ key, value }) => `${this.#value(key!)},${this.#value(value)}`);
+      return `LuaTable.ofFields([${entries.join(',')}],${capacityFor(keyed)})`;
+    }
     const table = this.#take();
     const items = positional.length > 0 ? this.#take() : '';
     const steps = fields.map(({ key, value, line }) => {

@@ -119,8 +119,8 @@ export class LuaEngine implements FunctionEngine {
   readonly #tick: () => void;
   #functionState: LuaState | undefined;
   readonly #loadScript: (source: string) => LoadedChunk;
-  readonly #keys;
-  readonly #argv;
+  readonly #keysPlace;
+  readonly #argvPlace;
 
   constructor(
     private readonly calls: ScriptCalls,
@@ -145,9 +145,9 @@ export class LuaEngine implements FunctionEngine {
     server.isReadonly = true;
     globals.set('server', server);
     globals.set('redis', server);
-    // The slots of KEYS and ARGV are filled for each run. Scripts cannot assign to these globals.
-    this.#keys = globals.slot('KEYS');
-    this.#argv = globals.slot('ARGV');
+    // The places of KEYS and ARGV are filled for each run. Scripts cannot assign to these globals.
+    this.#keysPlace = globals.pin('KEYS');
+    this.#argvPlace = globals.pin('ARGV');
     protect(globals);
   }
 
@@ -183,12 +183,17 @@ export class LuaEngine implements FunctionEngine {
     return {
       compiledBytes: main.compiledBytes,
       run: (keys, args, resp) => {
-        this.#keys.value = tableOf(keys);
-        this.#argv.value = tableOf(args);
+        this.#setArguments(tableOf(keys), tableOf(args));
         beginScript(main);
         return this.#run(main, [], resp);
       },
     };
+  }
+
+  #setArguments(keys: LuaValue, argv: LuaValue): void {
+    const { globals } = this.#scripts;
+    globals.setPinned(this.#keysPlace, keys);
+    globals.setPinned(this.#argvPlace, argv);
   }
 
   /** The protocol of replies that the script has chosen. */
@@ -229,8 +234,7 @@ export class LuaEngine implements FunctionEngine {
     } catch (error) {
       return uncaught(isRangeError(error) ? caught(error) : error);
     } finally {
-      this.#keys.value = undefined;
-      this.#argv.value = undefined;
+      this.#setArguments(undefined, undefined);
       endScript();
       useMemoryCheck(undefined);
     }

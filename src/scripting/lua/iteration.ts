@@ -39,17 +39,17 @@ export class TableIteration implements Iteration {
   key: LuaValue = undefined;
   value: LuaValue = undefined;
   #index = 0;
-  #place = 0;
+  #place = 1;
   /**
    * The table's sizes at the start of the loop. Entries appended later are skipped, because otherwise the
    * loop might never end.
    */
   readonly #indices: number;
-  readonly #places: number;
+  readonly #endPlace: number;
 
   constructor(private readonly table: LuaTable) {
     this.#indices = table.items.length;
-    this.#places = table.places;
+    this.#endPlace = table.entries.length;
   }
 
   advance(): boolean {
@@ -61,12 +61,12 @@ export class TableIteration implements Iteration {
       this.value = value;
       return true;
     }
-    const place = this.#place < this.#places ? this.table.placeFrom(this.#place) : -1;
-    if (place < 0 || place >= this.#places) return false;
-    const slot = this.table.at(place);
-    this.#place = place + 1;
-    this.key = slot.key;
-    this.value = slot.value;
+    const place = this.#place < this.#endPlace ? this.table.placeFrom(this.#place) : -1;
+    if (place < 0 || place >= this.#endPlace) return false;
+    const { entries } = this.table;
+    this.#place = place + 2;
+    this.key = entries[place - 1];
+    this.value = entries[place];
     return true;
   }
 

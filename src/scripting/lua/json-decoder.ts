@@ -5,11 +5,19 @@ import { DeferredError, NULL_POINTER } from './library.js';
 import { LongText } from './long-text.js';
 import { parseNumber } from './number-text.js';
 import { LuaTable } from './table.js';
+import { capacityFor } from './table-shape.js';
 import type { LuaValue } from './value.js';
 
 /** The nesting limit of Lua's stack, regardless of the setting. */
 const MAX_DEPTH = 2000;
 const END = -1;
+/** Up to this many values of a container are collected first, so that its table is allocated at its exact size. */
+const MAX_PENDING = 32;
+
+/** V8 copies a slice of up to this length. A longer one would keep the whole text alive. */
+const LONGEST_CACHED_NAME = 12;
+/** Member names by a hash of their characters, so that the objects of a document share them. */
+const recentNames: string[] = Array.from({ length: 256 }, () => '');
 
 /** The syntax that C's strtod and strtoul accept. */
 const NUMBER =
@@ -51,6 +59,8 @@ export class JsonDecoder {
   #at = 0;
   /** The offset of the next backslash, at or after the position of the last search. */
   #backslash = -1;
+  /** A stack of the names and values that the open containers have collected. */
+  readonly #pending: LuaValue[] = [undefined];
 
   constructor(text: string, settings: Readonly<JsonSettings>) {
     if (text.length >= 2 && (text.charCodeAt(0) === 0 || text.charCodeAt(1) === 0))
@@ -62,7 +72,7 @@ export class JsonDecoder {
 
   /** Throws a DeferredError if the text is not valid JSON. */
   decode(): LuaValue {
-    const value = this.#value(0);
+    const value = this.#value(0, 0);
     if (this.#next() !== END) this.#fail('the end');
     return value;
   }
@@ -79,15 +89,17 @@ export class JsonDecoder {
     return END;
   }
 
-  #value(depth: number): LuaValue {
+  /** `top` is the first free index of #pending. */
+  #value(depth: number, top: number): LuaValue {
     const text = this.#text;
     const code = this.#next();
     switch (code) {
       case 34:
         return this.#string('value');
       case 123:
+        return this.#object(depth + 1, top);
       case 91:
-        return this.#container(code === 123, depth + 1);
+        return this.#array(depth + 1, top);
       case 116:
         if (!text.startsWith('true', this.#at)) break;
         this.#at += 4;
@@ -210,26 +222,77 @@ export class JsonDecoder {
     return true;
   }
 
-  /** RFC 8259: object = "{" [ member *( "," member ) ] "}" and array = "[" [ value *( "," value ) ] "]". */
-  #container(isObject: boolean, depth: number): LuaTable {
+  /** Consumes an opening bracket. */
+  #open(depth: number): void {
     this.#at++;
     if (depth > this.#settings.decodeMaxDepth || depth > MAX_DEPTH)
       throw new DeferredError(`Found too many nested data structures (${depth}) at character ${this.#at}`);
-    const table = new LuaTable();
-    const closing = isObject ? 125 : 93;
-    if (this.#next() !== closing) {
-      do {
-        if (isObject) table.setField(this.#memberName(), this.#value(depth));
-        else table.set(table.items.length + 1, this.#value(depth));
-      } while (this.#accept(44));
+  }
+
+  /** Consumes a comma and returns true, or the closing bracket and returns false. */
+  #acceptComma(closing: number): boolean {
+    const code = this.#next();
+    if (code !== 44 && code !== closing) this.#fail(`comma or ${closing === 125 ? 'object' : 'array'} end`);
+    this.#at++;
+    return code === 44;
+  }
+
+  /** RFC 8259: array = "[" [ value *( "," value ) ] "]". */
+  #array(depth: number, base: number): LuaTable {
+    this.#open(depth);
+    const pending = this.#pending;
+    let top = base;
+    let hasMore = !this.#accept(93);
+    for (; hasMore && top < base + MAX_PENDING; top++) {
+      pending[top] = this.#value(depth, top);
+      hasMore = this.#acceptComma(93);
     }
-    return this.#accept(closing) ? table : this.#fail(`comma or ${isObject ? 'object' : 'array'} end`);
+    const table = new LuaTable(pending.slice(base, top), capacityFor(top - base));
+    for (; hasMore; hasMore = this.#acceptComma(93))
+      table.set(table.items.length + 1, this.#value(depth, base));
+    return table;
+  }
+
+  /** RFC 8259: object = "{" [ member *( "," member ) ] "}". */
+  #object(depth: number, base: number): LuaTable {
+    this.#open(depth);
+    const pending = this.#pending;
+    let top = base;
+    let hasMore = !this.#accept(125);
+    for (; hasMore && top < base + MAX_PENDING; top += 2) {
+      pending[top] = this.#memberName();
+      pending[top + 1] = this.#value(depth, top + 1);
+      hasMore = this.#acceptComma(125);
+    }
+    const table = LuaTable.ofFields(pending.slice(base, top));
+    for (; hasMore; hasMore = this.#acceptComma(125))
+      table.setField(this.#memberName(), this.#value(depth, base));
+    return table;
   }
 
   #memberName(): string {
     const expected = 'object key string';
-    const name = this.#next() === 34 ? this.#string(expected) : this.#fail(expected);
+    const name = this.#next() === 34 ? (this.#shortName() ?? this.#string(expected)) : this.#fail(expected);
     return this.#accept(58) ? name : this.#fail('colon');
+  }
+
+  /** #string() through recentNames. Undefined if the string is long or has escapes. */
+  #shortName(): string | undefined {
+    const text = this.#text;
+    const start = this.#at + 1;
+    const limit = Math.min(text.length, start + LONGEST_CACHED_NAME + 1);
+    let hash = 0;
+    for (let at = start; at < limit; at++) {
+      const code = text.charCodeAt(at);
+      if (code === 92) break;
+      if (code === 34) {
+        this.#at = at + 1;
+        if (!equalsSlice(recentNames[hash]!, text, start, at)) recentNames[hash] = text.slice(start, at);
+        return recentNames[hash];
+      }
+      hash = (31 * hash + code) & 255;
+    }
+    return undefined;
   }
 
   /** Throws an error that names the expected and the actual token. */
@@ -262,6 +325,12 @@ export class JsonDecoder {
     this.#anyNumber();
     return 'T_NUMBER';
   }
+}
+
+function equalsSlice(name: string, text: string, start: number, end: number): boolean {
+  if (name.length !== end - start) return false;
+  for (let i = 0; i < name.length; i++) if (name.charCodeAt(i) !== text.charCodeAt(start + i)) return false;
+  return true;
 }
 
 /** The code point of \uXXXX, or of a surrogate pair of them; -1 if invalid. */

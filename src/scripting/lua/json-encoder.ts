@@ -1,9 +1,8 @@
 /** Encodes Lua values as JSON. */
 
-import { TableIteration } from './iteration.js';
 import type { JsonSettings } from './json-settings.js';
+import { JsonWriter } from './json-writer.js';
 import { DeferredError, NULL_POINTER, typeName } from './library.js';
-import { LongText, replaceCharacters } from './long-text.js';
 import { general, numberText, specialText } from './number-text.js';
 import { LuaTable } from './table.js';
 import type { LuaValue } from './value.js';
@@ -12,24 +11,7 @@ import type { LuaValue } from './value.js';
 const MAX_DEPTH = 2000;
 /** The largest array index, which must fit a C int. */
 const MAX_INDEX = 0x7fffffff;
-/** Slashes are escaped too, so that "</script>" cannot end an HTML script element. */
-// biome-ignore lint/suspicious/noControlCharactersInRegex: these are what has to be escaped.
-const ALL_SPECIAL = /["\\/\x00-\x1f\x7f]/g;
-/** Matches a string that needs no escapes. V8 does this faster than it searches for a special character. */
-const PLAIN = /^[ !#-.0-[\]-~\x80-\xff]*$/;
-const IS_SPECIAL = Uint8Array.from({ length: 256 }, (_, code) =>
-  Number(!PLAIN.test(String.fromCharCode(code))),
-);
-const SHORT: Readonly<Record<string, string>> = {
-  '"': '\\"',
-  '\\': '\\\\',
-  '/': '\\/',
-  '\b': '\\b',
-  '\t': '\\t',
-  '\n': '\\n',
-  '\f': '\\f',
-  '\r': '\\r',
-};
+const MAX_INDEX_DIGITS = 10;
 
 export class JsonEncoder {
   readonly #settings: Readonly<JsonSettings>;
@@ -40,15 +22,13 @@ export class JsonEncoder {
 
   /** Throws a DeferredError if the value cannot be encoded. */
   encode(value: LuaValue): string {
-    const out = new LongText();
+    const out = new JsonWriter();
     this.#write(out, value, 1);
-    return out.toString();
+    return out.flush();
   }
 
   #scalar(value: LuaValue): string {
     switch (typeof value) {
-      case 'string':
-        return `"${escaped(value)}"`;
       case 'number':
         return this.#number(value);
       case 'boolean':
@@ -72,11 +52,14 @@ export class JsonEncoder {
     return Number.isNaN(value) ? 'nan' : specialText(value);
   }
 
-  #write(out: LongText, value: LuaValue, depth: number): void {
-    if (!(value instanceof LuaTable)) {
-      out.add(this.#scalar(value));
-      return;
-    }
+  #write(out: JsonWriter, value: LuaValue, depth: number): void {
+    if (typeof value === 'string') out.string(value);
+    else if (value instanceof LuaTable) this.#table(out, value, depth);
+    else if (isIndex(value) && this.#settings.precision >= MAX_INDEX_DIGITS) out.digits(value | 0);
+    else out.token(this.#scalar(value));
+  }
+
+  #table(out: JsonWriter, value: LuaTable, depth: number): void {
     if (depth > this.#settings.encodeMaxDepth || depth > MAX_DEPTH)
       throw new DeferredError(`Cannot serialise, excessive nesting (${depth})`);
     const length = hasOnlyIndices(value) ? value.maxNumericKey() : 0;
@@ -88,45 +71,36 @@ export class JsonEncoder {
     this.#object(out, value, depth);
   }
 
-  // Each appended piece costs an allocation, so a string's quotation marks are appended together with the
-  // adjacent comma or bracket.
-
-  #array(out: LongText, table: LuaTable, length: number, depth: number): void {
-    let afterString = false;
+  #array(out: JsonWriter, table: LuaTable, length: number, depth: number): void {
     for (let i = 1; i <= length; i++) {
-      const value = table.get(i);
-      if (typeof value === 'string') {
-        out.add(afterString ? '","' : i > 1 ? ',"' : '["');
-        out.add(escaped(value));
-      } else {
-        out.add(afterString ? '",' : i > 1 ? ',' : '[');
-        this.#write(out, value, depth + 1);
-      }
-      afterString = typeof value === 'string';
+      out.byte(i === 1 ? 91 : 44);
+      this.#write(out, table.get(i), depth + 1);
     }
-    out.add(afterString ? '"]' : ']');
+    out.byte(93);
   }
 
-  #object(out: LongText, table: LuaTable, depth: number): void {
-    let opening = '{"';
-    let closing = '{}';
-    for (const entry = new TableIteration(table); entry.advance(); ) {
-      const { value } = entry;
-      const isString = typeof value === 'string';
-      out.add(opening);
-      out.add(this.#memberName(entry.key));
-      out.add(isString ? '":"' : '":');
-      if (isString) out.add(escaped(value));
-      else this.#write(out, value, depth + 1);
-      opening = isString ? '","' : ',"';
-      closing = isString ? '"}' : '}';
+  #object(out: JsonWriter, { items, entries }: LuaTable, depth: number): void {
+    let count = 0;
+    out.byte(123);
+    for (let i = 0; i < items.length; i++) {
+      if (items[i] === undefined) continue;
+      this.#memberName(out, i + 1, count++);
+      this.#write(out, items[i], depth + 1);
     }
-    out.add(closing);
+    for (let place = 1; place < entries.length; place += 2) {
+      if (entries[place] === undefined) continue;
+      this.#memberName(out, entries[place - 1], count++);
+      this.#write(out, entries[place], depth + 1);
+    }
+    out.byte(125);
   }
 
-  #memberName(key: LuaValue): string {
-    if (typeof key === 'string') return escaped(key);
-    return typeof key === 'number' ? this.#number(key) : refuse(key, 'table key must be a number or string');
+  #memberName(out: JsonWriter, key: LuaValue, position: number): void {
+    if (position > 0) out.byte(44);
+    if (typeof key === 'string') out.string(key);
+    else if (typeof key === 'number') out.string(this.#number(key));
+    else refuse(key, 'table key must be a number or string');
+    out.byte(58);
   }
 
   /** Whether the table has the number of values that encode_sparse_array requires of an array of this length. */
@@ -136,27 +110,15 @@ export class JsonEncoder {
   }
 }
 
-function hasOnlyIndices(table: LuaTable): boolean {
-  for (let place = table.placeFrom(0); place >= 0; place = table.placeFrom(place + 1)) {
-    const { key } = table.at(place);
-    if (typeof key !== 'number' || key < 1 || key > MAX_INDEX || !Number.isInteger(key)) return false;
-  }
+const isIndex = (value: LuaValue): value is number =>
+  typeof value === 'number' && value >= 1 && value <= MAX_INDEX && Number.isInteger(value);
+
+function hasOnlyIndices({ entries }: LuaTable): boolean {
+  for (let place = 1; place < entries.length; place += 2)
+    if (entries[place] !== undefined && !isIndex(entries[place - 1])) return false;
   return true;
 }
 
 function refuse(value: LuaValue, why: string): never {
   throw new DeferredError(`Cannot serialise ${typeName(value)}: ${why}`);
 }
-
-const escapeOf = (character: string): string =>
-  SHORT[character] ?? `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
-
-function needsEscapes(text: string): boolean {
-  // Starting a regular expression costs more than reading a short string.
-  if (text.length > 12) return !PLAIN.test(text);
-  for (let i = 0; i < text.length; i++) if (IS_SPECIAL[text.charCodeAt(i)] === 1) return true;
-  return false;
-}
-
-const escaped = (text: string): string =>
-  needsEscapes(text) ? replaceCharacters(text, ALL_SPECIAL, escapeOf) : text;

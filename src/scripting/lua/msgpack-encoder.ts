@@ -70,7 +70,7 @@ function write(out: LongText, value: LuaValue, depth: number): void {
 /** A table whose keys are exactly 1 to n is an array. Any other is a map. */
 function writeTable(out: LongText, table: LuaTable, depth: number): void {
   const count = table.count();
-  const isArray = table.placeFrom(0) < 0 && table.maxNumericKey() === count;
+  const isArray = table.placeFrom(1) < 0 && table.maxNumericKey() === count;
   out.add(header(isArray ? ARRAY : MAP, count));
   for (const entry = new TableIteration(table); entry.advance(); ) {
     if (!isArray) write(out, entry.key, depth);

@@ -9,7 +9,7 @@ import { power } from './lib-math.js';
 import { toNumber, typeName } from './library.js';
 import { numberText } from './number-text.js';
 import { operationError, operationsFromHere, raised } from './positions.js';
-import { LuaTable, type Slot } from './table.js';
+import { LuaTable } from './table.js';
 import {
   first,
   type LuaError,
@@ -55,19 +55,20 @@ export function index(object: LuaValue, key: LuaValue, name?: string): LuaValue 
   return indexValue(object, key, name);
 }
 
-/** Once a table of globals has this many slots, undefined names get no new slot. */
+/** Once a table of globals has this many places, undefined names get no new place. */
 const MAX_PLACES = 500;
 const LONGEST_NAME = 100;
-const NO_SLOT: Slot = { key: undefined, value: undefined, place: 0, pinned: true };
+/** No Lua string has this character, so its value is always nil. */
+const UNUSED_NAME = '\u0100';
 
 /**
- * Returns the slot where compiled code first looks for a global. Slots are never freed, so only a limited
+ * Returns the place where compiled code first looks for a global. Pinned places are never freed, so only a limited
  * number of undefined names get one.
  */
-export function globalSlot(globals: LuaTable, name: string): Slot {
+export function globalPlace(globals: LuaTable, name: string): number {
   const isKept =
     (globals.places < MAX_PLACES && name.length <= LONGEST_NAME) || globals.getField(name) !== undefined;
-  return isKept ? globals.slot(name) : NO_SLOT;
+  return globals.pin(isKept ? name : UNUSED_NAME);
 }
 
 /** index() for a key that is not a number. */

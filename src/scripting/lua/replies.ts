@@ -11,11 +11,7 @@ import { LongText } from './long-text.js';
 import { LuaTable } from './table.js';
 import type { LuaValue } from './value.js';
 
-function fields(name: string, value: LuaValue): LuaTable {
-  const table = new LuaTable();
-  table.setField(name, value);
-  return table;
-}
+const fields = (name: string, value: LuaValue): LuaTable => LuaTable.ofFields([name, value]);
 
 /**
  * Returns the table for a command's error. The error statistics have counted that error already, so the table
@@ -37,7 +33,7 @@ export function luaOf(reply: ReplyValue, resp: RespVersion): LuaValue {
       if (typeof reply[i] !== 'string') items[i] = luaOf(reply[i]!, resp);
     return new LuaTable(items);
   }
-  if ('ok' in reply) return LuaTable.ofStatus(reply.ok);
+  if ('ok' in reply) return fields('ok', reply.ok);
   if ('err' in reply) return errorTable(reply.err);
   if (reply instanceof Buffer) return HugeString.of(reply);
   if ('double' in reply) return fields('double', reply.double);
@@ -81,11 +77,7 @@ export class ResultWriter {
 
   write(value: LuaValue): ProgramReply {
     if (typeof value === 'string' || Number.isSafeInteger(value)) return value as string | number;
-    if (
-      value instanceof LuaTable &&
-      value.untouchedStatus === undefined &&
-      typeof value.getField('err') === 'string'
-    ) {
+    if (value instanceof LuaTable && typeof value.getField('err') === 'string') {
       const counted = value.getField('ignore_error_stats_update') !== undefined;
       return { encoded: `${counted ? '!' : '-'}${oneLine(value.getField('err') as string)}\r\n` };
     }
@@ -130,8 +122,6 @@ export class ResultWriter {
    * null for an ordinary table.
    */
   #special(table: LuaTable): string | LuaTable | null {
-    const status = table.untouchedStatus;
-    if (status !== undefined) return `+${oneLine(status)}\r\n`;
     if (table.places === 0) return null;
     const err = table.getField('err');
     if (typeof err === 'string') return `-${oneLine(err)}\r\n`;

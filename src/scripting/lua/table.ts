@@ -5,6 +5,9 @@
  * which may have holes (nil) but does not end with one, unless a constructor has made it so. Entries of the
  * hash part keep their places when they become nil, until the hash part has to grow, so that a traversal may
  * clear the entries that it visits.
+ *
+ * A script that builds many tables spends most of its time in the garbage collector, so a table has few fields, and an entry
+ * is not an object.
  */
 
 import { createHash } from 'node:crypto';
@@ -13,34 +16,38 @@ import { MAX_LAYOUT_ENTRIES, MAX_LAYOUT_RESIZES, NodeLayout } from './node-layou
 import { capacityFor, IndexHistogram, isIndex, MAX_ITEMS } from './table-shape.js';
 import type { LuaValue } from './value.js';
 
-/** A key of the hash part and its value; nil if there is none (any more). */
-export interface Slot {
-  readonly key: LuaValue;
-  value: LuaValue;
-  /** Its index in the order of traversals. */
-  place: number;
-  /** Compiled code refers to this slot, so it stays in the table even if its value is nil. */
-  pinned: boolean;
+/** The state that few tables need. The others share DEFAULT_RARE_DATA, which never changes. */
+class RareData {
+  isReadonly = false;
+  /** The array may have holes, or the hash part may hold indices. */
+  isSparse = false;
+  /** The highest index whose clearing has shortened the array. A traversal may still be at that index. */
+  cleared = 0;
+  /** Entries up to this place never move, even if their values are nil. */
+  lastPinned = 0;
+  /** The pinned place of __index; 0 until the table is used as a metatable. */
+  indexHandlerPlace = 0;
 }
+
+const DEFAULT_RARE_DATA = new RareData();
+/** Shared, and never changed. To V8, `[]` would be an array of integers, and each access to entries would be polymorphic. */
+const NO_ENTRIES: LuaValue[] = [undefined].slice(1);
 
 export class LuaTable {
   /** The value of integer key i is items[i - 1]. */
   readonly items: LuaValue[];
   metatable: LuaTable | undefined = undefined;
-  /** Scripts cannot change the table. Code that writes on their behalf must check this flag. */
-  isReadonly = false;
-  /** An index of #order, by mapKey(). A table with a few string keys gets one only when it is used often. */
-  #slots: Map<LuaValue, Slot> | undefined = undefined;
-  #linearSearches = 0;
-  /** In the order of their insertion. */
-  #order: Slot[] | undefined = undefined;
-
-  #indexSlot: Slot | undefined = undefined;
-  /** The highest index whose clearing has shortened the array. A traversal may still be at that index. */
-  #cleared = 0;
-
-  /** The text of a status reply. Scripts rarely read it, so the `ok` field is created on first access. */
-  #status: string | undefined = undefined;
+  /**
+   * The hash part in the order of insertion: key, value, key, value. An entry's place is the index of its value, so it is odd.
+   * Other code may only read this array, and an insertion may replace it.
+   */
+  entries = NO_ENTRIES;
+  /**
+   * The places by mapKey(). A table with a few string keys gets this Map only when it is used often. Until then, this counts its
+   * linear searches.
+   */
+  #index: Map<LuaValue, number> | number = 0;
+  #rare = DEFAULT_RARE_DATA;
 
   /**
    * The size that the array part would have in Lua (table-shape.ts). This and #hashRoom affect only length().
@@ -51,44 +58,46 @@ export class LuaTable {
    * numeric keys has a NodeLayout instead, which simulates each node.
    */
   #hashRoom: number | NodeLayout = 0;
-  /** The array may have holes, or the hash part may hold indices. */
-  #isSparse = false;
 
   /** Takes ownership of the array. The sizes are those that Lua would preallocate. */
   constructor(items: LuaValue[] = [], arraySize = 0, hashSize = 0) {
     this.items = items;
     this.#arraySize = Math.max(arraySize, items.length);
     this.#hashRoom = hashSize;
-    this.#isSparse = hasHoles(items);
+    if (hasHoles(items)) this.#ownRareData().isSparse = true;
   }
 
   /** If true, `items` has no holes and holds all indices. */
   get isSequence(): boolean {
-    return !this.#isSparse;
+    return !this.#rare.isSparse;
   }
 
-  /** The table { ok = text }. */
-  static ofStatus(text: string): LuaTable {
-    const table = new LuaTable();
-    table.#status = text;
+  /** The table that setField() would make of these string keys and their values, which alternate. Takes ownership of the array. */
+  static ofFields(entries: LuaValue[], hashSize = 0): LuaTable {
+    const table = new LuaTable([], 0, hashSize);
+    const count = entries.length >> 1;
+    if (count <= UNINDEXED_FIELDS && areDistinctFields(entries)) {
+      table.entries = entries;
+      table.#hashRoom = Math.max(hashSize, capacityFor(count)) - count;
+    } else {
+      for (let place = 1; place < entries.length; place += 2)
+        table.setField(entries[place - 1], entries[place]);
+    }
     return table;
   }
 
-  /** The status text, if the script has not accessed the table. */
-  get untouchedStatus(): string | undefined {
-    return this.#status;
+  /** Scripts cannot change the table. Code that writes on their behalf must check this flag. */
+  get isReadonly(): boolean {
+    return this.#rare.isReadonly;
   }
 
-  #late(key: LuaValue): LuaValue {
-    if (this.#status === undefined) return undefined;
-    this.#complete();
-    return this.#find(key)?.value;
+  set isReadonly(isReadonly: boolean) {
+    this.#ownRareData().isReadonly = isReadonly;
   }
 
-  #complete(): void {
-    const text = this.#status!;
-    this.#status = undefined;
-    this.setField('ok', text);
+  #ownRareData(): RareData {
+    if (this.#rare === DEFAULT_RARE_DATA) this.#rare = new RareData();
+    return this.#rare;
   }
 
   /** The value of a key, without metamethods. */
@@ -100,17 +109,13 @@ export class LuaTable {
         if (value !== undefined) return value;
       }
     }
-    return this.#getHashed(key);
+    return this.getField(key);
   }
 
-  /** get() for a string key, which cannot be in the array. */
-  getField(key: string): LuaValue {
-    const slots = this.#slots;
-    return slots !== undefined && key.length <= LONGEST_HASHED ? slots.get(key)?.value : this.#getHashed(key);
-  }
-
-  #getHashed(key: LuaValue): LuaValue {
-    return this.#order === undefined ? this.#late(key) : this.#find(key)?.value;
+  /** get() for a key that is not in the array. */
+  getField(key: LuaValue): LuaValue {
+    const place = this.#find(key);
+    return place === undefined ? undefined : this.entries[place];
   }
 
   /** Sets a key, without metamethods. Precondition: it is neither nil nor NaN. */
@@ -120,7 +125,7 @@ export class LuaTable {
       return;
     }
     const { items } = this;
-    if (value !== undefined && !this.#isSparse && this.#order === undefined) {
+    if (value !== undefined && !this.#rare.isSparse && this.entries.length === 0) {
       // A fast path: replacing or appending an element leaves the table an array without holes or a hash
       // part.
       if (key > 0 && key <= items.length && Number.isInteger(key)) {
@@ -133,7 +138,6 @@ export class LuaTable {
         return;
       }
     }
-    if (this.#status !== undefined) this.#complete();
     if (!(key > 0 && key <= this.#arraySize && Number.isInteger(key)))
       this.#countInHashPart(key, this.get(key), value);
     this.#setNumber(key, value);
@@ -145,20 +149,20 @@ export class LuaTable {
       items[key - 1] = value;
       if (value !== undefined) return;
       if (key === items.length) this.#trim();
-      else this.#isSparse = true;
+      else this.#ownRareData().isSparse = true;
     } else if (key === items.length + 1 && value !== undefined) {
       if ((key & 0xfffff) === 0 || key > MAX_ITEMS) reserveItems(key);
       items.push(value);
-      if (this.#slots !== undefined) this.#adopt(key);
+      if (typeof this.#index !== 'number') this.#adopt(key);
     } else {
       this.#setHashedNumber(key, value);
     }
   }
 
   #setHashedNumber(key: number, value: LuaValue): void {
-    if (value !== undefined && isIndex(key)) this.#isSparse = true;
-    const slot = this.#find(key);
-    if (slot !== undefined) slot.value = value;
+    if (value !== undefined && isIndex(key)) this.#ownRareData().isSparse = true;
+    const place = this.#find(key);
+    if (place !== undefined) this.entries[place] = value;
     else if (value === undefined) return;
     else if (this.#isDue() && this.#gather()) this.#setNumber(key, value);
     else this.#insert(key, value);
@@ -166,22 +170,22 @@ export class LuaTable {
 
   /** set() for a key that is not a number. */
   setField(key: LuaValue, value: LuaValue): void {
-    if (this.#status !== undefined) this.#complete();
-    const slot = this.#find(key);
+    const place = this.#find(key);
     const room = this.#hashRoom;
-    if (slot === undefined && value !== undefined && typeof room === 'number' && !this.#isSparse) {
+    if (place === undefined && value !== undefined && typeof room === 'number' && !this.#rare.isSparse) {
       // An inline #countInHashPart() for a new field of a record.
       this.#insert(key, value);
       if (room > 0) this.#hashRoom = room - 1;
       else {
-        const fields = countValues(this.#order!);
+        const fields = countValues(this.entries);
         this.#arraySize = capacityFor(this.items.length);
         this.#hashRoom = capacityFor(fields) - fields;
       }
       return;
     }
-    if (slot?.value === undefined || value === undefined) this.#countInHashPart(key, slot?.value, value);
-    if (slot !== undefined) slot.value = value;
+    const old = place === undefined ? undefined : this.entries[place];
+    if (old === undefined || value === undefined) this.#countInHashPart(key, old, value);
+    if (place !== undefined) this.entries[place] = value;
     else if (value !== undefined) this.#insert(key, value);
   }
 
@@ -208,7 +212,7 @@ export class LuaTable {
     const oldArraySize = this.#arraySize;
     let inArray = items.length + (typeof key === 'number' && key === items.length + 1 ? 1 : 0);
     this.#arraySize = capacityFor(inArray);
-    if (this.#isSparse || (isIndex(key) && key > inArray)) {
+    if (this.#rare.isSparse || (isIndex(key) && key > inArray)) {
       const indices = this.#countIndices();
       indices.add(key);
       ({ size: this.#arraySize, used: inArray } = indices.arrayPart());
@@ -220,9 +224,12 @@ export class LuaTable {
   }
 
   #hasNoHashedKeys(arraySize: number): boolean {
-    const inArray = ({ key, value }: Slot): boolean =>
-      value === undefined || (isIndex(key) && key <= arraySize);
-    return this.items.length <= arraySize && (this.#order?.every(inArray) ?? true);
+    const { entries } = this;
+    for (let place = 1; place < entries.length; place += 2) {
+      const key = entries[place - 1];
+      if (entries[place] !== undefined && !(isIndex(key) && key <= arraySize)) return false;
+    }
+    return this.items.length <= arraySize;
   }
 
   /** Makes the layout of the resized hash part. False if the old layout is unknown, or too expensive to follow. */
@@ -241,20 +248,21 @@ export class LuaTable {
   }
 
   #countIndices(): IndexHistogram {
-    const { items } = this;
+    const { items, entries } = this;
     const indices = new IndexHistogram();
     for (let i = 0; i < items.length; i++) if (items[i] !== undefined) indices.add(i + 1);
-    for (const { key, value } of this.#order ?? []) if (value !== undefined) indices.add(key);
+    for (let place = 1; place < entries.length; place += 2)
+      if (entries[place] !== undefined) indices.add(entries[place - 1]);
     return indices;
   }
 
   /** Sets a field only if it already has a value. Returns whether it did. */
   replaceField(key: string, value: LuaValue): boolean {
-    if (this.#status !== undefined) this.#complete();
-    const slot = this.#find(key);
-    if (slot === undefined || slot.value === undefined) return false;
-    if (value === undefined) this.#countInHashPart(key, slot.value, value);
-    slot.value = value;
+    const place = this.#find(key);
+    const { entries } = this;
+    if (place === undefined || entries[place] === undefined) return false;
+    if (value === undefined) this.#countInHashPart(key, entries[place], value);
+    entries[place] = value;
     return true;
   }
 
@@ -267,30 +275,35 @@ export class LuaTable {
       else items.push(values[i]);
     }
     this.#arraySize = Math.max(this.#arraySize, values.length);
-    this.#isSparse ||= hasHoles(values);
-    if (this.#slots !== undefined) this.#adopt(items.length);
+    if (hasHoles(values)) this.#ownRareData().isSparse = true;
+    if (typeof this.#index !== 'number') this.#adopt(items.length);
     return this;
   }
 
-  /** Returns a string key's slot, pinned so that it stays valid while the value is nil. */
-  slot(key: string): Slot {
-    if (this.#status !== undefined) this.#complete();
-    const slot = this.#find(key) ?? this.#insert(key, undefined);
-    slot.pinned = true;
-    return slot;
+  /** Returns a string key's place, which then stays valid even while its value is nil. */
+  pin(key: string): number {
+    const place = this.#find(key) ?? this.#insert(key, undefined);
+    const rare = this.#ownRareData();
+    rare.lastPinned = Math.max(rare.lastPinned, place);
+    return place;
+  }
+
+  /** Sets the value at a place from pin(). */
+  setPinned(place: number, value: LuaValue): void {
+    this.entries[place] = value;
   }
 
   /** This metatable's __index, without a look-up. */
   get indexHandler(): LuaValue {
-    this.#indexSlot ??= this.slot('__index');
-    return this.#indexSlot.value;
+    if (this.#rare.indexHandlerPlace === 0) this.#ownRareData().indexHandlerPlace = this.pin('__index');
+    return this.entries[this.#rare.indexHandlerPlace];
   }
 
   /**
    * Returns a border, as `#t` does: an index n for which t[n + 1] is nil, and t[n] is not nil unless n is 0.
    */
   length(): number {
-    return this.#isSparse ? this.#searchBorder() : this.items.length;
+    return this.#rare.isSparse ? this.#searchBorder() : this.items.length;
   }
 
   /** Bisects Lua's array part if that ends with nil. Otherwise an exponential search starts at its end. */
@@ -314,8 +327,8 @@ export class LuaTable {
 
   /** The number of keys that have a value. */
   count(): number {
-    let count = this.items.length + (this.places === 0 ? 0 : countValues(this.#order!));
-    if (this.#isSparse) for (const item of this.items) if (item === undefined) count--;
+    let count = this.items.length + countValues(this.entries);
+    if (this.#rare.isSparse) for (const item of this.items) if (item === undefined) count--;
     return count;
   }
 
@@ -323,8 +336,8 @@ export class LuaTable {
   maxNumericKey(): number {
     let max = this.items.length;
     while (max > 0 && this.items[max - 1] === undefined) max--;
-    for (let place = this.placeFrom(0); place >= 0; place = this.placeFrom(place + 1)) {
-      const { key } = this.at(place);
+    for (let place = this.placeFrom(1); place >= 0; place = this.placeFrom(place + 2)) {
+      const key = this.entries[place - 1];
       if (typeof key === 'number' && key > max) max = key;
     }
     return max;
@@ -332,85 +345,66 @@ export class LuaTable {
 
   /** Returns the entry after `key` (the first for nil), or undefined after the last. Throws if the key is not in the table. */
   next(key: LuaValue): [LuaValue, LuaValue] | undefined {
-    if (this.#status !== undefined) this.#complete();
     const { items } = this;
-    let place = 0;
-    const slot = key === undefined ? undefined : this.#find(key);
-    if (slot === undefined) {
+    const previous = key === undefined ? undefined : this.#find(key);
+    if (previous === undefined) {
       const index = key ?? 0;
       if (
         typeof index !== 'number' ||
         index < 0 ||
-        index > Math.max(items.length, this.#cleared) ||
+        index > Math.max(items.length, this.#rare.cleared) ||
         !Number.isInteger(index) ||
         key === 0
       )
         throw new RangeError('no such key');
       for (let i = index; i < items.length; i++) if (items[i] !== undefined) return [i + 1, items[i]];
-    } else {
-      place = slot.place + 1;
     }
-    place = this.placeFrom(place);
-    if (place < 0) return undefined;
-    const found = this.#order![place]!;
-    return [found.key, found.value];
+    const place = this.placeFrom(previous === undefined ? 1 : previous + 2);
+    return place < 0 ? undefined : [this.entries[place - 1], this.entries[place]];
   }
 
-  /**
-   * The first index in the hash part, at or after `place`, whose slot has a value; negative if there is none.
-   */
+  /** The first place, at or after this one, that has a value; negative if there is none. */
   placeFrom(place: number): number {
-    if (this.#status !== undefined) this.#complete();
-    const order = this.#order;
-    if (order === undefined) return -1;
-    for (let at = place; at < order.length; at++) if (order[at]!.value !== undefined) return at;
+    const { entries } = this;
+    for (let at = place; at < entries.length; at += 2) if (entries[at] !== undefined) return at;
     return -1;
   }
 
-  at(place: number): Slot {
-    return this.#order![place]!;
-  }
-
-  /** The number of slots in the hash part, with or without values. */
+  /** The number of entries in the hash part, with or without values. */
   get places(): number {
-    if (this.#status !== undefined) this.#complete();
-    return this.#order === undefined ? 0 : this.#order.length;
+    return this.entries.length >> 1;
   }
 
-  #find(key: LuaValue): Slot | undefined {
-    return this.#slots === undefined ? this.#searchLinearly(key) : this.#slots.get(mapKey(key));
+  #find(key: LuaValue): number | undefined {
+    const index = this.#index;
+    return typeof index === 'number' ? this.#searchLinearly(key, index) : index.get(mapKey(key));
   }
 
-  #searchLinearly(key: LuaValue): Slot | undefined {
-    const order = this.#order;
-    if (order === undefined || typeof key !== 'string') return undefined;
-    if (++this.#linearSearches > MAX_LINEAR_SEARCHES) this.#buildIndex();
-    for (let i = 0; i < order.length; i++) if (order[i]!.key === key) return order[i];
+  #searchLinearly(key: LuaValue, searches: number): number | undefined {
+    const { entries } = this;
+    if (entries.length === 0 || typeof key !== 'string') return undefined;
+    this.#index = searches < MAX_LINEAR_SEARCHES ? searches + 1 : buildIndex(entries);
+    for (let i = 0; i < entries.length; i += 2) if (entries[i] === key) return i + 1;
     return undefined;
   }
 
-  #buildIndex(): void {
-    const slots = new Map<LuaValue, Slot>();
-    for (const slot of this.#order ?? []) slots.set(mapKey(slot.key), slot);
-    this.#slots = slots;
-  }
-
-  #insert(key: LuaValue, value: LuaValue): Slot {
-    if (this.#slots === undefined && (this.places >= UNINDEXED_FIELDS || typeof key !== 'string'))
-      this.#buildIndex();
+  /** Returns the place of the new entry. */
+  #insert(key: LuaValue, value: LuaValue): number {
+    if (typeof this.#index === 'number' && (this.places >= UNINDEXED_FIELDS || typeof key !== 'string'))
+      this.#index = buildIndex(this.entries);
     if (this.#isDue()) {
       this.#compact();
       // The Map is about to double.
       reserve(64 * this.places);
     }
-    const order = this.#order;
-    const slot: Slot = { key, value, place: order?.length ?? 0, pinned: false };
-    this.#slots?.set(mapKey(key), slot);
+    const { entries } = this;
+    const place = entries.length + 1;
+    if (typeof this.#index !== 'number') this.#index.set(mapKey(key), place);
     // The first push allocates room for 16 more, which small tables do not need.
-    if (order === undefined) this.#order = [slot];
-    else if (order.length === 1) this.#order = [order[0]!, slot];
-    else order.push(slot);
-    return slot;
+    if (place === 1) this.entries = [key, value];
+    else if (place === 3) this.entries = [entries[0], entries[1], key, value];
+    else entries.push(key, value);
+    return place;
   }
 
   /** Whether to compact: true each time the hash part doubles. */
@@ -421,33 +415,34 @@ export class LuaTable {
 
   /** Moves indices to the array if it would then be more than half full, as Lua does. Returns whether any moved. */
   #gather(): boolean {
-    const { items } = this;
-    const order = this.#order!;
+    const { items, entries } = this;
     const { size } = this.#countIndices().arrayPart();
     let last = items.length;
-    for (const { key, value } of order)
-      if (value !== undefined && isIndex(key) && key <= size && key > last) last = key;
+    for (let place = 1; place < entries.length; place += 2) {
+      const key = entries[place - 1];
+      if (entries[place] !== undefined && isIndex(key) && key <= size && key > last) last = key;
+    }
     if (last === items.length) return false;
     for (let i = items.length + 1; i <= last; i++) items.push(this.#take(i));
     this.#adopt(last);
     return true;
   }
 
-  /** Drops slots whose value is nil. */
+  /** Drops the entries whose value is nil, after the last pinned one. */
   #compact(): void {
-    const order = this.#order!;
-    if (countValues(order) > order.length / 2) return;
-    const kept = order.filter((slot) => slot.value !== undefined || slot.pinned);
-    // Compact only if that removes half the slots. Otherwise a table that is repeatedly cleared at the same
+    const { entries } = this;
+    const { lastPinned } = this.#rare;
+    const isKept = (place: number): boolean => place <= lastPinned || entries[place] !== undefined;
+    // Compact only if that removes half the entries. Otherwise a table that is repeatedly cleared at the same
     // size would be compacted every time.
-    if (kept.length > order.length / 2) return;
-    const slots = this.#slots;
-    for (const slot of order) {
-      const isGone = slot.value === undefined && !slot.pinned;
-      if (isGone && slots?.get(mapKey(slot.key)) === slot) slots.delete(mapKey(slot.key));
-    }
-    for (const [place, slot] of kept.entries()) slot.place = place;
-    this.#order = kept;
+    let count = 0;
+    for (let place = 1; place < entries.length; place += 2) if (isKept(place)) count++;
+    if (count > this.places / 2) return;
+    const kept: LuaValue[] = [];
+    for (let place = 1; place < entries.length; place += 2)
+      if (isKept(place)) kept.push(entries[place - 1], entries[place]);
+    if (typeof this.#index !== 'number') this.#index = buildIndex(kept);
+    this.entries = kept;
   }
 
   /** Moves the indices that follow `last`, the new end of the array, out of the hash part. */
@@ -457,19 +452,23 @@ export class LuaTable {
       this.items.push(value);
   }
 
-  /** Removes an index from the hash part and returns its value. Its slot stays in #order, empty. */
-  #take(index: number): LuaValue {
-    const slot = this.#slots?.get(index);
-    if (slot === undefined) return undefined;
-    this.#slots!.delete(index);
-    const { value } = slot;
-    slot.value = undefined;
+  /** Removes an index from the hash part and returns its value. Its entry stays, without key or value. */
+  #take(key: number): LuaValue {
+    const index = this.#index;
+    if (typeof index === 'number') return undefined;
+    const place = index.get(key);
+    if (place === undefined) return undefined;
+    index.delete(key);
+    const { entries } = this;
+    const value = entries[place];
+    entries[place - 1] = undefined;
+    entries[place] = undefined;
     return value;
   }
 
   #trim(): void {
     const { items } = this;
-    if (items.length > this.#cleared) this.#cleared = items.length;
+    if (items.length > this.#rare.cleared) this.#ownRareData().cleared = items.length;
     while (items.length > 0 && items[items.length - 1] === undefined) items.pop();
   }
 }
@@ -486,10 +485,26 @@ const mapKey = (key: LuaValue): LuaValue =>
 const digestKey = (key: string): string =>
   `\u0100${createHash('sha256').update(key, 'latin1').digest('base64')}`;
 
-function countValues(slots: readonly Slot[]): number {
+function buildIndex(entries: readonly LuaValue[]): Map<LuaValue, number> {
+  const index = new Map<LuaValue, number>();
+  for (let i = 0; i < entries.length; i += 2)
+    if (entries[i] !== undefined) index.set(mapKey(entries[i]), i + 1);
+  return index;
+}
+
+function countValues(entries: readonly LuaValue[]): number {
   let count = 0;
-  for (let i = 0; i < slots.length; i++) if (slots[i]!.value !== undefined) count++;
+  for (let place = 1; place < entries.length; place += 2) if (entries[place] !== undefined) count++;
   return count;
+}
+
+/** Whether no value is nil and no key is repeated. */
+function areDistinctFields(entries: readonly LuaValue[]): boolean {
+  for (let i = 0; i < entries.length; i += 2) {
+    if (entries[i + 1] === undefined) return false;
+    for (let j = 0; j < i; j += 2) if (entries[j] === entries[i]) return false;
+  }
+  return true;
 }
 
 function hasHoles(items: readonly LuaValue[]): boolean {

@@ -61,16 +61,16 @@ describe('a table', () => {
     expect(() => table.next(1.5)).toThrow(RangeError);
   });
 
-  it('drops cleared keys, but never a slot that is still referenced', () => {
+  it('drops cleared keys, but never a pinned one', () => {
     const table = new LuaTable();
-    const slot = table.slot('held');
+    const place = table.pin('held');
     for (let i = 0; i < 10_000; i++) {
       table.set(`key ${i}`, i);
       table.set(`key ${i}`, undefined);
     }
     expect(table.places).toBeLessThan(100);
     table.set('held', 1);
-    expect(slot.value).toBe(1);
+    expect(table.entries[place]).toBe(1);
   });
 
   it('keeps keys of different types apart', () => {

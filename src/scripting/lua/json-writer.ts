@@ -1,0 +1,106 @@
+/** Builds JSON text in a buffer, because joining short strings would allocate a rope node for each. */
+
+import { checked } from './allocation.js';
+import { keepHiddenClasses } from './hidden-classes.js';
+
+const BUFFER_BYTES = 16 * 1024;
+/** Shared by all writers. Encoding runs no Lua code, so their uses never overlap. */
+const buffer = Buffer.alloc(BUFFER_BYTES);
+
+/** A longer string without escapes is not copied. Other strings are copied in pieces of this length. */
+const PIECE_LENGTH = 128;
+const LONGEST_ESCAPE = 6;
+/** Matches a string that needs no escapes. V8 does this faster than it searches for a special character. */
+const PLAIN = /^[ !#-.0-[\]-~\x80-\xff]*$/;
+/** Slashes are escaped too, so that "</script>" cannot end an HTML script element. */
+const SHORT_ESCAPES: Readonly<Record<string, string>> = {
+  '"': '\\"',
+  '\\': '\\\\',
+  '/': '\\/',
+  '\b': '\\b',
+  '\t': '\\t',
+  '\n': '\\n',
+  '\f': '\\f',
+  '\r': '\\r',
+};
+/** The escape of each byte that needs one. */
+const ESCAPES = Array.from({ length: 256 }, (_, code) => {
+  const character = String.fromCharCode(code);
+  if (PLAIN.test(character)) return undefined;
+  return SHORT_ESCAPES[character] ?? `\\u${code.toString(16).padStart(4, '0')}`;
+});
+
+export class JsonWriter {
+  /** The text before the bytes in the buffer. */
+  #flushed = '';
+  #used = 0;
+
+  byte(code: number): void {
+    this.#makeRoom(1);
+    buffer[this.#used++] = code;
+  }
+
+  /** Writes a keyword, or the text of a number. */
+  token(text: string): void {
+    this.#makeRoom(text.length);
+    this.#used = copy(text, this.#used);
+  }
+
+  /** Writes an integer from 0 to 2^31 - 1. */
+  digits(value: number): void {
+    let count = 1;
+    for (let rest = value; rest >= 10; rest = (rest / 10) | 0) count++;
+    this.#makeRoom(count);
+    const start = this.#used;
+    this.#used += count;
+    for (let rest = value; count > 0; rest = (rest / 10) | 0) buffer[start + --count] = 48 + (rest % 10);
+  }
+
+  /** Writes a string with its quotation marks and escapes. */
+  string(text: string): void {
+    this.byte(34);
+    if (text.length <= PIECE_LENGTH) this.#escape(text, 0, text.length);
+    else this.#longString(text);
+    this.byte(34);
+  }
+
+  /** Returns all the text so far. */
+  flush(): string {
+    this.#flushed = checked(this.#flushed + buffer.toString('latin1', 0, this.#used));
+    this.#used = 0;
+    return this.#flushed;
+  }
+
+  #longString(text: string): void {
+    if (PLAIN.test(text)) this.#flushed = this.flush() + text;
+    else
+      for (let at = 0; at < text.length; at += PIECE_LENGTH)
+        this.#escape(text, at, Math.min(text.length, at + PIECE_LENGTH));
+  }
+
+  #escape(text: string, from: number, to: number): void {
+    this.#makeRoom(LONGEST_ESCAPE * (to - from));
+    const bytes = buffer;
+    const escapes = ESCAPES;
+    let used = this.#used;
+    for (let i = from; i < to; i++) {
+      const code = text.charCodeAt(i);
+      const escaped = escapes[code];
+      if (escaped === undefined) bytes[used++] = code;
+      else used = copy(escaped, used);
+    }
+    this.#used = used;
+  }
+
+  #makeRoom(bytes: number): void {
+    if (this.#used + bytes > BUFFER_BYTES) this.flush();
+  }
+}
+
+/** Copies text into the buffer, and returns the offset of its end. */
+function copy(text: string, offset: number): number {
+  for (let i = 0; i < text.length; i++) buffer[offset + i] = text.charCodeAt(i);
+  return offset + text.length;
+}
+
+keepHiddenClasses(new JsonWriter());
