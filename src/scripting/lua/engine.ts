@@ -229,7 +229,7 @@ export class LuaEngine implements FunctionEngine {
     this.#api.reset();
     useMemoryCheck(this.calls.hasRoom);
     try {
-      const [value] = this.#scripts.run(fn, args);
+      const value = this.#scripts.run(fn, args)[0];
       return new ResultWriter(resp, this.#api.resp).write(value);
     } catch (error) {
       return uncaught(isRangeError(error) ? caught(error) : error);

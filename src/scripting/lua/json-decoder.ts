@@ -17,7 +17,7 @@ const MAX_PENDING = 32;
 /** V8 copies a slice of up to this length. A longer one would keep the whole text alive. */
 const LONGEST_CACHED_NAME = 12;
 /** Member names by a hash of their characters, so that the objects of a document share them. */
-const recentNames: string[] = Array.from({ length: 256 }, () => '');
+const recentNames = new Array<string>(256).fill('');
 
 /** The syntax that C's strtod and strtoul accept. */
 const NUMBER =

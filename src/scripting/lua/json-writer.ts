@@ -7,13 +7,13 @@ const BUFFER_BYTES = 16 * 1024;
 /** Shared by all writers. Encoding runs no Lua code, so their uses never overlap. */
 const buffer = Buffer.alloc(BUFFER_BYTES);
 
-/** A longer string without escapes is not copied. Other strings are copied in pieces of this length. */
-const PIECE_LENGTH = 128;
+/** Up to this length, a loop over a string is faster than a regular expression and a native copy. */
+const PIECE_LENGTH = 32;
 const LONGEST_ESCAPE = 6;
 /** Matches a string that needs no escapes. V8 does this faster than it searches for a special character. */
 const PLAIN = /^[ !#-.0-[\]-~\x80-\xff]*$/;
 /** Slashes are escaped too, so that "</script>" cannot end an HTML script element. */
-const SHORT_ESCAPES: Readonly<Record<string, string>> = {
+const LISTED_ESCAPES: Readonly<Record<string, string>> = {
   '"': '\\"',
   '\\': '\\\\',
   '/': '\\/',
@@ -22,13 +22,12 @@ const SHORT_ESCAPES: Readonly<Record<string, string>> = {
   '\n': '\\n',
   '\f': '\\f',
   '\r': '\\r',
+  '\x7f': '\\u007f',
 };
 /** The escape of each byte that needs one. */
-const ESCAPES = Array.from({ length: 256 }, (_, code) => {
-  const character = String.fromCharCode(code);
-  if (PLAIN.test(character)) return undefined;
-  return SHORT_ESCAPES[character] ?? `\\u${code.toString(16).padStart(4, '0')}`;
-});
+const ESCAPES = new Array<string | undefined>(256).fill(undefined);
+for (let code = 0; code < 32; code++) ESCAPES[code] = `\\u${code.toString(16).padStart(4, '0')}`;
+for (const [character, escaped] of Object.entries(LISTED_ESCAPES)) ESCAPES[character.charCodeAt(0)] = escaped;
 
 export class JsonWriter {
   /** The text before the bytes in the buffer. */
@@ -72,10 +71,11 @@ export class JsonWriter {
   }
 
   #longString(text: string): void {
-    if (PLAIN.test(text)) this.#flushed = this.flush() + text;
-    else
-      for (let at = 0; at < text.length; at += PIECE_LENGTH)
-        this.#escape(text, at, Math.min(text.length, at + PIECE_LENGTH));
+    const { length } = text;
+    if (!PLAIN.test(text)) {
+      for (let at = 0; at < length; at += PIECE_LENGTH) this.#escape(text, at, Math.min(length, at + PIECE_LENGTH));
+    } else if (this.#used + length <= BUFFER_BYTES) this.#used += buffer.write(text, this.#used, 'latin1');
+    else this.#flushed = this.flush() + text;
   }
 
   #escape(text: string, from: number, to: number): void {

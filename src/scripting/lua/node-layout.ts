@@ -4,6 +4,7 @@
  * it. So the layout decides when the hash part is full and the table is resized, and with that `#t`
  * (table-shape.ts). It stores no values.
  */
+import { keepHiddenClasses } from './hidden-classes.js';
 import type { LuaValue } from './value.js';
 
 /**
@@ -91,3 +92,5 @@ export class NodeLayout {
     return ((halves[0]! + halves[1]!) >>> 0) % ((this.#nodes.length - 1) | 1);
   }
 }
+
+keepHiddenClasses(new NodeLayout(1, { get: () => undefined }, 0));

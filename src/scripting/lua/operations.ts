@@ -286,6 +286,14 @@ export function forNumber(value: LuaValue, what: 'initial value' | 'limit' | 'st
   return number;
 }
 
+/**
+ * Counts a step, and returns the steps until the next tick. If each Lua function had its own call of tick(), V8 would optimize
+ * the function before that call had ever run, and discard the code when it does.
+ */
+export const countStep = (steps: number, tick: () => number): number => (steps > 0 ? steps - 1 : tick());
+// V8 records nothing about the first calls of a function, so a script's first tick alone would not count.
+for (let i = 0; i < 100; i++) countStep(0, () => 0);
+
 /** Appends all results of a call to a list. */
 export function append(list: LuaValue[], result: LuaResult): LuaValue[] {
   if (Array.isArray(result)) for (const value of result) list.push(value);

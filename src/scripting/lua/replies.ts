@@ -82,6 +82,7 @@ export class ResultWriter {
       return { encoded: `${counted ? '!' : '-'}${oneLine(value.getField('err') as string)}\r\n` };
     }
     if (value instanceof HugeString) return value.bytes;
+    if (!(value instanceof LuaTable)) return { encoded: this.#scalar(value) };
     const out = new LongText();
     this.#append(out, value, 0);
     return { encoded: out.toString() };
