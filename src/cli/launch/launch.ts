@@ -8,7 +8,7 @@ import { compileCached } from './code-cache.js';
 import { limitHeapGrowth } from './heap-growth.js';
 import { exitOnEarlySignals } from './init-signals.js';
 import { disableMemoryReducer } from './memory-reducer.js';
-import { execWithSemiSpace, freeSemiSpaceOfWorkers } from './semi-space.js';
+import { execWithSemiSpace, freeSemiSpaceOfWorkers, scavengeEarly } from './semi-space.js';
 
 /** An export of a bundle. It calls `started` once, when the code that such a run typically needs has run. */
 export type Main = (started: () => void) => Promise<void>;
@@ -24,6 +24,7 @@ function launch(bundle: string, entry: string, use: string, onStarted?: () => vo
   disableMemoryReducer();
   if (bundle === 'kvasir-server.js') {
     limitHeapGrowth();
+    scavengeEarly();
     freeSemiSpaceOfWorkers();
   }
   const { script, saveCache } = compileCached(file, use);

@@ -30,3 +30,11 @@ export function execWithSemiSpace(): void {
 export function freeSemiSpaceOfWorkers(): void {
   if (process.versions.bun === undefined) setFlagsFromString('--max-semi-space-size=0');
 }
+
+/**
+ * V8 schedules a collection of the young generation once it is 80% full. That task runs between commands, when the tables of scripts
+ * are garbage. An earlier one leaves more room for the next script, during which a collection would have to copy its tables.
+ */
+export function scavengeEarly(): void {
+  if (process.versions.bun === undefined) setFlagsFromString('--minor-gc-task-trigger=50');
+}
