@@ -183,7 +183,8 @@ class FunctionCompiler {
       start += `var ${nameOf(body.oldVararg)}=oldVararg(rest);`;
     }
     if (body.usesVararg && body.oldVararg !== undefined) start += `var ${nameOf(body.oldVararg)};`;
-    let statements = (body.calls ? `${at(body.line)}steps=countStep(steps,tick);` : '') + this.#block(body.body);
+    let statements =
+      (body.calls ? `${at(body.line)}steps=countStep(steps,tick);` : '') + this.#block(body.body);
     const temporaries = Array.from({ length: this.#most }, (_, i) => `t${i}`);
     if (temporaries.length > 0) start = `var ${temporaries.join(',')};${start}`;
     const last = body.body[body.body.length - 1];

@@ -83,7 +83,7 @@ export function parses(source: string): boolean {
 }
 
 /** The heap of a library's own globals, measured on Node 20. */
-const GLOBALS_BYTES = 5200;
+const GLOBALS_BYTES = 3700;
 
 const ONLY_ON_LOAD = 'ERR server.register_function can only be called on FUNCTION LOAD command';
 

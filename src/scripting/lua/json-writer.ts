@@ -73,7 +73,8 @@ export class JsonWriter {
   #longString(text: string): void {
     const { length } = text;
     if (!PLAIN.test(text)) {
-      for (let at = 0; at < length; at += PIECE_LENGTH) this.#escape(text, at, Math.min(length, at + PIECE_LENGTH));
+      for (let at = 0; at < length; at += PIECE_LENGTH)
+        this.#escape(text, at, Math.min(length, at + PIECE_LENGTH));
     } else if (this.#used + length <= BUFFER_BYTES) this.#used += buffer.write(text, this.#used, 'latin1');
     else this.#flushed = this.flush() + text;
   }

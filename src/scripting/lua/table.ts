@@ -439,10 +439,17 @@ export class LuaTable {
     for (let place = 1; place < entries.length; place += 2) if (isKept(place)) count++;
     if (count > this.places / 2) return;
     const kept: LuaValue[] = [];
-    for (let place = 1; place < entries.length; place += 2)
+    const newPlaces: number[] = [];
+    for (let place = 1; place < entries.length; place += 2) {
+      newPlaces.push(kept.length + 1);
       if (isKept(place)) kept.push(entries[place - 1], entries[place]);
-    if (typeof this.#index !== 'number') this.#index = buildIndex(kept);
+    }
     this.entries = kept;
+    if (typeof this.#index === 'number') return;
+    // buildIndex() would digest long keys again.
+    const index = new Map<LuaValue, number>();
+    for (const [key, place] of this.#index) if (isKept(place)) index.set(key, newPlaces[place >> 1]!);
+    this.#index = index;
   }
 
   /** Moves the indices that follow `last`, the new end of the array, out of the hash part. */
@@ -452,7 +459,7 @@ export class LuaTable {
       this.items.push(value);
   }
 
-  /** Removes an index from the hash part and returns its value. Its entry stays, without key or value. */
+  /** Removes an index from the hash part and returns its value. Its entry stays, empty. */
   #take(key: number): LuaValue {
     const index = this.#index;
     if (typeof index === 'number') return undefined;
@@ -461,7 +468,6 @@ export class LuaTable {
     index.delete(key);
     const { entries } = this;
     const value = entries[place];
-    entries[place - 1] = undefined;
     entries[place] = undefined;
     return value;
   }
@@ -487,8 +493,7 @@ const digestKey = (key: string): string =>
 
 function buildIndex(entries: readonly LuaValue[]): Map<LuaValue, number> {
   const index = new Map<LuaValue, number>();
-  for (let i = 0; i < entries.length; i += 2)
-    if (entries[i] !== undefined) index.set(mapKey(entries[i]), i + 1);
+  for (let i = 0; i < entries.length; i += 2) index.set(mapKey(entries[i]), i + 1);
   return index;
 }
 

@@ -37,3 +37,26 @@ test('cjson rounds decimal fractions correctly', () => {
     }
   }
 });
+
+const recode = state.load('return cjson.encode(cjson.decode(...))', '@script');
+
+function expectRoundTrip(value: unknown): void {
+  const text = JSON.stringify(value);
+  expect(state.run(recode, [text])).toEqual([text]);
+}
+
+test.each([1, 16, 17, 32, 33, 600])('cjson keeps the names and order of %i members', (length) => {
+  const items = Array.from({ length }, (_, i) => [i, { [`${'n'.repeat(i % 15)}\n`]: [-i] }]);
+  expectRoundTrip([items, Object.fromEntries(items.map((item, i) => [`${i}n${'n'.repeat(i % 15)}`, item]))]);
+});
+
+test("cjson writes each kind of value across the end of the encoder's buffer", () => {
+  for (const value of [2 ** 31 - 1, 2 ** 31, -1.5, false, 'é'.repeat(33), '\x01'.repeat(33)])
+    for (let length = 16_170; length < 16_390; length++) expectRoundTrip(['x'.repeat(length), value]);
+});
+
+test('cjson rounds integers to its precision', () => {
+  const source =
+    'local j = cjson.new() j.encode_number_precision(9) return j.encode({123456789, 1234567891})';
+  expect(outcome(source)).toEqual(['[123456789,1.23456789e+09]']);
+});

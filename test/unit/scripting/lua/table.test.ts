@@ -73,6 +73,23 @@ describe('a table', () => {
     expect(table.entries[place]).toBe(1);
   });
 
+  it('made from fields skips nil values, and keeps the last value of a repeated key', () => {
+    const table = LuaTable.ofFields(['a', 1, 'b', undefined, 'c', 3, 'a', 4]);
+    table.set('b', 5);
+    expect(keys(table)).toEqual(['a', 'c', 'b']);
+    expect(table.get('a')).toBe(4);
+  });
+
+  it('shares no state with other tables', () => {
+    const table = new LuaTable([undefined, 2]);
+    table.isReadonly = true;
+    table.set('__index', 1);
+    expect(table.indexHandler).toBe(1);
+    const other = new LuaTable();
+    other.set('name', 2);
+    expect([other.isReadonly, other.isSequence, other.indexHandler]).toEqual([false, true, undefined]);
+  });
+
   it('keeps keys of different types apart', () => {
     const table = new LuaTable();
     table.set(1, 'number');
