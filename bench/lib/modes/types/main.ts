@@ -46,12 +46,15 @@ async function freeKeys({ client }: BenchServer): Promise<number> {
   return Math.round((before - (await usedMemory())) / KEYS);
 }
 
-function rateRow({ title, depth = DEPTH }: Workload, samples: Sample[][]): Record<string, string> {
+function rateRow(
+  { title, clients = CLIENTS, depth = DEPTH }: Workload,
+  samples: Sample[][],
+): Record<string, string> {
   const medians = samples.map(medianSample);
   const ratios = samples[0]!.map((sample, i) => sample.throughput! / samples[1]![i]!.throughput!);
   return {
     Scenario: title,
-    depth: String(depth),
+    'clients × depth': `${clients} × ${depth}`,
     'req/s K ÷ R': ratioCell('throughput', medians[0]!.throughput! / medians[1]!.throughput!),
     'k req/s K / R': joinFigures(medians, 'throughput', 1e-3),
     'CPU µs/req': joinFigures(medians, 'cpuUs'),
@@ -82,9 +85,9 @@ export async function typesBench(
     prepare?: (server: BenchServer) => Promise<void>,
   ) => {
     for (const workload of workloads.filter((one) => chosen.includes(one))) {
-      const { send, depth = DEPTH, allowsNil = false } = workload;
+      const { send, clients = CLIENTS, depth = DEPTH, allowsNil = false } = workload;
       const work = { send: send.split(' '), keyspace: KEYS, valueSize: 0 };
-      const load = { work, clients: CLIENTS, pipeline: depth, seconds, warmup, allowsNil };
+      const load = { work, clients, pipeline: depth, seconds, warmup, allowsNil };
       const samples = await sampleRounds(servers, rounds, (server, seed) =>
         whileResumed(server, async () => {
           await prepare?.(server);
@@ -112,7 +115,7 @@ export async function typesBench(
   const options = `--types --bloom-module PATH --time-series-module PATH --rounds ${rounds} --seconds ${seconds}`;
   publish(settings.folder, 'types.md', [
     '# Sketches and time series',
-    `${provenance(options)}; ${versions(programs)}. ${CLIENTS} clients of kvasir-load; alternating rounds. ` +
+    `${provenance(options)}; ${versions(programs)}. Alternating rounds of kvasir-load. ` +
       `Queries run on ${KEYS} keys of ${ITEMS} items each, and adds start on empty keys. Values are random, with two decimals.`,
     markdownTable(rates),
     markdownTable(sizes),

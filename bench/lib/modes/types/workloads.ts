@@ -10,6 +10,8 @@ export interface Workload {
   send: string;
   /** The pipeline's depth, where replies are long. */
   depth?: number;
+  /** Fewer clients, where one turn of them all would fill much of a run. */
+  clients?: number;
   allowsNil?: boolean;
 }
 
@@ -100,12 +102,14 @@ export const TYPES: readonly TypeWorkloads[] = [
         name: 'ts-mrange',
         title: 'TS.MRANGE of 10 series, 100 samples each',
         send: `TS.MRANGE ${NEWEST_100} ${FILTER}`,
+        clients: 5,
         depth: 4,
       },
       {
         name: 'ts-mrange-group',
         title: 'TS.MRANGE, the sum of 17 maxima of 10 series',
         send: `TS.MRANGE - + AGGREGATION max 60000 ${FILTER} GROUPBY unit REDUCE sum`,
+        clients: 5,
         depth: 4,
       },
     ],
