@@ -53,7 +53,9 @@ bool add_sample(const Call& call, KeyWriter& key, Sample sample, Policy policy, 
     call.reply().integer(series.samples.last().time);
     return false;
   }
-  if (const std::optional<double> old = series.samples.find(sample.time)) {
+  // Finding the old value decodes its chunk.
+  const bool overwrites = policy == Policy::kLast && !std::isnan(sample.value);
+  if (const std::optional<double> old = overwrites ? std::nullopt : series.samples.find(sample.time)) {
     const std::optional<double> kept = resolve_duplicate(policy, *old, sample.value);
     if (!kept)
       return fail(call,
