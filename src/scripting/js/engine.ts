@@ -3,10 +3,11 @@
  * (boundary.ts), and is instrumented so that its functions can be stopped (instrument.ts).
  */
 import { setFlagsFromString } from 'node:v8';
-import { type Context, compileFunction, createContext } from 'node:vm';
+import { type Context, createContext } from 'node:vm';
 import { openAddon } from '../../native/addon.js';
 import { ARGUMENTS_IN_PLACE, apply } from '../../native/joined.js';
 import type { CommandArgument, ReplyValue } from '../../native/scripts.js';
+import { compileUncached } from '../compile-uncached.js';
 import { CHECKED_LENGTH, type HasRoom, hasRoomForText } from '../copies.js';
 import { programFlags } from '../flags.js';
 import { type LoadCause, LoadTimer } from '../load-timer.js';
@@ -293,20 +294,16 @@ function isAscii(text: string): boolean {
 }
 
 /**
- * Compiles an expression in strict mode, past V8's cache, which would keep the source after the library is gone.
+ * Compiles an expression in strict mode.
  * V8 may reject source that instrument.ts's parser accepted. The error includes the line.
  */
 function evaluator(library: string, expression: string, parsingContext?: Context): () => unknown {
-  // Node 20 caches only a vm.Script. Node 24 caches functions too.
-  setFlagsFromString('--no-compilation-cache');
   try {
     const options = { filename: library, ...(parsingContext && { parsingContext }) };
-    return compileFunction(`'use strict';return ${expression}`, [], options) as () => unknown;
+    return compileUncached(`'use strict';return ${expression}`, [], options) as () => unknown;
   } catch (error) {
     const { message, stack = library } = error as Error;
     throw new Error(`SyntaxError: ${message} (${stack.split('\n', 1)[0]})`);
-  } finally {
-    setFlagsFromString('--compilation-cache');
   }
 }
 

@@ -1,6 +1,6 @@
 /** A Lua 5.1 state as Valkey's scripts see it: its globals, and the loading and running of chunks. */
 
-import { compileFunction } from 'node:vm';
+import { compileUncached } from '../compile-uncached.js';
 import { isRangeError } from '../range-error.js';
 import { checked, reserve, useMemoryCheck } from './allocation.js';
 import type { CallFrames } from './call-frames.js';
@@ -240,8 +240,7 @@ function compileChunk(
       isDebugged ? 'debugged' : mode,
     );
     const filename = scriptName(chunkName, compiled.sites);
-    // Node 20 never frees what vm.Script has compiled.
-    const bind = compileFunction(compiled.source, CHUNK_PARAMETERS, { filename });
+    const bind = compileUncached(compiled.source, CHUNK_PARAMETERS, { filename });
     const imported = isDebugged ? { ...imports, enter: mode.enter } : imports;
     const codeBytes = CHUNK_BYTES + compiled.source.length + filename.length;
     return (globals, tick, literals = []) => {
