@@ -26,7 +26,7 @@ constexpr uint64_t kFreeUs = 5000;  // how long the gate stays open between clos
 // latest.
 constexpr uint64_t kMinAllowance = 16 << 10;
 constexpr uint64_t kAllowanceDivisor = 64;
-constexpr std::string_view kProbeCapability = "kvasir-at";  // src/cluster/migration/job.ts, PLACE
+constexpr std::string_view kProbeCapability = "kvasir-at";  // src/cluster/migration/job.ts, PROBE
 
 uint64_t headroom(uint64_t limit, uint64_t used) { return limit - std::min(limit, used); }
 
