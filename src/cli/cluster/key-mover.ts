@@ -67,8 +67,9 @@ export class KeyMover {
     const reply = await this.#request(from, to, db, keys, this.options.replace);
     if (!(reply instanceof ReplyError)) return;
     if (!reply.message.includes('BUSYKEY')) throw new NodeError(from.name, reply.message);
-    await requireSameValues(from.connection, to.connection, db, keys);
-    const again = await this.#request(from, to, db, keys, true);
+    const all = await withLinkedSeries(from.connection, keys);
+    if (!this.options.replace) await requireSameValues(from.connection, to.connection, db, all);
+    const again = await this.#request(from, to, db, all, true);
     if (again instanceof ReplyError) throw new NodeError(from.name, again.message);
   }
 
@@ -94,6 +95,19 @@ export class KeyMover {
 export function credentials({ user, password }: Access): string[] {
   if (password === null) return [];
   return user === null ? ['AUTH', password] : ['AUTH2', user, password];
+}
+
+/** Adds the other keys of compaction rules. MIGRATE takes them along, but replaces only the keys that it names. */
+async function withLinkedSeries(source: Requester, keys: readonly string[]): Promise<string[]> {
+  const all = new Set(keys);
+  for (const key of all) {
+    const [, info] = await Promise.all([source.request(['ASKING']), source.request(['TS.INFO', key])]);
+    if (!Array.isArray(info)) continue;
+    const property = (name: string) => info[info.findIndex((field, i) => i % 2 === 0 && field === name) + 1];
+    if (property('sourceKey') !== null) all.add(String(property('sourceKey')));
+    for (const [destination] of property('rules') as Value[][]) all.add(String(destination));
+  }
+  return [...all];
 }
 
 /** An interrupted attempt can leave a key on both nodes. It may be overwritten only if the two values are equal. */

@@ -245,7 +245,9 @@ async function lacksEngine(target: Deployment, library: string): Promise<boolean
 }
 
 /** compareStates() covers only the part of these types that Redis's commands repeat. A restore compares all. */
-function differsBeyondDigest({ db, key, data }: DataRecord, present: Buffer): boolean {
+function differsBeyondDigest({ db, key, data }: DataRecord, present: Buffer, target: Deployment): boolean {
+  // Redis does not dump these values as it got them.
+  if (target.info.valkey_version === undefined) return false;
   if (!['TSDB-TYPE', 'TopK-TYPE', 'TDIS-TYPE'].some((type) => hasModuleType(data, type))) return false;
   const [a, b] = [data, present].map((payload) => Buffer.from(openAddon().convertPayload(payload, key, db)));
   return !a!.equals(b!);
@@ -268,7 +270,8 @@ async function conflictFinder(
     const present = await readKey(target, record);
     const differs =
       present.data !== null &&
-      (compareStates(record, present, target.now()) !== null || differsBeyondDigest(record, present.data));
+      (compareStates(record, present, target.now()) !== null ||
+        differsBeyondDigest(record, present.data, target));
     return differs ? `Key ${describeKey(record)} exists with another value or TTL.` : null;
   };
 }
@@ -287,6 +290,15 @@ function* seriesWarnings(
   const refused = QUERIES_BY_LABEL.filter((name) => used.includes(name));
   if (refused.length > 0)
     yield `Clients of the source have used commands that a Kvasir cluster refuses: ${refused.join(', ').toUpperCase()}.`;
+}
+
+const UNIT_MS: Readonly<Record<string, number>> = { m: 1, s: 1000, M: 60_000, h: 3_600_000, d: 86_400_000 };
+
+/** Redis reports numbers and durations in its own spelling. */
+function normalized(name: string, value: string): string {
+  if (name === 'ts-ignore-max-val-diff') return String(Number(value));
+  if (name !== 'ts-compaction-policy') return value;
+  return value.replace(/(\d+)([msMhd])/g, (_, count, unit) => String(count * UNIT_MS[unit]!)).toLowerCase();
 }
 
 /** Hosted servers forbid some of these commands, so none of them is required. */
@@ -341,7 +353,9 @@ async function* serverWarnings(source: Deployment, target: Deployment | null): A
     yield `Keys will expire ${Math.round(Math.abs(aheadMs) / 1000)} s ${aheadMs > 0 ? 'early' : 'late'} on the target, because its clock differs from the source's.`;
   for (const name of [...COMPARED_SETTINGS, ...CREATION_SETTINGS]) {
     const [theirs, ours] = [await from.setting(name), await to.setting(name)];
-    if (theirs === undefined || ours === undefined || theirs === ours || Number(theirs) === Number(ours))
+    if (name === 'ts-compaction-policy' && theirs && target.clustered)
+      yield 'In a cluster, ts-compaction-policy needs a hash tag in the key of each new series.';
+    if (theirs === undefined || ours === undefined || normalized(name, theirs) === normalized(name, ours))
       continue;
     const advice = CREATION_SETTINGS.includes(name)
       ? ' Make them equal, or new keys will differ, which can stop the import.'

@@ -2,6 +2,7 @@
 import { openAddon } from '../../native/addon.js';
 import type { DataRecord } from '../../native/import.js';
 import { type Deployment, type KeyName, type Reply, text } from './deployment.js';
+import type { Findings } from './findings.js';
 import { describeKey } from './key-state.js';
 import { hasModuleType } from './target-types.js';
 import type { Writer } from './writer.js';
@@ -57,7 +58,7 @@ export function ruleObstacle(rule: CompactionRule, target: Deployment): string |
 }
 
 /** Creates the rule unless it has come with the payloads, or one of its keys has not been copied. */
-export async function copyRule(rule: CompactionRule, writer: Writer): Promise<void> {
+export async function copyRule(rule: CompactionRule, writer: Writer, warnings: Findings): Promise<void> {
   const { db, key, destination, aggregation } = rule;
   const { target } = writer;
   if (ruleObstacle(rule, target) !== null) return;
@@ -67,13 +68,20 @@ export async function copyRule(rule: CompactionRule, writer: Writer): Promise<vo
   await writer.send(rule, ['TS.CREATERULE', key, destination, 'AGGREGATION', ...aggregation]);
   // A new rule ignores the samples in its open bucket, until the newest one is repeated.
   const [time] = (await target.shardOf(key).ask(['TS.GET', key], db)) as Reply[];
-  if (time !== undefined)
-    await writer.send(rule, ['TS.ADD', key, text(time), 'nan', 'ON_DUPLICATE', 'FIRST']);
+  if (time === undefined) return;
+
+  await writer.send(rule, ['TS.ADD', key, text(time), 'nan', 'ON_DUPLICATE', 'FIRST']);
+  const retention = Number(await readProperty(target, rule, 'retentionTime'));
+  if (retention > 0 && retention < Number(aggregation[1]))
+    warnings.add(
+      `The open bucket of ${describeKey({ db, key: destination })} lacks the samples that its source no longer retains.`,
+    );
 }
 
 /** Whether a logged command leaves the time of its sample to the clock, as only Redis's increments do. */
 export const usesTargetClock = (name: string, words: readonly string[]): boolean =>
-  (name === 'ts.incrby' || name === 'ts.decrby') && !words.slice(3).some((word) => /^timestamp$/i.test(word));
+  (name === 'ts.incrby' || name === 'ts.decrby') &&
+  !words.some((word, i) => i >= 3 && /^timestamp$/i.test(word) && words[i + 1] !== '*');
 
 /** Whether a rule writes to the key on both sides, and Redis, which rounds differently, runs one of them. */
 export async function isAggregatedDifferently(

@@ -185,7 +185,8 @@ export class Transfer {
       if (found.length > 0) rules.push(found);
       await this.#requireNoEvictions();
     }
-    for (const batch of rules) await Promise.all(batch.map((rule) => copyRule(rule, writer)));
+    const warnings = new Findings((line) => this.#print('warning', line));
+    for (const batch of rules) await Promise.all(batch.map((rule) => copyRule(rule, writer, warnings)));
     this.#print(
       'ok',
       `Copied ${writer.copied} keys.${writer.expired > 0 ? ` ${writer.expired} more had expired.` : ''}`,

@@ -24,6 +24,10 @@ test('a copy by SCAN creates the rules that the payloads lack, with their open b
     await runImport(0, '--scan', '--flush', address, target.address);
     expect(await run(target.client, 'TS.ADD raw 13 9', 'TS.RANGE hourly - +')).toEqual([13, [[3, '3']]]);
   }
+  await run(source.client, 'TS.ALTER old RETENTION 5');
+  expect(await runImport(0, '--scan', '--flush', withoutRules, target.address)).toContain(
+    "open bucket of 'hourly'",
+  );
 });
 
 test('into a cluster, the check names what stops working, and TS.MADD is split', async () => {
@@ -41,7 +45,11 @@ test('into a cluster, the check names what stops working, and TS.MADD is split',
   onTestFinished(() => Promise.all([server.kill(), target!.server.kill()]));
   const [from, to, client] = [addressOf(server), addressOf(target!.server), await server.connect()];
   await run(client, ...CREATE, 'TS.CREATE other', 'TS.MGET FILTER a=b', 'SAVE');
+  await run(client, 'CONFIG SET ts-compaction-policy max:60s:0m');
+  await run(target!.client, 'CONFIG SET ts-compaction-policy max:1M:0d');
   const output = await runImport(1, from, to);
+  expect(output).toContain('ts-compaction-policy needs a hash tag');
+  expect(output).not.toContain('ts-compaction-policy is');
   for (const part of [
     "rule from 'raw'",
     'TS.MGET',
@@ -63,6 +71,12 @@ test('into a cluster, the check names what stops working, and TS.MADD is split',
 
 test.each([
   { key: 'raw', write: 'TS.INCRBY raw 1 TIMESTAMP 5', logged: ['TIMESTAMP', 'LEFT_AWAY'], code: 0 },
+  {
+    key: 'raw',
+    write: 'TS.INCRBY raw 1 TIMESTAMP 5',
+    logged: ['STAMP\r\n$1\r\n5', 'STAMP\r\n$1\r\n*'],
+    code: 0,
+  },
   { key: 'hourly', write: 'TS.ADD hourly 5 0.3001', logged: ['0.3001', '0.3002'], code: 0 },
   { key: 'raw', write: 'TS.ADD raw 5 0.3001', logged: ['0.3001', '0.3002'], code: 1 },
 ])(
@@ -94,10 +108,9 @@ test('a restore also compares the rules, options, counts and centroids that an i
     'TDIGEST.ADD td 1 2 9',
     'SAVE',
   );
-  const endpoint = await parseEndpoint('target', addressOf(server), { timeout: 60_000 });
   const silent = { step() {}, ok() {}, warning() {} } as unknown as Report;
-  const differing = () =>
-    Deployment.use(endpoint, async (target) => {
+  const differing = async (address = addressOf(server)) =>
+    Deployment.use(await parseEndpoint('target', address, { timeout: 60_000 }), async (target) => {
       const file = await RdbFile.open(join(server.directory, 'dump.rdb'));
       onTestFinished(() => file.close());
       return (await preflight(file, target, { isRestore: true, replace: true }, silent)).differing;
@@ -106,4 +119,6 @@ test('a restore also compares the rules, options, counts and centroids that an i
   await run(client, 'TS.DELETERULE raw hourly', 'TS.ALTER other DUPLICATE_POLICY MAX', 'TOPK.ADD top a');
   await run(client, 'TDIGEST.RESET td', 'TDIGEST.ADD td 1 8 9');
   expect(await differing()).toBe(5);
+  const redis = await startRelay(server.port, (reply) => reply.replace('valkey_version', 'hidden_version'));
+  expect(await differing(redis)).toBe(0);
 });

@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { startCluster } from '../../support/cluster.js';
 import { startHttpServer } from '../../support/http.js';
 import { startKvasir } from '../../support/kvasir.js';
-import { addressOf, run, runImport } from '../../support/moving.js';
+import { addressOf, run, runImport, startTool } from '../../support/moving.js';
 import { infoField, linked, same } from '../../support/replication.js';
 import { type RespClient, RespError } from '../../support/resp-client.js';
 import { jobReaches, startMigration } from '../../support/slot-migration.js';
@@ -141,13 +141,19 @@ test.each(['{b}raw', '{b}avg'])('MIGRATE of %s takes along and locks the keys of
 });
 
 test('the keys of a rule all stay if MIGRATE cannot move one of them', async () => {
-  const { source, target, migrate } = await openSlot(...CREATE);
+  const { source, target, migrate, server } = await openSlot(...CREATE);
   await run(source, 'ACL SETUSER app on nopass ~{b}avg +@all', 'AUTH app x');
   expect(await ask(source, migrate('{b}avg'))).toMatchObject(refusal(/^NOPERM/));
   await run(source, 'AUTH default x');
   await run(target, 'ASKING', 'SET {b}count taken');
   expect(await ask(source, migrate('{b}avg'))).toMatchObject(refusal(/BUSYKEY/));
-  expect(await run(source, 'DBSIZE', `${migrate('{b}avg')} REPLACE`, 'DBSIZE')).toEqual([7, 'OK', 0]);
+  expect(await ask(source, `${migrate('{b}avg')} REPLACE`)).toMatchObject(refusal(/BUSYKEY/));
+  const fix = (...options: string[]) =>
+    startTool(['cluster', 'fix', addressOf(server), '--yes', '--pipeline', '1', ...options]).ended;
+  expect((await fix()).output).toMatch(/different value .*: \{b\}count\./);
+  expect(await ask(source, 'DBSIZE')).toBe(7);
+  const { output } = await fix('--replace');
+  expect([await ask(source, 'DBSIZE'), await ask(target, 'TYPE {b}count')], output).toEqual([0, 'TSDB-TYPE']);
 });
 
 test('the label index holds a long key once, however many labels it has', async () => {

@@ -112,7 +112,8 @@ bool add_linked_keys(const Call& call, const Options& o, KeyMigration* migration
       call.reply().error("NOPERM No permissions to move the other key of a compaction rule");
       return false;
     }
-    append_restore(call, *call.db().find(call.ks().ref(key)), o.replace, &migration->commands);
+    // REPLACE is only for the named keys: a tool has compared no others.
+    append_restore(call, *call.db().find(call.ks().ref(key)), false, &migration->commands);
     migration->keys.push_back(std::move(key));
   }
   return true;
