@@ -1,5 +1,6 @@
 #include "base/math/portable_math.h"
 
+#include <array>
 #include <cmath>
 #include <limits>
 #include <numbers>
@@ -40,6 +41,14 @@ constexpr double kLargestExponent = 750;
 
 bool has_finite_log(double x) { return x > 0 && std::isfinite(x); }
 
+// Those of 2 artanh(z) / z as a series in z^2, from the highest power down.
+std::array<DoubleDouble, kSeriesTerms + 1> artanh_coefficients() {
+  std::array<DoubleDouble, kSeriesTerms + 1> all;
+  int power = kSeriesTerms;
+  for (DoubleDouble& coefficient : all) coefficient = DoubleDouble{2} / DoubleDouble{2.0 * power-- + 1};
+  return all;
+}
+
 // With x = 2^k m and m near 1, this is k ln 2 + 2 artanh((m - 1) / (m + 1)).
 DoubleDouble wide_log(double x) {
   int k = 0;
@@ -51,8 +60,8 @@ DoubleDouble wide_log(double x) {
   const DoubleDouble z = DoubleDouble{m - 1} / DoubleDouble::sum_of(m, 1);
   const DoubleDouble square = z * z;
   DoubleDouble series;
-  for (int i = kSeriesTerms; i >= 0; i--)
-    series = series * square + DoubleDouble{2} / DoubleDouble{2.0 * i + 1};
+  static const auto coefficients = artanh_coefficients();
+  for (const DoubleDouble coefficient : coefficients) series = series * square + coefficient;
   return kWideLn2 * DoubleDouble{static_cast<double>(k)} + z * series;
 }
 
