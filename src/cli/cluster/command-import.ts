@@ -26,6 +26,7 @@ import { libraryName } from '../import/library.js';
 import { requireHealthy } from './command-check.js';
 import type { Context } from './context.js';
 import { ImportTarget, isBusyKey, type MigrateOptions } from './import-target.js';
+import { withLinkedSeries } from './key-mover.js';
 
 export interface ImportOptions extends AccessOptions, MigrateOptions {
   readonly from: Address;
@@ -37,6 +38,8 @@ leaves the source unchanged, verifies the copy and follows changes.
 `;
 
 const NO_ROOM = 'The remaining keys are still on the source. Raise its maxmemory, or add --copy.';
+/** Moved one at a time, the keys of a compaction rule would lose it, and the buckets that close meanwhile. */
+const HAS_RULE = Symbol();
 const SCAN_COUNT = 100;
 /** Without this, MIGRATE COPY marks every key as recently used. Older servers refuse it. */
 const NO_TOUCH = ['CLIENT', 'NO-TOUCH', 'ON'];
@@ -104,7 +107,10 @@ async function importKeys(
     try {
       for await (const [key, reply] of migrateDatabase(view, source, db, options)) {
         if (reply === 'OK') imported++;
-        if (reply instanceof ReplyError) {
+        if (reply === HAS_RULE) {
+          progress.line(`${quote(key)} has a compaction rule; use kvasir import, or delete the rule.`);
+          skipped++;
+        } else if (reply instanceof ReplyError) {
           if (!isBusyKey(reply)) throw new NodeError(source.name, `key ${quote(key)}: ${reply.message}`);
           progress.line(`${quote(key)} exists in the cluster; --replace overwrites it.`);
           skipped++;
@@ -199,7 +205,7 @@ async function* migrateDatabase(
   source: Requester,
   db: number,
   options: ImportOptions,
-): AsyncGenerator<[string, Value]> {
+): AsyncGenerator<[string, Value | typeof HAS_RULE]> {
   const node = view.members[0]!.connection;
   const owners = await Promise.all(
     view.primaries.map(async (primary) => ({
@@ -218,8 +224,13 @@ async function* migrateDatabase(
   do {
     const [next, keys] = (await source.ask(['SCAN', cursor, 'COUNT', SCAN_COUNT])) as [string, string[]];
     const keySlots = await node.askAll(keys.map((key) => ['CLUSTER', 'KEYSLOT', key]));
+    const types = await Promise.all(keys.map((key) => source.request(['TYPE', key])));
     // One at a time: MIGRATE blocks the source, for the whole timeout if the target is unreachable.
     for (const [i, key] of keys.entries()) {
+      if (types[i] === 'TSDB-TYPE' && (await withLinkedSeries(source, [key])).length > 1) {
+        yield [key, HAS_RULE];
+        continue;
+      }
       const { target, guard } = owners.find(({ target }) => target.primary.slots.has(Number(keySlots[i])))!;
       await guard?.reserve(...(await keyBytes(source, key)));
       yield [key, await target.migrate(db, key)];

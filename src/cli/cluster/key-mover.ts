@@ -98,7 +98,7 @@ export function credentials({ user, password }: Access): string[] {
 }
 
 /** Adds the other keys of compaction rules. MIGRATE takes them along, but replaces only the keys that it names. */
-async function withLinkedSeries(source: Requester, keys: readonly string[]): Promise<string[]> {
+export async function withLinkedSeries(source: Requester, keys: readonly string[]): Promise<string[]> {
   const all = new Set(keys);
   for (const key of all) {
     const [, info] = await Promise.all([source.request(['ASKING']), source.request(['TS.INFO', key])]);

@@ -8,7 +8,15 @@ import { preflight } from '../../../src/cli/import/preflight.js';
 import { RdbFile } from '../../../src/cli/import/rdb-file.js';
 import { startCluster } from '../../support/cluster.js';
 import { startKvasir } from '../../support/kvasir.js';
-import { addressOf, run, runImport, startFollowing, startRelay, startServer } from '../../support/moving.js';
+import {
+  addressOf,
+  run,
+  runImport,
+  startFollowing,
+  startRelay,
+  startServer,
+  startTool,
+} from '../../support/moving.js';
 
 const CREATE = ['TS.CREATE raw', 'TS.CREATE hourly', 'TS.CREATERULE raw hourly AGGREGATION sum 10 3'];
 
@@ -28,6 +36,18 @@ test('a copy by SCAN creates the rules that the payloads lack, with their open b
   expect(await runImport(0, '--scan', '--flush', withoutRules, target.address)).toContain(
     "open bucket of 'hourly'",
   );
+});
+
+test('cluster import leaves the keys of a rule on the source', async () => {
+  const [source, [target]] = await Promise.all([startServer('Kvasir'), startCluster(1)]);
+  onTestFinished(() => target!.server.kill());
+  await run(source.client, ...CREATE, 'TS.CREATE other');
+  const tool = startTool(['cluster', 'import', addressOf(target!.server), '--from', source.address]);
+  const { code, output } = await tool.ended;
+  expect(output).toContain('has a compaction rule');
+  expect(code).toBe(1);
+  expect(await run(source.client, 'EXISTS raw hourly', 'DBSIZE')).toEqual([2, 2]);
+  expect(await run(target!.client, 'KEYS *')).toEqual([['other']]);
 });
 
 test('into a cluster, the check names what stops working, and TS.MADD is split', async () => {
