@@ -239,7 +239,8 @@ TEST(keys_of_a_writable_replica) {
   CHECK_EQ(f.ks.replica_keys.size(), 11U);
   f.ks.now_ms += 2;
   ReplicaKeyExpiry expiry(&f.ks);
-  expiry.run();
+  // A run that reaches its time limit has deleted at least one key.
+  for (int i = 0; i < 10; i++) expiry.run();
   CHECK_EQ(f.ks.db(0).size(), 11U);
   CHECK_EQ(f.ks.replica_keys.size(), 1U);
   set_key_expire(f.ks, f.ks.db(0), f.ks.ref("own-later"), kNoExpiry);
