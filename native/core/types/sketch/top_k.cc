@@ -71,6 +71,10 @@ void TopK::sift_down(size_t place) {
 }
 
 TopK::Leader TopK::add(Slice item, uint32_t increment) {
+  // The branches on each bucket are unpredictable, so its cache miss would not overlap with the next.
+  __builtin_prefetch(heap_.begin());
+  for (uint64_t row = 0; row < shape_.grid.depth; row++)
+    __builtin_prefetch(&buckets_[shape_.grid.cell(item, row)]);
   const uint32_t fingerprint = fingerprint_of(item);
   Rng rng(uint64_t{additions_++} << 32 | fingerprint);
   uint32_t count = 0;
