@@ -26,7 +26,7 @@ import { libraryName } from '../import/library.js';
 import { requireHealthy } from './command-check.js';
 import type { Context } from './context.js';
 import { ImportTarget, isBusyKey, type MigrateOptions } from './import-target.js';
-import { withLinkedSeries } from './key-mover.js';
+import { hidesRules, mayHaveRule } from './linked-series.js';
 
 export interface ImportOptions extends AccessOptions, MigrateOptions {
   readonly from: Address;
@@ -77,6 +77,8 @@ async function importKeys(
   const { report } = context;
   requireHealthy(context, view);
   await warnOfLibraries(context, view, source);
+  if (await hidesRules(source))
+    report.warning('The source forbids TYPE and TS.INFO, so any time series lose their compaction rules.');
   await reportRoom(context, view, source);
   const available = await databases(view.members[0]!.connection);
   const counts = await keysByDatabase(source);
@@ -108,7 +110,9 @@ async function importKeys(
       for await (const [key, reply] of migrateDatabase(view, source, db, options)) {
         if (reply === 'OK') imported++;
         if (reply === HAS_RULE) {
-          progress.line(`${quote(key)} has a compaction rule; use kvasir import, or delete the rule.`);
+          progress.line(
+            `${quote(key)} has a compaction rule, or TS.INFO is forbidden; use kvasir import, or delete the rule.`,
+          );
           skipped++;
         } else if (reply instanceof ReplyError) {
           if (!isBusyKey(reply)) throw new NodeError(source.name, `key ${quote(key)}: ${reply.message}`);
@@ -227,7 +231,7 @@ async function* migrateDatabase(
     const types = await Promise.all(keys.map((key) => source.request(['TYPE', key])));
     // One at a time: MIGRATE blocks the source, for the whole timeout if the target is unreachable.
     for (const [i, key] of keys.entries()) {
-      if (types[i] === 'TSDB-TYPE' && (await withLinkedSeries(source, [key])).length > 1) {
+      if (await mayHaveRule(source, key, types[i]!)) {
         yield [key, HAS_RULE];
         continue;
       }

@@ -11,6 +11,7 @@ import { inEachDatabase } from '../../client/keys.js';
 import { peerAddress } from '../../client/peer-address.js';
 import type { ClusterView, Member } from '../../client/view.js';
 import type { MoveOptions } from './context.js';
+import { withLinkedSeries } from './linked-series.js';
 
 /**
  * Harmless errors from the source's SETSLOT NODE: it has become a replica because that was its last slot, or its replicas have
@@ -95,19 +96,6 @@ export class KeyMover {
 export function credentials({ user, password }: Access): string[] {
   if (password === null) return [];
   return user === null ? ['AUTH', password] : ['AUTH2', user, password];
-}
-
-/** Adds the other keys of compaction rules. MIGRATE takes them along, but replaces only the keys that it names. */
-export async function withLinkedSeries(source: Requester, keys: readonly string[]): Promise<string[]> {
-  const all = new Set(keys);
-  for (const key of all) {
-    const [, info] = await Promise.all([source.request(['ASKING']), source.request(['TS.INFO', key])]);
-    if (!Array.isArray(info)) continue;
-    const property = (name: string) => info[info.findIndex((field, i) => i % 2 === 0 && field === name) + 1];
-    if (property('sourceKey') !== null) all.add(String(property('sourceKey')));
-    for (const [destination] of property('rules') as Value[][]) all.add(String(destination));
-  }
-  return [...all];
 }
 
 /** An interrupted attempt can leave a key on both nodes. It may be overwritten only if the two values are equal. */

@@ -1,0 +1,38 @@
+/** The time series that compaction rules join, which must move together. */
+import { ReplyError } from '../../base/reply-reader.js';
+import type { Requester, Value } from '../../client/connection.js';
+
+const isForbidden = (reply: Value): boolean =>
+  reply instanceof ReplyError && reply.message.startsWith('NOPERM');
+
+/** The other keys of the rules in a reply to TS.INFO. */
+function linksIn(info: Value): string[] {
+  if (!Array.isArray(info)) return [];
+  const property = (name: string) => info[info.findIndex((field, i) => i % 2 === 0 && field === name) + 1];
+  const destinations = (property('rules') as Value[][]).map(([destination]) => destination);
+  return [property('sourceKey'), ...destinations].filter((key) => key !== null).map(String);
+}
+
+/** Adds the other keys of compaction rules. MIGRATE takes them along, but replaces only the keys that it names. */
+export async function withLinkedSeries(source: Requester, keys: readonly string[]): Promise<string[]> {
+  const all = new Set(keys);
+  for (const key of all) {
+    const [, info] = await Promise.all([source.request(['ASKING']), source.request(['TS.INFO', key])]);
+    for (const other of linksIn(info)) all.add(other);
+  }
+  return [...all];
+}
+
+/** Whether the key has a rule, or is a series whose rules may not be read. `type` is the reply to TYPE. */
+export async function mayHaveRule(source: Requester, key: string, type: Value): Promise<boolean> {
+  if (typeof type === 'string' && type !== 'TSDB-TYPE') return false;
+  const info = await source.request(['TS.INFO', key]);
+  return linksIn(info).length > 0 || (type === 'TSDB-TYPE' && isForbidden(info));
+}
+
+/** Whether mayHaveRule() cannot recognize a series. */
+export async function hidesRules(source: Requester): Promise<boolean> {
+  return (await Promise.all(['TYPE', 'TS.INFO'].map((name) => source.request([name, ''])))).every(
+    isForbidden,
+  );
+}
