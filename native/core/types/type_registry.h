@@ -8,6 +8,7 @@
 #include <span>
 #include <string>
 #include <unordered_map>
+#include <vector>
 
 #include "types/replica_features.h"
 #include "types/type.h"
@@ -15,6 +16,8 @@
 namespace kvasir {
 
 struct Call;
+class Database;
+class Keyspace;
 class ValueIndex;  // keyspace/value_index.h
 struct TypeCodec;  // persist/type_codec.h
 
@@ -42,6 +45,10 @@ struct TypeDescriptor {
   std::unique_ptr<ValueIndex> (*make_index)() = nullptr;
   // Optional, for values that name each other: called when RENAME has moved one and closed both keys.
   void (*after_rename)(const Call& call, Slice from, Slice to) = nullptr;
+  // Optional, if a command on such a value uses keys that it does not name, so that they must stay on one
+  // node. Returns the other keys that these are linked to, directly or not. All exist, and none repeats.
+  std::vector<std::string> (*find_linked)(const Keyspace& ks, Database& db,
+                                          std::span<const std::string> keys) = nullptr;
 };
 
 // Indexed by Type.

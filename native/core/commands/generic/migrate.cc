@@ -6,7 +6,6 @@
 #include "commands/cold_keys.h"
 #include "commands/found_value.h"
 #include "commands/generic/dump.h"
-#include "commands/generic/linked_keys.h"
 #include "commands/generic/migrate_keys.h"
 #include "commands/handlers.h"
 #include "persist/aof/aof_object.h"
@@ -98,6 +97,16 @@ std::unique_ptr<KeyMigration> prepare_migration(const Call& call, const Options&
     append_restore(call, *e, o.replace, &migration->commands);
   }
   return migration;
+}
+
+std::vector<std::string> find_linked_keys(const Keyspace& ks, Database& db,
+                                          std::span<const std::string> keys) {
+  std::vector<std::string> linked;
+  for (const TypeDescriptor& type : kTypeRegistry) {
+    if (type.find_linked == nullptr) continue;
+    for (std::string& key : type.find_linked(ks, db, keys)) linked.push_back(std::move(key));
+  }
+  return linked;
 }
 
 // A slot that moves key by key must not separate linked keys. False: an error was replied.

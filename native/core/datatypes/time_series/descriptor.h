@@ -12,6 +12,8 @@ void register_read_commands(HandlerMap& map);
 void register_query_commands(HandlerMap& map);
 std::unique_ptr<ValueIndex> make_label_index();
 void relink_renamed(const Call& call, Slice from, Slice to);
+std::vector<std::string> find_linked_series(const Keyspace& ks, Database& db,
+                                            std::span<const std::string> keys);
 
 extern const TypeCodec kSeriesCodec;
 
@@ -27,6 +29,7 @@ inline constexpr TypeDescriptor kSeriesType = {
     .replica_needs = kFeatureTimeSeries,
     .make_index = make_label_index,
     .after_rename = relink_renamed,
+    .find_linked = find_linked_series,
 };
 
 }  // namespace kvasir::ts

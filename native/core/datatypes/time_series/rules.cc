@@ -2,7 +2,7 @@
 
 #include <unordered_set>
 
-#include "commands/generic/linked_keys.h"
+#include "datatypes/time_series/descriptor.h"
 
 namespace kvasir::ts {
 
@@ -173,17 +173,17 @@ void relink_renamed(const Call& call, Slice from, Slice to) {
   renamed.changed_uncounted();
 }
 
-}  // namespace kvasir::ts
-
-std::vector<std::string> kvasir::find_linked_keys(const Keyspace& ks, Database& db,
-                                                  const std::vector<std::string>& keys) {
-  if (db.collections(ts::kSeries) == 0) return {};
+std::vector<std::string> find_linked_series(const Keyspace& ks, Database& db,
+                                            std::span<const std::string> keys) {
+  if (db.collections(kSeries) == 0) return {};
   std::vector<std::string_view> all(keys.begin(), keys.end());
   std::unordered_set<std::string_view> seen(keys.begin(), keys.end());
   for (size_t i = 0; i < all.size(); i++) {
-    ts::for_each_link(ks, db, all[i], [&](std::string_view other) {
+    for_each_link(ks, db, all[i], [&](std::string_view other) {
       if (seen.insert(other).second) all.push_back(other);
     });
   }
   return {all.begin() + std::ssize(keys), all.end()};
 }
+
+}  // namespace kvasir::ts
