@@ -50,8 +50,10 @@ void MigrationBinding::admit_import(uint64_t client, const std::vector<int>& slo
 }
 
 uint64_t MigrationBinding::convert_link(int link) {
-  return reactor.links().convert_to_client(link,
-                                           [](Client& c) { c.flags.slot_export = c.flags.reply_off = true; });
+  return reactor.links().convert_to_client(link, [](Client& c) {
+    c.flags.slot_export = c.flags.reply_off = true;
+    limit_unsent(static_cast<Connection&>(c).socket.fd(), SlotExports::kMaxUnsentBytes);
+  });
 }
 
 std::string MigrationBinding::begin_export(uint64_t client, const std::vector<int>& slots,

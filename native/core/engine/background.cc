@@ -116,8 +116,8 @@ bool Background::between_turns() {
   const bool failing_over = core_.pauses.scope_of(PauseReason::kFailover) != PauseScope::kNone;
   // A handover ends when nodes.conf has the new owner. Until then a restart may take the slots back, and
   // needs their keys.
-  if (!failing_over && !parts_.exports.any_handover() && parts_.sweeper.run()) more = true;
-  if (parts_.exports.run()) more = true;
+  bool moves_slots = !failing_over && !parts_.exports.any_handover() && parts_.sweeper.run(clients_us);
+  if (parts_.exports.run(clients_us)) moves_slots = true;
   if (snapshot_upkeep_.run(clients_us)) more = true;
   if (parts_.defrag.is_due(core_.mono_us)) {
     if (core_.is_loading()) {
@@ -131,9 +131,9 @@ bool Background::between_turns() {
   if (parts_.eviction.running() && parts_.eviction.run_slice(clients_us) == EvictResult::kRunning)
     more = true;
   const bool sweeps = tier_wants_time();
-  if (sweeps) more = true;
-  const bool is_unfinished =
-      sweeps || snapshot_upkeep_.unfinished() || !parts_.sliced.is_idle() || parts_.eviction.running();
+  if (sweeps || moves_slots) more = true;
+  const bool is_unfinished = sweeps || moves_slots || snapshot_upkeep_.unfinished() ||
+                             !parts_.sliced.is_idle() || parts_.eviction.running();
   slices_ended_cpu_us_ = is_unfinished ? thread_cpu_us() : 0;
   if (core_.waiting.any_ready() && !core_.is_loading()) {
     // Eviction and expiry can unblock a client, which resumes in the next turn.

@@ -18,7 +18,7 @@ namespace kvasir {
 
 namespace {
 
-// Within these limits, a slice lasts as long as the rest of the turn since the previous one.
+// Within these limits, a slice lasts as long as the clients' work since the previous one.
 constexpr uint64_t kMinExportSliceUs = 250, kMaxExportSliceUs = 1000;
 constexpr size_t kChunkBytes = 64 << 10;
 constexpr uint64_t kFreeUs = 5000;  // how long the gate stays open between closing attempts
@@ -453,11 +453,10 @@ void SlotExports::update_gate(Job& job, uint64_t now_us) {
   }
 }
 
-bool SlotExports::run() {
+bool SlotExports::run(uint64_t clients_us) {
   if (jobs_.empty()) return false;
   bool more = false;
-  const uint64_t others_us = slice_ended_us_ == 0 ? 0 : mono_us() - slice_ended_us_;
-  const uint64_t each = std::clamp(others_us, kMinExportSliceUs, kMaxExportSliceUs) / jobs_.size();
+  const uint64_t each = std::clamp(clients_us, kMinExportSliceUs, kMaxExportSliceUs) / jobs_.size();
   // Closing a client removes its job from jobs_, so failed clients are closed after the iteration.
   std::vector<std::pair<Client*, const char*>> failed;
   for (const auto& job : jobs_) {
@@ -476,7 +475,6 @@ bool SlotExports::run() {
     report_close_reason(core_, *client, reason);
     core_.hooks->close(*client);
   }
-  slice_ended_us_ = more ? mono_us() : 0;
   return more;
 }
 

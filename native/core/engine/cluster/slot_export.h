@@ -7,7 +7,7 @@
 // early too. A key that is sent in pieces must be complete before a change to it is sent. While the target is
 // the bottleneck, changes get half of the bandwidth.
 //
-// Bytes written to the socket may be far from applied, since the kernel buffers at both ends hold megabytes.
+// Bytes written to the socket may be far from applied, since the target's kernel can buffer megabytes.
 // So the export includes progress probes with a byte offset, which a Kvasir target echoes when it reaches
 // them (CLUSTER SYNCSLOTS CAPA kvasir-at <offset>; Valkey ignores this).
 //
@@ -46,6 +46,9 @@ class SlotExports {
  public:
   // Maximum bytes in the client's output buffer; the rest stays queued here.
   static constexpr size_t kMaxWaitingBytes = 1 << 20;
+  // The same for the kernel. Changes pile up while the target works through these buffers, and writers are
+  // held for that backlog before the handover.
+  static constexpr int kMaxUnsentBytes = 256 << 10;
   // Limits on queued changes at the start and at the end of the walk. The second is capped at three quarters
   // of the replicas' output buffer limit.
   static constexpr uint64_t kMostQueued = 32 << 20;
@@ -110,7 +113,7 @@ class SlotExports {
   void changed(int db, int slot, std::span<const Slice> argv);
 
   // Runs this turn's slice. True: the loop should turn again soon.
-  bool run();
+  bool run(uint64_t clients_us = 0);
   // The deadline for the next run(), as mono_us(); 0: none.
   [[nodiscard]] uint64_t due_us() const;
 
@@ -137,7 +140,6 @@ class SlotExports {
   std::bitset<kSlotCount> gate_;
   size_t gates_ = 0;  // jobs whose gates are closed
   bool opened_ = false;
-  uint64_t slice_ended_us_ = 0;  // 0: the last slice left no work
 };
 
 }  // namespace kvasir

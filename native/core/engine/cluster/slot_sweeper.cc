@@ -9,7 +9,7 @@ namespace kvasir {
 
 namespace {
 constexpr size_t kChainsPerStep = 32;
-constexpr uint64_t kSweepSliceUs = 1000;
+constexpr uint64_t kMinSweepSliceUs = 250, kMaxSweepSliceUs = 1000;
 }  // namespace
 
 void SlotSweeper::sweep(int slot) {
@@ -58,8 +58,8 @@ bool SlotSweeper::step(SlotDeletion& deletion) {
   return more;
 }
 
-bool SlotSweeper::run() {
-  const uint64_t until_us = mono_us() + kSweepSliceUs;
+bool SlotSweeper::run(uint64_t clients_us) {
+  const uint64_t until_us = mono_us() + std::clamp(clients_us, kMinSweepSliceUs, kMaxSweepSliceUs);
   while (!slots_.empty() && mono_us() < until_us) {
     if (step(slots_.front())) continue;
     slots_.pop_front();

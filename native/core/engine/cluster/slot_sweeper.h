@@ -23,7 +23,7 @@ class SlotSweeper {
   void forget();
   [[nodiscard]] bool any() const { return !slots_.empty(); }
   // Runs one slice. True: there is more to do.
-  bool run();
+  bool run(uint64_t clients_us = 0);
 
  private:
   // False: there are no keys left.

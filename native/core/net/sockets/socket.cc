@@ -28,6 +28,8 @@ void set_nodelay(int fd, bool on) {
   setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &value, sizeof value);
 }
 
+void limit_unsent(int fd, int bytes) { setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &bytes, sizeof bytes); }
+
 void Socket::close() {
   // Destroyed first, because it may still send a TLS close_notify.
   transport_.reset();

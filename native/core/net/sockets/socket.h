@@ -23,6 +23,8 @@ namespace kvasir {
 void set_keepalive(int fd, int64_t interval_s);
 // Sets TCP_NODELAY.
 void set_nodelay(int fd, bool on = true);
+// Limits what the kernel queues without sending it. Bytes in flight do not count, so a long path stays full.
+void limit_unsent(int fd, int bytes);
 
 // Owns the descriptor and the transport. On a plain socket, each call adds one branch to the system call.
 class Socket {
