@@ -300,6 +300,16 @@ TEST(the_end_waits_for_a_target_that_tells_how_far_it_is) {
   CHECK(exported.node.hooks.drained(7));
 }
 
+TEST(the_last_changes_before_the_pause_ask_for_one_more_turn) {
+  Exported exported(0, "m");
+  exported.target.taken();
+  exported.change("value");
+  exported.exports.await_low(&exported.target, 0);
+  CHECK(exported.exports.run());
+  CHECK(exported.gated());
+  CHECK(!exported.exports.run());
+}
+
 TEST(a_gate_that_closes_opens_again_where_the_target_stands_still) {
   Exported exported(0, "m");
   SlotExports& exports = exported.exports;

@@ -466,9 +466,11 @@ bool SlotExports::run(uint64_t clients_us) {
       opened_ = true;
     }
     if (job->client == nullptr) continue;
-    const uint64_t now = mono_us();
+    const uint64_t now = mono_us(), sent_before = job->sent;
     if (step(*job, now + each)) more = true;
     update_gate(*job, now);
+    // Only the next turn sees that the socket has taken these bytes, and held writers cause no turn.
+    if (job->closing && job->sent > sent_before) more = true;
     if (job->failure != nullptr) failed.emplace_back(job->client, job->failure);
   }
   for (const auto& [client, reason] : failed) {
