@@ -3,7 +3,7 @@ import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 
 /** The options of `npm run bench`. Left out are --scale and the vector searches, which take hours. */
 export const PUBLISHED_RUNS: readonly string[] = [
-  '--full --rounds 3',
+  '--rounds 3',
   '--access --rounds 3',
   '--backup --keys 500000 --rounds 3',
   '--cliffs --rounds 1',
@@ -17,7 +17,7 @@ export const PUBLISHED_RUNS: readonly string[] = [
   '--migration --rounds 3 --tries 3',
   '--misses',
   '--peers --rounds 3',
-  '--pressure',
+  '--pressure --rounds 3',
   '--processes --nodes 100 --rounds 1',
   '--rebalance',
   '--redis',
@@ -28,8 +28,8 @@ export const PUBLISHED_RUNS: readonly string[] = [
   '--sweep --rounds 3 --seconds 0.5',
   '--test-kit',
   '--threads --seconds 0.5',
-  '--tier',
-  '--types',
+  '--tier --keys 8000000 --rounds 3 --seconds 2 --only reads,pipeline,latency,hot',
+  '--types --rounds 3 --seconds 0.5',
 ];
 
 /** Measures the runs that the journal file does not list, and adds each success to it. Returns the failed runs. */

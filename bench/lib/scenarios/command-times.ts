@@ -7,7 +7,7 @@ const BITMAPS = [
   { label: '256m', text: '256 MB', bytes: 256 << 20, calls: 50 },
 ];
 /** Kernel sets that are measured on request, where the processor has them. */
-const OTHER_SETS = { 'sse4.2': 'SSE4.2', avx512bw: 'AVX-512 BW', neon: 'NEON' };
+const OTHER_SETS = { avx512bw: 'AVX-512 BW', neon: 'NEON' };
 export const HLLS = Array.from({ length: 10 }, (_, i) => `visitors:${i}`);
 /** Elements per HyperLogLog: enough for the dense encoding. */
 const VISITORS = 100_000;
@@ -89,9 +89,14 @@ export function commandTimeScenarios(): CommandTimeScenario[] {
       suffix: '-avx2',
       section: 'Time inside the command, Kvasir with AVX2',
     },
+    {
+      kernels: 'sse4.2',
+      suffix: '-sse42',
+      section: 'Time inside the command, Kvasir with SSE4.2',
+    },
     ...Object.entries(OTHER_SETS).map(([kernels, title]) => ({
       kernels,
-      suffix: `-${kernels.replace('.', '')}`,
+      suffix: `-${kernels}`,
       section: `Time inside the command, Kvasir with ${title}`,
     })),
   ];

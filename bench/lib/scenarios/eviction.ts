@@ -14,7 +14,7 @@ export function evictionScenarios(): LoadScenario[] {
         name: `evict-${policy}-p${pipeline}`,
         section: 'A full cache, beside Valkey with allkeys-lru',
         title: `evicting SET, allkeys-${policy}, depth ${pipeline}`,
-        standard: false,
+        standard: true,
         clients: 50,
         pipeline,
         work: { send: SET, keyspace: 1000 * KEYS, valueSize: VALUE_BYTES },

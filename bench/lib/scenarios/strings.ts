@@ -19,8 +19,8 @@ const LARGE_DATASET_BYTES = 160 << 20;
  * Whether this combination is measured by default. Those that the headline scenarios measure are excluded.
  */
 function isStandard(command: CommandName, clients: number, pipeline: number): boolean {
-  if (command === 'incr') return clients === 50 && pipeline >= 32;
-  return (command === 'get' || command === 'set') && pipeline === (clients === 50 ? 64 : 1);
+  if (command === 'incr') return clients === 50 && pipeline === 32;
+  return (command === 'get' || command === 'set') && clients === 1000 && pipeline === 1;
 }
 
 function pipelineScenarios(keys: number, valueSize: number): LoadScenario[] {

@@ -7,6 +7,7 @@ import { killAllServers } from '../../servers/server.js';
 import { controlPlaneWorkloads } from './control-plane.js';
 import { type CostRow, costsPage } from './pages.js';
 import { scriptingWorkloads } from './scripting.js';
+import { valkey9Workloads } from './valkey-9.js';
 import { type CostSettings, checkNoErrors, type Fixture, type Workload } from './workload.js';
 
 /** V8 optimizes code only after it has run for a while. */
@@ -39,7 +40,10 @@ async function compare(
 
 export async function costsBench(settings: CostSettings): Promise<void> {
   const rows: CostRow[] = [];
-  for (const workload of named([...controlPlaneWorkloads, ...scriptingWorkloads], settings.only)) {
+  for (const workload of named(
+    [...valkey9Workloads, ...controlPlaneWorkloads, ...scriptingWorkloads],
+    settings.only,
+  )) {
     process.stderr.write(`${workload.name}\n`);
     rows.push(...(await compare(workload, settings)));
   }

@@ -36,7 +36,7 @@ function caption(mode: string, { programs, only, rounds, seconds }: CostSettings
 
 export function costsPage(settings: CostSettings, warmUpRounds: number, rows: readonly CostRow[]): string[] {
   return [
-    '# The cost of administrative commands, the cluster bus and scripts',
+    "# The cost of Valkey 9's commands, administration, the cluster bus and scripts",
     caption('--costs', settings),
     'CPU time of all threads of the server per operation, medians of alternating rounds ' +
       `after ${warmUpRounds} rounds of warm-up. The rows for a new server and for memory start a server in each round. ` +
