@@ -1,8 +1,9 @@
-/** Groups and durable clusters of releases 0.3.0 and 0.4.0 are upgraded node by node under writes, and then restarted again. */
+/** Groups and durable clusters of releases 0.3.0 to 0.5.0 are upgraded node by node under writes, and then restarted again. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { type GroupNode, groupNodes, groupOptions } from '../support/group.js';
 import { History } from '../support/history.js';
+import { releasedServer } from './releases.js';
 
 const KEYS = Number(process.env.KVASIR_UPGRADE_KEYS ?? 1_000_000);
 const BATCH = 10_000;
@@ -53,17 +54,17 @@ function write(nodes: GroupNode[], history: History): () => Promise<void> {
   };
 }
 
-test.each([
-  ['group', '0_3', formGroup],
-  ['group', '0_4', formGroup],
-  ['durable cluster', '0_3', formCluster],
-  ['durable cluster', '0_4', formCluster],
-])(
+test.each(
+  ['0.3.0', '0.4.0', '0.5.0'].flatMap((release) => [
+    ['group', release, formGroup],
+    ['durable cluster', release, formCluster],
+  ]),
+)(
   'a %s of release %s loses no write, and then restarts without a full sync',
   { timeout: 600_000 },
   async (_, release, form) => {
     const nodes = await groupNodes(3);
-    for (const node of nodes) node.program = `${process.env[`KVASIR_RELEASE_${release}`]}/bin/kvasir-server`;
+    for (const node of nodes) node.program = releasedServer(release);
     await form(nodes);
     const history = new History();
     const stopWriting = write(nodes, history);
@@ -92,7 +93,7 @@ test.each([
 
 test('a directory of release 0.3.0 does not join its group under another name', async () => {
   const nodes = await groupNodes(3);
-  for (const node of nodes) node.program = `${process.env.KVASIR_RELEASE_0_3}/bin/kvasir-server`;
+  for (const node of nodes) node.program = releasedServer('0.3.0');
   await formGroup(nodes);
   const primary = await whole(nodes);
   const copy = nodes.find((node) => node !== primary)!;

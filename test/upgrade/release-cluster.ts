@@ -1,4 +1,4 @@
-/** A cluster that starts on the previous release, with writers that record what it acknowledges. */
+/** A cluster that starts on an earlier release, with writers that record what it acknowledges. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,20 +8,13 @@ import { parseInfo } from '../../src/base/info-text.js';
 import { History } from '../support/history.js';
 import { freePort, KVASIR_SERVER, KvasirProcess } from '../support/kvasir-process.js';
 import type { RespArgument, RespClient, RespValue } from '../support/resp-client.js';
+import { releasedServer } from './releases.js';
 
 export type Version = 'release' | 'current';
 
 /** Each is in another third of the slots, in ascending order. */
 export const LISTS = ['{b}list', '{c}list', '{a}list'] as const;
 const WRITE_INTERVAL = 10;
-
-function programOf(version: Version): string {
-  if (version === 'current') return KVASIR_SERVER;
-  const directory = process.env.KVASIR_RELEASE;
-  if (!directory)
-    throw new Error('Set KVASIR_RELEASE to a built checkout of 0.2.0, or use `.ci/run upgrade`.');
-  return join(directory, 'bin/kvasir-server');
-}
 
 export class Node {
   id = '';
@@ -51,12 +44,16 @@ export class Node {
     return this.processes.at(-1)!;
   }
 
-  async start(version: Version): Promise<void> {
+  /** `version`: 'current', or that of a release. */
+  async start(version: string): Promise<void> {
     const options = [
       ...['--cluster-enabled', 'yes', '--cluster-port', `${this.bus}`, '--cluster-node-timeout', '3000'],
       ...['--repl-diskless-sync-delay', '0', '--enable-debug-command', 'yes', ...this.options],
     ];
-    const settings = { port: this.port, program: programOf(version) };
+    const settings = {
+      port: this.port,
+      program: version === 'current' ? KVASIR_SERVER : releasedServer(version),
+    };
     this.processes.push(await KvasirProcess.launch(this.directory, options, settings));
     await this.process.ready();
     this.#client = await this.process.connect();
@@ -91,7 +88,11 @@ export class ReleaseCluster {
   private constructor(readonly shards: readonly (readonly Node[])[]) {}
 
   /** Each shard has one node for each element of `members`, which are its options. The writers have begun. */
-  static async start(shards: number, ...members: (readonly string[])[]): Promise<ReleaseCluster> {
+  static async start(
+    release: string,
+    shards: number,
+    ...members: (readonly string[])[]
+  ): Promise<ReleaseCluster> {
     const groups: Node[][] = [];
     for (let i = 0; i < shards; i++) {
       groups.push([]);
@@ -99,7 +100,7 @@ export class ReleaseCluster {
     }
     const cluster = new ReleaseCluster(groups);
     onTestFinished(() => cluster.#stopWriting());
-    await cluster.#form();
+    await cluster.#form(release);
     cluster.#isWriting = true;
     cluster.#writers = LISTS.map((list) => cluster.#write(list));
     await cluster.takesWrites();
@@ -163,9 +164,9 @@ export class ReleaseCluster {
         .toBe(1);
   }
 
-  async #form(): Promise<void> {
+  async #form(release: string): Promise<void> {
     const { nodes, shards } = this;
-    await Promise.all(nodes.map((node) => node.start('release')));
+    await Promise.all(nodes.map((node) => node.start(release)));
     const first = (shard: number) => Math.floor((shard * 16384) / shards.length);
     for (const [i, node] of nodes.entries()) await node.send('CLUSTER', 'SET-CONFIG-EPOCH', i + 1);
     for (const [i, [primary]] of shards.entries())

@@ -1,9 +1,11 @@
-/** Clusters of release 0.2.0 are upgraded under writes, and lose none that they have acknowledged. */
+/** Clusters of earlier releases are upgraded under writes, and lose none that they have acknowledged. */
 import { describe, expect, test } from 'vitest';
 import { SLOT } from '../support/slot-migration.js';
 import { KVASIR, ToolProcess } from '../support/tool-process.js';
 import { LISTS, type Node, ReleaseCluster } from './release-cluster.js';
 
+const OLDEST = '0.2.0';
+const RELEASES = [OLDEST, '0.5.0'];
 const DURABLE = ['--durable-replication', 'yes'];
 const AOF = ['--appendonly', 'yes'];
 const RDB = ['--save', '3600 1'];
@@ -53,7 +55,11 @@ async function upgradePrimariesFirst(cluster: ReleaseCluster): Promise<void> {
 }
 
 async function durableCluster(shards: number, ...members: string[][]): Promise<ReleaseCluster> {
-  const cluster = await ReleaseCluster.start(shards, ...members.map((options) => [...DURABLE, ...options]));
+  const cluster = await ReleaseCluster.start(
+    OLDEST,
+    shards,
+    ...members.map((options) => [...DURABLE, ...options]),
+  );
   if (shards >= 3) await cluster.inForce('release');
   return cluster;
 }
@@ -90,8 +96,8 @@ describe('node by node', () => {
     await verifyControlled(cluster);
   });
 
-  test('a gossip cluster, which can then be made durable', async () => {
-    const cluster = await ReleaseCluster.start(3, AOF, AOF);
+  test.each(RELEASES)('a gossip cluster of %s, which can then be made durable', async (version) => {
+    const cluster = await ReleaseCluster.start(version, 3, AOF, AOF);
     await upgradeNodeByNode(cluster);
     for (const node of cluster.nodes) {
       await node.shows({ durable_replication: 'off' });
@@ -128,49 +134,57 @@ describe('a durable cluster stopped as a whole', () => {
   });
 });
 
-test('a replica that runs the release counts for WAIT after the writes that it has', async () => {
-  const cluster = await ReleaseCluster.start(1, [], []);
-  const [release, current] = cluster.shards[0] as [Node, Node];
-  await restart(cluster, current);
-  await handOver(cluster, release);
-  for (const write of [
-    ['JSON.SET', 'j', '$', '[{"a":{"b":1}},{"l":[1,2]},{"l":[1,2,3]}]'],
-    ['JSON.DEL', 'j', '$[?(@.a.b==1)]'],
-    ['JSON.ARRTRIM', 'j', '$[*].l', 0, -2],
-    ['BF.ADD', 'f', 'a'],
-    ['FUNCTION', 'LOAD', "#!js name=lib\nserver.registerFunction('f', () => 1);"],
-  ]) {
-    expect(await current.send(...write)).not.toBeInstanceOf(Error);
-    expect(await current.send('WAIT', 1, 10_000), write.join(' ')).toBe(1);
-  }
-  await cluster.verify();
-});
+test.each(RELEASES)(
+  'a replica that runs %s counts for WAIT after the writes that it has',
+  async (version) => {
+    const cluster = await ReleaseCluster.start(version, 1, [], []);
+    const [release, current] = cluster.shards[0] as [Node, Node];
+    await restart(cluster, current);
+    await handOver(cluster, release);
+    for (const write of [
+      ['JSON.SET', 'j', '$', '[{"a":{"b":1}},{"l":[1,2]},{"l":[1,2,3]}]'],
+      ['JSON.DEL', 'j', '$[?(@.a.b==1)]'],
+      ['JSON.ARRTRIM', 'j', '$[*].l', 0, -2],
+      ['BF.ADD', 'f', 'a'],
+      ['FUNCTION', 'LOAD', "#!js name=lib\nserver.registerFunction('f', () => 1);"],
+    ]) {
+      expect(await current.send(...write)).not.toBeInstanceOf(Error);
+      expect(await current.send('WAIT', 1, 10_000), write.join(' ')).toBe(1);
+    }
+    await cluster.verify();
+  },
+);
 
-test('a replica that runs the release does not count after a sketch or a time series, and has it once it is upgraded', async () => {
-  const cluster = await ReleaseCluster.start(1, [], []);
-  const [release, current] = cluster.shards[0] as [Node, Node];
-  await restart(cluster, current);
-  await handOver(cluster, release);
-  const writes = [
-    'CF.ADD f a',
-    'CMS.INITBYDIM c 4 2',
-    'TOPK.RESERVE t 3',
-    'TDIGEST.CREATE d',
-    'TS.ADD s 1 1',
-  ].map((line) => line.split(' '));
-  for (const write of writes) expect(await current.send(...write)).not.toBeInstanceOf(Error);
-  expect(await current.send('WAIT', 1, 200)).toBe(0);
-  await restart(cluster, release);
-  await handOver(cluster, current);
-  for (const [, key] of writes) expect(await release.send('EXISTS', key!)).toBe(1);
-  await cluster.verify();
-});
+test.each(RELEASES)(
+  'a replica that runs %s does not count after a sketch or a time series, and has it once it is upgraded',
+  async (version) => {
+    const cluster = await ReleaseCluster.start(version, 1, [], []);
+    const [release, current] = cluster.shards[0] as [Node, Node];
+    await restart(cluster, current);
+    await handOver(cluster, release);
+    const writes = [
+      'CF.ADD f a',
+      'CMS.INITBYDIM c 4 2',
+      'TOPK.RESERVE t 3',
+      'TDIGEST.CREATE d',
+      'TS.ADD s 1 1',
+    ].map((line) => line.split(' '));
+    for (const write of writes) expect(await current.send(...write)).not.toBeInstanceOf(Error);
+    expect(await current.send('WAIT', 1, 200)).toBe(0);
+    await restart(cluster, release);
+    await handOver(cluster, current);
+    for (const [, key] of writes) expect(await release.send('EXISTS', key!)).toBe(1);
+    await cluster.verify();
+  },
+);
 
-test.each([
-  ['gossip', []],
-  ['durable', DURABLE],
-])('the versions replicate and migrate slots in both directions in a %s cluster', async (_, mode) => {
-  const cluster = await ReleaseCluster.start(3, mode, mode);
+test.each(
+  RELEASES.flatMap((version) => [
+    [version, 'gossip', []],
+    [version, 'durable', DURABLE],
+  ]),
+)('%s replicates and migrates slots in both directions in a %s cluster', async (version, _, mode) => {
+  const cluster = await ReleaseCluster.start(version, 3, mode, mode);
   const [[oldPrimary, newReplica], [oldReplica, newPrimary]] = cluster.shards as [[Node, Node], [Node, Node]];
   await restart(cluster, newReplica);
   await restart(cluster, newPrimary);
