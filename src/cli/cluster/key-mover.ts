@@ -98,6 +98,14 @@ export function credentials({ user, password }: Access): string[] {
   return user === null ? ['AUTH', password] : ['AUTH2', user, password];
 }
 
+/** null if the node lacks the key. The source then replies with ASK, even after ASKING. */
+async function dumpInOpenSlot(node: Requester, key: string): Promise<Value> {
+  const [, reply] = await Promise.all([node.ask(['ASKING']), node.request(['DUMP', key])]);
+  if (!(reply instanceof ReplyError)) return reply;
+  if (reply.code === 'ASK') return null;
+  throw new NodeError(node.name, reply.message);
+}
+
 /** An interrupted attempt can leave a key on both nodes. It may be overwritten only if the two values are equal. */
 async function requireSameValues(
   source: Requester,
@@ -105,10 +113,7 @@ async function requireSameValues(
   db: number,
   keys: readonly string[],
 ): Promise<void> {
-  const dumps = async (connection: Requester) => {
-    const requests = keys.flatMap((key): Argument[][] => [['ASKING'], ['DUMP', key]]);
-    return (await connection.askAll(requests)).filter((_, i) => i % 2 === 1);
-  };
+  const dumps = (connection: Requester) => Promise.all(keys.map((key) => dumpInOpenSlot(connection, key)));
   if (db > 0) await target.ask(['SELECT', db]);
   const [here, there] = await Promise.all([dumps(source), dumps(target)]);
   if (db > 0) await target.ask(['SELECT', 0]);

@@ -3,7 +3,7 @@ import { ReplyError } from '../../base/reply-reader.js';
 import type { Requester, Value } from '../../client/connection.js';
 
 const isForbidden = (reply: Value): boolean =>
-  reply instanceof ReplyError && reply.message.startsWith('NOPERM');
+  reply instanceof ReplyError && /^NOPERM .* command/.test(reply.message);
 
 /** The other keys of the rules in a reply to TS.INFO. */
 function linksIn(info: Value): string[] {
