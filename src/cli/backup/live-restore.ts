@@ -14,10 +14,11 @@ import { decodedBytes, EvictionGuard, evictedKeys } from '../import/eviction-gua
 import { Findings } from '../import/findings.js';
 import { requireNoOtherImport } from '../import/import-mode.js';
 import { KeySet } from '../import/key-set.js';
-import { compareStates, describeKey, hasExpired, readKey } from '../import/key-state.js';
+import { describeKey, hasExpired, readKey } from '../import/key-state.js';
 import { libraryConflict, libraryName } from '../import/library.js';
 import { type CopyPlan, type PreflightOptions, preflight } from '../import/preflight.js';
 import type { RdbFile } from '../import/rdb-file.js';
+import { compareRestored } from '../import/restored-state.js';
 import { Writer } from '../import/writer.js';
 
 const isKey = ({ kind }: DataRecord): boolean => kind === 'key';
@@ -147,7 +148,7 @@ export class LiveRestore {
     const differences = new Findings((line) => lines.push(line));
     const compare = async (record: DataRecord): Promise<void> => {
       if (keptKeys?.has(record) || hasExpired(record.deadline, target.now())) return;
-      const difference = compareStates(record, await readKey(target, record), target.now());
+      const difference = compareRestored(record, await readKey(target, record), target);
       if (difference !== null) differences.add(`Key ${describeKey(record)} ${difference}.`);
     };
     await this.#eachBatch('Verifying', (records) => Promise.all(records.filter(isKey).map(compare)));

@@ -6,15 +6,15 @@ import { NodeError, ToolError } from '../../client/errors.js';
 import { requireDataServer } from '../../client/info.js';
 import { builtInModule } from '../../commands/modules.js';
 import { CommandTable } from '../../commands/registry.js';
-import { openAddon } from '../../native/addon.js';
 import type { DataRecord } from '../../native/import.js';
 import type { Report } from '../cluster/screen.js';
 import { Capacity } from './capacity.js';
 import { CLOCK_TOLERANCE_MS, Deployment, infoFields, type Reply, text } from './deployment.js';
 import { Findings } from './findings.js';
-import { compareStates, describeKey, hasExpired, readKey } from './key-state.js';
+import { describeKey, hasExpired, readKey } from './key-state.js';
 import { libraryConflict, libraryName } from './library.js';
 import { RdbFile } from './rdb-file.js';
+import { compareRestored } from './restored-state.js';
 import { isSeries, readRules, ruleObstacle, UNCHECKED_RULES } from './series.js';
 import {
   readRecords,
@@ -23,7 +23,7 @@ import {
   type Source,
   sourceReplication,
 } from './source.js';
-import { hasModuleType, TargetTypes } from './target-types.js';
+import { TargetTypes } from './target-types.js';
 import { beyondDatabaseZero, missingDatabase, UNFINISHED_MIGRATION, type WritePolicy } from './writer.js';
 
 const NAMED_DIFFERENCES = 10;
@@ -244,15 +244,6 @@ async function lacksEngine(target: Deployment, library: string): Promise<boolean
   return Array.isArray(engines) && !engines.some((engine) => text(engine).toLowerCase() === needed);
 }
 
-/** compareStates() covers only the part of these types that Redis's commands repeat. A restore compares all. */
-function differsBeyondDigest({ db, key, data }: DataRecord, present: Buffer, target: Deployment): boolean {
-  // Redis does not dump these values as it got them.
-  if (target.info.valkey_version === undefined) return false;
-  if (!['TSDB-TYPE', 'TopK-TYPE', 'TDIS-TYPE'].some((type) => hasModuleType(data, type))) return false;
-  const [a, b] = [data, present].map((payload) => Buffer.from(openAddon().convertPayload(payload, key, db)));
-  return !a!.equals(b!);
-}
-
 async function conflictFinder(
   target: Deployment,
   { flush, isRestore }: PreflightOptions,
@@ -268,10 +259,7 @@ async function conflictFinder(
     if (!isRestore)
       return (await target.exists(record)) ? `Key ${describeKey(record)} exists on the target.` : null;
     const present = await readKey(target, record);
-    const differs =
-      present.data !== null &&
-      (compareStates(record, present, target.now()) !== null ||
-        differsBeyondDigest(record, present.data, target));
+    const differs = present.data !== null && compareRestored(record, present, target) !== null;
     return differs ? `Key ${describeKey(record)} exists with another value or TTL.` : null;
   };
 }

@@ -23,6 +23,11 @@ const moduleTypeOf = (payload: Buffer): string =>
 export const hasModuleType = (payload: Buffer, type: string): boolean =>
   payload[0] === RDB_TYPE_MODULE && moduleTypeOf(payload) === type;
 
+/** Whether its type has no commands that build a value in pieces. */
+export const isBuiltByRestore = ({ key, data }: DataRecord): boolean =>
+  data[0] === RDB_TYPE_MODULE &&
+  /^\*\d\r\n\$7\r\nRESTORE/.test(openAddon().payloadCommands(data, key)!.toString('latin1', 0, 16));
+
 function commandsThatBuild({ key, data }: DataRecord): Set<string> {
   if (isVectorSet(data)) return new Set(['VADD']);
   const names = new Set<string>();

@@ -11,7 +11,7 @@ import { IndexCopier } from './indexes.js';
 import { KeySet } from './key-set.js';
 import { describeKey, hasExpired, NO_DEADLINE, needsValkey9 } from './key-state.js';
 import { copyLibrary, libraryConflict } from './library.js';
-import { isVectorSet } from './target-types.js';
+import { isBuiltByRestore, isVectorSet } from './target-types.js';
 
 export interface WritePolicy {
   readonly replace?: boolean;
@@ -180,6 +180,8 @@ export class Writer {
   async #build(record: DataRecord): Promise<boolean> {
     const { key, data } = record;
     if (isVectorSet(data) && (await this.target.lacksCommand('VLOAD'))) return this.#restore(record);
+    // Such a value arrives whole anyway, and under another name a series would lose its rules.
+    if (isBuiltByRestore(record)) return this.#restore(record);
     const aside = this.keptKeys && { ...record, key: temporaryName(key, this.target.clustered) };
     if (aside !== null) await this.send(aside, ['UNLINK', aside.key]);
     // The old value goes first, because the target may have no room for both.

@@ -41,6 +41,7 @@ test('a copy by SCAN creates the rules that the payloads lack, with their open b
 test.each([
   ['+@all', ['other']],
   ['-type', ['other']],
+  ['resetkeys ~?*', ['other']],
   ['-ts.info', []],
 ])('cluster import leaves the keys of a rule on a source with %s', async (rights, moved) => {
   const [source, [target]] = await Promise.all([startServer('Kvasir'), startCluster(1)]);
@@ -49,6 +50,7 @@ test.each([
   const tool = startTool(['cluster', 'import', addressOf(target!.server), '--from', source.address]);
   const { code, output } = await tool.ended;
   expect(output).toContain('has a compaction rule');
+  expect(output).not.toContain('forbids TYPE');
   expect(code).toBe(1);
   expect(await run(source.client, 'EXISTS raw hourly', 'DBSIZE')).toEqual([2, 3 - moved.length]);
   expect(await run(target!.client, 'KEYS *')).toEqual([moved]);

@@ -1,4 +1,5 @@
 /** Time series as keys: persistence, replication, clusters, rules, the label index, permissions and memory. */
+import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
@@ -154,6 +155,30 @@ test('the keys of a rule all stay if MIGRATE cannot move one of them', async () 
   expect(await ask(source, 'DBSIZE')).toBe(7);
   const { output } = await fix('--replace');
   expect([await ask(source, 'DBSIZE'), await ask(target, 'TYPE {b}count')], output).toEqual([0, 'TSDB-TYPE']);
+});
+
+test('cluster fix finishes a slot in one run if only some of a batch are on both nodes', async () => {
+  const { source, target, migrate, server } = await openSlot(...CREATE, 'MSET {b}1 a {b}2 b');
+  await run(source, `${migrate('{b}1')} COPY`, `${migrate('{b}avg')} COPY`);
+  const { code, output } = await startTool(['cluster', 'fix', addressOf(server), '--yes']).ended;
+  expect([code, await ask(source, 'DBSIZE'), await ask(target, 'DBSIZE')], output).toEqual([0, 0, 9]);
+});
+
+test('a restore keeps the rules of a series that is large for one request', async () => {
+  const [{ server, client }] = await startCluster(1);
+  onTestFinished(() => server.kill());
+  const backup = join(server.directory, 'backup');
+  await run(client, 'CONFIG SET proto-max-bulk-len 1mb repl-diskless-sync-delay 0', ...CREATE);
+  await run(
+    client,
+    ['TS.ALTER', '{b}raw', 'LABELS', 'padding', randomBytes(450_000).toString('base64url')],
+    add(0),
+  );
+  const expected = await read(client);
+  expect(await startTool(['cluster', 'backup', addressOf(server), backup]).ended).toMatchObject({ code: 0 });
+  await run(client, 'FLUSHALL');
+  const { code, output } = await startTool(['cluster', 'restore', addressOf(server), backup, '--yes']).ended;
+  expect([code, await read(client)], output).toEqual([0, expected]);
 });
 
 test('the label index holds a long key once, however many labels it has', async () => {
