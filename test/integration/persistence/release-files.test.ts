@@ -189,3 +189,20 @@ describe('release 0.2.0', () => {
     expect(await client.send('CLUSTER', 'GETKEYSINSLOT', 3300, 9)).toEqual(['{b}key']);
   });
 });
+
+test.each([
+  ['rdb', 'no'],
+  ['aof-command-base', 'yes'],
+])('a stream in the %s of 0.5.0 keeps its released entry and its idempotency', async (name, appendonly) => {
+  const client = await open(copyFixture(name, '0.5.0'), ['--appendonly', appendonly]);
+  expect(await client.send('XPENDING', 'stream', 'group', '-', '+', 9)).toEqual([
+    ['1-0', '', -1, 3],
+    ['2-0', 'reader', expect.any(Number), 1],
+  ]);
+  expect(await client.send('XADD', 'stream', 'IDMP', 'producer', 'request', '*', 'f', 'c')).toBe(
+    `${DEADLINE}-1`,
+  );
+  expect(String(await client.send('XINFO', 'STREAM', 'stream'))).toMatch(
+    /^length,3,.*idmp-duration,86400,idmp-maxsize,7,/,
+  );
+});
