@@ -16,6 +16,7 @@ import { libraryConflict, libraryName } from './library.js';
 import { RdbFile } from './rdb-file.js';
 import { compareRestored } from './restored-state.js';
 import { isSeries, readRules, ruleObstacle, UNCHECKED_RULES } from './series.js';
+import { sizeChecker } from './size-limits.js';
 import {
   readRecords,
   requireNoOpenSlots,
@@ -116,6 +117,8 @@ export async function preflight(
   const obstacles: string[] = [];
   const capacity = target && (await Capacity.of(source, target, options.flush ?? false));
   const types = target && new TargetTypes(target);
+  // A restore may delete the only live copy of a key before the target refuses the saved one.
+  const checkSize = target && options.isRestore ? await sizeChecker(target) : null;
   const notices = new Set<string>();
   const warnOnce = (notice: string): void => {
     if (!notices.has(notice)) report.warning(notice);
@@ -167,9 +170,13 @@ export async function preflight(
         plan.differences.push(describeKey(records[i]!));
       if (!options.replace && !options.keepExisting) conflicts.add(conflict);
     }
-    if (capacity === null) continue;
     const written = records.filter(({ kind }, i) => kind === 'key' && !(options.keepExisting && found[i]));
-    await Promise.all(written.map((key) => capacity.add(key)));
+    for (const key of written) {
+      const obstacle = checkSize?.(key);
+      if (obstacle && (options.flush || options.replace || !(await target?.exists(key))))
+        obstacles.push(obstacle);
+    }
+    if (capacity !== null) await Promise.all(written.map((key) => capacity.add(key)));
   }
   for (const db of databases)
     if (target !== null && !(await target.hasDatabase(db))) obstacles.push(missingDatabase(target, db));

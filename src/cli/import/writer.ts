@@ -5,12 +5,13 @@ import type { Argument } from '../../client/connection.js';
 import { NodeError, ToolError } from '../../client/errors.js';
 import { openAddon } from '../../native/addon.js';
 import type { DataRecord } from '../../native/import.js';
-import { type Deployment, explain, type KeyName } from './deployment.js';
+import { type Deployment, explain, type KeyName, type Reply } from './deployment.js';
 import type { Findings } from './findings.js';
 import { IndexCopier } from './indexes.js';
 import { KeySet } from './key-set.js';
 import { describeKey, hasExpired, NO_DEADLINE, needsValkey9 } from './key-state.js';
 import { copyLibrary, libraryConflict } from './library.js';
+import { readRestoreLimit } from './size-limits.js';
 import { isBuiltByRestore, isVectorSet } from './target-types.js';
 
 export interface WritePolicy {
@@ -20,12 +21,6 @@ export interface WritePolicy {
   readonly onlyDatabaseZero?: boolean;
 }
 
-/**
- * A larger value is built with ordinary commands instead of RESTORE, because the target limits the size of
- * one request.
- */
-const MAX_RESTORE_BYTES = 32 << 20;
-const REQUEST_LIMITS = ['proto-max-bulk-len', 'client-query-buffer-limit', 'maxmemory-clients'];
 const COMMAND_BATCH_BYTES = 256 << 10;
 
 export const UNFINISHED_MIGRATION =
@@ -131,8 +126,8 @@ export class Writer {
   async send(name: KeyName, args: readonly Argument[], tolerated?: string): Promise<boolean> {
     const shard = this.target.shardOf(name.key);
     this.sentCommands++;
-    const reply = await shard.request(args, name.db);
-    if (!(reply instanceof ReplyError)) return true;
+    const reply = refusalIn(args, await shard.request(args, name.db));
+    if (reply === undefined) return true;
     if (reply.code === tolerated) return false;
     throw new NodeError(shard.name, `${args[0]} of key ${describeKey(name)} failed: ${explain(reply)}`);
   }
@@ -222,19 +217,10 @@ export class Writer {
   }
 }
 
-/** Half of a lower limit of the target, which leaves room for the key and for the requests that follow. */
-async function readRestoreLimit(target: Deployment): Promise<number> {
-  const limits = await target.each((shard) =>
-    Promise.all(
-      REQUEST_LIMITS.map(async (name) => {
-        const limit = await shard.setting(name);
-        return limit?.endsWith('%')
-          ? (Number.parseInt(limit, 10) / 100) * Number(await shard.setting('maxmemory'))
-          : Number(limit);
-      }),
-    ),
-  );
-  return Math.min(MAX_RESTORE_BYTES, ...limits.flat().map((limit) => Math.floor(limit / 2) || Infinity));
+/** TS.MADD reports each sample, and a source logs only those that it took. Other batches are logged with their failures. */
+function refusalIn([command]: readonly Argument[], reply: Reply): ReplyError | undefined {
+  const parts = Array.isArray(reply) && /^ts\.madd$/i.test(String(command)) ? reply : [reply];
+  return parts.find((part) => part instanceof ReplyError);
 }
 
 /** In a cluster it has the key's slot. It is the same in every run, so that a repeated restore removes what was left. */

@@ -1,4 +1,5 @@
 /** Imports of time series. Where Redis behaves differently, a relay makes Kvasir look like it. */
+import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Report } from '../../../src/cli/cluster/screen.js';
@@ -18,6 +19,7 @@ import {
   startTool,
 } from '../../support/moving.js';
 
+const SILENT = { step() {}, ok() {}, warning() {} } as unknown as Report;
 const CREATE = ['TS.CREATE raw', 'TS.CREATE hourly', 'TS.CREATERULE raw hourly AGGREGATION sum 10 3'];
 
 test('a copy by SCAN creates the rules that the payloads lack, with their open buckets', async () => {
@@ -103,6 +105,43 @@ test('into a cluster, the check names what stops working, and TS.MADD is split',
   ]);
 });
 
+test('a following import stops if the target refuses a sample of TS.MADD', async () => {
+  const [source, target] = await Promise.all([startServer('Kvasir'), startServer('Kvasir')]);
+  await run(source.client, 'TS.ADD raw 1 1 DUPLICATE_POLICY LAST');
+  const tool = await startFollowing(source.address, target.address);
+  await run(target.client, 'TS.ALTER raw DUPLICATE_POLICY BLOCK');
+  await run(source.client, 'TS.MADD raw 2 2 raw 1 2');
+  expect(await tool.ended).toMatchObject({
+    code: 1,
+    output: expect.stringContaining("TS.MADD of key 'raw'"),
+  });
+});
+
+test('the check of a restore names the keys that the target would refuse for their size', async () => {
+  const server = await startKvasir(['--rdbcompression', 'no']);
+  onTestFinished(() => server.kill());
+  const client = await server.connect();
+  await run(client, 'CF.RESERVE cuckoo 2000000', 'BF.RESERVE bloom 0.01 2000000');
+  await run(client, ['TS.CREATE', 'raw', 'LABELS', 'padding', randomBytes(1 << 20).toString('base64url')]);
+  for (let batch = 0; batch < 10; batch++) {
+    const items = Array.from({ length: 50_000 }, (_, i) => `${batch}:${i}`).join(' ');
+    await run(client, `CF.INSERT cuckoo ITEMS ${items}`, `BF.MADD bloom ${items}`);
+  }
+  await run(client, 'SAVE', 'CONFIG SET proto-max-bulk-len 1mb bf.bloom-memory-usage-limit 1mb');
+  const file = await RdbFile.open(join(server.directory, 'dump.rdb'));
+  onTestFinished(() => file.close());
+  await Deployment.use(
+    await parseEndpoint('target', addressOf(server), { timeout: 60_000 }),
+    async (target) => {
+      const check = (flush: boolean) => preflight(file, target, { isRestore: true, flush }, SILENT);
+      expect((await check(false)).keys).toBe(3);
+      const refused = check(true);
+      for (const line of [/'cuckoo'.*Raise bf/, /'bloom'.*Raise bf/, /'raw'.*Raise proto/])
+        await expect(refused).rejects.toThrow(line);
+    },
+  );
+});
+
 test.each([
   { key: 'raw', write: 'TS.INCRBY raw 1 TIMESTAMP 5', logged: ['TIMESTAMP', 'LEFT_AWAY'], code: 0 },
   {
@@ -142,12 +181,11 @@ test('a restore also compares the rules, options, counts and centroids that an i
     'TDIGEST.ADD td 1 2 9',
     'SAVE',
   );
-  const silent = { step() {}, ok() {}, warning() {} } as unknown as Report;
   const differing = async (address = addressOf(server)) =>
     Deployment.use(await parseEndpoint('target', address, { timeout: 60_000 }), async (target) => {
       const file = await RdbFile.open(join(server.directory, 'dump.rdb'));
       onTestFinished(() => file.close());
-      return (await preflight(file, target, { isRestore: true, replace: true }, silent)).differing;
+      return (await preflight(file, target, { isRestore: true, replace: true }, SILENT)).differing;
     });
   expect(await differing()).toBe(0);
   await run(client, 'TS.DELETERULE raw hourly', 'TS.ALTER other DUPLICATE_POLICY MAX', 'TOPK.ADD top a');
