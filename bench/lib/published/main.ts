@@ -1,6 +1,6 @@
 /** `npm run bench:published`: measures the published set at the current commit. It runs in the package root. */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdirSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, rmSync } from 'node:fs';
 import { cpus, loadavg } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
@@ -47,11 +47,11 @@ async function main(): Promise<void> {
   const modules = moduleOptions();
   const changes = git('status', '--porcelain', '--', '.', ':!bench/results', ':!docs');
   if (changes !== '') throw new Error(`Results name a commit, so commit these changes first:\n${changes}`);
-  // The build records its commit only when it bundles.
-  rmSync('dist/build-info.json', { force: true });
+  const journal = `.cache/bench/published-${git('rev-parse', 'HEAD')}`;
+  // The build records its commit only when it bundles. After the first run, it would record the results as changes.
+  if (!existsSync(journal)) rmSync('dist/build-info.json', { force: true });
   if (!succeeds('scripts/build.mjs')) throw new Error('The build has failed.');
   mkdirSync('.cache/bench', { recursive: true });
-  const journal = `.cache/bench/published-${git('rev-parse', 'HEAD')}`;
   const failed = await measureRemaining(PUBLISHED_RUNS, journal, async (run) => {
     console.log(`\n> npm run bench -- ${run}`);
     await waitUntilIdle(run === PUBLISHED_RUNS[0] ? MAX_FIRST_LOAD : Infinity);
