@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ModeSettings } from '../options.js';
 import { markdownTable, provenance, publish, significant, versions } from '../report/format.js';
 import { median } from '../report/stats.js';
-import { BenchServer, type ServerProgram } from '../servers/server.js';
+import { BenchServer, freePort, type ServerProgram } from '../servers/server.js';
 
 const MIB = 2 ** 20;
 const KINDS = [
@@ -20,7 +20,7 @@ async function measure(
   args: readonly string[],
   idleSeconds: number,
 ): Promise<Figures> {
-  const server = await BenchServer.start(program, core, args);
+  const server = await BenchServer.start(program, core, [...args, '--cluster-port', `${await freePort()}`]);
   try {
     const { cpuUs } = server.usage();
     await sleep(idleSeconds * 1000);
