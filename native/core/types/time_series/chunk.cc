@@ -119,15 +119,14 @@ bool Chunk::parse_unordered(Sample first, bool compressed, uint64_t count, Slice
   return true;
 }
 
-// These two allocate, and flattened callers would repeat the allocator's code.
-[[gnu::noinline]] void Chunk::adopt(Slice codes, Tail tail, size_t min_capacity) {
+void Chunk::adopt(Slice codes, Tail tail, size_t min_capacity) {
   tail_ = tail;
   const uint32_t bits = tail.bits;
   if (bits > 0) buffer_ = SharedBuffer(std::max(data().size, min_capacity), {codes.data, (bits + 7) / 8});
   if (bits % 64 != 0) buffer_.words()[bits / 64] &= low_bits(UINT64_MAX, bits % 64);
 }
 
-[[gnu::noinline]] void Chunk::grow(size_t needed, size_t max_bytes) {
+void Chunk::grow(size_t needed, size_t max_bytes) {
   buffer_ = SharedBuffer(std::min(mem_good_size(needed * 3 / 2), max_bytes), data());
 }
 
