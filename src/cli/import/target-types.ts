@@ -23,10 +23,19 @@ const moduleTypeOf = (payload: Buffer): string =>
 export const hasModuleType = (payload: Buffer, type: string): boolean =>
   payload[0] === RDB_TYPE_MODULE && moduleTypeOf(payload) === type;
 
+/** By module type, because finding it out converts a whole value. */
+const builtByRestore = new Map<string, boolean>();
+
 /** Whether its type has no commands that build a value in pieces. */
-export const isBuiltByRestore = ({ key, data }: DataRecord): boolean =>
-  data[0] === RDB_TYPE_MODULE &&
-  /^\*\d\r\n\$7\r\nRESTORE/.test(openAddon().payloadCommands(data, key)!.toString('latin1', 0, 16));
+export function isBuiltByRestore({ key, data }: DataRecord): boolean {
+  if (data[0] !== RDB_TYPE_MODULE) return false;
+  const type = moduleTypeOf(data);
+  if (!builtByRestore.has(type)) {
+    const start = openAddon().payloadCommands(data, key)!.toString('latin1', 0, 16);
+    builtByRestore.set(type, /^\*\d\r\n\$7\r\nRESTORE/.test(start));
+  }
+  return builtByRestore.get(type)!;
+}
 
 function commandsThatBuild({ key, data }: DataRecord): Set<string> {
   if (isVectorSet(data)) return new Set(['VADD']);
