@@ -1,12 +1,15 @@
 /** The target's limits on the size of a request and of a value. */
+import { ReplyReader } from '../../base/reply-reader.js';
+import { openAddon } from '../../native/addon.js';
 import type { DataRecord } from '../../native/import.js';
 import type { Deployment } from './deployment.js';
 import { decodedBytes } from './eviction-guard.js';
 import { describeKey } from './key-state.js';
-import { hasModuleType, isBuiltByRestore } from './target-types.js';
+import { hasModuleType, isSentWhole } from './target-types.js';
 
 const MAX_RESTORE_BYTES = 32 << 20;
-const REQUEST_LIMITS = ['proto-max-bulk-len', 'client-query-buffer-limit', 'maxmemory-clients'];
+const BULK_LIMIT = 'proto-max-bulk-len';
+const BUFFER_LIMITS = ['client-query-buffer-limit', 'maxmemory-clients'];
 const FILTER_LIMIT = 'bf.bloom-memory-usage-limit';
 const FILTER_TYPES = ['bloomfltr', 'MBbloom--', 'MBbloomCF'];
 
@@ -15,7 +18,7 @@ interface Limit {
   readonly bytes: number;
 }
 
-/** The lowest of these parameters on any shard. Infinity if they are 0 or cannot be read. */
+/** The lowest of these parameters on any shard. Infinity if they are off or cannot be read. */
 async function lowest(target: Deployment, names: readonly string[]): Promise<Limit> {
   const limits = await target.each((shard) =>
     Promise.all(
@@ -24,7 +27,8 @@ async function lowest(target: Deployment, names: readonly string[]): Promise<Lim
         const bytes = limit?.endsWith('%')
           ? (Number.parseInt(limit, 10) / 100) * Number(await shard.setting('maxmemory'))
           : Number(limit);
-        return { name, bytes: bytes || Infinity };
+        const isOff = bytes === 0 && name !== FILTER_LIMIT;
+        return { name, bytes: isOff || Number.isNaN(bytes) ? Infinity : bytes };
       }),
     ),
   );
@@ -36,24 +40,45 @@ const restoreLimit = ({ bytes }: Limit): number => Math.min(MAX_RESTORE_BYTES, M
 
 /** A larger payload is built with ordinary commands instead of RESTORE. */
 export const readRestoreLimit = async (target: Deployment): Promise<number> =>
-  restoreLimit(await lowest(target, REQUEST_LIMITS));
+  restoreLimit(await lowest(target, [BULK_LIMIT, ...BUFFER_LIMITS]));
+
+/** The longest string and the longest request among the commands that build a value. */
+function largestPieces({ key, data }: DataRecord): { bulk: number; request: number } {
+  const largest = { bulk: 0, request: 0 };
+  new ReplyReader((reply) => {
+    const args = reply as Buffer[];
+    let bytes = 0;
+    // The limit applies to the result of APPEND.
+    if (String(args[0]) === 'APPEND') largest.bulk += args[2]!.length;
+    for (const { length } of args) {
+      largest.bulk = Math.max(largest.bulk, length);
+      bytes += length;
+    }
+    largest.request = Math.max(largest.request, bytes);
+  }).push(openAddon().payloadCommands(data, key)!);
+  return largest;
+}
 
 /** Returns a function that says why the target would refuse a key for its size, or returns null. */
 export async function sizeChecker(target: Deployment): Promise<(record: DataRecord) => string | null> {
-  const [request, filter] = await Promise.all([
-    lowest(target, REQUEST_LIMITS),
+  const [bulk, buffer, filter] = await Promise.all([
+    lowest(target, [BULK_LIMIT]),
+    lowest(target, BUFFER_LIMITS),
     lowest(target, [FILTER_LIMIT]),
   ]);
   return (record) => {
     const { key, data } = record;
-    if (data.length <= restoreLimit(request)) return null;
+    if (data.length <= Math.min(restoreLimit(bulk), restoreLimit(buffer))) return null;
     const above = (limit: Limit, bytes: number): string | null =>
       bytes > limit.bytes
-        ? `Key ${describeKey(record)} takes ${bytes} bytes. Raise ${limit.name} on the target.`
+        ? `Key ${describeKey(record)} needs ${bytes} bytes. Raise ${limit.name} on the target.`
         : null;
-    if (isBuiltByRestore(record)) return above(request, data.length);
-    return FILTER_TYPES.some((type) => hasModuleType(data, type))
-      ? above(filter, decodedBytes(key, data))
-      : null;
+    const isFilter = FILTER_TYPES.some((type) => hasModuleType(data, type));
+    const largest = isSentWhole(record) ? { bulk: data.length, request: data.length } : largestPieces(record);
+    return (
+      above(filter, isFilter ? decodedBytes(key, data) : 0) ??
+      above(bulk, largest.bulk) ??
+      above(buffer, largest.request)
+    );
   };
 }

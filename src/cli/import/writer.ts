@@ -12,7 +12,7 @@ import { KeySet } from './key-set.js';
 import { describeKey, hasExpired, NO_DEADLINE, needsValkey9 } from './key-state.js';
 import { copyLibrary, libraryConflict } from './library.js';
 import { readRestoreLimit } from './size-limits.js';
-import { isBuiltByRestore, isVectorSet } from './target-types.js';
+import { isSentWhole, isVectorSet } from './target-types.js';
 
 export interface WritePolicy {
   readonly replace?: boolean;
@@ -176,7 +176,7 @@ export class Writer {
     const { key, data } = record;
     if (isVectorSet(data) && (await this.target.lacksCommand('VLOAD'))) return this.#restore(record);
     // Such a value arrives whole anyway, and under another name a series would lose its rules.
-    if (isBuiltByRestore(record)) return this.#restore(record);
+    if (isSentWhole(record)) return this.#restore(record);
     const aside = this.keptKeys && { ...record, key: temporaryName(key, this.target.clustered) };
     if (aside !== null) await this.send(aside, ['UNLINK', aside.key]);
     // The old value goes first, because the target may have no room for both.

@@ -1,0 +1,60 @@
+/** A restore deletes a large value before it builds the saved one, so it must know that the target will take it. */
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import type { Report } from '../../../src/cli/cluster/screen.js';
+import { Deployment } from '../../../src/cli/import/deployment.js';
+import { parseEndpoint } from '../../../src/cli/import/endpoint.js';
+import { preflight } from '../../../src/cli/import/preflight.js';
+import { RdbFile } from '../../../src/cli/import/rdb-file.js';
+import { startKvasir } from '../../support/kvasir.js';
+import { addressOf, run, runImport } from '../../support/moving.js';
+
+const SILENT = { step() {}, ok() {}, warning() {} } as unknown as Report;
+const kilobytes = (count: number) => 'x'.repeat(count << 10);
+const ELEMENTS = Array.from({ length: 4 }, () => kilobytes(600));
+
+async function saveAndLimit(write: string[], limits: string) {
+  const server = await startKvasir(['--rdbcompression', 'no']);
+  onTestFinished(() => server.kill());
+  const client = await server.connect();
+  await run(client, write, 'SAVE', `CONFIG SET ${limits}`);
+  return { client, address: addressOf(server), path: join(server.directory, 'dump.rdb') };
+}
+
+async function check(write: string[], limits: string) {
+  const { address, path } = await saveAndLimit(write, limits);
+  const file = await RdbFile.open(path);
+  onTestFinished(() => file.close());
+  return Deployment.use(await parseEndpoint('target', address, { timeout: 60_000 }), (target) =>
+    preflight(file, target, { isRestore: true, replace: true }, SILENT),
+  );
+}
+
+test.each([
+  ['a string', 'proto-max-bulk-len 1mb', ['SET', 'k', kilobytes(1025)]],
+  ['a string in pieces', 'proto-max-bulk-len 17mb', ['SETRANGE', 'k', `${17 << 20}`, 'x']],
+  ['a field', 'proto-max-bulk-len 1mb', ['HSET', 'k', 'f', kilobytes(1025)]],
+  ['a document', 'proto-max-bulk-len 1mb', ['JSON.SET', 'k', '.', `"${kilobytes(1025)}"`]],
+  ['an entry', 'client-query-buffer-limit 2mb', ['XADD', 'k', '*', ...ELEMENTS]],
+  ['a filter', 'bf.bloom-memory-usage-limit 0 proto-max-bulk-len 1mb', ['BF.RESERVE', 'k', '0.01', '600000']],
+])('the check refuses %s above %s', async (_, limits, write) => {
+  await expect(check(write, limits)).rejects.toThrow(`Raise ${limits.split(' ')[0]} on the target`);
+});
+
+test.each([
+  ['a string', ['SET', 'k', kilobytes(1024)]],
+  ['an entry', ['XADD', 'k', '*', ...ELEMENTS]],
+])('the check accepts %s whose arguments fit', async (_, write) => {
+  expect((await check(write, 'proto-max-bulk-len 1mb')).keys).toBe(1);
+});
+
+test('a large document replaces the old one despite the limits of JSON.SET', async () => {
+  const document = `[[["${kilobytes(600)}"]]]`;
+  const { client, address, path } = await saveAndLimit(
+    ['JSON.SET', 'k', '.', document],
+    'proto-max-bulk-len 1mb json.max-document-size 1kb json.max-path-limit 2',
+  );
+  await run(client, 'JSON.SET k . 1');
+  await runImport(0, path, address, '--replace');
+  expect(await run(client, 'JSON.GET k')).toEqual([document]);
+});
