@@ -32,7 +32,13 @@ async function measure(program: string, series: Series): Promise<Counts> {
   const rows = series.rows.slice(0, series.rows.findLastIndex(({ name }) => selected.test(name)) + 1);
   if (rows.length === 0) return counts;
   const [path, ...parameters] = program.split(/ +(?=--)/);
-  const server = new ProfiledServer(resolve(path!), await freePort(), [...series.parameters, ...parameters]);
+  // The default bus port lies in the kernel's ephemeral range, where it may be taken.
+  const bus = ['--cluster-port', `${await freePort()}`];
+  const server = new ProfiledServer(resolve(path!), await freePort(), [
+    ...bus,
+    ...series.parameters,
+    ...parameters,
+  ]);
   try {
     const client = await server.connect();
     await waitForField(client, ['INFO'], 'loading', '0');
