@@ -5,6 +5,8 @@ import { join } from 'node:path';
 
 /** These take hours to measure. */
 const MAY_BE_OLDER = ['scale.md', 'simulation.md', 'search-fashion-mnist.md', 'search-generated.md'];
+/** The pages of the manual into which a benchmark writes a table. */
+const MANUAL_PAGES = ['docs/guides/testing.md', 'docs/reference/benchmarks.md'];
 const NAMED_COMMIT = /Kvasir (?:server v=\S+ sha=)?([0-9a-f]{8})\b/g;
 
 /** The pages that name no commit, or one from before package.json got the previous version. */
@@ -15,10 +17,11 @@ export function findOutdatedResults(root: string): string[] {
   if (previous === undefined)
     throw new Error('This clone lacks the previous release. Run git fetch --unshallow.');
   const recent = [previous, ...git('rev-list', `${previous}..HEAD`)];
-  const folder = join(root, 'bench/results');
-  return readdirSync(folder).filter((page) => {
-    if (!page.endsWith('.md') || MAY_BE_OLDER.includes(page)) return false;
-    const named = [...readFileSync(join(folder, page), 'utf8').matchAll(NAMED_COMMIT)];
+  const results = readdirSync(join(root, 'bench/results'))
+    .filter((name) => name.endsWith('.md') && !MAY_BE_OLDER.includes(name))
+    .map((name) => `bench/results/${name}`);
+  return [...results, ...MANUAL_PAGES].filter((page) => {
+    const named = [...readFileSync(join(root, page), 'utf8').matchAll(NAMED_COMMIT)];
     return (
       named.length === 0 || named.some(([, short]) => !recent.some((commit) => commit.startsWith(short!)))
     );

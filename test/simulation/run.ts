@@ -9,6 +9,7 @@
  * `--record bench/results/simulation.md` also puts the summary on that page. If an invariant is violated, it prints the seed
  * and exits with 1.
  */
+import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { massacre } from './massacre.js';
@@ -61,7 +62,8 @@ function record(path: string): void {
     .replace(/ ?--record[ =]\S+/, '')
     .trim();
   const date = new Date().toISOString().slice(0, 10);
-  writeFileSync(path, withResult(readFileSync(path, 'utf8'), options, date, summary));
+  const commit = execFileSync('git', ['rev-parse', '--short=8', 'HEAD'], { encoding: 'utf8' }).trim();
+  writeFileSync(path, withResult(readFileSync(path, 'utf8'), options, `${date}, Kvasir ${commit}`, summary));
 }
 
 function seeds(): void {

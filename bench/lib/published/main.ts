@@ -45,6 +45,9 @@ function moduleOptions(): string[] {
 
 async function main(): Promise<void> {
   const modules = moduleOptions();
+  // Otherwise --features would leave out Multipath TCP, and count as done.
+  if (spawnSync('unshare', ['--net', 'sh', '-c', 'ip link && nft list ruleset']).status !== 0)
+    throw new Error('The published set needs root, iproute2 and nftables.');
   const changes = git('status', '--porcelain', '--', '.', ':!bench/results', ':!docs');
   if (changes !== '') throw new Error(`Results name a commit, so commit these changes first:\n${changes}`);
   const journal = `.cache/bench/published-${git('rev-parse', 'HEAD')}`;

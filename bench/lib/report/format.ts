@@ -81,6 +81,10 @@ export function publishTable(
   publish(folder, file, [[...head, ...rows.map((cells) => `| ${cells.join(' | ')} |`)].join('\n')]);
 }
 
+/** A paragraph for the pages that `npm run bench:published` leaves out. */
+export const MAY_BE_OLDER =
+  'This long run is not repeated for each release, so it may describe an older one.';
+
 /** Replaces the part of a manual's page that the markers with this name enclose. */
 export function replaceMarked(page: string, name: string, text: string): string {
   const markers = [`<!-- ${name}: written by npm run bench -->`, `<!-- end of ${name} -->`];

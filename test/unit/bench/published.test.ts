@@ -45,7 +45,10 @@ test('results from before the previous version, or without a commit, are outdate
     git('commit', '-qm', version);
     return git('rev-parse', 'HEAD').slice(0, 8);
   });
-  mkdirSync(join(root, 'bench/results'), { recursive: true });
+  for (const folder of ['bench/results', 'docs/guides', 'docs/reference'])
+    mkdirSync(join(root, folder), { recursive: true });
+  writeFileSync(join(root, 'docs/guides/testing.md'), 'Kvasir 01234567');
+  writeFileSync(join(root, 'docs/reference/benchmarks.md'), `Kvasir ${current}`);
   for (const [page, text] of Object.entries({
     fresh: `Kvasir ${previous}, Kvasir server v=9.1.2 sha=${current}:0, Redis server v=8.8.0 sha=46690297:0`,
     mixed: `Kvasir ${current}, Kvasir server v=9.1.2 sha=${old}:0`,
@@ -53,5 +56,9 @@ test('results from before the previous version, or without a commit, are outdate
     unnamed: 'Valkey 9.1.2',
   }))
     writeFileSync(join(root, `bench/results/${page}.md`), text);
-  expect(findOutdatedResults(root)).toEqual(['mixed.md', 'unnamed.md']);
+  expect(findOutdatedResults(root)).toEqual([
+    'bench/results/mixed.md',
+    'bench/results/unnamed.md',
+    'docs/guides/testing.md',
+  ]);
 });

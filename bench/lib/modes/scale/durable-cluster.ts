@@ -3,7 +3,14 @@ import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { named } from '../../filter.js';
 import type { ModeSettings } from '../../options.js';
-import { markdownTable, provenance, publish, significant, versions } from '../../report/format.js';
+import {
+  MAY_BE_OLDER,
+  markdownTable,
+  provenance,
+  publish,
+  significant,
+  versions,
+} from '../../report/format.js';
 import { until } from '../../servers/nodes.js';
 import { infoField } from '../../servers/resp.js';
 import type { Figures } from './figures.js';
@@ -268,6 +275,7 @@ export async function durableScaleBench({
   }));
   publish(folder, 'scale.md', [
     `# Durable clusters of up to ${nodes} servers`,
+    MAY_BE_OLDER,
     `${provenance(`--scale --nodes ${nodes}`)}; ${versions(programs.slice(0, 1))}. One run of each size.`,
     `Each primary has one replica. The servers are embedded, keep no files and have \`hz ${HZ}\`. The first ${SEPARATE_PER_ZONE} of each zone, which provide the voters, have a process ` +
       `each. The others run at a lower priority, up to ${MOST_SERVERS_PER_PROCESS} to a process. All talk over TCP on the loopback ` +

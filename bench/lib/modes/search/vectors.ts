@@ -3,7 +3,14 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ModeSettings } from '../../options.js';
-import { markdownTable, provenance, publish, significant, versions } from '../../report/format.js';
+import {
+  MAY_BE_OLDER,
+  markdownTable,
+  provenance,
+  publish,
+  significant,
+  versions,
+} from '../../report/format.js';
 import type { ServerProgram } from '../../servers/server.js';
 import { type Contender, type Dataset, measureInTurns } from './contest.js';
 import { type Curve, plot, rateAt } from './curve.js';
@@ -97,6 +104,7 @@ export async function vectorsBench(
     const heading = `${DATASETS[name]}, ${data.count.toLocaleString('en-US')} × ${data.dimensions}`;
     publish(folder, `search-${name}.md`, [
       `# Vector search: ${heading}`,
+      MAY_BE_OLDER,
       `${provenance(options)}; ${versions([kvasir, redis])}. The 10 nearest by cosine, with M ${GRAPH.links} and a build EF of ${graph.buildEffort}, on one core. ` +
         `Servers answer pipelines over a socket; libraries search 32-bit vectors in process. All take turns, in inserts and in queries. ` +
         (isLarge ? 'Two insert at a time, each on its own core; queries and restarts run alone. ' : '') +
