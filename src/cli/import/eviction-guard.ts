@@ -19,6 +19,12 @@ interface Target {
 export const decodedBytes = (key: string, payload: Buffer): number =>
   openAddon().payloadMemory(payload, key)?.bytes ?? payload.length;
 
+/** Whether the value surely fits below maxmemory without deleting anything. */
+export async function hasRoomFor(target: Target, key: string, payload: Buffer): Promise<boolean> {
+  const { free } = roomOf(target.name, await target.info('default'));
+  return free === Infinity || decodedBytes(key, payload) * SIZE_FACTOR <= free;
+}
+
 export const evictedKeys = async (target: Target): Promise<number> =>
   Number((await target.info('stats')).evicted_keys ?? 0);
 

@@ -5,11 +5,13 @@ import type { DataRecord } from '../../native/import.js';
 import type { Deployment } from './deployment.js';
 import { decodedBytes } from './eviction-guard.js';
 import { describeKey } from './key-state.js';
-import { hasModuleType, isSentWhole } from './target-types.js';
+import { hasModuleType, isBuiltByRestore } from './target-types.js';
 
 const MAX_RESTORE_BYTES = 32 << 20;
 const BULK_LIMIT = 'proto-max-bulk-len';
-const BUFFER_LIMITS = ['client-query-buffer-limit', 'maxmemory-clients'];
+const BUFFER_LIMIT = 'client-query-buffer-limit';
+const CLIENTS_LIMIT = 'maxmemory-clients';
+const DOCUMENT_LIMIT = 'json.max-document-size';
 const FILTER_LIMIT = 'bf.bloom-memory-usage-limit';
 const FILTER_TYPES = ['bloomfltr', 'MBbloom--', 'MBbloomCF'];
 
@@ -40,7 +42,7 @@ const restoreLimit = ({ bytes }: Limit): number => Math.min(MAX_RESTORE_BYTES, M
 
 /** A larger payload is built with ordinary commands instead of RESTORE. */
 export const readRestoreLimit = async (target: Deployment): Promise<number> =>
-  restoreLimit(await lowest(target, [BULK_LIMIT, ...BUFFER_LIMITS]));
+  restoreLimit(await lowest(target, [BULK_LIMIT, BUFFER_LIMIT, CLIENTS_LIMIT]));
 
 /** The longest string and the longest request among the commands that build a value. */
 function largestPieces({ key, data }: DataRecord): { bulk: number; request: number } {
@@ -61,24 +63,33 @@ function largestPieces({ key, data }: DataRecord): { bulk: number; request: numb
 
 /** Returns a function that says why the target would refuse a key for its size, or returns null. */
 export async function sizeChecker(target: Deployment): Promise<(record: DataRecord) => string | null> {
-  const [bulk, buffer, filter] = await Promise.all([
+  const [maxRestore, bulk, buffer, clients, document, filter] = await Promise.all([
+    readRestoreLimit(target),
     lowest(target, [BULK_LIMIT]),
-    lowest(target, BUFFER_LIMITS),
+    lowest(target, [BUFFER_LIMIT]),
+    lowest(target, [CLIENTS_LIMIT]),
+    lowest(target, [DOCUMENT_LIMIT]),
     lowest(target, [FILTER_LIMIT]),
   ]);
   return (record) => {
     const { key, data } = record;
-    if (data.length <= Math.min(restoreLimit(bulk), restoreLimit(buffer))) return null;
+    if (data.length <= maxRestore) return null;
     const above = (limit: Limit, bytes: number): string | null =>
       bytes > limit.bytes
         ? `Key ${describeKey(record)} needs ${bytes} bytes. Raise ${limit.name} on the target.`
         : null;
     const isFilter = FILTER_TYPES.some((type) => hasModuleType(data, type));
-    const largest = isSentWhole(record) ? { bulk: data.length, request: data.length } : largestPieces(record);
+    const largest = isBuiltByRestore(record)
+      ? { bulk: data.length, request: data.length }
+      : largestPieces(record);
     return (
       above(filter, isFilter ? decodedBytes(key, data) : 0) ??
       above(bulk, largest.bulk) ??
-      above(buffer, largest.request)
+      above(document, hasModuleType(data, 'ReJSON-RL') ? largest.bulk : 0) ??
+      above(buffer, largest.request) ??
+      // This limit counts the buffer's capacity, which doubles unless one argument fills it.
+      // CLIENT NO-EVICT is no remedy, because the target would close its other clients instead.
+      above(clients, largest.request + Math.max(0, largest.request - largest.bulk))
     );
   };
 }

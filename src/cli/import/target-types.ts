@@ -24,17 +24,17 @@ export const hasModuleType = (payload: Buffer, type: string): boolean =>
   payload[0] === RDB_TYPE_MODULE && moduleTypeOf(payload) === type;
 
 /** By module type, because finding it out converts a whole value. */
-const sentWhole = new Map<string, boolean>();
+const builtByRestore = new Map<string, boolean>();
 
 /** Whether its type has no commands that build a value in pieces. */
-export function isSentWhole({ key, data }: DataRecord): boolean {
+export function isBuiltByRestore({ key, data }: DataRecord): boolean {
   if (data[0] !== RDB_TYPE_MODULE) return false;
   const type = moduleTypeOf(data);
-  if (!sentWhole.has(type)) {
+  if (!builtByRestore.has(type)) {
     const start = openAddon().payloadCommands(data, key)!.toString('latin1', 0, 16);
-    sentWhole.set(type, /^\*\d\r\n\$\d\r\n(RESTORE|JSON\.SET)/i.test(start));
+    builtByRestore.set(type, /^\*\d\r\n\$7\r\nRESTORE/.test(start));
   }
-  return sentWhole.get(type)!;
+  return builtByRestore.get(type)!;
 }
 
 function commandsThatBuild({ key, data }: DataRecord): Set<string> {

@@ -6,13 +6,14 @@ import { NodeError, ToolError } from '../../client/errors.js';
 import { openAddon } from '../../native/addon.js';
 import type { DataRecord } from '../../native/import.js';
 import { type Deployment, explain, type KeyName, type Reply } from './deployment.js';
+import { hasRoomFor } from './eviction-guard.js';
 import type { Findings } from './findings.js';
 import { IndexCopier } from './indexes.js';
 import { KeySet } from './key-set.js';
 import { describeKey, hasExpired, NO_DEADLINE, needsValkey9 } from './key-state.js';
 import { copyLibrary, libraryConflict } from './library.js';
 import { readRestoreLimit } from './size-limits.js';
-import { isSentWhole, isVectorSet } from './target-types.js';
+import { isBuiltByRestore, isVectorSet } from './target-types.js';
 
 export interface WritePolicy {
   readonly replace?: boolean;
@@ -176,12 +177,14 @@ export class Writer {
     const { key, data } = record;
     if (isVectorSet(data) && (await this.target.lacksCommand('VLOAD'))) return this.#restore(record);
     // Such a value arrives whole anyway, and under another name a series would lose its rules.
-    if (isSentWhole(record)) return this.#restore(record);
+    if (isBuiltByRestore(record)) return this.#restore(record);
     const aside = this.keptKeys && { ...record, key: temporaryName(key, this.target.clustered) };
     if (aside !== null) await this.send(aside, ['UNLINK', aside.key]);
-    // The old value goes first, because the target may have no room for both.
-    if (this.policy.replace) await this.send(record, ['UNLINK', key]);
-    else if (await this.target.exists(record)) return false;
+    if (this.policy.replace) {
+      // The target may refuse the new value, so the old one stays until the rename if both fit.
+      const keepsOld = aside !== null && (await hasRoomFor(this.target.shardOf(key), key, data));
+      if (!keepsOld) await this.send(record, ['UNLINK', key]);
+    } else if (await this.target.exists(record)) return false;
     return aside === null ? this.#sendCommands(record) : this.#buildAside(record, aside);
   }
 

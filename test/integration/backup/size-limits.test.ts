@@ -1,4 +1,4 @@
-/** A restore deletes a large value before it builds the saved one, so it must know that the target will take it. */
+/** A restore may delete a large value before it builds the saved one, so it must know that the target will take it. */
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Report } from '../../../src/cli/cluster/screen.js';
@@ -7,25 +7,22 @@ import { parseEndpoint } from '../../../src/cli/import/endpoint.js';
 import { preflight } from '../../../src/cli/import/preflight.js';
 import { RdbFile } from '../../../src/cli/import/rdb-file.js';
 import { startKvasir } from '../../support/kvasir.js';
-import { addressOf, run, runImport } from '../../support/moving.js';
+import { addressOf, run } from '../../support/moving.js';
 
 const SILENT = { step() {}, ok() {}, warning() {} } as unknown as Report;
 const kilobytes = (count: number) => 'x'.repeat(count << 10);
 const ELEMENTS = Array.from({ length: 4 }, () => kilobytes(600));
 
-async function saveAndLimit(write: string[], limits: string) {
+async function check(write: string[], limits: string) {
   const server = await startKvasir(['--rdbcompression', 'no']);
   onTestFinished(() => server.kill());
   const client = await server.connect();
-  await run(client, write, 'SAVE', `CONFIG SET ${limits}`);
-  return { client, address: addressOf(server), path: join(server.directory, 'dump.rdb') };
-}
-
-async function check(write: string[], limits: string) {
-  const { address, path } = await saveAndLimit(write, limits);
-  const file = await RdbFile.open(path);
+  await run(client, write, 'SAVE');
+  // The limits could close the first connection, whose buffer is large.
+  await run(await server.connect(), `CONFIG SET ${limits}`);
+  const file = await RdbFile.open(join(server.directory, 'dump.rdb'));
   onTestFinished(() => file.close());
-  return Deployment.use(await parseEndpoint('target', address, { timeout: 60_000 }), (target) =>
+  return Deployment.use(await parseEndpoint('target', addressOf(server), { timeout: 60_000 }), (target) =>
     preflight(file, target, { isRestore: true, replace: true }, SILENT),
   );
 }
@@ -35,6 +32,12 @@ test.each([
   ['a string in pieces', 'proto-max-bulk-len 17mb', ['SETRANGE', 'k', `${17 << 20}`, 'x']],
   ['a field', 'proto-max-bulk-len 1mb', ['HSET', 'k', 'f', kilobytes(1025)]],
   ['a document', 'proto-max-bulk-len 1mb', ['JSON.SET', 'k', '.', `"${kilobytes(1025)}"`]],
+  [
+    'a document',
+    'json.max-document-size 1kb proto-max-bulk-len 1mb',
+    ['JSON.SET', 'k', '.', `"${kilobytes(600)}"`],
+  ],
+  ['a list', 'maxmemory-clients 2mb', ['RPUSH', 'k', ...Array(60).fill(kilobytes(30))]],
   ['an entry', 'client-query-buffer-limit 2mb', ['XADD', 'k', '*', ...ELEMENTS]],
   ['a filter', 'bf.bloom-memory-usage-limit 0 proto-max-bulk-len 1mb', ['BF.RESERVE', 'k', '0.01', '600000']],
 ])('the check refuses %s above %s', async (_, limits, write) => {
@@ -46,15 +49,4 @@ test.each([
   ['an entry', ['XADD', 'k', '*', ...ELEMENTS]],
 ])('the check accepts %s whose arguments fit', async (_, write) => {
   expect((await check(write, 'proto-max-bulk-len 1mb')).keys).toBe(1);
-});
-
-test('a large document replaces the old one despite the limits of JSON.SET', async () => {
-  const document = `[[["${kilobytes(600)}"]]]`;
-  const { client, address, path } = await saveAndLimit(
-    ['JSON.SET', 'k', '.', document],
-    'proto-max-bulk-len 1mb json.max-document-size 1kb json.max-path-limit 2',
-  );
-  await run(client, 'JSON.SET k . 1');
-  await runImport(0, path, address, '--replace');
-  expect(await run(client, 'JSON.GET k')).toEqual([document]);
 });

@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import { restore } from '../../../src/cli/backup/restore.js';
 import { backedUp, outputOf, startServer, TestStore } from '../../support/backup.js';
+import { infoField } from '../../support/replication.js';
 
 const library = (name: string, functionName: string, reply: number): string =>
   `#!lua name=${name}\nserver.register_function('${functionName}', function() return ${reply} end)`;
@@ -82,7 +83,7 @@ test('a value above proto-max-bulk-len is restored', async () => {
   expect(await store.query({ at, match: ['*'] }, 'LLEN list')).toEqual([3]);
 });
 
-test('--replace leaves no unfinished value, and any later run removes the temporary key', async () => {
+test('a failed --replace keeps the old value, and any later run removes the temporary key', async () => {
   const { store, client, address, permit } = await start('--proto-max-bulk-len', '1mb');
   await client.send('SETRANGE', 'large', 600_000, 'x');
   await client.send('EXPIREAT', 'large', 9_000_000_000);
@@ -90,12 +91,23 @@ test('--replace leaves no unfinished value, and any later run removes the tempor
   await client.send('SET', 'large', 'own', 'KEEPTTL');
   await permit('-pexpireat');
   await expect(store.restore(address, { at, replace: true, undo: false })).rejects.toThrow('NOPERM');
-  expect(await client.send('EXISTS', 'large')).toBe(0);
+  expect(await client.send('GET', 'large')).toBe('own');
   await client.send('DEL', 'large');
   await expect(store.restore(address, { at })).rejects.toThrow('NOPERM');
   await client.send('SET', 'large', 'own');
   await store.restore(address, { at, keepExisting: true });
   expect(await client.send('KEYS', '*')).toEqual(['large']);
+});
+
+test('--replace needs no room for both values', async () => {
+  const { store, client, address } = await start('--proto-max-bulk-len', '1mb', '--rdbcompression', 'no');
+  for (let i = 0; i < 2000; i++) await client.send('HSET', 'large', i, 'x'.repeat(10_000));
+  const at = await backedUp(client);
+  await client.send('HDEL', 'large', 0);
+  const used = Number(await infoField(client, 'used_memory', 'memory'));
+  await client.send('CONFIG', 'SET', 'maxmemory', used + 12_000_000);
+  await store.restore(address, { at, replace: true, undo: false });
+  expect(await client.send('HLEN', 'large')).toBe(2000);
 });
 
 test('a restore fails if its target has become a replica', async () => {
