@@ -4,7 +4,7 @@
  *   node scripts/pack-test.mjs [--full] [--keep]
  *
  * By default no C++ is compiled: the checkout's addon stands in for the prebuilt one. --full builds the real prebuilt addons
- * and has the install script compile with cmake and with node-gyp. --keep leaves the folders for inspection.
+ * and compiles with cmake for the git URL and with node-gyp for the tarball. --keep leaves the folders.
  */
 import { spawn, spawnSync } from 'node:child_process';
 import {
