@@ -9,8 +9,8 @@ import { hasModuleType, isBuiltByRestore } from './target-types.js';
 
 const MAX_RESTORE_BYTES = 32 << 20;
 const BULK_LIMIT = 'proto-max-bulk-len';
-const BUFFER_LIMIT = 'client-query-buffer-limit';
-const CLIENTS_LIMIT = 'maxmemory-clients';
+/** CLIENT NO-EVICT is no way round maxmemory-clients, because the target would close its other clients instead. */
+const BUFFER_LIMITS = ['client-query-buffer-limit', 'maxmemory-clients'];
 const DOCUMENT_LIMIT = 'json.max-document-size';
 const FILTER_LIMIT = 'bf.bloom-memory-usage-limit';
 const FILTER_TYPES = ['bloomfltr', 'MBbloom--', 'MBbloomCF'];
@@ -42,7 +42,7 @@ const restoreLimit = ({ bytes }: Limit): number => Math.min(MAX_RESTORE_BYTES, M
 
 /** A larger payload is built with ordinary commands instead of RESTORE. */
 export const readRestoreLimit = async (target: Deployment): Promise<number> =>
-  restoreLimit(await lowest(target, [BULK_LIMIT, BUFFER_LIMIT, CLIENTS_LIMIT]));
+  restoreLimit(await lowest(target, [BULK_LIMIT, ...BUFFER_LIMITS]));
 
 /** The longest string and the longest request among the commands that build a value. */
 function largestPieces({ key, data }: DataRecord): { bulk: number; request: number } {
@@ -63,11 +63,10 @@ function largestPieces({ key, data }: DataRecord): { bulk: number; request: numb
 
 /** Returns a function that says why the target would refuse a key for its size, or returns null. */
 export async function sizeChecker(target: Deployment): Promise<(record: DataRecord) => string | null> {
-  const [maxRestore, bulk, buffer, clients, document, filter] = await Promise.all([
+  const [maxRestore, bulk, buffer, document, filter] = await Promise.all([
     readRestoreLimit(target),
     lowest(target, [BULK_LIMIT]),
-    lowest(target, [BUFFER_LIMIT]),
-    lowest(target, [CLIENTS_LIMIT]),
+    lowest(target, BUFFER_LIMITS),
     lowest(target, [DOCUMENT_LIMIT]),
     lowest(target, [FILTER_LIMIT]),
   ]);
@@ -86,10 +85,7 @@ export async function sizeChecker(target: Deployment): Promise<(record: DataReco
       above(filter, isFilter ? decodedBytes(key, data) : 0) ??
       above(bulk, largest.bulk) ??
       above(document, hasModuleType(data, 'ReJSON-RL') ? largest.bulk : 0) ??
-      above(buffer, largest.request) ??
-      // This limit counts the buffer's capacity, which doubles unless one argument fills it.
-      // CLIENT NO-EVICT is no remedy, because the target would close its other clients instead.
-      above(clients, largest.request + Math.max(0, largest.request - largest.bulk))
+      above(buffer, largest.request)
     );
   };
 }

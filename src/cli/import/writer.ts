@@ -196,7 +196,7 @@ export class Writer {
     await this.send(record, [rename, aside.key, record.key], 'ERR');
     if (!(await this.target.exists(aside))) return true;
     await this.send(aside, ['UNLINK', aside.key]);
-    if (await this.target.exists(record)) return false;
+    if (!this.policy.replace && (await this.target.exists(record))) return false;
     throw new ToolError(`${rename} has not created key ${describeKey(record)}.`);
   }
 

@@ -17,7 +17,7 @@ async function check(write: string[], limits: string) {
   const server = await startKvasir(['--rdbcompression', 'no']);
   onTestFinished(() => server.kill());
   const client = await server.connect();
-  await run(client, write, 'SAVE');
+  await run(client, write, 'SAVE', 'SET k own');
   // The limits could close the first connection, whose buffer is large.
   await run(await server.connect(), `CONFIG SET ${limits}`);
   const file = await RdbFile.open(join(server.directory, 'dump.rdb'));
@@ -37,7 +37,7 @@ test.each([
     'json.max-document-size 1kb proto-max-bulk-len 1mb',
     ['JSON.SET', 'k', '.', `"${kilobytes(600)}"`],
   ],
-  ['a list', 'maxmemory-clients 2mb', ['RPUSH', 'k', ...Array(60).fill(kilobytes(30))]],
+  ['a list', 'maxmemory-clients 1500kb', ['RPUSH', 'k', ...Array(60).fill(kilobytes(30))]],
   ['an entry', 'client-query-buffer-limit 2mb', ['XADD', 'k', '*', ...ELEMENTS]],
   ['a filter', 'bf.bloom-memory-usage-limit 0 proto-max-bulk-len 1mb', ['BF.RESERVE', 'k', '0.01', '600000']],
 ])('the check refuses %s above %s', async (_, limits, write) => {

@@ -99,6 +99,18 @@ test('a failed --replace keeps the old value, and any later run removes the temp
   expect(await client.send('KEYS', '*')).toEqual(['large']);
 });
 
+test.each([
+  ['lacks RENAME', ['--proto-max-bulk-len', '1mb', '--rename-command', 'RENAME', 'other'], 'RENAME has not'],
+  ['closes the connection', ['--maxmemory-clients', '1800kb'], 'The restore is incomplete'],
+])('--replace fails and keeps the old value if the target %s', async (_, options, error) => {
+  const { store, client, address } = await start('--rdbcompression', 'no', ...options);
+  for (let i = 0; i < 60; i++) await client.send('RPUSH', 'large', 'x'.repeat(30_700));
+  const at = await backedUp(client);
+  await client.send('SET', 'large', 'own');
+  await expect(store.restore(address, { at, replace: true, undo: false })).rejects.toThrow(error);
+  expect(await client.send('GET', 'large')).toBe('own');
+});
+
 test('--replace needs no room for both values', async () => {
   const { store, client, address } = await start('--proto-max-bulk-len', '1mb', '--rdbcompression', 'no');
   for (let i = 0; i < 2000; i++) await client.send('HSET', 'large', i, 'x'.repeat(10_000));
