@@ -13,7 +13,7 @@ import { run } from './programs.js';
 const PATIENT = { timeout: WAIT_MS };
 
 /** Takes a primary through scripts, a rewrite, a full sync and a restart. Returns the restarted server. */
-async function exercise(settings: KvasirSettings) {
+async function exercise(settings: KvasirSettings, ...parameters: string[]) {
   const start = async (...options: string[]) => {
     const server = await startKvasir(
       ['--enable-debug-command', 'yes', '--repl-diskless-sync-delay', '0', ...options],
@@ -31,6 +31,7 @@ async function exercise(settings: KvasirSettings) {
     '2',
     '--io-threads-always-active',
     'yes',
+    ...parameters,
   ];
   const { server, client } = await start(...options);
   await send(
@@ -69,14 +70,36 @@ function hugePageKb(pid: number): number {
   return Number(/AnonHugePages:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/smaps_rollup`, 'utf8'))![1]);
 }
 
-test("the unit's filter in kill mode costs neither the server nor its huge pages", async () => {
+async function underUnitFilter(): Promise<KvasirSettings> {
   const groups = /^SystemCallFilter=(.*)/m.exec(readPage('deploy/kvasir.service'))![1]!;
   expect(readPage('docs/guides/deployment.md')).toContain(`| \`SystemCallFilter\` | \`${groups}\``);
   const calls = await Promise.all(['@default', ...groups.split(' ')].map(systemCalls));
   const program = join(temporaryDirectory(), 'syscall-filter');
   await run(import.meta.dirname, ['cc', 'syscall-filter.c', '-lseccomp', '-o', program]);
+  return { wrapper: [program, calls.join()] };
+}
+
+test("a tier works under the unit's filter", async () => {
+  const tier = [
+    '--tier-dir',
+    '/var/tmp',
+    '--tier-size',
+    '256mb',
+    '--maxmemory',
+    '1gb',
+    '--debug-force-tier',
+    'yes',
+  ];
+  const client = await (await exercise(await underUnitFilter(), ...tier)).connect();
+  await expect
+    .poll(async () => Number(await infoField(client, 'tier_cold_keys', 'everything')), PATIENT)
+    .toBeGreaterThan(0);
+  expect(await client.send('GET', 'key:7')).toMatch(/^value:7/);
+});
+
+test("the unit's filter in kill mode costs neither the server nor its huge pages", async () => {
   const plain = await exercise({});
-  const filtered = await exercise({ wrapper: [program, calls.join()] });
+  const filtered = await exercise(await underUnitFilter());
   await expect
     .poll(() => hugePageKb(filtered.pid), PATIENT)
     .toBeGreaterThanOrEqual(hugePageKb(plain.pid) * 0.8);
