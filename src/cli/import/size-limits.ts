@@ -63,13 +63,13 @@ function largestPieces({ key, data }: DataRecord): { bulk: number; request: numb
 
 /** Returns a function that says why the target would refuse a key for its size, or returns null. */
 export async function sizeChecker(target: Deployment): Promise<(record: DataRecord) => string | null> {
-  const [maxRestore, bulk, buffer, document, filter] = await Promise.all([
-    readRestoreLimit(target),
+  const [bulk, buffer, document, filter] = await Promise.all([
     lowest(target, [BULK_LIMIT]),
     lowest(target, BUFFER_LIMITS),
     lowest(target, [DOCUMENT_LIMIT]),
     lowest(target, [FILTER_LIMIT]),
   ]);
+  const maxRestore = Math.min(restoreLimit(bulk), restoreLimit(buffer));
   return (record) => {
     const { key, data } = record;
     if (data.length <= maxRestore) return null;
