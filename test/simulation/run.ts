@@ -49,6 +49,9 @@ const seconds = () => ((Date.now() - begin) / 1000).toFixed(1);
 const summary: string[] = [];
 // Read the file now, so that a wrong path fails before the run instead of after it.
 if (values.record !== undefined) readFileSync(values.record);
+// HEAD can move during a long run.
+const commit =
+  values.record && execFileSync('git', ['rev-parse', '--short=8', 'HEAD'], { encoding: 'utf8' }).trim();
 
 function report(line: string): void {
   summary.push(line);
@@ -62,7 +65,6 @@ function record(path: string): void {
     .replace(/ ?--record[ =]\S+/, '')
     .trim();
   const date = new Date().toISOString().slice(0, 10);
-  const commit = execFileSync('git', ['rev-parse', '--short=8', 'HEAD'], { encoding: 'utf8' }).trim();
   writeFileSync(path, withResult(readFileSync(path, 'utf8'), options, `${date}, Kvasir ${commit}`, summary));
 }
 
