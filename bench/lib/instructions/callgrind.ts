@@ -47,9 +47,11 @@ export class ProfiledServer {
   constructor(
     readonly path: string,
     readonly port: number,
+    /** The default bus port lies in the kernel's ephemeral range, where it may be taken. */
+    readonly busPort: number,
     parameters: readonly string[],
   ) {
-    const options = `--port ${port} --bind 127.0.0.1 --busy-poll-us 0 --activedefrag no --repl-diskless-sync-delay 0 --auto-aof-rewrite-percentage 0`;
+    const options = `--port ${port} --cluster-port ${busPort} --bind 127.0.0.1 --busy-poll-us 0 --activedefrag no --repl-diskless-sync-delay 0 --auto-aof-rewrite-percentage 0`;
     const server = [
       process.execPath,
       // Without it the server would exec, and leave valgrind.

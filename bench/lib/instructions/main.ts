@@ -32,10 +32,7 @@ async function measure(program: string, series: Series): Promise<Counts> {
   const rows = series.rows.slice(0, series.rows.findLastIndex(({ name }) => selected.test(name)) + 1);
   if (rows.length === 0) return counts;
   const [path, ...parameters] = program.split(/ +(?=--)/);
-  // The default bus port lies in the kernel's ephemeral range, where it may be taken.
-  const bus = ['--cluster-port', `${await freePort()}`];
-  const server = new ProfiledServer(resolve(path!), await freePort(), [
-    ...bus,
+  const server = new ProfiledServer(resolve(path!), await freePort(), await freePort(), [
     ...series.parameters,
     ...parameters,
   ]);

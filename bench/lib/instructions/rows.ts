@@ -268,8 +268,8 @@ const GROUP: Row[] = [
   {
     name: 'GET, in a group',
     request: get,
-    async prepare(client, { path, port }) {
-      const peer = `127.0.0.1:${port}`;
+    async prepare(client, { path, port, busPort }) {
+      const peer = `127.0.0.1:${port}@${busPort}`;
       await configure('failover-peers', peer)(client);
       for (let i = 0; i < 2; i++) {
         const args = [...GROUP_PARAMETERS, '--cluster-port', `${await freePort()}`, '--failover-peers', peer];
