@@ -58,24 +58,22 @@ import { COMMAND_TRAIT } from './traits.js';
 import { transactionsCommands } from './transactions.js';
 import { vectorSetCommands } from './vector-set.js';
 
+/** Common commands come first, because later ones take the extra probes in the core's hash index of names. */
 export const ALL_GROUPS: readonly CommandGroupSpec[] = [
+  stringCommands,
+  genericCommands,
+  hashCommands,
+  listCommands,
+  setCommands,
+  sortedSetCommands,
+  transactionsCommands,
   bitmapCommands,
-  bloomCommands,
-  ...SKETCH_GROUPS,
-  timeSeriesCommands,
-  searchCommands,
   clusterCommands,
   connectionCommands,
   connectionClientCommands,
-  genericCommands,
   geoCommands,
-  hashCommands,
   hashExpiryCommands,
   hyperloglogCommands,
-  jsonCommands,
-  listCommands,
-  pathHashCommands,
-  vectorSetCommands,
   pubsubCommands,
   scriptingCommands,
   serverCommands,
@@ -84,13 +82,16 @@ export const ALL_GROUPS: readonly CommandGroupSpec[] = [
   serverConfigCommands,
   serverDiagnosticsCommands,
   serverHotkeysCommands,
-  setCommands,
-  sortedSetCommands,
   sortedSetAlgebraCommands,
   streamCommands,
   streamGroupsCommands,
-  stringCommands,
-  transactionsCommands,
+  jsonCommands,
+  pathHashCommands,
+  vectorSetCommands,
+  bloomCommands,
+  ...SKETCH_GROUPS,
+  timeSeriesCommands,
+  searchCommands,
 ];
 
 /** The key positions that COMMAND showed before key specs existed; all zero if they cannot be expressed this way. */

@@ -185,8 +185,8 @@ describe('rename', () => {
     changed.rename('get', 'fetch');
     changed.dropLast(ALL_GROUPS.at(-1)!);
     changed.compileForNative();
-    expect(changed.declared('multi')).toBeUndefined();
-    expect(new CommandTable().declared('multi')?.name).toBe('multi');
+    expect(changed.declared('ft.search')).toBeUndefined();
+    expect(new CommandTable().declared('ft.search')?.name).toBe('ft.search');
     expect(new CommandTable().compileForNative()).toEqual(before);
   });
 
