@@ -79,6 +79,8 @@ export class JsEngine {
   loadLibrary(name: string, source: string, host: JsHost, cause: LoadCause = 'command'): JsFunction[] {
     setFlagsFromString(`--regexp-backtracks-before-fallback=${MAX_BACKTRACKS}`);
     setFlagsFromString('--enable-experimental-regexp-engine-on-excessive-backtracks');
+    // The memory checks do not stop this path, which can write gigabytes.
+    if (Number.parseInt(process.versions.node, 10) >= 25) setFlagsFromString('--no-json-stringify-fast-path');
     const { textOf, bytesOf } = openAddon();
     try {
       return new Library(name, textOf(source), host, this.tick, this.hasRoom, cause).functions;
