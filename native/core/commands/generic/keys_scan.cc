@@ -165,28 +165,31 @@ void scan_command(Call& call) {
 
 // ------------------------------------------------------------------ CLUSTERSCAN
 
+// Not a lambda, which g++ would spend seconds trying to evaluate at compile time.
+std::vector<std::string> find_slot_tags() {
+  constexpr std::string_view kDigits = "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
+  std::vector<std::string> found(kSlotCount);
+  const auto note = [&](const std::string& text) {
+    std::string& place = found[key_slot(text)];
+    if (place.empty()) place = text;
+  };
+  // Three characters cover every slot.
+  std::vector<std::string> last{""};
+  for (int length = 1; length <= 3; length++) {
+    std::vector<std::string> longer;
+    for (const std::string& text : last) {
+      for (const char digit : kDigits) longer.push_back(text + digit);
+    }
+    std::for_each(longer.begin(), longer.end(), note);
+    last = std::move(longer);
+  }
+  return found;
+}
+
 // The hash tag that a cursor carries so that clients route it to the slot's node: the shortest string that
 // hashes to the slot, with ties broken in kDigits order. These match Valkey's tags.
 const std::string& slot_tag(int slot) {
-  static const std::vector<std::string> tags = [] {
-    constexpr std::string_view kDigits = "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
-    std::vector<std::string> found(kSlotCount);
-    const auto note = [&](const std::string& text) {
-      std::string& place = found[key_slot(text)];
-      if (place.empty()) place = text;
-    };
-    // Three characters cover every slot.
-    std::vector<std::string> last{""};
-    for (int length = 1; length <= 3; length++) {
-      std::vector<std::string> longer;
-      for (const std::string& text : last) {
-        for (const char digit : kDigits) longer.push_back(text + digit);
-      }
-      std::for_each(longer.begin(), longer.end(), note);
-      last = std::move(longer);
-    }
-    return found;
-  }();
+  static const std::vector<std::string> tags = find_slot_tags();
   return tags[static_cast<size_t>(slot)];
 }
 
