@@ -44,7 +44,7 @@ RdbLoaded load(RdbInput& in, RdbType /*type*/, const EncodingLimits& limits, Col
   return RdbLoaded::kCorrupt;
 }
 
-void write_commands(AofCommands& out, Slice key, CollectionView c) {
+void write_aof_commands(AofCommands& out, Slice key, CollectionView c) {
   for (PathHash::Place place = PathHash::of(c).first(); place; place.next())
     aof_write_path(out, key, place.key()->bytes(), place.value());
 }
@@ -95,7 +95,7 @@ constinit const TypeCodec kPathHashCodec = {
     .rdb_type = [](CollectionView /*c*/) { return RdbType::kPathHash; },
     .rdb_save = path_hash::save,
     .rdb_load = path_hash::load,
-    .aof_write = path_hash::write_commands,
+    .aof_write = path_hash::write_aof_commands,
     .scan_elements = path_hash::scan_fields,
 };
 

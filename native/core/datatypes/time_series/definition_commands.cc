@@ -19,7 +19,7 @@ Series default_series(const TimeSeriesSettings& settings) {
 }
 
 // Names every option, so that a replica's parameters have no effect.
-void propagate_creation(const Call& call, Slice key, const Series& series) {
+void propagate_new_series(const Call& call, Slice key, const Series& series) {
   const std::string retention = std::to_string(series.retention),
                     chunk_bytes = std::to_string(series.samples.chunk_bytes),
                     ignore_time = std::to_string(series.ignore_time);
@@ -41,7 +41,7 @@ void propagate_creation(const Call& call, Slice key, const Series& series) {
 }
 
 void store_series(const Call& call, KeyWriter& key, Series series) {
-  if (call.propagating()) propagate_creation(call, key.name(), series);
+  if (call.propagating()) propagate_new_series(call, key.name(), series);
   key.create(kSeries, {Encoding::kRaw, new Series(std::move(series))});
   key.changed_without_event();
 }
@@ -103,7 +103,7 @@ void create_destination(const Call& call, KeyWriter& source, const DefaultRule& 
                          duration, std::to_string(rule.buckets.alignment)});
 }
 
-bool create_command(const Call& call) {
+bool ts_create_command(const Call& call) {
   Series series = default_series(call.core.settings.time_series);
   if (!parse_options(call, call.argv.subspan(2), &series)) return false;
   KeyWriter key = write_key(call, 1);
@@ -114,7 +114,7 @@ bool create_command(const Call& call) {
   return reply_ok(call);
 }
 
-bool alter_command(const Call& call) {
+bool ts_alter_command(const Call& call) {
   const Words words = call.argv.subspan(2);
   Series given;
   if (!parse_options(call, words, &given)) return false;
@@ -150,7 +150,7 @@ size_t count_linked_rules(const Call& call, const Entry& e) {
                                [&](const Rule& rule) { return is_linked(call, e, rule); });
 }
 
-bool createrule_command(const Call& call) {
+bool ts_createrule_command(const Call& call) {
   RangeQuery given;
   if (!parse_rule(call, &given)) return false;
   if (call.arg(1) == call.arg(2)) return fail(call, "the source key and destination key should be different");
@@ -183,7 +183,7 @@ bool createrule_command(const Call& call) {
   return reply_ok(call);
 }
 
-bool deleterule_command(const Call& call) {
+bool ts_deleterule_command(const Call& call) {
   KeyWriter source = write_key(call, 1);
   const Series* const series = require(call, source.entry());
   if (series == nullptr) return false;
@@ -220,10 +220,10 @@ bool create_for_sample(const Call& call, KeyWriter& key, int from) {
 }
 
 void register_definition_commands(HandlerMap& map) {
-  map["ts.create"] = handler<create_command>;
-  map["ts.alter"] = handler<alter_command>;
-  map["ts.createrule"] = handler<createrule_command>;
-  map["ts.deleterule"] = handler<deleterule_command>;
+  map["ts.create"] = handler<ts_create_command>;
+  map["ts.alter"] = handler<ts_alter_command>;
+  map["ts.createrule"] = handler<ts_createrule_command>;
+  map["ts.deleterule"] = handler<ts_deleterule_command>;
 }
 
 }  // namespace kvasir::ts

@@ -184,7 +184,7 @@ void write_groups(Reply& reply, const RangeQuery& query, std::span<const RangeIn
 
 bool depends_on_direction(Aggregator kind) { return kind == Aggregator::kFirst || kind == Aggregator::kLast; }
 
-bool queryindex_command(const Call& call) {
+bool ts_queryindex_command(const Call& call) {
   std::vector<const Entry*> entries;
   if (!select_series(call, call.argv.subspan(1), &entries)) return false;
   std::erase_if(entries, [&](const Entry* e) { return !may_use(call, e->key(), kKeyAccess); });
@@ -193,7 +193,7 @@ bool queryindex_command(const Call& call) {
   return true;
 }
 
-bool mget_command(const Call& call) {
+bool ts_mget_command(const Call& call) {
   const auto filter = after(call.argv, "filter");
   if (!filter) return fail_arity(call);
   ShownLabels shown;
@@ -219,7 +219,7 @@ bool mget_command(const Call& call) {
 }
 
 template <bool kReverse>
-bool mrange_command(const Call& call) {
+bool ts_mrange_command(const Call& call) {
   RangeQuery query;
   query.reverse = kReverse;
   if (!parse_range(call, call.argv.subspan(1), &query)) return false;
@@ -253,10 +253,10 @@ bool mrange_command(const Call& call) {
 }  // namespace
 
 void register_query_commands(HandlerMap& map) {
-  map["ts.queryindex"] = handler<queryindex_command>;
-  map["ts.mget"] = handler<mget_command>;
-  map["ts.mrange"] = handler<mrange_command<false>>;
-  map["ts.mrevrange"] = handler<mrange_command<true>>;
+  map["ts.queryindex"] = handler<ts_queryindex_command>;
+  map["ts.mget"] = handler<ts_mget_command>;
+  map["ts.mrange"] = handler<ts_mrange_command<false>>;
+  map["ts.mrevrange"] = handler<ts_mrange_command<true>>;
 }
 
 }  // namespace kvasir::ts

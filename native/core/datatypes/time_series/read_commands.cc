@@ -12,7 +12,7 @@ const Entry* read_series(const Call& call) {
   return require(call, e) == nullptr ? nullptr : e;
 }
 
-bool get_command(const Call& call) {
+bool ts_get_command(const Call& call) {
   if (call.argc() > 3) return fail_arity(call);
   const Entry* const e = read_series(call);
   if (e == nullptr) return false;
@@ -25,7 +25,7 @@ bool get_command(const Call& call) {
   return true;
 }
 
-void write_range(Reply& reply, const RangeQuery& query, std::span<const RangeInput> inputs) {
+void write_series_range(Reply& reply, const RangeQuery& query, std::span<const RangeInput> inputs) {
   const Output::Mark mark = reply.begin_aggregate();
   int64_t rows = 0;
   inputs[0].run(query, [&](Time time, std::span<const double> values) {
@@ -37,12 +37,12 @@ void write_range(Reply& reply, const RangeQuery& query, std::span<const RangeInp
 }
 
 template <bool kReverse>
-bool range_command(const Call& call) {
+bool ts_range_command(const Call& call) {
   const Entry* const e = read_series(call);
   RangeQuery query;
   query.reverse = kReverse;
   return e != nullptr && parse_range(call, call.argv.subspan(2), &query) &&
-         answer_range(call, {&e, 1}, std::move(query), write_range);
+         answer_range(call, {&e, 1}, std::move(query), write_series_range);
 }
 
 Reply& property(Reply& reply, const char* name) {
@@ -76,7 +76,7 @@ void reply_chunk(Reply& reply, Span span, int64_t samples, int64_t bytes) {
       .real(samples == 0 ? 0 : static_cast<double>(bytes) / static_cast<double>(samples));
 }
 
-bool info_command(const Call& call) {
+bool ts_info_command(const Call& call) {
   if (call.argc() > 3) return fail_arity(call);
   const Entry* const e = read_series(call);
   if (e == nullptr) return false;
@@ -122,10 +122,10 @@ bool info_command(const Call& call) {
 }  // namespace
 
 void register_read_commands(HandlerMap& map) {
-  map["ts.get"] = handler<get_command>;
-  map["ts.range"] = handler<range_command<false>>;
-  map["ts.revrange"] = handler<range_command<true>>;
-  map["ts.info"] = handler<info_command>;
+  map["ts.get"] = handler<ts_get_command>;
+  map["ts.range"] = handler<ts_range_command<false>>;
+  map["ts.revrange"] = handler<ts_range_command<true>>;
+  map["ts.info"] = handler<ts_info_command>;
 }
 
 }  // namespace kvasir::ts

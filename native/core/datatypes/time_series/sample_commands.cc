@@ -74,7 +74,7 @@ bool add_sample(const Call& call, KeyWriter& key, Sample sample, Policy policy, 
   return true;
 }
 
-bool add_command(const Call& call) {
+bool ts_add_command(const Call& call) {
   Sample sample{};
   if (!parse_sample(call, 1, &sample)) return false;
   KeyWriter key = write_key(call, 1);
@@ -94,7 +94,7 @@ bool add_command(const Call& call) {
   return true;
 }
 
-bool madd_command(const Call& call) {
+bool ts_madd_command(const Call& call) {
   if (call.argc() % 3 != 1) return fail_arity(call);
   const std::string now = std::to_string(call.ks().now_ms);
   std::vector<Slice> stored;
@@ -117,7 +117,7 @@ bool madd_command(const Call& call) {
 }
 
 template <int kSign>
-bool increment_command(const Call& call) {
+bool ts_increment_command(const Call& call) {
   KeyWriter key = write_key(call, 1);
   if (key.exists() && require(call, key.entry()) == nullptr) return false;
   double amount = 0;
@@ -142,7 +142,7 @@ bool increment_command(const Call& call) {
   return true;
 }
 
-bool del_command(const Call& call) {
+bool ts_del_command(const Call& call) {
   Span span;
   if (!parse_span(call, call.argv.subspan(2), &span)) return false;
   KeyWriter key = write_key(call, 1);
@@ -167,11 +167,11 @@ bool del_command(const Call& call) {
 }  // namespace
 
 void register_sample_commands(HandlerMap& map) {
-  map["ts.add"] = handler<add_command>;
-  map["ts.madd"] = handler<madd_command>;
-  map["ts.incrby"] = handler<increment_command<1>>;
-  map["ts.decrby"] = handler<increment_command<-1>>;
-  map["ts.del"] = handler<del_command>;
+  map["ts.add"] = handler<ts_add_command>;
+  map["ts.madd"] = handler<ts_madd_command>;
+  map["ts.incrby"] = handler<ts_increment_command<1>>;
+  map["ts.decrby"] = handler<ts_increment_command<-1>>;
+  map["ts.del"] = handler<ts_del_command>;
 }
 
 }  // namespace kvasir::ts
