@@ -61,6 +61,9 @@ export class ProfiledServer {
       this.#folder,
       '--save',
       '',
+      // Periodic work is counted too, and grows with the duration of a run on a busy machine.
+      '--hz',
+      '1',
       ...options.split(' '),
       ...parameters,
     ];
