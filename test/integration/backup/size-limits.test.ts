@@ -1,15 +1,9 @@
 /** A restore may delete a large value before it builds the saved one, so it must know that the target will take it. */
-import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import type { Report } from '../../../src/cli/cluster/screen.js';
-import { Deployment } from '../../../src/cli/import/deployment.js';
-import { parseEndpoint } from '../../../src/cli/import/endpoint.js';
-import { preflight } from '../../../src/cli/import/preflight.js';
-import { RdbFile } from '../../../src/cli/import/rdb-file.js';
 import { startKvasir } from '../../support/kvasir.js';
 import { addressOf, run } from '../../support/moving.js';
+import { checkRestore } from '../../support/restore-check.js';
 
-const SILENT = { step() {}, ok() {}, warning() {} } as unknown as Report;
 const kilobytes = (count: number) => 'x'.repeat(count << 10);
 const ELEMENTS = Array.from({ length: 4 }, () => kilobytes(600));
 
@@ -20,11 +14,7 @@ async function check(write: string[], limits: string) {
   await run(client, write, 'SAVE', 'SET k own');
   // The limits could close the first connection, whose buffer is large.
   await run(await server.connect(), `CONFIG SET ${limits}`);
-  const file = await RdbFile.open(join(server.directory, 'dump.rdb'));
-  onTestFinished(() => file.close());
-  return Deployment.use(await parseEndpoint('target', addressOf(server), { timeout: 60_000 }), (target) =>
-    preflight(file, target, { isRestore: true, replace: true }, SILENT),
-  );
+  return checkRestore(server.directory, addressOf(server), { replace: true });
 }
 
 test.each([

@@ -2,11 +2,6 @@
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import type { Report } from '../../../src/cli/cluster/screen.js';
-import { Deployment } from '../../../src/cli/import/deployment.js';
-import { parseEndpoint } from '../../../src/cli/import/endpoint.js';
-import { preflight } from '../../../src/cli/import/preflight.js';
-import { RdbFile } from '../../../src/cli/import/rdb-file.js';
 import { startCluster } from '../../support/cluster.js';
 import { startKvasir } from '../../support/kvasir.js';
 import {
@@ -18,8 +13,8 @@ import {
   startServer,
   startTool,
 } from '../../support/moving.js';
+import { checkRestore } from '../../support/restore-check.js';
 
-const SILENT = { step() {}, ok() {}, warning() {} } as unknown as Report;
 const CREATE = ['TS.CREATE raw', 'TS.CREATE hourly', 'TS.CREATERULE raw hourly AGGREGATION sum 10 3'];
 
 test('a copy by SCAN creates the rules that the payloads lack, with their open buckets', async () => {
@@ -128,18 +123,11 @@ test('the check of a restore names the keys that the target would refuse for the
     await run(client, `CF.INSERT cuckoo ITEMS ${items}`, `BF.MADD bloom ${items}`);
   }
   await run(client, 'SAVE', 'CONFIG SET proto-max-bulk-len 1mb bf.bloom-memory-usage-limit 1mb');
-  const file = await RdbFile.open(join(server.directory, 'dump.rdb'));
-  onTestFinished(() => file.close());
-  await Deployment.use(
-    await parseEndpoint('target', addressOf(server), { timeout: 60_000 }),
-    async (target) => {
-      const check = (flush: boolean) => preflight(file, target, { isRestore: true, flush }, SILENT);
-      expect((await check(false)).keys).toBe(3);
-      const refused = check(true);
-      for (const line of [/'cuckoo'.*Raise bf/, /'bloom'.*Raise bf/, /'raw'.*Raise proto/])
-        await expect(refused).rejects.toThrow(line);
-    },
-  );
+  const check = (flush: boolean) => checkRestore(server.directory, addressOf(server), { flush });
+  expect((await check(false)).keys).toBe(3);
+  const refused = check(true);
+  for (const line of [/'cuckoo'.*Raise bf/, /'bloom'.*Raise bf/, /'raw'.*Raise proto/])
+    await expect(refused).rejects.toThrow(line);
 });
 
 test.each([
@@ -182,11 +170,7 @@ test('a restore also compares the rules, options, counts and centroids that an i
     'SAVE',
   );
   const differing = async (address = addressOf(server)) =>
-    Deployment.use(await parseEndpoint('target', address, { timeout: 60_000 }), async (target) => {
-      const file = await RdbFile.open(join(server.directory, 'dump.rdb'));
-      onTestFinished(() => file.close());
-      return (await preflight(file, target, { isRestore: true, replace: true }, SILENT)).differing;
-    });
+    (await checkRestore(server.directory, address, { replace: true })).differing;
   expect(await differing()).toBe(0);
   await run(client, 'TS.DELETERULE raw hourly', 'TS.ALTER other DUPLICATE_POLICY MAX', 'TOPK.ADD top a');
   await run(client, 'TDIGEST.RESET td', 'TDIGEST.ADD td 1 8 9');
