@@ -12,6 +12,7 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import {
+  buildFrom,
   compile,
   corePlan,
   findProgram,
@@ -30,15 +31,17 @@ const ADDON = join(root, 'build/Release/kvasir.node');
 /** Written last, so that its mtime marks a complete dist/. */
 const STAMP = join(root, 'dist/build-info.json');
 
+async function compileAddon(update) {
+  await compile(root, update);
+  const loadError = tryAddon();
+  if (loadError !== '') throw new Error(`build/Release/kvasir.node does not load: ${loadError}`);
+  // The linker does not run if a change has no effect on the output, so mark the addon as fresh.
+  utimesSync(ADDON, new Date(), new Date());
+}
+
 export async function buildNative(force = false) {
   if (!force && isFresh(ADDON, NATIVE_INPUTS)) return;
-  await withProgress('Compiling the native addon', async (update) => {
-    await compile(root, update);
-    const loadError = tryAddon();
-    if (loadError !== '') throw new Error(`build/Release/kvasir.node does not load: ${loadError}`);
-    // The linker does not run if a change has no effect on the output, so mark the addon as fresh.
-    utimesSync(ADDON, new Date(), new Date());
-  });
+  await buildFrom(NATIVE_INPUTS, () => withProgress('Compiling the native addon', compileAddon));
 }
 
 /** Installs missing dependencies, and meanwhile compiles the core. */
@@ -46,7 +49,7 @@ export async function installAndCompileCore() {
   const plan = dependenciesAreFresh() || isFresh(ADDON, NATIVE_INPUTS) ? null : corePlan();
   if (plan === null) return installDependencies();
   let report = () => {};
-  const core = compile(root, (progress) => report(progress), plan);
+  const core = buildFrom(NATIVE_INPUTS, () => compile(root, (progress) => report(progress), plan));
   // A failure is reported after the installation, which must not be left half done.
   core.catch(() => {});
   await installDependencies();
@@ -145,25 +148,24 @@ async function syncBindings(write) {
   (await importScript('bindings/generate')).syncBindings(root, write);
 }
 
+async function compileTypeScript() {
+  const packageFile = findTool('typescript/package.json');
+  if (packageFile === null) throw new Error('typescript is not installed: run npm ci');
+  const tsc = join(packageFile, '../bin/tsc');
+  await syncBindings(false);
+  rmSync(join(root, 'dist'), { recursive: true, force: true });
+  const { code, output } = await run([process.execPath, tsc, '-p', 'tsconfig.build.json']);
+  if (code !== 0) throw new Error(output);
+  await (await importScript('bundle')).bundle(root);
+  await bundleConsole();
+  copyDeclarationsForCommonJs();
+  writeFileSync(STAMP, `${JSON.stringify(await buildInfo())}\n`);
+}
+
 export async function buildTypeScript(force = false) {
-  if (
-    !force &&
-    isFresh(STAMP, ['src', 'scripts/bundle.ts', 'tsconfig.json', 'tsconfig.build.json', 'package.json'])
-  )
-    return;
-  await withProgress('Compiling TypeScript', async () => {
-    const packageFile = findTool('typescript/package.json');
-    if (packageFile === null) throw new Error('typescript is not installed: run npm ci');
-    const tsc = join(packageFile, '../bin/tsc');
-    await syncBindings(false);
-    rmSync(join(root, 'dist'), { recursive: true, force: true });
-    const { code, output } = await run([process.execPath, tsc, '-p', 'tsconfig.build.json']);
-    if (code !== 0) throw new Error(output);
-    await (await importScript('bundle')).bundle(root);
-    await bundleConsole();
-    copyDeclarationsForCommonJs();
-    writeFileSync(STAMP, `${JSON.stringify(await buildInfo())}\n`);
-  });
+  const inputs = ['src', 'scripts/bundle.ts', 'tsconfig.json', 'tsconfig.build.json', 'package.json'];
+  if (!force && isFresh(STAMP, inputs)) return;
+  await buildFrom(inputs, () => withProgress('Compiling TypeScript', compileTypeScript));
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {

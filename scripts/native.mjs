@@ -19,6 +19,7 @@ import {
   realpathSync,
   rmSync,
   statSync,
+  utimesSync,
   writeFileSync,
 } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -252,17 +253,40 @@ export function tryAddon(dir = root) {
   return /Error: (.*)/.exec(result.stderr)?.[1] ?? result.stderr.trim();
 }
 
-/** Newest modification time (milliseconds) below the given files and folders; 0 when there are none. */
-export function newest(paths) {
-  let latest = 0;
+/** The modification time (milliseconds) of each of the given files and folders, and of everything below them. */
+function modificationTimes(paths, times = new Map()) {
   for (const path of paths) {
     const stat = statSync(path, { throwIfNoEntry: false });
     if (stat === undefined) continue;
-    latest = Math.max(latest, stat.mtimeMs);
-    if (stat.isDirectory())
-      latest = Math.max(latest, newest(readdirSync(path).map((name) => join(path, name))));
+    times.set(path, stat.mtimeMs);
+    const children = stat.isDirectory() ? readdirSync(path).map((name) => join(path, name)) : [];
+    modificationTimes(children, times);
   }
-  return latest;
+  return times;
+}
+
+/** Newest modification time (milliseconds) below the given files and folders; 0 when there are none. */
+export function newest(paths) {
+  return Math.max(0, ...modificationTimes(paths).values());
+}
+
+/**
+ * Runs a build, and then touches the inputs that were saved meanwhile. They would otherwise be older than outputs
+ * that were made without them, and no later build would read them.
+ * @param {string[]} inputs relative to `dir`
+ * @param {() => Promise<unknown>} build
+ */
+export async function buildFrom(inputs, build, dir = root) {
+  const paths = inputs.map((name) => join(dir, name));
+  const before = modificationTimes(paths);
+  try {
+    await build();
+  } finally {
+    for (const [path, time] of modificationTimes(paths)) {
+      const afterOutputs = new Date(Date.now() + 2);
+      if (time !== before.get(path)) utimesSync(path, afterOutputs, afterOutputs);
+    }
+  }
 }
 
 /** The addon's build inputs, relative to the package root. */

@@ -16,7 +16,7 @@ import { availableParallelism } from 'node:os';
 import { dirname, join } from 'node:path';
 import { HOST_ADDON, packHostAddon } from './build.mjs';
 import { isAbove, lowerVersions, neededVersions, parseVersion } from './elf-versions.mjs';
-import { findProgram, isFresh, NATIVE_INPUTS, root, run, withProgress } from './native.mjs';
+import { buildFrom, findProgram, isFresh, NATIVE_INPUTS, root, run, withProgress } from './native.mjs';
 import { main } from './setup.mjs';
 
 const FLOORS = { GLIBC: '2.28', GLIBCXX: '3.4.25', CXXABI: '1.3.11' };
@@ -142,7 +142,7 @@ await main(async () => {
     // An addon built from older sources must not be packed.
     rmSync(productOf(target), { force: true });
     try {
-      await prebuild(target);
+      await buildFrom(NATIVE_INPUTS, () => prebuild(target));
     } catch (error) {
       if (!available || !(error instanceof ToolchainError)) throw error;
       console.error(

@@ -3,6 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
+import { buildFrom, NATIVE_INPUTS } from './native.mjs';
 import { findOnPath } from './peers.js';
 
 export function requirePrograms(...names: string[]): void {
@@ -35,7 +36,8 @@ export async function buildAddon(tree: string, ...options: string[]): Promise<vo
     `-DCMAKE_LIBRARY_OUTPUT_DIRECTORY=${join(tree, 'build/Release')}`,
     ...['-DKVASIR_ADDON=ON', '-DKVASIR_TESTS=ON', ...options],
   );
-  await execute('cmake', '--build', tree, '-j', `${availableParallelism()}`, '--target', 'kvasir');
+  const build = ['cmake', '--build', tree, '-j', `${availableParallelism()}`, '--target', 'kvasir'];
+  await buildFrom(NATIVE_INPUTS, () => execute(...build), '.');
 }
 
 function commandFor(args: readonly string[]): readonly string[] {

@@ -19,5 +19,5 @@ await main(async () => {
   });
   process.exitCode = await new Promise((done) => child.on('exit', (code) => done(code ?? 1)));
   if (args.length === 0)
-    console.log("The long tests were left out. 'npm test -- test/' and .ci/run include them.");
+    console.log("The long tests were left out. 'npm test -- test/' and '.ci/run long' include them.");
 });

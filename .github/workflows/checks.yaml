@@ -5,10 +5,13 @@ on:
     branches: [main]
   pull_request:
   workflow_call:
+    inputs:
+      sections:
+        type: string
   workflow_dispatch:
     inputs:
       sections:
-        description: Sections of .ci/run; empty for the default ones
+        description: Sections of .ci/run, or long, or full; empty for the default ones
         type: string
 
 permissions:
@@ -39,7 +42,8 @@ jobs:
           SECTIONS: ${{ inputs.sections }}
         run: |
           chown -R root: . "$HOME"
-          read -ra sections <<<"${SECTIONS:+packages build valkey redis $SECTIONS}"
+          [[ $SECTIONS =~ ^(long|full)?$ ]] || SECTIONS="packages build valkey redis $SECTIONS"
+          read -ra sections <<<"$SECTIONS"
           .ci/run "${sections[@]}"
       - if: failure()
         uses: actions/upload-artifact@v4

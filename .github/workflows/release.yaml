@@ -11,6 +11,8 @@ permissions:
 jobs:
   checks:
     uses: ./.github/workflows/checks.yaml
+    with:
+      sections: long
 
   build:
     runs-on: ubuntu-24.04

@@ -1,5 +1,5 @@
 /**
- * Generates the C++ side of the native bindings from src/native (see docs/contributing.md). The output is
+ * Generates the C++ side of the native bindings from src/native (see docs/internals/extending.md). The output is
  * committed, so compiling the addon does not need this script.
  */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';

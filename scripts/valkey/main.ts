@@ -61,8 +61,12 @@ function reportUnusedSkips(excluded: readonly string[]): void {
 
 async function runSuite(names: string[], options: Options): Promise<void> {
   installHarnessTools();
-  installPeer();
+  const whyNoSource = installPeer();
   if (options.install) return;
+  if (whyNoSource !== undefined) {
+    console.log(`unavailable: Valkey's suite needs its source tree in ${VALKEY_PEER}/src. ${whyNoSource}`);
+    return;
+  }
   const units = selectUnits(join(VALKEY_PEER, 'src/tests'), names, options);
   const logs = mkdtempSync(join(tmpdir(), 'kvasir-suite-logs-'));
   const programs = join(options.reference ? VALKEY_PEER : logs, 'bin');

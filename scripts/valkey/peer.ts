@@ -1,7 +1,8 @@
 /**
  * Installs the Valkey that tests compare with: programs in `bin`, the source tree with its tests in `src`.
  * Stable Debian has no Valkey 9.1, so the programs come from a newer suite together with that suite's
- * libraries. The programs refer to the libraries by absolute path, so the directory cannot be moved.
+ * libraries. The programs refer to the libraries by absolute path, so the directory cannot be moved. If Debian no
+ * longer has that version, the programs come from conda-forge, which has no source tree.
  */
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -62,12 +63,22 @@ function installPrograms(apt: PrivateApt, dependencies: readonly string[]): void
   renameSync(staged, join(VALKEY_PEER, 'bin'));
 }
 
+function installFromCondaForge(): void {
+  const prefix = join(VALKEY_PEER, 'conda');
+  const channel = ['--override-channels', '-c', 'conda-forge'];
+  execute('micromamba', ['create', '-y', '-q', '-p', prefix, ...channel, `valkey-server=${VERSION}`]);
+  execute(join(prefix, 'bin/valkey-server'), ['--version']);
+  symlinkSync(join(prefix, 'bin'), join(VALKEY_PEER, 'bin'));
+}
+
 /**
- * Installs the missing parts. Each is moved into place by a rename, so an interrupted installation can be
+ * Installs the missing parts. Each is put into place in one step, so an interrupted installation can be
  * repeated.
+ * @returns why the source tree is missing, if it is
+ * @throws if the programs cannot be installed
  */
-export function installPeer(): void {
-  if (hasPrograms() && hasSource()) return;
+export function installPeer(): string | undefined {
+  if (hasPrograms() && hasSource()) return undefined;
   console.log(`Installing Valkey ${VERSION} in ${VALKEY_PEER} ...`);
   mkdirSync(VALKEY_PEER, { recursive: true });
   const failures: string[] = [];
@@ -80,12 +91,18 @@ export function installPeer(): void {
       if (version === undefined) throw new Error('apt did not select valkey-server');
       if (!hasPrograms()) installPrograms(apt, [...packages.keys()]);
       if (!hasSource()) installSource(apt, version);
-      return;
+      return undefined;
     } catch (error) {
       failures.push(`Debian ${suite}: ${(error as Error).message}`);
     } finally {
       rmSync(directory, { recursive: true, force: true });
     }
+  }
+  try {
+    if (!hasPrograms()) installFromCondaForge();
+    return hasSource() ? undefined : failures.join('; ').replace(/\s+/g, ' ');
+  } catch (error) {
+    failures.push(`conda-forge: ${(error as Error).message}`);
   }
   throw new Error(
     `Cannot install Valkey ${VERSION}.\n${failures.join('\n')}\n` +

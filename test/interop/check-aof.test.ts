@@ -114,8 +114,9 @@ describe.skipIf(binary === undefined)('check-aof and valkey-check-aof', () => {
   });
 
   describe('an AOF that starts with an RDB', () => {
-    const rdb = existsSync(encodings) ? readFileSync(encodings, 'latin1') : '';
-    test.skipIf(rdb === '')('in the old single-file format', () => {
+    const ours = new URL('../fixtures/release-0.1.0/rdb/dump.rdb', import.meta.url);
+    const rdb = readFileSync(existsSync(encodings) ? encodings : ours, 'latin1');
+    test('in the old single-file format', () => {
       for (const text of [rdb, rdb + set, `${rdb}#TS:1\r\n${set}`, `${rdb}${set}x`, rdb + set.slice(0, -3)]) {
         same({ 'appendonly.aof': text }, ['appendonly.aof']);
         same({ 'appendonly.aof': text }, ['--fix', 'appendonly.aof']);
@@ -129,7 +130,7 @@ describe.skipIf(binary === undefined)('check-aof and valkey-check-aof', () => {
       }
     });
 
-    test.skipIf(rdb === '')('listed in a manifest', () => {
+    test('listed in a manifest', () => {
       const named = (base: string, first: string, second: string) => {
         const files = parts(base, first, second);
         const { 'appendonly.aof.1.base.aof': bytes, ...rest } = files;

@@ -150,7 +150,8 @@ describe.skipIf(binary === undefined)('RDB files', () => {
     'zset-ziplist.rdb',
     'scriptbackup.rdb',
   ];
-  test.skipIf(!existsSync(VALKEY_ASSETS)).each(old)('%s, an old file', async (name) => {
+  // These files are part of Valkey's suite, which reports it if they are missing.
+  test.each(existsSync(VALKEY_ASSETS) ? old : [])('%s, an old file', async (name) => {
     await reset();
     for (const { client, file } of [ours, theirs]) {
       copyFileSync(join(VALKEY_ASSETS, name), file);

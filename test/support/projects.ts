@@ -1,4 +1,4 @@
-/** Assigns each test file to one vitest project. docs/contributing.md describes them. */
+/** Assigns each test file to one vitest project. docs/internals/checks.md describes them. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 

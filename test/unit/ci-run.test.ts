@@ -35,7 +35,9 @@ test('a section runs again only after its inputs have changed, but the tests alw
   expect(run(all).ran).toEqual(all);
   const second = run(all);
   expect(second.ran).toEqual(['tests']);
-  expect(second.stdout).toMatch(/format: not run again.*\n9 passed, 0 failed\n$/s);
+  expect(second.stdout).toMatch(
+    /format: not run again.*: 6 checks that passed earlier.*\n3 passed, 0 failed\n$/s,
+  );
   write('src/new.ts', '');
   expect(run(all).ran).toEqual(['suite', 'tests']);
   write('native/a.cc', '2');
@@ -46,9 +48,29 @@ test('a section runs again only after its inputs have changed, but the tests alw
 test.each([
   ['fails', 'echo "2 passed, 1 failed"', {}],
   ['skips a test', 'echo "skipped: one"', { CI_ALLOW_SKIPS: '1' }],
+  ['lacks its peer', 'echo "unavailable: no source"', {}],
   ['is narrowed', 'true', { CI_ONLY: 'dict' }],
 ])('a run that %s is not remembered as a pass', (_, section, env) => {
   const { run } = clone(section);
   run(['format'], env);
   expect(run(['format']).ran).toEqual(['format']);
+});
+
+test.each([{ CI_AGAIN: '1' }, { CI_ONLY: 'dict' }])('a failure with %o ends an earlier pass', (env) => {
+  const { run } = clone('[ -z "$FAULT" ]');
+  run(['format']);
+  expect(run(['format'], { ...env, FAULT: '1' }).stdout).toMatch(/\n0 passed, 1 failed\n$/);
+  expect(run(['format']).ran).toEqual(['format']);
+});
+
+test('sections with random seeds always run', () => {
+  const { run } = clone();
+  const all = ['torture', 'torture-tier', 'checked', 'integration', 'fuzzers'];
+  run(all);
+  expect(run(all).ran).toEqual(all);
+});
+
+test('an unavailable section is skipped with its reason', () => {
+  const { stdout } = clone('echo "unavailable: no source"').run(['suite']);
+  expect(stdout).toMatch(/unavailable: no source.*\n0 passed, 0 failed, 1 skipped\n$/s);
 });

@@ -15,6 +15,7 @@ import { PassThrough } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { isAbove, lowerVersions, neededVersions, parseVersion } from '../../scripts/elf-versions.mjs';
 import {
+  buildFrom,
   compilePlan,
   findProgram,
   isFresh,
@@ -90,6 +91,19 @@ describe('up-to-date checks', () => {
     expect(isFresh(join(dir, 'missing'), ['in'], dir)).toBe(false);
     at('in/deep/x', 1001);
     expect(isFresh(join(dir, 'product'), ['in'], dir)).toBe(false);
+  });
+
+  test('an output is stale when an input was saved during its build', async () => {
+    const link = () => writeFileSync(join(dir, 'product'), '');
+    at('source', 1000);
+    await buildFrom(['source'], link, dir);
+    expect(isFresh(join(dir, 'product'), ['source'], dir)).toBe(true);
+    const saveAndLink = () => {
+      at('source', 1001);
+      link();
+    };
+    await buildFrom(['source'], saveAndLink, dir);
+    expect(isFresh(join(dir, 'product'), ['source'], dir)).toBe(false);
   });
 
   test('node_modules is stale when it differs from the lock file', () => {
