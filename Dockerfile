@@ -21,6 +21,7 @@ FROM ${NODE_IMAGE}
 WORKDIR /opt/kvasir
 COPY --from=build /src/package.json package.json
 COPY --from=build /src/LICENSE LICENSE
+COPY --from=build /src/NOTICE NOTICE
 COPY --from=build /src/bin bin
 COPY --from=build /src/deploy/container bin
 COPY --from=build /src/dist/build-info.json dist/build-info.json
