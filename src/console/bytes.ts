@@ -16,7 +16,7 @@ const UTF8_SEQUENCE =
   /[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3}|[^ -[\]-~]/g;
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
-const hex = (byte: string): string => byte.charCodeAt(0).toString(16).padStart(2, '0');
+export const hex = (byte: string): string => byte.charCodeAt(0).toString(16).padStart(2, '0');
 
 export function encodeUtf8(text: string): Bytes {
   return Array.from(new TextEncoder().encode(text), (byte) => String.fromCharCode(byte)).join('');

@@ -39,7 +39,7 @@ export function Shell({ session, onSignIn }: { session: SessionInfo; onSignIn: (
   const names = (Object.keys(SCREENS) as ScreenName[]).filter(
     (name) => session.clustered || name !== 'cluster',
   );
-  const screen = names.find((name) => location.hash === `#${name}`) ?? 'overview';
+  const screen = names.find((name) => location.hash.split('?')[0] === `#${name}`) ?? 'overview';
   const [picked, setPicked] = useState('');
   const members = useMembers();
   const node = picked || (members.find(({ isServingPrimary }) => isServingPrimary)?.id ?? '');

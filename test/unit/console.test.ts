@@ -3,6 +3,7 @@ import { encodeUtf8, parsePattern, printable } from '../../src/console/bytes.js'
 import { parseRanges } from '../../src/console/cluster/slots.js';
 import { compactJson, indentJson } from '../../src/console/json.js';
 import { fromDraft, openDraft, toDraft } from '../../src/console/keys/draft.js';
+import { formatSelection, parseSelection } from '../../src/console/keys/selection.js';
 import { groupByPrefix, weigh } from '../../src/console/memory/estimate.js';
 import { addSample } from '../../src/console/overview/history.js';
 
@@ -10,6 +11,23 @@ test('invisible and invalid bytes are escaped, and can be typed into a pattern',
   expect(printable(encodeUtf8('é€😀 \u202e\n\\'))).toBe('é€😀 \\xe2\\x80\\xae\\n\\\\');
   expect(printable('\xff\0\xed\xa0\x80\xc3')).toBe('\\xff\\x00\\xed\\xa0\\x80\\xc3');
   expect(parsePattern('é\\xff\\n\\\\x41\\**')).toBe('\xc3\xa9\\\xff\\\n\\\\x41\\**');
+});
+
+test('any key survives a URL', () => {
+  const allBytes = String.fromCharCode(...Array(256).keys());
+  for (const key of [null, '', '%41&db=7', allBytes])
+    expect(parseSelection(new URL(formatSelection({ db: 3, key }), 'http://localhost').hash)).toEqual({
+      db: 3,
+      key,
+    });
+});
+
+test.each([
+  ['#keys', null],
+  ['#keys?key=caf%C3%A9+100%', encodeUtf8('café+100%')],
+  ['#keys?db=-1&key=a', null],
+])('the typed URL %s', (fragment, key) => {
+  expect(parseSelection(fragment)).toEqual({ db: 0, key });
 });
 
 test('slot ranges', () => {

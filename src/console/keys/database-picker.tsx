@@ -1,4 +1,5 @@
 import type { VNode } from 'preact';
+import { useEffect, useRef } from 'preact/hooks';
 import { call } from '../api.js';
 import { Select } from '../components/controls.js';
 import { plural } from '../format.js';
@@ -8,12 +9,18 @@ const POLL_MS = 10_000;
 
 export function DatabasePicker({ db, onChange }: { db: number; onChange: (db: number) => void }): VNode {
   const { data = [], error } = useQuery(() => call('databases', {}), [], POLL_MS);
+  const input = useRef<HTMLInputElement>(null);
+  // The URL can change the database too. A `value` prop would overwrite typing at each render.
+  useEffect(() => {
+    if (input.current) input.current.value = String(db);
+  }, [db]);
   // A user without INFO can still read keys.
   if (error?.status === 403) {
     return (
       <label class="row">
         Database
         <input
+          ref={input}
           type="number"
           min="0"
           defaultValue={db}

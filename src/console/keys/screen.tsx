@@ -6,39 +6,66 @@ import { parsePattern } from '../bytes.js';
 import { Button, Form, Select } from '../components/controls.js';
 import { Empty } from '../components/feedback.js';
 import { Heading } from '../components/layout.js';
-import { useReadOnlyReason } from '../hooks.js';
+import { useReadOnlyReason, useWindowEvent } from '../hooks.js';
 import { AddDialog } from './add-dialog.js';
 import { DatabasePicker } from './database-picker.js';
 import { KeyDetail } from './key-detail.js';
 import { KeyList, type KeyStates, type Search } from './key-list.js';
+import { formatSelection, parseSelection, type Selection } from './selection.js';
 
 const TYPES: Record<string, string> = {
   '': 'All types',
   ...Object.fromEntries([...KEY_TYPES].map(([type, { title }]) => [type, title])),
 };
 
-export function KeysScreen(): VNode {
-  const [search, setSearch] = useState<Search>({ db: 0, pattern: '', type: '' });
-  const [searches, setSearches] = useState(0);
-  const [selected, setSelected] = useState<Bytes | null>(null);
+function select(selection: Selection): void {
+  location.hash = formatSelection(selection);
+}
+
+/** The list of one search, and the selected key. */
+function KeyBrowser({ search, selected }: { search: Search; selected: Bytes | null }): VNode {
+  const { db } = search;
   const [states, setStates] = useState<KeyStates>(new Map());
+  return (
+    <div class="browser">
+      <KeyList search={search} states={states} selected={selected} onSelect={(key) => select({ db, key })} />
+      {selected === null ? (
+        <div class="card wide-only">
+          <Empty title="No key selected">Choose a key to see its value.</Empty>
+        </div>
+      ) : (
+        <KeyDetail
+          key={`key ${selected}`}
+          db={db}
+          name={selected}
+          onClose={() => select({ db, key: null })}
+          onLoad={({ type, ttlMs }) => setStates(new Map(states).set(selected, { type, ttlMs }))}
+        />
+      )}
+    </div>
+  );
+}
+
+export function KeysScreen(): VNode {
+  useWindowEvent('hashchange');
+  const { db, key: selected } = parseSelection(location.hash);
+  const [filter, setFilter] = useState({ pattern: '', type: '' });
+  const [searches, setSearches] = useState(0);
   const [adding, setAdding] = useState(false);
   const readOnlyReason = useReadOnlyReason();
-  const update = (change: Partial<Search>): void => {
-    setSearch({ ...search, ...change });
+  const update = (change: Partial<typeof filter>, key: Bytes | null = null): void => {
+    setFilter({ ...filter, ...change });
     setSearches(searches + 1);
-    setSelected(null);
-    setStates(new Map());
+    select({ db, key });
   };
   const showAdded = (key: Bytes): void => {
     setAdding(false);
-    update({});
-    setSelected(key);
+    update({}, key);
   };
   return (
     <>
       <Heading title="Keys">
-        <DatabasePicker db={search.db} onChange={(db) => update({ db })} />
+        <DatabasePicker db={db} onChange={(db) => select({ db, key: null })} />
       </Heading>
       <Form class="row" onSubmit={(field) => update({ pattern: parsePattern(field('pattern')) })}>
         <input
@@ -53,29 +80,14 @@ export function KeysScreen(): VNode {
         <Select<string>
           label="Type"
           options={TYPES}
-          value={search.type}
+          value={filter.type}
           onChange={(type) => update({ type })}
         />
         <Button primary>Search</Button>
         {readOnlyReason === null && <Button onClick={() => setAdding(true)}>Add key</Button>}
       </Form>
-      {adding && <AddDialog db={search.db} onClose={() => setAdding(false)} onSaved={showAdded} />}
-      <div class="browser">
-        <KeyList key={searches} search={search} states={states} selected={selected} onSelect={setSelected} />
-        {selected === null ? (
-          <div class="card wide-only">
-            <Empty title="No key selected">Choose a key to see its value.</Empty>
-          </div>
-        ) : (
-          <KeyDetail
-            key={`key ${selected}`}
-            db={search.db}
-            name={selected}
-            onClose={() => setSelected(null)}
-            onLoad={({ type, ttlMs }) => setStates(new Map(states).set(selected, { type, ttlMs }))}
-          />
-        )}
-      </div>
+      {adding && <AddDialog db={db} onClose={() => setAdding(false)} onSaved={showAdded} />}
+      <KeyBrowser key={`${db} ${searches}`} search={{ db, ...filter }} selected={selected} />
     </>
   );
 }

@@ -10,6 +10,7 @@ import { JsonText } from '../components/json-text.js';
 import { type Column, Table } from '../components/table.js';
 import { formatTtl } from '../format.js';
 import { asJsonContainer } from '../json.js';
+import { Estimates } from './estimates.js';
 import { ExcerptText, isWhole, ValueText } from './excerpt.js';
 import { SeriesChart } from './series-chart.js';
 import { StreamGroupList } from './stream-groups.js';
@@ -133,12 +134,13 @@ function editColumn({ page, onEdit }: ViewProps): Column<ValueRow>[] {
 }
 
 function RowsView(props: ViewProps): VNode {
-  const { type, rows, groups, plot } = props.page;
+  const { type, rows, groups, plot, estimates } = props.page;
   const columns = KEY_TYPES.get(type)?.summary ? PROPERTY_COLUMNS : COLUMNS[type];
   if (columns === undefined) return <Empty title="The console cannot show values of this type" />;
   return (
     <>
       {plot !== undefined && <SeriesChart {...plot} />}
+      {estimates !== undefined && <Estimates {...estimates} />}
       {groups !== undefined && <StreamGroupList groups={groups} />}
       {rows.length === 0 ? (
         <Empty title="No elements on this page" />

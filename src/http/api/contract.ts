@@ -181,7 +181,25 @@ export interface ValuePage {
   readonly groups?: StreamGroups | null;
   /** Only for a time series: its samples, or the averages of buckets if there are many. */
   readonly plot?: SeriesPlot;
+  /** Only for a top-k list or a t-digest. */
+  readonly estimates?: SketchEstimates;
 }
+
+export interface TopItem {
+  readonly item: Excerpt;
+  readonly count: number;
+}
+
+export interface Quantile {
+  readonly name: string;
+  readonly value: string;
+}
+
+export type SketchEstimates =
+  | { readonly kind: 'items'; readonly shown: TopItem[]; readonly total: number }
+  | { readonly kind: 'quantiles'; readonly shown: Quantile[] }
+  | { readonly kind: 'refused'; readonly command: string }
+  | { readonly kind: 'too-large'; readonly command: string };
 
 /** The first consumer groups of a stream, and the total number of groups. */
 export interface StreamGroups {

@@ -8,6 +8,7 @@ import type { Endpoint } from './input.js';
 import { jsonLength, jsonRows, jsonText } from './json-values.js';
 import { excerpt, openKey } from './keys.js';
 import { readSeries } from './series-values.js';
+import { readEstimates } from './sketch-values.js';
 
 const STRING_PAGE_BYTES = 16_000;
 const PAGE_ROWS = 100;
@@ -215,7 +216,12 @@ export const readValue: Endpoint<'value'> = async (session, input) => {
   };
   if (type === 'TSDB-TYPE') return { ...summary, ...(await readSeries(node, key)) };
   const properties = KEY_TYPES.get(type)?.summary;
-  if (properties) return { ...summary, ...(await readProperties(node, key, properties)) };
+  if (properties)
+    return {
+      ...summary,
+      ...(await readProperties(node, key, properties)),
+      ...(await readEstimates(node, key, summary)),
+    };
   if (!isListedType(type)) return { ...summary, length: 0, rows: [], next: null };
   const length = Number((await lengthOf(type, node, key)) ?? 0);
   const count = Math.max(1, Math.min(PAGE_ROWS, Math.floor((PAGE_BYTES * length) / (memory || 1))));

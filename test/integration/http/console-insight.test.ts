@@ -172,3 +172,28 @@ test('a sample leaves out the keys of a slot that a primary is importing, and en
   const keys = (await sampleAll(api, { node })).flatMap((page) => page.keys);
   expect(keys.map(({ name }) => name.bytes)).toEqual(['bar']);
 });
+
+test('a sketch keeps its properties when its estimates are cut, refused or too large', async () => {
+  const { server, api } = await startHttpServer();
+  const read = async (key: string, options = {}) => {
+    const { rows, estimates } = await api('value', { db: 0, key }, options);
+    expect(rows).not.toEqual([]);
+    return estimates;
+  };
+  await server.call('TOPK.RESERVE', 'top', 200, 5000, 5, 0.9);
+  await server.call(
+    'TOPK.INCRBY',
+    'top',
+    ...Array.from({ length: 150 }, (_, i) => [`item${i}`, i + 1]).flat(),
+  );
+  const { shown, total } = await read('top');
+  expect([shown.length, total, shown[0].item.bytes, shown[0].count]).toEqual([100, 150, 'item149', 150]);
+
+  await server.call('TDIGEST.CREATE', 'digest');
+  await server.call('ACL', 'SETUSER', 'app', 'on', '>pw', '~*', '+@all', '-topk.list', '-tdigest.quantile');
+  expect(await read('top', { auth: 'app:pw' })).toEqual({ kind: 'refused', command: 'TOPK.LIST' });
+  expect(await read('digest', { auth: 'app:pw' })).toEqual({ kind: 'refused', command: 'TDIGEST.QUANTILE' });
+
+  await server.call('TOPK.ADD', 'top', Buffer.alloc(17 * 2 ** 20));
+  expect(await read('top')).toEqual({ kind: 'too-large', command: 'TOPK.LIST' });
+});

@@ -89,6 +89,53 @@ describe.skipIf(!executablePath)('console', () => {
     await page.locator('.chart canvas').waitFor();
   });
 
+  test('a top-k list shows its items, and a t-digest its quantiles', async () => {
+    await cluster.call('TOPK.RESERVE', 'searches', 3);
+    await cluster.call('TOPK.ADD', 'searches', 'tea', 'tea', MARKUP);
+    await cluster.call('TDIGEST.CREATE', 'latency');
+    onTestFinished(async () => {
+      for (const key of ['searches', 'latency']) await cluster.call('DEL', key);
+    });
+    const { page, click, go, see } = await open(httpPort);
+    const cells = (name: string) => page.getByRole('region', { name }).getByRole('cell').allTextContents();
+    await go('Keys');
+    await click(/searches/);
+    await expect.poll(() => cells('Top items')).toEqual(['tea', '2', MARKUP, '1']);
+    await click(/latency/);
+    await see('Nothing has been added yet');
+    await cluster.call('TDIGEST.ADD', 'latency', 12, 15, 11, 240, 14);
+    await click('Refresh');
+    await expect
+      .poll(async () => String(await cells('Quantiles')))
+      .toMatch(/^Minimum,11,.*,p50,14,.*,Maximum,240$/);
+  });
+
+  test('the URL keeps the database and the key through a reload and the history', async () => {
+    const port = await freePort();
+    const { server } = await startHttpServer({ 'http-port': port });
+    const key = Buffer.from('a&b\xff', 'latin1');
+    await server.call('SET', key, 'in two');
+    await server.call('MOVE', key, 2);
+    await server.call('SET', key, 'in zero');
+    const { page, click, go, see } = await open(port);
+    await go('Keys');
+    await click(/a&b/);
+    await see('in zero', 'Value');
+    await page.getByLabel('Database').selectOption('2');
+    await see('No key selected');
+    await click(/a&b/);
+    await see('in two', 'Value');
+    expect(new URL(page.url()).hash).toBe('#keys?db=2&key=a%26b%ff');
+    await page.reload();
+    await see('in two', 'Value');
+    await page.evaluate('history.go(-2)');
+    await see('in zero', 'Value');
+    expect(await page.getByLabel('Database').inputValue()).toBe('0');
+    await click('Close');
+    await see('No key selected');
+    expect(new URL(page.url()).hash).toBe('#keys?db=0');
+  });
+
   test('an operator switches a group over, and the console follows the primary', async () => {
     const port = await freePort();
     const group = await createGroup({ 'http-port': port, 'http-console-writes': 'yes' });
