@@ -5,10 +5,19 @@ import { KVASIR, ToolProcess } from '../support/tool-process.js';
 import { LISTS, type Node, ReleaseCluster } from './release-cluster.js';
 
 const OLDEST = '0.2.0';
-const RELEASES = [OLDEST, '0.5.0'];
+const WITHOUT_SKETCHES = [OLDEST, '0.5.0'];
+const WITH_SKETCHES = ['0.6.0'];
+const RELEASES = [...WITHOUT_SKETCHES, ...WITH_SKETCHES];
 const DURABLE = ['--durable-replication', 'yes'];
 const AOF = ['--appendonly', 'yes'];
 const RDB = ['--save', '3600 1'];
+const SKETCH_WRITES = [
+  'CF.ADD f a',
+  'CMS.INITBYDIM c 4 2',
+  'TOPK.RESERVE t 3',
+  'TDIGEST.CREATE d',
+  'TS.ADD s 1 1',
+].map((line) => line.split(' '));
 
 async function restart(cluster: ReleaseCluster, node: Node): Promise<void> {
   await node.stop();
@@ -155,25 +164,37 @@ test.each(RELEASES)(
   },
 );
 
-test.each(RELEASES)(
+test.each(WITH_SKETCHES)(
+  'a replica that runs %s gets sketches and time series, also by a full sync',
+  async (version) => {
+    const cluster = await ReleaseCluster.start(version, 1, [], []);
+    const [release, current] = cluster.shards[0] as [Node, Node];
+    await restart(cluster, current);
+    await handOver(cluster, release);
+    for (const write of SKETCH_WRITES) expect(await current.send(...write)).not.toBeInstanceOf(Error);
+    expect(await current.send('WAIT', 1, 10_000)).toBe(1);
+    await release.stop();
+    await release.start(version);
+    await cluster.whole();
+    await handOver(cluster, current);
+    for (const [, key] of SKETCH_WRITES) expect(await release.send('EXISTS', key!)).toBe(1);
+    expect(await release.send('TS.GET', 's')).toEqual([1, '1']);
+    await cluster.verify();
+  },
+);
+
+test.each(WITHOUT_SKETCHES)(
   'a replica that runs %s does not count after a sketch or a time series, and has it once it is upgraded',
   async (version) => {
     const cluster = await ReleaseCluster.start(version, 1, [], []);
     const [release, current] = cluster.shards[0] as [Node, Node];
     await restart(cluster, current);
     await handOver(cluster, release);
-    const writes = [
-      'CF.ADD f a',
-      'CMS.INITBYDIM c 4 2',
-      'TOPK.RESERVE t 3',
-      'TDIGEST.CREATE d',
-      'TS.ADD s 1 1',
-    ].map((line) => line.split(' '));
-    for (const write of writes) expect(await current.send(...write)).not.toBeInstanceOf(Error);
+    for (const write of SKETCH_WRITES) expect(await current.send(...write)).not.toBeInstanceOf(Error);
     expect(await current.send('WAIT', 1, 200)).toBe(0);
     await restart(cluster, release);
     await handOver(cluster, current);
-    for (const [, key] of writes) expect(await release.send('EXISTS', key!)).toBe(1);
+    for (const [, key] of SKETCH_WRITES) expect(await release.send('EXISTS', key!)).toBe(1);
     await cluster.verify();
   },
 );

@@ -206,3 +206,30 @@ test.each([
     /^length,3,.*idmp-duration,86400,idmp-maxsize,7,/,
   );
 });
+
+const SERIES_AND_SKETCHES: [command: string, reply: string][] = [
+  ['DBSIZE', '7'],
+  ['TS.RANGE series - +', '10,1.5,20,2.5,110,-4,120,10'],
+  ['TS.RANGE plain - +', '1,1,3,3,4,4,5,5,6,7'],
+  ['PEXPIRETIME plain', `${DEADLINE}`],
+  ['TS.QUERYINDEX room=kitchen', 'series'],
+  ['CF.MEXISTS cuckoo a b c d e f g h i', '0,1,1,1,1,1,1,1,1'],
+  ['CMS.QUERY counts a b c', '4,5,0'],
+  ['TOPK.LIST top WITHCOUNT', 'tea,5,jam,4'],
+  ['TDIGEST.BYRANK digest 0 1 2 3 4', '11,12,14,15,240'],
+  // These samples close the rule's open bucket, and need the duplicate policy.
+  ['TS.MADD series 200 1 series 200 2', '200,200'],
+  ['TS.GET series', '200,3'],
+  ['TS.RANGE averages - +', '0,2,100,3'],
+];
+
+test.each([
+  ['rdb', 'no'],
+  ['aof-rdb-base', 'yes'],
+  ['aof-command-base', 'yes'],
+])('the time series and sketches in the %s of 0.6.0 are whole', async (name, appendonly) => {
+  const client = await open(copyFixture(name, '0.6.0'), ['--appendonly', appendonly]);
+  for (const [command, reply] of SERIES_AND_SKETCHES)
+    expect(String(await client.send(...command.split(' '))), command).toBe(reply);
+  expect(String(await client.send('TS.INFO', 'series'))).toContain('retentionTime,1000000,');
+});
