@@ -11,6 +11,7 @@ Compares Kvasir with Valkey: the server on one core, the load on another, altern
   --quick            build, then measure the README's chart alone, in three short rounds
   --only NAMES       comma-separated scenario names, * for anything
   --section NAMES    comma-separated prefixes of section titles, such as lists,sets
+  --except NAMES     leave out the sections with these prefixes
   --full             every scenario, not only the standard ones
   --list             show the scenarios and modes, how long they take, and exit
   --kvasir PATH      Kvasir's server (bin/kvasir-server)
@@ -133,6 +134,7 @@ export interface ModeSettings extends Settings {
 const FLAGS = {
   only: { type: 'string' },
   section: { type: 'string' },
+  except: { type: 'string' },
   full: { type: 'boolean', default: false },
   list: { type: 'boolean', default: false },
   quick: { type: 'boolean', default: false },
@@ -206,12 +208,15 @@ export function parseOptions(argv: readonly string[]): {
 } {
   const { values } = parseArgs({ args: [...argv], options: FLAGS });
   const [mode, second] = MODES.filter((name) => values[name]);
-  const conflict = second ?? (['quick', 'section', 'full', 'load'] as const).find((name) => values[name]);
+  const conflict =
+    second ?? (['quick', 'section', 'except', 'full', 'load'] as const).find((name) => values[name]);
   if (mode && conflict) throw new Error(`--${mode} cannot be combined with --${conflict}`);
   if (values.trace && mode !== 'misses') throw new Error('--trace needs --misses');
   if (values.policy && mode !== 'pressure') throw new Error('--policy needs --pressure');
   if (values.quick && (values.only || values.section || values.full))
     throw new Error('--quick cannot be combined with --only, --section or --full');
+  if (values.except !== undefined && (values.quick || values.only))
+    throw new Error('--except cannot be combined with --quick or --only');
   if (values.load !== undefined && values.load !== 'own' && values.load !== 'valkey-benchmark') {
     throw new Error('--load must be own or valkey-benchmark');
   }

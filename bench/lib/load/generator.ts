@@ -36,9 +36,16 @@ export function killAllLoads(): void {
 }
 
 /** Runs a program and returns its stdout. Rejects unless it exits with 0. */
-export function capture(command: string, args: readonly string[]): Promise<string> {
+export function capture(
+  command: string,
+  args: readonly string[],
+  environment: NodeJS.ProcessEnv = {},
+): Promise<string> {
   return new Promise((resolve, reject) => {
-    const child = spawn(command, args, { stdio: ['ignore', 'pipe', 'pipe'] });
+    const child = spawn(command, args, {
+      stdio: ['ignore', 'pipe', 'pipe'],
+      env: { ...process.env, ...environment },
+    });
     children.add(child);
     let out = '';
     let err = '';

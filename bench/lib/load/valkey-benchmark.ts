@@ -78,9 +78,13 @@ export class ValkeyBenchmark implements LoadGenerator {
   }
 
   /** CPU time and memory are summed over `servers`. The time is taken around the whole process, so it includes connecting. */
-  async invoke(servers: readonly BenchServer[], args: readonly (string | number)[]): Promise<Sample> {
+  async invoke(
+    servers: readonly BenchServer[],
+    args: readonly (string | number)[],
+    environment: NodeJS.ProcessEnv = {},
+  ): Promise<Sample> {
     const before = servers.map((server) => server.usage());
-    const out = await capture('taskset', ['-c', this.core, this.path, ...args].map(String));
+    const out = await capture('taskset', ['-c', this.core, this.path, ...args].map(String), environment);
     const used = (field: 'cpuUs' | 'waitedUs'): number =>
       servers.reduce((sum, server, i) => sum + server.usage()[field] - before[i]![field], 0);
     const cpuUs = used('cpuUs');

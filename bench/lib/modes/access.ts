@@ -17,7 +17,7 @@ import { compareRates } from '../report/stats.js';
 import { until } from '../servers/nodes.js';
 import { infoField } from '../servers/resp.js';
 import { BenchServer, freePort, type ServerProgram } from '../servers/server.js';
-import { tlsArguments, writeCertificate } from '../servers/tls.js';
+import { clientGroupEnvironment, tlsArguments, writeCertificate } from '../servers/tls.js';
 
 const CLIENTS = 50;
 const SET = ['SET', 'key:__rand_int__', '__data__'];
@@ -50,6 +50,8 @@ interface Workload {
   readonly depth: number;
   readonly words: readonly string[];
   readonly tls?: boolean;
+  /** The only key exchange that the client offers. Without it, the client has the defaults of its OpenSSL. */
+  readonly tlsGroup?: string;
   /** Each request has a connection of its own. */
   readonly reconnects?: boolean;
   /** Options of valkey-benchmark. */
@@ -73,10 +75,19 @@ const WORKLOADS: readonly Workload[] = [
   { name: 'connect', title: 'GET on a new connection', depth: 1, words: GET, reconnects: true },
   {
     name: 'tls-connect',
-    title: 'GET on a new TLS connection; CPU time of the main thread',
+    title: "GET on a new TLS connection, the client's default key shares",
     depth: 1,
     words: GET,
     tls: true,
+    reconnects: true,
+  },
+  {
+    name: 'tls-connect-x25519',
+    title: 'GET on a new TLS connection, X25519',
+    depth: 1,
+    words: GET,
+    tls: true,
+    tlsGroup: 'X25519',
     reconnects: true,
   },
   {
@@ -170,8 +181,9 @@ export async function accessBench(settings: ModeSettings, benchmark: ValkeyBench
     const hasTls = ({ id }: ServerProgram): boolean => id !== 'valkey2' && workloads.some(({ tls }) => tls);
     const sides: Side[] = [];
     for (const program of programs) sides.push(await start(program, settings, hasTls(program) ? pem : null));
-    for (const { title, depth, words, tls, reconnects, login = [] } of workloads) {
+    for (const { title, depth, words, tls, tlsGroup, reconnects, login = [] } of workloads) {
       process.stderr.write(`${title}\n`);
+      const environment = tlsGroup ? clientGroupEnvironment(certificates, tlsGroup) : {};
       const capable = sides.filter(({ server }) => !tls || hasTls(server.program));
       const samples = await sampleRounds(capable, rounds, ({ server, tlsPort }) => {
         server.resume();
@@ -184,6 +196,7 @@ export async function accessBench(settings: ModeSettings, benchmark: ValkeyBench
               ...['-k', reconnects ? 0 : 1],
               ...[...login, '--', ...words],
             ],
+            environment,
           );
         const sample = !tls
           ? load()
@@ -200,7 +213,8 @@ export async function accessBench(settings: ModeSettings, benchmark: ValkeyBench
   publish(folder, 'access.md', [
     '# TLS, users and functions',
     `${provenance(`--access --rounds ${rounds} --seconds ${seconds}`)}; ${versions(programs)}. ${CLIENTS} clients of valkey-benchmark, ` +
-      `${keys} keys with values of ${valueSize} B; alternating rounds. Only the rows of new connections count handshakes.`,
+      `${keys} keys with values of ${valueSize} B; alternating rounds. Only the rows of new connections count handshakes. ` +
+      `For new TLS connections, CPU time is that of the main thread. Kvasir uses Node's OpenSSL ${process.versions.openssl}.`,
     comparisonTable(results),
     LEGEND,
   ]);

@@ -54,7 +54,7 @@ export async function startBench({ programs, cores, rounds, seconds, folder }: M
   }
   publish(folder, 'start.md', [
     '# Start-up and idle memory',
-    `${provenance('--start')}, Node ${process.versions.node}; ${versions(programs)}, in that order. Medians of ${rounds} starts on one core, ` +
+    `${provenance('--start')}; ${versions(programs)}, in that order. Medians of ${rounds} starts on one core, ` +
       `without data, after one start that is not counted. The time runs from the spawn to the reply to PING. Memory is read ${seconds} s later, after one INFO.`,
     markdownTable(rows),
   ]);

@@ -15,10 +15,10 @@ import { strings } from '../load/dataset.js';
 import type { LoadRequest, OwnLoad } from '../load/generator.js';
 import { sampleRounds } from '../load/rounds.js';
 import type { ModeSettings } from '../options.js';
-import { ratioCell } from '../report/comparison.js';
 import { markdownTable, provenance, publish, serverName, significant, versions } from '../report/format.js';
 import { EMPTY_SAMPLE, type Sample } from '../report/results.js';
 import { median, medianSample, NOISY_WAIT } from '../report/stats.js';
+import { bestPeer, ratioCell, VERDICT_LEGEND } from '../report/verdict.js';
 import { infoField } from '../servers/resp.js';
 import { BenchServer } from '../servers/server.js';
 import { type CorePlan, type Panel, planCores, plotThreads } from './threads-curve.js';
@@ -106,11 +106,12 @@ async function measure(
 export function threadRows(command: string, sides: readonly Side[]): Record<string, string>[] {
   const of = ({ samples }: Side, field: keyof MainThread): number =>
     median(samples.map((s) => Number(s[field])));
+  const busyRounds = ({ samples }: Side): number[] => samples.map(({ activeUs }) => activeUs);
   return sides.map((side) => {
     const busy = of(side, 'activeUs');
     const unthreaded = sides.find(({ id, threads }) => id === side.id && threads === 1)!;
     const peers = sides.filter(({ id, threads }) => id !== 'kvasir' && threads === side.threads);
-    const peerBusy = Math.min(...peers.map((peer) => of(peer, 'activeUs')));
+    const peerBusy = bestPeer('lower', peers.map(busyRounds));
     const { throughput, p99Us, residentMb } = medianSample(side.samples);
     return {
       Scenario: `${command}, io-threads ${side.threads}`,
@@ -119,7 +120,7 @@ export function threadRows(command: string, sides: readonly Side[]): Record<stri
       'p99 µs': significant(p99Us),
       'busy µs/req': significant(busy) + (of(side, 'preempted') > 0 ? ' ~' : ''),
       '÷ no threads': side.threads > 1 ? (busy / of(unthreaded, 'activeUs')).toFixed(2) : '',
-      '÷ Valkey': side.id === 'kvasir' ? ratioCell('commandUs', busy / peerBusy) : '',
+      '÷ Valkey': side.id === 'kvasir' ? ratioCell('lower', busyRounds(side), peerBusy) : '',
       'estimated ceiling, M req/s': significant(1 / busy),
       'main CPU µs/req': significant(of(side, 'mainCpuUs')),
       'reads by threads %': side.threads > 1 ? (100 * of(side, 'offloaded')).toFixed(0) : '',
@@ -191,7 +192,8 @@ export async function threadsBench(settings: ModeSettings): Promise<void> {
     markdownTable(rows),
     [
       `- The main thread has a core to itself. ${placement}`,
-      '- busy is `used_active_time_main_thread` from INFO, which leaves out polling and idle spinning. ▼: Kvasir loses. ~: inflated by other processes on that core.',
+      '- busy is `used_active_time_main_thread` from INFO, which leaves out polling and idle spinning. ~: inflated by other processes on that core.',
+      `- ÷ Valkey compares the busy times. ${VERDICT_LEGEND}`,
       "- main CPU is the kernel's CPU time of that thread. It includes both, and Valkey's main thread spins while its I/O threads work.",
       '- The ceiling is 1 ÷ busy, an estimate: it assumes enough cores for I/O, and that more threads add no work for the main thread.',
     ].join('\n'),

@@ -2,8 +2,10 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, rmSync } from 'node:fs';
 import { cpus, loadavg } from 'node:os';
+import { delimiter, dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
+import { findOrInstallImageNode } from './image-node.js';
 import { measureRemaining, PUBLISHED_RUNS } from './runs.js';
 
 const WINDOW_MS = 3000;
@@ -17,8 +19,8 @@ const MODULES = {
 };
 
 const git = (...args: string[]): string => execFileSync('git', args, { encoding: 'utf8' }).trimEnd();
-const succeeds = (...args: string[]): boolean =>
-  spawnSync(process.execPath, args, { stdio: 'inherit' }).status === 0;
+const succeeds = (node: string, ...args: string[]): boolean =>
+  spawnSync(node, args, { stdio: 'inherit' }).status === 0;
 const busyMs = (): number =>
   cpus().reduce((sum, { times }) => sum + times.user + times.nice + times.sys + times.irq, 0);
 
@@ -53,16 +55,19 @@ async function main(): Promise<void> {
   const journal = `.cache/bench/published-${git('rev-parse', 'HEAD')}`;
   // The build records its commit only when it bundles. After the first run, it would record the results as changes.
   if (!existsSync(journal)) rmSync('dist/build-info.json', { force: true });
-  if (!succeeds('scripts/build.mjs')) throw new Error('The build has failed.');
+  if (!succeeds(process.execPath, 'scripts/build.mjs')) throw new Error('The build has failed.');
   mkdirSync('.cache/bench', { recursive: true });
+  const node = findOrInstallImageNode();
+  // bin/kvasir-server takes Node from the PATH.
+  process.env.PATH = `${dirname(node)}${delimiter}${process.env.PATH}`;
   const failed = await measureRemaining(PUBLISHED_RUNS, journal, async (run) => {
     console.log(`\n> npm run bench -- ${run}`);
     await waitUntilIdle(run === PUBLISHED_RUNS[0] ? MAX_FIRST_LOAD : Infinity);
-    return succeeds('bench/run.mjs', ...run.split(' '), ...modules);
+    return succeeds(node, 'bench/run.mjs', ...run.split(' '), ...modules);
   });
   if (failed.length > 0)
     throw new Error(`These runs failed. The same command repeats them:\n${failed.join('\n')}`);
-  console.log('All runs are done. Run npm run docs, and commit the results.');
+  console.log('All runs are done. Update the figures in README.md and docs/reference/losses.md, and commit.');
 }
 
 await main().catch((error: Error) => {

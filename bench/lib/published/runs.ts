@@ -3,10 +3,11 @@ import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 
 /** The options of `npm run bench`. Left out are --scale and the vector searches, which take hours. */
 export const PUBLISHED_RUNS: readonly string[] = [
-  '--rounds 3',
+  '--section headlines --rounds 5 --seconds 5',
+  '--except headlines --rounds 3',
   '--access --rounds 3',
   '--backup --keys 500000 --rounds 3',
-  '--cliffs --rounds 1',
+  '--cliffs --rounds 3',
   '--cluster --rounds 3',
   '--costs --rounds 3 --seconds 0.5',
   '--durable --rounds 3',
@@ -28,7 +29,7 @@ export const PUBLISHED_RUNS: readonly string[] = [
   '--sweep --rounds 3 --seconds 0.5',
   '--test-kit',
   '--threads --seconds 0.5',
-  '--tier --keys 8000000 --rounds 3 --seconds 2 --only reads,pipeline,latency,hot',
+  '--tier --keys 8000000 --rounds 3 --seconds 2 --only reads,pipeline,scripts,latency,hot',
   '--types --rounds 3 --seconds 0.5',
 ];
 

@@ -4,6 +4,8 @@
  */
 import { joinFigures, markdownTable, significant } from './format.js';
 import type { Metric, Sample, ScenarioResult } from './results.js';
+import { valuesOf } from './stats.js';
+import { type Better, hasRatio, type Rounds, ratioCell, VERDICT_LEGEND, verdictOf } from './verdict.js';
 
 export const METRIC_LABEL: Record<Metric, string> = {
   throughput: 'req/s',
@@ -20,24 +22,16 @@ export const METRIC_LABEL: Record<Metric, string> = {
 
 export const LEGEND =
   'K, V, R: Kvasir, Valkey, Redis. The floor is a server that only answers, and shows what the kernel and the load generator allow. Ratios are Kvasir ÷ peer, of medians: higher is better for req/s, lower for the rest. ' +
-  '▼: Kvasir loses. busy: CPU time of the server over elapsed time; well below 100%, the load generator or the round trip is the limit. ' +
+  `${VERDICT_LEGEND} The ratio to the floor is never marked. ` +
+  'busy: CPU time of the server over elapsed time; well below 100%, the load generator or the round trip is the limit. ' +
   'rounds: the range of the ratio over single rounds, for the metric or else for req/s K ÷ V. ~: noisy samples.';
 
-/** Compares the ratio as printed: the measurement resolves only two decimals. */
-export function meets(metric: Metric, ratio: number, limit: number): boolean {
-  const printed = Number(ratio.toFixed(2));
-  return metric === 'throughput' ? printed >= limit : printed <= limit;
-}
+type Peer = 'valkey' | 'redis';
 
-/** The ratio, marked if it is worse than the limit. */
-export function ratioCell(metric: Metric, ratio: number | null, limit = 1): string {
-  if (ratio === null) return '';
-  return `${meets(metric, ratio, limit) ? '' : '▼ '}${ratio.toFixed(2)}`;
-}
+const betterOf = (metric: Metric): Better => (metric === 'throughput' ? 'higher' : 'lower');
 
-function ratioTo(peer: 'valkey' | 'redis' | 'floor', r: ScenarioResult, metric: Metric): number | null {
-  const [ours, theirs] = [r.kvasir.median[metric], r[peer]?.median[metric]];
-  return ours === null || !theirs ? null : ours / theirs;
+function roundsBeside(peer: Peer, r: ScenarioResult, metric: Metric): [ours: Rounds, theirs: Rounds] {
+  return [valuesOf(r.kvasir.samples, metric), valuesOf(r[peer]?.samples ?? [], metric)];
 }
 
 function cells(r: ScenarioResult): Record<string, string> {
@@ -45,14 +39,16 @@ function cells(r: ScenarioResult): Record<string, string> {
   const sides = r.redis ? 'K / V / R' : 'K / V';
   const floor = r.floor?.median;
   const figures = (field: keyof Sample, scale = 1): string => joinFigures(medians, field, scale);
+  const ratio = (peer: Peer, metric: Metric): string =>
+    ratioCell(betterOf(metric), ...roundsBeside(peer, r, metric));
   const byRate = r.metric === 'throughput';
   return {
     Scenario: r.title + (r.rate === null ? '' : ` at ${r.rate} req/s`),
-    'req/s K ÷ V': ratioCell('throughput', ratioTo('valkey', r, 'throughput')),
-    'p99 K ÷ V': ratioCell('p99Us', ratioTo('valkey', r, 'p99Us')),
-    'req/s K ÷ R': ratioCell('throughput', ratioTo('redis', r, 'throughput')),
-    'p99 K ÷ R': ratioCell('p99Us', ratioTo('redis', r, 'p99Us')),
-    'req/s K ÷ floor': ratioTo('floor', r, 'throughput')?.toFixed(2) ?? '',
+    'req/s K ÷ V': ratio('valkey', 'throughput'),
+    'p99 K ÷ V': ratio('valkey', 'p99Us'),
+    'req/s K ÷ R': ratio('redis', 'throughput'),
+    'p99 K ÷ R': ratio('redis', 'p99Us'),
+    'req/s K ÷ floor': floor ? (r.kvasir.median.throughput! / floor.throughput!).toFixed(2) : '',
     'floor: k req/s, CPU µs/req': floor
       ? `${significant(floor.throughput! / 1000)}, ${significant(floor.cpuUs)}`
       : '',
@@ -65,7 +61,7 @@ function cells(r: ScenarioResult): Record<string, string> {
     'busy %': figures('busy', 100),
     metric: byRate ? '' : METRIC_LABEL[r.metric],
     [sides]: byRate ? '' : figures(r.metric),
-    ratio: byRate || r.metric === 'p99Us' ? '' : ratioCell(r.metric, r.ratio),
+    ratio: byRate || r.metric === 'p99Us' ? '' : ratio('valkey', r.metric),
     rounds: `${r.ratioMin.toFixed(2)}..${r.ratioMax.toFixed(2)}${r.noisy ? ' ~' : ''}`,
   };
 }
@@ -74,8 +70,8 @@ function cells(r: ScenarioResult): Record<string, string> {
 function losses(r: ScenarioResult): string[] {
   return (['valkey', 'redis'] as const).flatMap((peer) => {
     const lost = [...new Set<Metric>(['throughput', 'p99Us', r.metric])].flatMap((metric) => {
-      const ratio = ratioTo(peer, r, metric);
-      if (ratio === null || meets(metric, ratio, 1)) return [];
+      const rounds = roundsBeside(peer, r, metric);
+      if (!hasRatio(...rounds) || verdictOf(betterOf(metric), ...rounds) !== 'loss') return [];
       const [ours, theirs] = [r.kvasir, r[peer]!].map(({ median }) => significant(median[metric]));
       return `${METRIC_LABEL[metric]} ${ours} against ${theirs}`;
     });

@@ -65,7 +65,7 @@ export function versions(programs: readonly ServerProgram[]): string {
 /** The opening sentence of a benchmark mode's results page. */
 export function provenance(options: string): string {
   const date = new Date().toISOString().slice(0, 10);
-  return `\`npm run bench -- ${options}\`, ${date}, ${cpus()[0]?.model.trim()}, ${cpus().length} cores`;
+  return `\`npm run bench -- ${options}\`, ${date}, ${cpus()[0]?.model.trim()}, ${cpus().length} cores, Node ${process.versions.node}`;
 }
 
 /**

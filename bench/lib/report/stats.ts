@@ -13,11 +13,16 @@ export function median(values: readonly number[]): number {
   return sorted.length % 2 === 1 ? sorted[middle]! : (sorted[middle - 1]! + sorted[middle]!) / 2;
 }
 
+/** One field of each round in which it was measured. */
+export function valuesOf(samples: readonly Sample[], field: keyof Sample): number[] {
+  return samples.flatMap((sample) => sample[field] ?? []);
+}
+
 /** The median of each field separately; null where a field was not measured. */
 export function medianSample(samples: readonly Sample[]): Sample {
   const out: Sample = { ...EMPTY_SAMPLE };
   for (const field of Object.keys(out) as (keyof Sample)[]) {
-    const values = samples.map((s) => s[field]).filter((v) => v !== null);
+    const values = valuesOf(samples, field);
     if (values.length > 0) out[field] = median(values);
   }
   return out;

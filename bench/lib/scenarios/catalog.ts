@@ -36,7 +36,17 @@ export interface Selection {
   only?: string | undefined;
   /** Comma-separated prefixes of section titles. */
   section?: string | undefined;
+  /** Likewise, for the sections to leave out. */
+  except?: string | undefined;
   full: boolean;
+}
+
+function inSections(all: readonly Scenario[], prefixes: string): Scenario[] {
+  return words(prefixes).flatMap((beginning) => {
+    const matches = all.filter((s) => s.section.toLowerCase().startsWith(beginning.toLowerCase()));
+    if (matches.length === 0) throw new Error(`no section begins with ${beginning} (--list shows them)`);
+    return matches;
+  });
 }
 
 /**
@@ -45,11 +55,7 @@ export interface Selection {
  */
 export function selectScenarios(all: readonly Scenario[], selection: Selection): Scenario[] {
   if (selection.only !== undefined) return named(all, words(selection.only), '--list shows them');
-  const chosen = new Set<Scenario>();
-  for (const beginning of selection.section === undefined ? [''] : words(selection.section)) {
-    const matches = all.filter((s) => s.section.toLowerCase().startsWith(beginning.toLowerCase()));
-    if (matches.length === 0) throw new Error(`no section begins with ${beginning} (--list shows them)`);
-    for (const s of matches) if (selection.full || s.standard) chosen.add(s);
-  }
-  return all.filter((s) => chosen.has(s));
+  const wanted = inSections(all, selection.section ?? '');
+  const unwanted = selection.except === undefined ? [] : inSections(all, selection.except);
+  return all.filter((s) => wanted.includes(s) && !unwanted.includes(s) && (selection.full || s.standard));
 }

@@ -19,22 +19,24 @@ test.each(['set', 'set*', 'g.t', ''])('--only rejects "%s" beside a known name',
 
 test('the costs page gives its origin and marks losses', () => {
   const page = costsPage(settings, 3, [
-    { title: 'slower', ours: 4, theirs: 2 },
-    { title: 'faster', ours: 4, theirs: 5 },
+    { title: 'slower', ours: [4], theirs: [2] },
+    { title: 'faster', ours: [4], theirs: [5] },
+    { title: 'scattered', ours: [4, 1, 4], theirs: [2, 2, 2] },
   ]).join('\n');
-  expect(page).toMatch(/--costs --rounds 3 --seconds 1`, \d{4}-\d\d-\d\d, .* \d+ cores/);
+  expect(page).toMatch(/--costs --rounds 3 --seconds 1`, \d{4}-\d\d-\d\d, .* \d+ cores, Node \d+/);
   expect(page).toContain('| slower | 4.00 | 2.00 | ▼ 2.00 |');
-  expect(page).toContain('| faster | 4.00 | 5.00 | 0.80 |');
+  expect(page).toContain('| faster | 4.00 | 5.00 | ▲ 0.80 |');
+  expect(page).toContain('| scattered | 4.00 | 2.00 | 2.00 |');
 });
 
 test('the sweep page counts all requests and lists the slow or selected ones', () => {
   const row = (title: string, ...times: number[]) => ({
     title,
-    costs: times.map((ours) => ({ ours, theirs: 1 })),
+    costs: times.map((ours) => ({ ours: [ours], theirs: [1] })),
   });
   const rows = [row('fast', 1, 1), row('close', 2, 2), row('slow', 1, 3)];
   const page = sweepPage(settings, 500, rows).join('\n');
-  expect(page).toContain('| 1000 | 3 | 2.00 | 1 | 1 |');
+  expect(page).toContain('| 1000 | 3 | 2.00 | 0 | 1 | 2 | 1 |');
   expect(page).toContain('| slow | 1.00 / 1.00 | 1.00 | 3.00 / 1.00 | ▼ 3.00 |');
   expect(page).not.toMatch(/\| (fast|close) /);
   expect(sweepPage({ ...settings, only: ['*'] }, 500, rows).join('\n')).toMatch(/--only '\*'.*\| fast /s);

@@ -120,7 +120,7 @@ describe('the main thread', () => {
       side('kvasir', true, 0.5),
       side('valkey', true, 0.4),
     ]);
-    expect(rows[0]).toMatchObject({ '÷ Valkey': '0.50', 'busy µs/req': '2.00' });
+    expect(rows[0]).toMatchObject({ '÷ Valkey': '▲ 0.50', 'busy µs/req': '2.00' });
     expect(rows[2]).toMatchObject({
       'busy µs/req': '0.500 ~',
       '÷ no threads': '0.25',

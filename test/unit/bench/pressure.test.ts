@@ -88,7 +88,7 @@ it('reconnects after an error, and gives up on an incomplete reply', async () =>
 it('divides the rate above a threshold by the rate below it', () => {
   const at = (throughput: number) => ({ ...EMPTY_SAMPLE, throughput, p99Us: 1000 });
   expect(cliffRow(THRESHOLDS[0]!, [[[at(4000), at(1000)]], [[at(2000), at(2000)]]])).toMatchObject({
-    'k req/s below': '4.00 / 2.00',
+    'k req/s below': '▲ 4.00 / 2.00',
     'k req/s above': '▼ 1.00 / 2.00',
     Step: '0.250 / 1.00',
   });

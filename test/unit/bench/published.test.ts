@@ -1,10 +1,13 @@
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { parseOptions } from '../../../bench/lib/options.js';
+import { imageNodeMajor } from '../../../bench/lib/published/image-node.js';
 import { measureRemaining, PUBLISHED_RUNS } from '../../../bench/lib/published/runs.js';
+import { allScenarios, selectScenarios } from '../../../bench/lib/scenarios/catalog.js';
+import { headlineOf } from '../../../bench/lib/scenarios/types.js';
 import { findOutdatedResults } from '../../../scripts/release/results.js';
 
 function newFolder() {
@@ -13,9 +16,32 @@ function newFolder() {
   return folder;
 }
 
-test('each published run has valid options and a mode of its own', () => {
-  const modes = PUBLISHED_RUNS.map((run) => parseOptions(run.split(' ')).mode);
+test('each published run has valid options and repeats no mode', () => {
+  const modes = PUBLISHED_RUNS.flatMap((run) => parseOptions(run.split(' ')).mode ?? []);
   expect(new Set(modes).size).toBe(modes.length);
+});
+
+test('each standard scenario is published once, and a headline with five rounds of five seconds', () => {
+  const all = allScenarios({ keys: 1000, valueSize: 64, savedKeys: 1000, loadSeconds: 1 });
+  const measured = PUBLISHED_RUNS.map((run) => parseOptions(run.split(' ')))
+    .filter(({ mode }) => mode === undefined)
+    .flatMap(({ flags, settings }) =>
+      selectScenarios(all, flags).map(({ name }) => [name, settings.rounds, settings.seconds]),
+    );
+  expect(measured).toEqual(
+    all.filter((s) => s.standard).map((s) => (headlineOf(s) ? [s.name, 5, 5] : [s.name, 3, 1])),
+  );
+});
+
+test.each(['--quick', '--only=get-1m', '--costs'])('--except is refused beside %s', (option) => {
+  expect(() => parseOptions(['--except', 'lists', option])).toThrow('cannot be combined');
+});
+
+test('the version of Node comes from the Dockerfile', () => {
+  expect(imageNodeMajor(readFileSync(new URL('../../../Dockerfile', import.meta.url), 'utf8'))).toMatch(
+    /^\d\d$/,
+  );
+  expect(() => imageNodeMajor('FROM debian')).toThrow('NODE_IMAGE');
 });
 
 test('a second attempt repeats only the runs that failed', async () => {

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { fillSeconds, numbered } from '../../../bench/lib/load/dataset.js';
 import { benchmarkCommand, parseBenchmarkOutput } from '../../../bench/lib/load/valkey-benchmark.js';
 import { svgChart } from '../../../bench/lib/report/chart.js';
-import { comparisonTable, meets } from '../../../bench/lib/report/comparison.js';
+import { comparisonTable } from '../../../bench/lib/report/comparison.js';
 import { alignedTable, significant } from '../../../bench/lib/report/format.js';
 import { markdownReport, textReport } from '../../../bench/lib/report/page.js';
 import { type BenchResults, EMPTY_SAMPLE, type Sample } from '../../../bench/lib/report/results.js';
@@ -141,9 +141,12 @@ describe('reports', () => {
     ]);
   });
 
-  it('judges a loss by the printed ratio', () => {
-    expect([1.004, 1.006].map((ratio) => meets('p99Us', ratio, 1))).toEqual([true, false]);
-    expect([0.996, 0.994].map((ratio) => meets('throughput', ratio, 1))).toEqual([true, false]);
+  it('keeps a row whose rounds disagree, as a tie', () => {
+    const rounds = (...rates: number[]) => rates.map((rate) => sample(1, rate));
+    const sides = { kvasir: rounds(69, 78, 121), valkey: rounds(100, 100, 100) };
+    const table = comparisonTable([compare(about, new Map(Object.entries(sides)))]);
+    expect(table).toContain('| GET, 50 clients | 0.78 |');
+    expect(table).not.toContain('loses');
   });
 
   it('aligns columns under their headings, and drops empty ones', () => {
@@ -158,7 +161,7 @@ describe('reports', () => {
     const lines = textReport(fixedResults()).split('\n');
     const cells = (text: string) => lines.find((l) => l.includes(text))!.replace(/ {2,}/g, '; ');
     expect(cells('GET, 50')).toBe(
-      'GET, 50 clients; 1.25; 1.00; 125 / 100; 200 / 200; 8.00 / 10.0; 70.0 / 70.0; 90.0 / 90.0; 1.25..1.25',
+      'GET, 50 clients; ▲ 1.25; 1.00; 125 / 100; 200 / 200; 8.00 / 10.0; 70.0 / 70.0; 90.0 / 90.0; 1.25..1.25',
     );
     expect(cells('B/key')).toBe('1 M | keys; B/key; 90.0 / 60.0; ▼ 1.50; 1.50..1.50');
   });
@@ -172,7 +175,7 @@ describe('reports', () => {
         ),
       ]);
     const lost = table(sample(5, 1000), { ...sample(5, 450), p99Us: 100 });
-    expect(lost).toContain('| GET, 50 clients | ▼ 0.90 | 1.00 | 2.00 | ▼ 2.00 |');
+    expect(lost).toContain('| GET, 50 clients | ▼ 0.90 | 1.00 | ▲ 2.00 | ▼ 2.00 |');
     expect(lost.split('\n').slice(-2)).toEqual([
       '- GET, 50 clients, to Valkey: req/s 900 against 1000',
       '- GET, 50 clients, to Redis: p99 µs 200 against 100',

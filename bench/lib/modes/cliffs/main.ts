@@ -7,7 +7,8 @@ import { Trials } from '../../load/trials.js';
 import type { ModeSettings } from '../../options.js';
 import { markdownTable, printRow, provenance, publish, significant, versions } from '../../report/format.js';
 import type { Sample } from '../../report/results.js';
-import { median, NOISY_SPREAD } from '../../report/stats.js';
+import { median } from '../../report/stats.js';
+import { bestPeer, MARKS, VERDICT_LEGEND, verdictOf } from '../../report/verdict.js';
 import { until } from '../../servers/nodes.js';
 import { infoField, type RespClient } from '../../servers/resp.js';
 import { BenchServer, type ServerProgram } from '../../servers/server.js';
@@ -90,8 +91,10 @@ export function cliffRow(
       .join(' / ');
   const rate = (side: 0 | 1): string => {
     const figure = (pair: Pair): number => pair[side].throughput! / 1000;
-    const [ours, ...peers] = pairs.map((rounds) => (rounds.length === 0 ? 0 : median(rounds.map(figure))));
-    return `${peers.some((theirs) => theirs > (1 + NOISY_SPREAD) * ours!) ? '▼ ' : ''}${cell(figure)}`;
+    const [ours = [], ...peers] = pairs.map((rounds) => rounds.map(figure));
+    const theirs = bestPeer('higher', peers);
+    if (theirs.length === 0) return cell(figure);
+    return MARKS[ours.length === 0 ? 'loss' : verdictOf('higher', ours, theirs)] + cell(figure);
   };
   return {
     Threshold: `\`${name}\`: ${title}`,
@@ -121,7 +124,7 @@ export async function cliffsBench(settings: ModeSettings): Promise<void> {
       'Up to 50 clients of kvasir-load send as fast as they can. The step is the rate above the threshold divided by the rate below it. ' +
       "In rows with `-threads` the server has an I/O thread, and may use the load's core too. Medians of alternating rounds.",
     markdownTable(rows),
-    `▼ marks a rate that Valkey's exceeds by over ${100 * NOISY_SPREAD} %.`,
+    `Only the rates are compared. ${VERDICT_LEGEND}`,
     ...trials.report(),
   ]);
   trials.throwIfFailed();

@@ -2,7 +2,7 @@
 
 import { named } from '../../filter.js';
 import { publish } from '../../report/format.js';
-import { median } from '../../report/stats.js';
+import { bestPeer } from '../../report/verdict.js';
 import { killAllServers } from '../../servers/server.js';
 import { controlPlaneWorkloads } from './control-plane.js';
 import { type CostRow, costsPage } from './pages.js';
@@ -33,8 +33,8 @@ async function compare(
   }
   killAllServers();
   return workload.rows.map(({ title }, row) => {
-    const [ours, ...peers] = sides.map(({ samples }) => median(samples.map((sample) => sample[row]!)));
-    return { title, ours: ours!, theirs: Math.min(...peers) };
+    const [ours, ...peers] = sides.map(({ samples }) => samples.map((sample) => sample[row]!));
+    return { title, ours: ours!, theirs: bestPeer('lower', peers) };
   });
 }
 

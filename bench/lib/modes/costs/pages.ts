@@ -1,7 +1,8 @@
 /** The paragraphs of the result pages of --costs and --sweep. */
-import { meets, ratioCell } from '../../report/comparison.js';
+
 import { markdownTable, provenance, significant, versions } from '../../report/format.js';
 import { median } from '../../report/stats.js';
+import { type Rounds, ratioCell, VERDICT_LEGEND, type Verdict, verdictOf } from '../../report/verdict.js';
 import { NOT_SWEPT } from './sweep-requests.js';
 import type { CostSettings } from './workload.js';
 
@@ -11,8 +12,8 @@ const SLOW_RATIO = 2;
 
 /** Microseconds per operation. */
 export interface Cost {
-  readonly ours: number;
-  readonly theirs: number;
+  readonly ours: Rounds;
+  readonly theirs: Rounds;
 }
 
 export interface CostRow extends Cost {
@@ -25,9 +26,10 @@ interface SweepRow {
   readonly costs: readonly Cost[];
 }
 
-const ratio = ({ ours, theirs }: Cost): number => ours / theirs;
-const isSlow = (cost: Cost): boolean => !meets('commandUs', ratio(cost), SLOW_RATIO);
-const excess = ({ costs }: SweepRow): number => Math.max(...costs.map(({ ours, theirs }) => ours - theirs));
+const ratio = ({ ours, theirs }: Cost): number => median(ours) / median(theirs);
+const isSlow = (cost: Cost): boolean => ratio(cost) > SLOW_RATIO;
+const excess = ({ costs }: SweepRow): number =>
+  Math.max(...costs.map(({ ours, theirs }) => median(ours) - median(theirs)));
 
 function caption(mode: string, { programs, only, rounds, seconds }: CostSettings): string {
   const selection = only.length === 0 ? '' : ` --only '${only.join()}'`;
@@ -40,13 +42,13 @@ export function costsPage(settings: CostSettings, warmUpRounds: number, rows: re
     caption('--costs', settings),
     'CPU time of all threads of the server per operation, medians of alternating rounds ' +
       `after ${warmUpRounds} rounds of warm-up. The rows for a new server and for memory start a server in each round. ` +
-      '▼: Kvasir loses.',
+      VERDICT_LEGEND,
     markdownTable(
       rows.map((row) => ({
         operation: row.title,
-        'Kvasir, µs': significant(row.ours),
-        'Valkey, µs': significant(row.theirs),
-        ratio: ratioCell('commandUs', ratio(row)),
+        'Kvasir, µs': significant(median(row.ours)),
+        'Valkey, µs': significant(median(row.theirs)),
+        ratio: ratioCell('lower', row.ours, row.theirs),
       })),
     ),
   ];
@@ -56,8 +58,8 @@ function sweepCells({ title, costs }: SweepRow): Record<string, string> {
   const cells: Record<string, string> = { request: title };
   for (const [i, cost] of costs.entries()) {
     cells[`size ${SWEEP_SIZES[i]}: Kvasir / Valkey`] =
-      `${significant(cost.ours)} / ${significant(cost.theirs)}`;
-    cells[`ratio at ${SWEEP_SIZES[i]}`] = ratioCell('commandUs', ratio(cost), SLOW_RATIO);
+      `${significant(median(cost.ours))} / ${significant(median(cost.theirs))}`;
+    cells[`ratio at ${SWEEP_SIZES[i]}`] = ratioCell('lower', cost.ours, cost.theirs);
   }
   return cells;
 }
@@ -65,11 +67,15 @@ function sweepCells({ title, costs }: SweepRow): Record<string, string> {
 export function sweepPage(settings: CostSettings, calls: number, rows: readonly SweepRow[]): string[] {
   const summary = SWEEP_SIZES.map((size, i) => {
     const costs = rows.map((row) => row.costs[i]!);
+    const count = (verdict: Verdict): string =>
+      `${costs.filter(({ ours, theirs }) => verdictOf('lower', ours, theirs) === verdict).length}`;
     return {
       size: `${size}`,
       requests: `${costs.length}`,
       'median ratio': median(costs.map(ratio)).toFixed(2),
-      'at most 1': `${costs.filter((cost) => meets('commandUs', ratio(cost), 1)).length}`,
+      wins: count('win'),
+      ties: count('tie'),
+      losses: count('loss'),
       [`above ${SLOW_RATIO}`]: `${costs.filter(isSlow).length}`,
     };
   });
@@ -79,11 +85,11 @@ export function sweepPage(settings: CostSettings, calls: number, rows: readonly 
   return [
     '# The time inside each command',
     caption('--sweep', settings),
-    `µs per call from INFO commandstats, the best of alternating rounds of ${calls} calls. Ratios are Kvasir ÷ Valkey, ` +
+    `µs per call from INFO commandstats, medians of alternating rounds of ${calls} calls. Ratios are Kvasir ÷ Valkey, ` +
       'and say little below 1 µs: Kvasir times a pipelined command from the end of the previous one, which includes its dispatch. ' +
       'The size counts keys, elements and string bytes.',
     markdownTable(summary),
-    `▼: the ratio is above ${SLOW_RATIO}. Other requests are listed only if \`--only\` selects them. ` +
+    `${VERDICT_LEGEND} A request is listed if a ratio is above ${SLOW_RATIO}, or if \`--only\` selects it. ` +
       'The largest excess comes first. Keys with `~` are restored before each call.',
     listed.length === 0 ? `No ratio is above ${SLOW_RATIO}.` : markdownTable(listed.map(sweepCells)),
     'Not measured:',

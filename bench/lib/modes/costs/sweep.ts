@@ -4,7 +4,9 @@
  */
 
 import { named } from '../../filter.js';
+import { sampleRounds } from '../../load/rounds.js';
 import { publish } from '../../report/format.js';
+import { bestPeer } from '../../report/verdict.js';
 import { startCluster } from '../../servers/nodes.js';
 import { commandStats } from '../../servers/resp.js';
 import { BenchServer, killAllServers, type ServerProgram } from '../../servers/server.js';
@@ -57,10 +59,8 @@ export async function sweepBench(settings: CostSettings): Promise<void> {
     process.stderr.write(`size ${size}\n`);
     const timers = await Promise.all(programs.map((program) => startTimer(program, cores[0], size, calls)));
     for (const row of rows) {
-      const best = timers.map(() => Infinity);
-      for (let round = 0; round < rounds; round++)
-        for (const [i, time] of timers.entries()) best[i] = Math.min(best[i]!, await time(row));
-      row.costs.push({ ours: best[0]!, theirs: Math.min(...best.slice(1)) });
+      const [ours, ...peers] = await sampleRounds(timers, rounds, (time) => time(row));
+      row.costs.push({ ours: ours!, theirs: bestPeer('lower', peers) });
     }
     killAllServers();
   }

@@ -7,9 +7,9 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { named } from '../../filter.js';
 import { alternate } from '../../load/rounds.js';
-import { ratioCell } from '../../report/comparison.js';
 import { markdownTable, provenance, versions } from '../../report/format.js';
 import { median } from '../../report/stats.js';
+import { type Better, ratioCell, VERDICT_LEGEND } from '../../report/verdict.js';
 import type { ServerProgram } from '../../servers/server.js';
 import { BREAKDOWN_METHOD, type Breakdown, BreakdownRecorder } from './breakdown.js';
 import { withFloor } from './floor.js';
@@ -183,21 +183,15 @@ function breakdownRows(title: string, tries: readonly Attempt[]): Record<string,
 
 /** The ratios of Kvasir's medians to a peer's. */
 function ratios(title: string, ours: readonly Attempt[], theirs: readonly Attempt[]): Record<string, string> {
-  const ratio = (of: (one: Attempt) => number | null): number | null => {
-    const [a, b] = [ours.flatMap((one) => of(one) ?? []), theirs.flatMap((one) => of(one) ?? [])];
-    return a.length > 0 && b.length > 0 ? median(a) / median(b) : null;
+  const ratio = (better: Better, of: (one: Attempt) => number | null): string => {
+    const figures = (tries: readonly Attempt[]): number[] => tries.flatMap((one) => of(one) ?? []);
+    return ratioCell(better, figures(ours), figures(theirs));
   };
   return {
-    'Kvasir ÷ Valkey (▼: Kvasir loses)': title,
-    'writes/s': ratioCell('throughput', ratio(writesPerSecond)),
-    p99: ratioCell(
-      'p99Us',
-      ratio(({ p99Ms }) => p99Ms),
-    ),
-    duration: ratioCell(
-      'taskSeconds',
-      ratio(({ ms }) => ms),
-    ),
+    'Kvasir ÷ Valkey': title,
+    'writes/s': ratio('higher', writesPerSecond),
+    p99: ratio('lower', ({ p99Ms }) => p99Ms),
+    duration: ratio('lower', ({ ms }) => ms),
   };
 }
 
@@ -236,6 +230,8 @@ export async function migrationBench(settings: {
       `Medians (range) of tries that alternate between the servers. Writers: ${CONNECTIONS} connections, SET to keys of these slots.`,
     '',
     markdownTable(summary),
+    '',
+    VERDICT_LEGEND,
     '',
     '| scenario | server | ms | p99 ms | longest gap ms | writes/s | completed | acknowledged writes lost |',
     '|---|---|---:|---:|---:|---:|---:|---:|',

@@ -7,9 +7,9 @@ import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { SLOTS } from '../../../../src/base/slots.js';
 import { alternate } from '../../load/rounds.js';
-import { ratioCell } from '../../report/comparison.js';
 import { provenance, publishTable, versions } from '../../report/format.js';
 import { median } from '../../report/stats.js';
+import { ratioCell, VERDICT_LEGEND } from '../../report/verdict.js';
 import { type BenchNode, startCluster, until } from '../../servers/nodes.js';
 import type { ServerProgram } from '../../servers/server.js';
 
@@ -84,13 +84,14 @@ export async function rebalanceBench(settings: {
     const samples = sides.map((side) => side.map((round) => round[field]));
     const cell = (values: number[]) =>
       `${median(values).toFixed(1)} (${Math.min(...values).toFixed(1)}–${Math.max(...values).toFixed(1)})`;
-    return [title, ...samples.map(cell), ratioCell('taskSeconds', median(samples[0]!) / median(samples[1]!))];
+    return [title, ...samples.map(cell), ratioCell('lower', samples[0]!, samples[1]!)];
   };
   const head = [
     `# valkey-cli rebalances ${NODES} primaries`,
     '',
     `${provenance(`--rebalance --rounds ${rounds}`)}; ${versions(settings.programs)}. Each round moves about 60 empty slots, one at a time, between one node and the others. ` +
-      'The nodes share two cores and one disk. Medians (range) of rounds that alternate between the servers, without a warm-up.',
+      'The nodes share two cores and one disk. Medians (range) of rounds that alternate between the servers, without a warm-up. ' +
+      VERDICT_LEGEND,
     '',
     '| Per moved slot | Kvasir | Valkey | Kvasir ÷ Valkey |',
     '|---|---:|---:|---:|',

@@ -64,7 +64,7 @@ export async function testKitBench({
   const figure = (i: number, field: keyof SuiteTimes) =>
     significant(median(samples[i]!.map((one) => one[field])));
   const text = [
-    `${provenance(`--test-kit --rounds ${rounds}`)}; ${versions(programs.slice(0, 2))}, ioredis-mock ${MOCK_VERSION}, Node ${process.versions.node}. ` +
+    `${provenance(`--test-kit --rounds ${rounds}`)}; ${versions(programs.slice(0, 2))}, ioredis-mock ${MOCK_VERSION}. ` +
       'Medians of alternating rounds, each in a new process. The first reply includes loading the server and ioredis. A test awaits five commands.',
     markdownTable(
       SUBJECTS.map(([, title], i) => ({

@@ -6,6 +6,7 @@ import type { ModeSettings } from '../../options.js';
 import { markdownTable, provenance, publish, significant, versions } from '../../report/format.js';
 import { linePlot, type Panel } from '../../report/line-plot.js';
 import type { Sample } from '../../report/results.js';
+import { VERDICT_LEGEND } from '../../report/verdict.js';
 import { findOrInstallKvrocks } from '../../servers/programs.js';
 import { Check } from './check.js';
 import {
@@ -21,7 +22,7 @@ import {
 import { COLD_RATE, Comparison, HOT_RATE, HOT_SHARE } from './speed.js';
 
 /** In this order, because `hot` writes and `save` ends the servers. */
-const AFTER_READS = ['pipeline', 'latency', 'hot', 'save'] as const;
+const AFTER_READS = ['pipeline', 'scripts', 'latency', 'hot', 'save'] as const;
 const TIMED = ['reads', 'shares', ...AFTER_READS];
 const CHECKS = ['overwrite', 'restart', 'sync', 'restore', 'migration'].map((name) => `check-${name}`);
 const SHARES = [BASE_SHARE, 1 / 4, 1 / 2];
@@ -50,7 +51,7 @@ function panels(distribution: string, points: readonly Sample[][]): Panel[] {
 }
 
 async function compare(settings: ModeSettings, parts: ReadonlySet<string>): Promise<void> {
-  const needsPeer = ['reads', 'shares', 'pipeline', 'latency'].some((name) => parts.has(name));
+  const needsPeer = ['reads', 'shares', 'pipeline', 'scripts', 'latency'].some((name) => parts.has(name));
   const peers = needsPeer ? [findOrInstallKvrocks()] : [];
   const sidesAt = (share: number) => [
     tiered(settings, share),
@@ -75,6 +76,7 @@ async function compare(settings: ModeSettings, parts: ReadonlySet<string>): Prom
     describeRun(settings),
     ...(parts.has('shares') ? ['![Rate and p99 against the share of the data in memory](tier.svg)'] : []),
     markdownTable(rows),
+    VERDICT_LEGEND,
     '## Method',
     'Each server has one core and no log of writes. Loads have 32 connections unless a row says otherwise. The figures are medians of alternating rounds, but saves and restarts run once. ' +
       'The Zipf exponent is 0.99, and popular keys are scattered. The warm-up reads as many values as fit in memory, or four times as many for Zipf. ' +

@@ -4,7 +4,8 @@ import { sampleRounds } from '../../load/rounds.js';
 import type { ModeSettings } from '../../options.js';
 import { printRow, significant } from '../../report/format.js';
 import type { Sample } from '../../report/results.js';
-import { medianSample } from '../../report/stats.js';
+import { median, medianSample, valuesOf } from '../../report/stats.js';
+import { type Better, type Rounds, ratioCell } from '../../report/verdict.js';
 import type { BenchServer } from '../../servers/server.js';
 import { type Side, start, untilSaveEnds, writeAll } from './servers.js';
 
@@ -12,6 +13,7 @@ export const DISTRIBUTIONS = { uniform: '--zipf 0', Zipf: '--zipf 0.99' } as con
 export const HOT_SHARE = 0.01;
 export const [HOT_RATE, COLD_RATE] = [1000, 2000];
 const COLD_CLIENTS = { pooled: '--clients 32', multiplexed: '--clients 1 --pipeline 1000' };
+const SCRIPTED_GET = ['EVAL_RO', "return redis.call('GET', KEYS[1])", '1', 'key:__rand_int__'];
 
 /** Servers with the same data. All but the measured one are paused. */
 export class Comparison {
@@ -53,6 +55,14 @@ export class Comparison {
     );
   }
 
+  async scripts(): Promise<void> {
+    await this.#rate(
+      'GET in a script, uniform',
+      `--keyspace ${this.settings.keys} --clients 32`,
+      SCRIPTED_GET,
+    );
+  }
+
   async hot(): Promise<void> {
     await this.#warmUp(this.#hotKeys, 10 * HOT_SHARE);
     for (const mix of ['get', 'set'])
@@ -70,7 +80,8 @@ export class Comparison {
         const title = `Hot client beside ${name} cold reads${saves ? ', in a save' : ''}: p99 in µs`;
         this.#addRow(
           title,
-          samples.map(({ p99Us }) => p99Us),
+          'lower',
+          samples.map((rounds) => valuesOf(rounds, 'p99Us')),
         );
       }
     }
@@ -83,11 +94,13 @@ export class Comparison {
       times.push(side.program.id === 'kvasir' ? await this.#saveAndRestart(this.#servers[i]!, side) : null);
     this.#addRow(
       'BGSAVE: seconds',
-      times.map((ms) => ms && ms.save / 1000),
+      'lower',
+      times.map((ms) => (ms ? [ms.save / 1000] : [])),
     );
     this.#addRow(
       'Restart: seconds',
-      times.map((ms) => ms && ms.restart / 1000),
+      'lower',
+      times.map((ms) => (ms ? [ms.restart / 1000] : [])),
     );
   }
 
@@ -128,14 +141,10 @@ export class Comparison {
     return `--seconds ${this.settings.seconds} --warmup ${this.settings.warmup}`;
   }
 
-  async #run(server: BenchServer, options: string): Promise<Sample> {
+  async #run(server: BenchServer, options: string, command?: readonly string[]): Promise<Sample> {
     const { own, valueSize } = this.settings;
-    return sampleOf(
-      await own.invoke(
-        server,
-        `${options} --value-size ${valueSize} --seed ${this.#seed++} --drain 60`.split(' '),
-      ),
-    );
+    const args = `${options} --value-size ${valueSize} --seed ${this.#seed++} --drain 60`.split(' ');
+    return sampleOf(await own.invoke(server, command ? [...args, '--', ...command] : args));
   }
 
   async #warmUp(keys: string, readsPerKey: number): Promise<void> {
@@ -146,41 +155,44 @@ export class Comparison {
     );
   }
 
-  async #measure(
+  #measure(
     run: (server: BenchServer) => Promise<Sample>,
     rounds = this.settings.rounds,
-  ): Promise<Sample[]> {
-    const samples = await sampleRounds(this.#servers, rounds, async (server) => {
+  ): Promise<Sample[][]> {
+    return sampleRounds(this.#servers, rounds, async (server) => {
       server.resume();
       const sample = await run(server);
       server.pause();
       return sample;
     });
-    return samples.map(medianSample);
   }
 
-  async #rate(title: string, options: string): Promise<Sample[]> {
-    const samples = await this.#measure((server) => this.#run(server, `${options} ${this.#duration}`));
+  async #rate(title: string, options: string, command?: readonly string[]): Promise<Sample[]> {
+    const samples = await this.#measure((server) =>
+      this.#run(server, `${options} ${this.#duration}`, command),
+    );
     this.#addRow(
       `${title}: k req/s`,
-      samples.map(({ throughput }) => throughput! / 1000),
+      'higher',
+      samples.map((rounds) => rounds.map(({ throughput }) => throughput! / 1000)),
     );
     this.#addRow(
       `${title}: p99 in µs`,
-      samples.map(({ p99Us }) => p99Us),
+      'lower',
+      samples.map((rounds) => valuesOf(rounds, 'p99Us')),
     );
-    return samples;
+    return samples.map(medianSample);
   }
 
-  #addRow(title: string, figures: readonly (number | null)[]): void {
-    const ratio = (other?: number | null) => (other ? (figures[0]! / other).toFixed(2) : '');
-    const peer = figures[this.sides.findIndex(({ program }) => program.id === 'kvrocks')];
-    const loses = peer && (title.endsWith('req/s') ? figures[0]! < peer : figures[0]! > peer);
+  /** `figures` has the rounds of each side, and none for a side that is left out. */
+  #addRow(title: string, better: Better, figures: readonly Rounds[]): void {
+    const peer = figures[this.sides.findIndex(({ program }) => program.id === 'kvrocks')] ?? [];
+    const medians = figures.map((rounds) => significant(rounds.length > 0 ? median(rounds) : null));
     const row = {
       Load: title,
-      ...Object.fromEntries(this.sides.map(({ name }, i) => [name, significant(figures[i]!)])),
-      'Tier ÷ Kvrocks': `${loses ? '▼ ' : ''}${ratio(peer)}`,
-      'Tier ÷ memory': ratio(figures.at(-1)),
+      ...Object.fromEntries(this.sides.map(({ name }, i) => [name, medians[i]!])),
+      'Tier ÷ Kvrocks': ratioCell(better, figures[0]!, peer),
+      'Tier ÷ memory': ratioCell(better, figures[0]!, figures.at(-1)!),
     };
     printRow(row);
     this.rows.push(row);

@@ -3,10 +3,10 @@ import { resolve } from 'node:path';
 import { named } from '../../filter.js';
 import { sampleRounds } from '../../load/rounds.js';
 import type { ModeSettings } from '../../options.js';
-import { ratioCell } from '../../report/comparison.js';
 import { joinFigures, markdownTable, printRow, provenance, publish, versions } from '../../report/format.js';
 import type { Sample } from '../../report/results.js';
-import { medianSample } from '../../report/stats.js';
+import { medianSample, valuesOf } from '../../report/stats.js';
+import { ratioCell, VERDICT_LEGEND } from '../../report/verdict.js';
 import { encode, infoField } from '../../servers/resp.js';
 import { BenchServer, type ServerProgram } from '../../servers/server.js';
 import { ITEMS, KEYS, keyName, TYPES, type TypeWorkloads, type Workload } from './workloads.js';
@@ -51,11 +51,12 @@ function rateRow(
   samples: Sample[][],
 ): Record<string, string> {
   const medians = samples.map(medianSample);
-  const ratios = samples[0]!.map((sample, i) => sample.throughput! / samples[1]![i]!.throughput!);
+  const [ours, theirs] = samples.map((rounds) => valuesOf(rounds, 'throughput'));
+  const ratios = ours!.map((rate, round) => rate / theirs![round]!);
   return {
     Scenario: title,
     'clients × depth': `${clients} × ${depth}`,
-    'req/s K ÷ R': ratioCell('throughput', medians[0]!.throughput! / medians[1]!.throughput!),
+    'req/s K ÷ R': ratioCell('higher', ours!, theirs!),
     'k req/s K / R': joinFigures(medians, 'throughput', 1e-3),
     'CPU µs/req': joinFigures(medians, 'cpuUs'),
     'busy %': joinFigures(medians, 'busy', 100),
@@ -107,7 +108,7 @@ export async function typesBench(
     const bytes = await onBoth(freeKeys);
     sizes.push({
       Memory: type.title,
-      'B/key K ÷ R': ratioCell('bytesPerKey', bytes[0]! / bytes[1]!),
+      'B/key K ÷ R': ratioCell('lower', [bytes[0]!], [bytes[1]!]),
       'B/key K / R': bytes.join(' / '),
     });
     await measure(type.adds, (server) => createKeys(server, type));
@@ -119,7 +120,7 @@ export async function typesBench(
       `Queries run on ${KEYS} keys of ${ITEMS} items each, and adds start on empty keys. Values are random, with two decimals.`,
     markdownTable(rates),
     markdownTable(sizes),
-    'K, R: Kvasir, and Redis with RedisBloom and RedisTimeSeries. Ratios are of medians. ▼: Kvasir loses. ' +
+    `K, R: Kvasir, and Redis with RedisBloom and RedisTimeSeries. Ratios are of medians. ${VERDICT_LEGEND} ` +
       'busy: CPU time of the server over elapsed time; well below 100%, the load generator is the limit. ' +
       'rounds: the range of the ratio over single rounds. Memory is the part of `used_memory` that deleting the queried keys frees.',
   ]);
