@@ -64,6 +64,7 @@ export class Acl {
   #hasDefaultLine = false;
   #isLocked = false;
   #hasNodeUser = false;
+  #hasWarnedOfJavaScript = false;
   /** Removed users that the data plane still has, without rights. */
   readonly #retired = new Set<string>();
 
@@ -456,6 +457,20 @@ export class Acl {
     const compiled = { ...user.compile(this.#roles), enabled: user.enabled && !this.#isLocked };
     if (user.roles.length > 0 || this.#subscribable.has(user.name)) this.#revokeSubscriptions(user, compiled);
     this.#options.native.acl.setUser(compiled);
+    this.#warnOfJavaScript(user);
+  }
+
+  /** On Valkey, the same rules allow only Lua. */
+  #warnOfJavaScript({ name, enabled }: User): void {
+    const { config, log } = this.#options;
+    if (this.#hasWarnedOfJavaScript || this.#isDraft || !enabled) return;
+    if (config.wasLoaded('js-functions-enabled') || config.choice('js-functions-enabled') !== 'yes') return;
+    if (this.allows(name, 'acl|setuser')) return;
+    if (!this.allows(name, 'function|load') && !this.allows(name, 'function|restore')) return;
+    this.#hasWarnedOfJavaScript = true;
+    log.warning(
+      `WARNING: The user '${name}' is no administrator, but may load JavaScript libraries, which are not confined as Lua is. Start with js-functions-enabled admin to prevent that, or with js-functions-enabled yes to accept it.`,
+    );
   }
 
   /**

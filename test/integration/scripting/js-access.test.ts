@@ -107,3 +107,22 @@ test('a library with names that differ only in case can be deleted', async () =>
   expect(await client.send('FUNCTION', 'DELETE', 'js')).toBe('OK');
   expect(await client.send('FCALL', 'f', 0)).toMatchObject({ message: 'ERR Function not found' });
 });
+
+test.each([
+  [[], ['app']],
+  [['--js-functions-enabled', 'yes'], []],
+  [['--js-functions-enabled', 'admin'], []],
+])('with the options %j, the log warns of the users %j', async (options, named) => {
+  const { server, client } = await start(options);
+  for (const rules of [
+    'admin on +@all',
+    'reader on +@read',
+    'gone off +@write',
+    'app on +@all -@dangerous',
+    'next on +@write',
+  ])
+    await client.send('ACL', 'SETUSER', ...rules.split(' '));
+  await client.send('EVAL', "redis.log(redis.LOG_WARNING, 'users are set')", 0);
+  await server.logged(/users are set/);
+  expect(server.log.match(/(?<=The user ')\w+(?=.*js-functions-enabled admin)/g) ?? []).toEqual(named);
+});
