@@ -13,7 +13,7 @@ import { type Config, findParameter, isSensitive } from './config.js';
 import { absolutePath, joinPath } from './directory.js';
 import { checkGroup } from './group.js';
 import { expandWildcard, isWildcard } from './include.js';
-import { ARRAY_SETTINGS, findModule, moduleSettingRefusal } from './modules.js';
+import { ARRAY_SETTINGS, findModule, moduleSettingRefusal, moduleSettings } from './modules.js';
 import { isMultiple } from './parameter.js';
 import { parameters } from './parameters.js';
 import { quote, splitWords } from './quoting.js';
@@ -304,7 +304,7 @@ class Loader {
       return this.#directives.renameCommand(values[0]!, values[1]!);
     if ((name === 'user' || name === 'role') && values.length >= 1)
       return this.#directives[name](values, place.source);
-    if (name === 'loadmodule' && values.length >= 1) return this.#loadModule(values[0]!, values.length > 1);
+    if (name === 'loadmodule' && values.length >= 1) return this.#loadModule(values[0]!, values.slice(1));
     if (ARRAY_SETTINGS.includes(name) && values.length === 1) {
       this.#config.log('notice', `The parameter '${name}' has no effect. Kvasir lacks Redis's arrays.`);
       return null;
@@ -323,14 +323,27 @@ class Loader {
     return 'Bad directive or wrong number of arguments';
   }
 
-  #loadModule(path: string, hasArguments: boolean): string | null {
+  #loadModule(path: string, words: readonly string[]): string | null {
     const config = this.#config;
     const module = findModule(path);
     if (typeof module === 'string') return module;
     config.log('notice', `${path} is not loaded, because Kvasir has ${module.feature} built in.`);
-    if (hasArguments) config.log('warning', `The arguments of ${path} have no effect.`);
-    if (!module.isRedisDialect || this.given.has('module-dialect')) return null;
-    return config.load(findParameter('module-dialect')!, ['redis'], false);
+    const { settings, hasOthers } = moduleSettings(module, words);
+    for (const [name, value] of settings) {
+      // A parameter's own line wins, wherever it is.
+      if (this.given.has(name)) continue;
+      const reason =
+        value === undefined ? 'the value is missing' : config.load(findParameter(name)!, [value], false);
+      if (reason !== null) return `The module's argument for ${name} is invalid: ${reason}`;
+    }
+    // The others are not quoted, because one can be a password.
+    const applied = [...settings.keys()].filter((name) => name !== 'module-dialect').join(', ');
+    if (hasOthers)
+      config.log(
+        'warning',
+        `The arguments of ${path} have no effect${applied && `, except those for ${applied}`}.`,
+      );
+    return null;
   }
 
   #appendsSave(): boolean {

@@ -10,7 +10,7 @@ import { errorCode, strerror } from '../base/errno.js';
 import { type ReplaceStep, readTextFile, replaceTextFile } from '../base/text-file.js';
 import { openAddon } from '../native/addon.js';
 import { type Config, findParameter } from './config.js';
-import { findModule } from './modules.js';
+import { findModule, moduleSettings } from './modules.js';
 import { DEBUG, type Parameter, type RewrittenLine } from './parameter.js';
 import { parameters } from './parameters.js';
 import { quoteIfNeeded, splitWords } from './quoting.js';
@@ -100,11 +100,12 @@ class Lines {
     return this.#unused.has('include');
   }
 
-  /** Whether a `loadmodule` line selects `module-dialect redis`. */
-  get impliesRedisDialect(): boolean {
-    return (this.#unused.get('loadmodule') ?? []).some((at) => {
-      const module = findModule(splitWords(this.#lines[at]!)?.[1] ?? '');
-      return typeof module !== 'string' && module.isRedisDialect;
+  /** The parameters that `loadmodule` lines set. */
+  get setByModules(): string[] {
+    return (this.#unused.get('loadmodule') ?? []).flatMap((at) => {
+      const [, path = '', ...words] = splitWords(this.#lines[at]!) ?? [];
+      const module = findModule(path);
+      return typeof module === 'string' ? [] : [...moduleSettings(module, words).settings.keys()];
     });
   }
 
@@ -147,6 +148,7 @@ function rewriteAcl(lines: Lines, directive: 'user' | 'role', declarations: Iter
 }
 
 function rewriteAll(config: Config, lines: Lines, options: RewriteOptions): void {
+  const { setByModules } = lines;
   for (const parameter of options.onlyAcl ? [] : parameters) {
     const rewritten = linesOf(config, parameter);
     if (rewritten === null) continue;
@@ -154,7 +156,7 @@ function rewriteAll(config: Config, lines: Lines, options: RewriteOptions): void
     // includes may be relative to it.
     const overrides = lines.hasIncludes && config.wasSet(parameter) && parameter.name !== 'dir';
     if (overrides) lines.dropBeforeIncludes(parameter.name);
-    const overridesModule = parameter.name === 'module-dialect' && lines.impliesRedisDialect;
+    const overridesModule = setByModules.includes(parameter.name);
     const force = overrides || overridesModule || config.presets.has(parameter.name);
     lines.rewrite(parameter.name, force ? rewritten.map(({ text }) => ({ text, force: true })) : rewritten);
   }
