@@ -162,3 +162,23 @@ test('a t-digest keeps the single value that Redis saves without a centroid, and
   expect(await ask('TDIGEST.MERGE k 1 k')).toMatchObject(refusal(/overflow/));
   expect(await ask('TDIGEST.RANK k 8')).toEqual([2 ** 52]);
 });
+
+test('a t-digest loads without the weightless centroid that a restart leaves in Redis', async () => {
+  const real = (value: number) => `\x04${Buffer.from(Float64Array.of(value).buffer).toString('latin1')}`;
+  await run(client, 'TDIGEST.CREATE t', 'TDIGEST.ADD t 12 15 240');
+  const payload = String(await ask('DUMP t')).replace(
+    [12, 15, 240, 1].map(real).join(''),
+    [0, 15, 240, 0].map(real).join(''),
+  );
+  await run(
+    client,
+    'DEBUG SET-SKIP-CHECKSUM-VALIDATION 1',
+    ['RESTORE', 'r', 0, payload],
+    'DEBUG SET-SKIP-CHECKSUM-VALIDATION 0',
+  );
+  expect(await run(client, 'TDIGEST.MIN r', 'TDIGEST.MAX r', 'TDIGEST.RANK r 999')).toEqual([
+    '12',
+    '240',
+    [2],
+  ]);
+});

@@ -181,6 +181,8 @@ bool load_t_digest(ModuleReader& in, Collection* c) {
   }
   // Redis does not compress a single value, and so saves it only as the minimum and maximum.
   if (size == 0 && unmerged == 1) centroids.push_back({min, unmerged_weight});
+  // When Redis loads such a digest, it gets a centroid without weight in place of the value.
+  std::erase_if(centroids, [](const Centroid& centroid) { return centroid.weight == 0; });
   auto digest = std::make_unique<TDigest>(static_cast<uint64_t>(compression));
   if (!expect_valid(in, digest->restore(centroids, min, max, compressions))) return false;
   *c = to_collection(std::move(digest));
