@@ -34,8 +34,9 @@ const choice = (name: string, words: string): Argument =>
 
 const KEY = key('key', { spec: 0 });
 const READ = [keyAt(1, ['RO', 'access'])];
-const UPDATED = [keyAt(1, ['RW', 'access', 'update'])];
-const RULE_KEYS = [...UPDATED, keyAt(2, ['RW', 'access', 'update'])];
+const UPDATED = [keyAt(1, ['RW', 'update'])];
+/** A rule reveals its source's samples in its destination. */
+const RULE_KEYS = [keyAt(1, ['RW', 'access', 'update']), keyAt(2, ['RW', 'update'])];
 const RULE = [key('source', { spec: 0 }), key('destination', { spec: 1 })];
 const SAMPLE = [KEY, string('timestamp'), double('value')];
 const SPAN = [string('from'), string('to')];
@@ -98,6 +99,7 @@ const ranges = (first: string): Declaration => ({
   arguments: [
     ...RANGE,
     SHOWN_LABELS,
+    optional(token('EXCLUDEEMPTY')),
     FILTER,
     optional(block('group', [string('label', { token: 'GROUPBY' }), string('reducer', { token: 'REDUCE' })])),
   ],
@@ -181,7 +183,7 @@ const DECLARATIONS: Record<string, Declaration> = {
     complexity: PER_SAMPLE,
     arity: -4,
     flags: ['write', 'denyoom'],
-    keys: [keysFrom(1, ['RW', 'access', 'update'], { last: -1, step: 3 })],
+    keys: [keysFrom(1, ['RW', 'update'], { last: -1, step: 3 })],
     arguments: [multiple(block('samples', SAMPLE))],
   },
   mget: {

@@ -64,6 +64,7 @@ const LONG_FILES: Record<string, string[]> = {
     'json-keys',
     'json-limits',
     'modules-replayed',
+    'time-series-queries',
     'vector-set-keys',
   ],
   'test/integration/scripting/': [

@@ -342,3 +342,10 @@ test('the console gets the properties and a bounded plot', async () => {
   expect([length, plot.bucketMs, plot.points.length, plot.points[0]]).toEqual([2000, 4, 500, [0, 0.35]]);
   expect(rows[9].values[0].bytes).toBe('room a');
 });
+
+test('the commands that rebuild a short series do not spell out its padding', async () => {
+  const { client } = await start('--appendonly', 'yes', '--aof-use-rdb-preamble', 'no');
+  await run(client, 'TS.ADD k 1 1', 'BGREWRITEAOF');
+  await expect.poll(() => infoField(client, 'aof_rewrite_in_progress', 'persistence')).toBe('0');
+  expect(Number(await infoField(client, 'aof_base_size', 'persistence'))).toBeLessThan(400);
+});

@@ -23,8 +23,22 @@ const RECORDINGS: readonly Recording[] = readFileSync(
   .trim()
   .split('\n')
   .map((line) => JSON.parse(line));
+/** The rows instead of the recorded ones, where Redis 8.8 swaps `first` and `last` or omits a gap at an edge. */
+const CORRECTED: Readonly<Record<string, string>> = {
+  'TS.RANGE a 25 65 AGGREGATION sum 10 EMPTY': '20,0 30,0 40,7 50,0 60,0',
+  'TS.RANGE a 25 65 AGGREGATION last 10 EMPTY': '20,3 30,3 40,7 50,7 60,7',
+  'TS.RANGE a 25 65 AGGREGATION first 10 EMPTY': '20,NaN 30,NaN 40,7 50,NaN 60,NaN',
+  'TS.REVRANGE a 25 65 AGGREGATION sum 10 EMPTY': '60,0 50,0 40,7 30,0 20,0',
+  'TS.REVRANGE a 25 65 AGGREGATION last 10 EMPTY': '60,7 50,7 40,7 30,3 20,3',
+  'TS.REVRANGE a 25 65 AGGREGATION first 10 EMPTY': '60,NaN 50,NaN 40,7 30,NaN 20,NaN',
+  'TS.REVRANGE a 0 100 AGGREGATION last 10 EMPTY': '70,4 60,7 50,7 40,7 30,3 20,3 10,3',
+  'TS.REVRANGE a 0 100 AGGREGATION first 10 EMPTY': '70,2 60,NaN 50,NaN 40,7 30,NaN 20,NaN 10,1',
+};
 const SAVED = RECORDINGS.flatMap(({ saved }) => (saved === undefined ? [] : [fromHex(saved)]));
 const FOOTER = `\x0b${'\0'.repeat(9)}`;
+const VERSION_AT = 9;
+/** The two parts of IGNORE 0 0, which version 7 lacks. */
+const NO_IGNORE = `\x02\0\x04${'\0'.repeat(8)}`;
 const LAST_TIME = 2n ** 63n - 1n;
 
 let server: RunningKvasir;
@@ -51,6 +65,10 @@ test.each(RECORDINGS)("$name: Redis's replies and saved value", async ({ name, s
   for (const protocol of [2, 3]) {
     await run(own, 'FLUSHALL', `HELLO ${protocol}`, `CONFIG SET command-slice-threshold ${3 - protocol}`);
     for (const [command, resp2, resp3 = resp2] of steps) {
+      if (command in CORRECTED) {
+        expect(((await ask(command)) as unknown[]).join(' '), command).toBe(CORRECTED[command]);
+        continue;
+      }
       const reply = (await own.raw(...command.split(' '))).toString('latin1');
       expect(comparable(reply), command).toBe(comparable(protocol === 2 ? resp2 : resp3));
     }
@@ -59,7 +77,14 @@ test.each(RECORDINGS)("$name: Redis's replies and saved value", async ({ name, s
   await run(client, ['RESTORE', 'copy', 0, fromHex(saved) + FOOTER]);
   expect(await ask('DEBUG DIGEST-VALUE copy')).toEqual(await ask('DEBUG DIGEST-VALUE a'));
   // The state of a rule has unused fields, which differ.
-  if (name !== 'rules') expect(String(await ask('DUMP a')).slice(0, -8)).toBe(`${fromHex(saved)}\x0b\0`);
+  if (name === 'rules') return;
+  const dump = String(await ask('DUMP a'));
+  const parts = fromHex(saved).slice(VERSION_AT + 1);
+  // The last time and value have the same form, and come first.
+  const ignoreAt = dump.charCodeAt(VERSION_AT) === 7 ? parts.lastIndexOf(NO_IGNORE) : parts.length;
+  expect(dump.slice(VERSION_AT + 1, -8)).toBe(
+    `${parts.slice(0, ignoreAt)}${parts.slice(ignoreAt + NO_IGNORE.length)}\x0b\0`,
+  );
 });
 
 test.each(['COMPRESSED', 'UNCOMPRESSED'])(
@@ -150,4 +175,40 @@ test('values with few decimals are printed in their shortest form', async () => 
   ];
   await run(client, ...values.map((value, i) => `TS.ADD k ${i} ${value}`));
   expect(await ask('TS.RANGE k - +')).toEqual([...values.entries()]);
+});
+
+test('a series is saved in the lowest version that holds it', async () => {
+  await run(client, 'TS.CREATE k DUPLICATE_POLICY LAST', 'TS.CREATE d', 'TS.MADD k 1 1 k 9 1');
+  for (const [command, version] of [
+    ['TS.CREATERULE k d AGGREGATION avg 10', 7],
+    ['TS.ADD k 5 nan', 9],
+    ['TS.ADD k 5 2', 7],
+    ['TS.ALTER k IGNORE 1 0', 8],
+    ['TS.ADD k 20 nan', 9],
+    ['TS.DEL k 20 20', 8],
+    ['TS.DELETERULE k d', 8],
+    ['TS.CREATERULE k d AGGREGATION countall 10', 9],
+  ] as const) {
+    const [, ...before] = await run(client, command, 'DUMP k', 'DEBUG DIGEST');
+    expect(String(before[0]).charCodeAt(VERSION_AT), command).toBe(version);
+    expect(await run(client, 'DEBUG RELOAD', 'DUMP k', 'DEBUG DIGEST')).toEqual(['OK', ...before]);
+  }
+});
+
+test('a user who may only write adds samples, but cannot read them through a rule', async () => {
+  await run(client, 'ACL SETUSER sensor on nopass %W~k ~own +@all');
+  const sensor = await server.connect();
+  await run(
+    sensor,
+    'AUTH sensor x',
+    'TS.CREATE k',
+    'TS.CREATE own',
+    'TS.ADD k 1 1',
+    'TS.MADD k 2 1',
+    'TS.INCRBY k 1',
+  );
+  for (const command of ['TS.GET k', 'TS.CREATERULE k own AGGREGATION last 1'])
+    expect(await sensor.send(...command.split(' '))).toMatchObject({
+      message: expect.stringContaining('NOPERM'),
+    });
 });

@@ -152,12 +152,13 @@ bool parse_matcher(std::string_view text, Matcher* out) {
   text.remove_prefix(equals + 1);
   if (text.starts_with('(')) {
     if (!text.ends_with(')')) return false;
-    out->values = split(text.substr(1, text.size() - 2), ',');
+    for (const std::string_view value : split(text.substr(1, text.size() - 2), ','))
+      out->values.emplace_back(value);
     std::ranges::sort(out->values);
     if (out->values.size() > 1 && out->values[0].empty()) return false;
     out->values.erase(std::unique(out->values.begin(), out->values.end()), out->values.end());
   } else if (!text.empty()) {
-    out->values.push_back(text);
+    out->values.emplace_back(text);
   }
   return !out->label.empty();
 }

@@ -8,7 +8,7 @@ namespace kvasir::ts {
 
 namespace {
 
-constexpr unsigned kVersionWithIgnore = 8, kVersionWithNan = 9;
+constexpr unsigned kOldestSeriesVersion = 7, kVersionWithIgnore = 8, kVersionWithNan = 9;
 constexpr uint64_t kPlainFlag = 1, kCompressedFlag = 2;
 
 // PartWriter and PartReader choose the kind of each part by the type of its variable.
@@ -111,21 +111,41 @@ void save_chunk(const PartWriter& write, const Samples& samples, const Chunk& ch
   write(Slice(data));
 }
 
+unsigned lowest_series_version(CollectionView c) {
+  const Series& series = as_series(c);
+  const auto involves_nan = [](const Rule& rule) {
+    return rule.state.kind >= Aggregator::kCountNan || (rule.has_started() && rule.state.empty());
+  };
+  if (std::ranges::any_of(series.rules, involves_nan) ||
+      std::ranges::any_of(series.samples.chunks(), &Chunk::has_nan))
+    return kVersionWithNan;
+  const bool ignores = series.ignore_time != 0 || std::bit_cast<uint64_t>(series.ignore_value) != 0;
+  return ignores ? kVersionWithIgnore : kOldestSeriesVersion;
+}
+
+// The last chunk is padded to its full size.
+bool is_padded_series(CollectionView c) {
+  constexpr size_t kFewChunks = 8;
+  return as_series(c).samples.chunks().size() <= kFewChunks;
+}
+
 void save_series(ModuleWriter& out, CollectionView c) {
   const Series& series = as_series(c);
   const Samples& samples = series.samples;
   const PartWriter write{out};
+  const unsigned version = lowest_series_version(c);
   const Sample last = samples.empty() ? Sample{0, 0} : samples.last();
   write(out.key(), series.retention, samples.chunk_bytes, samples.compressed ? kCompressedFlag : kPlainFlag,
         last.time, last.value, samples.count({}), series.policy, series.source.size());
   for (const Text& key : series.source) write(key);
-  write(series.ignore_time, series.ignore_value, series.labels.size());
+  if (version >= kVersionWithIgnore) write(series.ignore_time, series.ignore_value);
+  write(series.labels.size());
   for (const Label& label : series.labels) write(label.name, label.value);
   write(series.rules.size());
   for (const Rule& rule : series.rules) {
     Accumulator state = rule.state;
-    write(rule.destination, rule.buckets.duration, rule.buckets.alignment, state.kind, rule.open.from,
-          !state.empty());
+    write(rule.destination, rule.buckets.duration, rule.buckets.alignment, state.kind, rule.open.from);
+    if (version >= kVersionWithNan) write(!state.empty());
     transfer_state(write, state, rule.open);
   }
   // Redis needs a last chunk with room for further samples.
@@ -226,8 +246,12 @@ uint64_t scan_chunks(CollectionView c, const ElementSizeVisitor& visit) {
   return as_series(c).samples.chunks().size();
 }
 
-constexpr unsigned kSeriesVersions[] = {9, 8, 7};
-constexpr ModuleCodec kSeriesModule = {kSeriesVersions, save_series, load_series};
+constexpr unsigned kSeriesVersions[] = {kVersionWithNan, kVersionWithIgnore, kOldestSeriesVersion};
+constexpr ModuleCodec kSeriesModule = {.versions = kSeriesVersions,
+                                       .save = save_series,
+                                       .load = load_series,
+                                       .version_for = lowest_series_version,
+                                       .is_padded = is_padded_series};
 
 }  // namespace
 

@@ -121,7 +121,7 @@ bool ts_alter_command(const Call& call) {
   KeyWriter key = write_key(call, 1);
   if (require(call, key.entry()) == nullptr) return false;
   Series& series = as_series(key.edit());
-  if (after(words, "retention")) series.retention = given.retention;
+  if (after(words, "retention")) series.set_retention(given.retention);
   if (after(words, "chunk_size")) series.samples.chunk_bytes = given.samples.chunk_bytes;
   if (after(words, "duplicate_policy")) series.policy = given.policy;
   if (after(words, "ignore")) {

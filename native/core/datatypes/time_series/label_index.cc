@@ -69,11 +69,12 @@ std::unique_ptr<ValueIndex> make_label_index() { return std::make_unique<LabelIn
 bool Matcher::matches(const Labels& labels) const {
   if (values.empty()) return (find_label(labels, label) != nullptr) == negated;
   return negated != std::ranges::any_of(labels, [&](const Label& one) {
-           return one.name.slice() == label && std::ranges::binary_search(values, one.value.slice().view());
+           return one.name.slice().view() == label &&
+                  std::binary_search(values.begin(), values.end(), one.value.slice().view());
          });
 }
 
-std::vector<const Entry*> find_series(const Keyspace& ks, Database& db, std::span<const Matcher> matchers) {
+std::vector<std::string_view> find_candidates(Database& db, std::span<const Matcher> matchers) {
   const auto* const index = static_cast<const LabelIndex*>(db.value_index());
   if (index == nullptr) return {};
   const Matcher& narrowest = *std::ranges::min_element(matchers, {}, [&](const Matcher& matcher) -> size_t {
@@ -82,19 +83,11 @@ std::vector<const Entry*> find_series(const Keyspace& ks, Database& db, std::spa
     index->for_each_set(matcher, [&](const LabelIndex::Keys& keys) { count += keys.size(); });
     return count;
   });
-  std::vector<const Entry*> found;
+  std::vector<std::string_view> found;
   index->for_each_set(narrowest, [&](const LabelIndex::Keys& keys) {
-    for (const Text* key : keys) {
-      const Entry* const e = db.find(ks.ref(key->slice()));
-      CHECK(e != nullptr && e->type() == kSeries);
-      const Labels& labels = as_series(e->collection()).labels;
-      if (!ks.expired(*e) &&
-          std::ranges::all_of(matchers, [&](const Matcher& m) { return m.matches(labels); }))
-        found.push_back(e);
-    }
+    for (const Text* key : keys) found.emplace_back(*key);
   });
-  const auto key_of = [](const Entry* e) { return e->key().view(); };
-  if (!std::ranges::is_sorted(found, {}, key_of)) std::ranges::sort(found, {}, key_of);
+  if (!std::ranges::is_sorted(found)) std::stable_sort(found.begin(), found.end());
   found.erase(std::unique(found.begin(), found.end()), found.end());
   return found;
 }

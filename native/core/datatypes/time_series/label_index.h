@@ -7,8 +7,8 @@
 namespace kvasir::ts {
 
 struct Matcher {
-  Slice label;
-  std::vector<std::string_view> values;  // sorted; none: the label is absent
+  std::string label;
+  std::vector<std::string> values;  // sorted; none: the label is absent
   bool negated = false;
 
   // Whether the index can list its series.
@@ -16,7 +16,8 @@ struct Matcher {
   [[nodiscard]] bool matches(const Labels& labels) const;
 };
 
-// The unexpired series that satisfy all matchers, in order of key. Precondition: one matcher is selective.
-std::vector<const Entry*> find_series(const Keyspace& ks, Database& db, std::span<const Matcher> matchers);
+// The keys of the most selective matcher, which include those that satisfy all. They are in order, and
+// valid until the next write. Precondition: one matcher is selective.
+std::vector<std::string_view> find_candidates(Database& db, std::span<const Matcher> matchers);
 
 }  // namespace kvasir::ts

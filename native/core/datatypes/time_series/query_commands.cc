@@ -2,8 +2,8 @@
 #include <map>
 
 #include "datatypes/time_series/arguments.h"
-#include "datatypes/time_series/replies.h"
-#include "datatypes/time_series/rules.h"
+#include "datatypes/time_series/selection.h"
+#include "types/time_series/reduction.h"
 
 namespace kvasir::ts {
 
@@ -17,13 +17,22 @@ struct ShownLabels {
 struct Grouping {
   Text label;
   Aggregator reducer = Aggregator::kSum;
-  RangeQuery result;  // has the direction and the limit of the reduced rows
 };
+
+struct MultiRange {
+  RangeQuery query;
+  ShownLabels shown;
+  std::optional<Grouping> grouping;
+  bool excludes_empty = false;
+};
+
+// Looking up a series and testing its labels takes about as long as replying with this many elements.
+constexpr size_t kElementsPerSeries = 4;
 
 // The words up to the next option.
 Words operands(Words words) {
   for (const Slice keyword : {"filter", "groupby", "reduce", "withlabels", "aggregation", "count",
-                              "filter_by_ts", "filter_by_value", "align", "latest"})
+                              "filter_by_ts", "filter_by_value", "align", "latest", "excludeempty"})
     words = before(words, keyword);
   return words;
 }
@@ -51,32 +60,58 @@ bool parse_grouping(const Call& call, Words words, const RangeQuery& query, Grou
   return query.width() == 1 || fail(call, "GROUPBY is not allowed when multiple aggregators are specified");
 }
 
-bool select_series(const Call& call, Words words, std::vector<const Entry*>* out) {
-  if (call.ks().clustered()) {
-    call.reply().error("ERR '" + call.command.fullname + "' is not supported in cluster mode");
-    return false;
+bool parse_filter(const Call& call, Words words, std::vector<Matcher>* out) {
+  if (!call.ks().clustered()) return parse_matchers(call, words, out);
+  call.reply().error("ERR '" + call.command.fullname + "' is not supported in cluster mode");
+  return false;
+}
+
+RangeCost cost_of(Selection& selection, const RangeQuery& query) {
+  RangeCost cost;
+  YieldPoints points;
+  for (size_t i = 0; i < selection.size(); i++, points.pass()) {
+    if (const auto input = selection.peek(i)) cost.add(query, *input);
   }
-  std::vector<Matcher> matchers;
-  if (!parse_matchers(call, words, &matchers)) return false;
-  *out = find_series(call.ks(), call.db(), matchers);
+  return cost;
+}
+
+// Calls `write` now, or in slices if the query is long, so it must capture by value.
+bool answer_selection(const Call& call, std::vector<Matcher> matchers, Selection::Needs needs,
+                      const RangeQuery* range, const std::function<void(Reply&, Selection&)>& write) {
+  const auto selection = std::make_shared<Selection>(call, std::move(matchers), needs);
+  if (!selection->check_permissions(call)) return false;
+  const bool is_long = is_long_query(call, selection->size() * kElementsPerSeries) ||
+                       (range != nullptr && is_long_query(call, cost_of(*selection, *range).elements()));
+  const Slicing how = is_long ? call.core.executor->request_query(call, "", UINT64_MAX) : Slicing::kWhole;
+  if (how == Slicing::kWhole) write(call.reply(), *selection);
+  if (how == Slicing::kSliced)
+    call.core.executor->start_query(
+        call, {selection, [selection, write](Reply& reply) { write(reply, *selection); }});
   return true;
 }
 
-// Counts an access to each series, for eviction. It fails if the user may not read one, because a result
-// without that series would look complete.
-bool access_all(const Call& call, std::span<const Entry* const> entries) {
-  const auto denied =
-      std::ranges::find_if(entries, [&](const Entry* e) { return !may_use(call, e->key(), kKeyAccess); });
-  if (denied == entries.end()) {
-    for (const Entry* e : entries)
-      call.ks().lookup_read(call.db(), call.ks().ref(e->key()), Keyspace::kNoStats | Keyspace::kNoExpire);
-    return true;
+// Calls write(RangeInput&) for each series, and returns how often that has returned true.
+template <class Write>
+int64_t write_selected(const Reply& reply, Selection& selection, const Write& write) {
+  int64_t count = 0;
+  YieldPoints points;
+  for (size_t i = 0; i < selection.size() && !reply.muted; i++, points.pass()) {
+    if (auto input = selection.take(i); input && write(*input)) count++;
   }
-  log_denied_key(call, (*denied)->key());
-  call.reply().error(
-      "NOPERM TSDB: current user doesn't have read permission to one or more keys that match the specified "
-      "filter");
-  return false;
+  return count;
+}
+
+// As write_selected(), for a whole reply of named items.
+template <class Write>
+void write_named(Reply& reply, Selection& selection, const Write& write) {
+  const Output::Mark mark = reply.begin_aggregate();
+  const int64_t count = write_selected(reply, selection, write);
+  reply.resp == 2 ? reply.end_array(mark, count) : reply.end_map(mark, count);
+}
+
+void run_selected(RangeInput& input, const RangeQuery& query, const RowSink& sink) {
+  if (TimeSlice::current() != nullptr) input.detach();
+  input.run(query, sink);
 }
 
 void reply_shown_labels(Reply& reply, const ShownLabels& shown, const Labels& labels) {
@@ -101,11 +136,10 @@ void begin_titled_list(Reply& reply, Slice title, size_t count) {
 }
 
 // A sliced reply needs the length of an inner array beforehand, so its rows are collected first, as one
-// Sample for each value. They count against the client's output limit, together with `held` others.
-RowSink collect_into(Vector<Sample>* cells, Reply& reply, size_t held = 0) {
-  return [cells, &reply, held](Time time, std::span<const double> values) {
-    if (cells->size() + values.size() > cells->capacity())
-      reply.charge((held + 2 * cells->size()) * sizeof(Sample));
+// Sample for each value. They count against the client's output limit.
+RowSink collect_into(Vector<Sample>* cells, Reply& reply) {
+  return [cells, &reply](Time time, std::span<const double> values) {
+    if (cells->size() + values.size() > cells->capacity()) reply.charge(2 * cells->size() * sizeof(Sample));
     for (const double v : values) cells->push_back({time, v});
     return !reply.muted;
   };
@@ -123,30 +157,31 @@ void reply_collected(Reply& reply, const Vector<Sample>& cells, size_t width) {
   points.check();
 }
 
-void write_each(Reply& reply, const RangeQuery& query, std::span<const RangeInput> inputs,
-                const ShownLabels& shown) {
-  begin_named_items(reply, inputs.size());
+void write_each(Reply& reply, Selection& selection, const MultiRange& request) {
+  const RangeQuery& query = request.query;
   Vector<Sample> cells;
-  for (const RangeInput& input : inputs) {
+  write_named(reply, selection, [&](RangeInput& input) {
+    cells.clear();
+    run_selected(input, query, collect_into(&cells, reply));
+    if (cells.empty() && request.excludes_empty) return false;
     begin_named_item(reply, input.key(), 2, 3);
-    reply_shown_labels(reply, shown, input.series().labels);
+    reply_shown_labels(reply, request.shown, input.series().labels);
     if (reply.resp != 2) {
       begin_titled_list(reply, "aggregators", query.aggregators.size());
       for (const Aggregator kind : query.aggregators) reply.bulk(lower_name(kind));
     }
-    cells.clear();
-    input.run(query, collect_into(&cells, reply));
     reply_collected(reply, cells, query.width());
-  }
+    return true;
+  });
 }
 
 void begin_group(Reply& reply, const ShownLabels& shown, const Grouping& grouping, Slice value,
-                 std::span<const RangeInput* const> members) {
+                 const Selection& selection, std::span<const size_t> members) {
   begin_named_item(reply, grouping.label.slice().str() + '=' + value.str(), 2, 4);
   Labels labels = {{grouping.label, Text(value)}};
-  if (reply.resp == 2 || !shown.all) {
+  if (shown.all ? reply.resp == 2 : !shown.selected.empty()) {
     Text keys;
-    for (const RangeInput* member : members) keys.append(member->key().view()).push_back(',');
+    for (const size_t member : members) keys.append(selection.key(member).view()).push_back(',');
     keys.pop_back();
     labels.push_back({Text("__reducer__"), Text(lower_name(grouping.reducer))});
     labels.push_back({Text("__source__"), std::move(keys)});
@@ -156,98 +191,109 @@ void begin_group(Reply& reply, const ShownLabels& shown, const Grouping& groupin
   begin_titled_list(reply, "reducers", 1);
   reply.bulk(lower_name(grouping.reducer));
   begin_titled_list(reply, "sources", members.size());
-  for (const RangeInput* member : members) reply.bulk(member->key());
+  for (const size_t member : members) reply.bulk(selection.key(member));
 }
 
-void write_groups(Reply& reply, const RangeQuery& query, std::span<const RangeInput> inputs,
-                  const ShownLabels& shown, const Grouping& grouping) {
-  std::map<std::string_view, std::vector<const RangeInput*>> groups;
-  for (const RangeInput& input : inputs) {
-    if (const Text* value = find_label(input.series().labels, grouping.label.slice()))
-      groups[*value].push_back(&input);
+// The rows count against the client's output limit while they are folded.
+void write_reduced(Reply& reply, const RangeQuery& query, Aggregator reducer, Selection& selection,
+                   std::span<const size_t> members) {
+  constexpr size_t kChargeStep = size_t{64} << 10;
+  Reduction reduction(query, reducer);
+  size_t charged = 0;
+  const RowSink fold = [&](Time time, std::span<const double> values) {
+    reduction.add({time, values[0]});
+    if (reduction.bytes() > charged + kChargeStep) {
+      charged = reduction.bytes();
+      reply.charge(charged);
+    }
+    return !reply.muted;
+  };
+  YieldPoints points;
+  for (size_t i = 0; i < members.size() && !reply.muted; i++, points.pass()) {
+    if (auto input = selection.take(members[i])) run_selected(*input, query, fold);
+  }
+  const size_t rows = reduction.finish();
+  reply.array(static_cast<int64_t>(rows));
+  for (size_t i = 0; i < rows && !reply.muted; i++, points.pass()) {
+    const Sample row = reduction.take();
+    reply_row(reply, row.time, {&row.value, 1});
+  }
+}
+
+void write_groups(Reply& reply, Selection& selection, const MultiRange& request, const Grouping& grouping) {
+  std::map<Text, Vector<size_t>> groups;
+  YieldPoints points;
+  for (size_t i = 0; i < selection.size(); i++, points.pass()) {
+    const auto input = selection.peek(i);
+    const Text* const value = input ? find_label(input->series().labels, grouping.label.slice()) : nullptr;
+    if (value != nullptr) groups[*value].push_back(i);
   }
   begin_named_items(reply, groups.size());
-  for (const auto& [value, members] : groups) {
-    begin_group(reply, shown, grouping, value, members);
-    std::vector<Vector<Sample>> lists;
-    size_t held = 0;
-    for (const RangeInput* member : members) {
-      member->run(query, collect_into(&lists.emplace_back(), reply, held));
-      if (query.reverse != grouping.result.reverse) std::ranges::reverse(lists.back());
-      held += lists.back().size();
-    }
-    Vector<Sample> cells;
-    reduce(grouping.result, lists, grouping.reducer, collect_into(&cells, reply, held));
-    reply_collected(reply, cells, 1);
+  for (auto group = groups.begin(); group != groups.end(); group = groups.erase(group), points.pass()) {
+    begin_group(reply, request.shown, grouping, group->first.slice(), selection, group->second);
+    write_reduced(reply, request.query, grouping.reducer, selection, group->second);
   }
 }
 
-bool depends_on_direction(Aggregator kind) { return kind == Aggregator::kFirst || kind == Aggregator::kLast; }
+void write_selected_keys(Reply& reply, Selection& selection) {
+  const Output::Mark mark = reply.begin_aggregate();
+  const int64_t count = write_selected(reply, selection, [&](const RangeInput& input) {
+    reply.bulk(input.key());
+    return true;
+  });
+  reply.end_set(mark, count);
+}
 
 bool ts_queryindex_command(const Call& call) {
-  std::vector<const Entry*> entries;
-  if (!select_series(call, call.argv.subspan(1), &entries)) return false;
-  std::erase_if(entries, [&](const Entry* e) { return !may_use(call, e->key(), kKeyAccess); });
-  call.reply().set(std::ssize(entries));
-  for (const Entry* e : entries) call.reply().bulk(e->key());
-  return true;
+  std::vector<Matcher> matchers;
+  return parse_filter(call, call.argv.subspan(1), &matchers) &&
+         answer_selection(call, std::move(matchers), {.is_access = false}, nullptr, write_selected_keys);
 }
 
 bool ts_mget_command(const Call& call) {
   const auto filter = after(call.argv, "filter");
   if (!filter) return fail_arity(call);
   ShownLabels shown;
-  std::vector<const Entry*> entries;
-  if (!parse_shown_labels(call, &shown) || !select_series(call, *filter, &entries) ||
-      !access_all(call, entries))
-    return false;
-  std::vector<std::optional<Sample>> open_buckets(entries.size());
-  if (after(call.argv, "latest")) {
-    for (size_t i = 0; i < entries.size(); i++) {
-      if (!find_open_bucket(call, *entries[i], &open_buckets[i])) return false;
-    }
-  }
-  Reply& reply = call.reply();
-  begin_named_items(reply, entries.size());
-  for (size_t i = 0; i < entries.size(); i++) {
-    const Series& series = as_series(entries[i]->collection());
-    begin_named_item(reply, entries[i]->key(), 2, 2);
-    reply_shown_labels(reply, shown, series.labels);
-    reply_newest(reply, series, open_buckets[i]);
-  }
-  return true;
+  std::vector<Matcher> matchers;
+  if (!parse_shown_labels(call, &shown) || !parse_filter(call, *filter, &matchers)) return false;
+  const auto write = [shown](Reply& reply, Selection& selection) {
+    write_named(reply, selection, [&](const RangeInput& input) {
+      begin_named_item(reply, input.key(), 2, 2);
+      reply_shown_labels(reply, shown, input.series().labels);
+      reply_newest(reply, input.series(), std::nullopt);
+      return true;
+    });
+  };
+  const Selection::Needs needs{.newest = true, .latest = after(call.argv, "latest").has_value()};
+  return answer_selection(call, std::move(matchers), needs, nullptr, write);
 }
 
 template <bool kReverse>
 bool ts_mrange_command(const Call& call) {
-  RangeQuery query;
+  MultiRange request;
+  RangeQuery& query = request.query;
   query.reverse = kReverse;
   if (!parse_range(call, call.argv.subspan(1), &query)) return false;
   const auto filter = after(call.argv, "filter"), group = after(call.argv, "groupby");
   if (!filter) return fail(call, "missing FILTER argument");
-  ShownLabels shown;
-  if (!parse_shown_labels(call, &shown)) return false;
+  if (!parse_shown_labels(call, &request.shown)) return false;
   if (group && group->size() > filter->size()) return fail(call, "GROUPBY should always come after filter");
-  const Words matchers = before(*filter, "groupby");
-  if (matchers.empty()) return fail(call, "missing labels for filter argument");
-  std::vector<const Entry*> entries;
-  Grouping grouping;
-  if (!select_series(call, matchers, &entries) ||
-      (group && !parse_grouping(call, *group, query, &grouping)) || !access_all(call, entries))
+  request.excludes_empty = after(before(call.argv, "groupby"), "excludeempty").has_value();
+  if (request.excludes_empty && group) return fail(call, "EXCLUDEEMPTY is not allowed with GROUPBY");
+  Words words = before(*filter, "groupby");
+  if (!words.empty() && equals_nocase(words.back(), "excludeempty")) words = words.first(words.size() - 1);
+  if (words.empty()) return fail(call, "missing labels for filter argument");
+  std::vector<Matcher> matchers;
+  if (!parse_filter(call, words, &matchers) ||
+      (group && !parse_grouping(call, *group, query, &request.grouping.emplace())))
     return false;
-  grouping.result.reverse = kReverse;
-  grouping.result.limit = query.limit;
-  // Within groups, `first` and `last` follow the order of time in both directions.
-  if (kReverse && group && std::ranges::any_of(query.aggregators, depends_on_direction)) {
-    query.reverse = false;
-    query.limit = SIZE_MAX;
-  }
-  return answer_range(call, entries, std::move(query),
-                      [shown, grouping, is_grouped = group.has_value()](Reply& reply, const RangeQuery& range,
-                                                                        std::span<const RangeInput> inputs) {
-                        is_grouped ? write_groups(reply, range, inputs, shown, grouping)
-                                   : write_each(reply, range, inputs, shown);
-                      });
+  const auto write = [request](Reply& reply, Selection& selection) {
+    if (request.query.reports_empty && !cost_of(selection, request.query).check(reply)) return;
+    request.grouping ? write_groups(reply, selection, request, *request.grouping)
+                     : write_each(reply, selection, request);
+  };
+  return answer_selection(call, std::move(matchers), {.reach = query.reach(), .latest = query.latest}, &query,
+                          write);
 }
 
 }  // namespace

@@ -1,4 +1,5 @@
 // TS.GET, TS.RANGE, TS.REVRANGE and TS.INFO.
+#include "commands/slicing.h"
 #include "datatypes/time_series/arguments.h"
 #include "datatypes/time_series/replies.h"
 #include "datatypes/time_series/rules.h"
@@ -19,21 +20,43 @@ bool ts_get_command(const Call& call) {
   std::optional<Sample> open_bucket;
   if (call.argc() == 3) {
     if (!equals_nocase(call.arg(2), "latest")) return fail(call, "wrong 3rd argument");
-    if (!find_open_bucket(call, *e, &open_bucket)) return false;
+    if (!check_source(call, *e)) return false;
+    open_bucket = open_bucket_of(call.ks(), call.db(), *e);
   }
   reply_newest(call.reply(), as_series(e->collection()), open_bucket);
   return true;
 }
 
-void write_series_range(Reply& reply, const RangeQuery& query, std::span<const RangeInput> inputs) {
-  const Output::Mark mark = reply.begin_aggregate();
-  int64_t rows = 0;
-  inputs[0].run(query, [&](Time time, std::span<const double> values) {
-    reply_row(reply, time, values);
-    rows++;
-    return !reply.muted;
-  });
-  reply.end_array(mark, rows);
+struct RangeJob {
+  RangeQuery query;
+  RangeInput input;
+
+  void operator()(Reply& reply) const {
+    const Output::Mark mark = reply.begin_aggregate();
+    int64_t rows = 0;
+    input.run(query, [&](Time time, std::span<const double> values) {
+      reply_row(reply, time, values);
+      rows++;
+      return !reply.muted;
+    });
+    reply.end_array(mark, rows);
+  }
+};
+
+void answer_range(const Call& call, const Entry& e, size_t elements, RangeJob job) {
+  if (!is_long_query(call, elements)) return job(call.reply());
+  // Only a hold keeps an invalidation from overtaking the reply.
+  if (call.client.tracking != nullptr) return search_in(call, e, elements, elements, std::move(job));
+  switch (call.core.executor->request_query(call, "", UINT64_MAX)) {
+    case Slicing::kWhole:
+      return job(call.reply());
+    case Slicing::kSliced:
+      job.input.detach();
+      return call.core.executor->start_query(call, {nullptr, std::move(job)});
+    case Slicing::kQueued:
+      // The handler will run again and repeat its lookup.
+      call.ks().stats.hits--;
+  }
 }
 
 template <bool kReverse>
@@ -41,8 +64,15 @@ bool ts_range_command(const Call& call) {
   const Entry* const e = read_series(call);
   RangeQuery query;
   query.reverse = kReverse;
-  return e != nullptr && parse_range(call, call.argv.subspan(2), &query) &&
-         answer_range(call, {&e, 1}, std::move(query), write_series_range);
+  if (e == nullptr || !parse_range(call, call.argv.subspan(2), &query) ||
+      (query.latest && !check_source(call, *e)))
+    return false;
+  RangeInput input(*e, query.reach(), query.latest ? open_bucket_of(call.ks(), call.db(), *e) : std::nullopt);
+  RangeCost cost;
+  cost.add(query, input);
+  if (!cost.check(call.reply())) return false;
+  answer_range(call, *e, cost.elements(), {std::move(query), std::move(input)});
+  return true;
 }
 
 Reply& property(Reply& reply, const char* name) {

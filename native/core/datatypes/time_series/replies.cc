@@ -2,9 +2,6 @@
 
 #include <charconv>
 
-#include "commands/slicing.h"
-#include "datatypes/time_series/rules.h"
-
 namespace kvasir::ts {
 
 namespace {
@@ -80,37 +77,14 @@ size_t format_thousandths(char* out, double v) {
 
 size_t estimate_elements(const RangeQuery& query, const Series& series) {
   size_t samples = 0;
-  const bool reports_each = query.aggregators.empty() && query.times.empty() && !query.values;
-  for (const Chunk& chunk : series.samples.chunks_in(series.retained(query.span))) {
+  const bool reports_each = query.aggregators.empty() && !query.has_filters();
+  // The sample beyond a gap can be anywhere if it has to pass filters.
+  const Span span = query.reports_empty && query.has_filters() ? query.reach() : query.span;
+  for (const Chunk& chunk : series.samples.chunks_in(series.retained(span))) {
     samples += chunk.size();
     if (reports_each && samples >= query.limit) break;
   }
   return 1 + samples / kSamplesPerElement;
-}
-
-struct RangeJob {
-  RangeQuery query;
-  std::vector<RangeInput> inputs;
-  RangeWriter write;
-  void operator()(Reply& reply) const { write(reply, query, inputs); }
-};
-
-void answer_long_range(const Call& call, std::span<const Entry* const> entries, size_t elements,
-                       RangeJob job) {
-  const bool names_key = has_keys(call.command);
-  // Only a hold keeps an invalidation from overtaking the reply.
-  if (names_key && call.client.tracking != nullptr)
-    return search_in(call, *entries[0], elements, elements, std::move(job));
-  switch (call.core.executor->request_query(call, "", UINT64_MAX)) {
-    case Slicing::kWhole:
-      return job(call.reply());
-    case Slicing::kSliced:
-      for (RangeInput& input : job.inputs) input.detach();
-      return call.core.executor->start_query(call, {nullptr, std::move(job)});
-    case Slicing::kQueued:
-      // The handler will run again and repeat its lookup.
-      if (names_key) call.ks().stats.hits--;
-  }
 }
 
 }  // namespace
@@ -174,29 +148,17 @@ void RangeInput::detach() {
   for (const Chunk& chunk : original.samples.chunks_in(reach_)) copy_->series.samples.push(chunk);
 }
 
-bool answer_range(const Call& call, std::span<const Entry* const> entries, RangeQuery query,
-                  RangeWriter write) {
-  std::vector<RangeInput> inputs;
-  size_t elements = 0, empty_values = 0;
-  for (const Entry* e : entries) {
-    std::optional<Sample> open_bucket;
-    if (query.latest && !find_open_bucket(call, *e, &open_bucket)) return false;
-    const RangeInput& input = inputs.emplace_back(*e, query.reach(), open_bucket);
-    elements += estimate_elements(query, input.series());
-    empty_values +=
-        std::min(count_empty_buckets(query, input.series().samples, input.horizon()), kMaxEmptyValues + 1) *
-        query.width();
-  }
-  if (empty_values > kMaxEmptyValues)
-    return fail(call, "EMPTY would report over 10000000 values; use COUNT or longer buckets");
-  const auto threshold = static_cast<size_t>(call.core.settings.slice_threshold);
-  elements += empty_values;
-  if (threshold == 0 || elements < threshold) {
-    write(call.reply(), query, inputs);
-  } else {
-    answer_long_range(call, entries, elements, {std::move(query), std::move(inputs), std::move(write)});
-  }
-  return true;
+void RangeCost::add(const RangeQuery& query, const RangeInput& input) {
+  elements_ += estimate_elements(query, input.series());
+  empty_values_ +=
+      std::min(count_empty_buckets(query, input.series().samples, input.horizon()), kMaxEmptyValues + 1) *
+      query.width();
+}
+
+bool RangeCost::check(Reply& reply) const {
+  if (empty_values_ <= kMaxEmptyValues) return true;
+  reply.error("ERR TSDB: EMPTY would report over 10000000 values; use COUNT or longer buckets");
+  return false;
 }
 
 }  // namespace kvasir::ts

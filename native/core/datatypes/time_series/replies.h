@@ -44,11 +44,22 @@ class RangeInput {
   std::shared_ptr<Copy> copy_;
 };
 
-using RangeWriter = std::function<void(Reply&, const RangeQuery&, std::span<const RangeInput>)>;
+// The work of a range query, summed over its series.
+class RangeCost {
+ public:
+  void add(const RangeQuery& query, const RangeInput& input);
+  // In the unit of command-slice-threshold.
+  [[nodiscard]] size_t elements() const { return elements_ + empty_values_; }
+  // False: the query is too large, and an error was replied.
+  bool check(Reply& reply) const;
 
-// Calls `write` now, or in slices if the query is long, so it must capture by value. False: an error was
-// replied.
-bool answer_range(const Call& call, std::span<const Entry* const> entries, RangeQuery query,
-                  RangeWriter write);
+ private:
+  size_t elements_ = 0, empty_values_ = 0;
+};
+
+inline bool is_long_query(const Call& call, size_t elements) {
+  const auto threshold = static_cast<size_t>(call.core.settings.slice_threshold);
+  return threshold != 0 && elements >= threshold;
+}
 
 }  // namespace kvasir::ts

@@ -61,11 +61,6 @@ void rewrite_bucket(const Series& source, const Rule& rule, Time time, Series& d
   if (!state.empty()) destination.put({bucket.from, state.result()});
 }
 
-void reopen(const Series& source, Rule& rule) {
-  rule.open = source.samples.empty() ? Rule::kNotStarted : rule.buckets.around(source.samples.last().time);
-  rule.state = source.aggregate(rule.state.kind, rule.open);
-}
-
 }  // namespace
 
 bool is_linked(const Call& call, const Entry& source, const Rule& rule) {
@@ -73,21 +68,24 @@ bool is_linked(const Call& call, const Entry& source, const Rule& rule) {
   return destination != nullptr && destination->has_source(source.key());
 }
 
-const Rule* rule_into(const Call& call, const Entry& destination) {
+const Rule* rule_into(const Keyspace& ks, Database& db, const Entry& destination) {
   const Series& series = as_series(destination.collection());
   const Series* const source =
-      series.source.empty() ? nullptr : peek_other(call.ks(), call.db(), destination.key(), series.source[0]);
+      series.source.empty() ? nullptr : peek_other(ks, db, destination.key(), series.source[0]);
   return source == nullptr ? nullptr : source->rule_for(destination.key());
 }
 
-bool find_open_bucket(const Call& call, const Entry& destination, std::optional<Sample>* out) {
-  const Rule* const rule = rule_into(call, destination);
-  if (rule == nullptr) return true;
-  const Series& series = as_series(destination.collection());
-  if (!check_linked_key(call, series.source[0].slice(), kKeyAccess)) return false;
-  if (rule->has_started() && (series.samples.empty() || rule->open.from > series.samples.last().time))
-    *out = Sample{rule->open.from, rule->state.result()};
-  return true;
+std::optional<Sample> open_bucket_of(const Keyspace& ks, Database& db, const Entry& destination) {
+  const Rule* const rule = rule_into(ks, db, destination);
+  const Samples& samples = as_series(destination.collection()).samples;
+  if (rule == nullptr || !rule->has_started() || (!samples.empty() && rule->open.from <= samples.last().time))
+    return std::nullopt;
+  return Sample{rule->open.from, rule->state.result()};
+}
+
+bool check_source(const Call& call, const Entry& destination) {
+  return !is_restricted(call) || rule_into(call, destination) == nullptr ||
+         check_linked_key(call, as_series(destination.collection()).source[0].slice(), kKeyAccess);
 }
 
 bool check_destinations(const Call& call, const Entry& source) {
@@ -125,7 +123,7 @@ void compact_changed(const Call& call, KeyWriter& source, Time time) {
   Series& series = as_series(source.edit());
   for (Rule& rule : series.rules) {
     if (rule.buckets.around(time).contains(series.samples.last().time)) {
-      reopen(series, rule);
+      series.reopen(rule);
     } else {
       edit_destination(call, source.name(), rule, "ts.add:dest",
                        [&](Series& destination) { rewrite_bucket(series, rule, time, destination); });
@@ -137,11 +135,11 @@ void compact_erased(const Call& call, KeyWriter& source, Span span) {
   Series& series = as_series(source.edit());
   for (Rule& rule : series.rules) {
     const Time was_open = rule.open.from;
-    if (span.to >= was_open) reopen(series, rule);
+    if (span.to >= was_open) series.reopen(rule);
     edit_destination(call, source.name(), rule, "ts.del", [&](Series& destination) {
-      destination.samples.erase({rule.buckets.around(span.from).from, span.to});
+      destination.erase({rule.buckets.around(span.from).from, span.to});
       if (series.samples.empty()) return;
-      if (rule.open.from < was_open) destination.samples.erase(rule.open);
+      if (rule.open.from < was_open) destination.erase(rule.open);
       for (const Time edge : {span.from, span.to}) rewrite_bucket(series, rule, edge, destination);
     });
   }

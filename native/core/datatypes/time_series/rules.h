@@ -9,10 +9,14 @@ namespace kvasir::ts {
 // These change nothing. Each takes the entry of a series.
 bool is_linked(const Call& call, const Entry& source, const Rule& rule);
 // The linked rule that writes to the series, or nullptr.
-const Rule* rule_into(const Call& call, const Entry& destination);
-// For LATEST: the aggregate of the source's open bucket, if it is newer than all samples. False: an error was
-// replied.
-bool find_open_bucket(const Call& call, const Entry& destination, std::optional<Sample>* out);
+const Rule* rule_into(const Keyspace& ks, Database& db, const Entry& destination);
+inline const Rule* rule_into(const Call& call, const Entry& destination) {
+  return rule_into(call.ks(), call.db(), destination);
+}
+// For LATEST: the aggregate of the source's open bucket, if it is newer than all samples.
+std::optional<Sample> open_bucket_of(const Keyspace& ks, Database& db, const Entry& destination);
+// Whether the user may read the source. If not, an error was replied.
+bool check_source(const Call& call, const Entry& destination);
 // Whether the user may write all destinations. If not, an error was replied.
 bool check_destinations(const Call& call, const Entry& source);
 

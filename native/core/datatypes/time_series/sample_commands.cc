@@ -123,12 +123,16 @@ bool ts_increment_command(const Call& call) {
   double amount = 0;
   if (!parse_double(call.arg(2), &amount)) return fail(call, "invalid increase/decrease value");
   Time time = call.ks().now_ms;
-  if (const auto rest = after(call.argv.subspan(3), "timestamp")) {
-    if (!parse_time(call, rest->empty() ? "" : rest->front(), &time)) return false;
-  }
+  const auto given = after(call.argv.subspan(3), "timestamp");
+  if (given && !parse_time(call, given->empty() ? "" : given->front(), &time)) return false;
+  // The AOFs of Redis and of its replicas up to 0.6.0 lack the time. That of loading would be later than the
+  // samples which follow in the file.
+  if (call.execution.origin == Origin::kFile && (!given || given->front() == "*")) time = 0;
   if (!key.exists() && !create_for_sample(call, key, 3)) return false;
   const Samples& samples = as_series(key.view()).samples;
   const Sample last = samples.empty() ? Sample{0, 0} : samples.last();
+  // The increment has succeeded on a server with another clock, so it must count here too.
+  if (is_replayed(call)) time = std::max(time, last.time);
   if (time < last.time)
     return fail_bare(call, "timestamp must be equal to or higher than the maximum existing timestamp");
   if (std::isnan(last.value)) return fail(call, "cannot increment/decrement NaN value");
@@ -155,7 +159,7 @@ bool ts_del_command(const Call& call) {
                   "When a series has compactions, deleting samples or compaction buckets beyond the series "
                   "retention period is not possible");
   }
-  const size_t erased = as_series(key.edit()).samples.erase(span);
+  const size_t erased = as_series(key.edit()).erase(span);
   // As in Redis, the buckets of the span are computed again even if it had no samples.
   const bool compacts = !series->rules.empty() && span.from <= span.to;
   if (compacts) compact_erased(call, key, span);

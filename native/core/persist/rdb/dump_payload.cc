@@ -16,6 +16,11 @@ uint16_t footer_version(Type type, uint16_t wanted) {
   return codec != nullptr && codec->dumps_for_redis ? kRdbOldVersion : rdb_version_for(type, wanted);
 }
 
+bool is_padded_value(Type type, CollectionView c) {
+  const ModuleCodec* const module = codec_of(type)->module;
+  return module != nullptr && module->is_padded != nullptr && module->is_padded(c);
+}
+
 }  // namespace
 
 void append_payload_footer(std::string* payload, size_t start, uint16_t version) {
@@ -33,7 +38,7 @@ void append_payload(std::string* payload, const Entry& e, bool compress, uint16_
 
 void aof_write_restore(AofCommands& out, Slice key, Type type, CollectionView c) {
   std::string payload;
-  RdbWriter writer(&payload, false);
+  RdbWriter writer(&payload, is_padded_value(type, c));
   writer.byte(static_cast<uint8_t>(RdbType::kModule));
   rdb_save_collection(writer, key, type, c);
   append_payload_footer(&payload, 0, kRdbOldVersion);
@@ -58,6 +63,7 @@ void stream_payload(const Entry& e, bool compress, uint16_t version, const std::
 }
 
 std::string portable_payload(const Entry& e, bool compress) {
+  if (rdb_type_of(e) == RdbType::kModule && is_padded_value(e.type(), e.collection())) compress = true;
   const bool old_type = static_cast<uint8_t>(rdb_type_of(e)) < kFirstForeignType;
   std::string payload;
   append_payload(&payload, e, compress, old_type ? kRdbOldVersion : kRdbVersion);

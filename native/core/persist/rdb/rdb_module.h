@@ -75,13 +75,17 @@ class ModuleReader {
 
 // The module's type name is the name in the TypeDescriptor, so a module with two names has two descriptors.
 struct ModuleCodec {
-  // The encoding versions that load. The first is the one that is saved.
+  // The encoding versions that load. The first is saved, unless version_for chooses another.
   std::span<const unsigned> versions;
   void (&save)(ModuleWriter& out, CollectionView c);
   // On success the caller owns *c.
   bool (&load)(ModuleReader& in, Collection* c);
   // For a type that is saved in pieces: the parts before its elements.
   void (*save_head)(ModuleWriter& out, CollectionView c) = nullptr;
+  // The lowest version that holds the value, so that older servers can load it.
+  unsigned (*version_for)(CollectionView c) = nullptr;
+  // Whether so much of the saved value is padding that it is compressed even where other values are not.
+  bool (*is_padded)(CollectionView c) = nullptr;
 };
 
 }  // namespace kvasir

@@ -79,7 +79,9 @@ RdbLoaded load_module_value(RdbInput& in, Type* type, Collection* c) {
 void rdb_save_collection(RdbWriter& out, Slice key, Type type, CollectionView c) {
   const TypeCodec& codec = *codec_of(type);
   if (codec.module == nullptr) return codec.rdb_save(out, c);
-  out.length(rdb_module_id(type_name(type), codec.module->versions.front()));
+  const unsigned version =
+      codec.module->version_for == nullptr ? codec.module->versions.front() : codec.module->version_for(c);
+  out.length(rdb_module_id(type_name(type), version));
   ModuleWriter parts(out, key);
   codec.module->save(parts, c);
   parts.end();

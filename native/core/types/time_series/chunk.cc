@@ -86,7 +86,8 @@ struct Decoder {
 
 }  // namespace
 
-Chunk::Chunk(Sample first, bool compressed) : first_(first), tail_{first}, compressed_(compressed) {
+Chunk::Chunk(Sample first, bool compressed)
+    : first_(first), tail_{first}, nans_(std::isnan(first.value) ? 1 : 0), compressed_(compressed) {
   if (compressed) return;
   put(first.time, 64);
   put(std::bit_cast<uint64_t>(first.value), 64);
@@ -102,6 +103,7 @@ std::optional<Chunk> Chunk::parse(Sample first, bool compressed, uint64_t count,
     if (!(compressed ? in.next() : in.next_plain()) || in.tail.sample.time <= before ||
         in.tail.bits > data.size * 8)
       return std::nullopt;
+    if (std::isnan(in.tail.sample.value)) chunk.nans_++;
   }
   chunk.adopt(data, in.tail, 0);
   return chunk;
@@ -189,6 +191,7 @@ bool Chunk::append_compressed(Sample sample, size_t max_bytes) {
   }
   tail_.sample = sample;
   count_++;
+  if (std::isnan(sample.value)) nans_++;
   return true;
 }
 
@@ -227,6 +230,7 @@ bool Chunk::append_codes(const Chunk& other, uint32_t from_bit, size_t max_bytes
     kept = in.tail;
     compressed_ ? in.next() : in.next_plain();
   }
+  const bool replaces_nan = in.tail.sample.time == sample.time && std::isnan(in.tail.sample.value);
   chunk.count_ = count;
   chunk.adopt(data(), kept, buffer_.capacity());
   if (!chunk.append(sample, max_bytes)) return std::nullopt;
@@ -241,6 +245,9 @@ bool Chunk::append_codes(const Chunk& other, uint32_t from_bit, size_t max_bytes
     }
     compressed_ ? in.next() : in.next_plain();
   }
+  chunk.nans_ = nans_;
+  if (replaces_nan) chunk.nans_--;
+  if (std::isnan(sample.value)) chunk.nans_++;
   return chunk;
 }
 

@@ -40,6 +40,7 @@ class Chunk {
   [[nodiscard]] Sample last() const { return tail_.sample; }
   [[nodiscard]] const Tail& tail() const { return tail_; }
   [[nodiscard]] size_t size() const { return count_; }
+  [[nodiscard]] bool has_nan() const { return nans_ > 0; }
   // Whole words.
   [[nodiscard]] Slice data() const {
     return {reinterpret_cast<const char*>(buffer_.words()), (size_t{tail_.bits} + 63) / 64 * 8};
@@ -61,7 +62,8 @@ class Chunk {
   Sample first_;
   Tail tail_;
   uint32_t count_ = 1;
-  bool compressed_;
+  uint32_t nans_ : 31;
+  bool compressed_ : 1;
 };
 
 }  // namespace kvasir::ts

@@ -1,7 +1,5 @@
 #include "types/time_series/range.h"
 
-#include <queue>
-
 namespace kvasir::ts {
 
 namespace {
@@ -22,7 +20,9 @@ Span covered_span(const RangeQuery& query, const Samples& samples, Time horizon)
 // times.
 class Neighbours {
  public:
-  Neighbours(const Samples& samples, Time horizon) : samples_(samples), horizon_(horizon) {}
+  // With `filters`, only the numbers that pass them.
+  Neighbours(const Samples& samples, Time horizon, const RangeQuery* filters = nullptr)
+      : samples_(samples), horizon_(horizon), filters_(filters) {}
 
   std::optional<Sample> before(Time time) {
     const auto next = seek(time);
@@ -45,7 +45,8 @@ class Neighbours {
     const auto collect = [&](Span span, bool reverse) {
       const size_t enough = numbers_.size() + kEachSide;
       samples_.scan(span, reverse, [&](Sample sample) {
-        if (!std::isnan(sample.value)) numbers_.push_back(sample);
+        if (!std::isnan(sample.value) && (filters_ == nullptr || passes_filters(*filters_, sample)))
+          numbers_.push_back(sample);
         return numbers_.size() < enough;
       });
       return numbers_.size() == enough;
@@ -57,6 +58,7 @@ class Neighbours {
 
   const Samples& samples_;
   Time horizon_;
+  const RangeQuery* filters_;
   Span known_{0, -1};
   std::vector<Sample> numbers_;
 };
@@ -67,26 +69,51 @@ class BucketScan {
       : query_(query),
         samples_(samples),
         sink_(sink),
+        horizon_(horizon),
         span_(covered_span(query, samples, horizon)),
         starts_(samples, horizon),
         ends_(samples, horizon),
+        carried_(samples, std::max(horizon, query.reach().from), &query),
         rows_left_(query.limit) {}
 
   void run() {
     if (span_.from > span_.to) return;
-    if (query_.fills_edges()) open(query_.reverse ? span_.to : span_.from);
+    if (fills_edge(query_.reverse)) open(query_.reverse ? span_.to : span_.from);
     std::vector<Sample> passed;
     samples_.scan_runs(span_, query_.reverse, [&](std::span<const Sample> run) {
-      if (query_.times.empty() && !query_.values) return add_run(run);
+      if (!query_.has_filters()) return add_run(run);
       passed.assign(run.begin(), run.end());
       std::erase_if(passed, [&](Sample sample) { return !passes_filters(query_, sample); });
       return add_run(passed);
     });
-    if (query_.fills_edges()) advance_to(query_.reverse ? span_.from : span_.to, std::nullopt);
-    if (rows_left_ > 0 && !states_.empty()) close(std::nullopt);
+    if (states_.empty() || rows_left_ == 0) return;
+    const bool has_last_bucket = fills_edge(!query_.reverse)
+                                     ? advance_to(query_.reverse ? span_.from : span_.to, std::nullopt)
+                                     : previous_.has_value();
+    if (has_last_bucket) close(std::nullopt);
   }
 
  private:
+  // Whether empty buckets are reported up to one end of the span: a gap needs a sample on both sides.
+  [[nodiscard]] bool fills_edge(bool later) const {
+    if (!query_.reports_empty || query_.is_weighted()) return query_.reports_empty;
+    if (later && span_.to == kMaxTime) return false;
+    bool found = false;
+    samples_.scan(later ? Span{span_.to + 1, kMaxTime} : Span{horizon_, span_.from - 1}, !later,
+                  [&](Sample sample) {
+                    found = !std::isnan(sample.value) && passes_filters(query_, sample);
+                    return !found;
+                  });
+    return found;
+  }
+
+  // A reverse scan meets a bucket's newest sample first.
+  [[nodiscard]] Aggregator in_scan_order(Aggregator kind) const {
+    using enum Aggregator;
+    if (!query_.reverse || (kind != kFirst && kind != kLast)) return kind;
+    return kind == kFirst ? kLast : kFirst;
+  }
+
   // The edges of a time-weighted average.
   [[nodiscard]] Time start() const { return std::max(bucket_.from, query_.span.from); }
   [[nodiscard]] Time end() const { return std::min(saturated_sum(bucket_.to, 1), query_.span.to); }
@@ -108,7 +135,7 @@ class BucketScan {
     bucket_ = query_.buckets.around(time);
     states_.clear();
     for (const Aggregator kind : query_.aggregators) {
-      Accumulator& state = states_.emplace_back(kind);
+      Accumulator& state = states_.emplace_back(in_scan_order(kind));
       if (kind != Aggregator::kTwa) continue;
       if (const auto sample = neighbour(previous_, query_.reverse))
         state.lead_in(*sample, query_.reverse ? end() : start());
@@ -116,9 +143,9 @@ class BucketScan {
   }
 
   double result(Accumulator& state, std::optional<Sample> next) {
-    if (state.kind == Aggregator::kLast) {
-      if (!state.empty()) last_value_ = state.value;
-      return last_value_;
+    if (state.empty() && state.kind == in_scan_order(Aggregator::kLast)) {
+      const std::optional<Sample> earlier = carried_.before(start());
+      return earlier ? earlier->value : kNan;
     }
     if (state.kind != Aggregator::kTwa) return state.result();
     if (state.empty()) {
@@ -166,12 +193,12 @@ class BucketScan {
   const RangeQuery& query_;
   const Samples& samples_;
   const RowSink& sink_;
+  const Time horizon_;
   const Span span_;
-  Neighbours starts_, ends_;
+  Neighbours starts_, ends_, carried_;
   size_t rows_left_;
   Span bucket_{0, -1};
   std::optional<Sample> previous_;
-  double last_value_ = kNan;
   std::vector<Accumulator> states_;
   std::vector<double> row_;
   YieldPoints points_;
@@ -191,32 +218,6 @@ size_t count_empty_buckets(const RangeQuery& query, const Samples& samples, Time
   const Span span = covered_span(query, samples, horizon);
   if (!query.reports_empty || span.from > span.to) return 0;
   return std::min(query.limit, static_cast<size_t>((span.to - span.from) / query.buckets.duration) + 2);
-}
-
-void reduce(const RangeQuery& query, std::span<const Vector<Sample>> lists, Aggregator reducer,
-            const RowSink& sink) {
-  using Head = std::pair<Time, size_t>;  // a list's next time, negated in reverse, and its index
-  std::priority_queue<Head, std::vector<Head>, std::greater<>> heads;
-  std::vector<size_t> positions(lists.size());
-  const Time sign = query.reverse ? -1 : 1;
-  const auto enqueue = [&](size_t i) {
-    if (positions[i] < lists[i].size()) heads.emplace(sign * lists[i][positions[i]].time, i);
-  };
-  for (size_t i = 0; i < lists.size(); i++) enqueue(i);
-  YieldPoints points;
-  for (size_t rows = 0; rows < query.limit && !heads.empty(); rows++) {
-    const Time time = heads.top().first;
-    Accumulator state(reducer);
-    while (!heads.empty() && heads.top().first == time) {
-      const size_t i = heads.top().second;
-      heads.pop();
-      state.add(lists[i][positions[i]++]);
-      enqueue(i);
-      points.pass();
-    }
-    const double value = state.empty() && reducer == Aggregator::kSum ? kNan : state.result();
-    if (!sink(sign * time, {&value, 1})) return;
-  }
 }
 
 }  // namespace kvasir::ts

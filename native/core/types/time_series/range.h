@@ -1,4 +1,4 @@
-// Queries over a span of time: filters, buckets, and the reduction of several series to one.
+// Queries over a span of time: filters and buckets.
 #pragma once
 
 #include <functional>
@@ -15,10 +15,9 @@ struct RangeQuery {
   // The number of values in a row.
   [[nodiscard]] size_t width() const { return std::max<size_t>(aggregators.size(), 1); }
   [[nodiscard]] bool is_weighted() const { return std::ranges::count(aggregators, Aggregator::kTwa) > 0; }
-  // Whether it also reports the empty buckets before and after the samples of its span.
-  [[nodiscard]] bool fills_edges() const { return reports_empty && is_weighted(); }
+  [[nodiscard]] bool has_filters() const { return !times.empty() || values; }
   // The times of the samples that the result can depend on.
-  [[nodiscard]] Span reach() const { return is_weighted() ? Span{} : span; }
+  [[nodiscard]] Span reach() const { return is_weighted() || reports_empty ? Span{} : span; }
 
   Span span;
   bool reverse = false;
@@ -40,9 +39,5 @@ void run_query(const RangeQuery& query, const Samples& samples, Time horizon, co
 
 // An upper bound on the rows that the query reports for empty buckets.
 size_t count_empty_buckets(const RangeQuery& query, const Samples& samples, Time horizon);
-
-// Emits one row for each time in the lists, which are results of the query.
-void reduce(const RangeQuery& query, std::span<const Vector<Sample>> lists, Aggregator reducer,
-            const RowSink& sink);
 
 }  // namespace kvasir::ts

@@ -32,35 +32,85 @@ std::optional<Sample> Rule::advance(Sample sample) {
       if (!state.empty()) closed = Sample{open.from, state.result()};
     }
     state = fresh;
+    checkpoint.reset();
     open = next;
   }
   state.add(sample);
   return closed;
 }
 
+namespace {
+
+void drop_checkpoints(Vector<Rule>& rules, Time changed) {
+  for (Rule& rule : rules) {
+    if (rule.checkpoint && changed <= rule.checkpoint->read.to) rule.checkpoint.reset();
+  }
+}
+
+// The state before the first sample of a bucket.
+Accumulator begin_bucket(const Series& series, Aggregator kind, Span bucket) {
+  Accumulator state(kind);
+  if (kind != Aggregator::kTwa) return state;
+  if (const auto before = series.samples.find_number(series.retained({0, bucket.from - 1}), true))
+    state.lead_in(*before, bucket.from);
+  return state;
+}
+
+void accumulate_span(const Samples& samples, Span span, Accumulator& state) {
+  samples.scan_runs(span, false, [&](std::span<const Sample> run) {
+    state.add_all(run);
+    return true;
+  });
+}
+
+}  // namespace
+
 bool Series::put(Sample sample) {
   if (samples.bytes() >= kMaxSampleBytes) [[unlikely]] {
     if (retention == 0 || samples.chunks().front().last().time >= sample.time - retention) return false;
     samples.drop_chunks_before(sample.time - retention);
   }
+  drop_checkpoints(rules, sample.time);
   const size_t chunks = samples.chunks().size();
   samples.put({sample.time, canonical(sample.value)});
   if (samples.chunks().size() > chunks) samples.drop_chunks_before(horizon());
   return true;
 }
 
-Accumulator Series::aggregate(Aggregator kind, Span bucket) const {
-  Accumulator state(kind);
-  const bool is_weighted = kind == Aggregator::kTwa;
-  if (is_weighted) {
-    if (const auto before = samples.find_number(retained({0, bucket.from - 1}), true))
-      state.lead_in(*before, bucket.from);
+size_t Series::erase(Span span) {
+  drop_checkpoints(rules, -1);
+  return samples.erase(span);
+}
+
+void Series::set_retention(Time time) {
+  drop_checkpoints(rules, -1);
+  retention = time;
+}
+
+void Series::reopen(Rule& rule) const {
+  if (samples.empty()) {
+    rule.open = Rule::kNotStarted;
+    rule.state = Accumulator(rule.state.kind);
+    return;
   }
-  samples.scan_runs(retained(bucket), false, [&](std::span<const Sample> run) {
-    state.add_all(run);
-    return true;
-  });
-  if (is_weighted && bucket.to < kMaxTime) {
+  const Span was_open = std::exchange(rule.open, rule.buckets.around(samples.last().time));
+  if (!rule.checkpoint || rule.checkpoint->read.from < horizon() || was_open.from != rule.open.from) {
+    const Accumulator state = begin_bucket(*this, rule.state.kind, rule.open);
+    const Time from = retained(rule.open).from;
+    rule.checkpoint = {{state.has_lead_in ? state.previous.time : from, from - 1}, state};
+  }
+  Rule::Checkpoint& checkpoint = *rule.checkpoint;
+  const Time settled = std::max(checkpoint.read.to, samples.chunks().back().first().time - 1);
+  accumulate_span(samples, {checkpoint.read.to + 1, settled}, checkpoint.state);
+  checkpoint.read.to = settled;
+  rule.state = checkpoint.state;
+  accumulate_span(samples, {settled + 1, kMaxTime}, rule.state);
+}
+
+Accumulator Series::aggregate(Aggregator kind, Span bucket) const {
+  Accumulator state = begin_bucket(*this, kind, bucket);
+  accumulate_span(samples, retained(bucket), state);
+  if (kind == Aggregator::kTwa && bucket.to < kMaxTime) {
     if (const auto after = samples.find_number({bucket.to + 1, kMaxTime}, false))
       state.lead_out(*after, bucket.to + 1);
   }

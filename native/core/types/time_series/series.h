@@ -35,6 +35,13 @@ struct Rule {
   Buckets buckets;
   Accumulator state;  // of the open bucket
   Span open = kNotStarted;
+
+  // A partial result of Series::reopen(). It is not saved, so it must never change a result.
+  struct Checkpoint {
+    Span read;  // the times of the samples that it depends on
+    Accumulator state;
+  };
+  std::optional<Checkpoint> checkpoint{};
 };
 
 struct Series {
@@ -53,6 +60,11 @@ struct Series {
   // Stores the sample, and frees the chunks that have left the retention. Returns false if the series is
   // full.
   bool put(Sample sample);
+  // Returns the number of deleted samples.
+  size_t erase(Span span);
+  void set_retention(Time time);
+  // Computes a rule's open bucket from the samples. A repeated call reads only the newest chunks.
+  void reopen(Rule& rule) const;
   // Computes a rule's bucket from the samples.
   [[nodiscard]] Accumulator aggregate(Aggregator kind, Span bucket) const;
 
