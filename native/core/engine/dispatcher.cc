@@ -75,7 +75,8 @@ inline uint64_t Dispatcher::run_call(Execution& execution, Client& c, Pending& p
                        (c.flags.import_source && ks.import_mode && !ks.mode.replica);
   }
   const bool has_readers = parts_.propagator.has_readers() &&
-                           (kPlain || (!execution.is_replay() && execution.targets != kToNobody));
+                           (kPlain || (!execution.is_replay() && execution.targets != kToNobody) ||
+                            (execution.origin == Origin::kPrimary && parts_.primary_stream.logs_effects()));
   Call call{core, execution, c, cmd, p.args(), p.request.bufs, FirstKey(p), p.element_hash, has_readers};
   Call* const outer = std::exchange(execution.call, &call);
   // Not copied from `call`: one wide load after two narrow stores would cause a store-forwarding stall.

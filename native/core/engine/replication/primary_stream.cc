@@ -6,6 +6,7 @@
 #include "commands/json_marks.h"
 #include "engine/replication/committer.h"
 #include "engine/replication/propagator.h"
+#include "engine/replication/receiver_state.h"
 #include "persist/aof/aof_object.h"
 #include "persist/aof/aof_writer.h"
 #include "replog/replication_log.h"
@@ -43,7 +44,8 @@ void PrimaryStream::applied(const Client& primary, const Pending& p, int db_befo
   if (changed) parts_.propagator.note_time();
   if (!in_transaction) stream.append(-1, argv);
   stream.append_raw(transaction_, primary.db);
-  if (changed && parts_.aof.active()) parts_.aof.append_replicated(begin, db_before, primary.db);
+  if (changed && parts_.aof.active() && !logs_effects_)
+    parts_.aof.append_replicated(begin, db_before, primary.db);
   if (core_.commits.enabled) {
     const Replication& replication = core_.replication;
     if (!changed) core_.commits.skip(replication.offset_of(begin), replication.offset());
@@ -57,6 +59,9 @@ void PrimaryStream::applied(const Client& primary, const Pending& p, int db_befo
 // when the writes after it are already queued.
 bool PrimaryStream::admit(Client& primary, const Pending& p) {
   if (p.command == nullptr) return true;
+  logs_effects_ =
+      (logs_effects_ && primary.transaction != nullptr) ||
+      (parts_.aof.active() && core_.is_replica() && depends_on_receiver(core_, *p.command, p.args()));
   Replication& replication = core_.replication;
   if (p.command->db_args == DbArgs::kSelect) {
     int64_t db = -1;

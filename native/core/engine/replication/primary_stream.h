@@ -29,6 +29,9 @@ class PrimaryStream {
   // Called before each command of the primary. Returns false for a write to a database that this server
   // lacks. The link is then closed, and only a full sync can restore it.
   bool admit(Client& primary, const Pending& p);
+  // Whether the AOF gets the effects of the admitted command or transaction, as it does for a client's,
+  // because the primary's own words would not replay with the same result.
+  [[nodiscard]] bool logs_effects() const { return logs_effects_; }
   // A command of the primary has returned an error.
   void failed(const Pending& p);
   // A command of the primary has been executed, queued or refused. A transaction is passed on when it is
@@ -48,6 +51,7 @@ class PrimaryStream {
   Core& core_;
   const Parts parts_;
   std::string transaction_;  // encoded, from MULTI on
+  bool logs_effects_ = false;
 };
 
 }  // namespace kvasir
