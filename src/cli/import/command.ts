@@ -87,8 +87,8 @@ async function runImport(
   await useSource(from, options, (source) =>
     Deployment.use(endpoint, async (target) => {
       await target.addPrimariesWithoutSlots();
-      const { keys } = await preflight(source, target, options, report);
-      if (!options.check) await new Transfer(source, target, keys, options, report).run(stopSignal());
+      const plan = await preflight(source, target, options, report);
+      if (!options.check) await new Transfer(source, target, plan, options, report).run(stopSignal());
     }),
   );
 }

@@ -35,6 +35,16 @@ export const hasExpired = (deadline: string, now: number): boolean =>
 
 export const needsValkey9 = (payload: Buffer): boolean => payload[0]! >= FIRST_FOREIGN_TYPE;
 
+/** In a cluster it has the key's slot. It is the same in every run, so that a repeated restore removes what was left. */
+export function temporaryName(key: string, isClustered: boolean, purpose = 'restoring'): string {
+  const addon = openAddon();
+  const slot = addon.keySlot(key);
+  for (let i = 0; ; i++) {
+    const name = `${key}:kvasir-${purpose}-${i.toString(36)}`;
+    if (!isClustered || addon.keySlot(name) === slot) return name;
+  }
+}
+
 /** Before version 7, Redis has no PEXPIRETIME, and replicates TTLs instead of deadlines. */
 export const hasRelativeTtls = ({ version }: Deployment): boolean => version < 7;
 

@@ -16,15 +16,15 @@ import { libraryConflict, libraryName } from './library.js';
 import { RdbFile } from './rdb-file.js';
 import { compareRestored } from './restored-state.js';
 import { isSeries, readRules, ruleObstacle, UNCHECKED_RULES } from './series.js';
-import { sizeChecker } from './size-limits.js';
 import {
   readRecords,
+  readsAffectEviction,
   requireNoOpenSlots,
   requireServedKeys,
   type Source,
   sourceReplication,
 } from './source.js';
-import { TargetTypes } from './target-types.js';
+import { TargetCheck } from './target-check.js';
 import { beyondDatabaseZero, missingDatabase, UNFINISHED_MIGRATION, type WritePolicy } from './writer.js';
 
 const NAMED_DIFFERENCES = 10;
@@ -32,6 +32,7 @@ const NAMED_DIFFERENCES = 10;
 export interface PreflightOptions extends WritePolicy {
   readonly check?: boolean;
   readonly flush?: boolean;
+  readonly scan?: boolean;
   /** A key that the target has with the same value is no conflict, and the keys must fit with a margin. */
   readonly isRestore?: boolean;
   /** The target's keys stay, and are no conflict. */
@@ -52,6 +53,8 @@ export interface CopyPlan {
   /** Describes the first few of those. */
   readonly differences: string[];
   mayNotFit: boolean;
+  /** Obstacles that hold only if the copy cannot use import-mode. */
+  readonly withoutImportMode: string[];
   readonly keysByShard: Map<string, number>;
   /** Their sources. */
   readonly libraries: Set<string>;
@@ -116,9 +119,7 @@ export async function preflight(
   const databases = new Set<number>();
   const obstacles: string[] = [];
   const capacity = target && (await Capacity.of(source, target, options.flush ?? false));
-  const types = target && new TargetTypes(target);
-  // A restore may delete the only live copy of a key before the target refuses the saved one.
-  const checkSize = target && options.isRestore ? await sizeChecker(target) : null;
+  const targetCheck = target && (await TargetCheck.of(target, options));
   const notices = new Set<string>();
   const warnOnce = (notice: string): void => {
     if (!notices.has(notice)) report.warning(notice);
@@ -133,10 +134,11 @@ export async function preflight(
     differing: 0,
     differences: [],
     mayNotFit: false,
+    withoutImportMode: [],
     keysByShard: new Map(),
     libraries: new Set(),
   };
-  for await (const records of readRecords(source, await needsPayloads(source, target, capacity !== null))) {
+  for await (const records of readRecords(source, await needsPayloads(source, target, options, report))) {
     for (const record of records) {
       const { kind, db, data } = record;
       if (kind === 'unsupported-key' || kind === 'unsupported-data') unsupported.add(data.toString('latin1'));
@@ -153,7 +155,6 @@ export async function preflight(
       if (kind !== 'key') continue;
       countKey(plan, record, target);
       databases.add(db);
-      await types?.check(record);
     }
     if (target?.clustered && records.some(isSeries)) {
       if (source instanceof RdbFile) warnOnce(UNCHECKED_RULES);
@@ -171,11 +172,7 @@ export async function preflight(
       if (!options.replace && !options.keepExisting) conflicts.add(conflict);
     }
     const written = records.filter(({ kind }, i) => kind === 'key' && !(options.keepExisting && found[i]));
-    for (const key of written) {
-      const obstacle = checkSize?.(key);
-      if (obstacle && (options.flush || options.replace || !(await target?.exists(key))))
-        obstacles.push(obstacle);
-    }
+    for (const key of written) await targetCheck?.add(key);
     if (capacity !== null) await Promise.all(written.map((key) => capacity.add(key)));
   }
   for (const db of databases)
@@ -195,7 +192,13 @@ export async function preflight(
     }
   }
   const memory = capacity?.verdict(options) ?? { obstacles: [], doubts: [] };
-  obstacles.push(...(types?.obstacles ?? []), ...memory.obstacles);
+  const mayLiftLimits =
+    source instanceof Deployment && !options.scan && target?.info.kvasir_version !== undefined;
+  for (const { message, isModuleLimit } of targetCheck?.oversized ?? [])
+    (isModuleLimit && mayLiftLimits ? plan.withoutImportMode : obstacles).push(message);
+  for (const message of plan.withoutImportMode)
+    report.warning(`Only a copy by replication can pass this limit: ${message}`);
+  obstacles.push(...((await targetCheck?.typeObstacles()) ?? []), ...memory.obstacles);
   for (const doubt of memory.doubts) report.warning(doubt);
   if (unsupported.count > 0 && !options.skipUnsupported)
     obstacles.push(`Unsupported items: ${unsupported.count}. --skip-unsupported leaves them out.`);
@@ -219,13 +222,21 @@ function countKey(plan: CopyPlan, { key, deadline }: DataRecord, target: Deploym
   else plan.keysByShard.set(name, (plan.keysByShard.get(name) ?? 0) + 1);
 }
 
-/**
- * Whether the preflight must read values, to learn the sizes of keys or whether hashes have field deadlines.
- */
-async function needsPayloads(source: Source, target: Deployment | null, forSizes: boolean): Promise<boolean> {
+/** Whether the preflight reads values. Where that counts as an access, it does so only to protect the target's keys. */
+async function needsPayloads(
+  source: Source,
+  target: Deployment | null,
+  options: PreflightOptions,
+  report: Report,
+): Promise<boolean> {
   if (target === null) return false;
-  if (source instanceof RdbFile) return true;
-  return !source.readsTouchKeys && (forSizes || (await target.lacksCommand('HSETEX')));
+  if (source instanceof RdbFile || !source.readsTouchKeys) return true;
+  if (!(options.flush || options.replace) || (await target.keyCounts()).keys === 0) return false;
+  if (options.scan || !(await source.each(readsAffectEviction)).includes(true)) return true;
+  report.warning(
+    'The values were not checked against the target, because reading them would change which keys the source evicts. To check them, use an RDB file.',
+  );
+  return false;
 }
 
 /** @param sources INFO replication of each source shard. */

@@ -61,8 +61,16 @@ function largestPieces({ key, data }: DataRecord): { bulk: number; request: numb
   return largest;
 }
 
-/** Returns a function that says why the target would refuse a key for its size, or returns null. */
-export async function sizeChecker(target: Deployment): Promise<(record: DataRecord) => string | null> {
+export interface SizeObstacle {
+  readonly message: string;
+  /** Kvasir lifts the limits of its modules in import-mode. */
+  readonly isModuleLimit: boolean;
+}
+
+/** Says why the target would refuse a key for its size, or returns null. */
+export type SizeChecker = (record: DataRecord) => SizeObstacle | null;
+
+export async function sizeChecker(target: Deployment): Promise<SizeChecker> {
   const [bulk, buffer, document, filter] = await Promise.all([
     lowest(target, [BULK_LIMIT]),
     lowest(target, BUFFER_LIMITS),
@@ -73,19 +81,22 @@ export async function sizeChecker(target: Deployment): Promise<(record: DataReco
   return (record) => {
     const { key, data } = record;
     if (data.length <= maxRestore) return null;
-    const above = (limit: Limit, bytes: number): string | null =>
+    const above = (limit: Limit, bytes: number): SizeObstacle | null =>
       bytes > limit.bytes
-        ? `Key ${describeKey(record)} needs ${bytes} bytes. Raise ${limit.name} on the target.`
+        ? {
+            message: `Key ${describeKey(record)} needs ${bytes} bytes. Raise ${limit.name} on the target.`,
+            isModuleLimit: limit === filter || limit === document,
+          }
         : null;
     const isFilter = FILTER_TYPES.some((type) => hasModuleType(data, type));
     const largest = isBuiltByRestore(record)
       ? { bulk: data.length, request: data.length }
       : largestPieces(record);
-    return (
+    const ofModule =
       above(filter, isFilter ? decodedBytes(key, data) : 0) ??
-      above(bulk, largest.bulk) ??
-      above(document, hasModuleType(data, 'ReJSON-RL') ? largest.bulk : 0) ??
-      above(buffer, largest.request)
-    );
+      above(document, hasModuleType(data, 'ReJSON-RL') ? largest.bulk : 0);
+    const ofRequest = above(bulk, largest.bulk) ?? above(buffer, largest.request);
+    if (ofModule === null || ofRequest === null) return ofModule ?? ofRequest;
+    return { ...ofRequest, message: `${ofModule.message}\n${ofRequest.message}` };
   };
 }

@@ -22,6 +22,13 @@ export function readRecords(source: Source, payloads: boolean): AsyncGenerator<D
   return source instanceof RdbFile ? source.records(payloads) : scanRecords(source, payloads);
 }
 
+/** Whether reading the shard's values changes which keys it evicts. */
+export async function readsAffectEviction(shard: Shard): Promise<boolean> {
+  if (!shard.readsTouchKeys) return false;
+  const memory = await shard.info('memory');
+  return Number(memory.maxmemory) > 0 && /l[rf]u|adaptive/.test(memory.maxmemory_policy!);
+}
+
 /** INFO replication of a source shard. @throws NodeError for a replica whose data may be incomplete */
 export async function sourceReplication(shard: Shard): Promise<Fields> {
   const info = await shard.info('replication');

@@ -1,10 +1,8 @@
-/** Finds the kinds of value that the target cannot hold, such as JSON in a Valkey without that module. */
+/** What a target needs in order to hold the type of a payload. */
 import { KEY_TYPES } from '../../base/key-types.js';
 import { ReplyReader } from '../../base/reply-reader.js';
 import { openAddon } from '../../native/addon.js';
 import type { DataRecord } from '../../native/import.js';
-import type { Deployment } from './deployment.js';
-import { describeKey, needsValkey9 } from './key-state.js';
 
 const RDB_TYPE_MODULE = 7;
 /** The type byte, and the module's ID as a 64-bit length. */
@@ -37,7 +35,7 @@ export function isBuiltByRestore({ key, data }: DataRecord): boolean {
   return builtByRestore.get(type)!;
 }
 
-function commandsThatBuild({ key, data }: DataRecord): Set<string> {
+export function commandsThatBuild({ key, data }: DataRecord): Set<string> {
   if (isVectorSet(data)) return new Set(['VADD']);
   const names = new Set<string>();
   new ReplyReader((args) => names.add(String((args as Buffer[])[0]))).push(
@@ -48,26 +46,8 @@ function commandsThatBuild({ key, data }: DataRecord): Set<string> {
   return own === undefined ? names : new Set([own]);
 }
 
-export class TargetTypes {
-  readonly obstacles: string[] = [];
-  readonly #seen = new Set<string>();
+export const isModuleValue = (payload: Buffer): boolean => payload[0] === RDB_TYPE_MODULE;
 
-  constructor(private readonly target: Deployment) {}
-
-  /**
-   * Every target supports the classic types. For the first key of each other kind, checks that the target has
-   * the commands that build it.
-   */
-  async check(record: DataRecord): Promise<void> {
-    const { data } = record;
-    const isModule = data[0] === RDB_TYPE_MODULE;
-    if (!isModule && !needsValkey9(data)) return;
-    const kind = data.toString('latin1', 0, isModule ? MODULE_HEADER_BYTES : 1);
-    if (this.#seen.has(kind)) return;
-    this.#seen.add(kind);
-    for (const name of commandsThatBuild(record)) {
-      if (await this.target.lacksCommand(name))
-        this.obstacles.push(`The target cannot hold keys such as ${describeKey(record)}: it lacks ${name}.`);
-    }
-  }
-}
+/** Equal for the payloads of one type and encoding version. */
+export const encodingOf = (payload: Buffer): string =>
+  payload.toString('latin1', 0, isModuleValue(payload) ? MODULE_HEADER_BYTES : 1);

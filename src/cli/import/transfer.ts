@@ -11,19 +11,18 @@ import { Findings } from './findings.js';
 import { Follower } from './follower.js';
 import { ImportMode, requireNoOtherImport } from './import-mode.js';
 import { libraryName } from './library.js';
-import type { PreflightOptions } from './preflight.js';
+import type { CopyPlan, PreflightOptions } from './preflight.js';
 import { SyncRefusedError } from './psync-link.js';
 import { RdbFile } from './rdb-file.js';
 import { SLOTS_MOVED } from './replayer.js';
 import { type CompactionRule, copyRule, readRules } from './series.js';
-import { readRecords, requireNoOpenSlots, type Source, sourceOffset } from './source.js';
+import { readRecords, readsAffectEviction, requireNoOpenSlots, type Source, sourceOffset } from './source.js';
 import { SourceGuard } from './source-guard.js';
 import { Verifier } from './verify.js';
 import { Writer } from './writer.js';
 
 export interface TransferOptions extends PreflightOptions {
   readonly follow: boolean;
-  readonly scan?: boolean;
 }
 
 const STATUS_INTERVAL_MS = 2000;
@@ -44,7 +43,7 @@ export class Transfer {
   constructor(
     private readonly source: Source,
     private readonly target: Deployment,
-    private readonly expectedKeys: number,
+    private readonly plan: CopyPlan,
     private readonly options: TransferOptions,
     private readonly report: Report,
   ) {}
@@ -152,10 +151,10 @@ export class Transfer {
 
   /** @throws ToolError if the copy would change what the source evicts, and the user has not asked for it */
   async #fallBackToScan(source: Deployment, reason: string): Promise<null> {
+    const { withoutImportMode } = this.plan;
+    if (withoutImportMode.length > 0) throw new ToolError([reason, ...withoutImportMode].join('\n'));
     for (const shard of this.options.scan ? [] : source.shards) {
-      const memory = await shard.info('memory');
-      const evictsByUse = Number(memory.maxmemory) > 0 && /l[rf]u|adaptive/.test(memory.maxmemory_policy!);
-      if (shard.readsTouchKeys && evictsByUse)
+      if (await readsAffectEviction(shard))
         throw new ToolError(
           `${reason} A copy by SCAN would change which keys ${shard.name} evicts. Add --scan to accept that, or import an RDB file.`,
         );
@@ -288,9 +287,9 @@ export class Transfer {
   /** Returns the function that advances the bar. The source may have gained keys since they were counted. */
   #startProgress(title: string): (keys: number) => void {
     this.report.step(title);
-    const progress = this.report.progress(this.expectedKeys, 'keys');
+    const progress = this.report.progress(this.plan.keys, 'keys');
     this.#progress = progress;
-    let left = this.expectedKeys;
+    let left = this.plan.keys;
     return (keys) => {
       if (left > 0) progress.advance(Math.min(keys, left));
       left -= keys;

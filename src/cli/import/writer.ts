@@ -10,7 +10,7 @@ import { hasRoomFor } from './eviction-guard.js';
 import type { Findings } from './findings.js';
 import { IndexCopier } from './indexes.js';
 import { KeySet } from './key-set.js';
-import { describeKey, hasExpired, NO_DEADLINE, needsValkey9 } from './key-state.js';
+import { describeKey, hasExpired, NO_DEADLINE, needsValkey9, temporaryName } from './key-state.js';
 import { copyLibrary, libraryConflict } from './library.js';
 import { readRestoreLimit } from './size-limits.js';
 import { isBuiltByRestore, isVectorSet } from './target-types.js';
@@ -156,7 +156,8 @@ export class Writer {
     }
     this.ownKeys.delete(record);
     const restorable = data.length <= restoreLimit && (this.#targetIsValkey9 || !needsValkey9(data));
-    if (await (restorable ? this.#restore(record) : this.#build(record))) this.copied++;
+    if (await (restorable ? this.#restore(record) : this.#build(record, data.length > restoreLimit)))
+      this.copied++;
     // The key exists. That is no error in a one-time copy: SCAN may have returned the key twice, and
     // verification checks its value.
     else if (this.following)
@@ -173,12 +174,14 @@ export class Writer {
   }
 
   /** As #restore(), with ordinary commands. */
-  async #build(record: DataRecord): Promise<boolean> {
+  async #build(record: DataRecord, isLarge: boolean): Promise<boolean> {
     const { key, data } = record;
     if (isVectorSet(data) && (await this.target.lacksCommand('VLOAD'))) return this.#restore(record);
     // Such a value arrives whole anyway, and under another name a series would lose its rules.
     if (isBuiltByRestore(record)) return this.#restore(record);
-    const aside = this.keptKeys && { ...record, key: temporaryName(key, this.target.clustered) };
+    const buildsAside =
+      this.keptKeys !== null || (isLarge && this.policy.replace && (await this.target.exists(record)));
+    const aside = buildsAside ? { ...record, key: temporaryName(key, this.target.clustered) } : null;
     if (aside !== null) await this.send(aside, ['UNLINK', aside.key]);
     if (this.policy.replace) {
       // The target may refuse the new value, so the old one stays until the rename if both fit.
@@ -224,16 +227,6 @@ export class Writer {
 function refusalIn([command]: readonly Argument[], reply: Reply): ReplyError | undefined {
   const parts = Array.isArray(reply) && /^ts\.madd$/i.test(String(command)) ? reply : [reply];
   return parts.find((part) => part instanceof ReplyError);
-}
-
-/** In a cluster it has the key's slot. It is the same in every run, so that a repeated restore removes what was left. */
-function temporaryName(key: string, isClustered: boolean): string {
-  const addon = openAddon();
-  const slot = addon.keySlot(key);
-  for (let i = 0; ; i++) {
-    const name = `${key}:kvasir-restoring-${i.toString(36)}`;
-    if (!isClustered || addon.keySlot(name) === slot) return name;
-  }
 }
 
 /**

@@ -1,0 +1,60 @@
+/** An import deletes nothing on a target that would refuse its keys, and --check says the same. */
+import { randomBytes } from 'node:crypto';
+import { expect, test } from 'vitest';
+import { run, runImport, startRelay, startServer } from '../../support/moving.js';
+
+const SERIES_VERSION_9 = Buffer.from('07814d20c1f9360f1009', 'hex').toString('latin1');
+
+async function expectRefusal(reason: string, ...args: string[]): Promise<void> {
+  for (const mode of ['--check', '--no-follow']) {
+    const output = await runImport(1, mode, ...args);
+    expect(output).toContain(reason);
+    expect(output).toContain('Nothing was written');
+  }
+}
+
+test('an older target takes plain series, and keeps its keys if one needs a newer encoding', async () => {
+  const [source, target] = await Promise.all([startServer('Kvasir'), startServer('Kvasir')]);
+  const older = await startRelay(
+    target.port,
+    (reply) => reply,
+    (request) => request.replaceAll(SERIES_VERSION_9, 'unreadable'),
+  );
+  await run(source.client, 'TS.ADD plain 1 1');
+  await runImport(0, '--flush', '--no-follow', source.address, older);
+  await run(source.client, 'TS.ADD gaps 1 nan');
+  await expectRefusal("keys such as 'gaps'", '--flush', source.address, older);
+  expect(await run(target.client, 'KEYS *')).toEqual([['plain']]);
+});
+
+test('a target that forbids RESTORE is not flushed', async () => {
+  const [source, target] = await Promise.all([startServer('Kvasir'), startServer('Kvasir')]);
+  await run(source.client, 'SET k new');
+  await run(target.client, 'SET k old', 'ACL SETUSER default -restore');
+  await expectRefusal('NOPERM', '--flush', source.address, target.address);
+  expect(await run(target.client, 'GET k')).toEqual(['old']);
+});
+
+test("a filter above the target's limit replaces one only by replication, which lifts the limit", async () => {
+  const size = 1 << 20;
+  const [source, target] = await Promise.all([startServer('Kvasir'), startServer('Kvasir')]);
+  await run(source.client, `CF.RESERVE k ${size}`, [
+    'CF.LOADCHUNK',
+    'k',
+    size + 1,
+    randomBytes(size).toString('latin1'),
+  ]);
+  await run(
+    target.client,
+    `CONFIG SET proto-max-bulk-len 1500kb bf.bloom-memory-usage-limit ${size}`,
+    'SET k old',
+  );
+  const args = ['--replace', source.address, target.address];
+  await expectRefusal('Raise bf.', '--scan', ...args);
+  await run(source.client, 'ACL SETUSER default -psync');
+  expect(await runImport(1, ...args)).toContain('Nothing was written');
+  expect(await run(target.client, 'GET k')).toEqual(['old']);
+  await run(source.client, 'ACL SETUSER default +psync');
+  await runImport(0, '--no-follow', ...args);
+  expect(await run(target.client, 'TYPE k', 'DBSIZE')).toEqual(['MBbloomCF', 1]);
+});
