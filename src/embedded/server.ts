@@ -314,6 +314,9 @@ export class EmbeddedServer extends EventEmitter<{ listening: [Address]; close: 
       get isFrozen() {
         return server.#run?.frozen ?? false;
       },
+      get followsDate() {
+        return server.#clock.setting.mode === 'following';
+      },
       ask: this.#ask,
       setClock: (clock) => {
         this.#clock = clock;

@@ -13,6 +13,7 @@ export interface Control {
   readonly inWorker: boolean;
   readonly isRunning: boolean;
   readonly isFrozen: boolean;
+  readonly followsDate: boolean;
   /** Calls the Kit on the server's thread. Rejects unless the server is running. */
   readonly ask: AskKit;
   setClock(clock: Clock & { setting: ClockSetting }): void;

@@ -59,7 +59,9 @@ export class ServerLifetime {
     await controlOf(this.server).restart();
   }
 
-  finish(): void {
+  async finish(): Promise<void> {
+    // Nobody restores the fake timers of a finished file. The only failure is that the server ends meanwhile.
+    if (controlOf(this.server).followsDate) await this.server.clock.resume().catch(() => {});
     idleServers().set(this, 'finished');
   }
 
@@ -69,10 +71,15 @@ export class ServerLifetime {
 
   /** A server in this thread that has nothing to save frees its ports before this returns. */
   close(): Promise<void> {
-    this.#closing = controlOf(this.server)
+    const closing: Promise<void> = controlOf(this.server)
       .closeAtOnce()
-      .catch(() => this.server.close({ save: false }));
-    return this.#closing;
+      .catch(() => this.server.close({ save: false }))
+      .finally(() => {
+        // Up to Node 22 a promise holds the AsyncLocalStorage of its maker, so each of Jest's files would hold the next.
+        if (this.#closing === closing) this.#closing = undefined;
+      });
+    this.#closing = closing;
+    return closing;
   }
 
   async closeIfUnused(): Promise<void> {

@@ -52,7 +52,7 @@ export function useServer(hooks: TestHooks, options: ServerOptions = {}): TestSe
     if (nodeRoot !== undefined) return;
     mode = 'idle';
     blocks.close();
-    lifetime.finish();
+    await lifetime.finish();
   });
   return server as TestServer;
 }
