@@ -1,3 +1,4 @@
+import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
 import type { Address } from '../client/address.js';
@@ -26,8 +27,8 @@ export interface Backend {
    */
   readOnlyReason(user: string | null): string | null;
   logError(message: string): void;
-  /** @throws HttpError if the server would refuse a client on such a connection, or its login as `user`. */
-  admit?(socket: Socket, user?: string): void;
+  /** @throws HttpError if the server would refuse the sender as a client, or its login as `user`. */
+  admit?(request: IncomingMessage, user?: string): void;
   /** False if a request can log in as `user`, or as the default user, without knowing a password. */
   needsPassword?(user?: string): boolean;
   /** By client id, the HTTP peer that each connection to the server last served. The service fills it, for ACL LOG. */

@@ -11,6 +11,19 @@ export interface Credentials {
   readonly password: string;
 }
 
+const PROXY_HEADERS = [
+  'forwarded',
+  'via',
+  'x-forwarded-for',
+  'x-forwarded-host',
+  'x-forwarded-proto',
+  'x-real-ip',
+];
+
+/** The addresses in these headers are not looked at, because a proxy may pass on what its caller claims. */
+export const isForwarded = ({ headers }: IncomingMessage): boolean =>
+  PROXY_HEADERS.some((name) => name in headers);
+
 /** Prevents DNS rebinding, where another site points its own name at this server. */
 export function checkHost({ headers }: IncomingMessage, allowed: readonly string[]): void {
   const [, ipv6, name = ipv6] =

@@ -1,6 +1,5 @@
 /** Answers HTTP requests: the probes, /metrics, the console's page and its API. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { formatAddress } from '../client/address.js';
 import { WRITE_ID_HEADER } from './api/contract.js';
 import { findEndpoint } from './api/endpoints.js';
 import { Input } from './api/input.js';
@@ -8,9 +7,9 @@ import type { Backend } from './backend.js';
 import { HttpError, toHttpError } from './errors.js';
 import { scrape } from './metrics/scrape.js';
 import { loadPage } from './page.js';
-import type { ConnectionPool } from './pool.js';
 import { checkHost, checkOrigin, readCredentials, readJson } from './request.js';
 import { Session } from './session.js';
+import type { SessionPool } from './session-pool.js';
 
 /**
  * The limit on concurrent requests, not counting health probes. It also bounds the client connections to each
@@ -38,7 +37,7 @@ export class Router {
 
   constructor(
     private readonly backend: Backend,
-    private readonly pool: ConnectionPool,
+    private readonly pool: SessionPool,
   ) {}
 
   /** Never rejects. */
@@ -81,7 +80,7 @@ export class Router {
     if (path !== '/metrics' || !backend.needsPassword?.(readCredentials(request)?.user))
       checkHost(request, backend.allowedHosts());
     checkOrigin(request, path === '/');
-    backend.admit?.(request.socket);
+    backend.admit?.(request);
     const response = this.#withSession(request, async (session) => {
       if (path !== '/' && path !== '/metrics') return this.#callEndpoint(session, request, path);
       if (!reads) return wrongMethod('GET, HEAD');
@@ -99,11 +98,9 @@ export class Router {
     if (this.#active >= MAX_ACTIVE_REQUESTS) throw new HttpError(503, 'Too many HTTP requests at once.');
     this.#active++;
     try {
-      const { remoteAddress: host = '?', remotePort: port = 0 } = request.socket;
-      const origin = formatAddress({ host, port });
       const credentials = readCredentials(request);
-      if (credentials !== null) this.backend.admit?.(request.socket, credentials.user);
-      return await Session.use(this.backend, this.pool, credentials, origin, run);
+      if (credentials !== null) this.backend.admit?.(request, credentials.user);
+      return await Session.use(this.backend, this.pool, credentials, request.socket, run);
     } finally {
       this.#active--;
     }

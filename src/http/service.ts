@@ -4,19 +4,19 @@ import type { Server } from 'node:http';
 import type { SecureContextOptions } from 'node:tls';
 import type { Address } from '../client/address.js';
 import type { Backend } from './backend.js';
-import { ConnectionPool } from './pool.js';
 import { Router } from './router.js';
 import { type HttpLimits, HttpServers } from './servers.js';
+import { createSessionPool, type SessionPool } from './session-pool.js';
 
 const LIMITS: HttpLimits = { connections: 512, connectionsPerPeer: 256, requestMs: 10_000, idleMs: 30_000 };
 
 export class HttpService {
-  readonly #pool: ConnectionPool;
+  readonly #pool: SessionPool;
   readonly #servers: HttpServers;
   readonly #listeners: Server[] = [];
 
   constructor(private readonly backend: Backend) {
-    this.#pool = new ConnectionPool(backend);
+    this.#pool = createSessionPool(backend);
     this.#servers = new HttpServers(LIMITS, new Router(backend, this.#pool), backend);
   }
 

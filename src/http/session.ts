@@ -1,8 +1,8 @@
 /** The connections of one HTTP request, each authenticated with that request's credentials. */
 
+import type { Socket } from 'node:net';
 import { parseInfo } from '../base/info-text.js';
 import { ReplyError } from '../base/reply-reader.js';
-import type { Address } from '../client/address.js';
 import type { Connection, Value } from '../client/connection.js';
 import { addressOf, type GroupState, parseGroup } from '../client/group.js';
 import { type NodeLine, parseNodes } from '../client/nodes-text.js';
@@ -10,12 +10,13 @@ import type { CommandTable } from '../commands/registry.js';
 import { CLIENT_NAME } from './api/contract.js';
 import type { Backend } from './backend.js';
 import { HttpError, toHttpError } from './errors.js';
-import type { ConnectionPool } from './pool.js';
+import type { Target } from './pool.js';
 import { recordOf } from './replies.js';
 import type { Credentials } from './request.js';
+import type { SessionConnection, SessionPool } from './session-pool.js';
 
 interface Login {
-  readonly connection: Connection;
+  readonly connection: SessionConnection;
   readonly hello: Readonly<Record<string, Value>>;
 }
 
@@ -24,15 +25,15 @@ interface Peer extends Pick<NodeLine, 'id' | 'address'> {
 }
 
 async function logIn(
-  pool: ConnectionPool,
-  peer: Address | null,
+  pool: SessionPool,
+  target: Target,
   credentials: Credentials | null,
-  origin?: string,
+  origin?: Socket,
 ): Promise<Login> {
-  const connection = await pool.acquire(peer);
+  const connection = await pool.acquire(target, origin);
+  connection.bytesRead = 0;
   const auth = credentials === null ? [] : ['AUTH', credentials.user, credentials.password];
   try {
-    if (origin !== undefined) await pool.setOrigin(connection, origin);
     // RESET drops the previous user, the full rights of an in-process connection, and a certificate's user.
     const [, hello] = await connection.askAll([['RESET'], ['HELLO', 2, ...auth, 'SETNAME', CLIENT_NAME]]);
     return { connection, hello: recordOf(hello) };
@@ -53,13 +54,13 @@ export class Session {
   readonly home: Connection;
   readonly clustered: boolean;
   readonly #peers = new Map<string, Promise<Connection>>();
-  readonly #acquired: Connection[];
+  readonly #acquired: SessionConnection[];
   #nodes: NodeLine[] | undefined;
   #group: Promise<GroupState | null> | undefined;
 
   private constructor(
     private readonly backend: Backend,
-    private readonly pool: ConnectionPool,
+    private readonly pool: SessionPool,
     readonly credentials: Credentials | null,
     { connection, hello }: Login,
   ) {
@@ -69,17 +70,17 @@ export class Session {
   }
 
   /**
-   * @param origin the address of the HTTP peer.
+   * @param origin the connection of the HTTP peer.
    * @throws HttpError 401 if the server does not accept the credentials, or needs some.
    */
   static async use<T>(
     backend: Backend,
-    pool: ConnectionPool,
+    pool: SessionPool,
     credentials: Credentials | null,
-    origin: string,
+    origin: Socket,
     run: (session: Session) => Promise<T>,
   ): Promise<T> {
-    const session = new Session(backend, pool, credentials, await logIn(pool, null, credentials, origin));
+    const session = new Session(backend, pool, credentials, await logIn(pool, 'local', credentials, origin));
     try {
       return await run(session);
     } finally {

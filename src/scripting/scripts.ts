@@ -234,6 +234,8 @@ export function header(source: string): { body: string; flags: number | null } {
   if (engine !== 'lua') throw new LibraryError(`Could not find scripting engine '${engine}'`);
   let flags = 0;
   for (const option of options) {
+    // Upstash's libraries label their scripts for its statistics.
+    if (option.startsWith('script_name=')) continue;
     if (!option.startsWith('flags=')) throw new LibraryError(`Unknown lua shebang option: ${option}`);
     const names = option.slice('flags='.length);
     // Upstash's flag permits a script to run beside other commands. Running it alone meets that.

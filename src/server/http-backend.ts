@@ -1,5 +1,6 @@
 /** The server as the services in src/http see it. */
 import { readSync } from 'node:fs';
+import type { IncomingMessage } from 'node:http';
 import { Socket } from 'node:net';
 import { hostname } from 'node:os';
 import { TLSSocket } from 'node:tls';
@@ -10,6 +11,7 @@ import { parseBindAddress } from '../config/bind-address.js';
 import type { ServerContext } from '../handlers/context.js';
 import type { Backend } from '../http/backend.js';
 import { HttpError } from '../http/errors.js';
+import { isForwarded } from '../http/request.js';
 import { checkDescriptor } from '../native/descriptors.js';
 import type { Tls } from './tls.js';
 
@@ -51,7 +53,7 @@ export function createBackend(
     readOnlyReason: (user) => readOnlyReason(server, user),
     logError: (message) => log.warning(message),
     origins: server.acl.origins,
-    admit: (socket, user) => admit(server, tlsParameter, socket, user),
+    admit: (request, user) => admit(server, tlsParameter, request, user),
     needsPassword: (user = DEFAULT_USER) => !isNopass(server, user),
     notReadyReason: () => notReadyReason(server),
     isInGroup: () => server.group !== null,
@@ -78,13 +80,23 @@ function isNopass({ acl }: HttpDependencies, user: string): boolean {
 }
 
 /** Applies protected mode and `tls-auth-clients`, which the core cannot apply to an in-process connection. */
-function admit(server: HttpDependencies, tlsParameter: string, socket: Socket, user = DEFAULT_USER): void {
+function admit(
+  server: HttpDependencies,
+  tlsParameter: string,
+  request: IncomingMessage,
+  user = DEFAULT_USER,
+): void {
+  const { socket } = request;
   const { config } = server;
   const noPassword = isNopass(server, DEFAULT_USER);
-  if (noPassword && config.bool('protected-mode') && !LOOPBACK.test(socket.remoteAddress ?? '')) {
+  if (
+    noPassword &&
+    config.bool('protected-mode') &&
+    (!LOOPBACK.test(socket.remoteAddress ?? '') || isForwarded(request))
+  ) {
     throw new HttpError(
       403,
-      'DENIED Protected mode allows only loopback connections. Set a password for the default user.',
+      'DENIED Protected mode allows only loopback connections, and no proxy. Set a password for the default user.',
     );
   }
   if (config.choice('tls-auth-clients') !== 'yes') return;

@@ -1,10 +1,11 @@
 /** Serves `rest-port`. The server imports this module only if that port is set. */
 import type { Socket } from 'node:net';
+import { DEFAULT_USER } from '../acl/user.js';
 import type { ErrorBoundary } from '../base/error-boundary.js';
 import { freeDescriptors } from '../base/open-files.js';
 import { ServerError } from '../base/server-error.js';
 import { Listeners } from '../bus/listen.js';
-import type { Target } from '../http/rest/backend.js';
+import type { Target } from '../http/pool.js';
 import { HTTP_LIMITS } from '../http/rest/limits.js';
 import { RestRouter } from '../http/rest/router.js';
 import { HttpServers } from '../http/servers.js';
@@ -29,6 +30,7 @@ export async function startRest(
     readonly ended: boolean;
     readonly boundary: ErrorBoundary;
   },
+  isStandalone: boolean,
 ): Promise<() => void> {
   const { config, log, tls } = server;
   const secure = config.bool('rest-tls');
@@ -65,5 +67,9 @@ export async function startRest(
     if (names.includes('bind')) listeners.rebind();
   });
   log.notice(`Commands over ${secure ? 'HTTPS' : 'HTTP'} at port ${port}`);
+  if (isStandalone && server.acl.get(DEFAULT_USER)?.isOpen)
+    log.warning(
+      'WARNING: rest-port accepts any token, because the default user has no password. A proxy on this host can open it to the network. Set requirepass.',
+    );
   return stop;
 }

@@ -272,7 +272,9 @@ export class Server implements ServerContext {
     if (config.int('rest-port') !== 0) {
       const isTlsOnly = !ephemeralPort && config.int('port') === 0 && config.int('tls-port') !== 0;
       if (isTlsOnly && !config.wasLoaded('rest-tls')) config.derive('rest-tls', 'yes');
-      this.#httpServices.push(import('./rest.js').then(({ startRest }) => startRest(this)));
+      this.#httpServices.push(
+        import('./rest.js').then(({ startRest }) => startRest(this, this.#host.ownsProcess === true)),
+      );
     }
     const started = Promise.all(this.#httpServices);
     // The start may end before it awaits this.

@@ -54,7 +54,7 @@ void ClusterBinding::set_map(const ClusterMapState& map) {
   if (core.keyspace.clustered())
     apply_cluster_state(core, engine.waits, engine.sweeper, std::move(state));
   else
-    apply_group_state(core, std::move(state));
+    apply_group_state(core, engine.waits, std::move(state));
 }
 
 Number ClusterBinding::clock_ms() { return mono_ms(); }

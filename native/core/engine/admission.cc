@@ -81,7 +81,6 @@ bool is_exempt_from_throttle(const Client& c, const Pending& p) {
 }
 
 constexpr const char* kNoAuth = "NOAUTH Authentication required.";
-constexpr const char* kNotServing = "MASTERDOWN This node of a group does not serve data. See INFO group.";
 constexpr const char* kLoadingError = "LOADING Valkey is loading the dataset in memory";
 
 // Whether writes are paused until the controller decides, which has no time limit.

@@ -115,6 +115,8 @@ void Waits::reject(Client& c, const std::string& error) {
   CHECK(c.blocked == Blocked::kKeys || c.blocked == Blocked::kReplicas);
   if (c.blocked == Blocked::kKeys) {
     core_.waiting.unblock(&c);
+    // The error alone shows no data. If it were held for a commit, a node that stops would never send it.
+    if (c.out.bytes() == 0) c.flags.exposes_data = false;
   } else {
     core_.replication.stop_waiting(&c);
   }
@@ -144,6 +146,8 @@ void Waits::reject_for_demotion() {
   for (Client* c : blocked) {
     if (c->blocked == Blocked::kKeys && c->flags.capa_redirect) {
       reject(*c, "REDIRECT " + core_.primary_address);
+    } else if (c->blocked == Blocked::kKeys && is_rest_link(core_, *c)) {
+      reject(*c, kNotServing);
     } else if (dismiss_from_group(core_, *c)) {
       core_.hooks->close(*c);
     } else {

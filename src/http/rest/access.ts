@@ -39,7 +39,7 @@ export function admitCaller(
   if (token === undefined) throw new HttpError(401, 'NOAUTH Send the header "Authorization: Bearer TOKEN".');
   const { user, password } = credentialsOf(token, backend);
   const { socket } = request;
-  backend.admit(socket, user);
+  backend.admit(request, user);
   if (!backend.needsPassword(user)) {
     // Any token is right, so a web page could use an image's URL, or point its own host name at this server.
     if (bearer === undefined)

@@ -1,8 +1,5 @@
-import type { Address } from '../../client/address.js';
 import type { Backend } from '../backend.js';
-
-/** Where commands run: on the server itself, or on another node of its group. */
-export type Target = 'local' | Address;
+import type { Target } from '../pool.js';
 
 type Shared =
   | 'connect'
@@ -12,6 +9,8 @@ type Shared =
   | 'logError'
   | 'admit'
   | 'needsPassword'
+  | 'notReadyReason'
+  | 'isInGroup'
   | 'origins';
 
 /** The server behind `rest-port`, which always runs in this process. */
@@ -20,8 +19,4 @@ export interface RestBackend extends Required<Pick<Backend, Shared>> {
   state(): 'loading' | 'serving' | 'ended';
   /** Null while a group has no primary. */
   target(): Target | null;
-}
-
-export function isSameTarget(a: Target, b: Target | null): boolean {
-  return a === 'local' || b === 'local' ? a === b : a.host === b?.host && a.port === b.port;
 }

@@ -25,6 +25,8 @@ export interface RestUrl {
 /** May match a number whose text JSON.parse() does not keep. */
 const INEXACT_NUMBER = /[[,\s](?:-0|-?\d{16}|-?\d{1,15}[.eE])/;
 
+export const BAD_ARGUMENT = 'An argument must be a string, a number or a boolean.';
+
 export const badRequest = (reason: string): HttpError => new HttpError(400, `ERR ${reason}`);
 
 function percentDecode(text: string): string {
@@ -86,13 +88,11 @@ function quoteNumbers(json: string): string {
   });
 }
 
-function wordsOf(command: unknown, isAsciiOnly: boolean): Words {
+function wordsOf(command: unknown, isAsciiOnly: boolean): Words | null {
   if (!Array.isArray(command) || command.length === 0)
     throw badRequest('A command must be a JSON array with its name and arguments.');
-  return command.map((word) => {
-    if (typeof word === 'object') throw badRequest('An argument must be a string, a number or a boolean.');
-    return isAsciiOnly ? `${word}` : fromUtf8(`${word}`);
-  });
+  if (command.some((word) => typeof word === 'object')) return null;
+  return command.map((word) => (isAsciiOnly ? `${word}` : fromUtf8(`${word}`)));
 }
 
 function parseList(text: string, isList: boolean): unknown[] {
@@ -113,8 +113,11 @@ function parseList(text: string, isList: boolean): unknown[] {
 const hasNumber = (command: unknown): boolean =>
   Array.isArray(command) && command.some((word) => typeof word === 'number');
 
-/** @param isList whether the body is an array of commands, or one command */
-export function parseCommands(body: Buffer, isList: boolean): Words[] {
+/**
+ * A command with a bad argument is null.
+ * @param isList whether the body is an array of commands, or one command
+ */
+export function parseCommands(body: Buffer, isList: boolean): (Words | null)[] {
   const text = body.toString();
   const isAsciiOnly = isAscii(body) && !text.includes('\\u');
   if (!isAsciiOnly && !isUtf8(body)) throw badRequest('The body is not valid UTF-8.');

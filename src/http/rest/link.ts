@@ -2,7 +2,7 @@
 import type { Socket } from 'node:net';
 import { monotonicMs } from '../../base/clock.js';
 import { HttpError } from '../errors.js';
-import type { Target } from './backend.js';
+import type { Target } from '../pool.js';
 import { type HeldBytes, MAX_REPLY_MB, MB, overloaded } from './limits.js';
 import { ReplyScanner } from './resp.js';
 
@@ -25,8 +25,8 @@ export class Link {
   state: 'login' | 'running' | 'subscribed' | 'idle' | 'closed' = 'login';
   stateSince = monotonicMs();
   hasGreeted = false;
-  /** Known only for in-process connections. */
-  clientId: number | undefined;
+  /** When its target was first seen not to be the primary any more. */
+  replacedAt: number | null = null;
   readonly #receivers: Receiver[] = [];
   /** These belong to the first receiver. */
   #scanner: ReplyScanner | null = null;
@@ -40,7 +40,6 @@ export class Link {
   ) {
     const close = (): void => this.close();
     socket
-      .unref()
       .on('data', (chunk: Buffer) => this.#read(chunk))
       .on('error', close)
       .on('end', close)

@@ -62,6 +62,13 @@ export class ReplyScanner {
   }
 }
 
+export function splitReplies(bytes: Buffer): Buffer[] {
+  const replies: Buffer[] = [];
+  for (let at = 0; at < bytes.length; at += replies.at(-1)!.length)
+    replies.push(bytes.subarray(at, new ReplyScanner(1).scan(bytes, at)));
+  return replies;
+}
+
 /** Reads complete replies, one after the other. */
 export class ReplyCursor {
   #at = 0;

@@ -4,12 +4,22 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { monotonicMs } from '../../base/clock.js';
 import { sleep } from '../../base/timers.js';
 import { HttpError } from '../errors.js';
+import { Stopped } from '../pool.js';
 import { admitCaller } from './access.js';
 import type { RestBackend } from './backend.js';
-import { badRequest, parseCommands, parseUrl, type RestUrl, readBody, type Words } from './input.js';
+import { runAcrossFailover, untilServed } from './failover.js';
+import {
+  BAD_ARGUMENT,
+  badRequest,
+  parseCommands,
+  parseUrl,
+  type RestUrl,
+  readBody,
+  type Words,
+} from './input.js';
 import { HeldBytes, MAX_LOAD_WAIT_S, MAX_SUBSCRIBERS, SMALL_BYTES } from './limits.js';
-import { Links, Stopped } from './links.js';
-import { ReplyCursor } from './resp.js';
+import { Links } from './links.js';
+import { ReplyCursor, splitReplies } from './resp.js';
 import { checkCommands, type Sharing } from './rules.js';
 import { type RestCall, Runner } from './runner.js';
 import { streamMessages } from './subscription.js';
@@ -17,6 +27,7 @@ import { keepTickShape } from './tick-shape.js';
 
 const METHODS = ['GET', 'HEAD', 'POST', 'PUT'];
 const LOAD_POLL_MS = 50;
+const BAD_ARGUMENT_REPLY = Buffer.from(`-ERR ${BAD_ARGUMENT}\r\n`);
 
 type Route = 'command' | 'pipeline' | 'multi-exec' | 'subscription';
 type Format = 'text' | 'base64' | 'resp2';
@@ -27,6 +38,11 @@ function routeOf({ path }: RestUrl): Route {
   return first === 'subscribe' || first === 'psubscribe' ? 'subscription' : 'command';
 }
 
+function isHealthCheck({ method, headers }: IncomingMessage, { path }: RestUrl): boolean {
+  if (path.length > 0 || (method !== 'GET' && method !== 'HEAD')) return false;
+  return !('transfer-encoding' in headers || Number(headers['content-length']) > 0);
+}
+
 function formatOf({ headers }: IncomingMessage): Format {
   const { 'upstash-encoding': encoding, 'upstash-response-format': format = 'json' } = headers;
   if (format === 'json' && (encoding === undefined || encoding === 'base64')) return encoding ?? 'text';
@@ -34,7 +50,7 @@ function formatOf({ headers }: IncomingMessage): Format {
   throw badRequest('Send "Upstash-Encoding: base64", "Upstash-Response-Format: resp2", or neither.');
 }
 
-function commandsOf(route: Route, { path, query }: RestUrl, body: Buffer): Words[] {
+function commandsOf(route: Route, { path, query }: RestUrl, body: Buffer): (Words | null)[] {
   if (route === 'command' && path.length > 0)
     return [[...path, ...(body.length > 0 ? [body.toString('latin1')] : []), ...query]];
   if (query.length > 0) throw badRequest('Only a command in the path takes arguments from the query.');
@@ -102,6 +118,11 @@ export class RestRouter {
     const { method, headers } = request;
     if (!METHODS.includes(method!)) throw new HttpError(405, `ERR Allowed methods: ${METHODS.join(', ')}.`);
     const url = parseUrl(request.url!);
+    if (isHealthCheck(request, url) && backend.state() !== 'ended') {
+      const reason = backend.notReadyReason();
+      if (reason !== null) throw new HttpError(503, `ERR Not ready: ${reason}.`);
+      return respond(response, 200, '{"result":"OK"}');
+    }
     if (backend.state() === 'loading') await this.#waitForLoad();
     if (backend.state() === 'ended') throw new Stopped();
     const caller = admitCaller(request, url.token, backend);
@@ -110,11 +131,15 @@ export class RestRouter {
     const body = await readBody(request, held);
     const call = { caller, response, held };
     const route = routeOf(url);
-    if (route === 'subscription') return this.#subscribe(call, url);
+    if (route === 'subscription') return untilServed(() => this.#subscribe(call, url));
 
     const format = formatOf(request);
     const commands = commandsOf(route, url, body);
-    const replies = await this.#run(call, commands, route === 'multi-exec');
+    const isValid = commands.every((words) => words !== null);
+    if (!isValid && route !== 'pipeline') throw badRequest(BAD_ARGUMENT);
+    const replies = await (isValid
+      ? this.#run(call, commands, route === 'multi-exec')
+      : this.#runValid(call, commands));
     const cursor = new ReplyCursor(replies, format === 'base64');
     const status = route === 'command' && cursor.isAtError ? 400 : 200;
     if (format === 'resp2') return respond(response, status, replies);
@@ -134,6 +159,15 @@ export class RestRouter {
     }
   }
 
+  /** Upstash's client joins unrelated calls into a pipeline, so a bad argument fails only its own command. */
+  async #runValid(call: RestCall, commands: readonly (Words | null)[]): Promise<Buffer> {
+    const valid = commands.filter((words) => words !== null);
+    if (valid.length === 0) await this.#links.verify(call.caller);
+    const replies = valid.length === 0 ? [] : splitReplies(await this.#run(call, valid, false));
+    let next = 0;
+    return Buffer.concat(commands.map((words) => (words === null ? BAD_ARGUMENT_REPLY : replies[next++]!)));
+  }
+
   #run(call: RestCall, commands: readonly Words[], isTransaction: boolean): Promise<Buffer> {
     let sharing: Sharing;
     try {
@@ -142,9 +176,9 @@ export class RestRouter {
       // It would tell a caller without the password how commands were renamed.
       return this.#links.verify(call.caller).then(() => Promise.reject(refusal));
     }
-    return isTransaction
-      ? this.#runner.runTransaction(call, commands)
-      : this.#runner.run(call, commands, sharing);
+    if (isTransaction) return untilServed(() => this.#runner.runTransaction(call, commands));
+    if (!this.backend.isInGroup()) return this.#runner.run(call, commands, sharing);
+    return runAcrossFailover(commands, (rest) => this.#runner.run(call, rest, sharing));
   }
 
   async #subscribe(call: RestCall, { path, query }: RestUrl): Promise<void> {

@@ -33,7 +33,10 @@ function dispatch(link: Link, jobs: readonly Job[], done: () => void): void {
   let unanswered = 0;
   let callers = 0;
   const answered = (): void => {
-    if (--unanswered === 0) done();
+    if (--unanswered > 0) return;
+    // A request may be dispatched again after a failover.
+    for (const { call } of jobs) call.response.off('close', left);
+    done();
   };
   const left = (): void => {
     if (--callers === 0 && unanswered > 0) link.close();

@@ -26,8 +26,9 @@ export async function streamMessages(
   const heartbeat = setInterval(() => {
     if (response.headersSent && !response.writableNeedDrain) response.write(':\n\n');
   }, HEARTBEAT_MS).unref();
-  response.on('close', () => link.close());
-  response.on('drain', () => link.socket.resume());
+  const close = (): void => link.close();
+  const resume = (): void => void link.socket.resume();
+  response.on('close', close).on('drain', resume);
   if (caller.socket.destroyed) link.close();
   const error = await new Promise<HttpError>((end) => {
     const receiver: Receiver = {
@@ -39,7 +40,12 @@ export async function streamMessages(
         if (reply.isAtError) return end(new HttpError(400, reply.line()));
         if (!response.headersSent) {
           link.enter('subscribed');
-          response.writeHead(200, { 'Content-Type': 'text/event-stream', 'Cache-Control': 'no-store' });
+          response.writeHead(200, {
+            'Content-Type': 'text/event-stream',
+            'Cache-Control': 'no-store',
+            // Otherwise nginx holds events back until its buffer is full.
+            'X-Accel-Buffering': 'no',
+          });
         }
         // A slow reader's backlog stays in the server, under client-output-buffer-limit.
         if (!response.write(eventOf(reply), () => held.release(bytes.length))) link.socket.pause();
@@ -50,6 +56,7 @@ export async function streamMessages(
     link.send(encodeCommands([command]));
   });
   clearInterval(heartbeat);
+  response.off('close', close).off('drain', resume);
   link.close();
   if (!response.headersSent) throw error;
   // In this form Upstash's client passes it to its `error` listeners.

@@ -73,6 +73,19 @@ test('a page of another origin runs nothing, even without a password', async () 
   expect(await server.call('DBSIZE')).toBe(0);
 });
 
+test('protected mode refuses what a local proxy passes on, also to the console', async () => {
+  const port = await freePort();
+  const { server } = await startRestServer({ 'http-port': port });
+  const statuses = async (name: string) => [
+    (await fetch(`${server.rest.url}/ping`, { headers: { [name]: 'a', authorization: 'Bearer x' } })).status,
+    (await fetch(`http://127.0.0.1:${port}/metrics`, { headers: { [name]: 'a' } })).status,
+  ];
+  for (const name of ['forwarded', 'x-forwarded-for', 'x-real-ip'])
+    expect(await statuses(name)).toEqual([403, 403]);
+  await server.call('CONFIG', 'SET', 'protected-mode', 'no');
+  expect(await statuses('forwarded')).toEqual([200, 200]);
+});
+
 const host = Object.values(networkInterfaces())
   .flat()
   .find((one) => one?.family === 'IPv4' && !one.address.startsWith('127.'))?.address;

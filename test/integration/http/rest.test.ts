@@ -85,6 +85,34 @@ test('bad input and commands with state are refused, with the rest of their requ
   expect(await server.call('DBSIZE')).toBe(0);
 });
 
+test('a null argument fails its own command in a pipeline, and the whole of a transaction', async () => {
+  const { send } = await startRestServer({ password: 'secret' });
+  const commands = [
+    ['INCR', 'n'],
+    ['SET', 'k', null],
+    ['MGET', 'n', 'k'],
+  ];
+  expect(await send('/multi-exec', commands)).toEqual([400, error('argument')]);
+  expect(await send('/pipeline', commands)).toEqual([
+    200,
+    [{ result: 1 }, error('argument'), { result: ['1', null] }],
+  ]);
+  expect(await send('/pipeline', [['GET', {}]])).toEqual([200, [error('argument')]]);
+});
+
+test('GET / is a health check, which needs no token', async () => {
+  const { server } = await startRestServer({ password: 'secret' });
+  const statusOf = async (method: string) => (await fetch(server.rest.url, { method })).status;
+  expect(await Promise.all(['GET', 'HEAD', 'POST'].map(statusOf))).toEqual([200, 200, 401]);
+  await server.call('REPLICAOF', '127.0.0.1', await freePort());
+  expect(await statusOf('GET')).toBe(503);
+});
+
+test("a script may have Upstash's options", async () => {
+  const { redis } = await startRestServer();
+  expect(await redis.eval('#!lua script_name=lock flags=allow-key-locking\nreturn 1', [], [])).toBe(1);
+});
+
 test('concurrent requests get their own replies, also beside one that is too large', async () => {
   const { server, send } = await startRestServer();
   await server.call('SETRANGE', 'large', 16 * MB, 'x');
@@ -200,6 +228,7 @@ test('a standalone server keeps what it has acknowledged', async () => {
   onTestFinished(() => server.kill());
   const send = restClient({ url: `http://127.0.0.1:${port}`, token: 'any' });
   expect(await send('/incr/n')).toEqual([200, { result: 1 }]);
+  expect(server.log).toContain('rest-port accepts any token');
   await server.restart({ crash: true });
   expect(await send('/incr/n')).toEqual([200, { result: 2 }]);
   await expect(startRestServer({ 'rest-port': port })).rejects.toThrow(`port ${port} (rest)`);

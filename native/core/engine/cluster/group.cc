@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/waits.h"
 #include "state/core.h"
 #include "state/messaging/pubsub.h"
 
@@ -23,11 +24,12 @@ bool awaits_sentinel_events(const Client& c) {
          });
 }
 
-void dismiss_clients(Core& core) {
-  std::vector<Client*> waiting;
+void dismiss_clients(Core& core, Waits& waits) {
+  std::vector<Client*> waiting, refused;
   for (const auto& [id, c] : core.clients) {
     // A command such as SHUTDOWN or GROUP LEAVE may have caused the demotion, and has yet to be answered.
     if (c->last_command == nullptr || c->blocked == Blocked::kTask || awaits_sentinel_events(*c)) continue;
+    if (c->blocked == Blocked::kKeys && is_rest_link(core, *c)) refused.push_back(c);
     if (!dismiss_from_group(core, *c)) continue;
     if (c->waiting()) {
       waiting.push_back(c);
@@ -36,19 +38,24 @@ void dismiss_clients(Core& core) {
     }
   }
   for (Client* c : waiting) core.hooks->close(*c);
+  for (Client* c : refused) waits.reject(*c, kNotServing);
 }
 
 }  // namespace
 
+bool is_rest_link(const Core& core, const Client& c) { return is_in_group(core) && c.name == "kvasir-rest"; }
+
 bool dismiss_from_group(const Core& core, Client& c) {
   const bool replicates = c.flags.replica || c.flags.primary;
-  if (!is_in_group(core) || replicates || c.flags.fake || c.flags.capa_redirect || is_embedder(c))
+  if (!is_in_group(core) || replicates || c.flags.fake || c.flags.capa_redirect || is_embedder(c) ||
+      is_rest_link(core, c))
     return false;
   c.flags.close_after_reply = true;
   return true;
 }
 
 GroupRoute route_in_group(const Core& core, const Client& c, uint64_t flags) {
+  if (is_rest_link(core, c)) return (flags & kCmdNoAuth) != 0 ? GroupRoute::kHere : GroupRoute::kUnavailable;
   const ClusterMap& map = core.cluster;
   const bool may_write = (flags & (kCmdWrite | kCmdMayReplicate)) != 0;
   const bool reads = (flags & kCmdReadonly) != 0;
@@ -65,11 +72,11 @@ std::string group_redirect(const Core& core, const Client& c) {
   return "REDIRECT " + primary.of(c.over_tls(), c.over_ipv6());
 }
 
-void apply_group_state(Core& core, ClusterMap::State state) {
+void apply_group_state(Core& core, Waits& waits, ClusterMap::State state) {
   const bool led = leads_group(core);
   core.has_led_group |= led;
   core.cluster.set(std::move(state));
-  if (led && !leads_group(core)) dismiss_clients(core);
+  if (led && !leads_group(core)) dismiss_clients(core, waits);
 }
 
 }  // namespace kvasir

@@ -8,6 +8,8 @@
 
 namespace kvasir {
 
+class Waits;
+
 class Core;
 
 inline bool is_in_group(const Core& core) {
@@ -27,7 +29,16 @@ std::string group_redirect(const Core& core, const Client& c);
 // Closes a client of a group after its pending replies, because it looks for the primary only when its
 // connection ends. Returns false outside a group, and for a client that stays.
 bool dismiss_from_group(const Core& core, Client& c);
+
+// The command has not run. src/http/rest/failover.ts recognizes this text.
+inline constexpr const char* kNotServing =
+    "MASTERDOWN This node of a group does not serve data. See INFO group.";
+
+// A connection of some node's rest-port. It outlasts a demotion, and gets kNotServing for every command after
+// its login, which it then sends to the next primary. It is known by its name, because its user may not be
+// allowed to run CLIENT CAPA.
+bool is_rest_link(const Core& core, const Client& c);
 // Installs a new view of the group. A node that stops being the serving primary closes its clients.
-void apply_group_state(Core& core, ClusterMap::State state);
+void apply_group_state(Core& core, Waits& waits, ClusterMap::State state);
 
 }  // namespace kvasir
