@@ -215,3 +215,15 @@ test.each([
 ])('%j is refused', (values, message) => {
   expect(() => render(values)).toThrow(message);
 });
+
+test.each(['server', 'group'])("config.rest-port becomes a port of a %s's pods and Service", (mode) => {
+  const values = { mode, config: { 'rest-port': 8079 } };
+  const [, clients] = parseObjects(render(values)).filter(({ kind }) => kind === 'Service');
+  expect(clients.spec.ports).toContainEqual({ name: 'rest', port: 8079, targetPort: 'rest' });
+  expect(rendered(values, 'StatefulSet').spec.template.spec.containers[0].ports).toContainEqual({
+    name: 'rest',
+    containerPort: 8079,
+  });
+  expect(() => render({ ...values, mode: 'cluster' })).toThrow('needs the mode server or group');
+  expect(() => render({ ...values, service: { port: 8079 } })).toThrow('already use the port');
+});

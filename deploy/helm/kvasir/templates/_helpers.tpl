@@ -70,6 +70,10 @@ The values under "{{ $mode }}" have no effect with mode={{ $.Values.mode }}. {{ 
 {{- with get .Values.config "failover-sentinel-port" | int }}{{ . }}{{ end -}}
 {{- end -}}
 
+{{- define "kvasir.restPort" -}}
+{{- with get .Values.config "rest-port" | int }}{{ . }}{{ end -}}
+{{- end -}}
+
 {{- define "kvasir.secretName" -}}
 {{- .Values.auth.existingSecret | default (include "kvasir.name" .) | quote -}}
 {{- end -}}

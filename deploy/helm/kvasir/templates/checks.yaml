@@ -31,6 +31,13 @@
 {{- if has (include "kvasir.sentinelPort" .) (list "6379" "6380" "9121" "16379") }}
 {{- fail "The pods already use the port in config.failover-sentinel-port." }}
 {{- end }}
+{{- with include "kvasir.restPort" . }}
+{{- if eq $.Values.mode "cluster" }}
+{{- fail "config.rest-port needs the mode server or group." }}
+{{- else if has . (list "6379" "6380" "9121" "16379" "26379" (include "kvasir.sentinelPort" $) (get ($.Values.service | default dict) "port" | int | toString)) }}
+{{- fail "The pods or their Service already use the port in config.rest-port." }}
+{{- end }}
+{{- end }}
 
 {{- /* When Kubernetes refuses a StatefulSet, Helm has already changed the ConfigMap, so these checks come first. */}}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "kvasir.name" .) }}

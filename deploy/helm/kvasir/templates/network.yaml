@@ -36,6 +36,9 @@ spec:
     - { name: client, {{ $port }}, targetPort: client }
     {{- end }}
     - { name: http, port: 9121, targetPort: http }
+    {{- with include "kvasir.restPort" . }}
+    - { name: rest, port: {{ . }}, targetPort: rest }
+    {{- end }}
 ---
 # The console's requests must stay on one node.
 apiVersion: v1

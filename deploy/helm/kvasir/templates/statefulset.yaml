@@ -137,6 +137,9 @@ spec:
             - { name: bus, containerPort: 16379 }
             {{- end }}
             - { name: http, containerPort: 9121 }
+            {{- with include "kvasir.restPort" . }}
+            - { name: rest, containerPort: {{ . }} }
+            {{- end }}
           # Passes while the node loads or synchronizes. Only five minutes without any answer fail it.
           livenessProbe:
             httpGet: { path: /healthz, port: http, scheme: HTTP{{ if .Values.tls.existingSecret }}S{{ end }} }
