@@ -7,6 +7,7 @@ import { parseBindAddress } from '../config/bind-address.js';
 import type { Config } from '../config/config.js';
 import { PrivateDirectory } from '../config/directory.js';
 import { checkDescriptor } from '../native/descriptors.js';
+import { SHARE_ONE_SERVER } from '../server/rdb-lock.js';
 import { Server, type StartOptions } from '../server/server.js';
 import { configureEmbedded, type DirectiveLine, type EmbeddedSetup } from './options.js';
 import { type ClockSetting, SYSTEM_CLOCK } from './testing/clock-setting.js';
@@ -150,7 +151,10 @@ export class LocalInstance implements Instance {
    */
   #withWarnings(error: Error): Error {
     if (!(error instanceof ServerError)) return error;
-    return new ServerError(error.code, [error.message, ...this.#warnings].join('\n  '));
+    const remedies = this.#warnings.some((text) => text.startsWith('Another server is using'))
+      ? [SHARE_ONE_SERVER]
+      : [];
+    return new ServerError(error.code, [error.message, ...this.#warnings, ...remedies].join('\n  '));
   }
 }
 

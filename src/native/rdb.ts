@@ -111,6 +111,9 @@ export type ReplicationFields = Required<
 >;
 
 export interface RdbBinding {
+  /** Locks the file as an AOF is locked, instead of any other. False: another server has the lock. */
+  lock(directory: string, dbfilename: string): boolean;
+  unlock(): void;
   /** Blocks until all databases are written and synced. */
   saveNow(path: string, how: SaveFileOptions): SaveFailure | undefined;
   /** Starts a background save and returns its number. `saved` or `save-failed` reports its end. */

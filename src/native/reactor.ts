@@ -21,6 +21,9 @@ export interface ReactorBinding {
   listenTcp(host: string, port: Int, backlog: Int, mptcp: boolean, mark: number, tls: boolean): ListenResult;
   listenUnix(path: string, mode: Int, group: string, backlog: Int): ListenResult;
   closeListeners(kind: ListenerKind): void;
+  /** Keeps a free port for a listener of Node, which cannot open one at once. Returns it, or a negated errno. */
+  reservePort(): Int;
+  releasePort(): void;
   /** Connects a client that may run every command. Returns its end of a socket pair, or a negated errno. */
   connectLocal(): Int;
   /** Identifies a client in the log; '' if it has disconnected. */

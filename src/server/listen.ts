@@ -88,13 +88,6 @@ function bindConfigured(deps: ListenDependencies, kind: TcpKind): boolean {
   return port !== 0 && bindPort(deps, kind, port).bound > 0;
 }
 
-/** Finds a free port at once, which Node cannot do. Call it before openListeners(). */
-export function findFreePort(deps: ListenDependencies): number {
-  const { port } = bindPort(deps, 'tcp', 0);
-  deps.native.reactor.closeListeners('tcp');
-  return port;
-}
-
 /** Listens on a port that the system chooses, which becomes the value of `port`. */
 function bindEphemeral(deps: ListenDependencies): boolean {
   deps.native.reactor.closeListeners('tcp');

@@ -63,6 +63,7 @@ export async function startRest(
     stop();
     throw error;
   }
+  if (!server.ended) server.native.reactor.releasePort();
   config.onChange((names) => {
     if (names.includes('bind')) listeners.rebind();
   });

@@ -22,6 +22,7 @@ import type { ShutdownFlags } from '../config/shutdown-flags.js';
 import type { Group } from '../group/group.js';
 import type { ServerContext } from '../handlers/context.js';
 import type { NativeServer } from '../native/addon.js';
+import { checkDescriptor } from '../native/descriptors.js';
 import { dispatchEvent, type EventHandlers, type NativeEvent } from '../native/events.js';
 import { beginSnapshot } from '../node/server-host.js';
 import { SharedUsers } from '../node/shared-users.js';
@@ -39,9 +40,10 @@ import { disownData } from './former-member.js';
 import { seedHashes } from './hash-seed.js';
 import type { ServerHost } from './host.js';
 import { endAbandonedImportMode } from './import-mode.js';
-import { closeListeners, findFreePort, openClusterBus, openListeners } from './listen.js';
+import { closeListeners, openClusterBus, openListeners } from './listen.js';
 import { Loop } from './loop.js';
 import { followConfig, pushIoThreads } from './native-settings.js';
+import { lockRdbFile } from './rdb-lock.js';
 import { Shutdown } from './shutdown.js';
 import { openTier } from './tier.js';
 import { Tls } from './tls.js';
@@ -222,6 +224,7 @@ export class Server implements ServerContext {
     // Not with the other settings, because the host applies server-cpulist after the constructor.
     pushIoThreads(this.native, this.config);
     const { config, log } = this;
+    if (!this.#host.ownsProcess) lockRdbFile(config, this.native);
     if (config.str('failover-group') !== '') await this.#createGroup(ephemeralPort);
     // The controller's file may have shared users although the parameter is off.
     this.users.check();
@@ -229,7 +232,8 @@ export class Server implements ServerContext {
     // Starts before the client listeners, because there must be no await between opening those and starting the load.
     if (this.ended) return;
     const isRestLate = restPort !== undefined && config.int('rest-port') === 0;
-    if (isRestLate) config.assign('rest-port', `${restPort || findFreePort(this)}`);
+    if (isRestLate)
+      config.assign('rest-port', `${restPort || checkDescriptor(this.native.reactor.reservePort(), 'bind')}`);
     const httpStarted = this.#startHttpServices(ephemeralPort);
     if (this.#httpServices.length > (isRestLate ? 1 : 0)) await httpStarted;
     if (this.ended) return;
@@ -306,6 +310,8 @@ export class Server implements ServerContext {
     this.#state = 'ended';
     this.#resolveStopped(this.#release().then(() => error));
     this.native.reactor.halt();
+    this.native.rdb.unlock();
+    this.native.reactor.releasePort();
     if (this.programs.execution.running !== null) this.#abandonScript();
     if (error !== null) (this.cluster ?? this.group)?.close();
   }

@@ -1,8 +1,9 @@
 /** The package in Next.js, Bun and Deno, as npm has them. */
 import { cpSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { beforeAll, expect, test } from 'vitest';
+import { beforeAll, beforeEach, expect, test } from 'vitest';
 import { packageRoot } from '../../src/base/package-root.js';
+import { codeBlocks, readPage } from '../docs/pages.js';
 import { freePort } from '../support/kvasir.js';
 import { ToolProcess, temporaryDirectory } from '../support/tool-process.js';
 import { QUIET_INSTALL, run } from './programs.js';
@@ -42,6 +43,24 @@ function installKvasir(addonPath: string): void {
 const PREBUILT = `prebuilds/linux-${process.arch}/kvasir.glibc.node`;
 const COMPILED = 'build/Release/kvasir.node';
 
+async function buildAndServe(bundler: string, port: number): Promise<void> {
+  const config = { output: 'standalone', serverExternalPackages: ['kvasir'], outputFileTracingRoot: project };
+  write('next.config.mjs', `export default ${JSON.stringify(config)};`);
+  await run(project, ['node_modules/.bin/next', 'build', bundler], ENV);
+  const deployed = temporaryDirectory();
+  cpSync(join(project, '.next/standalone'), deployed, { recursive: true, verbatimSymlinks: true });
+  const next = new ToolProcess([process.execPath, join(deployed, 'server.js')], {
+    ...ENV,
+    PORT: `${port}`,
+    HOSTNAME: '127.0.0.1',
+  });
+  await next.printed('Ready');
+}
+
+beforeEach(() => {
+  for (const folder of ['.next', 'app']) rmSync(join(project, folder), { recursive: true, force: true });
+});
+
 beforeAll(async () => {
   write('package.json', JSON.stringify({ private: true, dependencies: TOOLS }));
   await run(project, ['npm', 'install', '--ignore-scripts', ...QUIET_INSTALL]);
@@ -69,8 +88,6 @@ test.each([
   ['--webpack', COMPILED],
 ])("Next.js's standalone output of %s has %s, the worker and the console", async (bundler, addonPath) => {
   installKvasir(addonPath);
-  const config = { output: 'standalone', serverExternalPackages: ['kvasir'], outputFileTracingRoot: project };
-  write('next.config.mjs', `export default ${JSON.stringify(config)};`);
   const [port, consolePort] = [await freePort(), await freePort()];
   write(
     'app/ping/route.js',
@@ -81,16 +98,32 @@ test.each([
       return Response.json(await Promise.all(servers.map((one) => one.listen().then(() => one.call('PING'), String))));
     }`,
   );
-  rmSync(join(project, '.next'), { recursive: true, force: true });
-  await run(project, ['node_modules/.bin/next', 'build', bundler], ENV);
-  const deployed = temporaryDirectory();
-  cpSync(join(project, '.next/standalone'), deployed, { recursive: true, verbatimSymlinks: true });
-  const next = new ToolProcess([process.execPath, join(deployed, 'server.js')], {
-    ...ENV,
-    PORT: `${port}`,
-    HOSTNAME: '127.0.0.1',
-  });
-  await next.printed('Ready');
+  await buildAndServe(bundler, port);
   expect(await (await fetch(`http://127.0.0.1:${port}/ping`)).text()).toBe('["PONG","PONG"]');
   expect((await fetch(`http://127.0.0.1:${consolePort}/`)).status).toBe(200);
+});
+
+test("Next.js's routes and pages share the guide's server, and are refused one each", async () => {
+  installKvasir(PREBUILT);
+  const guide = codeBlocks(readPage('docs/guides/embedding.md'), 'js').find((text) =>
+    text.includes('globalThis'),
+  )!;
+  write('app/shared.js', guide);
+  write('app/own.js', `let own; ${guide.replace('globalThis.kv', 'own').replace("'data'", "'own'")}`);
+  const head = `import { kv as shared } from '../shared.js';
+    import { kv as own } from '../own.js';
+    export const dynamic = 'force-dynamic';
+    const count = (kv) => kv().then((server) => server.call('INCR', 'n'), String);
+    const counts = async () => 'shared ' + (await count(shared)) + ', own ' + (await count(own));`;
+  write('app/route/route.js', `${head} export const GET = async () => new Response(await counts());`);
+  write(
+    'app/shown/page.js',
+    `${head} export default async function Page() { return <p>{await counts()}</p>; }`,
+  );
+  write('app/layout.js', 'export default ({ children }) => <html><body>{children}</body></html>;');
+  const port = await freePort();
+  await buildAndServe('--turbopack', port);
+  const read = async (path: string) => (await fetch(`http://127.0.0.1:${port}/${path}`)).text();
+  expect(await read('route')).toBe('shared 1, own 1');
+  expect(await read('shown')).toMatch(/shared 2, own .*Another embedded server.*globalThis/);
 });

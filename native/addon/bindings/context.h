@@ -15,6 +15,7 @@
 #include "../emergency_log.h"
 #include "../tls_contexts.h"
 #include "base/system/file_lock.h"
+#include "base/system/reserved_port.h"
 #include "engine/engine.h"
 #include "engine/persistence/aof_loader.h"
 #include "engine/scripting/rehearsal.h"
@@ -52,6 +53,8 @@ struct BindingState {
   std::unique_ptr<Rehearsal> dry_run;  // while a debugged script's changes are to be undone
   FileLock cluster_lock;
   AofLock aof_lock;
+  AofLock rdb_lock;
+  ReservedPort reserved_port;
   EmergencyLog emergency_log;
   bool reports_turns = false;
   size_t startup_memory = 0;  // used_memory() of the empty server

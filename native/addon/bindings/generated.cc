@@ -1783,6 +1783,8 @@ constexpr Method<BindingContext> kParametersBinding[] = {
 };
 
 constexpr Method<BindingContext> kRdbBinding[] = {
+  {"lock", invoke_method<&RdbBinding::lock>},
+  {"unlock", invoke_method<&RdbBinding::unlock>},
   {"saveNow", invoke_method<&RdbBinding::save_now>},
   {"beginSave", invoke_method<&RdbBinding::begin_save>},
   {"beginSync", invoke_method<&RdbBinding::begin_sync>},
@@ -1800,6 +1802,8 @@ constexpr Method<BindingContext> kReactorBinding[] = {
   {"listenTcp", invoke_method<&ReactorBinding::listen_tcp>},
   {"listenUnix", invoke_method<&ReactorBinding::listen_unix>},
   {"closeListeners", invoke_method<&ReactorBinding::close_listeners>},
+  {"reservePort", invoke_method<&ReactorBinding::reserve_port>},
+  {"releasePort", invoke_method<&ReactorBinding::release_port>},
   {"connectLocal", invoke_method<&ReactorBinding::connect_local>},
   {"describeClient", invoke_method<&ReactorBinding::describe_client>},
   {"cron", invoke_method<&ReactorBinding::cron>},

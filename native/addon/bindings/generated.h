@@ -555,6 +555,8 @@ struct LoadStats {
 };
 
 struct RdbBinding : BindingContext {
+  bool lock(const std::string& directory, const std::string& dbfilename);
+  void unlock();
   std::optional<SaveFailure> save_now(const std::string& path, const SaveFileOptions& how);
   std::variant<int, SaveFailure> begin_save(const std::string& path, const SaveFileOptions& how);
   std::variant<int, SaveFailure> begin_sync(const std::vector<uint64_t>& replicas, const SaveFileOptions& how);
@@ -580,6 +582,8 @@ struct ReactorBinding : BindingContext {
   ListenResult listen_tcp(const std::string& host, int port, int backlog, bool mptcp, int64_t mark, bool tls);
   ListenResult listen_unix(const std::string& path, int mode, const std::string& group, int backlog);
   void close_listeners(const ListenerKind& kind);
+  int reserve_port();
+  void release_port();
   int connect_local();
   std::string describe_client(uint64_t client);
   void cron(int64_t hz);

@@ -245,4 +245,11 @@ LoadStats RdbBinding::loading() {
           .refusal = p.refusal};
 }
 
+bool RdbBinding::lock(const std::string& directory, const std::string& dbfilename) {
+  kept.rdb_lock.release();
+  return kept.rdb_lock.acquire(directory, dbfilename) != AofLock::Result::kBusy;
+}
+
+void RdbBinding::unlock() { kept.rdb_lock.release(); }
+
 }  // namespace kvasir::js

@@ -29,6 +29,10 @@ ListenResult ReactorBinding::listen_unix(const std::string& path, int mode, cons
 
 void ReactorBinding::close_listeners(const ListenerKind& kind) { reactor.listeners().close(kind); }
 
+int ReactorBinding::reserve_port() { return kept.reserved_port.take(); }
+
+void ReactorBinding::release_port() { kept.reserved_port.release(); }
+
 int ReactorBinding::connect_local() { return reactor.connections().connect_local(); }
 
 std::string ReactorBinding::describe_client(uint64_t client) {

@@ -76,7 +76,7 @@ describe('options', () => {
   test('relative paths start at dir, and each server has its own log', async () => {
     writeFileSync(join(dir, 'more.conf'), 'logfile a.log\nloglevel notice\nunixsocket s.sock\nport 0\n');
     const a = await start({ dir, include: 'more.conf' });
-    await start({ dir, logfile: 'b.log', loglevel: 'notice', 'log-format': 'json' });
+    await start({ dir, dbfilename: 'b.rdb', logfile: 'b.log', loglevel: 'notice', 'log-format': 'json' });
     expect(a.url).toBe(`unix://${dir}/s.sock`);
     expect(readdirSync(dir).sort()).toEqual(['a.log', 'b.log', 'more.conf', 's.sock']);
     expect(readFileSync(join(dir, 'a.log'), 'utf8')).toMatch(/\* Ready to accept connections unix\n$/);
@@ -158,7 +158,7 @@ describe('files', () => {
     );
     await expect.poll(() => readdirSync(dir).sort()).toEqual(names);
     for (const dbfilename of names)
-      expect(await (await start({ dir, dbfilename })).call('GET', 'k')).toBe(dbfilename);
+      expect(await (await start({ dir, dbfilename, save: '' })).call('GET', 'k')).toBe(dbfilename);
   });
 
   test('without file options, replication writes no file and SAVE only a temporary one', async () => {
