@@ -27,6 +27,8 @@ export interface LoadedData {
   readonly outdatedAt: number | null;
   /** The files are there, and have every write that the last process acknowledged. */
   readonly intact: boolean;
+  /** The data come from the AOF that the last process wrote while it served. */
+  readonly isFromAof: boolean;
 }
 
 interface DataFilesDependencies {
@@ -149,7 +151,10 @@ export class DataFiles {
     const intact = complete && found;
     const least = Number(config.bool('durable-replication') && !isControlled() && found);
     if (intact) this.#leastOffset = least;
-    return { outdatedAt: complete ? null : Math.max(least, this.#loadedOffset), intact };
+    // An AOF without keys may have the last deletions. Or an earlier start has created it, which left no record.
+    const wasEmptied = this.#durability !== null && !config.bool('durable-replication');
+    const isFromAof = aof.foundAtStart && (found || wasEmptied);
+    return { outdatedAt: complete ? null : Math.max(least, this.#loadedOffset), intact, isFromAof };
   }
 
   /** A replica has not synchronized yet, or a restarted primary has not compared offsets yet. */

@@ -119,6 +119,8 @@ export const MessageFlag = {
   /** Requests a vote even though the primary may be up. */
   forceAck: 2,
   extensions: 4,
+  /** The sender is a replica that has not synchronized since its start, so its offset is that of a file. */
+  offsetFromFile: 1 << 19,
   /** The sender has durable-replication on, and is ready to change to the controller. */
   wantsController: 1 << 20,
   /**

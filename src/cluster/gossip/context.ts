@@ -77,8 +77,10 @@ export class BusContext implements ClusterView {
   leaseUntil = Number.POSITIVE_INFINITY;
   /** We are a primary whose replicas may have newer data: see recovery.ts. */
   recovering = false;
-  /** While recovering, the replication offset of the loaded data. */
+  /** The replication offset of the data that were loaded at the start. */
   loadedOffset = 0;
+  /** Those data come from an AOF, which gives no offset. */
+  hasLoadedAof = false;
   /** See ClusterBus.frozen. */
   frozen = false;
   /** When any node last answered a ping of ours. */
@@ -159,6 +161,11 @@ export class BusContext implements ClusterView {
   /** Our current replication offset, or the one that another node last reported. */
   offsetOf(node: ClusterNode): number {
     return node === this.myself ? this.world.offset() : node.offset;
+  }
+
+  /** While recovering. An AOF lacks at most its last seconds, whereas a replica's RDB file may have any age. */
+  hasNewerData(replica: ClusterNode): boolean {
+    return replica.offset > this.loadedOffset && !(this.hasLoadedAof && replica.isOffsetFromFile);
   }
 
   /** A replica that has failed, or has no data yet, is of no use to a client. */

@@ -431,7 +431,9 @@ export class ClusterBus {
    * Reconciles keys and slots after the data set has loaded. `outdatedAt`: the replication offset of the
    * loaded data if they may lack writes, otherwise null.
    */
-  loaded(outdatedAt: number | null = null): void {
+  loaded(outdatedAt: number | null = null, isFromAof = false): void {
+    this.#context.loadedOffset = this.#context.world.offset();
+    this.#context.hasLoadedAof = isFromAof;
     if (outdatedAt !== null) this.#recovery.begin(outdatedAt);
     this.#roles.verifySlots();
   }

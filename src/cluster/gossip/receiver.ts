@@ -212,6 +212,7 @@ export class Receiver {
       parts.failover.overtaken(sender);
     }
     sender.offset = header.offset;
+    sender.isOffsetFromFile = (header.messageFlags & MessageFlag.offsetFromFile) !== 0;
     parts.manual.recordPausedOffset(sender, header);
   }
 

@@ -390,9 +390,16 @@ export class Sender {
    * that the replica does not wait for more writes (recovery.ts).
    */
   get #offset(): number {
-    const { recovering, loadedOffset, manual, world } = this.context;
-    const theirs = manual.replica?.offset ?? 0;
-    return recovering && theirs > loadedOffset ? theirs : world.offset();
+    const { recovering, manual, world } = this.context;
+    const { replica } = manual;
+    return recovering && replica !== null && this.context.hasNewerData(replica)
+      ? replica.offset
+      : world.offset();
+  }
+
+  #isFromFile(offset: number): boolean {
+    const { loadedOffset, myself, world } = this.context;
+    return offset > 0 && offset <= loadedOffset && myself.isReplica && world.dataAge() === Infinity;
   }
 
   /** A replica sends its primary's slots and epoch. */
@@ -407,10 +414,11 @@ export class Sender {
     const { myself, settings, slots } = context;
     const shown = (myself.isReplica ? myself.primary : null) ?? myself;
     const audience = this.#audience(receiver);
+    const offset = this.#offset;
     writeHeader(target, type, length, {
       currentEpoch: context.currentEpoch,
       configEpoch: shown.configEpoch,
-      offset: this.#offset,
+      offset,
       sender: myself.id,
       slots:
         shown === myself ? { writeTo: (bytes, at) => slots.writeClaims(bytes, at, audience) } : shown.slots,
@@ -423,6 +431,7 @@ export class Sender {
       state: context.up ? 0 : 1,
       messageFlags:
         flags |
+        (this.#isFromFile(offset) ? MessageFlag.offsetFromFile : 0) |
         (myself.wantsController ? MessageFlag.wantsController : 0) |
         (this.#stoppedForReplica ? MessageFlag.paused : 0) |
         (slots.withholdsFrom(audience) ? MessageFlag.withholds : 0),

@@ -104,9 +104,9 @@ export class GossipTopology implements Topology {
     this.bus.configured(settings);
   }
 
-  loaded({ outdatedAt }: LoadedData): void {
+  loaded({ outdatedAt, isFromAof }: LoadedData): void {
     this.#isLoaded = true;
-    this.bus.loaded(outdatedAt);
+    this.bus.loaded(outdatedAt, isFromAof);
   }
 
   tick(skipped: number): void {

@@ -75,6 +75,8 @@ export class ClusterNode {
   connectAttempt = 0;
   inboundFreed: number;
   offset = 0;
+  /** Its last message had MessageFlag.offsetFromFile. */
+  isOffsetFromFile = false;
   /**
    * Its cluster-replica-priority, as last reported. Not in nodes.conf: older releases refuse unknown fields.
    */

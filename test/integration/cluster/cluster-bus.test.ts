@@ -1,5 +1,5 @@
 /** Commands that change a node's place in the cluster, its ports or its nodes.conf. */
-import { mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import { addReplica, type Member, nodesOf, startMember, up } from '../../support/cluster.js';
@@ -108,3 +108,32 @@ test('a primary that saved under another dbfilename hands over to its replica', 
   await primary.server.restart();
   await expect.poll(() => replica.client.send('GET', 'key'), { timeout: 60_000 }).toBe('value');
 });
+
+test.each(['yes', 'no'])(
+  "after a power loss, the old RDB file of a replica with appendonly %s does not replace the primary's AOF",
+  { timeout: 120_000 },
+  async (appendonly) => {
+    const options = ['--save', '3600 1', '--cluster-node-timeout', '15000', '--appendonly'];
+    const [primary, replica] = await Promise.all([start(...options, 'yes'), start(...options, appendonly)]);
+    await primary.client.send('CLUSTER', 'ADDSLOTSRANGE', 0, 16383);
+    await addReplica(replica, primary);
+    await linked(replica.client);
+    await up(members);
+    await expect.poll(() => nodesOf(primary)).toContain(`slave ${primary.id}`);
+    await primary.client.send('SET', 'old', 1);
+    await primary.client.send('WAIT', 1, 0);
+    await replica.client.send('SAVE');
+    await primary.client.send('SET', 'new', 1);
+    for (const { server } of members) process.kill(server.pid, 'SIGKILL');
+    for (const { server } of members) await server.exit();
+    const path = join(primary.server.directory, 'nodes.conf');
+    writeFileSync(path, readFileSync(path, 'latin1').replace(/aof-written:\S+/, 'aof-written:another-boot'));
+    rmSync(join(replica.server.directory, 'appendonlydir'), { recursive: true, force: true });
+    for (const { server } of [replica, primary]) await server.restart({ crash: true });
+    await primary.server.logged(/No replica has newer data/);
+    for (const { server } of members) {
+      const client = await server.connect();
+      await expect.poll(() => client.send('DBSIZE')).toBe(2);
+    }
+  },
+);

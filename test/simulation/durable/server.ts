@@ -368,6 +368,6 @@ export class SimServer implements Endpoint {
     this.shard.loaded('incomplete', host.group !== null && nodesConf !== null);
     replication.suspend();
     this.migrations.restored();
-    plane.loaded({ outdatedAt: replication.offset, intact: false });
+    plane.loaded({ outdatedAt: replication.offset, intact: false, isFromAof: false });
   }
 }

@@ -134,6 +134,18 @@ describe('under gossip', () => {
     expect([files.offset, files.filePosition()!.replicationId]).toEqual([95, 'shared']);
   });
 
+  test.each([
+    ['with keys', null, true, true, true],
+    ['whose keys were deleted', SYNCED, true, false, true],
+    ['that an earlier start has created', null, true, false, false],
+    ['that is missing', SYNCED, false, true, false],
+  ])("whether an AOF %s beats a replica's file", (_, saved, isFound, hasKeys, wins) => {
+    const { state, files } = gossiping(saved);
+    state.aof.foundAtStart = isFound;
+    state.hasKeys = hasKeys;
+    expect(files.assessLoad().isFromAof).toBe(wins);
+  });
+
   test.each([OTHER_SHARD, null])("another shard's offset is not reported (saved: %s)", (saved) => {
     const { state, files } = gossiping(saved);
     state.replication.clusterOffset = 90;

@@ -67,7 +67,7 @@ export class Recovery {
       if (waits && !candidates.every(hasReported)) return;
     }
     const [best] = candidates
-      .filter((node) => node.offset > context.loadedOffset)
+      .filter((node) => context.hasNewerData(node))
       .sort((a, b) => Number(hasReported(b)) - Number(hasReported(a)) || b.offset - a.offset);
     if (best !== undefined) this.#handOver(best);
     else if (this.#phase === 'inquiry' && candidates.every(hasReported)) this.#serve(null);
