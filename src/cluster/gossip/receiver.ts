@@ -248,16 +248,18 @@ export class Receiver {
     if (sender === null) return;
     if (message.type === MessageType.ping) parts.manual.checkStillPaused(sender, header);
     sender.withholds = (header.messageFlags & MessageFlag.withholds) !== 0;
-    const wasReplica = sender.isReplica;
+    const { isReplica: wasReplica, primary: former } = sender;
     if (header.replicaOf === null) {
       if (wasReplica && this.#shardIsUnclear(message, header)) return;
       if (wasReplica) parts.failover.promoted(sender, header.configEpoch);
-      const former = sender.primary;
       parts.roles.setAsPrimary(sender);
       if (former !== null) this.#checkLeftShard(sender, former, message, header);
     } else if (!this.#isReplica(sender, header, header.replicaOf)) {
       return;
     }
+    // A node announces a new role on the link that it opened. This answer on ours may be older, and have undone that.
+    if (sender.primary !== former && link === sender.link && sender.inbound !== null)
+      parts.sender.ping(link, MessageType.ping);
     this.#slots(link, sender, header, wasReplica);
     if (context.myself.isPrimary && sender.isPrimary && header.configEpoch === context.myself.configEpoch) {
       parts.roles.resolveCollision(sender);

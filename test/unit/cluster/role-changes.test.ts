@@ -96,3 +96,24 @@ test('votes for a manual failover that has timed out do not count after a later 
   expect(harness.node('a').failed).toBe(true);
   expect(harness.myself.isReplica).toBe(true);
 });
+
+test.each([
+  ['REPLICATE on a primary', null, id('b')],
+  ['REPLICATE on a replica', id('a'), id('b')],
+  ['REPLICATE NO ONE', id('a'), null],
+])('a late PONG that undoes %s is checked by a ping', (_, before, after) => {
+  const harness = Harness.up('c', CLUSTER, { nodeTimeout: 15_000 });
+  const role = (replicaOf: string | null) => ({
+    replicaOf,
+    slots: new SlotSet(),
+    extensions: { shardId: replicaOf ?? id('9') },
+  });
+  harness.receiveInbound('r', MessageType.pong, role(before));
+  harness.receiveInbound('r', MessageType.pong, role(after));
+  expect(harness.sentTo('r')).toEqual([]);
+  harness.receive('r', MessageType.pong, role(before));
+  let pings = 0;
+  while (harness.sentTo('r').includes('ping') && ++pings < 9)
+    harness.receive('r', MessageType.pong, role(after));
+  expect([harness.node('r').primary?.id ?? null, pings]).toEqual([after, 2]);
+});
