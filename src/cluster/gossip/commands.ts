@@ -8,7 +8,7 @@ import { MAX_ASSIGNED_EPOCH } from '../../controller/metadata/state.js';
 import { ClusterNode } from '../view/node.js';
 import { checkOpenSlot, type SetSlot } from '../view/open-slots.js';
 import { ranges } from '../view/slot-set.js';
-import type { BusContext } from './context.js';
+import { type BusContext, sameShard } from './context.js';
 import type { ManualSteps } from './failover/manual.js';
 import { RECOVERING } from './failover/recovery.js';
 import type { Roles } from './failover/roles.js';
@@ -190,11 +190,22 @@ export class Commands {
         );
       }
     }
-    if ((node !== myself && node !== myself.primary) || !table.importing.delete(slot)) return;
-    if (node !== myself) return;
-    context.slots.serve([[slot, slot]]);
+    const source = table.importing.get(slot);
+    if ((node !== myself && node !== myself.primary) || source === undefined) return;
+    table.importing.delete(slot);
+    if (node === myself) this.#announceImport(slot, source);
+  }
+
+  #announceImport(slot: number, source: ClusterNode): void {
+    const { context, parts } = this;
     // No other node has agreed to this epoch. If another one picks the same, collision resolution separates them.
-    if (context.bumpEpoch()) context.notice(`ConfigEpoch updated after importing slot ${slot}`);
+    if (context.bumpEpoch()) {
+      context.notice(`ConfigEpoch updated after importing slot ${slot}`);
+      return;
+    }
+    // A reshard moves hundreds of slots a second. Until the other shards know, the source redirects their clients.
+    parts.sender.broadcastPong((node) => sameShard(node, source) || sameShard(node, context.myself));
+    context.pendingWork.broadcastLater = true;
   }
 
   /** Replaces our open slots with those recorded in our primary's snapshot (native/core/persist/rdb/load_types.h). */

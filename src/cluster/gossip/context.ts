@@ -33,6 +33,8 @@ export interface PendingWork {
   failover: boolean;
   manualFailover: boolean;
   broadcast: boolean;
+  /** A broadcast that waits until a second has passed since the last one. */
+  broadcastLater: boolean;
   slots: boolean;
 }
 
@@ -279,6 +281,7 @@ export function noPendingWork(): PendingWork {
     failover: false,
     manualFailover: false,
     broadcast: false,
+    broadcastLater: false,
     slots: false,
   };
 }

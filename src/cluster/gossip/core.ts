@@ -49,6 +49,8 @@ const TICKS_PER_SECOND = 10;
 const MAX_NODES_SAVED_AT_ONCE = 32;
 /** The same limit for what messages say about other shards, which their senders repeat. */
 const MAX_NODES_SAVED_PER_MESSAGE = 8;
+/** See PendingWork.broadcastLater. */
+const BROADCAST_INTERVAL_MS = 1000;
 const SUPPORTED_FLAGS = Flag.extensions | Flag.lightPublish | Flag.lightModule;
 
 export class ClusterBus {
@@ -76,6 +78,7 @@ export class ClusterBus {
   #ticks = 0;
   #tickedAt = 0;
   #savedAtTick = 0;
+  #broadcastAt = 0;
 
   /** `saved` is null for a new node, which gets a random ID. nodes.conf is written at the first settle(). */
   constructor(world: BusWorld, settings: BusSettings, saved: SavedCluster | null) {
@@ -214,7 +217,8 @@ export class ClusterBus {
    */
   get idleTicks(): number {
     const { up, pendingWork, manual, myself, world, now } = this.#context;
-    if (!up || pendingWork.saveLater || manual.pending || !this.#doubtful.isIdle) return 0;
+    if (pendingWork.saveLater || pendingWork.broadcastLater) return 0;
+    if (!up || manual.pending || !this.#doubtful.isIdle) return 0;
     if (!this.#rediscovery.isIdle || this.#sender.hasNewcomers || this.#lease.isDue(now + 1000)) return 0;
     if (myself.isReplica && (myself.primary?.failed || !world.replicates())) return 0;
     const until = this.#failures.idleUntil(now + 1000);
@@ -299,8 +303,12 @@ export class ClusterBus {
       this.#savedAtTick = this.#ticks;
       world.saveNodes(fsync);
     }
-    if (pendingWork.broadcast) {
-      pendingWork.broadcast = false;
+    if (
+      pendingWork.broadcast ||
+      (pendingWork.broadcastLater && world.now() - this.#broadcastAt >= BROADCAST_INTERVAL_MS)
+    ) {
+      pendingWork.broadcast = pendingWork.broadcastLater = false;
+      this.#broadcastAt = world.now();
       this.#sender.broadcastPong();
     }
   }
