@@ -300,6 +300,31 @@ TEST(the_end_waits_for_a_target_that_tells_how_far_it_is) {
   CHECK(exported.node.hooks.drained(7));
 }
 
+// Whether the pause begins with 1 MB unconfirmed, if the handshake and a probe took these times.
+bool pauses_with_bytes_in_flight(uint64_t handshake_us, uint64_t probe_us, uint64_t age_us = 0) {
+  Exported exported(2, "MARK");
+  SlotExports& exports = exported.exports;
+  Target& target = exported.target;
+  exports.applied(&target, places(target.taken()).at(0), mono_us() + probe_us);
+  for (int i = 0; i < 4; i++) {
+    exported.change(std::string(SlotExports::kCloseEnough, 'x'));
+    exports.run();
+    target.taken();
+  }
+  for (const uint64_t until_us = mono_us() + age_us; mono_us() <= until_us;) exports.run();
+  exports.await_low(&target, 0, handshake_us);
+  exports.run();
+  return exported.node.hooks.drained(7);
+}
+
+TEST(bytes_in_flight_on_a_long_path_do_not_delay_the_pause) {
+  constexpr uint64_t kHourUs = 3'600'000'000;
+  CHECK(pauses_with_bytes_in_flight(kHourUs, kHourUs));
+  // A near target that is slow, and a distant one that is behind.
+  CHECK(!pauses_with_bytes_in_flight(5000, kHourUs));
+  CHECK(!pauses_with_bytes_in_flight(20000, kHourUs, 20000));
+}
+
 TEST(the_last_changes_before_the_pause_ask_for_one_more_turn) {
   Exported exported(0, "m");
   exported.target.taken();

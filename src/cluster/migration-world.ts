@@ -110,7 +110,7 @@ export function migrationWorld(deps: MigrationDependencies): MigrationWorld {
     becomeClient: (link) => native.migration.convertLink(link),
     exportSlots: (client, slots, mark) => native.migration.beginExport(client, slots, mark),
     send: (client, bytes) => native.migration.send(client, bytes),
-    awaitDrain: (client, bytes) => native.migration.awaitDrain(client, bytes),
+    awaitDrain: (client, bytes, roundTripMs) => native.migration.awaitDrain(client, bytes, roundTripMs),
     applied: (client, place) => native.migration.setApplied(client, place),
     closeGate: (client) => native.migration.closeGate(client),
     endExport: (client) => native.migration.endExport(client),

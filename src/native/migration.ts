@@ -19,7 +19,7 @@ export interface MigrationBinding {
   beginExport(client: ClientId, slots: readonly Int[], mark: string): string;
   send(client: ClientId, bytes: string): void;
   /** Emits `export-drained` as soon as at most `bytes` remain to be sent. */
-  awaitDrain(client: ClientId, bytes: number): void;
+  awaitDrain(client: ClientId, bytes: number, roundTripMs: number): void;
   /** Records how far the target has applied the export. */
   setApplied(client: ClientId, position: number): void;
   /** Holds back writes to the exported slots for the handover. */

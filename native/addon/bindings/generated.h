@@ -352,7 +352,7 @@ struct MigrationBinding : BindingContext {
   uint64_t convert_link(int link);
   std::string begin_export(uint64_t client, const std::vector<int>& slots, const std::string& mark);
   void send(uint64_t client, const std::string& bytes);
-  void await_drain(uint64_t client, int64_t bytes);
+  void await_drain(uint64_t client, int64_t bytes, int64_t round_trip_ms);
   void set_applied(uint64_t client, int64_t position);
   void close_gate(uint64_t client);
   void end_export(uint64_t client);

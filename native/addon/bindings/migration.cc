@@ -67,8 +67,9 @@ void MigrationBinding::send(uint64_t client, const std::string& bytes) {
   if (Client* c = open_client(core, client)) engine.exports.send(c, bytes);
 }
 
-void MigrationBinding::await_drain(uint64_t client, int64_t bytes) {
-  if (Client* c = open_client(core, client)) engine.exports.await_low(c, bytes);
+void MigrationBinding::await_drain(uint64_t client, int64_t bytes, int64_t round_trip_ms) {
+  if (Client* c = open_client(core, client))
+    engine.exports.await_low(c, bytes, static_cast<uint64_t>(round_trip_ms) * 1000);
 }
 
 void MigrationBinding::set_applied(uint64_t client, int64_t position) {

@@ -39,6 +39,9 @@ export class ExportJob extends Job {
   /** From the AUTH option. Dropped once they have been sent. */
   #credentials: Credentials | null = null;
   #awaiting = false;
+  /** When ESTABLISH was sent, and how long its reply took. Later messages queue behind data. */
+  #establishSentAt = 0;
+  #roundTripMs = 0;
   /** The target has sent REQUEST-FAILOVER. */
   #requested = false;
   /** The client whose export must be ended in the native core, even if it has disconnected; 0: none. */
@@ -117,6 +120,7 @@ export class ExportJob extends Job {
     this.setState('sending-establish-command');
     const slots = this.ranges.flatMap(([first, last]) => [`${first}`, `${last}`]);
     const words = ['ESTABLISH', 'SOURCE', world.myId, 'NAME', this.name, 'SLOTSRANGE', ...slots];
+    this.#establishSentAt = world.now();
     world.write(this.link, syncSlots(...words));
     this.setState('reading-establish-response');
     world.listen(this.link);
@@ -142,6 +146,7 @@ export class ExportJob extends Job {
 
   #established(): void {
     const { world } = this;
+    this.#roundTripMs = world.now() - this.#establishSentAt;
     this.client = world.becomeClient(this.link);
     this.link = 0;
     if (this.client === 0) {
@@ -268,7 +273,7 @@ export class ExportJob extends Job {
     this.#blockedSince = null;
     if (this.#awaiting) return;
     this.#awaiting = true;
-    world.awaitDrain(this.client, world.maxFailoverBytes);
+    world.awaitDrain(this.client, world.maxFailoverBytes, this.#roundTripMs);
   }
 
   #offer(): string | null {

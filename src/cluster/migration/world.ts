@@ -131,9 +131,9 @@ export interface MigrationWorld extends MigrationBus {
   send(client: number, bytes: string): void;
   /**
    * Calls ExportJob.low() once at most `bytes` are pending and the target is not far behind. A negative
-   * `bytes` waives both conditions.
+   * `bytes` waives both conditions. Bytes that were sent within a long `roundTripMs` count as applied.
    */
-  awaitDrain(client: number, bytes: number): void;
+  awaitDrain(client: number, bytes: number, roundTripMs: number): void;
   /** The target has applied the export stream up to this position (PROBE in job.ts). */
   applied(client: number, place: number): void;
   /** Pauses writes to the export's slots. */

@@ -26,6 +26,9 @@ constexpr uint64_t kFreeUs = 5000;  // how long the gate stays open between clos
 // latest.
 constexpr uint64_t kMinAllowance = 16 << 10;
 constexpr uint64_t kAllowanceDivisor = 64;
+// With a shorter round trip, one hold of the writers is enough for all bytes in flight to be confirmed.
+constexpr uint64_t kLongPathUs = SlotExports::kLongestHoldUs / 2;
+constexpr size_t kMaxTimedProbes = 4096;                    // Valkey answers none
 constexpr std::string_view kProbeCapability = "kvasir-at";  // src/cluster/migration/job.ts, PROBE
 
 uint64_t headroom(uint64_t limit, uint64_t used) { return limit - std::min(limit, used); }
@@ -74,6 +77,11 @@ struct SlotExports::Job {
   uint64_t sent_after_probe = 0;  // `sent` just after that probe
   uint64_t applied = 0;           // the target has applied everything up to here
   bool answers_probes = false;    // the target answers probes, so it runs Kvasir
+  struct Probe {
+    uint64_t offset, sent_us;
+  };
+  std::deque<Probe> unanswered;
+  uint64_t round_trip_us = UINT64_MAX;  // the shortest that was seen
 
   bool gate = false;        // writes are postponed
   bool closing = false;     // held to drain the backlog for the write pause
@@ -147,6 +155,8 @@ struct SlotExports::Job {
   }
   void send_probe() {
     probe_offset = sent;
+    if (unanswered.size() == kMaxTimedProbes) unanswered.pop_front();
+    unanswered.push_back({probe_offset, mono_us()});
     std::string bytes;
     AofCommands out(&bytes);
     const std::string offset = std::to_string(probe_offset);
@@ -169,7 +179,15 @@ struct SlotExports::Job {
     return now_us - reached_us < SlotExports::kStallUs;
   }
   // The target's backlog in bytes.
-  [[nodiscard]] uint64_t backlog() const { return sent + queued - progress(); }
+  [[nodiscard]] uint64_t backlog(uint64_t now_us) const {
+    const uint64_t unconfirmed = sent + queued - progress();
+    if (!answers_probes || round_trip_us < kLongPathUs) return unconfirmed;
+    const auto recent = std::partition_point(unanswered.begin(), unanswered.end(), [&](const Probe& probe) {
+      return probe.sent_us + round_trip_us < now_us;
+    });
+    const uint64_t overdue = recent == unanswered.begin() ? 0 : std::prev(recent)->offset - applied;
+    return std::min<uint64_t>(unconfirmed, overdue + client->out.bytes() + queued);
+  }
 };
 
 SlotExports::SlotExports(Core* core, const Parts& parts) : core_(*core), parts_(parts) {}
@@ -213,19 +231,22 @@ void SlotExports::send(Client* client, Slice bytes) {
   }
 }
 
-void SlotExports::applied(const Client* client, uint64_t offset) {
+void SlotExports::applied(const Client* client, uint64_t offset, uint64_t now_us) {
   Job* const job = find(client);
   if (job == nullptr || offset > job->probe_offset || offset < job->applied) return;
   job->answers_probes = true;
   job->applied = offset;
+  for (auto& probes = job->unanswered; !probes.empty() && probes.front().offset <= offset; probes.pop_front())
+    job->round_trip_us = std::min(job->round_trip_us, now_us - probes.front().sent_us);
 }
 
-void SlotExports::await_low(Client* client, int64_t limit) {
+void SlotExports::await_low(Client* client, int64_t limit, uint64_t round_trip_us) {
   Job* const job = find(client);
   if (job == nullptr) return;
   job->awaiting_drain = true;
   job->reached_us = 0;
   job->limit = limit;
+  job->round_trip_us = std::min(job->round_trip_us, round_trip_us);
   job->reset_baseline();
 }
 
@@ -413,7 +434,7 @@ void SlotExports::update_gate(Job& job, uint64_t now_us) {
   const bool catching_up = ending && job.is_advancing(now_us);
   if (ending) {
     const uint64_t unsent = remaining(*job.client);
-    const uint64_t backlog = job.backlog();
+    const uint64_t backlog = job.backlog(now_us);
     const uint64_t limit = job.limit < 0 ? UINT64_MAX : static_cast<uint64_t>(job.limit);
     if (unsent <= limit && backlog <= std::max(limit, kCloseEnough)) {
       job.awaiting_drain = false;

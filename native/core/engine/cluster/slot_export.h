@@ -11,6 +11,9 @@
 // So the export includes progress probes with a byte offset, which a Kvasir target echoes when it reaches
 // them (CLUSTER SYNCSLOTS CAPA kvasir-at <offset>; Valkey ignores this).
 //
+// Over a long path, the bytes of the last round trip are unconfirmed however fast the target is. They do not
+// count as its backlog.
+//
 // To keep the target from falling behind forever, a gate (checked by Admission) postpones writes to the
 // slots. It has three states besides open:
 //
@@ -34,6 +37,7 @@
 #include <vector>
 
 #include "base/hashing/crc16.h"
+#include "base/system/clock.h"
 #include "keyspace/snapshot.h"
 
 namespace kvasir {
@@ -80,10 +84,11 @@ class SlotExports {
   // Sends bytes after everything that is queued, or at once if the client has no export yet.
   void send(Client* client, Slice bytes);
   // The target has answered a progress probe: it has applied everything up to offset `offset`.
-  void applied(const Client* client, uint64_t offset);
+  void applied(const Client* client, uint64_t offset, uint64_t now_us = mono_us());
   // Prepares for the write pause. Emits ExportDrainedEvent once, when at most `limit` bytes are unsent and
   // the target's known backlog is at most max(limit, kCloseEnough). A negative limit accepts any backlog.
-  void await_low(Client* client, int64_t limit);
+  // `round_trip_us`: the time that the target took to answer on the idle connection.
+  void await_low(Client* client, int64_t limit, uint64_t round_trip_us = 0);
   // Postpones writes to the export's slots until end().
   void close_gate(Client* client);
   // The client is being closed. A gate closed by close_gate() stays closed until end(), because the slots'
