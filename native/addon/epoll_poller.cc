@@ -46,6 +46,7 @@ struct Watch {
 class EpollHub : public std::enable_shared_from_this<EpollHub> {
  public:
   static std::shared_ptr<EpollHub> of(uv_loop_t* loop, bool owns_thread);
+  std::shared_ptr<EpollHub> for_auxiliary();
   ~EpollHub();
   EpollHub(uv_loop_t* loop, bool owns_thread);
   EpollHub(const EpollHub&) = delete;
@@ -60,8 +61,11 @@ class EpollHub : public std::enable_shared_from_this<EpollHub> {
   void remove(Watch* w);
   void ignore(Watch* w);
   void watch_parked(const EpollPoller* poller);
-  // Whether a single poller owns the thread, and so decides how the thread waits.
-  [[nodiscard]] bool alone() const { return owns_thread_ && pollers_.size() == 1; }
+  // Whether a single server owns the thread, and so decides how the thread waits.
+  [[nodiscard]] bool alone() const {
+    return owns_thread_ && (pollers_.size() == 1 ||
+                            (pollers_.size() == 2 && pollers_[1] != nullptr && pollers_[1]->auxiliary_));
+  }
   // Dispatches ready events without waiting, ignoring Node's loop. Must not be called during a dispatch.
   void poll() { dispatch(epoll_wait(epoll_, events_, kMaxEvents, 0)); }
   [[nodiscard]] uint64_t now_ms() const { return uv_now(loop_); }
@@ -88,10 +92,12 @@ class EpollHub : public std::enable_shared_from_this<EpollHub> {
   };
 
   void on_prepare();
+  void on_readable();
   // Runs turns until Node's loop has work.
   void run_owned();
   // Runs one turn and tells Node's loop when the next is due.
   void run_shared();
+  void set_timer();
   int timeout_ms(int ms);
   int wait(int ms);
   bool dispatch(int n);
@@ -104,6 +110,8 @@ class EpollHub : public std::enable_shared_from_this<EpollHub> {
   Handles* handles_;
   bool owns_thread_;
   bool readable_ = false;  // Node's loop has reported events in our set
+  bool runs_in_poll_phase_ = false;
+  std::weak_ptr<EpollHub> auxiliary_;
   BusyPoll busy_poll_;
   std::vector<EpollPoller*> pollers_;  // nullptr for one that has been destroyed
   std::vector<Watch*> removed_;        // freed once no pending event can refer to them
@@ -118,6 +126,18 @@ std::shared_ptr<EpollHub> EpollHub::of(uv_loop_t* loop, bool owns_thread) {
   if (!hub || hub->loop_ != loop) {
     hub = std::make_shared<EpollHub>(loop, owns_thread);
     current = hub;
+  }
+  return hub;
+}
+
+std::shared_ptr<EpollHub> EpollHub::for_auxiliary() {
+  if (owns_thread_) return shared_from_this();
+  std::shared_ptr<EpollHub> hub = auxiliary_.lock();
+  if (!hub) {
+    hub = std::make_shared<EpollHub>(loop_, false);
+    hub->runs_in_poll_phase_ = true;
+    uv_prepare_stop(&hub->handles_->prepare);
+    auxiliary_ = hub;
   }
   return hub;
 }
@@ -144,7 +164,7 @@ EpollHub::EpollHub(uv_loop_t* loop, bool owns_thread)
   if (epoll_ < 0 || uv_poll_init(loop, &handles_->poll, epoll_) != 0) return;
   handles_->adopt(&handles_->poll);
   uv_poll_start(&handles_->poll, UV_READABLE, [](uv_poll_t* h, int /*status*/, int /*events*/) {
-    static_cast<Handles*>(h->data)->hub->readable_ = true;
+    static_cast<Handles*>(h->data)->hub->on_readable();
   });
 }
 
@@ -274,9 +294,32 @@ void EpollHub::on_prepare() {
   }
 }
 
+void EpollHub::on_readable() {
+  if (!runs_in_poll_phase_) {
+    readable_ = true;
+    return;
+  }
+  const std::shared_ptr<EpollHub> alive = shared_from_this();
+  // Their sockets are edge-triggered, so each is reported once.
+  for (int n = kMaxEvents; n == kMaxEvents;) {
+    n = epoll_wait(epoll_, events_, kMaxEvents, 0);
+    dispatch(n);
+  }
+  run_turns(false);
+}
+
 void EpollHub::run_shared() {
   if (std::exchange(readable_, false)) poll();
   run_turns(true);
+  // The turns of each set may give the other one work, so both timers are set after all of them.
+  if (const std::shared_ptr<EpollHub> auxiliary = auxiliary_.lock()) {
+    auxiliary->run_turns(false);
+    auxiliary->set_timer();
+  }
+  set_timer();
+}
+
+void EpollHub::set_timer() {
   uv_update_time(loop_);
   const int ms = timeout_ms(-1);
   if (ms >= 0)
@@ -303,6 +346,11 @@ void EpollHub::run_owned() {
 
 EpollPoller::EpollPoller(uv_loop_t* loop, bool owns_thread, std::function<void()> turn)
     : hub_(EpollHub::of(loop, owns_thread)), turn_(std::move(turn)) {
+  hub_->join(this);
+}
+
+EpollPoller::EpollPoller(const EpollPoller* server, std::function<void()> turn)
+    : hub_(server->hub_->for_auxiliary()), turn_(std::move(turn)), auxiliary_(true) {
   hub_->join(this);
 }
 

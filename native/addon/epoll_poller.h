@@ -11,7 +11,9 @@
 // turn of each server that has work. This costs a second epoll_wait, but libuv does the waiting and counts it
 // as idle time, which performance.eventLoopUtilization() reports.
 //
-// All pollers of a thread share one set. None of them keeps the loop alive.
+// All pollers of a thread share one set, except the auxiliary pollers of a shared thread. Those have a second
+// set, which is served in the poll phase like Node's own sockets. So on either kind of thread, an immediate
+// that a timer has set runs after their input was read. No poller keeps the loop alive.
 #pragma once
 
 #include <uv.h>
@@ -31,6 +33,8 @@ class EpollPoller final : public Poller {
   // `turn` is called after the ready descriptors have been reported. Only the `owns_thread` of a thread's
   // first poller takes effect.
   EpollPoller(uv_loop_t* loop, bool owns_thread, std::function<void()> turn);
+  // An auxiliary poller, whose events cause no turn of `server`. It must be destroyed first.
+  EpollPoller(const EpollPoller* server, std::function<void()> turn);
   ~EpollPoller() override;
   EpollPoller(const EpollPoller&) = delete;
   EpollPoller& operator=(const EpollPoller&) = delete;
@@ -53,6 +57,7 @@ class EpollPoller final : public Poller {
   std::function<void()> turn_;
   MemoryAccount& account_ = MemoryAccount::current();  // of the server that owns this poller
   bool waking_ = true;                                 // the next turn must run without waiting for events
+  bool auxiliary_ = false;
   bool frozen_ = false;
   bool called_ = false;
   uint32_t busy_poll_us_ = 0;

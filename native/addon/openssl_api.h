@@ -67,6 +67,8 @@ SSL_CTX* SSL_get_SSL_CTX(const SSL* ssl);
 int SSL_client_hello_get0_ext(SSL* ssl, unsigned int type, const unsigned char** body, size_t* size);
 void SSL_set_bio(SSL* ssl, BIO* read, BIO* write);
 void SSL_set_verify(SSL* ssl, int mode, int (*callback)(int, X509_STORE_CTX*));
+int SSL_set_num_tickets(SSL* ssl, size_t count);
+int SSL_set_session_id_context(SSL* ssl, const unsigned char* context, unsigned int length);
 void SSL_set_accept_state(SSL* ssl);
 void SSL_set_connect_state(SSL* ssl);
 void SSL_set_info_callback(SSL* ssl, void (*callback)(const SSL*, int, int));

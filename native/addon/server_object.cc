@@ -107,6 +107,7 @@ ServerObject::~ServerObject() {
   if (engine_ && crash_subject() == &engine_->core) set_crash_subject(nullptr);
   kept_.aof_loader.reset();
   reactor_.reset();
+  kept_.bus.reset();
   poller_.reset();
   supervisor_.reset();
   drop_deferred_calls(this);
@@ -316,6 +317,7 @@ Napi::Value ServerObject::stop(const Napi::CallbackInfo& info) {
     kept_.aof_loader.reset();
     reactor_->shutdown();
     reactor_.reset();
+    kept_.bus.reset();
     poller_.reset();
     // The callbacks indirectly refer to this object. Without a reset, the cycle would never be collected.
     on_upcall_.Reset();

@@ -30,6 +30,7 @@ class ServerObject final : public Napi::ObjectWrap<ServerObject>, public Hooks {
   void emit(const Event& event) override;
 
  private:
+  friend struct js::BusBinding;
   friend struct js::ScriptsBinding;
 
   // Adds one property per binding to the JavaScript object.

@@ -202,11 +202,16 @@ std::string TlsContexts::configure(const TlsOptions& options) {
     SSL_CTX_set_options(ctx, kNoTicket);
     SSL_CTX_set_num_tickets(ctx, 0);
   }
-  if (options.prefer_server_ciphers) SSL_CTX_set_options(ctx, kCipherServerPreference);
-  if (options.dh_parameters.empty()) {
-    SSL_CTX_ctrl(ctx, kCtrlTmpDhAuto, 1, nullptr);
-  } else if (error = read_dh_parameters(ctx, options.dh_parameters); !error.empty()) {
-    return error;
+  Context bus = has_alternative ? create(options, options.server, &error) : nullptr;
+  if (!error.empty()) return error;
+  for (SSL_CTX* const accepting : {ctx, bus.get()}) {
+    if (accepting == nullptr) continue;
+    if (options.prefer_server_ciphers) SSL_CTX_set_options(accepting, kCipherServerPreference);
+    if (options.dh_parameters.empty()) {
+      SSL_CTX_ctrl(accepting, kCtrlTmpDhAuto, 1, nullptr);
+    } else if (error = read_dh_parameters(accepting, options.dh_parameters); !error.empty()) {
+      return error;
+    }
   }
   Context client;
   const bool has_client = !options.client.certificate.empty() && !options.client.key.empty();
@@ -217,6 +222,7 @@ std::string TlsContexts::configure(const TlsOptions& options) {
   }
   server_ = std::move(server);
   client_ = std::move(client);
+  bus_ = std::move(bus);
   sessions_end_us_ = 0;
   return {};
 }
@@ -253,6 +259,23 @@ std::unique_ptr<Transport> TlsContexts::connect(int fd) {
   if (ssl == nullptr) return nullptr;
   SSL_set_connect_state(ssl);
   return std::make_unique<TlsTransport>(ssl, fd, &refusing_);
+}
+
+std::unique_ptr<Transport> TlsContexts::for_bus(int fd, bool inbound) {
+  static const std::atomic<bool> kNeverRefusing = false;
+  const Context& own = inbound ? bus_ : client_;
+  SSL* const ssl = server_ == nullptr ? nullptr : SSL_new((own == nullptr ? server_ : own).get());
+  if (ssl == nullptr) return nullptr;
+  if (inbound) {
+    // No session has this id context, so a client of tls-port cannot resume its way past the verification.
+    const uint64_t context[2] = {++bus_links_, 0};
+    SSL_set_session_id_context(ssl, reinterpret_cast<const unsigned char*>(context), sizeof context);
+    SSL_set_num_tickets(ssl, 0);
+    SSL_set_accept_state(ssl);
+  } else {
+    SSL_set_connect_state(ssl);
+  }
+  return std::make_unique<TlsTransport>(ssl, fd, &kNeverRefusing);
 }
 
 PeerIdentity TlsContexts::identify(const Transport& accepted) const {

@@ -48,6 +48,8 @@ class TlsContexts final : public TransportSource {
 
   std::unique_ptr<Transport> accept(int fd) override;
   std::unique_ptr<Transport> connect(int fd) override;
+  // For a link between nodes. It requires the peer's certificate, whatever expect() says.
+  std::unique_ptr<Transport> for_bus(int fd, bool inbound);
   [[nodiscard]] PeerIdentity identify(const Transport& accepted) const override;
 
  private:
@@ -59,6 +61,8 @@ class TlsContexts final : public TransportSource {
   void end_sessions_if_due();
 
   Context server_, client_;
+  Context bus_;  // accepts without the alternative certificate, if there is one
+  uint64_t bus_links_ = 0;
   uint64_t session_generation_ = 0;
   uint64_t sessions_end_us_ = 0;  // on the monotonic clock
   ClientCertificate certificate_ = ClientCertificate::kRequired;

@@ -1,10 +1,9 @@
 /** Decides which sockets of the bus need a password (bus-password.ts), and closes those that may not use it. */
 
-import type { Socket } from 'node:net';
 import { monotonicMs } from '../base/clock.js';
 import type { ErrorBoundary } from '../base/error-boundary.js';
 import { type BusKeys, type ChannelEnds, PasswordChannel } from './bus-password.js';
-import { writePaced } from './paced-writes.js';
+import type { BusSocket } from './bus-socket.js';
 
 const TASK = 'a cluster bus link';
 /** The shortest interval between warnings, in ms. Nodes reconnect many times a second. */
@@ -21,7 +20,7 @@ export interface BusAccessRules {
 
 export class BusAccess {
   /** Null for a socket that has no password because this node had none. */
-  readonly #channels = new Map<Socket, PasswordChannel | null>();
+  readonly #channels = new Map<BusSocket, PasswordChannel | null>();
   /** While passwords are being introduced: the destinations to try without one. */
   readonly #withoutPassword = new Set<string>();
   #warnedAt = Number.NEGATIVE_INFINITY;
@@ -32,14 +31,18 @@ export class BusAccess {
   ) {}
 
   /** Returns the function that takes the socket's input. `destination` is null for an inbound socket. */
-  add(socket: Socket, destination: string | null, ends: Omit<ChannelEnds, 'write'>): (chunk: Buffer) => void {
+  add(
+    socket: BusSocket,
+    destination: string | null,
+    ends: Omit<ChannelEnds, 'write'>,
+  ): (chunk: Buffer) => void {
     const own = this.rules.keys();
     const isInbound = destination === null;
-    const peer = destination ?? socket.remoteAddress ?? 'an unknown address';
+    const peer = destination ?? (socket.remoteAddress || 'an unknown address');
     const isShutOut = isInbound && this.rules.isProtected?.() === true && !LOOPBACK.test(peer);
     const allowsNone = own.allowsNone && !isShutOut;
     const isPlain = allowsNone && (own.keys.length === 0 || this.#withoutPassword.has(destination ?? ''));
-    const write = (bytes: Buffer) => writePaced(socket, bytes, this.boundary);
+    const write = (bytes: Buffer) => socket.write(bytes);
     const channel = isPlain
       ? null
       : new PasswordChannel(isInbound, { ...own, allowsNone }, { ...ends, write });
@@ -55,8 +58,7 @@ export class BusAccess {
       if (this.#withoutPassword.size >= MAX_DESTINATIONS) this.#withoutPassword.clear();
       if (allowsNone && channel !== null) this.#withoutPassword.add(peer);
       else this.#withoutPassword.delete(peer);
-      if (!allowsNone && socket.readableEnded)
-        this.#warn(`${peer} does not accept our password for the bus.`);
+      if (!allowsNone && socket.hasEnded) this.#warn(`${peer} does not accept our password for the bus.`);
     };
     socket.once('connect', this.boundary.wrap(TASK, 'continue', connected));
     socket.once('close', this.boundary.wrap(TASK, 'continue', closed));
@@ -73,17 +75,17 @@ export class BusAccess {
   }
 
   /** The socket waits for the far end to prove its password. */
-  isProving(socket: Socket): boolean {
+  isProving(socket: BusSocket): boolean {
     return this.#channels.get(socket)?.isEstablished === false;
   }
 
-  write(socket: Socket, bytes: Buffer): void {
+  write(socket: BusSocket, bytes: Buffer): void {
     const channel = this.#channels.get(socket);
     if (channel) channel.send(bytes);
-    else writePaced(socket, bytes, this.boundary);
+    else socket.write(bytes);
   }
 
-  buffered(socket: Socket): number {
+  buffered(socket: BusSocket): number {
     return this.#channels.get(socket)?.buffered ?? 0;
   }
 

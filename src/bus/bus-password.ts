@@ -72,7 +72,7 @@ export interface ChannelEnds {
 
 type Stage = 'greeting' | 'proof' | 'exchange' | 'signed' | 'plain';
 
-/** One link. The end that connects proves first, so that a stranger who connects learns nothing. */
+/** One link. It copies the bytes that it keeps. The end that connects proves first, so that a stranger who connects learns nothing. */
 export class PasswordChannel {
   /** The key that both ends have; null until then, and on a link without a password. */
   key: string | null = null;
@@ -104,7 +104,7 @@ export class PasswordChannel {
   }
 
   send(bytes: Buffer): void {
-    if (!this.isEstablished) this.#unsent.push(bytes);
+    if (!this.isEstablished) this.#unsent.push(Buffer.from(bytes));
     else if (this.#stage === 'plain') this.ends.write(bytes);
     else
       for (let at = 0; at < bytes.length; at += MAX_RECORD)
@@ -116,9 +116,12 @@ export class PasswordChannel {
     this.#input = this.#input.length === 0 ? chunk : Buffer.concat([this.#input, chunk]);
     for (;;) {
       const used = this.#input.length === 0 ? 0 : this.#step(this.#input);
-      if (used === null || used === 0) return used === 0;
+      if (used === null) return false;
+      if (used === 0) break;
       this.#input = this.#input.subarray(used);
     }
+    if (this.#input.length > 0 && this.#input.buffer === chunk.buffer) this.#input = Buffer.from(this.#input);
+    return true;
   }
 
   /** Returns the number of bytes used, or null to refuse. */

@@ -1,71 +1,66 @@
 /**
- * Node sockets for the links of the bus. Messages sent during a turn (one batch of bus
- * events) are queued until `flush`, because a vote must be on disk before any other node receives it.
+ * Puts the links of the bus on sockets. Messages sent during a turn (one batch of bus events) are queued until `flush`,
+ * because a vote must be on disk before any other node receives it.
  */
 
-import { lookup } from 'node:dns';
-import { connect, createServer, isIP, type Server, type Socket, type TcpNetConnectOpts } from 'node:net';
-import {
-  type ConnectionOptions,
-  createServer as createTlsServer,
-  type SecureContextOptions,
-  type Server as TlsServer,
-  connect as tlsConnect,
-} from 'node:tls';
 import type { ErrorBoundary } from '../base/error-boundary.js';
-import { useRealTicks, withRealTicks } from '../base/real-ticks.js';
 import type { Config } from '../config/config.js';
 import type { ConnectionAttempt } from '../controller/node/world.js';
+import type { NativeServer } from '../native/addon.js';
 import { BusAccess, type BusAccessRules } from './bus-access.js';
+import { BusListeners } from './bus-listeners.js';
+import { BusSocket, type Route, SocketEvent, type SocketHost } from './bus-socket.js';
 import { attemptConnection } from './connection-attempt.js';
 import { Handshakes } from './handshakes.js';
 import type { BusLink, BusLinks } from './link.js';
-import { keepAlive, Listeners } from './listen.js';
-import { unsentBytes } from './paced-writes.js';
+import { MessageArena } from './message-arena.js';
+import { Routes } from './routes.js';
 import { SendQueue } from './send-queue.js';
-import { connectionId, MAX_CONNECTIONS, UnknownPeers } from './unknown-peers.js';
+import { UnknownPeers } from './unknown-peers.js';
 import { Framer } from './wire/framer.js';
 
 const TASK = 'a cluster bus link';
+const INPUT_BYTES = 256 * 1024;
 
-const sourceKey = (source: string, host: string): string => `${isIP(host)} ${source}`;
+/** Every read of this thread's servers goes here. */
+let input: Buffer | undefined;
 
 export class BusSockets<Link extends BusLink = BusLink> {
+  /** flush() resets it. */
+  readonly arena = new MessageArena();
+  readonly #host: SocketHost;
   readonly #links: BusLinks<Link>;
   readonly #boundary: ErrorBoundary;
   readonly #settleSoon: () => void;
   readonly #config: Config;
-  readonly #listeners: Listeners;
-  readonly #sockets = new Set<Socket>();
+  readonly #listeners: BusListeners;
+  readonly #routes: Routes;
+  /** Those that have a link. */
+  readonly #sockets = new Set<BusSocket>();
   readonly #handshakes = new Handshakes();
   readonly #unknown = new UnknownPeers();
   readonly #outgoing = new SendQueue<Link>();
   /** Messages queued for links that have no socket yet. */
   readonly #queuedBeforeConnect = new Map<Link, Buffer[]>();
-  /** The last address of a host name in bind-source-addr, by sourceKey(). */
-  readonly #sourceAddresses = new Map<string, string>();
-  readonly #tls: () => PeerTls | null;
   readonly #access: BusAccess;
-  /** Performs the TLS handshake on accepted connections. `tls` holds the settings it was created with. */
-  #secured: { server: TlsServer; tls: PeerTls } | null = null;
 
-  /**
-   * `settleSoon` schedules the end of the turn, and is called after an event was reported to the bus. `tls`
-   * returns the settings for new connections.
-   */
+  /** `settleSoon` schedules the end of the turn, and is called after an event was reported to the bus. */
   constructor(
     links: BusLinks<Link>,
     settleSoon: () => void,
-    { boundary, config, tls }: { boundary: ErrorBoundary; config: Config; tls: () => PeerTls | null },
+    { boundary, config, native }: { boundary: ErrorBoundary; config: Config; native: NativeServer },
     rules: BusAccessRules,
   ) {
     this.#access = new BusAccess(rules, boundary);
     this.#boundary = boundary;
     this.#links = links;
     this.#settleSoon = settleSoon;
-    this.#tls = tls;
     this.#config = config;
-    this.#listeners = new Listeners(config, () => this.#createServer(), MAX_CONNECTIONS);
+    this.#routes = new Routes(config);
+    this.#listeners = new BusListeners(config, native.bus);
+    this.#host = { native: native.bus, arena: this.arena, open: new Map() };
+    input ??= Buffer.allocUnsafeSlow(INPUT_BYTES);
+    native.bus.open(input, (event, id, value) => this.#onEvent(event, id, value));
   }
 
   /** @throws ServerError */
@@ -77,73 +72,40 @@ export class BusSockets<Link extends BusLink = BusLink> {
     this.#listeners.rebind();
   }
 
-  #createServer(): Server {
-    return createServer({ noDelay: true }, (socket) =>
-      this.#boundary.run(
-        TASK,
-        () => socket.destroy(),
-        () => {
-          this.#unknown.add(useRealTicks(socket));
-          const tls = this.#tls();
-          if (tls === null) this.#accepted(socket);
-          else this.#securedBy(tls).emit('connection', socket.unref());
-        },
-      ),
-    );
-  }
-
-  #accepted(socket: Socket): void {
-    const ip = (address: string | undefined) => (address ?? '').replace(/^::ffff:/, '');
-    this.#serve(
-      this.#links.accepted(ip(socket.remoteAddress), ip(socket.localAddress), socket),
-      socket,
-      null,
-    );
-  }
-
-  #securedBy(tls: PeerTls): TlsServer {
-    if (this.#secured?.tls !== tls) {
-      const server = createTlsServer(
-        { ...tls.server, requestCert: true, rejectUnauthorized: true },
-        (socket) =>
-          this.#boundary.run(
-            TASK,
-            () => socket.destroy(),
-            () => this.#accepted(useRealTicks(socket)),
-          ),
-      );
-      // Node leaves the socket open after a handshake has timed out.
-      server.on(
-        'tlsClientError',
-        this.#boundary.wrap(TASK, 'continue', (_: Error, socket: Socket) => socket.destroy()),
-      );
-      this.#secured = { server, tls };
+  #onEvent(event: number, id: number, value: number): void {
+    const { open } = this.#host;
+    try {
+      if (event === SocketEvent.accepted) this.#accept(id);
+      else open.get(id)!.handle(event, value, input!);
+    } catch (error) {
+      this.#boundary.report(TASK, () => open.get(id)?.destroy(), error);
     }
-    return this.#secured.server;
+  }
+
+  #accept(id: number): void {
+    const socket = new BusSocket(this.#host, this.#config.bool('tls-cluster'));
+    const serve = () =>
+      this.#serve(this.#links.accepted(socket.remoteAddress, socket.localAddress, socket), socket, null);
+    this.#unknown.add(socket);
+    socket.accept(id);
+    if (socket.usesTls) socket.on('secureConnect', serve);
+    else serve();
   }
 
   connect(link: Link, host: string, port: number): void {
-    const source = this.#config.str('bind-source-addr');
-    const to = { host, port, noDelay: true };
+    const guard = (step: () => void) => this.#guard(link, step);
     this.#queuedBeforeConnect.set(link, []);
-    this.#guard(link, () => {
-      if (source === '') return this.#open(link, to);
-      if (isIP(source) !== 0) return this.#open(link, { ...to, localAddress: source });
-      lookup(source, { family: isIP(host) }, (error, localAddress) =>
-        this.#guard(link, () => {
-          if (error !== null) return this.#fail(link, `bind-source-addr: ${error.message}`);
-          this.#sourceAddresses.set(sourceKey(source, host), localAddress);
-          this.#open(link, { ...to, localAddress });
-        }),
-      );
-    });
+    guard(() =>
+      this.#routes.find(host, port, guard, (route) => {
+        if (typeof route === 'string') this.#fail(link, route);
+        else this.#open(link, route, `${host}:${port}`);
+      }),
+    );
   }
 
   /** Uses the links' last lookup of bind-source-addr, because a slow name server must not make a host seem lost. */
   attemptConnection(host: string, port: number): ConnectionAttempt {
-    const source = this.#config.str('bind-source-addr');
-    const address = this.#sourceAddresses.get(sourceKey(source, host)) ?? source;
-    return attemptConnection(host, port, address, this.#boundary);
+    return attemptConnection(host, port, this.#routes.knownSource(host), this.#boundary);
   }
 
   /** An exception closes the link. The bus reconnects, and gossip repeats the lost information. */
@@ -162,27 +124,24 @@ export class BusSockets<Link extends BusLink = BusLink> {
     );
   }
 
-  #open(link: Link, to: TcpNetConnectOpts): void {
-    const tls = this.#tls();
-    if (tls === null) this.#openSocket(link, to, null);
-    else this.#handshakes.add(() => this.#guard(link, () => this.#openSocket(link, to, tls)) ?? null);
+  #open(link: Link, route: Route, destination: string): void {
+    const open = () => this.#openSocket(link, route, destination);
+    if (this.#config.bool('tls-cluster')) this.#handshakes.add(() => this.#guard(link, open) ?? null);
+    else open();
   }
 
   /** Returns null if the link was closed while it waited. */
-  #openSocket(link: Link, to: TcpNetConnectOpts, tls: PeerTls | null): Socket | null {
+  #openSocket(link: Link, route: Route, destination: string): BusSocket | null {
     const early = this.#queuedBeforeConnect.get(link);
     if (early === undefined) return null;
     this.#queuedBeforeConnect.delete(link);
-    const socket = useRealTicks(
-      withRealTicks(() => (tls === null ? connect(to) : tlsConnect({ ...to, ...tls.client }))),
-    );
-    this.#serve(link, socket, `${to.host}:${to.port}`);
-    socket.once(tls === null ? 'connect' : 'secureConnect', () =>
-      this.#guard(link, () => {
-        link.localIp = socket.localAddress ?? '';
-        if (!this.#access.isProving(socket)) this.#linkUp(link);
-      }),
-    );
+    const socket = new BusSocket(this.#host, this.#config.bool('tls-cluster'));
+    this.#serve(link, socket, destination);
+    socket.on(socket.usesTls ? 'secureConnect' : 'connect', () => {
+      link.localIp = socket.localAddress;
+      if (!this.#access.isProving(socket)) this.#linkUp(link);
+    });
+    socket.connect(route);
     for (const bytes of early) this.#access.write(socket, bytes);
     return socket;
   }
@@ -193,21 +152,12 @@ export class BusSockets<Link extends BusLink = BusLink> {
   }
 
   /** `destination` is null for an inbound link. */
-  #serve(link: Link, socket: Socket, destination: string | null): void {
+  #serve(link: Link, socket: BusSocket, destination: string | null): void {
     const links = this.#links;
     const framer = new Framer(() => link.node !== null);
-    this.#sockets.add(socket.unref());
+    this.#sockets.add(socket);
     link.handle = socket;
-    keepAlive(socket, this.#config);
-    let unknownId = link.inbound ? connectionId(socket) : null;
-    const limitUnknown = (id: string): void => {
-      if (link.node === null) {
-        this.#unknown.setBytes(id, framer.memory + this.buffered(link));
-      } else {
-        this.#unknown.remove(id);
-        unknownId = null;
-      }
-    };
+    let isUnknown = link.inbound;
     const takeMessage = (bytes: Buffer): boolean => {
       links.received(link, bytes);
       this.#settleSoon();
@@ -224,24 +174,21 @@ export class BusSockets<Link extends BusLink = BusLink> {
         return !link.closed;
       },
     });
-    socket.on('data', (chunk) =>
-      this.#guard(link, () => {
+    socket.onData = (chunk) => {
+      try {
         receive(chunk);
-        if (unknownId !== null) limitUnknown(unknownId);
-      }),
-    );
-    socket.on('error', (error) =>
-      this.#guard(link, () => {
-        // A name with several addresses has an error for each, and has refused only if all have.
-        const errors: NodeJS.ErrnoException[] = error instanceof AggregateError ? error.errors : [error];
-        const { syscall, message } = errors.find(({ code }) => code !== 'ECONNREFUSED') ?? errors[0]!;
-        if (!link.inbound && (syscall === 'connect' || syscall === 'getaddrinfo'))
-          links.linkFailed(link, message);
-      }),
-    );
+      } catch (error) {
+        this.#boundary.report(TASK, () => this.#fail(link, 'internal error'), error);
+      }
+      if (!isUnknown) return;
+      isUnknown = link.node === null;
+      if (isUnknown) this.#unknown.setBytes(socket, framer.memory + this.buffered(link));
+      else this.#unknown.remove(socket);
+    };
     socket.on('close', () =>
       this.#guard(link, () => {
         this.#sockets.delete(socket);
+        if (socket.connectError !== null) links.linkFailed(link, socket.connectError);
         links.linkDown(link);
         this.#settleSoon();
       }),
@@ -261,12 +208,15 @@ export class BusSockets<Link extends BusLink = BusLink> {
   }
 
   flush(): void {
-    this.#outgoing.drain((link, bytes) => {
-      const socket = link.handle as Socket | null;
-      if (socket === null) this.#queuedBeforeConnect.get(link)?.push(bytes);
-      else if (!socket.destroyed) this.#guard(link, () => this.#access.write(socket, bytes));
-    });
+    this.#outgoing.drain(this.#write);
+    this.arena.reset();
   }
+
+  readonly #write = (link: Link, bytes: Buffer): void => {
+    const socket = link.handle as BusSocket | null;
+    if (socket === null) this.#queuedBeforeConnect.get(link)?.push(this.arena.keep(bytes));
+    else if (!socket.destroyed) this.#access.write(socket, bytes);
+  };
 
   /** Closes the links that the current passwords no longer allow. */
   enforcePassword(): void {
@@ -274,15 +224,15 @@ export class BusSockets<Link extends BusLink = BusLink> {
   }
 
   close(link: Link): void {
-    (link.handle as Socket | null)?.destroy();
+    (link.handle as BusSocket | null)?.destroy();
     this.#queuedBeforeConnect.delete(link);
   }
 
   /** The number of unsent bytes. */
   buffered(link: Link): number {
-    const socket = link.handle as Socket | null;
+    const socket = link.handle as BusSocket | null;
     let bytes = this.#outgoing.bytesFor(link);
-    if (socket !== null) bytes += unsentBytes(socket) + this.#access.buffered(socket);
+    if (socket !== null) bytes += socket.unsentBytes + this.#access.buffered(socket);
     else for (const early of this.#queuedBeforeConnect.get(link) ?? []) bytes += early.length;
     return bytes;
   }
@@ -294,22 +244,14 @@ export class BusSockets<Link extends BusLink = BusLink> {
   /** The unsent bytes of all links. */
   get memory(): number {
     let { bytes } = this.#outgoing;
-    for (const socket of this.#sockets) bytes += unsentBytes(socket);
+    for (const socket of this.#sockets) bytes += socket.unsentBytes;
     return bytes;
   }
 
   end(): void {
     this.#listeners.close();
-    for (const socket of this.#sockets) socket.destroy();
-    this.#unknown.closeAll();
+    for (const socket of this.#host.open.values()) socket.destroy();
     this.#outgoing.clear();
     this.#queuedBeforeConnect.clear();
   }
-}
-
-/** TLS options for accepting and opening connections to other servers. Every change creates a new object. */
-export interface PeerTls {
-  server: SecureContextOptions;
-  /** One context for all connections: reading the certificates takes milliseconds. */
-  client: Pick<ConnectionOptions, 'secureContext' | 'checkServerIdentity' | 'rejectUnauthorized'>;
 }

@@ -4,7 +4,7 @@
  * A handshake costs both ends milliseconds of CPU. If all nodes connect to all others at once, as when a cluster forms or
  * restarts, some handshakes time out, and their work is wasted and repeated. A connection queued here costs nothing.
  */
-import type { Socket } from 'node:net';
+import type { BusSocket } from './bus-socket.js';
 
 const BASE_CONCURRENCY = 2;
 /** Allow one more handshake per this many queued, because latency rather than CPU is then the bottleneck. */
@@ -17,11 +17,11 @@ const REACHED_WITHIN_MS = 200;
 const SECURED_WITHIN_MS = 2_000;
 
 export class Handshakes {
-  readonly #waiting: (() => Socket | null)[] = [];
+  readonly #waiting: (() => BusSocket | null)[] = [];
   #running = 0;
 
   /** Queues `begin`, which opens a connection and returns its socket, or null if it opens none. It must not throw. */
-  add(begin: () => Socket | null): void {
+  add(begin: () => BusSocket | null): void {
     this.#waiting.push(begin);
     this.#next();
   }
@@ -37,7 +37,7 @@ export class Handshakes {
     }
   }
 
-  #follow(socket: Socket): void {
+  #follow(socket: BusSocket): void {
     this.#running++;
     let timer: NodeJS.Timeout | null = null;
     const done = () => {

@@ -21,7 +21,7 @@ export interface BusLinks<Link extends BusLink = BusLink> {
   linkUp(link: Link): void;
   linkFailed(link: Link, error: string): void;
   linkDown(link: Link): void;
-  /** One complete message (wire/framer.ts). */
+  /** One complete message (wire/framer.ts). The bytes are valid only during the call. */
   received(link: Link, bytes: Buffer): void;
   /** The fast path for pub/sub traffic, which needs no settle(). Returns the number of leading bytes that it handled. */
   receivedPublishes(link: Link, bytes: Buffer): number;

@@ -1,4 +1,4 @@
-/** Opens a listener that Node serves, such as the bus, at every address of `bind`. */
+/** Opens a port besides those for clients, such as the bus, at every address of `bind`. */
 
 import type { Server, Socket } from 'node:net';
 import { withRealTicks } from '../base/real-ticks.js';
@@ -47,26 +47,32 @@ export function keepAlive(socket: Socket, config: Config): void {
 }
 
 /** The listeners of one port. */
-export class Listeners {
-  readonly #servers: Server[] = [];
+export abstract class PortListeners {
   #bound: { readonly port: number; readonly kind: string } | null = null;
   /** The last opening of the listeners. */
   #opening: Promise<unknown> = Promise.resolve();
   #isClosed = false;
   #isSuspended = false;
 
-  constructor(
-    private readonly config: Config,
-    private readonly create: () => Server,
-    private readonly leastBacklog = 0,
-  ) {}
+  constructor(protected readonly config: Config) {}
+
+  /** Resolves to its error, or null. */
+  protected abstract open(host: string, port: number): Promise<NodeJS.ErrnoException | null>;
+  /** Closes all that open() has opened. */
+  protected abstract stop(): void;
+
+  protected get isWanted(): boolean {
+    return !this.#isClosed && !this.#isSuspended;
+  }
 
   /** `kind` names the port in the log. @throws ServerError */
   listen(port: number, kind: string): Promise<void> {
     this.#bound = { port, kind };
     const opened = this.#opening.then(() => {
-      this.#stop();
-      return listenOnAll(this.config, port, kind, (host) => this.#open(host, port));
+      this.stop();
+      return listenOnAll(this.config, port, kind, async (host) =>
+        this.isWanted ? this.open(host, port) : null,
+      );
     });
     this.#opening = opened.catch(() => {});
     return opened;
@@ -90,13 +96,24 @@ export class Listeners {
 
   close(): void {
     this.#isClosed = true;
-    this.#stop();
+    this.stop();
+  }
+}
+
+/** A port that Node serves. */
+export class Listeners extends PortListeners {
+  readonly #servers: Server[] = [];
+
+  constructor(
+    config: Config,
+    private readonly create: () => Server,
+  ) {
+    super(config);
   }
 
-  async #open(host: string, port: number): Promise<NodeJS.ErrnoException | null> {
-    if (this.#isClosed || this.#isSuspended) return null;
+  protected open(host: string, port: number): Promise<NodeJS.ErrnoException | null> {
     const server = this.create();
-    const backlog = Math.max(this.leastBacklog, this.config.int('tcp-backlog'));
+    const backlog = this.config.int('tcp-backlog');
     this.#servers.push(server.unref());
     return new Promise((resolve) => {
       // The handler stays, because an error while accepting one connection must not affect the others.
@@ -108,7 +125,7 @@ export class Listeners {
     });
   }
 
-  #stop(): void {
+  protected stop(): void {
     for (const server of this.#servers.splice(0)) server.close();
   }
 }

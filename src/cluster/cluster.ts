@@ -550,7 +550,7 @@ export class Cluster {
         return level === 'nothing' ? 'warning' : level;
       },
       log: (level, text) => log.write(level, text),
-      allocate: (bytes) => Buffer.allocUnsafe(bytes),
+      allocate: (bytes) => this.#sockets.arena.allocate(bytes),
       connect: (link: Link, host, port) => this.#sockets.connect(link, host, port),
       resolve: (id, hostname) => this.#resolve(id, hostname),
       // Gossip and the publisher apply the limit themselves.

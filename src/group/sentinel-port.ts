@@ -3,7 +3,7 @@ import { isIPv6, type Socket } from 'node:net';
 import { createServer, type Server } from 'node:tls';
 import { monotonicMs } from '../base/clock.js';
 import { useRealTicks } from '../base/real-ticks.js';
-import type { PeerTls } from '../bus/bus-sockets.js';
+import type { PeerTls } from '../bus/peer-tls.js';
 import {
   DENIED,
   hangUp,

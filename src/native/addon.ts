@@ -5,6 +5,7 @@
 
 import type { AclBinding } from './acl.js';
 import type { AofBinding } from './aof.js';
+import type { BusBinding } from './bus.js';
 import type { ClusterBinding } from './cluster.js';
 import type { CommandlogBinding } from './commandlog.js';
 import type { CommandsBinding } from './commands.js';
@@ -80,6 +81,7 @@ export interface NativeCallbacks {
 export interface ServerBindings {
   readonly acl: AclBinding;
   readonly aof: AofBinding;
+  readonly bus: BusBinding;
   readonly cluster: ClusterBinding;
   readonly commandlog: CommandlogBinding;
   readonly commands: CommandsBinding;

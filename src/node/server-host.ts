@@ -3,7 +3,7 @@
 import { monotonicMs } from '../base/clock.js';
 import type { ErrorBoundary } from '../base/error-boundary.js';
 import type { Log } from '../base/log.js';
-import type { PeerTls } from '../bus/bus-sockets.js';
+import type { PeerTls } from '../bus/peer-tls.js';
 import type { UsersHost } from '../controller/node/users/users-host.js';
 import type { ReplicationFields } from '../native/rdb.js';
 import { rdbMark } from '../shard/copy.js';

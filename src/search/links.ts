@@ -6,7 +6,7 @@ import { isIP, Socket } from 'node:net';
 import { monotonicMs } from '../base/clock.js';
 import type { ErrorBoundary } from '../base/error-boundary.js';
 import { ReplyError } from '../base/reply-reader.js';
-import type { PeerTls } from '../bus/bus-sockets.js';
+import type { PeerTls } from '../bus/peer-tls.js';
 import { type Address, formatAddress } from '../client/address.js';
 import { type Access, type Argument, Connection, TEXT_REPLIES, type Value } from '../client/connection.js';
 import { ConnectionLostError, NodeError } from '../client/errors.js';

@@ -14,7 +14,7 @@ import {
 import { toPath, toUtf8 } from '../base/bytes.js';
 import { monotonicMs } from '../base/clock.js';
 import type { Log } from '../base/log.js';
-import type { PeerTls } from '../bus/bus-sockets.js';
+import type { PeerTls } from '../bus/peer-tls.js';
 import type { Config } from '../config/config.js';
 import type { ParameterName } from '../config/parameters.js';
 import type { NativeServer } from '../native/addon.js';
@@ -95,7 +95,7 @@ export class Tls {
     return config.int('tls-port') !== 0 || config.bool('tls-replication') || this.#usedByNode;
   }
 
-  /** Whether node:tls needs the certificate files too, for the cluster bus or HTTP. */
+  /** Whether node:tls needs the certificate files too, for searches across shards, a group's ports or HTTP. */
   get #usedByNode(): boolean {
     return this.#config.bool('tls-cluster') || this.#config.bool('http-tls') || this.#config.bool('rest-tls');
   }

@@ -12,6 +12,7 @@
 #include <variant>
 #include <vector>
 
+#include "../bus_host.h"
 #include "../emergency_log.h"
 #include "../tls_contexts.h"
 #include "base/system/file_lock.h"
@@ -48,6 +49,7 @@ struct Utf8 {
 // The per-server state that bindings keep between calls.
 struct BindingState {
   TlsContexts tls;
+  std::unique_ptr<BusHost> bus;           // in a cluster or a group
   std::unique_ptr<AofLoader> aof_loader;  // while a file is being loaded
   int64_t aof_loaded_offset = -1;
   std::unique_ptr<Rehearsal> dry_run;  // while a debugged script's changes are to be undone

@@ -1509,6 +1509,16 @@ constexpr Method<BindingContext> kAofBinding[] = {
   {"loadedOffset", invoke_method<&AofBinding::loaded_offset>},
 };
 
+constexpr Method<BindingContext> kBusBinding[] = {
+  {"open", invoke_method<&BusBinding::open>},
+  {"listen", invoke_method<&BusBinding::listen>},
+  {"connect", invoke_method<&BusBinding::connect>},
+  {"prepare", invoke_method<&BusBinding::prepare>},
+  {"secure", invoke_method<&BusBinding::secure>},
+  {"write", invoke_method<&BusBinding::write>},
+  {"close", invoke_method<&BusBinding::close>},
+};
+
 constexpr Method<BindingContext> kClusterBinding[] = {
   {"setMap", invoke_method<&ClusterBinding::set_map>},
   {"clockMs", invoke_method<&ClusterBinding::clock_ms>},
@@ -1962,6 +1972,7 @@ std::vector<ServerBinding> server_bindings() {
   return {
     {"acl", kAclBinding, false},
     {"aof", kAofBinding, false},
+    {"bus", kBusBinding, false},
     {"cluster", kClusterBinding, true},
     {"commandlog", kCommandlogBinding, false},
     {"commands", kCommandsBinding, false},

@@ -89,6 +89,16 @@ struct AofBinding : BindingContext {
   Number loaded_offset();
 };
 
+struct BusBinding : BindingContext {
+  void open(const Napi::Buffer<char>& input, const Napi::Value& on_event);
+  Number listen(const std::string& address, int port, int backlog);
+  Number connect(const std::string& address, int port, const std::string& source);
+  std::vector<std::string> prepare(int64_t id);
+  bool secure(int64_t id, bool inbound);
+  Number write(int64_t id, const Napi::Buffer<char>& bytes);
+  void close(int64_t id);
+};
+
 struct ClusterMapState {
   int64_t myself;
   int64_t primary;

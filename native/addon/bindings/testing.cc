@@ -32,7 +32,10 @@ void TestingBinding::set_clock(bool date_fixed, int64_t unix_ms, int64_t skip_ms
   engine.background.expire_all_due();
 }
 
-void TestingBinding::set_frozen(bool frozen) { reactor.poller().set_frozen(frozen); }
+void TestingBinding::set_frozen(bool frozen) {
+  reactor.poller().set_frozen(frozen);
+  if (kept.bus != nullptr) kept.bus->set_frozen(frozen);
+}
 
 bool TestingBinding::has_clients() {
   return std::any_of(core.clients.begin(), core.clients.end(),

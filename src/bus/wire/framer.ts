@@ -11,8 +11,8 @@ const CHUNK_OVERHEAD = 512;
 const DATA_TYPES: readonly number[] = [MessageType.publish, MessageType.publishshard, MessageType.module];
 
 /**
- * Splits the bytes of one connection into messages. A message is either a new Buffer or a view of an input chunk, so neither
- * may be modified afterwards.
+ * Splits the bytes of one connection into messages. A message may be a view of the input chunk. No chunk is referred to
+ * after push() has returned.
  */
 export class Framer {
   #pending: Buffer[] = [];
@@ -47,6 +47,11 @@ export class Framer {
       if (taken > 0) rest = rest.subarray(taken);
       if (this.#length === 0 && !this.#begin(rest)) break;
       if (this.#held + rest.length < this.#length) break;
+      if (this.#held === 0 && rest.length === this.#length) {
+        this.#length = 0;
+        message(rest);
+        return true;
+      }
       const missing = this.#length - this.#held;
       const whole = this.#held === 0 ? rest.subarray(0, missing) : this.#join(rest.subarray(0, missing));
       rest = rest.subarray(missing);
@@ -57,7 +62,7 @@ export class Framer {
     }
     if (this.#broken) return false;
     if (rest.length > 0) {
-      this.#pending.push(rest);
+      this.#pending.push(Buffer.from(rest));
       this.#held += rest.length;
     }
     return true;

@@ -91,7 +91,7 @@ export interface BusWorld {
   readonly verbosity: Level;
   log(level: Level, text: string): void;
 
-  /** Allocates a buffer for an outgoing message. It may be uninitialized. */
+  /** Allocates a buffer for an outgoing message. It may be uninitialized, and is valid until the end of the turn. */
   allocate(bytes: number): Buffer;
   /** Opens a connection for a link. `linkUp` or `linkFailed` reports the result. */
   connect(link: Link, host: string, port: number): void;

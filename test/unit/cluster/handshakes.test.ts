@@ -1,6 +1,6 @@
 import { EventEmitter } from 'node:events';
-import type { Socket } from 'node:net';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import type { BusSocket } from '../../../src/bus/bus-socket.js';
 import { Handshakes } from '../../../src/bus/handshakes.js';
 
 beforeEach(() => void vi.useFakeTimers());
@@ -15,7 +15,7 @@ function begin(count: number, wanted: (i: number) => boolean = () => true): Even
       if (!wanted(i)) return null;
       const socket = new EventEmitter();
       sockets.push(socket);
-      return socket as Socket;
+      return socket as BusSocket;
     });
   }
   return sockets;

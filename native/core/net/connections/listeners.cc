@@ -30,28 +30,6 @@ ListenResult failed(int fd, std::string what, int error_number = errno) {
   return r;
 }
 
-// Whether accept() failed only for the connection that it took, so that the next call may succeed. Linux
-// passes on a new connection's pending network errors, and a firewall's refusal as EPERM.
-bool concerns_one_connection(int error) {
-  switch (error) {
-    case ECONNABORTED:
-    case ECONNRESET:
-    case EHOSTDOWN:
-    case EHOSTUNREACH:
-    case ENETDOWN:
-    case ENETUNREACH:
-    case ENONET:
-    case ENOPROTOOPT:
-    case EOPNOTSUPP:
-    case EPERM:
-    case EPROTO:
-    case ETIMEDOUT:
-      return true;
-    default:
-      return false;
-  }
-}
-
 }  // namespace
 
 class Listeners::Listener final : public Pollable {
@@ -168,8 +146,7 @@ void Listeners::resume_backlogged() {
   if (std::exchange(backlogged_, false)) resume();
 }
 
-ListenResult Listeners::listen_tcp(const std::string& host, int port, int backlog, bool mptcp, uint32_t mark,
-                                   bool tls) {
+ListenResult bind_tcp(const std::string& host, int port, bool mptcp, int* bound) {
   addrinfo hints{};
   hints.ai_family = host.find(':') != std::string::npos ? AF_INET6 : AF_INET;
   hints.ai_socktype = SOCK_STREAM;
@@ -199,6 +176,14 @@ ListenResult Listeners::listen_tcp(const std::string& host, int port, int backlo
     r.address_missing = e == EADDRNOTAVAIL;
     return r;
   }
+  *bound = fd;
+  return {};
+}
+
+ListenResult Listeners::listen_tcp(const std::string& host, int port, int backlog, bool mptcp, uint32_t mark,
+                                   bool tls) {
+  int fd = -1;
+  if (ListenResult bound = bind_tcp(host, port, mptcp, &fd); !bound.error.empty()) return bound;
   std::optional<int64_t> keepalive_s;
   if (!mptcp) {
     keepalive_s = core_.settings.tcp_keepalive_s;

@@ -18,6 +18,9 @@ struct ListenResult {
   bool address_missing = false;  // the address belongs to no interface
 };
 
+// Makes a socket that is ready for listen(). The arguments are those of Listeners::listen_tcp().
+ListenResult bind_tcp(const std::string& host, int port, bool mptcp, int* bound);
+
 class Listeners {
  public:
   Listeners(Core* core, Poller* poller, ConnectionTable* connections);

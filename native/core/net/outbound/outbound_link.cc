@@ -1,6 +1,5 @@
 #include "net/outbound/outbound_link.h"
 
-#include <netdb.h>
 #include <poll.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
@@ -25,18 +24,6 @@ constexpr size_t kLineReadBytes = 4096;
 // A link may read this much in a turn. During a payload or buffering, it may read all that was waiting in its
 // socket.
 constexpr size_t kMinBytesPerTurn = 1 << 20;
-
-using Addresses = std::unique_ptr<addrinfo, void (*)(addrinfo*)>;
-
-Addresses find_address(const std::string& address, int port, int family, int flags) {
-  addrinfo hints{};
-  hints.ai_family = family;
-  hints.ai_socktype = SOCK_STREAM;
-  hints.ai_flags = flags | AI_NUMERICSERV;
-  addrinfo* found = nullptr;
-  if (getaddrinfo(address.c_str(), std::to_string(port).c_str(), &hints, &found) != 0) found = nullptr;
-  return {found, freeaddrinfo};
-}
 
 size_t bytes_in_socket(int fd) {
   int bytes = 0;
@@ -80,29 +67,10 @@ bool OutboundLink::connect_next() {
 
 // Returns the socket, or -1 with errno set.
 int OutboundLink::connect_to(const std::string& address) {
-  const Addresses to = find_address(address, target_.port, AF_UNSPEC, AI_NUMERICHOST);
-  if (to == nullptr) {
-    errno = EINVAL;
-    return -1;
-  }
-  constexpr int kType = SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC;
-  int fd = target_.mptcp ? socket(to->ai_family, kType, IPPROTO_MPTCP) : -1;
-  lacks_mptcp_ = target_.mptcp && fd < 0;
-  if (fd < 0) fd = socket(to->ai_family, kType, IPPROTO_TCP);
-  if (fd < 0) return -1;
-  bool bound = true;
-  if (!target_.source.empty()) {
-    // Resolving the source name blocks, as it does for `bind`. The name is this machine's, so it is usually
-    // in /etc/hosts.
-    const Addresses from = find_address(target_.source, 0, to->ai_family, 0);
-    if (from == nullptr) errno = EINVAL;
-    bound = from != nullptr && bind(fd, from->ai_addr, from->ai_addrlen) == 0;
-  }
-  if (bound && (connect(fd, to->ai_addr, to->ai_addrlen) == 0 || errno == EINPROGRESS)) return fd;
-  const int error = errno;
-  ::close(fd);
-  errno = error;
-  return -1;
+  bool mptcp = target_.mptcp;
+  const int fd = start_connecting(address, target_.port, target_.source, &mptcp);
+  lacks_mptcp_ = target_.mptcp && !mptcp;
+  return fd;
 }
 
 void OutboundLink::finish_connecting() {

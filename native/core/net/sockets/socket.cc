@@ -1,5 +1,6 @@
 #include "net/sockets/socket.h"
 
+#include <netdb.h>
 #include <netinet/tcp.h>
 #include <unistd.h>
 
@@ -8,6 +9,68 @@
 #include <cstring>
 
 namespace kvasir {
+
+namespace {
+
+using Addresses = std::unique_ptr<addrinfo, void (*)(addrinfo*)>;
+
+Addresses find_address(const std::string& address, int port, int family, int flags) {
+  addrinfo hints{};
+  hints.ai_family = family;
+  hints.ai_socktype = SOCK_STREAM;
+  hints.ai_flags = flags | AI_NUMERICSERV;
+  addrinfo* found = nullptr;
+  if (getaddrinfo(address.c_str(), std::to_string(port).c_str(), &hints, &found) != 0) found = nullptr;
+  return {found, freeaddrinfo};
+}
+
+}  // namespace
+
+int start_connecting(const std::string& address, int port, const std::string& source, bool* mptcp) {
+  const Addresses to = find_address(address, port, AF_UNSPEC, AI_NUMERICHOST);
+  if (to == nullptr) {
+    errno = EINVAL;
+    return -1;
+  }
+  constexpr int kType = SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC;
+  int fd = *mptcp ? socket(to->ai_family, kType, IPPROTO_MPTCP) : -1;
+  *mptcp = fd >= 0;
+  if (fd < 0) fd = socket(to->ai_family, kType, IPPROTO_TCP);
+  if (fd < 0) return -1;
+  bool bound = true;
+  if (!source.empty()) {
+    // Resolving the source name blocks, as it does for `bind`. The name is this machine's, so it is usually
+    // in /etc/hosts.
+    const Addresses from = find_address(source, 0, to->ai_family, 0);
+    if (from == nullptr) errno = EINVAL;
+    bound = from != nullptr && bind(fd, from->ai_addr, from->ai_addrlen) == 0;
+  }
+  if (bound && (connect(fd, to->ai_addr, to->ai_addrlen) == 0 || errno == EINPROGRESS)) return fd;
+  const int error = errno;
+  ::close(fd);
+  errno = error;
+  return -1;
+}
+
+bool concerns_one_connection(int error) {
+  switch (error) {
+    case ECONNABORTED:
+    case ECONNRESET:
+    case EHOSTDOWN:
+    case EHOSTUNREACH:
+    case ENETDOWN:
+    case ENETUNREACH:
+    case ENONET:
+    case ENOPROTOOPT:
+    case EOPNOTSUPP:
+    case EPERM:
+    case EPROTO:
+    case ETIMEDOUT:
+      return true;
+    default:
+      return false;
+  }
+}
 
 void set_keepalive(int fd, int64_t interval_s) {
   // Linux rejects larger values, and would keep its default of two hours.

@@ -19,6 +19,13 @@
 
 namespace kvasir {
 
+// Begins a non-blocking connection to a numeric address, from `source` unless that is empty. Clears *mptcp if
+// it uses plain TCP. Returns the socket, or -1 with errno set.
+int start_connecting(const std::string& address, int port, const std::string& source, bool* mptcp);
+// Whether accept() failed only for the connection that it took, so that the next call may succeed. Linux
+// passes on a new connection's pending network errors, and a firewall's refusal as EPERM.
+bool concerns_one_connection(int error);
+
 // A dead peer is noticed after about twice the interval; 0 turns the probes off.
 void set_keepalive(int fd, int64_t interval_s);
 // Sets TCP_NODELAY.

@@ -1,0 +1,55 @@
+// Implements src/native/bus.ts.
+#include "../server_object.h"
+#include "generated.h"
+#include "net/sockets/address.h"
+
+namespace kvasir::js {
+
+namespace {
+
+BusNetwork& bus_network(const BindingState& kept) {
+  CHECK(kept.bus != nullptr);
+  return kept.bus->network();
+}
+
+}  // namespace
+
+void BusBinding::open(const Napi::Buffer<char>& input, const Napi::Value& on_event) {
+  CHECK(kept.bus == nullptr);
+  kept.bus =
+      std::make_unique<BusHost>(server.poller_.get(), server.async_, input, on_event.As<Napi::Function>());
+}
+
+Number BusBinding::listen(const std::string& address, int port, int backlog) {
+  int fd = -1;
+  const kvasir::ListenResult bound = bind_tcp(address, port, false, &fd);
+  return bound.error.empty() ? bus_network(kept).listen(Socket(fd), backlog) : -bound.error_number;
+}
+
+Number BusBinding::connect(const std::string& address, int port, const std::string& source) {
+  return bus_network(kept).connect(address, port, source);
+}
+
+std::vector<std::string> BusBinding::prepare(int64_t id) {
+  const int fd = bus_network(kept).descriptor(id);
+  set_nodelay(fd);
+  set_keepalive(fd, core.settings.tcp_keepalive_s);
+  const auto ip = [](const SocketAddress& address) { return address.port == 0 ? std::string() : address.ip; };
+  return {ip(peer_of(fd)), ip(local_of(fd))};
+}
+
+bool BusBinding::secure(int64_t id, bool inbound) {
+  BusNetwork& network = bus_network(kept);
+  std::unique_ptr<Transport> transport = kept.tls.for_bus(network.descriptor(id), inbound);
+  if (transport == nullptr) return false;
+  network.secure(id, std::move(transport));
+  return true;
+}
+
+Number BusBinding::write(int64_t id, const Napi::Buffer<char>& bytes) {
+  return bus_network(kept).write(id, {bytes.Data(), bytes.Length()});
+}
+
+void BusBinding::close(int64_t id) { bus_network(kept).close(id); }
+
+}  // namespace kvasir::js

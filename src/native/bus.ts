@@ -1,0 +1,17 @@
+/** The sockets of the bus between nodes (native/core/net/bus/bus_network.h). A negative ID is a negated errno. */
+import type { Int, Opaque } from './types.js';
+
+export interface BusBinding {
+  /** Call it first, and once. Each read overwrites `input`. `onEvent` runs between turns, and must not throw. */
+  open(input: Buffer, onEvent: Opaque<(event: number, id: number, value: number) => void>): void;
+  /** Addresses are numeric. */
+  listen(address: string, port: Int, backlog: Int): number;
+  connect(address: string, port: Int, source: string): number;
+  /** Sets the options of a connection that was just made. Returns its remote and its local IP address, or '' for each. */
+  prepare(id: number): string[];
+  /** Starts TLS on such a connection. Both ends must have a trusted certificate. False: TLS is not configured. */
+  secure(id: number, inbound: boolean): boolean;
+  /** Returns the number of bytes taken. */
+  write(id: number, bytes: Buffer): number;
+  close(id: number): void;
+}
