@@ -225,6 +225,19 @@ describe('the size of a bus message', () => {
   });
 });
 
+test('the bus accepts a waiting connection once it has descriptors again', async () => {
+  const { server, client, bus } = await startNode();
+  const limit = (files: number) => execFileSync('prlimit', ['--pid', `${server.pid}`, `--nofile=${files}:`]);
+  limit(3);
+  const socket = connect(bus, '127.0.0.1').resume();
+  await once(socket, 'connect');
+  await client.send('PING');
+  expect(await infoField(client, 'cluster_connections', 'clients')).toBe('0');
+  limit(1000);
+  await expect.poll(() => infoField(client, 'cluster_connections', 'clients')).toBe('1');
+  socket.destroy();
+});
+
 describe('TLS', () => {
   const certificates = new Certificates();
   afterAll(() => certificates.remove());
@@ -260,6 +273,30 @@ describe('TLS', () => {
     await client.send('CONFIG', 'SET', 'tls-ca-cert-dir', folder);
     expect(await infoField(client, 'tls_ca_cert_serial', 'tls')).toBe(serialOf(early));
   });
+
+  test.each(['TLSv1.2', 'TLSv1.3'] as const)(
+    'the bus needs a certificate although tls-port does not: %s',
+    async (maxVersion) => {
+      const port = await freePort();
+      const node = await startNode([
+        ...certificates.serverOptions(port),
+        '--tls-cluster',
+        'yes',
+        '--tls-auth-clients',
+        'no',
+      ]);
+      const options = { host: '127.0.0.1', rejectUnauthorized: false, maxVersion };
+      const client = connectTls({ ...options, port }).resume();
+      const [resumable] = await once(client, 'session');
+      client.end();
+      for (const session of [undefined, resumable]) {
+        const socket = connectTls({ ...options, port: node.bus, session }).resume();
+        socket.write('longer than the prefix of a message');
+        await expect(once(socket, 'close')).rejects.toThrow();
+      }
+      expect(node.server.log).not.toContain('Bad message');
+    },
+  );
 
   test('all links trust the same authorities, whatever the environment says', async () => {
     const folder = join(dir, 'ca');
