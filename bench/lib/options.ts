@@ -35,6 +35,7 @@ Compares Kvasir with Valkey: the server on one core, the load on another, altern
   --rebalance        measure valkey-cli --cluster rebalance on 20 nodes instead
   --cluster          measure cluster mode instead
   --peers            measure elections for one real node among 1,999 mock peers instead
+  --gossip           measure the bus's CPU time among twelve nodes instead, in 3 rounds; --only idle,reshard,publish
   --scale            measure durable clusters of 100, 500 and --nodes embedded servers instead; --only picks sizes
   --processes        measure a cluster of processes in both modes beside Valkey instead; --only kvasir,durable leaves Valkey out
   --nodes N          the nodes of those, half of them replicas (2000 and 100)
@@ -73,6 +74,7 @@ const MODES = [
   'rebalance',
   'cluster',
   'peers',
+  'gossip',
   'scale',
   'processes',
   'durable',
@@ -101,6 +103,8 @@ export type ModeName = (typeof MODES)[number];
 /** The modes that have their own defaults. */
 const MODE_TIMES: Partial<Record<ModeName, { rounds: string; seconds: string; warmup?: string }>> = {
   misses: { rounds: '1', seconds: '4' },
+  gossip: { rounds: '3', seconds: '15' },
+  processes: { rounds: '3', seconds: '1' },
   tier: { rounds: '3', seconds: '2' },
   pressure: { rounds: '3', seconds: '2' },
   types: { rounds: '3', seconds: '0.5', warmup: '0.1' },
@@ -144,6 +148,7 @@ const FLAGS = {
   rebalance: { type: 'boolean', default: false },
   cluster: { type: 'boolean', default: false },
   peers: { type: 'boolean', default: false },
+  gossip: { type: 'boolean', default: false },
   scale: { type: 'boolean', default: false },
   processes: { type: 'boolean', default: false },
   nodes: { type: 'string' },

@@ -24,6 +24,7 @@ import { DISTURBANCES, pressureBench } from './pressure/main.js';
 import { redisLoadBench } from './redis-load.js';
 import { restBench } from './rest.js';
 import { durableScaleBench } from './scale/durable-cluster.js';
+import { gossipBench } from './scale/gossip.js';
 import { peersBench } from './scale/peers.js';
 import { processesBench } from './scale/real-cluster.js';
 import { searchBench } from './search/main.js';
@@ -59,8 +60,9 @@ export const MODES: Readonly<Record<ModeName, Mode>> = {
     seconds: (s) => 50 + s.rounds * 34 * wholeSeconds(s.seconds),
   },
   peers: { run: peersBench, seconds: (s) => s.rounds * 15 },
+  gossip: { run: gossipBench, seconds: (s) => s.rounds * 2 * (70 + 3 * s.seconds) },
   scale: { run: durableScaleBench, seconds: (s) => 120 + 0.35 * s.nodes },
-  processes: { run: processesBench, seconds: (s) => s.rounds * (110 + 0.9 * s.nodes) },
+  processes: { run: processesBench, seconds: (s) => s.rounds * (230 + 3 * s.nodes) },
   durable: { run: durableBench, seconds: (s) => 20 + s.rounds * 6 * (s.seconds + s.warmup) },
   group: { run: groupBench, seconds: (s) => 120 + s.rounds * (180 + 9 * (s.seconds + s.warmup)) },
   access: {

@@ -79,3 +79,10 @@ export async function startCluster(
     throw error;
   }
 }
+
+export async function awaitAgreement(nodes: readonly BenchNode[]): Promise<void> {
+  await until('agreement on the slots', async () => {
+    const maps = await Promise.all(nodes.map(({ server }) => server.client.command('CLUSTER', 'SLOTS')));
+    return new Set(maps).size === 1;
+  });
+}

@@ -10,7 +10,7 @@ import { alternate } from '../../load/rounds.js';
 import { provenance, publishTable, versions } from '../../report/format.js';
 import { median } from '../../report/stats.js';
 import { ratioCell, VERDICT_LEGEND } from '../../report/verdict.js';
-import { type BenchNode, startCluster, until } from '../../servers/nodes.js';
+import { awaitAgreement, type BenchNode, startCluster } from '../../servers/nodes.js';
 import type { ServerProgram } from '../../servers/server.js';
 
 const NODES = 20;
@@ -21,13 +21,6 @@ const LOW_WEIGHT = 0.92;
 interface Round {
   ms: number;
   cpuMs: number;
-}
-
-async function awaitAgreement(nodes: readonly BenchNode[]): Promise<void> {
-  await until('agreement on the slots', async () => {
-    const maps = await Promise.all(nodes.map(({ server }) => server.client.command('CLUSTER', 'SLOTS')));
-    return new Set(maps).size === 1;
-  });
 }
 
 async function rebalance(cli: string, nodes: readonly BenchNode[], weight: number): Promise<Round> {
