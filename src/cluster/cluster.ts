@@ -57,6 +57,8 @@ export interface ClusterDependencies extends NodeDependencies {
   port: () => number;
   /** Stops the server because nodes.conf cannot be written, before other nodes rely on the unsaved state. */
   fatal: () => void;
+  /** Follows each tick of the bus. */
+  ticked: () => void;
   /** Slots are about to move from this node to `target`, atomically or key by key. */
   slotsLeaving: (target: ClusterNode) => void;
 }
@@ -282,6 +284,7 @@ export class Cluster {
     if (this.#restored) this.dataFiles.update();
     this.host.settle();
     this.migrations.tick();
+    this.#deps.ticked();
   }
 
   /** The import and open-slot fields of a data file. `forReplicas`: the file is a snapshot for replicas. */
@@ -421,9 +424,12 @@ export class Cluster {
    * Any other event ends the delay.
    */
   #afterLinkEvent(): void {
-    if (this.#plane.controller?.links.takeRoutine()) {
-      if (!this.host.isSettling) this.#sockets.flush();
-      this.ticker.sleepIfIdle();
+    const { host, isControlled } = this;
+    // Under gossip, a migration may be waiting for a pong.
+    if (this.#plane.takeRoutine() && (isControlled || (this.migrations.isIdle && !host.isClosed))) {
+      if (!host.isSettling) this.#sockets.flush();
+      if (isControlled) this.ticker.sleepIfIdle();
+      else this.replies.invalidate(this.topology.slotsVersion);
       return;
     }
     if (this.#isRedirecting || !this.migrations.hasHandedOver || !this.topology.isPrimary) {

@@ -253,6 +253,11 @@ export class ControlPlane implements BusLinks<Link> {
     else this.topology.links.received(link, bytes);
   }
 
+  /** Whether the event that was just reported needs no settle(). */
+  takeRoutine(): boolean {
+    return this.topology.links.takeRoutine() && this.#modeChange?.isBusy !== true;
+  }
+
   receivedPublishes(link: Link, bytes: Buffer): number {
     return this.topology.links.receivedPublishes(link, bytes);
   }

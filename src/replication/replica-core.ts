@@ -51,7 +51,8 @@ export const NOT_A_REPLICA: ReplicaState = {
 
 /** Ticks act once a second, and only on a replica. */
 export function tickIsDue({ primary, tickedAt }: ReplicaState, now: number): boolean {
-  return primary !== null && now - tickedAt >= 1000;
+  // An idle cron runs about once a second, and may be a little early.
+  return primary !== null && now - tickedAt >= 950;
 }
 
 /** A whole snapshot has arrived, so the sync can finish without the primary. */

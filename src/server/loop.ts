@@ -26,6 +26,10 @@ const LEVELS: readonly LogLevel[] = ['debug', 'verbose', 'notice', 'warning'];
  * p99.
  */
 const IDLE_HZ = 2;
+/** While no data change either, a round may follow another timer after this long: see shareWakeUp(). */
+const SHARED_ROUND_MS = 950;
+/** The timer's rate meanwhile, so that it fires only if the other one is late. */
+const SHARED_HZ = 0.9;
 /** TypeScript counts as idle after this long without a command or event to handle. */
 const IDLE_AFTER_MS = 1000;
 /** The argument limit of a script or a TypeScript command. */
@@ -71,6 +75,9 @@ export class Loop {
   /** markActive() was called since the last round. */
   #hadActivity = false;
   #idleSince = 0;
+  /** The time of the last round, and the count of changes that it saw. */
+  #roundAt = 0;
+  #changes: number | null = null;
   /** The deferred reply of the last upcall. */
   #promised: Promise<string> | undefined;
 
@@ -130,6 +137,13 @@ export class Loop {
     setImmediate(this.#options.boundary.wrap('the cron', 'continue', () => this.#round()));
   }
 
+  /** Called by another timer, about once a second. An idle cron then runs with it, because waking up is most of its cost. */
+  shareWakeUp(): void {
+    if (this.#currentHz !== SHARED_HZ || monotonicMs() - this.#roundAt < SHARED_ROUND_MS) return;
+    this.#timer?.refresh();
+    this.#options.boundary.run('the cron', 'continue', () => this.#round());
+  }
+
   /** Records activity that the cron must follow up, and restores the full `hz` rate. */
   markActive(): void {
     this.#hadActivity = true;
@@ -151,14 +165,17 @@ export class Loop {
   #round(): void {
     const changes = this.native.reactor.changes();
     if (changes === undefined) return;
+    this.#roundAt = monotonicMs();
     const stirred = this.#hadActivity;
     this.#hadActivity = false;
     if (this.#options.onCron(changes) || stirred) {
       this.#idleSince = monotonicMs();
       if (this.#currentHz !== this.#hz) this.#setRate(this.#hz);
-    } else if (this.#currentHz > IDLE_HZ && monotonicMs() - this.#idleSince >= IDLE_AFTER_MS) {
-      this.#setRate(IDLE_HZ);
+    } else if (this.#hz > IDLE_HZ && monotonicMs() - this.#idleSince >= IDLE_AFTER_MS) {
+      const rate = this.#options.clustered && changes === this.#changes ? SHARED_HZ : IDLE_HZ;
+      if (rate !== this.#currentHz) this.#setRate(rate);
     }
+    this.#changes = changes;
   }
 
   /** Stops serving: closes the sockets and stops keeping Node's loop alive. */

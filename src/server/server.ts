@@ -567,6 +567,7 @@ export class Server implements ServerContext {
       port: () => this.port,
       tls: () => this.tls.peer,
       fatal: () => this.#fail('ERR_KVASIR_FATAL', 'The cluster configuration file cannot be written.'),
+      ticked: () => this.#loop.shareWakeUp(),
       slotsLeaving: (target) => this.search?.offerDefinitions(target),
     });
   }

@@ -238,7 +238,10 @@ export class Network {
       }
       const bytes = what as Buffer;
       peer.node.charge(messageCost(bytes.length));
+      const wasSettled = peer.node.simulation.verifiesTurns && !bus.unsettled;
       bus.received(holder, bytes);
+      // A real server would not settle now.
+      if (bus.takeRoutine() && wasSettled && bus.unsettled) throw new Error('a routine ping has left work');
       this.pool?.release(bytes);
     });
   }

@@ -67,6 +67,25 @@ export function encodeExtensions(extensions: Extensions): EncodedExtensions {
   return { bytes: Buffer.concat(parts), count: parts.length };
 }
 
+/** The extensions of one node that has forgotten no other. They are encoded again only after a change. */
+export class ExtensionCache {
+  #values: Extensions | null = null;
+  #encoded!: EncodedExtensions;
+
+  encode(announced: Announced, shardId: string, replicaPriority: number): EncodedExtensions {
+    const last = this.#values;
+    if (
+      last?.announced !== announced ||
+      last.shardId !== shardId ||
+      last.replicaPriority !== replicaPriority
+    ) {
+      this.#values = { announced, forgotten: [], shardId, replicaPriority };
+      this.#encoded = encodeExtensions(this.#values);
+    }
+    return this.#encoded;
+  }
+}
+
 /** One extension's payload. The offsets are relative to the message. */
 export interface ExtensionSpan {
   readonly type: number;

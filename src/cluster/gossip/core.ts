@@ -79,6 +79,7 @@ export class ClusterBus {
   #tickedAt = 0;
   #savedAtTick = 0;
   #broadcastAt = 0;
+  #wasRoutine = false;
 
   /** `saved` is null for a new node, which gets a random ID. nodes.conf is written at the first settle(). */
   constructor(world: BusWorld, settings: BusSettings, saved: SavedCluster | null) {
@@ -384,11 +385,19 @@ export class ClusterBus {
 
   /** Handles one complete message (framer.ts). */
   received(link: Link, bytes: Buffer): void {
-    const { pendingWork } = this.#context;
+    const { pendingWork, table } = this.#context;
     const wasSaving = pendingWork.save;
-    this.#receiver.received(link, bytes);
+    // An import may be waiting for this pong (ceded-imports.ts).
+    this.#wasRoutine = this.#receiver.received(link, bytes) && !wasSaving && table.importing.size === 0;
     // A change of our own shard is not delayed, because settle() finds it afterwards.
     if (!wasSaving) this.#paceSave(MAX_NODES_SAVED_PER_MESSAGE);
+  }
+
+  /** Whether the event that was just reported was a routine ping (routine.ts), whose answer may leave without `settle`. */
+  takeRoutine(): boolean {
+    const wasRoutine = this.#wasRoutine;
+    this.#wasRoutine = false;
+    return wasRoutine;
   }
 
   /** The fast path for pub/sub traffic, which needs no `settle`. Returns the number of leading bytes that it handled. */

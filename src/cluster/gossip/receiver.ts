@@ -7,13 +7,16 @@ import { decode, type Header, type Message, scanLightPublishes } from '../../bus
 import { decodeExtensions } from '../../bus/wire/extensions.js';
 import {
   BITMAP_BYTES,
+  Field,
   Flag,
+  FULL_HEADER,
   KVASIR_MODULE,
   KvasirEvent,
   MessageFlag,
   MessageType,
   messageName,
 } from '../../bus/wire/wire.js';
+import { WordBuffer } from '../view/gossip-records.js';
 import type { ClusterNode, Link } from '../view/node.js';
 import { bitmapHas } from '../view/slot-set.js';
 import { type BusContext, sameShard } from './context.js';
@@ -25,11 +28,9 @@ import type { Failures } from './membership/failures.js';
 import type { GossipReader } from './membership/gossip.js';
 import type { Links } from './membership/links.js';
 import type { Rediscovery } from './membership/rediscovery.js';
+import { COPIED_FLAGS, RoutinePings } from './routine.js';
 import type { Sender } from './sender.js';
 import type { Claims } from './slots/claims.js';
-
-/** The flags that are copied from each of a node's own messages. */
-const COPIED_FLAGS = Flag.lightPublish | Flag.lightModule | Flag.myPrimaryFail;
 
 export interface ReceiverParts {
   readonly sender: Sender;
@@ -50,16 +51,57 @@ export class Receiver {
    * nodes.conf.
    */
   #addressConfirmed = false;
+  readonly #routine: RoutinePings;
+  /** See #align(). */
+  #aligned = new WordBuffer(2 * FULL_HEADER);
 
   constructor(
     private readonly context: BusContext,
     private readonly parts: ReceiverParts,
-  ) {}
+  ) {
+    this.#routine = new RoutinePings(context);
+  }
 
-  /** Handles one complete message. */
-  received(link: Link, bytes: Buffer): void {
+  /** Handles one complete message. Returns true if it has changed only times and its sender's offset. */
+  received(link: Link, bytes: Buffer): boolean {
+    if (link.closed) return false;
+    const type = (bytes[Field.type]! << 8) | bytes[Field.type + 1]!;
+    if (bytes.length >= FULL_HEADER && this.#routine.isPossible(link, type)) {
+      const message = this.#align(bytes);
+      if (this.#routine.matches(link, message, bytes.length))
+        return this.#routinePing(link, type, message, bytes.length);
+    }
+    this.#decode(link, bytes);
+    return false;
+  }
+
+  /** Copies a ping, which may start at any address, to where its words can be read. */
+  #align(bytes: Buffer): WordBuffer {
+    this.#aligned = this.#aligned.atLeast(bytes.length);
+    this.#aligned.bytes.set(bytes);
+    return this.#aligned;
+  }
+
+  /** What remains of #full() for a message that RoutinePings has recognized. */
+  #routinePing(link: Link, type: number, message: WordBuffer, length: number): boolean {
+    const { context, parts } = this;
+    const sender = link.node!;
+    const { ip } = context.myself;
+    parts.sender.stats.countReceived(type, length);
+    sender.dataReceived = context.now;
+    sender.offset = message.numberAt(Field.offset);
+    if (type === MessageType.ping) {
+      this.#learnOurAddress(link, type, sender);
+      parts.sender.ping(link, MessageType.pong);
+    } else {
+      link.pongs++;
+      if (!link.inbound) this.#ponged(sender);
+    }
+    return parts.gossip.gossip(message, sender) && context.myself.ip === ip;
+  }
+
+  #decode(link: Link, bytes: Buffer): void {
     const { context } = this;
-    if (link.closed) return;
     const decoded = decode(bytes);
     const type = decoded.ok ? decoded.message.type : decoded.type;
     this.parts.sender.stats.countReceived(type, bytes.length);
@@ -264,9 +306,7 @@ export class Receiver {
     if (context.myself.isPrimary && sender.isPrimary && header.configEpoch === context.myself.configEpoch) {
       parts.roles.resolveCollision(sender);
     }
-    if (message.body.kind === 'ping' || message.body.kind === 'pong' || message.body.kind === 'meet') {
-      parts.gossip.gossip(message.body.gossip, sender);
-    }
+    parts.gossip.gossip(this.#align(message.bytes), sender);
     parts.gossip.extensions(message, sender);
   }
 
@@ -322,7 +362,7 @@ export class Receiver {
       context.table.add(node);
     }
     // The gossip of a MEET is accepted although its sender is not known yet.
-    if (message.body.kind === 'meet') parts.gossip.gossip(message.body.gossip, link.node);
+    parts.gossip.gossip(this.#align(message.bytes), link.node);
     return true;
   }
 

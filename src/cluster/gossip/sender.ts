@@ -8,7 +8,7 @@ import {
   writeCounts,
   writeHeader,
 } from '../../bus/wire/codec.js';
-import { type EncodedExtensions, type Extensions, encodeExtensions } from '../../bus/wire/extensions.js';
+import { type EncodedExtensions, ExtensionCache, encodeExtensions } from '../../bus/wire/extensions.js';
 import { BusStats } from '../../bus/wire/stats.js';
 import {
   BITMAP_BYTES,
@@ -51,7 +51,7 @@ export class Sender {
   /** The nodes whose handshake with us has ended, and that we have yet to introduce. */
   #newcomers = new Set<ClusterNode>();
   #firstNewcomerAt = 0;
-  #cachedExtensions: (Extensions & { encoded: EncodedExtensions }) | null = null;
+  readonly #cachedExtensions = new ExtensionCache();
 
   constructor(private readonly context: BusContext) {}
 
@@ -150,18 +150,8 @@ export class Sender {
     const { announced, shardId } = myself;
     const { replicaPriority } = this.context.settings;
     const forgotten = table.forgotten(now);
-    const extensions = { announced, forgotten, shardId, replicaPriority };
-    if (forgotten.length > 0) return encodeExtensions(extensions);
-    let cached = this.#cachedExtensions;
-    if (
-      cached?.announced !== announced ||
-      cached.shardId !== shardId ||
-      cached.replicaPriority !== replicaPriority
-    ) {
-      cached = { ...extensions, encoded: encodeExtensions(extensions) };
-      this.#cachedExtensions = cached;
-    }
-    return cached.encoded;
+    if (forgotten.length > 0) return encodeExtensions({ announced, forgotten, shardId, replicaPriority });
+    return this.#cachedExtensions.encode(announced, shardId, replicaPriority);
   }
 
   /**

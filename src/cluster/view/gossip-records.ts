@@ -27,6 +27,11 @@ export class WordBuffer {
     this.fields = new DataView(memory);
   }
 
+  /** A big-endian field of 64 bits. */
+  numberAt(at: number): number {
+    return this.fields.getUint32(at) * 2 ** 32 + this.fields.getUint32(at + WORD);
+  }
+
   /** Returns this buffer if it is long enough, otherwise a longer copy. */
   atLeast(length: number): WordBuffer {
     if (length <= this.bytes.length) return this;
@@ -85,6 +90,10 @@ export class GossipRecords {
       this.#found = index;
       return index;
     }
+  }
+
+  isAt(message: WordBuffer, at: number, node: ClusterNode): boolean {
+    return this.#isAt(node.index, message.words, at / WORD);
   }
 
   #isAt(index: number, words: Int32Array, place: number): boolean {

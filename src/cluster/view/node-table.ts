@@ -67,6 +67,11 @@ export class NodeTable {
     return index < 0 ? undefined : this.#byIndex[index]!;
   }
 
+  /** Whether the node's ID is at byte `at`, a multiple of four. */
+  isAt(message: WordBuffer, at: number, node: ClusterNode): boolean {
+    return this.#gossip.isAt(message, at, node);
+  }
+
   /** Does not add the node to its shard's list: see joinShard. */
   add(node: ClusterNode): void {
     node.index = this.#free.pop() ?? this.#byIndex.length;

@@ -78,13 +78,13 @@ export class SlotSet implements Iterable<number> {
   }
 
   /** Compares the set with a full 2048-byte bitmap. */
-  equals(bitmap: Uint8Array): boolean {
+  equals(bitmap: Uint8Array, at = 0): boolean {
     const { base, bytes } = this.#bitmap;
     const end = base + bytes.length;
     return (
-      bytes.compare(bitmap, base, end) === 0 &&
-      ZEROS.compare(bitmap, 0, base, 0, base) === 0 &&
-      ZEROS.compare(bitmap, end, BITMAP_BYTES, end, BITMAP_BYTES) === 0
+      bytes.compare(bitmap, at + base, at + end) === 0 &&
+      ZEROS.compare(bitmap, at, at + base, 0, base) === 0 &&
+      ZEROS.compare(bitmap, at + end, at + BITMAP_BYTES, end, BITMAP_BYTES) === 0
     );
   }
 

@@ -92,6 +92,7 @@ export class Harness {
   buffered = 0;
   leaseUntil = Number.POSITIVE_INFINITY;
   replicates = true;
+  verbosity: BusWorld['verbosity'] = 'debug';
 
   constructor(cluster: SavedCluster | null, settings: Partial<BusSettings> = {}) {
     const random = new Random(1);
@@ -150,6 +151,7 @@ export class Harness {
       moduleMessage: (sender, module, event, payload) =>
         this.done.push(`module ${sender[0]} ${module} ${event} ${payload}`),
     };
+    Object.defineProperty(world, 'verbosity', { get: () => this.verbosity });
     this.bus = new ClusterBus(world, this.settings, cluster);
   }
 

@@ -78,15 +78,17 @@ export class Failures {
 
   /** The time up to which checkNodes() has nothing to do, unless something else happens; at most `limit`. */
   idleUntil(limit: number): number {
-    const { table, myself, settings } = this.context;
+    const { table, myself, settings, pingInterval } = this.context;
     const { nodes } = table;
     if (table.pfail.size > 0 || !this.#announcer.isIdle) return 0;
+    // A routine pong does not wake the timer, so the earliest ping that could follow it counts already.
+    const afterPing = Math.min(settings.nodeTimeout / 2, pingInterval * (1 - this.#pingSpread));
     let until = limit;
     for (let at = table.lastAwake(nodes.length, until); at >= 0; at = table.lastAwake(at, until)) {
       const node = nodes[at]!;
       if (node === myself) continue;
       if (this.#linksNeedMaintenance(node)) return 0;
-      const due = node.pingSent === 0 ? this.#pingDue(node) : node.pingSent + settings.nodeTimeout / 2;
+      const due = node.pingSent === 0 ? this.#pingDue(node) : node.pingSent + afterPing;
       until = Math.min(until, due);
     }
     return until;
@@ -133,9 +135,11 @@ export class Failures {
    * little jitter, which avoids early pings.
    */
   drawPingFactor(): number {
-    const { table, world } = this.context;
-    const spread = Math.min(0.5, table.count / PING_SPREAD_DIVISOR);
-    return 1 - (spread * world.random(PING_FACTOR_STEPS)) / PING_FACTOR_STEPS;
+    return 1 - (this.#pingSpread * this.context.world.random(PING_FACTOR_STEPS)) / PING_FACTOR_STEPS;
+  }
+
+  get #pingSpread(): number {
+    return Math.min(0.5, this.context.table.count / PING_SPREAD_DIVISOR);
   }
 
   #watch(node: ClusterNode, now: number): void {

@@ -2,8 +2,16 @@
 import { type Announced, acceptable } from '../../../base/announced.js';
 import { decodeGossip, type GossipEntry, type Message } from '../../../bus/wire/codec.js';
 import { decodeExtensions } from '../../../bus/wire/extensions.js';
-import { Flag, GOSSIP_ENTRY, Gossip, isNodeIdAt, MessageFlag } from '../../../bus/wire/wire.js';
-import { WordBuffer } from '../../view/gossip-records.js';
+import {
+  Field,
+  Flag,
+  FULL_HEADER,
+  GOSSIP_ENTRY,
+  Gossip,
+  isNodeIdAt,
+  MessageFlag,
+} from '../../../bus/wire/wire.js';
+import type { WordBuffer } from '../../view/gossip-records.js';
 import { type ClusterNode, flagNames } from '../../view/node.js';
 import { type BusContext, sameShard } from '../context.js';
 import type { Roles } from '../failover/roles.js';
@@ -19,8 +27,6 @@ const CLOCK_TOLERANCE = 500;
 export class GossipReader {
   /** The node of each entry in the current message; undefined for an unknown node. */
   readonly #found: (ClusterNode | undefined)[] = [];
-  /** An aligned copy of the entries, which may start at any offset in the message. */
-  #entries = new WordBuffer(16 * GOSSIP_ENTRY);
 
   constructor(
     private readonly context: BusContext,
@@ -29,45 +35,51 @@ export class GossipReader {
     private readonly roles: Roles,
   ) {}
 
-  /** If `sender` is null (unknown), no new nodes or failure reports are accepted. */
-  gossip(gossip: Buffer, sender: ClusterNode | null): void {
+  /**
+   * Applies the entries of a valid ping. If `sender` is null (unknown), no new nodes or failure reports are accepted. Returns
+   * true if they have changed only pong times.
+   */
+  gossip(message: WordBuffer, sender: ClusterNode | null): boolean {
     const { context } = this;
-    if (!this.#resolveEntries(gossip, sender)) return;
+    const { fields } = message;
+    const count = fields.getUint16(Field.count);
+    if (!this.#resolveEntries(message, count, sender)) return false;
     const wallOffset = context.world.wallOffset();
     const latestPong = context.now + CLOCK_TOLERANCE;
-    const { fields } = this.#entries;
     const debugging = context.logs('debug');
-    for (let i = 0, at = 0; at < gossip.length; i++, at += GOSSIP_ENTRY) {
-      if (debugging) this.#logEntry(gossip, at);
+    let isRoutine = true;
+    for (let i = 0, at = FULL_HEADER; i < count; i++, at += GOSSIP_ENTRY) {
+      if (debugging) this.#logEntry(entryOf(message, i));
       const node = this.#found[i];
       if (node === undefined) {
-        if (sender !== null) this.#add(gossip, at);
+        isRoutine = false;
+        if (sender !== null) this.#add(entryOf(message, i));
       } else if (node !== context.myself) {
         const flags = fields.getUint16(at + Gossip.flags);
         const isDown = (flags & DOWN) !== 0;
+        const isUnreachable = (node.flags & UNREACHABLE) !== 0;
+        if (isDown || isUnreachable) isRoutine = false;
         if (sender !== null && (isDown || node.reports !== null)) this.#report(node, flags, sender);
         if (isDown) continue;
         const seconds = fields.getUint32(at + Gossip.pongReceived);
         const pongAt = seconds * 1000 - wallOffset;
         if (seconds !== 0 && pongAt > node.pongReceived && pongAt <= latestPong)
           this.#adoptPong(node, pongAt);
-        if ((node.flags & UNREACHABLE) !== 0) this.#adoptAddress(node, decodeGossip(gossip, i));
+        if (isUnreachable) this.#adoptAddress(node, entryOf(message, i));
       }
     }
+    return isRoutine;
   }
 
   /** Looks up the node of each entry. Returns false if an ID is invalid, which means that the sender's memory is corrupt. */
-  #resolveEntries(gossip: Buffer, sender: ClusterNode | null): boolean {
+  #resolveEntries(message: WordBuffer, count: number, sender: ClusterNode | null): boolean {
     const { context } = this;
     const { table } = context;
     let bad = 0;
-    this.#entries = this.#entries.atLeast(gossip.length);
-    this.#entries.bytes.set(gossip);
-    this.#found.length = 0;
-    for (let at = 0; at < gossip.length; at += GOSSIP_ENTRY) {
-      const node = table.findAt(this.#entries, at);
-      if (node === undefined && !isNodeIdAt(gossip, at)) bad++;
-      this.#found.push(node);
+    for (let i = 0, at = FULL_HEADER; i < count; i++, at += GOSSIP_ENTRY) {
+      const node = table.findAt(message, at);
+      if (node === undefined && !isNodeIdAt(message.bytes, at)) bad++;
+      this.#found[i] = node;
     }
     if (bad === 0) return true;
     const origin = sender === null ? 'Unknown node' : `Node ${context.name(sender)}`;
@@ -112,10 +124,9 @@ export class GossipReader {
    * Adds an unknown node under its gossiped ID, without a handshake. Its address may belong to another
    * cluster by now, and a handshake would merge the two clusters.
    */
-  #add(gossip: Buffer, at: number): void {
+  #add(entry: GossipEntry): void {
     const { context } = this;
     const { table } = context;
-    const entry = decodeGossip(gossip, at / GOSSIP_ENTRY);
     if (entry.ip === '' || (entry.flags & Flag.noaddr) !== 0 || table.isForgotten(entry.id, context.now))
       return;
     // Drop the flags that only describe the sender's relation to the node.
@@ -164,8 +175,11 @@ export class GossipReader {
     }
   }
 
-  #logEntry(gossip: Buffer, at: number): void {
-    const { id, ip, port, busPort, flags } = decodeGossip(gossip, at / GOSSIP_ENTRY);
+  #logEntry({ id, ip, port, busPort, flags }: GossipEntry): void {
     this.context.log('debug', `GOSSIP ${id} ${ip}:${port}@${busPort} ${flagNames(flags)}`);
   }
+}
+
+function entryOf(message: WordBuffer, index: number): GossipEntry {
+  return decodeGossip(message.bytes.subarray(FULL_HEADER), index);
 }
