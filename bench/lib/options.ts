@@ -35,7 +35,7 @@ Compares Kvasir with Valkey: the server on one core, the load on another, altern
   --rebalance        measure valkey-cli --cluster rebalance on 20 nodes instead
   --cluster          measure cluster mode instead
   --peers            measure elections for one real node among 1,999 mock peers instead
-  --gossip           measure the bus's CPU time among twelve nodes instead, in 3 rounds; --only idle,reshard,publish
+  --gossip           measure the bus's CPU time among twelve nodes instead, in 3 rounds; --only idle,reshard,publish,primaries
   --scale            measure durable clusters of 100, 500 and --nodes embedded servers instead; --only picks sizes
   --processes        measure a cluster of processes in both modes beside Valkey instead; --only kvasir,durable leaves Valkey out
   --nodes N          the nodes of those, half of them replicas (2000 and 100)

@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { SLOTS } from '../../../src/base/slots.js';
 import { infoField } from './resp.js';
 import { BenchServer, freePort, type ServerProgram } from './server.js';
 
@@ -47,6 +48,15 @@ export async function addReplica(
   await until('the handshake', async () => (await client.command('CLUSTER', 'NODES')).includes(primary.id));
   await client.command('CLUSTER', 'REPLICATE', primary.id);
   return replica;
+}
+
+/** Primaries with equal shares of the slots and the cores. */
+export function evenMembers(count: number, cores: readonly number[]): { core: number; slots: SlotRange }[] {
+  const firstSlot = (node: number) => Math.round((node * SLOTS) / count);
+  return Array.from({ length: count }, (_, i) => ({
+    core: cores[i % cores.length]!,
+    slots: [firstSlot(i), firstSlot(i + 1) - 1] as const,
+  }));
 }
 
 /** Starts a cluster of primaries, each with its core and slots, and waits until all report cluster_state ok. */

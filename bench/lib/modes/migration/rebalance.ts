@@ -5,12 +5,11 @@
 import { execFile } from 'node:child_process';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
-import { SLOTS } from '../../../../src/base/slots.js';
 import { alternate } from '../../load/rounds.js';
 import { provenance, publishTable, versions } from '../../report/format.js';
 import { median } from '../../report/stats.js';
 import { ratioCell, VERDICT_LEGEND } from '../../report/verdict.js';
-import { awaitAgreement, type BenchNode, startCluster } from '../../servers/nodes.js';
+import { awaitAgreement, type BenchNode, evenMembers, startCluster } from '../../servers/nodes.js';
 import type { ServerProgram } from '../../servers/server.js';
 
 const NODES = 20;
@@ -44,12 +43,7 @@ async function* measure(
   cores: readonly number[],
   rounds: number,
 ): AsyncGenerator<Round, void> {
-  const firstSlot = (node: number) => Math.round((node * SLOTS) / NODES);
-  const members = Array.from({ length: NODES }, (_, i) => ({
-    core: cores[i % cores.length]!,
-    slots: [firstSlot(i), firstSlot(i + 1) - 1] as const,
-  }));
-  const nodes = await startCluster(program, members);
+  const nodes = await startCluster(program, evenMembers(NODES, cores));
   try {
     await awaitAgreement(nodes);
     for (let i = 0; i < rounds; i++) {

@@ -7,7 +7,7 @@ import { named } from '../../filter.js';
 import { sampleRounds } from '../../load/rounds.js';
 import type { ModeSettings } from '../../options.js';
 import { provenance, publish, versions } from '../../report/format.js';
-import { awaitAgreement, type BenchNode } from '../../servers/nodes.js';
+import { awaitAgreement, type BenchNode, evenMembers, startCluster } from '../../servers/nodes.js';
 import { infoField } from '../../servers/resp.js';
 import { killAllServers } from '../../servers/server.js';
 import { type Figures, figuresTable } from './figures.js';
@@ -26,7 +26,7 @@ import {
 
 const SHARDS = 6;
 const FAST_PING_MS = 100;
-const MOVED_SLOTS = 500;
+const MOVED_SLOTS = 1000;
 const MESSAGE = 'x'.repeat(16 * 1024);
 const MESSAGES = 8000;
 const DEPTH = 16;
@@ -50,9 +50,12 @@ async function idle(shards: readonly Shard[], { seconds }: ModeSettings): Promis
   };
 }
 
-async function reshard(shards: readonly Shard[], { programs }: ModeSettings): Promise<Figures> {
-  const nodes = nodesOf(shards);
-  const [from, to] = shards.map(({ primary }) => primary) as [BenchNode, BenchNode];
+async function reshardCpu(
+  nodes: readonly BenchNode[],
+  from: BenchNode,
+  to: BenchNode,
+  { programs }: ModeSettings,
+): Promise<number> {
   const before = cpuMsOf(nodes);
   await promisify(execFile)(join(dirname(programs[1]!.path), 'valkey-cli'), [
     ...['--cluster', 'reshard', `127.0.0.1:${from.server.port}`, '--cluster-yes'],
@@ -62,7 +65,27 @@ async function reshard(shards: readonly Shard[], { programs }: ModeSettings): Pr
   await sleep(2000);
   const spent = cpuMsOf(nodes) - before;
   await awaitAgreement(nodes);
-  return { '`valkey-cli --cluster reshard`, all nodes, per slot': spent / MOVED_SLOTS };
+  return spent / MOVED_SLOTS;
+}
+
+async function reshard(shards: readonly Shard[], settings: ModeSettings): Promise<Figures> {
+  const cpu = await reshardCpu(nodesOf(shards), shards[0]!.primary, shards[1]!.primary, settings);
+  return { '`valkey-cli --cluster reshard`, all nodes, per slot': cpu };
+}
+
+/** Replaces the cluster, so it is the last part. */
+async function reshardPrimaries(shards: readonly Shard[], settings: ModeSettings): Promise<Figures> {
+  const count = 2 * shards.length;
+  killAllServers();
+  const nodes = await startCluster(shards[0]!.primary.server.program, evenMembers(count, settings.cores));
+  return {
+    [`A reshard among ${count} new primaries, per slot`]: await reshardCpu(
+      nodes,
+      nodes[0]!,
+      nodes[1]!,
+      settings,
+    ),
+  };
 }
 
 async function publishLarge(shards: readonly Shard[]): Promise<Figures> {
@@ -88,6 +111,7 @@ const PARTS: readonly Part[] = [
   { name: 'idle', measure: idle },
   { name: 'reshard', measure: reshard },
   { name: 'publish', measure: publishLarge },
+  { name: 'primaries', measure: reshardPrimaries },
 ];
 
 export async function gossipBench(settings: ModeSettings): Promise<void> {
