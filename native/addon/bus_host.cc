@@ -13,10 +13,14 @@ BusHost::BusHost(const EpollPoller* server, napi_async_context context, const Na
       network_(&poller_, this, {input.Data(), input.Length()}) {}
 
 void BusHost::turn() {
-  const Napi::HandleScope handles(on_event_.Env());
-  // Promise reactions run when it closes, and may destroy this object.
-  const Napi::CallbackScope scope(on_event_.Env(), context_);
+  const Napi::Env env = on_event_.Env();
+  const Napi::HandleScope handles(env);
+  // Napi::CallbackScope would create a resource object, which Node ignores.
+  napi_callback_scope scope = nullptr;
+  if (napi_open_callback_scope(env, env.Undefined(), context_, &scope) != napi_ok) return;
   network_.run();
+  // Promise reactions run now, and may destroy this object.
+  napi_close_callback_scope(env, scope);
 }
 
 void BusHost::on_bus_event(BusEvent event, BusNetwork::Id id, int64_t value) {

@@ -207,6 +207,10 @@ export class BusSockets<Link extends BusLink = BusLink> {
     else this.send(link, bytes);
   }
 
+  get isFlushed(): boolean {
+    return this.#outgoing.bytes === 0;
+  }
+
   flush(): void {
     this.#outgoing.drain(this.#write);
     this.arena.reset();

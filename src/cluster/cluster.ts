@@ -365,7 +365,15 @@ export class Cluster {
   order<T>(run: (topology: Topology) => T): T {
     const result = run(this.topology);
     this.host.decide();
-    this.#settleSoon();
+    // A reshard sends each slot's SETSLOT to every node, and most of them have nothing to say or save.
+    if (
+      this.#plane.isSettled &&
+      this.migrations.isIdle &&
+      this.#sockets.isFlushed &&
+      !this.#file?.hasReplaced
+    )
+      this.ticker.wakeIfBusy();
+    else this.#settleSoon();
     return result;
   }
 
@@ -601,7 +609,7 @@ export class Cluster {
       },
       resumeWrites: () => native.replication.unpause('failover'),
       setWriteLease: (until, repliesUntil) => this.#setWriteLease(until, repliesUntil),
-      publish: native.cluster.publish,
+      publish: native.bus.publish,
     };
   }
 

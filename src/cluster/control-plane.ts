@@ -92,6 +92,15 @@ export class ControlPlane implements BusLinks<Link> {
     return this.topology instanceof ControllerTopology ? this.topology : null;
   }
 
+  /** Right after settle(): another call would do nothing. The controller cannot tell. */
+  get isSettled(): boolean {
+    return (
+      this.topology instanceof GossipTopology &&
+      !this.#modeChange?.isBusy &&
+      !this.topology.bus.hasPendingWork
+    );
+  }
+
   get idleTicks(): number {
     return this.#retired.length > 0 || this.#modeChange?.isBusy ? 0 : this.topology.idleTicks;
   }

@@ -108,7 +108,7 @@ export class Group {
     this.#announcer = new Announcer(config, (channel, message) => {
       log.notice(`${channel} ${message}`);
       const bytes = Buffer.from(channel + message, 'latin1');
-      native.cluster.publish(bytes, 0, channel.length, bytes.length, false);
+      native.bus.publish(bytes, 0, channel.length, bytes.length, false);
       this.#ports.publish(channel, message);
     });
     checkKind(this.plane.member, this.#settings);

@@ -14,4 +14,6 @@ export interface BusBinding {
   /** Returns the number of bytes taken. */
   write(id: number, bytes: Buffer): number;
   close(id: number): void;
+  /** Delivers to this server's subscribers only. The message follows the channel in `bytes`. */
+  publish(bytes: Buffer, channelAt: Int, messageAt: Int, end: Int, sharded: boolean): void;
 }

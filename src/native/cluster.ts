@@ -44,8 +44,6 @@ export interface ClusterBinding {
   acceptImport(slots: readonly Int[]): void;
   /** The migrations recorded in the file that was loaded last. */
   loadedSlots(): LoadedSlots;
-  /** Delivers to this server's subscribers only. The message follows the channel in `bytes`. */
-  publish(bytes: Buffer, channelAt: Int, messageAt: Int, end: Int, sharded: boolean): void;
   /** Sends the running command to replicas unchanged. */
   replicateCommand(): void;
   /** Sends the running command to replicas and the AOF unchanged. */

@@ -83,6 +83,8 @@ export interface ReplicationBinding {
   state(): ReplicationLogState;
   /** state().offset, without building the object. */
   offset(): number;
+  /** As in state(), at less cost. */
+  diverged(): boolean;
   replicas(): ReplicaInfo[];
   /** Also works for a client that has only sent REPLCONF so far. */
   describe(client: ClientId): ReplicaInfo | undefined;

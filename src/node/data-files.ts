@@ -167,8 +167,8 @@ export class DataFiles {
   /** The offset to report on the bus. */
   get offset(): number {
     const { clusterOffset, following } = this.#deps.replication;
-    if (!following || !this.#unconfirmed) return clusterOffset;
-    return Math.max(this.#leastOffset, Math.min(this.#offsetLimit, clusterOffset));
+    const limited = Math.max(this.#leastOffset, Math.min(this.#offsetLimit, clusterOffset));
+    return limited !== clusterOffset && following && this.#unconfirmed ? limited : clusterOffset;
   }
 
   /**

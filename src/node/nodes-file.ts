@@ -102,6 +102,10 @@ export class NodesFile {
     if (error !== '') throw new NodesFileError(`Can't open ${name} in order to acquire a lock: ${error}`);
   }
 
+  get hasReplaced(): boolean {
+    return this.#replaced !== null;
+  }
+
   /** Call this after save(), once the messages that waited for it have left. */
   freeReplaced(): void {
     const fd = this.#replaced;

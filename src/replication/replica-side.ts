@@ -106,8 +106,9 @@ export class ReplicaSide implements ReplicaEnvironment {
 
   /** The replication offset; 0 if the data has no position in a primary's history. */
   get offset(): number {
-    const present = this.#deps.native.links.primary() !== undefined;
-    return present || this.#state.cached ? this.position.offset : 0;
+    const { native, history } = this.#deps;
+    const { phase, cached } = this.#state;
+    return phase === 'connected' || cached || native.links.primary() !== undefined ? history.offset : 0;
   }
 
   /** The link is down, and a partial sync from the current position is possible. */
@@ -117,7 +118,7 @@ export class ReplicaSide implements ReplicaEnvironment {
 
   /** A write of the primary could not be applied since the last full sync. The replica must not be promoted. */
   get diverged(): boolean {
-    return this.#deps.native.replication.state().diverged;
+    return this.#deps.native.replication.diverged();
   }
 
   /** A full sync has discarded the data, and none has finished since. The replica must not be promoted. */

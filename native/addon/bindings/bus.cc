@@ -52,4 +52,16 @@ Number BusBinding::write(int64_t id, const Napi::Buffer<char>& bytes) {
 
 void BusBinding::close(int64_t id) { bus_network(kept).close(id); }
 
+void BusBinding::publish(const Napi::Buffer<char>& bytes, int channel_at, int message_at, int end,
+                         bool sharded) {
+  if (channel_at < 0 || channel_at > message_at || message_at > end ||
+      static_cast<size_t>(end) > bytes.Length())
+    throw Napi::RangeError::New(env, "the message lies outside the buffer");
+  const char* const data = bytes.Data();
+  const size_t receivers =
+      core.pubsub.publish({data + channel_at, static_cast<size_t>(message_at - channel_at)},
+                          {data + message_at, static_cast<size_t>(end - message_at)}, nullptr, sharded);
+  if (receivers > 0) reactor.poller().wake();
+}
+
 }  // namespace kvasir::js

@@ -130,16 +130,6 @@ LoadedSlots ClusterBinding::loaded_slots() {
   return loaded;
 }
 
-void ClusterBinding::publish(const Napi::Buffer<char>& bytes, int channel_at, int message_at, int end,
-                             bool sharded) {
-  if (channel_at < 0 || channel_at > message_at || message_at > end ||
-      static_cast<size_t>(end) > bytes.Length())
-    throw Napi::RangeError::New(env, "the message lies outside the buffer");
-  const char* const data = bytes.Data();
-  core.pubsub.publish({data + channel_at, static_cast<size_t>(message_at - channel_at)},
-                      {data + message_at, static_cast<size_t>(end - message_at)}, nullptr, sharded);
-}
-
 void ClusterBinding::replicate_command() {
   if (const Call* call = core.running_call()) call->propagation().force_to_replicas();
 }

@@ -1517,6 +1517,7 @@ constexpr Method<BindingContext> kBusBinding[] = {
   {"secure", invoke_method<&BusBinding::secure>},
   {"write", invoke_method<&BusBinding::write>},
   {"close", invoke_method<&BusBinding::close>},
+  {"publish", invoke_method<&BusBinding::publish>},
 };
 
 constexpr Method<BindingContext> kClusterBinding[] = {
@@ -1531,7 +1532,6 @@ constexpr Method<BindingContext> kClusterBinding[] = {
   {"setHidden", invoke_method<&ClusterBinding::set_hidden>},
   {"acceptImport", invoke_method<&ClusterBinding::accept_import>},
   {"loadedSlots", invoke_method<&ClusterBinding::loaded_slots>},
-  {"publish", invoke_method<&ClusterBinding::publish>},
   {"replicateCommand", invoke_method<&ClusterBinding::replicate_command>},
   {"propagateCommand", invoke_method<&ClusterBinding::propagate_command>},
   {"propagate", invoke_method<&ClusterBinding::propagate>},
@@ -1825,6 +1825,7 @@ constexpr Method<BindingContext> kReactorBinding[] = {
 constexpr Method<BindingContext> kReplicationBinding[] = {
   {"state", invoke_method<&ReplicationBinding::state>},
   {"offset", invoke_method<&ReplicationBinding::offset>},
+  {"diverged", invoke_method<&ReplicationBinding::diverged>},
   {"replicas", invoke_method<&ReplicationBinding::replicas>},
   {"describe", invoke_method<&ReplicationBinding::describe>},
   {"tail", invoke_method<&ReplicationBinding::tail>},

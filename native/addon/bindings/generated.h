@@ -97,6 +97,7 @@ struct BusBinding : BindingContext {
   bool secure(int64_t id, bool inbound);
   Number write(int64_t id, const Napi::Buffer<char>& bytes);
   void close(int64_t id);
+  void publish(const Napi::Buffer<char>& bytes, int channel_at, int message_at, int end, bool sharded);
 };
 
 struct ClusterMapState {
@@ -132,7 +133,6 @@ struct ClusterBinding : BindingContext {
   void set_hidden(const std::vector<int>& slots, bool hidden);
   void accept_import(const std::vector<int>& slots);
   LoadedSlots loaded_slots();
-  void publish(const Napi::Buffer<char>& bytes, int channel_at, int message_at, int end, bool sharded);
   void replicate_command();
   void propagate_command();
   void propagate(const std::vector<std::string>& argv);
@@ -648,6 +648,7 @@ struct ReplicaInfo {
 struct ReplicationBinding : BindingContext {
   ReplicationLogState state();
   Number offset();
+  bool diverged();
   std::vector<ReplicaInfo> replicas();
   std::optional<ReplicaInfo> describe(uint64_t client);
   std::string tail(int64_t bytes);

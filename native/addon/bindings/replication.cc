@@ -66,6 +66,8 @@ ReplicationLogState ReplicationBinding::state() {
 
 Number ReplicationBinding::offset() { return core.replication.offset(); }
 
+bool ReplicationBinding::diverged() { return core.replication.diverged_at.has_value(); }
+
 std::vector<ReplicaInfo> ReplicationBinding::replicas() {
   std::vector<ReplicaInfo> list;
   for (const Client* c : core.replication.replicas()) list.push_back(describe_replica(core.replication, *c));

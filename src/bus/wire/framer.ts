@@ -36,13 +36,14 @@ export class Framer {
 
   /**
    * Calls `message` for each complete message; the callback returns false to stop. Returns false if a signature or length is
-   * invalid, and the caller must then close the connection. `takeRun` may first handle whole messages at the start of its
+   * invalid, and the caller must then close the connection. `takeRun` may first handle whole light messages at the start of its
    * argument, and returns their total length.
    */
   push(chunk: Buffer, message: (bytes: Buffer) => boolean, takeRun?: (bytes: Buffer) => number): boolean {
     let rest = chunk;
     while (!this.#broken) {
-      const taken = this.#held === 0 ? (takeRun?.(rest) ?? 0) : 0;
+      const isLight = rest.length >= PREFIX && rest[Field.type]! >= LIGHT >> 8;
+      const taken = this.#held === 0 && isLight ? (takeRun?.(rest) ?? 0) : 0;
       if (taken === rest.length) return true;
       if (taken > 0) rest = rest.subarray(taken);
       if (this.#length === 0 && !this.#begin(rest)) break;
@@ -75,7 +76,9 @@ export class Framer {
     const length = prefix.readUInt32BE(Field.length);
     const type = prefix.readUInt16BE(Field.type);
     const maxLength =
-      DATA_TYPES.includes(type & ~LIGHT) && this.isFromKnownNode() ? MAX_DATA_MESSAGE : MAX_CONTROL_MESSAGE;
+      length > MAX_CONTROL_MESSAGE && DATA_TYPES.includes(type & ~LIGHT) && this.isFromKnownNode()
+        ? MAX_DATA_MESSAGE
+        : MAX_CONTROL_MESSAGE;
     const minLength = (type & LIGHT) !== 0 ? LIGHT_HEADER : FULL_HEADER;
     if (prefix.readUInt32BE(0) !== SIGNATURE || length < minLength || length > maxLength) {
       this.#broken = true;

@@ -316,6 +316,11 @@ export class ClusterBus {
 
   /** Whether work is pending for `settle`. */
   get unsettled(): boolean {
+    return this.hasPendingWork || this.#shardChanges.isPending;
+  }
+
+  /** The same, apart from changes of our shard that `settle` has yet to find. */
+  get hasPendingWork(): boolean {
     const { pendingWork } = this.#context;
     return (
       pendingWork.state ||
@@ -323,8 +328,7 @@ export class ClusterBus {
       pendingWork.manualFailover ||
       pendingWork.slots ||
       pendingWork.save ||
-      pendingWork.broadcast ||
-      this.#shardChanges.isPending
+      pendingWork.broadcast
     );
   }
 

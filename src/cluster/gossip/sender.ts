@@ -1,17 +1,11 @@
 /** Builds and sends messages, and counts sent and received traffic. */
 
-import {
-  lightHeader,
-  moduleBody,
-  publishBody,
-  updateBody,
-  writeCounts,
-  writeHeader,
-} from '../../bus/wire/codec.js';
+import { lightHeader, moduleBody, publishBody, updateBody } from '../../bus/wire/codec.js';
 import { type EncodedExtensions, ExtensionCache, encodeExtensions } from '../../bus/wire/extensions.js';
 import { BusStats } from '../../bus/wire/stats.js';
 import {
   BITMAP_BYTES,
+  Field,
   Flag,
   FULL_HEADER,
   GOSSIP_ENTRY,
@@ -26,6 +20,7 @@ import { WordBuffer } from '../view/gossip-records.js';
 import type { ClusterNode, Link } from '../view/node.js';
 import { writeBits } from '../view/slot-set.js';
 import { type BusContext, sameShard } from './context.js';
+import { HeaderWriter } from './header-writer.js';
 import type { Audience } from './slots/own-slots.js';
 
 /** The minimum number of gossip entries in a ping, if there are that many other nodes. */
@@ -52,8 +47,11 @@ export class Sender {
   #newcomers = new Set<ClusterNode>();
   #firstNewcomerAt = 0;
   readonly #cachedExtensions = new ExtensionCache();
+  readonly #header: HeaderWriter;
 
-  constructor(private readonly context: BusContext) {}
+  constructor(private readonly context: BusContext) {
+    this.#header = new HeaderWriter(context);
+  }
 
   // ------------------------------------------------------------------ pings
 
@@ -129,7 +127,8 @@ export class Sender {
     gossip: readonly ClusterNode[],
     withExtensions: boolean,
   ): Buffer {
-    const { count, end } = this.#writeGossip(gossip);
+    const count = this.#writeGossip(gossip);
+    const end = FULL_HEADER + count * GOSSIP_ENTRY;
     let length = end;
     let extensions = 0;
     if (withExtensions) {
@@ -139,9 +138,9 @@ export class Sender {
       length += encoded.bytes.length;
       extensions = encoded.count;
     }
-    // Always advertise extension support, even in a message without extensions.
-    this.#writeHeader(this.#scratch.bytes, type, length, MessageFlag.extensions, receiver);
-    writeCounts(this.#scratch.bytes, count, extensions);
+    this.#header.writePing(this.#scratch, type, length, this.#audience(receiver));
+    this.#scratch.fields.setUint16(Field.count, count);
+    this.#scratch.fields.setUint16(Field.extensions, extensions);
     return this.#copy(length);
   }
 
@@ -205,25 +204,16 @@ export class Sender {
     return picked;
   }
 
-  /** Writes entries for these nodes, and for all PFAIL nodes so that failure reports spread quickly. */
-  #writeGossip(nodes: readonly ClusterNode[]): { count: number; end: number } {
-    const { table } = this.context;
-    const wallOffset = this.context.world.wallOffset();
-    this.#scratch = this.#scratch.atLeast(FULL_HEADER + GOSSIP_ENTRY * (nodes.length + table.pfail.size));
-    let end = FULL_HEADER;
-    let count = 0;
-    for (const node of nodes) {
-      table.writeGossip(this.#scratch, end, node, wallOffset);
-      end += GOSSIP_ENTRY;
-      count++;
-    }
-    for (const node of table.pfail) {
-      if (node.is(Flag.handshake | Flag.noaddr)) continue;
-      table.writeGossip(this.#scratch, end, node, wallOffset);
-      end += GOSSIP_ENTRY;
-      count++;
-    }
-    return { count, end };
+  /** Writes entries for these nodes, and for all PFAIL nodes so that failure reports spread quickly. Returns their number. */
+  #writeGossip(picked: readonly ClusterNode[]): number {
+    const { table, world } = this.context;
+    const nodes =
+      table.pfail.size === 0
+        ? picked
+        : [...picked, ...[...table.pfail].filter((node) => !node.is(Flag.handshake | Flag.noaddr))];
+    this.#scratch = this.#scratch.atLeast(FULL_HEADER + GOSSIP_ENTRY * nodes.length);
+    table.writeGossip(this.#scratch, FULL_HEADER, nodes, world.wallOffset());
+    return nodes.length;
   }
 
   /**
@@ -350,7 +340,7 @@ export class Sender {
 
   #full(type: number, body: Uint8Array, flags = 0, receiver: ClusterNode | null = null): Buffer {
     const bytes = this.context.world.allocate(FULL_HEADER + body.length);
-    this.#writeHeader(bytes, type, bytes.length, flags, receiver);
+    this.#header.write(bytes, type, bytes.length, flags, this.#audience(receiver));
     bytes.set(body, FULL_HEADER);
     return bytes;
   }
@@ -364,68 +354,6 @@ export class Sender {
 
   #audience(receiver: ClusterNode | null): Audience {
     return receiver?.primary === this.context.myself ? 'our-replica' : 'other-node';
-  }
-
-  /**
-   * Whether to report writes as paused for a manual failover. Not while slots are offered or granted: the promoted replica
-   * would claim them too.
-   */
-  get #stoppedForReplica(): boolean {
-    const { manual, myself, slots } = this.context;
-    return manual.active && myself.isPrimary && !slots.hasHandovers;
-  }
-
-  /**
-   * The offset to report. A recovering primary reports the higher offset of the replica that takes over, so
-   * that the replica does not wait for more writes (recovery.ts).
-   */
-  get #offset(): number {
-    const { recovering, manual, world } = this.context;
-    const { replica } = manual;
-    return recovering && replica !== null && this.context.hasNewerData(replica)
-      ? replica.offset
-      : world.offset();
-  }
-
-  #isFromFile(offset: number): boolean {
-    const { loadedOffset, myself, world } = this.context;
-    return offset > 0 && offset <= loadedOffset && myself.isReplica && world.dataAge() === Infinity;
-  }
-
-  /** A replica sends its primary's slots and epoch. */
-  #writeHeader(
-    target: Buffer,
-    type: number,
-    length: number,
-    flags: number,
-    receiver: ClusterNode | null = null,
-  ): void {
-    const { context } = this;
-    const { myself, settings, slots } = context;
-    const shown = (myself.isReplica ? myself.primary : null) ?? myself;
-    const audience = this.#audience(receiver);
-    const offset = this.#offset;
-    writeHeader(target, type, length, {
-      currentEpoch: context.currentEpoch,
-      configEpoch: shown.configEpoch,
-      offset,
-      sender: myself.id,
-      slots:
-        shown === myself ? { writeTo: (bytes, at) => slots.writeClaims(bytes, at, audience) } : shown.slots,
-      replicaOf: myself.primary?.id ?? null,
-      ip: settings.ip,
-      port: settings.tls ? settings.tlsPort : settings.tcpPort,
-      otherPort: settings.tls ? settings.tcpPort : settings.tlsPort,
-      busPort: settings.busPort,
-      flags: myself.flags & 0xffff,
-      state: context.up ? 0 : 1,
-      messageFlags:
-        flags |
-        (this.#isFromFile(offset) ? MessageFlag.offsetFromFile : 0) |
-        (myself.wantsController ? MessageFlag.wantsController : 0) |
-        (this.#stoppedForReplica ? MessageFlag.paused : 0) |
-        (slots.withholdsFrom(audience) ? MessageFlag.withholds : 0),
-    });
   }
 
   /** Copies the finished message out of the scratch buffer. */

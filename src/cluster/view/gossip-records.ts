@@ -32,6 +32,11 @@ export class WordBuffer {
     return this.fields.getUint32(at) * 2 ** 32 + this.fields.getUint32(at + WORD);
   }
 
+  setNumber(at: number, value: number): void {
+    this.fields.setUint32(at, value / 2 ** 32);
+    this.fields.setUint32(at + WORD, value);
+  }
+
   /** Returns this buffer if it is long enough, otherwise a longer copy. */
   atLeast(length: number): WordBuffer {
     if (length <= this.bytes.length) return this;
@@ -62,16 +67,27 @@ export class GossipRecords {
     record.writeUInt16BE(otherPort, Gossip.otherPort);
   }
 
-  /** Writes the node's gossip entry at byte `at`, a multiple of four. */
-  write(target: WordBuffer, at: number, node: ClusterNode, wallOffset: number): void {
-    const from = node.index * ENTRY_WORDS;
-    const to = at / WORD;
-    const { words } = this.#records;
-    for (let i = 0; i < ENTRY_WORDS; i++) target.words[to + i] = words[from + i]!;
-    const { fields } = target;
-    fields.setUint32(at + Gossip.pingSent, unixTime(node.pingSent, wallOffset) / 1000);
-    fields.setUint32(at + Gossip.pongReceived, unixTime(node.pongReceived, wallOffset) / 1000);
-    fields.setUint16(at + Gossip.flags, node.flags);
+  /** Writes the nodes' gossip entries from byte `start`, a multiple of four. */
+  write(
+    { words, fields }: WordBuffer,
+    start: number,
+    nodes: readonly ClusterNode[],
+    wallOffset: number,
+  ): void {
+    // Most of them are neighbours in the table, so their records are copied in runs.
+    for (let first = 0, end = 1; first < nodes.length; first = end++) {
+      const { index } = nodes[first]!;
+      while (end < nodes.length && nodes[end]!.index === index + end - first) end++;
+      const run = this.#records.words.subarray(index * ENTRY_WORDS, (index + end - first) * ENTRY_WORDS);
+      words.set(run, start / WORD + first * ENTRY_WORDS);
+    }
+    for (let i = 0, at = start; i < nodes.length; i++, at += GOSSIP_ENTRY) {
+      const node = nodes[i]!;
+      if (node.pingSent !== 0)
+        fields.setUint32(at + Gossip.pingSent, unixTime(node.pingSent, wallOffset) / 1000);
+      fields.setUint32(at + Gossip.pongReceived, unixTime(node.pongReceived, wallOffset) / 1000);
+      fields.setUint16(at + Gossip.flags, node.flags);
+    }
   }
 
   // ------------------------------------------------------------------ by id

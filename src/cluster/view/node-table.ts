@@ -160,8 +160,8 @@ export class NodeTable {
   // ------------------------------------------------------------------ gossip
 
   /** Writes the node's gossip entry at byte `at` of a message, a multiple of four. */
-  writeGossip(target: WordBuffer, at: number, node: ClusterNode, wallOffset: number): void {
-    this.#gossip.write(target, at, node, wallOffset);
+  writeGossip(target: WordBuffer, at: number, nodes: readonly ClusterNode[], wallOffset: number): void {
+    this.#gossip.write(target, at, nodes, wallOffset);
   }
 
   get #gossip(): GossipRecords {

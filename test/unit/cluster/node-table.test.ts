@@ -97,7 +97,7 @@ describe('the table of nodes', () => {
     const message = new WordBuffer(8 + GOSSIP_ENTRY);
     message.bytes.fill(0xee);
     const told = message.bytes.subarray(8);
-    table.writeGossip(message, 8, one, 0);
+    table.writeGossip(message, 8, [one], 0);
     const expected = {
       id: id('a'),
       pingSent: 5,
@@ -111,7 +111,7 @@ describe('the table of nodes', () => {
     table.setAddress(one, '::1', 1, 20, 3);
     table.rename(one, id('b'));
     table.clearPfail(one);
-    table.writeGossip(message, 8, one, 0);
+    table.writeGossip(message, 8, [one], 0);
     expect(decodeGossip(told, 0)).toEqual({
       ...expected,
       id: id('b'),

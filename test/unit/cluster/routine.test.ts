@@ -1,7 +1,7 @@
 /** A routine ping skips decoding and settle(). At the debug level every ping is decoded, which gives the reference. */
 import { expect, test } from 'vitest';
 import { NOTHING_ANNOUNCED } from '../../../src/base/announced.js';
-import { Field, Flag, MessageType } from '../../../src/bus/wire/wire.js';
+import { Field, Flag, MessageFlag, MessageType } from '../../../src/bus/wire/wire.js';
 import { Harness, id } from './harness.js';
 
 const CLUSTER = [
@@ -105,4 +105,31 @@ test('the timer does not sleep past the ping that follows a routine pong', () =>
   harness.bus.tick();
   expect(harness.node('b').pingSent).toBe(harness.now);
   expect(harness.bus.idleTicks).toBeLessThan(3);
+});
+
+test('a ping that reuses the last header equals a new one after each change', () => {
+  const harness = start('notice');
+  const { bus } = harness;
+  const changes = [
+    () => (harness.offset = 2 ** 32 + 5),
+    () => bus.observeEpoch(9),
+    () => bus.commands.bumpEpoch(),
+    () => bus.commands.delSlots([7]),
+    () => bus.settle(),
+    () => bus.table.unclaim(8),
+    () => bus.take([[8, 8]]),
+    () => bus.configured({ ...harness.settings, tcpPort: 1, replicaNoFailover: true }),
+    () => bus.commands.flushSlots(),
+    () => bus.commands.replicate(id('b')),
+  ];
+  for (const change of changes) {
+    change();
+    harness.receiveInbound('b', MessageType.ping, { flags: Flag.primary });
+    bus.publish(Buffer.from('with a'), Buffer.from('full header'), false);
+    const header = harness.lastTo('b', 'publish').header!;
+    expect(harness.lastTo('b', 'pong').header, `${change}`).toEqual({
+      ...header,
+      messageFlags: header.messageFlags | MessageFlag.extensions,
+    });
+  }
 });
