@@ -36,17 +36,18 @@ x-node: &node
 services:
   kvasir-a:
     <<: *node
-    volumes: ['a:/data']
+    volumes: ['data-a:/data']
     # For the host only.
     ports: ['127.0.0.1:6379:6380', '127.0.0.1:9121:9121']
   kvasir-b:
     <<: *node
-    volumes: ['b:/data']
+    volumes: ['data-b:/data']
   kvasir-c:
     <<: *node
-    volumes: ['c:/data']
+    volumes: ['data-c:/data']
 
+# Compose would read a name of one letter as a Windows drive.
 volumes:
-  a:
-  b:
-  c:
+  data-a:
+  data-b:
+  data-c:
