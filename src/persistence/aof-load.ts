@@ -133,7 +133,7 @@ function* loadFiles(
   deps: AofLoadDependencies,
   pass: Pass,
 ): Steps<AofLoaded> {
-  let outcome: AofLoaded = 'ok';
+  let isTruncated = false;
   for (const [i, file] of list.entries()) {
     // Only the last file with contents may be truncated. It need not be the last in the manifest: a rewrite
     // lists a new increment early, and leaves that file empty until the previous increment is complete on
@@ -141,16 +141,18 @@ function* loadFiles(
     const last = file.type === 'b' ? list.length === 1 : i >= lastWithContents;
     const began = performance.now();
     const sections = i === list.length - 1 ? deps.sections?.() : undefined;
-    outcome = yield* sections ? loadSections(file, sections, deps, pass) : loadFile(file, deps, pass, last);
+    const outcome = yield* sections
+      ? loadSections(file, sections, deps, pass)
+      : loadFile(file, deps, pass, last);
     if (outcome === 'ok' || outcome === 'truncated') {
       const kind = file.type === 'b' ? 'base' : 'incr';
       deps.log.notice(`DB loaded from ${kind} file ${file.name}: ${seconds(began)} seconds`);
     }
+    isTruncated ||= outcome === 'truncated';
     // An empty file is no error, because other files have contents.
-    if (outcome === 'empty') outcome = 'ok';
     if (outcome === 'missing' || outcome === 'failed') return 'failed';
   }
-  return outcome;
+  return isTruncated ? 'truncated' : 'ok';
 }
 
 function* loadSections(
@@ -211,11 +213,16 @@ function* loadFile(file: AofFile, deps: AofLoadDependencies, pass: Pass, last: b
     if (step.status !== 'more') break;
     yield;
   }
+  // An RDB base was synced whole, so zeros in its place are damage.
+  if (step.status === 'torn' && step.validUpTo === 0 && file.name.endsWith('.base.rdb'))
+    return interpretEnd(file.name, { ...step, status: 'bad-format' }, deps);
   // Only the last file may be truncated. Otherwise the next start would load the later files despite the
   // missing commands.
   if (step.status === 'torn' && !last && deps.loadTruncated()) {
     log.warning(`!!! Warning: short read while loading the AOF file ${file.name}!!!`);
-    log.warning('Fatal error: the truncated file is not the last file');
+    log.warning(
+      'Fatal error: the truncated file is not the last file. Examine the AOF with kvasir check-aof <filename.manifest>',
+    );
     return 'failed';
   }
   return interpretEnd(file.name, step, deps);
@@ -243,7 +250,7 @@ function interpretEnd(
     case 'bad-format':
       log.warning(
         `Bad file format reading the append only file ${name}: make a backup of your AOF file, then use ` +
-          './valkey-check-aof --fix <filename.manifest>',
+          'kvasir check-aof --fix <filename.manifest>',
       );
       return 'failed';
     case 'torn':
@@ -262,7 +269,7 @@ function interpretEnd(
   }
   log.warning(
     `Unexpected end of file reading the append only file ${name}. You can: 1) Make a backup of your AOF file, then ` +
-      'use ./valkey-check-aof --fix <filename.manifest>. 2) Alternatively you can set the ' +
+      'use kvasir check-aof --fix <filename.manifest>. 2) Alternatively you can set the ' +
       "'aof-load-truncated' configuration option to yes and restart the server.",
   );
   return 'failed';

@@ -101,6 +101,13 @@ class Reader {
     return { head, tail, got };
   }
 
+  /** Consumes zeros. Returns whether there were any, and the file ends with them. */
+  skipZeroTail(): boolean {
+    if (this.peek() !== 0) return false;
+    while (this.peek() === 0) this.#begin++;
+    return this.atEnd;
+  }
+
   #fill(): boolean {
     const n = readSync(this.#fd, this.#buffer, 0, BUFFER_BYTES, this.#offset);
     this.#begin = 0;
@@ -259,10 +266,10 @@ export class AofCheck {
         break;
       }
     }
-    // A crash can leave a torn first command, or zeros.
-    this.#isForeign = commands === 0 && first !== 0 && !reader.atEnd;
     if (reader.atEnd && open.multi !== 0 && this.#error === '')
       this.#fail('Reached EOF before reading EXEC for MULTI');
+    // A crash can leave a torn first command, zeros, or both.
+    this.#isForeign = commands === 0 && first !== 0 && !reader.atEnd && !reader.skipZeroTail();
     if (this.#error !== '') this.#io.out(`${this.#error}\n`);
     return whole;
   }
@@ -317,6 +324,10 @@ export class AofCheck {
     const at = reader.offset;
     this.#errorOffset = at;
     const line = reader.line(ANNOTATION_MAX - 1)!;
+    if (line.endsWith('\0')) {
+      this.#fail('An annotation ends in zeros');
+      return true;
+    }
     // The server does not load a torn line. Other annotations get the verdict of valkey-check-aof.
     if (line.startsWith('#O') && reader.atEnd) this.#fail('Reached EOF in an offset annotation');
     if (line.startsWith('#O') && at === this.#logStart) this.#logStart = reader.offset;

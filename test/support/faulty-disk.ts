@@ -66,6 +66,8 @@ export interface DiskCall {
 export interface PowerLoss {
   /** The part of each file's unsynced tail that survives, from 0 to 1. */
   tail?: number;
+  /** Files keep their length, and the rest of that tail reads as zeros, as on ext4. */
+  zeros?: boolean;
   /** All creations, renames and deletions survive. */
   entries?: boolean;
 }
@@ -230,7 +232,7 @@ export class FaultyDisk {
    * Writes to `target` the files as a power loss would leave them now. With `entries`, no process may be
    * running.
    */
-  copyAfterPowerLoss(target: string, { tail = 0, entries = false }: PowerLoss = {}): Gaps {
+  copyAfterPowerLoss(target: string, { tail = 0, zeros = false, entries = false }: PowerLoss = {}): Gaps {
     this.#readJournal();
     const gaps: Gaps = new Map();
     const copy = (directory: string) => {
@@ -249,6 +251,7 @@ export class FaultyDisk {
         zeroRanges(path, lost);
         const gap = Math.min(...lost.map(([from]) => from));
         if (gap < fs.statSync(path).size) gaps.set(join(directory, name), gap);
+        if (zeros && unsynced > 0) fs.truncateSync(path, size + unsynced);
       }
     };
     copy('.');

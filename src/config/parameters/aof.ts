@@ -28,7 +28,9 @@ export const aof = [
     unit: 'memory',
   }),
   bool('aof-use-rdb-preamble', true, { description: 'Write the base file as RDB instead of commands.' }),
-  bool('aof-load-truncated', true, { description: 'Start even if the last command is incomplete.' }),
+  bool('aof-load-truncated', true, {
+    description: 'Start even if the last command is incomplete, or the AOF ends in zeros.',
+  }),
   bool('aof-timestamp-enabled', false, {
     description: 'Write timestamps, for `check-aof --truncate-to-timestamp`.',
   }),

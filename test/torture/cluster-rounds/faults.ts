@@ -406,7 +406,11 @@ export class Faults {
 
   async #startLater(node: Node, losesPower: boolean): Promise<void> {
     const { cluster, random } = this;
-    const survivors = { tail: random.pick([0, 0, random.unit()]), entries: random.chance(0.3) };
+    const survivors = {
+      tail: random.pick([0, 0, random.unit()]),
+      zeros: random.chance(0.5),
+      entries: random.chance(0.3),
+    };
     const lostBytes =
       losesPower && cluster.plan.persistence === 'always' && node.disk?.losePower(survivors) !== undefined;
     if (random.chance(0.5)) await sleep(this.#duration());

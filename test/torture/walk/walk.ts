@@ -329,6 +329,7 @@ export class Walk {
       const survivors = {
         entries: random.chance(0.3),
         tail: failedSync ? 0 : random.pick([0, 0, random.unit()]),
+        zeros: !failedSync && random.chance(0.5),
       };
       const cut = cutAofAtFirstGap(node.disk.directory, node.disk.losePower(survivors));
       if (cut !== undefined) {

@@ -14,6 +14,10 @@ test.each([
   ['an AOF whose line ends were converted', WHOLE.replaceAll('\r', '').repeat(2), null],
   ['a torn first command', '*2\r\n$4\r\nIN', ''],
   ['the zeros of a crash', '\0'.repeat(100), ''],
+  ['a torn first command before zeros', `*2\r\n$4\r\nIN${'\0'.repeat(4000)}`, ''],
+  ['a torn first length before zeros', `*2${'\0'.repeat(4000)}`, ''],
+  ['a torn offset before zeros', `${WHOLE}#OFFSET:2${'\0'.repeat(4000)}`, WHOLE],
+  ['a torn timestamp before zeros', `${WHOLE}#TS:1${'\0'.repeat(100)}`, WHOLE],
 ])('--fix empties only what a crash has left: %s', (_, text, left) => {
   const file = join(temporaryDirectory(), 'file');
   writeFileSync(file, text);

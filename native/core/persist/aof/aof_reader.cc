@@ -5,11 +5,13 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <span>
 #include <string_view>
 
 #include "base/math/numbers.h"
 #include "base/memory/alloc.h"
 #include "base/system/file_size.h"
+#include "base/system/scratch_file.h"
 
 namespace kvasir {
 
@@ -25,10 +27,32 @@ int64_t annotated_offset(std::string_view line) {
   int64_t offset = -1;
   return parse_i64({line.data() + kPrefix.size(), line.size() - kPrefix.size() - 2}, &offset) ? offset : -1;
 }
+
+// Where the zeros at the end of a regular file begin, at `begin` or later. Overwrites `buffer`.
+std::optional<uint64_t> find_zero_tail(int fd, uint64_t begin, std::span<char> buffer) {
+  const uint64_t size = regular_file_size(fd).value_or(0);
+  uint64_t end = size;
+  while (end > begin) {
+    const size_t count = std::min<uint64_t>(buffer.size(), end - begin);
+    end -= count;
+    // The sequential read reports the error.
+    if (!transfer_all(::pread, fd, buffer.data(), count, end)) return {};
+    const size_t last = std::string_view(buffer.data(), count).find_last_not_of('\0');
+    if (last != std::string_view::npos) {
+      end += last + 1;
+      break;
+    }
+  }
+  return end < size ? std::optional(end) : std::nullopt;
+}
 }  // namespace
 
 AofReader::AofReader(int fd, uint64_t offset)
-    : fd_(fd), buf_(static_cast<char*>(mem_alloc(kBufferBytes))), cap_(kBufferBytes), offset_(offset) {
+    : fd_(fd),
+      buf_(static_cast<char*>(mem_alloc(kBufferBytes))),
+      cap_(kBufferBytes),
+      offset_(offset),
+      zero_tail_(find_zero_tail(fd, offset, {buf_, cap_})) {
   // A non-seekable file is read from its current position.
   ::lseek(fd, static_cast<off_t>(offset), SEEK_SET);
 }
@@ -103,6 +127,8 @@ AofReader::Refill AofReader::refill() {
   offset_ += pos_;
   pos_ = 0;
   size_ = rest;
+  const uint64_t readable = zero_tail_.value_or(UINT64_MAX) - offset_ - size_;
+  if (readable == 0) return Refill::kTorn;
   if (rest == cap_ || wanted_ > cap_) {
     // Double the buffer, or grow it to the command's size if the file is that long.
     const uint64_t size = regular_file_size(fd_).value_or(0);
@@ -115,7 +141,7 @@ AofReader::Refill AofReader::refill() {
     cap_ = cap;
   }
   while (true) {
-    const ssize_t n = ::read(fd_, buf_ + size_, cap_ - size_);
+    const ssize_t n = ::read(fd_, buf_ + size_, std::min<uint64_t>(cap_ - size_, readable));
     if (n > 0) {
       size_ += static_cast<size_t>(n);
       return Refill::kMore;

@@ -2,12 +2,16 @@
 // file is untrusted: a declared length is allocated only if the file holds that many bytes, and any malformed
 // input is an error.
 //
+// After a power loss, a file can have its new length but not its last bytes, which read as zeros. No command
+// or annotation ends in a zero, so such a file counts as torn where those zeros begin.
+//
 // Arguments point into the reader's buffer. next() returns complete commands without moving the buffer, so
 // the caller can hold several at once. When it returns kMore, refill() reads more of the file.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "base/strings/slice.h"
@@ -24,7 +28,7 @@ class AofReader {
   enum class Refill : uint8_t {
     kMore,   // there are new bytes
     kEnd,    // end of file, at a command boundary
-    kTorn,   // end of file, inside a command or a line
+    kTorn,   // end of file, inside a command or a line; or only zeros follow
     kError,  // errno
   };
 
@@ -64,6 +68,8 @@ class AofReader {
   size_t pos_ = 0;       // bytes of buf_ already parsed
   size_t wanted_ = 0;    // minimum size of the incomplete command
   uint64_t offset_ = 0;  // of buf_[0] in the file
+  // The file offset from which there are only zeros.
+  std::optional<uint64_t> zero_tail_;
   OffsetAnnotation last_annotation_;
 };
 
