@@ -116,13 +116,14 @@ export function* replaceSteps(
       writeFileSync(fd, text, 'latin1');
       step = 'sync';
       yield { fd };
+      // Before the close: a server that starts in this directory removes the temporary files that are not open.
+      step = 'rename';
+      beforeRename?.();
+      renameSync(toPath(temporary), toPath(path));
+      step = 'syncDirectory';
     } finally {
       closeSync(fd);
     }
-    step = 'rename';
-    beforeRename?.();
-    renameSync(toPath(temporary), toPath(path));
-    step = 'syncDirectory';
     if (sync) yield* directorySyncSteps(toPath(dirname(path)));
     return null;
   } catch (error) {

@@ -43,6 +43,11 @@ export interface FilesBinding {
   openDescriptor(path: string, flags: Int): Int;
   closeDescriptor(fd: Int): void;
   /**
+   * Whether this is a regular file that no process has open. False if the kernel cannot tell, as for another user's file
+   * or on a network file system.
+   */
+  isFileUnused(path: string): boolean;
+  /**
    * Gives an open file the POSIX ACL of `path`, or none if that has none. Only the owner has access until the next chmod.
    * False if that failed.
    */

@@ -14,6 +14,7 @@ import { closeUnused } from '../native/descriptors.js';
 import { AofFatal, AofFiles } from './aof-files.js';
 import { Manifest } from './aof-manifest.js';
 import type { AofMode } from './rewrite-schedule.js';
+import { holdTemporaryFile } from './temporary-files.js';
 
 export type BaseFormat = 'rdb' | 'aof';
 
@@ -249,8 +250,10 @@ export class AofStore {
       manifest = manifest.withBase(this.#name, format);
       const { name } = manifest.base!;
       const temporary = `temp-rewriteaof-${this.tempTag}.aof`;
+      const release = holdTemporaryFile(files.absolute(temporary));
       const written = writeBase(temporary);
       const error = written ? files.rename(temporary, files.inside(name)) : null;
+      release();
       if (error !== null)
         this.#log.warning(`Error moving temp append only file on the final destination: ${error}`);
       if (!written || error !== null) {

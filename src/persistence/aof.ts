@@ -35,6 +35,7 @@ import {
 } from './rewrite-schedule.js';
 import type { SlotsInFiles } from './slots-in-files.js';
 import { type SnapshotJob, unknownOutcome } from './snapshot-jobs.js';
+import { holdTemporaryFile } from './temporary-files.js';
 
 /** Attempts to restart the AOF after a full sync, one second apart. */
 const RESTART_TRIES = 10;
@@ -86,6 +87,7 @@ export class AppendOnlyFile {
   readonly #deps: AofDependencies;
   readonly #store: AofStore;
   #state: RewriteState = INITIAL;
+  #releaseTemporaryBase = (): void => {};
   #running: SnapshotJob | null = null;
   #format: BaseFormat = 'rdb';
   #rewriteBegan = 0;
@@ -449,6 +451,7 @@ export class AppendOnlyFile {
     if (!this.#claim()) return false;
     const { mode } = this.#state;
     if (mode !== 'off' && !this.#store.startIncrement(mode)) return false;
+    this.#releaseTemporaryBase = holdTemporaryFile(this.#store.files.absolute(this.#temporaryBase));
     this.#rewrites++;
     this.#rewriteBegan = monotonicSeconds();
     this.#format = this.#baseFormat();
@@ -461,6 +464,7 @@ export class AppendOnlyFile {
     const job = rewrite(this.#temporaryBase, this.#format);
     if (job === null) {
       log.warning("Can't rewrite append only file in background");
+      this.#dropTemporaryBase();
       if (this.#state.mode === 'waiting') this.#store.dropTemporaryIncrement();
       return false;
     }
@@ -500,8 +504,13 @@ export class AppendOnlyFile {
     return ok;
   }
 
-  #cleanUpRewrite(): void {
+  #dropTemporaryBase(): void {
     this.#store.files.remove(this.#temporaryBase);
+    this.#releaseTemporaryBase();
+  }
+
+  #cleanUpRewrite(): void {
+    this.#dropTemporaryBase();
     this.#lastRewriteSeconds = monotonicSeconds() - this.#rewriteBegan;
   }
 

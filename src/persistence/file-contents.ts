@@ -1,5 +1,5 @@
-/** Tells whether a data file holds anything, without loading it. */
-import { statSync } from 'node:fs';
+/** Tells whether a data file or directory holds anything, without loading it. */
+import { readdirSync, statSync } from 'node:fs';
 import { toPath } from '../base/bytes.js';
 import { openAddon } from '../native/addon.js';
 
@@ -19,5 +19,14 @@ export function sizeOf(path: string): number | undefined {
     return statSync(toPath(path)).size;
   } catch {
     return undefined;
+  }
+}
+
+/** Empty if the directory cannot be listed. */
+export function namesIn(directory: string): string[] {
+  try {
+    return readdirSync(toPath(directory), 'latin1');
+  } catch {
+    return [];
   }
 }

@@ -9,6 +9,7 @@ import { unixTime } from '../persistence/effects.js';
 import type { Rdb } from '../persistence/rdb.js';
 import type { RdbLoaded } from '../persistence/rdb-loader.js';
 import { removeFile } from '../persistence/replace-file.js';
+import { holdTemporaryFile } from '../persistence/temporary-files.js';
 import type { LinkDependencies, PrimaryLinks } from './primary-links.js';
 import { findRefusal, hasUnusualMagic, withoutKeyName } from './received-file.js';
 import type { Channel, LoadOutcome, ReplicaEffect, ReplicaEvent } from './replica-types.js';
@@ -44,6 +45,7 @@ export class RdbReceiver {
   #attempt = 0;
   #transfer: Transfer | null = null;
   #loading = false;
+  #releaseFile = (): void => {};
 
   constructor(deps: ReceiverDependencies, links: PrimaryLinks, emit: (event: ReplicaEvent) => void) {
     this.#deps = deps;
@@ -70,6 +72,7 @@ export class RdbReceiver {
     this.#loading = false;
     const file = this.#transfer?.file ?? null;
     if (file !== null) this.#removeFile(file);
+    this.#releaseFile();
     this.#transfer = null;
   }
 
@@ -114,6 +117,7 @@ export class RdbReceiver {
       return;
     }
     this.#transfer!.file = path;
+    this.#releaseFile = holdTemporaryFile(path);
     this.#deps.native.links.receiveFile(link, fd, length, mark);
   }
 
@@ -153,6 +157,7 @@ export class RdbReceiver {
     const { rdb, log } = this.#deps;
     const { file } = this.#transfer!;
     const failure = rdb.installReceived(file!);
+    this.#releaseFile();
     if (failure === null) this.#transfer = null;
     else log.warning(Buffer.from(failure, 'latin1'));
     this.#emit({ type: 'installed', ok: failure === null });

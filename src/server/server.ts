@@ -31,6 +31,7 @@ import type { AofSections } from '../persistence/aof-load.js';
 import { Rdb } from '../persistence/rdb.js';
 import type { SlotsInFiles } from '../persistence/slots-in-files.js';
 import { SnapshotJobs } from '../persistence/snapshot-jobs.js';
+import { removeAbandonedFiles } from '../persistence/temporary-files.js';
 import { Replication } from '../replication/replication.js';
 import { Programs } from '../scripting/programs.js';
 import { ClusterSearch } from '../search/cluster-search.js';
@@ -225,6 +226,7 @@ export class Server implements ServerContext {
     pushIoThreads(this.native, this.config);
     const { config, log } = this;
     if (!this.#host.ownsProcess) lockRdbFile(config, this.native);
+    removeAbandonedFiles(config, log);
     if (config.str('failover-group') !== '') await this.#createGroup(ephemeralPort);
     // The controller's file may have shared users although the parameter is off.
     this.users.check();

@@ -1,9 +1,11 @@
 // Implements src/native/files.ts.
 #include <fcntl.h>
+#include <sys/statfs.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
 #include <cerrno>
+#include <csignal>
 
 #include "base/system/file_size.h"
 #include "generated.h"
@@ -37,6 +39,20 @@ int FilesBinding::open_descriptor(const std::string& path, int flags) {
 }
 
 void FilesBinding::close_descriptor(int fd) { ::close(fd); }
+
+bool FilesBinding::is_file_unused(const std::string& path) {
+  const int fd = ::open(path.c_str(), O_RDONLY | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC);
+  if (fd < 0) return false;
+  // FUSE grants leases without asking the other machines that mount the file system.
+  constexpr int kFuseMagic = 0x65735546;
+  struct statfs system {};
+  // Only the sole opener of a file gets a write lease. Another open() then signals the holder. The default
+  // SIGIO would end the process, whereas SIGURG is ignored.
+  const bool unused = fstatfs(fd, &system) == 0 && system.f_type != kFuseMagic &&
+                      fcntl(fd, F_SETSIG, SIGURG) == 0 && fcntl(fd, F_SETLEASE, F_WRLCK) == 0;
+  ::close(fd);
+  return unused;
+}
 
 bool FilesBinding::copy_posix_acl(const std::string& path, int fd) {
   // The attribute is a version of 4 bytes, then entries of a tag (2 bytes), permissions (2) and an id (4),

@@ -1933,6 +1933,7 @@ constexpr Method<BindingContext> kTlsBinding[] = {
 constexpr Method<ModuleContext> kFilesBinding[] = {
   {"openDescriptor", invoke_method<&FilesBinding::open_descriptor>},
   {"closeDescriptor", invoke_method<&FilesBinding::close_descriptor>},
+  {"isFileUnused", invoke_method<&FilesBinding::is_file_unused>},
   {"copyPosixAcl", invoke_method<&FilesBinding::copy_posix_acl>},
   {"checkRdb", invoke_method<&FilesBinding::check_rdb>},
 };

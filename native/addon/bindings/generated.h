@@ -834,6 +834,7 @@ struct RdbFindings {
 struct FilesBinding : ModuleContext {
   int open_descriptor(const std::string& path, int flags);
   void close_descriptor(int fd);
+  bool is_file_unused(const std::string& path);
   bool copy_posix_acl(const std::string& path, int fd);
   std::optional<RdbFindings> check_rdb(const std::string& path, bool profiled);
 };

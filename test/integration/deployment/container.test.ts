@@ -213,17 +213,21 @@ test('kills during a save do not pile up temporary files', async () => {
 });
 
 test('a save does not write to the temporary file of another container on the volume', async () => {
-  const { env, volume, start, cli } = await createContainer({ KVASIR_PASSWORD: PASSWORD, HOSTNAME: 'old' });
+  const { env, volume, start, cli, exec } = await createContainer({
+    KVASIR_PASSWORD: PASSWORD,
+    HOSTNAME: 'old',
+  });
   const temporaryFiles = () => readdirSync(volume).filter((name) => name.startsWith('temp-'));
-  const old = await start('--appendonly', 'no', '--rdb-key-save-delay', 1_000_000);
+  await start('--appendonly', 'no', '--rdb-key-save-delay', 1_000_000);
   await cli('eval', 'for n = 1, 1000 do redis.call("set", n, n) end', '0');
   expect(await cli('bgsave')).toContain('started');
   await expect.poll(temporaryFiles).toHaveLength(1);
   const unfinished = temporaryFiles();
-  await old.kill('SIGKILL');
   env.HOSTNAME = 'new';
-  await start('--appendonly', 'no');
-  expect(await cli('save')).toBe('OK');
+  const port = await freePort();
+  const other = exec(...ENTRYPOINT, '--appendonly', 'no', '--port', port, '--http-port', 0);
+  await other.printed('Ready to accept connections');
+  expect((await exec('kvasir', 'cli', '-p', port, 'save').exited).stdout).toBe('OK\n');
   expect(temporaryFiles()).toEqual(unfinished);
 });
 

@@ -190,8 +190,11 @@ void FileWriter::close_file() {
   const bool file = complete && !options_.to_pipe;
   if (file && fsync(fd_) != 0) complete = fail("fsync");
   if (file && !options_.keep_cache) posix_fadvise(fd_, 0, 0, POSIX_FADV_DONTNEED);
+  // A server that starts in this directory removes the temporary files that are not open.
+  const int held = options_.install_as.empty() ? -1 : fcntl(fd_, F_DUPFD_CLOEXEC, 0);
   if (::close(fd_) != 0 && complete) complete = fail("fclose");
   if (complete && !options_.install_as.empty()) install();
+  if (held >= 0) ::close(held);
 }
 
 void FileWriter::install() {
