@@ -10,6 +10,7 @@ import { openAddon } from '../native/addon.js';
 import type { ServerSetup } from '../server/configure.js';
 import { lastValue } from './cluster/local/node-config.js';
 import { requireAccess, requireNoIgnoredData } from './container-checks.js';
+import { requireUsableVolume } from './container-volume.js';
 import type { ServerStart } from './server.js';
 
 const DEFAULTS = [
@@ -48,6 +49,7 @@ export function inContainer(start: ServerStart): ServerStart {
       applyPassword(setup, fromUtf8(process.env.KVASIR_PASSWORD ?? ''), start.options.split('\n'));
       applyBusPassword(setup.config, fromUtf8(process.env.KVASIR_BUS_PASSWORD ?? ''));
       deriveHttpBind(setup.config);
+      requireUsableVolume(setup.config);
       requireAccess(setup);
       requireNoIgnoredData(setup);
     },

@@ -1,5 +1,5 @@
-/** Keeps passwords that were given as arguments out of `ps`, which shows them to every user of the machine. */
-import { readFileSync } from 'node:fs';
+/** What `ps` shows to every user of the machine: the process's name, and none of the passwords among its arguments. */
+import { readFileSync, writeFileSync } from 'node:fs';
 import { isSensitive } from '../../config/config.js';
 
 /** Password options of the tools, ACL rules, and URLs with credentials. */
@@ -27,4 +27,13 @@ export function hideSecretArguments(title: string, args: readonly string[]): voi
     // Without /proc there is nothing to save.
   }
   process.title = title;
+}
+
+/** Sets the name in `top`, `pgrep` and the OOM killer's report. Unlike `process.title`, it keeps the command line. */
+export function setProcessName(name: string): void {
+  try {
+    writeFileSync('/proc/self/comm', name);
+  } catch {
+    // Without a writable /proc the process keeps Node's name.
+  }
 }
