@@ -129,6 +129,7 @@ const shardFields: Fields<ShardRecord> = {
   inSync: ids,
   candidates: ids,
   slow: optional(ids),
+  aheadInTerm: optional(count),
   slots,
   ceded: slots,
   unconfirmed: ids,

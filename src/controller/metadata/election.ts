@@ -89,7 +89,10 @@ export function elect(draft: Draft, shard: ShardRecord, reportOf: ReportOf, wait
     choices = silent.length > 0 ? [] : newestOf(copies);
   }
   const winner = choices.find(mayLead);
-  if (winner !== undefined) beginTerm(draft, shard, winner.node.id, []);
+  if (winner === undefined) return;
+  beginTerm(draft, shard, winner.node.id, []);
+  if (best !== undefined && !complete.includes(winner))
+    draft.updateShard(shard.id, { aheadInTerm: shard.term + 1 });
 }
 
 /** Why a shard gets no primary in its term. */

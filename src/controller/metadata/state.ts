@@ -86,6 +86,8 @@ export interface ShardRecord {
   readonly candidates: readonly string[];
   /** The replicas that left `inSync` early because they lagged. A primary without other members waits for them. */
   readonly slow?: readonly string[] | undefined;
+  /** The last term whose primary was elected for being ahead of a complete copy. It lacks no write, but cannot know that itself. */
+  readonly aheadInTerm?: number | undefined;
   readonly slots: Slots;
   /** Slots that an entry has given to another shard. The primary deletes their keys, and no others. */
   readonly ceded: Slots;

@@ -194,7 +194,8 @@ export class Role {
       return;
     }
     world.report({ type: 'became-primary', shard: id, term });
-    if (this.stance.kind === 'waiting' && this.#mayLackWrites && shard.slots.length > 0)
+    const mayLackWrites = this.#mayLackWrites && shard.aheadInTerm !== term;
+    if (this.stance.kind === 'waiting' && mayLackWrites && shard.slots.length > 0)
       world.report({ type: 'writes-lost' });
     const isForeign = store.copy.kind === 'foreign';
     const flush = isForeign && world.data.flushesForeignCopy;
