@@ -218,7 +218,7 @@ test('a save does not write to the temporary file of another container on the vo
     HOSTNAME: 'old',
   });
   const temporaryFiles = () => readdirSync(volume).filter((name) => name.startsWith('temp-'));
-  await start('--appendonly', 'no', '--rdb-key-save-delay', 1_000_000);
+  await start('--appendonly', 'no', '--save', '', '--rdb-key-save-delay', 1_000_000);
   await cli('eval', 'for n = 1, 1000 do redis.call("set", n, n) end', '0');
   expect(await cli('bgsave')).toContain('started');
   await expect.poll(temporaryFiles).toHaveLength(1);
