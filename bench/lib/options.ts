@@ -58,7 +58,8 @@ Compares Kvasir with Valkey: the server on one core, the load on another, altern
   --time-series-module PATH  the library of RedisTimeSeries, likewise
   --search           measure search instead, on up to --keys vectors or documents; --only fashion-mnist,generated,documents
   --stalls           measure how long heavy commands make other clients wait instead
-  --pressure         measure retrying clients through disturbances of --seconds (2) instead, in 3 rounds; --only picks some
+  --pressure         measure retrying clients through disturbances of --seconds (2) instead, in 3 rounds, and snapshots
+                     on a small host (small-*); --only picks some
   --cliffs           measure both sides of the core's thresholds for --seconds (0.25) instead, in 3 rounds; --only picks some
   --backup           measure the cost of backup-to, and a restore, instead
   --costs            measure INFO, cluster commands, the bus and Lua instead

@@ -2,7 +2,7 @@
 import type { ClientId, Int, Setter, Uint64 } from './types.js';
 
 export interface SaveFailure {
-  /** The failed operation, as Valkey's log names it; `open` for opening the file. */
+  /** The failed operation, as Valkey's log names it; `open` for opening the file; `given-up` for lack of memory or of room in a tier. */
   operation: string;
   /** The text of errno. */
   error: string;

@@ -20,6 +20,8 @@ export interface SettingsBinding {
   setEmergencyLog(path: string): void;
   /** The bytes of the machine, or of the cgroup if that is less. */
   setSystemMemory: Setter<number, 'core.settings.system_memory'>;
+  /** The file memory.stat of that cgroup; '' for none. */
+  setCgroupStatPath: Setter<string, 'core.spare_memory.cgroup_stat_path'>;
   /** In the order normal, replica, pubsub. */
   setOutputLimits(limits: readonly OutputLimitRow[]): void;
   setPrioritySubnets(subnets: readonly [address: string, prefixBits: Int][]): void;

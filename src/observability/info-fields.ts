@@ -288,6 +288,7 @@ rdb_last_bgsave_status:${saves.lastOk ? 'ok' : 'err'}\r
 rdb_last_bgsave_time_sec:${saves.lastSeconds}\r
 rdb_current_bgsave_time_sec:${saves.currentSeconds}\r
 rdb_saves:${saves.saves}\r
+rdb_saves_consecutive_given_up:${saves.givenUp}\r
 rdb_last_cow_size:${stats.rdb_last_cow_size}\r
 rdb_last_load_keys_expired:${load.keysExpired}\r
 rdb_last_load_keys_loaded:${load.keysLoaded}\r

@@ -4,10 +4,14 @@
  */
 import type { SavePoint } from '../config/special.js';
 import { error, type LogEffect, notice, type ReplyEffect, status, warning } from './effects.js';
-import { type SnapshotOutcome, unknownOutcome } from './snapshot-jobs.js';
+import { isGivenUp, type SnapshotOutcome, unknownOutcome } from './snapshot-jobs.js';
 
 /** Seconds after a failure before a save point can trigger again. */
 const RETRY_DELAY = 5;
+/** So many saves given up in a row count as an error. If that stops writes, the next save can finish. */
+const GIVE_UPS_PER_ERROR = 3;
+/** If it does not, the delay doubles with each further one, up to these seconds. */
+const LONGEST_RETRY_DELAY = 300;
 
 /** `sockets`: a diskless sync. It excludes other saves, but its outcome says nothing about the disk. */
 export type SaveTarget = 'disk' | 'sockets';
@@ -20,6 +24,8 @@ export interface SaveState {
   /** When the last attempt began or ended. */
   readonly lastTry: number;
   readonly lastOk: boolean;
+  /** How many of the last saves in a row were given up. */
+  readonly givenUp: number;
   /** The duration of the last save in seconds; -1: there was none. */
   readonly lastSeconds: number;
 }
@@ -29,8 +35,13 @@ export const NO_SAVE: SaveState = {
   scheduled: false,
   lastTry: 0,
   lastOk: true,
+  givenUp: 0,
   lastSeconds: -1,
 };
+
+/** Whether stop-writes-on-bgsave-error applies. */
+export const hasSaveError = ({ lastOk, givenUp }: SaveState): boolean =>
+  !lastOk && (givenUp === 0 || givenUp >= GIVE_UPS_PER_ERROR);
 
 export type SaveEvent =
   /** BGSAVE [SCHEDULE | CANCEL] */
@@ -88,7 +99,7 @@ export function saveStep(state: SaveState, event: SaveEvent): SaveTransition {
       if (event.target === 'sockets') return { state: { ...state, began: event.now }, effects: [] };
       return { state: { ...state, began: event.now, lastTry: event.now, scheduled: false }, effects: [] };
     case 'not-started':
-      return { state: { ...state, lastTry: event.now, lastOk: false }, effects: [] };
+      return { state: { ...state, lastTry: event.now, lastOk: false, givenUp: 0 }, effects: [] };
     case 'ended':
       return ended(state, event);
   }
@@ -103,12 +114,18 @@ function ended(
   switch (outcome.kind) {
     case 'done':
       return {
-        state: { ...idle, lastTry: now, lastOk: true },
+        state: { ...idle, lastTry: now, lastOk: true, givenUp: 0 },
         effects: [notice('Background saving terminated with success')],
       };
     case 'failed':
+      if (isGivenUp(outcome.failure)) {
+        return {
+          state: { ...idle, lastTry: now, lastOk: false, givenUp: state.givenUp + 1, scheduled: true },
+          effects: [warning('Background saving was given up, and will be tried again')],
+        };
+      }
       return {
-        state: { ...idle, lastTry: now, lastOk: false },
+        state: { ...idle, lastTry: now, lastOk: false, givenUp: 0 },
         effects: [warning('Background saving error')],
       };
     case 'cancelled':
@@ -164,7 +181,11 @@ function cancel(state: SaveState): SaveTransition {
 
 function tick(state: SaveState, event: Extract<SaveEvent, { type: 'tick' }>): SaveTransition {
   const { now, changes, lastSave } = event;
-  const mayTry = state.lastOk || now - state.lastTry > RETRY_DELAY;
+  const delay = Math.min(
+    RETRY_DELAY * 2 ** Math.max(state.givenUp - GIVE_UPS_PER_ERROR, 0),
+    LONGEST_RETRY_DELAY,
+  );
+  const mayTry = state.lastOk || now - state.lastTry > delay;
   if (state.began !== null || event.rewriting || !mayTry) return { state, effects: [] };
   const point = event.points.find((p) => changes >= p.changes && now - lastSave > p.seconds);
   if (point !== undefined) {

@@ -15,11 +15,24 @@ import { joinPath, tempTagFor } from '../config/directory.js';
 import type { ShutdownFlags } from '../config/shutdown-flags.js';
 import type { SavePoint } from '../config/special.js';
 import type { ReplicationFields, SaveFailure, SaveFileOptions, SignalLine } from '../native/rdb.js';
-import { NO_SAVE, type SaveEffect, type SaveEvent, type SaveTarget, saveStep } from './background-save.js';
+import {
+  hasSaveError,
+  NO_SAVE,
+  type SaveEffect,
+  type SaveEvent,
+  type SaveTarget,
+  saveStep,
+} from './background-save.js';
 import { error, monotonicSeconds, type ReplyEffect, replyOf, status, unixTime } from './effects.js';
 import { RdbLoader, type RdbLoaderDependencies } from './rdb-loader.js';
 import { removeFile, replaceFile } from './replace-file.js';
-import { type CancelReason, type SnapshotJob, type SnapshotJobs, unknownOutcome } from './snapshot-jobs.js';
+import {
+  type CancelReason,
+  isGivenUp,
+  type SnapshotJob,
+  type SnapshotJobs,
+  unknownOutcome,
+} from './snapshot-jobs.js';
 
 export interface SaveOptions {
   /** The file will be read again soon: it may stay in the page cache. */
@@ -45,6 +58,8 @@ export interface SaveStats {
   /** Saves started. */
   readonly saves: number;
   readonly lastOk: boolean;
+  /** How many of the last saves in a row were given up. */
+  readonly givenUp: number;
   readonly lastSeconds: number;
   readonly currentSeconds: number;
   /** Snapshots started, of any kind. */
@@ -137,7 +152,7 @@ export class Rdb {
     this.#replaced = false;
     this.#predatesSync = false;
     this.#lastSave = saveTime();
-    this.#state = { ...this.#state, lastOk: true };
+    this.#state = { ...this.#state, lastOk: true, givenUp: 0 };
     this.#updateWriteBlock();
     return true;
   }
@@ -201,13 +216,14 @@ export class Rdb {
   }
 
   get stats(): SaveStats {
-    const { began, lastOk, lastSeconds } = this.#state;
+    const { began, lastOk, givenUp, lastSeconds } = this.#state;
     const { jobs } = this.#deps;
     return {
       running: began !== null,
       lastSave: this.lastSave,
       saves: this.#saves,
       lastOk,
+      givenUp,
       lastSeconds,
       walks: jobs.started,
       lastStartUs: jobs.lastStartUs,
@@ -230,10 +246,10 @@ export class Rdb {
   }
 
   #step(event: SaveEvent): readonly SaveEffect[] {
-    const { lastOk } = this.#state;
+    const hadError = hasSaveError(this.#state);
     const { state, effects } = saveStep(this.#state, event);
     this.#state = state;
-    if (state.lastOk !== lastOk) this.#updateWriteBlock();
+    if (hasSaveError(state) !== hadError) this.#updateWriteBlock();
     for (const effect of effects) {
       if (effect.type === 'log') this.#deps.log.write(effect.level, effect.text);
       else if (effect.type === 'start') this.#startFileSave(false);
@@ -367,7 +383,9 @@ export class Rdb {
   get stopsWrites(): boolean {
     const { config } = this.#deps;
     return (
-      !this.#state.lastOk && config.bool('stop-writes-on-bgsave-error') && config.value('save').length > 0
+      hasSaveError(this.#state) &&
+      config.bool('stop-writes-on-bgsave-error') &&
+      config.value('save').length > 0
     );
   }
 
@@ -394,7 +412,8 @@ export class Rdb {
   }
 
   /** Logs the failure of a save and removes its temporary file. */
-  #discardFailed({ operation, error }: SaveFailure, files: SaveFiles): void {
+  #discardFailed(failure: SaveFailure, files: SaveFiles): void {
+    const { operation, error } = failure;
     const { directory, name, temporaryName: temporary } = files;
     if (operation === 'open') {
       this.#warn(
@@ -406,7 +425,7 @@ export class Rdb {
       );
     } else if (operation === 'fsync-directory') {
       this.#warn(`Failed to fsync directory while saving DB: ${error}`);
-    } else {
+    } else if (!isGivenUp(failure)) {
       this.#warn(`Write error while saving DB to the disk(${operation}): ${error}`);
     }
     if (operation !== 'open') this.removeFile(files.temporaryPath);
@@ -450,7 +469,8 @@ export class Rdb {
   }
 
   #checkBaseResult(failure: SaveFailure | null | undefined): boolean {
-    if (failure) this.#warn(`Write error writing append only file on disk: ${failure.error}`);
+    if (failure && !isGivenUp(failure))
+      this.#warn(`Write error writing append only file on disk: ${failure.error}`);
     return !failure;
   }
 

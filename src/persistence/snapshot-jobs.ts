@@ -38,6 +38,9 @@ export function unknownOutcome(outcome: never): never {
   throw new Error(`Unknown snapshot outcome: ${JSON.stringify(outcome)}`);
 }
 
+/** The snapshot had no room for the old values of changed keys. That says nothing about the disk. */
+export const isGivenUp = (failure: SaveFailure): boolean => failure.operation === 'given-up';
+
 class Job implements SnapshotJob {
   /** Native events that must still arrive before the job is done. */
   pendingEvents: number;

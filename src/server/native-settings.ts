@@ -1,5 +1,7 @@
 /** Keeps the core's settings in step with the configuration. */
 
+import { totalmem } from 'node:os';
+import { memoryStatPath } from '../base/cgroup.js';
 import type { Log } from '../base/log.js';
 import { ServerError } from '../base/server-error.js';
 import { VALKEY_VERSION } from '../base/version.js';
@@ -51,6 +53,7 @@ export function followConfig(native: NativeServer, config: Config, log: Log): vo
   pushParameters(native.parameters, config, Object.keys(native.parameters));
   native.settings.setServerVersion(VALKEY_VERSION);
   native.settings.setSystemMemory(systemMemory());
+  native.settings.setCgroupStatPath(memoryStatPath(totalmem()));
   native.settings.setRedisVersion(config.str('reported-redis-version'));
   pushOutputLimits(native, config);
   pushPrioritySubnets(native, config);

@@ -21,6 +21,7 @@ import { migrationBench } from './migration/main.js';
 import { rebalanceBench } from './migration/rebalance.js';
 import { missesBench } from './misses/main.js';
 import { DISTURBANCES, pressureBench } from './pressure/main.js';
+import { SMALL_HOST_ROWS } from './pressure/small-host/rows.js';
 import { redisLoadBench } from './redis-load.js';
 import { restBench } from './rest.js';
 import { durableScaleBench } from './scale/durable-cluster.js';
@@ -110,7 +111,8 @@ export const MODES: Readonly<Record<ModeName, Mode>> = {
   stalls: { run: stallsBench, seconds: (s) => 20 + s.rounds * 25 },
   pressure: {
     run: pressureBench,
-    seconds: (s) => s.rounds * 2 * DISTURBANCES.length * (2.5 + s.seconds + s.warmup),
+    seconds: (s) =>
+      s.rounds * 2 * DISTURBANCES.length * (2.5 + s.seconds + s.warmup) + 45 * SMALL_HOST_ROWS.length,
   },
   cliffs: {
     run: cliffsBench,

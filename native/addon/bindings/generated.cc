@@ -1898,6 +1898,7 @@ constexpr Method<BindingContext> kSettingsBinding[] = {
   {"setSpillDirectory", invoke_method<&SettingsBinding::set_spill_directory>},
   {"setEmergencyLog", invoke_method<&SettingsBinding::set_emergency_log>},
   {"setSystemMemory", invoke_method<&SettingsBinding::set_system_memory>},
+  {"setCgroupStatPath", invoke_method<&SettingsBinding::set_cgroup_stat_path>},
   {"setOutputLimits", invoke_method<&SettingsBinding::set_output_limits>},
   {"setPrioritySubnets", invoke_method<&SettingsBinding::set_priority_subnets>},
   {"setHotKeys", invoke_method<&SettingsBinding::set_hot_keys>},

@@ -104,6 +104,7 @@ std::string InfoBinding::memory(uint64_t pending_stream, uint64_t cluster_links,
   text.field("mem_fragmentation_bytes", whole(m.fragmentation.bytes));
   text.field("mem_not_counted_for_evict", eviction.not_counted());
   text.field("mem_snapshots", snapshots.used());
+  text.field("snapshots_given_up", core.keyspace.snapshots().given_up());
   text.field("snapshot_queued_bytes", snapshots.bytes(SnapshotMemory::Account::kQueued));
   text.field("snapshot_spilled_bytes", snapshots.bytes(SnapshotMemory::Account::kSpilled));
   text.field("hash_names_saved_bytes", SharedNames::saved_bytes());

@@ -13,6 +13,7 @@ void prefetch_cold_values(Core& core, int db, const Command& command, std::span<
 
 bool can_load(const Call& call, size_t bytes) {
   if (bytes == 0 || call.execution.origin != Origin::kClient) return true;
+  if (bytes > kMinWorkingMemory && bytes > spare_memory(call.core)) return false;
   return used_memory() + bytes <=
          process_ceiling(call.core.settings) + call.core.executor->memory_not_counted();
 }

@@ -10,16 +10,11 @@
 
 namespace kvasir {
 
-// Whether running the command reads the cold values of its keys. A write hands them to the snapshots.
-inline bool reads_cold_values(Keyspace& ks, const Command& command) {
-  return command.has(Trait::kLoadsStrings) || (ks.snapshots().active() && (command.flags & kCmdWrite) != 0);
-}
-
-// Calls visit(ColdRef) for each of those values.
+// Calls visit(ColdRef) for each cold value that the command reads.
 template <class Visit>
 void each_cold_value(Keyspace& ks, int db, const Command& command, std::span<const Slice> argv,
                      const Visit& visit) {
-  if (!reads_cold_values(ks, command) || !command.accepts(argv.size())) return;
+  if (!command.has(Trait::kLoadsStrings) || !command.accepts(argv.size())) return;
   each_key(command, argv, [&](int i) {
     const Entry* const e = ks.db(db).find(ks.ref(argv[static_cast<size_t>(i)]));
     if (e != nullptr && e->is_cold()) visit(e->cold_ref());

@@ -8,6 +8,8 @@ namespace {
 
 constexpr size_t kCeilingMargin = size_t{1} << 20;
 constexpr size_t kRuntimeBytes = size_t{64} << 20;  // of Node, outside used_memory
+// For the garbage of a script that has to stop.
+constexpr size_t kScriptReserve = size_t{32} << 20;
 
 size_t bytes_above(size_t bytes, size_t level) { return bytes - std::min(bytes, level); }
 
@@ -46,6 +48,10 @@ size_t memory_ceiling(const Call& call) {
   return std::min(bearable, std::max(limit, call.execution.memory_at_start) + kCeilingMargin);
 }
 
+size_t effect_bytes(const Execution& execution) {
+  return execution.group == nullptr ? 0 : execution.group->bytes();
+}
+
 }  // namespace
 
 // Allows half of the system's spare memory. The rest is for the replication log and for fragmentation.
@@ -55,10 +61,11 @@ size_t process_ceiling(const Settings& settings, size_t used) {
   return base + std::max(spare / 2, base / 4) + kCeilingMargin;
 }
 
-size_t snapshot_ceiling(const Settings& settings, size_t used) {
-  if (settings.system_memory == 0) return SIZE_MAX;
-  return std::min(process_ceiling(settings, used),
-                  bytes_above(static_cast<size_t>(settings.system_memory), kRuntimeBytes));
+size_t spare_memory(const Core& core) {
+  if (core.settings.system_memory == 0) return SIZE_MAX;
+  const size_t effects = core.execution == nullptr ? 0 : effect_bytes(*core.execution);
+  return core.spare_memory.bytes(static_cast<size_t>(core.settings.system_memory),
+                                 used_memory() + core.keyspace.snapshot_memory().copies() + effects);
 }
 
 size_t memory_room(const Call& call, size_t request_bytes) {
@@ -71,12 +78,16 @@ size_t memory_room(const Call& call, size_t request_bytes) {
 }
 
 bool endangers_process(const Core& core, Execution& execution, const Command& command) {
-  if ((command.flags & kCmdDenyoom) == 0 || !has_memory_ceiling(core, execution) ||
-      used_memory() <= static_cast<size_t>(core.settings.maxmemory)) {
-    return false;
+  if ((command.flags & kCmdDenyoom) == 0 || !has_memory_ceiling(core, execution)) return false;
+  const size_t effects = effect_bytes(execution);
+  size_t growth = effects;
+  if (used_memory() > static_cast<size_t>(core.settings.maxmemory)) {
+    const size_t used = measure_memory(core, execution);
+    if (used > process_ceiling(core.settings, execution.memory_at_start)) return true;
+    growth += bytes_above(used, execution.memory_at_start);
   }
-  const size_t used = measure_memory(core, execution);
-  return used > process_ceiling(core.settings, execution.memory_at_start);
+  // The effects have yet to be copied into the replication log.
+  return growth > kMinWorkingMemory && spare_memory(core) < effects + kScriptReserve;
 }
 
 }  // namespace kvasir

@@ -13,8 +13,11 @@ inline constexpr const char* kNoMemoryRoom = "OOM command not allowed when used 
 
 // The memory that the process can bear for a while, if it otherwise takes `used` bytes or maxmemory.
 size_t process_ceiling(const Settings& settings, size_t used = 0);
-// The same, but never more than the system has: unlike a script, a snapshot can fail without harm.
-size_t snapshot_ceiling(const Settings& settings, size_t used);
+// The bytes that are left below the ceiling of the process, for all memory that does not count against
+// maxmemory (docs/reference/memory.md). SIZE_MAX if the system's memory is not known.
+size_t spare_memory(const Core& core);
+// A request may hold so much even if nothing is spare, because failing it would not help.
+inline constexpr size_t kMinWorkingMemory = size_t{16} << 20;
 
 // For commands that can build far more than their request holds: the bytes that the command may allocate now,
 // for a value that it was sent as `request_bytes`. SIZE_MAX if there is no limit.

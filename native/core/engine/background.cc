@@ -37,7 +37,7 @@ Background::Background(Core* core, const Parts& parts)
 void Background::cron(int64_t hz) {
   core_.update_clock();
   Keyspace& ks = core_.keyspace;
-  if (expires_actively()) {
+  if (deletes_expired()) {
     expire_cycle_.effort = static_cast<int>(core_.settings.active_expire_effort);
     parts_.latency.sample("expire-cycle", static_cast<int64_t>(expire_cycle_.begin(hz)));
   }
@@ -91,7 +91,7 @@ bool Background::run_long_command(uint64_t clients_us) {
   Keyspace& ks = core_.keyspace;
   const bool had_deadlines = parts_.sliced.reads_expiring_hash();
   const bool more = parts_.sliced.run(clients_us);
-  if (!had_deadlines || parts_.sliced.reads_expiring_hash() || !expires_actively()) return more;
+  if (!had_deadlines || parts_.sliced.reads_expiring_hash() || !deletes_expired()) return more;
   const uint64_t until_us = mono_us() + kFieldExpirySliceUs;
   for (int db = 0; db < ks.databases(); db++) {
     for (bool looked = true; looked && mono_us() < until_us;)
@@ -141,7 +141,7 @@ bool Background::between_turns() {
     more = true;
   }
   if (!expire_cycle_.wants_time()) return more;
-  if (!expires_actively()) {
+  if (!deletes_expired()) {
     expire_cycle_.cancel();
     return more;
   }

@@ -63,10 +63,6 @@ class Background {
     return core_.debug.active_expire && !ks.mode.replica && !ks.import_mode && !ks.expire_paused &&
            !ks.is_loading();
   }
-  // Each deletion may add a value to the spill queue, so the cycle rests while that is full.
-  [[nodiscard]] bool expires_actively() const {
-    return deletes_expired() && core_.keyspace.snapshot_memory().has_queue_room();
-  }
 
   Core& core_;
   const Parts parts_;

@@ -24,7 +24,7 @@ void KeyWriter::find(Lookup lookup) {
     version_ = ks_.table_version_;
   }
   if (entry_ == nullptr) return;
-  ks_.changing(db_, key_, entry_);
+  ks_.end_hold_on(db_, *entry_);
   if (lookup == Lookup::kWrite && !ks_.no_touch) ks_.touch_for_write(entry_);
 }
 
@@ -53,9 +53,17 @@ void KeyWriter::set_expire(int64_t expire_ms) {
   entry_ = ks_.set_expire(db_, key_, slot(), expire_ms);
 }
 
+void KeyWriter::remove(bool lazy) {
+  expect_declaration();
+  store_collection();
+  ks_.remove(db_, key_, slot(), lazy);
+  entry_ = nullptr;
+}
+
 Entry* KeyWriter::take() {
   expect_declaration();
   store_collection();
+  ks_.changing(db_, key_, entry_);
   Entry* const e = ks_.take(db_, key_, slot());
   entry_ = nullptr;
   return e;
@@ -88,7 +96,7 @@ void KeyWriter::finish_pending() {
     emptied = (pending_ & kEmptied) != 0 || (ops.size != nullptr && ops.size(collection_) == 0);
     store_collection();
     if (emptied) {
-      ks_.free_entry(ks_.take(db_, key_, slot()), ks_.lazyfree_server_del);
+      ks_.remove(db_, key_, slot(), ks_.lazyfree_server_del);
       entry_ = nullptr;
     }
   }
@@ -117,6 +125,16 @@ void KeyWriter::verify_declaration() const {
   if (undeclared_) fatal("ASSERTION FAILED: a key was edited without a declaration of the change");
   if ((pending_ & kStore) != 0 && !declared_change_ && collection_size() != size_before_)
     fatal("ASSERTION FAILED: a collection that was declared unchanged has a different size");
+}
+
+void UndoableEdit::record(const Undo& undo, size_t max_bytes) {
+  key_.entry_->set_collection(key_.collection_);
+  Snapshots::before_undoable_change(*key_.db_.slot(key_.key_.slot), key_.entry_, &undo, max_bytes);
+}
+
+void UndoableEdit::keep_whole_value() {
+  key_.entry_->set_collection(key_.collection_);
+  key_.hand_over();
 }
 
 }  // namespace kvasir

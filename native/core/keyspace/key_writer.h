@@ -1,7 +1,7 @@
 // KeyWriter is the only way to change a key, and the only source of a mutable value.
 //
-//   KeyWriter key(ks, db, k);                                   // looks up; snapshots get the old value
-//   const size_t removed = set_remove_all(&key.edit(), members);
+//   KeyWriter key(ks, db, k);                                   // looks up
+//   const size_t removed = set_remove_all(&key.edit(), members);  // snapshots get the old value
 //   key.changed(kNotifySet, "srem", removed);                   // declares and counts the change
 //
 // The destructor stores the collection, deletes the key if the collection is empty, informs the observers
@@ -60,23 +60,20 @@ class KeyWriter {
   [[nodiscard]] Slice name() const { return key_.key; }
   [[nodiscard]] uint64_t key_hash() const { return key_.hash; }
   [[nodiscard]] const Database& db() const { return db_; }
+  // Whether a snapshot still needs the existing key's value.
+  [[nodiscard]] bool is_due_for_snapshot() const { return ks_.is_due_for_snapshot(db_, key_, *entry_); }
 
   // --- editing ---
   // The collection of an existing key. It may be moved or converted through this reference.
   [[gnu::always_inline]] Collection& edit() {
-    DCHECK(exists() && entry_->type() != Type::kString);
-    if ((pending_ & kStore) == 0) {
-      collection_ = entry_->collection();
-      pending_ |= kStore;
-      if constexpr (kCheckedBuild) size_before_ = collection_size();
-    }
-    expect_declaration();
-    return collection_;
+    hand_over();
+    return open_collection();
   }
   // As edit(), for a command that edits later, in slices, while it holds the key (key_hold.h). The destructor
   // does not store the collection.
   Collection defer_edit() {
     DCHECK(exists() && entry_->type() != Type::kString && (pending_ & kStore) == 0);
+    hand_over();
     expect_declaration();
     return entry_->collection();
   }
@@ -89,6 +86,7 @@ class KeyWriter {
   // The entry of an existing string, to change its value in place.
   Entry* edit_string() {
     DCHECK(exists() && entry_->type() == Type::kString);
+    hand_over();
     expect_declaration();
     return entry_;
   }
@@ -106,7 +104,7 @@ class KeyWriter {
   // kNoExpiry makes the key persistent. May move the entry.
   void set_expire(int64_t expire_ms);
   // Deletes the existing key. `lazy`: a large value is freed in the background.
-  void remove(bool lazy) { ks_.free_entry(take(), lazy); }
+  void remove(bool lazy);
   // Deletes the existing key and gives its entry to the caller.
   Entry* take();
   // Has the effect of removing all elements, but lets them be freed in the background.
@@ -163,6 +161,7 @@ class KeyWriter {
   }
 
  private:
+  friend class UndoableEdit;
   enum Pending : uint8_t {
     kStore = 1,
     kEmptied = 2,
@@ -177,6 +176,17 @@ class KeyWriter {
   };
   static constexpr size_t kMaxEvents = 5;
 
+  [[gnu::always_inline]] void hand_over() { ks_.hand_over(db_, key_, entry_); }
+  [[gnu::always_inline]] Collection& open_collection() {
+    DCHECK(exists() && entry_->type() != Type::kString);
+    if ((pending_ & kStore) == 0) {
+      collection_ = entry_->collection();
+      pending_ |= kStore;
+      if constexpr (kCheckedBuild) size_before_ = collection_size();
+    }
+    expect_declaration();
+    return collection_;
+  }
   void find(Lookup lookup);
   void add_or_replace(Entry* e);
   [[nodiscard]] EntrySlot slot() const;
@@ -217,6 +227,22 @@ class KeyWriter {
   QueuedEvent events_[kMaxEvents];
   bool undeclared_, declared_change_;
   size_t size_before_;
+};
+
+// KeyWriter::edit() for a type that tells snapshots how to revert each edit.
+class UndoableEdit final : private UndoLog {
+ public:
+  explicit UndoableEdit(KeyWriter* key) : key_(*key) {}
+
+  Collection& collection() { return key_.open_collection(); }
+  // nullptr if no snapshot needs the value.
+  UndoLog* log() { return key_.is_due_for_snapshot() ? this : nullptr; }
+
+ private:
+  void record(const Undo& undo, size_t max_bytes) override;
+  void keep_whole_value() override;
+
+  KeyWriter& key_;
 };
 
 }  // namespace kvasir

@@ -91,9 +91,9 @@ bool Keyspace::load(Database& db, const KeyRef& k, Entry* e) {
 
 void Keyspace::replace(Database& db, const KeyRef& k, EntrySlot slot, Entry* e) {
   Entry* old = slot.get();
-  changing(db, k, old);
+  const bool is_adopted = removing(db, k, old);
   e->set_lru(old->lru());
-  e->set_walk_bits(old->walk_bits());
+  e->set_walk_bits(db.slot(k.slot)->walk_bits);
   const bool had = old->has_expiry_slot() && old->expire_ms() != kNoExpiry;
   const bool has = e->has_expiry_slot() && e->expire_ms() != kNoExpiry;
   slot.set(e);
@@ -114,15 +114,20 @@ void Keyspace::replace(Database& db, const KeyRef& k, EntrySlot slot, Entry* e) 
     db.count_collection(*e, true);
     gone(db, k.key);
   }
-  free_entry(old, lazyfree_server_del);
+  if (!is_adopted) free_entry(old, lazyfree_server_del);
 }
 
 void Keyspace::remove(Database& db, const KeyRef& k, bool lazy) {
-  if (const EntrySlot slot = db.find_slot(k)) free_entry(take(db, k, slot), lazy);
+  if (const EntrySlot slot = db.find_slot(k)) remove(db, k, slot, lazy);
+}
+
+void Keyspace::remove(Database& db, const KeyRef& k, const EntrySlot& slot, bool lazy) {
+  const bool is_adopted = removing(db, k, slot.get());
+  Entry* const e = take(db, k, slot);
+  if (!is_adopted) free_entry(e, lazy);
 }
 
 Entry* Keyspace::take(Database& db, const KeyRef& k, const EntrySlot& slot) {
-  changing(db, k, slot.get());
   table_version_++;
   if (adaptive != nullptr) [[unlikely]]
     adaptive->on_remove(*slot.get());
@@ -137,7 +142,9 @@ Entry* Keyspace::take(Database& db, const KeyRef& k, const EntrySlot& slot) {
 
 Entry* Keyspace::set_expire(Database& db, const KeyRef& k, EntrySlot slot, int64_t expire_ms) {
   Entry* e = slot.get();
-  changing(db, k, e);
+  end_hold_on(db, *e);
+  if (is_due_for_snapshot(db, k, *e)) [[unlikely]]
+    Snapshots::before_undoable_change(*db.slot(k.slot), e);
   const bool had = e->has_expiry_slot() && e->expire_ms() != kNoExpiry;
   if (expire_ms == kNoExpiry) {
     if (!had) return e;

@@ -150,12 +150,13 @@ class Keyspace : public AccessContext {
   // Deletes the key if it has expired and the server's state allows that.
   Expiry expire_if_due(Database& db, const KeyRef& k, const Entry& e);
 
-  // Hands a key to the snapshots that still need it, as a write to it would.
-  void changing(Database& db, Slice key) {
+  // Has the snapshots that still need a key treat it as written. Copies only a small value.
+  void expedite(Database& db, Slice key) {
     if (!snapshots_.active()) [[likely]]
       return;
     const KeyRef k = ref(key);
-    if (const EntrySlot slot = db.find_slot(k)) changing(db, k, slot.get());
+    if (const EntrySlot slot = db.find_slot(k); slot && is_due_for_snapshot(db, k, *slot.get()))
+      Snapshots::before_undoable_change(*db.slot(k.slot), slot.get());
   }
 
   // Changes since the last save, as rdb_changes_since_last_save.
@@ -185,11 +186,10 @@ class Keyspace : public AccessContext {
   // --- keys of a command that runs in slices (key_hold.h) ---
   [[nodiscard]] const KeyHold& hold() const { return hold_; }
   void set_hold(const KeyHold& hold) { hold_ = hold; }
-  // Whether one change of a key can take long, because it may reach a search index or read a cold value for a
+  // Whether one change of a key can take long, because it may reach a search index, or be measured for a
   // snapshot. A slice of background work then reads the clock after each key.
   [[nodiscard]] bool changes_may_be_slow() const {
-    return observers.any(kObserveChanges) ||
-           (snapshots_.active() && MemoryAccount::current().tier != nullptr);
+    return observers.any(kObserveChanges) || snapshots_.active();
   }
   // Stores the final collection of the hold's target.
   void store_held_target(const Collection& c);
@@ -305,7 +305,7 @@ class Keyspace : public AccessContext {
       slot = expire_and_prepare(db, k, room);
       if (!slot) return slot;
     }
-    changing(db, k, slot.get());
+    end_hold_on(db, *slot.get());
     if (!no_touch) touch_for_write(slot.get());
     return slot;
   }
@@ -321,7 +321,9 @@ class Keyspace : public AccessContext {
   void replace(Database& db, const KeyRef& k, EntrySlot slot, Entry* e);
   // Deletes the key if it exists.
   void remove(Database& db, const KeyRef& k, bool lazy);
-  // Removes the key from the table and the indexes, and gives its entry to the caller.
+  void remove(Database& db, const KeyRef& k, const EntrySlot& slot, bool lazy);
+  // Removes the key from the table and the indexes, and gives its entry to the caller. No snapshot may still
+  // expect it there.
   Entry* take(Database& db, const KeyRef& k, const EntrySlot& slot);
   // kNoExpiry removes the deadline. Returns the entry, which may have moved.
   Entry* set_expire(Database& db, const KeyRef& k, EntrySlot slot, int64_t expire_ms);
@@ -350,13 +352,27 @@ class Keyspace : public AccessContext {
   void complete_held_work() const {
     if (hold_.holder != nullptr) hold_.holder->complete();
   }
-  // Completes a long command that holds the entry, and hands the entry to the snapshots that still need it.
-  // Precedes every write access.
-  [[gnu::always_inline]] void changing(const Database& db, const KeyRef& k, Entry* e) {
+  // Completes a long command that holds the entry. Precedes every write access.
+  [[gnu::always_inline]] void end_hold_on(const Database& db, const Entry& e) const {
     if (hold_.holder != nullptr) [[unlikely]]
-      changing_during_hold(db, *e);
-    if (snapshots_.active()) [[unlikely]]
+      changing_during_hold(db, e);
+  }
+  [[nodiscard, gnu::always_inline]] bool is_due_for_snapshot(const Database& db, const KeyRef& k,
+                                                             const Entry& e) const {
+    return snapshots_.active() && e.walk_bits() != db.slot(k.slot)->walk_bits;
+  }
+  [[gnu::always_inline]] void hand_over(const Database& db, const KeyRef& k, Entry* e) const {
+    if (is_due_for_snapshot(db, k, *e)) [[unlikely]]
       Snapshots::hand_over(*db.slot(k.slot), e);
+  }
+  [[gnu::always_inline]] void changing(const Database& db, const KeyRef& k, Entry* e) const {
+    end_hold_on(db, *e);
+    hand_over(db, k, e);
+  }
+  // Precedes the removal of an entry. Returns true if snapshots now own it.
+  [[gnu::always_inline]] bool removing(const Database& db, const KeyRef& k, Entry* e) {
+    end_hold_on(db, *e);
+    return is_due_for_snapshot(db, k, *e) && snapshots_.adopt(*db.slot(k.slot), e);
   }
   [[gnu::noinline]] void changing_during_hold(const Database& db, const Entry& e) const;
   // Updates the index of hashes with expiring fields after an edit of e.

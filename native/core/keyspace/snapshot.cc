@@ -19,17 +19,28 @@ namespace {
 constexpr unsigned kChainsPerClockCheck = 16;
 // One turn can write thousands of keys, so a write serializes a collection only below both of these sizes,
 // where that costs about as much as opening it.
-constexpr size_t kWriteOpensFromEffort = 32, kWriteOpensFromBytes = 16 * 1024;
+constexpr size_t kWriteOpensFromEffort = 32, kWriteOpensFromBytes = 4096;
+// A copy of a smaller key takes little more memory than its history, and can be spilled.
+constexpr size_t kMinBytesWithHistory = 192;
 // The approximate size of an open collection's walk, sink and index entries.
 constexpr size_t kOpenCollectionBytes = 512;
 // How long maintain() serializes before it checks the spill queue again.
 constexpr uint64_t kMaintainStepUs = 500;
 
+bool is_due(const DictScan& scan, const Entry& e) {
+  return ((e.walk_bits() ^ scan.dicts->walk_bits) & (1U << scan.bit)) != 0;
+}
+
 // If the scan has yet to deliver the entry, marks the entry as delivered and returns true.
 bool claim_entry(const DictScan& scan, Entry* e) {
-  const auto due = static_cast<uint8_t>((e->walk_bits() ^ scan.dicts->walk_bits) & (1U << scan.bit));
-  if (due != 0) e->set_walk_bits(e->walk_bits() ^ due);
-  return due != 0;
+  if (!is_due(scan, *e)) return false;
+  e->set_walk_bits(static_cast<uint8_t>(e->walk_bits() ^ (1U << scan.bit)));
+  return true;
+}
+
+bool is_cheap_to_copy(const Entry& e) {
+  if (e.type() == Type::kString) return e.string_size() < kMinBytesWithHistory;
+  return value_free_effort(e) <= 1 && value_bytes(e, 1) < kMinBytesWithHistory;
 }
 
 // Visits undelivered entries until `until_us` or until pause() returns true. At the end of the dict, frees
@@ -69,7 +80,11 @@ bool starts_with_flushed(const List& refs) {
 
 // ------------------------------------------------------------------ one walk
 
+SnapshotWalk::SnapshotWalk(Snapshots* owner, SnapshotTarget* target)
+    : owner_(*owner), target_(*target), deferred_(std::make_unique<DeferredKeys>(&owner->memory())) {}
+
 SnapshotWalk::~SnapshotWalk() {
+  if (deferred_->has_changed() || deferred_->has_removed()) owner_.discarded_.push_back(std::move(deferred_));
   while (!open_.empty()) close(open_.begin());
   // No walk will start on a flushed dict, so its bits need no reset.
   while (starts_with_flushed(scans_)) scans_.pop_front();
@@ -87,6 +102,25 @@ bool SnapshotWalk::step(uint64_t until_us) {
   return !done() && !refused_ && error_ == 0;
 }
 
+void SnapshotWalk::catch_up(uint64_t until_us) {
+  waiting_ = false;
+  if (!open_.empty()) return step_collection(open_.begin(), until_us);
+  if (deferred_->has_removed()) return deliver_removed();
+  if (!deferred_->has_changed()) return;
+  const auto [scan, key] = deferred_->any_changed();
+  Entry* const e = scan->dicts->keys.find(key, hash_bytes(key));
+  CHECK(e != nullptr && is_due(*scan, *e));
+  claim_entry(*scan, e);
+  deliver(*scan, e, Cause::kScan);
+}
+
+void SnapshotWalk::give_up(int error) {
+  if (error_ != 0) return;
+  error_ = error;
+  is_given_up_ = true;
+  owner_.given_up_++;
+}
+
 uint64_t SnapshotWalk::take_delay_us(int64_t key_delay) {
   const auto keys = static_cast<int64_t>(std::exchange(scanned_, 0));
   return static_cast<uint64_t>(key_delay >= 0 ? keys * key_delay : keys / -key_delay);
@@ -99,10 +133,12 @@ void SnapshotWalk::advance(uint64_t until_us) {
   // A flushed database stays exempt from maxmemory while it is being freed, so its size must be known by
   // then. Finish measuring before the walk goes on and releases the database.
   if (holds_flushed() && owner_.measure_flushed()) return;
-  if (open_.empty() || (starts_with_flushed(scans_) && !starts_with_flushed(open_))) {
+  if (open_.empty() && deferred_->has_removed() && !holds_flushed()) {
+    deliver_removed();
+  } else if (open_.empty() || (starts_with_flushed(scans_) && !starts_with_flushed(open_))) {
     step_scan(until_us);
   } else {
-    step_open_collection(until_us);
+    step_collection(open_.begin(), until_us);
   }
 }
 
@@ -111,6 +147,7 @@ void SnapshotWalk::step_scan(uint64_t until_us) {
   const size_t were_open = open_.size();
   const auto visit = [&](Entry* e) {
     scanned_++;
+    if (e->is_cold() && target_.wants_values()) TierFile::current()->read_ahead(e->cold_ref());
     deliver(scan, e, Cause::kScan);
   };
   const auto pause = [&] { return open_.size() > were_open || (scan.flushed == nullptr && target_.full()); };
@@ -118,32 +155,47 @@ void SnapshotWalk::step_scan(uint64_t until_us) {
 }
 
 void SnapshotWalk::deliver(const DictScan& scan, Entry* e, Cause cause) {
-  delivered_++;
   if (cause == Cause::kWrite) owner_.enforce_ceiling();
+  const KeyHistory::Ptr history =
+      deferred_->has_changed() ? deferred_->take_history(&scan, e->key()) : nullptr;
+  deliver(scan, scan.db, e, history.get(), cause);
+}
+
+void SnapshotWalk::deliver(const DictRef& home, int db, Entry* e, const KeyHistory* history, Cause cause) {
+  delivered_++;
   if (error_ != 0 || refused_) return;
+  const KeyHistory::OldEntry old =
+      history == nullptr ? KeyHistory::OldEntry(nullptr, nullptr) : history->restore(e);
+  if (old != nullptr) e = old.get();
+  const bool outlives_call = home.dicts != nullptr && (history == nullptr || history->undo_bytes() == 0);
   if (e->is_cold() && target_.wants_values()) [[unlikely]] {
-    if (cause == Cause::kScan) TierFile::current()->read_ahead(e->cold_ref());
-    refused_ = !target_.entry(scan.db, scan.slot, *resident_copy(*e));
-  } else if (!try_open(scan, e, cause)) {
-    refused_ = !target_.entry(scan.db, scan.slot, *e);
+    refused_ = !target_.entry(db, home.slot, *resident_copy(*e));
+  } else if (!outlives_call || !try_open(home, db, e, cause)) {
+    refused_ = !target_.entry(db, home.slot, *e);
   }
 }
 
-bool SnapshotWalk::try_open(const DictScan& scan, Entry* e, Cause cause) {
+void SnapshotWalk::deliver_removed() {
+  deferred_->read_ahead();
+  const DeferredKeys::Removed removed = deferred_->pop_removed();
+  deliver({nullptr, removed.slot, nullptr}, removed.db, removed.entry, removed.history.get(), Cause::kScan);
+  owner_.release(removed);
+}
+
+bool SnapshotWalk::try_open(const DictRef& home, int db, Entry* e, Cause cause) {
   if (!target_.wants_values()) return false;
   std::unique_ptr<CollectionWalk> walk =
       cause == Cause::kScan
           ? value_open_walk(*e, owner_.open_from)
           : value_open_walk(*e, std::min(owner_.open_from, kWriteOpensFromEffort), kWriteOpensFromBytes);
   if (walk == nullptr) return false;
-  std::unique_ptr<CollectionSink> sink = target_.open(scan.db, scan.slot, *e, walk->left());
+  std::unique_ptr<CollectionSink> sink = target_.open(db, home.slot, *e, walk->left());
   if (sink == nullptr) return false;
   walk->deliver_to(sink.get());
   walk->charge_to(&owner_.memory());
-  const DictRef& home = scan;
   SnapshotCharge overhead(&owner_.memory(), SnapshotCharge::Account::kBuffers, kOpenCollectionBytes);
   const auto open = open_.insert(
-      scan.flushed != nullptr ? open_.begin() : open_.end(),
+      home.flushed != nullptr ? open_.begin() : open_.end(),
       OpenCollection{home, e->collection().data, std::move(sink), std::move(walk), std::move(overhead)});
   open_by_value_[open->value] = &*open;
   return true;
@@ -172,11 +224,15 @@ void SnapshotWalk::close(OpenList::iterator open) {
 
 // ------------------------------------------------------------------ all walks
 
+Snapshots::~Snapshots() {
+  while (!discarded_.empty()) discard_deferred_key();
+}
+
 std::unique_ptr<SnapshotWalk> Snapshots::start(std::vector<std::unique_ptr<Database>>& dbs,
                                                SnapshotTarget* target,
                                                const std::function<bool(int slot)>& wanted) {
   std::unique_ptr<SnapshotWalk> walk(new SnapshotWalk(this, target));
-  if (walks_.empty()) peak_used_ = used_memory();
+  if (walks_.empty()) used_at_start_ = used_memory();
   walks_.push_back(walk.get());
   update_active();
   std::vector<SnapshotTarget::Size> sizes(dbs.size());
@@ -210,10 +266,75 @@ unsigned Snapshots::find_free_bit(const SlotDicts& dicts) {
   }
 }
 
-void Snapshots::deliver_to_all(const SlotDicts& dicts, Entry* e) {
+void Snapshots::hand_over(const SlotDicts& dicts, Entry* e) {
   for (const DictScan* scan : dicts.scans) {
     if (scan != nullptr && claim_entry(*scan, e) && scan->walk != nullptr)
       scan->walk->deliver(*scan, e, SnapshotWalk::Cause::kWrite);
+  }
+}
+
+void Snapshots::before_undoable_change(const SlotDicts& dicts, Entry* e, const Undo* undo, size_t max_bytes) {
+  if (is_cheap_to_copy(*e)) return hand_over(dicts, e);
+  for (const DictScan* scan : dicts.scans) {
+    if (scan == nullptr || scan->walk == nullptr || !is_due(*scan, *e)) continue;
+    SnapshotWalk& walk = *scan->walk;
+    if (walk.defers()) {
+      KeyHistory& history = walk.deferred_->history_of(*scan, *e);
+      if (undo == nullptr) continue;
+      if (history.undo_bytes() + undo->bytes <= max_bytes) {
+        history.add(*undo, &walk.owner_.memory());
+        continue;
+      }
+    }
+    claim_entry(*scan, e);
+    walk.deliver(*scan, e, SnapshotWalk::Cause::kWrite);
+  }
+}
+
+bool Snapshots::adopt(const SlotDicts& dicts, Entry* e) {
+  enforce_ceiling();
+  // An open collection is kept by retain().
+  const bool is_opened = value_is_worth_opening(*e, open_from);
+  size_t bytes = 0;
+  uint8_t owners = 0;
+  for (const DictScan* scan : dicts.scans) {
+    if (scan == nullptr || !claim_entry(*scan, e) || scan->walk == nullptr) continue;
+    if (is_opened || !scan->walk->defers()) {
+      scan->walk->deliver(*scan, e, SnapshotWalk::Cause::kWrite);
+      continue;
+    }
+    if (owners++ == 0) bytes = value_bytes(*e, SIZE_MAX);
+    DeferredKeys& deferred = *scan->walk->deferred_;
+    deferred.push_removed({e, deferred.take_history(scan, e->key()), bytes, scan->db, scan->slot});
+  }
+  if (owners == 0) return false;
+  e->set_walk_bits(owners);
+  adopted_.add(bytes);
+  total_retained_bytes_ += bytes;
+  if (e->is_cold()) TierFile::current()->removed_bytes += e->cold_bytes();
+  return true;
+}
+
+void Snapshots::release(const DeferredKeys::Removed& removed) {
+  Entry* const e = removed.entry;
+  e->set_walk_bits(e->walk_bits() - 1);
+  if (e->walk_bits() != 0) return;
+  adopted_.subtract(removed.bytes);
+  if (e->is_cold()) TierFile::current()->removed_bytes -= e->cold_bytes();
+  // It is no more work than serializing, and the memory stops being exempt exactly when it is free.
+  if (!retain(e)) value_destroy(e);
+}
+
+void Snapshots::discard_deferred_key() {
+  DeferredKeys& deferred = *discarded_.back();
+  if (deferred.has_removed()) {
+    release(deferred.pop_removed());
+  } else if (deferred.has_changed()) {
+    const auto [scan, key] = deferred.any_changed();
+    deferred.take_history(scan, key);
+  } else {
+    discarded_.pop_back();
+    update_active();
   }
 }
 
@@ -269,29 +390,31 @@ bool Snapshots::retain(Database::Contents* contents) {
 }
 
 void Snapshots::enforce_ceiling() {
-  if (memory().copies() + memory().exempt() <= memory().allowance() || !ceiling_for) return;
-  const size_t used = used_memory();
-  peak_used_ = std::max(peak_used_, used - std::min(used, memory().exempt()));
-  if (used + memory().copies() <= std::max(ceiling_for(peak_used_), peak_used_ + memory().allowance()))
+  // Below either amount, giving up would not help: the snapshots hold little, or the process has not grown.
+  const size_t allowance = memory().allowance();
+  if (memory().copies() + memory().exempt() <= allowance ||
+      used_memory() + memory().copies() <= used_at_start_ + allowance)
     return;
+  if (!is_at_ceiling || !is_at_ceiling()) return;
   for (SnapshotWalk* walk : walks_) {
-    if (walk->error_ != 0 || walk->done() || !walk->target_.may_fail()) continue;
-    walk->error_ = ENOMEM;
+    if (walk->error_ != 0 || !walk->target_.may_fail()) continue;
+    walk->give_up(ENOMEM);
     reached_ceiling_ = true;
   }
 }
 
-bool Snapshots::give_up_flushed(size_t min_cold_bytes) {
+bool Snapshots::give_up_cold_values(size_t min_cold_bytes) {
   for (size_t cold_bytes = 0; cold_bytes < min_cold_bytes;) {
     const bool was_incomplete = measure_flushed();
-    cold_bytes = 0;
+    cold_bytes = TierFile::current()->has_free_region() ? 0 : TierFile::current()->removed_bytes.load();
     for (const auto& db : flushed_) cold_bytes += db.lock()->cold_bytes;
     if (!was_incomplete && cold_bytes < min_cold_bytes) return false;
   }
   bool any = false;
   for (SnapshotWalk* walk : walks_) {
-    if (!walk->holds_flushed() || !walk->target_.may_fail()) continue;
-    walk->error_ = ENOSPC;
+    if ((!walk->holds_flushed() && !walk->deferred_->has_removed()) || !walk->target_.may_fail()) continue;
+    walk->give_up(ENOSPC);
+    while (walk->deferred_->has_removed()) release(walk->deferred_->pop_removed());
     any = true;
     while (starts_with_flushed(walk->open_)) walk->close(walk->open_.begin());
     for (; starts_with_flushed(walk->scans_); walk->scans_.pop_front())
@@ -326,6 +449,10 @@ bool Snapshots::maintain(uint64_t until_us) {
 }
 
 bool Snapshots::maintain_once(uint64_t until_us) {
+  if (!discarded_.empty()) {
+    discard_deferred_key();
+    return true;
+  }
   // The ceiling needs their size even while they cannot be serialized.
   if (!memory().has_queue_room() && measure_flushed()) return true;
   const bool over_budget = memory().should_spill();
@@ -334,6 +461,11 @@ bool Snapshots::maintain_once(uint64_t until_us) {
     if (!walk->holds_flushed() || !memory().has_queue_room()) continue;
     walk->advance(until_us);
     if (!walk->waiting()) return true;
+  }
+  for (SnapshotWalk* walk : walks_) {
+    if (!over_budget || !walk->deferred_->has_removed()) continue;
+    walk->deliver_removed();
+    return true;
   }
   for (SnapshotWalk* walk : walks_) {
     if (!over_budget || walk->open_.empty()) continue;

@@ -1,8 +1,9 @@
 // Point-in-time views of the keyspace, without fork. docs/internals/snapshots.md has the overview.
 //
 // A walk delivers every key that existed when it started, exactly once, with the value and deadline of that
-// moment. It scans the dicts in slices between loop iterations. Before a write changes an entry that a walk
-// has not reached, Keyspace hands the entry over to that walk.
+// moment. It scans the dicts in slices between loop iterations. Before a write edits a value that a walk
+// has not reached, Keyspace hands the entry over to that walk. Writes that leave the old value intact or can
+// be undone copy nothing (deferred_keys.h).
 //
 // A walk takes one of the walk bits of each dict that it covers, until it has scanned that dict:
 //
@@ -30,6 +31,7 @@
 
 #include "base/memory/snapshot_memory.h"
 #include "keyspace/database.h"
+#include "keyspace/deferred_keys.h"
 #include "keyspace/retained_data.h"
 #include "keyspace/snapshot_target.h"
 
@@ -54,7 +56,8 @@ struct DictScan : DictRef {
   uint64_t cursor;
 };
 
-// Destroying a walk before step() has returned false abandons it.
+// Destroying a walk before step() has returned false abandons it. It should live while its consumer is
+// behind, because only a walk can be given up.
 class SnapshotWalk {
  public:
   ~SnapshotWalk();
@@ -67,14 +70,17 @@ class SnapshotWalk {
   bool step(uint64_t until_us);
   // The last step ended at data that the spill thread is reading.
   [[nodiscard]] bool waiting() const { return waiting_; }
-  // Whether the target has only a part of some key.
-  [[nodiscard]] bool has_open_collections() const { return !open_.empty(); }
-  // Continues the oldest open collection, and nothing else.
-  void step_open_collection(uint64_t until_us) { step_collection(open_.begin(), until_us); }
+  // Whether the target has every key that was written, and no key only in part.
+  [[nodiscard]] bool has_caught_up() const {
+    return open_.empty() && !deferred_->has_removed() && !deferred_->has_changed();
+  }
+  // Works towards that, and delivers nothing else. Precondition: there is no error().
+  void catch_up(uint64_t until_us);
   [[nodiscard]] bool refused() const { return refused_; }
-  // The errno of a failed read from a spill file, ENOMEM at the ceiling, or 0. After an error the snapshot is
-  // incomplete.
+  // Not 0 if the snapshot is incomplete: the errno of a failed read from a spill file, or why it was given
+  // up, which is ENOMEM at the ceiling and ENOSPC if the tier's file is full.
   [[nodiscard]] int error() const { return error_; }
+  [[nodiscard]] bool is_given_up() const { return is_given_up_; }
   // Keys at the start, and keys delivered or opened so far.
   [[nodiscard]] size_t keys() const { return keys_; }
   [[nodiscard]] size_t delivered() const { return delivered_; }
@@ -93,14 +99,18 @@ class SnapshotWalk {
   enum class Cause : uint8_t { kScan, kWrite };
   using OpenList = std::list<OpenCollection>;
 
-  SnapshotWalk(Snapshots* owner, SnapshotTarget* target) : owner_(*owner), target_(*target) {}
+  SnapshotWalk(Snapshots* owner, SnapshotTarget* target);
   void deliver(const DictScan& scan, Entry* e, Cause cause);
-  bool try_open(const DictScan& scan, Entry* e, Cause cause);
+  void deliver(const DictRef& home, int db, Entry* e, const KeyHistory* history, Cause cause);
+  void deliver_removed();
+  bool try_open(const DictRef& home, int db, Entry* e, Cause cause);
+  void give_up(int error);
+  [[nodiscard]] bool defers() const { return error_ == 0 && !refused_ && target_.may_defer(); }
   void advance(uint64_t until_us);
   void step_scan(uint64_t until_us);
   void step_collection(OpenList::iterator open, uint64_t until_us);
   void close(OpenList::iterator open);
-  [[nodiscard]] bool done() const { return scans_.empty() && open_.empty(); }
+  [[nodiscard]] bool done() const { return scans_.empty() && open_.empty() && !deferred_->has_removed(); }
   [[nodiscard]] bool holds_flushed() const;
 
   Snapshots& owner_;
@@ -109,7 +119,8 @@ class SnapshotWalk {
   std::list<DictScan> scans_;
   OpenList open_;
   std::unordered_map<const void*, OpenCollection*> open_by_value_;
-  bool refused_ = false, waiting_ = false;
+  std::unique_ptr<DeferredKeys> deferred_;
+  bool refused_ = false, waiting_ = false, is_given_up_ = false;
   int error_ = 0;
   size_t keys_ = 0, delivered_ = 0, scanned_ = 0;
 };
@@ -120,6 +131,7 @@ class Snapshots {
   static constexpr unsigned kMost = Entry::kWalkBits;
 
   Snapshots() = default;
+  ~Snapshots();
   Snapshots(const Snapshots&) = delete;
   Snapshots& operator=(const Snapshots&) = delete;
 
@@ -129,12 +141,16 @@ class Snapshots {
   std::unique_ptr<SnapshotWalk> start(std::vector<std::unique_ptr<Database>>& dbs, SnapshotTarget* target,
                                       const std::function<bool(int slot)>& wanted = {});
 
-  // Whether Keyspace has to call hand_over(), added() and retain().
+  // Whether Keyspace has to report its changes.
   [[nodiscard]] bool active() const { return active_; }
-  // Called before an entry is changed or taken out of its dict.
-  static void hand_over(const SlotDicts& dicts, Entry* e) {
-    if (e->walk_bits() != dicts.walk_bits) deliver_to_all(dicts, e);
-  }
+  // Called before an undelivered entry is edited, or moves to another key.
+  [[gnu::noinline]] static void hand_over(const SlotDicts& dicts, Entry* e);
+  // Called instead before its deadline changes, or with `undo` as UndoLog::record().
+  [[gnu::noinline]] static void before_undoable_change(const SlotDicts& dicts, Entry* e,
+                                                       const Undo* undo = nullptr, size_t max_bytes = 0);
+  // Called instead before it is deleted or replaced. Returns true if walks have taken it over. Its walk bits
+  // then hold their number.
+  [[gnu::noinline]] bool adopt(const SlotDicts& dicts, Entry* e);
   // Called after an entry was added. Its value may be an open collection that has moved from another key or
   // database, and the walks must learn its new place.
   void added(SlotDicts* dicts, int slot, const Entry& e);
@@ -150,21 +166,23 @@ class Snapshots {
   void enforce_ceiling();
   // Whether that has happened since the last call.
   bool take_reached_ceiling() { return std::exchange(reached_ceiling_, false); }
-  // If the flushed databases have at least so many cold bytes, fails the walks that hold them with ENOSPC,
-  // frees them and returns true.
-  bool give_up_flushed(size_t min_cold_bytes);
+  // If flushed and removed keys have at least so many cold bytes, gives up the walks that hold them, which
+  // frees those bytes soon, and returns true.
+  bool give_up_cold_values(size_t min_cold_bytes);
   // Makes memory().exempt() more exact. Returns false if it is exact already. A step can take as long as
   // reading one whole collection, so call it only when keys would otherwise be evicted.
   bool measure_retained();
 
   [[nodiscard]] SnapshotMemory& memory() const { return *memory_; }
-  // Bytes of all the entries that retain() has ever taken.
+  // The walks that have ever been given up.
+  [[nodiscard]] uint64_t given_up() const { return given_up_; }
+  // Bytes of all the entries that adopt() and retain() have ever taken.
   [[nodiscard]] uint64_t total_retained_bytes() const { return total_retained_bytes_; }
 
   // The scan opens a collection (delivers it in pieces) if its CollectionOps::walk_effort is at least this.
   size_t open_from = 2048;
-  // The limit on used_memory plus SnapshotMemory::copies(), given the peak of the former. Empty: none.
-  std::function<size_t(size_t used)> ceiling_for;
+  // Whether the process has no memory to spare. May be empty.
+  std::function<bool()> is_at_ceiling;
 
  private:
   friend class SnapshotWalk;
@@ -174,7 +192,10 @@ class Snapshots {
     RetainedSize size;
   };
 
-  static void deliver_to_all(const SlotDicts& dicts, Entry* e);
+  // A walk is done with an adopted entry.
+  void release(const DeferredKeys::Removed& removed);
+  // Frees one of the keys that ended walks have left.
+  void discard_deferred_key();
   // Returns a walk bit of the dict that no scan owns, or kMost.
   unsigned find_free_bit(const SlotDicts& dicts);
   // Continues the oldest abandoned scan.
@@ -182,17 +203,19 @@ class Snapshots {
   bool maintain_once(uint64_t until_us);
   bool measure_flushed();
   void release_if_unused(const void* value);
-  void update_active() { active_ = !walks_.empty() || !abandoned_.empty(); }
+  void update_active() { active_ = !walks_.empty() || !abandoned_.empty() || !discarded_.empty(); }
 
   bool active_ = false, reached_ceiling_ = false;
-  size_t peak_used_ = 0;  // since the oldest walk began
+  size_t used_at_start_ = 0;  // of the oldest walk
   std::vector<SnapshotWalk*> walks_;
   std::list<DictScan> abandoned_;
+  std::vector<std::unique_ptr<DeferredKeys>> discarded_;
   std::unordered_map<const void*, Retained> retained_;  // by the value's address
   std::unordered_set<RetainedSize*> sampled_;           // the sizes in retained_ that are not exact
   std::vector<std::weak_ptr<FlushedDatabase>> flushed_;
-  uint64_t total_retained_bytes_ = 0;
+  uint64_t total_retained_bytes_ = 0, given_up_ = 0;
   std::shared_ptr<SnapshotMemory> memory_ = std::make_shared<SnapshotMemory>();
+  SnapshotCharge adopted_{memory_.get(), SnapshotCharge::Account::kRetained};
 };
 
 }  // namespace kvasir

@@ -36,8 +36,10 @@ class SnapshotTarget {
   [[nodiscard]] virtual bool wants_values() const { return true; }
   // Whether the walk is given up when snapshots exhaust the memory.
   [[nodiscard]] virtual bool may_fail() const { return wants_values(); }
-  // Backpressure: while true the walk pauses. A write to a key that is not delivered yet still delivers that
-  // key.
+  // Whether a key may be delivered some time after it was written (deferred_keys.h).
+  [[nodiscard]] virtual bool may_defer() const { return wants_values(); }
+  // Backpressure: while true the walk pauses. A write to a key that is not delivered yet may still deliver
+  // that key.
   [[nodiscard]] virtual bool full() const { return false; }
   // Called after everything has been delivered.
   virtual void end() = 0;

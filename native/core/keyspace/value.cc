@@ -40,12 +40,13 @@ Entry* value_duplicate(const Entry& e, Slice key, int64_t expire_ms) {
 
 size_t value_free_effort(const Entry& e) { return is_string(e) ? 1 : ops(e).free_effort(e.collection()); }
 
+bool value_is_worth_opening(const Entry& e, size_t least, size_t least_bytes) {
+  const size_t effort = is_string(e) ? 0 : ops(e).walk_effort(e.collection());
+  return effort != 0 && (effort >= least || ops(e).bytes(e.collection(), least) >= least_bytes);
+}
+
 std::unique_ptr<CollectionWalk> value_open_walk(Entry& e, size_t least, size_t least_bytes) {
-  if (is_string(e)) return nullptr;
-  const Collection c = e.collection();
-  const size_t effort = ops(e).walk_effort(c);
-  if (effort == 0 || (effort < least && ops(e).bytes(c, least) < least_bytes)) return nullptr;
-  return ops(e).open_walk(c);
+  return value_is_worth_opening(e, least, least_bytes) ? ops(e).open_walk(e.collection()) : nullptr;
 }
 
 bool value_walked(const Entry& e) { return !is_string(e) && ops(e).walked(e.collection()); }

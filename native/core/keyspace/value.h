@@ -27,10 +27,11 @@ Entry* value_duplicate(const Entry& e, Slice key, int64_t expire_ms);
 inline constexpr size_t kLazyfreeEffort = 64;
 size_t value_free_effort(const Entry& e);
 
-// Starts reading the value in pieces for a snapshot (types/collection_walk.h) if its
-// CollectionOps::walk_effort is at least `least`, or its size at least `least_bytes`. Otherwise returns
-// nullptr.
+// Whether a snapshot should read the value in pieces (types/collection_walk.h): it can, and its
+// CollectionOps::walk_effort is at least `least`, or its size at least `least_bytes`.
 inline constexpr size_t kOpenFromBytes = 128 * 1024;
+bool value_is_worth_opening(const Entry& e, size_t least, size_t least_bytes = kOpenFromBytes);
+// Starts to do so, or returns nullptr.
 std::unique_ptr<CollectionWalk> value_open_walk(Entry& e, size_t least, size_t least_bytes = kOpenFromBytes);
 // Whether a CollectionWalk is reading the value. If so, the value must not be destroyed.
 bool value_walked(const Entry& e);

@@ -385,7 +385,7 @@ RequestParser::Adopted RequestParser::adopt(const char* p, Shape shape, StrBuf* 
 
 void RequestParser::reserve_buffer(size_t n) {
   if (cap_ - size_ >= n) return;
-  const size_t larger = cap_ + std::min(cap_, size_t{1} << 20);
+  const size_t larger = cap_ + std::clamp(size_t{1} << 20, cap_ / 4, cap_);
   const size_t cap = std::max({kMinBuffer, larger, ((size_ + n) | 4095) + 4097});
   buf_ = static_cast<char*>(mem_realloc(buf_, cap));
   cap_ = mem_usable(buf_);

@@ -47,9 +47,8 @@ class Work {
   }
   [[nodiscard]] static size_t room() { return room_; }
   // Sets room() for the query that this thread starts next.
-  static void limit_memory(uint64_t maxmemory) {
-    room_ =
-        maxmemory == 0 ? kMaxQueryMemory : std::clamp<size_t>(maxmemory, kMinQueryMemory, kMaxQueryMemory);
+  static void limit_memory(size_t maxmemory, size_t spare) {
+    room_ = std::clamp(maxmemory == 0 ? spare : std::min(maxmemory, spare), kMinQueryMemory, kMaxQueryMemory);
   }
 
  private:

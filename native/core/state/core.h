@@ -17,6 +17,7 @@
 #include "base/check.h"
 #include "base/log_level.h"
 #include "base/math/rng.h"
+#include "base/memory/spare_memory.h"
 #include "base/strings/collation.h"
 #include "base/strings/strbuf.h"
 #include "base/system/clock.h"
@@ -304,6 +305,7 @@ class Core {
   Collation collation;  // locale-collate
   RetiredBuffers retired;
   ClientMemory client_memory;
+  mutable SpareMemory spare_memory;  // see commands/memory_room.h
 
   // --- time ---
   // Updates the cached clocks. Called once a turn, and after a long execution. A running execution keeps its

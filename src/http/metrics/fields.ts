@@ -124,6 +124,7 @@ export const FIELD_METRICS: readonly FieldMetric[] = [
   own('total_forks', 'snapshots_total', 'Background snapshots started.'),
   own('mem_snapshots', 'snapshot_memory_bytes', 'Memory held by running snapshots.'),
   own('snapshot_spilled_bytes', 'snapshot_spilled_bytes', 'Disk space held by running snapshots.'),
+  own('snapshots_given_up', 'snapshots_given_up_total', 'Snapshots that had no room for old values.'),
   own('hash_names_saved_bytes', 'hash_names_saved_bytes', 'Memory that hashes save by sharing field names.'),
   own('current_save_keys_total', 'snapshot_keys', 'Keys in the running save.'),
   own('current_save_keys_processed', 'snapshot_written_keys', 'Keys that the running save has written.'),

@@ -84,12 +84,46 @@ describe('memory', () => {
     });
   });
 
+  const text = () => randomBytes(1500).toString('base64');
+  const create = {
+    string: (i: number) => ['SET', i, noise(12_000), 'EX', 9999],
+    hash: (i: number) => ['HSET', i, 'n', 1, 'body', noise(12_000)],
+    document: (i: number) => [
+      'JSON.SET',
+      i,
+      '$',
+      JSON.stringify({ n: 1, parts: Array.from({ length: 6 }, text) }),
+    ],
+  };
+  test.each([
+    ['string', 'EXPIRE', [5000]],
+    ['string', 'GETEX', ['PERSIST']],
+    ['string', 'SET', ['other', 'NX']],
+    ['string', 'SETRANGE', [5000, 'x']],
+    ['string', 'APPEND', ['x']],
+    ['hash', 'EXPIRE', [5000]],
+    ['hash', 'HINCRBY', ['n', 1]],
+    ['document', 'EXPIRE', [5000]],
+    ['document', 'JSON.NUMINCRBY', ['$.n', 1]],
+    ['document', 'JSON.SET', ['$.added', 1]],
+    ['document', 'JSON.ARRINSERT', ['$.parts', 2, 1, 2]],
+    ['document', 'JSON.ARRPOP', ['$.parts', 1]],
+  ])('a %s is not copied for %s', async (type, command, args) => {
+    await client.send('CONFIG', 'SET', 'snapshot-memory-limit', 2 * LIMIT);
+    await times(2000, create[type]);
+    await duringStalledSync(async () => {
+      const held = async () => (await info('mem_snapshots')) + (await info('snapshot_spilled_bytes'));
+      await times(800, (i) => [command, i, ...args]);
+      expect(await held()).toBeLessThan(LIMIT);
+    });
+  });
+
   test('copies beyond the budget are spilled', async () => {
     await times(6000, (i) => ['SET', i, noise(12_000), 'EX', 9999]);
     const before = resident();
     await duringStalledSync(async () => {
       for (let from = 0; from < 6000; from += 50) {
-        await times(50, (i) => ['EXPIRE', from + i, 5000]);
+        await times(50, (i) => ['SET', from + i, noise(11_999)]);
         await untilInfo('snapshot_queued_bytes', (bytes) => bytes === 0);
       }
       expect(await info('current_cow_peak')).toBeLessThan(LIMIT);

@@ -1,4 +1,6 @@
 /** The event loop never waits for a spill file. Each read of such a file ends with a `write-back` check, which can be held. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { cgroupOf } from '../../support/cgroup.js';
 import { DiskServer } from '../../support/disk-servers.js';
@@ -54,6 +56,7 @@ test.each([
 
 const MB = 2 ** 20;
 const KEYS = 5000;
+const NO_SPARE_MEMORY = 48 * MB;
 const OVERWRITES = Array.from({ length: KEYS }, (_, i) => ['SET', `key:${i}`, 'y'.repeat(4000)]);
 
 async function startFilled(systemMemory?: number) {
@@ -84,25 +87,52 @@ test('writes go on while the disk stalls a save, and evict nothing', async () =>
   expect(await client.send('DEBUG', 'DIGEST')).toBe(digest);
 });
 
-test('active expiry rests while the spill queue is full', async () => {
+test('keys expire while the disk stalls a save, and make room without a copy', async () => {
   const { server, client, figure } = await startFilled();
-  const stall = server.disk.hold('write');
+  await client.send('CONFIG', 'SET', 'maxmemory', (await figure('used_memory')) + 4 * MB);
+  server.disk.hold('write');
   const expire = `for i = 0, ${KEYS - 1} do server.call('PEXPIRE', 'key:' .. i, 1) end`;
   await client.pipeline([['EVAL', expire, 0], ['BGSAVE']]);
-  await expect.poll(() => figure('snapshot_queued_bytes')).toBeGreaterThan(MB / 2);
-  // The cron runs several times during this wait.
-  await client.send('BLPOP', 'nothing', 0.5);
-  expect(await figure('expired_keys')).toBeLessThan(KEYS / 2);
-  expect(await client.send('INCR', 'views')).toBe(1);
-  stall.end();
   await expect.poll(() => figure('expired_keys')).toBe(KEYS);
+  expect(await figure('snapshot_queued_bytes')).toBeLessThan(2 * MB);
+  expect(new Set(await client.pipeline(OVERWRITES))).toEqual(new Set(['OK']));
+});
+
+test('a save that is given up stops no writes, and is tried again', async () => {
+  const { server, client, figure } = await startFilled(NO_SPARE_MEMORY);
+  await client.send('CONFIG', 'SET', 'save', '3600 1');
+  const stall = server.disk.hold('write');
+  await client.pipeline([['BGSAVE'], ...OVERWRITES]);
+  stall.end();
+  await server.process.logged(/Background saving was given up/);
+  expect(await client.send('SET', 'a', 1)).toBe('OK');
+  expect(await figure('snapshots_given_up')).toBe(1);
+  await server.process.logged(/Background saving terminated with success/);
+});
+
+test('the ceiling holds after the last key was delivered', async () => {
+  const { server, client } = await startFilled(NO_SPARE_MEMORY);
+  await client.pipeline([['FLUSHALL'], ['SETRANGE', 'long', 20 * MB, 'x']]);
+  server.disk.hold('write');
+  await client.send('BGSAVE');
+  await expect.poll(() => server.disk.calls().some(({ outcome }) => outcome === 'held')).toBe(true);
+  await client.pipeline([['DEL', 'long'], ...OVERWRITES]);
+  await server.process.logged(/A snapshot was given up/);
+});
+
+test("the memory of the cgroup's other processes is not spare", async () => {
+  const { server, client } = await startFilled(2000 * MB);
+  writeFileSync(join(server.env.FAKE_CGROUP, 'memory.stat'), `anon ${1990 * MB}\nfile 0\n`);
+  server.disk.hold('write');
+  await client.pipeline([['BGSAVE'], ...OVERWRITES]);
+  await server.process.logged(/A snapshot was given up/);
 });
 
 test.each([
   ['a pipeline', OVERWRITES],
   ['a transaction', [['MULTI'], ...OVERWRITES.map(([, key]) => ['SETRANGE', key, 0, 'y']), ['EXEC']]],
 ])("a save fails when %s takes it to the process's ceiling, and the server goes on", async (_, writes) => {
-  const { server, client, figure } = await startFilled(96 * MB);
+  const { server, client, figure } = await startFilled(NO_SPARE_MEMORY);
   const stall = server.disk.hold('write');
   await client.send('BGSAVE');
   await client.pipeline(writes);
@@ -115,7 +145,7 @@ test.each([
 });
 
 test('flushed keys that a save still needs count towards the ceiling', async () => {
-  const { server, client, figure } = await startFilled(96 * MB);
+  const { server, client, figure } = await startFilled(NO_SPARE_MEMORY);
   server.disk.hold('write');
   await client.pipeline([['BGSAVE'], ['FLUSHDB']]);
   await expect.poll(() => figure('mem_not_counted_for_evict')).toBeGreaterThan(15 * MB);

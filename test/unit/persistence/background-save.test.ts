@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import {
+  hasSaveError,
   NO_SAVE,
   type SaveEffect,
   type SaveEvent,
@@ -143,4 +144,15 @@ test('a save that cannot start counts as failed', () => {
     lastOk: false,
     lastTry: 7,
   });
+});
+
+test('a save that is given up is tried again without a save point, and is an error from the third in a row', () => {
+  const givenUp = ended(1000, { kind: 'failed', failure: { operation: 'given-up', error: '' } });
+  const after = (count: number) => run(Array(count).fill([request, givenUp]).flat()).state;
+  expect([1, 2, 3].map(after).map(hasSaveError)).toEqual([false, false, true]);
+  expect(run([tick], after(1)).said).toEqual([]);
+  expect(run([{ ...tick, now: 1006 }], after(3)).said).toEqual(['start']);
+  expect(run([{ ...tick, now: 1006 }], after(4)).said).toEqual([]);
+  expect(hasSaveError(run([request, ended(1010, FAILED)], after(1)).state)).toBe(true);
+  expect(hasSaveError(run([request, ended(1010, DONE), request, givenUp], after(3)).state)).toBe(false);
 });

@@ -11,6 +11,8 @@ import type { Disturbance } from './context.js';
 import { MEMORY_DISTURBANCES } from './memory-disturbances.js';
 import { LEGEND, plot, type Result, tableRow } from './report.js';
 import { CONNECT_TIMEOUT_MS, TIMEOUT_MS } from './retrying-client.js';
+import { smallHostBench } from './small-host/main.js';
+import { SMALL_HOST_ROWS } from './small-host/rows.js';
 import { SNAPSHOT_DISTURBANCES } from './snapshot-disturbances.js';
 import { CLIENTS, PERIOD_MS, RECOVERY, TLS_EVERY } from './timeline.js';
 import { MEMORY_SAMPLE_MS, Trial } from './trial.js';
@@ -47,12 +49,24 @@ function method(seconds: number): string[] {
 }
 
 export async function pressureBench(settings: ModeSettings): Promise<void> {
-  const { programs, only, rounds, seconds, folder } = settings;
+  const { only, seconds } = settings;
   if (seconds < 1 || seconds > 10) throw new Error('--pressure needs --seconds from 1 to 10');
   execFileSync('taskset', ['-a', '-cp', `${settings.loadCore}`, `${process.pid}`]);
+  const chosen = named([...DISTURBANCES, ...SMALL_HOST_ROWS], only);
+  const disturbances = DISTURBANCES.filter((row) => chosen.includes(row));
+  const smallHostRows = SMALL_HOST_ROWS.filter((row) => chosen.includes(row));
+  if (disturbances.length > 0) await disturbancesBench(disturbances, settings);
+  if (smallHostRows.length > 0) await smallHostBench(smallHostRows, settings);
+}
+
+async function disturbancesBench(
+  disturbances: readonly Disturbance[],
+  settings: ModeSettings,
+): Promise<void> {
+  const { programs, rounds, seconds, folder } = settings;
   const trials = new Trials(programs, rounds);
   const results: Result[] = [];
-  for (const disturbance of named(DISTURBANCES, only)) {
+  for (const disturbance of disturbances) {
     const { name } = disturbance;
     const outcomes = await trials.sample(name, (program) => new Trial(disturbance, settings).run(program));
     results.push({ name, outcomes });

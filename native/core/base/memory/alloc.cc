@@ -350,13 +350,35 @@ void count_large(int64_t n) {
   }
 }
 
+void discount_slab_object(const void* p) {
+  const int64_t size = kClassSize[range.tag[slab_of(p)] & kClassMask];
+  if (Heap* h = own_heap()) {
+    bump(h->used, -size);
+  } else {
+    MemoryAccount::current().small_bytes.fetch_sub(size, std::memory_order_relaxed);
+  }
+}
+
+// Frees an object of any heap's slabs, without counting it.
+void return_to_owner(void* p) {
+  const unsigned tag = range.tag[slab_of(p)];
+  CHECK(tag > kClassMask);  // the slab has an owner
+  Heap* const owner = arena().heaps[tag >> kClassBits].load(std::memory_order_acquire);
+  void* head = owner->remote.load(std::memory_order_relaxed);
+  do {
+    next_of(p) = head;
+  } while (
+      !owner->remote.compare_exchange_weak(head, p, std::memory_order_release, std::memory_order_relaxed));
+}
+
 bool fits_large_arena(size_t size) { return size > kMaxSlabObject && size < LargeArena::kMaxObject; }
 
 void free_large(void* p) { arena().large.contains(p) ? arena().large.free(p) : free(p); }
 
 // Objects with their own mapping are read sequentially. With small pages, TLB misses would dominate that.
 void* with_huge_pages(void* p, size_t size) {
-  if (p != nullptr && size >= LargeArena::kMaxObject && mem_huge_pages()) ask_for_huge_pages(p, size);
+  if (p != nullptr && size >= LargeArena::kMaxObject && mem_huge_pages())
+    ask_for_huge_pages(p, malloc_usable_size(p));
   return p;
 }
 
@@ -450,20 +472,8 @@ void free_other(void* p) {
       free_large(p);
     return;
   }
-  const unsigned tag = range.tag[slab_of(p)];
-  CHECK(tag > kClassMask);  // the slab has an owner
-  Heap* const owner = arena().heaps[tag >> kClassBits].load(std::memory_order_acquire);
-  const int64_t size = kClassSize[tag & kClassMask];
-  if (Heap* h = own_heap()) {
-    bump(h->used, -size);
-  } else {
-    MemoryAccount::current().small_bytes.fetch_sub(size, std::memory_order_relaxed);
-  }
-  void* head = owner->remote.load(std::memory_order_relaxed);
-  do {
-    next_of(p) = head;
-  } while (
-      !owner->remote.compare_exchange_weak(head, p, std::memory_order_release, std::memory_order_relaxed));
+  discount_slab_object(p);
+  return_to_owner(p);
 }
 
 }  // namespace alloc_detail
@@ -498,10 +508,9 @@ void* mem_calloc(size_t size) { return memset(mem_alloc(size), 0, size); }
 }
 
 void mem_disown(void* p) {
-  DCHECK(!in_range(p));
-  count_large(-static_cast<int64_t>(mem_usable(p)));
+  in_range(p) ? discount_slab_object(p) : count_large(-static_cast<int64_t>(mem_usable(p)));
 }
-void mem_free_disowned(void* p) { free_large(p); }
+void mem_free_disowned(void* p) { in_range(p) ? return_to_owner(p) : free_large(p); }
 
 size_t mem_usable(const void* p) {
   if (in_range(p)) return kClassSize[range.tag[slab_of(p)] & kClassMask];

@@ -42,7 +42,7 @@ void mem_return_lines(bool second);
 void* mem_try_alloc(size_t size);
 void* mem_realloc(void* p, size_t size);
 void mem_free(void* p);
-// Takes an object larger than kMaxSlabObject out of mem_used(). Free it with mem_free_disowned().
+// Takes an object out of mem_used(). Free it with mem_free_disowned().
 void mem_disown(void* p);
 
 // Usable size of the object at p, such as its class size.

@@ -47,10 +47,11 @@ bool resident(char* page) {
 
 bool collapse(char* page) { return madvise(page, kHugePage, kMadvCollapse) == 0; }
 
+// Advice for a part would split malloc's mapping. mremap() refuses a split one, and each realloc() would
+// copy.
 void ask_for_huge_pages(void* p, size_t n) {
-  const auto from = (reinterpret_cast<uintptr_t>(p) + kHugePage - 1) & ~(kHugePage - 1);
-  const uintptr_t to = (reinterpret_cast<uintptr_t>(p) + n) & ~(kHugePage - 1);
-  if (from < to) madvise(reinterpret_cast<void*>(from), to - from, MADV_HUGEPAGE);
+  const size_t before = reinterpret_cast<uintptr_t>(p) % static_cast<size_t>(sysconf(_SC_PAGESIZE));
+  madvise(static_cast<char*>(p) - before, before + n, MADV_HUGEPAGE);
 }
 
 bool can_collapse() {

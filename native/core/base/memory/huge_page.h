@@ -14,7 +14,7 @@ bool resident(char* page);
 // Returns false if refused, for example if no huge page is free; khugepaged may do it later.
 bool collapse(char* page);
 bool can_collapse();
-// Requests huge pages for future faults in [p, p + n).
+// Requests huge pages for future faults in an object of malloc whose usable size is `n`.
 void ask_for_huge_pages(void* p, size_t n);
 
 }  // namespace kvasir::alloc_detail

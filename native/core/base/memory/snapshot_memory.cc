@@ -125,9 +125,11 @@ std::shared_ptr<SpillFile> SnapshotMemory::append(Slice data, size_t data_set_by
     file.reset();
     file = SpillFile::create(directory, this);
   }
-  // Saves and the AOF have priority on the disk. So leave room for a copy of the data set, and spill to at
-  // most a quarter of the remaining space.
-  const size_t reserve = data_set_bytes + 3 * (bytes(Account::kSpilled) + data.size);
+  // Saves and the AOF have priority on the disk, so room stays for a copy of the data set. Spilled bytes
+  // count as such room, because they are freed as the copy is written, except for the file that is being
+  // read.
+  const size_t unspilled = data_set_bytes - std::min(data_set_bytes, bytes(Account::kSpilled));
+  const size_t reserve = unspilled + full;
   if (file == nullptr || !file->append(data, reserve)) {
     spill_error_ = errno;
     file.reset();

@@ -43,7 +43,7 @@ class SnapshotMemory : public std::enable_shared_from_this<SnapshotMemory> {
  public:
   enum class Account : uint8_t {
     kBuffers,   // copies and deleted strings; not part of used_memory
-    kRetained,  // deleted collections and side tables; part of used_memory
+    kRetained,  // deleted keys and side tables; part of used_memory
     kFlushed,   // flushed databases; part of used_memory
     kQueued,    // waiting for the spill thread; not part of used_memory
     kSpilled,   // on disk
@@ -69,8 +69,8 @@ class SnapshotMemory : public std::enable_shared_from_this<SnapshotMemory> {
   [[nodiscard]] bool should_spill() const { return unqueued() > limit_ && has_queue_room() && can_spill(); }
   // Whether background work may add to the spill queue. Writes always may.
   [[nodiscard]] bool has_queue_room() const { return bytes(Account::kQueued) <= limit_ / 4; }
-  // What snapshots may always add to the process. Some data is spilled only above the limit.
-  [[nodiscard]] size_t allowance() const { return limit_ + limit_ / 2; }
+  // What snapshots may always add to the process. It covers a snapshot without writes.
+  [[nodiscard]] size_t allowance() const { return limit_ / 2; }
 
   // Sets the directory for spill files. If it is empty, nothing is ever spilled.
   void set_directory(std::string directory);

@@ -10,39 +10,58 @@
 
 namespace kvasir {
 
-static_assert(StringPin::kMinSize > kMaxSlabObject, "an orphan is passed to mem_disown");
-
 namespace {
 
-constexpr size_t kSpillStep = 4 * StringPin::kPageSize;
+// No edit copies more than it would after a fork.
+constexpr size_t kPinPageBytes = 4096, kShortPinPageBytes = 1024, kShortPinBytes = 64 * 1024;
+constexpr size_t kSpillStep = 128 * 1024;
 constexpr size_t kMaxSpillShare = size_t{1} << 20;
 
 }  // namespace
 
+// A copy of consecutive pages.
+struct StringPin::Pages {
+  Pages(const StrBuf& buffer, size_t from, size_t to, SnapshotMemory* memory)
+      : start(from), copy({buffer.data() + from, std::min(to, buffer.size()) - from}, memory) {}
+
+  size_t start;
+  SnapshotCopy copy;
+};
+
 // A pinned buffer.
 struct StringPin::Source {
+  // Whether the pin reads the byte at this offset from the buffer.
+  [[nodiscard]] bool reads(const StringPin& pin, size_t offset) const {
+    return offset < pin.size_ && (pin.pages_.empty() || pin.pages_[offset / page_size] == nullptr);
+  }
+
   // A pinned buffer only grows, so it still has every byte that a pin covers.
   void preserve(size_t offset, size_t size) {
-    for (size_t index = offset / kPageSize; index * kPageSize < offset + size; index++) {
-      const size_t start = index * kPageSize;
-      std::shared_ptr<const Page> page;
-      for (StringPin* pin : pins) {
-        if (std::max(start, offset) >= pin->size_) continue;
-        if (pin->pages_.empty()) {
-          pin->pages_.resize((pin->size_ + kPageSize - 1) / kPageSize);
-          pin->overhead_.add(pin->pages_.size() * sizeof page);
-        }
-        if (pin->pages_[index] != nullptr) continue;
-        if (page == nullptr) {
-          const Slice contents(buffer->data() + start, std::min(kPageSize, buffer->size() - start));
-          page = std::make_shared<const Page>(contents, orphan.memory());
-        }
-        pin->pages_[index] = page;
-      }
+    const auto is_needed = [&](size_t at) {
+      return std::ranges::any_of(pins,
+                                 [&](const StringPin* pin) { return reads(*pin, std::max(at, offset)); });
+    };
+    for (size_t from = offset - offset % page_size, to = 0; from < offset + size; from = to) {
+      to = from + page_size;
+      if (!is_needed(from)) continue;
+      while (to < offset + size && to - from < kSpillStep && is_needed(to)) to += page_size;
+      const auto pages = std::make_shared<const Pages>(*buffer, from, to, orphan.memory());
+      for (StringPin* pin : pins) share(pages, to, pin);
+    }
+  }
+
+  void share(const std::shared_ptr<const Pages>& pages, size_t end, StringPin* pin) const {
+    if (pin->pages_.empty()) {
+      pin->pages_.resize((pin->size_ + page_size - 1) / page_size);
+      pin->overhead_.add(pin->pages_.size() * sizeof pages);
+    }
+    for (size_t at = pages->start; at < end; at += page_size) {
+      if (reads(*pin, at)) pin->pages_[at / page_size] = pages;
     }
   }
 
   StrBuf* buffer = nullptr;
+  size_t page_size = 0;
   std::vector<StringPin*> pins;
   SnapshotCharge orphan;  // the buffer's size once it is an orphan
   uint64_t orphan_number = 0;
@@ -77,13 +96,14 @@ StringPin::Registry& StringPin::registry() {
 StringPin::StringPin(const StrBuf* buffer, SnapshotMemory* memory)
     : size_(buffer->size()),
       overhead_(memory, SnapshotCharge::Account::kBuffers, sizeof(StringPin) + sizeof(Source)) {
-  DCHECK(size_ >= kMinSize);
   const std::lock_guard lock(registry().mutex);
   source_ = &registry().sources[buffer];
   if (source_->pins.empty()) {
     source_->buffer = const_cast<StrBuf*>(buffer);  // only its reference count changes
     source_->buffer->set_pinned(true);
+    source_->page_size = size_ < kShortPinBytes ? kShortPinPageBytes : kPinPageBytes;
   }
+  page_size_ = source_->page_size;
   if (source_->orphan.memory() == nullptr) {
     source_->orphan = SnapshotCharge(memory, SnapshotCharge::Account::kBuffers);
   }
@@ -102,15 +122,21 @@ StringPin::~StringPin() {
 
 bool StringPin::read(size_t offset, size_t size, char* out) const {
   while (size > 0) {
-    const size_t in_page = offset % kPageSize;
-    const size_t n = std::min(size, kPageSize - in_page);
-    const Page* page = nullptr;
+    // The event loop may be waiting for the lock.
+    constexpr size_t kMaxLockedBytes = 32 * 1024;
+    size_t n = std::min(size, kMaxLockedBytes);
+    const Pages* pages = nullptr;
     {
       const std::lock_guard lock(registry().mutex);
-      if (!pages_.empty()) page = pages_[offset / kPageSize].get();
-      if (page == nullptr) memcpy(out, source_->buffer->data() + offset, n);
+      if (!pages_.empty()) {
+        size_t index = offset / page_size_;
+        pages = pages_[index].get();
+        while (index * page_size_ < offset + n && pages_[index].get() == pages) index++;
+        n = std::min(n, index * page_size_ - offset);
+      }
+      if (pages == nullptr) memcpy(out, source_->buffer->data() + offset, n);
     }
-    if (page != nullptr && !page->read(in_page, n, out)) return false;
+    if (pages != nullptr && !pages->copy.read(offset - pages->start, n, out)) return false;
     offset += n;
     out += n;
     size -= n;

@@ -18,11 +18,16 @@ namespace kvasir {
 
 class StringPin {
  public:
-  // Shorter strings are cheaper to copy.
-  static constexpr size_t kMinSize = 16 * 1024;
-  static constexpr size_t kPageSize = 32 * 1024;
+  // Shorter strings are cheaper to copy and to spill, unless only a part of them is about to change.
+  static constexpr size_t kMinSize = 16 * 1024, kMinEditedSize = 2 * 1024;
 
-  // The caller holds a reference to the buffer, which has at least kMinSize bytes. `memory` may be nullptr.
+  // Whether a snapshot should pin the buffer, which may be nullptr, instead of copying it. An editor asks for
+  // that by holding a pin itself.
+  static bool suits(const StrBuf* buffer) {
+    return buffer != nullptr && (buffer->size() >= kMinSize || buffer->pinned());
+  }
+
+  // The caller holds a reference to the buffer. `memory` may be nullptr.
   StringPin(const StrBuf* buffer, SnapshotMemory* memory);
   ~StringPin();
   StringPin(const StringPin&) = delete;
@@ -41,16 +46,17 @@ class StringPin {
 
  private:
   friend class StrBuf;
-  using Page = SnapshotCopy;
+  struct Pages;
   struct Source;
   struct Registry;
   static Registry& registry();
 
   const size_t size_;
+  size_t page_size_;
   SnapshotCharge overhead_;
   // Guarded by the registry's mutex.
-  Source* source_;                                  // nullptr once pages_ has every page
-  std::vector<std::shared_ptr<const Page>> pages_;  // empty, or one per page; nullptr where unchanged
+  Source* source_;                                   // nullptr once pages_ has every page
+  std::vector<std::shared_ptr<const Pages>> pages_;  // empty, or one per page; nullptr where unchanged
 };
 
 }  // namespace kvasir

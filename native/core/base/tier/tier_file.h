@@ -63,7 +63,7 @@ class TierFile {
   void retry_write() { write_tail(); }
 
   [[nodiscard]] size_t cold_keys() const { return cold_keys_; }
-  [[nodiscard]] size_t cold_bytes() const { return cold_bytes_; }
+  [[nodiscard]] size_t cold_bytes() const { return cold_bytes_ - removed_bytes; }
   // Values may fill half of the file. The rest keeps cleaning cheap.
   [[nodiscard]] size_t capacity() const { return regions_.size() * kRegionBytes / 2; }
   [[nodiscard]] size_t room() const { return capacity() - std::min(capacity(), cold_bytes()); }
@@ -72,6 +72,9 @@ class TierFile {
   [[nodiscard]] uint64_t loaded_bytes() const { return loaded_bytes_; }
 
   Stats stats;
+  // Of removed keys that snapshots still need. They are no part of cold_bytes(), and cleaning cannot move
+  // them.
+  std::atomic<size_t> removed_bytes{0};
 
  private:
   struct Region {

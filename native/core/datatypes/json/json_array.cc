@@ -52,7 +52,7 @@ void insert_values(const Call& call, std::optional<int64_t> index, int first_val
                          static_cast<int64_t>(query.occurrence(i) * values.size()));
   };
   query.reply(kToArrays, reply_length, query.in_redis());
-  const size_t edits = query.edit(key.edit(), kToArrays, [&](Editor& editor, Location location, size_t) {
+  const size_t edits = query.edit(key, kToArrays, [&](Editor& editor, Location location, size_t) {
     auto at = static_cast<size_t>(position(editor.at(location)));
     left--;
     for (Owned& value : values)
@@ -104,7 +104,7 @@ size_t pop_in_turn(const Call& call, KeyWriter& key, const Query& query, const P
   for (const Match& match : query.matches()) is_array.push_back(match.value.is_array());
   std::vector<std::optional<Owned>> popped(is_array.size());
   size_t edits = 0;
-  query.edit(key.edit(), kToArrays, [&](Editor& editor, Location location, size_t i) {
+  query.edit(key, kToArrays, [&](Editor& editor, Location location, size_t i) {
     const Value array = editor.at(location);
     if (array.count() == 0) return;
     popped[i].emplace(array.child(options.position(array)));
@@ -141,10 +141,9 @@ void arrpop_command(Call& call) {
   if (bytes > max_reply_bytes(query.root()) && !is_replayed(call)) return call.reply().error(kReplyTooLarge);
   query.reply(kToFilledArrays,
               [&](size_t i) { reply_formatted(call, element(query.matches()[i].value), options.format); });
-  const size_t edits =
-      query.edit(key.edit(), kToFilledArrays, [&](Editor& editor, Location location, size_t) {
-        editor.erase_range(location, options.position(editor.at(location)), 1);
-      });
+  const size_t edits = query.edit(key, kToFilledArrays, [&](Editor& editor, Location location, size_t) {
+    editor.erase_range(location, options.position(editor.at(location)), 1);
+  });
   query.declare(key, "json.arrpop", edits);
 }
 
@@ -207,7 +206,7 @@ void arrtrim_command(Call& call) {
   const bool negative = call.propagating() && (trim.start < 0 || trim.stop < 0);
   const std::optional<KeptRange> common = negative ? common_range(query, trim) : std::nullopt;
   const size_t edits = query.edit(
-      key.edit(), [&](size_t i) { return shrinks[i]; },
+      key, [&](size_t i) { return shrinks[i]; },
       [&](Editor& editor, Location location, size_t) {
         const size_t count = editor.at(location).count();
         const KeptRange kept = trim.kept(static_cast<int64_t>(count));

@@ -155,10 +155,11 @@ class Query {
   // Calls edit_one(editor, location, position in matches()) for each match for which wanted(position) holds,
   // and returns their number. Only `wanted` may read the matches' values.
   template <class Wanted, class EditOne>
-  size_t edit(Collection& document, const Wanted& wanted, const EditOne& edit_one) const {
+  size_t edit(KeyWriter& key, const Wanted& wanted, const EditOne& edit_one) const {
     std::vector<size_t> order = selection().edit_order();
     std::erase_if(order, [&](size_t i) { return !wanted(i); });
-    Editor editor(document);
+    UndoableEdit document(&key);
+    Editor editor(document.collection(), document.log());
     std::vector<Step> location;
     for (const size_t i : order) {
       selection().locate(matches()[i], &location);
@@ -167,9 +168,9 @@ class Query {
     return order.size();
   }
   template <class EditOne>
-  size_t edit(Collection& document, const TargetType& applies, const EditOne& edit_one) const {
+  size_t edit(KeyWriter& key, const TargetType& applies, const EditOne& edit_one) const {
     return edit(
-        document, [&](size_t i) { return applies.to(matches()[i].value); }, edit_one);
+        key, [&](size_t i) { return applies.to(matches()[i].value); }, edit_one);
   }
 
   void declare(KeyWriter& key, const char* event, size_t edits, std::span<const Slice> argv = {}) const {

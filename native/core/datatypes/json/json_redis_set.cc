@@ -157,10 +157,10 @@ class RedisMultiSet {
     size_t edits = 0;
     if (write.uses_original) {
       query.portability().differs_in_other_dialect = true;
-      edits = place_in_changed_document(key.edit(), query, write.parsed.value.value());
+      edits = place_in_changed_document(key, query, write.parsed.value.value());
     } else if (write.has_place && !query.matches().empty() &&
                query.matches()[0].is_parent == write.adds_member) {
-      edits = place_value(key.edit(), query, std::move(write.parsed.value));
+      edits = place_value(key, query, std::move(write.parsed.value));
     }
     complete_ = complete_ && edits > 0 && edits == query.matches().size();
     changed_ = changed_ || edits > 0;
@@ -168,9 +168,9 @@ class RedisMultiSet {
   }
 
   // The query has run on the original document.
-  static size_t place_in_changed_document(Collection& document, const Query& query, Value value) {
+  static size_t place_in_changed_document(KeyWriter& key, const Query& query, Value value) {
     size_t edits = 0;
-    query.edit(document, kToAnyValue, [&](Editor& editor, std::vector<Step>& location, size_t i) {
+    query.edit(key, kToAnyValue, [&](Editor& editor, std::vector<Step>& location, size_t i) {
       if (!find_same_place(query.root(), editor.at({}), &location)) return;
       if (query.matches()[i].is_parent) {
         const Value object = editor.at(location);
@@ -219,7 +219,7 @@ void redis_set_command(const Call& call) {
   Growth growth;
   if (!check_placement(call, query, parsed, Placing::kReplacement, &growth)) return;
   query.portability().extends_valkey |= !options.valkey_knows;
-  query.declare(key, "json.set", place_value(key.edit(), query, std::move(parsed.value)));
+  query.declare(key, "json.set", place_value(key, query, std::move(parsed.value)));
   skips ? call.reply().null() : call.reply().ok();
 }
 

@@ -195,7 +195,7 @@ void arithmetic_command(const Call& call, Arithmetic op, const char* event) {
   std::vector<Owned> results(query.matches().size());
   if (!calculate_all(call, query, Calculator(op, operand), results)) return;
   reply_numbers(call, query, results);
-  const size_t edits = query.edit(key.edit(), kToNumbers, [&](Editor& editor, Location location, size_t i) {
+  const size_t edits = query.edit(key, kToNumbers, [&](Editor& editor, Location location, size_t i) {
     editor.replace(location, std::move(results[i]));
   });
   query.portability().extends_valkey |= op == Arithmetic::kPower;
@@ -227,7 +227,7 @@ void strappend_command(Call& call) {
     call.reply().integer(static_cast<int64_t>(length));
   };
   query.reply(kToStrings, reply_length, true);
-  const size_t edits = query.edit(key.edit(), kToStrings, [&](Editor& editor, Location location, size_t) {
+  const size_t edits = query.edit(key, kToStrings, [&](Editor& editor, Location location, size_t) {
     editor.append_string(location, suffix);
   });
   query.portability().extends_valkey |= call.argc() > 4;
@@ -255,7 +255,7 @@ void toggle_command(Call& call) {
     query.path().is_legacy() ? call.reply().bulk(now ? "true" : "false") : call.reply().integer(now ? 1 : 0);
   };
   query.reply(kToBooleans, reply_result, query.in_redis());
-  const size_t edits = query.edit(key.edit(), kToBooleans, [](Editor& editor, Location location, size_t) {
+  const size_t edits = query.edit(key, kToBooleans, [](Editor& editor, Location location, size_t) {
     const uint8_t packed = editor.at(location).boolean() ? kTagFalse : kTagTrue;
     editor.replace(location, Owned(Value(&packed)));
   });

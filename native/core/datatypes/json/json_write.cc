@@ -51,7 +51,7 @@ void json_set_command(Call& call) {
   Growth growth;
   if (!value_arg(call, 3, &parsed) || !check_placement(call, query, parsed, Placing::kReplacement, &growth))
     return;
-  query.declare(key, "json.set", place_value(key.edit(), query, std::move(parsed.value)));
+  query.declare(key, "json.set", place_value(key, query, std::move(parsed.value)));
   call.reply().ok();
 }
 
@@ -183,7 +183,7 @@ class MultiSet {
     differs_in_redis_ |=
         query.portability().differs_in_other_dialect || places != places_[arg] || depends_on_earlier;
     query.portability().differs_in_other_dialect = differs_in_redis_;
-    query.declare(key, "json.mset", place_value(key.edit(), query, std::move(value_of(arg).value)));
+    query.declare(key, "json.mset", place_value(key, query, std::move(value_of(arg).value)));
   }
 
   const Call& call_;
@@ -300,12 +300,10 @@ void merge_command(Call& call) {
       is_null ? !query.path().is_root()
               : std::ranges::any_of(query.matches(), &Match::is_parent) && has_null_members(patch);
   const auto changes = [&](size_t i) { return redis || !is_null || !query.matches()[i].is_parent; };
-  const size_t edits =
-      query.edit(key.edit(), changes, [&](Editor& editor, std::vector<Step>& location, size_t i) {
-        if (query.matches()[i].is_parent)
-          return editor.add_member(location, last_name(query).value(), created());
-        redis&& is_null ? editor.replace(location, Owned()) : merge_at(editor, location, patch);
-      });
+  const size_t edits = query.edit(key, changes, [&](Editor& editor, std::vector<Step>& location, size_t i) {
+    if (query.matches()[i].is_parent) return editor.add_member(location, last_name(query).value(), created());
+    redis&& is_null ? editor.replace(location, Owned()) : merge_at(editor, location, patch);
+  });
   query.declare(key, "json.merge", edits);
   call.reply().ok();
 }
@@ -315,8 +313,8 @@ void merge_command(Call& call) {
 size_t delete_matches(const Call& call, KeyWriter& key, Query& query) {
   if (query.in_redis()) query.keep_outermost();
   const auto below_root = [&](size_t i) { return query.selection().depth(query.matches()[i]) > 0; };
-  const size_t deleted = query.edit(
-      key.edit(), below_root, [](Editor& editor, Location location, size_t) { editor.erase(location); });
+  const size_t deleted =
+      query.edit(key, below_root, [](Editor& editor, Location location, size_t) { editor.erase(location); });
   const bool emptied = deleted > 0 && root_of(key.view()).count() == 0;
   query.portability().differs_in_other_dialect |= emptied;
   if (emptied && query.in_redis()) key.remove(call.core.settings.lazyfree_lazy_user_del);
@@ -382,7 +380,7 @@ void clear_command(Call& call) {
     texts.push_back(text);
   }
   const size_t cleared = query.edit(
-      key.edit(), [&](size_t i) { return texts[i] != nullptr; },
+      key, [&](size_t i) { return texts[i] != nullptr; },
       [&](Editor& editor, Location location, size_t i) {
         editor.replace(location, parse_text(texts[i], 1).value);
       });

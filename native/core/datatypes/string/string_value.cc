@@ -61,7 +61,7 @@ bool overwrite_in_place(Core& core, Entry* e, const NewValue& v) {
     e->set_embedded_size(v.bytes.size);
     return true;
   }
-  if (v.embeds() || e->is_cold()) return false;
+  if (v.embeds()) return false;
   if (v.is_int) {
     if (e->has_buffer()) e->buffer()->release();
     e->set_encoding(Encoding::kInt);
@@ -96,7 +96,7 @@ void name_encoding(Entry* e, bool had_deadline, bool has_deadline) {
   const bool had = old != nullptr && is_volatile(old);
   const bool has = deadline_ms != kNoExpiry;
   Entry* e;
-  if (old != nullptr && old->type() == Type::kString && (!has || old->has_expiry_slot()) &&
+  if (old != nullptr && old->type() == Type::kString && (!has || old->has_expiry_slot()) && !old->is_cold() &&
       overwrite_in_place(call.core, key.edit_string(), v)) {
     if (had || has) key.set_expire(deadline_ms);
     e = key.edit_string();
@@ -126,6 +126,14 @@ void name_encoding(Entry* e, bool had_deadline, bool has_deadline) {
     return store_any_string(call, key, value_arg, deadline_ms);
   overwrite_like_text(key, value, true);
   key.set_expire(deadline_ms);
+}
+
+// Has snapshots pin the string instead of copying it.
+Entry* edit_part_of_string(KeyWriter& key) {
+  if (!key.is_due_for_snapshot() || key.entry()->string_size() < StringPin::kMinEditedSize)
+    return key.edit_string();
+  const StringPin pin(key.entry()->buffer(), nullptr);
+  return key.edit_string();
 }
 
 }  // namespace
@@ -197,7 +205,7 @@ StringEditor::StringEditor(KeyWriter& key, size_t size)
     : size_(key.exists() ? std::max(size, key.entry()->string_size()) : size) {
   if (!key.exists()) {
     data_ = add_raw_string(key, size_);
-  } else if (Entry* e = key.edit_string(); e->has_buffer() && e->buffer()->pinned()) {
+  } else if (Entry* e = edit_part_of_string(key); e->has_buffer() && e->buffer()->pinned()) {
     StrBuf* const buffer = StringPin::ensure_capacity(e->buffer(), size_);
     buffer->set_size(size_);
     e->set_buffer(buffer);

@@ -33,15 +33,17 @@ constexpr std::string_view kProbeCapability = "kvasir-at";  // src/cluster/migra
 
 uint64_t headroom(uint64_t limit, uint64_t used) { return limit - std::min(limit, used); }
 
-// Makes the running snapshots serialize a command's keys now, because the target must have those keys before
+// Makes the running snapshots deliver a command's keys early, because the target must have those keys before
 // it runs the command.
 void deliver_command_keys(Core& core, int db, std::span<const Slice> argv) {
   const Command* command = json::find_logged(core.table, argv[0]);
-  if (command == nullptr || command->single_key()) return;
+  if (command == nullptr) return;
+  if (command->single_key())
+    return core.keyspace.expedite(core.keyspace.db(db), argv[static_cast<size_t>(command->first_key)]);
   std::vector<KeyAccess> keys;
   find_keys(*command, argv, &keys);
   for (const KeyAccess& key : keys)
-    core.keyspace.changing(core.keyspace.db(db), argv[static_cast<size_t>(key.at)]);
+    core.keyspace.expedite(core.keyspace.db(db), argv[static_cast<size_t>(key.at)]);
 }
 
 }  // namespace
@@ -134,7 +136,7 @@ struct SlotExports::Job {
   }
   // Whether the target has been given all the keys that the next piece depends on.
   bool piece_is_ready() {
-    if (sealed == 0 && !walk->has_open_collections()) {
+    if (sealed == 0 && walk->has_caught_up()) {
       snapshot->flush();
       sealed = queue.size();
       chunks_needed = snapshot->chunks_written();
@@ -311,7 +313,7 @@ void SlotExports::changed(int db, int slot, std::span<const Slice> argv) {
   if (slot < 0 || !slots_.test(static_cast<size_t>(slot))) return;
   for (const auto& job : jobs_) {
     if (job->client == nullptr || !job->slots.test(static_cast<size_t>(slot))) continue;
-    // The walk has already delivered the keys that the command changed, but maybe not those it only read.
+    // The walk knows of the keys that the command changed, but maybe not of those it only read.
     if (job->walk != nullptr) deliver_command_keys(core_, db, argv);
     std::string& bytes = job->piece();
     const size_t before = bytes.size();
@@ -390,7 +392,7 @@ bool SlotExports::step_snapshot(Job& job, uint64_t until_us) {
   } else if (snapshot.readable()) {
     return !snapshot.waiting() && send_snapshot_block(job);
   } else if (change_is_next) {
-    job.walk->step_open_collection(until_us);
+    job.walk->catch_up(until_us);
     return !job.walk->waiting();
   } else if (delayed) {
     return false;

@@ -2,7 +2,7 @@
 // (a walk, see keyspace/snapshot.h), and every change since. They go to the output of the client that is
 // connected to the target; whatever its socket cannot take yet is queued here.
 //
-// Changes are interleaved with the snapshot. The walk delivers a key before a command changes it, so the
+// Changes are interleaved with the snapshot. A change waits until the walk has delivered its keys, so the
 // target has the key's value from just before that command; keys that the command only reads are delivered
 // early too. A key that is sent in pieces must be complete before a change to it is sent. While the target is
 // the bottleneck, changes get half of the bandwidth.

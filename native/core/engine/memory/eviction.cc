@@ -49,6 +49,8 @@ uint64_t time_limit_us(int64_t tenacity) {
 
 Eviction::Eviction(Core* core, const Parts& parts) : core_(*core), parts_(parts), sampler_(&core->keyspace) {}
 
+// Decides the column "Counts against maxmemory" of docs/reference/memory.md.
+//
 // The replication log counts up to the configured backlog size. The excess is kept only for slow readers and
 // is exempt.
 size_t Eviction::not_counted() const {
@@ -63,6 +65,8 @@ size_t Eviction::not_counted() const {
   bytes += parts_.held.bytes();
   // A postponed request may never run.
   bytes += core_.delays.input_bytes();
+  // A read fails at the ceiling of the process instead.
+  bytes += parts_.sliced.working_bytes();
   // Evicting a key that a running search still needs frees its memory when the search ends.
   bytes += core_.search->retained.total();
   return bytes + parts_.exports.output_memory() + core_.keyspace.snapshot_memory().exempt();
@@ -218,8 +222,7 @@ EvictResult Eviction::evict(size_t bytes, uint64_t limit_us) {
     if (core_.keyspace.adaptive != nullptr) core_.keyspace.adaptive->on_evicted(key_bytes);
     backlog_.due_bytes -= std::min(backlog_.due_bytes, key_bytes);
     backlog_.growth.note_evicted(key_bytes);
-    const bool is_check_due = ++keys % kKeysPerCheck == 0 || !core_.search->empty() ||
-                              (core_.tier != nullptr && core_.keyspace.snapshots().active());
+    const bool is_check_due = ++keys % kKeysPerCheck == 0 || core_.keyspace.changes_may_be_slow();
     if (is_check_due && mono_us() - began_us > limit_us) {
       backlog_.is_out_of_time = true;
       return EvictResult::kRunning;

@@ -131,7 +131,8 @@ bool BackgroundSaves::run_slice(Job& job, uint64_t now_us, uint64_t until_us) {
 bool BackgroundSaves::step(Job& job, uint64_t now_us, uint64_t until_us) {
   job.due_us = now_us + kPauseUs;
   if (job.walk == nullptr) return false;
-  if (job.walk->error() != 0) job.writer->fail("rdbSaveRio", job.walk->error());
+  if (job.walk->error() != 0)
+    job.writer->fail(job.walk->is_given_up() ? "given-up" : "rdbSaveRio", job.walk->error());
   const bool failed = job.writer->error().operation != nullptr || job.walk->refused();
   while (!failed && job.exhausted && job.rdb != nullptr && job.rdb->write_trailer_field()) {
     if (job.writer->crowded()) return false;
@@ -140,6 +141,8 @@ bool BackgroundSaves::step(Job& job, uint64_t now_us, uint64_t until_us) {
     return true;
   }
   if (failed || job.exhausted) {
+    // Until then, writes can add to the memory of the queued strings, so the walk stays to be given up.
+    if (!failed && job.writer->crowded()) return false;
     failed ? job.writer->finish() : job.target->end();
     job.walk.reset();
     return false;

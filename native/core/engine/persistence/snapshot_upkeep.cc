@@ -21,9 +21,7 @@ constexpr size_t kTrimFromBytes = size_t{12} << 20;
 }  // namespace
 
 SnapshotUpkeep::SnapshotUpkeep(Core* core) : core_(*core) {
-  core->keyspace.snapshots().ceiling_for = [core](size_t used) {
-    return snapshot_ceiling(core->settings, used);
-  };
+  core->keyspace.snapshots().is_at_ceiling = [core] { return spare_memory(*core) == 0; };
 }
 
 bool SnapshotUpkeep::run(uint64_t clients_us) {

@@ -30,6 +30,7 @@ class Rehearsal final : private SnapshotTarget, private Signals {
   void begin(std::span<const Size> databases) override {}
   bool entry(int db, int slot, const Entry& e) override;
   [[nodiscard]] bool may_fail() const override { return false; }
+  [[nodiscard]] bool may_defer() const override { return false; }
   void end() override {}
   // Signals
   void notify(uint32_t klass, const char* event, Slice key, int db) override;

@@ -187,6 +187,7 @@ bool SlicedCommands::run(uint64_t clients_us) {
 void SlicedCommands::continue_job(uint64_t until_us) {
   if (job_ != nullptr && !job_->done()) {
     run_slice(until_us);
+    if (is_reading()) job_->fail_at_ceiling();
     job_->enforce_limits(parts_.client_limits);
   }
   if (job_ == nullptr || !job_->done()) return;
@@ -243,6 +244,10 @@ bool SlicedCommands::continue_deletion() {
 bool SlicedCommands::is_using(const Entry& e) const {
   return core_.keyspace.hold().covers(&e) ||
          queries_.has_source([&](const Entry& source) { return &source == &e; });
+}
+
+size_t SlicedCommands::working_bytes() const {
+  return queries_.working_bytes() + (is_reading() ? job_->working_bytes() : 0);
 }
 
 bool SlicedCommands::uses_values() const {

@@ -53,6 +53,8 @@ class SlicedCommands final : private KeyHolder {
   // Whether a command is in the middle of any value, or of a hash that has expiring fields.
   [[nodiscard]] bool uses_values() const;
   [[nodiscard]] bool reads_expiring_hash() const;
+  // The memory that the running reads hold.
+  [[nodiscard]] size_t working_bytes() const;
   // The client is being closed. Its command goes on without a reply.
   void forget(Client& c);
 
@@ -69,6 +71,7 @@ class SlicedCommands final : private KeyHolder {
   [[nodiscard]] bool may_start_command() const {
     return job_ == nullptr && queue_.empty() && gate_ == Gate::kOpen;
   }
+  [[nodiscard]] bool is_reading() const { return job_ != nullptr && core_.keyspace.hold().target == nullptr; }
   [[nodiscard]] bool is_overdue(const Client& c) const;
   void note_work(Client& c, uint64_t work_us) const;
   void rerun_first();

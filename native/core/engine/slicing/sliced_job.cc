@@ -1,6 +1,7 @@
 #include "engine/slicing/sliced_job.h"
 
 #include "base/memory/alloc.h"
+#include "commands/memory_room.h"
 #include "engine/memory/client_limits.h"
 #include "engine/stats/command_stats.h"
 
@@ -25,16 +26,34 @@ SlicedJob::SlicedJob(const Call& call, std::function<void(Reply&)> body)
 
 void SlicedJob::run_slice(uint64_t until_us) {
   const uint64_t began = ticks();
+  const size_t used_before = used_memory();
   slice_.run(&fiber_, until_us);
+  if (has_failed_ && done() && client_ != nullptr) {
+    reply_.muted = false;
+    reply_.error("OOM command not allowed when its working memory does not fit in the system's free memory.");
+  }
   if (out_.turn_bytes() > 0) {
     const SmallPageScope small_pages;
     out_.settle();
   }
   arena_.reset();
+  charge_growth(used_before);
   run_ns_ += ticks_to_ns(ticks() - began);
   if (client_ == nullptr) return;
   client_->sliced.reply_memory = out_.total_memory();
   if (done()) deliver_reply();
+}
+
+void SlicedJob::charge_growth(size_t before) {
+  working_bytes_ = std::max(working_bytes_ + used_memory(), before) - before;
+}
+
+void SlicedJob::fail_at_ceiling() {
+  if (working_bytes() <= kMinWorkingMemory || reply_.muted || spare_memory(core_) > 0) return;
+  const size_t used_before = used_memory();
+  has_failed_ = reply_.muted = true;
+  out_.clear();
+  charge_growth(used_before);
 }
 
 void SlicedJob::enforce_limits(ClientLimits& limits) {

@@ -25,6 +25,13 @@ class SlicedJob {
   [[nodiscard]] Client* client() const { return client_; }
   [[nodiscard]] uint64_t run_us() const { return run_ns_ / 1000; }
 
+  // About what the body holds, with its unfinished reply. It does not count against maxmemory.
+  [[nodiscard]] size_t working_bytes() const { return done() ? 0 : working_bytes_; }
+  // Charges the body with the growth of used_memory since it was `before`.
+  void charge_growth(size_t before);
+  // Has the body end early, and replaces its reply by an error, if it has used up the spare memory.
+  void fail_at_ceiling();
+
   // Runs the body until about `until_us`, and delivers the reply if it ends. May run inside any command or on
   // the loader's fiber, so it neither closes clients nor enters JavaScript.
   void run_slice(uint64_t until_us);
@@ -46,6 +53,8 @@ class SlicedJob {
   TimeSlice slice_;
   Fiber fiber_;
   uint64_t run_ns_ = 0;
+  size_t working_bytes_ = 0;
+  bool has_failed_ = false;
   bool exposes_data_ = false;  // decided when the command took effect
 };
 

@@ -14,10 +14,9 @@ constexpr uint64_t kAdvanceUs = 100;
 
 // Of the searches that hold more than this, only the oldest runs at full speed. So together they need little
 // more memory than one after the other.
-int64_t large_query_bytes(uint64_t maxmemory) {
+size_t large_query_bytes(uint64_t maxmemory) {
   constexpr uint64_t kLeast = 1 << 20, kMost = 16 << 20;
-  return static_cast<int64_t>(
-      maxmemory == 0 ? kMost : std::clamp<uint64_t>(maxmemory / SlicedQueries::kMaxRunning, kLeast, kMost));
+  return maxmemory == 0 ? kMost : std::clamp<uint64_t>(maxmemory / SlicedQueries::kMaxRunning, kLeast, kMost);
 }
 
 template <class F>
@@ -35,13 +34,20 @@ bool SlicedQueries::may_start(Slice subject) const {
 }
 
 bool SlicedQueries::admit(Client& c, Slice subject, uint64_t deadline_us) {
+  used_at_admission_ = used_memory();
   if (may_start(subject)) return true;
   queue_.push_back({&c, subject.str(), deadline_us});
   return false;
 }
 
 void SlicedQueries::start(const Call& call, SlicedQuery query) {
-  running_.emplace_back(call, std::move(query));
+  running_.emplace_back(call, std::move(query)).job.charge_growth(used_at_admission_);
+}
+
+size_t SlicedQueries::working_bytes() const {
+  size_t sum = 0;
+  for (const Running& query : running_) sum += query.job.working_bytes();
+  return sum;
 }
 
 Client* SlicedQueries::take_ready() {
@@ -65,16 +71,15 @@ void SlicedQueries::forget(const Client& c) {
 
 void SlicedQueries::run(uint64_t slice_us, ClientLimits& limits, CommandStats& stats) {
   retried_ = {};
-  const int64_t large = large_query_bytes(core_.settings.maxmemory);
+  const size_t large = large_query_bytes(core_.settings.maxmemory);
   const uint64_t share_us = slice_us / std::max<size_t>(running_.size(), 1);
   bool has_large = false;
   for (Running& query : running_) {
     if (query.job.done()) continue;
     // The shortest slice still lets a search notice its timeout, or that its client has gone.
-    const bool is_slowed = query.bytes > large && std::exchange(has_large, true);
-    const size_t before = used_memory();
+    const bool is_slowed = query.job.working_bytes() > large && std::exchange(has_large, true);
     query.job.run_slice(is_slowed ? 0 : mono_us() + share_us);
-    query.bytes = std::max<int64_t>(query.bytes + static_cast<int64_t>(used_memory() - before), 0);
+    query.job.fail_at_ceiling();
     query.job.enforce_limits(limits);
     if (query.is_reading() && query.reader->has_released_writes()) released_ = true;
   }

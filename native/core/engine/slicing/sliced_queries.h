@@ -21,6 +21,8 @@ class SlicedQueries {
     return running_.empty() && queue_.empty() && awaited_.empty() && retried_.empty();
   }
 
+  [[nodiscard]] size_t working_bytes() const;
+
   // False: the client has been queued.
   bool admit(Client& c, Slice subject, uint64_t deadline_us);
   void start(const Call& call, SlicedQuery query);
@@ -66,7 +68,6 @@ class SlicedQueries {
 
     std::shared_ptr<KeyReader> reader;
     SlicedJob job;
-    int64_t bytes = 0;  // about what its slices have allocated
   };
   struct Queued {
     Client* client;
@@ -89,6 +90,7 @@ class SlicedQueries {
   std::list<Queued> queue_;     // oldest first
   Subjects awaited_, retried_;
   bool released_ = false;
+  size_t used_at_admission_ = 0;  // a handler may copy its input between admit() and start()
 };
 
 }  // namespace kvasir

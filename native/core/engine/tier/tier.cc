@@ -102,7 +102,8 @@ Tier::State Tier::make_room() {
   if (owed_bytes_ > 0 && phase_ == Phase::kMoving && (is_urgent || over > growth_margin(maxmemory())))
     sweep(owed_bytes_, is_urgent ? UINT64_MAX : mono_us() + kTierSliceUs);
   if (state() == State::kOk) return State::kOk;
-  if (state() == State::kFull && core_.keyspace.snapshots().give_up_flushed(file_.capacity() / kFlushedShare))
+  if (state() == State::kFull &&
+      core_.keyspace.snapshots().give_up_cold_values(file_.capacity() / kFlushedShare))
     has_failed_snapshot_ = true;
   if (state() != State::kWriteError && lazyfree_stats().pending > 0) {
     if (!is_urgent) return State::kOk;
@@ -202,7 +203,7 @@ void Tier::cron() {
   if (std::exchange(has_failed_snapshot_, false))
     core_.log(
         LogLevel::kWarning,
-        "A snapshot was given up, because the flushed keys that it still needed filled the tier's file.");
+        "A snapshot was given up, because the deleted keys that it still needed filled the tier's file.");
   const bool evicts = core_.settings.eviction.order != EvictionOrder::kNone && !cannot_refuse_writes();
   const bool is_stuck = observe() > 0 && state() != State::kOk && !evicts;
   if ((!is_stuck && state() != State::kWriteError) || core_.mono_s < next_warning_s_) return;

@@ -21,8 +21,8 @@ size_t bytes_of_job(const DiskWaiter::Job& job) {
   return bytes;
 }
 
-bool reads_values(Keyspace& keyspace, const QueuedRequest& request) {
-  return request.pending.command != nullptr && reads_cold_values(keyspace, *request.pending.command);
+bool reads_values(const QueuedRequest& request) {
+  return request.pending.command != nullptr && request.pending.command->has(Trait::kLoadsStrings);
 }
 
 }  // namespace
@@ -30,7 +30,7 @@ bool reads_values(Keyspace& keyspace, const QueuedRequest& request) {
 // Decides most requests for hot keys without comparing keys.
 bool ColdReads::may_be_cold(const QueuedRequest& request) const {
   const Pending& p = request.pending;
-  if (request.has_waited_for_disk || !reads_values(core_.keyspace, request)) return false;
+  if (request.has_waited_for_disk || !reads_values(request)) return false;
   if (!p.command->single_key()) return true;
   const Database& db = core_.keyspace.db(request.db);
   const Entry* e = db.guess(KeyRef({}, p.hash, p.slot));
@@ -41,8 +41,7 @@ bool ColdReads::may_be_cold(const QueuedRequest& request) const {
 
 void ColdReads::prepare(std::span<QueuedRequest> requests) {
   if (core_.tier->cold_keys() == 0 || core_.is_loading()) return;
-  if (std::ranges::none_of(requests, [&](const QueuedRequest& r) { return reads_values(core_.keyspace, r); }))
-    return;
+  if (std::ranges::none_of(requests, reads_values)) return;
   const auto db = [&](size_t i) -> const Database& { return core_.keyspace.db(requests[i].db); };
   const auto key = [&](size_t i) { return KeyRef({}, requests[i].pending.hash, requests[i].pending.slot); };
   prefetched_bytes_ = 0;

@@ -11,7 +11,7 @@ void AofCommands::line(char type, uint64_t n) {
 }
 
 void AofCommands::arg(Slice s, const StrBuf* buffer) {
-  if (chunk_ == nullptr || buffer == nullptr || s.size < StringPin::kMinSize) return arg(s);
+  if (chunk_ == nullptr || !StringPin::suits(buffer)) return arg(s);
   line('$', s.size);
   auto pin = buffer == pinned_ ? chunk_->pinned.back().pin : chunk_->pin(buffer);
   pinned_ = buffer;

@@ -9,14 +9,6 @@
 
 namespace kvasir {
 
-namespace {
-
-bool worth_pinning(const StrBuf* buffer) {
-  return buffer != nullptr && buffer->size() >= StringPin::kMinSize;
-}
-
-}  // namespace
-
 AofPieces::AofPieces(AofOutput* out, int db, const Entry& e, SnapshotMemory* memory)
     : out_(*out),
       db_(db),
@@ -63,7 +55,7 @@ void AofPieces::field(const HashField& f) {
     aof_write_dated_field(out, key_, f.field(), value);
     return out_.done();
   }
-  const bool pin = worth_pinning(value.buffer);
+  const bool pin = StringPin::suits(value.buffer);
   AofCommands out = pin ? single_item() : item();
   out.arg(f.field());
   out.arg(value.text, value.buffer);
@@ -91,7 +83,7 @@ void AofPieces::vector(const vec::VectorSet& set, uint32_t id) {
 }
 
 void AofPieces::list_node(const ListNodeView& node) {
-  if (worth_pinning(node.buffer)) {
+  if (StringPin::suits(node.buffer)) {
     single_item().arg(node.bytes, node.buffer);
     return out_.done();
   }

@@ -72,7 +72,7 @@ void RdbWriter::string(Slice s) {
 }
 
 void RdbWriter::string(const StrBuf* b) {
-  if (sink_ == nullptr || b->size() < StringPin::kMinSize) return string(b->slice());
+  if (sink_ == nullptr || !StringPin::suits(b)) return string(b->slice());
   sink_->chunk->append_pinned({sink_->chunk->pin(b), 0, b->size(), false});
   next_chunk_if_full();
 }

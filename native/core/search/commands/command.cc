@@ -1,6 +1,7 @@
 #include "search/commands/command.h"
 
 #include "commands/handlers.h"
+#include "commands/memory_room.h"
 #include "search/commands/abandonment.h"
 
 namespace kvasir {
@@ -64,7 +65,7 @@ void run_in_slices(const Call& call, LiveIndex& index, uint64_t deadline_us, con
                         [&index, &catalog = *call.core.search] { catalog.schedule(index); });
   auto job = [view, body, deadline_us, &core = call.core, client_id = call.client.id,
               began_us = began_us_of(call)](Reply& reply) {
-    Work::limit_memory(core.settings.maxmemory);
+    Work::limit_memory(core.settings.maxmemory, spare_memory(core));
     uint64_t checked_us = began_us;
     const auto supervise = [&] {
       if (reply.muted) fail(kAbandonedError);
@@ -120,7 +121,7 @@ void require_prefixes(const Call& call, std::span<const std::string> prefixes, u
 void run_guarded(Call& call, Handler handler) {
   if (call.ks().observers.muted())
     return call.reply().error("ERR Search is not supported while a script is debugged");
-  Work::limit_memory(call.core.settings.maxmemory);
+  Work::limit_memory(call.core.settings.maxmemory, spare_memory(call.core));
   try {
     handler(call);
   } catch (const Error& error) {

@@ -60,6 +60,7 @@ void EffectGroup::add(int db, std::span<const Slice> argv, uint8_t targets) {
     put(s.data, s.size);
   }
   size_++;
+  bytes_ += bytes;
 }
 
 EffectGroup::Header EffectGroup::decode(const char** at) {
@@ -82,7 +83,7 @@ void EffectGroup::release(std::string* chunk) {
 }
 
 void EffectGroup::reset() {
-  size_ = 0;
+  size_ = bytes_ = 0;
   if (chunks_.size() > 1) chunks_.resize(1);
   if (chunks_.capacity() > kKeptEffectSlots) chunks_ = std::vector<std::string>();
   if (argv_.capacity() > kKeptEffectSlots) argv_ = std::vector<Slice>();

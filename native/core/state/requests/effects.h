@@ -105,6 +105,7 @@ class EffectGroup {
  public:
   void add(int db, std::span<const Slice> argv, uint8_t targets);
   [[nodiscard]] size_t size() const { return size_; }
+  [[nodiscard]] size_t bytes() const { return bytes_; }
 
   // Calls visit(db, argv, targets) for each effect in order, and empties the group. Memory is freed on the
   // way, so that a large group is not held twice.
@@ -135,7 +136,7 @@ class EffectGroup {
 
   std::vector<std::string> chunks_;
   std::vector<Slice> argv_;
-  size_t size_ = 0;
+  size_t size_ = 0, bytes_ = 0;
 };
 
 }  // namespace kvasir

@@ -4,6 +4,7 @@
 
 #include "types/json/big.h"
 #include "types/json/builder.h"
+#include "types/json/undo.h"
 
 namespace kvasir::json {
 
@@ -152,15 +153,17 @@ int64_t edit_cell(Cell& cell, Location location, Edit& edit) {
   return difference(text_size(cell.value()), before);
 }
 
-}  // namespace
-
-Value Editor::at(Location location) const {
-  Value v(document_.data);
-  for (const Step step : location) v = v.child(step);
-  return v;
+[[gnu::noinline]] void log_edit(UndoLog& log, Value root, Location location, const Edit& edit) {
+  if (edit.op == Edit::Op::kInsert) return log_insertion(log, root, location, edit.text, edit.step);
+  if (edit.op == Edit::Op::kErase) return log_erasure(log, root, location, edit.step, edit.count);
+  log_change(log, root, location);
 }
 
+}  // namespace
+
 void Editor::apply(Location location, Edit edit) {
+  if (log_ != nullptr) [[unlikely]]
+    log_edit(*log_, at({}), location, edit);
   Cell root = Cell::adopt(document_.data);
   edit_cell(root, location, edit);
   document_.data = root.allocate();

@@ -5,7 +5,7 @@
 #include <span>
 
 #include "types/json/cell.h"
-#include "types/type.h"
+#include "types/undo.h"
 
 namespace kvasir::json {
 
@@ -14,12 +14,17 @@ namespace kvasir::json {
 // erased value.
 using Location = std::span<const Step>;
 
+inline Value value_at(Value root, Location location) {
+  for (const Step step : location) root = root.child(step);
+  return root;
+}
+
 // Edits do not check the limits on a document and cannot fail, so the caller must check the limits first.
 class Editor {
  public:
-  explicit Editor(Collection& document) : document_(document) {}
+  explicit Editor(Collection& document, UndoLog* log = nullptr) : document_(document), log_(log) {}
 
-  [[nodiscard]] Value at(Location location) const;
+  [[nodiscard]] Value at(Location location) const { return value_at(Value(document_.data), location); }
 
   void replace(Location location, Owned value);
   // Precondition: the object has no member of this name.
@@ -36,6 +41,7 @@ class Editor {
   void apply(Location location, Edit edit);
 
   Collection& document_;
+  UndoLog* const log_;
 };
 
 }  // namespace kvasir::json
