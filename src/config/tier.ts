@@ -8,12 +8,7 @@ export const MIN_TIER_SIZE = 64 * MB;
 export const TIER_RATIO = { min: 4, max: 32 } as const;
 
 /** The parameters of checkTier() that CONFIG SET can change. */
-export const TIER_DEPENDS_ON = [
-  'maxmemory',
-  'maxmemory-policy',
-  'repl-diskless-load',
-  'durable-replication',
-] as const;
+export const TIER_DEPENDS_ON = ['maxmemory', 'repl-diskless-load', 'durable-replication'] as const;
 
 /** Returns why a server cannot run with these parameters, or null. */
 export function checkTier(config: Config): string | null {
@@ -28,9 +23,6 @@ export function checkTier(config: Config): string | null {
   const [least, most] = [Math.ceil(size / TIER_RATIO.max), Math.floor(size / TIER_RATIO.min)];
   if (maxmemory < least || maxmemory > most)
     return `tier-size must be ${TIER_RATIO.min} to ${TIER_RATIO.max} times maxmemory. Set maxmemory between ${least} and ${most}, or start with another tier-size`;
-  const policy = config.choice('maxmemory-policy');
-  if (policy.endsWith('adaptive'))
-    return `tier-dir cannot be combined with maxmemory-policy ${policy}. Use ${policy.replace('adaptive', 'lfu')}`;
   if (config.choice('repl-diskless-load') === 'swapdb')
     return 'tier-dir cannot be combined with repl-diskless-load swapdb. Use flush-before-load';
   if (config.str('failover-group') !== '')

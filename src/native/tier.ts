@@ -6,4 +6,8 @@ export interface TierBinding {
   open(directory: string, size: Uint64, forced: boolean): string;
   /** The lines of `INFO tier`. */
   info(): string;
+  /** Whether a reader can wait for the disk without blocking the loop. Only after open(). */
+  canProbeCache(): boolean;
+  /** Whether the file system has allocated the whole file. Only after open(). */
+  isSpaceReserved(): boolean;
 }

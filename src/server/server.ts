@@ -132,7 +132,7 @@ export class Server implements ServerContext {
       this.rdb = this.#createRdb(slots);
       // First, because replication overrides one of the settings.
       followConfig(native, config, log);
-      openTier(native, config, host);
+      openTier(native, config, host, log);
       this.replication = this.#createReplication();
       this.shutdown = this.#createShutdown();
       this.backup = new Backup(this);

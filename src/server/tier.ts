@@ -2,6 +2,7 @@
 
 import { statfsSync } from 'node:fs';
 import { resolve } from 'node:path';
+import type { Log } from '../base/log.js';
 import { ServerError } from '../base/server-error.js';
 import type { Config } from '../config/config.js';
 import { checkTier, TIER_DEPENDS_ON } from '../config/tier.js';
@@ -26,7 +27,7 @@ function checkDirectory(directory: string, size: number): string | null {
 }
 
 /** @throws ServerError */
-export function openTier(native: NativeServer, config: Config, host: ServerHost): void {
+export function openTier(native: NativeServer, config: Config, host: ServerHost, log: Log): void {
   if (config.str('tier-dir') === '') return;
   const directory = resolve(config.directory.path, config.str('tier-dir'));
   const refusal = (reason: string) =>
@@ -42,6 +43,14 @@ export function openTier(native: NativeServer, config: Config, host: ServerHost)
   if (error !== '')
     throw refusal(
       `${error}. It must be a writable directory on a file system that can preallocate, such as ext4 or XFS`,
+    );
+  if (!native.tier.canProbeCache())
+    log.warning(
+      `The file system of tier-dir ${directory} lacks RWF_NOWAIT, as overlayfs does, so each cold read delays all clients. Mount a volume with ext4 or XFS there.`,
+    );
+  if (!native.tier.isSpaceReserved())
+    log.warning(
+      `The file system of tier-dir ${directory} has not reserved tier-size, as on ZFS. Keep that much free, or writes will be refused.`,
     );
   // Unsent replies keep loaded values in memory.
   if (!forced && !config.wasLoaded('maxmemory-clients')) config.derive('maxmemory-clients', '25%');

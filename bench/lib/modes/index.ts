@@ -75,7 +75,7 @@ export const MODES: Readonly<Record<ModeName, Mode>> = {
   memory: { run: (s, flags) => memoryBench(s, secondPeer(flags['redis-server'])), seconds: () => 90 },
   misses: {
     run: (s, flags) => missesBench(s, secondPeer(flags['redis-server']), flags.trace ?? []),
-    seconds: (s) => 60 + 170 * s.seconds,
+    seconds: (s) => 60 + 185 * s.seconds,
   },
   tier: { run: tierBench, seconds: (s) => 0.0006 * s.keys + 45 * s.rounds * (s.seconds + s.warmup) },
   start: { run: startBench, seconds: (s) => 1 + s.rounds * 4 * (0.1 + s.seconds) },

@@ -1600,6 +1600,8 @@ constexpr Method<BindingContext> kDurableBinding[] = {
 constexpr Method<BindingContext> kTierBinding[] = {
   {"open", invoke_method<&TierBinding::open>},
   {"info", invoke_method<&TierBinding::info>},
+  {"canProbeCache", invoke_method<&TierBinding::can_probe_cache>},
+  {"isSpaceReserved", invoke_method<&TierBinding::is_space_reserved>},
 };
 
 constexpr Method<BindingContext> kInfoBinding[] = {

@@ -234,6 +234,8 @@ struct DurableBinding : BindingContext {
 struct TierBinding : BindingContext {
   std::string open(const std::string& directory, uint64_t size, bool forced);
   std::string info();
+  bool can_probe_cache();
+  bool is_space_reserved();
 };
 
 struct InfoBinding : BindingContext {

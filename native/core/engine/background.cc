@@ -127,7 +127,10 @@ bool Background::between_turns() {
     }
   }
   parts_.sliced.start_queued();
-  if (parts_.tier != nullptr) parts_.tier->run_slice(clients_us);
+  if (parts_.tier != nullptr) {
+    parts_.eviction.evict_crowding_keys(clients_us);
+    parts_.tier->run_slice(clients_us);
+  }
   if (parts_.eviction.running() && parts_.eviction.run_slice(clients_us) == EvictResult::kRunning)
     more = true;
   const bool sweeps = tier_wants_time();

@@ -32,7 +32,7 @@ EvictionRule EvictionRule::parse(std::string_view name) {
   return rule;
 }
 
-EvictionSampler::EvictionSampler(Keyspace* ks) : ks_(*ks) {
+EvictionSampler::EvictionSampler(Keyspace* ks, Filter filter) : ks_(*ks), filter_(filter) {
   for (size_t i = 0; i < kPoolSize; i++) pool_[i].candidate = i;
 }
 
@@ -42,6 +42,7 @@ bool EvictionSampler::pick(const EvictionRule& rule, size_t samples, Pick* out) 
     size_ = picks_left_ = 0;
   }
   if (rule.order == EvictionOrder::kNone) return false;
+  if (filter_ != nullptr) return pick_filtered(samples, out);
   if (rule.order == EvictionOrder::kRandom) return pick_random(rule.candidates, out);
   if (rule.order == EvictionOrder::kAdaptive) samples *= kAdaptiveSampleFactor;
   samples = std::clamp<size_t>(samples, 1, kMaxSamples);
@@ -67,6 +68,18 @@ bool EvictionSampler::pick(const EvictionRule& rule, size_t samples, Pick* out) 
   }
 }
 
+bool EvictionSampler::pick_filtered(size_t samples, Pick* out) {
+  constexpr size_t kMaxDraws = 32;
+  if (rule_.order == EvictionOrder::kAdaptive) samples *= kAdaptiveSampleFactor;
+  if (rule_.order == EvictionOrder::kRandom) size_ = 0;
+  for (size_t draws = 1, offered = 0; draws <= kMaxDraws && offered < samples; draws++) {
+    Database* const db = choose_database(rule_.candidates);
+    if (db == nullptr) return false;
+    offered += draw(*db, std::min(samples * draws, kMaxSamples));
+  }
+  return pick_from_pool(rule_.candidates, out);
+}
+
 bool EvictionSampler::pick_from_pool(KeyIndex from, Pick* out) {
   while (size_ > 0) {
     const Rank rank = pool_[--size_];
@@ -78,7 +91,8 @@ bool EvictionSampler::pick_from_pool(KeyIndex from, Pick* out) {
     out->slot = best.slot;
     // Since it was sampled, the slot may have been migrated away and be importing again.
     const Entry* const e = db.hidden(out->slot) ? nullptr : db.find(out->ref(), from);
-    if (e != nullptr && (rule_.order != EvictionOrder::kAdaptive || score(*e) >= rank.score)) return true;
+    if (e == nullptr || (filter_ != nullptr && !filter_(*e))) continue;
+    if (rule_.order != EvictionOrder::kAdaptive || score(*e) >= rank.score) return true;
   }
   return false;
 }
@@ -116,12 +130,9 @@ bool EvictionSampler::pick_random(KeyIndex from, Pick* out) {
   return true;
 }
 
-void EvictionSampler::draw(Database& db, size_t samples) {
+size_t EvictionSampler::draw(Database& db, size_t samples) {
   const KeyIndex from = rule_.candidates;
-  if (!ks_.clustered()) {
-    draw_from_slot(db, 0, samples);
-    return;
-  }
+  if (!ks_.clustered()) return draw_from_slot(db, 0, samples);
   // One slot may have fewer than `samples` keys, so several slots are sampled, unless the whole database has
   // few keys.
   size_t drawn = 0;
@@ -129,13 +140,17 @@ void EvictionSampler::draw(Database& db, size_t samples) {
     drawn += draw_from_slot(db, choose_slot(db, from), samples - drawn);
     if (keys(db, from) < samples * 10) break;
   }
+  return drawn;
 }
 
 size_t EvictionSampler::draw_from_slot(Database& db, int slot, size_t samples) {
   const Entry* drawn[kMaxSamples];
-  const size_t n = db.slot(slot)->dict(rule_.candidates).sample(rng_, drawn, samples);
+  size_t n = db.slot(slot)->dict(rule_.candidates).sample(rng_, drawn, samples);
   // A score needs only the entry's header.
   for (size_t i = 0; i < n; i++) prefetch(drawn[i]);
+  if (filter_ != nullptr)
+    n = static_cast<size_t>(std::partition(drawn, drawn + n, [this](const Entry* e) { return filter_(*e); }) -
+                            drawn);
   for (size_t i = 0; i < n; i++) offer(db, slot, *drawn[i]);
   return n;
 }
@@ -165,6 +180,8 @@ uint64_t EvictionSampler::score(const Entry& e) const {
       return 255 - ks_.lfu_frequency(e);
     case EvictionOrder::kAdaptive:
       return ks_.adaptive->score(e);
+    case EvictionOrder::kRandom:
+      return 0;
     default:
       return ~static_cast<uint64_t>(e.expire_ms());
   }

@@ -44,7 +44,10 @@ class EvictionSampler {
     [[nodiscard]] KeyRef ref() const { return {key, hash, slot}; }
   };
 
-  explicit EvictionSampler(Keyspace* ks);
+  using Filter = bool (*)(const Entry& e);
+
+  // With a filter it picks only the keys that pass, and may fail to find one if they are rare.
+  explicit EvictionSampler(Keyspace* ks, Filter filter = nullptr);
 
   // Picks an existing key to evict; false if there is no candidate. samples (1..64): keys sampled per
   // database (maxmemory-samples).
@@ -74,9 +77,11 @@ class EvictionSampler {
     unsigned left = 0;
   };
 
+  bool pick_filtered(size_t samples, Pick* out);
   bool pick_random(KeyIndex from, Pick* out);
   bool pick_from_pool(KeyIndex from, Pick* out);
-  void draw(Database& db, size_t samples);
+  // These two return the number of keys that they have offered to the pool.
+  size_t draw(Database& db, size_t samples);
   size_t draw_from_slot(Database& db, int slot, size_t samples);
   void offer(const Database& db, int slot, const Entry& e);
   [[nodiscard]] uint64_t score(const Entry& e) const;
@@ -88,6 +93,7 @@ class EvictionSampler {
   }
 
   Keyspace& ks_;
+  const Filter filter_;
   Rng rng_;
   EvictionRule rule_;
   std::array<Candidate, kPoolSize> candidates_;

@@ -18,14 +18,20 @@ void KeyWriter::find(Lookup lookup) {
       return;
     }
     Entry* const e = slot_.get();
-    if (lookup == Lookup::kWrite && ks_.expired(*e)) return ks_.expire_for_write(db_, key_);
+    if ((lookup == Lookup::kWrite || lookup == Lookup::kOverwrite) && ks_.expired(*e))
+      return ks_.expire_for_write(db_, key_);
     if (lookup == Lookup::kDelete && ks_.expire_if_due(db_, key_, *e) == Expiry::kDeleted) return;
     entry_ = e;
     version_ = ks_.table_version_;
   }
   if (entry_ == nullptr) return;
   ks_.end_hold_on(db_, *entry_);
-  if (lookup == Lookup::kWrite && !ks_.no_touch) ks_.touch_for_write(entry_);
+  if (ks_.no_touch) return;
+  if (lookup == Lookup::kWrite) {
+    ks_.touch(entry_);
+  } else if (lookup == Lookup::kOverwrite) {
+    ks_.touch_for_replace(entry_);
+  }
 }
 
 EntrySlot KeyWriter::slot() const {

@@ -22,6 +22,9 @@ namespace kvasir {
 enum class Lookup : uint8_t {
   kWrite,   // deletes an expired key first, and updates the access time
   kUpsert,  // kWrite that also reserves a place in the table, for commands that usually create a missing key
+  // kWrite and kUpsert for replacing the whole value, which is no hit for an adaptive policy.
+  kOverwrite,
+  kReplace,
   kRead,    // like Keyspace::lookup_read(), with hit and miss statistics: XACK, HGETEX
   kDelete,  // deletes an expired key where expiry is allowed, and finds it otherwise
   kRaw,     // no expiry, statistics or access time
@@ -34,10 +37,12 @@ class KeyWriter {
                                    Lookup lookup = Lookup::kWrite)
       : ks_(ks), db_(db), key_(k) {
     if constexpr (kCheckedBuild) register_open();
-    if (lookup == Lookup::kUpsert) {
+    if (lookup == Lookup::kUpsert || lookup == Lookup::kReplace) {
       slot_ = ks.find_or_prepare(db, key_, &room_);
       version_ = ks.table_version_;
-      if (slot_) entry_ = slot_.get();
+      if (!slot_) return;
+      entry_ = slot_.get();
+      if (!ks.no_touch) lookup == Lookup::kReplace ? ks.touch_for_replace(entry_) : ks.touch(entry_);
     } else {
       find(lookup);
     }

@@ -298,8 +298,8 @@ void Keyspace::set_access(Entry* e, int64_t frequency, int64_t idle_s) const {
   }
 }
 
-[[gnu::flatten]] void Keyspace::touch_adaptive(Entry* e) const { adaptive->on_read(e); }
-[[gnu::flatten]] void Keyspace::touch_adaptive_for_write(Entry* e) const { adaptive->on_write(e); }
+[[gnu::flatten]] void Keyspace::touch_adaptive(Entry* e) const { adaptive->on_hit(e); }
+[[gnu::flatten]] void Keyspace::touch_adaptive_for_replace(Entry* e) const { adaptive->on_replace(e); }
 
 uint32_t Keyspace::lfu_decayed(uint32_t lru) const {
   const uint32_t count = lru & 0xff;

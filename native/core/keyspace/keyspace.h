@@ -242,10 +242,10 @@ class Keyspace : public AccessContext {
       return e->set_lru(lru_clock);
     access_data == AccessData::kFrequency ? touch_lfu(e) : touch_adaptive(e);
   }
-  void touch_for_write(Entry* e) {
+  void touch_for_replace(Entry* e) {
     if (access_data == AccessData::kIdleTime) [[likely]]
       return e->set_lru(lru_clock);
-    access_data == AccessData::kFrequency ? touch_lfu(e) : touch_adaptive_for_write(e);
+    access_data == AccessData::kFrequency ? touch_lfu(e) : touch_adaptive_for_replace(e);
   }
   // The access bits of a key without a history.
   [[nodiscard]] uint32_t initial_access() const;
@@ -306,7 +306,6 @@ class Keyspace : public AccessContext {
       if (!slot) return slot;
     }
     end_hold_on(db, *slot.get());
-    if (!no_touch) touch_for_write(slot.get());
     return slot;
   }
   [[gnu::noinline]] EntrySlot expire_and_prepare(Database& db, const KeyRef& k, EntryInsertPoint* room) {
@@ -390,7 +389,7 @@ class Keyspace : public AccessContext {
   void remember_replica_key(const Database& db, const Entry& e);
   [[gnu::noinline]] void touch_lfu(Entry* e);
   [[gnu::noinline]] void touch_adaptive(Entry* e) const;
-  [[gnu::noinline]] void touch_adaptive_for_write(Entry* e) const;
+  [[gnu::noinline]] void touch_adaptive_for_replace(Entry* e) const;
   [[nodiscard]] uint32_t lfu_decayed(uint32_t lru) const;
   [[nodiscard]] uint32_t lfu_minutes() const { return lfu_clock & 0xffff; }
 

@@ -21,13 +21,14 @@ inline void prefetch_range(const void* begin, size_t size) {
   }
 }
 
-// Prefetches the value of a string entry whose header is in cache. Does nothing for other types.
-inline void prefetch_string(const Entry& entry) {
+// Prefetches the value of a string entry whose header is in cache. Does nothing for other types. The size of
+// a buffer is not known without reading it, so `buffer_bytes` of it are prefetched.
+inline void prefetch_string(const Entry& entry, size_t buffer_bytes = 2 * kCacheLineBytes) {
   if (entry.embedded()) {
     const Slice value = entry.embedded_value();
     prefetch_range(value.data, value.size);
   } else if (entry.has_resident_buffer()) {
-    prefetch_range(entry.buffer(), 2 * kCacheLineBytes);
+    prefetch_range(entry.buffer(), buffer_bytes);
   }
 }
 

@@ -60,6 +60,12 @@ size_t value_bytes(const Entry& e, size_t samples) {
   return e.shell_bytes() + (is_string(e) ? string_bytes(e) : ops(e).bytes(e.collection(), samples));
 }
 
+size_t value_rough_bytes(const Entry& e) {
+  constexpr size_t kMaxMeasuredEffort = 1024, kMeasuredElements = 4, kBytesPerAllocation = 64;
+  const size_t effort = value_free_effort(e);
+  return effort > kMaxMeasuredEffort ? effort * kBytesPerAllocation : value_bytes(e, kMeasuredElements);
+}
+
 bool value_table_stats(const Entry& e, bool chains, std::string* out) {
   if (is_string(e) || ops(e).table_stats == nullptr) return false;
   return ops(e).table_stats(e.collection(), chains, out);

@@ -42,6 +42,8 @@ void value_destroy(Entry* e);
 // Bytes of the entry and its value in memory. For a large collection it is extrapolated from `samples`
 // elements.
 size_t value_bytes(const Entry& e, size_t samples);
+// The same, less exactly but in bounded time for every type.
+size_t value_rough_bytes(const Entry& e);
 
 // DEBUG HTSTATS-KEY; false if the value is not kept in a hash table.
 bool value_table_stats(const Entry& e, bool chains, std::string* out);

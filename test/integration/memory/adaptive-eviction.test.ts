@@ -46,7 +46,7 @@ async function cycle(use: (keys: (prefix: string) => string[]) => Promise<unknow
 }
 
 test.each(['allkeys-adaptive', 'volatile-adaptive'])(
-  '%s keeps what is read again, and not what is only written',
+  '%s keeps what is read again, and not what is only replaced',
   async (policy) => {
     await reset(policy);
     await write(names('permanent', 100), 900, []);
@@ -56,6 +56,32 @@ test.each(['allkeys-adaptive', 'volatile-adaptive'])(
     if (policy.startsWith('volatile')) expect(await present(names('permanent', 100))).toBe(1);
   },
 );
+
+test.each([
+  ['EXPIRE', 9999],
+  ['SETRANGE', 899, 'y'],
+  ['SET', 'y', 'NX'],
+])('%s of an existing key is a hit', async (command, ...args) => {
+  await reset();
+  // In the first rounds the keys come back soon enough for LRU, so the policy can see their hits.
+  await write(names('used', 600));
+  for (let step = 0; step < 400; step++) {
+    await write(unique(20 + Math.floor(step / 4)));
+    await client.pipeline(names('used', 30, (step % 20) * 30).map((key) => [command, key, ...args]));
+  }
+  const lengths = await client.pipeline(names('used', 600).map((key) => ['GETRANGE', key, 0, 0]));
+  expect(lengths.filter((first) => first === 'x').length).toBeGreaterThan(400);
+});
+
+test('large sets that are only added to outlast small values that are read', async () => {
+  await reset();
+  let step = 0;
+  await cycle(async (keys) => {
+    await read(keys('page'), 100);
+    await client.send('SADD', `tag${step++ % 8}`, ...unique(20));
+  });
+  expect(await client.pipeline(names('tag', 8).map((tag) => ['SCARD', tag]))).toEqual(Array(8).fill(400));
+});
 
 test('of keys that are read equally often, it keeps the small ones', async () => {
   await reset();

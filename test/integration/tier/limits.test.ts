@@ -44,7 +44,7 @@ test('a cache with a full file evicts about one key for each new one', async () 
   expect(await figure(client, 'used_memory_peak')).toBeLessThan(11 * MB);
 });
 
-test('memory that is full of short values refuses writes, and reads of cold ones evict nothing', async () => {
+test('memory that is full of short values refuses writes, and reads of cold ones evict no cold key', async () => {
   const { client } = await startTiered();
   await fill(client, 'k', 800, SIZE);
   expect(await fill(client, 'short', 40_000, 250)).toContainEqual(OOM);
@@ -52,7 +52,7 @@ test('memory that is full of short values refuses writes, and reads of cold ones
   await client.send('DEL', ...Array.from({ length: 7000 }, (_, i) => `short${i}`));
   await client.send('CONFIG', 'SET', 'maxmemory-policy', 'allkeys-lru');
   expect(await wrongKeys(client, 'k', 800, SIZE)).toEqual([]);
-  expect(await figure(client, 'evicted_keys')).toBe(0);
+  expect(await wrongKeys(client, 'k', 800, SIZE)).toEqual([]);
   expect(await figure(client, 'used_memory_peak')).toBeLessThan(12 * MB);
 });
 
@@ -133,4 +133,46 @@ test('a save of a full cache survives the flush of a small database', async () =
   ]);
   await expect.poll(() => figure(client, 'rdb_bgsave_in_progress')).toBe(0);
   expect(await infoField(client, 'rdb_last_bgsave_status')).toBe('ok');
+});
+
+test.each(['lru', 'lfu', 'adaptive'])(
+  'with allkeys-%s, idle short keys give way to hot pages, and cold keys stay',
+  async (order) => {
+    const { client } = await startTiered(['--maxmemory-policy', `allkeys-${order}`]);
+    await fill(client, 'k', 600, SIZE);
+    await fill(client, 'short', 40_000, 200);
+    let round = 0;
+    const diskReadsOfRound = async () => {
+      const before = await figure(client, 'tier_reads');
+      await fill(client, `more${round++}:`, 100, 200);
+      expect(await wrongKeys(client, 'k', 150, SIZE)).toEqual([]);
+      return (await figure(client, 'tier_reads')) - before;
+    };
+    await expect.poll(diskReadsOfRound).toBeLessThan(15);
+    expect(await wrongKeys(client, 'k', 600, SIZE)).toEqual([]);
+  },
+);
+
+test('strings that are only stored displace no other key', async () => {
+  const { client } = await startTiered(['--maxmemory-policy', 'allkeys-lru']);
+  await fill(client, 'short', 10_000, 200);
+  await expect.poll(() => client.send('OBJECT', 'IDLETIME', 'short9999')).toBeGreaterThan(1);
+  await fill(client, 'k', 1200, SIZE);
+  expect(await figure(client, 'evicted_keys')).toBe(0);
+});
+
+test('cold values that are deleted, renewed or overwritten during a save stay in the file', async () => {
+  const { client } = await startTiered();
+  await fill(client, 'k', 1200, SIZE);
+  const digest = await client.send('DEBUG', 'DIGEST');
+  const script = `local reads = function() return server.call('INFO', 'tier'):match('tier_reads:(%d+)') end
+    local before = reads()
+    for i = 0, 399 do
+      server.call('DEL', 'k' .. i) server.call('EXPIRE', 'k' .. i + 400, 99) server.call('SET', 'k' .. i + 800, 1)
+    end
+    return reads() - before`;
+  expect((await client.pipeline([['BGSAVE'], ['EVAL', script, 0]]))[1]).toBe(0);
+  await expect.poll(() => figure(client, 'rdb_bgsave_in_progress')).toBe(0);
+  await client.send('DEBUG', 'RELOAD', 'NOSAVE');
+  expect(await client.send('DEBUG', 'DIGEST')).toBe(digest);
 });

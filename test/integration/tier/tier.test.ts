@@ -52,13 +52,7 @@ test.each([
 
 test('CONFIG SET refuses what the start does', async () => {
   const { client } = await startTiered();
-  for (const change of [
-    'maxmemory 0',
-    'maxmemory 1gb',
-    'maxmemory-policy allkeys-adaptive',
-    'repl-diskless-load swapdb',
-    'tier-size 1gb',
-  ])
+  for (const change of ['maxmemory 0', 'maxmemory 1gb', 'repl-diskless-load swapdb', 'tier-size 1gb'])
     expect(await client.send('CONFIG', 'SET', ...change.split(' '))).toMatchObject({
       message: expect.stringContaining('tier-'),
     });

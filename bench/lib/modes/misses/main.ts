@@ -15,6 +15,7 @@ import {
 import { linePlot } from '../../report/line-plot.js';
 import { infoField } from '../../servers/resp.js';
 import { BenchServer, type ServerProgram } from '../../servers/server.js';
+import { applicationBench } from './application-bench.js';
 import { BATCH, type Misses, replay } from './replay.js';
 import { generatedTraces, readTrace, type Trace } from './traces.js';
 
@@ -109,10 +110,14 @@ export async function missesBench(
   files: readonly string[],
 ): Promise<void> {
   const { folder, keys, only, seconds } = settings;
-  const traces = named(
-    files.length > 0 ? files.map((file) => readTrace(file, keys)) : generatedTraces(),
+  const application = { name: 'application' };
+  const chosen = named<Trace | typeof application>(
+    files.length > 0 ? files.map((file) => readTrace(file, keys)) : [...generatedTraces(), application],
     only,
   );
+  if (chosen.includes(application)) await applicationBench(settings);
+  const traces = chosen.filter((load) => 'requests' in load);
+  if (traces.length === 0) return;
   const programs = [...settings.programs, ...(redis ? [redis] : [])];
   const sides = programs.flatMap((program) =>
     (program.id === 'kvasir' ? ['adaptive', 'lru'] : ['lru', 'lfu']).map((policy) => ({ program, policy })),

@@ -18,7 +18,7 @@ const GENERATED = { requests: 150_000, keys: 40_000, exponent: 0.9 };
 const MAX_GENERATED_SIZE = 65_536;
 
 /** Park and Miller's generator, between 0 and 1 exclusive. */
-function uniform(seed: number): () => number {
+export function uniform(seed: number): () => number {
   let state = seed;
   return () => {
     state = (state * 48_271) % 2_147_483_647;

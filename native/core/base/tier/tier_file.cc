@@ -1,10 +1,12 @@
 #include "base/tier/tier_file.h"
 
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
 
 #include <algorithm>
 #include <cinttypes>
+#include <span>
 
 #include "base/hashing/xxh3.h"
 #include "base/system/clock.h"
@@ -33,6 +35,22 @@ class WaitTimer {
   const uint64_t began_us_ = mono_us();
 };
 
+// On btrfs each write would otherwise need new space. It works only on an empty file, and other file systems
+// refuse it.
+void disable_copy_on_write(int fd) {
+  // FS_IOC_GETFLAGS, FS_IOC_SETFLAGS and FS_NOCOW_FL, for which musl has no header.
+  constexpr long kGetFlags = 0x80086601, kSetFlags = 0x40086602, kNoCopyOnWrite = 0x00800000;
+  long flags = 0;
+  if (syscall(SYS_ioctl, long{fd}, kGetFlags, &flags) != 0) return;
+  flags |= kNoCopyOnWrite;
+  syscall(SYS_ioctl, long{fd}, kSetFlags, &flags);
+}
+
+long read_without_waiting(int fd, std::span<char> out, uint64_t offset) {
+  const iovec into{out.data(), out.size()};
+  return syscall(SYS_preadv2, long{fd}, &into, 1L, offset, 0L, kReadWithoutWaiting);
+}
+
 [[noreturn]] void stop_for_lost_records(const char* problem, uint64_t offset) {
   report_crash_cause("The file in tier-dir has lost data at offset %" PRIu64
                      ": %s. The server stops without saving. Check that disk before you restart it.",
@@ -45,6 +63,7 @@ class WaitTimer {
 std::shared_ptr<TierFile> TierFile::create(const std::string& directory, uint64_t size) {
   const int fd = open_unnamed_file(directory);
   if (fd < 0) return nullptr;
+  disable_copy_on_write(fd);
   if (fallocate(fd, 0, 0, static_cast<off_t>(size)) != 0) {
     const int error = errno;
     ::close(fd);
@@ -61,6 +80,16 @@ TierFile::TierFile(int fd, size_t regions) : fd_(fd), regions_(regions), tail_(k
 }
 
 TierFile::~TierFile() { ::close(fd_); }
+
+bool TierFile::can_probe_cache() const {
+  char byte[1];
+  return read_without_waiting(fd_, byte, 0) >= 0 || errno == EAGAIN;
+}
+
+bool TierFile::is_space_reserved() const {
+  struct stat file {};
+  return fstat(fd_, &file) == 0 && file.st_blocks * 512 >= file.st_size;
+}
 
 // Covers the offset and the generation, so that a misplaced or stale block does not pass.
 uint32_t TierFile::checksum(Slice value, uint64_t offset) const {
@@ -215,8 +244,7 @@ bool TierFile::prefetch(ColdRef ref) {
   const WaitTimer timer(&stats.wait_us);
   const size_t size = record_bytes(ref.size());
   if (probed_.size() < size) probed_.resize(size);
-  const iovec into{probed_.data(), size};
-  const long got = syscall(SYS_preadv2, long{fd_}, &into, 1L, ref.offset(), 0L, kReadWithoutWaiting);
+  const long got = read_without_waiting(fd_, {probed_.data(), size}, ref.offset());
   if (got == static_cast<long>(size)) return false;
   const bool is_missing = got >= 0 || errno == EAGAIN;
   posix_fadvise(fd_, static_cast<off_t>(ref.offset()), static_cast<off_t>(size), POSIX_FADV_WILLNEED);

@@ -387,7 +387,7 @@ void Sort::store() {
   }
   list_settle(list, limits);
   if (propagate_result) propagate_list(call_, k.key, list);
-  KeyWriter key = write_key(call_, k, Lookup::kUpsert);
+  KeyWriter key = write_key(call_, k, Lookup::kReplace);
   if (key.exists() && key.entry()->type() == Type::kList) key.wake_blocked();
   key.set(Entry::make_collection(k.key, Type::kList, list));
   key.changed(kNotifyList, "sortstore", n);

@@ -198,7 +198,7 @@ class RedisMultiSet {
 void redis_set_command(const Call& call) {
   SetOptions options;
   if (!parse_set_options(call, &options)) return;
-  KeyWriter key = write_key(call, 1);
+  KeyWriter key = write_key(call, 1, is_root(call, call.arg(2)) ? Lookup::kOverwrite : Lookup::kWrite);
   Parsed parsed;
   if (!check_document(call, key.entry()) || !value_arg(call, 3, &parsed, options.array_width)) return;
   if (!key.exists() && options.only == Existence::kExisting) return call.reply().null();

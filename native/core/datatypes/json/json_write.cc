@@ -25,10 +25,11 @@ void json_set_command(Call& call) {
   const bool nx = call.argc() == 5 && equals_nocase(call.arg(4), "nx");
   const bool xx = call.argc() == 5 && equals_nocase(call.arg(4), "xx");
   if (call.argc() == 5 && !nx && !xx) return call.reply().error("SYNTAXERR Command syntax error");
-  KeyWriter key = write_key(call, 1);
+  const bool sets_root = is_root(call, call.arg(2));
+  KeyWriter key = write_key(call, 1, sets_root ? Lookup::kOverwrite : Lookup::kWrite);
   if (!check_document(call, key.entry())) return;
   Parsed parsed;
-  if (is_root(call, call.arg(2))) {
+  if (sets_root) {
     // A replayed NX already succeeded on the originating server. The key can still exist here, because Kvasir
     // 0.2 applied Redis's writes in this dialect, and kept a document that Redis had deleted as empty.
     const bool overrides_nx = nx && key.exists() && is_replayed(call);

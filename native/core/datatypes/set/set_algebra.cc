@@ -46,7 +46,7 @@ void store_set(const Call& call, const Collection& c, const char* event) {
   const KeyRef k = call.key(1);
   const size_t n = set_size(c);
   if (n > 0) {
-    KeyWriter key = write_key(call, k, Lookup::kUpsert);
+    KeyWriter key = write_key(call, k, Lookup::kReplace);
     key.set(Entry::make_collection(k.key, Type::kSet, c));
     key.changed(kNotifySet, event);
   } else {

@@ -155,7 +155,7 @@ void bitop_command(Call& call) {
   if (propagate_result)
     propagate_string(call, target.key,
                      result->embedded() ? result->embedded_value() : result->buffer()->slice());
-  KeyWriter key = write_key(call, target, Lookup::kUpsert);
+  KeyWriter key = write_key(call, target, Lookup::kReplace);
   key.set(result);
   key.changed(kNotifyString, "set");
   call.reply().integer(static_cast<int64_t>(size));

@@ -117,7 +117,7 @@ void set_generic(Call& call, int value_arg, const SetOptions& options, int64_t d
     if (old != nullptr && old->type() != Type::kString) return call.wrong_type();
   }
 
-  KeyWriter key = write_key(call, k);
+  KeyWriter key = write_key(call, k, options.has(kOptNx) ? Lookup::kWrite : Lookup::kOverwrite);
   const bool found = key.exists();
   bool set = !options.has(found ? kOptNx : kOptXx);
   if (set && options.has(kOptAnyComparison) && !compare_string(call, key.entry(), options, &set)) return;
@@ -152,7 +152,7 @@ void set_generic(Call& call, int value_arg, const SetOptions& options, int64_t d
 }
 
 [[gnu::always_inline]] inline void overwrite_string(const Call& call, const KeyRef& k, int value_arg) {
-  KeyWriter key = write_key(call, k, Lookup::kUpsert);
+  KeyWriter key = write_key(call, k, Lookup::kReplace);
   store_string(call, key, value_arg);
   key.changed(kNotifyString, "set");
 }
@@ -161,7 +161,7 @@ void set_generic(Call& call, int value_arg, const SetOptions& options, int64_t d
 void set_until(Call& call, int value_arg, const SetOptions& options, int64_t deadline_ms) {
   if (deadline_is_past(call, deadline_ms))
     return set_generic(call, value_arg, options, deadline_ms, SetReply::kStatus);
-  KeyWriter key = write_key(call, call.key(1), Lookup::kUpsert);
+  KeyWriter key = write_key(call, call.key(1), Lookup::kReplace);
   store_string(call, key, value_arg, deadline_ms);
   key.changed(kNotifyString, "set");
   key.add_event(kNotifyGeneric, "expire");
@@ -299,7 +299,7 @@ void msetex_command(Call& call) {
   const bool keep = options.has(kOptKeepTtl);
   // A deadline in the past is stored too, and takes effect at the next lookup.
   for_each_key(call, 2, end, 2, [&](int arg, const KeyRef& k) {
-    KeyWriter key = write_key(call, k, Lookup::kUpsert);
+    KeyWriter key = write_key(call, k, Lookup::kReplace);
     store_string(call, key, arg + 1, keep ? key.expire_ms() : deadline_ms);
     key.changed(kNotifyString, "set");
     if (expires) key.add_event(kNotifyGeneric, "expire");

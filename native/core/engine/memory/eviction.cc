@@ -18,6 +18,7 @@
 #include "keyspace/key_writer.h"
 #include "keyspace/lazyfree.h"
 #include "keyspace/memory.h"
+#include "keyspace/tier/cold_values.h"
 #include "keyspace/value.h"
 #include "replog/replication_log.h"
 #include "search/index/catalog.h"
@@ -47,7 +48,13 @@ uint64_t time_limit_us(int64_t tenacity) {
 
 }  // namespace
 
-Eviction::Eviction(Core* core, const Parts& parts) : core_(*core), parts_(parts), sampler_(&core->keyspace) {}
+Eviction::Eviction(Core* core, const Parts& parts)
+    : core_(*core),
+      parts_(parts),
+      sampler_(&core->keyspace),
+      resident_sampler_(&core->keyspace, [](const Entry& e) { return !e.is_cold(); }),
+      immovable_sampler_(&core->keyspace,
+                         [](const Entry& e) { return !e.is_cold() && tierable_bytes(e) == 0; }) {}
 
 // Decides the column "Counts against maxmemory" of docs/reference/memory.md.
 //
@@ -153,11 +160,42 @@ EvictResult Eviction::run_slice(uint64_t clients_us) {
   return run_for({.at_least_us = clients_us, .even_if_behind = true});
 }
 
+bool Eviction::is_suspended() const {
+  return core_.is_loading() || (core_.is_replica() && core_.settings.replica_ignore_maxmemory) ||
+         core_.pauses.scope() != PauseScope::kNone || core_.cannot_commit();
+}
+
+bool Eviction::pick(EvictionSampler& sampler) {
+  return sampler.pick(core_.settings.eviction, static_cast<size_t>(core_.settings.maxmemory_samples), &pick_);
+}
+
+bool Eviction::pick_resident_first() {
+  // A search that fails costs about as much as so many picks.
+  constexpr size_t kPicksPerFailedSearch = 64;
+  if (picks_of_any_key_ == 0) {
+    if (pick(resident_sampler_)) return true;
+    picks_of_any_key_ = kPicksPerFailedSearch;
+  }
+  picks_of_any_key_--;
+  return pick(sampler_);
+}
+
+void Eviction::evict_crowding_keys(uint64_t clients_us) {
+  Tier& tier = *parts_.tier;
+  if (bytes_over_limit() == 0 || is_suspended() || core_.keyspace.import_mode || !tier.is_crowded()) return;
+  if (core_.keyspace.snapshots().measure_retained()) return;
+  const uint64_t began_us = mono_us();
+  const uint64_t limit_us = std::max(time_limit_us(core_.settings.maxmemory_eviction_tenacity), clients_us);
+  while (tier.is_crowded() && lazyfree_stats().pending == 0 && bytes_over_limit() > 0 &&
+         mono_us() - began_us <= limit_us) {
+    if (!pick(immovable_sampler_) || !tier.is_idler_than_strings(*pick_.db->find(pick_.ref()))) return;
+    tier.note_displaced(static_cast<size_t>(std::max<int64_t>(evict_key(pick_, false), 0)));
+  }
+}
+
 EvictResult Eviction::run_for(Budget budget) {
   const Tier::State tier = parts_.tier == nullptr ? Tier::State::kExhausted : parts_.tier->make_room();
-  // Ignore the limit: the primary decides what to evict, or the data must not change now.
-  if (core_.is_loading() || (core_.is_replica() && core_.settings.replica_ignore_maxmemory) ||
-      core_.pauses.scope() != PauseScope::kNone || core_.cannot_commit()) {
+  if (is_suspended()) {
     running_ = false;
     backlog_ = {};
     return EvictResult::kOk;
@@ -202,10 +240,10 @@ EvictResult Eviction::reduce(size_t over, Budget budget) {
 }
 
 EvictResult Eviction::evict(size_t bytes, uint64_t limit_us) {
-  const Settings& settings = core_.settings;
   const uint64_t began_us = mono_us();
   backlog_.is_out_of_time = false;
   const bool frees_file = parts_.tier != nullptr && parts_.tier->state() == Tier::State::kFull;
+  const bool spares_cold = parts_.tier != nullptr && !parts_.tier->may_evict_cold_keys();
   // Counts only memory freed in the keyspace. Propagation and invalidations may allocate more than a deletion
   // frees, but that memory is temporary.
   for (size_t keys = 0, freed = 0; freed < bytes;) {
@@ -213,16 +251,19 @@ EvictResult Eviction::evict(size_t bytes, uint64_t limit_us) {
     const bool waits = await_frees();
     if (excess() == 0) break;
     if (waits) return EvictResult::kRunning;
-    if (!sampler_.pick(settings.eviction, static_cast<size_t>(settings.maxmemory_samples), &pick_)) {
+    if (!(spares_cold ? pick_resident_first() : pick(sampler_))) {
       backlog_.growth.lower_to_limit();
       return EvictResult::kFail;
     }
-    const auto key_bytes = static_cast<size_t>(std::max<int64_t>(evict_key(pick_, frees_file), 0));
+    // A forced tier also moves strings that take no less memory when they are cold.
+    const bool may_move = parts_.tier != nullptr && !frees_file && !parts_.tier->is_forced();
+    size_t key_bytes = may_move ? parts_.tier->move_key(*pick_.db, pick_.ref()) : 0;
+    if (key_bytes == 0) key_bytes = static_cast<size_t>(std::max<int64_t>(evict_key(pick_, frees_file), 0));
     freed += key_bytes;
     if (core_.keyspace.adaptive != nullptr) core_.keyspace.adaptive->on_evicted(key_bytes);
     backlog_.due_bytes -= std::min(backlog_.due_bytes, key_bytes);
     backlog_.growth.note_evicted(key_bytes);
-    const bool is_check_due = ++keys % kKeysPerCheck == 0 || core_.keyspace.changes_may_be_slow();
+    const bool is_check_due = ++keys % kKeysPerCheck == 0 || may_move || core_.keyspace.changes_may_be_slow();
     if (is_check_due && mono_us() - began_us > limit_us) {
       backlog_.is_out_of_time = true;
       return EvictResult::kRunning;

@@ -59,6 +59,8 @@ class Eviction {
   EvictResult run(bool urgent = false);
   // The slice at the end of a turn in which clients took `clients_us`.
   EvictResult run_slice(uint64_t clients_us);
+  // With a tier: evicts the idle keys that cannot move, if they crowd out strings. Precedes the sweep.
+  void evict_crowding_keys(uint64_t clients_us);
   // Whether a request that may allocate, and holds `input` bytes, may run. To be called after run().
   bool admit_growth(size_t input);
   // True once when the requests that admit_growth() has refused should be tried again.
@@ -117,6 +119,11 @@ class Eviction {
   // Takes the current excess, and evicts keys for what other means cannot free.
   EvictResult reduce(size_t over, Budget budget);
   EvictResult evict(size_t bytes, uint64_t limit_us);
+  // The primary decides what to evict, or the data must not change now.
+  [[nodiscard]] bool is_suspended() const;
+  // Sets pick_. Returns false if there is no candidate.
+  bool pick(EvictionSampler& sampler);
+  bool pick_resident_first();
   // Whether eviction must wait for the background thread. Begins or ends that wait.
   bool await_frees();
   // Returns the bytes freed in the keyspace and in search indexes, or in a tier's full file.
@@ -126,6 +133,8 @@ class Eviction {
   Core& core_;
   const Parts parts_;
   EvictionSampler sampler_;
+  EvictionSampler resident_sampler_, immovable_sampler_;  // with a tier
+  size_t picks_of_any_key_ = 0;                           // left, after no resident key was found
   EvictionSampler::Pick pick_;
   bool running_ = false;
   Backlog backlog_;

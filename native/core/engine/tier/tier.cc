@@ -6,6 +6,7 @@
 
 #include "commands/memory_room.h"
 #include "engine/memory/eviction.h"
+#include "keyspace/adaptive/adaptive_policy.h"
 #include "keyspace/lazyfree.h"
 #include "state/core.h"
 #include "state/requests/command_keys.h"
@@ -15,17 +16,15 @@ namespace kvasir {
 namespace {
 
 constexpr uint64_t kTierSliceUs = 250, kMaxTierSliceUs = 10'000;
-// These are shares of maxmemory. Above the first, requests move what they owe however long that takes.
-constexpr size_t kUrgentShare = 8;
-// With fewer resident strings, the sweep would move the hot ones again and again.
-constexpr size_t kMinMovableShare = 10;
-// Above the default of maxmemory-clients, which one reply can exceed.
-constexpr size_t kExemptBuffersShare = 3;
-constexpr size_t kMovedPerSampleShare = 16;
-// A rest lasts so many times as long as the lap before it.
-constexpr uint64_t kRestPerLap = 20, kMinRestUs = 10'000, kMaxRestUs = 10'000'000;
-// Flushed keys that take less of a full file are not worth a failed snapshot.
-constexpr size_t kFlushedShare = 16;
+// The cron goes on with the lap if the tier is not ok, so that a change is noticed without requests paying
+// for it.
+constexpr uint64_t kCronSliceUs = 2000;
+// Of maxmemory.
+constexpr size_t kDisplacedPerSamplePercent = 6;
+// Deleted keys that take less of a full file are not worth a snapshot.
+constexpr size_t kDeletedPercent = 6;
+// The rest of the resident strings is taken to be in use.
+constexpr size_t kRoomPercent = 75;
 constexpr int64_t kTierWarningSeconds = 60;
 
 const char* describe_problem(Tier::State state) {
@@ -52,58 +51,43 @@ Tier::Tier(Core* core, const Eviction* eviction, bool is_forced)
 
 size_t Tier::maxmemory() const { return static_cast<size_t>(core_.settings.maxmemory); }
 
-Tier::State Tier::state() const {
-  if (file_.write_error() != 0) return State::kWriteError;
-  if (file_.room() <= eviction_.bytes_over_limit()) return State::kFull;
-  if (phase_ == Phase::kMoving) return State::kOk;
-  return file_.has_free_region() ? State::kExhausted : State::kFull;
-}
-
-size_t Tier::exempt_bytes() const {
-  if (phase_ == Phase::kMoving) return file_.room();
-  // Evicting a cold key frees only its entry, so a passing peak of buffers would cost most of the data.
-  const size_t buffers = std::min(buffer_bytes_, maxmemory() / kExemptBuffersShare);
-  return std::min(file_.room(), loaded_excess_ + buffers);
-}
-
-bool Tier::can_sweep() const {
-  return file_.write_error() == 0 && !file_.is_full() && phase_ != Phase::kResting;
-}
-
 bool Tier::cannot_refuse_writes() const {
   return core_.is_loading() || (core_.is_replica() && core_.settings.replica_ignore_maxmemory);
 }
 
-size_t Tier::observe() {
+TierPlanner::Reading Tier::read() const {
+  return {.limit = maxmemory(),
+          .over = eviction_.bytes_over_limit(),
+          .unused = maxmemory() - std::min(maxmemory(), used_memory()),
+          .client_buffers = buffer_bytes_,
+          .file_room = file_.room(),
+          .has_free_region = file_.has_free_region(),
+          .has_write_error = file_.write_error() != 0,
+          .evicts = core_.settings.eviction.order != EvictionOrder::kNone && !cannot_refuse_writes()};
+}
+
+TierPlanner::Reading Tier::report() {
   buffer_bytes_ = std::max(buffer_bytes_, core_.client_memory.limited_bytes());
-  const size_t over = eviction_.bytes_over_limit();
-  // Leaves out large hash tables, whose growth is too much for one request to pay.
-  const size_t memory = mem_used();
-  owed_bytes_ = std::min(over, owed_bytes_ + memory - std::min(memory, std::exchange(seen_memory_, memory)));
-  loaded_excess_ = std::min<size_t>(
-      over, loaded_excess_ + file_.loaded_bytes() - std::exchange(seen_loaded_bytes_, file_.loaded_bytes()));
-  if (phase_ == Phase::kMoving) return over;
-  const size_t enough = maxmemory() / kMinMovableShare;
-  exhausted_excess_ = std::min(exhausted_excess_, over);
-  if (used_memory() + enough < maxmemory() || over > exhausted_excess_ + enough) {
-    phase_ = Phase::kMoving;
-  } else if (phase_ == Phase::kResting && over > 0 && mono_us() >= rest_until_us_) {
-    phase_ = Phase::kChecking;
-    sweep(over, mono_us() + kTierSliceUs);
-    return eviction_.bytes_over_limit();
-  }
-  return over;
+  planner_.note_loaded(file_.loaded_bytes() - std::exchange(seen_loaded_bytes_, file_.loaded_bytes()));
+  const TierPlanner::Reading now = read();
+  planner_.observe(now);
+  return now;
 }
 
 Tier::State Tier::make_room() {
-  const size_t over = observe();
-  if (over == 0) return State::kOk;
-  const bool is_urgent = over > maxmemory() / kUrgentShare;
-  if (owed_bytes_ > 0 && phase_ == Phase::kMoving && (is_urgent || over > growth_margin(maxmemory())))
-    sweep(owed_bytes_, is_urgent ? UINT64_MAX : mono_us() + kTierSliceUs);
-  if (state() == State::kOk) return State::kOk;
+  TierPlanner::Reading now = report();
+  // Leaves out large hash tables, whose growth is too much for one request to pay.
+  const size_t memory = mem_used();
+  const size_t added = memory - std::min(memory, std::exchange(seen_memory_, memory));
+  if (now.over == 0) return State::kOk;
+  const bool is_urgent = TierPlanner::is_urgent(now);
+  if (const TierPlanner::Work work = planner_.work_of_request(now, added); work.bytes > 0) {
+    sweep(work, work.keys > 0 ? UINT64_MAX : mono_us() + kTierSliceUs);
+    now = report();
+  }
+  if (planner_.state(now) == State::kOk) return State::kOk;
   if (state() == State::kFull &&
-      core_.keyspace.snapshots().give_up_cold_values(file_.capacity() / kFlushedShare))
+      core_.keyspace.snapshots().give_up_cold_values(file_.capacity() / 100 * kDeletedPercent))
     has_failed_snapshot_ = true;
   if (state() != State::kWriteError && lazyfree_stats().pending > 0) {
     if (!is_urgent) return State::kOk;
@@ -114,7 +98,7 @@ Tier::State Tier::make_room() {
 }
 
 void Tier::await_frees() {
-  while (lazyfree_stats().pending > 0 && observe() > 0 && state() != State::kOk) {
+  while (lazyfree_stats().pending > 0 && report().over > 0 && state() != State::kOk) {
     usleep(kTierSliceUs);
     mem_collect();
   }
@@ -125,8 +109,8 @@ void Tier::enforce_ceiling() {
     return maxmemory() + eviction_.bytes_over_limit() > process_ceiling(core_.settings);
   };
   if ((!cannot_refuse_writes() && state() != State::kWriteError) || !is_reached()) return;
-  phase_ = Phase::kMoving;
-  sweep(eviction_.bytes_over_limit(), UINT64_MAX);
+  // The first lap may have passed strings already.
+  for (int lap = 0; lap < 2 && is_reached(); lap++) sweep({eviction_.bytes_over_limit()}, UINT64_MAX);
   if (state() == State::kOk || !is_reached()) return;
   report_crash_cause("%s The server has run out of memory, and stops without saving.",
                      describe_problem(state()));
@@ -134,57 +118,46 @@ void Tier::enforce_ceiling() {
 }
 
 void Tier::sample() {
-  movable_bytes_ = sweep_.sample();
+  const MemoryShares shares = sweep_.sample();
+  planner_.note_sample(read(), shares);
   sampled_at_ = core_.keyspace.lru_clock;
-  moved_since_sample_ = 0;
-  MemoryAccount::current().tier_room = std::min({movable_bytes_, file_.room(), maxmemory()}) / 4 * 3;
+  displaced_since_sample_ = 0;
+  MemoryAccount::current().tier_room =
+      std::min({shares.movable, file_.room(), maxmemory()}) / 100 * kRoomPercent;
 }
 
-void Tier::sweep(size_t bytes, uint64_t until_us) {
-  size_t moved = 0;
-  for (uint64_t now_us = mono_us(); can_sweep();) {
-    if (sampled_at_ != core_.keyspace.lru_clock || moved_since_sample_ > maxmemory() / kMovedPerSampleShare)
-      sample();
-    const TierSweep::Step step = sweep_.step(bytes - moved);
+void Tier::note_displaced(size_t bytes) {
+  planner_.note_displaced(read(), bytes);
+  displaced_since_sample_ += bytes;
+  if (core_.keyspace.adaptive != nullptr) core_.keyspace.adaptive->on_evicted(bytes);
+  if (displaced_since_sample_ > maxmemory() / 100 * kDisplacedPerSamplePercent) sample();
+}
+
+void Tier::sweep(TierPlanner::Work work, uint64_t until_us) {
+  if (sampled_at_ != core_.keyspace.lru_clock) sample();
+  for (size_t moved = 0, visited = 0; file_.write_error() == 0 && !file_.is_full();) {
+    if (!sweep_.is_in_lap()) planner_.begin_lap(read());
+    const bool takes_any = planner_.are_strings_scarce() || (work.keys > 0 && visited > work.keys / 2);
+    const TierSweep::Step step = sweep_.step(work.bytes - moved, takes_any);
     moved += step.moved_bytes;
-    moved_since_sample_ += step.moved_bytes;
-    const uint64_t began_us = std::exchange(now_us, mono_us());
-    lap_us_ += now_us - began_us;
-    if (sweep_.lap().met_bytes > maxmemory() / kMinMovableShare && file_.has_free_region())
-      phase_ = Phase::kMoving;
-    if (step.ends_lap) end_lap();
-    if (now_us >= until_us || (bytes == 0 ? phase_ != Phase::kChecking : moved >= bytes)) break;
+    visited += step.visited_keys;
+    note_displaced(step.moved_bytes);
+    if (step.ends_lap) {
+      sample();
+      planner_.end_lap(read(), sweep_.lap());
+      if (!wants_time()) break;
+    }
+    if ((moved > 0 && moved >= work.bytes) || (work.keys > 0 && visited >= work.keys) ||
+        mono_us() >= until_us)
+      break;
   }
-  owed_bytes_ -= std::min(owed_bytes_, moved);
-  const size_t before = std::exchange(seen_memory_, mem_used());
-  const size_t freed = before - std::min(before, seen_memory_);
-  loaded_excess_ -= std::min(loaded_excess_, std::max(moved, freed));
-}
-
-void Tier::end_lap() {
-  const TierSweep::Lap& lap = sweep_.lap();
-  const uint64_t lap_us = std::exchange(lap_us_, 0);
-  const size_t enough = maxmemory() / kMinMovableShare;
-  // The lap may have begun long ago, on other data.
-  sample();
-  const bool has_work = lap.met_bytes > enough || (phase_ == Phase::kMoving && movable_bytes_ > 2 * enough);
-  if (has_work && (lap.written_bytes > 0 || file_.has_free_region())) return;
-  if (phase_ == Phase::kMoving) exhausted_excess_ = eviction_.bytes_over_limit();
-  phase_ = Phase::kResting;
-  rest_until_us_ = mono_us() + std::clamp(kRestPerLap * lap_us, kMinRestUs, kMaxRestUs);
-  // Loaded values may have been deleted since.
-  loaded_excess_ = std::min(loaded_excess_, 2 * std::max(lap.met_bytes, movable_bytes_));
-}
-
-bool Tier::wants_time() const {
-  return can_sweep() && (phase_ == Phase::kChecking || eviction_.bytes_over_limit() > 0);
+  seen_memory_ = mem_used();
 }
 
 void Tier::run_slice(uint64_t clients_us) {
   buffer_bytes_ = 0;
-  const size_t over = observe();
-  if (over > 0 || phase_ == Phase::kChecking)
-    sweep(over, mono_us() + std::clamp(clients_us, kTierSliceUs, kMaxTierSliceUs));
+  if (const size_t bytes = planner_.bytes_to_move(report()); bytes > 0)
+    sweep({bytes}, mono_us() + std::clamp(clients_us, kTierSliceUs, kMaxTierSliceUs));
 }
 
 void Tier::after_command(int db, const Command& command, std::span<const Slice> argv) {
@@ -204,8 +177,13 @@ void Tier::cron() {
     core_.log(
         LogLevel::kWarning,
         "A snapshot was given up, because the deleted keys that it still needed filled the tier's file.");
-  const bool evicts = core_.settings.eviction.order != EvictionOrder::kNone && !cannot_refuse_writes();
-  const bool is_stuck = observe() > 0 && state() != State::kOk && !evicts;
+  const TierPlanner::Reading now = report();
+  // An idle cache has nothing new to find.
+  const bool has_changed =
+      std::exchange(seen_evictions_, core_.keyspace.stats.evicted) != core_.keyspace.stats.evicted;
+  if ((now.over > 0 || has_changed) && (state() != State::kOk || is_crowded()))
+    sweep({has_changed ? 0 : now.over}, mono_us() + kCronSliceUs);
+  const bool is_stuck = report().over > 0 && state() != State::kOk && !now.evicts;
   if ((!is_stuck && state() != State::kWriteError) || core_.mono_s < next_warning_s_) return;
   next_warning_s_ = core_.mono_s + kTierWarningSeconds;
   core_.log(LogLevel::kWarning, "%s (%s)", describe_problem(state()),

@@ -1,14 +1,15 @@
-// Keeps memory within maxmemory by moving strings to the tier's file, and tells Eviction when that cannot
-// help. See docs/internals/tier.md.
+// Keeps memory within maxmemory by moving strings to the tier's file, as TierPlanner decides.
+// See docs/internals/tier.md.
 //
 // Most of the work is done between turns. No request is postponed for it: one that finds memory well above
-// the limit first moves what the requests before it have added.
+// the limit first moves what the request before it has added.
 #pragma once
 
 #include <cstdint>
 #include <span>
 
 #include "base/tier/tier_file.h"
+#include "engine/tier/tier_planner.h"
 #include "keyspace/tier/tier_sweep.h"
 
 namespace kvasir {
@@ -19,12 +20,7 @@ struct Command;
 
 class Tier {
  public:
-  enum class State : uint8_t {
-    kOk,
-    kFull,        // the file cannot take the excess, so maxmemory-policy applies
-    kExhausted,   // little of the memory holds strings that can move, so maxmemory-policy applies
-    kWriteError,  // writes that may allocate are refused, and nothing is evicted
-  };
+  using State = TierPlanner::State;
 
   // Core::tier must be set. `is_forced`: see TierSweep.
   Tier(Core* core, const Eviction* eviction, bool is_forced);
@@ -33,25 +29,31 @@ class Tier {
   State make_room();
   // The slice at the end of a turn in which clients took `clients_us`.
   void run_slice(uint64_t clients_us);
-  [[nodiscard]] bool wants_time() const;
+  [[nodiscard]] bool wants_time() const { return planner_.bytes_to_move(read()) > 0; }
   void cron();
   // If the tier is forced, moves the keys of a command that has just run.
   void after_command(int db, const Command& command, std::span<const Slice> argv);
 
-  [[nodiscard]] State state() const;
+  [[nodiscard]] State state() const { return planner_.state(read()); }
   [[nodiscard]] bool is_forced() const { return sweep_.is_forced; }
-  // The memory above maxmemory that must cause no eviction: what the file can still take, but no more than
-  // loaded values and client buffers if the sweep is exhausted.
-  [[nodiscard]] size_t exempt_bytes() const;
+
+  // --- for Eviction ---
+  [[nodiscard]] size_t exempt_bytes() const { return planner_.exempt_bytes(read()); }
+  [[nodiscard]] bool is_crowded() const { return planner_.is_crowded(read()); }
+  [[nodiscard]] bool may_evict_cold_keys() const { return planner_.may_evict_cold_keys(read()); }
+  // Whether the key is used clearly less than the strings that move.
+  [[nodiscard]] bool is_idler_than_strings(const Entry& e) const { return sweep_.is_idler_than_strings(e); }
+  // Moves the key's value instead of evicting it. Returns its bytes, or 0 if it cannot move.
+  size_t move_key(Database& db, const KeyRef& k) { return sweep_.move_key(db, k); }
+  void note_displaced(size_t bytes);
 
  private:
-  // Brings the members up to date with the memory in use. Returns the bytes above maxmemory.
-  size_t observe();
-  // Until `bytes` have moved, the time is up or the sweep cannot go on. With 0, until the end of the lap.
-  void sweep(size_t bytes, uint64_t until_us);
-  [[nodiscard]] bool can_sweep() const;
+  [[nodiscard]] TierPlanner::Reading read() const;
+  // Tells the planner what has happened since the last call.
+  TierPlanner::Reading report();
+  // Until the work is done, the time is up or a lap shows that it cannot be done. With 0 bytes it only looks.
+  void sweep(TierPlanner::Work work, uint64_t until_us);
   void sample();
-  void end_lap();
   void await_frees();
   void enforce_ceiling();
   [[nodiscard]] bool cannot_refuse_writes() const;
@@ -61,22 +63,15 @@ class Tier {
   const Eviction& eviction_;
   TierFile& file_;
   TierSweep sweep_;
+  TierPlanner planner_;
 
-  size_t seen_memory_ = 0;
-  uint64_t seen_loaded_bytes_ = 0;
-  size_t owed_bytes_ = 0;     // added above maxmemory, and not moved yet
-  size_t loaded_excess_ = 0;  // loaded above maxmemory, and not made up for yet
+  size_t seen_memory_ = 0;  // after the last request or sweep
+  uint64_t seen_loaded_bytes_ = 0, seen_evictions_ = 0;
   // The peak of client buffers in this turn. Those of a closed client are freed only at its end.
   size_t buffer_bytes_ = 0;
 
   uint32_t sampled_at_ = 0;  // Keyspace::lru_clock
-  size_t moved_since_sample_ = SIZE_MAX;
-  size_t movable_bytes_ = 0;  // by the last sample
-
-  // An exhausted sweep rests between laps, which check whether it still is exhausted.
-  enum class Phase : uint8_t { kMoving, kResting, kChecking } phase_ = Phase::kMoving;
-  uint64_t lap_us_ = 0, rest_until_us_ = 0;
-  size_t exhausted_excess_ = 0;  // the lowest since the sweep became exhausted
+  size_t displaced_since_sample_ = SIZE_MAX / 2;
 
   bool has_failed_snapshot_ = false;
   int64_t retried_s_ = 0, next_warning_s_ = 0;

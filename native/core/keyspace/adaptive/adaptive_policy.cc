@@ -17,15 +17,25 @@ constexpr uint32_t kMaxTickMinutes = 60;
 constexpr size_t kEvictedPerResident = 3, kEvictedKeysShare = 50;
 constexpr size_t kMaxScoredBytes = 64 * 1024;
 constexpr size_t kTableBytesPerKey = 16;
+// For so long after its last access, a collection counts as still being added to.
+constexpr uint32_t kAccumulatingTicks = 4 * ReuseModel::kTicksPerTurnover;
 
 uint64_t hash_with_database(const Database& db, uint64_t hash) {
   return hash ^ static_cast<uint64_t>(db.id()) * 0x9e3779b97f4a7c15U;
 }
 
-size_t scored_bytes(const Entry& e) {
-  constexpr size_t kMaxMeasuredEffort = 1024, kMeasuredElements = 4;
-  if (value_free_effort(e) > kMaxMeasuredEffort) return kMaxScoredBytes;
-  return std::min(value_bytes(e, kMeasuredElements) + kTableBytesPerKey, kMaxScoredBytes);
+// Tags, indexes and queues are built up element by element, and no miss brings them back. A small hash is
+// taken for a cached object.
+bool is_accumulated(const Entry& e) {
+  if (e.type() == Type::kHash)
+    return e.encoding() == Encoding::kHashtable && hash_size(e.collection()) > kPackedTableFields;
+  return e.type() == Type::kSet || e.type() == Type::kZset || e.type() == Type::kList ||
+         e.type() == Type::kStream;
+}
+
+size_t scored_bytes(const Entry& e, uint32_t age) {
+  if (age < kAccumulatingTicks && is_accumulated(e)) return kTableBytesPerKey;
+  return std::min(value_rough_bytes(e) + e.cold_bytes() + kTableBytesPerKey, kMaxScoredBytes);
 }
 
 }  // namespace
@@ -111,6 +121,8 @@ void AdaptivePolicy::on_miss(const Database& db, uint64_t hash) {
 void AdaptivePolicy::on_add(const Database& db, uint64_t hash, Entry* e) {
   keys_left_--;
   tick_if_due();
+  // Adding to a collection would have been a hit, had the key not been evicted.
+  if (is_accumulated(*e)) on_miss(db, hash);
   uint32_t key_class = 0;
   if (EvictedKey* const key = evicted_.find(hash_with_database(db, hash))) {
     key_class = ReuseModel::class_after_write(key->key_class, age_of(*key));
@@ -160,7 +172,7 @@ uint64_t AdaptivePolicy::score(const Entry& e) const {
   const uint32_t age = age_of(e);
   if (age < ReuseModel::kRecentTicks || !model_.is_trained()) return age;
   // Floats that are not negative have the order of their bits.
-  const float worth = model_.density(class_of(e), age) / static_cast<float>(scored_bytes(e));
+  const float worth = model_.density(class_of(e), age) / static_cast<float>(scored_bytes(e, age));
   return uint64_t{~std::bit_cast<uint32_t>(worth)} << kTickBits | age;
 }
 

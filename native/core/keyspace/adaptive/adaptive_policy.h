@@ -1,4 +1,4 @@
-// The policies allkeys-adaptive and volatile-adaptive: evict the key with the fewest expected reads per byte.
+// The policies allkeys-adaptive and volatile-adaptive: evict the key with the fewest expected hits per byte.
 // This class keeps the logical clock, and feeds ReuseModel with the keyspace's events. See
 // docs/internals/eviction.md.
 #pragma once
@@ -22,13 +22,14 @@ class AdaptivePolicy {
   // The data set is gone, or its readers have changed.
   void forget();
 
-  [[gnu::always_inline]] void on_read(Entry* e) {
+  // Any access to an existing key, also a write, unless it replaces the whole value.
+  [[gnu::always_inline]] void on_hit(Entry* e) {
     const uint32_t age = age_of(*e);
     if (age == 0) return;
     const bool counts = age >= ReuseModel::kBurstTicks && is_candidate(*e);
     e->set_lru(stamp(counts ? model_.record_read(class_of(*e), age) : class_of(*e)));
   }
-  void on_write(Entry* e) const {
+  void on_replace(Entry* e) const {
     e->set_lru(stamp(ReuseModel::class_after_write(class_of(*e), age_of(*e))));
   }
   void on_miss(const Database& db, uint64_t hash);
@@ -43,6 +44,8 @@ class AdaptivePolicy {
 
   // The access bits of a key without a history, which has been idle for `idle_s` elsewhere.
   [[nodiscard]] uint32_t initial_stamp(int64_t idle_s = 0) const;
+  // Ticks since the last access.
+  [[nodiscard]] uint32_t age_of(const Entry& e) const { return (now_ - e.lru()) & kTickMask; }
   // The highest is evicted first.
   [[nodiscard]] uint64_t score(const Entry& e) const;
 
@@ -53,7 +56,6 @@ class AdaptivePolicy {
 
   [[nodiscard]] uint32_t stamp(uint32_t key_class) const { return now_ ^ key_class << kTickBits; }
   [[nodiscard]] uint32_t class_of(const Entry& e) const { return (e.lru() ^ now_) >> kTickBits; }
-  [[nodiscard]] uint32_t age_of(const Entry& e) const { return (now_ - e.lru()) & kTickMask; }
   [[nodiscard]] uint32_t age_of(EvictedKey key) const { return (now_ - key.tick) & EvictedKey::kTickMask; }
   [[nodiscard]] bool is_candidate(const Entry& e) const {
     return candidates_ == KeyIndex::kAll || e.expire_ms() != kNoExpiry;

@@ -1,5 +1,7 @@
 #include "keyspace/adaptive/reuse_model.h"
 
+#include "base/check.h"
+
 namespace kvasir {
 
 namespace {
@@ -113,6 +115,7 @@ void ReuseModel::compute_densities(uint32_t key_class, const ByAge& rates) {
       alive *= survival[until];
       if (reads > best * time) best = reads / time;
     }
+    CHECK(best >= 0 && alive <= 1);  // scores compare the bits of densities
     density_[key_class][bin] = static_cast<float>(best);
   }
 }

@@ -1,5 +1,5 @@
 // Learns how many reads a key can still be expected to get per unit of time in the cache, by its class and
-// its age. See docs/internals/eviction.md.
+// its age. Every hit counts as a read. See docs/internals/eviction.md.
 #pragma once
 
 #include <algorithm>
@@ -29,7 +29,7 @@ class ReuseModel {
     counts_[key_class][bin].reads++;
     return next_class_[++round_up_ & 1][key_class][bin];
   }
-  // A key that is only written loses its class step by step.
+  // A key that is only replaced loses its class step by step.
   static uint32_t class_after_write(uint32_t key_class, uint32_t age) {
     if (age < kRecentTicks) return key_class;
     return key_class < 2 * kIntervals ? 0 : key_class - kIntervals;

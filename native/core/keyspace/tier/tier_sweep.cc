@@ -4,8 +4,10 @@
 #include <map>
 
 #include "dict/scan_ahead.h"
+#include "keyspace/adaptive/adaptive_policy.h"
 #include "keyspace/slot_memory.h"
 #include "keyspace/tier/cold_values.h"
+#include "keyspace/value.h"
 
 namespace kvasir {
 
@@ -13,9 +15,11 @@ namespace {
 constexpr size_t kMovedPercent = 25;
 constexpr unsigned kChainsPerSweepStep = 64;
 constexpr size_t kBytesPerSweepStep = 32 * 1024;
+constexpr size_t kMinSampledStrings = 16;
 }  // namespace
 
 uint32_t TierSweep::idleness(const Entry& e) const {
+  if (ks_.adaptive != nullptr) return ks_.adaptive->age_of(e);
   return ks_.access_data == AccessData::kFrequency ? 255 - ks_.lfu_frequency(e) : ks_.idle_seconds(e);
 }
 
@@ -30,17 +34,32 @@ bool TierSweep::is_idle(const Entry& e) {
   return is_forced || idle > threshold_ || (idle == threshold_ && rng_.below(100) < tie_percent_);
 }
 
-size_t TierSweep::sample() {
+// A lost key costs more than a disk read, and cold keys take memory that it would have without a tier.
+bool TierSweep::is_idler_than_strings(const Entry& e) const {
+  return idleness(e) > (ks_.access_data == AccessData::kFrequency ? threshold_ + 1 : 2 * threshold_ + 1);
+}
+
+MemoryShares TierSweep::sample() {
   const KeySample sample = sample_keys(ks_, SlotMask().set());
   std::map<uint32_t, size_t, std::greater<>> bytes_by_idleness;
-  size_t total = 0;
+  MemoryShares shares;
+  size_t strings = 0;
   for (const Entry* e : sample.entries) {
     if (const size_t bytes = e->is_cold() ? 0 : tierable_bytes(*e); bytes != 0) {
       bytes_by_idleness[idleness(*e)] += bytes;
-      total += bytes;
+      shares.movable += bytes;
+      strings++;
+    } else {
+      (e->is_cold() ? shares.cold_entries : shares.immovable) +=
+          value_rough_bytes(*e) + sample.table_bytes / sample.keys;
     }
   }
-  // Stays for strings that are too rare for the sample.
+  size_t total = shares.movable;
+  for (const MetString& met : met_) {
+    if (met.bytes == 0 || strings >= kMinSampledStrings) continue;
+    bytes_by_idleness[met.idleness] += met.bytes;
+    total += met.bytes;
+  }
   threshold_ = 0;
   tie_percent_ = kMovedPercent;
   size_t left = total * kMovedPercent / 100;
@@ -50,7 +69,9 @@ size_t TierSweep::sample() {
     if (bytes >= left) break;
     left -= bytes;
   }
-  return estimate_tierable_bytes(sample).resident;
+  for (size_t* bytes : {&shares.movable, &shares.immovable, &shares.cold_entries})
+    *bytes = *bytes * sample.keys / std::max<size_t>(sample.entries.size(), 1);
+  return shares;
 }
 
 SlotDicts* TierSweep::find_dicts() {
@@ -65,7 +86,7 @@ SlotDicts* TierSweep::find_dicts() {
   return nullptr;
 }
 
-TierSweep::Step TierSweep::step(size_t wanted) {
+TierSweep::Step TierSweep::step(size_t wanted, bool takes_any) {
   if (!std::exchange(is_in_lap_, true)) {
     lap_ = {};
     file_.mark_for_cleaning();
@@ -80,6 +101,7 @@ TierSweep::Step TierSweep::step(size_t wanted) {
   ScanAhead<EntryDict> ahead(&dicts->keys, cursor_);
   for (unsigned n = 0; n < kChainsPerSweepStep && lap_.written_bytes < write_limit; n++) {
     cursor_ = ahead.step([&](Entry* e) {
+      step.visited_keys++;
       if (!e->is_cold() || file_.is_marked(e->cold_ref())) chain_.push_back(e);
     });
     for (Entry* e : chain_) {
@@ -87,7 +109,8 @@ TierSweep::Step TierSweep::step(size_t wanted) {
         clean(e);
       } else if (can_move(*e)) {
         lap_.met_bytes += e->string_size();
-        if (wanted != 0 && is_idle(*e)) step.moved_bytes += move(*dicts, e);
+        met_[met_count_++ % met_.size()] = {idleness(*e), static_cast<uint32_t>(e->string_size())};
+        if (wanted != 0 && (takes_any || is_idle(*e))) step.moved_bytes += move(*dicts, e);
       }
     }
     chain_.clear();
@@ -95,12 +118,13 @@ TierSweep::Step TierSweep::step(size_t wanted) {
     slot_++;
     break;
   }
+  lap_.moved_bytes += step.moved_bytes;
   return step;
 }
 
-void TierSweep::move_key(Database& db, const KeyRef& k) {
-  if (const EntrySlot slot = db.find_slot(k); slot && can_move(*slot.get()))
-    move(*db.mutable_slot(k.slot), slot.get());
+size_t TierSweep::move_key(Database& db, const KeyRef& k) {
+  const EntrySlot slot = db.find_slot(k);
+  return slot && can_move(*slot.get()) ? move(*db.mutable_slot(k.slot), slot.get()) : 0;
 }
 
 size_t TierSweep::move(SlotDicts& dicts, Entry* e) {

@@ -5,36 +5,36 @@
 // transaction between two of its commands.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <vector>
 
 #include "keyspace/keyspace.h"
+#include "keyspace/tier/sweep_results.h"
 
 namespace kvasir {
 
 class TierSweep {
  public:
-  struct Lap {
-    size_t met_bytes = 0;  // of resident strings that could move
-    size_t written_bytes = 0;
-  };
   struct Step {
-    size_t moved_bytes = 0;
+    size_t moved_bytes = 0, visited_keys = 0;
     bool ends_lap = false;
   };
 
   TierSweep(Keyspace* ks, TierFile* file) : ks_(*ks), file_(*file) {}
 
-  // Finds the idleness from which strings move, such that a quarter of their bytes do. Returns an estimate of
-  // the bytes of all resident strings that could move.
-  size_t sample();
+  // Finds the idleness from which strings move, such that a quarter of their bytes do.
+  MemoryShares sample();
   // Visits some hundred keys at most, and stops soon after it has written `wanted` bytes. With 0 it moves
-  // nothing.
-  Step step(size_t wanted);
+  // nothing. `takes_any`: strings move however recently they were used.
+  Step step(size_t wanted, bool takes_any = false);
+  [[nodiscard]] bool is_in_lap() const { return is_in_lap_; }
   // The current lap, or the one that the last step has ended.
-  [[nodiscard]] const Lap& lap() const { return lap_; }
-  // Moves the key's value, however recently it was used.
-  void move_key(Database& db, const KeyRef& k);
+  [[nodiscard]] const SweepLap& lap() const { return lap_; }
+  // Moves the key's value, however recently it was used. Returns its bytes, or 0 if it cannot move.
+  size_t move_key(Database& db, const KeyRef& k);
+  // Whether the key is used clearly less than the strings that move.
+  [[nodiscard]] bool is_idler_than_strings(const Entry& e) const;
 
   // For tests: every raw string up to the largest size moves, whatever its idleness.
   bool is_forced = false;
@@ -55,7 +55,13 @@ class TierSweep {
   int db_ = 0, slot_ = 0;
   uint64_t cursor_ = 0;
   bool is_in_lap_ = false;
-  Lap lap_;
+  SweepLap lap_;
+  // The strings that were met last. They stand in for those that are too rare for a sample.
+  struct MetString {
+    uint32_t idleness = 0, bytes = 0;
+  };
+  std::array<MetString, 128> met_{};
+  size_t met_count_ = 0;
   // A string moves above this idleness, and at it with the given chance.
   uint32_t threshold_ = 0;
   size_t tie_percent_ = 0;

@@ -184,7 +184,9 @@ void RequestRunner::prefetch_bytes(const QueuedRequest& item, const ReplyArena& 
   }
   if (p.hash == 0) return;
   const Entry* entry = parts_.core.keyspace.db(item.db).guess(KeyRef({}, p.hash, p.slot));
-  if (entry != nullptr) prefetch_string(*entry);
+  if (entry == nullptr) return;
+  // A string that has been cold has a buffer, even if it is short.
+  cold_reads == nullptr ? prefetch_string(*entry) : prefetch_string(*entry, Entry::kMaxEmbedded);
 }
 
 // An I/O thread was the last to read a leased arena, so each store to a new line would wait for that core.
