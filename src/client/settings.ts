@@ -20,6 +20,7 @@ const COMMON = [
   'cluster-node-timeout',
   'maxmemory-policy',
   'min-replicas-to-write',
+  'value-compression',
   'notify-keyspace-events',
   'proto-max-bulk-len',
 ];

@@ -9,6 +9,7 @@ import { asciiLower, cString, fromUtf8, toPath, toUtf8, trimBytes } from '../bas
 import { errorCode, strerror } from '../base/errno.js';
 import { nearestName } from '../base/nearest-name.js';
 import { normalizeText, readTextFile } from '../base/text-file.js';
+import { checkCompression } from './compression.js';
 import { type Config, findParameter, isSensitive } from './config.js';
 import { absolutePath, joinPath } from './directory.js';
 import { checkGroup } from './group.js';
@@ -381,7 +382,7 @@ class Loader {
       throw new ConfigError('replicaof directive not allowed in cluster mode');
     if (config.bool('cluster-enabled') && config.int('rest-port') !== 0)
       throw new ConfigError('rest-port cannot be combined with cluster-enabled');
-    const problem = checkGroup(config) ?? checkTier(config);
+    const problem = checkGroup(config) ?? checkTier(config) ?? checkCompression(config);
     if (problem !== null) throw new ConfigError(problem);
     config.loaded();
   }

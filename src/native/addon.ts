@@ -9,6 +9,7 @@ import type { BusBinding } from './bus.js';
 import type { ClusterBinding } from './cluster.js';
 import type { CommandlogBinding } from './commandlog.js';
 import type { CommandsBinding } from './commands.js';
+import type { CompressionBinding } from './compression.js';
 import type { DebugBinding } from './debug.js';
 import type { DebuggerBinding } from './debugger.js';
 import type { DurableBinding } from './durable.js';
@@ -89,6 +90,7 @@ export interface ServerBindings {
   readonly debugger: DebuggerBinding;
   readonly durable: DurableBinding;
   readonly tier: TierBinding;
+  readonly compression: CompressionBinding;
   readonly info: InfoBinding;
   readonly latency: LatencyBinding;
   readonly links: LinksBinding;

@@ -43,6 +43,12 @@ export interface PayloadMemory {
   bytesIfShared: number;
 }
 
+/** The bytes that a key would take less, by the value of `value-compression`. */
+export interface CompressionSavings {
+  yes: number;
+  dictionary: number;
+}
+
 export interface ImportBinding {
   /** Without `payloads`, the records of keys have no data. */
   createRdbReader(payloads: boolean): Opaque<object>;
@@ -60,6 +66,11 @@ export interface ImportBinding {
   payloadDigest(payload: Buffer, nowMs: number): string | undefined;
   /** Undefined for a payload that cannot be converted. */
   payloadMemory(payload: Buffer, key: string): PayloadMemory | undefined;
+  /** Why this process cannot compress values; '' if it can. */
+  compressionProblem(): string;
+  /** For the keys of one database, if there is no such problem. */
+  createSavingsEstimate(): Opaque<object>;
+  estimateSavings(estimate: Opaque<object>, payload: Buffer, key: string): CompressionSavings;
   /** A payload for FUNCTION RESTORE that holds one library. */
   libraryPayload(source: Buffer): Buffer;
   keySlot(key: string): number;

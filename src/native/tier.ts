@@ -8,6 +8,4 @@ export interface TierBinding {
   info(): string;
   /** Whether a reader can wait for the disk without blocking the loop. Only after open(). */
   canProbeCache(): boolean;
-  /** Whether the file system has allocated the whole file. Only after open(). */
-  isSpaceReserved(): boolean;
 }

@@ -79,6 +79,13 @@ export const infoSections: readonly InfoSection[] = [
     inUse: ({ config }) => config.str('tier-dir') !== '',
     fields: ({ native }) => native.tier.info(),
   },
+  {
+    names: ['compression'],
+    title: 'Compression',
+    inUse: ({ config }) => config.choice('value-compression') !== 'no',
+    fields: ({ config, native }) =>
+      `value_compression:${config.choice('value-compression')}\r\n${native.compression.info()}`,
+  },
   { names: ['scriptingengines'], title: 'Scripting Engines', fields: scriptingFields },
   { names: ['hotkeys'], title: 'Hotkeys', fields: ({ native }) => native.info.hotKeys() },
   {

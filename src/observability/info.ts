@@ -18,6 +18,7 @@ const DEFAULT_SECTIONS: ReadonlySet<string> = new Set([
   'users',
   'backup',
   'tier',
+  'compression',
   'search',
   'keyspace',
 ]);

@@ -36,6 +36,7 @@ import { Replication } from '../replication/replication.js';
 import { Programs } from '../scripting/programs.js';
 import { ClusterSearch } from '../search/cluster-search.js';
 import { Backup } from './backup.js';
+import { startCompression } from './compression.js';
 import type { ServerSetup } from './configure.js';
 import { disownData } from './former-member.js';
 import { seedHashes } from './hash-seed.js';
@@ -133,6 +134,7 @@ export class Server implements ServerContext {
       // First, because replication overrides one of the settings.
       followConfig(native, config, log);
       openTier(native, config, host, log);
+      startCompression(native, config);
       this.replication = this.#createReplication();
       this.shutdown = this.#createShutdown();
       this.backup = new Backup(this);

@@ -7,10 +7,12 @@ import { ServerError } from '../base/server-error.js';
 import type { Config } from '../config/config.js';
 import { checkTier, TIER_DEPENDS_ON } from '../config/tier.js';
 import type { NativeServer } from '../native/addon.js';
+import { limitClientMemoryByDefault } from './client-memory.js';
 import type { ServerHost } from './host.js';
 
 /** The magic numbers of tmpfs and ramfs. */
 export const IN_MEMORY = [0x01021994, 0x858458f6];
+const ZFS = 0x2fc12fc1;
 
 function checkDirectory(directory: string, size: number): string | null {
   try {
@@ -48,13 +50,10 @@ export function openTier(native: NativeServer, config: Config, host: ServerHost,
     log.warning(
       `The file system of tier-dir ${directory} lacks RWF_NOWAIT, as overlayfs does, so each cold read delays all clients. Mount a volume with ext4 or XFS there.`,
     );
-  if (!native.tier.isSpaceReserved())
+  if (statfsSync(Buffer.from(directory, 'latin1')).type === ZFS)
     log.warning(
-      `The file system of tier-dir ${directory} has not reserved tier-size, as on ZFS. Keep that much free, or writes will be refused.`,
+      `The file system of tier-dir ${directory} is ZFS, which reserves no space. Keep tier-size free, or writes will be refused.`,
     );
-  // Unsent replies keep loaded values in memory.
-  if (!forced && !config.wasLoaded('maxmemory-clients')) config.derive('maxmemory-clients', '25%');
-  // Otherwise CONFIG REWRITE would leave out a 0, and the next start would derive 25%.
-  config.presets.add('maxmemory-clients');
+  if (!forced) limitClientMemoryByDefault(config);
   config.onApply(TIER_DEPENDS_ON, () => checkTier(config) ?? undefined);
 }

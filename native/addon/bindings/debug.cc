@@ -99,7 +99,8 @@ void DebugBinding::populate(int db_index, uint64_t count, const std::string& nam
     if (writer.exists()) continue;
     value = "value:" + number;
     if (size != 0) value.resize(size, '\0');
-    writer.set(Entry::make_string(key, value));
+    Entry* const e = Entry::make_string(key, value);
+    writer.set(core.compression == nullptr ? e : core.compression->compress(db, e));
     writer.changed_uncounted();
   }
 }

@@ -1473,6 +1473,20 @@ Napi::Value to_js(Napi::Env env, const PayloadMemory& value) {
 }
 
 template <>
+Napi::Value to_js(Napi::Env env, const CompressionSavings& value) {
+  return make_object(env, "("
+    "_yes,"
+    "_dictionary,"
+  ") => ({"
+    "'yes': _yes,"
+    "'dictionary': _dictionary,"
+  "})", {
+    field_to_js(env, value.yes),
+    field_to_js(env, value.dictionary),
+  });
+}
+
+template <>
 ThreadKind from_js(const Napi::Value& value) {
   const std::string name = latin1_bytes(value);
   if (name == "main") return ThreadKind::kMain;
@@ -1601,7 +1615,11 @@ constexpr Method<BindingContext> kTierBinding[] = {
   {"open", invoke_method<&TierBinding::open>},
   {"info", invoke_method<&TierBinding::info>},
   {"canProbeCache", invoke_method<&TierBinding::can_probe_cache>},
-  {"isSpaceReserved", invoke_method<&TierBinding::is_space_reserved>},
+};
+
+constexpr Method<BindingContext> kCompressionBinding[] = {
+  {"start", invoke_method<&CompressionBinding::start>},
+  {"info", invoke_method<&CompressionBinding::info>},
 };
 
 constexpr Method<BindingContext> kInfoBinding[] = {
@@ -1949,6 +1967,9 @@ constexpr Method<ModuleContext> kImportBinding[] = {
   {"payloadCommands", invoke_method<&ImportBinding::payload_commands>},
   {"payloadDigest", invoke_method<&ImportBinding::payload_digest>},
   {"payloadMemory", invoke_method<&ImportBinding::payload_memory>},
+  {"compressionProblem", invoke_method<&ImportBinding::compression_problem>},
+  {"createSavingsEstimate", invoke_method<&ImportBinding::create_savings_estimate>},
+  {"estimateSavings", invoke_method<&ImportBinding::estimate_savings>},
   {"libraryPayload", invoke_method<&ImportBinding::library_payload>},
   {"keySlot", invoke_method<&ImportBinding::key_slot>},
 };
@@ -1985,6 +2006,7 @@ std::vector<ServerBinding> server_bindings() {
     {"debugger", kDebuggerBinding, false},
     {"durable", kDurableBinding, false},
     {"tier", kTierBinding, false},
+    {"compression", kCompressionBinding, false},
     {"info", kInfoBinding, false},
     {"latency", kLatencyBinding, false},
     {"links", kLinksBinding, true},

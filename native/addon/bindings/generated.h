@@ -235,7 +235,11 @@ struct TierBinding : BindingContext {
   std::string open(const std::string& directory, uint64_t size, bool forced);
   std::string info();
   bool can_probe_cache();
-  bool is_space_reserved();
+};
+
+struct CompressionBinding : BindingContext {
+  std::string start(bool dictionaries, bool forced);
+  std::string info();
 };
 
 struct InfoBinding : BindingContext {
@@ -864,6 +868,11 @@ struct PayloadMemory {
   Number bytes_if_shared;
 };
 
+struct CompressionSavings {
+  Number yes;
+  Number dictionary;
+};
+
 struct ImportBinding : ModuleContext {
   Napi::Value create_rdb_reader(bool payloads);
   RdbChunk push_rdb(const Napi::Value& reader, const Napi::Buffer<char>& bytes);
@@ -872,6 +881,9 @@ struct ImportBinding : ModuleContext {
   std::optional<Napi::Buffer<char>> payload_commands(const Napi::Buffer<char>& payload, const std::string& key);
   std::optional<std::string> payload_digest(const Napi::Buffer<char>& payload, int64_t now_ms);
   std::optional<PayloadMemory> payload_memory(const Napi::Buffer<char>& payload, const std::string& key);
+  std::string compression_problem();
+  Napi::Value create_savings_estimate();
+  CompressionSavings estimate_savings(const Napi::Value& estimate, const Napi::Buffer<char>& payload, const std::string& key);
   Napi::Buffer<char> library_payload(const Napi::Buffer<char>& source);
   Number key_slot(const std::string& key);
 };

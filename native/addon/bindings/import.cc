@@ -1,9 +1,12 @@
 // Implements src/native/import.ts.
 #include <cmath>
 
+#include "base/compression/compressed_string.h"
 #include "base/hashing/crc16.h"
 #include "base/math/numbers.h"
 #include "generated.h"
+#include "keyspace/compression/savings_estimate.h"
+#include "keyspace/plain_string.h"
 #include "keyspace/value.h"
 #include "persist/aof/aof_object.h"
 #include "persist/foreign/rdb_unsupported.h"
@@ -184,6 +187,23 @@ std::optional<PayloadMemory> ImportBinding::payload_memory(const Bytes& payload,
   return PayloadMemory{.bytes = shell + mem_good_size(hash.bytes()),
                        .names = names,
                        .bytes_if_shared = shell + mem_good_size(hash.bytes() - names.size())};
+}
+
+std::string ImportBinding::compression_problem() { return check_compression(true); }
+
+Napi::Value ImportBinding::create_savings_estimate() {
+  return Napi::External<SavingsEstimate>::New(env, new SavingsEstimate,
+                                              [](Napi::Env, SavingsEstimate* estimate) { delete estimate; });
+}
+
+CompressionSavings ImportBinding::estimate_savings(const Napi::Value& estimate, const Bytes& payload,
+                                                   const std::string& key) {
+  const auto entry = decode_payload(payload, key).entry;
+  SavingsEstimate::Bytes saved;
+  if (entry && entry->type() == Type::kString)
+    saved =
+        estimate.As<Napi::External<SavingsEstimate>>().Data()->add(key.size(), PlainString(*entry).bytes());
+  return {.yes = saved.alone, .dictionary = saved.with_dictionary};
 }
 
 Bytes ImportBinding::library_payload(const Bytes& source) {

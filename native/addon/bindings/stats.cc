@@ -31,6 +31,7 @@ void StatsBinding::reset() {
   engine.eviction.reset_stats();
   core.slot_stats.reset();
   lazyfree_reset_stats();
+  MemoryAccount::current().compression.expansions = 0;
   if (core.tier != nullptr) core.tier->stats = {};
   engine.defrag.reset_stats();
   engine.aof.reset_stats();

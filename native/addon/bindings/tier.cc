@@ -20,8 +20,6 @@ std::string TierBinding::open(const std::string& directory, uint64_t size, bool 
 
 bool TierBinding::can_probe_cache() { return core.tier->can_probe_cache(); }
 
-bool TierBinding::is_space_reserved() { return core.tier->is_space_reserved(); }
-
 std::string TierBinding::info() {
   constexpr const char* kStates[] = {"ok", "full", "exhausted", "write_error"};
   InfoText text;

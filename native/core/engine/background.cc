@@ -127,6 +127,8 @@ bool Background::between_turns() {
     }
   }
   parts_.sliced.start_queued();
+  if (core_.compression != nullptr && !core_.is_loading())
+    core_.compression->run(core_.keyspace, core_.mono_us);
   if (parts_.tier != nullptr) {
     parts_.eviction.evict_crowding_keys(clients_us);
     parts_.tier->run_slice(clients_us);
@@ -159,7 +161,8 @@ bool Background::is_idle() const {
          !parts_.sweeper.any() && !parts_.exports.any() && !parts_.eviction.running() &&
          !core_.waiting.any_ready() && !expire_cycle_.wants_time() && !parts_.defrag.is_due(core_.mono_us) &&
          !core_.tracking.to_broadcast() && parts_.sliced.is_idle() && core_.search->is_idle() &&
-         !tier_wants_time();
+         !tier_wants_time() &&
+         (core_.compression == nullptr || !core_.compression->wants_time(core_.mono_us));
 }
 
 }  // namespace kvasir

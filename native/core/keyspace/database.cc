@@ -107,6 +107,7 @@ Database::Contents Database::detach() {
   }
   avg_ttl_ms = 0;
   expire_cursor = 0;
+  dictionary = {};
   return c;
 }
 
@@ -127,6 +128,7 @@ void Database::swap(Database& other) noexcept {
   std::swap(allocated_, other.allocated_);
   std::swap(avg_ttl_ms, other.avg_ttl_ms);
   std::swap(expire_cursor, other.expire_cursor);
+  std::swap(dictionary, other.dictionary);
 }
 
 }  // namespace kvasir

@@ -13,6 +13,7 @@
 #include "base/memory/memory_account.h"
 #include "base/prefetch.h"
 #include "dict/dict.h"
+#include "keyspace/compression/database_dictionary.h"
 #include "keyspace/entry.h"
 #include "keyspace/memory.h"
 #include "keyspace/value_index.h"
@@ -223,6 +224,7 @@ class Database {
   int64_t avg_ttl_ms = 0;
   // The scan() cursor of the active expiry cycle.
   uint64_t expire_cursor = 0;
+  DatabaseDictionary dictionary;
 
  private:
   // Writable entries are private, so that all other code gets them from Keyspace, which notifies snapshots.

@@ -1,5 +1,6 @@
 #include "keyspace/defrag_scan.h"
 
+#include "base/compression/compressed_string.h"
 #include "base/system/clock.h"
 #include "keyspace/value.h"
 
@@ -57,6 +58,8 @@ Entry* DefragScan::visit(Database& db, SlotDicts& dicts, Entry* e, uint64_t unti
   if (relocator.should_move(e)) e = move_entry(db, dicts, e);
   if (e->has_resident_buffer()) {
     e->set_buffer(relocator.relocate_buffer(e->buffer()));
+  } else if (e->is_compressed()) {
+    e->set_compressed(relocator.relocate(e->compressed()));
   } else if (may_scan_collection(*e)) {
     e->set_pointer(relocator.relocate(e->pointer<void>()));
     if (DefragCursor cursor; scan_collection(e, cursor, until_us)) {

@@ -1,5 +1,6 @@
 #include "keyspace/entry.h"
 
+#include "base/compression/compressed_string.h"
 #include "base/math/numbers.h"
 #include "base/tier/tier_file.h"
 
@@ -125,15 +126,26 @@ Entry* Entry::rebuild(Slice key, int64_t expire_ms) {
   return e;
 }
 
-StrBuf* Entry::load_cold_value() {
-  set_buffer(TierFile::current()->load(cold_ref()).take());
+StrRef Entry::plain_copy() const {
+  return is_cold() ? TierFile::current()->read(cold_ref()) : compressed()->expand();
+}
+
+StrBuf* Entry::make_plain() {
+  StrRef plain = is_cold() ? TierFile::current()->load(cold_ref()) : plain_copy();
+  if (is_compressed()) {
+    CompressedString::destroy(compressed());
+    MemoryAccount::current().compression.expansions++;
+  }
+  set_buffer(plain.take());
   return pointer<StrBuf>();
 }
 
-void Entry::release_cold_value() const { TierFile::current()->release(cold_ref()); }
+void Entry::release_cold_or_compressed() const {
+  is_cold() ? TierFile::current()->release(cold_ref()) : CompressedString::destroy(compressed());
+}
 
 void Entry::destroy(Entry* e) {
-  if (e->has_buffer()) e->is_cold() ? e->release_cold_value() : e->buffer()->release();
+  if (e->has_buffer()) e->is_cold_or_compressed() ? e->release_cold_or_compressed() : e->buffer()->release();
   mem_free(e);
 }
 
@@ -150,7 +162,8 @@ size_t Entry::string_size() const {
     char tmp[24];
     return format_i64(tmp, int_value());
   }
-  return is_cold() ? cold_ref().size() : buffer()->size();
+  if ((word() & kTags) == 0) return buffer()->size();
+  return is_cold() ? cold_ref().size() : compressed()->plain_size();
 }
 
 }  // namespace kvasir

@@ -4,9 +4,9 @@
 //   | header 8 | deadline 8, if any | value word 8, if any | key length 4, if above 255 | key | tail |
 //
 // The value is either the word or the tail. The word is an int64, a StrBuf* (long string), a ColdRef (string
-// in the tier's file) or a pointer to a collection. The tail is an embedded string or an int32. It comes
-// last, so that overwriting a string with one of similar length happens in place; its length is in the
-// header.
+// in the tier's file), a tagged CompressedString* or a pointer to a collection. The tail is an embedded
+// string or an int32. It comes last, so that overwriting a string with one of similar length happens in
+// place; its length is in the header.
 //
 // `encoding` is what OBJECT ENCODING reports, and follows Valkey's embstr/raw rules. kEmbedded tells whether
 // the bytes are really embedded: we embed longer strings than Valkey does.
@@ -28,6 +28,8 @@
 #include "types/type.h"
 
 namespace kvasir {
+
+class CompressedString;
 
 class Entry {
  public:
@@ -104,17 +106,30 @@ class Entry {
     if (narrow == v) memcpy(embedded_data(), &narrow, sizeof narrow);
     return narrow == v;
   }
-  // Loads a cold value, so only the event loop may call it. The entry does not move.
+  // Loads a cold value and expands a compressed one for good, so only the event loop may call it. The entry
+  // does not move.
   [[nodiscard]] StrBuf* buffer() {
-    if (word() & 1) [[unlikely]]
-      return load_cold_value();
+    if (word() & kTags) [[unlikely]]
+      return make_plain();
     return pointer<StrBuf>();
   }
   [[nodiscard]] const StrBuf* buffer() const { return const_cast<Entry*>(this)->buffer(); }
   void set_buffer(StrBuf* b) { set_word(reinterpret_cast<uint64_t>(b)); }
   [[nodiscard]] bool has_buffer() const { return type() == Type::kString && !embedded() && !is_int(); }
-  [[nodiscard]] bool is_cold() const { return has_buffer() && (word() & 1) != 0; }
-  [[nodiscard]] bool has_resident_buffer() const { return has_buffer() && (word() & 1) == 0; }
+  [[nodiscard]] bool is_cold() const { return has_buffer() && (word() & kColdTag) != 0; }
+  [[nodiscard]] bool has_resident_buffer() const { return has_buffer() && (word() & kTags) == 0; }
+  [[nodiscard]] bool is_compressed() const { return has_buffer() && has_compressed_word(); }
+  // The same, if has_buffer() is known.
+  [[nodiscard]] bool has_compressed_word() const { return (word() & kTags) == kCompressedTag; }
+  [[nodiscard]] CompressedString* compressed() const {
+    return reinterpret_cast<CompressedString*>(word() - kCompressedTag);
+  }
+  void set_compressed(CompressedString* string) {
+    set_word(reinterpret_cast<uint64_t>(string) + kCompressedTag);
+  }
+  [[nodiscard]] bool is_cold_or_compressed() const { return has_buffer() && (word() & kTags) != 0; }
+  // The bytes of such a string, which stays as it is.
+  [[nodiscard, gnu::noinline]] StrRef plain_copy() const;
   [[nodiscard]] ColdRef cold_ref() const { return {word()}; }
   void set_cold_ref(ColdRef ref) { set_word(ref.word); }
   // The size of the value if it is in the tier's file, otherwise 0.
@@ -168,6 +183,7 @@ class Entry {
  private:
   // Exactly one of kEmbedded, kWord and kNarrowInt is set.
   static constexpr unsigned kExpires = 1, kWord = 2, kLongKey = 4, kEmbedded = 8, kNarrowInt = 16;
+  static constexpr uint64_t kColdTag = 1, kCompressedTag = 2, kTags = 3;
   static constexpr unsigned kSizeBits = 11, kSizeMask = (1U << kSizeBits) - 1;
   static_assert(kMaxEmbedded <= kSizeMask);
 
@@ -187,8 +203,8 @@ class Entry {
     const Slice k = key();
     return k.data + k.size;
   }
-  [[gnu::noinline]] StrBuf* load_cold_value();
-  [[gnu::noinline]] void release_cold_value() const;
+  [[gnu::noinline]] StrBuf* make_plain();
+  [[gnu::noinline]] void release_cold_or_compressed() const;
   static Entry* make(Slice key, int64_t expire_ms, unsigned value_flag, size_t tail);
 
   uint32_t lru_walk_;  // lru 24 | walk 8

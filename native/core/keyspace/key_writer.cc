@@ -134,13 +134,13 @@ void KeyWriter::verify_declaration() const {
 }
 
 void UndoableEdit::record(const Undo& undo, size_t max_bytes) {
-  key_.entry_->set_collection(key_.collection_);
-  Snapshots::before_undoable_change(*key_.db_.slot(key_.key_.slot), key_.entry_, &undo, max_bytes);
+  key_->entry_->set_collection(key_->collection_);
+  Snapshots::before_undoable_change(*key_->db_.slot(key_->key_.slot), key_->entry_, &undo, max_bytes);
 }
 
 void UndoableEdit::keep_whole_value() {
-  key_.entry_->set_collection(key_.collection_);
-  key_.hand_over();
+  key_->entry_->set_collection(key_->collection_);
+  key_->hand_over();
 }
 
 }  // namespace kvasir

@@ -237,17 +237,17 @@ class KeyWriter {
 // KeyWriter::edit() for a type that tells snapshots how to revert each edit.
 class UndoableEdit final : private UndoLog {
  public:
-  explicit UndoableEdit(KeyWriter* key) : key_(*key) {}
+  explicit UndoableEdit(KeyWriter* key) : key_(key) {}
 
-  Collection& collection() { return key_.open_collection(); }
+  Collection& collection() { return key_->open_collection(); }
   // nullptr if no snapshot needs the value.
-  UndoLog* log() { return key_.is_due_for_snapshot() ? this : nullptr; }
+  UndoLog* log() { return key_->is_due_for_snapshot() ? this : nullptr; }
 
  private:
   void record(const Undo& undo, size_t max_bytes) override;
   void keep_whole_value() override;
 
-  KeyWriter& key_;
+  KeyWriter* const key_;
 };
 
 }  // namespace kvasir

@@ -18,24 +18,33 @@ constexpr size_t kFurtherElements = 65536;
 // The largest keys of a sample count only for themselves, so that one huge key is not taken for thousands.
 constexpr size_t kOutliers = 8;
 
-// Returns kSampledKeys of the dicts' `keys` entries, or all if there are no more.
-std::vector<const Entry*> sample_entries(const std::vector<const EntryDict*>& dicts, size_t keys) {
+// Returns `count` of the dicts' `keys` entries, or all if there are no more.
+std::vector<const Entry*> sample_entries(const std::vector<const EntryDict*>& dicts, size_t keys,
+                                         size_t count) {
   std::vector<const Entry*> sample;
   Rng rng;
   size_t passed = 0;
   for (const EntryDict* dict : dicts) {
     passed += dict->size();
-    if (keys <= kSampledKeys) {
+    if (keys <= count) {
       EntryDict::ConstIterator it(*dict);
       while (const Entry* e = it.next()) sample.push_back(e);
     } else {
-      while (sample.size() < passed * kSampledKeys / keys) sample.push_back(dict->random(rng));
+      while (sample.size() < passed * count / keys) sample.push_back(dict->random(rng));
     }
   }
   return sample;
 }
 
 }  // namespace
+
+std::vector<const Entry*> sample_database(const Database& db, size_t count) {
+  std::vector<const EntryDict*> dicts;
+  for (int s = 0; s < db.slot_count(); s++) {
+    if (db.slot(s) != nullptr) dicts.push_back(&db.slot(s)->keys);
+  }
+  return sample_entries(dicts, db.all_keys(), count);
+}
 
 KeySample sample_keys(Keyspace& ks, const SlotMask& slots, KeyIndex index) {
   std::vector<const EntryDict*> dicts;
@@ -50,7 +59,7 @@ KeySample sample_keys(Keyspace& ks, const SlotMask& slots, KeyIndex index) {
                 (index == KeyIndex::kAll ? sizeof(SlotDicts) + slot->keys.mem_bytes() : 0);
     }
   }
-  std::vector<const Entry*> sample = sample_entries(dicts, keys);
+  std::vector<const Entry*> sample = sample_entries(dicts, keys, kSampledKeys);
   std::ranges::sort(sample);
   sample.erase(std::unique(sample.begin(), sample.end()), sample.end());
   // The value that a long command is writing must not be read.

@@ -17,6 +17,8 @@ struct KeySample {
   size_t keys = 0, table_bytes = 0;  // of the slots
 };
 KeySample sample_keys(Keyspace& ks, const SlotMask& slots, KeyIndex index = KeyIndex::kAll);
+// `count` random entries of one database, with repeats and hidden slots, or all if they are fewer.
+std::vector<const Entry*> sample_database(const Database& db, size_t count);
 
 // The bytes of the slots' strings that a tier can hold.
 struct TierableBytes {

@@ -49,8 +49,7 @@ template <class Visit, class Pause>
 bool scan_dict(DictScan& scan, uint64_t until_us, const Visit& visit, const Pause& pause) {
   ScanAhead<EntryDict> ahead(&scan.dicts->keys, scan.cursor);
   std::vector<Entry*> chain;
-  // Any chain may wait for the disk.
-  const bool may_be_slow = TierFile::current() != nullptr;
+  const bool may_be_slow = MemoryAccount::current().has_slow_strings();
   for (unsigned n = 1;; n++) {
     // The cache misses of a chain's values overlap if all are prefetched before the first is copied.
     scan.cursor = ahead.step([&](Entry* e) {

@@ -29,6 +29,8 @@ inline void prefetch_string(const Entry& entry, size_t buffer_bytes = 2 * kCache
     prefetch_range(value.data, value.size);
   } else if (entry.has_resident_buffer()) {
     prefetch_range(entry.buffer(), buffer_bytes);
+  } else if (entry.is_compressed()) {
+    prefetch_range(entry.compressed(), buffer_bytes);
   }
 }
 

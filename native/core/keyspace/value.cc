@@ -1,6 +1,6 @@
 #include "keyspace/value.h"
 
-#include "base/tier/tier_file.h"
+#include "base/compression/compressed_string.h"
 
 namespace kvasir {
 
@@ -16,14 +16,22 @@ Entry* string_duplicate(const Entry& e, Slice key, int64_t expire_ms) {
     if (e.encoding() == Encoding::kRaw) copy->set_encoding(Encoding::kRaw);
     return copy;
   }
+  if (e.is_compressed()) {
+    Entry* const copy = Entry::make_buffer(key, nullptr, expire_ms);
+    copy->set_compressed(e.compressed()->duplicate());
+    return copy;
+  }
   // Neither key writes to the buffer while it is shared.
   return Entry::make_buffer(key, const_cast<StrBuf*>(e.buffer())->retain(), expire_ms);
 }
 
-size_t string_bytes(const Entry& e) { return e.has_resident_buffer() ? e.buffer()->footprint() : 0; }
+size_t string_bytes(const Entry& e) {
+  if (e.has_resident_buffer()) return e.buffer()->footprint();
+  return e.is_compressed() ? e.compressed()->footprint() : 0;
+}
 
 void string_mix(const Entry& e, Sha1::Digest* digest) {
-  if (e.is_cold()) return digest_mix(digest, TierFile::current()->read(e.cold_ref())->slice());
+  if (e.is_cold_or_compressed()) return digest_mix(digest, e.plain_copy()->slice());
   char tmp[24];
   digest_mix(digest, e.string_value(tmp));
 }

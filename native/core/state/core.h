@@ -22,6 +22,7 @@
 #include "base/strings/strbuf.h"
 #include "base/system/clock.h"
 #include "base/system/subnets.h"
+#include "keyspace/compression/value_compression.h"
 #include "keyspace/eviction.h"
 #include "keyspace/keyspace.h"
 #include "keyspace/local_edits.h"
@@ -281,8 +282,9 @@ class Core {
   Counters counters;
   Hooks* hooks;
   Executor* executor = nullptr;
-  search::Catalog* search = nullptr;  // the engine's
-  TierFile* tier = nullptr;           // nullptr: the server has none
+  search::Catalog* search = nullptr;              // the engine's
+  TierFile* tier = nullptr;                       // nullptr: the server has none
+  std::unique_ptr<ValueCompression> compression;  // nullptr: it is off
   Rng rng;
 
   Users users;

@@ -1,4 +1,4 @@
-import { bool, choice, DEBUG, INT_MAX, INT64_MAX, int, MB, UINT64_MAX } from '../parameter.js';
+import { bool, choice, DEBUG, IMMUTABLE, INT_MAX, INT64_MAX, int, MB, UINT64_MAX } from '../parameter.js';
 
 const evictionPolicies = [
   'volatile-lru',
@@ -13,6 +13,9 @@ const evictionPolicies = [
   'volatile-adaptive',
 ] as const;
 
+/** From the weakest to the strongest. */
+export const VALUE_COMPRESSIONS = ['no', 'yes', 'dictionary'] as const;
+
 export const memory = [
   int('maxmemory', 0, UINT64_MAX, 0, {
     description: 'Memory at which eviction starts or writes fail; 0 for no limit.',
@@ -22,6 +25,16 @@ export const memory = [
   choice('maxmemory-policy', evictionPolicies, 'noeviction', {
     description:
       'Keys to evict. `volatile` policies consider only keys with a TTL. Only Kvasir has the [`adaptive`](../guides/cache.md) ones.',
+  }),
+  choice('value-compression', VALUE_COMPRESSIONS, 'no', {
+    description: 'Keep strings [compressed](../guides/compression.md) in memory, at a cost in CPU time.',
+    origin: 'kvasir',
+    flags: IMMUTABLE,
+  }),
+  bool('debug-force-compression', false, {
+    description: 'For tests: compress every `raw` string of up to 64 KB, and keep changing the dictionaries.',
+    origin: 'kvasir',
+    flags: IMMUTABLE,
   }),
   int('maxmemory-samples', 1, 64, 5, {
     description: 'Keys compared per eviction; three times as many with an adaptive policy.',

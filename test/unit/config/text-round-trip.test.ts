@@ -108,7 +108,9 @@ test('parameters survive the configuration file', () => {
   // written to the file.
   const fixed = ['dir', 'logfile', 'cluster-enabled', 'import-mode-client'];
   // Most combinations of a group's or a tier's parameters are refused.
-  const varied = parameters.filter(({ name }) => !fixed.includes(name) && !/^failover-|\btier\b/.test(name));
+  const varied = parameters.filter(
+    ({ name }) => !fixed.includes(name) && !/^failover-|\btier\b|^debug-force-/.test(name),
+  );
   for (let round = 0; round < 150; round++) {
     const config = loaded('');
     for (const parameter of varied) {

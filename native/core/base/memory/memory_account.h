@@ -3,6 +3,7 @@
 // jobs and I/O threads inherit the account of the code that started them.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
@@ -56,6 +57,19 @@ class MemoryAccount : public std::enable_shared_from_this<MemoryAccount> {
   std::shared_ptr<TierFile> tier;  // set at start-up, or never
   // An estimate of the memory that moving strings to that file can free.
   size_t tier_room = 0;
+  // Of the live compressed strings (base/compression/compressed_string.h).
+  struct Compression {
+    std::atomic<int64_t> strings{0}, plain_bytes{0}, stored_bytes{0};
+    std::atomic<int64_t> dictionary_bytes{0}, current_dictionary_bytes{0};
+    uint64_t expansions = 0;  // strings that a command has made plain for good
+  } compression;
+
+  // The bytes that the data takes in a file beyond those in memory, roughly.
+  [[nodiscard]] size_t compressed_away_bytes() const {
+    return static_cast<size_t>(std::max<int64_t>(compression.plain_bytes - compression.stored_bytes, 0));
+  }
+  // Whether reading a string can take far longer than copying it.
+  [[nodiscard]] bool has_slow_strings() const { return tier != nullptr || compression.strings != 0; }
 
  private:
   explicit MemoryAccount(alloc_detail::HeapFront* own) : heap(own) {}

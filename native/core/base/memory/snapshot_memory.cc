@@ -93,7 +93,8 @@ SpillExtent SnapshotMemory::spill(Slice data) {
   // Destructors get here, and shared_from_this() could throw.
   run_on_spill_thread(
       [self = weak_from_this().lock(), weak = std::weak_ptr(block),
-       data_set = mem_used() + TierFile::current_cold_bytes()] { self->write_block(weak, data_set); });
+       data_set = mem_used() + TierFile::current_cold_bytes() +
+                  MemoryAccount::current().compressed_away_bytes()] { self->write_block(weak, data_set); });
   return {std::move(block), data.size};
 }
 

@@ -1,6 +1,5 @@
 #include "base/tier/tier_file.h"
 
-#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
 
@@ -84,11 +83,6 @@ TierFile::~TierFile() { ::close(fd_); }
 bool TierFile::can_probe_cache() const {
   char byte[1];
   return read_without_waiting(fd_, byte, 0) >= 0 || errno == EAGAIN;
-}
-
-bool TierFile::is_space_reserved() const {
-  struct stat file {};
-  return fstat(fd_, &file) == 0 && file.st_blocks * 512 >= file.st_size;
 }
 
 // Covers the offset and the generation, so that a misplaced or stale block does not pass.

@@ -39,9 +39,8 @@ class TierFile {
   TierFile(const TierFile&) = delete;
   TierFile& operator=(const TierFile&) = delete;
 
-  // Whether the file system lets prefetch() know what is cached, and has allocated the whole file.
+  // Whether the file system lets prefetch() know what is cached.
   [[nodiscard]] bool can_probe_cache() const;
-  [[nodiscard]] bool is_space_reserved() const;
 
   // Returns false if no region is free, or there is a write_error().
   bool append(Slice value, Purpose purpose, ColdRef* out);

@@ -147,6 +147,7 @@ void restore_command(Call& call) {
   const std::string converted =
       converts && call.propagating() ? portable_payload(*e, call.core.settings.rdb_compression) : "";
   note_needs(call, needs_of_payload(converted.empty() ? payload : Slice(converted), e->type()));
+  if (call.core.compression != nullptr) e = call.core.compression->compress(db, e);
   if (key.exists()) key.remove(ks.lazyfree_server_del);
   key.set(e);
   ks.set_access(e, options.freq, options.idle_s);

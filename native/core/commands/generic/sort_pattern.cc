@@ -71,6 +71,10 @@ SortValue SortLookup::value(size_t i) {
     return {true, v.str(digits_), v.buffer};
   }
   if (e->type() != Type::kString) return {};
+  if (e->is_compressed()) {
+    plain_copy_ = e->plain_copy();
+    return {true, plain_copy_->slice(), nullptr};
+  }
   return {true, e->string_value(digits_), e->has_buffer() ? e->buffer() : nullptr};
 }
 

@@ -84,6 +84,7 @@ class SortLookup {
 
   const Call& call_;
   std::array<Lookup, kBatch> batch_;
+  StrRef plain_copy_;  // of the last compressed value
   char digits_[kInt64Chars + 1];
 };
 

@@ -2,6 +2,7 @@
 #include "commands/cold_keys.h"
 #include "commands/handlers.h"
 #include "commands/memory_room.h"
+#include "keyspace/plain_string.h"
 #include "state/core.h"
 #include "state/requests/command_keys.h"
 
@@ -77,8 +78,7 @@ bool exec_conditions_hold(const Call& call) {
     if (compares && matches) {
       if (e->type() != Type::kString)
         return abort("WRONGTYPE Operation against a key holding the wrong kind of value");
-      char tmp[24];
-      matches = e->string_value(tmp) == call.arg(i + 2);
+      matches = PlainString(*e).bytes() == call.arg(i + 2);
     }
     if (matches != is_word(call.arg(i), compares ? "ifeq" : "xx")) {
       call.reply().null_array();

@@ -64,9 +64,9 @@ Owned last_name(const Query& query) {
   return name.finish();
 }
 
-size_t place_value(KeyWriter& key, const Query& query, Owned value) {
+size_t place_value(const EditedDocument& document, const Query& query, Owned value) {
   size_t left = query.matches().size();
-  return query.edit(key, kToAnyValue, [&](Editor& editor, Location location, size_t i) {
+  return query.edit(document, kToAnyValue, [&](Editor& editor, Location location, size_t i) {
     Owned placed = --left == 0 ? Owned(value.release()) : Owned(value.value());
     if (!query.matches()[i].is_parent) return editor.replace(location, std::move(placed));
     editor.add_member(location, last_name(query).value(), std::move(placed));

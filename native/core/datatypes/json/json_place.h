@@ -28,7 +28,7 @@ bool check_placement(const Call& call, const Query& query, const Parsed& parsed,
                      Growth* growth);
 // The name with which the path ends.
 Owned last_name(const Query& query);
-size_t place_value(KeyWriter& key, const Query& query, Owned value);
+size_t place_value(const EditedDocument& document, const Query& query, Owned value);
 
 // valkey-json's error if the path gives no location to store a value at, or nullptr.
 const char* placement_error(const Query& query);

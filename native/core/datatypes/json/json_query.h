@@ -72,6 +72,20 @@ inline constexpr TargetType kToStrings = {[](Value v) { return v.kind() == Kind:
                                           "WRONGTYPE JSON element is not a string",
                                           "ERR Path does not exist or not a string"};
 
+// The document of a key, or a temporary one.
+class EditedDocument {
+  UndoableEdit edit_;
+
+ public:
+  EditedDocument(KeyWriter& key) : edit_(&key), collection(edit_.collection()), log(edit_.log()) {}
+  EditedDocument(Collection& temporary) : edit_(nullptr), collection(temporary) {}
+  EditedDocument(const EditedDocument&) = delete;
+  EditedDocument& operator=(const EditedDocument&) = delete;
+
+  Collection& collection;
+  UndoLog* const log = nullptr;
+};
+
 class Query {
  public:
   // `key_arg` is the argument that names the document.
@@ -155,11 +169,10 @@ class Query {
   // Calls edit_one(editor, location, position in matches()) for each match for which wanted(position) holds,
   // and returns their number. Only `wanted` may read the matches' values.
   template <class Wanted, class EditOne>
-  size_t edit(KeyWriter& key, const Wanted& wanted, const EditOne& edit_one) const {
+  size_t edit(const EditedDocument& document, const Wanted& wanted, const EditOne& edit_one) const {
     std::vector<size_t> order = selection().edit_order();
     std::erase_if(order, [&](size_t i) { return !wanted(i); });
-    UndoableEdit document(&key);
-    Editor editor(document.collection(), document.log());
+    Editor editor(document.collection, document.log);
     std::vector<Step> location;
     for (const size_t i : order) {
       selection().locate(matches()[i], &location);
@@ -168,9 +181,9 @@ class Query {
     return order.size();
   }
   template <class EditOne>
-  size_t edit(KeyWriter& key, const TargetType& applies, const EditOne& edit_one) const {
+  size_t edit(const EditedDocument& document, const TargetType& applies, const EditOne& edit_one) const {
     return edit(
-        key, [&](size_t i) { return applies.to(matches()[i].value); }, edit_one);
+        document, [&](size_t i) { return applies.to(matches()[i].value); }, edit_one);
   }
 
   void declare(KeyWriter& key, const char* event, size_t edits, std::span<const Slice> argv = {}) const {

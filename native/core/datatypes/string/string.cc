@@ -56,8 +56,9 @@ void getrange_command(Call& call) {
   if (!parse_i64(call.arg(2), &start) || !parse_i64(call.arg(3), &end)) return call.not_an_integer();
   const Entry* e = call.ks().lookup_read(call.db(), call.key(1));
   if (e != nullptr && e->type() != Type::kString) return call.wrong_type();
-  char tmp[24];
-  const Slice s = e == nullptr ? Slice("", 0) : e->string_value(tmp);
+  if (e == nullptr) return call.reply().bulk(Slice("", 0));
+  const PlainString value(*e);
+  const Slice s = value.bytes();
   const auto size = static_cast<int64_t>(s.size);
   const bool reversed = start < 0 && end < 0 && start > end;
   if (start < 0) start = start + size < 0 ? 0 : start + size;
@@ -68,8 +69,8 @@ void getrange_command(Call& call) {
     return;
   }
   const Slice part(s.data + start, static_cast<size_t>(end - start + 1));
-  if (e->has_buffer()) {
-    call.reply().bulk(e->buffer(), part);
+  if (value.buffer() != nullptr) {
+    call.reply().bulk(value.buffer(), part);
   } else {
     call.reply().bulk(part);
   }

@@ -5,6 +5,7 @@
 #include "base/hashing/xxh3.h"
 #include "datatypes/string/descriptor.h"
 #include "datatypes/string/string_value.h"
+#include "keyspace/plain_string.h"
 
 namespace kvasir {
 
@@ -13,8 +14,7 @@ namespace {
 constexpr size_t kDigestChars = 16;
 
 std::array<char, kDigestChars> string_digest(const Entry& e) {
-  char tmp[24];
-  uint64_t hash = xxh3::hash(e.string_value(tmp));
+  uint64_t hash = xxh3::hash(PlainString(e).bytes());
   std::array<char, kDigestChars> hex;
   for (size_t i = kDigestChars; i-- > 0; hash >>= 4) hex[i] = "0123456789abcdef"[hash & 15];
   return hex;
@@ -31,8 +31,7 @@ void delifeq_command(Call& call) {
   KeyWriter key = write_key(call, 1);
   const Entry* e = key.entry();
   if (e != nullptr && e->type() != Type::kString) return call.wrong_type();
-  char tmp[24];
-  const bool equal = e != nullptr && e->string_value(tmp) == call.arg(2);
+  const bool equal = e != nullptr && PlainString(*e).bytes() == call.arg(2);
   if (equal) delete_key(call, key);
   call.reply().integer(equal ? 1 : 0);
 }
@@ -70,8 +69,7 @@ bool compare_string(const Call& call, const Entry* e, const SetOptions& options,
     call.wrong_type();
     return false;
   } else if (options.has(kOptIfeq | kOptIfne)) {
-    char tmp[24];
-    equal = e->string_value(tmp) == wanted;
+    equal = PlainString(*e).bytes() == wanted;
   } else if (wanted.size == kDigestChars) {
     equal = equals_nocase({string_digest(*e).data(), kDigestChars}, wanted);
   } else {

@@ -96,8 +96,8 @@ void name_encoding(Entry* e, bool had_deadline, bool has_deadline) {
   const bool had = old != nullptr && is_volatile(old);
   const bool has = deadline_ms != kNoExpiry;
   Entry* e;
-  if (old != nullptr && old->type() == Type::kString && (!has || old->has_expiry_slot()) && !old->is_cold() &&
-      overwrite_in_place(call.core, key.edit_string(), v)) {
+  if (old != nullptr && old->type() == Type::kString && (!has || old->has_expiry_slot()) &&
+      !old->is_cold_or_compressed() && overwrite_in_place(call.core, key.edit_string(), v)) {
     if (had || has) key.set_expire(deadline_ms);
     e = key.edit_string();
   } else {
@@ -128,6 +128,12 @@ void name_encoding(Entry* e, bool had_deadline, bool has_deadline) {
   key.set_expire(deadline_ms);
 }
 
+[[gnu::noinline]] void store_compressible_string(const Call& call, KeyWriter& key, int value_arg,
+                                                 int64_t deadline_ms) {
+  Entry* const e = call.core.compression->make_entry(call.db(), key.name(), call.arg(value_arg), deadline_ms);
+  e != nullptr ? key.set(e) : store_any_string(call, key, value_arg, deadline_ms);
+}
+
 // Has snapshots pin the string instead of copying it.
 Entry* edit_part_of_string(KeyWriter& key) {
   if (!key.is_due_for_snapshot() || key.entry()->string_size() < StringPin::kMinEditedSize)
@@ -137,6 +143,12 @@ Entry* edit_part_of_string(KeyWriter& key) {
 }
 
 }  // namespace
+
+void reply_compressed_string(const Call& call, const Entry& e) {
+  if (call.reply().muted) return;
+  const StrRef copy = e.plain_copy();
+  call.reply().bulk(copy.get(), copy->slice());
+}
 
 bool reply_value_of(const Call& call, const KeyRef& k) {
   const Entry* e = call.ks().lookup_read(call.db(), k);
@@ -152,6 +164,8 @@ bool reply_value_of(const Call& call, const KeyRef& k) {
 }
 
 void store_string(const Call& call, KeyWriter& key, int value_arg, int64_t deadline_ms) {
+  if (call.core.compression != nullptr) [[unlikely]]
+    return store_compressible_string(call, key, value_arg, deadline_ms);
   if (deadline_ms != kNoExpiry) return store_expiring_string(call, key, value_arg, deadline_ms);
   const Slice value = call.arg(value_arg);
   if (!is_like_text(key.entry(), value) || key.entry()->has_expiry_slot())

@@ -11,8 +11,11 @@
 
 #include "base/strings/string_pin.h"
 #include "commands/found_value.h"
+#include "keyspace/plain_string.h"
 
 namespace kvasir {
+
+[[gnu::noinline]] void reply_compressed_string(const Call& call, const Entry& e);
 
 // Replies with the bytes of e, a string.
 [[gnu::always_inline]] inline void reply_string(const Call& call, const Entry* e) {
@@ -20,6 +23,8 @@ namespace kvasir {
     call.reply().bulk(e->embedded_value());
   } else if (e->is_int()) {
     call.reply().bulk_integer(e->int_value());
+  } else if (e->has_compressed_word()) [[unlikely]] {
+    reply_compressed_string(call, *e);
   } else {
     const StrBuf* b = e->buffer();
     call.reply().bulk(b, b->slice());

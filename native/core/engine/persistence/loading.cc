@@ -61,6 +61,8 @@ RdbLoadOptions Loading::with_settings(RdbLoadOptions options) const {
   const int64_t system_ms = wall_ms();
   options.clock_offset_ms = core_.clock.unix_us(system_ms * 1000) / 1000 - system_ms;
   options.pace = &core_.settings.load_pace;
+  options.compression = core_.compression.get();
+  options.maxmemory = static_cast<size_t>(core_.settings.maxmemory);
   options.after_key = parts_.tier == nullptr ? nullptr : &make_room_;
   return options;
 }

@@ -17,8 +17,7 @@ inline size_t tierable_bytes(const Entry& e) {
 
 // A temporary entry with the key, value, deadline and access data of a cold one.
 inline std::unique_ptr<Entry, void (*)(Entry*)> resident_copy(const Entry& cold) {
-  Entry* const copy =
-      Entry::make_buffer(cold.key(), TierFile::current()->read(cold.cold_ref()).take(), cold.expire_ms());
+  Entry* const copy = Entry::make_buffer(cold.key(), cold.plain_copy().take(), cold.expire_ms());
   copy->set_lru(cold.lru());
   return {copy, Entry::destroy};
 }

@@ -1,6 +1,7 @@
 #include "persist/aof/aof_object.h"
 
 #include "base/math/numbers.h"
+#include "keyspace/plain_string.h"
 #include "persist/type_codec.h"
 
 namespace kvasir {
@@ -37,15 +38,15 @@ void AofCommands::arg(double v) {
 namespace {
 
 void write_string(AofCommands& out, const Entry& e) {
-  char number[kInt64Chars + 4];
-  const Slice value = e.string_value(number);
+  const PlainString string(e);
+  const Slice value = string.bytes();
   size_t at = 0;
   do {
     const size_t size = std::min(value.size - at, AofCommands::kStringPieceBytes);
     out.begin(3);
     out.arg(at == 0 ? Slice("SET") : Slice("APPEND"));
     out.arg(e.key());
-    out.arg({value.data + at, size}, e.has_buffer() ? e.buffer() : nullptr);
+    out.arg({value.data + at, size}, string.buffer());
     at += size;
   } while (at < value.size);
 }

@@ -9,6 +9,8 @@
 
 namespace kvasir {
 
+class ValueCompression;
+
 // Load throttling. May change during the load.
 struct LoadPace {
   // Delay after every key, in µs; -n: 1 µs per n keys on average (key-load-delay).
@@ -37,6 +39,8 @@ struct RdbLoadOptions {
   bool from_file = true;
   const LoadPace* pace = nullptr;                    // must outlive the loader; nullptr: no throttling
   const std::function<void()>* after_key = nullptr;  // likewise; it may move any entry
+  ValueCompression* compression = nullptr;           // likewise
+  size_t maxmemory = 0;                              // only for a warning
 };
 
 enum class RdbLoadResult : uint8_t {

@@ -12,6 +12,7 @@
 #include <limits>
 
 #include "base/system/clock.h"
+#include "keyspace/compression/value_compression.h"
 #include "keyspace/keyspace_loader.h"
 #include "keyspace/value.h"
 #include "persist/foreign/rdb_foreign_indexes.h"
@@ -527,6 +528,16 @@ bool RdbLoader::drop_due_fields(Entry* e) {
   return false;
 }
 
+void RdbLoader::warn_of_growth() {
+  if (warned_of_growth_ || options_.maxmemory == 0 || progress_.used_memory == 0 ||
+      used_memory() <= std::max<size_t>(options_.maxmemory, 2 * progress_.used_memory))
+    return;
+  warned_of_growth_ = true;
+  log(LogLevel::kWarning,
+      "The data exceeds maxmemory, and takes over twice the memory that it took when it was saved. If that "
+      "server had value-compression or a tier, use the same setting here.");
+}
+
 RdbLoader::Step RdbLoader::add(const KeyRef& k, Entry* e) {
   if (options_.drop_expired) {
     if (!drop_due_fields(e)) return Step::kNext;
@@ -536,6 +547,10 @@ RdbLoader::Step RdbLoader::add(const KeyRef& k, Entry* e) {
       progress_.keys_expired++;
       return Step::kNext;
     }
+  }
+  if (options_.compression != nullptr) {
+    options_.compression->run_in_load(*db_);
+    e = options_.compression->compress(*db_, e);
   }
   if (!KeyspaceLoader(ks_).insert(*db_, k, e)) {
     if (!options_.replace_duplicates) {
@@ -551,7 +566,7 @@ RdbLoader::Step RdbLoader::add(const KeyRef& k, Entry* e) {
     KeyspaceLoader(ks_).remove(*db_, k);
     KeyspaceLoader(ks_).insert(*db_, k, e);
   }
-  progress_.keys_loaded++;
+  if (++progress_.keys_loaded % 256 == 0) warn_of_growth();
   ks_.set_access(e, attributes_.frequency, attributes_.idle_s);
   return Step::kNext;
 }

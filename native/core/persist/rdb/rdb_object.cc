@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "keyspace/plain_string.h"
 #include "keyspace/value.h"
 #include "persist/foreign/rdb_redis.h"
 #include "persist/foreign/rdb_unsupported.h"
@@ -153,7 +154,7 @@ void rdb_save_value(RdbWriter& out, const Entry& e) {
   } else if (e.is_int()) {
     out.integer_string(e.int_value());
   } else if (e.has_buffer()) {
-    out.string(e.buffer());
+    out.string(PlainString(e).buffer());
   } else {
     char unused[24];
     out.string(e.string_value(unused));
