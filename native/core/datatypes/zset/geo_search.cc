@@ -211,7 +211,12 @@ std::vector<Found> find_in(CollectionView c, Search* s) {
     const RankInterval ranks = zset_interval(c, range);
     if (ranks.size() > 0) {
       ZsetCursor at(c, ranks.first);
+      // The scores are in the members.
+      constexpr unsigned kScoresAhead = 8;
+      for (unsigned i = 0; i < std::min<size_t>(ranks.size(), kScoresAhead); i++)
+        at.prefetch_member(i, false);
       for (size_t n = ranks.size(); n > 0 && found.size() < enough; n--, at.next()) {
+        if (n > kScoresAhead) at.prefetch_member(kScoresAhead, false);
         const geo::Point p = geo::point_of(at.score());
         double distance_m = 0;
         if (s->shape.contains(p, &distance_m))

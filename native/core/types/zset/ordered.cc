@@ -48,11 +48,7 @@ OrderedMembers::~OrderedMembers() {
 }
 
 OrderedMembers::Leaf* OrderedMembers::new_leaf(unsigned capacity) {
-  auto* leaf =
-      static_cast<Leaf*>(mem_alloc(sizeof(Leaf) + capacity * (sizeof(double) + sizeof(ScoredMember*))));
-  leaf->next = leaf->prev = nullptr;
-  leaf->count = 0;
-  leaf->capacity = capacity;
+  Leaf* const leaf = Leaf::make(capacity);
   bytes_ += mem_usable(leaf);
   return leaf;
 }
@@ -124,13 +120,7 @@ OrderedMembers::Leaf* OrderedMembers::locate(Path* path, const ScoredMember* m, 
     node = inner->children[path->child[level]];
   }
   auto* leaf = static_cast<Leaf*>(node);
-  // Among equal scores the address identifies the member, so no other member is read.
-  ScoredMember* const* const members = leaf->members();
-  unsigned i = lower(leaf->scores(), members, leaf->count,
-                     [m](double score, const ScoredMember* /*x*/) { return score < m->score; });
-  while (i < leaf->count && members[i] != m) i++;
-  CHECK(i < leaf->count);
-  *at = i;
+  *at = leaf->index_of(m);
   return leaf;
 }
 
@@ -146,15 +136,6 @@ size_t OrderedMembers::rank_of(const ScoredMember* m) const {
 }
 
 // ------------------------------------------------------------------ adding
-
-void OrderedMembers::put(Leaf* leaf, unsigned at, ScoredMember* m) {
-  const unsigned behind = leaf->count - at;
-  shift(leaf->scores(), at, at + 1, behind);
-  shift(leaf->members(), at, at + 1, behind);
-  leaf->scores()[at] = m->score;
-  leaf->members()[at] = m;
-  leaf->count++;
-}
 
 void OrderedMembers::put(Inner* node, unsigned at, double score, ScoredMember* key, size_t size,
                          void* child) {
@@ -219,6 +200,24 @@ void OrderedMembers::add_child(Path* path, unsigned level, double score, ScoredM
   add_child(path, level - 1, right->scores[0], right->keys[0], members(right), right);
 }
 
+bool OrderedMembers::share_with_sibling(const Path& path) {
+  Inner* const parent = path.node[height_ - 1];
+  const unsigned i = path.child[height_ - 1];
+  const size_t left_size = i > 0 ? parent->sizes[i - 1] : kLeafMax;
+  const size_t right_size = i + 1 < parent->count ? parent->sizes[i + 1] : kLeafMax;
+  const auto room = static_cast<unsigned>(kLeafMax - std::min(left_size, right_size));
+  if (room < kMinSharedRoom) return false;
+  const unsigned l = left_size < right_size ? i - 1 : i, n = room / 2;
+  auto* const left = static_cast<Leaf*>(parent->children[l]);
+  auto* const right = static_cast<Leaf*>(parent->children[l + 1]);
+  l == i ? right->take_from(*left, left->count - n, n, 0) : left->take_from(*right, 0, n, left->count);
+  parent->sizes[l] = left->count;
+  parent->sizes[l + 1] = right->count;
+  parent->keys[l + 1] = right->member(0);
+  parent->scores[l + 1] = right->member(0)->score;
+  return true;
+}
+
 void OrderedMembers::insert(ScoredMember* m) {
   DCHECK(!std::isnan(m->score));
   if (root_ == nullptr) {
@@ -229,20 +228,19 @@ void OrderedMembers::insert(ScoredMember* m) {
   const Slice bytes = m->bytes();
   const auto below = [&](double score, const ScoredMember* x) { return before(score, x, m->score, bytes); };
   Leaf* leaf = descend(&path, below);
-  const unsigned at = lower(leaf->scores(), leaf->members(), leaf->count, below);
+  if (leaf->count == kLeafMax && height_ > 0 && share_with_sibling(path)) leaf = descend(&path, below);
+  const unsigned at = leaf->count_below(m->score, below);
   size_++;
   for (unsigned level = 0; level < height_; level++) path.node[level]->sizes[path.child[level]]++;
 
   if (leaf->count == leaf->capacity && leaf->capacity < kLeafMax) {
-    Leaf* wider = new_leaf(std::min(leaf->capacity * 2, kLeafMax));
-    memcpy(wider->scores(), leaf->scores(), leaf->count * sizeof(double));
-    memcpy(wider->members(), leaf->members(), leaf->count * sizeof(ScoredMember*));
-    wider->count = leaf->count;
+    Leaf* wider = new_leaf(std::min(leaf->capacity * 2U, kLeafMax));
+    wider->take_from(*leaf, 0, leaf->count, 0);
     free_node(leaf);
     root_ = first_ = leaf = wider;
   }
   if (leaf->count < leaf->capacity) {
-    put(leaf, at, m);
+    leaf->insert(at, m);
     if (at == 0 && height_ > 0) set_key(&path, height_ - 1, m->score, m);
     return;
   }
@@ -251,23 +249,20 @@ void OrderedMembers::insert(ScoredMember* m) {
   const bool last = at == kLeafMax && leaf->next == nullptr;
   const bool first = at == 0 && leaf->prev == nullptr;
   const unsigned keep = last ? kLeafMax : first ? 0 : kLeafMax / 2;
-  right->count = kLeafMax - keep;
-  memcpy(right->scores(), leaf->scores() + keep, right->count * sizeof(double));
-  memcpy(right->members(), leaf->members() + keep, right->count * sizeof(ScoredMember*));
-  leaf->count = keep;
+  right->take_from(*leaf, keep, kLeafMax - keep, 0);
   right->next = leaf->next;
   right->prev = leaf;
   if (right->next != nullptr) right->next->prev = right;
   leaf->next = right;
   if (at > keep || keep == kLeafMax) {
-    put(right, at - keep, m);
+    right->insert(at - keep, m);
   } else {
-    put(leaf, at, m);
+    leaf->insert(at, m);
   }
   if (height_ == 0) {
     Inner* root = new_inner();
-    put(root, 0, leaf->scores()[0], leaf->members()[0], leaf->count, leaf);
-    put(root, 1, right->scores()[0], right->members()[0], right->count, right);
+    put(root, 0, leaf->member(0)->score, leaf->member(0), leaf->count, leaf);
+    put(root, 1, right->member(0)->score, right->member(0), right->count, right);
     root_ = root;
     height_ = 1;
     return;
@@ -275,7 +270,7 @@ void OrderedMembers::insert(ScoredMember* m) {
   const unsigned bottom = height_ - 1;
   path.node[bottom]->sizes[path.child[bottom]] = leaf->count;
   if (at == 0) set_key(&path, bottom, m->score, m);
-  add_child(&path, bottom, right->scores()[0], right->members()[0], right->count, right);
+  add_child(&path, bottom, right->member(0)->score, right->member(0), right->count, right);
 }
 
 void OrderedMembers::fill(std::span<ScoredMember* const> members) {
@@ -298,11 +293,7 @@ void OrderedMembers::fill(std::span<ScoredMember* const> members) {
     const auto n = static_cast<unsigned>(std::min<size_t>(members.size() - at, kLeafMax));
     // Only a root leaf may have less than the full capacity.
     Leaf* leaf = new_leaf(members.size() <= kLeafMax ? std::max(n, kLeafLeast) : kLeafMax);
-    for (unsigned i = 0; i < n; i++) {
-      leaf->scores()[i] = members[at + i]->score;
-      leaf->members()[i] = members[at + i];
-    }
-    leaf->count = n;
+    leaf->fill(members.subspan(at, n));
     leaf->prev = left;
     (left == nullptr ? first_ : left->next) = leaf;
     left = leaf;
@@ -378,9 +369,7 @@ void OrderedMembers::merge_leaves(Path* path) {
   auto* left = static_cast<Leaf*>(parent->children[l]);
   auto* right = static_cast<Leaf*>(parent->children[l + 1]);
   if (left->count + right->count > kLeafMax * 3 / 4) return;
-  memcpy(left->scores() + left->count, right->scores(), right->count * sizeof(double));
-  memcpy(left->members() + left->count, right->members(), right->count * sizeof(ScoredMember*));
-  left->count += right->count;
+  left->take_from(*right, 0, right->count, left->count);
   left->next = right->next;
   if (left->next != nullptr) left->next->prev = left;
   parent->sizes[l] += parent->sizes[l + 1];
@@ -389,10 +378,7 @@ void OrderedMembers::merge_leaves(Path* path) {
 }
 
 void OrderedMembers::remove_from_leaf(Path* path, Leaf* leaf, unsigned at, unsigned n) {
-  const unsigned behind = leaf->count - at - n;
-  shift(leaf->scores(), at + n, at, behind);
-  shift(leaf->members(), at + n, at, behind);
-  leaf->count -= n;
+  leaf->erase(at, n);
   size_ -= n;
   for (unsigned level = 0; level < height_; level++) path->node[level]->sizes[path->child[level]] -= n;
   if (leaf->count == 0) {
@@ -407,7 +393,7 @@ void OrderedMembers::remove_from_leaf(Path* path, Leaf* leaf, unsigned at, unsig
     return;
   }
   if (height_ == 0) return;
-  if (at == 0) set_key(path, height_ - 1, leaf->scores()[0], leaf->members()[0]);
+  if (at == 0) set_key(path, height_ - 1, leaf->member(0)->score, leaf->member(0));
   if (leaf->count < kLeafMax / 4) merge_leaves(path);
 }
 
@@ -422,13 +408,7 @@ void OrderedMembers::rescore(ScoredMember* m, double score) {
   Path path;
   unsigned at;
   Leaf* leaf = locate(&path, m, &at);
-  const Slice bytes = m->bytes();
-  if (at > 0 && at + 1 < leaf->count &&
-      before(leaf->scores()[at - 1], leaf->members()[at - 1], score, bytes) &&
-      !before(leaf->scores()[at + 1], leaf->members()[at + 1], score, bytes)) {
-    leaf->scores()[at] = m->score = score;
-    return;
-  }
+  if (leaf->try_rescore(at, score)) return;
   remove_from_leaf(&path, leaf, at, 1);
   m->score = score;
   insert(m);

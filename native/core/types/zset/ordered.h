@@ -1,18 +1,18 @@
 // Members ordered by (score, bytes): a B+-tree with subtree counts, for rank queries.
 //
-// A member is one allocation, owned by the tree's caller, and moves only in defrag(). Leaves hold scores and
-// member pointers in two arrays, so a search by score reads only the leaf; only equal scores need the
-// members' bytes. For each child, an inner node holds its member count and the score and pointer of its
-// smallest member.
+// A member is one allocation, owned by the tree's caller, and moves only in defrag(). Leaves hold pointers
+// to members, with hints of their scores (ordered_leaf.h). For each child, an inner node holds its member
+// count and the score and pointer of its smallest member.
 //
 //   keys[i] of an inner node is the smallest member under children[i], sizes[i] the member count.      (I1)
 //   Leaves are linked in order, and none is empty.                                                     (I2)
 //   Of two adjacent siblings, at least one is a quarter full, or together they would fill more than
 //   three quarters of a node.                                                                          (I3)
 //
-// Nodes are 1 KB: 62 members or 31 children. A tree of one leaf allocates only what it needs. Inserting a new
-// minimum or maximum into a full leaf starts a new leaf instead of halving it, so sorted input fills its
-// leaves. There are no parent pointers: updates record their path from the root.
+// Nodes are 1 KB: 124 members or 31 children. A tree of one leaf allocates only what it needs. Inserting a
+// new minimum or maximum into a full leaf starts a new leaf instead of halving it, so sorted input fills its
+// leaves. Otherwise a full leaf first shares with a sibling, so random input fills them to about 85 %. There
+// are no parent pointers: updates record their path from the root.
 #pragma once
 
 #include <algorithm>
@@ -26,25 +26,12 @@
 #include "base/memory/relocator.h"
 #include "base/prefetch.h"
 #include "base/strings/slice.h"
-#include "types/member.h"
+#include "types/zset/ordered_leaf.h"
 
 namespace kvasir {
 
-// | score 8 | the bytes as types/member.h stores them |
-struct ScoredMember {
-  double score;
-
-  static ScoredMember* make(double score, Slice bytes) {
-    auto* m = static_cast<ScoredMember*>(mem_alloc(sizeof(double) + LengthPrefixed::size_for(bytes)));
-    m->score = score;
-    LengthPrefixed::write(reinterpret_cast<char*>(m + 1), bytes);
-    return m;
-  }
-  [[nodiscard]] Slice bytes() const { return LengthPrefixed::read(reinterpret_cast<const char*>(this + 1)); }
-};
-
 class OrderedMembers {
-  struct Leaf;
+  using Leaf = OrderedLeaf;
   struct Inner;
 
  public:
@@ -104,26 +91,18 @@ class OrderedMembers {
   // false for the rest.
   template <class Below>
   size_t count_below(Below&& below) const;
+  // The same, but faster, if it is true for all lower scores than `score` and false for all higher ones.
+  template <class Below>
+  size_t count_below(double score, Below&& below) const;
 
  private:
-  static constexpr unsigned kLeafMax = 62;
-  static constexpr unsigned kLeafLeast = 6;
+  static constexpr unsigned kLeafMax = 124;
+  static constexpr unsigned kLeafLeast = 8;
+  // A sibling with less room is not worth the move.
+  static constexpr unsigned kMinSharedRoom = 12;
   static constexpr unsigned kInnerMax = 31;
   static constexpr unsigned kMaxHeight = 24;
 
-  struct Leaf {
-    Leaf* next;
-    Leaf* prev;
-    uint32_t count;
-    uint32_t capacity;
-    // The leaf is followed by `capacity` scores, then by as many member pointers.
-    [[nodiscard]] double* scores() { return reinterpret_cast<double*>(this + 1); }
-    [[nodiscard]] const double* scores() const { return reinterpret_cast<const double*>(this + 1); }
-    [[nodiscard]] ScoredMember** members() { return reinterpret_cast<ScoredMember**>(scores() + capacity); }
-    [[nodiscard]] ScoredMember* const* members() const {
-      return reinterpret_cast<ScoredMember* const*>(scores() + capacity);
-    }
-  };
   struct Inner {
     uint32_t count;
     double scores[kInnerMax];
@@ -143,17 +122,7 @@ class OrderedMembers {
   // Binary search: how many of the n sorted members satisfy `below`.
   template <class Below>
   static unsigned lower(const double* scores, ScoredMember* const* members, unsigned n, Below&& below) {
-    unsigned from = 0;
-    while (n > 0) {
-      const unsigned half = n / 2;
-      if (below(scores[from + half], members[from + half])) {
-        from += half + 1;
-        n -= half + 1;
-      } else {
-        n = half;
-      }
-    }
-    return from;
+    return first_not_below(0, n, [&](unsigned i) { return below(scores[i], members[i]); });
   }
 
   Leaf* new_leaf(unsigned capacity);
@@ -163,6 +132,9 @@ class OrderedMembers {
   // The leaf in which `below` turns false.
   template <class Below>
   Leaf* descend(Path* path, Below&& below) const;
+  // Also counts the members before it.
+  template <class Below>
+  const Leaf* descend_counting(size_t* rank, Below&& below) const;
   Leaf* descend_to(Path* path, size_t* rank) const;
   // Finds the leaf and index of m, which must be in the tree.
   Leaf* locate(Path* path, const ScoredMember* m, unsigned* at) const;
@@ -170,7 +142,8 @@ class OrderedMembers {
   void remove_from_leaf(Path* path, Leaf* leaf, unsigned at, unsigned n);
   // Records a new smallest member for the child on the path at `level`.
   static void set_key(Path* path, unsigned level, double score, ScoredMember* m);
-  static void put(Leaf* leaf, unsigned at, ScoredMember* m);
+  // Moves some members of the full leaf on the path to a sibling. Returns false if none has room.
+  bool share_with_sibling(const Path& path);
   static void put(Inner* node, unsigned at, double score, ScoredMember* key, size_t size, void* child);
   void add_child(Path* path, unsigned level, double score, ScoredMember* key, size_t size, void* child);
   void drop_child(Path* path, unsigned level, unsigned at);
@@ -184,8 +157,8 @@ class OrderedMembers {
   unsigned height_ = 0;  // levels of inner nodes above the leaves
 };
 
-inline double OrderedMembers::Place::score() const { return leaf_->scores()[at_]; }
-inline ScoredMember* OrderedMembers::Place::member() const { return leaf_->members()[at_]; }
+inline double OrderedMembers::Place::score() const { return member()->score; }
+inline ScoredMember* OrderedMembers::Place::member() const { return leaf_->member(at_); }
 inline void OrderedMembers::Place::next() {
   if (++at_ < leaf_->count) return;
   leaf_ = leaf_->next;
@@ -208,23 +181,37 @@ inline void OrderedMembers::Place::prefetch_member(unsigned distance, bool back)
     if (back) at += leaf->count;
     if (at >= leaf->count) return;
   }
-  prefetch(leaf->members()[at]);
+  prefetch(leaf->member(at));
+}
+
+template <class Below>
+const OrderedLeaf* OrderedMembers::descend_counting(size_t* rank, Below&& below) const {
+  const void* node = root_;
+  for (unsigned h = height_; h > 0; h--) {
+    const auto* inner = static_cast<const Inner*>(node);
+    const unsigned n = lower(inner->scores, inner->keys, inner->count, below);
+    const unsigned child = n == 0 ? 0 : n - 1;
+    for (unsigned i = 0; i < child; i++) *rank += inner->sizes[i];
+    node = inner->children[child];
+  }
+  return static_cast<const Leaf*>(node);
 }
 
 template <class Below>
 size_t OrderedMembers::count_below(Below&& below) const {
   if (root_ == nullptr) return 0;
-  const void* node = root_;
   size_t rank = 0;
-  for (unsigned h = height_; h > 0; h--) {
-    const auto* inner = static_cast<const Inner*>(node);
-    const unsigned n = lower(inner->scores, inner->keys, inner->count, below);
-    const unsigned child = n == 0 ? 0 : n - 1;
-    for (unsigned i = 0; i < child; i++) rank += inner->sizes[i];
-    node = inner->children[child];
-  }
-  const auto* leaf = static_cast<const Leaf*>(node);
-  return rank + lower(leaf->scores(), leaf->members(), leaf->count, below);
+  const Leaf* const leaf = descend_counting(&rank, below);
+  return rank + first_not_below(0, leaf->count,
+                                [&](unsigned i) { return below(leaf->member(i)->score, leaf->member(i)); });
+}
+
+template <class Below>
+size_t OrderedMembers::count_below(double score, Below&& below) const {
+  if (root_ == nullptr) return 0;
+  size_t rank = 0;
+  const Leaf* const leaf = descend_counting(&rank, below);
+  return rank + leaf->count_below(score, below);
 }
 
 template <class Below>
@@ -249,7 +236,7 @@ void OrderedMembers::remove_range(size_t first, size_t end, F&& gone) {
     Leaf* leaf = descend_to(&path, &at);
     const size_t n = std::min<size_t>(left, leaf->count - at);
     ScoredMember* part[kLeafMax];
-    memcpy(part, leaf->members() + at, n * sizeof(ScoredMember*));
+    for (size_t i = 0; i < n; i++) part[i] = leaf->member(static_cast<unsigned>(at + i));
     remove_from_leaf(&path, leaf, static_cast<unsigned>(at), static_cast<unsigned>(n));
     gone(std::span<ScoredMember* const>(part, n));
     left -= n;
@@ -273,8 +260,8 @@ bool OrderedMembers::defrag(size_t* rank, Relocator& relocator, const F& visit) 
   *link = leaf;
   (leaf->prev != nullptr ? leaf->prev->next : first_) = leaf;
   if (leaf->next != nullptr) leaf->next->prev = leaf;
-  for (ScoredMember*& m : std::span(leaf->members(), leaf->count)) m = visit(m);
-  if (height_ > 0) set_key(&path, height_ - 1, leaf->scores()[0], leaf->members()[0]);
+  for (unsigned i = 0; i < leaf->count; i++) leaf->set_address(i, visit(leaf->member(i)));
+  if (height_ > 0) set_key(&path, height_ - 1, leaf->member(0)->score, leaf->member(0));
   *rank += leaf->count - at;
   return true;
 }

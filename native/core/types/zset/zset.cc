@@ -330,11 +330,13 @@ std::optional<size_t> zset_rank(CollectionView c, Slice member, double* score, u
 RankInterval zset_interval(CollectionView c, const ScoreRange& range) {
   if (is_big(c)) {
     const OrderedMembers& order = big(c).order;
-    return {order.count_below([&](double score, const ScoredMember* /*m*/) { return range.below(score); }),
-            range.not_above(HUGE_VAL) ? order.size()
-                                      : order.count_below([&](double score, const ScoredMember* /*m*/) {
-                                          return range.not_above(score);
-                                        })};
+    return {order.count_below(range.min,
+                              [&](double score, const ScoredMember* /*m*/) { return range.below(score); }),
+            range.not_above(HUGE_VAL)
+                ? order.size()
+                : order.count_below(range.max, [&](double score, const ScoredMember* /*m*/) {
+                    return range.not_above(score);
+                  })};
   }
   const ListpackView lp = pack(c);
   const PackedPlace first =
