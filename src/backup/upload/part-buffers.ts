@@ -15,9 +15,31 @@ const gzipBound = (length: number): number => length + (length >> 2) + 64;
 const BUFFER_BYTES = gzipBound(PART_BYTES);
 const spare: ArrayBufferLike[] = [];
 
-export function compressPart(bytes: Buffer): Buffer {
+const PROBES = 8;
+const PROBE_BYTES = 16 * 1024;
+/** Above this ratio, compression saves too little for its time. */
+const INCOMPRESSIBLE = 0.95;
+
+function gzip(bytes: Buffer, level: number): Buffer {
   // zlib cannot write into a given buffer. With this chunk size, it allocates only one.
-  const output = gzipSync(bytes, { level: 1, chunkSize: gzipBound(bytes.length) });
+  return gzipSync(bytes, { level, chunkSize: gzipBound(bytes.length) });
+}
+
+/** Judges by pieces from all over the part. A part not much longer than those is not worth judging. */
+function isIncompressible(bytes: Buffer): boolean {
+  const stride = Math.floor(bytes.length / PROBES);
+  if (stride < 2 * PROBE_BYTES) return false;
+  for (let i = 0; i < PROBES; i++) {
+    const probe = gzip(bytes.subarray(i * stride, i * stride + PROBE_BYTES), 1);
+    const ratio = probe.length / PROBE_BYTES;
+    freeBuffer(probe);
+    if (ratio < INCOMPRESSIBLE) return false;
+  }
+  return true;
+}
+
+export function compressPart(bytes: Buffer): Buffer {
+  const output = gzip(bytes, isIncompressible(bytes) ? 0 : 1);
   const part = Buffer.from(spare.pop() ?? Buffer.allocUnsafeSlow(BUFFER_BYTES).buffer, 0, output.length);
   output.copy(part);
   freeBuffer(output);

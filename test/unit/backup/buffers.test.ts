@@ -21,3 +21,10 @@ test('compressing leaves no garbage, and does not touch a part that waits for th
   expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(PART_BYTES);
   expect(gunzipSync(waiting).equals(random)).toBe(true);
 });
+
+test('a part is stored at level 0 only if none of it compresses', () => {
+  // Huffman coding alone would save 1 % of these bytes.
+  const dense = Buffer.from(randomBytes(PART_BYTES).map((byte) => byte % 230));
+  expect(compressPart(dense).length).toBeGreaterThan(PART_BYTES);
+  expect(compressPart(dense.fill(0, 0.75 * PART_BYTES)).length).toBeLessThan(0.8 * PART_BYTES);
+});
