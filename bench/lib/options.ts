@@ -48,6 +48,8 @@ Compares Kvasir with Valkey: the server on one core, the load on another, altern
   --misses           measure the miss ratios of eviction policies instead; a cache takes --seconds (4) to turn over
   --trace FILE       for --misses: replay up to --keys requests of this file instead of generated loads; may be repeated
   --policy NAME      for --pressure: Kvasir's maxmemory-policy in the rows that evict (allkeys-lru)
+  --compression      measure value-compression instead, in 3 rounds of 1 s
+  --values FILE      for --compression: its lines, or a folder's files, instead of generated records; may be repeated
   --tier             measure a tier beside Kvrocks instead, on --keys values of 1024 bytes, in 3 rounds of 2 s; --only picks parts
   --start            measure the time to the first reply and the memory after --seconds of idling instead
   --redis            measure the loading of a Redis 8.8 file beside Redis instead
@@ -85,6 +87,7 @@ const MODES = [
   'rest',
   'memory',
   'misses',
+  'compression',
   'tier',
   'start',
   'redis',
@@ -106,6 +109,7 @@ const MODE_TIMES: Partial<Record<ModeName, { rounds: string; seconds: string; wa
   misses: { rounds: '1', seconds: '4' },
   gossip: { rounds: '3', seconds: '15' },
   processes: { rounds: '3', seconds: '1' },
+  compression: { rounds: '3', seconds: '1' },
   tier: { rounds: '3', seconds: '2' },
   pressure: { rounds: '3', seconds: '2' },
   types: { rounds: '3', seconds: '0.5', warmup: '0.1' },
@@ -162,6 +166,8 @@ const FLAGS = {
   misses: { type: 'boolean', default: false },
   trace: { type: 'string', multiple: true },
   policy: { type: 'string' },
+  compression: { type: 'boolean', default: false },
+  values: { type: 'string', multiple: true },
   tier: { type: 'boolean', default: false },
   start: { type: 'boolean', default: false },
   redis: { type: 'boolean', default: false },
@@ -218,6 +224,7 @@ export function parseOptions(argv: readonly string[]): {
     second ?? (['quick', 'section', 'except', 'full', 'load'] as const).find((name) => values[name]);
   if (mode && conflict) throw new Error(`--${mode} cannot be combined with --${conflict}`);
   if (values.trace && mode !== 'misses') throw new Error('--trace needs --misses');
+  if (values.values && mode !== 'compression') throw new Error('--values needs --compression');
   if (values.policy && mode !== 'pressure') throw new Error('--policy needs --pressure');
   if (values.quick && (values.only || values.section || values.full))
     throw new Error('--quick cannot be combined with --only, --section or --full');

@@ -1,10 +1,12 @@
 /** Checks that the targets of slot moves have room, and cuts the moves into a full cache to a size that it accepts. */
 import { type Fields, infoRows } from '../base/info-text.js';
+import { VALUE_COMPRESSIONS } from '../config/parameters/memory.js';
 import { NodeError } from './errors.js';
 import { readInfo } from './info.js';
 import { type Move, slotSet } from './node-state.js';
 import {
   coldBytes,
+  compressionOf,
   dataBytes,
   describeFit,
   fits,
@@ -80,6 +82,7 @@ export class MoveRoom {
     const info = await readInfo(connection);
     const room = roomOf(name, info);
     if (room.free === Infinity) return;
+    await this.#checkCompression(this.memberOf(id), info);
     const need = { bytes: 0, tierable: 0, ...SAMPLED };
     const unevictable = { bytes: 0, tierable: 0, ...SAMPLED };
     // Slots that it gives away before its last import make room.
@@ -111,6 +114,20 @@ export class MoveRoom {
       );
       this.needsSteps ||= lacking > evictable * REFUSED_SHARE;
       this.#stepBytes.set(id, (free + evictable) * STEP_SHARE);
+    }
+  }
+
+  /** The sources report stored sizes, which say nothing about a target that compresses less. */
+  async #checkCompression(target: Member, info: Fields): Promise<void> {
+    const sources = this.moves
+      .filter(({ to }) => to.id === target.id)
+      .map(({ from }) => this.memberOf(from.id));
+    for (const { name, connection } of new Set(sources)) {
+      const [ours, theirs] = [compressionOf(info), compressionOf(await readInfo(connection))];
+      if (VALUE_COMPRESSIONS.indexOf(ours) < VALUE_COMPRESSIONS.indexOf(theirs))
+        this.obstacles.push(
+          `${name} has value-compression ${theirs}, but ${target.name} has ${ours}, where the keys may take several times the memory. Give it the same setting, or lift its maxmemory for the move.`,
+        );
     }
   }
 

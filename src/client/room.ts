@@ -1,5 +1,7 @@
 /** Whether data fits on a server. Every tool that moves data measures, judges and words that here. */
+
 import type { Fields } from '../base/info-text.js';
+import { VALUE_COMPRESSIONS, type ValueCompression } from '../config/parameters/memory.js';
 
 export interface Room {
   readonly name: string;
@@ -90,3 +92,6 @@ export function describeFit(need: Need, room: Room): string {
   const part = room.tier ? `, of which ${megabytes(Math.max(0, need.tierable))} can move to a tier` : '';
   return `The keys ${verb}: they need ${accuracy} ${megabytes(need.bytes)}${part}, and ${describeRoom(room)}.`;
 }
+
+export const compressionOf = (info: Fields): ValueCompression =>
+  VALUE_COMPRESSIONS.find((setting) => setting === info.value_compression) ?? 'no';

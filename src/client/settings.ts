@@ -88,7 +88,11 @@ export async function databaseProblem(
 }
 
 /** The value on a server that predates the parameter, or was built without it. */
-const IMPLIED: Readonly<Record<string, string>> = { 'cluster-databases': '1', 'tls-cluster': 'no' };
+const IMPLIED: Readonly<Record<string, string>> = {
+  'cluster-databases': '1',
+  'tls-cluster': 'no',
+  'value-compression': 'no',
+};
 
 async function difference(nodes: readonly ComparedNode[], setting: string): Promise<string | null> {
   const members = nodes.filter(({ isWitness }) => !isWitness || OF_WITNESSES.includes(setting));

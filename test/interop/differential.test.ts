@@ -6,6 +6,7 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { findValkeyServer } from '../../scripts/peers.js';
+import { CAN_COMPRESS, FORCED_COMPRESSION } from '../support/compression.js';
 import { FORCED_TIER } from '../support/tier.js';
 import { type Difference, run } from './differential/driver.js';
 import { groups } from './differential/grammar/index.js';
@@ -136,17 +137,21 @@ describe.skipIf(valkey === undefined || !kvasirBuilt)('Kvasir compared with Valk
     expect(findings(result.differences)).toBe('');
   });
 
-  it('gives the same replies with all raw strings in a tier', async () => {
+  it.for([
+    ['in a tier', FORCED_TIER],
+    ['compressed', FORCED_COMPRESSION],
+  ] as const)('gives the same replies with all raw strings %s', async ([, options], { skip }) => {
+    skip(options === FORCED_COMPRESSION && !CAN_COMPRESS);
     // The shared reference keeps the parameters that earlier runs have set.
-    const [tiered, fresh] = await Promise.all([Server.start(kvasir, FORCED_TIER), Server.start(valkey!)]);
+    const [forced, fresh] = await Promise.all([Server.start(kvasir, options), Server.start(valkey!)]);
     try {
       const result = await run(
-        { subject: tiered.endpoint, reference: fresh.endpoint },
+        { subject: forced.endpoint, reference: fresh.endpoint },
         { seed: 4, commands: 2 * COMMANDS, groups },
       );
       expect(findings(result.differences)).toBe('');
     } finally {
-      await tiered.stop();
+      await forced.stop();
       await fresh.stop();
     }
   });

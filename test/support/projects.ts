@@ -21,6 +21,7 @@ const SHORT_FILES: Record<string, string[]> = {
   'test/integration/backup/': ['server'],
   'test/integration/cli/': ['shell'],
   'test/integration/cluster/': ['cluster'],
+  'test/integration/compression/': ['compression'],
   'test/integration/deployment/': [],
   'test/integration/embedding/': ['embedding-api', 'test-kit'],
   'test/integration/group/': ['finding'],

@@ -9,6 +9,7 @@ import { backupBench } from './backup.js';
 import { cliffsBench } from './cliffs/main.js';
 import { THRESHOLDS } from './cliffs/thresholds.js';
 import { clusterBench } from './cluster.js';
+import { compressionBench } from './compression/main.js';
 import { consoleBench } from './console.js';
 import { costsBench } from './costs/main.js';
 import { sweepBench } from './costs/sweep.js';
@@ -76,6 +77,10 @@ export const MODES: Readonly<Record<ModeName, Mode>> = {
   misses: {
     run: (s, flags) => missesBench(s, secondPeer(flags['redis-server']), flags.trace ?? []),
     seconds: (s) => 60 + 185 * s.seconds,
+  },
+  compression: {
+    run: (s, flags) => compressionBench(s, flags.values ?? []),
+    seconds: (s) => 90 + 40 * s.rounds * s.seconds,
   },
   tier: { run: tierBench, seconds: (s) => 0.0006 * s.keys + 45 * s.rounds * (s.seconds + s.warmup) },
   start: { run: startBench, seconds: (s) => 1 + s.rounds * 4 * (0.1 + s.seconds) },

@@ -203,7 +203,7 @@ const hasLists = ({ follows, spans, peers, flushes, indexes }: Manifest): boolea
 
 /** Whether a manifest records this parameter. Apart from those of tier-settings.ts, a restore applies no others. */
 export function affectsLoading(parameter: string): boolean {
-  return /^((cluster-)?databases|proto-max-bulk-len|js-functions-enabled|script-memory-limit|(module|aof-json)-dialect|(json\.|bf\.|stream-node-|hll-).+|\w+-max-(listpack|intset)-\w+)$/.test(
+  return /^((cluster-)?databases|proto-max-bulk-len|js-functions-enabled|value-compression|script-memory-limit|(module|aof-json)-dialect|(json\.|bf\.|stream-node-|hll-).+|\w+-max-(listpack|intset)-\w+)$/.test(
     parameter,
   );
 }

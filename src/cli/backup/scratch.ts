@@ -12,6 +12,7 @@ import { ToolError } from '../../client/errors.js';
 import { findParameter } from '../../config/config.js';
 import { PrivateDirectory } from '../../config/directory.js';
 import { configureEmbedded, type DirectiveLine } from '../../embedded/options.js';
+import { openAddon } from '../../native/addon.js';
 import { infoText } from '../../observability/info.js';
 import type { AofSections } from '../../persistence/aof-load.js';
 import type { ServerSetup } from '../../server/configure.js';
@@ -93,6 +94,11 @@ export async function withScratchServer<T>(
     'cluster-bus-password': password,
   };
   const setup = configureEmbedded([...recorded, ...Object.entries(fixed), ...lines], new PrivateDirectory());
+  if (
+    setup.config.choice('value-compression') !== 'no' &&
+    (tier !== null || openAddon().compressionProblem() !== '')
+  )
+    setup.config.assign('value-compression', 'no');
   if (tier !== null) {
     // Not directives, because the free space may not allow their ratio.
     setup.config.assign('tier-dir', fromUtf8(tier.directory));

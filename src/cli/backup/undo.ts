@@ -115,5 +115,12 @@ async function loadingSettings(shard: Shard): Promise<Record<string, string>> {
   // Patterns do not match Kvasir's own parameters.
   const values = await Promise.all(TIER_PARAMETERS.map((name) => shard.setting(name)));
   const tier = tierSettings((name) => values[TIER_PARAMETERS.indexOf(name)]);
-  return { databases, 'cluster-databases': databases, ...Object.fromEntries(pairs), ...tier };
+  const compression = (await shard.setting('value-compression')) ?? 'no';
+  return {
+    databases,
+    'cluster-databases': databases,
+    'value-compression': compression,
+    ...Object.fromEntries(pairs),
+    ...tier,
+  };
 }

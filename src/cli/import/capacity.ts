@@ -1,10 +1,10 @@
 /** Estimates whether the keys fit below the `maxmemory` of each target shard, and into its tier. */
 import { SLOTS } from '../../base/slots.js';
 import {
+  compressionOf,
   describeFit,
   describeRoom,
   fits,
-  KEY_OVERHEAD_BYTES,
   limitOf,
   type Room,
   roomOf,
@@ -12,15 +12,15 @@ import {
 } from '../../client/room.js';
 import { COLD_ENTRY_BYTES, tierableOfPayload, tierableOfUsage } from '../../client/tierable.js';
 import { Config } from '../../config/config.js';
+import type { ValueCompression } from '../../config/parameters/memory.js';
 import { openAddon } from '../../native/addon.js';
 import type { DataRecord } from '../../native/import.js';
 import { Deployment, type KeyName, type Shard, text } from './deployment.js';
-import { KeySizes } from './key-sizes.js';
-import { hasExpired, NO_DEADLINE } from './key-state.js';
+import { KeySizes, tableBytes } from './key-sizes.js';
+import { hasExpired } from './key-state.js';
+import { Savings } from './savings.js';
 import type { Source } from './source.js';
 
-/** The memory for a key's expiry time and its entry in the expiry index. */
-const DEADLINE_BYTES = 28;
 /** The range of the actual memory use, as multiples of the estimate. */
 const MEASURED = { low: 0.9, high: 1.25 };
 const ROUGH = { low: 0.5, high: 3 };
@@ -41,6 +41,8 @@ interface Budget {
   readonly occupied: ReadonlySet<number>;
   readonly isKvasir: boolean;
   readonly sizes: KeySizes;
+  readonly compression: ValueCompression;
+  readonly savings: Savings | null;
   /** In a cluster, the slots of each database whose tables are in `needed`. */
   readonly tables: Set<number>;
   needed: number;
@@ -65,14 +67,18 @@ export class Capacity {
     const budgets = new Map<Shard, Budget>();
     for (const shard of target.shards) {
       const databases = (await shard.databases()).map(([db]) => db);
-      const room = roomOf(shard.name, await shard.info('default'), flush && databases.length > 0);
+      const info = await shard.info('default');
+      const room = roomOf(shard.name, info, flush && databases.length > 0);
       if (room.free === Infinity) continue;
       const isKvasir = (await shard.info('server')).kvasir_version !== undefined;
+      const compression = compressionOf(info);
       budgets.set(shard, {
         room,
         sameEncodings: isKvasir && (await hasDefaultEncodings(shard)),
         isKvasir,
         sizes: new KeySizes(),
+        compression,
+        savings: compression === 'no' ? null : new Savings(),
         occupied: new Set(flush ? [] : databases),
         tables: new Set(),
         needed: 0,
@@ -90,6 +96,7 @@ export class Capacity {
     if (budget === undefined || hasExpired(record.deadline, target.now())) return;
     const size = budget.sizes.add(record);
     let bytes = budget.isKvasir ? size?.bytes : size?.unshared;
+    if (bytes !== undefined) bytes -= budget.savings?.add(record)[budget.compression] ?? 0;
     const hasTier = budget.room.tier !== undefined;
     let tierable = hasTier && size !== undefined ? tierableOfPayload(record.data) : 0;
     // The file does not round sizes up as the allocator does.
@@ -103,8 +110,7 @@ export class Capacity {
     const replaced = budget.occupied.has(record.db) ? ((await memoryUsage(shard, record)) ?? 0) : 0;
     if (hasTier && replaced > 0) tierable -= await tierableUsage(shard, record, replaced);
     budget.tierable += tierable;
-    const overhead = KEY_OVERHEAD_BYTES + (record.deadline === NO_DEADLINE ? 0 : DEADLINE_BYTES);
-    budget.needed += (bytes ?? 0) + (replaced > 0 ? -replaced : overhead);
+    budget.needed += (bytes ?? 0) + (replaced > 0 ? -replaced : tableBytes(record));
     if (!target.clustered || budget.occupied.has(record.db)) return;
     const table = record.db * SLOTS + openAddon().keySlot(record.key);
     if (!budget.tables.has(table)) budget.needed += SLOT_OVERHEAD_BYTES;
@@ -115,11 +121,15 @@ export class Capacity {
   verdict({ isRestore = false, allowsEviction = false }): { obstacles: string[]; doubts: string[] } {
     const obstacles: string[] = [];
     const doubts: string[] = [];
-    for (const { needed, tierable, room, sameEncodings } of this.budgets.values()) {
+    for (const { needed, tierable, room, sameEncodings, savings } of this.budgets.values()) {
       const need = { bytes: needed, tierable, ...(sameEncodings && !this.#rough ? MEASURED : ROUGH) };
       const fit = fits(need, room);
       const lacksMargin = fits({ ...need, low: RESTORE_MARGIN }, room) === 'no';
-      if (fit === 'no') obstacles.push(`${describeFit(need, room)} Raise ${limitOf(room)}.`);
+      if (fit !== 'yes' && savings !== null && (savings.problem !== '' || this.#rough))
+        doubts.push(
+          `${describeFit(need, room)} That leaves out its compression, which could not be estimated.`,
+        );
+      else if (fit === 'no') obstacles.push(`${describeFit(need, room)} Raise ${limitOf(room)}.`);
       else if (isRestore && lacksMargin && !(allowsEviction && room.evicts === 'all'))
         obstacles.push(`${describeFit(need, room)} Raise ${limitOf(room)} for the restore.`);
       else if (this.#unknown)

@@ -15,6 +15,7 @@ const evictionPolicies = [
 
 /** From the weakest to the strongest. */
 export const VALUE_COMPRESSIONS = ['no', 'yes', 'dictionary'] as const;
+export type ValueCompression = (typeof VALUE_COMPRESSIONS)[number];
 
 export const memory = [
   int('maxmemory', 0, UINT64_MAX, 0, {

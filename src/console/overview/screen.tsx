@@ -32,11 +32,18 @@ const COMMAND_COLUMNS: Column<CommandRate>[] = [
 
 function Totals({ info }: { info: Fields }): VNode {
   const limit = Number(info.maxmemory);
+  const saved =
+    Number(info.compressed_plain_bytes) -
+    Number(info.compressed_stored_bytes) -
+    Number(info.compression_dictionary_bytes);
   const facts = {
     Keys: formatCount(keyCount(info)),
     Clients: formatCount(Number(info.connected_clients)),
     'Blocked clients': formatCount(Number(info.blocked_clients)),
     'Memory limit': limit > 0 ? formatBytes(limit) : 'none',
+    ...((info.value_compression ?? 'no') !== 'no' && {
+      'Saved by compression': formatBytes(Math.max(0, saved)),
+    }),
     'Expired keys': formatCount(Number(info.expired_keys)),
     'Evicted keys': formatCount(Number(info.evicted_keys)),
   };

@@ -1,0 +1,113 @@
+/** value-compression: what is stored compressed, and that clients cannot tell. */
+import { randomBytes } from 'node:crypto';
+import { describe, expect, test } from 'vitest';
+import { CAN_COMPRESS, startCompressing, storeRecords } from '../../support/compression.js';
+import { startKvasir } from '../../support/kvasir.js';
+import { generatedRecord } from '../../support/records.js';
+import { figure, SMALL_TIER } from '../../support/tier.js';
+
+const VALUE = generatedRecord(1);
+
+describe.skipIf(!CAN_COMPRESS)('value-compression', () => {
+  test('only eligible strings that are stored whole are compressed', async () => {
+    const { client } = await startCompressing('yes');
+    for (const [value, count] of [
+      ['a'.repeat(127), 0],
+      ['a'.repeat(128), 1],
+      ['a'.repeat(65536), 1],
+      ['a'.repeat(65537), 0],
+      [`HYLL${VALUE}`, 0],
+      [randomBytes(500), 0],
+      // It replaces a plain value of the same length.
+      ['a'.repeat(500), 1],
+    ] as const) {
+      await client.send('SET', 'k', value);
+      expect([value.length, await figure(client, 'compressed_strings')]).toEqual([
+        await client.send('STRLEN', 'k'),
+        count,
+      ]);
+    }
+    await client.send('EVAL', "server.call('RESTORE', 'copy', 0, server.call('DUMP', 'k'))", 0);
+    expect(await figure(client, 'compressed_strings')).toBe(2);
+    expect(await client.send('CONFIG', 'GET', 'maxmemory-clients')).toEqual(['maxmemory-clients', '25%']);
+  });
+
+  test('reads, copies and saves leave a value compressed, and an edit expands it once', async () => {
+    const { client } = await startCompressing('yes');
+    await client.pipeline([
+      ['MSET', 'k1', VALUE, 'k2', generatedRecord(2)],
+      ['RPUSH', 'ids', 2, 1],
+    ]);
+    const stored = await figure(client, 'compressed_stored_bytes');
+    for (const [command, reply] of [
+      [['GETEX', 'k1', 'EX', 99], VALUE],
+      [
+        ['MGET', 'k1', 'k1'],
+        [VALUE, VALUE],
+      ],
+      [['GETRANGE', 'k1', 5, 9], VALUE.slice(5, 10)],
+      [
+        ['SORT', 'ids', 'BY', 'k*', 'ALPHA', 'GET', 'k*'],
+        [VALUE, generatedRecord(2)],
+      ],
+      [['EVAL', "return server.call('GET', 'k1')", 0], VALUE],
+      [['OBJECT', 'ENCODING', 'k1'], 'raw'],
+      [['SET', 'k1', 1, 'IFEQ', 'other'], null],
+      [['COPY', 'k1', 'copy'], 1],
+      [['DELIFEQ', 'copy', VALUE], 1],
+      [['DEBUG', 'RELOAD'], 'OK'],
+    ] as const)
+      expect(await client.send(...command)).toEqual(reply);
+    expect([
+      await figure(client, 'compressed_stored_bytes'),
+      await figure(client, 'compression_expansions'),
+    ]).toEqual([stored, 0]);
+    await client.pipeline([
+      ['APPEND', 'k1', 'a'],
+      ['APPEND', 'k1', 'b'],
+    ]);
+    expect([await client.send('GET', 'k1'), await figure(client, 'compression_expansions')]).toEqual([
+      `${VALUE}ab`,
+      1,
+    ]);
+  });
+
+  test('a dictionary follows its keys, and goes with the last of them', async () => {
+    const { client } = await startCompressing('dictionary');
+    await storeRecords(client, 3000);
+    await expect.poll(() => figure(client, 'compression_dictionary_bytes')).toBeGreaterThan(0);
+    const usageOfNew = async (db: number) =>
+      Number(
+        (
+          await client.pipeline([
+            ['SELECT', db],
+            ['SET', 'new', generatedRecord(9999)],
+            ['MEMORY', 'USAGE', 'new'],
+          ])
+        )[2],
+      );
+    await client.send('SWAPDB', 0, 1);
+    expect(0.6 * (await usageOfNew(0))).toBeGreaterThan(await usageOfNew(1));
+    const replies = await client.pipeline([
+      ['MOVE', 'new', 2],
+      ['FLUSHDB', 'SYNC'],
+      ['SELECT', 2],
+      ['GET', 'new'],
+      ['FLUSHALL', 'ASYNC'],
+    ]);
+    expect(replies[3]).toBe(generatedRecord(9999));
+    for (const name of [
+      'compressed_strings',
+      'compressed_plain_bytes',
+      'compressed_stored_bytes',
+      'compression_dictionary_bytes',
+    ])
+      await expect.poll(() => figure(client, name)).toBe(0);
+  });
+
+  test('it cannot be combined with a tier', async () => {
+    await expect(startKvasir([...SMALL_TIER, '--value-compression', 'yes'])).rejects.toThrow(
+      /Turn one of them off/,
+    );
+  });
+});
