@@ -58,7 +58,8 @@ TEST(a_small_write_copies_one_page) {
   const StrRef buffer(StrBuf::copy_of(text));
   const StringPin first(buffer.get(), memory.get()), second(buffer.get(), memory.get());
   CHECK(write_range(buffer.get(), 100000, "y") == buffer.get());
-  CHECK(memory->used() > 4096 && memory->used() < 16384);
+  const size_t page_tables = 2 * text.size() / 4096 * sizeof(std::shared_ptr<char>);
+  CHECK(memory->used() > page_tables + 4096 && memory->used() < page_tables + 8192);
   CHECK(reads_as(first, text) && reads_as(second, text));
 }
 

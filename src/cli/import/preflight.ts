@@ -13,6 +13,7 @@ import { CLOCK_TOLERANCE_MS, Deployment, infoFields, type Reply, text } from './
 import { Findings } from './findings.js';
 import { describeKey, hasExpired, readKey } from './key-state.js';
 import { libraryConflict, libraryName } from './library.js';
+import { MemoryForecast } from './memory-forecast.js';
 import { RdbFile } from './rdb-file.js';
 import { compareRestored } from './restored-state.js';
 import { isSeries, readRules, ruleObstacle, UNCHECKED_RULES } from './series.js';
@@ -120,6 +121,7 @@ export async function preflight(
   const obstacles: string[] = [];
   const capacity = target && (await Capacity.of(source, target, options.flush ?? false));
   const targetCheck = target && (await TargetCheck.of(target, options));
+  const forecast = options.check && !options.isRestore ? new MemoryForecast() : null;
   const notices = new Set<string>();
   const warnOnce = (notice: string): void => {
     if (!notices.has(notice)) report.warning(notice);
@@ -155,6 +157,7 @@ export async function preflight(
       if (kind !== 'key') continue;
       countKey(plan, record, target);
       databases.add(db);
+      forecast?.add(record);
     }
     if (target?.clustered && records.some(isSeries)) {
       if (source instanceof RdbFile) warnOnce(UNCHECKED_RULES);
@@ -175,6 +178,7 @@ export async function preflight(
     for (const key of written) await targetCheck?.add(key);
     if (capacity !== null) await Promise.all(written.map((key) => capacity.add(key)));
   }
+  if (forecast !== null && plan.keys > 0) report.ok(forecast.describe());
   for (const db of databases)
     if (target !== null && !(await target.hasDatabase(db))) obstacles.push(missingDatabase(target, db));
   if (source instanceof RdbFile && target !== null && options.flush && !options.onlyDatabaseZero) {
@@ -229,8 +233,8 @@ async function needsPayloads(
   options: PreflightOptions,
   report: Report,
 ): Promise<boolean> {
-  if (target === null) return false;
   if (source instanceof RdbFile || !source.readsTouchKeys) return true;
+  if (target === null) return false;
   if (!(options.flush || options.replace) || (await target.keyCounts()).keys === 0) return false;
   if (options.scan || !(await source.each(readsAffectEviction)).includes(true)) return true;
   report.warning(

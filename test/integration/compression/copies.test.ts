@@ -61,9 +61,7 @@ describe.skipIf(!CAN_COMPRESS)('a nearly full server with dictionaries', () => {
     const digest = await source.client.send('DEBUG', 'DIGEST');
     const weaker = await startNode('--maxmemory', maxmemory, ...options);
     await tool(0, 'add-node', addressOf(weaker), addressOf(source));
-    expect(await tool(1, 'rebalance', addressOf(source), '--use-empty-primaries', '--yes')).toContain(
-      'Give it the same setting',
-    );
+    expect(await tool(1, 'rebalance', addressOf(source), '--yes')).toContain('Give it the same setting');
     await target.client.send('CONFIG', 'SET', 'maxmemory', maxmemory);
     await source.client.send(
       'CLUSTER',

@@ -35,6 +35,8 @@ class OrderedMembers {
   struct Inner;
 
  public:
+  static constexpr unsigned kLeafMax = 124;
+
   // A member's place; valid until the next change.
   class Place {
    public:
@@ -96,7 +98,6 @@ class OrderedMembers {
   size_t count_below(double score, Below&& below) const;
 
  private:
-  static constexpr unsigned kLeafMax = 124;
   static constexpr unsigned kLeafLeast = 8;
   // A sibling with less room is not worth the move.
   static constexpr unsigned kMinSharedRoom = 12;

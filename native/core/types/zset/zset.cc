@@ -376,7 +376,7 @@ void zset_erase(Collection* c, RankInterval ranks) {
   const bool most = ranks.size() > z.order.size() / 2;
   if (most) z.dict.pause_rehash();
   const auto free_members = [&](std::span<ScoredMember* const> gone) {
-    std::array<uint64_t, 64> hashes;
+    std::array<uint64_t, OrderedMembers::kLeafMax> hashes;
     for (const ScoredMember* m : gone) prefetch(m);
     for (size_t i = 0; i < gone.size(); i++) {
       hashes[i] = hash_bytes(gone[i]->bytes());
