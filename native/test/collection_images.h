@@ -126,6 +126,8 @@ inline Image image_of(const Entry& e) {
         out.push_back(node_text(p.id(), p.listpack()));
       }
       break;
+    default:
+      break;
   }
   image.settle();
   return image;

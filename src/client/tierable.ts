@@ -1,12 +1,13 @@
 /** How much of a key can move to a tier's file (native/core/keyspace/tier/cold_values.h). */
+import { MAX_COLD_LENGTH, MIN_COLD_LENGTH } from '../native/cold-limits.js';
 import type { Requester } from './connection.js';
 
-const [MIN_LENGTH, MAX_LENGTH] = [256, 2 ** 20];
 /** What MEMORY USAGE counts for a cold key besides its name and value. */
 export const COLD_ENTRY_BYTES = 24;
 const RDB = { string: 0, length32: 0x80, compressed: 0xc3 };
 
-const ifEligible = (length: number): number => (length >= MIN_LENGTH && length <= MAX_LENGTH ? length : 0);
+const ifEligible = (length: number): number =>
+  length >= MIN_COLD_LENGTH && length <= MAX_COLD_LENGTH ? length : 0;
 
 /** An RDB length and its end. The forms for integers and for 64 bits count as 0. */
 function readLength(payload: Buffer, at: number): [length: number, end: number] {

@@ -2,10 +2,13 @@
 // clang-format off
 #include "generated.h"
 
+#include "base/tier/cold_ref.h"
 #include "convert.h"
 #include "state/events.h"
 
 namespace kvasir::js {
+
+static_assert(ColdRef::kMinSize == 256 && ColdRef::kMaxSize == 1048576);
 
 template <>
 Napi::Value to_js(Napi::Env env, const RdbLoadResult& value) {

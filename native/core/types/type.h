@@ -22,10 +22,27 @@ struct DefragCursor;
 // Deadlines (expiry times) of keys and fields are Unix milliseconds. They expire after, not at, the deadline.
 inline constexpr int64_t kNoExpiry = -1;
 
-// Valkey's types, with Valkey's numbers (OBJ_*). Any other type defines its id, 5 or from 7 on, next to its
-// descriptor.
-enum class Type : uint8_t { kString = 0, kList = 1, kSet = 2, kZset = 3, kHash = 4, kStream = 6 };
-inline constexpr size_t kMaxTypes = 16;  // an Entry has four bits for the type
+// Valkey's types, with Valkey's numbers (OBJ_*). The others use the remaining numbers.
+enum class Type : uint8_t {
+  kString,
+  kList,
+  kSet,
+  kZset,
+  kHash,
+  kSeries,
+  kStream,
+  kJson,
+  kValkeyBloom,
+  kRedisBloom,
+  kPathHash,
+  kVectorSet,
+  kCuckooFilter,
+  kCountMin,
+  kTopK,
+  kTDigest,
+};
+inline constexpr size_t kMaxTypes = static_cast<size_t>(Type::kTDigest) + 1;
+static_assert(kMaxTypes <= 16, "an Entry has four bits for the type");
 
 enum class Encoding : uint8_t {
   kRaw,

@@ -66,7 +66,8 @@ std::string check_compression(bool with_dictionary) {
   if (!libzstd::problem().empty()) return libzstd::problem();
   std::string digits;
   for (int i = 0; i < 400; i++) digits += std::to_string(i * i * i);
-  bool works = shrinks_and_returns(digits, nullptr, digits.size() / 4 * 3);
+  constexpr size_t kMaxDigitsPercent = 75;  // a digit has under four bits
+  bool works = shrinks_and_returns(digits, nullptr, digits.size() * kMaxDigitsPercent / 100);
   if (works && with_dictionary) {
     const DictionaryEncoder encoder(digits);
     works = shrinks_and_returns(digits, &encoder, digits.size() / 10);

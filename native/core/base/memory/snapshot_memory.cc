@@ -18,7 +18,7 @@ namespace {
 // Disk space is freed only a whole file at a time. The file size grows with the total spilled, which keeps
 // the number of files small.
 constexpr size_t kMinSpillFileBytes = size_t{32} << 20;
-constexpr size_t kSpillFileShare = 8;
+constexpr size_t kSpilledBytesPerFileByte = 8;
 constexpr uint64_t kSpillRetryUs = 5'000'000;
 
 }  // namespace
@@ -121,7 +121,7 @@ std::shared_ptr<SpillFile> SnapshotMemory::append(Slice data, size_t data_set_by
   std::shared_ptr<SpillFile> file = file_.lock();
   const std::string directory = directory_;
   lock.unlock();
-  const size_t full = std::max(kMinSpillFileBytes, bytes(Account::kSpilled) / kSpillFileShare);
+  const size_t full = std::max(kMinSpillFileBytes, bytes(Account::kSpilled) / kSpilledBytesPerFileByte);
   if (file == nullptr || file->size() >= full) {
     file.reset();
     file = SpillFile::create(directory, this);

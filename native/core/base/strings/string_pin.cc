@@ -15,7 +15,7 @@ namespace {
 // No edit copies more than it would after a fork.
 constexpr size_t kPinPageBytes = 4096, kShortPinPageBytes = 1024, kShortPinBytes = 64 * 1024;
 constexpr size_t kSpillStep = 128 * 1024;
-constexpr size_t kMaxSpillShare = size_t{1} << 20;
+constexpr size_t kMaxDueSpillBytes = size_t{1} << 20;
 
 }  // namespace
 
@@ -190,7 +190,7 @@ void StrBuf::release_to_pins() {
   mem_disown(this);
   if (source.orphan.memory() == nullptr) return;
   const std::shared_ptr<SnapshotMemory> memory = source.orphan.memory()->weak_from_this().lock();
-  const size_t due = std::min(source.orphan.bytes(), kMaxSpillShare);
+  const size_t due = std::min(source.orphan.bytes(), kMaxDueSpillBytes);
   lock.unlock();
   // One loop iteration can replace any number of strings, so spilling between iterations might not keep up.
   // The command that orphans a string therefore spills up to twice that string's size itself.

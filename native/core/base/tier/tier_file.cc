@@ -188,7 +188,8 @@ void TierFile::mark_for_cleaning() {
   }
   std::ranges::sort(by_live_bytes);
   // No marked region may become empty before the end of the lap, so the copies must fit without them.
-  size_t room = free / 4 * 3 + kRegionBytes - regions_[open_].filled_bytes;
+  constexpr size_t kCopiesPercent = 75;  // the rest is for new values
+  size_t room = free * kCopiesPercent / 100 + kRegionBytes - regions_[open_].filled_bytes;
   for (const auto& [live, region] : by_live_bytes) {
     if (free >= wanted || live > room) break;
     region->is_marked = true;

@@ -13,7 +13,7 @@ namespace {
 // The rest of the evictable memory is a margin for the error of the estimates.
 constexpr size_t kUsableEvictablePercent = 90;
 // An import is within its estimate up to these shares of the estimate and of maxmemory above it.
-constexpr size_t kEstimateErrorShare = 4, kMaxmemoryErrorShare = 20;
+constexpr size_t kEstimateErrorPercent = 25, kMaxmemoryErrorPercent = 5;
 
 bool evicts_for_import(const Core& core) {
   return core.settings.eviction.order != EvictionOrder::kNone && !core.keyspace.import_mode;
@@ -67,8 +67,8 @@ size_t import_room(Engine& engine, size_t dataset, size_t tierable) {
 }
 
 void admit_import(Engine& engine, uint64_t client_id, const SlotMask& slots, size_t bytes) {
-  const size_t allowed = bytes + bytes / kEstimateErrorShare +
-                         static_cast<size_t>(engine.core.settings.maxmemory) / kMaxmemoryErrorShare;
+  const size_t allowed = bytes + bytes / 100 * kEstimateErrorPercent +
+                         static_cast<size_t>(engine.core.settings.maxmemory) / 100 * kMaxmemoryErrorPercent;
   const int64_t most = memory_less_other_slots(engine, slots) + static_cast<int64_t>(allowed);
   engine.eviction.expect_import(
       client_id, [&engine, slots, most] { return memory_less_other_slots(engine, slots) <= most; });

@@ -11,10 +11,10 @@ namespace {
 constexpr uint32_t kTicksPerCensus = 4, kTicksPerLearning = 16;
 constexpr size_t kCensusDraws = 32, kKeysPerDraw = 8, kCensusBuckets = 64;
 constexpr int64_t kMinKeysPerTick = 4;
-constexpr size_t kMinCountedShare = 8;
+constexpr size_t kMaxKeysPerCounted = 8;
 constexpr uint32_t kMaxTickMinutes = 60;
 // The table of evicted keys has this many places for each key in the cache, within a share of maxmemory.
-constexpr size_t kEvictedPerResident = 3, kEvictedKeysShare = 50;
+constexpr size_t kEvictedPerResident = 3, kEvictedKeysPercent = 2;
 constexpr size_t kMaxScoredBytes = 64 * 1024;
 constexpr size_t kTableBytesPerKey = 16;
 // For so long after its last access, a collection counts as still being added to.
@@ -81,7 +81,7 @@ void AdaptivePolicy::tick() {
 void AdaptivePolicy::begin_tick() {
   const size_t keys = sampler_.candidates(candidates_), used = std::max<size_t>(used_memory(), 1);
   // All new keys advance the clock, which must not race if few of them are candidates.
-  const size_t counted = std::max(keys, sampler_.candidates(KeyIndex::kAll) / kMinCountedShare);
+  const size_t counted = std::max(keys, sampler_.candidates(KeyIndex::kAll) / kMaxKeysPerCounted);
   // A cache that is still filling counts with the keys that it will hold.
   const double capacity = static_cast<double>(counted) *
                           std::clamp(static_cast<double>(maxmemory_) / static_cast<double>(used), 1.0, 64.0);
@@ -89,7 +89,7 @@ void AdaptivePolicy::begin_tick() {
   memory_due_ =
       maxmemory_ == 0 ? INT64_MAX : static_cast<int64_t>(used + maxmemory_ / ReuseModel::kTicksPerTurnover);
   minute_due_ = ks_.lfu_clock + kMaxTickMinutes;
-  if (has_evicted_) evicted_.resize(keys * kEvictedPerResident, maxmemory_ / kEvictedKeysShare);
+  if (has_evicted_) evicted_.resize(keys * kEvictedPerResident, maxmemory_ / 100 * kEvictedKeysPercent);
 }
 
 // Estimates how many keys have each class and age.

@@ -18,6 +18,13 @@
 
 namespace kvasir {
 
+// Of a connection that stays open for its delayed requests. It only moves down this list.
+enum class PeerState : uint8_t {
+  kOpen,
+  kHalfClosed,  // its input ended while it was suspended; see net/turn/read_ahead.h
+  kGone,        // replies cannot be sent either; see ConnectionTable::lose_peer()
+};
+
 class IoChannel;
 
 // The most that is read from one connection in a turn of the event loop (reactor.h), apart from a big
@@ -111,6 +118,17 @@ class Connection final : public Client, public Pollable {
     return !buffered.empty() || socket.transport() != nullptr;
   }
   [[nodiscard]] bool has_delayed_input() const { return has_backlog || !buffered.empty(); }
+  // Whether the peer has sent anything that is not yet a request of this turn.
+  [[nodiscard]] bool has_more_input() const {
+    return unread || has_unparsed || has_delayed_input() || parser_lent || parser.has_pending();
+  }
+  // Also true if the peer is gone.
+  [[nodiscard]] bool is_half_closed() const { return peer != PeerState::kOpen; }
+  [[nodiscard]] bool is_peer_gone() const { return peer == PeerState::kGone; }
+  // Whether the end of the input is known, even if it has not been read.
+  [[nodiscard]] bool is_ending() const {
+    return ended || is_half_closed() || counted_as_ended || (!socket_lent && socket.ended());
+  }
   void add_buffered(Slice bytes);
   // Moves at most `room` bytes from `buffered` to `to` and returns their number.
   size_t take_buffered(char* to, size_t room);
@@ -137,8 +155,7 @@ class Connection final : public Client, public Pollable {
   bool touched = false;       // see ConnectionTable::touch()
   // Set from the time that a request blocks or is postponed until all saved requests have run.
   bool suspended : 1 = false;
-  bool half_closed : 1 = false;       // its input ended while it was suspended; see net/turn/read_ahead.h
-  bool peer_gone : 1 = false;         // see ConnectionTable::lose_peer()
+  PeerState peer : 2 = PeerState::kOpen;
   bool refuses_rest : 1 = false;      // see RequestRunner::reject_if_half_closed()
   bool counted_as_ended : 1 = false;  // see net/connections/ended_connections.h
   bool input_deferred = false;        // ReadAhead left input or EOF in the socket

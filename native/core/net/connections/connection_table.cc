@@ -306,7 +306,7 @@ bool ConnectionTable::has_delayed_requests(const Connection& c) const {
       return more;
     case Blocked::kKeys:
     case Blocked::kReplicas:
-      return more && c.peer_gone;
+      return more && c.is_peer_gone();
   }
   return false;
 }
@@ -314,8 +314,9 @@ bool ConnectionTable::has_delayed_requests(const Connection& c) const {
 void ConnectionTable::lose_peer(Connection& c) {
   if (c.is_paused()) return drop_requests(c);
   if (!has_delayed_requests(c)) return close(c);
-  if (c.peer_gone) return;
-  c.peer_gone = c.half_closed = c.flags.reply_off = true;
+  if (c.is_peer_gone()) return;
+  c.peer = PeerState::kGone;
+  c.flags.reply_off = true;
   ended_.add(c);
   c.writing = false;
   events_.watch(c);

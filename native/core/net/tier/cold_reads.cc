@@ -85,10 +85,7 @@ bool ColdReads::may_wait(const Connection& c, std::span<const QueuedRequest> req
     return false;
   if (c.is_replication_link() || c.flags.monitor || c.flags.close_after_reply || c.flags.in_reserve)
     return false;
-  if (c.ended || c.half_closed || c.counted_as_ended || (!c.socket_lent && c.socket.ended())) return false;
-  if (c.turn_requests != requests.size() || c.unread || c.has_unparsed || c.has_delayed_input() ||
-      c.parser_lent || c.parser.has_pending())
-    return false;
+  if (c.is_ending() || c.turn_requests != requests.size() || c.has_more_input()) return false;
   return std::ranges::all_of(requests, [](const QueuedRequest& request) {
     const Command* const command = request.pending.command;
     return request.state == QueuedRequest::State::kRequest && command != nullptr &&

@@ -42,7 +42,7 @@ void ReadAhead::read(Connection& c) {
   const size_t limit = buffer_limit(c);
   fill(c, std::min(limit, c.buffered_bytes + kReadAheadPerTurn));
   if (c.closing) return;
-  if (c.half_closed && waits_for_keys_or_replicas(c)) {
+  if (c.is_half_closed() && waits_for_keys_or_replicas(c)) {
     abandon_wait(c);
   } else if (c.input_deferred && !c.read_eof && c.buffered_bytes < limit) {
     events_.mark_unread(c);
@@ -51,7 +51,7 @@ void ReadAhead::read(Connection& c) {
 
 void ReadAhead::probe(Connection& c) {
   DCHECK(c.suspended);
-  if (c.half_closed || buffer_limit(c) == 0) return;
+  if (c.is_half_closed() || buffer_limit(c) == 0) return;
   fill(c, kMaxProbeBytes + (c.resumed != nullptr ? c.buffered_bytes : 0));
 }
 
@@ -93,8 +93,8 @@ void ReadAhead::fill(Connection& c, size_t limit) {
   if (c.is_paused()) return connections_.drop_requests(c);
   c.input_deferred = true;
   connections_.ended().add(c);
-  if (c.peer_gone || c.socket.take_error() != 0) return connections_.lose_peer(c);
-  c.half_closed = true;
+  if (c.is_peer_gone() || c.socket.take_error() != 0) return connections_.lose_peer(c);
+  c.peer = PeerState::kHalfClosed;
 }
 
 void ReadAhead::abandon_wait(Connection& c) {

@@ -113,10 +113,10 @@ void RequestReader::read(Connection& c) {
   }
   if (parts_.held.throttles(c)) [[unlikely]] {
     // TLS can end without a FIN, which only a read reveals.
-    if (!c.half_closed && (c.ended || c.over_tls())) read_ahead_.read(c);
+    if (!c.is_half_closed() && (c.ended || c.over_tls())) read_ahead_.read(c);
     if (c.closing) return;
     // After EOF no sender is left to slow down, and all later writes wait for these requests, so they run.
-    if (!c.half_closed) return events_.throttle(c);
+    if (!c.is_half_closed()) return events_.throttle(c);
   }
   if (c.transaction != nullptr && enforce_input_limit(c)) [[unlikely]]
     return;

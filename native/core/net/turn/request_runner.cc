@@ -273,7 +273,7 @@ inline bool RequestRunner::begin_request(Connection& c, Pending& p) {
 inline void RequestRunner::execute(Connection& c, Pending& p, DispatchBatch* decisions) {
   if (c.turn_requests > 0) c.turn_requests--;
   if (!begin_request(c, p)) return;
-  if (c.suspended || c.half_closed) [[unlikely]] {
+  if (c.suspended || c.is_half_closed()) [[unlikely]] {
     if (c.suspended) {
       c.saved.push_back(SavedRequest(p.request));
       return;
@@ -298,7 +298,7 @@ bool RequestRunner::others_fill_held_replies(const Connection& c) const {
 // A half-closed client (read_ahead.h) may be gone, so it must not pop or claim data. One that is
 // known to be gone needs no reads. Returns true if the request is done with.
 bool RequestRunner::reject_if_half_closed(Connection& c, Pending& p) {
-  if (!c.half_closed) return false;
+  if (!c.is_half_closed()) return false;
   const bool reads =
       c.transaction == nullptr && p.command != nullptr && (p.command->flags & kCmdReadonly) != 0;
   const auto finish_unexecuted = [&] {
@@ -307,7 +307,7 @@ bool RequestRunner::reject_if_half_closed(Connection& c, Pending& p) {
     finish_request(c, p);
     return true;
   };
-  if (reads && c.peer_gone) return finish_unexecuted();
+  if (reads && c.is_peer_gone()) return finish_unexecuted();
   const bool muted = c.flags.reply_off || c.flags.reply_skip;
   // The rest is refused too, because a later write may delete what the read should have returned.
   if (reads && !muted && others_fill_held_replies(c)) c.refuses_rest = true;
@@ -393,7 +393,7 @@ void RequestRunner::suspend(Connection& c, Pending& p, Executed how) {
   c.saved.push_front(std::move(request));
   if (how == Executed::kPostponed) parts_.core.delays.set(&c.delay, {c.delay.reason, c.waiting_input()});
   // The poller is edge-triggered and will not repeat these events.
-  if (c.ended || c.half_closed || c.input_deferred || c.socket.ended()) events_.mark_unread(c);
+  if (c.ended || c.is_half_closed() || c.input_deferred || c.socket.ended()) events_.mark_unread(c);
 }
 
 void RequestRunner::begin_suspension(Connection& c) {

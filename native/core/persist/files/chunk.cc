@@ -14,7 +14,8 @@ void park_contents(Container& contents, SnapshotMemory* spill_to, SpillExtent* e
     if (*extent) contents.clear();
   }
   // The budget is charged for the size, not the capacity, so unused capacity must stay small.
-  if (contents.size() < contents.capacity() / 4 * 3) contents.shrink_to_fit();
+  constexpr size_t kMinFilledPercent = 75;
+  if (contents.size() * 100 < contents.capacity() * kMinFilledPercent) contents.shrink_to_fit();
 }
 
 template <class Container>

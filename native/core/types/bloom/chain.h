@@ -12,7 +12,7 @@
 
 namespace kvasir {
 
-inline constexpr Type kValkeyBloom = static_cast<Type>(8), kRedisBloom = static_cast<Type>(9);
+inline constexpr Type kValkeyBloom = Type::kValkeyBloom, kRedisBloom = Type::kRedisBloom;
 
 extern const CollectionOps kBloomOps;
 

@@ -8,6 +8,8 @@
 #include <limits>
 #include <utility>
 
+#include "base/hashing/murmur.h"
+
 namespace kvasir::hll {
 
 namespace {
@@ -22,27 +24,8 @@ constexpr uint8_t kMaxSparseValue = 32;
 constexpr size_t kMaxValueRun = 4;
 constexpr size_t kMaxShortZeroRun = 64;
 
-// MurmurHash64A (Appleby, public domain). Part of the format: registers of two servers can be merged only if
-// both hash alike.
-uint64_t murmur64a(Slice s) {
-  constexpr uint64_t kMultiplier = 0xc6a4a7935bd1e995u;
-  constexpr uint64_t kSeed = 0xadc83b19u;
-  const auto mix = [](uint64_t v) { return v ^ v >> 47; };
-  uint64_t h = kSeed ^ (s.size * kMultiplier);
-  const char* p = s.data;
-  size_t n = s.size;
-  for (; n >= 8; p += 8, n -= 8) {
-    uint64_t word;
-    memcpy(&word, p, 8);
-    h = (h ^ mix(word * kMultiplier) * kMultiplier) * kMultiplier;
-  }
-  if (n != 0) {
-    uint64_t tail = 0;
-    memcpy(&tail, p, n);
-    h = (h ^ tail) * kMultiplier;
-  }
-  return mix(mix(h) * kMultiplier);
-}
+// Part of the format: registers of two servers can be merged only if both hash alike.
+constexpr uint64_t kHashSeed = 0xadc83b19;
 
 uint8_t* registers_of(const String& s) { return s.data + kHeaderSize; }
 const uint8_t* registers_of(Slice s) { return reinterpret_cast<const uint8_t*>(s.data) + kHeaderSize; }
@@ -236,7 +219,7 @@ void set_dense_register(uint8_t* registers, size_t index, uint8_t value) {
 }
 
 Change add(String& s, Slice element, size_t sparse_max_bytes) {
-  const uint64_t hash = murmur64a(element);
+  const uint64_t hash = seeded_murmur64(element, kHashSeed);
   const size_t index = hash & (kRegisters - 1);
   const uint64_t rest = hash >> kIndexBits | uint64_t{1} << kRankBits;
   return raise(s, index, static_cast<uint8_t>(std::countr_zero(rest) + 1), sparse_max_bytes);

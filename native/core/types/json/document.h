@@ -6,7 +6,7 @@
 
 namespace kvasir {
 
-inline constexpr Type kJson = static_cast<Type>(7);
+inline constexpr Type kJson = Type::kJson;
 
 extern const CollectionOps kJsonOps;
 

@@ -15,7 +15,7 @@
 
 namespace kvasir {
 
-inline constexpr Type kPathHash = static_cast<Type>(10);
+inline constexpr Type kPathHash = Type::kPathHash;
 
 class PathHashWalk;
 

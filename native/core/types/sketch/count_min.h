@@ -10,7 +10,7 @@ namespace kvasir::sketch {
 
 class CountMin : public Sketch {
  public:
-  static constexpr Type kType = static_cast<Type>(13);
+  static constexpr Type kType = Type::kCountMin;
 
   struct Term {
     const CountMin* sketch;

@@ -10,7 +10,7 @@ namespace kvasir::sketch {
 
 class CuckooFilter : public Sketch {
  public:
-  static constexpr Type kType = static_cast<Type>(12);
+  static constexpr Type kType = Type::kCuckooFilter;
   static constexpr uint64_t kMaxBytes = uint64_t{64} << 30, kMaxTables = UINT16_MAX;
   static constexpr int64_t kMaxCapacity = 1 << 30, kMaxBucketSize = 255, kMaxIterations = UINT16_MAX,
                            kMaxExpansion = 1 << 15;

@@ -12,7 +12,7 @@ namespace kvasir::sketch {
 
 class TDigest : public Sketch {
  public:
-  static constexpr Type kType = static_cast<Type>(15);
+  static constexpr Type kType = Type::kTDigest;
   static constexpr double kMaxWeight = 0x1p53 - 1;        // up to here, sums of weights are exact
   static constexpr uint64_t kMaxCompression = 4'000'000;  // a full digest stays below kMaxWholeBytes
 

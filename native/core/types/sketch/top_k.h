@@ -11,7 +11,7 @@ namespace kvasir::sketch {
 
 class TopK : public Sketch {
  public:
-  static constexpr Type kType = static_cast<Type>(14);
+  static constexpr Type kType = Type::kTopK;
 
   struct Bucket {
     uint32_t fingerprint, count;

@@ -8,7 +8,7 @@
 
 namespace kvasir::ts {
 
-inline constexpr Type kSeries{5};
+inline constexpr Type kSeries = Type::kSeries;
 
 // What happens to a second sample for the same time. The numbers are those in files. Only Redis
 // saves kUnset.

@@ -18,7 +18,7 @@
 
 namespace kvasir {
 
-inline constexpr Type kVectorSet = static_cast<Type>(11);
+inline constexpr Type kVectorSet = Type::kVectorSet;
 extern const CollectionOps kVectorSetOps;
 
 }  // namespace kvasir
