@@ -9,6 +9,7 @@ export const PUBLISHED_RUNS: readonly string[] = [
   '--backup --keys 500000 --rounds 3',
   '--cliffs --rounds 3',
   '--cluster --rounds 3',
+  '--compression --rounds 3',
   '--costs --rounds 3 --seconds 0.5',
   '--durable --rounds 3',
   '--features --rounds 3',

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/math/rng.h"
+#include "base/memory/memory_account.h"
 #include "base/threads/background.h"
 #include "check.h"
 #include "persist/files/chunk_coder.h"
@@ -96,16 +97,21 @@ TEST(data_stays_in_memory_if_it_cannot_be_spilled) {
   CHECK(reads_as(pin, text));
 }
 
-TEST(spill_files_leave_most_of_the_disk_free) {
-  const auto memory = budget(1);
+TEST(spill_files_leave_room_for_the_rest_of_the_data_set) {
   struct statvfs disk {};
   CHECK_EQ(statvfs("/tmp", &disk), 0);
-  const SnapshotCharge earlier(memory.get(), Account::kSpilled, disk.f_bavail * disk.f_frsize / 2);
-  const SpillExtent extent = memory->spill(Slice("more"));
+  const size_t data_set = 2 * disk.f_bavail * disk.f_frsize;
+  MemoryAccount::current().compression.plain_bytes += static_cast<int64_t>(data_set);
+  for (const size_t spilled : {size_t{0}, data_set}) {
+    const auto memory = budget(1);
+    const SnapshotCharge earlier(memory.get(), Account::kSpilled, spilled);
+    const SpillExtent extent = memory->spill(Slice("more"));
+    background_drain();
+    CHECK_EQ(memory->take_spill_error(), spilled == 0 ? ENOSPC : 0);
+    CHECK(spilled != 0 || extent.fetch());
+  }
   background_drain();
-  CHECK(extent.fetch());
-  CHECK_EQ(memory->take_spill_error(), ENOSPC);
-  background_drain();
+  MemoryAccount::current().compression.plain_bytes -= static_cast<int64_t>(data_set);
 }
 
 TEST(the_spill_queue_is_full_until_its_data_is_written_or_dropped) {
