@@ -78,6 +78,8 @@ export interface AofBinding {
   setFlushSleepUs: Setter<number, 'engine.aof.flush_sleep_us'>;
   /** While loading, clients get -LOADING and nothing expires. */
   setLoading(loading: boolean, totalBytes: Uint64): void;
+  /** The same after a load, whose statistics stay. */
+  extendLoading(extended: boolean): void;
   state(): AofWriterState;
   /** Sets the dialect of unmarked JSON writes for this load, unless the base implies Valkey's. */
   assumeDialect(dialect: ModuleDialect): void;

@@ -241,7 +241,7 @@ export class AofStore {
    * Continues the loaded AOF, or creates one whose base `writeBase` writes.
    * @throws AofFatal
    */
-  openAtStart(format: BaseFormat, writeBase: (path: string) => boolean): void {
+  async openAtStart(format: BaseFormat, writeBase: (path: string) => Promise<boolean>): Promise<void> {
     const { files } = this;
     let manifest = this.#manifest;
     // The previous process may have ended before it synced the files that were just loaded.
@@ -251,7 +251,7 @@ export class AofStore {
       const { name } = manifest.base!;
       const temporary = `temp-rewriteaof-${this.tempTag}.aof`;
       const release = holdTemporaryFile(files.absolute(temporary));
-      const written = writeBase(temporary);
+      const written = await writeBase(temporary);
       const error = written ? files.rename(temporary, files.inside(name)) : null;
       release();
       if (error !== null)
@@ -260,6 +260,7 @@ export class AofStore {
         files.remove(temporary);
         throw new AofFatal();
       }
+      this.baseSize = files.size(name) ?? 0;
       this.#log.notice(`Creating AOF base file ${name} on server start`);
     }
     const continued = manifest.increments.length > 0;

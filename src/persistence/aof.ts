@@ -34,7 +34,7 @@ import {
   rewriteStep,
 } from './rewrite-schedule.js';
 import type { SlotsInFiles } from './slots-in-files.js';
-import { type SnapshotJob, unknownOutcome } from './snapshot-jobs.js';
+import { type SnapshotJob, type SnapshotOutcome, unknownOutcome } from './snapshot-jobs.js';
 import { holdTemporaryFile } from './temporary-files.js';
 
 /** Attempts to restart the AOF after a full sync, one second apart. */
@@ -89,6 +89,7 @@ export class AppendOnlyFile {
   #state: RewriteState = INITIAL;
   #releaseTemporaryBase = (): void => {};
   #running: SnapshotJob | null = null;
+  #firstBase: SnapshotJob | null = null;
   #format: BaseFormat = 'rdb';
   #rewriteBegan = 0;
   #lastRewriteSeconds = -1;
@@ -183,7 +184,7 @@ export class AppendOnlyFile {
    * @throws ServerError, after logging why.
    */
   async start(loadRdb: () => Promise<void>, sections?: AofSections): Promise<void> {
-    const { config, log, rewriteNow } = this.#deps;
+    const { config, log } = this.#deps;
     const store = this.#store;
     const enabled = config.bool('appendonly');
     const claim = enabled ? store.claim() : null;
@@ -220,9 +221,29 @@ export class AppendOnlyFile {
     }
     if (sections !== undefined) return;
     const format = this.#baseFormat();
-    store.openAtStart(format, (path) => rewriteNow(path, format));
+    try {
+      await store.openAtStart(format, (path) => this.#writeFirstBase(path, format));
+    } catch (error) {
+      if (!this.#closed) throw error;
+      return;
+    }
     this.#state = { ...this.#state, mode: 'on' };
     store.deleteHistory();
+  }
+
+  /** Clients get -LOADING meanwhile, because no file could take their writes yet. */
+  async #writeFirstBase(path: string, format: BaseFormat): Promise<boolean> {
+    const { native, rewrite, rewriteNow } = this.#deps;
+    if (!native.cluster.hasKeys()) return rewriteNow(path, format);
+    const job = rewrite(path, format);
+    if (job === null) return false;
+    native.aof.extendLoading(true);
+    this.#firstBase = job;
+    const { kind } = await new Promise<SnapshotOutcome>((resolve) => job.onEnd(resolve));
+    this.#firstBase = null;
+    if (this.#closed) return false;
+    native.aof.extendLoading(false);
+    return kind === 'done';
   }
 
   /** DEBUG LOADAOF. Returns false if it failed. */
@@ -561,6 +582,7 @@ export class AppendOnlyFile {
   /** Syncs the acknowledged writes and releases the files, however the server ends. */
   close(): void {
     this.#closed = true;
+    this.#firstBase?.cancel('shutdown');
     this.#running?.cancel('shutdown');
     this.#store.stopWriting();
     this.#store.release();

@@ -62,6 +62,10 @@ void AofBinding::set_loading(bool loading, uint64_t total_bytes) {
   }
 }
 
+void AofBinding::extend_loading(bool extended) {
+  engine.core.keyspace.mode.load = extended ? ServerMode::Load::kBlocking : ServerMode::Load::kNone;
+}
+
 AofWriterState AofBinding::state() {
   const AofWriter& aof = engine.aof;
   return {.size = aof.size(),

@@ -1518,6 +1518,7 @@ constexpr Method<BindingContext> kAofBinding[] = {
   {"setSaving", invoke_method<&AofBinding::set_saving>},
   {"setFlushSleepUs", invoke_method<&AofBinding::set_flush_sleep_us>},
   {"setLoading", invoke_method<&AofBinding::set_loading>},
+  {"extendLoading", invoke_method<&AofBinding::extend_loading>},
   {"state", invoke_method<&AofBinding::state>},
   {"assumeDialect", invoke_method<&AofBinding::assume_dialect>},
   {"digestDocuments", invoke_method<&AofBinding::digest_documents>},

@@ -81,6 +81,7 @@ struct AofBinding : BindingContext {
   void set_saving(bool value) { assign(engine.aof.saving, value); }
   void set_flush_sleep_us(int64_t value) { assign(engine.aof.flush_sleep_us, value); }
   void set_loading(bool loading, uint64_t total_bytes);
+  void extend_loading(bool extended);
   AofWriterState state();
   void assume_dialect(const ModuleDialect& dialect);
   std::string digest_documents();

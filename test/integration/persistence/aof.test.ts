@@ -91,6 +91,36 @@ describe('a first AOF beside an RDB file', () => {
     expect(await incrementAndCrash(directory)).toBe(3);
   });
 
+  test('is written once from an RDB file, while the server answers and can be stopped', async () => {
+    const directory = newDirectory();
+    const first = await start(directory, '--appendonly', 'no');
+    await (await first.connect()).pipeline([
+      ...Array.from({ length: 1000 }, (_, i) => ['SET', i, i]),
+      ['SAVE'],
+    ]);
+    await first.kill();
+
+    const slow = await KvasirProcess.launch(directory, [
+      '--appendonly',
+      'yes',
+      '--rdb-key-save-delay',
+      '100000',
+    ]);
+    processes.push(slow);
+    await slow.logged(/DB loaded from disk/);
+    const early = await slow.connect();
+    expect(await early.send('PING')).toMatchObject({ message: expect.stringMatching(/^LOADING/) });
+    await early.send('SHUTDOWN').catch(() => {});
+    expect(await slow.exited).toBe(0);
+
+    const client = await (await start(directory, '--auto-aof-rewrite-min-size', '1')).connect();
+    expect(await client.send('DBSIZE')).toBe(1000);
+    const { size } = statSync(join(directory, 'appendonlydir/appendonly.aof.1.base.rdb'));
+    expect(await client.send('INFO', 'persistence')).toMatch(
+      new RegExp(`aof_rewrites:0\\s.*aof_base_size:${size}\\s`, 's'),
+    );
+  });
+
   test('that is empty and hides a later RDB file is reported', async () => {
     const directory = await saved();
     const path = join(directory, 'dump.rdb');

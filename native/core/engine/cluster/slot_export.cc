@@ -338,7 +338,8 @@ void SlotExports::hold(Job& job, uint64_t now_us, uint64_t us) {
 uint64_t SlotExports::ceiling() const {
   const auto replica = static_cast<size_t>(ClientClass::kReplica);
   const uint64_t hard = core_.settings.output_limits[replica].hard_bytes;
-  return hard == 0 ? kCeiling : std::min<uint64_t>(kCeiling, hard / 4 * 3);
+  constexpr uint64_t kHardLimitPercent = 75;  // the rest is for writes that are already admitted
+  return hard == 0 ? kCeiling : std::min<uint64_t>(kCeiling, hard / 100 * kHardLimitPercent);
 }
 
 uint64_t SlotExports::room(const Job& job) const {
