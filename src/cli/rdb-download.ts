@@ -2,7 +2,8 @@
 
 import { errorCode } from '../base/errno.js';
 import { parseInfo } from '../base/info-text.js';
-import { type Connection, encodeRequest } from '../client/connection.js';
+import { encodeRequest } from '../base/request.js';
+import type { Connection } from '../client/connection.js';
 import { NodeError } from '../client/errors.js';
 
 /** The default of repl-timeout. A server that is still preparing the snapshot sends newlines. */

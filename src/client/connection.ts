@@ -2,6 +2,7 @@
 import { connect, isIP, type Socket } from 'node:net';
 import { type ConnectionOptions, checkServerIdentity, connect as tlsConnect } from 'node:tls';
 import { type ReplyDecoder, ReplyError, ReplyReader } from '../base/reply-reader.js';
+import { type Argument, encodeRequest } from '../base/request.js';
 import { type Address, formatAddress } from './address.js';
 import { ConnectionLostError, NodeError } from './errors.js';
 
@@ -30,7 +31,7 @@ export interface TlsSettings extends ConnectionOptions {
  */
 const HANDSHAKE_TIMEOUT_MS = 5000;
 
-export type Argument = string | number | Buffer;
+export type { Argument };
 
 export type Value = string | number | null | ReplyError | Value[];
 
@@ -219,20 +220,6 @@ function withServerName({ host, hostname }: Address, { seedHost, ...tls }: TlsSe
     ...tls,
     servername: names.find((name) => isIP(name) === 0),
   };
-}
-
-export function encodeRequest(args: readonly Argument[]): Buffer {
-  const parts: Buffer[] = [];
-  let text = `*${args.length}\r\n`;
-  for (const arg of args) {
-    if (typeof arg === 'object') {
-      parts.push(Buffer.from(`${text}$${arg.length}\r\n`, 'latin1'), arg);
-      text = '\r\n';
-    } else {
-      text += `$${`${arg}`.length}\r\n${arg}\r\n`;
-    }
-  }
-  return Buffer.concat([...parts, Buffer.from(text, 'latin1')]);
 }
 
 /** The command's name for messages, without its arguments, which may be secrets. */

@@ -1,7 +1,7 @@
 /** createGroup(): a throwaway group of embedded servers, for tests. */
 import { parseInfo } from '../base/info-text.js';
 import type { CommandReply } from '../base/reply-reader.js';
-import { type GroupState, isComplete, parseGroup } from '../client/group.js';
+import { type GroupState, isComplete, parseGroup } from '../client/cluster/group.js';
 import { closedError } from './instance.js';
 import { checkOptions, FILE_OPTIONS, invalidArgument } from './options.js';
 import { EmbeddedServer } from './server.js';

@@ -2,7 +2,7 @@ import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
 import type { Address } from '../client/address.js';
-import type { NodeLine } from '../client/nodes-text.js';
+import type { NodeLine } from '../client/cluster/nodes-text.js';
 import type { CommandTable } from '../commands/registry.js';
 import type { Exposition } from './metrics/exposition.js';
 

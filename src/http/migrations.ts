@@ -1,5 +1,5 @@
-import { type Migration, migrations } from '../client/atomic.js';
 import type { Connection } from '../client/connection.js';
+import { type Migration, migrations } from '../client/moves/atomic.js';
 import { toHttpError } from './errors.js';
 
 export const END_STATES: readonly string[] = ['success', 'failed', 'cancelled'];

@@ -3,9 +3,9 @@
 import type { Socket } from 'node:net';
 import { parseInfo } from '../base/info-text.js';
 import { ReplyError } from '../base/reply-reader.js';
+import { addressOf, type GroupState, parseGroup } from '../client/cluster/group.js';
+import { type NodeLine, parseNodes } from '../client/cluster/nodes-text.js';
 import type { Connection, Value } from '../client/connection.js';
-import { addressOf, type GroupState, parseGroup } from '../client/group.js';
-import { type NodeLine, parseNodes } from '../client/nodes-text.js';
 import type { CommandTable } from '../commands/registry.js';
 import { CLIENT_NAME } from './api/contract.js';
 import type { Backend } from './backend.js';

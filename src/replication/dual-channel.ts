@@ -3,7 +3,7 @@
  * payload.
  */
 
-import { command } from './command.js';
+import { command } from '../base/request.js';
 import type { RdbChannel, RdbChannelReply, ReplicaEnvironment } from './replica-types.js';
 
 export const NEW_RDB_CHANNEL: RdbChannel = {

@@ -12,7 +12,7 @@
  * a restart or a demotion, until other data is loaded.
  */
 import { check } from '../base/check.js';
-import { command } from './command.js';
+import { command } from '../base/request.js';
 import { authCommand, openRdbChannel } from './dual-channel.js';
 import { FullSyncStep, REPLICATION_ID } from './replica-full-sync.js';
 import type {

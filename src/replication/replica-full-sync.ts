@@ -1,5 +1,5 @@
 /** The full-sync part of the replica's state machine (replica-core.ts), over one channel or two. */
-import { command } from './command.js';
+import { command } from '../base/request.js';
 import { NEW_RDB_CHANNEL, onRdbChannelReply, type RdbChannelStep } from './dual-channel.js';
 import { LinkStep } from './replica-step.js';
 import type { Channel, LoadOutcome, Position } from './replica-types.js';

@@ -1,6 +1,6 @@
 /** The requests whose instructions are counted, and the states of the server in which they run. */
 import { parseInfo } from '../../../src/base/info-text.js';
-import { isComplete, parseGroup } from '../../../src/client/group.js';
+import { isComplete, parseGroup } from '../../../src/client/cluster/group.js';
 import { encode, infoField, RespClient } from '../servers/resp.js';
 import { BenchServer, describeProgram, freePort } from '../servers/server.js';
 import { type ProfiledServer, waitFor } from './callgrind.js';

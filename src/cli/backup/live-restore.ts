@@ -3,8 +3,8 @@
  * expects clients on the target, and can be repeated after an interruption.
  */
 import { infoRows } from '../../base/info-text.js';
+import { counted } from '../../client/cluster/node-state.js';
 import { NodeError, ToolError } from '../../client/errors.js';
-import { counted } from '../../client/node-state.js';
 import { CommandTable } from '../../commands/registry.js';
 import { COMMAND_FLAG } from '../../commands/spec.js';
 import type { DataRecord } from '../../native/import.js';

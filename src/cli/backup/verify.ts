@@ -5,8 +5,8 @@ import { type ChainSummary, formatTime } from '../../backup/archive/manifest.js'
 import { Timeline } from '../../backup/archive/timeline.js';
 import { BackupError, type Store } from '../../backup/store/store.js';
 import { sleep } from '../../base/timers.js';
+import { counted } from '../../client/cluster/node-state.js';
 import { ToolError } from '../../client/errors.js';
-import { counted } from '../../client/node-state.js';
 import type { Report } from '../cluster/screen.js';
 import { replay } from './replay.js';
 import { countKeys, withScratchDirectory } from './scratch.js';

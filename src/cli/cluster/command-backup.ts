@@ -2,10 +2,10 @@
 import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Address } from '../../client/address.js';
+import { formatSlots } from '../../client/cluster/node-state.js';
+import { ClusterView, type Member, reopen } from '../../client/cluster/view.js';
 import { Connection } from '../../client/connection.js';
 import { ToolError } from '../../client/errors.js';
-import { formatSlots } from '../../client/node-state.js';
-import { ClusterView, type Member, reopen } from '../../client/view.js';
 import { downloadRdb } from '../rdb-download.js';
 import { readText } from '../read-text.js';
 import { type FileContent, writeFiles } from '../write-files.js';

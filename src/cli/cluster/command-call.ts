@@ -1,10 +1,10 @@
 /** `kvasir cluster call` and `kvasir cluster set-timeout`: send the same request to many nodes. */
 import { ReplyError } from '../../base/reply-reader.js';
 import type { Address } from '../../client/address.js';
+import type { NodeState } from '../../client/cluster/node-state.js';
+import { ClusterView, type Member, reopen } from '../../client/cluster/view.js';
 import { Connection } from '../../client/connection.js';
 import { NodeError } from '../../client/errors.js';
-import type { NodeState } from '../../client/node-state.js';
-import { ClusterView, type Member, reopen } from '../../client/view.js';
 import { FRAMES, textOf } from '../shell/frame.js';
 import { callNodes, reportEach } from './call-nodes.js';
 import type { Context } from './context.js';

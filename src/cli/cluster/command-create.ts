@@ -1,12 +1,12 @@
 /** `kvasir cluster create`: forms a cluster from empty nodes. */
 import { type Address, formatAddress } from '../../client/address.js';
-import { MIN_VOTERS_FOR_FAILOVER } from '../../client/controller.js';
-import { hasModeOn, mixedModeProblem, readDurableNodes } from '../../client/durable.js';
+import { MIN_VOTERS_FOR_FAILOVER } from '../../client/cluster/controller.js';
+import { hasModeOn, mixedModeProblem, readDurableNodes } from '../../client/cluster/durable.js';
+import { totalKeys } from '../../client/cluster/keys.js';
+import { counted } from '../../client/cluster/node-state.js';
+import { peerAddress } from '../../client/cluster/peer-address.js';
+import { ClusterView, type Member, openMember } from '../../client/cluster/view.js';
 import { ToolError } from '../../client/errors.js';
-import { totalKeys } from '../../client/keys.js';
-import { counted } from '../../client/node-state.js';
-import { peerAddress } from '../../client/peer-address.js';
-import { ClusterView, type Member, openMember } from '../../client/view.js';
 import { requireEqualSettings, showFindings } from './command-check.js';
 import type { Context } from './context.js';
 import { withUnusedId } from './node-id.js';

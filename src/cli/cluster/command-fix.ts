@@ -1,12 +1,12 @@
 /** `kvasir cluster fix`: gives one owner to each slot that is open, unassigned or claimed by several nodes. */
 import type { Address } from '../../client/address.js';
-import type { Findings } from '../../client/check.js';
-import { readController } from '../../client/controller.js';
+import type { Findings } from '../../client/cluster/check.js';
+import { readController } from '../../client/cluster/controller.js';
+import { countKeys } from '../../client/cluster/keys.js';
+import { counted } from '../../client/cluster/node-state.js';
+import { strandedReplicas } from '../../client/cluster/stranded.js';
+import { ClusterView, type Member, openMember, withAddresses } from '../../client/cluster/view.js';
 import { ToolError } from '../../client/errors.js';
-import { countKeys } from '../../client/keys.js';
-import { counted } from '../../client/node-state.js';
-import { strandedReplicas } from '../../client/stranded.js';
-import { ClusterView, type Member, openMember, withAddresses } from '../../client/view.js';
 import { showFindings, showStraySlots } from './command-check.js';
 import type { Context, MoveOptions } from './context.js';
 import { type AddressOutcome, fixAddresses } from './fix-addresses.js';

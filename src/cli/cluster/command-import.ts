@@ -4,15 +4,15 @@ import { parseInfo } from '../../base/info-text.js';
 import { ReplyError } from '../../base/reply-reader.js';
 import { SLOTS } from '../../base/slots.js';
 import type { Address } from '../../client/address.js';
+import { databases, keysByDatabase } from '../../client/cluster/keys.js';
+import { counted } from '../../client/cluster/node-state.js';
+import { ClusterView } from '../../client/cluster/view.js';
 import type { Requester, Value } from '../../client/connection.js';
 import { NodeError } from '../../client/errors.js';
 import { isClusterNode, readInfo, requireDataServer } from '../../client/info.js';
-import { databases, keysByDatabase } from '../../client/keys.js';
-import { counted } from '../../client/node-state.js';
+import { dataBytes, describeFit, fits, KEY_OVERHEAD_BYTES, roomOf } from '../../client/moves/room.js';
+import { COLD_ENTRY_BYTES, measureKeys, tierableOfPayload } from '../../client/moves/tierable.js';
 import { ReconnectingConnection } from '../../client/reconnecting.js';
-import { dataBytes, describeFit, fits, KEY_OVERHEAD_BYTES, roomOf } from '../../client/room.js';
-import { COLD_ENTRY_BYTES, measureKeys, tierableOfPayload } from '../../client/tierable.js';
-import { ClusterView } from '../../client/view.js';
 import { quote } from '../../config/quoting.js';
 import {
   type AccessOptions,

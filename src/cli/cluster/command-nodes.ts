@@ -2,18 +2,18 @@
 
 import { ReplyError } from '../../base/reply-reader.js';
 import { type Address, formatAddress } from '../../client/address.js';
-import { runningMigrations } from '../../client/atomic.js';
+import { readController } from '../../client/cluster/controller.js';
+import { mixedModeProblem, readDurableNodes } from '../../client/cluster/durable.js';
+import { totalKeys } from '../../client/cluster/keys.js';
+import { isLeaderless, leaderlessAdvice, readShards } from '../../client/cluster/leaderless.js';
+import { counted, type NodeState } from '../../client/cluster/node-state.js';
+import { peerAddress } from '../../client/cluster/peer-address.js';
+import { isAwaited, strandedReplicas } from '../../client/cluster/stranded.js';
+import { type AbsentNode, ClusterView, type Member } from '../../client/cluster/view.js';
 import type { Value } from '../../client/connection.js';
-import { readController } from '../../client/controller.js';
-import { mixedModeProblem, readDurableNodes } from '../../client/durable.js';
 import { NodeError, ToolError } from '../../client/errors.js';
 import { reportsFailure } from '../../client/info.js';
-import { totalKeys } from '../../client/keys.js';
-import { isLeaderless, leaderlessAdvice, readShards } from '../../client/leaderless.js';
-import { counted, type NodeState } from '../../client/node-state.js';
-import { peerAddress } from '../../client/peer-address.js';
-import { isAwaited, strandedReplicas } from '../../client/stranded.js';
-import { type AbsentNode, ClusterView, type Member } from '../../client/view.js';
+import { runningMigrations } from '../../client/moves/atomic.js';
 import { requireEqualSettings, requireHealthy } from './command-check.js';
 import { meet, openEmpty, requireJoined } from './command-create.js';
 import type { Context } from './context.js';

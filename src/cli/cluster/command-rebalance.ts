@@ -2,12 +2,12 @@
 
 import { SLOTS } from '../../base/slots.js';
 import type { Address } from '../../client/address.js';
+import { counted, type Move, type NodeState } from '../../client/cluster/node-state.js';
+import type { ClusterView } from '../../client/cluster/view.js';
 import { ToolError } from '../../client/errors.js';
-import { counted, type Move, type NodeState } from '../../client/node-state.js';
-import { type RebalanceGoals, rebalancePlan } from '../../client/plan-moves.js';
-import { isOffTarget, usagePlan } from '../../client/plan-usage.js';
-import { keysPerSlot, loadPerSlot, memoryPerSlot } from '../../client/slot-usage.js';
-import type { ClusterView } from '../../client/view.js';
+import { type RebalanceGoals, rebalancePlan } from '../../client/moves/plan-moves.js';
+import { isOffTarget, usagePlan } from '../../client/moves/plan-usage.js';
+import { keysPerSlot, loadPerSlot, memoryPerSlot } from '../../client/moves/slot-usage.js';
 import type { Context } from './context.js';
 import { type PlanOptions, runPlan } from './run-plan.js';
 

@@ -2,10 +2,10 @@
 
 import { SLOTS } from '../../base/slots.js';
 import type { Address } from '../../client/address.js';
+import { counted } from '../../client/cluster/node-state.js';
+import type { ClusterView, Member } from '../../client/cluster/view.js';
 import { ToolError } from '../../client/errors.js';
-import { counted } from '../../client/node-state.js';
-import { reshardPlan } from '../../client/plan-moves.js';
-import type { ClusterView, Member } from '../../client/view.js';
+import { reshardPlan } from '../../client/moves/plan-moves.js';
 import { integer } from '../arguments.js';
 import { showNodes } from './command-check.js';
 import type { Context } from './context.js';

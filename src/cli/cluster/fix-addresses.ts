@@ -6,13 +6,13 @@
 import { monotonicMs } from '../../base/clock.js';
 import { sleep } from '../../base/timers.js';
 import { formatAddress } from '../../client/address.js';
+import { mayElectLeader, readController } from '../../client/cluster/controller.js';
+import { counted } from '../../client/cluster/node-state.js';
+import { healthOf } from '../../client/cluster/nodes-text.js';
+import { type PeerAddress, peerAddress } from '../../client/cluster/peer-address.js';
+import { ClusterView, idAt, type Member, ownLine } from '../../client/cluster/view.js';
 import type { Access } from '../../client/connection.js';
-import { mayElectLeader, readController } from '../../client/controller.js';
 import { ToolError } from '../../client/errors.js';
-import { counted } from '../../client/node-state.js';
-import { healthOf } from '../../client/nodes-text.js';
-import { type PeerAddress, peerAddress } from '../../client/peer-address.js';
-import { ClusterView, idAt, type Member, ownLine } from '../../client/view.js';
 import { meet } from './command-create.js';
 import type { Context } from './context.js';
 

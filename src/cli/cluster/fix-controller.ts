@@ -7,11 +7,16 @@ import {
   nodeName,
   noMajorityAdvice,
   readController,
-} from '../../client/controller.js';
+} from '../../client/cluster/controller.js';
+import {
+  isLeaderless,
+  leaderlessAdvice,
+  readShards,
+  type ShardCopies,
+} from '../../client/cluster/leaderless.js';
+import { counted } from '../../client/cluster/node-state.js';
+import type { ClusterView } from '../../client/cluster/view.js';
 import { ToolError } from '../../client/errors.js';
-import { isLeaderless, leaderlessAdvice, readShards, type ShardCopies } from '../../client/leaderless.js';
-import { counted } from '../../client/node-state.js';
-import type { ClusterView } from '../../client/view.js';
 import type { Context } from './context.js';
 import { confirmLoss, requireUnchanged } from './fix-unreachable.js';
 import { until, waitForAgreement } from './waiting.js';

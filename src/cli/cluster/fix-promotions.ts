@@ -1,8 +1,9 @@
 /** The step of `kvasir cluster fix` for unreachable primaries: their replicas take over before any slot is reassigned. */
+
+import { counted } from '../../client/cluster/node-state.js';
+import type { StrandedReplica } from '../../client/cluster/stranded.js';
+import type { ClusterView } from '../../client/cluster/view.js';
 import { ToolError } from '../../client/errors.js';
-import { counted } from '../../client/node-state.js';
-import type { StrandedReplica } from '../../client/stranded.js';
-import type { ClusterView } from '../../client/view.js';
 import type { Context } from './context.js';
 import { absentHolders, confirmLoss, requireUnchanged } from './fix-unreachable.js';
 import { waitForAgreement } from './waiting.js';

@@ -1,10 +1,10 @@
 /** Describes and runs the steps of plan-fix.ts. */
 
 import { ReplyError } from '../../base/reply-reader.js';
+import { counted, formatSlots, slotSet } from '../../client/cluster/node-state.js';
+import type { ClusterView, Member } from '../../client/cluster/view.js';
 import type { Argument } from '../../client/connection.js';
 import { NodeError } from '../../client/errors.js';
-import { counted, formatSlots, slotSet } from '../../client/node-state.js';
-import type { ClusterView, Member } from '../../client/view.js';
 import { ranges } from '../../cluster/view/slot-set.js';
 import type { KeyMover } from './key-mover.js';
 import type { FixStep } from './plan-fix.js';

@@ -1,8 +1,8 @@
 /** Keeps `kvasir cluster fix` from passing over a node that does not answer and may have the newest keys. */
-import { findings } from '../../client/check.js';
+import { findings } from '../../client/cluster/check.js';
+import { type AbsentNode, ClusterView, RESTARTED } from '../../client/cluster/view.js';
 import { NodeError, ToolError } from '../../client/errors.js';
 import { readSetting } from '../../client/info.js';
-import { type AbsentNode, ClusterView, RESTARTED } from '../../client/view.js';
 import type { Context } from './context.js';
 import { until } from './waiting.js';
 

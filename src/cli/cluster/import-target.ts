@@ -4,9 +4,9 @@
  */
 import { ReplyError } from '../../base/reply-reader.js';
 import { type Address, formatAddress } from '../../client/address.js';
+import type { ClusterView, Member } from '../../client/cluster/view.js';
 import type { Requester, Value } from '../../client/connection.js';
 import { NodeError } from '../../client/errors.js';
-import type { ClusterView, Member } from '../../client/view.js';
 import { quote } from '../../config/quoting.js';
 import { credentials } from './key-mover.js';
 

@@ -5,11 +5,11 @@
 
 import { ReplyError } from '../../base/reply-reader.js';
 import type { Address } from '../../client/address.js';
+import { inEachDatabase } from '../../client/cluster/keys.js';
+import { peerAddress } from '../../client/cluster/peer-address.js';
+import type { ClusterView, Member } from '../../client/cluster/view.js';
 import type { Access, Argument, Requester, Value } from '../../client/connection.js';
 import { NodeError } from '../../client/errors.js';
-import { inEachDatabase } from '../../client/keys.js';
-import { peerAddress } from '../../client/peer-address.js';
-import type { ClusterView, Member } from '../../client/view.js';
 import type { MoveOptions } from './context.js';
 import { withLinkedSeries } from './linked-series.js';
 

@@ -1,9 +1,10 @@
 /** Runs slot moves, atomically where both nodes support it. */
-import { migratesAtomically, mixesUpDatabases, moveAtomically } from '../../client/atomic.js';
+
+import { counted, formatSlots, type Move } from '../../client/cluster/node-state.js';
+import type { ClusterView, Member } from '../../client/cluster/view.js';
 import { ToolError } from '../../client/errors.js';
-import type { MoveRoom } from '../../client/move-room.js';
-import { counted, formatSlots, type Move } from '../../client/node-state.js';
-import type { ClusterView, Member } from '../../client/view.js';
+import { migratesAtomically, mixesUpDatabases, moveAtomically } from '../../client/moves/atomic.js';
+import type { MoveRoom } from '../../client/moves/move-room.js';
 import type { Context, MoveOptions } from './context.js';
 import { KeyMover } from './key-mover.js';
 import { requireMajority } from './require-durable.js';

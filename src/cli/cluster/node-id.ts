@@ -3,7 +3,7 @@
  * the former cluster that has not forgotten that ID believes the slots that it claims, and deletes its own keys in them.
  */
 import { parseInfo } from '../../base/info-text.js';
-import { type Member, readMember } from '../../client/view.js';
+import { type Member, readMember } from '../../client/cluster/view.js';
 import type { Context } from './context.js';
 
 /**

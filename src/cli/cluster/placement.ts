@@ -1,12 +1,12 @@
 /** Where the nodes run, and whether replicas would be safer with other primaries: `check` and its --repair-placement. */
 
-import { readController } from '../../client/controller.js';
+import { readController } from '../../client/cluster/controller.js';
+import { describeExposures } from '../../client/cluster/exposures.js';
+import { counted } from '../../client/cluster/node-state.js';
+import { peerAddress } from '../../client/cluster/peer-address.js';
+import type { ClusterView, Member } from '../../client/cluster/view.js';
 import { ToolError } from '../../client/errors.js';
-import { describeExposures } from '../../client/exposures.js';
 import { readSetting } from '../../client/info.js';
-import { counted } from '../../client/node-state.js';
-import { peerAddress } from '../../client/peer-address.js';
-import type { ClusterView, Member } from '../../client/view.js';
 import { domainOf, type Site } from '../../controller/metadata/domains.js';
 import type { Context } from './context.js';
 import { improvePlaces, type Sites } from './plan-replicas.js';

@@ -4,7 +4,7 @@
  * A migration that is open on both nodes is finished. Otherwise a sole claimant keeps the slot; with no claimant or several, the
  * node with the most keys gets it. Other nodes hand over their keys, and all migrating and importing states are cleared.
  */
-import type { NodeState } from '../../client/node-state.js';
+import type { NodeState } from '../../client/cluster/node-state.js';
 
 export type FixStep =
   /** Takes sole ownership of slots, with a new epoch that overrides other nodes' views. */

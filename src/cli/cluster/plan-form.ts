@@ -1,9 +1,15 @@
 /** Plans the steps of `kvasir cluster form` from the state that the nodes report. */
 import { type Address, formatAddress } from '../../client/address.js';
-import { joined, type QueriedNode } from '../../client/check.js';
-import { formatSlots, type NodeState } from '../../client/node-state.js';
-import type { NodeLine } from '../../client/nodes-text.js';
-import { type AbsentNode, type ClusterView, clientAddress, type Member, ownLine } from '../../client/view.js';
+import { joined, type QueriedNode } from '../../client/cluster/check.js';
+import { formatSlots, type NodeState } from '../../client/cluster/node-state.js';
+import type { NodeLine } from '../../client/cluster/nodes-text.js';
+import {
+  type AbsentNode,
+  type ClusterView,
+  clientAddress,
+  type Member,
+  ownLine,
+} from '../../client/cluster/view.js';
 import type { CreatePlan } from './plan-create.js';
 import { improvePlaces, type Sites } from './plan-replicas.js';
 

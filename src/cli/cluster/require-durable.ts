@@ -4,10 +4,10 @@ import {
   mayElectLeader,
   noMajorityAdvice,
   readController,
-} from '../../client/controller.js';
-import { hasModeOn, readDurableNodes } from '../../client/durable.js';
+} from '../../client/cluster/controller.js';
+import { hasModeOn, readDurableNodes } from '../../client/cluster/durable.js';
+import type { ClusterView, Member } from '../../client/cluster/view.js';
 import { ToolError } from '../../client/errors.js';
-import type { ClusterView, Member } from '../../client/view.js';
 import type { Context } from './context.js';
 import { waitForLeader } from './waiting.js';
 

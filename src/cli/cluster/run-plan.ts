@@ -4,12 +4,12 @@
  */
 import { errorCode } from '../../base/errno.js';
 import type { Address } from '../../client/address.js';
-import { runningMigrations } from '../../client/atomic.js';
+import { counted, type Move } from '../../client/cluster/node-state.js';
+import { compareSettings, databaseProblem } from '../../client/cluster/settings.js';
+import { ClusterView } from '../../client/cluster/view.js';
 import { ToolError } from '../../client/errors.js';
-import { MoveRoom } from '../../client/move-room.js';
-import { counted, type Move } from '../../client/node-state.js';
-import { compareSettings, databaseProblem } from '../../client/settings.js';
-import { ClusterView } from '../../client/view.js';
+import { runningMigrations } from '../../client/moves/atomic.js';
+import { MoveRoom } from '../../client/moves/move-room.js';
 import { requireHealthy } from './command-check.js';
 import type { Context, MoveOptions } from './context.js';
 import { KeyMover } from './key-mover.js';

@@ -5,7 +5,7 @@ import {
   newestReport,
   nodeName,
   noMajorityAdvice,
-} from '../../client/controller.js';
+} from '../../client/cluster/controller.js';
 import {
   type DurableNode,
   hasModeOn,
@@ -13,11 +13,11 @@ import {
   modeProblems,
   readDurableNodes,
   syncProblems,
-} from '../../client/durable.js';
+} from '../../client/cluster/durable.js';
+import { isLeaderless, leaderlessAdvice, readShards } from '../../client/cluster/leaderless.js';
+import { counted } from '../../client/cluster/node-state.js';
+import type { ClusterView } from '../../client/cluster/view.js';
 import { readInfo } from '../../client/info.js';
-import { isLeaderless, leaderlessAdvice, readShards } from '../../client/leaderless.js';
-import { counted } from '../../client/node-state.js';
-import type { ClusterView } from '../../client/view.js';
 import type { Context } from './context.js';
 
 /** Returns the reasons why durable replication is not in force although a node has it enabled, or cannot fail over. */

@@ -2,13 +2,13 @@
 
 import { monotonicMs } from '../../base/clock.js';
 import { sleep } from '../../base/timers.js';
-import { runningMigrations } from '../../client/atomic.js';
-import { agreed, joined } from '../../client/check.js';
+import { agreed, joined } from '../../client/cluster/check.js';
+import { readController } from '../../client/cluster/controller.js';
+import { awaitedDurability, awaitedVoters, readDurableNodes } from '../../client/cluster/durable.js';
+import type { ClusterView } from '../../client/cluster/view.js';
 import type { Requester } from '../../client/connection.js';
-import { readController } from '../../client/controller.js';
-import { awaitedDurability, awaitedVoters, readDurableNodes } from '../../client/durable.js';
 import { readInfo, servesClients } from '../../client/info.js';
-import type { ClusterView } from '../../client/view.js';
+import { runningMigrations } from '../../client/moves/atomic.js';
 import type { Context } from './context.js';
 
 const PERIOD_MS = 100;

@@ -4,10 +4,10 @@ import type { Command } from 'commander';
 import { monotonicMs } from '../../base/clock.js';
 import { parseInfo } from '../../base/info-text.js';
 import { sleep } from '../../base/timers.js';
+import { ClusterView } from '../../client/cluster/view.js';
 import { Connection, type Requester } from '../../client/connection.js';
 import { NodeError, ToolError } from '../../client/errors.js';
 import { isClusterNode, isDownWithAllSlots, requireServing } from '../../client/info.js';
-import { ClusterView } from '../../client/view.js';
 import {
   addAccessOptions,
   addServerOptions,

@@ -1,8 +1,8 @@
 /** `kvasir group start`: runs the nodes of a local group until a signal arrives. The nodes form the group by themselves. */
 import { monotonicMs } from '../../base/clock.js';
 import { sleep } from '../../base/timers.js';
+import { type GroupState, isComplete, problemsOf } from '../../client/cluster/group.js';
 import { ToolError } from '../../client/errors.js';
-import { type GroupState, isComplete, problemsOf } from '../../client/group.js';
 import type { Endpoint } from '../access.js';
 import { parameterValue, type StartOptions } from '../cluster/local/layout.js';
 import { type Running, superviseNodes } from '../cluster/local/supervise.js';

@@ -2,10 +2,8 @@
 
 import { parseInfo } from '../../base/info-text.js';
 import { formatAddress } from '../../client/address.js';
-import { type BackupNode, checkBackups } from '../../client/backup-health.js';
-import { type Argument, Connection, type Value } from '../../client/connection.js';
-import { NodeError, ToolError } from '../../client/errors.js';
-import { describeExposures } from '../../client/exposures.js';
+import { type BackupNode, checkBackups } from '../../client/cluster/backup-health.js';
+import { describeExposures } from '../../client/cluster/exposures.js';
 import {
   addressOf,
   type GroupNode,
@@ -13,9 +11,11 @@ import {
   parseGroup,
   placementOf,
   problemsOf,
-} from '../../client/group.js';
+} from '../../client/cluster/group.js';
+import { compareNodes } from '../../client/cluster/settings.js';
+import { type Argument, Connection, type Value } from '../../client/connection.js';
+import { NodeError, ToolError } from '../../client/errors.js';
 import { readInfo } from '../../client/info.js';
-import { compareNodes } from '../../client/settings.js';
 import type { Endpoint } from '../access.js';
 import type { Report } from '../cluster/screen.js';
 

@@ -9,8 +9,8 @@ import {
   type Room,
   roomOf,
   SLOT_OVERHEAD_BYTES,
-} from '../../client/room.js';
-import { COLD_ENTRY_BYTES, tierableOfPayload, tierableOfUsage } from '../../client/tierable.js';
+} from '../../client/moves/room.js';
+import { COLD_ENTRY_BYTES, tierableOfPayload, tierableOfUsage } from '../../client/moves/tierable.js';
 import { Config } from '../../config/config.js';
 import type { ValueCompression } from '../../config/parameters/memory.js';
 import { openAddon } from '../../native/addon.js';

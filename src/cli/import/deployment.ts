@@ -3,10 +3,10 @@ import { type Fields, infoRows, parseInfo } from '../../base/info-text.js';
 import { BUFFER_REPLIES, type CommandReply, ReplyError } from '../../base/reply-reader.js';
 import { SLOTS, type Slots, union } from '../../base/slots.js';
 import { type Address, formatAddress } from '../../client/address.js';
+import { isReplica, parseNodes } from '../../client/cluster/nodes-text.js';
 import { type Access, type Argument, Connection } from '../../client/connection.js';
 import { NodeError, ToolError } from '../../client/errors.js';
 import { requireServing } from '../../client/info.js';
-import { isReplica, parseNodes } from '../../client/nodes-text.js';
 import { openAddon } from '../../native/addon.js';
 import type { Endpoint } from '../access.js';
 

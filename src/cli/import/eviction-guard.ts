@@ -1,8 +1,8 @@
 /** Stops a copy when its target evicts keys. Such a target reports no error: it accepts every write and drops other keys. */
 import type { Fields } from '../../base/info-text.js';
+import { counted } from '../../client/cluster/node-state.js';
 import { ToolError } from '../../client/errors.js';
-import { counted } from '../../client/node-state.js';
-import { freeFor, roomOf } from '../../client/room.js';
+import { freeFor, roomOf } from '../../client/moves/room.js';
 import { openAddon } from '../../native/addon.js';
 
 /** The target may encode a key less compactly than this program, and also holds the payload while it arrives. */

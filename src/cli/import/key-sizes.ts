@@ -1,5 +1,5 @@
 /** Estimates the memory of the keys that one Kvasir server is sent. Hashes with the same field names store them only once. */
-import { KEY_OVERHEAD_BYTES } from '../../client/room.js';
+import { KEY_OVERHEAD_BYTES } from '../../client/moves/room.js';
 import { openAddon } from '../../native/addon.js';
 import type { DataRecord } from '../../native/import.js';
 import { NO_DEADLINE } from './key-state.js';

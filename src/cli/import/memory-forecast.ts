@@ -1,5 +1,5 @@
 /** For --check: the memory that the data would take in Kvasir under each value of `value-compression`. */
-import { megabytes } from '../../client/room.js';
+import { megabytes } from '../../client/moves/room.js';
 import { VALUE_COMPRESSIONS } from '../../config/parameters/memory.js';
 import type { DataRecord } from '../../native/import.js';
 import { KeySizes, tableBytes } from './key-sizes.js';

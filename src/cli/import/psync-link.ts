@@ -1,8 +1,9 @@
 /** A replication connection to one shard of the source. */
 import type { Socket } from 'node:net';
+import { encodeRequest } from '../../base/request.js';
 import { REPLICA_VERSION } from '../../base/version.js';
 import { formatAddress } from '../../client/address.js';
-import { type Argument, dial, encodeRequest } from '../../client/connection.js';
+import { type Argument, dial } from '../../client/connection.js';
 import { NodeError } from '../../client/errors.js';
 import type { DataRecord } from '../../native/import.js';
 import { RdbFormatError, readRdb } from '../../persistence/rdb-records.js';

@@ -3,8 +3,8 @@
 import type { Fields } from '../../base/info-text.js';
 import { isKeyType } from '../../base/key-types.js';
 import { ReplyError } from '../../base/reply-reader.js';
+import { parseNodes } from '../../client/cluster/nodes-text.js';
 import { NodeError } from '../../client/errors.js';
-import { parseNodes } from '../../client/nodes-text.js';
 import { openAddon } from '../../native/addon.js';
 import type { DataRecord } from '../../native/import.js';
 import { type Deployment, type KeyName, type Shard, text } from './deployment.js';

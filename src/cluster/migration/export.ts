@@ -10,6 +10,8 @@
  *
  * Under the controller, failover-granted means that we have asked to complete the move, and only its closing ends that state.
  */
+
+import { command } from '../../base/request.js';
 import { SHORTEST_GRANT } from '../gossip/slots/doubtful.js';
 import { type EndState, EPOCH, Job, type JobOrigin, LEASE, MOVE_CLOSED, SIZE, syncSlots } from './job.js';
 import { ownersOf } from './ranges.js';
@@ -18,10 +20,6 @@ import type { MigrationWorld, Peer } from './world.js';
 const MAX_REPLY_BYTES = 1024;
 /** How long after the expiry of a grant the target may take to confirm the abort, in ms. */
 const ABORT_GRACE = 1000;
-
-function command(...words: readonly string[]): string {
-  return `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join('')}`;
-}
 
 export interface Credentials {
   /** null: the default user. */

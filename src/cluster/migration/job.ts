@@ -1,4 +1,6 @@
 /** One slot migration on its source, its target or a replica of the target, as listed by CLUSTER GETSLOTMIGRATIONS. */
+
+import { command } from '../../base/request.js';
 import { type SlotRange, type Slots, slotsIn, union } from '../../base/slots.js';
 import { rangesText } from './ranges.js';
 import type { MigrationWorld } from './world.js';
@@ -78,8 +80,7 @@ const ENDS: ReadonlySet<JobState> = new Set<JobState>(['success', 'failed', 'can
 
 /** Encodes a CLUSTER SYNCSLOTS command. */
 export function syncSlots(...words: readonly string[]): string {
-  const argv = ['CLUSTER', 'SYNCSLOTS', ...words];
-  return `*${argv.length}\r\n${argv.map((word) => `$${word.length}\r\n${word}\r\n`).join('')}`;
+  return command('CLUSTER', 'SYNCSLOTS', ...words);
 }
 
 export abstract class Job {

@@ -2,11 +2,11 @@
 
 import { type Fields, keyCount, parseInfo } from '../../base/info-text.js';
 import { SLOTS } from '../../base/slots.js';
-import type { Migration } from '../../client/atomic.js';
-import { newestReport } from '../../client/controller.js';
-import { parseDurableState } from '../../client/durable.js';
-import { stateOf } from '../../client/node-state.js';
-import type { NodeLine } from '../../client/nodes-text.js';
+import { newestReport } from '../../client/cluster/controller.js';
+import { parseDurableState } from '../../client/cluster/durable.js';
+import { stateOf } from '../../client/cluster/node-state.js';
+import type { NodeLine } from '../../client/cluster/nodes-text.js';
+import type { Migration } from '../../client/moves/atomic.js';
 import { ranges } from '../../cluster/view/slot-set.js';
 import { toHttpError } from '../errors.js';
 import { END_STATES, readMigrations } from '../migrations.js';

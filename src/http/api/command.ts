@@ -1,7 +1,7 @@
 /** Runs one command that the user has typed, and follows its redirects in a cluster. */
 import { ReplyError } from '../../base/reply-reader.js';
+import { parseNodes } from '../../client/cluster/nodes-text.js';
 import type { Connection, Value } from '../../client/connection.js';
-import { parseNodes } from '../../client/nodes-text.js';
 import { getKeys } from '../../commands/keys.js';
 import type { Command } from '../../commands/registry.js';
 import { HttpError } from '../errors.js';

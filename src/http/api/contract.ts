@@ -346,7 +346,7 @@ export interface NodeStatus extends ClusterNode {
   /** Null for a healthy node. */
   readonly problem: { readonly label: string; readonly detail: string } | null;
   readonly usage: { readonly keys: number; readonly memory: number; readonly requests: number } | null;
-  /** Null if the node does not answer. The fields are those of `DurableState` in src/client/durable.ts. */
+  /** Null if the node does not answer. The fields are those of `DurableState` in src/client/cluster/durable.ts. */
   readonly durable: {
     readonly mode: string;
     readonly reason: string | null;

@@ -1,8 +1,8 @@
 /** Compares the running nodes of a cluster or group. */
 import { formatAddress } from '../../client/address.js';
-import type { ComparedNode } from '../../client/differences.js';
-import { stateOf } from '../../client/node-state.js';
-import { compareNodes } from '../../client/settings.js';
+import type { ComparedNode } from '../../client/cluster/differences.js';
+import { stateOf } from '../../client/cluster/node-state.js';
+import { compareNodes } from '../../client/cluster/settings.js';
 import { toHttpError } from '../errors.js';
 import { allOf, type Session } from '../session.js';
 import type { Endpoint } from './input.js';

@@ -1,13 +1,14 @@
 /** Plans, starts and cancels slot migrations. The nodes carry them out, so nothing here outlives a request. */
-import { migratesAtomically, mixesUpDatabases } from '../../client/atomic.js';
-import { findings } from '../../client/check.js';
+
+import { findings } from '../../client/cluster/check.js';
+import { type Move, slotSet } from '../../client/cluster/node-state.js';
+import { isReplica } from '../../client/cluster/nodes-text.js';
+import { databaseProblem } from '../../client/cluster/settings.js';
+import { type Member, readMember } from '../../client/cluster/view.js';
 import type { Argument } from '../../client/connection.js';
-import { MoveRoom } from '../../client/move-room.js';
-import { type Move, slotSet } from '../../client/node-state.js';
-import { isReplica } from '../../client/nodes-text.js';
-import { rebalancePlan } from '../../client/plan-moves.js';
-import { databaseProblem } from '../../client/settings.js';
-import { type Member, readMember } from '../../client/view.js';
+import { migratesAtomically, mixesUpDatabases } from '../../client/moves/atomic.js';
+import { MoveRoom } from '../../client/moves/move-room.js';
+import { rebalancePlan } from '../../client/moves/plan-moves.js';
 import { ranges, SlotSet } from '../../cluster/view/slot-set.js';
 import { HttpError, toHttpError } from '../errors.js';
 import { allOf, type Session } from '../session.js';

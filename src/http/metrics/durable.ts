@@ -1,6 +1,6 @@
 /** The metrics of `durable-replication`. While it is off, only the metric for its mode is reported. */
 import { type Fields, infoRows } from '../../base/info-text.js';
-import { parseController } from '../../client/controller.js';
+import { parseController } from '../../client/cluster/controller.js';
 import type { Exposition } from './exposition.js';
 
 const MODES = ['off', 'pending', 'in-force', 'not-in-force', 'standalone'];

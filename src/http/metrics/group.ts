@@ -1,7 +1,7 @@
 /** The metrics of a failover group. */
 import type { Fields } from '../../base/info-text.js';
 import { formatAddress } from '../../client/address.js';
-import { parseGroup } from '../../client/group.js';
+import { parseGroup } from '../../client/cluster/group.js';
 import type { Exposition } from './exposition.js';
 
 const STATES = ['ok', 'forming', 'down', 'error'];

@@ -1,8 +1,8 @@
 /** Collects /metrics. INFO is required; the metrics of any other command are left out if the user may not run it. */
 
 import { type Fields, infoRows, parseInfo } from '../../base/info-text.js';
-import type { Migration } from '../../client/atomic.js';
 import type { Value } from '../../client/connection.js';
+import type { Migration } from '../../client/moves/atomic.js';
 import { NOT_APPLICABLE_FIELDS } from '../../observability/not-applicable.js';
 import { END_STATES, readMigrations } from '../migrations.js';
 import { countOf, histogramsOf, listOf, recordOf } from '../replies.js';

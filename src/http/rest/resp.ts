@@ -1,4 +1,6 @@
 /** RESP2 without building values: the text of requests, the ends of replies, and replies as JSON. */
+
+import { requestText } from '../../base/request.js';
 import type { Words } from './input.js';
 
 const byteOf = (character: string): number => character.charCodeAt(0);
@@ -13,12 +15,7 @@ const MINUS = byteOf('-');
 const ZERO = byteOf('0');
 
 export function encodeCommands(commands: readonly Words[]): string {
-  let text = '';
-  for (const words of commands) {
-    text += `*${words.length}\r\n`;
-    for (const word of words) text += `$${word.length}\r\n${word}\r\n`;
-  }
-  return text;
+  return commands.map(requestText).join('');
 }
 
 /** Finds the end of a number of replies in a stream. It keeps no bytes, so replies that are too large can be skipped. */

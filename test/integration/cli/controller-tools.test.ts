@@ -1,6 +1,6 @@
 /** The `kvasir cluster` commands on a cluster that a controller runs. */
 import { expect, test } from 'vitest';
-import { newestFirst } from '../../../src/client/leaderless.js';
+import { newestFirst } from '../../../src/client/cluster/leaderless.js';
 import { type Member, nodesOf } from '../../support/cluster.js';
 import { infoField } from '../../support/replication.js';
 import { addressOf, createCluster, route, slotCount, startNode, tool } from '../../support/tool-cluster.js';

@@ -1,7 +1,11 @@
 /** `durable-replication` in createCluster(), the cluster commands, the metrics and the console's API. */
 import { createCluster } from 'kvasir';
 import { expect, onTestFinished, test } from 'vitest';
-import { awaitedDurability, type DurableNode, parseDurableState } from '../../../src/client/durable.js';
+import {
+  awaitedDurability,
+  type DurableNode,
+  parseDurableState,
+} from '../../../src/client/cluster/durable.js';
 import type { Member } from '../../support/cluster.js';
 import { httpClient } from '../../support/http.js';
 import { freePort } from '../../support/kvasir.js';

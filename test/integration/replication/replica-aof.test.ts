@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { createServer, type EmbeddedServer, type ServerOptions } from 'kvasir';
 import { expect, onTestFinished, test } from 'vitest';
 import { ReplyReader } from '../../../src/base/reply-reader.js';
-import { encodeRequest } from '../../../src/client/connection.js';
+import { encodeRequest } from '../../../src/base/request.js';
 import { temporaryDirectory } from '../../support/tool-process.js';
 
 const EMPTY_RDB = `REDIS0009\xfa\x09redis-ver\x056.2.6\xff${'\0'.repeat(8)}`;

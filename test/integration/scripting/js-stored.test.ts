@@ -2,7 +2,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { encodeRequest } from '../../../src/client/connection.js';
+import { encodeRequest } from '../../../src/base/request.js';
 import { cgroupOf } from '../../support/cgroup.js';
 import { startKvasir } from '../../support/kvasir.js';
 import { startTool } from '../../support/moving.js';

@@ -1,6 +1,6 @@
 /** Adds a node to a group, and removes it again while clients write. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { parseGroup } from '../../../src/client/group.js';
+import { parseGroup } from '../../../src/client/cluster/group.js';
 import type { Random } from '../../interop/differential/random.js';
 import { eventually } from '../walk/process.js';
 import type { Cluster } from './cluster.js';

@@ -1,5 +1,5 @@
 /** Waits until the cluster agrees and its replicas equal their primaries, and reads its data. */
-import { parseGroup } from '../../../src/client/group.js';
+import { parseGroup } from '../../../src/client/cluster/group.js';
 import { PORT } from '../../support/namespaces.js';
 import { RespError, type RespValue } from '../../support/resp-client.js';
 import { parseInfo, toRecord } from '../server.js';

@@ -1,11 +1,11 @@
 /** Tracking an atomic migration to its end, against a source with scripted replies. */
 import { describe, expect, test } from 'vitest';
 import { ReplyError } from '../../../src/base/reply-reader.js';
-import { migratesAtomically, moveAtomically } from '../../../src/client/atomic.js';
+import { slotSet } from '../../../src/client/cluster/node-state.js';
+import type { Member } from '../../../src/client/cluster/view.js';
 import type { Argument, Connection, Value } from '../../../src/client/connection.js';
 import { NodeError } from '../../../src/client/errors.js';
-import { slotSet } from '../../../src/client/node-state.js';
-import type { Member } from '../../../src/client/view.js';
+import { migratesAtomically, moveAtomically } from '../../../src/client/moves/atomic.js';
 import { node } from './plans.js';
 
 const RANGES = '5-7 9-9';

@@ -4,10 +4,10 @@ import { createServer, type Server, type Socket } from 'node:net';
 import { afterEach, describe, expect, test } from 'vitest';
 import { ReplyError } from '../../../src/base/reply-reader.js';
 import { sleep } from '../../../src/base/timers.js';
+import { openMember } from '../../../src/client/cluster/view.js';
 import { type Access, Connection } from '../../../src/client/connection.js';
 import { NodeError } from '../../../src/client/errors.js';
 import { ReconnectingConnection } from '../../../src/client/reconnecting.js';
-import { openMember } from '../../../src/client/view.js';
 import { WAIT_MS } from '../../support/timeouts.js';
 
 const ACCESS: Access = { user: null, password: null, timeoutMs: WAIT_MS };

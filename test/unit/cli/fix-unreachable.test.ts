@@ -2,10 +2,10 @@
 
 import { expect, test, vi } from 'vitest';
 import { waitUntilLost } from '../../../src/cli/cluster/fix-unreachable.js';
-import { healthOf, parseNodes } from '../../../src/client/nodes-text.js';
-import { ClusterView } from '../../../src/client/view.js';
+import { healthOf, parseNodes } from '../../../src/client/cluster/nodes-text.js';
+import { ClusterView } from '../../../src/client/cluster/view.js';
 
-vi.mock('../../../src/client/check.js', () => ({ findings: () => ({ uncovered: { count: 0 } }) }));
+vi.mock('../../../src/client/cluster/check.js', () => ({ findings: () => ({ uncovered: { count: 0 } }) }));
 vi.mock('../../../src/client/info.js', () => ({ readSetting: async () => '60000' }));
 
 const ANSWERED = 'master - 0 5 1 connected';

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { formatAddress, parseAddress } from '../../../src/client/address.js';
-import { findings, joined, type QueriedNode } from '../../../src/client/check.js';
-import { formatSlots, stateOf } from '../../../src/client/node-state.js';
-import { parseNodes } from '../../../src/client/nodes-text.js';
+import { findings, joined, type QueriedNode } from '../../../src/client/cluster/check.js';
+import { formatSlots, stateOf } from '../../../src/client/cluster/node-state.js';
+import { parseNodes } from '../../../src/client/cluster/nodes-text.js';
 import { node } from './plans.js';
 
 describe('addresses', () => {

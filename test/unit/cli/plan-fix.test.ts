@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { describeStep } from '../../../src/cli/cluster/fix-steps.js';
 import { type FixStep, type Holder, slotPlan, spreadPlan } from '../../../src/cli/cluster/plan-fix.js';
-import type { NodeState } from '../../../src/client/node-state.js';
+import type { NodeState } from '../../../src/client/cluster/node-state.js';
 import { Random } from '../../simulation/random.js';
 import { type NodeSpec, node } from './plans.js';
 

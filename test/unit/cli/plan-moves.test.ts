@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { counted, formatSlots, type Move, type NodeState } from '../../../src/client/node-state.js';
-import { rebalancePlan, reshardPlan } from '../../../src/client/plan-moves.js';
-import { shares } from '../../../src/client/plan-shares.js';
+import { counted, formatSlots, type Move, type NodeState } from '../../../src/client/cluster/node-state.js';
+import { rebalancePlan, reshardPlan } from '../../../src/client/moves/plan-moves.js';
+import { shares } from '../../../src/client/moves/plan-shares.js';
 import { Random } from '../../simulation/random.js';
 import { node } from './plans.js';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { type NodeState, slotSet } from '../../../src/client/node-state.js';
-import { isOffTarget, usagePlan } from '../../../src/client/plan-usage.js';
+import { type NodeState, slotSet } from '../../../src/client/cluster/node-state.js';
+import { isOffTarget, usagePlan } from '../../../src/client/moves/plan-usage.js';
 import { node } from './plans.js';
 
 const SLOTS = 16_384;

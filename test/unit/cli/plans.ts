@@ -1,5 +1,5 @@
 /** Nodes for the tests of plans, and their state after a plan has run. */
-import { type NodeState, slotSet } from '../../../src/client/node-state.js';
+import { type NodeState, slotSet } from '../../../src/client/cluster/node-state.js';
 
 export interface NodeSpec {
   readonly slots?: readonly (readonly [first: number, last: number])[];

@@ -2,8 +2,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { SavedPlan } from '../../../src/cli/cluster/saved-plan.js';
-import { formatSlots, type NodeState, slotSet } from '../../../src/client/node-state.js';
-import { ClusterView, type Member } from '../../../src/client/view.js';
+import { formatSlots, type NodeState, slotSet } from '../../../src/client/cluster/node-state.js';
+import { ClusterView, type Member } from '../../../src/client/cluster/view.js';
 import { temporaryDirectory } from '../../support/tool-process.js';
 import { node } from './plans.js';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { tierableOfPayload } from '../../../src/client/tierable.js';
+import { tierableOfPayload } from '../../../src/client/moves/tierable.js';
 
 test.each([
   ['a short string', '0005', 0],

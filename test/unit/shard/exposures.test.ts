@@ -1,6 +1,6 @@
 /** Which placements the tools refuse. A node is written as zone/machine, or as its machine alone. */
 import { expect, test } from 'vitest';
-import { describeExposures } from '../../../src/client/exposures.js';
+import { describeExposures } from '../../../src/client/cluster/exposures.js';
 
 const sites = (text) =>
   text.split(' ').map((one) => ({ zone: one.split('/').at(-2) ?? '', machine: one.split('/').at(-1) }));

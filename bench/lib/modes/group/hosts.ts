@@ -3,7 +3,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdirSync, openSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseInfo } from '../../../../src/base/info-text.js';
-import { isComplete, parseGroup } from '../../../../src/client/group.js';
+import { isComplete, parseGroup } from '../../../../src/client/cluster/group.js';
 import { nodeAddress, onHost, PORT, partition } from '../../../../test/support/namespaces.js';
 import { until } from '../../servers/nodes.js';
 import { RespClient } from '../../servers/resp.js';

@@ -1,6 +1,6 @@
 /** Pipelined SET on a primary with two replicas: a group, and Valkey's asynchronous replication. */
 import { parseInfo } from '../../../../src/base/info-text.js';
-import { isComplete, parseGroup } from '../../../../src/client/group.js';
+import { isComplete, parseGroup } from '../../../../src/client/cluster/group.js';
 import { sampleRounds } from '../../load/rounds.js';
 import type { ModeSettings } from '../../options.js';
 import { serverName, significant } from '../../report/format.js';

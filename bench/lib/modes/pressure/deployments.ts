@@ -4,7 +4,7 @@ import { copyFileSync, mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseInfo } from '../../../../src/base/info-text.js';
-import { isComplete, parseGroup } from '../../../../src/client/group.js';
+import { isComplete, parseGroup } from '../../../../src/client/cluster/group.js';
 import { FaultyDisk } from '../../../../test/support/faulty-disk.js';
 import type { ModeSettings } from '../../options.js';
 import { startCluster, until } from '../../servers/nodes.js';

@@ -1,11 +1,11 @@
 /** `kvasir cluster start`: runs the nodes of a local cluster until a signal arrives. */
 import { monotonicMs } from '../../../base/clock.js';
 import { sleep } from '../../../base/timers.js';
-import { hasModeOn, readDurableNodes } from '../../../client/durable.js';
+import { hasModeOn, readDurableNodes } from '../../../client/cluster/durable.js';
+import { totalKeys } from '../../../client/cluster/keys.js';
+import { counted } from '../../../client/cluster/node-state.js';
+import { ClusterView, type Member, openMember } from '../../../client/cluster/view.js';
 import { NodeError, ToolError } from '../../../client/errors.js';
-import { totalKeys } from '../../../client/keys.js';
-import { counted } from '../../../client/node-state.js';
-import { ClusterView, type Member, openMember } from '../../../client/view.js';
 import { RECOVERING } from '../../../cluster/gossip/failover/recovery.js';
 import { applyPlan, MIN_PRIMARIES_FOR_FAILOVER } from '../command-create.js';
 import type { Context } from '../context.js';

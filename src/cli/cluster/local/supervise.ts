@@ -1,8 +1,8 @@
 /** Runs the nodes of a local cluster or group until a signal arrives. */
 import { NODE_USER } from '../../../acl/acl.js';
 import { monotonicMs } from '../../../base/clock.js';
+import { counted } from '../../../client/cluster/node-state.js';
 import type { Access } from '../../../client/connection.js';
-import { counted } from '../../../client/node-state.js';
 import { openAddon } from '../../../native/addon.js';
 import { nodePassword } from '../../../node/shared-users.js';
 import type { Report } from '../screen.js';

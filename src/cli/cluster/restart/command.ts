@@ -1,14 +1,14 @@
 /** `kvasir cluster restart`: restarts one node at a time, each while it is a replica. */
 import type { Address } from '../../../client/address.js';
-import { runningMigrations } from '../../../client/atomic.js';
-import { hasModeOn, mixedModeProblem, readDurableNodes } from '../../../client/durable.js';
+import { hasModeOn, mixedModeProblem, readDurableNodes } from '../../../client/cluster/durable.js';
+import { HealthCheck } from '../../../client/cluster/health.js';
+import { counted } from '../../../client/cluster/node-state.js';
+import { peerAddress } from '../../../client/cluster/peer-address.js';
+import { compareSettings } from '../../../client/cluster/settings.js';
+import { ClusterView, type Member } from '../../../client/cluster/view.js';
 import { ToolError } from '../../../client/errors.js';
-import { HealthCheck } from '../../../client/health.js';
 import { readInfo, readSetting } from '../../../client/info.js';
-import { counted } from '../../../client/node-state.js';
-import { peerAddress } from '../../../client/peer-address.js';
-import { compareSettings } from '../../../client/settings.js';
-import { ClusterView, type Member } from '../../../client/view.js';
+import { runningMigrations } from '../../../client/moves/atomic.js';
 import type { Context } from '../context.js';
 import { attemptFailover, FAILOVER_ATTEMPTS } from './failover.js';
 import { expandCommand, type NodeFacts, runNodeCommand } from './node-command.js';

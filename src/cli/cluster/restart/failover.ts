@@ -1,6 +1,7 @@
 /** A coordinated failover, which loses no write. It is never forced. */
+
+import type { Member } from '../../../client/cluster/view.js';
 import { readSetting } from '../../../client/info.js';
-import type { Member } from '../../../client/view.js';
 import type { Context } from '../context.js';
 import type { ClusterWatcher } from './watcher.js';
 

@@ -4,9 +4,9 @@
  */
 import { monotonicMs } from '../../../base/clock.js';
 import type { Address } from '../../../client/address.js';
+import { ClusterView, type Member } from '../../../client/cluster/view.js';
 import { NodeError, ToolError } from '../../../client/errors.js';
 import { readInfo } from '../../../client/info.js';
-import { ClusterView, type Member } from '../../../client/view.js';
 import type { Context } from '../context.js';
 import { attemptFailover, FAILOVER_ATTEMPTS } from './failover.js';
 import { ClusterWatcher } from './watcher.js';

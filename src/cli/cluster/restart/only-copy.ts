@@ -2,12 +2,12 @@
 import { monotonicMs } from '../../../base/clock.js';
 import { ReplyError } from '../../../base/reply-reader.js';
 import { sleep } from '../../../base/timers.js';
+import { totalKeys } from '../../../client/cluster/keys.js';
+import { counted } from '../../../client/cluster/node-state.js';
+import type { Member } from '../../../client/cluster/view.js';
 import type { Argument } from '../../../client/connection.js';
 import { NodeError, ToolError } from '../../../client/errors.js';
 import { readInfo, readSetting } from '../../../client/info.js';
-import { totalKeys } from '../../../client/keys.js';
-import { counted } from '../../../client/node-state.js';
-import type { Member } from '../../../client/view.js';
 import type { Context } from '../context.js';
 
 const POLL_MS = 100;

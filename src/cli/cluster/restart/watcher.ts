@@ -1,9 +1,9 @@
 /** Watches a cluster whose nodes restart. Each poll opens new connections, because a node may return at a new address. */
 import { monotonicMs } from '../../../base/clock.js';
 import { sleep } from '../../../base/timers.js';
+import { HealthCheck } from '../../../client/cluster/health.js';
+import { ClusterView, type Member } from '../../../client/cluster/view.js';
 import { NodeError, ToolError } from '../../../client/errors.js';
-import { HealthCheck } from '../../../client/health.js';
-import { ClusterView, type Member } from '../../../client/view.js';
 import type { Context } from '../context.js';
 
 const FIRST_POLL_MS = 50;

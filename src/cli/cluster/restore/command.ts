@@ -1,9 +1,9 @@
 /** `kvasir cluster restore`: writes the keys and functions of a backup to whichever primaries own their slots now. */
 import type { Address } from '../../../client/address.js';
-import { runningMigrations } from '../../../client/atomic.js';
+import { counted } from '../../../client/cluster/node-state.js';
+import { ClusterView } from '../../../client/cluster/view.js';
 import { ToolError } from '../../../client/errors.js';
-import { counted } from '../../../client/node-state.js';
-import { ClusterView } from '../../../client/view.js';
+import { runningMigrations } from '../../../client/moves/atomic.js';
 import { LiveRestore } from '../../backup/live-restore.js';
 import { Deployment } from '../../import/deployment.js';
 import { describeKey } from '../../import/key-state.js';

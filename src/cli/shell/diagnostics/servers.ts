@@ -1,9 +1,9 @@
 /** The servers that a diagnostic mode queries: the one that the user named, or with -c the primaries of its cluster. */
 import { ReplyError } from '../../../base/reply-reader.js';
 import { type Address, formatAddress } from '../../../client/address.js';
+import { isReplica, type NodeLine, parseNodes } from '../../../client/cluster/nodes-text.js';
 import { type Access, Connection } from '../../../client/connection.js';
 import { NodeError, ToolError } from '../../../client/errors.js';
-import { isReplica, type NodeLine, parseNodes } from '../../../client/nodes-text.js';
 import type { SessionSettings } from '../session.js';
 
 /**

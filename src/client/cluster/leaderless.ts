@@ -1,6 +1,6 @@
 /** Finds the shards of a durable cluster that have no working primary, and the newest copy of their data. */
-import { NodeError } from './errors.js';
-import { readInfo } from './info.js';
+import { NodeError } from '../errors.js';
+import { readInfo } from '../info.js';
 import { totalKeys } from './keys.js';
 import { counted } from './node-state.js';
 import type { AbsentNode, ClusterView, Member } from './view.js';

@@ -1,7 +1,7 @@
 /** Whether every shard of a group or cluster has a current backup. A node knows only of its own. */
-import { type Fields, parseInfo } from '../base/info-text.js';
+import { type Fields, parseInfo } from '../../base/info-text.js';
+import { NodeError } from '../errors.js';
 import type { ComparedNode } from './differences.js';
-import { NodeError } from './errors.js';
 import type { SettingFindings } from './settings.js';
 
 /** A new primary has this long to store its first copy. */

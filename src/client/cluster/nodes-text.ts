@@ -1,6 +1,6 @@
 /** Parses the reply to CLUSTER NODES. */
-import { SlotSet } from '../cluster/view/slot-set.js';
-import { type Address, parseAddress } from './address.js';
+import { SlotSet } from '../../cluster/view/slot-set.js';
+import { type Address, parseAddress } from '../address.js';
 
 /** One node as the queried node sees it. */
 export interface NodeLine {

@@ -1,8 +1,8 @@
 /** A group as the section Group of INFO describes it. */
 
-import { type Fields, infoRows } from '../base/info-text.js';
-import { type Site, voterCount } from '../controller/metadata/domains.js';
-import type { Address } from './address.js';
+import { type Fields, infoRows } from '../../base/info-text.js';
+import { type Site, voterCount } from '../../controller/metadata/domains.js';
+import type { Address } from '../address.js';
 import type { Placement } from './exposures.js';
 
 export interface GroupNode {

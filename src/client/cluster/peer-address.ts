@@ -4,10 +4,10 @@
  */
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
-import { type Address, parseAddress } from './address.js';
-import { dial, type Requester } from './connection.js';
-import { NodeError } from './errors.js';
-import { readSetting } from './info.js';
+import { type Address, parseAddress } from '../address.js';
+import { dial, type Requester } from '../connection.js';
+import { NodeError } from '../errors.js';
+import { readSetting } from '../info.js';
 import { clientAddress, type Member, openMember } from './view.js';
 
 export interface PeerAddress extends Address {

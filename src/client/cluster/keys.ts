@@ -1,9 +1,9 @@
 /** Keys of slots on one node, in all of its databases. */
 
-import { keyCounts } from '../base/info-text.js';
-import { ReplyError } from '../base/reply-reader.js';
-import type { Requester } from './connection.js';
-import { readInfo } from './info.js';
+import { keyCounts } from '../../base/info-text.js';
+import { ReplyError } from '../../base/reply-reader.js';
+import type { Requester } from '../connection.js';
+import { readInfo } from '../info.js';
 
 const probedDatabases = new WeakMap<Requester, number | null>();
 

@@ -1,9 +1,10 @@
 /** Checks that the targets of slot moves have room, and cuts the moves into a full cache to a size that it accepts. */
-import { type Fields, infoRows } from '../base/info-text.js';
-import { VALUE_COMPRESSIONS } from '../config/parameters/memory.js';
-import { NodeError } from './errors.js';
-import { readInfo } from './info.js';
-import { type Move, slotSet } from './node-state.js';
+import { type Fields, infoRows } from '../../base/info-text.js';
+import { VALUE_COMPRESSIONS } from '../../config/parameters/memory.js';
+import { type Move, slotSet } from '../cluster/node-state.js';
+import type { Member } from '../cluster/view.js';
+import { NodeError } from '../errors.js';
+import { readInfo } from '../info.js';
 import {
   coldBytes,
   compressionOf,
@@ -17,7 +18,6 @@ import {
   roomOf,
 } from './room.js';
 import { memoryPerSlot, tierablePerSlot } from './slot-usage.js';
-import type { Member } from './view.js';
 
 const SAMPLE_KEYS = 16;
 const SAMPLED = { low: 0.75, high: 1.5 };

@@ -1,7 +1,8 @@
 /** Finds replicas that hold the last reachable copy of keys, because their primary is gone and no other has them. */
+
+import { NodeError } from '../errors.js';
+import { readInfo, reportsFailure } from '../info.js';
 import { findings } from './check.js';
-import { NodeError } from './errors.js';
-import { readInfo, reportsFailure } from './info.js';
 import { totalKeys } from './keys.js';
 import { type AbsentNode, type ClusterView, type Member, NOT_A_PEER } from './view.js';
 

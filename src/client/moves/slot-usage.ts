@@ -1,13 +1,13 @@
 /** Measures the keys, memory or load of every slot on its primary. The results are indexed by slot. */
 
-import { SLOTS } from '../base/slots.js';
-import { sleep } from '../base/timers.js';
-import type { Requester, Value } from './connection.js';
-import { ToolError } from './errors.js';
-import { countKeys, keysByDatabase } from './keys.js';
+import { SLOTS } from '../../base/slots.js';
+import { sleep } from '../../base/timers.js';
+import { countKeys, keysByDatabase } from '../cluster/keys.js';
+import type { Member } from '../cluster/view.js';
+import type { Requester, Value } from '../connection.js';
+import { ToolError } from '../errors.js';
 import { KEY_OVERHEAD_BYTES, SLOT_OVERHEAD_BYTES } from './room.js';
 import { measureKeys } from './tierable.js';
-import type { Member } from './view.js';
 
 /** Bounds the requests in flight to one node. */
 const KEYS_PER_BATCH = 1024;

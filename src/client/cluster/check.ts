@@ -1,7 +1,7 @@
 /** Finds the problems of a cluster from what its nodes report. */
 
-import { SLOTS } from '../base/slots.js';
-import { SlotSet } from '../cluster/view/slot-set.js';
+import { SLOTS } from '../../base/slots.js';
+import { SlotSet } from '../../cluster/view/slot-set.js';
 import { counted, formatSlots, type NodeState, shortId } from './node-state.js';
 import type { NodeLine } from './nodes-text.js';
 

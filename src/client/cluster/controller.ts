@@ -1,5 +1,5 @@
 /** The controller of a durable cluster, as the nodes report it in INFO. */
-import { type Fields, parseInfo } from '../base/info-text.js';
+import { type Fields, parseInfo } from '../../base/info-text.js';
 import { counted, shortId } from './node-state.js';
 import type { ClusterView, Member } from './view.js';
 

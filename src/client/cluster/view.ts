@@ -2,13 +2,13 @@
  * The cluster as its nodes see it. Every reachable node is queried directly. Any one node may have missed a change, so
  * the view has every node that some member lists, and an unreachable one has every slot that some member gives it.
  */
-import { parseInfo } from '../base/info-text.js';
-import { type Address, formatAddress, parseAddress } from './address.js';
-import type { Access, Connection, Requester } from './connection.js';
-import { NodeError, ToolError } from './errors.js';
+import { parseInfo } from '../../base/info-text.js';
+import { type Address, formatAddress, parseAddress } from '../address.js';
+import type { Access, Connection, Requester } from '../connection.js';
+import { NodeError, ToolError } from '../errors.js';
+import { ReconnectingConnection } from '../reconnecting.js';
 import { type NodeState, shortId, slotSet, stateOf } from './node-state.js';
 import { healthOf, isReplica, type NodeLine, parseNodes } from './nodes-text.js';
-import { ReconnectingConnection } from './reconnecting.js';
 
 /** A reachable node. */
 export interface Member extends NodeState {

@@ -1,5 +1,5 @@
 /** Plans a rebalance by a measured cost per slot, such as keys, bytes or CPU time. */
-import { type Move, type NodeState, slotSet } from './node-state.js';
+import { type Move, type NodeState, slotSet } from '../cluster/node-state.js';
 import type { RebalanceGoals } from './plan-moves.js';
 
 export interface UsageBalance {

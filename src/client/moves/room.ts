@@ -1,7 +1,7 @@
 /** Whether data fits on a server. Every tool that moves data measures, judges and words that here. */
 
-import type { Fields } from '../base/info-text.js';
-import { VALUE_COMPRESSIONS, type ValueCompression } from '../config/parameters/memory.js';
+import type { Fields } from '../../base/info-text.js';
+import { VALUE_COMPRESSIONS, type ValueCompression } from '../../config/parameters/memory.js';
 
 export interface Room {
   readonly name: string;

@@ -1,8 +1,8 @@
 /** Compares the settings that the nodes of a cluster or group should share. */
 
+import { NodeError } from '../errors.js';
+import { readSetting } from '../info.js';
 import { type ComparedNode, compareDefinitions, describeDifference } from './differences.js';
-import { NodeError } from './errors.js';
-import { readSetting } from './info.js';
 import { configuredDatabases } from './keys.js';
 import type { Member } from './view.js';
 

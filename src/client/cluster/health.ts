@@ -2,9 +2,10 @@
  * Checks whether a cluster can lose a node safely: every node is up and agrees with the others, and every
  * replica is in sync.
  */
+
+import { readInfo, servesClients } from '../info.js';
 import { findings } from './check.js';
 import { awaitedDurability, readDurableNodes } from './durable.js';
-import { readInfo, servesClients } from './info.js';
 import { healthOf } from './nodes-text.js';
 import type { ClusterView, Member } from './view.js';
 

@@ -1,7 +1,7 @@
 /** Names the users, function libraries and settings that differ between nodes. It never shows a rule, a hash or code. */
 import { createHash } from 'node:crypto';
-import type { Requester, Value } from './connection.js';
-import { NodeError } from './errors.js';
+import type { Requester, Value } from '../connection.js';
+import { NodeError } from '../errors.js';
 
 export interface ComparedNode {
   readonly name: string;

@@ -1,6 +1,6 @@
 /** Plans slot moves: resharding a given number of slots, and rebalancing by weights. */
-import { SLOTS } from '../base/slots.js';
-import { type Move, type NodeState, slotSet } from './node-state.js';
+import { SLOTS } from '../../base/slots.js';
+import { type Move, type NodeState, slotSet } from '../cluster/node-state.js';
 import { shares } from './plan-shares.js';
 
 /** Each source gives in proportion to its slots, lowest slots first. Moves fewer than `count` if the sources have fewer. */

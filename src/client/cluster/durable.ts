@@ -1,5 +1,5 @@
 /** The state of `durable-replication` on the nodes of a cluster, as INFO reports it. */
-import { parseInfo } from '../base/info-text.js';
+import { parseInfo } from '../../base/info-text.js';
 import { type ControllerState, MIN_VOTERS_FOR_FAILOVER, parseController, votersFor } from './controller.js';
 import type { Member } from './view.js';
 

@@ -1,13 +1,13 @@
 /** Atomic slot migration: starts it on the source, and polls the source until it ends. */
 
-import { parseInfo } from '../base/info-text.js';
-import { ReplyError } from '../base/reply-reader.js';
-import { sleep } from '../base/timers.js';
-import { ranges, type SlotSet } from '../cluster/view/slot-set.js';
-import type { Value } from './connection.js';
-import { NodeError } from './errors.js';
-import { databases } from './keys.js';
-import { type Member, readMember } from './view.js';
+import { parseInfo } from '../../base/info-text.js';
+import { ReplyError } from '../../base/reply-reader.js';
+import { sleep } from '../../base/timers.js';
+import { ranges, type SlotSet } from '../../cluster/view/slot-set.js';
+import { databases } from '../cluster/keys.js';
+import { type Member, readMember } from '../cluster/view.js';
+import type { Value } from '../connection.js';
+import { NodeError } from '../errors.js';
 
 const POLL_MS = 100;
 

@@ -1,5 +1,10 @@
 /** Words the failure domains whose loss would stop a durable cluster or a group. */
-import { copyExposures, describeDomain, type Site, voterExposures } from '../controller/metadata/domains.js';
+import {
+  copyExposures,
+  describeDomain,
+  type Site,
+  voterExposures,
+} from '../../controller/metadata/domains.js';
 import { MIN_VOTERS_FOR_FAILOVER } from './controller.js';
 
 export interface Placement {

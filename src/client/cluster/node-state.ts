@@ -1,6 +1,6 @@
 /** A node's state as plain data for planning, without a connection. */
-import { ranges, SlotSet } from '../cluster/view/slot-set.js';
-import { formatAddress } from './address.js';
+import { ranges, SlotSet } from '../../cluster/view/slot-set.js';
+import { formatAddress } from '../address.js';
 import { isReplica, type NodeLine } from './nodes-text.js';
 
 export interface NodeState {

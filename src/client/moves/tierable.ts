@@ -1,6 +1,6 @@
 /** How much of a key can move to a tier's file (native/core/keyspace/tier/cold_values.h). */
-import { MAX_COLD_LENGTH, MIN_COLD_LENGTH } from '../native/cold-limits.js';
-import type { Requester } from './connection.js';
+import { MAX_COLD_LENGTH, MIN_COLD_LENGTH } from '../../native/cold-limits.js';
+import type { Requester } from '../connection.js';
 
 /** What MEMORY USAGE counts for a cold key besides its name and value. */
 export const COLD_ENTRY_BYTES = 24;
