@@ -5,7 +5,7 @@ import { join } from 'node:path';
 const root = join(import.meta.dirname, '../..');
 
 /** These have configurations of their own. */
-const ELSEWHERE = /^test\/(helm|upgrade|shipped)\//;
+const ELSEWHERE = /^test\/(helm|upgrade|shipped|vm)\//;
 /** These test the binary that users get: its memory, its system calls, its crashes, and how it is loaded. */
 const RELEASE_FOLDERS = /^test\/integration\/(deployment|embedding|memory|server)\//;
 /** Mocks, fake timers and a changed directory could reach the next file of a shared worker. */
