@@ -175,7 +175,7 @@ export async function preflight(
       if (!options.replace && !options.keepExisting) conflicts.add(conflict);
     }
     const written = records.filter(({ kind }, i) => kind === 'key' && !(options.keepExisting && found[i]));
-    for (const key of written) await targetCheck?.add(key);
+    await targetCheck?.add(written);
     if (capacity !== null) await Promise.all(written.map((key) => capacity.add(key)));
   }
   if (forecast !== null && plan.keys > 0) report.ok(forecast.describe());
@@ -202,7 +202,7 @@ export async function preflight(
     (isModuleLimit && mayLiftLimits ? plan.withoutImportMode : obstacles).push(message);
   for (const message of plan.withoutImportMode)
     report.warning(`Only a copy by replication can pass this limit: ${message}`);
-  obstacles.push(...((await targetCheck?.typeObstacles()) ?? []), ...memory.obstacles);
+  obstacles.push(...((await targetCheck?.obstacles()) ?? []), ...memory.obstacles);
   for (const doubt of memory.doubts) report.warning(doubt);
   if (unsupported.count > 0 && !options.skipUnsupported)
     obstacles.push(`Unsupported items: ${unsupported.count}. --skip-unsupported leaves them out.`);

@@ -1,39 +1,64 @@
 /** Finds the keys that the target would refuse, before any import or restore deletes or writes one. */
+import { randomUUID } from 'node:crypto';
 import { ReplyError } from '../../base/reply-reader.js';
 import type { DataRecord } from '../../native/import.js';
 import type { Deployment } from './deployment.js';
 import { describeKey, hasExpired, needsValkey9, temporaryName } from './key-state.js';
 import { readRestoreLimit, type SizeChecker, type SizeObstacle, sizeChecker } from './size-limits.js';
-import {
-  commandsThatBuild,
-  encodingOf,
-  isBuiltByRestore,
-  isModuleValue,
-  isVectorSet,
-} from './target-types.js';
+import { commandsThatBuild, encodingOf, isModuleValue, isRestored, sampleCommands } from './target-types.js';
+
+const LONGEST_COMMAND_NAME = 32;
 
 interface Deletions {
   readonly flush?: boolean;
   readonly replace?: boolean;
 }
 
+/** Stores nothing, because no payload is empty. */
+async function isForbidden(target: Deployment, key: string): Promise<boolean> {
+  const reply = await target.shardOf(key).request(['RESTORE', key, 0, ''], 0);
+  return reply instanceof ReplyError && /^NOPERM .*\bkey/.test(reply.message);
+}
+
 export class TargetCheck {
   readonly oversized: SizeObstacle[] = [];
   /** The smallest key of each encoding on each shard. */
   readonly #samples = new Map<string, DataRecord>();
+  /** A large value is written in another way. The first of each encoding on each shard is tried at once, and not kept. */
+  readonly #triedLarge = new Set<string>();
+  readonly #obstaclesByEncoding = new Map<string, string[]>();
+  /** Describes the first key that the user may not write after the flush. */
+  #forbidden: string | undefined;
 
   private constructor(
     private readonly target: Deployment,
     private readonly options: Deletions,
     private readonly checkSize: SizeChecker,
     private readonly restoreLimit: number,
+    private readonly checksNames: boolean,
   ) {}
 
   static async of(target: Deployment, options: Deletions): Promise<TargetCheck> {
-    return new TargetCheck(target, options, await sizeChecker(target), await readRestoreLimit(target));
+    // FLUSHALL ignores the key patterns of its user.
+    const checksNames = options.flush === true && (await isForbidden(target, randomUUID()));
+    return new TargetCheck(
+      target,
+      options,
+      await sizeChecker(target),
+      await readRestoreLimit(target),
+      checksNames,
+    );
   }
 
-  async add(record: DataRecord): Promise<void> {
+  async add(records: readonly DataRecord[]): Promise<void> {
+    for (const record of records) await this.#addValue(record);
+    if (!this.checksNames || this.#forbidden !== undefined) return;
+    const forbidden = await Promise.all(records.map(({ key }) => isForbidden(this.target, key)));
+    const first = records.find((_, i) => forbidden[i]);
+    if (first !== undefined) this.#forbidden = describeKey(first);
+  }
+
+  async #addValue(record: DataRecord): Promise<void> {
     const { target, options } = this;
     const { key, data, deadline } = record;
     if (data.length === 0) return;
@@ -44,38 +69,65 @@ export class TargetCheck {
       return;
     }
     const kind = `${target.shardOf(key).name} ${encodingOf(data)}`;
-    if (data.length < (this.#samples.get(kind)?.data.length ?? Infinity)) this.#samples.set(kind, record);
+    if (data.length <= this.restoreLimit) {
+      if (data.length < (this.#samples.get(kind)?.data.length ?? Infinity)) this.#samples.set(kind, record);
+    } else if (!this.#triedLarge.has(kind)) {
+      this.#triedLarge.add(kind);
+      await this.#try(record);
+    }
   }
 
   /** Call it after the last add(). */
-  async typeObstacles(): Promise<string[]> {
-    const byEncoding = new Map<string, string[]>();
-    for (const record of this.#samples.values()) {
-      const encoding = encodingOf(record.data);
-      if (byEncoding.get(encoding)?.length) continue;
-      const reasons = await this.#refusals(record);
-      byEncoding.set(
-        encoding,
-        reasons.map((reason) => `The target cannot hold keys such as ${describeKey(record)}: ${reason}.`),
-      );
-    }
-    return [...byEncoding.values()].flat();
+  async obstacles(): Promise<string[]> {
+    for (const record of this.#samples.values()) await this.#try(record);
+    const obstacles = [...this.#obstaclesByEncoding.values()].flat();
+    if (this.#forbidden !== undefined)
+      obstacles.push(`The target's user may not write keys such as ${this.#forbidden}.`);
+    return obstacles;
+  }
+
+  async #try(record: DataRecord): Promise<void> {
+    const encoding = encodingOf(record.data);
+    if (this.#obstaclesByEncoding.get(encoding)?.length) return;
+    const reasons = await this.#refusals(record);
+    this.#obstaclesByEncoding.set(
+      encoding,
+      reasons.map((reason) => `The target cannot hold keys such as ${describeKey(record)}: ${reason}.`),
+    );
   }
 
   async #refusals(record: DataRecord): Promise<string[]> {
     const { target } = this;
     const { data } = record;
     const isClassic = !isModuleValue(data) && !needsValkey9(data);
-    // Every target has these types, but it may refuse RESTORE itself.
-    if (isClassic && !this.options.flush) return [];
     const lacking: string[] = [];
     for (const name of isClassic ? [] : commandsThatBuild(record))
       if (await target.lacksCommand(name)) lacking.push(`it lacks ${name}`);
-    if (lacking.length > 0 || needsValkey9(data)) return lacking;
-    const isRestored =
-      data.length <= this.restoreLimit ||
-      (isVectorSet(data) ? await target.lacksCommand('VLOAD') : isBuiltByRestore(record));
-    return isRestored ? this.#tryRestore(record) : [];
+    if (lacking.length > 0) return lacking;
+    const { flush, replace } = this.options;
+    if (!(await isRestored(target, record, this.restoreLimit)))
+      return flush || replace ? this.#tryCommands(record) : [];
+    // Every target has the classic types, but it may refuse RESTORE itself.
+    return flush || isModuleValue(data) ? this.#tryRestore(record) : [];
+  }
+
+  /** A server checks the permissions of a command when it queues it. */
+  async #tryCommands(record: DataRecord): Promise<string[]> {
+    const shard = this.target.shardOf(record.key);
+    // The queue counts against the target's limit on a client's input.
+    const shorten = (word: Buffer): Buffer => word.subarray(0, record.key.length + LONGEST_COMMAND_NAME);
+    const canDiscard = /without MULTI/.test(`${await shard.request(['DISCARD'], 0)}`);
+    // Awaited, because the commands behind a refused MULTI would run.
+    if (!canDiscard || (await shard.refuses(['MULTI']))) return [];
+    const replies = await Promise.all(
+      [...sampleCommands(record).values()].map((args) => shard.request(args.map(shorten))),
+    );
+    await shard.ask(['DISCARD']);
+    return replies.flatMap((reply) =>
+      reply instanceof ReplyError && reply.code === 'NOPERM'
+        ? `${shard.name} answers "${reply.message}"`
+        : [],
+    );
   }
 
   /** A server decodes a payload whose deadline has passed, and then discards it. */

@@ -3,6 +3,8 @@ import { KEY_TYPES } from '../../base/key-types.js';
 import { ReplyReader } from '../../base/reply-reader.js';
 import { openAddon } from '../../native/addon.js';
 import type { DataRecord } from '../../native/import.js';
+import type { Deployment } from './deployment.js';
+import { needsValkey9 } from './key-state.js';
 
 const RDB_TYPE_MODULE = 7;
 /** The type byte, and the module's ID as a 64-bit length. */
@@ -35,12 +37,32 @@ export function isBuiltByRestore({ key, data }: DataRecord): boolean {
   return builtByRestore.get(type)!;
 }
 
-export function commandsThatBuild({ key, data }: DataRecord): Set<string> {
-  if (isVectorSet(data)) return new Set(['VADD']);
-  const names = new Set<string>();
-  new ReplyReader((args) => names.add(String((args as Buffer[])[0]))).push(
+/** Whether the target gets the value by one RESTORE, and not by ordinary commands. */
+export async function isRestored(
+  target: Deployment,
+  record: DataRecord,
+  restoreLimit: number,
+): Promise<boolean> {
+  const { data } = record;
+  const isValkey9 = Number.parseInt(target.info.valkey_version ?? '', 10) >= 9;
+  if (data.length <= restoreLimit && (isValkey9 || !needsValkey9(data))) return true;
+  // A value without commands of its own arrives whole anyway, and under another name a series would lose its rules.
+  return isVectorSet(data) ? target.lacksCommand('VLOAD') : isBuiltByRestore(record);
+}
+
+/** One of each of the commands that build the value, by name. */
+export function sampleCommands({ key, data }: DataRecord): Map<string, Buffer[]> {
+  const samples = new Map<string, Buffer[]>();
+  new ReplyReader((args) => samples.set(String((args as Buffer[])[0]), args as Buffer[])).push(
     openAddon().payloadCommands(data, key)!,
   );
+  return samples;
+}
+
+export function commandsThatBuild(record: DataRecord): Set<string> {
+  const { data } = record;
+  if (isVectorSet(data)) return new Set(['VADD']);
+  const names = new Set(sampleCommands(record).keys());
   // Every target has RESTORE, so ask for one of the type's own commands.
   const own = names.has('RESTORE') ? KEY_TYPES.get(moduleTypeOf(data))?.summary?.command : undefined;
   return own === undefined ? names : new Set([own]);

@@ -37,7 +37,7 @@ export class Transfer {
   #evictionGuards: EvictionGuard[] = [];
   #progress: Progress | null = null;
   #targetWasEmpty = true;
-  #written = false;
+  #written: 'nothing' | 'libraries' | 'keys' = 'nothing';
   #verified = false;
 
   constructor(
@@ -57,23 +57,31 @@ export class Transfer {
     const stopped = once(stop, 'abort');
     try {
       this.#targetWasEmpty = options.flush === true || (await target.keyCounts()).keys === 0;
-      const writer = source instanceof RdbFile ? null : await this.#attach(source, stopped);
+      const following = source instanceof RdbFile ? null : await this.#attach(source, stopped);
+      const writer = following ?? new Writer(target, options, false, this.#skipped);
       await target.each(requireNoOtherImport);
+      // Only loading a library shows whether the target takes it, and a flush leaves libraries alone.
+      for (const library of options.flush && !stop.aborted ? this.plan.libraries : []) {
+        this.#written = 'libraries';
+        await writer.writeLibrary(Buffer.from(library, 'latin1'));
+      }
       if (stop.aborted) interrupted();
-      this.#written = true;
+      this.#written = 'keys';
       const flush = options.onlyDatabaseZero ? 'FLUSHDB' : 'FLUSHALL';
       if (options.flush) await target.each((shard) => shard.ask([flush], 0));
       this.#evictionGuards = (await target.each((shard) => EvictionGuard.of(shard))).filter(
         (guard) => guard !== null,
       );
-      if (writer === null) await Promise.race([stopped.then(interrupted), this.#copyOnce()]);
+      if (following === null) await Promise.race([stopped.then(interrupted), this.#copyOnce(writer)]);
       else await this.#replicate(source as Deployment, writer, stopped);
       // No change may be applied after the last check.
       this.#detach();
       if (source instanceof Deployment && source.clustered) await requireUnmovedSlots(source);
     } catch (error) {
       if (!(error instanceof ToolError)) throw error;
-      if (!this.#written) throw new ToolError(`${error.message}\nNothing was written.`);
+      if (this.#written === 'nothing') throw new ToolError(`${error.message}\nNothing was written.`);
+      if (this.#written === 'libraries')
+        throw new ToolError(`${error.message}\nNo key was deleted or written.`);
       const state = this.#verified
         ? 'The copy was verified, but the target may no longer equal the source.'
         : 'The import is incomplete.';
@@ -173,8 +181,7 @@ export class Transfer {
     for (const guard of this.#evictionGuards) await guard.check();
   }
 
-  async #copyOnce(): Promise<void> {
-    const writer = new Writer(this.target, this.options, false, this.#skipped);
+  async #copyOnce(writer: Writer): Promise<void> {
     const advance = this.#startProgress('Copying');
     const { source } = this;
     const rules: CompactionRule[][] = [];

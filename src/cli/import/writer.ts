@@ -10,10 +10,10 @@ import { hasRoomFor } from './eviction-guard.js';
 import type { Findings } from './findings.js';
 import { IndexCopier } from './indexes.js';
 import { KeySet } from './key-set.js';
-import { describeKey, hasExpired, NO_DEADLINE, needsValkey9, temporaryName } from './key-state.js';
+import { describeKey, hasExpired, NO_DEADLINE, temporaryName } from './key-state.js';
 import { copyLibrary, libraryConflict } from './library.js';
 import { readRestoreLimit } from './size-limits.js';
-import { isBuiltByRestore, isVectorSet } from './target-types.js';
+import { isRestored } from './target-types.js';
 
 export interface WritePolicy {
   readonly replace?: boolean;
@@ -43,7 +43,6 @@ export class Writer {
   ownKeys = new KeySet(0);
   /** The names of the keys that were left out, by database. */
   readonly #skippedKeys = new Map<number, Set<string>>();
-  readonly #targetIsValkey9: boolean;
   readonly #indexes: IndexCopier;
   /** The target's function libraries before the first one was copied. */
   #ownLibraries: Promise<Set<string>> | null = null;
@@ -61,7 +60,6 @@ export class Writer {
     private readonly following: boolean,
     readonly skipped: Findings,
   ) {
-    this.#targetIsValkey9 = Number.parseInt(target.info.valkey_version ?? '', 10) >= 9;
     this.#indexes = new IndexCopier(target, (text) => skipped.add(`Skipped: ${text}`));
   }
 
@@ -81,7 +79,7 @@ export class Writer {
     for (const record of records) {
       const { kind, data } = record;
       if (kind === 'slot-import') throw new ToolError(UNFINISHED_MIGRATION);
-      if (kind === 'library') await this.#writeLibrary(data);
+      if (kind === 'library') await this.writeLibrary(data);
       else if (kind === 'index') await this.#indexes.copy(record.db, data);
       else if (kind === 'unsupported-key') this.skip(data.toString('latin1'), record);
       else if (kind === 'unsupported-data') this.skip(data.toString('latin1'));
@@ -134,7 +132,7 @@ export class Writer {
   }
 
   /** Every shard of a source repeats its libraries. A snapshot can have some that the preflight could not list. */
-  async #writeLibrary(source: Buffer): Promise<void> {
+  async writeLibrary(source: Buffer): Promise<void> {
     if (this.following && !this.policy.replace) {
       this.#ownLibraries ??= this.target.libraries();
       const conflict = libraryConflict(source.toString('latin1'), await this.#ownLibraries);
@@ -155,7 +153,7 @@ export class Writer {
       return;
     }
     this.ownKeys.delete(record);
-    const restorable = data.length <= restoreLimit && (this.#targetIsValkey9 || !needsValkey9(data));
+    const restorable = await isRestored(this.target, record, restoreLimit);
     if (await (restorable ? this.#restore(record) : this.#build(record, data.length > restoreLimit)))
       this.copied++;
     // The key exists. That is no error in a one-time copy: SCAN may have returned the key twice, and
@@ -176,9 +174,6 @@ export class Writer {
   /** As #restore(), with ordinary commands. */
   async #build(record: DataRecord, isLarge: boolean): Promise<boolean> {
     const { key, data } = record;
-    if (isVectorSet(data) && (await this.target.lacksCommand('VLOAD'))) return this.#restore(record);
-    // Such a value arrives whole anyway, and under another name a series would lose its rules.
-    if (isBuiltByRestore(record)) return this.#restore(record);
     const buildsAside =
       this.keptKeys !== null || (isLarge && this.policy.replace && (await this.target.exists(record)));
     const aside = buildsAside ? { ...record, key: temporaryName(key, this.target.clustered) } : null;

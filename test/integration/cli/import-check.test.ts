@@ -35,6 +35,37 @@ test('a target that forbids RESTORE is not flushed', async () => {
   expect(await run(target.client, 'GET k')).toEqual(['old']);
 });
 
+test.each([
+  ['--flush', 'resetkeys ~k', 'SET other 1', "may not write keys such as 'other'"],
+  ['--flush', '-rpush', 'RPUSH k', "'rpush' command"],
+  ['--replace', '-rpush', 'RPUSH k', "'rpush' command"],
+])('%s deletes nothing for a user with %s', async (option, rules, write, reason) => {
+  const [source, target] = await Promise.all([startServer('Kvasir'), startServer('Kvasir')]);
+  const large = write === 'RPUSH k' ? [randomBytes(400_000), randomBytes(400_000)] : [];
+  await run(source.client, [...write.split(' '), ...large]);
+  await run(target.client, 'SET k old', 'CONFIG SET proto-max-bulk-len 1mb', `ACL SETUSER default ${rules}`);
+  await expectRefusal(reason, option, source.address, target.address);
+  expect(await run(target.client, 'GET k', 'DBSIZE')).toEqual(['old', 1]);
+  await run(target.client, 'ACL SETUSER default +rpush allkeys');
+  await runImport(0, '--no-follow', option, source.address, target.address);
+});
+
+test.each(['--no-follow', '--scan'])('a target that refuses a library is not flushed (%s)', async (mode) => {
+  const [source, target] = await Promise.all([startServer('Kvasir'), startServer('Kvasir')]);
+  const load = (name: string) => [
+    'FUNCTION',
+    'LOAD',
+    `#!lua name=${name}\nredis.register_function('f', function() end)`,
+  ];
+  await run(source.client, 'SET k new', load('renamed'));
+  await run(target.client, 'SET k old', load('former'));
+  const args = ['--flush', mode, source.address, target.address];
+  expect(await runImport(1, ...args)).toMatch(/Function f already exists\nNo key was deleted/);
+  expect(await run(target.client, 'GET k', 'FUNCTION DELETE former')).toEqual(['old', 'OK']);
+  await runImport(0, ...args);
+  expect(await run(target.client, 'GET k', 'FCALL f 0')).toEqual(['new', null]);
+});
+
 test("a filter above the target's limit replaces one only by replication, which lifts the limit", async () => {
   const size = 1 << 20;
   const [source, target] = await Promise.all([startServer('Kvasir'), startServer('Kvasir')]);
