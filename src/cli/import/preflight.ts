@@ -178,7 +178,7 @@ export async function preflight(
     await targetCheck?.add(written);
     if (capacity !== null) await Promise.all(written.map((key) => capacity.add(key)));
   }
-  if (forecast !== null && plan.keys > 0) report.ok(forecast.describe());
+  if (forecast !== null && plan.keys > 0) report.line(forecast.describe());
   for (const db of databases)
     if (target !== null && !(await target.hasDatabase(db))) obstacles.push(missingDatabase(target, db));
   if (source instanceof RdbFile && target !== null && options.flush && !options.onlyDatabaseZero) {
