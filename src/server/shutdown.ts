@@ -79,6 +79,9 @@ export class Shutdown implements ShutdownControl {
     const { now, drain } = this.#hooks;
     if (this.#isDeparting) {
       const departure = this.#hooks.departure?.();
+      // The brief wait follows the handover, so that the writes which it has paused get their refusals.
+      if (departure?.isNeeded())
+        this.#deadline = Math.max(this.#deadline!, Math.min(this.#timeoutAt, now() + LONGEST_DEPARTURE_MS));
       const deadline = Math.max(this.#deadline!, departure?.isNeeded() ? this.#timeoutAt : 0);
       if (now() >= deadline || departure?.isDone()) this.#drain();
     } else if (this.#deadline !== null) {

@@ -323,3 +323,21 @@ test.each([
   };
   expect([exitsAfter(longest - 1), exitsAfter(1)]).toEqual([false, true]);
 });
+
+test('a slow handover is still followed by the brief wait, in which paused writes are refused', () => {
+  let [isNeeded, hasExited] = [true, false];
+  const departure = { begin: () => {}, isDone: () => false, isNeeded: () => isNeeded, cancel: () => {} };
+  const commit = () => {
+    hasExited = true;
+  };
+  const stopping = shutdown({ departure: () => departure, timeoutMs: () => 10_000, commit });
+  stopping.request(flags(), null);
+  const exitsAfter = (ms: number) => {
+    now += ms;
+    stopping.tick();
+    return hasExited;
+  };
+  expect(exitsAfter(3000)).toBe(false);
+  isNeeded = false;
+  expect([exitsAfter(999), exitsAfter(1)]).toEqual([false, true]);
+});
