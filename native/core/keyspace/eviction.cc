@@ -1,6 +1,7 @@
 #include "keyspace/eviction.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "keyspace/adaptive/adaptive_policy.h"
 
@@ -32,7 +33,7 @@ EvictionRule EvictionRule::parse(std::string_view name) {
   return rule;
 }
 
-EvictionSampler::EvictionSampler(Keyspace* ks, Filter filter) : ks_(*ks), filter_(filter) {
+EvictionSampler::EvictionSampler(Keyspace* ks, Filter filter) : ks_(*ks), filter_(std::move(filter)) {
   for (size_t i = 0; i < kPoolSize; i++) pool_[i].candidate = i;
 }
 

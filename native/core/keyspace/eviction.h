@@ -12,6 +12,7 @@
 
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -44,7 +45,7 @@ class EvictionSampler {
     [[nodiscard]] KeyRef ref() const { return {key, hash, slot}; }
   };
 
-  using Filter = bool (*)(const Entry& e);
+  using Filter = std::function<bool(const Entry& e)>;
 
   // With a filter it picks only the keys that pass, and may fail to find one if they are rare.
   explicit EvictionSampler(Keyspace* ks, Filter filter = nullptr);

@@ -105,6 +105,27 @@ TEST(cold_keys_go_for_a_full_file_or_for_their_own_entries) {
   CHECK(t.planner.may_evict_cold_keys(t.now));
 }
 
+TEST(a_volatile_policy_takes_cold_keys_once_they_outweigh_its_other_candidates) {
+  PlannedTier t;
+  t.sample(5, 1, 15);
+  CHECK(!t.planner.may_evict_cold_keys(t.now));
+  t.now.evicts_only_expiring = true;
+  CHECK(t.planner.may_evict_cold_keys(t.now));
+  t.sample(5, 80, 15);
+  CHECK(!t.planner.may_evict_cold_keys(t.now));
+}
+
+TEST(tags_crowd_strings_only_if_they_take_much_of_the_memory) {
+  PlannedTier t;
+  t.now.evicts = true;
+  t.planner.note_loaded(kOnePercent);
+  for (const size_t tags : {15, 40}) {
+    t.planner.note_sample(t.now, {.movable = 50 * kOnePercent, .tags = tags * kOnePercent});
+    CHECK_EQ(t.planner.spares_tags(t.now.limit), tags == 15);
+    CHECK_EQ(t.planner.is_crowded(t.now), tags == 40);
+  }
+}
+
 TEST(a_file_without_a_free_region_is_full_until_it_has_one) {
   PlannedTier t;
   t.now.has_free_region = false;

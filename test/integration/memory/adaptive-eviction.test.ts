@@ -151,3 +151,15 @@ test('OBJECT reports neither an idle time nor a frequency', async () => {
     { message: expect.stringContaining('access frequency not tracked') },
   ]);
 });
+
+test('lists that are used only once do not outlive the pages in use', async () => {
+  await reset();
+  const pages = names('page', 600);
+  for (let round = 0; round < 300; round++) {
+    const some = pages.filter((_, i) => i % 30 === round % 30);
+    const lengths = await client.pipeline(some.map((key) => ['STRLEN', key]));
+    await write(some.filter((_, i) => lengths[i] === 0));
+    await client.pipeline(unique(2).map((key) => ['RPUSH', key, ...Array(20).fill('r'.repeat(500))]));
+  }
+  expect(await present(pages)).toBeGreaterThan(0.9);
+});

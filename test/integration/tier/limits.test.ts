@@ -176,3 +176,24 @@ test('cold values that are deleted, renewed or overwritten during a save stay in
   await client.send('DEBUG', 'RELOAD', 'NOSAVE');
   expect(await client.send('DEBUG', 'DIGEST')).toBe(digest);
 });
+
+test('the tags of cold pages stay while other resident keys are evicted', async () => {
+  const { client } = await startTiered(['--maxmemory-policy', 'allkeys-lru']);
+  await fill(client, 'k', 600, SIZE);
+  const tags = Array.from({ length: 600 }, (_, i) => `tag${i}`);
+  await client.pipeline(tags.map((tag, i) => ['SADD', tag, `k${i}`]));
+  await fill(client, 'short', 60_000, 200);
+  expect(await figure(client, 'evicted_keys')).toBeGreaterThan(10_000);
+  expect(await client.send('EXISTS', ...tags)).toBe(600);
+});
+
+test('when keys without a TTL fill the memory, cold keys go before those in use', async () => {
+  const { client } = await startTiered(['--maxmemory-policy', 'volatile-lfu']);
+  await fill(client, 'k', 15_000, 1000, 'EX', 3600);
+  const limiters = Array.from({ length: 100 }, (_, i) => `limit${i}`);
+  await client.pipeline(limiters.map((key) => ['SET', key, 1, 'EX', 3600]));
+  while ((await figure(client, 'evicted_keys')) < 3000) {
+    await client.send('RPUSH', 'queue', ...Array(20).fill('j'.repeat(1000)));
+    expect(await client.pipeline(limiters.map((key) => ['INCR', key]))).not.toContain(1);
+  }
+});

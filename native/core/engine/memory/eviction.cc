@@ -52,9 +52,10 @@ Eviction::Eviction(Core* core, const Parts& parts)
     : core_(*core),
       parts_(parts),
       sampler_(&core->keyspace),
-      resident_sampler_(&core->keyspace, [](const Entry& e) { return !e.is_cold(); }),
-      immovable_sampler_(&core->keyspace,
-                         [](const Entry& e) { return !e.is_cold() && tierable_bytes(e) == 0; }) {}
+      resident_sampler_(&core->keyspace, [this](const Entry& e) { return !parts_.tier->is_spared(e); }),
+      immovable_sampler_(&core->keyspace, [this](const Entry& e) {
+        return !parts_.tier->is_spared(e) && tierable_bytes(e) == 0;
+      }) {}
 
 // Decides the column "Counts against maxmemory" of docs/reference/memory.md.
 //

@@ -63,7 +63,8 @@ TierPlanner::Reading Tier::read() const {
           .file_room = file_.room(),
           .has_free_region = file_.has_free_region(),
           .has_write_error = file_.write_error() != 0,
-          .evicts = core_.settings.eviction.order != EvictionOrder::kNone && !cannot_refuse_writes()};
+          .evicts = core_.settings.eviction.order != EvictionOrder::kNone && !cannot_refuse_writes(),
+          .evicts_only_expiring = core_.settings.eviction.candidates == KeyIndex::kExpiring};
 }
 
 TierPlanner::Reading Tier::report() {
@@ -87,8 +88,10 @@ Tier::State Tier::make_room() {
   }
   if (planner_.state(now) == State::kOk) return State::kOk;
   if (state() == State::kFull &&
-      core_.keyspace.snapshots().give_up_cold_values(file_.capacity() / 100 * kDeletedPercent))
+      core_.keyspace.snapshots().give_up_cold_values(file_.capacity() / 100 * kDeletedPercent)) {
     has_failed_snapshot_ = true;
+    if (planner_.state(report()) == State::kOk) return State::kOk;
+  }
   if (state() != State::kWriteError && lazyfree_stats().pending > 0) {
     if (!is_urgent) return State::kOk;
     if (state() == State::kFull || cannot_refuse_writes()) await_frees();
@@ -117,8 +120,12 @@ void Tier::enforce_ceiling() {
   _exit(1);
 }
 
+bool Tier::is_spared(const Entry& e) const {
+  return e.is_cold() || (may_be_tag(e) && planner_.spares_tags(maxmemory()));
+}
+
 void Tier::sample() {
-  const MemoryShares shares = sweep_.sample();
+  const MemoryShares shares = sweep_.sample(core_.settings.eviction.candidates);
   planner_.note_sample(read(), shares);
   sampled_at_ = core_.keyspace.lru_clock;
   displaced_since_sample_ = 0;

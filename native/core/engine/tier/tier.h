@@ -41,6 +41,8 @@ class Tier {
   [[nodiscard]] size_t exempt_bytes() const { return planner_.exempt_bytes(read()); }
   [[nodiscard]] bool is_crowded() const { return planner_.is_crowded(read()); }
   [[nodiscard]] bool may_evict_cold_keys() const { return planner_.may_evict_cold_keys(read()); }
+  // Whether the key stays as long as the cold ones do.
+  [[nodiscard]] bool is_spared(const Entry& e) const;
   // Whether the key is used clearly less than the strings that move.
   [[nodiscard]] bool is_idler_than_strings(const Entry& e) const { return sweep_.is_idler_than_strings(e); }
   // Moves the key's value instead of evicting it. Returns its bytes, or 0 if it cannot move.

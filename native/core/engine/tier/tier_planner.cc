@@ -16,7 +16,7 @@ constexpr size_t kUrgentPercent = 12;
 constexpr size_t kScarcePercent = 10;
 // Evicting less immovable data would gain too little to be worth the loss.
 constexpr size_t kCrowdingPercent = 10;
-constexpr size_t kColdEntriesPercent = 25;
+constexpr size_t kColdEntriesPercent = 25, kSparedTagsPercent = 20;
 // Above the default of maxmemory-clients, which one reply can exceed.
 constexpr size_t kExemptBuffersPercent = 33;
 constexpr size_t kRecentPercent = 12;
@@ -115,14 +115,19 @@ TierPlanner::Work TierPlanner::work_of_request(const Reading& now, size_t added)
 }
 
 bool TierPlanner::is_crowded(const Reading& now) const {
+  const size_t crowding = shares_.immovable + (spares_tags(now.limit) ? 0 : shares_.tags);
   return now.evicts && !now.has_write_error && !is_exhausted(now) &&
-         shares_.immovable > std::max(percent_of_limit(now, kCrowdingPercent), shares_.cold_entries) &&
+         crowding > std::max(percent_of_limit(now, kCrowdingPercent), shares_.cold_entries) &&
          recently_loaded_ * kDisplacedPerLoaded > recently_displaced_;
 }
 
 bool TierPlanner::may_evict_cold_keys(const Reading& now) const {
-  return state(now) == State::kFull || shares_.cold_entries > percent_of_limit(now, kColdEntriesPercent);
+  return state(now) == State::kFull || shares_.cold_entries > percent_of_limit(now, kColdEntriesPercent) ||
+         // Keys without a TTL may have left the policy only a few resident ones, which are in use.
+         (now.evicts_only_expiring && shares_.cold_entries > shares_.immovable + shares_.tags);
 }
+
+bool TierPlanner::spares_tags(size_t limit) const { return shares_.tags <= limit / 100 * kSparedTagsPercent; }
 
 size_t TierPlanner::exempt_bytes(const Reading& now) const {
   const bool can_move = supply_ != Supply::kBlocked && !is_exhausted(now);

@@ -29,7 +29,7 @@ class TierPlanner {
     size_t client_buffers = 0;
     size_t file_room = 0;
     bool has_free_region = true, has_write_error = false;
-    bool evicts = false;
+    bool evicts = false, evicts_only_expiring = false;
   };
   // What a request does before it runs: it moves `bytes`, but stops after one slice, or if `keys` is not 0,
   // after visiting so many.
@@ -59,6 +59,8 @@ class TierPlanner {
   // go.
   [[nodiscard]] bool is_crowded(const Reading& now) const;
   [[nodiscard]] bool may_evict_cold_keys(const Reading& now) const;
+  // Whether the keys that may be tags take so little of the limit that they stay as long as the cold ones.
+  [[nodiscard]] bool spares_tags(size_t limit) const;
   // The memory above maxmemory that must cause no eviction and no refusal.
   [[nodiscard]] size_t exempt_bytes(const Reading& now) const;
 

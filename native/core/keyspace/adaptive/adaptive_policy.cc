@@ -33,8 +33,10 @@ bool is_accumulated(const Entry& e) {
          e.type() == Type::kStream;
 }
 
-size_t scored_bytes(const Entry& e, uint32_t age) {
-  if (age < kAccumulatingTicks && is_accumulated(e)) return kTableBytesPerKey;
+size_t scored_bytes(const Entry& e, uint32_t age, bool was_reused) {
+  // Unlike a tag, which may be complete after one burst, a queue is used again and again.
+  const bool is_cached_list = e.type() == Type::kList && !was_reused;
+  if (age < kAccumulatingTicks && is_accumulated(e) && !is_cached_list) return kTableBytesPerKey;
   return std::min(value_rough_bytes(e) + e.cold_bytes() + kTableBytesPerKey, kMaxScoredBytes);
 }
 
@@ -172,7 +174,8 @@ uint64_t AdaptivePolicy::score(const Entry& e) const {
   const uint32_t age = age_of(e);
   if (age < ReuseModel::kRecentTicks || !model_.is_trained()) return age;
   // Floats that are not negative have the order of their bits.
-  const float worth = model_.density(class_of(e), age) / static_cast<float>(scored_bytes(e, age));
+  const float worth =
+      model_.density(class_of(e), age) / static_cast<float>(scored_bytes(e, age, class_of(e) != 0));
   return uint64_t{~std::bit_cast<uint32_t>(worth)} << kTickBits | age;
 }
 

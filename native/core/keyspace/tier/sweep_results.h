@@ -11,9 +11,11 @@ struct SweepLap {
   size_t written_bytes = 0;  // with cleaning
 };
 
-// The memory of the keys, estimated from a sample.
+// The memory of the keys, estimated from a sample. Except for `movable`, only of those that the policy may
+// evict.
 struct MemoryShares {
   size_t movable = 0, immovable = 0, cold_entries = 0;
+  size_t tags = 0;  // see may_be_tag(); no part of `immovable`
 };
 
 }  // namespace kvasir

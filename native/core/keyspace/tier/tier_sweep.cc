@@ -18,6 +18,12 @@ constexpr size_t kBytesPerSweepStep = 32 * 1024;
 constexpr size_t kMinSampledStrings = 16;
 }  // namespace
 
+bool may_be_tag(const Entry& e) {
+  // Larger ones can fill the memory without appearing in a sample.
+  constexpr size_t kMaxTagBytes = 64 * 1024;
+  return (e.type() == Type::kSet || e.type() == Type::kZset) && value_rough_bytes(e) <= kMaxTagBytes;
+}
+
 uint32_t TierSweep::idleness(const Entry& e) const {
   if (ks_.adaptive != nullptr) return ks_.adaptive->age_of(e);
   return ks_.access_data == AccessData::kFrequency ? 255 - ks_.lfu_frequency(e) : ks_.idle_seconds(e);
@@ -39,7 +45,7 @@ bool TierSweep::is_idler_than_strings(const Entry& e) const {
   return idleness(e) > (ks_.access_data == AccessData::kFrequency ? threshold_ + 1 : 2 * threshold_ + 1);
 }
 
-MemoryShares TierSweep::sample() {
+MemoryShares TierSweep::sample(KeyIndex evictable) {
   const KeySample sample = sample_keys(ks_, SlotMask().set());
   std::map<uint32_t, size_t, std::greater<>> bytes_by_idleness;
   MemoryShares shares;
@@ -49,8 +55,9 @@ MemoryShares TierSweep::sample() {
       bytes_by_idleness[idleness(*e)] += bytes;
       shares.movable += bytes;
       strings++;
-    } else {
-      (e->is_cold() ? shares.cold_entries : shares.immovable) +=
+    } else if (evictable == KeyIndex::kAll || e->expire_ms() != kNoExpiry) {
+      size_t& resident = may_be_tag(*e) ? shares.tags : shares.immovable;
+      (e->is_cold() ? shares.cold_entries : resident) +=
           value_rough_bytes(*e) + sample.table_bytes / sample.keys;
     }
   }
@@ -69,7 +76,7 @@ MemoryShares TierSweep::sample() {
     if (bytes >= left) break;
     left -= bytes;
   }
-  for (size_t* bytes : {&shares.movable, &shares.immovable, &shares.cold_entries})
+  for (size_t* bytes : {&shares.movable, &shares.immovable, &shares.cold_entries, &shares.tags})
     *bytes = *bytes * sample.keys / std::max<size_t>(sample.entries.size(), 1);
   return shares;
 }

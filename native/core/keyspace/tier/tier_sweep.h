@@ -14,6 +14,10 @@
 
 namespace kvasir {
 
+// Whether the key may list cold keys for their purge. They would outlive it, although it is no idler than
+// they.
+bool may_be_tag(const Entry& e);
+
 class TierSweep {
  public:
   struct Step {
@@ -24,7 +28,7 @@ class TierSweep {
   TierSweep(Keyspace* ks, TierFile* file) : ks_(*ks), file_(*file) {}
 
   // Finds the idleness from which strings move, such that a quarter of their bytes do.
-  MemoryShares sample();
+  MemoryShares sample(KeyIndex evictable = KeyIndex::kAll);
   // Visits some hundred keys at most, and stops soon after it has written `wanted` bytes. With 0 it moves
   // nothing. `takes_any`: strings move however recently they were used.
   Step step(size_t wanted, bool takes_any = false);
