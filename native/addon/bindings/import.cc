@@ -6,6 +6,7 @@
 #include "base/math/numbers.h"
 #include "generated.h"
 #include "keyspace/compression/savings_estimate.h"
+#include "keyspace/compression/value_compression.h"
 #include "keyspace/plain_string.h"
 #include "keyspace/value.h"
 #include "persist/aof/aof_object.h"
@@ -178,7 +179,10 @@ std::optional<std::string> ImportBinding::payload_digest(const Bytes& payload, i
 std::optional<PayloadMemory> ImportBinding::payload_memory(const Bytes& payload, const std::string& key) {
   const auto entry = decode_payload(payload, key).entry;
   if (!entry) return std::nullopt;
-  const size_t bytes = value_bytes(*entry, SIZE_MAX);
+  // This process has no slabs, so it does not round the size of a string as a server does.
+  const size_t bytes = entry->type() == Type::kString && !entry->is_int()
+                           ? plain_entry_bytes(key.size(), entry->string_size())
+                           : value_bytes(*entry, SIZE_MAX);
   if (entry->type() != Type::kHash || entry->collection().encoding == Encoding::kHashtable)
     return PayloadMemory{.bytes = bytes, .names = std::string(), .bytes_if_shared = bytes};
   const PackedHash hash(entry->collection().data);

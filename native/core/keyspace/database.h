@@ -234,6 +234,7 @@ class Database {
   friend class DefragScan;
   friend class KeyWriter;
   friend class TierSweep;
+  friend class ValueCompression;
 
   void count_collection(const Entry& e, bool more) {
     const Type type = e.type();

@@ -6,6 +6,7 @@ import {
   describeRoom,
   fits,
   limitOf,
+  megabytes,
   type Room,
   roomOf,
   SLOT_OVERHEAD_BYTES,
@@ -48,6 +49,8 @@ interface Budget {
   needed: number;
   /** The part of `needed` that can move to the shard's tier. */
   tierable: number;
+  /** The savings in `needed` that rest on a dictionary which the shard has made of other values. */
+  doubtfulSavings: number;
 }
 
 export class Capacity {
@@ -83,6 +86,7 @@ export class Capacity {
         tables: new Set(),
         needed: 0,
         tierable: 0,
+        doubtfulSavings: 0,
       });
     }
     return budgets.size === 0 ? null : new Capacity(source, target, budgets);
@@ -96,7 +100,11 @@ export class Capacity {
     if (budget === undefined || hasExpired(record.deadline, target.now())) return;
     const size = budget.sizes.add(record);
     let bytes = budget.isKvasir ? size?.bytes : size?.unshared;
-    if (bytes !== undefined) bytes -= budget.savings?.add(record)[budget.compression] ?? 0;
+    if (bytes !== undefined && budget.savings !== null) {
+      const saved = budget.savings.add(record);
+      bytes -= saved[budget.compression];
+      if (budget.occupied.has(record.db)) budget.doubtfulSavings += saved[budget.compression] - saved.yes;
+    }
     const hasTier = budget.room.tier !== undefined;
     let tierable = hasTier && size !== undefined ? tierableOfPayload(record.data) : 0;
     // The file does not round sizes up as the allocator does.
@@ -121,7 +129,7 @@ export class Capacity {
   verdict({ isRestore = false, allowsEviction = false }): { obstacles: string[]; doubts: string[] } {
     const obstacles: string[] = [];
     const doubts: string[] = [];
-    for (const { needed, tierable, room, sameEncodings, savings } of this.budgets.values()) {
+    for (const { needed, tierable, room, sameEncodings, savings, doubtfulSavings } of this.budgets.values()) {
       const need = { bytes: needed, tierable, ...(sameEncodings && !this.#rough ? MEASURED : ROUGH) };
       const fit = fits(need, room);
       const lacksMargin = fits({ ...need, low: RESTORE_MARGIN }, room) === 'no';
@@ -135,6 +143,10 @@ export class Capacity {
       else if (this.#unknown)
         doubts.push(`The keys may not fit: the source refuses MEMORY USAGE, and ${describeRoom(room)}.`);
       else if (fit === 'perhaps') doubts.push(describeFit(need, room));
+      else if (fits({ ...need, bytes: needed + doubtfulSavings }, room) !== 'yes')
+        doubts.push(
+          `The keys may not fit: they need about ${megabytes(needed + doubtfulSavings)} if they are unlike those of which the target has made its dictionary, and ${describeRoom(room)}.`,
+        );
     }
     return { obstacles, doubts };
   }

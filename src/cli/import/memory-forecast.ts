@@ -9,17 +9,21 @@ export class MemoryForecast {
   readonly #sizes = new KeySizes();
   readonly #savings = new Savings();
   readonly #bytes = { no: 0, yes: 0, dictionary: 0 };
+  #measured = 0;
   #unmeasured = 0;
 
   add(record: DataRecord): void {
     const size = this.#sizes.add(record);
     if (size === undefined) this.#unmeasured++;
+    else this.#measured++;
     const saved = this.#savings.add(record);
     for (const setting of VALUE_COMPRESSIONS)
       this.#bytes[setting] += (size?.bytes ?? 0) + tableBytes(record) - saved[setting];
   }
 
   describe(): string {
+    if (this.#measured === 0 && this.#unmeasured > 0)
+      return 'The memory of the keys was not estimated, because no value was read. To estimate it, check an RDB file.';
     const { no, yes, dictionary } = this.#bytes;
     const { problem } = this.#savings;
     const without =

@@ -4,9 +4,11 @@ import { describe, expect, test } from 'vitest';
 import { CAN_COMPRESS, startCompressing, storeRecords } from '../../support/compression.js';
 import { startKvasir } from '../../support/kvasir.js';
 import { generatedRecord } from '../../support/records.js';
-import { figure, SMALL_TIER } from '../../support/tier.js';
+import { RespError } from '../../support/resp-client.js';
+import { figure, MB, SMALL_TIER } from '../../support/tier.js';
 
 const VALUE = generatedRecord(1);
+const REFUSED = expect.any(RespError);
 
 describe.skipIf(!CAN_COMPRESS)('value-compression', () => {
   test('only eligible strings that are stored whole are compressed', async () => {
@@ -53,6 +55,10 @@ describe.skipIf(!CAN_COMPRESS)('value-compression', () => {
       [['EVAL', "return server.call('GET', 'k1')", 0], VALUE],
       [['OBJECT', 'ENCODING', 'k1'], 'raw'],
       [['SET', 'k1', 1, 'IFEQ', 'other'], null],
+      [['INCR', 'k1'], REFUSED],
+      [['INCRBYFLOAT', 'k1', 1], REFUSED],
+      [['PFCOUNT', 'k1'], REFUSED],
+      [['LCS', 'k1', 'k1', 'LEN'], VALUE.length],
       [['COPY', 'k1', 'copy'], 1],
       [['DELIFEQ', 'copy', VALUE], 1],
       [['DEBUG', 'RELOAD'], 'OK'],
@@ -103,6 +109,33 @@ describe.skipIf(!CAN_COMPRESS)('value-compression', () => {
       'compression_dictionary_bytes',
     ])
       await expect.poll(() => figure(client, name)).toBe(0);
+  });
+
+  test('reads of bitmaps make them plain only while writes still have room', async () => {
+    const { client } = await startCompressing('yes', '--maxmemory', '8mb');
+    const keys = Array.from({ length: 300 }, (_, i) => `k${i}`);
+    for (const key of keys) await client.send('SET', key, '\x01'.repeat(60_000));
+    expect(await client.pipeline(keys.map((key) => ['BITCOUNT', key]))).toEqual(keys.map(() => 60_000));
+    expect(await figure(client, 'compression_expansions')).toBeGreaterThan(0);
+    expect(await client.send('SET', 'more', 1)).toBe('OK');
+  });
+
+  test('dictionaries leave half of maxmemory to the keys, and go when their keys are evicted', async () => {
+    const { client } = await startCompressing(
+      'dictionary',
+      '--maxmemory',
+      '12mb',
+      '--maxmemory-policy',
+      'allkeys-lru',
+    );
+    for (let db = 0; db < 7; db++) {
+      await client.send('SELECT', db);
+      await storeRecords(client, 3000, db);
+      expect(await figure(client, 'compression_dictionary_bytes')).toBeLessThan(6 * MB);
+    }
+    expect(await client.send('DBSIZE')).toBeGreaterThan(1000);
+    await client.send('CONFIG', 'SET', 'maxmemory', 1);
+    await expect.poll(() => figure(client, 'compression_dictionary_bytes')).toBe(0);
   });
 
   test('it cannot be combined with a tier', async () => {

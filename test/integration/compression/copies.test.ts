@@ -1,5 +1,5 @@
 /** Compressed data that fills 90 % of maxmemory arrives whole wherever it is copied. */
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { describe, expect, test } from 'vitest';
 import { backedUp, TestStore } from '../../support/backup.js';
 import { CAN_COMPRESS, startCompressing, storeRecords } from '../../support/compression.js';
@@ -12,10 +12,12 @@ import { KVASIR } from '../../support/tool-process.js';
 const SMALL_BACKLOG = ['--repl-backlog-size', '64kb'];
 
 /** Returns the options for a server that the data nearly fills. */
-async function fillTwoDatabases(client: RespClient) {
-  for (const db of [1, 0]) {
+async function fillDatabases(client: RespClient, count: number, keys: number) {
+  for (let db = count - 1; db >= 0; db--) {
     await client.send('SELECT', db);
-    await storeRecords(client, 12_000, db);
+    await storeRecords(client, keys, db);
+    // As on a server that has run for a while, no value is older than its dictionary.
+    await storeRecords(client, 3000, db);
   }
   return ['--maxmemory', `${Math.ceil((await figure(client, 'used_memory')) / 0.9)}`, ...SMALL_BACKLOG];
 }
@@ -34,7 +36,7 @@ describe.skipIf(!CAN_COMPRESS)('a nearly full server with dictionaries', () => {
   test('survives a sync, a promotion, a reload and a restore', async () => {
     const store = new TestStore();
     const { server, client } = await startCompressing('dictionary', ...store.options, ...SMALL_BACKLOG);
-    const limit = await fillTwoDatabases(client);
+    const limit = await fillDatabases(client, 4, 6000);
     const digest = await client.send('DEBUG', 'DIGEST');
     const [copy, plain] = [
       await startCompressing('dictionary', ...limit),
@@ -57,11 +59,13 @@ describe.skipIf(!CAN_COMPRESS)('a nearly full server with dictionaries', () => {
   test('moves its slots to a node with the same setting, but not to a weaker one', async () => {
     const options = ['--enable-debug-command', 'yes', '--cluster-databases', '2'];
     const [source, target] = await createCluster(2, 0, '--value-compression', 'dictionary', ...options);
-    const [, maxmemory] = await fillTwoDatabases(source.client);
+    const [, maxmemory] = await fillDatabases(source.client, 2, 12_000);
     const digest = await source.client.send('DEBUG', 'DIGEST');
     const weaker = await startNode('--maxmemory', maxmemory, ...options);
     await tool(0, 'add-node', addressOf(weaker), addressOf(source));
-    expect(await tool(1, 'rebalance', addressOf(source), '--yes')).toContain('Give it the same setting');
+    expect(await tool(1, 'rebalance', addressOf(source), '--use-empty', '--yes')).toContain(
+      'Give it the same setting',
+    );
     await target.client.send('CONFIG', 'SET', 'maxmemory', maxmemory);
     await source.client.send(
       'CLUSTER',
@@ -90,4 +94,31 @@ test.skipIf(!CAN_COMPRESS)('import --check foretells the memory of each setting 
   });
   const forecast = output.split('The keys take')[1].match(/[\d.]+(?= MB)/g);
   for (const [i, mb] of grown.entries()) expect(Math.abs(Number(forecast[i]) / mb - 1)).toBeLessThan(0.15);
+});
+
+describe.skipIf(!CAN_COMPRESS)('import --check', () => {
+  const check = (...args: string[]) => {
+    const { stdout, stderr } = spawnSync(KVASIR[0], [KVASIR[1], 'import', '--check', ...args], {
+      encoding: 'utf8',
+    });
+    return stdout + stderr;
+  };
+
+  test("does not rely on a dictionary of the target's own values", async () => {
+    const [source, target] = await Promise.all([
+      startCompressing('no'),
+      startCompressing('dictionary', '--maxmemory', '15mb'),
+    ]);
+    await storeRecords(source.client, 20_000);
+    expect(check(addressOf(source), addressOf(target))).toContain('20000 keys can be copied.');
+    await target.client.send('SET', 'own', 1);
+    expect(check(addressOf(source), addressOf(target))).toContain('The keys may not fit');
+  });
+
+  test('gives no forecast without the values', async () => {
+    const source = await startCompressing('no');
+    await storeRecords(source.client, 100);
+    await source.client.send('ACL', 'SETUSER', 'default', '-client|no-touch');
+    expect(check(addressOf(source))).toContain('The memory of the keys was not estimated');
+  });
 });

@@ -408,13 +408,14 @@ void sort_generic(const Call& call, bool may_store) {
     options.sorted = options.alpha = true;
     options.by.reset();
   }
+  const char* const too_large = call.core.tier != nullptr ? kTooMuchToLoad : kNoSpareMemory;
   Sort sort(call, options);
   sort.load(e);
-  if (options.sorted && !sort.weights_fit()) return call.reply().error(kTooMuchToLoad);
+  if (options.sorted && !sort.weights_fit()) return call.reply().error(too_large);
   if (options.sorted && !sort.order()) {
     return call.reply().error("ERR One or more scores can't be converted into double");
   }
-  if (!sort.results_fit()) return call.reply().error(kTooMuchToLoad);
+  if (!sort.results_fit()) return call.reply().error(too_large);
   options.store != 0 ? sort.store() : sort.reply();
 }
 

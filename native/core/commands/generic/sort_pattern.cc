@@ -42,11 +42,12 @@ void SortLookup::prepare(size_t i, const Wanted& wanted) {
   call_.db().prefetch_bucket(k);
 }
 
-void SortLookup::add_cold_value(const Wanted& wanted, size_t* bytes) {
+void SortLookup::add_copied_value(const Wanted& wanted, size_t* bytes) {
   if (!wanted.pattern->refers() || wanted.pattern->has_field()) return;
   std::string& key = batch_[0].key;
   wanted.pattern->key_of(wanted.element, &key);
   const Entry* const e = call_.db().find(call_.ks().ref(key));
+  if (e != nullptr && e->is_compressed()) *bytes += e->string_size();
   if (e != nullptr && e->is_cold() && (*bytes += e->cold_bytes()) <= kMaxPrefetchedColdBytes)
     call_.core.tier->prefetch(e->cold_ref());
 }

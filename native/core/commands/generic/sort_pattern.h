@@ -56,11 +56,12 @@ class SortLookup {
       for (size_t i = 0; i < n; i++) use(from + i, value(i));
     }
   }
-  // Whether the process can bear loading the cold values that run() would.
+  // Whether the process can bear the plain copies of the cold or compressed values that run() would read.
   template <class Plan>
   bool fits(size_t count, Plan&& plan) {
     size_t bytes = 0;
-    for (size_t i = 0; call_.core.tier != nullptr && i < count; i++) add_cold_value(plan(i), &bytes);
+    const bool has_any = MemoryAccount::current().has_slow_strings();
+    for (size_t i = 0; has_any && i < count; i++) add_copied_value(plan(i), &bytes);
     return can_load(call_, bytes);
   }
   struct Wanted {
@@ -78,7 +79,7 @@ class SortLookup {
     int slot = 0;
   };
   void prepare(size_t i, const Wanted& wanted);
-  void add_cold_value(const Wanted& wanted, size_t* bytes);
+  void add_copied_value(const Wanted& wanted, size_t* bytes);
   void prefetch(size_t i) const;
   SortValue value(size_t i);
 

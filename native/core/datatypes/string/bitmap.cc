@@ -68,8 +68,7 @@ void getbit_command(Call& call) {
   const Entry* e = call.ks().lookup_read(call.db(), call.key(1));
   if (e == nullptr) return call.reply().integer(0);
   if (e->type() != Type::kString) return call.wrong_type();
-  char tmp[24];
-  call.reply().integer(static_cast<int64_t>(bitmap::field(e->string_value(tmp), offset, 1)));
+  call.reply().integer(static_cast<int64_t>(bitmap::field(read_bitmap(call, *e).bytes(), offset, 1)));
 }
 
 // A range as BITCOUNT and BITPOS take it: [start [end [BYTE|BIT]]] from argument `first` on.
@@ -130,8 +129,8 @@ void bitcount_command(Call& call) {
   const Entry* e = call.ks().lookup_read(call.db(), call.key(1));
   if (e != nullptr && e->type() != Type::kString) return call.wrong_type();
   if (e == nullptr) return call.reply().integer(0);
-  char tmp[24];
-  const Slice s = e->string_value(tmp);
+  const PlainString string = read_bitmap(call, *e);
+  const Slice s = string.bytes();
   BitRange bits;
   // Two negative indexes in reverse order give an empty range, even if clamping would make it one unit long.
   const bool reversed = range.has_end && range.start < 0 && range.end < 0 && range.start > range.end;
@@ -148,8 +147,8 @@ void bitpos_command(Call& call) {
   const Entry* e = call.ks().lookup_read(call.db(), call.key(1));
   if (e != nullptr && e->type() != Type::kString) return call.wrong_type();
   if (e == nullptr) return call.reply().integer(value == 1 ? -1 : 0);
-  char tmp[24];
-  const Slice s = e->string_value(tmp);
+  const PlainString string = read_bitmap(call, *e);
+  const Slice s = string.bytes();
   BitRange bits;
   if (!resolve(range, s.size, &bits)) return call.reply().integer(-1);
   int64_t at = bitmap::find(s, bits.first, bits.last, value == 1);

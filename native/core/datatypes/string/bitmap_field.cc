@@ -7,6 +7,7 @@
 #include "base/math/numbers.h"
 #include "datatypes/string/bitmap.h"
 #include "datatypes/string/descriptor.h"
+#include "datatypes/string/string_value.h"
 #include "types/bitmap/bitmap.h"
 
 namespace kvasir {
@@ -147,9 +148,10 @@ void bitfield_generic(Call& call, bool read_only) {
   if (!writes) {
     const FoundValue found = expect_type(call, call.ks().lookup_read(call.db(), k), Type::kString);
     if (found.wrong) return;
-    char tmp[24];
     WritableBits bits;
-    if (found) bits.bytes = found.entry->string_value(tmp);
+    if (!found) return static_cast<void>(run_field_operations(call, count, bits));
+    const PlainString string = read_bitmap(call, *found.entry);
+    bits.bytes = string.bytes();
     run_field_operations(call, count, bits);
     return;
   }

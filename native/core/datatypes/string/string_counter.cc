@@ -6,6 +6,7 @@
 #include "base/math/numbers.h"
 #include "commands/found_value.h"
 #include "datatypes/string/descriptor.h"
+#include "keyspace/plain_string.h"
 
 namespace kvasir {
 
@@ -18,9 +19,8 @@ void incr_by(const Call& call, int64_t delta) {
     if (e->type() != Type::kString) return call.wrong_type();
     if (e->is_int()) {
       value = e->int_value();
-    } else {
-      char tmp[24];
-      if (!parse_i64(e->string_value(tmp), &value)) return call.not_an_integer();
+    } else if (!parse_i64(PlainString(*e).bytes(), &value)) {
+      return call.not_an_integer();
     }
   }
   if (__builtin_add_overflow(value, delta, &value)) {
@@ -59,10 +59,9 @@ void incrbyfloat_command(Call& call) {
   long double delta;
   if (const Entry* e = key.entry()) {
     if (e->type() != Type::kString) return call.wrong_type();
-    char tmp[24];
     if (e->is_int()) {
       value = static_cast<long double>(e->int_value());
-    } else if (!parse_long_double(e->string_value(tmp), &value)) {
+    } else if (!parse_long_double(PlainString(*e).bytes(), &value)) {
       call.reply().error("ERR value is not a valid float");
       return;
     }

@@ -127,8 +127,7 @@ void increx_command(Call& call) {
   CounterValue old = 0;
   if (key.exists()) {
     if (key.entry()->type() != Type::kString) return call.wrong_type();
-    char tmp[24];
-    if (!parse_counter_value(call, key.entry()->string_value(tmp), a.by_float, "value", &old)) return;
+    if (!parse_counter_value(call, PlainString(*key.entry()).bytes(), a.by_float, "value", &old)) return;
     if (std::isinf(old)) return call.reply().error("ERR value cannot be Infinity");
   }
   if (key.exists() ? a.only_new : a.only_existing) return reply_counter(call, a.by_float, old, 0);

@@ -4,11 +4,13 @@
 #include <limits>
 #include <memory>
 #include <new>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "base/math/numbers.h"
 #include "datatypes/string/descriptor.h"
+#include "keyspace/plain_string.h"
 #include "state/core.h"
 
 namespace kvasir {
@@ -160,9 +162,9 @@ void lcs_command(Call& call) {
   }
   LcsOptions o;
   if (!parse_lcs_options(call, &o)) return;
-  char tmp_a[24], tmp_b[24];
-  const Slice a = ea == nullptr ? Slice("", 0) : ea->string_value(tmp_a);
-  const Slice b = eb == nullptr ? Slice("", 0) : eb->string_value(tmp_b);
+  std::optional<PlainString> plain_a, plain_b;
+  const Slice a = ea == nullptr ? Slice("", 0) : plain_a.emplace(*ea).bytes();
+  const Slice b = eb == nullptr ? Slice("", 0) : plain_b.emplace(*eb).bytes();
   constexpr size_t kMaxSize = std::numeric_limits<uint32_t>::max() - 1;
   if (a.size >= kMaxSize || b.size >= kMaxSize) {
     call.reply().error("ERR String too long for LCS");

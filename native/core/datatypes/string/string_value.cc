@@ -150,6 +150,16 @@ void reply_compressed_string(const Call& call, const Entry& e) {
   call.reply().bulk(copy.get(), copy->slice());
 }
 
+void expand_if_room(const Call& call, const Entry& e) {
+  constexpr size_t kMaxUsedPercent = 90;
+  const Settings& settings = call.core.settings;
+  const bool evicts_any_key =
+      settings.eviction.order != EvictionOrder::kNone && settings.eviction.candidates == KeyIndex::kAll;
+  const auto limit = static_cast<size_t>(settings.maxmemory);
+  if (limit == 0 || evicts_any_key || used_memory() + e.string_size() <= limit / 100 * kMaxUsedPercent)
+    static_cast<void>(e.buffer());
+}
+
 bool reply_value_of(const Call& call, const KeyRef& k) {
   const Entry* e = call.ks().lookup_read(call.db(), k);
   if (e == nullptr) {

@@ -17,6 +17,16 @@ namespace kvasir {
 
 [[gnu::noinline]] void reply_compressed_string(const Call& call, const Entry& e);
 
+[[gnu::noinline]] void expand_if_room(const Call& call, const Entry& e);
+
+// For a bit command that only reads. A bitmap is read often, so it becomes plain unless that could make
+// writes fail.
+[[gnu::always_inline]] inline PlainString read_bitmap(const Call& call, const Entry& e) {
+  if (e.is_compressed()) [[unlikely]]
+    expand_if_room(call, e);
+  return PlainString(e);
+}
+
 // Replies with the bytes of e, a string.
 [[gnu::always_inline]] inline void reply_string(const Call& call, const Entry* e) {
   if (e->embedded()) {

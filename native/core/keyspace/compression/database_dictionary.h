@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 
 #include "base/compression/dictionary.h"
 
@@ -15,6 +16,12 @@ struct DatabaseDictionary {
   std::unique_ptr<DictionaryEncoder> encoder;             // may be nullptr
   size_t bytes_until_attempt = kBytesBeforeFirstAttempt;  // of eligible writes
   uint64_t rests_until_us = 0;
+  // How far the strings that are older than the first dictionary have been compressed with it.
+  struct Position {
+    int slot;
+    uint64_t cursor;
+  };
+  std::optional<Position> recompression;
 };
 
 }  // namespace kvasir

@@ -20,7 +20,13 @@ SavingsEstimate::Bytes SavingsEstimate::add(size_t key_size, Slice value) {
   }
   Bytes saved{saved_.alone * size / measured_bytes_, saved_.with_dictionary * size / measured_bytes_};
   size_t& left = dictionary_.bytes_until_attempt;
-  if (left == 0) return saved;
+  if (left == 0) {
+    const double early_saved = saved_.with_dictionary * early_bytes_ / measured_bytes_;
+    saved.with_dictionary += early_saved - std::exchange(early_saved_, early_saved);
+    return saved;
+  }
+  early_bytes_ += size;
+  early_saved_ += saved.with_dictionary;
   samples_.add(value);
   left -= std::min(left, value.size);
   if (left > 0) return saved;

@@ -18,6 +18,8 @@ class SavingsEstimate {
  private:
   DatabaseDictionary dictionary_;
   DictionarySamples samples_;
+  // The values that the dictionary compresses again, and the savings on them that add() has returned.
+  double early_bytes_ = 0, early_saved_ = 0;
   // These begin again when the dictionary is due.
   size_t values_ = 0;
   double measured_bytes_ = 0;
