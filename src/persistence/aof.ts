@@ -34,7 +34,7 @@ import {
   rewriteStep,
 } from './rewrite-schedule.js';
 import type { SlotsInFiles } from './slots-in-files.js';
-import { type SnapshotJob, type SnapshotOutcome, unknownOutcome } from './snapshot-jobs.js';
+import { isGivenUp, type SnapshotJob, type SnapshotOutcome, unknownOutcome } from './snapshot-jobs.js';
 import { holdTemporaryFile } from './temporary-files.js';
 
 /** Attempts to restart the AOF after a full sync, one second apart. */
@@ -239,11 +239,13 @@ export class AppendOnlyFile {
     if (job === null) return false;
     native.aof.extendLoading(true);
     this.#firstBase = job;
-    const { kind } = await new Promise<SnapshotOutcome>((resolve) => job.onEnd(resolve));
+    const outcome = await new Promise<SnapshotOutcome>((resolve) => job.onEnd(resolve));
     this.#firstBase = null;
     if (this.#closed) return false;
     native.aof.extendLoading(false);
-    return kind === 'done';
+    // A write in the foreground is never given up, and the server cannot start without the file.
+    if (outcome.kind === 'failed' && isGivenUp(outcome.failure)) return rewriteNow(path, format);
+    return outcome.kind === 'done';
   }
 
   /** DEBUG LOADAOF. Returns false if it failed. */

@@ -52,6 +52,19 @@ size_t effect_bytes(const Execution& execution) {
   return execution.group == nullptr ? 0 : execution.group->bytes();
 }
 
+// `effects` have yet to be copied into the replication log.
+const char* growth_error(const Core& core, Execution& execution, const Command& command, size_t effects,
+                         size_t reserve) {
+  if ((command.flags & kCmdDenyoom) == 0 || execution.origin != Origin::kClient) return nullptr;
+  size_t growth = effects;
+  if (has_memory_ceiling(core, execution) && used_memory() > static_cast<size_t>(core.settings.maxmemory)) {
+    const size_t used = measure_memory(core, execution);
+    if (used > process_ceiling(core.settings, execution.memory_at_start)) return kNoMemoryRoom;
+    growth += bytes_above(used, execution.memory_at_start);
+  }
+  return growth > kMinWorkingMemory && spare_memory(core) <= effects + reserve ? kNoSpareMemory : nullptr;
+}
+
 }  // namespace
 
 // Allows half of the system's spare memory. The rest is for the replication log and for fragmentation.
@@ -77,17 +90,12 @@ size_t memory_room(const Call& call, size_t request_bytes) {
   return std::max(bytes_above(memory_ceiling(call), used), factor * request_bytes + 1024);
 }
 
-bool endangers_process(const Core& core, Execution& execution, const Command& command) {
-  if ((command.flags & kCmdDenyoom) == 0 || !has_memory_ceiling(core, execution)) return false;
-  const size_t effects = effect_bytes(execution);
-  size_t growth = effects;
-  if (used_memory() > static_cast<size_t>(core.settings.maxmemory)) {
-    const size_t used = measure_memory(core, execution);
-    if (used > process_ceiling(core.settings, execution.memory_at_start)) return true;
-    growth += bytes_above(used, execution.memory_at_start);
-  }
-  // The effects have yet to be copied into the replication log.
-  return growth > kMinWorkingMemory && spare_memory(core) < effects + kScriptReserve;
+const char* transaction_memory_error(const Core& core, Execution& execution, const Command& command) {
+  return growth_error(core, execution, command, 0, 0);
+}
+
+const char* script_memory_error(const Core& core, Execution& execution, const Command& command) {
+  return growth_error(core, execution, command, effect_bytes(execution), kScriptReserve);
 }
 
 }  // namespace kvasir

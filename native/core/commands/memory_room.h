@@ -10,6 +10,8 @@
 namespace kvasir {
 
 inline constexpr const char* kNoMemoryRoom = "OOM command not allowed when used memory > 'maxmemory'.";
+inline constexpr const char* kNoSpareMemory =
+    "OOM command not allowed when its working memory does not fit in the system's free memory.";
 
 // The memory that the process can bear for a while, if it otherwise takes `used` bytes or maxmemory.
 size_t process_ceiling(const Settings& settings, size_t used = 0);
@@ -23,7 +25,9 @@ inline constexpr size_t kMinWorkingMemory = size_t{16} << 20;
 // for a value that it was sent as `request_bytes`. SIZE_MAX if there is no limit.
 size_t memory_room(const Call& call, size_t request_bytes);
 
-// Whether a script or transaction has taken all that the process can bear, so that `command` must be refused.
-bool endangers_process(const Core& core, Execution& execution, const Command& command);
+// The error for `command` if its transaction has taken all that the process can bear, otherwise nullptr.
+const char* transaction_memory_error(const Core& core, Execution& execution, const Command& command);
+// The same for a script, whose unlogged writes count too. Those of a transaction only replace its queue.
+const char* script_memory_error(const Core& core, Execution& execution, const Command& command);
 
 }  // namespace kvasir

@@ -170,7 +170,9 @@ void SnapshotWalk::deliver(const DictRef& home, int db, Entry* e, const KeyHisto
   if (e->is_cold() && target_.wants_values()) [[unlikely]] {
     refused_ = !target_.entry(db, home.slot, *resident_copy(*e));
   } else if (!outlives_call || !try_open(home, db, e, cause)) {
+    const size_t before = owner_.memory().copies();
     refused_ = !target_.entry(db, home.slot, *e);
+    owner_.largest_copy_ = std::max(owner_.largest_copy_ + before, owner_.memory().copies()) - before;
   }
 }
 
@@ -267,9 +269,21 @@ unsigned Snapshots::find_free_bit(const SlotDicts& dicts) {
 
 void Snapshots::hand_over(const SlotDicts& dicts, Entry* e) {
   for (const DictScan* scan : dicts.scans) {
-    if (scan != nullptr && claim_entry(*scan, e) && scan->walk != nullptr)
-      scan->walk->deliver(*scan, e, SnapshotWalk::Cause::kWrite);
+    if (scan == nullptr || !claim_entry(*scan, e) || scan->walk == nullptr) continue;
+    const size_t bytes = scan->walk->defers() ? value_cheap_duplicate_bytes(*e) : 0;
+    bytes != 0 ? scan->walk->owner_.adopt_duplicate(*scan, *e, bytes)
+               : scan->walk->deliver(*scan, e, SnapshotWalk::Cause::kWrite);
   }
+}
+
+void Snapshots::adopt_duplicate(const DictScan& scan, const Entry& e, size_t bytes) {
+  enforce_ceiling();
+  Entry* const duplicate = value_duplicate(e, e.key(), e.expire_ms());
+  duplicate->set_lru(e.lru());
+  duplicate->set_walk_bits(1);
+  DeferredKeys& deferred = *scan.walk->deferred_;
+  deferred.push_removed({duplicate, deferred.take_history(&scan, e.key()), bytes, scan.db, scan.slot});
+  adopted_.add(bytes);
 }
 
 void Snapshots::before_undoable_change(const SlotDicts& dicts, Entry* e, const Undo* undo, size_t max_bytes) {
@@ -390,7 +404,9 @@ bool Snapshots::retain(Database::Contents* contents) {
 
 void Snapshots::enforce_ceiling() {
   // Below either amount, giving up would not help: the snapshots hold little, or the process has not grown.
-  const size_t allowance = memory().allowance();
+  // The next try would need the largest copy too.
+  largest_copy_ = std::min(largest_copy_, memory().copies());
+  const size_t allowance = memory().allowance() + largest_copy_;
   if (memory().copies() + memory().exempt() <= allowance ||
       used_memory() + memory().copies() <= used_at_start_ + allowance)
     return;
@@ -461,8 +477,10 @@ bool Snapshots::maintain_once(uint64_t until_us) {
     walk->advance(until_us);
     if (!walk->waiting()) return true;
   }
+  const TierFile* const tier = TierFile::current();
+  const bool blocks_tier = tier != nullptr && tier->needs_removed_room() && memory().has_queue_room();
   for (SnapshotWalk* walk : walks_) {
-    if (!over_budget || !walk->deferred_->has_removed()) continue;
+    if ((!over_budget && !blocks_tier) || !walk->deferred_->has_removed()) continue;
     walk->deliver_removed();
     return true;
   }

@@ -192,6 +192,8 @@ class Snapshots {
     RetainedSize size;
   };
 
+  // The scan's walk treats a duplicate of the entry, which takes `bytes`, as a removed key.
+  void adopt_duplicate(const DictScan& scan, const Entry& e, size_t bytes);
   // A walk is done with an adopted entry.
   void release(const DeferredKeys::Removed& removed);
   // Frees one of the keys that ended walks have left.
@@ -207,6 +209,8 @@ class Snapshots {
 
   bool active_ = false, reached_ceiling_ = false;
   size_t used_at_start_ = 0;  // of the oldest walk
+  // The copy of the largest value that was serialized whole, but no more than the walks have held since.
+  size_t largest_copy_ = 0;
   std::vector<SnapshotWalk*> walks_;
   std::list<DictScan> abandoned_;
   std::vector<std::unique_ptr<DeferredKeys>> discarded_;

@@ -48,6 +48,12 @@ Entry* value_duplicate(const Entry& e, Slice key, int64_t expire_ms) {
 
 size_t value_free_effort(const Entry& e) { return is_string(e) ? 1 : ops(e).free_effort(e.collection()); }
 
+size_t value_cheap_duplicate_bytes(const Entry& e) {
+  if (is_string(e) || ops(e).duplicate_bytes == nullptr) return 0;
+  const size_t bytes = mem_usable(&e) + ops(e).duplicate_bytes(e.collection());
+  return 2 * bytes < value_bytes(e, SIZE_MAX) ? bytes : 0;
+}
+
 bool value_is_worth_opening(const Entry& e, size_t least, size_t least_bytes) {
   const size_t effort = is_string(e) ? 0 : ops(e).walk_effort(e.collection());
   return effort != 0 && (effort >= least || ops(e).bytes(e.collection(), least) >= least_bytes);

@@ -31,6 +31,8 @@ size_t value_free_effort(const Entry& e);
 // CollectionOps::walk_effort is at least `least`, or its size at least `least_bytes`.
 inline constexpr size_t kOpenFromBytes = 128 * 1024;
 bool value_is_worth_opening(const Entry& e, size_t least, size_t least_bytes = kOpenFromBytes);
+// CollectionOps::duplicate_bytes with the entry, if that is under half of the value's size; otherwise 0.
+size_t value_cheap_duplicate_bytes(const Entry& e);
 // Starts to do so, or returns nullptr.
 std::unique_ptr<CollectionWalk> value_open_walk(Entry& e, size_t least, size_t least_bytes = kOpenFromBytes);
 // Whether a CollectionWalk is reading the value. If so, the value must not be destroyed.

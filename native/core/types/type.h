@@ -136,6 +136,9 @@ struct CollectionOps {
   void (*prefetch)(CollectionView c, uint64_t hash, unsigned step) = nullptr;
   // For types whose elements have deadlines: mix() without the elements that expire before `time` (ms).
   void (*mix_at)(CollectionView c, int64_t time, Sha1::Digest* digest) = nullptr;
+  // For types whose duplicates share most of their memory: what one takes beside the original, after a
+  // typical edit of that.
+  size_t (*duplicate_bytes)(CollectionView c) = nullptr;
 };
 
 // For CollectionOps::mix. XORs in the SHA-1 of the bytes, so the order of calls does not matter.

@@ -56,6 +56,7 @@ test.each([
 
 const MB = 2 ** 20;
 const KEYS = 5000;
+const CHUNK_BYTES = 256 * 1024;
 const NO_SPARE_MEMORY = 48 * MB;
 const OVERWRITES = Array.from({ length: KEYS }, (_, i) => ['SET', `key:${i}`, 'y'.repeat(4000)]);
 
@@ -138,8 +139,10 @@ test.each([
   await client.pipeline(writes);
   await server.process.logged(/A snapshot was given up/);
   expect(await figure('current_cow_peak')).toBeLessThan(12 * MB);
-  await expect.poll(() => figure('snapshot_queued_bytes')).toBe(0);
+  // The stalled writer keeps the one chunk that it has taken, with the pages of its edited strings.
+  await expect.poll(() => figure('snapshot_queued_bytes')).toBeLessThan(CHUNK_BYTES);
   stall.end();
+  await expect.poll(() => figure('snapshot_queued_bytes')).toBe(0);
   await expect.poll(() => server.info('rdb_last_bgsave_status')).toBe('err');
   expect(await client.pipeline([['GETRANGE', `key:${KEYS - 1}`, 0, 0], ['SAVE']])).toEqual(['y', 'OK']);
 });
@@ -152,4 +155,57 @@ test('flushed keys that a save still needs count towards the ceiling', async () 
   await client.pipeline(OVERWRITES);
   await server.process.logged(/A snapshot was given up/);
   await expect.poll(() => figure('used_memory')).toBeLessThan(30 * MB);
+});
+
+test.each([
+  ['a Bloom filter', ['BF.RESERVE', 'big', 0.01, 10_000_000], ['BF.ADD', 'big', 'item']],
+  ['a count-min sketch', ['CMS.INITBYDIM', 'big', 1_000_000, 3], ['CMS.INCRBY', 'big', 'item', 1]],
+  [
+    'a JSON document',
+    ['JSON.SET', 'big', '$', JSON.stringify(Array(12_000).fill('x'.repeat(1000)))],
+    ['JSON.SET', 'big', '$[0]', 1],
+  ],
+])('the one copy that %s needs is no reason to give up a save', async (_, create, edit) => {
+  const { client, figure } = await startFilled(NO_SPARE_MEMORY);
+  expect(await client.send(...create)).toBe('OK');
+  for (const writes of [[], [edit]]) {
+    const digest = await client.send('DEBUG', 'DIGEST');
+    await client.pipeline([['BGSAVE'], ...writes]);
+    await expect.poll(() => figure('rdb_bgsave_in_progress')).toBe(0);
+    expect(await figure('snapshots_given_up')).toBe(0);
+    await client.send('DEBUG', 'RELOAD', 'NOSAVE');
+    expect(await client.send('DEBUG', 'DIGEST')).toBe(digest);
+  }
+});
+
+test('a first AOF is written although no memory is spare', async () => {
+  const { server, client } = await startFilled(NO_SPARE_MEMORY);
+  await client.pipeline([...[1, 2, 3].map((key) => ['BF.RESERVE', key, 0.01, 10_000_000]), ['SAVE']]);
+  await server.process.kill();
+  await server.launch('--appendonly', 'yes');
+  await expect.poll(() => server.client.send('DBSIZE')).toBe(KEYS + 3);
+});
+
+const eachKey = (body: string) => ['EVAL', `for k = 1, 300 do ${body} end`, 0];
+const DENSE = "server.call('PFADD', k, 'seen', k) server.call('PFDEBUG', 'TODENSE', k)";
+const SERIES =
+  "server.call('TS.CREATE', k, 'ENCODING', 'UNCOMPRESSED', 'CHUNK_SIZE', 1024) for t = 1, 750 do server.call('TS.ADD', k, t, k) end";
+
+test.each([
+  ['PFADD of a known element', DENSE, "server.call('PFADD', k, 'seen')"],
+  ['PFADD of a new element', DENSE, "server.call('PFADD', k, 'new' .. k)"],
+  ['PFCOUNT', DENSE, "server.call('PFCOUNT', k)"],
+  ['TS.ADD', SERIES, "server.call('TS.ADD', k, 9999, 1) server.call('TS.ADD', k, 5000, 1)"],
+  ['TS.DEL after EXPIRE', SERIES, "server.call('EXPIRE', k, 9999) server.call('TS.DEL', k, 740, 745)"],
+])('%s makes a save copy only a part of each value of 12 KB', async (_, create, edit) => {
+  const server = await DiskServer.start('--enable-debug-command', 'yes');
+  const { client } = server;
+  expect(await client.send(...eachKey(create))).toBe(null);
+  const digest = await client.send('DEBUG', 'DIGEST');
+  const held = [...eachKey(edit)];
+  held[1] += " return server.call('INFO', 'memory'):match('mem_snapshots:(%d+)')";
+  expect(Number((await client.pipeline([['BGSAVE'], held]))[1])).toBeLessThan(300 * 4000);
+  await expect.poll(() => server.info('rdb_bgsave_in_progress')).toBe('0');
+  await client.send('DEBUG', 'RELOAD', 'NOSAVE');
+  expect(await client.send('DEBUG', 'DIGEST')).toBe(digest);
 });

@@ -97,6 +97,12 @@ bool TierFile::has_free_region(Purpose purpose) const {
   return used_regions_ + (purpose == Purpose::kClean ? 0 : kCleaningRegions) < regions_.size();
 }
 
+bool TierFile::needs_removed_room() const {
+  constexpr size_t kMinFreePercent = 12;  // half of what the cleaning aims at
+  return removed_bytes > 0 &&
+         used_regions_ + kCleaningRegions + regions_.size() * kMinFreePercent / 100 >= regions_.size();
+}
+
 bool TierFile::append(Slice value, Purpose purpose, ColdRef* out) {
   CHECK(value.size <= ColdRef::kMaxSize);
   if (write_error_ != 0) return false;

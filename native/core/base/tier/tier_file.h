@@ -60,6 +60,8 @@ class TierFile {
   void mark_for_cleaning();
   [[nodiscard]] bool is_marked(ColdRef ref) const { return regions_[ref.offset() / kRegionBytes].is_marked; }
   [[nodiscard]] bool has_free_region(Purpose purpose = Purpose::kMove) const;
+  // Whether removed_bytes may be keeping the cleaning from freeing regions in time.
+  [[nodiscard]] bool needs_removed_room() const;
 
   // The errno of the last write, or 0. Its bytes stay in memory until retry_write() succeeds.
   [[nodiscard]] int write_error() const { return write_error_; }

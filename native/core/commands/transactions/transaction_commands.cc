@@ -127,11 +127,14 @@ void exec_command(Call& call) {
       continue;
     }
     if (c.user != nullptr && c.user->restricted && reject_if_acl_denies(call, queued)) continue;
-    if ((lacks_memory && queued.command->may_write()) ||
-        endangers_process(call.core, call.execution, *queued.command)) {
+    const char* const memory_error =
+        lacks_memory && queued.command->may_write()
+            ? kNoMemoryRoom
+            : transaction_memory_error(call.core, call.execution, *queued.command);
+    if (memory_error != nullptr) {
       lacks_memory = true;
       queued.command->rejected++;
-      call.reply().error(kNoMemoryRoom);
+      call.reply().error(memory_error);
       continue;
     }
     const uint64_t failures = queued.command->failed;

@@ -44,7 +44,7 @@ void save_valkey(ModuleWriter& out, CollectionView c) {
   for (const Filter& filter : chain.filters()) {
     out.integer(filter.shape.capacity);
     if (&filter == &chain.filters().back()) out.integer(filter.items);
-    out.string(encode_bitmap(chain, filter));
+    out.string(encode_bitmap(chain, filter).get());
   }
 }
 

@@ -20,7 +20,8 @@ constexpr const char* kInvalidDocument = "Invalid JSON document";
 void save_document(ModuleWriter& out, CollectionView c) {
   json::Writer writer;
   writer.value(json::root_of(c));
-  out.string(writer.text());
+  const StrBuf* const buffer = writer.seal();
+  buffer != nullptr ? out.string(buffer) : out.string(writer.text());
 }
 
 enum NodeCode : uint8_t {
@@ -120,7 +121,10 @@ bool load_document(ModuleReader& in, Collection* c) {
 void write_document_command(AofCommands& out, Slice key, CollectionView c) {
   json::Writer writer;
   writer.value(json::root_of(c));
-  out.command({json::kMarkedSet, key, ".", writer.text()});
+  const StrBuf* const buffer = writer.seal();
+  out.begin(4);
+  for (const Slice word : {Slice(json::kMarkedSet), key, Slice(".")}) out.arg(word);
+  out.arg(writer.text(), buffer);
 }
 
 uint64_t scan_document(CollectionView c, const ElementSizeVisitor& visit) {

@@ -8,6 +8,7 @@
 #include "commands/cold_keys.h"
 #include "commands/key_batch.h"
 #include "datatypes/string/descriptor.h"
+#include "keyspace/plain_string.h"
 
 namespace kvasir {
 
@@ -16,7 +17,7 @@ bool check_hll(const Call& call, const Entry* e) {
     call.wrong_type();
     return false;
   }
-  if (!e->is_int() && hll::is_hll(e->string_value(nullptr))) return true;
+  if (!e->is_int() && hll::is_hll(PlainString(*e).bytes())) return true;
   call.reply().error("WRONGTYPE Key is not a valid HyperLogLog string value.");
   return false;
 }
@@ -39,9 +40,38 @@ size_t sparse_limit(const Call& call) {
 
 namespace {
 
+uint8_t* writable_header(const StringEditor& editor) {
+  return reinterpret_cast<uint8_t*>(editor.writable(0, hll::kHeaderSize));
+}
+
+// A snapshot copies only the pages that change, and most elements change none.
+void add_to_dense(const Call& call, KeyWriter& key) {
+  const auto* current = reinterpret_cast<const uint8_t*>(key.entry()->string_value(nullptr).data);
+  StringEditor editor;
+  uint8_t* edited = nullptr;
+  uint64_t changes = 0;
+  for (const Slice element : call.argv.subspan(2)) {
+    const auto [index, value] = hll::register_of(element);
+    if (value <= hll::dense_register(current + hll::kHeaderSize, index)) continue;
+    if (changes++ == 0) {
+      editor = StringEditor(key, hll::kDenseSize);
+      current = edited = writable_header(editor);
+      hll::invalidate_cardinality(edited);
+    }
+    const size_t first_byte = index * hll::kRegisterBits / 8,
+                 last_byte = ((index + 1) * hll::kRegisterBits - 1) / 8;
+    static_cast<void>(editor.writable(hll::kHeaderSize + first_byte, last_byte - first_byte + 1));
+    hll::set_dense_register(edited + hll::kHeaderSize, index, value);
+  }
+  key.changed(kNotifyString, "pfadd", changes);
+  call.reply().integer(changes != 0 ? 1 : 0);
+}
+
 void pfadd_command(Call& call) {
   KeyWriter key = write_key(call, 1);
   if (key.exists() && !check_hll(call, key.entry())) return;
+  if (key.exists() && hll::encoding_of(key.entry()->string_value(nullptr)) == hll::Encoding::kDense)
+    return add_to_dense(call, key);
   uint64_t changes = key.exists() ? 0 : 1;
   HllValue value(key);
   int i = 2;
@@ -91,7 +121,7 @@ bool merge_keys(const Call& call, uint8_t* raw, bool* dense) {
 void cache_on_replica(const Call& call, const KeyRef& k, uint64_t cardinality) {
   KeyWriter key = write_key(call, k, Lookup::kRaw);
   if (!call.core.local_edits.keep_original(key)) return;
-  hll::cache_cardinality(HllValue(key).data, cardinality);
+  hll::cache_cardinality(writable_header(StringEditor(key, 0)), cardinality);
   key.unchanged();
 }
 
@@ -119,9 +149,9 @@ void pfcount_command(Call& call) {
   } else if (!cached || e->encoding() != Encoding::kRaw) {
     // As in Valkey, the encoding becomes raw even if the cached cardinality is valid.
     KeyWriter key = write_key(call, k, Lookup::kRaw);
-    const HllValue value(key);
-    const bool computed = !cached && hll::cardinality(value.slice(), &cardinality);
-    if (computed) hll::cache_cardinality(value.data, cardinality);
+    const StringEditor value(key, 0);
+    const bool computed = !cached && hll::cardinality(value.bytes(), &cardinality);
+    if (computed) hll::cache_cardinality(writable_header(value), cardinality);
     key.changed_without_event(computed ? 1 : 0);
     if (!cached && !computed) return corrupt_hll(call);
   }

@@ -261,7 +261,7 @@ std::string Scripts::refusal(const Pending& p, std::span<const Slice> argv) {
       (flags_ & kProgramAllowOom) == 0) {
     return kNoMemoryRoom;
   }
-  if (endangers_process(core_, *execution_, *cmd)) return kNoMemoryRoom;
+  if (const char* const error = script_memory_error(core_, *execution_, *cmd)) return error;
   return redirect_error(p);
 }
 

@@ -19,6 +19,9 @@ constexpr uint64_t kFullSliceThreshold = 8000;
 constexpr uint64_t kElementsPerUs = 4;
 // After this wait, slices cost a client more than they save the others.
 constexpr uint64_t kLongestWaitUs = 100'000;
+// Further queued commands wait for the next turn, so that the replies of clients that have given up are freed
+// first.
+constexpr uint64_t kMaxQueuedReplyBytes = uint64_t{4} << 20;
 
 // A slice is as long as the time spent on clients in the turn. It has no upper limit, or a command would get
 // next to no time on a server whose turns are long, and all requests for its keys would wait with it.
@@ -195,26 +198,29 @@ void SlicedCommands::continue_job(uint64_t until_us) {
   std::exchange(job_, nullptr)->end(parts_.stats);
 }
 
-void SlicedCommands::rerun_first() {
+uint64_t SlicedCommands::rerun_first() {
   Client& c = *queue_.front();
   queue_.pop_front();
-  const uint64_t began_us = mono_us();
+  const uint64_t began_us = mono_us(), written = c.reply.written();
   granted_ = &c;
   rerun_from_queue(c);
   granted_ = nullptr;
   if (c.blocked == Blocked::kNo) note_work(c, mono_us() - began_us);
+  return c.reply.written() - written;
 }
 
 void SlicedCommands::start_queued() {
-  if (!queue_.empty() && is_overdue(*queue_.front())) {
+  uint64_t reply_bytes = 0;
+  const auto has_next = [&] { return !queue_.empty() && reply_bytes < kMaxQueuedReplyBytes; };
+  if (has_next() && is_overdue(*queue_.front())) {
     const uint64_t began_us = mono_us();
-    while (!queue_.empty() && is_overdue(*queue_.front())) rerun_first();
+    while (has_next() && is_overdue(*queue_.front())) reply_bytes += rerun_first();
     // The running command gets as much time, as it does beside any other requests.
     continue_job(2 * mono_us() - began_us);
   }
   const uint64_t until_us = queue_.empty() ? 0 : mono_us() + slice_left_us_;
-  while (job_ == nullptr && gate_ == Gate::kOpen && !queue_.empty()) {
-    rerun_first();
+  while (job_ == nullptr && gate_ == Gate::kOpen && has_next()) {
+    reply_bytes += rerun_first();
     if (mono_us() < until_us) continue_job(until_us);
   }
   while (Client* const c = queries_.take_ready()) rerun_from_queue(*c);

@@ -74,7 +74,8 @@ class SlicedCommands final : private KeyHolder {
   [[nodiscard]] bool is_reading() const { return job_ != nullptr && core_.keyspace.hold().target == nullptr; }
   [[nodiscard]] bool is_overdue(const Client& c) const;
   void note_work(Client& c, uint64_t work_us) const;
-  void rerun_first();
+  // Returns the bytes of its reply, if the command ran whole.
+  uint64_t rerun_first();
   void continue_job(uint64_t until_us);
   void set_hold(KeyHold hold);
   void run_slice(uint64_t until_us);

@@ -30,7 +30,7 @@ void SlicedJob::run_slice(uint64_t until_us) {
   slice_.run(&fiber_, until_us);
   if (has_failed_ && done() && client_ != nullptr) {
     reply_.muted = false;
-    reply_.error("OOM command not allowed when its working memory does not fit in the system's free memory.");
+    reply_.error(kNoSpareMemory);
   }
   if (out_.turn_bytes() > 0) {
     const SmallPageScope small_pages;

@@ -19,6 +19,8 @@ constexpr uint8_t kInt8 = 0, kInt16 = 1, kInt32 = 2, kLzf = 3;
 constexpr size_t kShortInteger = 11;      // digits of an int32 with its sign
 constexpr size_t kWorthCompressing = 20;  // shorter strings never gain
 constexpr size_t kMinCompressionGain = 4;
+// A chunk is copied whole when it is spilled, but a pinned string a few pages at a time.
+constexpr size_t kMinSeparateCopyBytes = size_t{1} << 20;
 // LZF expands three bytes to at most 264. A larger declared size is invalid and must not be allocated.
 constexpr uint64_t kMaxExpansion = 264;
 constexpr const char* kBadLzf = "Invalid LZF compressed string";
@@ -56,6 +58,8 @@ bool RdbWriter::short_integer(int64_t v) {
 void RdbWriter::string(Slice s) {
   int64_t v;
   if (s.size <= kShortInteger && parse_i64(s, &v) && short_integer(v)) return;
+  if (s.size >= kMinSeparateCopyBytes && sink_ != nullptr) [[unlikely]]
+    return string(StrRef(StrBuf::copy_of(s)).get());
   if (compress_ && s.size > kWorthCompressing) {
     if (sink_ != nullptr) {
       sink_->chunk->strings.push_back({out_->size(), s.size});

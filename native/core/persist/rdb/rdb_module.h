@@ -34,6 +34,7 @@ class ModuleWriter {
   void integer(uint64_t n) { tag(RdbModulePart::kUnsigned).length(n); }
   void real(double v) { tag(RdbModulePart::kDouble).real(v); }
   void string(Slice s) { tag(RdbModulePart::kString).string(s); }
+  void string(const StrBuf* b) { tag(RdbModulePart::kString).string(b); }
   void end() { tag(RdbModulePart::kEnd); }
 
  private:

@@ -1,5 +1,6 @@
 #include "types/bloom/serialized.h"
 
+#include <algorithm>
 #include <cstring>
 #include <vector>
 
@@ -34,9 +35,8 @@ bool take(Slice* in, Fields*... fields) {
           ...);
 }
 
-void put_bitmap(std::string* out, const Chain& chain, const Filter& filter) {
+void put_bitmap_header(std::string* out, const Chain& chain, const Filter& filter) {
   put(out, kFormatVersion, filter.shape.bytes, filter.shape.hashes, chain.recipe().seed);
-  out->append(filter.bitmap().view());
 }
 
 void put_rates(std::string* out, const Recipe& recipe) {
@@ -52,9 +52,11 @@ bool take_rates(Slice* in, Recipe* recipe) {
 
 }  // namespace
 
-std::string encode_bitmap(const Chain& chain, const Filter& filter) {
-  std::string out;
-  put_bitmap(&out, chain, filter);
+StrRef encode_bitmap(const Chain& chain, const Filter& filter) {
+  std::string header;
+  put_bitmap_header(&header, chain, filter);
+  StrRef out(StrBuf::create(header.size() + filter.bitmap().size));
+  std::ranges::copy(filter.bitmap().view(), std::ranges::copy(header, out->data()).out);
   return out;
 }
 
@@ -77,7 +79,8 @@ std::string encode_blob(const Chain& chain) {
   put(&out, uint64_t{chain.filters().size()});
   for (const Filter& filter : chain.filters()) {
     put(&out, kBitmapHeaderBytes + filter.shape.bytes);
-    put_bitmap(&out, chain, filter);
+    put_bitmap_header(&out, chain, filter);
+    out.append(filter.bitmap().view());
     put(&out, filter.items, filter.shape.capacity);
   }
   return out;

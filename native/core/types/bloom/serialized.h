@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "base/strings/strbuf.h"
 #include "types/bloom/chain.h"
 
 namespace kvasir::bloom {
@@ -11,7 +12,7 @@ namespace kvasir::bloom {
 inline constexpr size_t kChunkBytes = size_t{16} << 20;
 
 // Valkey's bitmap string: one filter with the seed.
-std::string encode_bitmap(const Chain& chain, const Filter& filter);
+StrRef encode_bitmap(const Chain& chain, const Filter& filter);
 // Appends the filter. If *chain is null, creates it from `recipe` and the string's seed.
 Status decode_bitmap(Slice bitmap, uint64_t capacity, uint64_t items, Recipe recipe, uint64_t max_bytes,
                      std::unique_ptr<Chain>* chain);

@@ -203,14 +203,14 @@ void invalidate_cardinality(uint8_t* data) { data[15] |= kInvalidCache; }
 uint8_t dense_register(const uint8_t* registers, size_t index) {
   // Reads a second byte only if the register extends into it, so that the last register reads nothing past
   // the end.
-  const size_t bit = index * 6;
+  const size_t bit = index * kRegisterBits;
   unsigned v = registers[bit / 8];
   if (bit % 8 > 2) v |= static_cast<unsigned>(registers[bit / 8 + 1]) << 8;
   return static_cast<uint8_t>(v >> bit % 8 & 63);
 }
 
 void set_dense_register(uint8_t* registers, size_t index, uint8_t value) {
-  const size_t bit = index * 6;
+  const size_t bit = index * kRegisterBits;
   const unsigned mask = 63u << bit % 8;
   const unsigned v = static_cast<unsigned>(value) << bit % 8;
   uint8_t* p = registers + bit / 8;
@@ -218,11 +218,15 @@ void set_dense_register(uint8_t* registers, size_t index, uint8_t value) {
   if (bit % 8 > 2) p[1] = static_cast<uint8_t>((p[1] & ~(mask >> 8)) | v >> 8);
 }
 
-Change add(String& s, Slice element, size_t sparse_max_bytes) {
+Register register_of(Slice element) {
   const uint64_t hash = seeded_murmur64(element, kHashSeed);
-  const size_t index = hash & (kRegisters - 1);
   const uint64_t rest = hash >> kIndexBits | uint64_t{1} << kRankBits;
-  return raise(s, index, static_cast<uint8_t>(std::countr_zero(rest) + 1), sparse_max_bytes);
+  return {hash & (kRegisters - 1), static_cast<uint8_t>(std::countr_zero(rest) + 1)};
+}
+
+Change add(String& s, Slice element, size_t sparse_max_bytes) {
+  const auto [index, value] = register_of(element);
+  return raise(s, index, value, sparse_max_bytes);
 }
 
 Change raise(String& s, size_t index, uint8_t value, size_t sparse_max_bytes) {

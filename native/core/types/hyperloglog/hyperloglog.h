@@ -21,6 +21,7 @@
 namespace kvasir::hll {
 
 inline constexpr size_t kRegisters = simd::kHllRegisters;
+inline constexpr size_t kRegisterBits = 6;
 inline constexpr size_t kHeaderSize = 16;
 inline constexpr size_t kDenseSize = kHeaderSize + simd::kHllDenseBytes;
 inline constexpr size_t kEmptySize = kHeaderSize + 2;
@@ -52,6 +53,13 @@ void invalidate_cardinality(uint8_t* data);
 // The functions below take strings for which is_hll() holds.
 
 enum class Change : int8_t { kCorrupt = -1, kNone = 0, kChanged = 1 };
+
+// The value to which an element raises one register.
+struct Register {
+  size_t index;
+  uint8_t value;
+};
+Register register_of(Slice element);
 
 // Adds an element. Sparse strings turn dense when they would become longer than sparse_max_bytes, or a value
 // is too large for them.

@@ -3,9 +3,8 @@
 
 #include <algorithm>
 
-#include "base/memory/alloc.h"
 #include "base/strings/copy.h"
-#include "base/strings/slice.h"
+#include "base/strings/strbuf.h"
 
 namespace kvasir::json {
 
@@ -13,7 +12,7 @@ class Buffer {
  public:
   Buffer() {}  // NOLINT(modernize-use-equals-default): leaves local_ uninitialized
   ~Buffer() {
-    if (begin_ != local_) mem_free(begin_);
+    if (heap_ != nullptr) heap_->release();
   }
   Buffer(const Buffer&) = delete;
   Buffer& operator=(const Buffer&) = delete;
@@ -22,6 +21,14 @@ class Buffer {
   [[nodiscard]] Slice slice() const { return {begin_, size()}; }
   [[nodiscard]] uint8_t* at(size_t offset) const { return reinterpret_cast<uint8_t*>(begin_) + offset; }
   void truncate(size_t size) { end_ = begin_ + size; }
+  // The allocation that holds the bytes, without spare room; nullptr if they are few. Nothing may be added
+  // afterwards.
+  const StrBuf* seal() {
+    if (heap_ == nullptr) return nullptr;
+    heap_->set_size(size());
+    use(StrBuf::shrink(heap_));
+    return heap_;
+  }
 
   // Room for n more bytes, of which commit() keeps some.
   char* reserve(size_t n) {
@@ -40,15 +47,19 @@ class Buffer {
 
  private:
   [[gnu::noinline]] void grow(size_t n) {
-    const size_t used = size();
-    const size_t capacity = std::max(used + n, 2 * used);
-    void* const bytes =
-        begin_ == local_ ? memcpy(mem_alloc(capacity), local_, used) : mem_realloc(begin_, capacity);
-    begin_ = static_cast<char*>(bytes);
-    end_ = begin_ + used;
-    limit_ = begin_ + capacity;
+    const size_t capacity = size() + std::max(n, size());
+    if (heap_ == nullptr) return use(StrBuf::copy_of(slice(), capacity));
+    heap_->set_size(size());
+    use(StrBuf::ensure_capacity(heap_, capacity, /*greedy=*/false));
+  }
+  void use(StrBuf* heap) {
+    heap_ = heap;
+    begin_ = heap->data();
+    end_ = begin_ + heap->size();
+    limit_ = begin_ + heap->capacity();
   }
 
+  StrBuf* heap_ = nullptr;
   char local_[4096];
   char* begin_ = local_;
   char* end_ = local_;

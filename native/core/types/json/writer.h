@@ -26,6 +26,8 @@ class Writer {
         granted_(reply != nullptr && reply->muted ? 0 : std::min(max_bytes, kChargeStep)) {}
 
   [[nodiscard]] Slice text() const { return out_.slice(); }
+  // As Buffer::seal().
+  const StrBuf* seal() { return out_.seal(); }
   [[nodiscard]] bool overflowed() const { return out_.size() > granted_ && !extend(); }
 
   void value(Value v);

@@ -160,11 +160,24 @@ void for_each_allocation(S& series, const Visit& visit) {
   for (auto& key : series.source) one(key);
 }
 
+size_t bytes_beside_chunks(const Series& series) {
+  size_t bytes = mem_usable(&series) + series.samples.chunks().capacity() * sizeof(Chunk);
+  for_each_allocation(series, [&](const auto& container) { bytes += mem_usable(container.data()); });
+  return bytes;
+}
+
+// A new sample ends the sharing of the last chunk.
+size_t series_duplicate_bytes(CollectionView c) {
+  const Series& series = as_series(c);
+  const Vector<Chunk>& chunks = series.samples.chunks();
+  return bytes_beside_chunks(series) + chunks.size() * sizeof(size_t) +
+         (chunks.empty() ? 0 : chunks.back().allocated());
+}
+
 size_t series_bytes(CollectionView c, size_t /*samples*/) {
   const Series& series = as_series(c);
-  size_t bytes = mem_usable(c.data) + series.samples.chunks().capacity() * sizeof(Chunk);
+  size_t bytes = bytes_beside_chunks(series);
   for (const Chunk& chunk : series.samples.chunks()) bytes += chunk.allocated();
-  for_each_allocation(series, [&](const auto& container) { bytes += mem_usable(container.data()); });
   // Its own nodes in the label index: one for the key, and one for each label.
   return bytes + (series.labels.empty() ? 0 : 64 + 48 * series.labels.size());
 }
@@ -212,6 +225,7 @@ constinit const CollectionOps kSeriesOps = {
     .open_walk = nullptr,
     .walked = [](CollectionView) { return false; },
     .defrag = defrag_series,
+    .duplicate_bytes = series_duplicate_bytes,
 };
 
 }  // namespace kvasir::ts
