@@ -203,6 +203,11 @@ export class Commands {
       context.notice(`ConfigEpoch updated after importing slot ${slot}`);
       return;
     }
+    // The source may now become a replica, and other nodes would then have no owner for the slots that they think it has.
+    if (source.slots.count === 0) {
+      context.pendingWork.broadcast = true;
+      return;
+    }
     // A reshard moves hundreds of slots a second. Until the other shards know, the source redirects their clients.
     parts.sender.broadcastPong((node) => sameShard(node, source) || sameShard(node, context.myself));
     context.pendingWork.broadcastLater = true;

@@ -33,7 +33,7 @@ export interface PendingWork {
   failover: boolean;
   manualFailover: boolean;
   broadcast: boolean;
-  /** A broadcast that waits until a second has passed since the last one. */
+  /** A broadcast that waits until a second has passed since the last one, or another node has a newer epoch. */
   broadcastLater: boolean;
   slots: boolean;
 }

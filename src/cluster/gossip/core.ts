@@ -304,14 +304,17 @@ export class ClusterBus {
       this.#savedAtTick = this.#ticks;
       world.saveNodes(fsync);
     }
-    if (
-      pendingWork.broadcast ||
-      (pendingWork.broadcastLater && world.now() - this.#broadcastAt >= BROADCAST_INTERVAL_MS)
-    ) {
+    if (pendingWork.broadcast || (pendingWork.broadcastLater && this.#isBroadcastDue)) {
       pendingWork.broadcast = pendingWork.broadcastLater = false;
       this.#broadcastAt = world.now();
       this.#sender.broadcastPong();
     }
+  }
+
+  /** A newer epoch ends the wait: our source may be losing its last slot to another node, or failing over. */
+  get #isBroadcastDue(): boolean {
+    const { currentEpoch, myself, world } = this.#context;
+    return currentEpoch > myself.configEpoch || world.now() - this.#broadcastAt >= BROADCAST_INTERVAL_MS;
   }
 
   /** Whether work is pending for `settle`. */

@@ -171,23 +171,47 @@ describe('an election', () => {
   });
 });
 
-test('a reshard tells the two shards of each slot, and the other nodes once a second', () => {
-  const harness = start('a');
-  const told = () => CLUSTER.map(({ name }) => name).filter((name) => harness.sentTo(name).includes('pong'));
-  const take = (slot: number) => {
-    harness.bus.commands.setSlot(slot, { action: 'importing', id: id('b') }, false);
-    harness.bus.commands.setSlot(slot, { action: 'node', id: id('a') }, false);
+describe('a reshard', () => {
+  function reshard() {
+    const harness = start('a');
+    const told = () =>
+      CLUSTER.map(({ name }) => name).filter((name) => harness.sentTo(name).includes('pong'));
+    const take = (slot: number) => {
+      harness.bus.commands.setSlot(slot, { action: 'importing', id: id('b') }, false);
+      harness.bus.commands.setSlot(slot, { action: 'node', id: id('a') }, false);
+      harness.bus.settle();
+      return told();
+    };
+    // The first slot brings a new epoch.
+    expect(take(1024)).toHaveLength(CLUSTER.length - 1);
+    return { harness, told, take };
+  }
+
+  test('tells the two shards of each slot, and the other nodes once a second', () => {
+    const { harness, told, take } = reshard();
+    for (const slot of [1025, 1026]) expect(take(slot)).toEqual(['b', '0', '1']);
+    harness.pass(900);
+    expect([told(), harness.bus.idleTicks]).toEqual([[], 0]);
+    harness.pass(100);
+    expect(slotRange(0, 1026).equals(harness.lastTo('p', 'pong').header!.slots)).toBe(true);
+    expect(told()).toHaveLength(CLUSTER.length - 1);
+    harness.pass(2000);
+    expect(told()).toEqual([]);
+  });
+
+  test("tells all nodes at once of the source's last slot", () => {
+    const { harness, take } = reshard();
+    for (let slot = 1025; slot < 2046; slot++)
+      harness.bus.commands.setSlot(slot, { action: 'node', id: id('a') }, false);
+    expect(take(2046)).toEqual(['b', '0', '1']);
+    expect(take(2047)).toHaveLength(CLUSTER.length - 1);
+  });
+
+  test('tells all nodes at once when another node has a newer epoch', () => {
+    const { harness, told, take } = reshard();
+    take(1025);
+    harness.bus.observeEpoch(harness.bus.currentEpoch + 1);
     harness.bus.settle();
-    return told();
-  };
-  // The first slot brings a new epoch.
-  expect(take(1024)).toHaveLength(CLUSTER.length - 1);
-  for (const slot of [1025, 1026]) expect(take(slot)).toEqual(['b', '0', '1']);
-  harness.pass(900);
-  expect([told(), harness.bus.idleTicks]).toEqual([[], 0]);
-  harness.pass(100);
-  expect(slotRange(0, 1026).equals(harness.lastTo('p', 'pong').header!.slots)).toBe(true);
-  expect(told()).toHaveLength(CLUSTER.length - 1);
-  harness.pass(2000);
-  expect(told()).toEqual([]);
+    expect(told()).toHaveLength(CLUSTER.length - 1);
+  });
 });
