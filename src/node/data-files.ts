@@ -18,6 +18,7 @@ import {
   isComplete,
   OTHER_SHARD,
   runningDurability,
+  stoppedWithoutAof,
   USED_STANDALONE,
 } from './durability.js';
 
@@ -153,7 +154,7 @@ export class DataFiles {
     if (intact) this.#leastOffset = least;
     // An AOF without keys may have the last deletions. Or an earlier start has created it, which left no record.
     const wasEmptied = this.#durability !== null && !config.bool('durable-replication');
-    const isFromAof = aof.foundAtStart && (found || wasEmptied);
+    const isFromAof = aof.foundAtStart && (found || wasEmptied) && !stoppedWithoutAof(this.#durability);
     return { outdatedAt: complete ? null : Math.max(least, this.#loadedOffset), intact, isFromAof };
   }
 

@@ -52,6 +52,11 @@ export function cleanShutdown(config: Config, hasKeys: boolean): string {
   return `clean-shutdown${config.bool('appendonly') ? '-aof' : ''}${hasKeys ? '' : '-empty'}`;
 }
 
+/** Whether the last process shut down with `appendonly no`. An AOF that it has left may have any age. */
+export function stoppedWithoutAof(recorded: string | null): boolean {
+  return recorded === 'clean-shutdown' || recorded === 'clean-shutdown-empty';
+}
+
 /**
  * Whether the data files hold every acknowledged write. `loaded`: a file was loaded. `found`: the data files
  * are known not to have been deleted, even before an earlier start.

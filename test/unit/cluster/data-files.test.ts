@@ -138,6 +138,9 @@ describe('under gossip', () => {
     ['with keys', null, true, true, true],
     ['whose keys were deleted', SYNCED, true, false, true],
     ['that an earlier start has created', null, true, false, false],
+    ['that was off at the shutdown', 'clean-shutdown', true, true, false],
+    ['that was off at a shutdown without keys', 'clean-shutdown-empty', true, true, false],
+    ['that was on at the shutdown', 'clean-shutdown-aof', true, true, true],
     ['that is missing', SYNCED, false, true, false],
   ])("whether an AOF %s beats a replica's file", (_, saved, isFound, hasKeys, wins) => {
     const { state, files } = gossiping(saved);
