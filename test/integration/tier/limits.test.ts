@@ -66,7 +66,11 @@ test('buffers of a client that exhaust the sweep evict nothing', async () => {
   // The kernel's buffers take the first replies.
   for (let i = 0; (await figure(client, 'mem_clients_normal')) < 3.7 * MB; i++) {
     slow.write(`GET k${i % 800}\r\n`);
-    await client.send('SET', 'other', i);
+    // Idle keys would rightly give way to the strings that are being read.
+    await client.pipeline([
+      ['TOUCH', 'immovable0', 'immovable1', 'immovable2'],
+      ['SET', 'other', i],
+    ]);
   }
   await expect.poll(() => infoField(client, 'tier_status')).toBe('exhausted');
   expect(
