@@ -12,6 +12,7 @@ import type { Report } from '../cluster/screen.js';
 import { type Deployment, infoFields } from '../import/deployment.js';
 import { decodedBytes, EvictionGuard, evictedKeys } from '../import/eviction-guard.js';
 import { Findings } from '../import/findings.js';
+import { flushTarget } from '../import/flush.js';
 import { requireNoOtherImport } from '../import/import-mode.js';
 import { KeySet } from '../import/key-set.js';
 import { describeKey, hasExpired, readKey } from '../import/key-state.js';
@@ -59,7 +60,7 @@ export class LiveRestore {
     const { target, options, report, plan } = this;
     let isFlushed = false;
     try {
-      if (options.flush) await target.each((shard) => shard.ask(['FLUSHALL'], 0));
+      if (options.flush) await flushTarget(target, 'FLUSHALL');
       isFlushed = true;
       const before = await readActivity(target);
       const writer = new Writer(target, options, false, new Findings((line) => report.warning(line)));

@@ -31,7 +31,8 @@ export class ImportMode {
 
   constructor(private readonly warn: (line: string) => void) {}
 
-  async begin(shard: Shard): Promise<void> {
+  /** Returns false if the shard refuses the mode. */
+  async begin(shard: Shard): Promise<boolean> {
     const enable = ['CONFIG', 'SET', 'import-mode', 'yes'];
     const client = await shard.request(['CLIENT', 'ID']);
     const tied =
@@ -44,11 +45,12 @@ export class ImportMode {
         );
         if ((await shard.info('server')).kvasir_version !== undefined)
           this.#dialects.set(shard, (await shard.setting('module-dialect')) ?? 'valkey');
-        return;
+        return false;
       }
     }
     this.#shards.push(shard);
     await shard.ask(['CLIENT', 'IMPORT-SOURCE', 'ON']);
+    return true;
   }
 
   /** @throws NodeError if a shard would apply a JSON write of this dialect in the other one */

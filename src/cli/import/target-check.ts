@@ -2,16 +2,20 @@
 import { randomUUID } from 'node:crypto';
 import { ReplyError } from '../../base/reply-reader.js';
 import type { DataRecord } from '../../native/import.js';
-import type { Deployment } from './deployment.js';
-import { describeKey, hasExpired, needsValkey9, temporaryName } from './key-state.js';
+import type { Deployment, Shard } from './deployment.js';
+import { EvictionGuard, hasRoomFor } from './eviction-guard.js';
+import { describeKey, hasExpired, NO_DEADLINE, needsValkey9, temporaryName } from './key-state.js';
 import { readRestoreLimit, type SizeChecker, type SizeObstacle, sizeChecker } from './size-limits.js';
 import { commandsThatBuild, encodingOf, isModuleValue, isRestored, sampleCommands } from './target-types.js';
 
 const LONGEST_COMMAND_NAME = 32;
+/** A request of this size takes no more memory than a connection does. */
+const SMALL_REQUEST_BYTES = 32 << 10;
 
 interface Deletions {
   readonly flush?: boolean;
   readonly replace?: boolean;
+  readonly isRestore?: boolean;
 }
 
 /** Stores nothing, because no payload is empty. */
@@ -20,11 +24,17 @@ async function isForbidden(target: Deployment, key: string): Promise<boolean> {
   return reply instanceof ReplyError && /^NOPERM .*\bkey/.test(reply.message);
 }
 
+/** A payload counts against maxmemory while it arrives, even if it is not stored. */
+async function mayEvictFor(shard: Shard, { key, data }: DataRecord): Promise<boolean> {
+  if (data.length <= SMALL_REQUEST_BYTES || (await EvictionGuard.of(shard)) === null) return false;
+  return !(await hasRoomFor(shard, key, data));
+}
+
 export class TargetCheck {
   readonly oversized: SizeObstacle[] = [];
   /** The smallest key of each encoding on each shard. */
   readonly #samples = new Map<string, DataRecord>();
-  /** A large value is written in another way. The first of each encoding on each shard is tried at once, and not kept. */
+  /** A large value is written in another way. The first of each kind, with and without a deadline, is tried at once, and not kept. */
   readonly #triedLarge = new Set<string>();
   readonly #obstaclesByEncoding = new Map<string, string[]>();
   /** Describes the first key that the user may not write after the flush. */
@@ -71,10 +81,12 @@ export class TargetCheck {
     const kind = `${target.shardOf(key).name} ${encodingOf(data)}`;
     if (data.length <= this.restoreLimit) {
       if (data.length < (this.#samples.get(kind)?.data.length ?? Infinity)) this.#samples.set(kind, record);
-    } else if (!this.#triedLarge.has(kind)) {
-      this.#triedLarge.add(kind);
-      await this.#try(record);
+      return;
     }
+    const largeKind = `${kind} ${deadline === NO_DEADLINE}`;
+    if (this.#triedLarge.has(largeKind)) return;
+    this.#triedLarge.add(largeKind);
+    await this.#try(record);
   }
 
   /** Call it after the last add(). */
@@ -111,31 +123,50 @@ export class TargetCheck {
     return flush || isModuleValue(data) ? this.#tryRestore(record) : [];
   }
 
+  /** What Writer sends before and after the commands that build a value. */
+  async #surroundingCommands(record: DataRecord): Promise<string[][]> {
+    const { target, options } = this;
+    const { key, data, deadline } = record;
+    const aside = temporaryName(key, target.clustered);
+    const buildsAside =
+      options.isRestore ||
+      (!options.flush && data.length > this.restoreLimit && (await target.exists(record)));
+    const commands = deadline === NO_DEADLINE ? [] : [['PEXPIREAT', key, deadline]];
+    if (options.replace) commands.push(['UNLINK', key]);
+    if (buildsAside) commands.push(['UNLINK', aside], [options.replace ? 'RENAME' : 'RENAMENX', aside, key]);
+    return commands;
+  }
+
   /** A server checks the permissions of a command when it queues it. */
   async #tryCommands(record: DataRecord): Promise<string[]> {
     const shard = this.target.shardOf(record.key);
     // The queue counts against the target's limit on a client's input.
     const shorten = (word: Buffer): Buffer => word.subarray(0, record.key.length + LONGEST_COMMAND_NAME);
+    const commands = [
+      ...[...sampleCommands(record).values()].map((args) => args.map(shorten)),
+      ...(await this.#surroundingCommands(record)),
+    ];
     const canDiscard = /without MULTI/.test(`${await shard.request(['DISCARD'], 0)}`);
     // Awaited, because the commands behind a refused MULTI would run.
     if (!canDiscard || (await shard.refuses(['MULTI']))) return [];
-    const replies = await Promise.all(
-      [...sampleCommands(record).values()].map((args) => shard.request(args.map(shorten))),
-    );
+    const replies = await Promise.all(commands.map((args) => shard.request(args)));
     await shard.ask(['DISCARD']);
     return replies.flatMap((reply) =>
-      reply instanceof ReplyError && reply.code === 'NOPERM'
+      reply instanceof ReplyError && /^(NOPERM|ERR unknown command)/.test(reply.message)
         ? `${shard.name} answers "${reply.message}"`
         : [],
     );
   }
 
   /** A server decodes a payload whose deadline has passed, and then discards it. */
-  async #tryRestore({ key, data }: DataRecord): Promise<string[]> {
+  async #tryRestore(record: DataRecord): Promise<string[]> {
     const { target } = this;
+    const { key, data } = record;
     const shard = target.shardOf(key);
     const name = temporaryName(key, target.clustered, 'checking');
-    const reply = await shard.request(['RESTORE', name, 1, data, 'ABSTTL'], 0);
+    // An empty payload still shows whether the user may run the command.
+    const lacksRoom = await mayEvictFor(shard, record);
+    const reply = await shard.request(['RESTORE', name, 1, lacksRoom ? '' : data, 'ABSTTL'], 0);
     if (!(reply instanceof ReplyError)) {
       if ((await shard.setting('import-mode')) === 'yes') await shard.request(['UNLINK', name], 0);
       return [];
@@ -144,7 +175,12 @@ export class TargetCheck {
     const isInconclusive = /^(OOM|BUSYKEY|NOPERM .*\b(key|database))/.test(reply.message);
     const needsProof = this.options.flush && isModuleValue(data) && target.info.kvasir_version === undefined;
     if (isInconclusive && !needsProof) return [];
-    const advice = /payload|data format/i.test(reply.message) ? '. It may be too old for their encoding' : '';
+    const isAboutPayload = /payload|data format/i.test(reply.message);
+    if (lacksRoom && isAboutPayload)
+      return needsProof
+        ? [`a trial of RESTORE could make ${shard.name} evict keys. Raise its maxmemory`]
+        : [];
+    const advice = isAboutPayload ? '. It may be too old for their encoding' : '';
     return [`a trial of RESTORE on ${shard.name} got "${reply.message}"${advice}`];
   }
 }

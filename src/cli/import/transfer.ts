@@ -8,6 +8,7 @@ import type { Progress, Report } from '../cluster/screen.js';
 import { Deployment } from './deployment.js';
 import { EvictionGuard } from './eviction-guard.js';
 import { Findings } from './findings.js';
+import { flushTarget } from './flush.js';
 import { Follower } from './follower.js';
 import { ImportMode, requireNoOtherImport } from './import-mode.js';
 import { libraryName } from './library.js';
@@ -60,15 +61,10 @@ export class Transfer {
       const following = source instanceof RdbFile ? null : await this.#attach(source, stopped);
       const writer = following ?? new Writer(target, options, false, this.#skipped);
       await target.each(requireNoOtherImport);
-      // Only loading a library shows whether the target takes it, and a flush leaves libraries alone.
-      for (const library of options.flush && !stop.aborted ? this.plan.libraries : []) {
-        this.#written = 'libraries';
-        await writer.writeLibrary(Buffer.from(library, 'latin1'));
-      }
+      if (following !== null) await this.#beginImportMode();
       if (stop.aborted) interrupted();
+      if (options.flush) await this.#flush(writer, stop);
       this.#written = 'keys';
-      const flush = options.onlyDatabaseZero ? 'FLUSHDB' : 'FLUSHALL';
-      if (options.flush) await target.each((shard) => shard.ask([flush], 0));
       this.#evictionGuards = (await target.each((shard) => EvictionGuard.of(shard))).filter(
         (guard) => guard !== null,
       );
@@ -100,6 +96,43 @@ export class Transfer {
     }
     if (this.#skipped.count > 0) report.warning(`Skipped items: ${this.#skipped.count}.`);
     report.ok('The import is complete. Clients can switch to the target now.');
+  }
+
+  /** @throws ToolError if a shard refuses it, and would therefore refuse a key */
+  async #beginImportMode(): Promise<void> {
+    const { withoutImportMode } = this.plan;
+    for (const shard of this.target.shards) {
+      if (!(await this.#importMode.begin(shard)) && withoutImportMode.length > 0)
+        throw new ToolError([`${shard.name} refuses import-mode.`, ...withoutImportMode].join('\n'));
+    }
+  }
+
+  /**
+   * Only loading a library shows whether the target takes it, and a flush leaves libraries alone. So they are copied first,
+   * unless the target has no room until the flush.
+   */
+  async #flush(writer: Writer, stop: AbortSignal): Promise<void> {
+    const { target, plan, options } = this;
+    const copyLibraries = async (): Promise<void> => {
+      for (const library of plan.libraries) await writer.writeLibrary(Buffer.from(library, 'latin1'));
+    };
+    if (plan.libraries.size > 0) this.#written = 'libraries';
+    let isFull = false;
+    try {
+      await copyLibraries();
+    } catch (error) {
+      isFull = error instanceof NodeError && error.detail.startsWith('FUNCTION failed: OOM ');
+      if (!isFull) throw error;
+    }
+    if (stop.aborted) interrupted();
+    this.#written = 'keys';
+    await flushTarget(target, options.onlyDatabaseZero ? 'FLUSHDB' : 'FLUSHALL');
+    try {
+      if (isFull) await copyLibraries();
+    } catch (error) {
+      if (!(error instanceof NodeError)) throw error;
+      writer.libraryRefusal = error;
+    }
   }
 
   /** Creates a follower for every shard and returns their writer, or says why that is impossible and returns null. */
@@ -202,7 +235,6 @@ export class Transfer {
   }
 
   async #replicate(source: Deployment, writer: Writer, stopped: Promise<unknown>): Promise<void> {
-    for (const shard of this.target.shards) await this.#importMode.begin(shard);
     if (!this.#targetWasEmpty) {
       this.report.step("Listing the target's keys");
       await Promise.race([this.#sourceAtRisk, stopped.then(interrupted), writer.listOwnKeys()]);
@@ -258,6 +290,8 @@ export class Transfer {
   }
 
   async #verify(writer: Writer): Promise<void> {
+    if (writer.libraryRefusal !== null)
+      throw new ToolError(`${writer.libraryRefusal.message}\nThe keys are copied, but not verified.`);
     const differences = new Findings((line) => this.#print('error', line));
     const advance = this.#startProgress('Verifying');
     const verifier = new Verifier(this.source, writer, this.#followers, differences, advance);

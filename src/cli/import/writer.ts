@@ -37,6 +37,8 @@ export class Writer {
   copied = 0;
   expired = 0;
   sentCommands = 0;
+  /** If set, write() leaves out the function libraries, so that this refusal does not keep the keys from a flushed target. */
+  libraryRefusal: NodeError | null = null;
   /** If set, it collects the keys that were not written because the target has them. */
   keptKeys: KeySet | null = null;
   /** The keys that the target had and the source has not overwritten. Empty until listOwnKeys(). */
@@ -79,7 +81,7 @@ export class Writer {
     for (const record of records) {
       const { kind, data } = record;
       if (kind === 'slot-import') throw new ToolError(UNFINISHED_MIGRATION);
-      if (kind === 'library') await this.writeLibrary(data);
+      if (kind === 'library' && this.libraryRefusal === null) await this.writeLibrary(data);
       else if (kind === 'index') await this.#indexes.copy(record.db, data);
       else if (kind === 'unsupported-key') this.skip(data.toString('latin1'), record);
       else if (kind === 'unsupported-data') this.skip(data.toString('latin1'));
@@ -143,7 +145,10 @@ export class Writer {
     // No check could see a conflict, so the target has to refuse it.
     const library = source.toString('latin1');
     if (!this.#uncheckedLibraries.has(library)) this.#uncheckedLibraries.set(library, copy(false));
-    await this.#uncheckedLibraries.get(library);
+    await this.#uncheckedLibraries.get(library)!.catch((error) => {
+      this.#uncheckedLibraries.delete(library);
+      throw error;
+    });
   }
 
   async #writeKey(record: DataRecord, restoreLimit: number): Promise<void> {

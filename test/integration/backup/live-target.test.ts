@@ -1,4 +1,5 @@
 /** A restore changes only what was asked. */
+import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -76,4 +77,21 @@ test('a full cache takes its own backup, unless it could evict keys of its own',
   await client.send('DEL', 'own');
   await store.restore(address, { at });
   expect(await client.send('DBSIZE')).toBeGreaterThan(1000);
+});
+
+test('--flush needs the right to rename a large value, and waits for the memory that it frees', async () => {
+  const store = new TestStore();
+  const { client } = await startServer(store.options);
+  await client.send('RPUSH', 'k', randomBytes(400_000), randomBytes(400_000));
+  const options = { at: await backedUp(client), flush: true, undo: false };
+  const target = await startServer(['--enable-debug-command', 'yes', '--proto-max-bulk-len', '1mb']);
+  await target.client.pipeline([
+    ['DEBUG', 'POPULATE', 200_000, 'old', 100],
+    ['CONFIG', 'SET', 'maxmemory', '10mb'],
+    ['ACL', 'SETUSER', 'default', '-renamenx'],
+  ]);
+  await expect(store.restore(target.address, options)).rejects.toThrow("'renamenx' command");
+  expect(await target.client.send('DBSIZE')).toBe(200_000);
+  await target.client.send('ACL', 'SETUSER', 'default', '+renamenx');
+  expect(await store.restore(target.address, options)).toContain('complete and verified');
 });

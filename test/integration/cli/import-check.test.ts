@@ -5,6 +5,12 @@ import { run, runImport, startRelay, startServer } from '../../support/moving.js
 
 const SERIES_VERSION_9 = Buffer.from('07814d20c1f9360f1009', 'hex').toString('latin1');
 
+const load = (name: string) => [
+  'FUNCTION',
+  'LOAD',
+  `#!lua name=${name}\nredis.register_function('f', function() end)`,
+];
+
 async function expectRefusal(reason: string, ...args: string[]): Promise<void> {
   for (const mode of ['--check', '--no-follow']) {
     const output = await runImport(1, mode, ...args);
@@ -38,25 +44,22 @@ test('a target that forbids RESTORE is not flushed', async () => {
 test.each([
   ['--flush', 'resetkeys ~k', 'SET other 1', "may not write keys such as 'other'"],
   ['--flush', '-rpush', 'RPUSH k', "'rpush' command"],
+  ['--flush', '-pexpireat', 'RPUSH k', "'pexpireat' command"],
   ['--replace', '-rpush', 'RPUSH k', "'rpush' command"],
+  ['--replace', '-rename', 'RPUSH k', "'rename' command"],
 ])('%s deletes nothing for a user with %s', async (option, rules, write, reason) => {
   const [source, target] = await Promise.all([startServer('Kvasir'), startServer('Kvasir')]);
   const large = write === 'RPUSH k' ? [randomBytes(400_000), randomBytes(400_000)] : [];
-  await run(source.client, [...write.split(' '), ...large]);
+  await run(source.client, [...write.split(' '), ...large], 'EXPIRE k 1000');
   await run(target.client, 'SET k old', 'CONFIG SET proto-max-bulk-len 1mb', `ACL SETUSER default ${rules}`);
   await expectRefusal(reason, option, source.address, target.address);
   expect(await run(target.client, 'GET k', 'DBSIZE')).toEqual(['old', 1]);
-  await run(target.client, 'ACL SETUSER default +rpush allkeys');
+  await run(target.client, 'ACL SETUSER default +@all allkeys');
   await runImport(0, '--no-follow', option, source.address, target.address);
 });
 
 test.each(['--no-follow', '--scan'])('a target that refuses a library is not flushed (%s)', async (mode) => {
   const [source, target] = await Promise.all([startServer('Kvasir'), startServer('Kvasir')]);
-  const load = (name: string) => [
-    'FUNCTION',
-    'LOAD',
-    `#!lua name=${name}\nredis.register_function('f', function() end)`,
-  ];
   await run(source.client, 'SET k new', load('renamed'));
   await run(target.client, 'SET k old', load('former'));
   const args = ['--flush', mode, source.address, target.address];
@@ -86,6 +89,34 @@ test("a filter above the target's limit replaces one only by replication, which 
   expect(await runImport(1, ...args)).toContain('Nothing was written');
   expect(await run(target.client, 'GET k')).toEqual(['old']);
   await run(source.client, 'ACL SETUSER default +psync');
+  await run(target.client, 'ACL SETUSER default -config|set');
+  expect(await runImport(1, '--flush', ...args)).toContain('Nothing was written');
+  expect(await run(target.client, 'GET k', 'ACL SETUSER default +@all')).toEqual(['old', 'OK']);
   await runImport(0, '--no-follow', ...args);
   expect(await run(target.client, 'TYPE k', 'DBSIZE')).toEqual(['MBbloomCF', 1]);
+});
+
+test('the check makes a full cache evict nothing', async () => {
+  const [source, target] = await Promise.all([startServer('Kvasir'), startServer('Kvasir')]);
+  await run(source.client, ['JSON.SET', 'j', '$', `"${randomBytes(2_000_000).toString('base64')}"`]);
+  await run(target.client, ...Array.from({ length: 100 }, (_, i) => ['SET', i, randomBytes(100_000)]));
+  const used = Number(/used_memory:(\d+)/.exec(`${await target.client.send('INFO', 'memory')}`)![1]);
+  await run(target.client, `CONFIG SET maxmemory ${used + 1_000_000} maxmemory-policy allkeys-lru`);
+  await runImport(0, '--check', '--flush', source.address, target.address);
+  await run(target.client, 'ACL SETUSER default -restore');
+  await expectRefusal('NOPERM', '--flush', source.address, target.address);
+  expect(await run(target.client, 'DBSIZE')).toEqual([100]);
+});
+
+test.each(['--no-follow', '--scan'])('a target above its maxmemory gets its keys (%s)', async (mode) => {
+  const [source, target] = await Promise.all([startServer('Kvasir'), startServer('Kvasir')]);
+  const overfill = ['CONFIG SET maxmemory 0', 'DEBUG POPULATE 200000 old 100', 'CONFIG SET maxmemory 10mb'];
+  const args = ['--flush', mode, source.address, target.address];
+  await run(source.client, 'SET k new', load('renamed'));
+  await run(target.client, load('former'), ...overfill);
+  expect(await runImport(1, ...args)).toMatch(/Function f already exists\nThe keys are copied/);
+  expect(await run(target.client, 'GET k', 'DBSIZE')).toEqual(['new', 1]);
+  await run(target.client, 'FUNCTION DELETE former', ...overfill);
+  await runImport(0, ...args);
+  expect(await run(target.client, 'DBSIZE', 'FCALL f 0')).toEqual([1, null]);
 });
