@@ -62,7 +62,7 @@ test('every page can be reached from the README', () => {
 });
 
 test('every source file that the design pages name exists', () => {
-  const files = ['src', 'native', 'test', 'scripts'].flatMap((folder) =>
+  const files = ['src', 'native', 'test', 'scripts', 'bench'].flatMap((folder) =>
     readdirSync(join(packageRoot, folder), { recursive: true }).map((name) => `/${folder}/${name}`),
   );
   const missing = PAGES.filter((page) => /ARCHITECTURE|internals/.test(page)).flatMap((page) =>
