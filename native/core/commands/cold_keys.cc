@@ -14,6 +14,8 @@ void prefetch_cold_values(Core& core, int db, const Command& command, std::span<
 bool can_load(const Call& call, size_t bytes) {
   if (bytes == 0 || call.execution.origin != Origin::kClient) return true;
   if (bytes > kMinWorkingMemory && bytes > spare_memory(call.core)) return false;
+  // Unlike loaded values, the copies of compressed ones end with the command.
+  if (call.core.tier == nullptr) return true;
   return used_memory() + bytes <=
          process_ceiling(call.core.settings) + call.core.executor->memory_not_counted();
 }

@@ -48,6 +48,8 @@ class KeyHistory {
 
 class DeferredKeys {
  public:
+  // As Removed::db: the entry is not delivered, but only released in its turn.
+  static constexpr int kOnlyKept = -1;
   struct Removed {
     Entry* entry;             // shared with other walks; see Snapshots::adopt()
     KeyHistory::Ptr history;  // may be nullptr

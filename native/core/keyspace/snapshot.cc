@@ -179,7 +179,8 @@ void SnapshotWalk::deliver(const DictRef& home, int db, Entry* e, const KeyHisto
 void SnapshotWalk::deliver_removed() {
   deferred_->read_ahead();
   const DeferredKeys::Removed removed = deferred_->pop_removed();
-  deliver({nullptr, removed.slot, nullptr}, removed.db, removed.entry, removed.history.get(), Cause::kScan);
+  if (removed.db != DeferredKeys::kOnlyKept)
+    deliver({nullptr, removed.slot, nullptr}, removed.db, removed.entry, removed.history.get(), Cause::kScan);
   owner_.release(removed);
 }
 
@@ -320,6 +321,10 @@ bool Snapshots::adopt(const SlotDicts& dicts, Entry* e) {
     DeferredKeys& deferred = *scan->walk->deferred_;
     deferred.push_removed({e, deferred.take_history(scan, e->key()), bytes, scan->db, scan->slot});
   }
+  return take_over(e, owners, bytes);
+}
+
+bool Snapshots::take_over(Entry* e, uint8_t owners, size_t bytes) {
   if (owners == 0) return false;
   e->set_walk_bits(owners);
   adopted_.add(bytes);
@@ -335,7 +340,7 @@ void Snapshots::release(const DeferredKeys::Removed& removed) {
   adopted_.subtract(removed.bytes);
   if (e->is_cold()) TierFile::current()->removed_bytes -= e->cold_bytes();
   // It is no more work than serializing, and the memory stops being exempt exactly when it is free.
-  if (!retain(e)) value_destroy(e);
+  if (!retain_open(e)) value_destroy(e);
 }
 
 void Snapshots::discard_deferred_key() {
@@ -361,7 +366,23 @@ void Snapshots::added(SlotDicts* dicts, int slot, const Entry& e) {
   }
 }
 
-bool Snapshots::retain(Entry* e) {
+bool Snapshots::retain(Entry* e) { return retain_open(e) || retain_behind_duplicates(e); }
+
+// A duplicate is charged only for what it does not share, so its original stays exempt from maxmemory until
+// the duplicate has gone.
+bool Snapshots::retain_behind_duplicates(Entry* e) {
+  if (value_cheap_duplicate_bytes(*e) == 0) return false;
+  const size_t bytes = value_bytes(*e, SIZE_MAX);
+  uint8_t owners = 0;
+  for (SnapshotWalk* walk : walks_) {
+    if (owners == kMost || !walk->deferred_->has_removed()) continue;
+    walk->deferred_->push_removed({e, nullptr, bytes, DeferredKeys::kOnlyKept, 0});
+    owners++;
+  }
+  return take_over(e, owners, bytes);
+}
+
+bool Snapshots::retain_open(Entry* e) {
   if (!value_walked(*e)) return false;
   RetainedSize& size = retained_.try_emplace(e->collection().data, e, &memory()).first->second.size;
   size.add(*e);
@@ -418,18 +439,28 @@ void Snapshots::enforce_ceiling() {
   }
 }
 
+void Snapshots::free_tier_region() {
+  const TierFile& tier = *TierFile::current();
+  while (!tier.has_free_region() && !discarded_.empty()) discard_deferred_key();
+  for (SnapshotWalk* walk : walks_) {
+    while (!tier.has_free_region() && walk->deferred_->has_removed()) {
+      enforce_ceiling();
+      walk->deliver_removed();
+    }
+  }
+}
+
 bool Snapshots::give_up_cold_values(size_t min_cold_bytes) {
   for (size_t cold_bytes = 0; cold_bytes < min_cold_bytes;) {
     const bool was_incomplete = measure_flushed();
-    cold_bytes = TierFile::current()->has_free_region() ? 0 : TierFile::current()->removed_bytes.load();
+    cold_bytes = 0;
     for (const auto& db : flushed_) cold_bytes += db.lock()->cold_bytes;
     if (!was_incomplete && cold_bytes < min_cold_bytes) return false;
   }
   bool any = false;
   for (SnapshotWalk* walk : walks_) {
-    if ((!walk->holds_flushed() && !walk->deferred_->has_removed()) || !walk->target_.may_fail()) continue;
+    if (!walk->holds_flushed() || !walk->target_.may_fail()) continue;
     walk->give_up(ENOSPC);
-    while (walk->deferred_->has_removed()) release(walk->deferred_->pop_removed());
     any = true;
     while (starts_with_flushed(walk->open_)) walk->close(walk->open_.begin());
     for (; starts_with_flushed(walk->scans_); walk->scans_.pop_front())
@@ -478,7 +509,8 @@ bool Snapshots::maintain_once(uint64_t until_us) {
     if (!walk->waiting()) return true;
   }
   const TierFile* const tier = TierFile::current();
-  const bool blocks_tier = tier != nullptr && tier->needs_removed_room() && memory().has_queue_room();
+  // Their values may then wait in memory, up to the ceiling.
+  const bool blocks_tier = tier != nullptr && tier->needs_removed_room();
   for (SnapshotWalk* walk : walks_) {
     if ((!over_budget && !blocks_tier) || !walk->deferred_->has_removed()) continue;
     walk->deliver_removed();

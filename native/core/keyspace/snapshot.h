@@ -166,7 +166,9 @@ class Snapshots {
   void enforce_ceiling();
   // Whether that has happened since the last call.
   bool take_reached_ceiling() { return std::exchange(reached_ceiling_, false); }
-  // If flushed and removed keys have at least so many cold bytes, gives up the walks that hold them, which
+  // Delivers removed keys until the tier's file has a free region, or none is left.
+  void free_tier_region();
+  // If flushed keys have at least so many cold bytes, gives up the walks that hold them, which
   // frees those bytes soon, and returns true.
   bool give_up_cold_values(size_t min_cold_bytes);
   // Makes memory().exempt() more exact. Returns false if it is exact already. A step can take as long as
@@ -194,6 +196,10 @@ class Snapshots {
 
   // The scan's walk treats a duplicate of the entry, which takes `bytes`, as a removed key.
   void adopt_duplicate(const DictScan& scan, const Entry& e, size_t bytes);
+  // So many walks have queued the entry as removed. Returns false if that is none.
+  bool take_over(Entry* e, uint8_t owners, size_t bytes);
+  bool retain_open(Entry* e);
+  bool retain_behind_duplicates(Entry* e);
   // A walk is done with an adopted entry.
   void release(const DeferredKeys::Removed& removed);
   // Frees one of the keys that ended walks have left.

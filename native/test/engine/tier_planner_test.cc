@@ -119,10 +119,10 @@ TEST(tags_crowd_strings_only_if_they_take_much_of_the_memory) {
   PlannedTier t;
   t.now.evicts = true;
   t.planner.note_loaded(kOnePercent);
-  for (const size_t tags : {15, 40}) {
-    t.planner.note_sample(t.now, {.movable = 50 * kOnePercent, .tags = tags * kOnePercent});
-    CHECK_EQ(t.planner.spares_tags(t.now.limit), tags == 15);
-    CHECK_EQ(t.planner.is_crowded(t.now), tags == 40);
+  for (const bool is_confirmed : {false, true}) {
+    t.planner.note_sample(t.now, {.movable = 40 * kOnePercent, .tags = 60 * kOnePercent});
+    CHECK_EQ(t.planner.spares_tags(t.now.limit), !is_confirmed);
+    CHECK_EQ(t.planner.is_crowded(t.now), is_confirmed);
   }
 }
 

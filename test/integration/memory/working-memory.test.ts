@@ -59,6 +59,8 @@ test.skipIf(!CAN_COMPRESS)('SORT fails if the plain copies of its weights do not
   const fill = "for i = 1, 3000 do server.call('SET', 'w' .. i, ARGV[1]) server.call('RPUSH', 'ids', i) end";
   await client.send('EVAL', fill, 0, 'x'.repeat(60_000));
   expect(await client.send('SORT', 'ids', 'BY', 'w*', 'ALPHA', 'LIMIT', 0, 1)).toMatchObject(OOM);
+  await client.send('SETRANGE', 'large', 60 * MB, 'x');
+  expect(await client.send('SORT', 'ids', 'LIMIT', 0, 1, 'GET', 'w*')).toHaveLength(1);
 });
 
 test('long reads whose clients have given up do not hold their replies all at once', async () => {

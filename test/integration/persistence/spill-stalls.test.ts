@@ -209,3 +209,17 @@ test.each([
   await client.send('DEBUG', 'RELOAD', 'NOSAVE');
   expect(await client.send('DEBUG', 'DIGEST')).toBe(digest);
 });
+
+test('series that get a sample and are then deleted make room during a stalled save', async () => {
+  const { server, client, figure } = await startFilled();
+  await client.send(...eachKey(SERIES));
+  const digest = await client.send('DEBUG', 'DIGEST');
+  await client.send('CONFIG', 'SET', 'maxmemory', (await figure('used_memory')) + MB);
+  const stall = server.disk.hold('write');
+  await client.pipeline([['BGSAVE'], eachKey("server.call('TS.ADD', k, 9999, 1) server.call('DEL', k)")]);
+  for (let i = 0; i < 300; i++) expect(await client.send('SET', `new${i}`, 'x'.repeat(10_000))).toBe('OK');
+  stall.end();
+  await expect.poll(() => figure('rdb_bgsave_in_progress')).toBe(0);
+  await client.send('DEBUG', 'RELOAD', 'NOSAVE');
+  expect(await client.send('DEBUG', 'DIGEST')).toBe(digest);
+});

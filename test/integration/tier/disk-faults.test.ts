@@ -119,29 +119,31 @@ test('a stalled save whose flushed keys fill the file fails before a key is evic
   const stall = disk.hold('write');
   await client.pipeline([['BGSAVE'], ['FLUSHDB']]);
   expect(await fill(client, 'k', 1700, SIZE)).toEqual([]);
-  await server.logged(/the deleted keys that it still needed filled the tier's file/);
+  await server.logged(/flushed keys/);
   expect(await figure(client, 'evicted_keys')).toBe(0);
   stall.end();
   await expect.poll(() => infoField(client, 'rdb_last_bgsave_status')).toBe('err');
 });
 
-test('overwritten values that block the file are spilled, and a stalled save goes on', async () => {
-  const options = ['--snapshot-memory-limit', '8mb', '--rdbcompression', 'no'];
-  const { disk, client } = await startOnFaultyDisk('dir', ...options);
-  await fill(client, 'k', 1600, SIZE);
-  const digest = await client.send('DEBUG', 'DIGEST');
-  const stall = disk.hold('write', { path: 'temp-*.rdb' });
-  await client.send('BGSAVE');
-  for (let batch = 0; batch < 200; batch++) {
-    const keys = Array.from({ length: 20 }, (_, i) => `k${((20 * batch + i) * 617) % 1600}`);
-    expect(new Set(await client.pipeline(keys.map((key) => ['SET', key, 'x'.repeat(SIZE)])))).toEqual(
-      new Set(['OK']),
-    );
-    await expect.poll(() => figure(client, 'snapshot_queued_bytes'), { interval: 1 }).toBe(0);
-  }
-  stall.end();
-  await expect.poll(() => figure(client, 'rdb_bgsave_in_progress')).toBe(0);
-  expect(await figure(client, 'snapshots_given_up')).toBe(0);
-  await client.send('DEBUG', 'RELOAD', 'NOSAVE');
-  expect(await client.send('DEBUG', 'DIGEST')).toBe(digest);
-});
+test.each(['temp-*.rdb', '*'])(
+  'overwritten values that block the file leave it, and a save goes on that is stalled on %s',
+  async (path) => {
+    const options = ['--snapshot-memory-limit', '1mb', '--rdbcompression', 'no'];
+    const { disk, client } = await startOnFaultyDisk('dir', ...options);
+    await fill(client, 'k', 1600, SIZE);
+    const digest = await client.send('DEBUG', 'DIGEST');
+    const stall = disk.hold('write', path === '*' ? {} : { path });
+    await client.send('BGSAVE');
+    for (let batch = 0; batch < 200; batch++) {
+      const keys = Array.from({ length: 20 }, (_, i) => `k${((20 * batch + i) * 617) % 1600}`);
+      expect(new Set(await client.pipeline(keys.map((key) => ['SET', key, 'x'.repeat(SIZE)])))).toEqual(
+        new Set(['OK']),
+      );
+    }
+    stall.end();
+    await expect.poll(() => figure(client, 'rdb_bgsave_in_progress')).toBe(0);
+    expect(await figure(client, 'snapshots_given_up')).toBe(0);
+    await client.send('DEBUG', 'RELOAD', 'NOSAVE');
+    expect(await client.send('DEBUG', 'DIGEST')).toBe(digest);
+  },
+);

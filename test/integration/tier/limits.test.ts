@@ -186,6 +186,7 @@ test('the tags of cold pages stay while other resident keys are evicted', async 
   await fill(client, 'k', 600, SIZE);
   const tags = Array.from({ length: 600 }, (_, i) => `tag${i}`);
   await client.pipeline(tags.map((tag, i) => ['SADD', tag, `k${i}`]));
+  await client.send('SADD', 'tag0', ...Array.from({ length: 1500 }, (_, i) => `k${i}`));
   await fill(client, 'short', 60_000, 200);
   expect(await figure(client, 'evicted_keys')).toBeGreaterThan(10_000);
   expect(await client.send('EXISTS', ...tags)).toBe(600);

@@ -21,8 +21,8 @@ constexpr uint64_t kTierSliceUs = 250, kMaxTierSliceUs = 10'000;
 constexpr uint64_t kCronSliceUs = 2000;
 // Of maxmemory.
 constexpr size_t kDisplacedPerSamplePercent = 6;
-// Deleted keys that take less of a full file are not worth a snapshot.
-constexpr size_t kDeletedPercent = 6;
+// Flushed keys that take less of a full file are not worth a snapshot.
+constexpr size_t kFlushedPercent = 6;
 // The rest of the resident strings is taken to be in use.
 constexpr size_t kRoomPercent = 75;
 constexpr int64_t kTierWarningSeconds = 60;
@@ -87,8 +87,14 @@ Tier::State Tier::make_room() {
     now = report();
   }
   if (planner_.state(now) == State::kOk) return State::kOk;
+  // Snapshots are delivering the deleted values that block the file.
+  if (state() == State::kFull && !file_.has_free_region() && file_.removed_bytes > 0) {
+    if (!is_urgent) return State::kOk;
+    core_.keyspace.snapshots().free_tier_region();
+    if (planner_.state(report()) == State::kOk) return State::kOk;
+  }
   if (state() == State::kFull &&
-      core_.keyspace.snapshots().give_up_cold_values(file_.capacity() / 100 * kDeletedPercent)) {
+      core_.keyspace.snapshots().give_up_cold_values(file_.capacity() / 100 * kFlushedPercent)) {
     has_failed_snapshot_ = true;
     if (planner_.state(report()) == State::kOk) return State::kOk;
   }
@@ -183,7 +189,7 @@ void Tier::cron() {
   if (std::exchange(has_failed_snapshot_, false))
     core_.log(
         LogLevel::kWarning,
-        "A snapshot was given up, because the deleted keys that it still needed filled the tier's file.");
+        "A snapshot was given up, because the flushed keys that it still needed filled the tier's file.");
   const TierPlanner::Reading now = report();
   // An idle cache has nothing new to find.
   const bool has_changed =

@@ -76,7 +76,11 @@ void TierPlanner::end_lap(const Reading& now, const SweepLap& lap) {
 }
 
 void TierPlanner::note_sample(const Reading& now, const MemoryShares& shares) {
+  // One large tag in a sample stands for many, and must not cost the others their protection.
+  constexpr size_t kSamplesOfTags = 4;
+  const size_t tags = ((kSamplesOfTags - 1) * shares_.tags + shares.tags) / kSamplesOfTags;
   shares_ = shares;
+  shares_.tags = tags;
   if (are_strings_scarce() && shares.movable > 2 * percent_of_limit(now, kScarcePercent))
     supply_ = Supply::kPlentiful;
   observe(now);

@@ -21,7 +21,10 @@ constexpr size_t kMinSampledStrings = 16;
 bool may_be_tag(const Entry& e) {
   // Larger ones can fill the memory without appearing in a sample.
   constexpr size_t kMaxTagBytes = 64 * 1024;
-  return (e.type() == Type::kSet || e.type() == Type::kZset) && value_rough_bytes(e) <= kMaxTagBytes;
+  constexpr size_t kMinMemberBytes = 8, kMeasuredMembers = 4;
+  return (e.type() == Type::kSet || e.type() == Type::kZset) &&
+         value_free_effort(e) <= kMaxTagBytes / kMinMemberBytes &&
+         value_bytes(e, kMeasuredMembers) <= kMaxTagBytes;
 }
 
 uint32_t TierSweep::idleness(const Entry& e) const {
