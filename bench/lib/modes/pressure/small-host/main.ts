@@ -46,20 +46,18 @@ async function onSmallHost(root: string, work: () => Promise<void>): Promise<voi
   const folder = mkdtempSync(join(tmpdir(), 'kvasir-bench-'));
   const library = join(folder, 'small-host.so');
   const sources = ['fake-cgroup.c', 'slow-disk.c'].map((name) => join(root, 'test/support', name));
-  const outer = process.env;
+  const variables = { LD_PRELOAD: library, FAKE_CGROUP: folder, SLOW_DISK_MB_PER_S: `${HOST.diskMbPerS}` };
+  const outer = { ...process.env };
   try {
     execFileSync('cc', ['-shared', '-fPIC', ...sources, '-o', library]);
     writeFileSync(join(folder, 'cgroup'), '0::/\n');
     writeFileSync(join(folder, 'memory.max'), `${HOST.ramMb * 2 ** 20}\n`);
-    process.env = {
-      ...outer,
-      LD_PRELOAD: library,
-      FAKE_CGROUP: folder,
-      SLOW_DISK_MB_PER_S: `${HOST.diskMbPerS}`,
-    };
+    // Node 24 would not pass a replaced process.env on to its children.
+    Object.assign(process.env, variables);
     await work();
   } finally {
-    process.env = outer;
+    for (const name of Object.keys(variables)) delete process.env[name];
+    Object.assign(process.env, outer);
     rmSync(folder, { recursive: true });
   }
 }
