@@ -16,6 +16,7 @@
 #include "keyspace/expire_cycle.h"
 #include "keyspace/key_helpers.h"
 #include "persist/rdb/rdb_object.h"
+#include "types/time_series/series.h"
 
 namespace kvasir {
 namespace {
@@ -93,6 +94,20 @@ struct Bench : CommandBench {
   ExpireCycle cycle;
   DictUpkeep upkeep;
 };
+
+TEST(a_slice_can_end_after_any_value_that_cannot_be_opened) {
+  Bench b;
+  for (int i = 0; i < 200; i++) {
+    const std::string name = std::to_string(i);
+    KeyWriter key(b.ks(), b.ks().db(0), b.ks().ref(name), Lookup::kRaw);
+    key.set(Entry::make_collection(name, ts::kSeries, {Encoding::kRaw, new ts::Series}, kNoExpiry));
+    key.changed_uncounted();
+  }
+  Watched walk(b.ks());
+  size_t slices = 1;
+  while (walk.step()) slices++;
+  CHECK(slices >= 200);
+}
 
 TEST(commands_that_count_as_reads_notify_snapshots) {
   for (const char* command :

@@ -31,11 +31,20 @@ bool is_due(const DictScan& scan, const Entry& e) {
   return ((e.walk_bits() ^ scan.dicts->walk_bits) & (1U << scan.bit)) != 0;
 }
 
+void flip_walk_bit(const DictScan& scan, Entry* e) {
+  e->set_walk_bits(static_cast<uint8_t>(e->walk_bits() ^ (1U << scan.bit)));
+}
+
 // If the scan has yet to deliver the entry, marks the entry as delivered and returns true.
 bool claim_entry(const DictScan& scan, Entry* e) {
   if (!is_due(scan, *e)) return false;
-  e->set_walk_bits(static_cast<uint8_t>(e->walk_bits() ^ (1U << scan.bit)));
+  flip_walk_bit(scan, e);
   return true;
+}
+
+// However large it is, so that one key can take a whole slice.
+bool is_delivered_whole(const Entry& e) {
+  return e.type() != Type::kString && value_ops(e.type())->open_walk == nullptr;
 }
 
 bool is_cheap_to_copy(const Entry& e) {
@@ -51,11 +60,19 @@ bool scan_dict(DictScan& scan, uint64_t until_us, const Visit& visit, const Paus
   std::vector<Entry*> chain;
   const bool may_be_slow = MemoryAccount::current().has_slow_strings();
   for (unsigned n = 1;; n++) {
+    const uint64_t chain_cursor = scan.cursor;
     // The cache misses of a chain's values overlap if all are prefetched before the first is copied.
     scan.cursor = ahead.step([&](Entry* e) {
       if (claim_entry(scan, e)) prefetch_string(*chain.emplace_back(e));
     });
-    for (Entry* e : chain) visit(e);
+    for (size_t i = 0; i < chain.size(); i++) {
+      visit(chain[i]);
+      if (!is_delivered_whole(*chain[i]) || mono_us() < until_us) continue;
+      // The next slice meets the rest of the chain again.
+      while (++i < chain.size()) flip_walk_bit(scan, chain[i]);
+      scan.cursor = chain_cursor;
+      return false;
+    }
     chain.clear();
     if (scan.cursor == 0) break;
     if (pause() || ((may_be_slow || n % kChainsPerClockCheck == 0) && mono_us() >= until_us)) return false;
