@@ -148,10 +148,12 @@ test.each([
 });
 
 test('flushed keys that a save still needs count towards the ceiling', async () => {
-  const { server, client, figure } = await startFilled(NO_SPARE_MEMORY);
+  const { server, client, figure } = await startFilled(2000 * MB);
   server.disk.hold('write');
   await client.pipeline([['BGSAVE'], ['FLUSHDB']]);
   await expect.poll(() => figure('mem_not_counted_for_evict')).toBeGreaterThan(15 * MB);
+  // Only now, because serializing the flushed keys can already reach a ceiling.
+  writeFileSync(join(server.env.FAKE_CGROUP, 'memory.stat'), `anon ${1990 * MB}\nfile 0\n`);
   await client.pipeline(OVERWRITES);
   await server.process.logged(/A snapshot was given up/);
   await expect.poll(() => figure('used_memory')).toBeLessThan(30 * MB);
