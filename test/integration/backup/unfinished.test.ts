@@ -100,7 +100,11 @@ test('a failed --replace keeps the old value, and any later run removes the temp
 });
 
 test.each([
-  ['lacks RENAME', ['--proto-max-bulk-len', '1mb', '--rename-command', 'RENAME', 'other'], 'RENAME has not'],
+  [
+    'lacks RENAME',
+    ['--proto-max-bulk-len', '1mb', '--rename-command', 'RENAME', 'other'],
+    "unknown command 'RENAME'",
+  ],
   ['closes the connection', ['--maxmemory-clients', '1800kb'], 'The restore is incomplete'],
 ])('--replace fails and keeps the old value if the target %s', async (_, options, error) => {
   const { store, client, address } = await start('--rdbcompression', 'no', ...options);

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { BUILD, KVASIR_VERSION } from '../../../src/base/version.js';
 import { FIELD_METRICS } from '../../../src/http/metrics/fields.js';
+import { CAN_COMPRESS } from '../../support/compression.js';
 import { findOnPath, httpClient, startHttpServer } from '../../support/http.js';
 import { freePort } from '../../support/kvasir.js';
 
@@ -44,14 +45,14 @@ test('metrics have the values of the server', async () => {
 });
 
 test('every field of the metric table is exported, except the constant ones', async () => {
-  const { server, get } = await startHttpServer();
+  const { server, get } = await startHttpServer(CAN_COMPRESS ? { 'value-compression': 'yes' } : {});
   await server.call('CONFIG', 'SET', 'appendonly', 'yes');
   const asPrimary = await samples(get);
   await server.call('REPLICAOF', '127.0.0.1', (await startHttpServer()).server.address!.port);
   const found = { ...asPrimary, ...(await samples(get)) };
   expect(
     FIELD_METRICS.map(({ name }) => name)
-      .filter((name) => !(name in found))
+      .filter((name) => !(name in found) && (CAN_COMPRESS || !name.startsWith('kvasir_compress')))
       .sort(),
   ).toEqual([
     'redis_allocator_muzzy_bytes',

@@ -133,12 +133,13 @@ Page take_page(Cursors& cursors, Cursors::iterator it) {
 }
 
 // Cursors count in used_memory, so what they hold beyond the free memory evicts keys or refuses writes. A
-// cache is always full, and gives them a small share. `held` is allocated already.
-size_t room_for_cursors(const Core& core, size_t held) {
+// cache is always full, and gives them a small share. `held` is allocated already. Its part `newest` may
+// still be exempt, as the working memory of this query.
+size_t room_for_cursors(const Core& core, size_t held, size_t newest) {
   constexpr size_t kShareOfFullServer = 16;
   const auto maxmemory = static_cast<size_t>(core.settings.maxmemory);
   if (maxmemory == 0) return Work::room();
-  const size_t ceiling = maxmemory + core.executor->memory_not_counted() + held;
+  const size_t ceiling = maxmemory + (std::max(core.executor->memory_not_counted(), newest) - newest) + held;
   const size_t unused = ceiling - std::min(ceiling, used_memory());
   return std::min(Work::room(), std::max({unused, maxmemory / kShareOfFullServer, kMinQueryMemory}));
 }
@@ -151,7 +152,7 @@ Page open_cursor(Core& core, Cursor cursor) {
       fail("Too many cursors allocated for index");
     size_t held = cursor.table->arena.bytes();
     for (const auto& [id, other] : cursors) held += other.table->arena.bytes();
-    if (const size_t room = room_for_cursors(core, held); held > room)
+    if (const size_t room = room_for_cursors(core, held, cursor.table->arena.bytes()); held > room)
       fail("Open cursors would hold more than " + std::to_string(room >> 20) + " MB of memory");
   }
   int64_t id = 0;
