@@ -2,6 +2,8 @@
 
 #include <iterator>
 
+#include "base/check.h"
+
 namespace kvasir {
 
 BusHost::BusHost(const EpollPoller* server, napi_async_context context, const Napi::Buffer<char>& input,
@@ -20,19 +22,23 @@ void BusHost::turn() {
   if (napi_open_callback_scope(env, env.Undefined(), context_, &scope) != napi_ok) return;
   network_.run();
   // Promise reactions run now, and may destroy this object.
-  napi_close_callback_scope(env, scope);
+  const napi_status closed = napi_close_callback_scope(env, scope);
+  CHECK(closed != napi_callback_scope_mismatch);
 }
 
 void BusHost::on_bus_event(BusEvent event, BusNetwork::Id id, int64_t value) {
   const Napi::Env env = on_event_.Env();
   napi_value args[3];
-  napi_create_int32(env, static_cast<int32_t>(event), &args[0]);
-  napi_create_int64(env, id, &args[1]);
-  napi_create_int64(env, value, &args[2]);
+  const bool has_args = napi_create_int32(env, static_cast<int32_t>(event), &args[0]) == napi_ok &&
+                        napi_create_int64(env, id, &args[1]) == napi_ok &&
+                        napi_create_int64(env, value, &args[2]) == napi_ok;
+  CHECK(has_args);
   napi_value ignored = nullptr;
   // The callback catches its own errors, so a failure means that the thread is being terminated.
-  if (napi_call_function(env, env.Undefined(), on_event_.Value(), std::size(args), args, &ignored) != napi_ok)
-    napi_get_and_clear_last_exception(env, &ignored);
+  if (napi_call_function(env, env.Undefined(), on_event_.Value(), std::size(args), args, &ignored) == napi_ok)
+    return;
+  const napi_status cleared = napi_get_and_clear_last_exception(env, &ignored);
+  CHECK(cleared == napi_ok);
 }
 
 }  // namespace kvasir
