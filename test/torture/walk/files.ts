@@ -1,7 +1,7 @@
 /** Loads a node's RDB file and its AOF separately into another server, and checks the resulting states. */
 import { createHash } from 'node:crypto';
-import { cpSync, existsSync, readFileSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { cpSync, existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import type { State } from '../state.js';
 import { cutAofAtFirstGap } from './gaps.js';
 import { type Entry, includes, readWriterState } from './history.js';
@@ -47,6 +47,14 @@ async function load(walk: Walk, image: Image, kind: keyof typeof FILES): Promise
   return walk.locate(what, state, image.promised[kind]);
 }
 
+/** Valkey refuses such an AOF. */
+function hasZeroTail({ directory }: Image): boolean {
+  const folder = dirname(join(directory, FILES.AOF));
+  return readdirSync(folder).some(
+    (name) => name.endsWith('.aof') && readFileSync(join(folder, name)).at(-1) === 0,
+  );
+}
+
 /**
  * Starts a server on the image and reads its state. This is slower than loading with DEBUG, but DEBUG rejects
  * an AOF with an incomplete tail, which a start truncates.
@@ -57,7 +65,11 @@ async function readAfterStart(
   kind: keyof typeof FILES,
   what: string,
 ): Promise<State> {
-  const server = await walk.launchLoader({ dir: image.directory, appendonly: kind === 'AOF' ? 'yes' : 'no' });
+  const parameters = { dir: image.directory, appendonly: kind === 'AOF' ? 'yes' : 'no' };
+  const server = await walk.launchLoader(
+    parameters,
+    walk.plan.moduleTypes || (kind === 'AOF' && hasZeroTail(image)),
+  );
   if (!(await server.ready())) throw new Finding(`${what} does not load: ${server.lastWarnings}`);
   const state = await readWriterState(server);
   await server.kill();

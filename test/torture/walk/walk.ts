@@ -219,8 +219,8 @@ export class Walk {
    * Starts a server for loading files. It is Valkey if possible, because Valkey shares no code with the
    * server that wrote them. Restarts test Kvasir's own loader.
    */
-  launchLoader(parameters: Parameters): Promise<ServerProcess> {
-    return this.#launchHelper('loader', this.plan.moduleTypes ? undefined : this.settings.valkey, parameters);
+  launchLoader(parameters: Parameters, needsKvasir = this.plan.moduleTypes): Promise<ServerProcess> {
+    return this.#launchHelper('loader', needsKvasir ? undefined : this.settings.valkey, parameters);
   }
 
   /** Returns the shared server that loads the copied files of nodes (files.ts), one copy after another. */
