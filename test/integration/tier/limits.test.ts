@@ -157,6 +157,30 @@ test.each(['lru', 'lfu', 'adaptive'])(
   },
 );
 
+test('with allkeys-adaptive, hashes outlast large strings that are read more recently, but less per byte', async () => {
+  const { client } = await startTiered(['--maxmemory-policy', 'allkeys-adaptive']);
+  const [pages, hashes] = [1000, 3000];
+  await fill(client, 'k', pages, SIZE);
+  let state = 1;
+  const below = (count: number) => {
+    state = (state * 48271) % 2147483647;
+    return state % count;
+  };
+  const refillsOf = async (batches: number) => {
+    let refills = 0;
+    for (let i = 0; i < batches; i++) {
+      const replies = await client.pipeline([
+        ...Array.from({ length: 10 }, () => ['HSETNX', `user${below(hashes)}`, 'profile', 'p'.repeat(600)]),
+        ...Array.from({ length: 10 }, () => ['GETRANGE', `k${below(pages)}`, 0, 0]),
+      ]);
+      refills += replies.filter((reply) => reply === 1).length;
+    }
+    return refills;
+  };
+  await refillsOf(2000);
+  expect(await refillsOf(500)).toBeLessThan(250);
+});
+
 test('strings that are only stored displace no other key', async () => {
   const { client } = await startTiered(['--maxmemory-policy', 'allkeys-lru']);
   await fill(client, 'short', 10_000, 200);

@@ -179,4 +179,11 @@ uint64_t AdaptivePolicy::score(const Entry& e) const {
   return uint64_t{~std::bit_cast<uint32_t>(worth)} << kTickBits | age;
 }
 
+uint64_t AdaptivePolicy::at_half_worth(uint64_t score) {
+  constexpr unsigned kMantissaBits = 23;
+  const bool is_age = score <= kTickMask;
+  const uint64_t step = is_age ? score + 1 : uint64_t{1} << (kTickBits + kMantissaBits);
+  return score + std::min(step, UINT64_MAX - score);
+}
+
 }  // namespace kvasir

@@ -48,6 +48,8 @@ class AdaptivePolicy {
   [[nodiscard]] uint32_t age_of(const Entry& e) const { return (now_ - e.lru()) & kTickMask; }
   // The highest is evicted first.
   [[nodiscard]] uint64_t score(const Entry& e) const;
+  // The score of a key that is worth half as much.
+  [[nodiscard]] static uint64_t at_half_worth(uint64_t score);
 
  private:
   // An entry's access bits have its class above the tick of its last access.

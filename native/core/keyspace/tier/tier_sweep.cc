@@ -27,8 +27,8 @@ bool may_be_tag(const Entry& e) {
          value_bytes(e, kMeasuredMembers) <= kMaxTagBytes;
 }
 
-uint32_t TierSweep::idleness(const Entry& e) const {
-  if (ks_.adaptive != nullptr) return ks_.adaptive->age_of(e);
+uint64_t TierSweep::idleness(const Entry& e) const {
+  if (ks_.adaptive != nullptr) return ks_.adaptive->score(e);
   return ks_.access_data == AccessData::kFrequency ? 255 - ks_.lfu_frequency(e) : ks_.idle_seconds(e);
 }
 
@@ -39,18 +39,19 @@ bool TierSweep::can_move(const Entry& e) const {
 }
 
 bool TierSweep::is_idle(const Entry& e) {
-  const uint32_t idle = idleness(e);
+  const uint64_t idle = idleness(e);
   return is_forced || idle > threshold_ || (idle == threshold_ && rng_.below(100) < tie_percent_);
 }
 
 // A lost key costs more than a disk read, and cold keys take memory that it would have without a tier.
 bool TierSweep::is_idler_than_strings(const Entry& e) const {
+  if (ks_.adaptive != nullptr) return idleness(e) > AdaptivePolicy::at_half_worth(threshold_);
   return idleness(e) > (ks_.access_data == AccessData::kFrequency ? threshold_ + 1 : 2 * threshold_ + 1);
 }
 
 MemoryShares TierSweep::sample(KeyIndex evictable) {
   const KeySample sample = sample_keys(ks_, SlotMask().set());
-  std::map<uint32_t, size_t, std::greater<>> bytes_by_idleness;
+  std::map<uint64_t, size_t, std::greater<>> bytes_by_idleness;
   MemoryShares shares;
   size_t strings = 0;
   for (const Entry* e : sample.entries) {
@@ -119,7 +120,7 @@ TierSweep::Step TierSweep::step(size_t wanted, bool takes_any) {
         clean(e);
       } else if (can_move(*e)) {
         lap_.met_bytes += e->string_size();
-        met_[met_count_++ % met_.size()] = {idleness(*e), static_cast<uint32_t>(e->string_size())};
+        met_[met_count_++ % met_.size()] = {idleness(*e), e->string_size()};
         if (wanted != 0 && (takes_any || is_idle(*e))) step.moved_bytes += move(*dicts, e);
       }
     }

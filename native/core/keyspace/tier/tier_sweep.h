@@ -44,7 +44,8 @@ class TierSweep {
   bool is_forced = false;
 
  private:
-  [[nodiscard]] uint32_t idleness(const Entry& e) const;
+  // Under an adaptive policy this is its score, so that memory holds the keys that it would without a tier.
+  [[nodiscard]] uint64_t idleness(const Entry& e) const;
   [[nodiscard]] bool can_move(const Entry& e) const;
   bool is_idle(const Entry& e);
   // Returns the bytes moved.
@@ -62,12 +63,13 @@ class TierSweep {
   SweepLap lap_;
   // The strings that were met last. They stand in for those that are too rare for a sample.
   struct MetString {
-    uint32_t idleness = 0, bytes = 0;
+    uint64_t idleness = 0;
+    size_t bytes = 0;
   };
   std::array<MetString, 128> met_{};
   size_t met_count_ = 0;
   // A string moves above this idleness, and at it with the given chance.
-  uint32_t threshold_ = 0;
+  uint64_t threshold_ = 0;
   size_t tie_percent_ = 0;
   std::vector<Entry*> chain_;
 };
