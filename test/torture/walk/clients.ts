@@ -400,7 +400,6 @@ async function resumeWithBusyScript(session: Session): Promise<void> {
     await session.connect(),
     await session.connect(),
   ];
-  session.walk.mayRefuseWrites = true;
   const wait = ['BLPOP', key, 1];
   const [, [job, echo]] = await Promise.all([
     scripter.pipeline([wait, ['EVAL_RO', spin('0.05'), 0]]),
@@ -427,7 +426,9 @@ export const CLIENT_ACTIONS: readonly Action[] = [
   clientAction('long commands', 'primary', overlapLongCommands),
   clientAction('compare and set', 'primary', compareAndSet),
   clientAction('short deadlines', 'primary', useShortDeadlines),
-  clientAction('resume with a busy script', 'primary', resumeWithBusyScript),
+  clientAction('resume with a busy script', 'primary', (session) =>
+    session.walk.withBusyScript(resumeWithBusyScript(session)),
+  ),
   {
     name: 'busy script that writes',
     target: 'primary',

@@ -66,6 +66,7 @@ export class Walk {
   #fail!: (error: unknown) => void;
   #templates!: Templates;
   readonly #tasks = new Set<Promise<void>>();
+  readonly #scripts = new Set<Promise<unknown>>();
   readonly #undo = new Set<() => void>();
   readonly #processes: ServerProcess[] = [];
   readonly #closing = new AbortController();
@@ -160,6 +161,13 @@ export class Walk {
       )
       .finally(() => this.#tasks.delete(tracked));
     this.#tasks.add(tracked);
+  }
+
+  /** Marks a task during which the server may answer BUSY, so that nothing reads the data set meanwhile. */
+  withBusyScript<T>(task: Promise<T>): Promise<T> {
+    this.mayRefuseWrites = true;
+    this.#scripts.add(task);
+    return task.finally(() => this.#scripts.delete(task));
   }
 
   async backgroundTasksEnded(): Promise<void> {
@@ -283,6 +291,7 @@ export class Walk {
     const { primary, writer } = this;
     await writer.pause();
     writer.disconnect();
+    await Promise.allSettled(this.#scripts);
     try {
       const what = `${primary.name} ${when}`;
       // Reading all values at once can exceed an output buffer limit that the walk has set.
