@@ -335,6 +335,8 @@ void EpollHub::run_owned() {
   bool after_js = true;
   while (!pollers_.empty()) {
     const bool due = uv_backend_timeout(loop_) == 0;
+    // A bus message takes full effect in an immediate, which must precede the reactor's next turn.
+    if (due && !after_js) break;
     const int n = wait(due ? 0 : timeout_ms(uv_backend_timeout(loop_)));
     uv_update_time(loop_);
     const bool node = dispatch(n);

@@ -15,7 +15,7 @@ type Command = readonly RespArgument[];
 
 /** Errors that mean that the command has not run. Any other error is a `Finding`. */
 const REFUSAL =
-  /^(MOVED|REDIRECT|CLUSTERDOWN|TRYAGAIN|LOADING|BUSY|NOREPLICAS|READONLY|MASTERDOWN|UNBLOCKED|EXECABORT)\b/;
+  /^(MOVED|REDIRECT|CLUSTERDOWN|TRYAGAIN|LOADING|BUSY|NOREPLICAS|MASTERDOWN|UNBLOCKED|EXECABORT)\b/;
 const TRANSFER_SCRIPT =
   "redis.call('DECRBY', KEYS[1], ARGV[1]) redis.call('INCRBY', KEYS[2], ARGV[1]) " +
   "return redis.call('RPUSH', KEYS[3], ARGV[2])";
@@ -76,6 +76,8 @@ class Client {
     const servers = this.#route === 'failover-port' ? this.cluster.hosts : [node];
     const isRefusal = ({ message }: RespError) =>
       REFUSAL.test(message) ||
+      // Under gossip, a replica redirects writes from the moment of its demotion.
+      (this.cluster.settings.mode !== 'default' && message.startsWith('READONLY')) ||
       (servers.some(({ hasHadFullDisk }) => hasHadFullDisk) && message.startsWith('MISCONF'));
     if (!(reply instanceof RespError) || !errors.every(isRefusal))
       throw new Finding(`${node.name}: ${JSON.stringify(commands)} got ${JSON.stringify(replies)}`);
