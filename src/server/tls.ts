@@ -212,7 +212,7 @@ export class Tls {
 
   /**
    * Reads the files, and returns a function that gives the current options. That function notices changes in
-   * the CA folder without a reload, as OpenSSL does in the core.
+   * the CA folder without a reload. OpenSSL in the core notices only added certificates.
    */
   #readPeer(): () => PeerTls {
     const { server, client, caFile, caDirectory, protocols, ciphers, ciphersuites, preferServerCiphers } =
