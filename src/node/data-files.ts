@@ -18,8 +18,9 @@ import {
   isComplete,
   OTHER_SHARD,
   runningDurability,
-  stoppedWithoutAof,
   USED_STANDALONE,
+  vouchesForAof,
+  whenIncomplete,
 } from './durability.js';
 
 /** What the load at start-up has found. */
@@ -152,9 +153,9 @@ export class DataFiles {
     const intact = complete && found;
     const least = Number(config.bool('durable-replication') && !isControlled() && found);
     if (intact) this.#leastOffset = least;
-    // An AOF without keys may have the last deletions. Or an earlier start has created it, which left no record.
-    const wasEmptied = this.#durability !== null && !config.bool('durable-replication');
-    const isFromAof = aof.foundAtStart && (found || wasEmptied) && !stoppedWithoutAof(this.#durability);
+    // An AOF without keys may have the last deletions.
+    const counts = found || !config.bool('durable-replication');
+    const isFromAof = aof.foundAtStart && counts && vouchesForAof(this.#durability);
     return { outdatedAt: complete ? null : Math.max(least, this.#loadedOffset), intact, isFromAof };
   }
 
@@ -253,6 +254,8 @@ export class DataFiles {
     this.#isShutDown = true;
     if (this.#trusted) this.#durability = cleanShutdown(config, false);
     else if (this.#durability !== OTHER_SHARD)
-      this.#durability = this.hasEveryWrite ? cleanShutdown(config, native.cluster.hasKeys()) : null;
+      this.#durability = this.hasEveryWrite
+        ? cleanShutdown(config, native.cluster.hasKeys())
+        : whenIncomplete(this.#durability);
   }
 }

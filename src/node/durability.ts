@@ -10,6 +10,8 @@ export const OTHER_SHARD = 'other-shard';
 export const USED_STANDALONE = 'used-standalone';
 /** The AOF survives a power loss. */
 const AOF_SYNCED = 'aof-synced';
+/** The AOF was in use, but may lack its last seconds. */
+const AOF_RECENT = 'aof-recent';
 
 let knownBootId: string | undefined;
 
@@ -34,14 +36,12 @@ export function retentionOf(config: Config): Retention {
   return boot === null ? NO_RETENTION : { kind: 'written', boot };
 }
 
-/** The `durability` value to record while the server runs. Null: a crash loses writes. */
+/** The `durability` value to record while the server runs. Null: it writes no AOF. */
 export function runningDurability(config: Config): string | null {
   const retention = retentionOf(config);
-  return retention.kind === 'synced'
-    ? AOF_SYNCED
-    : retention.kind === 'written'
-      ? aofWritten(retention.boot)
-      : null;
+  if (retention.kind === 'synced') return AOF_SYNCED;
+  if (retention.kind === 'written') return aofWritten(retention.boot);
+  return config.bool('appendonly') ? AOF_RECENT : null;
 }
 
 /**
@@ -52,9 +52,14 @@ export function cleanShutdown(config: Config, hasKeys: boolean): string {
   return `clean-shutdown${config.bool('appendonly') ? '-aof' : ''}${hasKeys ? '' : '-empty'}`;
 }
 
-/** Whether the last process shut down with `appendonly no`. An AOF that it has left may have any age. */
-export function stoppedWithoutAof(recorded: string | null): boolean {
-  return recorded === 'clean-shutdown' || recorded === 'clean-shutdown-empty';
+/** Whether the last process wrote the AOF until its end. Any other AOF may have any age. */
+export function vouchesForAof(recorded: string | null): boolean {
+  return recorded !== null && /^(aof-|clean-shutdown-aof)/.test(recorded);
+}
+
+/** What is left of a record if the files may lack writes. */
+export function whenIncomplete(recorded: string | null): string | null {
+  return vouchesForAof(recorded) ? AOF_RECENT : null;
 }
 
 /**

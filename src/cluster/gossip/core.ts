@@ -10,6 +10,7 @@ import { acceptable } from '../../base/announced.js';
 import type { Slots } from '../../base/slots.js';
 import type { BusStats } from '../../bus/wire/stats.js';
 import { Flag } from '../../bus/wire/wire.js';
+import { whenIncomplete } from '../../node/durability.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import type { ClusterNode, Link } from '../view/node.js';
 import type { NodeTable } from '../view/node-table.js';
@@ -341,8 +342,8 @@ export class ClusterBus {
   }
 
   /**
-   * The current text of nodes.conf. `durability` is written as the variable of that name (node/durability.ts),
-   * except while recovering.
+   * The current text of nodes.conf. `durability` is written as the variable of that name (node/durability.ts).
+   * While recovering, it must not say that the files are complete.
    */
   nodesConf(durability: string | null = null): string {
     return this.nodesConfBytes(durability).toString('latin1');
@@ -350,7 +351,9 @@ export class ClusterBus {
 
   /** Like nodesConf(), but with `extra` variables. The bytes are valid until the next call of either method. */
   nodesConfBytes(durability: string | null, extra: ExtraVars = []): Buffer {
-    return this.#nodesConf.write(varsLine(this.#context, this.recovering ? null : durability, extra));
+    const { recovering, hasLoadedAof } = this.#context;
+    const recorded = recovering ? whenIncomplete(hasLoadedAof ? durability : null) : durability;
+    return this.#nodesConf.write(varsLine(this.#context, recorded, extra));
   }
 
   // ------------------------------------------------------------------ links and messages

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import { addReplica, type Member, nodesOf, startMember, up } from '../../support/cluster.js';
 import { freePort, startKvasir } from '../../support/kvasir.js';
-import { linked } from '../../support/replication.js';
+import { infoField, linked } from '../../support/replication.js';
 
 const members: Member[] = [];
 afterEach(async () => {
@@ -114,12 +114,7 @@ test.each(['yes', 'no'])(
   { timeout: 120_000 },
   async (appendonly) => {
     const options = ['--save', '3600 1', '--cluster-node-timeout', '15000', '--appendonly'];
-    const [primary, replica] = await Promise.all([start(...options, 'yes'), start(...options, appendonly)]);
-    await primary.client.send('CLUSTER', 'ADDSLOTSRANGE', 0, 16383);
-    await addReplica(replica, primary);
-    await linked(replica.client);
-    await up(members);
-    await expect.poll(() => nodesOf(primary)).toContain(`slave ${primary.id}`);
+    const { primary, replica } = await startShard([...options, 'yes'], [...options, appendonly]);
     await primary.client.send('SET', 'old', 1);
     await primary.client.send('WAIT', 1, 0);
     await replica.client.send('SAVE');
@@ -137,3 +132,70 @@ test.each(['yes', 'no'])(
     }
   },
 );
+
+async function startShard(primaryOptions: string[], replicaOptions: string[]) {
+  const [primary, replica] = await Promise.all([start(...primaryOptions), start(...replicaOptions)]);
+  await primary.client.send('CLUSTER', 'ADDSLOTSRANGE', 0, 16383);
+  await addReplica(replica, primary);
+  await linked(replica.client);
+  await up(members);
+  await expect.poll(() => nodesOf(primary)).toContain(`slave ${primary.id}`);
+  return { primary, replica };
+}
+
+test.each(['turned off', 'lost', 'current'])(
+  'a shard whose primary restarts twice keeps its newest data if the AOF was %s',
+  { timeout: 120_000 },
+  async (aof) => {
+    const options = ['--cluster-node-timeout', '15000', '--save'];
+    const { primary, replica } = await startShard(
+      [...options, '', '--appendonly', 'yes'],
+      [...options, '3600 1'],
+    );
+    await primary.client.send('SET', 'old', 1);
+    await primary.client.send('WAIT', 1, 0);
+    await Promise.all([primary.client.send('SAVE'), replica.client.send('SAVE')]);
+    if (aof === 'turned off') await primary.client.send('CONFIG', 'SET', 'appendonly', 'no');
+    await primary.client.send('SET', 'new', 1);
+    await primary.client.send('WAIT', 1, 0);
+    if (aof !== 'current') await replica.client.send('SAVE');
+    for (const { server } of members) process.kill(server.pid, 'SIGKILL');
+    for (const { server } of members) await server.exit();
+    const path = join(primary.server.directory, 'nodes.conf');
+    writeFileSync(path, readFileSync(path, 'latin1').replace(/aof-written:\S+/, 'aof-written:another-boot'));
+    if (aof === 'lost') rmSync(join(primary.server.directory, 'appendonlydir'), { recursive: true });
+    await primary.server.restart({ crash: true });
+    await primary.server.logged(/Not serving until/);
+    const waiting = await primary.server.connect();
+    await expect.poll(() => infoField(waiting, 'aof_rewrite_in_progress')).toBe('0');
+    for (const { server } of [primary, replica]) await server.restart({ crash: true });
+    const clients = await Promise.all(members.map(({ server }) => server.connect()));
+    await expect
+      .poll(() => Promise.all(clients.map((client) => infoField(client, 'master_link_status'))), {
+        timeout: 60_000,
+      })
+      .toContain('up');
+    for (const client of clients) expect(await client.send('DBSIZE')).toBe(2);
+  },
+);
+
+test('the writes that a manual failover has paused are redirected', { timeout: 120_000 }, async () => {
+  const options = ['--replica-read-only', 'no'];
+  let { primary, replica } = await startShard(options, options);
+  let acknowledged = 0;
+  for (let failovers = 0; failovers < 3; failovers++) {
+    const writers = await Promise.all([1, 2, 3].map(() => primary.server.connect()));
+    const refusals = writers.map(async (writer) => {
+      for (; ; acknowledged++) {
+        const reply = await writer.send('INCR', 'count');
+        if (typeof reply !== 'number') return reply;
+      }
+    });
+    expect(await replica.client.send('CLUSTER', 'FAILOVER')).toBe('OK');
+    for (const refusal of await Promise.all(refusals))
+      expect(refusal).toMatchObject({ message: expect.stringMatching(/^MOVED /) });
+    [primary, replica] = [replica, primary];
+    expect(Number(await primary.client.send('GET', 'count'))).toBe(acknowledged);
+    await linked(replica.client);
+  }
+});

@@ -111,7 +111,7 @@ describe('under the controller', () => {
     const { state, files } = server();
     state.aof.stats.writeOk = false;
     files.trustDuring(() => files.shutDown() === undefined);
-    expect(files.durability).toBeNull();
+    expect(files.durability).toBe('aof-recent');
   });
 });
 
@@ -135,7 +135,10 @@ describe('under gossip', () => {
   });
 
   test.each([
-    ['with keys', null, true, true, true],
+    ['with keys', 'aof-written:another-boot', true, true, true],
+    ['that an interrupted recovery has loaded', 'aof-recent', true, true, true],
+    ['that was off at the crash', null, true, true, false],
+    ['of another shard', OTHER_SHARD, true, true, false],
     ['whose keys were deleted', SYNCED, true, false, true],
     ['that an earlier start has created', null, true, false, false],
     ['that was off at the shutdown', 'clean-shutdown', true, true, false],
@@ -220,7 +223,7 @@ describe('nodes.conf', () => {
 
   test.each<[string, boolean, (one: ReturnType<typeof server>) => unknown, string | null]>([
     ['a complete AOF', true, () => {}, 'clean-shutdown-aof'],
-    ['a failed write to the AOF', true, ({ state }) => (state.aof.stats.writeOk = false), null],
+    ['a failed write to the AOF', true, ({ state }) => (state.aof.stats.writeOk = false), 'aof-recent'],
     ['an AOF without a base', true, ({ state }) => (state.aof.hasBase = false), null],
     ['a current RDB file', false, () => {}, 'clean-shutdown'],
     ['an outdated RDB file', false, ({ state }) => (state.rdb.isCurrent = false), null],
