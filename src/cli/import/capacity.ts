@@ -10,6 +10,7 @@ import {
   type Room,
   roomOf,
   SLOT_OVERHEAD_BYTES,
+  unfilledBacklog,
 } from '../../client/moves/room.js';
 import { COLD_ENTRY_BYTES, tierableOfPayload, tierableOfUsage } from '../../client/moves/tierable.js';
 import { Config } from '../../config/config.js';
@@ -46,6 +47,8 @@ interface Budget {
   readonly savings: Savings | null;
   /** In a cluster, the slots of each database whose tables are in `needed`. */
   readonly tables: Set<number>;
+  /** The copy fills it, and it counts against maxmemory. */
+  unfilledBacklog: number;
   needed: number;
   /** The part of `needed` that can move to the shard's tier. */
   tierable: number;
@@ -84,6 +87,7 @@ export class Capacity {
         savings: compression === 'no' ? null : new Savings(),
         occupied: new Set(flush ? [] : databases),
         tables: new Set(),
+        unfilledBacklog: unfilledBacklog(info),
         needed: 0,
         tierable: 0,
         doubtfulSavings: 0,
@@ -117,8 +121,10 @@ export class Capacity {
     this.#unknown ||= bytes === undefined;
     const replaced = budget.occupied.has(record.db) ? ((await memoryUsage(shard, record)) ?? 0) : 0;
     if (hasTier && replaced > 0) tierable -= await tierableUsage(shard, record, replaced);
+    const logged = Math.min(budget.unfilledBacklog, record.key.length + record.data.length);
+    budget.unfilledBacklog -= logged;
     budget.tierable += tierable;
-    budget.needed += (bytes ?? 0) + (replaced > 0 ? -replaced : tableBytes(record));
+    budget.needed += (bytes ?? 0) + logged + (replaced > 0 ? -replaced : tableBytes(record));
     if (!target.clustered || budget.occupied.has(record.db)) return;
     const table = record.db * SLOTS + openAddon().keySlot(record.key);
     if (!budget.tables.has(table)) budget.needed += SLOT_OVERHEAD_BYTES;

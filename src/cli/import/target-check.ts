@@ -34,7 +34,7 @@ export class TargetCheck {
   readonly oversized: SizeObstacle[] = [];
   /** The smallest key of each encoding on each shard. */
   readonly #samples = new Map<string, DataRecord>();
-  /** A large value is written in another way. The first of each kind, with and without a deadline, is tried at once, and not kept. */
+  /** A large value is written in another way. The first of each kind and way is tried at once, and not kept. */
   readonly #triedLarge = new Set<string>();
   readonly #obstaclesByEncoding = new Map<string, string[]>();
   /** Describes the first key that the user may not write after the flush. */
@@ -83,7 +83,7 @@ export class TargetCheck {
       if (data.length < (this.#samples.get(kind)?.data.length ?? Infinity)) this.#samples.set(kind, record);
       return;
     }
-    const largeKind = `${kind} ${deadline === NO_DEADLINE}`;
+    const largeKind = `${kind} ${deadline === NO_DEADLINE} ${await this.#buildsAside(record)}`;
     if (this.#triedLarge.has(largeKind)) return;
     this.#triedLarge.add(largeKind);
     await this.#try(record);
@@ -123,17 +123,21 @@ export class TargetCheck {
     return flush || isModuleValue(data) ? this.#tryRestore(record) : [];
   }
 
+  async #buildsAside(record: DataRecord): Promise<boolean> {
+    const { isRestore, flush } = this.options;
+    return isRestore || (!flush && record.data.length > this.restoreLimit && this.target.exists(record));
+  }
+
   /** What Writer sends before and after the commands that build a value. */
   async #surroundingCommands(record: DataRecord): Promise<string[][]> {
     const { target, options } = this;
-    const { key, data, deadline } = record;
+    const { key, deadline } = record;
     const aside = temporaryName(key, target.clustered);
-    const buildsAside =
-      options.isRestore ||
-      (!options.flush && data.length > this.restoreLimit && (await target.exists(record)));
-    const commands = deadline === NO_DEADLINE ? [] : [['PEXPIREAT', key, deadline]];
+    const commands = [['TYPE', key]];
+    if (deadline !== NO_DEADLINE) commands.push(['PEXPIREAT', key, deadline]);
     if (options.replace) commands.push(['UNLINK', key]);
-    if (buildsAside) commands.push(['UNLINK', aside], [options.replace ? 'RENAME' : 'RENAMENX', aside, key]);
+    if (await this.#buildsAside(record))
+      commands.push(['UNLINK', aside], [options.replace ? 'RENAME' : 'RENAMENX', aside, key]);
     return commands;
   }
 

@@ -61,9 +61,13 @@ export class Transfer {
       const following = source instanceof RdbFile ? null : await this.#attach(source, stopped);
       const writer = following ?? new Writer(target, options, false, this.#skipped);
       await target.each(requireNoOtherImport);
+      if (stop.aborted) interrupted();
+      // Only loading a library shows whether the target takes it, and a flush leaves libraries alone. A full cache makes
+      // room for them only outside import-mode.
+      const lacksLibraries = options.flush === true && !(await this.#copyLibrariesIfRoom(writer));
       if (following !== null) await this.#beginImportMode();
       if (stop.aborted) interrupted();
-      if (options.flush) await this.#flush(writer, stop);
+      if (options.flush) await this.#flush(writer, lacksLibraries);
       this.#written = 'keys';
       this.#evictionGuards = (await target.each((shard) => EvictionGuard.of(shard))).filter(
         (guard) => guard !== null,
@@ -107,28 +111,28 @@ export class Transfer {
     }
   }
 
-  /**
-   * Only loading a library shows whether the target takes it, and a flush leaves libraries alone. So they are copied first,
-   * unless the target has no room until the flush.
-   */
-  async #flush(writer: Writer, stop: AbortSignal): Promise<void> {
-    const { target, plan, options } = this;
-    const copyLibraries = async (): Promise<void> => {
-      for (const library of plan.libraries) await writer.writeLibrary(Buffer.from(library, 'latin1'));
-    };
-    if (plan.libraries.size > 0) this.#written = 'libraries';
-    let isFull = false;
+  async #copyLibraries(writer: Writer): Promise<void> {
+    for (const library of this.plan.libraries) await writer.writeLibrary(Buffer.from(library, 'latin1'));
+  }
+
+  /** False if the target has no room for them. */
+  async #copyLibrariesIfRoom(writer: Writer): Promise<boolean> {
+    if (this.plan.libraries.size > 0) this.#written = 'libraries';
     try {
-      await copyLibraries();
+      await this.#copyLibraries(writer);
+      return true;
     } catch (error) {
-      isFull = error instanceof NodeError && error.detail.startsWith('FUNCTION failed: OOM ');
-      if (!isFull) throw error;
+      if (error instanceof NodeError && error.detail.startsWith('FUNCTION failed: OOM ')) return false;
+      throw error;
     }
-    if (stop.aborted) interrupted();
+  }
+
+  async #flush(writer: Writer, lacksLibraries: boolean): Promise<void> {
+    const { target, options } = this;
     this.#written = 'keys';
     await flushTarget(target, options.onlyDatabaseZero ? 'FLUSHDB' : 'FLUSHALL');
     try {
-      if (isFull) await copyLibraries();
+      if (lacksLibraries) await this.#copyLibraries(writer);
     } catch (error) {
       if (!(error instanceof NodeError)) throw error;
       writer.libraryRefusal = error;

@@ -43,6 +43,12 @@ const dataMemory = (info: Fields): number =>
     countedMemory(info) - Number(info.used_memory_startup ?? 0) - Number(info.mem_replication_backlog ?? 0),
   );
 
+/** The memory that the replication backlog will still take as writes fill it. */
+export const unfilledBacklog = (info: Fields): number =>
+  info.repl_backlog_active === '1'
+    ? Math.max(0, Number(info.repl_backlog_size) - Number(info.mem_replication_backlog ?? 0))
+    : 0;
+
 export const coldBytes = (info: Fields): number => Number(info.tier_cold_bytes ?? 0);
 
 /** About the size of the data, in memory and in a tier. */

@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { run, runImport, startRelay, startServer } from '../../support/moving.js';
+import { linked } from '../../support/replication.js';
 
 const SERIES_VERSION_9 = Buffer.from('07814d20c1f9360f1009', 'hex').toString('latin1');
 
@@ -45,6 +46,7 @@ test.each([
   ['--flush', 'resetkeys ~k', 'SET other 1', "may not write keys such as 'other'"],
   ['--flush', '-rpush', 'RPUSH k', "'rpush' command"],
   ['--flush', '-pexpireat', 'RPUSH k', "'pexpireat' command"],
+  ['--flush', '-type', 'RPUSH k', "'type' command"],
   ['--replace', '-rpush', 'RPUSH k', "'rpush' command"],
   ['--replace', '-rename', 'RPUSH k', "'rename' command"],
 ])('%s deletes nothing for a user with %s', async (option, rules, write, reason) => {
@@ -119,4 +121,44 @@ test.each(['--no-follow', '--scan'])('a target above its maxmemory gets its keys
   await run(target.client, 'FUNCTION DELETE former', ...overfill);
   await runImport(0, ...args);
   expect(await run(target.client, 'DBSIZE', 'FCALL f 0')).toEqual([1, null]);
+});
+
+test('a full cache that refuses a library is not flushed', async () => {
+  const [source, target] = await Promise.all([startServer('Kvasir'), startServer('Kvasir')]);
+  await run(source.client, 'SET k new', load('renamed'));
+  await run(target.client, load('former'), 'CONFIG SET maxmemory 10mb maxmemory-policy allkeys-lru');
+  await run(target.client, ...Array.from({ length: 6000 }, (_, i) => ['SET', i, 'x'.repeat(2000)]));
+  const output = await runImport(1, '--flush', '--no-follow', source.address, target.address);
+  expect(output).toMatch(/Function f already exists\nNo key was deleted/);
+  expect(await target.client.send('DBSIZE')).toBeGreaterThan(3000);
+});
+
+test('the check counts the backlog that the copy will fill', async () => {
+  const [source, target, replica] = await Promise.all([
+    startServer('Kvasir'),
+    startServer('Kvasir'),
+    startServer('Kvasir'),
+  ]);
+  await run(source.client, ...Array.from({ length: 1200 }, (_, i) => ['SET', i, randomBytes(10_000)]));
+  await run(target.client, 'SET k old', 'CONFIG SET maxmemory 18mb repl-diskless-sync-delay 0');
+  await run(replica.client, ['REPLICAOF', ...target.address.split(':')]);
+  await linked(replica.client);
+  const args = ['--flush', source.address, target.address];
+  await expectRefusal('do not fit', ...args);
+  expect(await run(target.client, 'GET k', 'CONFIG SET repl-backlog-size 1mb')).toEqual(['old', 'OK']);
+  await runImport(0, '--no-follow', ...args);
+});
+
+test.each(['a', 'b'])('--replace needs the right to rename if only the large key %s exists', async (key) => {
+  const [source, target] = await Promise.all([startServer('Kvasir'), startServer('Kvasir')]);
+  const large = [randomBytes(400_000), randomBytes(400_000)];
+  await run(source.client, ['RPUSH', 'a', ...large], ['RPUSH', 'b', ...large]);
+  await run(
+    target.client,
+    `SET ${key} old`,
+    'CONFIG SET proto-max-bulk-len 1mb',
+    'ACL SETUSER default -rename',
+  );
+  await expectRefusal("'rename' command", '--replace', source.address, target.address);
+  expect(await run(target.client, 'KEYS *')).toEqual([[key]]);
 });
