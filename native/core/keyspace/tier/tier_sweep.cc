@@ -12,10 +12,30 @@
 namespace kvasir {
 
 namespace {
+
 constexpr size_t kMovedPercent = 25;
 constexpr unsigned kChainsPerSweepStep = 64;
 constexpr size_t kBytesPerSweepStep = 32 * 1024;
 constexpr size_t kMinSampledStrings = 16;
+
+using BytesByRank = std::map<uint64_t, size_t, std::greater<>>;
+
+struct Threshold {
+  uint64_t rank = 0;
+  size_t tie_percent = kMovedPercent;
+};
+
+Threshold threshold_of(const BytesByRank& bytes_by_rank, size_t total) {
+  Threshold threshold;
+  size_t left = total * kMovedPercent / 100;
+  for (const auto& [rank, bytes] : bytes_by_rank) {
+    threshold = {rank, 100 * left / bytes};
+    if (bytes >= left) break;
+    left -= bytes;
+  }
+  return threshold;
+}
+
 }  // namespace
 
 bool may_be_tag(const Entry& e) {
@@ -27,9 +47,13 @@ bool may_be_tag(const Entry& e) {
          value_bytes(e, kMeasuredMembers) <= kMaxTagBytes;
 }
 
-uint64_t TierSweep::idleness(const Entry& e) const {
-  if (ks_.adaptive != nullptr) return ks_.adaptive->score(e);
+uint64_t TierSweep::age(const Entry& e) const {
+  if (ks_.adaptive != nullptr) return ks_.adaptive->age_of(e);
   return ks_.access_data == AccessData::kFrequency ? 255 - ks_.lfu_frequency(e) : ks_.idle_seconds(e);
+}
+
+uint64_t TierSweep::idleness(const Entry& e) const {
+  return ks_.adaptive != nullptr ? ks_.adaptive->score(e) : age(e);
 }
 
 bool TierSweep::can_move(const Entry& e) const {
@@ -45,18 +69,20 @@ bool TierSweep::is_idle(const Entry& e) {
 
 // A lost key costs more than a disk read, and cold keys take memory that it would have without a tier.
 bool TierSweep::is_idler_than_strings(const Entry& e) const {
-  if (ks_.adaptive != nullptr) return idleness(e) > AdaptivePolicy::at_half_worth(threshold_);
-  return idleness(e) > (ks_.access_data == AccessData::kFrequency ? threshold_ + 1 : 2 * threshold_ + 1);
+  const uint64_t factor = ks_.access_data == AccessData::kFrequency ? 1 : 2;
+  return age(e) > factor * age_threshold_ + 1 &&
+         (ks_.adaptive == nullptr || idleness(e) > AdaptivePolicy::at_half_worth(threshold_));
 }
 
 MemoryShares TierSweep::sample(KeyIndex evictable) {
   const KeySample sample = sample_keys(ks_, SlotMask().set());
-  std::map<uint64_t, size_t, std::greater<>> bytes_by_idleness;
+  BytesByRank bytes_by_idleness, bytes_by_age;
   MemoryShares shares;
   size_t strings = 0;
   for (const Entry* e : sample.entries) {
     if (const size_t bytes = e->is_cold() ? 0 : tierable_bytes(*e); bytes != 0) {
       bytes_by_idleness[idleness(*e)] += bytes;
+      bytes_by_age[age(*e)] += bytes;
       shares.movable += bytes;
       strings++;
     } else if (evictable == KeyIndex::kAll || e->expire_ms() != kNoExpiry) {
@@ -69,17 +95,13 @@ MemoryShares TierSweep::sample(KeyIndex evictable) {
   for (const MetString& met : met_) {
     if (met.bytes == 0 || strings >= kMinSampledStrings) continue;
     bytes_by_idleness[met.idleness] += met.bytes;
+    bytes_by_age[met.age] += met.bytes;
     total += met.bytes;
   }
-  threshold_ = 0;
-  tie_percent_ = kMovedPercent;
-  size_t left = total * kMovedPercent / 100;
-  for (const auto& [idle, bytes] : bytes_by_idleness) {
-    threshold_ = idle;
-    tie_percent_ = 100 * left / bytes;
-    if (bytes >= left) break;
-    left -= bytes;
-  }
+  const Threshold threshold = threshold_of(bytes_by_idleness, total);
+  threshold_ = threshold.rank;
+  tie_percent_ = threshold.tie_percent;
+  age_threshold_ = threshold_of(bytes_by_age, total).rank;
   for (size_t* bytes : {&shares.movable, &shares.immovable, &shares.cold_entries, &shares.tags})
     *bytes = *bytes * sample.keys / std::max<size_t>(sample.entries.size(), 1);
   return shares;
@@ -120,7 +142,7 @@ TierSweep::Step TierSweep::step(size_t wanted, bool takes_any) {
         clean(e);
       } else if (can_move(*e)) {
         lap_.met_bytes += e->string_size();
-        met_[met_count_++ % met_.size()] = {idleness(*e), e->string_size()};
+        met_[met_count_++ % met_.size()] = {idleness(*e), age(*e), e->string_size()};
         if (wanted != 0 && (takes_any || is_idle(*e))) step.moved_bytes += move(*dicts, e);
       }
     }

@@ -44,6 +44,13 @@ class TierSweep {
   bool is_forced = false;
 
  private:
+  struct MetString {
+    uint64_t idleness = 0, age = 0;
+    size_t bytes = 0;
+  };
+
+  // The time since the last access, or under LFU the rarity of accesses.
+  [[nodiscard]] uint64_t age(const Entry& e) const;
   // Under an adaptive policy this is its score, so that memory holds the keys that it would without a tier.
   [[nodiscard]] uint64_t idleness(const Entry& e) const;
   [[nodiscard]] bool can_move(const Entry& e) const;
@@ -62,15 +69,13 @@ class TierSweep {
   bool is_in_lap_ = false;
   SweepLap lap_;
   // The strings that were met last. They stand in for those that are too rare for a sample.
-  struct MetString {
-    uint64_t idleness = 0;
-    size_t bytes = 0;
-  };
   std::array<MetString, 128> met_{};
   size_t met_count_ = 0;
   // A string moves above this idleness, and at it with the given chance.
   uint64_t threshold_ = 0;
   size_t tie_percent_ = 0;
+  // What threshold_ would be if strings moved by age.
+  uint64_t age_threshold_ = 0;
   std::vector<Entry*> chain_;
 };
 
