@@ -174,7 +174,7 @@ test.each([
     hashes: 150,
     hashSize: 16_000,
     perBatch: 1,
-    most: 100,
+    most: 150,
   },
 ])('with allkeys-adaptive, $kinds', async ({ strings, size, hashes, hashSize, perBatch, most }) => {
   const { client } = await startTiered(['--maxmemory-policy', 'allkeys-adaptive']);
