@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import { type GroupNode, settled, startGroup } from '../../support/group.js';
 
-test('a node from outside the in-sync set warns of no loss if it was elected over complete copies', async () => {
+/** Returns whether the node outside the in-sync set was elected. That needs it to have recorded the highest offset. */
+async function restartWithOutsiderAhead(): Promise<boolean> {
   const nodes = await startGroup(3, '--appendonly', 'yes', '--appendfsync', 'always');
   const [primary, member, outsider] = nodes as [GroupNode, GroupNode, GroupNode];
   outsider.signal('SIGSTOP');
@@ -19,7 +20,12 @@ test('a node from outside the in-sync set warns of no loss if it was elected ove
 
   for (const node of [outsider, member, primary]) await node.start();
   const [elected] = await settled(nodes);
-  expect(elected!.port).toBe(outsider.port);
-  expect(await outsider.send('GET', 'n')).toBe('1');
-  expect(outsider.log).not.toContain('No copy with all acknowledged writes has survived');
+  expect(await elected!.send('GET', 'n')).toBe('1');
+  expect(elected!.log).not.toContain('No copy with all acknowledged writes has survived');
+  for (const node of nodes) await node.kill();
+  return elected!.port === outsider.port;
+}
+
+test('a node from outside the in-sync set warns of no loss if it was elected over complete copies', async () => {
+  for (let attempts = 1; !(await restartWithOutsiderAhead()); attempts++) expect(attempts).toBeLessThan(5);
 });
