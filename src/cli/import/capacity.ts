@@ -28,6 +28,8 @@ const MEASURED = { low: 0.9, high: 1.25 };
 const ROUGH = { low: 0.5, high: 3 };
 /** A restore starts only with this much room, because stopping halfway leaves a live target with half its data. */
 const RESTORE_MARGIN = 1.1;
+/** Savings are estimated from a sample, whose error must not keep a server that is 90 % full from taking its own backup. */
+const COMPRESSED_RESTORE_MARGIN = 1.05;
 const ENCODING_SETTINGS = [
   '*-max-listpack-*',
   'set-max-intset-entries',
@@ -138,7 +140,8 @@ export class Capacity {
     for (const { needed, tierable, room, sameEncodings, savings, doubtfulSavings } of this.budgets.values()) {
       const need = { bytes: needed, tierable, ...(sameEncodings && !this.#rough ? MEASURED : ROUGH) };
       const fit = fits(need, room);
-      const lacksMargin = fits({ ...need, low: RESTORE_MARGIN }, room) === 'no';
+      const margin = savings === null ? RESTORE_MARGIN : COMPRESSED_RESTORE_MARGIN;
+      const lacksMargin = fits({ ...need, low: margin }, room) === 'no';
       if (fit !== 'yes' && savings !== null && (savings.problem !== '' || this.#rough))
         doubts.push(
           `${describeFit(need, room)} That leaves out its compression, which could not be estimated.`,
