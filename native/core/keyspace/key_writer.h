@@ -89,7 +89,7 @@ class KeyWriter {
     return edit();
   }
   // The entry of an existing string, to change its value in place.
-  Entry* edit_string() {
+  [[gnu::always_inline]] Entry* edit_string() {
     DCHECK(exists() && entry_->type() == Type::kString);
     hand_over();
     expect_declaration();

@@ -237,12 +237,12 @@ class Keyspace : public AccessContext {
 
   // To be called when maxmemory or its policy has changed.
   void track_access_for(const EvictionRule& rule, size_t maxmemory);
-  void touch(Entry* e) {
+  [[gnu::always_inline]] void touch(Entry* e) {
     if (access_data == AccessData::kIdleTime) [[likely]]
       return e->set_lru(lru_clock);
     access_data == AccessData::kFrequency ? touch_lfu(e) : touch_adaptive(e);
   }
-  void touch_for_replace(Entry* e) {
+  [[gnu::always_inline]] void touch_for_replace(Entry* e) {
     if (access_data == AccessData::kIdleTime) [[likely]]
       return e->set_lru(lru_clock);
     access_data == AccessData::kFrequency ? touch_lfu(e) : touch_adaptive_for_replace(e);

@@ -30,7 +30,7 @@ class Pairs {
   }
   [[nodiscard]] size_t count() const { return static_cast<size_t>(call_.argc() - 2) / 2; }
 
-  void prepare(HashWriter& hash) const {
+  [[gnu::always_inline]] void prepare(HashWriter& hash) const {
     const EncodingLimits& limits = call_.core.settings.encodings;
     if (hash.exists()) {
       hash_expect(&hash.edit(), limits, count(), longest_, bytes_);

@@ -178,7 +178,7 @@ void store_string(const Call& call, KeyWriter& key, int value_arg, int64_t deadl
     return store_compressible_string(call, key, value_arg, deadline_ms);
   if (deadline_ms != kNoExpiry) return store_expiring_string(call, key, value_arg, deadline_ms);
   const Slice value = call.arg(value_arg);
-  if (!is_like_text(key.entry(), value) || key.entry()->has_expiry_slot())
+  if (!is_like_text(key.entry(), value) || key.entry()->has_expiry_slot() || key.is_due_for_snapshot())
     return store_any_string(call, key, value_arg, deadline_ms);
   overwrite_like_text(key, value, false);
 }
