@@ -37,9 +37,7 @@ class Pairs {
       return;
     }
     // Allocate the exact size up front.
-    size_t room = 0;
-    for (int i = 2; i < call_.argc() && bytes_ <= kSingleAllocation; i++)
-      room += PackedHash::cost(call_.arg(i));
+    const size_t room = bytes_ <= kSingleAllocation ? PackedHash::cost(call_.argv.subspan(2)) : 0;
     hash.create(Type::kHash, hash_make(limits, count(), longest_, room));
   }
 

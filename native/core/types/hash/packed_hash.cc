@@ -195,7 +195,11 @@ Listpack listpack_of(const PackedHashView& hash) {
   return lp;
 }
 
-size_t PackedHash::cost(Slice text) { return Part(text).size(); }
+size_t PackedHash::cost(std::span<const Slice> texts) {
+  size_t bytes = 0;
+  for (const Slice text : texts) bytes += Part(text).size();
+  return bytes;
+}
 
 void PackedHash::destroy() const {
   if (shares_names()) names()->release();

@@ -24,6 +24,7 @@
 #include <cstdint>
 #include <cstring>
 #include <limits>
+#include <span>
 #include <string>
 
 #include "base/strings/slice.h"
@@ -196,8 +197,8 @@ class PackedHash : public PackedHashView {
   static PackedHash copy_of(const PackedHashView& other);
   // Converts a listpack of distinct fields, each followed by its value. Precondition: at most kMaxBytes.
   static PackedHash of_listpack(const ListpackView& lp);
-  // The bytes that a name or value takes.
-  static size_t cost(Slice text);
+  // The bytes that these names and values take.
+  static size_t cost(std::span<const Slice> texts);
 
   [[nodiscard]] void* data() const { return p_; }
   // May run on any thread.
