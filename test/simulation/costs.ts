@@ -9,7 +9,7 @@
  * part on answering a 23 KB ping.
  */
 export function messageCost(bytes: number): number {
-  return 0.005 + 0.007 * (bytes / 1000);
+  return 0.005 + 0.005 * (bytes / 1000);
 }
 
 /** The assumed time for a local SSD to fsync the file and its directory. */
