@@ -3,8 +3,14 @@ import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** These take hours to measure. */
-const MAY_BE_OLDER = ['scale.md', 'simulation.md', 'search-fashion-mnist.md', 'search-generated.md'];
+/** The published set leaves these out, because they take hours or need large data sets. */
+const MAY_BE_OLDER = [
+  'misses-traces.md',
+  'scale.md',
+  'search-fashion-mnist.md',
+  'search-generated.md',
+  'simulation.md',
+];
 /** The pages of the manual into which a benchmark writes a table. */
 const MANUAL_PAGES = ['docs/guides/testing.md', 'docs/reference/benchmarks.md'];
 const NAMED_COMMIT = /Kvasir (?:server v=\S+ sha=)?([0-9a-f]{8})\b/g;

@@ -4,19 +4,14 @@ import { existsSync, mkdirSync, rmSync } from 'node:fs';
 import { cpus, loadavg } from 'node:os';
 import { delimiter, dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { parseArgs } from 'node:util';
 import { findOrInstallImageNode } from './image-node.js';
+import { inputsOfRuns } from './inputs.js';
 import { measureRemaining, PUBLISHED_RUNS } from './runs.js';
 
 const WINDOW_MS = 3000;
 const MAX_BUSY_CORES = 0.1;
 /** The first run publishes the load average, which takes minutes to fall after a build. */
 const MAX_FIRST_LOAD = 0.2;
-const MODULES = {
-  'json-module': 'valkey-json',
-  'bloom-module': 'RedisBloom',
-  'time-series-module': 'RedisTimeSeries',
-};
 
 const git = (...args: string[]): string => execFileSync('git', args, { encoding: 'utf8' }).trimEnd();
 const succeeds = (node: string, ...args: string[]): boolean =>
@@ -34,19 +29,8 @@ async function waitUntilIdle(maxLoad: number): Promise<void> {
   }
 }
 
-/** The options that name the peers' modules. Every run gets them. */
-function moduleOptions(): string[] {
-  const options = Object.fromEntries(Object.keys(MODULES).map((name) => [name, { type: 'string' as const }]));
-  const { values } = parseArgs({ options });
-  return Object.entries(MODULES).flatMap(([option, module]) => {
-    const path = values[option];
-    if (path === undefined) throw new Error(`Name the library of ${module} with --${option} PATH.`);
-    return [`--${option}`, path];
-  });
-}
-
 async function main(): Promise<void> {
-  const modules = moduleOptions();
+  const inputsOf = inputsOfRuns(process.argv.slice(2));
   // Otherwise --features would leave out Multipath TCP, and count as done.
   if (spawnSync('unshare', ['--net', 'sh', '-c', 'ip link && nft list ruleset']).status !== 0)
     throw new Error('The published set needs root, iproute2 and nftables.');
@@ -63,7 +47,7 @@ async function main(): Promise<void> {
   const failed = await measureRemaining(PUBLISHED_RUNS, journal, async (run) => {
     console.log(`\n> npm run bench -- ${run}`);
     await waitUntilIdle(run === PUBLISHED_RUNS[0] ? MAX_FIRST_LOAD : Infinity);
-    return succeeds(node, 'bench/run.mjs', ...run.split(' '), ...modules);
+    return succeeds(node, 'bench/run.mjs', ...run.split(' '), ...inputsOf(run));
   });
   if (failed.length > 0)
     throw new Error(`These runs failed. The same command repeats them:\n${failed.join('\n')}`);

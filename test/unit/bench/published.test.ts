@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { parseOptions } from '../../../bench/lib/options.js';
 import { imageNodeMajor } from '../../../bench/lib/published/image-node.js';
+import { inputsOfRuns } from '../../../bench/lib/published/inputs.js';
 import { measureRemaining, PUBLISHED_RUNS } from '../../../bench/lib/published/runs.js';
 import { allScenarios, selectScenarios } from '../../../bench/lib/scenarios/catalog.js';
 import { headlineOf } from '../../../bench/lib/scenarios/types.js';
@@ -35,6 +36,19 @@ test('each standard scenario is published once, and a headline with five rounds 
 
 test.each(['--quick', '--only=get-1m', '--costs'])('--except is refused beside %s', (option) => {
   expect(() => parseOptions(['--except', 'lists', option])).toThrow('cannot be combined');
+});
+
+test('each run gets the modules or values that it needs, and a missing one is refused at the start', () => {
+  const path = newFolder();
+  const modules = ['--json-module', path, '--bloom-module', path, '--time-series-module', path];
+  const inputsOf = inputsOfRuns([...modules, '--values', path, '--values', tmpdir()]);
+  const runs = PUBLISHED_RUNS.map((run) => parseOptions([...run.split(' '), ...inputsOf(run)]));
+  const flagsOf = (name) => runs.find(({ mode }) => mode === name).flags;
+  expect(flagsOf('compression').values).toEqual([path, tmpdir()]);
+  expect(flagsOf('json')['json-module']).toBe(path);
+  expect(flagsOf('types')).toMatchObject({ 'bloom-module': path, 'time-series-module': path });
+  expect(() => inputsOfRuns(modules)).toThrow('with --values PATH');
+  expect(() => inputsOfRuns([...modules, '--values', join(path, 'absent')])).toThrow('does not exist');
 });
 
 test('the version of Node comes from the Dockerfile', () => {
