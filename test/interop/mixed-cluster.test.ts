@@ -6,6 +6,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { Certificates } from '../support/certificates.js';
 import { memberOptions } from '../support/cluster.js';
 import { ClusterLoad, glideClient, ioredisClient, nodeRedisClient } from '../support/cluster-clients.js';
 import { freePort, KvasirProcess } from '../support/kvasir-process.js';
@@ -29,7 +30,8 @@ interface KvasirNode extends Node {
   startAgain(): Promise<void>;
 }
 
-describe.skipIf(binary === undefined)('a cluster of Valkeys and Kvasirs', () => {
+describe.skipIf(binary === undefined).each(['TCP', 'TLS'])('Valkeys and Kvasirs linked by %s', (links) => {
+  let certificates: Certificates | undefined;
   /** The current members of the cluster. */
   const nodes: Node[] = [];
   const ends: (() => unknown)[] = [];
@@ -40,6 +42,7 @@ describe.skipIf(binary === undefined)('a cluster of Valkeys and Kvasirs', () => 
   const k: KvasirNode[] = [];
 
   beforeAll(async () => {
+    if (links === 'TLS') certificates = new Certificates();
     for (let i = 0; i < 3; i++) v.push(await valkey(`valkey ${i}`));
     for (let i = 0; i < 3; i++) r.push(await valkey(`valkey replica ${i}`));
     for (const [i, node] of [...v, ...r].entries()) {
@@ -67,13 +70,19 @@ describe.skipIf(binary === undefined)('a cluster of Valkeys and Kvasirs', () => 
   afterAll(async () => {
     await Promise.all(loads.map((load) => load.end()));
     for (const end of ends.reverse()) await end();
+    certificates?.remove();
   });
 
   // ------------------------------------------------------------------ nodes
 
+  /** Clients always use the plain port. */
+  async function optionsOf(bus: number): Promise<string[]> {
+    return [...memberOptions(bus), ...(certificates?.memberOptions(await freePort()) ?? [])];
+  }
+
   async function valkey(name: string): Promise<Node> {
     const bus = await freePort();
-    const server = await startValkey(binary!, memberOptions(bus));
+    const server = await startValkey(binary!, await optionsOf(bus));
     ends.push(() => server.stop());
     const client = await server.connect();
     const id = String(await client.send('CLUSTER', 'MYID'));
@@ -85,8 +94,9 @@ describe.skipIf(binary === undefined)('a cluster of Valkeys and Kvasirs', () => 
   async function kvasir(name: string): Promise<KvasirNode> {
     const directory = mkdtempSync(join(tmpdir(), 'kvasir-mixed-'));
     const [port, bus] = [await freePort(), await freePort()];
+    const options = await optionsOf(bus);
     const start = async () => {
-      const started = await KvasirProcess.launch(directory, memberOptions(bus), { port });
+      const started = await KvasirProcess.launch(directory, options, { port });
       await started.ready();
       return started;
     };

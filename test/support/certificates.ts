@@ -56,6 +56,11 @@ export class Certificates {
     return ['--tls-port', `${port}`, ...files, '--tls-ca-cert-file', this.ca];
   }
 
+  /** The same, and TLS for the cluster bus, replication and slot migration. */
+  memberOptions(port: number): string[] {
+    return [...this.serverOptions(port), '--tls-cluster', 'yes', '--tls-replication', 'yes'];
+  }
+
   /** A client's TLS options. With null, it has no certificate. */
   client(name: string | null = 'client'): ConnectionOptions {
     const ca = readFileSync(this.ca);

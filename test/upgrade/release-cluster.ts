@@ -5,12 +5,15 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, onTestFailed, onTestFinished } from 'vitest';
 import { parseInfo } from '../../src/base/info-text.js';
+import type { Certificates } from '../support/certificates.js';
 import { History } from '../support/history.js';
 import { freePort, KVASIR_SERVER, KvasirProcess } from '../support/kvasir-process.js';
 import type { RespArgument, RespClient, RespValue } from '../support/resp-client.js';
 import { releasedServer } from './releases.js';
 
 export type Version = 'release' | 'current';
+/** With certificates among a node's options, its links to other nodes use TLS. */
+export type Options = readonly (string | Certificates)[];
 
 /** Each is in another third of the slots, in ascending order. */
 export const LISTS = ['{b}list', '{c}list', '{a}list'] as const;
@@ -28,8 +31,11 @@ export class Node {
     private readonly options: readonly string[],
   ) {}
 
-  static async create(options: readonly string[]): Promise<Node> {
-    const node = new Node(await freePort(), await freePort(), options);
+  static async create(options: Options): Promise<Node> {
+    const args: string[] = [];
+    for (const option of options)
+      args.push(...(typeof option === 'string' ? [option] : option.memberOptions(await freePort())));
+    const node = new Node(await freePort(), await freePort(), args);
     onTestFailed(() =>
       console.log(`--- port ${node.port}\n${node.processes.map(({ log }) => log).join('')}`),
     );
@@ -88,11 +94,7 @@ export class ReleaseCluster {
   private constructor(readonly shards: readonly (readonly Node[])[]) {}
 
   /** Each shard has one node for each element of `members`, which are its options. The writers have begun. */
-  static async start(
-    release: string,
-    shards: number,
-    ...members: (readonly string[])[]
-  ): Promise<ReleaseCluster> {
+  static async start(release: string, shards: number, ...members: Options[]): Promise<ReleaseCluster> {
     const groups: Node[][] = [];
     for (let i = 0; i < shards; i++) {
       groups.push([]);

@@ -1,8 +1,9 @@
 /** Clusters of earlier releases are upgraded under writes, and lose none that they have acknowledged. */
-import { describe, expect, test } from 'vitest';
+import { afterAll, describe, expect, test } from 'vitest';
+import { Certificates } from '../support/certificates.js';
 import { SLOT } from '../support/slot-migration.js';
 import { KVASIR, ToolProcess } from '../support/tool-process.js';
-import { LISTS, type Node, ReleaseCluster } from './release-cluster.js';
+import { LISTS, type Node, type Options, ReleaseCluster } from './release-cluster.js';
 
 const OLDEST = '0.2.0';
 const WITHOUT_SKETCHES = [OLDEST, '0.5.0'];
@@ -11,6 +12,8 @@ const RELEASES = [...WITHOUT_SKETCHES, ...WITH_SKETCHES];
 const DURABLE = ['--durable-replication', 'yes'];
 const AOF = ['--appendonly', 'yes'];
 const RDB = ['--save', '3600 1'];
+const PASSWORD = ['--cluster-bus-password', 'a password for the bus'];
+const TLS = new Certificates();
 const SKETCH_WRITES = [
   'CF.ADD f a',
   'CMS.INITBYDIM c 4 2',
@@ -18,6 +21,8 @@ const SKETCH_WRITES = [
   'TDIGEST.CREATE d',
   'TS.ADD s 1 1',
 ].map((line) => line.split(' '));
+
+afterAll(() => TLS.remove());
 
 async function restart(cluster: ReleaseCluster, node: Node): Promise<void> {
   await node.stop();
@@ -199,12 +204,15 @@ test.each(WITHOUT_SKETCHES)(
   },
 );
 
-test.each(
-  RELEASES.flatMap((version) => [
-    [version, 'gossip', []],
-    [version, 'durable', DURABLE],
+test.each<[string, string, Options]>([
+  ...RELEASES.flatMap((version) => [
+    [version, 'gossip cluster', []],
+    [version, 'durable cluster', DURABLE],
   ]),
-)('%s replicates and migrates slots in both directions in a %s cluster', async (version, _, mode) => {
+  ['0.6.0', 'gossip cluster with TLS', [TLS]],
+  ['0.6.0', 'gossip cluster with a bus password', PASSWORD],
+  ['0.6.0', 'durable cluster with TLS and a bus password', [...DURABLE, TLS, ...PASSWORD]],
+])('%s replicates and migrates slots in both directions in a %s', async (version, _, mode) => {
   const cluster = await ReleaseCluster.start(version, 3, mode, mode);
   const [[oldPrimary, newReplica], [oldReplica, newPrimary]] = cluster.shards as [[Node, Node], [Node, Node]];
   await restart(cluster, newReplica);
