@@ -123,6 +123,23 @@ describe('an election', () => {
     expect(asked(harness)).toBe(true);
   });
 
+  test('starts with the claim of the shard before it, without a tick', () => {
+    const harness = start('1');
+    fail(harness, 'ab');
+    const epoch = harness.bus.currentEpoch + 1;
+    harness.receive('0', MessageType.authRequest, { currentEpoch: epoch });
+    harness.bus.settle();
+    expect(asked(harness)).toBe(false);
+    harness.now += 1;
+    harness.receive('0', MessageType.pong, {
+      replicaOf: null,
+      configEpoch: epoch,
+      slots: slotRange(...slotsOf(0)),
+    });
+    harness.bus.settle();
+    expect(asked(harness)).toBe(true);
+  });
+
   test('leaves the next shard its turn after slow elections', () => {
     const harness = start('3');
     const dead = [...'abcd'];

@@ -348,6 +348,9 @@ export class Failover {
    * wait briefly: otherwise they would race with the operator's commands and make them fail.
    */
   promoted(replica: ClusterNode, epoch: number): void {
-    if (epoch > replica.candidacy) this.#takeoverGraceEnd = this.context.now + TAKEOVER_GRACE;
+    const { context } = this;
+    if (epoch > replica.candidacy) this.#takeoverGraceEnd = context.now + TAKEOVER_GRACE;
+    // Our shard may be next. Failed shards take turns, so waits for the next tick would add up.
+    if (context.myself.primary?.failed) context.pendingWork.failover = true;
   }
 }
