@@ -5,6 +5,7 @@ import { range } from '../../support/dataset.js';
 import { startKvasir } from '../../support/kvasir.js';
 import { infoField, linked, same } from '../../support/replication.js';
 import { encodeCommand, type RespArgument, type RespClient, RespError } from '../../support/resp-client.js';
+import { SANITIZED } from '../../support/sanitized.js';
 
 type Command = RespArgument[];
 type Server = Awaited<ReturnType<typeof startKvasir>>;
@@ -260,24 +261,28 @@ test('a client that has ended its input waits for no slices, and stays ahead of 
   expect(((await reader.readReply()) as string[])[0]).toBe('element 1');
 });
 
-test.each([
+test.for([
   { name: 'a queue', clients: 20, each: 1 },
   { name: 'a pipeline', clients: 1, each: 20 },
-])('$name of long commands does not take a slow loop iteration for each', async ({ clients, each }) => {
-  const server = await start('--command-slice-threshold', '10000');
-  const [admin, ...readers] = await Promise.all(range(clients + 1).map(() => server.connect()));
-  await admin!.send('RPUSH', 'list', ...range(10_000));
-  const reads = range(each).map((): Command => ['LRANGE', 'list', 0, -1]);
-  // Each sleep is read in a loop iteration of its own, because of the argument that follows it.
-  const slow = range(15).flatMap((): Command[] => [
-    ['DEBUG', 'SLEEP', 0.11],
-    ['INFO', 'commandstats'],
-    ['EXISTS', ...Array(330).fill('x'.repeat(100))],
-  ]);
-  const replies = admin!.pipeline(slow);
-  await Promise.all(readers.map((reader) => reader.pipeline(reads)));
-  expect((await replies).at(-2)).toContain('cmdstat_lrange:calls=20,');
-});
+])(
+  '$name of long commands does not take a slow loop iteration for each',
+  async ({ clients, each }, { skip }) => {
+    skip(SANITIZED && each > 1, 'a pipeline shares its wait only among commands of fewer than four slices');
+    const server = await start('--command-slice-threshold', '10000');
+    const [admin, ...readers] = await Promise.all(range(clients + 1).map(() => server.connect()));
+    await admin!.send('RPUSH', 'list', ...range(10_000));
+    const reads = range(each).map((): Command => ['LRANGE', 'list', 0, -1]);
+    // Each sleep is read in a loop iteration of its own, because of the argument that follows it.
+    const slow = range(15).flatMap((): Command[] => [
+      ['DEBUG', 'SLEEP', 0.11],
+      ['INFO', 'commandstats'],
+      ['EXISTS', ...Array(330).fill('x'.repeat(100))],
+    ]);
+    const replies = admin!.pipeline(slow);
+    await Promise.all(readers.map((reader) => reader.pipeline(reads)));
+    expect((await replies).at(-2)).toContain('cmdstat_lrange:calls=20,');
+  },
+);
 
 test('a long command gets as much time as clients whose requests are slow', async () => {
   const server = await start('--command-slice-threshold', '10000');

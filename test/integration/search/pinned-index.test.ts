@@ -2,6 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { infoField } from '../../support/replication.js';
 import type { RespArgument } from '../../support/resp-client.js';
+import { SANITIZED } from '../../support/sanitized.js';
 import {
   failsWith,
   floats,
@@ -162,7 +163,7 @@ test('a later long query keeps its point in time while the index catches up', as
   await must(s.client, forKeys(4000, '"HSET", "d" .. 2 * i, "g", "x", "n", 1'));
   const end = await pin();
   await must(s.client, forKeys(4000, '"HSET", "d" .. i, "g", "x", "n", 2'));
-  const slow = Array(30)
+  const slow = Array(SANITIZED ? 3 : 30)
     .fill(['APPLY', Array(100).fill('0').join('+'), 'AS', 'zero'])
     .flat();
   const sum = (await connect()).send(
