@@ -225,7 +225,7 @@ describe('the size of a bus message', () => {
   });
 });
 
-test('the bus accepts a waiting connection once it has descriptors again', async () => {
+test.skipIf(SANITIZED)('the bus accepts a waiting connection once it has descriptors again', async () => {
   const { server, client, bus } = await startNode();
   const limit = (files: number) => execFileSync('prlimit', ['--pid', `${server.pid}`, `--nofile=${files}:`]);
   limit(3);
