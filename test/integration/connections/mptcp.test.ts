@@ -39,6 +39,11 @@ function inside(namespace: string, ...command: string[]): string {
   return stdout;
 }
 
+/** The default of this setting differs between kernels. It applies to one namespace. */
+function setMptcp(namespace: string, enabled: 0 | 1): void {
+  inside(namespace, 'sh', '-c', `echo ${enabled} > /proc/sys/net/mptcp/enabled`);
+}
+
 /** A counter of the group MPTcpExt in a namespace. */
 function counter(namespace: string, name: string): number {
   const [names, values] = inside(namespace, 'cat', '/proc/net/netstat')
@@ -56,8 +61,7 @@ function obstacle(): string {
   try {
     if (spawnSync('python3', ['--version']).status !== 0) return 'no python3';
     ip('-n', probe, 'link', 'add', 'name', 'v0', 'type', 'veth', 'peer', 'name', 'v1');
-    if (inside(probe, 'cat', '/proc/sys/net/mptcp/enabled').trim() !== '1')
-      return 'net.mptcp.enabled is not 1';
+    setMptcp(probe, 1);
     inside(probe, 'ip', 'mptcp', 'endpoint', 'show');
     return '';
   } catch (error) {
@@ -77,6 +81,7 @@ describe.skipIf(reason !== '')('Multipath TCP', () => {
     for (const namespace of [SERVER, CLIENT]) {
       ip('netns', 'add', namespace);
       ip('-n', namespace, 'link', 'set', 'lo', 'up');
+      setMptcp(namespace, 1);
     }
   });
 
@@ -152,7 +157,7 @@ describe.skipIf(reason !== '')('Multipath TCP', () => {
   });
 
   test('a kernel without it gets a warning and plain TCP', async () => {
-    inside(SERVER, 'sh', '-c', 'echo 0 > /proc/sys/net/mptcp/enabled');
+    setMptcp(SERVER, 0);
     server = await startKvasir(['--mptcp', 'yes'], { wrapper: ['ip', 'netns', 'exec', SERVER] });
     await server.logged(/# WARNING: mptcp is enabled, but this kernel has no Multipath TCP/);
     expect(ping(SERVER, server.port)).toBe('+PONG\r\n');

@@ -38,6 +38,8 @@ export class TwoPaths {
       for (const name of [this.server, this.client]) {
         ip(`netns add ${name}`);
         this.created.push(name);
+        // Some kernels start each namespace with Multipath TCP turned off.
+        ip(`netns exec ${name} sh -c`, 'echo 1 > /proc/sys/net/mptcp/enabled');
         ip(`-n ${name} mptcp limits set subflow 2 add_addr_accepted 2`);
       }
       for (const path of PATHS) {
