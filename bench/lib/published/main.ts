@@ -6,12 +6,10 @@ import { delimiter, dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { findOrInstallImageNode } from './image-node.js';
 import { inputsOfRuns } from './inputs.js';
-import { measureRemaining, PUBLISHED_RUNS } from './runs.js';
+import { maxLoadBefore, measureRemaining, PUBLISHED_RUNS } from './runs.js';
 
 const WINDOW_MS = 3000;
 const MAX_BUSY_CORES = 0.1;
-/** The first run publishes the load average, which takes minutes to fall after a build. */
-const MAX_FIRST_LOAD = 0.2;
 
 const git = (...args: string[]): string => execFileSync('git', args, { encoding: 'utf8' }).trimEnd();
 const succeeds = (node: string, ...args: string[]): boolean =>
@@ -46,7 +44,7 @@ async function main(): Promise<void> {
   process.env.PATH = `${dirname(node)}${delimiter}${process.env.PATH}`;
   const failed = await measureRemaining(PUBLISHED_RUNS, journal, async (run) => {
     console.log(`\n> npm run bench -- ${run}`);
-    await waitUntilIdle(run === PUBLISHED_RUNS[0] ? MAX_FIRST_LOAD : Infinity);
+    await waitUntilIdle(maxLoadBefore(run));
     return succeeds(node, 'bench/run.mjs', ...run.split(' '), ...inputsOf(run));
   });
   if (failed.length > 0)

@@ -35,6 +35,9 @@ export const PUBLISHED_RUNS: readonly string[] = [
   '--types --rounds 3 --seconds 0.5',
 ];
 
+/** The standard scenarios publish the load average, which takes minutes to fall after a build or another run. */
+export const maxLoadBefore = (run: string): number => (/^--(section|except) /.test(run) ? 0.2 : Infinity);
+
 /** Measures the runs that the journal file does not list, and adds each success to it. Returns the failed runs. */
 export async function measureRemaining(
   runs: readonly string[],

@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { parseOptions } from '../../../bench/lib/options.js';
 import { imageNodeMajor } from '../../../bench/lib/published/image-node.js';
 import { inputsOfRuns } from '../../../bench/lib/published/inputs.js';
-import { measureRemaining, PUBLISHED_RUNS } from '../../../bench/lib/published/runs.js';
+import { maxLoadBefore, measureRemaining, PUBLISHED_RUNS } from '../../../bench/lib/published/runs.js';
 import { allScenarios, selectScenarios } from '../../../bench/lib/scenarios/catalog.js';
 import { headlineOf } from '../../../bench/lib/scenarios/types.js';
 import { findOutdatedResults } from '../../../scripts/release/results.js';
@@ -32,6 +32,12 @@ test('each standard scenario is published once, and a headline with five rounds 
   expect(measured).toEqual(
     all.filter((s) => s.standard).map((s) => (headlineOf(s) ? [s.name, 5, 5] : [s.name, 3, 1])),
   );
+});
+
+test('the runs whose page reports the load average wait for it to fall', () => {
+  const standard = PUBLISHED_RUNS.filter((run) => parseOptions(run.split(' ')).mode === undefined);
+  expect(standard).toHaveLength(2);
+  expect(PUBLISHED_RUNS.filter((run) => maxLoadBefore(run) < 0.5)).toEqual(standard);
 });
 
 test.each(['--quick', '--only=get-1m', '--costs'])('--except is refused beside %s', (option) => {
