@@ -65,6 +65,8 @@ const LONG_FILES: Record<string, string[]> = {
     'json-keys',
     'json-limits',
     'modules-replayed',
+    'time-series-import',
+    'time-series-keys',
     'time-series-queries',
     'vector-set-keys',
   ],
