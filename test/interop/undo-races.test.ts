@@ -99,3 +99,76 @@ test('the undo works on a full server whose tier allows no higher maxmemory', as
   expect(await run(client, 'DBSIZE', 'DEBUG DIGEST')).toEqual(before);
   expect(await infoField(client, 'maxmemory')).toBe(`${16 << 20}`);
 }, 120_000);
+
+test.each(lacksValkey ? (['Kvasir'] as const) : (['Kvasir', 'Valkey'] as const))(
+  'the undo leaves a %s cache the memory that its keys need',
+  async (kind) => {
+    const target = await startServer(kind, '--maxmemory-policy', 'allkeys-lru');
+    const { client } = target;
+    await fill(client, 6000);
+    const limit = Number(await infoField(client, 'used_memory')) + 1_000_000;
+    await run(client, `CONFIG SET maxmemory ${limit}`);
+    const before = await client.send('DEBUG', 'DIGEST');
+    const output = await flushAndDie(target);
+    // The undo fills the backlog of this replica.
+    const replica = await startServer(kind, '--replicaof', '127.0.0.1', `${target.port}`);
+    await expect.poll(() => infoField(replica.client, 'master_link_status'), { timeout: 10_000 }).toBe('up');
+    const undone = await undoRestore(output);
+    expect([await infoField(client, 'evicted_keys'), await client.send('DEBUG', 'DIGEST')]).toEqual([
+      '0',
+      before,
+    ]);
+    expect(undone).toContain(`CONFIG SET maxmemory ${limit}`);
+  },
+);
+
+async function startFullTieredCache(maxmemory: string) {
+  const tier = ['--tier-dir', TIER_DIR, '--tier-size', '64mb', '--maxmemory', maxmemory];
+  const target = await startServer('Kvasir', ...tier, '--maxmemory-policy', 'allkeys-lru');
+  for (let round = 0; Number(await infoField(target.client, 'evicted_keys')) < 500; round++)
+    await fillTier(target.client, `k${round}:`, 100, 2000);
+  return target;
+}
+
+test('the undo evicts nothing from a full cache whose tier allows a higher maxmemory', async () => {
+  const target = await startFullTieredCache('10mb');
+  const output = await flushAndDie(target);
+  expect(output).not.toContain('In an undo');
+  const evicted = await infoField(target.client, 'evicted_keys');
+  expect(await undoRestore(output)).toContain('complete and verified');
+  expect(await infoField(target.client, 'evicted_keys')).toBe(evicted);
+}, 120_000);
+
+test('the tool warns before it empties a full cache whose tier allows no higher maxmemory', async () => {
+  expect(await flushAndDie(await startFullTieredCache('16mb'))).toMatch(
+    /may evict some keys.*tier-size.*Copying/s,
+  );
+}, 120_000);
+
+test.each(lacksValkey ? (['Kvasir'] as const) : (['Kvasir', 'Valkey'] as const))(
+  'a full %s that refuses CONFIG SET takes the undo, or the tool warns before it deletes',
+  async (kind) => {
+    const target = await startServer(kind);
+    const { client } = target;
+    const source = await startServer('Kvasir');
+    await fill(client, 4000);
+    const limit = Number(await infoField(client, 'used_memory')) - 200_000;
+    await run(client, `CONFIG SET maxmemory ${limit}`, 'ACL SETUSER default -config|set');
+    const flush = async () => {
+      const tool = startTool(['import', '--flush', source.address, target.address]);
+      await tool.printed('Ready to switch');
+      tool.child.kill('SIGKILL');
+      return (await tool.ended).output;
+    };
+    const before = await client.send('DEBUG', 'DIGEST');
+    const output = await flush();
+    expect(output).not.toContain('last keys');
+    await undoRestore(output);
+    expect(await client.send('DEBUG', 'DIGEST')).toBe(before);
+
+    await run(client, 'ACL SETUSER default -eval');
+    const warned = await flush();
+    expect(warned).toMatch(/may refuse its last keys.*kvasir backup restore.*Copying/s);
+    await expect(undoRestore(warned)).rejects.toThrow('RESTORE of key');
+  },
+);

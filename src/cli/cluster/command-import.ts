@@ -20,7 +20,7 @@ import {
 } from '../access.js';
 import { Deployment } from '../import/deployment.js';
 import { libraryName } from '../import/library.js';
-import { hasDataToLose, UndoCopy } from '../undo/copy.js';
+import { beforeAnyWrite, hasDataToLose, UndoCopy } from '../undo/copy.js';
 import { reportingInterruption } from '../undo/deletions.js';
 import { checkUndoOptions, type UndoOptions } from '../undo/options.js';
 import { requireHealthy } from './command-check.js';
@@ -129,7 +129,7 @@ async function saveCluster(
   if (!options.replace || options.undo === false) return null;
   return Deployment.use({ address: seed, access }, async (target) =>
     (await hasDataToLose(target, options)) ? UndoCopy.saveIfPossible(target, options, report) : null,
-  );
+  ).catch(beforeAnyWrite);
 }
 
 /** @throws ToolError, which says what was deleted */

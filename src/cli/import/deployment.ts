@@ -165,12 +165,16 @@ export class Deployment {
   #ownersText = '';
   readonly #databases = new Map<number, boolean>([[0, true]]);
 
-  private constructor(readonly endpoint: Endpoint) {}
+  private constructor(
+    readonly endpoint: Endpoint,
+    /** The server that the user named. */
+    private readonly seed: Shard,
+  ) {}
 
   /** Connects, runs `work` and disconnects. */
   static async use<T>(endpoint: Endpoint, work: (deployment: Deployment) => Promise<T>): Promise<T> {
-    const deployment = new Deployment(endpoint);
     const seed = await Shard.open(endpoint.address, endpoint.access);
+    const deployment = new Deployment(endpoint, seed);
     try {
       const askedMs = Date.now();
       deployment.info = infoFields(await seed.ask(['INFO']));
@@ -178,7 +182,7 @@ export class Deployment {
       // An upper bound, so that a key that the server has expired is always expired at now().
       if (serverMs < askedMs - CLOCK_TOLERANCE_MS || serverMs > Date.now() + CLOCK_TOLERANCE_MS)
         deployment.clockOffsetMs = serverMs - askedMs;
-      if (deployment.info.cluster_enabled === '1') await deployment.#discover(seed);
+      if (deployment.info.cluster_enabled === '1') await deployment.#discover();
       else deployment.shards.push(seed);
       return await work(deployment);
     } finally {
@@ -186,7 +190,8 @@ export class Deployment {
     }
   }
 
-  async #discover(seed: Shard): Promise<void> {
+  async #discover(): Promise<void> {
+    const { seed } = this;
     this.#owners = new Array(16384).fill(undefined);
     const ranges = (await seed.ask(['CLUSTER', 'SLOTS'])) as SlotsEntry[];
     if (ranges.length === 0) throw new NodeError(seed.name, 'the cluster has no slots assigned');
@@ -213,12 +218,26 @@ export class Deployment {
    */
   async requireAgreement(): Promise<void> {
     for (const shard of new Set(this.#owners)) {
-      if (shard && ownersText((await shard.ask(['CLUSTER', 'SLOTS'])) as SlotsEntry[]) !== this.#ownersText)
-        throw new NodeError(
-          shard.name,
-          `it disagrees with ${formatAddress(this.endpoint.address)} on slot ownership. Try again, or run "kvasir cluster check".`,
-        );
+      if (shard === undefined || (await this.#hasSameOwners(shard))) continue;
+      await this.requireUnchangedOwners();
+      throw new NodeError(
+        shard.name,
+        `it disagrees with ${formatAddress(this.endpoint.address)} on slot ownership. Try again, or run "kvasir cluster check".`,
+      );
     }
+  }
+
+  /** Asks only the node that the slot map came from. @throws NodeError */
+  async requireUnchangedOwners(): Promise<void> {
+    if (this.clustered && !(await this.#hasSameOwners(this.seed)))
+      throw new NodeError(
+        this.seed.name,
+        'slot ownership has changed since the tool connected. Try again when no slot is being moved.',
+      );
+  }
+
+  async #hasSameOwners(node: Shard): Promise<boolean> {
+    return ownersText((await node.ask(['CLUSTER', 'SLOTS'])) as SlotsEntry[]) === this.#ownersText;
   }
 
   /** @throws NodeError */

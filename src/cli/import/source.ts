@@ -90,20 +90,18 @@ export const libraryRecord = (library: string): DataRecord => ({
 
 async function* scanRecords(source: Deployment, payloads: boolean): AsyncGenerator<DataRecord[]> {
   for (const library of await source.libraries()) yield [libraryRecord(library)];
-  for (const shard of source.shards) yield* scanShard(source, shard, payloads);
+  for (const shard of source.shards)
+    for await (const names of shard.scan()) yield await readValues(source, names, payloads);
 }
 
-/** The keys of one shard, possibly with repeats. */
-export async function* scanShard(
+/** The records of those keys that still exist. */
+export async function readValues(
   source: Deployment,
-  shard: Shard,
+  names: readonly KeyName[],
   payloads: boolean,
-  batchBytes?: number,
-): AsyncGenerator<DataRecord[]> {
-  for await (const names of shard.scan(batchBytes)) {
-    const records = await Promise.all(names.map((name) => readRecord(source, name, payloads)));
-    yield records.filter((record) => record !== null);
-  }
+): Promise<DataRecord[]> {
+  const records = await Promise.all(names.map((name) => readRecord(source, name, payloads)));
+  return records.filter((record) => record !== null);
 }
 
 async function readRecord(source: Deployment, name: KeyName, payload: boolean): Promise<DataRecord | null> {

@@ -49,6 +49,13 @@ export class TemporarySettings {
     this.#changed.push({ shard, setting });
   }
 
+  /** Makes end() set another value than the usual one. False if the parameter was not changed. */
+  endWith(shard: Shard, name: string, usual: string): boolean {
+    const change = this.#changed.find((one) => one.shard === shard && one.setting.name === name);
+    if (change !== undefined) change.setting = { ...change.setting, usual };
+    return change !== undefined;
+  }
+
   /** Closes the connections of the changed shards. */
   async end(): Promise<void> {
     await Promise.all(

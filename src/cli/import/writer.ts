@@ -24,7 +24,9 @@ export interface WritePolicy {
 }
 
 const COMMAND_BATCH_BYTES = 256 << 10;
-const RESTORE_WHEN_FULL = "#!lua flags=allow-oom\nreturn redis.call('RESTORE', KEYS[1], unpack(ARGV))";
+/** The first line of a script that may write above maxmemory. */
+export const ALLOW_OOM = '#!lua flags=allow-oom\n';
+const RESTORE_WHEN_FULL = `${ALLOW_OOM}return redis.call('RESTORE', KEYS[1], unpack(ARGV))`;
 
 export const UNFINISHED_MIGRATION =
   'The snapshot holds an unfinished slot migration. Take another when that has ended.';
@@ -193,7 +195,10 @@ export class Writer {
       const left = (this.allowedExcess.get(shard) ?? 0) - key.length - data.length;
       if (left < 0) throw error;
       this.allowedExcess.set(shard, left);
-      return send('EVAL', RESTORE_WHEN_FULL, 1);
+      // If the server refuses the script too, the lack of memory is what the user has to change.
+      return send('EVAL', RESTORE_WHEN_FULL, 1).catch((refusal: unknown) => {
+        throw shard.connection.failure === null ? error : refusal;
+      });
     }
   }
 

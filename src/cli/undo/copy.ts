@@ -20,13 +20,22 @@ import { readIndexes } from '../import/indexes.js';
 import { libraryConflict } from '../import/library.js';
 import { requireNoOpenSlots } from '../import/source.js';
 import { TargetCheck } from '../import/target-check.js';
+import { warnOfShortage } from './memory-limit.js';
 import type { UndoOptions } from './options.js';
 import { type CopyContext, saveShard } from './shard-copy.js';
 
 const shellWord = (word: string): string =>
   /^[\w./:-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 
+const isLost = (target: Deployment): boolean =>
+  target.shards.some(({ connection }) => connection.failure !== null);
+
 export class NotSavedError extends ToolError {}
+
+/** Rethrows the error of a failed save, for a tool that has written nothing yet. */
+export function beforeAnyWrite(error: unknown): never {
+  throw error instanceof ToolError ? new ToolError(`${error.message}\nNothing was written.`) : error;
+}
 
 interface SaveOptions {
   readonly signal?: AbortSignal | undefined;
@@ -89,6 +98,8 @@ export class UndoCopy {
       signal.throwIfAborted();
       if (isWritten) throw error;
       if (!(error instanceof ToolError || error instanceof BackupError || errorCode(error))) throw error;
+      // A slot that has moved also fails a copy by SCAN. That is no reason to go on without a copy.
+      if (!isLost(target)) await target.requireUnchangedOwners();
       throw new NotSavedError(`Cannot save the target's data: ${(error as Error).message}`);
     } finally {
       process.off('exit', removePart);
@@ -111,8 +122,7 @@ export class UndoCopy {
     try {
       return await UndoCopy.save(target, undoDir ?? tmpdir(), report, { signal });
     } catch (error) {
-      const isLost = target.shards.some(({ connection }) => connection.failure !== null);
-      if (!(error instanceof NotSavedError) || undoDir !== undefined || isLost) throw error;
+      if (!(error instanceof NotSavedError) || undoDir !== undefined || isLost(target)) throw error;
       return warnOfNoCopy(error.message, report);
     }
   }
@@ -157,14 +167,13 @@ async function writeCopy(
   };
   // The check sends RESTORE itself.
   const before = await readActivity(target, ['restore']);
-  const saves = target.shards
-    .filter((shard) => target.slotsOf(shard).length > 0)
-    .map((shard) => saveShard(shard, context));
+  const saves = target.shards.map((shard) => saveShard(shard, context));
   // Let every write end before a failure removes the directory.
   await Promise.allSettled(saves);
   await Promise.all(saves);
   for (const obstacle of [...check.oversized.map(({ message }) => message), ...(await check.obstacles())])
     report.warning(`The undo will be refused until this is changed: ${obstacle}`);
+  for (const shard of target.shards) await warnOfShortage(shard, report);
   const writes = (await readActivity(target, ['restore'])).writes - before.writes;
   if (writes > 0)
     report.warning(

@@ -3,11 +3,12 @@
  * backlog count against maxmemory too. So the undo raises that limit while it runs.
  */
 import type { Manifest } from '../../backup/archive/manifest.js';
-import { countedMemory, megabytes } from '../../client/room.js';
+import { countedMemory, megabytes, readRoom } from '../../client/room.js';
 import { TIER_RATIO } from '../../config/tier.js';
 import type { Report } from '../cluster/screen.js';
 import type { Deployment, Shard } from '../import/deployment.js';
 import { TemporarySettings } from '../import/temporary-settings.js';
+import { ALLOW_OOM } from '../import/writer.js';
 
 /** Among a chain's settings. Readers ignore the names that they do not know. */
 const LIMIT = 'undo-maxmemory';
@@ -16,6 +17,8 @@ const USED = 'undo-used-memory';
 const GROWTH = 1.25;
 /** For a batch of requests and its replies. */
 const BUFFER_BYTES = 4 << 20;
+/** For the connections that a server gets after the undo. */
+const SPARE_BYTES = 256 << 10;
 
 export async function heldMemorySettings(shard: Shard): Promise<Record<string, string>> {
   const memory = await shard.info('memory');
@@ -25,14 +28,53 @@ export async function heldMemorySettings(shard: Shard): Promise<Record<string, s
 const limitOf = async (shard: Shard): Promise<number> =>
   Number((await shard.info('memory')).maxmemory ?? 0) || Infinity;
 
-async function warnOfExcess(shard: Shard, limit: number, report: Report): Promise<void> {
-  const memory = await shard.info('memory');
-  const excess = countedMemory(memory) - limit;
-  if (excess <= 0) return;
-  const effect = memory.maxmemory_policy === 'noeviction' ? 'refuse writes' : 'evict keys';
-  report.warning(
-    `${shard.name} is ${excess < 2 ** 20 ? 'less than 1 MB' : megabytes(excess)} above its maxmemory of ${limit}, and may now ${effect}. To keep all keys and take writes, raise maxmemory, and run the undo again if any key was evicted.`,
+/** The highest maxmemory that the shard's tier allows. */
+async function highestLimit(shard: Shard, limit: number): Promise<number> {
+  const tierSize = Number((await shard.setting('tier-size')) ?? 0);
+  return tierSize === 0 ? Infinity : Math.max(limit, Math.floor(tierSize / TIER_RATIO.min));
+}
+
+/** Warns if the shard is so full that an undo would need more memory, and could not get it. It changes nothing. */
+export async function warnOfShortage(shard: Shard, report: Report): Promise<void> {
+  const room = await readRoom(shard);
+  if (room === null) return;
+  const lacking = BUFFER_BYTES + room.unfilledBacklog - room.free.memory;
+  if (lacking <= 0) return;
+  const limit = await limitOf(shard);
+  // Only a server that would take a valid value says what is wrong with this one.
+  const mayRaise = `${await shard.request(['CONFIG', 'SET', 'maxmemory', 'invalid'])}`.includes(
+    'memory value',
   );
+  if (mayRaise && (await highestLimit(shard, limit)) >= limit + lacking) return;
+  const evicts = room.evicts !== 'none';
+  if (!evicts && !(await shard.refuses(['EVAL', `${ALLOW_OOM}return 1`, 0]))) return;
+  report.warning(
+    `In an undo, ${shard.name} may ${evicts ? 'evict some' : 'refuse its last'} keys: it is nearly full, and ${mayRaise ? 'its tier-size allows no higher maxmemory' : 'refuses CONFIG SET'}. The copy has all of them.`,
+  );
+}
+
+/** Keeps the return to `limit` from evicting the keys that have just come back, or else warns that they exceed it. */
+async function settleLimit(
+  shard: Shard,
+  limit: number,
+  settings: TemporarySettings,
+  report: Report,
+): Promise<void> {
+  const room = await readRoom(shard);
+  if (room === null) return;
+  const raised = await limitOf(shard);
+  const taken = raised - room.free.memory;
+  if (taken <= limit) return;
+  const excess = `${taken - limit < 2 ** 20 ? 'less than 1 MB' : megabytes(taken - limit)} above its maxmemory of ${limit}`;
+  const kept = Math.min(raised, Math.ceil(taken + SPARE_BYTES));
+  if (room.evicts !== 'none' && taken <= raised && settings.endWith(shard, 'maxmemory', `${kept}`))
+    report.warning(
+      `${shard.name} is ${excess}, so the undo leaves that at ${kept}. To go back, which evicts keys, run CONFIG SET maxmemory ${limit} there.`,
+    );
+  else
+    report.warning(
+      `${shard.name} is ${excess}, and may now ${room.evicts === 'none' ? 'refuse writes' : 'evict keys'}. To keep all keys and take writes, raise maxmemory, and run the undo again if any key was evicted.`,
+    );
 }
 
 /** The shards that lack the room that the undo wants, each with the bytes that it may be sent beyond its maxmemory. */
@@ -72,14 +114,13 @@ export class HeldMemory {
         const used = Math.max(...this.manifests.map(({ settings }) => Number(settings[USED] ?? limit)));
         const { repl_backlog_active, repl_backlog_size } = await shard.info('replication');
         const backlog = repl_backlog_active === '1' ? Number(repl_backlog_size) : 0;
-        const wanted = Math.ceil(used * GROWTH + backlog + 2 * largestPayload + BUFFER_BYTES);
+        const buffers = backlog + 2 * largestPayload + BUFFER_BYTES;
+        const wanted = Math.ceil(used * GROWTH + buffers);
         if (wanted <= limit) continue;
         const usual = (await shard.setting('maxmemory')) ?? `${limit}`;
-        const tierSize = Number((await shard.setting('tier-size')) ?? 0);
-        const most = tierSize === 0 ? Infinity : Math.max(limit, Math.floor(tierSize / TIER_RATIO.min));
-        const raised = Math.min(wanted, most);
+        const raised = Math.min(wanted, await highestLimit(shard, limit));
         if (!(await settings.set(shard, { name: 'maxmemory', value: `${raised}`, usual }))) {
-          shortages.set(shard, 0);
+          shortages.set(shard, buffers);
           continue;
         }
         // This user may change the limit, and only the tier's ratio is in the way.
@@ -90,7 +131,7 @@ export class HeldMemory {
           );
       }
       const result = await work(shortages);
-      for (const [shard, limit] of limits) await warnOfExcess(shard, limit, report);
+      for (const [shard, limit] of limits) await settleLimit(shard, limit, settings, report);
       return result;
     } finally {
       await settings.end();

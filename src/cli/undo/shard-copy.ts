@@ -16,13 +16,13 @@ import { readRoom } from '../../client/room.js';
 import { openAddon } from '../../native/addon.js';
 import type { DataRecord } from '../../native/import.js';
 import { decodeStrings } from '../../search/records.js';
-import { type Deployment, SCAN_BATCH_BYTES, type Shard, text } from '../import/deployment.js';
+import { type Deployment, type KeyName, SCAN_BATCH_BYTES, type Shard, text } from '../import/deployment.js';
 import type { Findings } from '../import/findings.js';
 import { readIndexes } from '../import/indexes.js';
 import { describeKey, NO_DEADLINE, readKey } from '../import/key-state.js';
 import { RdbFile } from '../import/rdb-file.js';
 import { readRules } from '../import/series.js';
-import { libraryRecord, scanShard } from '../import/source.js';
+import { libraryRecord, readValues } from '../import/source.js';
 import type { TargetCheck } from '../import/target-check.js';
 import { downloadRdb } from '../rdb-download.js';
 import { heldMemorySettings } from './memory-limit.js';
@@ -57,7 +57,13 @@ interface Base {
 const isUnsupported = ({ kind }: DataRecord): boolean =>
   kind === 'unsupported-key' || kind === 'unsupported-data';
 
+/** A key that a cluster node has in a slot of another node. No command reads or restores it, but FLUSHALL deletes it. */
+const describeStray = (shard: Shard, name: KeyName): string =>
+  `Key ${describeKey(name)} is on ${shard.name}, which does not own its slot.`;
+
 export async function saveShard(shard: Shard, context: CopyContext): Promise<void> {
+  const ownsSlots = context.target.slotsOf(shard).length > 0;
+  if (!ownsSlots && (await shard.databases()).length === 0) return;
   const name = newChainName(context.now);
   const stem = join(context.directory, name);
   const settings = { ...(await loadingSettings(shard)), ...(await heldMemorySettings(shard)) };
@@ -65,8 +71,8 @@ export async function saveShard(shard: Shard, context: CopyContext): Promise<voi
     (await hasRoomForSync(shard, context)) &&
     (await awaitRunningSave(shard, context)) &&
     (await download(shard, `${stem}.rdb`, context));
-  const base = hasSnapshot ? await fromSnapshot(stem, context) : await fromScan(shard, stem, context);
-  await publish(shard, { name, base, settings }, context);
+  const base = hasSnapshot ? await fromSnapshot(shard, stem, context) : await fromScan(shard, stem, context);
+  if (ownsSlots) await publish(shard, { name, base, settings }, context);
   rmSync(base.path);
 }
 
@@ -112,17 +118,30 @@ async function download(shard: Shard, path: string, { target, signal }: CopyCont
   }
 }
 
-/** A restore refuses a snapshot with data that Kvasir cannot hold. Such a one is kept beside a base that has the rest. */
-async function fromSnapshot(stem: string, context: CopyContext): Promise<Base> {
+/**
+ * A restore refuses a snapshot with data that Kvasir cannot hold, and leaves out stray keys. Such a snapshot is kept beside a
+ * base that has the rest.
+ */
+async function fromSnapshot(shard: Shard, stem: string, context: CopyContext): Promise<Base> {
+  const { target, gaps } = context;
   const path = `${stem}.rdb`;
+  const elsewhere = `It is in ${path}, which ${target.clustered ? 'a standalone server' : 'the target'} can load at a start.`;
+  const isStray = ({ kind, key }: DataRecord): boolean => kind === 'key' && !target.owns(shard, key);
   const file = await RdbFile.open(path);
   try {
-    let isSupported = true;
+    let isRestorable = true;
     for await (const records of file.records(true)) {
-      isSupported &&= !records.some(isUnsupported);
-      await inspect(records, `It is in ${path}, which the target can load at a start.`, context);
+      const strays = records.filter(isStray);
+      isRestorable &&= strays.length === 0 && !records.some(isUnsupported);
+      for (const stray of strays) gaps.add(`${describeStray(shard, stray)} ${elsewhere}`);
+      await inspect(
+        strays.length === 0 ? records : records.filter((record) => !isStray(record)),
+        elsewhere,
+        context,
+      );
     }
-    return isSupported ? { path, format: 'rdb' } : await writeCommands(stem, file.records(true));
+    if (isRestorable) return { path, format: 'rdb' };
+    return await writeCommands(stem, file.filter((record) => !isStray(record)).records(true));
   } finally {
     await file.close();
   }
@@ -142,7 +161,13 @@ async function fromScan(shard: Shard, stem: string, context: CopyContext): Promi
     // Replies count against maxmemory, so a full cache would evict keys for them before they are saved.
     const free = (await readRoom(shard))?.free.memory ?? Infinity;
     const batchBytes = Math.min(SCAN_BATCH_BYTES, Math.max(LEAST_BATCH_BYTES, free / 8));
-    for await (const batch of scanShard(target, shard, true, batchBytes)) {
+    for await (const names of shard.scan(batchBytes)) {
+      const stray = names.find(({ key }) => !target.owns(shard, key));
+      if (stray !== undefined)
+        throw new ToolError(
+          `${describeStray(shard, stray)} Only a snapshot can save it. "kvasir cluster fix --search-multiple-owners" moves it to the owner.`,
+        );
+      const batch = await readValues(target, names, true);
       for (const record of batch.filter(isUnsupported)) {
         const { data } = await readKey(target, record);
         if (data !== null)

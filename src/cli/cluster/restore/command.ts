@@ -8,7 +8,7 @@ import { LiveRestore } from '../../backup/live-restore.js';
 import { Deployment } from '../../import/deployment.js';
 import { describeKey } from '../../import/key-state.js';
 import { libraryName } from '../../import/library.js';
-import { hasDataToLose, UndoCopy } from '../../undo/copy.js';
+import { beforeAnyWrite, hasDataToLose, UndoCopy } from '../../undo/copy.js';
 import { checkUndoOptions, type UndoOptions } from '../../undo/options.js';
 import { requireEqualSettings, requireHealthy } from '../command-check.js';
 import type { Context } from '../context.js';
@@ -61,7 +61,9 @@ function restore(context: Context, seed: Address, backup: Backup, options: Resto
         );
       if (context.dryRun) return true;
       const mayLose = await hasDataToLose(target, options, live.plan.libraries);
-      const undo = mayLose ? await UndoCopy.saveIfPossible(target, options, report) : null;
+      const undo = mayLose
+        ? await UndoCopy.saveIfPossible(target, options, report).catch(beforeAnyWrite)
+        : null;
       const isVerified = await live.run({ undo });
       if (undo !== null)
         report.line(isVerified ? 'Removing the undo copy.' : `The undo copy is kept. ${undo.advice}`);
