@@ -65,6 +65,10 @@ export class BusSocket extends EventEmitter {
     return this.#phase === 'closed';
   }
 
+  get isPathBroken(): boolean {
+    return this.#phase === 'open' && this.host.native.isPathBroken(this.#id);
+  }
+
   accept(id: number): void {
     this.#attach(id);
     this.#connected(true);

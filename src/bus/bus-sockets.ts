@@ -216,6 +216,11 @@ export class BusSockets<Link extends BusLink = BusLink> {
     return this.#published.backlog(link);
   }
 
+  /** See BusWorld.isPathBroken. */
+  isPathBroken(link: Link): boolean {
+    return (link.handle as BusSocket | null)?.isPathBroken ?? false;
+  }
+
   /** Closes the link instead if its earlier messages exceed cluster-link-sendbuf-limit. */
   sendWithinLimit(link: Link, bytes: Buffer): void {
     const limit = this.#config.int('cluster-link-sendbuf-limit');

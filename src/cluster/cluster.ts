@@ -615,6 +615,7 @@ export class Cluster implements ShardNode {
           : this.#sockets.send(link, bytes),
       sendPublished: (link, bytes) => this.#sockets.sendPublished(link, bytes),
       backlog: (link) => this.#sockets.backlog(link),
+      isPathBroken: (link) => this.#sockets.isPathBroken(link),
       close: (link) => this.#sockets.close(link),
       buffered: (link) => this.#sockets.buffered(link),
       offset: () => this.dataFiles.offset,

@@ -13,6 +13,8 @@ export interface BusBinding {
   secure(id: number, inbound: boolean): boolean;
   /** Limits the output that the kernel takes without sending it; 0: the default. */
   limitUnsent(id: number, bytes: Int): void;
+  /** Whether the peer's host has stopped acknowledging the connection's output. */
+  isPathBroken(id: number): boolean;
   /** Returns the number of bytes taken. */
   write(id: number, bytes: Buffer): number;
   close(id: number): void;

@@ -70,6 +70,7 @@ export class Network {
   /** Ends with messages that wait for a cut to be healed. */
   readonly #stalled = new Set<End>();
   readonly #published = new Map<End, PublishedStream>();
+  readonly #blackholed = new WeakSet<End>();
   /** Totals of the bus traffic sent. */
   bytes = 0;
   messages = 0;
@@ -198,7 +199,7 @@ export class Network {
       const stream = new PublishedStream(this.clock, {
         isClosed: () => end.closed,
         isAnswered: () => link.pongs > 0,
-        isDraining: () => this.#alive(end.peer!) && this.connects(end.node, end.peer!.node),
+        isDraining: () => this.#alive(end.peer!) && !end.peer!.node.frozen && !this.isPathBroken(link),
         transmit: (message) => this.#send(end, message),
         emptied: () => this.#published.delete(end),
       });
@@ -211,8 +212,14 @@ export class Network {
     return this.#published.get(link.handle as End)?.state ?? null;
   }
 
+  isPathBroken(link: Link): boolean {
+    const end = link.handle as End;
+    if (end.peer === null) return false;
+    return this.#blackholed.has(end) || !end.peer.node.powered || this.#cutBetween(end.node, end.peer.node);
+  }
+
   #send(end: End, bytes: Buffer): void {
-    if (!end.closed) {
+    if (!end.closed && !this.#blackholed.has(end)) {
       this.bytes += bytes.length;
       this.messages++;
       if (!this.#waits(end)) {
@@ -285,7 +292,7 @@ export class Network {
     if (end.closed) return;
     this.#forget(end);
     const { peer } = end;
-    if (peer === null || this.isCut(end.node, peer.node)) return;
+    if (peer === null || this.isCut(end.node, peer.node) || this.#blackholed.has(end)) return;
     const at = Math.max(end.arrives, this.clock.now + this.#delay(end.node, peer.node));
     this.clock.at(at, () => this.#reset(peer));
   }
@@ -304,6 +311,13 @@ export class Network {
     const { peer } = end;
     this.#reset(end);
     if (peer !== null && both) this.#reset(peer);
+  }
+
+  /** A middlebox has forgotten the node's open bus connections, and drops their packets. New connections work. */
+  blackholeLinks(node: SimNode): void {
+    for (const end of node.ends) {
+      if (end.peer !== null) this.#blackholed.add(end).add(end.peer);
+    }
   }
 
   /** The process is gone: its host closes its connections. */

@@ -317,6 +317,7 @@ export class SimNode {
       },
       sendPublished: (link, bytes) => network.sendPublished(link, bytes),
       backlog: (link) => network.backlog(link),
+      isPathBroken: (link) => network.isPathBroken(link),
       close: (link) => network.close(link),
       buffered: (link) => network.buffered(link),
       ...this.data.world,

@@ -84,6 +84,19 @@ test('a peer that is frozen for less than the node timeout gets every message', 
   expect([peer.delivered, publisher.bus!.stats.publishBytesDropped]).toEqual([100, 0]);
 });
 
+test.each([0, 100])(
+  'a blackholed link is replaced after half a node timeout, with %i messages waiting',
+  (count) => {
+    const { simulation, primaries } = start();
+    const [publisher, peer] = primaries;
+    const known = publisher.bus!.table.find(peer.id)!;
+    simulation.run(TIMEOUT, () => known.pingSent !== 0);
+    simulation.network.blackholeLinks(publisher);
+    publisher.publish(count, 10_000);
+    expect(simulation.until(() => known.pingSent === 0, TIMEOUT / 2 + 400)).not.toBeNull();
+  },
+);
+
 test('messages for a frozen peer are dropped and counted once it has failed, and flow again when it answers', () => {
   const { simulation, primaries } = start();
   const [publisher, peer] = primaries;

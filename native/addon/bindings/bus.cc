@@ -50,6 +50,10 @@ void BusBinding::limit_unsent(int64_t id, int bytes) {
   kvasir::limit_unsent(bus_network(kept).descriptor(id), bytes);
 }
 
+bool BusBinding::is_path_broken(int64_t id) {
+  return kvasir::is_path_broken(bus_network(kept).descriptor(id));
+}
+
 Number BusBinding::write(int64_t id, const Napi::Buffer<char>& bytes) {
   return bus_network(kept).write(id, {bytes.Data(), bytes.Length()});
 }

@@ -1669,6 +1669,7 @@ constexpr Method<BindingContext> kBusBinding[] = {
   {"prepare", invoke_method<&BusBinding::prepare>},
   {"secure", invoke_method<&BusBinding::secure>},
   {"limitUnsent", invoke_method<&BusBinding::limit_unsent>},
+  {"isPathBroken", invoke_method<&BusBinding::is_path_broken>},
   {"write", invoke_method<&BusBinding::write>},
   {"close", invoke_method<&BusBinding::close>},
   {"publish", invoke_method<&BusBinding::publish>},

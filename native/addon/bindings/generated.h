@@ -98,6 +98,7 @@ struct BusBinding : BindingContext {
   std::vector<std::string> prepare(int64_t id);
   bool secure(int64_t id, bool inbound);
   void limit_unsent(int64_t id, int bytes);
+  bool is_path_broken(int64_t id);
   Number write(int64_t id, const Napi::Buffer<char>& bytes);
   void close(int64_t id);
   void publish(const Napi::Buffer<char>& bytes, int channel_at, int message_at, int end, bool sharded);

@@ -109,6 +109,8 @@ export interface BusWorld {
   sendPublished(link: Link, bytes: Buffer): void;
   /** Null unless published messages of earlier turns wait for the link. */
   backlog(link: Link): BacklogState | null;
+  /** Whether the peer's host has stopped acknowledging the link's output. The host of a frozen peer has not. */
+  isPathBroken(link: Link): boolean;
   /** Looks up the addresses of a node's hostname. `ClusterBus.resolved` follows exactly once. */
   resolve(id: string, hostname: string): void;
   /** Closes the link. No further events need to be reported for it. */

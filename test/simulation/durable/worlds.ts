@@ -47,6 +47,7 @@ export function topologyWorld(server: SimServer): TopologyWorld {
     },
     sendPublished: (link, bytes) => server.send(link.handle as Socket, bytes),
     backlog: () => null,
+    isPathBroken: () => false,
     resolve: (id) => server.after(1, () => server.plane.resolved(id, [])),
     close: (link) => (link.handle as Socket).close(),
     buffered: () => 0,

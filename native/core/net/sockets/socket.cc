@@ -99,6 +99,13 @@ void limit_unacknowledged(int fd, int64_t ms) {
   setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &value, sizeof value);
 }
 
+bool is_path_broken(int fd) {
+  tcp_info info{};
+  socklen_t size = sizeof info;
+  if (getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) != 0) return false;
+  return info.tcpi_retransmits > 1 || info.tcpi_probes > 1;
+}
+
 void Socket::close() {
   // Destroyed first, because it may still send a TLS close_notify.
   transport_.reset();

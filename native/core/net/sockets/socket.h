@@ -36,6 +36,9 @@ void limit_unsent(int fd, int bytes);
 // The connection fails once its SYN or its data have waited so long for the peer to take them; 0: the
 // default.
 void limit_unacknowledged(int fd, int64_t ms);
+// Whether the kernel has repeated a segment or a window probe twice without an answer. The host of a process
+// that has only stopped reading still answers.
+bool is_path_broken(int fd);
 
 // Owns the descriptor and the transport. On a plain socket, each call adds one branch to the system call.
 class Socket {

@@ -183,14 +183,16 @@ export class Failures {
 
   /**
    * Closes a silent link, because the node may be healthy and only the connection broken. With TLS this waits longer: if the
-   * node is just busy, a new handshake also delays its answers to other nodes. So it does if published messages would be lost.
+   * node is just busy, a new handshake also delays its answers to other nodes. So it does if a frozen node would lose
+   * published messages.
    */
   #closeSilentLink(node: ClusterNode, now: number, nodeTimeout: number): void {
     const { settings, world } = this.context;
     const { link } = node;
     const silence = now - Math.max(node.pingSent, node.dataReceived);
     if (link === null || silence <= nodeTimeout / 2 || now - link.createdAt <= nodeTimeout) return;
-    if (silence > nodeTimeout || (!settings.tls && world.backlog(link) === null)) this.links.close(link);
+    const isWorthWaiting = settings.tls || (world.backlog(link) !== null && !world.isPathBroken(link));
+    if (silence > nodeTimeout || !isWorthWaiting) this.links.close(link);
   }
 
   /**
