@@ -1,5 +1,5 @@
 /** failover-port on real nodes. test/unit/group/primary-port.test.ts has the relay's own tests. */
-import { mkdirSync, rmSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { connect } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
@@ -179,6 +179,23 @@ test.each(['replica', 'primary'])(
     expect(await primary.send('GET', 59)).toBe('new');
   },
 );
+
+test('a stalled replica drops and counts the requests of a client that has given up', async () => {
+  const { nodes, ports } = await startWith('--failover-port');
+  const [primary, replica] = nodes;
+  const client = await RespClient.connect({ port: ports.get(replica)! });
+  expect(await client.send('PING')).toBe('PONG');
+  replica.signal('SIGSTOP');
+  await expect.poll(() => readFileSync(`/proc/${replica.process!.pid}/stat`, 'latin1')).toMatch(/\) T /);
+  client.write('SET key old\r\n');
+  // The client's timeout.
+  await sleep(200);
+  client.close();
+  await client.closed();
+  replica.signal('SIGCONT');
+  await expect.poll(async () => (await replica.info()).dropped_waiting_clients).toBe('1');
+  expect(await primary.send('GET', 'key')).toBeNull();
+});
 
 test('timeout closes a relayed client that does not read', async () => {
   const { nodes, ports } = await startWith('--failover-port', () => ['--timeout', '1']);

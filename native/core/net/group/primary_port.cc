@@ -51,7 +51,8 @@ PrimaryPort::PrimaryPort(Core* core, Poller* poller, ConnectionTable* connection
       poller_(*poller),
       connections_(*connections),
       kind_(kind),
-      relays_(poller, [this](UnreadClient client) { waiting_.add(std::move(client)); }),
+      relays_(poller, &core->counters.dropped_clients,
+              [this](UnreadClient client) { waiting_.add(std::move(client)); }),
       waiting_(poller, [this](Socket socket) { refuse(std::move(socket), kNoPrimary); }) {
   CHECK(kind == ListenerKind::kTcp || kind == ListenerKind::kTls);
 }

@@ -43,6 +43,7 @@ class Relay {
   [[nodiscard]] bool has_connected() const {
     return phase_ != Phase::kUnreachable && phase_ != Phase::kConnecting;
   }
+  [[nodiscard]] bool is_abandoned() const { return is_abandoned_; }
   // Ends a relay that has not connected.
   UnreadClient take_client();
 

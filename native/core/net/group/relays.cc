@@ -19,6 +19,7 @@ void Relays::run(uint64_t until_us) {
     Relay* const relay = ready_.front();
     ready_.pop_front();
     if (!relay->step(buffer)) {
+      if (relay->is_abandoned()) abandoned_++;
       give_back_if_unread(*relay);
       relays_.erase(relay);
     }

@@ -13,8 +13,9 @@ namespace kvasir {
 class Relays {
  public:
   // `give_back` gets the client of each relay that ends before it has connected.
-  Relays(Poller* poller, std::function<void(UnreadClient)> give_back)
-      : poller_(*poller), give_back_(std::move(give_back)) {}
+  // `abandoned` counts the relays that end because their client has given up.
+  Relays(Poller* poller, uint64_t* abandoned, std::function<void(UnreadClient)> give_back)
+      : poller_(*poller), abandoned_(*abandoned), give_back_(std::move(give_back)) {}
 
   void add(UnreadClient client, RelayDestination destination);
   [[nodiscard]] size_t size() const { return relays_.size(); }
@@ -37,6 +38,7 @@ class Relays {
   void give_back_if_unread(Relay& relay);
 
   Poller& poller_;
+  uint64_t& abandoned_;
   std::function<void(UnreadClient)> give_back_;
   std::deque<Relay*> ready_;
   std::unordered_map<const Relay*, Entry> relays_;
