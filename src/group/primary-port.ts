@@ -5,6 +5,7 @@ import { getSystemErrorName } from 'node:util';
 import type { ErrorBoundary } from '../base/error-boundary.js';
 import { HostNames } from '../bus/host-names.js';
 import { PortListeners } from '../bus/listen.js';
+import { listenTcp } from '../bus/tcp-listener.js';
 import type { Config } from '../config/config.js';
 import type { NativeServer } from '../native/addon.js';
 
@@ -61,11 +62,7 @@ export class PrimaryPort extends PortListeners {
   }
 
   protected async open(host: string, port: number): Promise<NodeJS.ErrnoException | null> {
-    const { config, native } = this.deps;
-    const [backlog, mark] = [config.int('tcp-backlog'), config.int('socket-mark-id')];
-    const listen = (mptcp: boolean) => native.reactor.listenTcp(host, port, backlog, mptcp, mark, this.#kind);
-    let result = listen(config.bool('mptcp'));
-    if (result.familyMissing && config.bool('mptcp')) result = listen(false);
+    const result = listenTcp(this.deps, this.#kind, host, port);
     if (result.error === '') {
       this.#isListening = true;
       return null;

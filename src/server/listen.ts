@@ -8,6 +8,7 @@ import { fromUtf8 } from '../base/bytes.js';
 import { errorCode } from '../base/errno.js';
 import type { Log } from '../base/log.js';
 import { ServerError } from '../base/server-error.js';
+import { listenTcp } from '../bus/tcp-listener.js';
 import type { Cluster } from '../cluster/cluster.js';
 import { parseBindAddress } from '../config/bind-address.js';
 import type { Config } from '../config/config.js';
@@ -46,26 +47,12 @@ function bindPort(
   port: number,
 ): { bound: number; port: number } {
   let bound = 0;
-  let mptcp = config.bool('mptcp');
+  let hasWarned = false;
   for (const address of config.value('bind')) {
     const { name, host, optional } = parseBindAddress(address);
-    const listen = () =>
-      native.reactor.listenTcp(
-        host,
-        port,
-        config.int('tcp-backlog'),
-        mptcp,
-        config.int('socket-mark-id'),
-        kind,
-      );
-    let result = listen();
-    if (mptcp && result.familyMissing) {
-      // MPTCP is unavailable. Fall back to plain TCP, unlike Valkey, which ends up without a listener.
-      mptcp = false;
-      result = listen();
-      if (result.familyMissing) mptcp = true;
-      else log.warning(NO_MPTCP);
-    }
+    const result = listenTcp({ config, native }, kind, host, port);
+    if (result.lacksMptcp && !hasWarned) log.warning(NO_MPTCP);
+    hasWarned ||= result.lacksMptcp;
     if (result.error === '') {
       bound++;
       port = result.port;
