@@ -20,9 +20,11 @@ import {
   operandNames,
   unwrapped,
 } from './analysis.js';
+import { Chunk, type CompiledChunk, finish } from './chunk-scope.js';
 import { DebugLines } from './debug-lines.js';
-import { at, type Compiled, layOut, quote } from './layout.js';
+import { at, quote } from './layout.js';
 import { STUB } from './positions.js';
+import { COUNTER, countedAhead, tick } from './step-counting.js';
 import type {
   Binary,
   Block,
@@ -34,53 +36,14 @@ import type {
   Local,
   SkippedSource,
   Statement,
-  Upvalue,
   Vararg,
 } from './syntax.js';
 import { capacityFor, constructorSizes } from './table-shape.js';
 import { DIRECT_TAIL_CALLS } from './tail-calls.js';
+import { arrayOf, binding, isBoxed, linked, nameOf, variableOf } from './variables.js';
 
 /** `server.call` and its usual aliases. They get their position as `this`, so that an error needs no stack trace. */
 const MAY_NAME_SERVER_CALL = /^(field|local|upvalue) '\w*(?<!p)call'$/i;
-
-/** The runtime functions and values that compiled code receives in its first argument. */
-export const IMPORTS = [
-  'LuaTable',
-  'NOTHING',
-  'index',
-  'field',
-  'setIndex',
-  'setField',
-  'callable',
-  'add',
-  'subtract',
-  'multiply',
-  'divide',
-  'modulo',
-  'power',
-  'exponentiate',
-  'globalPlace',
-  'negate',
-  'length',
-  'concatenate',
-  'equal',
-  'less',
-  'lessOrEqual',
-  'forNumber',
-  'iterate',
-  'iterateResult',
-  'append',
-  'results',
-  'oldVararg',
-  'twinned',
-  'driven',
-  'trampolined',
-  'trampolinedTwin',
-  'checked',
-  'countStep',
-  'errorAt',
-  'constructorSizes',
-] as const;
 
 /**
  * - `debugged`: the imports have `enter` of CallFrames, too.
@@ -89,11 +52,6 @@ export const IMPORTS = [
  *   they share are hoisted with them, and the chunk's `release` clears those after a run.
  */
 export type ChunkKind = 'plain' | 'debugged' | 'script';
-
-export interface CompiledChunk extends Compiled {
-  /** The functions that the parser has skipped. The code passes an index into this list to `defer`. */
-  readonly deferred: readonly DeferredFunction[];
-}
 
 export function compile(main: FunctionBody, coroutines: boolean, kind: ChunkKind = 'plain'): CompiledChunk {
   const chunk = new Chunk(coroutines, kind === 'debugged' ? new DebugLines() : undefined, kind === 'script');
@@ -114,59 +72,6 @@ export function compileDeferred(
     chunk,
     `return (function(${deferred.upvalues.map(variableOf).join(',')}){return (${closure});});`,
   );
-}
-
-function finish(chunk: Chunk, body: string): CompiledChunk {
-  const globals = [...chunk.globals].map(
-    ([name, variable]) => `const ${variable}=globalPlace(globals,${quote(name)});`,
-  );
-  // A false match inside a string only adds an unused import.
-  const used: string[] = IMPORTS.filter((name) => name === 'globalPlace' || body.includes(name));
-  if (chunk.lines !== undefined) used.push('enter');
-  const { source, sites } = layOut(
-    `'use strict';const {${used.join(',')}}=imports;const {isArray}=Array;const {floor,min,max}=Math;let steps=0;` +
-      `${globals.join('')}${body}`,
-  );
-  return { source, sites, deferred: chunk.deferred };
-}
-
-class Chunk {
-  /** Names of globals and the variables that hold their places. */
-  readonly globals = new Map<string, string>();
-  /** Declarations of hoisted functions, and names of hoisted variables. */
-  readonly functions: string[] = [];
-  readonly variables: string[] = [];
-  readonly deferred: DeferredFunction[] = [];
-  #names = 0;
-
-  constructor(
-    readonly coroutines: boolean,
-    readonly lines: DebugLines | undefined,
-    readonly hoists: boolean,
-  ) {}
-
-  /**
-   * Returns statements that declare the hoisted functions and variables, and then return the main function.
-   */
-  surrounding(main: string): string {
-    const { functions, variables } = this;
-    if (variables.length === 0) return `${functions.join('')}return (${main});`;
-    const release = `main.release=()=>{${variables.map((name) => `${name}=undefined;`).join('')}};`;
-    return `var ${variables.join(',')};${functions.join('')}const main=(${main});${release}return main;`;
-  }
-
-  global(name: string): string {
-    let variable = this.globals.get(name);
-    if (variable === undefined) {
-      variable = `g${this.globals.size}`;
-      this.globals.set(name, variable);
-    }
-    return variable;
-  }
-
-  unique(prefix: string): string {
-    return prefix + ++this.#names;
-  }
 }
 
 /** Returns a function expression. `self` is a local that always holds this function. */
@@ -838,53 +743,6 @@ class FunctionCompiler {
     });
   }
 }
-
-/** Counts a step. tick() returns the number of steps until it must be called again. */
-const tick = (counter: string): string => `if(--${counter}<0)${counter}=tick();`;
-/**
- * The body of a numeric `for` loop that runs in batches: as many iterations as remain until the next tick, counted at once.
- * Counting each iteration would take a third of a short loop's time. The code also closes the loop and its block, and refunds the
- * unused steps after a `break`. Beyond 2^53, adding 1 may not change a number, so such loops are not batched.
- */
-function countedAhead(loop: {
-  variable: string;
-  limit: string;
-  end: string;
-  step: 1 | -1;
-  turn: string;
-}): string {
-  const { variable, limit, end, step, turn } = loop;
-  const [last, left, passes] =
-    step === 1
-      ? [`min(${limit},${variable}+${COUNTER}-1)`, `${end}-${variable}`, '<=']
-      : [`max(${limit},${variable}-${COUNTER}+1)`, `${variable}-${end}`, '>='];
-  return (
-    `if(${COUNTER}<1)${COUNTER}=tick();` +
-    `if(${variable}<9e15&&${variable}>-9e15){${end}=${last};${COUNTER}-=${left}+1;}else{${end}=NaN;${COUNTER}--;}` +
-    `do{${turn}}while((${variable}+=${step})${passes}${end});}` +
-    `if(${variable}${passes}${end})${COUNTER}+=${left};}`
-  );
-}
-
-/** A placeholder for a loop's counter until its name is known. It cannot occur in a script's strings, which are JSON-escaped. */
-const COUNTER = '\u0004';
-
-const arrayOf = (vararg: Vararg): string => vararg.parameter ?? 'rest';
-
-/** A deferred function is compiled in another scope, and gets copies of its upvalues. So those that change live in an object. */
-const isBoxed = (local: Local): boolean => local.isShared && local.assigned;
-
-const variableOf = ({ id }: Upvalue): string => `v${id}`;
-
-/** An expression for a local's value, which can be assigned to. */
-const nameOf = (local: Local): string => (isBoxed(local) ? `v${local.id}.value` : `v${local.id}`);
-
-/** The assignment that gives a new local its first value. */
-const binding = (local: Local, value: string): string =>
-  `${variableOf(local)}=${isBoxed(local) ? `{value:${value}}` : value}`;
-
-/** An expression for the translated function behind a stub. */
-const linked = (stub: string): string => `(${stub}.code??${stub}.link())`;
 
 /** Modulo of two numbers. For non-negative integers, the integer instruction gives the same result as Lua's formula. */
 function modulo(a: string, b: string): string {
