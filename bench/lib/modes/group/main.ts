@@ -44,6 +44,18 @@ async function faultRows(faults: readonly Fault[], { programs, cores, rounds }: 
       launchTrial('failover', { program, cores, timeoutMs: SHORT_TIMEOUT_MS, appendfsync: null }, fault),
     );
     rows.push(...programs.map(({ id }, i) => faultRow(`${fault}: ${serverName(id)}`, outcomes[i]!)));
+    if (fault !== 'freeze') continue;
+    const kvasir = programs.filter(({ id }) => id === 'kvasir');
+    const [withDefault] = await sampleRounds(kvasir, rounds, (program) =>
+      launchTrial(
+        'failover',
+        { program, cores, timeoutMs: DEFAULT_NODE_TIMEOUT_MS, appendfsync: null },
+        fault,
+      ),
+    );
+    rows.push(
+      faultRow(`${fault}: Kvasir with its default timeout, ${DEFAULT_NODE_TIMEOUT_MS}`, withDefault!),
+    );
   }
   return rows;
 }
