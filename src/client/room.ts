@@ -41,7 +41,7 @@ export interface Need {
   readonly logged: number;
 }
 
-export type Fit = 'yes' | 'perhaps' | 'no';
+type Fit = 'yes' | 'perhaps' | 'no';
 
 const readInfo = async (server: AskedServer): Promise<Fields> =>
   parseInfo(String(await server.ask(['INFO'])));
@@ -68,17 +68,14 @@ const dataBytes = (info: Fields): number =>
     countedMemory(info) - Number(info.used_memory_startup ?? 0) - Number(info.mem_replication_backlog ?? 0),
   ) + Number(info.tier_cold_bytes ?? 0);
 
-/** By the number of keys. */
-function shareInDatabases(info: Fields, databases: readonly number[]): number {
-  const rows = infoRows(info, 'db');
-  const keys = (some: typeof rows): number => some.reduce((total, [, row]) => total + Number(row.keys), 0);
-  return keys(rows.filter(([db]) => databases.includes(Number(db)))) / (keys(rows) || 1);
-}
-
-function expiringShare(info: Fields): number {
-  const sum = (field: string): number =>
-    infoRows(info, 'db').reduce((total, [, row]) => total + Number(row[field]), 0);
-  return sum('expires') / (sum('keys') || 1);
+/** The share of all keys that `field` of INFO keyspace counts, in `databases` or else in all. */
+function shareOfKeys(info: Fields, field: 'keys' | 'expires', databases: readonly number[] = []): number {
+  let [part, all] = [0, 0];
+  for (const [db, row] of infoRows(info, 'db')) {
+    if (databases.length === 0 || databases.includes(Number(db))) part += Number(row[field]);
+    all += Number(row.keys);
+  }
+  return part / (all || 1);
 }
 
 /** It takes a tier's file for memory. */
@@ -89,11 +86,12 @@ function roughRoom(info: Fields, evicts: Room['evicts']): ServerRoom {
     tier: 0,
   });
   const backlog = info.repl_backlog_active === '1' ? Number(info.repl_backlog_size) : 0;
-  const unprotected = 1 - shareInDatabases(info, protectedDatabases(info));
+  const kept = protectedDatabases(info);
+  const unprotected = kept.length === 0 ? 1 : 1 - shareOfKeys(info, 'keys', kept);
   return {
     free: without(0),
-    evicting: without(unprotected * { none: 0, volatile: expiringShare(info), all: 1 }[evicts]),
-    flushed: without(infoRows(info, 'db').length > 0 ? 1 : 0),
+    evicting: without(unprotected * { none: 0, volatile: shareOfKeys(info, 'expires'), all: 1 }[evicts]),
+    flushed: without(shareOfKeys(info, 'keys')),
     unfilledBacklog: Math.max(0, backlog - Number(info.mem_replication_backlog ?? 0)),
   };
 }
@@ -129,7 +127,7 @@ export async function readRoom(server: AskedServer): Promise<Room | null> {
 }
 
 /** What a source says of its keys. */
-export type SourceNeed = Omit<KeysNeed, 'tierable'> & { readonly tierable: number | null };
+export type SourceNeed = Omit<KeysNeed, 'tierable' | 'extrapolated'> & Pick<Need, 'tierable'>;
 
 /**
  * The need of the keys in `slots`, or of all keys.
@@ -153,28 +151,21 @@ export async function readNeed(
       expiring: field('expiring'),
       low: field('low'),
       high: field('high'),
-      extrapolated: 0,
     };
-  const share = databases.length === 0 ? 1 : shareInDatabases(info, databases);
-  const stored = share * Math.min(await measure(), dataBytes(info));
+  const stored = shareOfKeys(info, 'keys', databases) * Math.min(await measure(), dataBytes(info));
   const saved = Number(info.compressed_plain_bytes ?? 0) - Number(info.compressed_stored_bytes ?? 0);
   const no = stored * (1 + saved / (dataBytes(info) || 1));
-  return {
-    bytes: { no, yes: stored, dictionary: stored },
-    tierable: null,
-    expiring: no * expiringShare(info),
-    ...ROUGH,
-    extrapolated: 0,
-  };
+  const expiring = no * shareOfKeys(info, 'expires');
+  return { bytes: { no, yes: stored, dictionary: stored }, tierable: null, expiring, ...ROUGH };
 }
 
 /**
  * The need on one server. By default the keys enter its replication log uncompressed. Its dictionary may be made of other
  * kinds of values, so they count as compressed without one.
  */
-export function needIn(room: Room, keys: SourceNeed, logged: number = keys.bytes.no): Need {
+export function needIn(room: Room, keys: SourceNeed | KeysNeed, logged: number = keys.bytes.no): Need {
   const bytes = Math.max(0, keys.bytes[room.compression === 'no' ? 'no' : 'yes']);
-  const error = keys.extrapolated / (bytes || 1);
+  const error = 'extrapolated' in keys ? keys.extrapolated / (bytes || 1) : 0;
   const { low, high } = room.isRough ? ROUGH : keys;
   return { bytes, low: low - error, high: high + error, tierable: keys.tierable, logged };
 }

@@ -5,8 +5,6 @@ import { parseInteger } from '../config/numbers.js';
 import { INT_MAX } from '../config/parameter.js';
 import type { CommandCall } from './context.js';
 
-const INVALID_RANGES = new ErrorReply('ERR Invalid or out of range slot');
-
 function parseSlotRanges(words: readonly string[]): SlotRange[] | null {
   const ranges: SlotRange[] = [];
   for (let i = 0; i < words.length; i += 2) {
@@ -18,8 +16,11 @@ function parseSlotRanges(words: readonly string[]): SlotRange[] | null {
   return ranges;
 }
 
-const sizes = (fields: Readonly<Record<string, number>>): [Reply, Reply][] =>
-  Object.entries(fields).map(([name, bytes]) => [name, Math.round(bytes)]);
+/** A nested field is named by its path, such as `free.memory`. */
+const sizes = (fields: object, prefix = ''): [Reply, Reply][] =>
+  Object.entries(fields).flatMap(([name, value]): [Reply, Reply][] =>
+    typeof value === 'number' ? [[prefix + name, Math.round(value)]] : sizes(value, `${name}.`),
+  );
 
 function parseDatabases(words: readonly string[]): number[] | null {
   const numbers = words.map((word) => Number(parseInteger(word) ?? -1));
@@ -33,19 +34,13 @@ export function memoryNeed({ server }: CommandCall, args: string[]): Reply {
   if (slotWords.length > 0 && server.cluster === null)
     return new ErrorReply('ERR This instance has cluster support disabled');
   const ranges = slotWords.length > 0 ? parseSlotRanges(slotWords) : [[0, SLOTS - 1] as const];
-  if (ranges === null) return INVALID_RANGES;
+  if (ranges === null) return new ErrorReply('ERR Invalid or out of range slot');
   const databases = keyword < 0 ? [] : parseDatabases(args.slice(keyword + 1));
   if (databases === null) return new ErrorReply('ERR DATABASES needs one or more numbers of databases');
   const slots = slotsIn(union(ranges, []));
   const { bytes, tierable, expiring, low, high } = server.native.room.needOfSlots(slots, databases);
   return new MapReply([
-    ...sizes({
-      'bytes.no': bytes.no,
-      'bytes.yes': bytes.yes,
-      'bytes.dictionary': bytes.dictionary,
-      tierable,
-      expiring,
-    }),
+    ...sizes({ bytes, tierable, expiring }),
     ['low', new Double(low)],
     ['high', new Double(high)],
   ]);
@@ -55,8 +50,6 @@ export function memoryNeed({ server }: CommandCall, args: string[]): Reply {
 export function memoryRoom({ server }: CommandCall): Reply {
   const room = server.native.room.measure();
   if (room === null) return null;
-  const spaces = (['free', 'evicting', 'flushed'] as const).flatMap((name) =>
-    sizes({ [`${name}.memory`]: room[name].memory, [`${name}.tier`]: room[name].tier }),
-  );
-  return new MapReply([...spaces, ['unfilled-backlog', room.unfilledBacklog]]);
+  const { unfilledBacklog, ...spaces } = room;
+  return new MapReply(sizes({ ...spaces, 'unfilled-backlog': unfilledBacklog }));
 }
