@@ -112,6 +112,7 @@ export class Cluster implements ShardNode {
         ...deps,
       },
       saved?.durability ?? null,
+      saved?.recoveryOffset,
     );
     this.#map = new ClusterMapWriter(native);
     const world = this.#world();

@@ -76,6 +76,8 @@ export class DataFiles {
   /** While the RDB file predates a diskless sync with another replication ID, the ID before that sync. */
   #idBeforeSync: string | null = null;
   #loadedOffset = 0;
+  /** The offset that the previous process was comparing with its replicas' when it ended. */
+  readonly #recoveryOffset: number | undefined;
   /**
    * The lowest offset to report while #unconfirmed. A replica reports no offset from its AOF. Before the
    * controller has taken over, a complete copy must still beat a primary that has started empty.
@@ -90,8 +92,9 @@ export class DataFiles {
   /** `dir` or `dbfilename` has changed, so the next start may load an older RDB file. */
   #rdbRenamed = false;
 
-  constructor(deps: DataFilesDependencies, saved: string | null) {
+  constructor(deps: DataFilesDependencies, saved: string | null, recoveryOffset?: number) {
     this.#deps = deps;
+    this.#recoveryOffset = recoveryOffset;
     this.#durability = saved;
     this.#lastSave = { value: saved, isProvisional: false };
     this.#offsetLimit = saved === OTHER_SHARD ? 0 : Infinity;
@@ -163,10 +166,12 @@ export class DataFiles {
     const counts = found || !config.bool('durable-replication');
     const isFromAof = aof.foundAtStart && counts && vouchesForAof(this.#durability);
     const aofOffset = aof.foundAtStart ? native.aof.loadedOffset() : -1;
+    const inherited = aof.foundAtStart && aofOffset < 0 ? this.#recoveryOffset : undefined;
     // Releases up to 0.7 wrote offsets only in durable mode. Such an AOF lacks at most its last seconds, but a
     // replica may lack any number of writes.
-    const isUnrivalled = isFromAof && found && aofOffset < 0 && !config.bool('durable-replication');
-    const outdatedAt = complete || isUnrivalled ? null : Math.max(least, this.#loadedOffset);
+    const isUnrivalled =
+      isFromAof && found && (inherited ?? aofOffset) < 0 && !config.bool('durable-replication');
+    const outdatedAt = complete || isUnrivalled ? null : Math.max(least, inherited ?? this.#loadedOffset);
     return {
       outdatedAt,
       intact,

@@ -18,6 +18,9 @@ const SELECTION = [
   'old RDB, crash, replica cut off early and restarted with complete RDB, after a failover',
   'old RDB, clean stop, replica cut off late',
   'no file, crash, replica cut off early, after a failover',
+  'old AOF, reboot, replica in sync, a rewrite before a second crash',
+  'AOF turned off, crash, replica cut off early, a rewrite before a second crash',
+  'complete RDB, crash, replica cut off early, a start with appendonly before a second crash',
 ];
 
 const isFull = process.env.KVASIR_RESTARTS === 'all';

@@ -86,6 +86,8 @@ export class BusContext implements ClusterView {
   hasLoadedAof = false;
   /** While recovering: the loaded data have everything that our last history began with. */
   hasLoadedHistory = false;
+  /** The `recoveryOffset` of the previous process, until the data have loaded. */
+  savedRecoveryOffset: number | null = null;
   /** See ClusterBus.frozen. */
   frozen = false;
   /** When any node last answered a ping of ours. */
@@ -167,6 +169,14 @@ export class BusContext implements ClusterView {
   /** Our current replication offset, or the one that another node last reported. */
   offsetOf(node: ClusterNode): number {
     return node === this.myself ? this.world.offset() : node.offset;
+  }
+
+  /**
+   * The offset of an AOF that has none of its own, for nodes.conf. No offset is written during a recovery, so the AOF lacks one
+   * if it is created or rewritten before the recovery ends. The next start must still compare the same offset.
+   */
+  get recoveryOffset(): number | null {
+    return this.recovering && this.world.writesAof() ? this.loadedOffset : this.savedRecoveryOffset;
   }
 
   /** While recovering: whether the replica has all the loaded data, and more. */

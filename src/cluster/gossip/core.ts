@@ -95,6 +95,7 @@ export class ClusterBus {
       context.currentEpoch = saved.currentEpoch;
       context.lastVoteEpoch = saved.lastVoteEpoch;
       if (saved.history !== undefined) context.history.restore(saved.history);
+      context.savedRecoveryOffset = saved.recoveryOffset ?? null;
     }
     this.#nodesConf = new NodesConfWriter(context);
     context.myself.wantsController = settings.wantsController ?? false;
@@ -466,6 +467,7 @@ export class ClusterBus {
     const { history } = context;
     context.loadedOffset = context.world.offset();
     context.hasLoadedAof = isFromAof;
+    context.savedRecoveryOffset = null;
     history.loaded(isFromAof, rdbOffset);
     // Any other AOF may be left from an earlier history, whose offsets can be higher.
     if (outdatedAt !== null) this.#recovery.begin(Math.max(outdatedAt, history.isInAof ? aofOffset : 0));

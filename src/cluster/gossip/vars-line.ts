@@ -8,7 +8,7 @@ import type { BusContext } from './context.js';
 export type ExtraVars = Iterable<readonly [name: string, value: string]>;
 
 export function varsLine(context: BusContext, durability: string | null, extra: ExtraVars): string {
-  const { currentEpoch, lastVoteEpoch, table, slots } = context;
+  const { currentEpoch, lastVoteEpoch, recoveryOffset, table, slots } = context;
   const doubtful = [...table.unclaimed.ranges(), ...slots.handovers];
   let also = doubtful.length === 0 ? '' : ` doubtfulSlots ${doubtful.map(rangeText).join(',')}`;
   if (durability !== null) also += ` durability ${durability}`;
@@ -16,6 +16,7 @@ export function varsLine(context: BusContext, durability: string | null, extra: 
   if (unsynced.length > 0) also += ` historyStart ${start} unsyncedNodes ${unsynced.join(',')}`;
   // While the AOF is in use, `durability` implies this.
   if (isInAof && !vouchesForAof(durability)) also += ' historyInAof 1';
+  if (recoveryOffset !== null) also += ` recoveryOffset ${recoveryOffset}`;
   for (const [name, value] of extra) also += ` ${name} ${value}`;
   return `vars currentEpoch ${currentEpoch} lastVoteEpoch ${lastVoteEpoch}${also}`;
 }

@@ -3,7 +3,7 @@
  *
  *   <id> <ip>:<port>@<bus port>,[hostname],[aux=value,...] <flags> <primary|-> <ping ms> <pong ms> <epoch> <link> [slots]
  *   vars currentEpoch <n> lastVoteEpoch <n> [doubtfulSlots <first>-<last>,...] [durability <word>]
- *        [historyStart <offset> unsyncedNodes <id>,...] [historyInAof 1]
+ *        [historyStart <offset> unsyncedNodes <id>,...] [historyInAof 1] [recoveryOffset <offset>]
  *        [controller <word>] [promisedController <word>] [endedController <word>]
  *
  * The variables in brackets are Kvasir's. Valkey skips unknown variables.
@@ -68,6 +68,8 @@ export interface SavedCluster {
   readonly doubtful: readonly number[];
   readonly durability?: string;
   readonly history?: SavedHistory;
+  /** See BusContext.recoveryOffset. */
+  readonly recoveryOffset?: number;
   /** Those of CONTROLLER_VARS that the file has. */
   readonly vars: ReadonlyMap<string, string>;
 }
@@ -200,6 +202,7 @@ class Parser {
   #currentEpoch = 0;
   #lastVoteEpoch = 0;
   #history: SavedHistory | null = null;
+  #recoveryOffset: number | null = null;
   readonly #doubtful: number[] = [];
   #durability: string | null = null;
   readonly #controllerVars = new Map<string, string>();
@@ -225,6 +228,7 @@ class Parser {
       lastVoteEpoch: this.#lastVoteEpoch,
       doubtful: this.#doubtful,
       ...(this.#history === null ? {} : { history: this.#history }),
+      ...(this.#recoveryOffset === null ? {} : { recoveryOffset: this.#recoveryOffset }),
       vars: this.#controllerVars,
       ...(this.#durability === null ? {} : { durability: this.#durability }),
     };
@@ -242,6 +246,7 @@ class Parser {
       else if (name === 'historystart') this.#amendHistory({ start: natural(fields[i + 1]!) });
       else if (name === 'unsyncednodes') this.#amendHistory({ unsynced: fields[i + 1]!.split(',') });
       else if (name === 'historyinaof') this.#amendHistory({ isInAof: natural(fields[i + 1]!) !== 0 });
+      else if (name === 'recoveryoffset') this.#recoveryOffset = natural(fields[i + 1]!);
       else if (controllerVar !== undefined) this.#controllerVars.set(controllerVar, fields[i + 1]!);
       // Release 0.2 wrote `inSync`, which is no longer used.
       else if (name !== 'insync') this.log.push(`Skipping unknown cluster config variable '${fields[i]}'`);

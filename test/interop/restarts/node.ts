@@ -23,6 +23,8 @@ export type Stop = 'clean stop' | 'crash' | 'reboot';
 export class Node {
   id = '';
   log = '';
+  /** The `appendonly` of the next start. */
+  appendsOnly: boolean;
   readonly #directory = mkdtempSync(join(tmpdir(), 'kvasir-restarts-'));
   #child: ChildProcess | null = null;
   #client: RespClient | null = null;
@@ -35,7 +37,9 @@ export class Node {
     private readonly files: Files,
     readonly port: number,
     readonly bus: number,
-  ) {}
+  ) {
+    this.appendsOnly = files.includes('AOF');
+  }
 
   static async create(command: readonly string[], files: Files): Promise<Node> {
     return new Node(command, files, await freePort(), await freePort());
@@ -47,7 +51,7 @@ export class Node {
       bind: '127.0.0.1',
       dir: this.#directory,
       save: this.files.includes('RDB') ? '3600 1000000' : '',
-      appendonly: this.files.includes('AOF') ? 'yes' : 'no',
+      appendonly: this.appendsOnly ? 'yes' : 'no',
       'cluster-enabled': 'yes',
       'cluster-port': this.bus,
       // No node is marked as failed, so only the restart decides which copy stays.
@@ -125,6 +129,19 @@ export class Node {
     this.#kept = { path, size: statSync(path).size };
   }
 
+  async frozenDuring(steps: () => Promise<void>): Promise<void> {
+    this.#child!.kill('SIGSTOP');
+    await steps();
+    this.#child!.kill('SIGCONT');
+  }
+
+  /** Leaves the files as they are. */
+  async kill(): Promise<void> {
+    this.#client?.close();
+    if (this.#child?.kill('SIGKILL')) await once(this.#child, 'close');
+    this.#child = null;
+  }
+
   async stop(how: Stop): Promise<void> {
     await this.settleAof();
     if (this.files === 'complete RDB' && how !== 'clean stop') await this.send('SAVE');
@@ -147,8 +164,7 @@ export class Node {
   }
 
   async remove(): Promise<void> {
-    this.#client?.close();
-    if (this.#child?.kill('SIGKILL')) await once(this.#child, 'close');
+    await this.kill();
     rmSync(this.#directory, { recursive: true });
   }
 }

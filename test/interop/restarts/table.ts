@@ -5,6 +5,7 @@
  *
  * A replica is cut off early after write 1, or late after write 3. Its old files end with write 1, and the primary's with write 2.
  * Before a failover, the former primary takes a large write that is lost, so its offset is the higher until it has synchronized.
+ * In some rows the restarted primary crashes before its replica has answered, and starts once more.
  */
 import { until } from '../../support/replication.js';
 import { type Files, Node, type Stop } from './node.js';
@@ -15,12 +16,16 @@ interface Replica {
   readonly files: Files | null;
 }
 
+/** What a restarted primary does before it crashes. */
+type Interlude = 'nothing' | 'a rewrite' | 'a start with appendonly';
+
 export interface Row {
   readonly name: string;
   readonly files: Files;
   readonly stop: Stop;
   readonly replica: Replica;
   readonly failover: boolean;
+  readonly interlude?: Interlude;
 }
 
 const WRITES = 4;
@@ -37,7 +42,7 @@ const REPLICAS: Replica[] = [
 const stopsOf = (files: Files): Stop[] =>
   files.endsWith('AOF') ? ['clean stop', 'crash', 'reboot'] : ['clean stop', 'crash'];
 
-export const ROWS: Row[] = [...FILES, 'AOF turned off' as const].flatMap((files) =>
+const SINGLE_RESTARTS: Row[] = [...FILES, 'AOF turned off' as const].flatMap((files) =>
   stopsOf(files).flatMap((stop) =>
     REPLICAS.flatMap((replica) =>
       [false, true].map((failover) => {
@@ -48,6 +53,20 @@ export const ROWS: Row[] = [...FILES, 'AOF turned off' as const].flatMap((files)
     ),
   ),
 );
+
+function interludesOf({ files, stop, replica, failover }: Row): Interlude[] {
+  if (replica.files !== null || failover || stop !== stopsOf(files).at(-1)) return [];
+  return ['nothing', files.includes('AOF') ? 'a rewrite' : 'a start with appendonly'];
+}
+
+export const ROWS: Row[] = SINGLE_RESTARTS.flatMap((row) => [
+  row,
+  ...interludesOf(row).map((interlude) => ({
+    ...row,
+    name: `${row.name}, ${interlude} before a second crash`,
+    interlude,
+  })),
+]);
 
 const writesIn = (files: Files, old: number): number =>
   files === 'no file' ? 0 : files.startsWith('complete') ? WRITES : old;
@@ -75,13 +94,24 @@ export async function keptWrites(command: readonly string[], row: Row): Promise<
       await replica.stop('crash');
       await replica.start();
     }
-    await primary.start();
+    const { interlude } = row;
+    if (interlude === undefined) await primary.start();
+    else await replica.frozenDuring(() => startTwice(primary, interlude));
     return await commonWrites([primary, replica]);
   } catch (error) {
     throw new Error(`${command.at(-1)}: ${error}\n--- primary\n${primary.log}--- replica\n${replica.log}`);
   } finally {
     await Promise.all([primary.remove(), replica.remove()]);
   }
+}
+
+async function startTwice(primary: Node, interlude: Interlude): Promise<void> {
+  if (interlude === 'a start with appendonly') primary.appendsOnly = true;
+  await primary.start();
+  if (interlude === 'a rewrite') await primary.send('BGREWRITEAOF');
+  await primary.settleAof();
+  await primary.kill();
+  await primary.start();
 }
 
 async function takeWrites({ replica: { link }, failover }: Row, primary: Node, replica: Node): Promise<void> {

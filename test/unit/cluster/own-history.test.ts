@@ -93,3 +93,17 @@ test("a promotion begins the history at the current offset, not at that of the r
   harness.bus.settle();
   expect(savedHistory(harness)!.start).toBe(70);
 });
+
+test('the compared offset is recorded while the next start loads, and until the comparison has ended', () => {
+  const harness = new Harness(saved('a', SHARD, { recoveryOffset: 50 }));
+  const recorded = () => /recoveryOffset (\d+)/.exec(harness.bus.nodesConf())?.[1];
+  harness.writesAof = true;
+  expect(recorded()).toBe('50');
+  harness.bus.loaded(0);
+  harness.bus.settle();
+  expect([recorded(), harness.saves.at(-1)]).toEqual(['0', true]);
+  harness.connectAll();
+  for (const name of 'bc') harness.receive(name, MessageType.pong, { offset: 0 });
+  harness.pass(200);
+  expect([harness.bus.recovering, recorded()]).toEqual([false, undefined]);
+});

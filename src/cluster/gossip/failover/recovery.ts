@@ -49,6 +49,7 @@ export class Recovery {
     context.hasLoadedHistory = hasData && context.history.includes(offset);
     this.#phaseBegan = context.now;
     context.recovering = true;
+    if (context.recoveryOffset !== null) context.pendingWork.save = context.pendingWork.fsync = true;
   }
 
   /** Called every 100 ms. */
