@@ -8,7 +8,8 @@ import { FaultyDisk } from '../../support/faulty-disk.js';
 import { freePort, KvasirProcess } from '../../support/kvasir-process.js';
 import { infoField, linked } from '../../support/replication.js';
 
-test.each(['rewrite', 'restart'])('the first offset after a %s survives a power loss', async (event) => {
+/** A cluster of one node with an AOF and one key. */
+async function startOnFaultyDisk(appendfsync: string) {
   const disk = new FaultyDisk();
   const options = [
     '--cluster-enabled',
@@ -18,7 +19,7 @@ test.each(['rewrite', 'restart'])('the first offset after a %s survives a power 
     '--appendonly',
     'yes',
     '--appendfsync',
-    'no',
+    appendfsync,
   ];
   const launch = () => KvasirProcess.launch(disk.directory, options, { env: disk.env });
   let server = await launch();
@@ -35,14 +36,23 @@ test.each(['rewrite', 'restart'])('the first offset after a %s survives a power 
     const names = readdirSync(folder).filter((name) => name.endsWith('.incr.aof'));
     return readFileSync(join(folder, names.sort().at(-1)!), 'latin1');
   };
-  if (event === 'rewrite') {
-    await client.send('BGREWRITEAOF');
-    await expect.poll(() => infoField(client, 'aof_rewrite_in_progress')).toBe('0');
-  } else {
+  const restart = async () => {
     await server.kill();
     disk.syncAll();
     server = await launch();
     await server.ready();
+    return server;
+  };
+  return { disk, server, client, written, restart };
+}
+
+test.each(['rewrite', 'restart'])('the first offset after a %s survives a power loss', async (event) => {
+  let { disk, server, client, written, restart } = await startOnFaultyDisk('no');
+  if (event === 'rewrite') {
+    await client.send('BGREWRITEAOF');
+    await expect.poll(() => infoField(client, 'aof_rewrite_in_progress')).toBe('0');
+  } else {
+    server = await restart();
   }
   await expect.poll(written).toMatch(/(^|#OFFSET:\d+\r\n)#OFFSET:\d+\r\n$/);
   await (await server.connect()).send('PING');
@@ -50,6 +60,34 @@ test.each(['rewrite', 'restart'])('the first offset after a %s survives a power 
   await server.kill();
   disk.losePower();
   expect(written()).toBe(before);
+});
+
+test.each(['always', 'everysec'])(
+  'with appendfsync %s, a server starts, serves reads and stops on a full disk',
+  async (appendfsync) => {
+    const { disk, written, restart } = await startOnFaultyDisk(appendfsync);
+    const before = written();
+    const full = disk.fill(0, { path: 'appendonlydir/*' });
+    const stopped = await restart();
+    const reader = await stopped.connect();
+    await expect.poll(() => reader.send('GET', 'key')).toBe('1');
+    await reader.send('SHUTDOWN').catch(() => {});
+    await stopped.logged(/ready to exit/);
+    await restart();
+    expect(written()).toBe(before);
+    full.end();
+    await expect.poll(written).toBe(`${before}#OFFSET:0\r\n`);
+  },
+);
+
+test('with appendfsync always, a write behind an unwritten offset gets no reply', async () => {
+  const { disk, restart } = await startOnFaultyDisk('always');
+  disk.fill(0, { path: 'appendonlydir/*' });
+  const server = await restart();
+  const client = await server.connect();
+  await expect.poll(() => client.send('GET', 'key')).toBe('1');
+  expect(await client.send('SET', 'key', 2).catch(() => 'closed')).toBe('closed');
+  await server.logged(/Can't recover from AOF write error/);
 });
 
 test('a history begins at the offset of the RDB file, although keys have expired since the save', async () => {

@@ -226,6 +226,11 @@ void AofWriter::write_failed(const Increment& increment, const AofQueue::Written
                     ", expected=" + std::to_string(increment.queue.size()) + ")");
     }
   }
+  // On a full disk, the offset that a start records must not stop a server that has taken no write. It stays
+  // in the queue.
+  const bool has_commands = !unfinished_.empty() || inserts_ != written_.inserts ||
+                            increment.queue.size() != increment.queue.text_bytes();
+  if (records_offsets && !has_commands) return;
   write_error_ = written.bytes == 0 ? written.error : ENOSPC;
   if (policy_ != FsyncPolicy::kAlways) return;
   halted_ = true;
