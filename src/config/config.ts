@@ -167,6 +167,8 @@ export class Config implements ValidationContext {
   readonly #loadedNames = new Set<string>();
   /** The parameters for which the entry point has its own default. CONFIG REWRITE writes them whatever their value. */
   readonly presets = new Set<string>();
+  /** The numbers that included files gave to `noeviction-databases` at start-up. */
+  readonly protectedByIncludes = new Set<number>();
   /** The texts of the values from derive(). */
   readonly #derived = new Map<string, string>();
   readonly #setNames = new Set<string>();

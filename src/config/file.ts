@@ -282,7 +282,8 @@ class Loader {
       const reason = this.#directive(name, values, depth, place);
       if (reason !== null) throw new ConfigError(reason, place);
     }
-    this.#finish();
+    this.#finishFile();
+    if (depth === 0) this.#checkCombinations();
     // As in Valkey, after an `include` has ended, a `save` line in the including file replaces the save
     // points instead of adding to them.
     this.#reading = false;
@@ -298,6 +299,10 @@ class Loader {
       }
       // One argument may hold all the values: save "900 1 300 10".
       const split = values.length === 1 && values[0] !== '' ? (splitWords(values[0]!) ?? []) : values;
+      if (depth > 0 && parameter.name === 'noeviction-databases') {
+        for (const number of split.join(' ').match(/\d+/g) ?? [])
+          this.#config.protectedByIncludes.add(Number(number));
+      }
       return this.#config.load(parameter, split, this.#appends(parameter.name));
     }
     if (retired.has(name) && values.length === 1) return null;
@@ -371,8 +376,8 @@ class Loader {
     return null;
   }
 
-  /** Runs the checks that need the whole configuration. */
-  #finish(): void {
+  /** What Valkey checks at the end of each file, also of an included one. */
+  #finishFile(): void {
     const config = this.#config;
     const logFile = config.str('logfile');
     if (logFile !== '') {
@@ -384,11 +389,16 @@ class Loader {
     }
     if (config.bool('cluster-enabled') && config.value('replicaof') !== null)
       throw new ConfigError('replicaof directive not allowed in cluster mode');
+    config.loaded();
+  }
+
+  /** Runs the checks that need the whole configuration, with the lines and options that follow an `include`. */
+  #checkCombinations(): void {
+    const config = this.#config;
     if (config.bool('cluster-enabled') && config.int('rest-port') !== 0)
       throw new ConfigError('rest-port cannot be combined with cluster-enabled');
     const problem =
       checkGroup(config) ?? checkTier(config) ?? checkCompression(config) ?? checkProtectedDatabases(config);
     if (problem !== null) throw new ConfigError(problem);
-    config.loaded();
   }
 }

@@ -100,11 +100,6 @@ class Lines {
     return this.#unused.has('include');
   }
 
-  /** Whether a line gives the option an empty value. */
-  empties(option: string): boolean {
-    return (this.#unused.get(option) ?? []).some((at) => splitWords(this.#lines[at]!)?.[1] === '');
-  }
-
   /** The parameters that `loadmodule` lines set. */
   get setByModules(): string[] {
     return (this.#unused.get('loadmodule') ?? []).flatMap((at) => {
@@ -152,19 +147,34 @@ function rewriteAcl(lines: Lines, directive: 'user' | 'role', declarations: Iter
   );
 }
 
+/**
+ * The lines of `noeviction-databases` add to those of included files. An empty value also hides the numbers that those
+ * files get later, so it is written only if one of their numbers is no longer protected.
+ */
+function rewriteProtection(config: Config, lines: Lines, list: readonly RewrittenLine[]): void {
+  const name = 'noeviction-databases';
+  const numbers = config.value(name);
+  const dropsIncluded = [...config.protectedByIncludes].some((number) => !numbers.includes(number));
+  lines.dropBeforeIncludes(name);
+  lines.rewrite(name, [
+    ...(dropsIncluded ? [{ text: `${name} ""`, force: true }] : []),
+    ...(numbers.length > 0 ? list : []),
+  ]);
+}
+
 function rewriteAll(config: Config, lines: Lines, options: RewriteOptions): void {
   const { setByModules } = lines;
   for (const parameter of options.onlyAcl ? [] : parameters) {
-    let rewritten = linesOf(config, parameter);
+    const rewritten = linesOf(config, parameter);
     if (rewritten === null) continue;
+    if (lines.hasIncludes && parameter.name === 'noeviction-databases') {
+      rewriteProtection(config, lines, rewritten);
+      continue;
+    }
     // Even a default value needs a line, to override an included file. The `dir` line is not moved, because
     // includes may be relative to it.
-    const addsUp = parameter.name === 'noeviction-databases';
-    const isOwn = config.wasSet(parameter) || (addsUp && lines.empties(parameter.name));
-    const overrides = lines.hasIncludes && isOwn && parameter.name !== 'dir';
+    const overrides = lines.hasIncludes && config.wasSet(parameter) && parameter.name !== 'dir';
     if (overrides) lines.dropBeforeIncludes(parameter.name);
-    if (overrides && addsUp && config.value('noeviction-databases').length > 0)
-      rewritten = [{ text: `${parameter.name} ""`, force: true }, ...rewritten];
     const overridesModule = setByModules.includes(parameter.name);
     const force = overrides || overridesModule || config.presets.has(parameter.name);
     lines.rewrite(parameter.name, force ? rewritten.map(({ text }) => ({ text, force: true })) : rewritten);

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'v
 import { type RunningKvasir, runKvasir, startKvasir } from '../../support/kvasir.js';
 import { infoField } from '../../support/replication.js';
 import type { RespClient } from '../../support/resp-client.js';
-import { figure, fill, startTiered, wrongKeys } from '../../support/tier.js';
+import { figure, fill, MB, startTiered, TIER_DIR, wrongKeys } from '../../support/tier.js';
 import { temporaryDirectory } from '../../support/tool-process.js';
 
 const OOM = expect.stringMatching(/^OOM /);
@@ -149,6 +149,45 @@ test('included files and the command line add up, and CONFIG REWRITE can still d
     const client = await running.connect();
     expect(await infoField(client, 'noeviction_databases')).toBe(expected);
     if (change !== null) await client.send('CONFIG', 'SET', 'noeviction-databases', change);
+    expect(await client.send('CONFIG', 'REWRITE')).toBe('OK');
+  }
+});
+
+test.each([
+  ['a number that the included file gets later', '2', [], '2 3', '2 5', '2,3,5'],
+  ['a number of the command line, if the included file empties the list', '""', ['3'], null, '""', '3'],
+  ['an empty list of the command line', '2', [''], null, '2', undefined],
+])('CONFIG REWRITE keeps %s', async (_, before, given, change, after, expected) => {
+  const directory = temporaryDirectory();
+  const [file, included] = [join(directory, 'kvasir.conf'), join(directory, 'included.conf')];
+  writeFileSync(included, `noeviction-databases ${before}\n`);
+  writeFileSync(file, `noeviction-databases 2\ninclude ${included}\n`);
+  const options = given.flatMap((numbers) => ['--noeviction-databases', numbers]);
+  const first = await startKvasir(options, { config: file });
+  onTestFinished(() => first.stop());
+  const client = await first.connect();
+  if (change !== null) await client.send('CONFIG', 'SET', 'noeviction-databases', change);
+  expect(await client.send('CONFIG', 'REWRITE')).toBe('OK');
+  writeFileSync(included, `noeviction-databases ${after}\n`);
+  const second = await startKvasir([], { config: file });
+  onTestFinished(() => second.stop());
+  expect(await infoField(await second.connect(), 'noeviction_databases')).toBe(expected);
+});
+
+test('the number of databases and the limit of a tier may follow an include', async () => {
+  const directory = temporaryDirectory();
+  const [file, included] = [join(directory, 'kvasir.conf'), join(directory, 'included.conf')];
+  writeFileSync(included, 'noeviction-databases 20\n');
+  const tier = `maxmemory 8mb\ntier-dir ${TIER_DIR}\ntier-size 64mb`;
+  writeFileSync(file, `${tier}\ninclude ${included}\ndatabases 32\n`);
+  // The first rewrite moves maxmemory below the include.
+  for (const limit of [8 * MB, 10 * MB]) {
+    const running = await startKvasir([], { config: file });
+    onTestFinished(() => running.stop());
+    const client = await running.connect();
+    expect(await infoField(client, 'noeviction_databases')).toBe('20');
+    expect(await figure(client, 'maxmemory')).toBe(limit);
+    await client.send('CONFIG', 'SET', 'maxmemory', 10 * MB);
     expect(await client.send('CONFIG', 'REWRITE')).toBe('OK');
   }
 });
