@@ -80,7 +80,7 @@ class StrBuf {
   enum class Role : uint32_t {
     kValue,
     kExpandedByRead,  // of a compressed value, which is compressed again when memory is short
-    kLeftToReplies,   // its key has moved to the tier's file, so only unsent replies keep it
+    kLeftToReplies,   // its value has become cold or compressed, so only unsent replies keep it
   };
   [[nodiscard]] Role role() const { return role_; }
   void set_role(Role role) { role_ = role; }

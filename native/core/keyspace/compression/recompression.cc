@@ -3,10 +3,10 @@
 #include <vector>
 
 #include "base/compression/compressed_string.h"
-#include "base/memory/memory_account.h"
 #include "base/system/clock.h"
 #include "keyspace/compression/value_compression.h"
 #include "keyspace/plain_string.h"
+#include "keyspace/release_plain_value.h"
 
 namespace kvasir {
 
@@ -24,19 +24,10 @@ bool recompress(const Database& db, SlotDicts& dicts, Entry* e) {
                                        CompressedString::footprint_of(frame) < e->compressed()->footprint()
                                  : bytes_saved_by(frame, e->key().size, size) != 0;
   if (!is_worthwhile) return false;
-  if (e->embedded()) {
-    Entry* const shell = Entry::make_buffer(e->key(), nullptr, e->expire_ms());
-    dicts.substitute(*e, shell);
-    Entry::free_shell(std::exchange(e, shell));
-  } else if (e->is_compressed()) {
+  if (e->is_compressed()) {
     CompressedString::destroy(e->compressed());
   } else {
-    StrBuf* const buffer = e->buffer();
-    if (buffer->refs() > 1) {
-      buffer->set_role(StrBuf::Role::kLeftToReplies);
-      MemoryAccount::current().reply_copy_bytes += buffer->size();
-    }
-    buffer->release();
+    e = release_plain_value(dicts, e);
   }
   e->set_compressed(
       CompressedString::create(frame, size, encoder == nullptr ? nullptr : encoder->dictionary()));

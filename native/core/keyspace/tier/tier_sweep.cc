@@ -5,6 +5,7 @@
 
 #include "dict/scan_ahead.h"
 #include "keyspace/adaptive/adaptive_policy.h"
+#include "keyspace/release_plain_value.h"
 #include "keyspace/slot_memory.h"
 #include "keyspace/tier/cold_values.h"
 #include "keyspace/value.h"
@@ -173,19 +174,7 @@ size_t TierSweep::move(SlotDicts& dicts, Entry* e) {
   DCHECK(!ks_.has_open_writer());
   ColdRef ref{};
   if (file_.is_full() || !file_.append(e->string_value(nullptr), TierFile::Purpose::kMove, &ref)) return 0;
-  if (e->embedded()) {
-    Entry* const shell = Entry::make_buffer(e->key(), nullptr, e->expire_ms());
-    dicts.substitute(*e, shell);
-    Entry::free_shell(std::exchange(e, shell));
-  } else {
-    StrBuf* const buffer = e->buffer();
-    if (buffer->refs() > 1) {
-      buffer->set_role(StrBuf::Role::kLeftToReplies);
-      MemoryAccount::current().reply_copy_bytes += buffer->size();
-    }
-    buffer->release();
-  }
-  e->set_cold_ref(ref);
+  release_plain_value(dicts, e)->set_cold_ref(ref);
   lap_.written_bytes += ref.size();
   return ref.size();
 }
