@@ -142,7 +142,7 @@ int Output::peek(iovec* iov, int max) const {
   return n;
 }
 
-size_t Output::bytes_left_by_tier() const {
+size_t Output::bytes_left_to_replies() const {
   size_t sum = 0;
   for (size_t i = head_; i < ranges_.size(); i++) {
     if (ranges_[i].kind != Kind::kRef) continue;

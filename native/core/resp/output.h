@@ -118,9 +118,9 @@ class Output {
   [[nodiscard]] size_t blocks() const { return blocks_; }
   [[nodiscard]] size_t ranges() const { return ranges_.size() - head_; }
   [[nodiscard]] size_t ref_bytes() const { return bytes_ - owned_bytes_ - turn_bytes_; }
-  // Its share of the referenced buffers that no key holds any more, because they have moved to the tier.
-  // Reads every range.
-  [[nodiscard]] size_t bytes_left_by_tier() const;
+  // Its share of the referenced buffers that no key holds any more, because their values have become cold or
+  // compressed. Reads every range.
+  [[nodiscard]] size_t bytes_left_to_replies() const;
   [[nodiscard]] size_t turn_bytes() const { return turn_bytes_; }
   [[nodiscard]] size_t block_memory() const { return block_memory_; }
   // Memory held for this output beyond the running turn.

@@ -4,6 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { CAN_COMPRESS, startCompressing } from '../../support/compression.js';
+import { shard, shows } from '../../support/durable-shard.js';
 import { type RunningKvasir, startKvasir } from '../../support/kvasir.js';
 import { encodeCommand } from '../../support/resp-client.js';
 import { figure, fill, MB, startTiered, valueFor } from '../../support/tier.js';
@@ -117,6 +118,47 @@ describe.skipIf(!CAN_COMPRESS)('with compression', () => {
     await client.send('CONFIG', 'SET', 'maxmemory-clients', 0);
     await client.send('CONFIG', 'REWRITE');
     expect(readFileSync(file, 'latin1')).toContain('maxmemory-clients 0');
+  });
+});
+
+describe.skipIf(!CAN_COMPRESS)('copies that wait for a stalled replica', () => {
+  const SIZE = 50_000;
+  const writeAndRead = (pages: number) => [
+    ['INCR', 'views'],
+    ['MGET', ...times(pages, () => 'k0')],
+  ];
+  async function startStalled(...options: string[]) {
+    const started = await shard(1, '--value-compression', 'yes', ...LIMIT, ...options);
+    await fill(started.admin, 'k', 1, SIZE);
+    started.stall();
+    return started;
+  }
+
+  test('close no client that reads them afterwards', async () => {
+    const { server, admin, resume } = await startStalled();
+    const readers = await Promise.all(times(150, () => server.connect()));
+    const replies = Promise.all(readers.map((reader) => reader.pipeline(writeAndRead(1))));
+    replies.catch(() => {});
+    await shows(admin, 'keyspace_hits', readers.length);
+    expect(await figure(admin, 'evicted_clients')).toBe(0);
+    resume();
+    for (const [, pages] of await replies) expect(pages).toEqual([valueFor('k0', SIZE)]);
+  });
+
+  test('count once they are committed', async () => {
+    const { server, admin, resume } = await startStalled();
+    await sendWithoutReading(server, writeAndRead(230));
+    await shows(admin, 'durable_held_clients', 1);
+    expect(await figure(admin, 'evicted_clients')).toBe(0);
+    resume();
+    await shows(admin, 'durable_held_clients', 0);
+    expect([await figure(admin, 'evicted_clients'), await admin.send('DBSIZE')]).toEqual([1, 2]);
+  });
+
+  test('count beyond durable-replication-buffer-limit', async () => {
+    const { server, admin } = await startStalled('--durable-replication-buffer-limit', '1mb');
+    await sendWithoutReading(server, writeAndRead(150));
+    await shows(admin, 'evicted_clients', 1);
   });
 });
 

@@ -26,6 +26,11 @@ constexpr int64_t kReplyCopiesPercent = 25;
 constexpr size_t kSumsPerBound = 16;
 
 bool reads_log(const Client& c) { return c.flags.replica && c.replica != nullptr; }
+
+// Of `bytes` unsent copies, those that surely wait for a commit, and so have not been offered to the socket.
+size_t awaiting_commit(const Client& c, size_t bytes) {
+  return c.held.parts.empty() ? 0 : bytes - std::min<uint64_t>(bytes, c.held.parts.front().begin - c.net_out);
+}
 }  // namespace
 
 ClientLimits::ClientLimits(Core* core, const Parts& parts) : core_(*core), parts_(parts) {}
@@ -123,6 +128,7 @@ void ClientLimits::evict(Client& c) {
 
 bool ClientLimits::is_sum_of_copies_due() const {
   if (MemoryAccount::current().reply_copy_bytes >= next_sum_at_) return true;
+  if (core_.commits.committed() > next_sum_after_commit_) return true;
   // The last sum has missed the output that I/O threads had, and maxmemory may have been lowered.
   return summed_s_ != core_.mono_s && core_.client_memory.limited_bytes() > bound_of_copies();
 }
@@ -132,20 +138,25 @@ void ClientLimits::evict_holders_of_copies() {
   if (bound == 0 || !is_sum_of_copies_due()) return;
   std::vector<std::pair<size_t, Client*>> holders;
   // Output in the turn's arena has not been offered to its socket yet.
-  size_t total = 0, unoffered = 0;
+  size_t total = 0, unoffered = 0, uncommitted = 0;
+  // At this limit the server stops reading from the waiting clients, but others can still add copies.
+  const auto max_uncommitted = static_cast<size_t>(core_.settings.durable_buffer_limit);
   for (const auto& [id, c] : core_.clients) {
     if (c->out.empty() || c->flags.close_asap || !c->evictable()) continue;
     const size_t copied = c->reply_copies.unsent(c->net_out);
-    const size_t refused = std::min(copied, c->out.owned_bytes());
-    const size_t held = refused + c->out.bytes_left_by_tier();
-    unoffered += copied - refused;
+    const size_t owned = std::min(copied, c->out.owned_bytes());
+    const size_t exempt = std::min(awaiting_commit(*c, owned), max_uncommitted - uncommitted);
+    const size_t held = owned - exempt + c->out.bytes_left_to_replies();
+    uncommitted += exempt;
+    unoffered += copied - owned;
     total += held;
     if (held > 0) holders.emplace_back(held, c);
   }
   if (total > bound) std::ranges::sort(holders, std::greater<>());
   for (auto holder = holders.begin(); total > bound; total -= holder++->first) evict(*holder->second);
-  const size_t room =
-      total + unoffered > bound ? 0 : std::max(bound - total - unoffered, bound / kSumsPerBound);
+  const size_t left = bound - std::min(bound, total + unoffered + uncommitted);
+  const size_t room = total + unoffered > bound ? 0 : std::max(left, bound / kSumsPerBound);
+  next_sum_after_commit_ = total + uncommitted > bound ? core_.commits.committed() : INT64_MAX;
   next_sum_at_ = MemoryAccount::current().reply_copy_bytes + room;
   summed_s_ = core_.mono_s;
 }

@@ -6,7 +6,8 @@
 //
 // Without maxmemory-clients, a server with compression or a tier bounds only the copies that those have made
 // (state/clients/reply_copies.h), to a quarter of maxmemory. They are summed whenever enough new ones have
-// been made to pass that bound.
+// been made to pass that bound. Copies that wait for a commit are exempt, up to
+// durable-replication-buffer-limit, because their client cannot read them yet.
 //
 // Invariant: no client is closed for bytes that its socket has taken.
 #pragma once
@@ -57,6 +58,8 @@ class ClientLimits {
   Core& core_;
   const Parts parts_;
   uint64_t next_sum_at_ = 0;  // a value of MemoryAccount::reply_copy_bytes
+  // The commit offset at the last sum, if the copies that it exempted could pass the bound once released.
+  int64_t next_sum_after_commit_ = INT64_MAX;
   int64_t summed_s_ = 0;
 };
 
