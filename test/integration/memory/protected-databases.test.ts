@@ -2,6 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
+import { CAN_COMPRESS, startCompressing, storeRecords } from '../../support/compression.js';
 import { type RunningKvasir, runKvasir, startKvasir } from '../../support/kvasir.js';
 import { infoField } from '../../support/replication.js';
 import type { RespClient } from '../../support/resp-client.js';
@@ -91,6 +92,14 @@ test('a command that builds a large value counts on a cache of mixed sizes', asy
   await fill(cache, 'large', 3, 1_000_000);
   // The estimate is renewed once a second.
   await expect.poll(() => jobs.send('BF.RESERVE', 'filter', 0.01, 2_200_000), { timeout: 5000 }).toBe('OK');
+});
+
+test('it does so under a volatile policy too', async () => {
+  await jobs.send('CONFIG', 'SET', 'maxmemory-policy', 'volatile-lru', 'maxmemory', '32mb');
+  onTestFinished(async () => void (await jobs.send('CONFIG', 'SET', 'maxmemory', '5mb')));
+  await cache.pipeline(Array.from({ length: 20_000 }, (_, i) => ['SET', `small${i}`, 1, 'EX', 9999]));
+  for (let i = 0; i < 3; i++) await cache.send('SET', `large${i}`, 'x'.repeat(9 * MB), 'EX', 9999);
+  await expect.poll(() => jobs.send('BF.RESERVE', 'filter', 0.01, 9_000_000), { timeout: 5000 }).toBe('OK');
 });
 
 test('the value is checked, and reported in one form', async () => {
@@ -191,6 +200,28 @@ test('the number of databases and the limit of a tier may follow an include', as
     expect(await client.send('CONFIG', 'REWRITE')).toBe('OK');
   }
 });
+
+test.skipIf(!CAN_COMPRESS)(
+  'the dictionary of an emptied cache makes way before a write is refused',
+  async () => {
+    const { server: running, client } = await startCompressing(
+      'dictionary',
+      ...['--maxmemory', '8mb', '--maxmemory-policy', 'allkeys-lru', '--noeviction-databases', '0'],
+      // Otherwise the cron could drop the dictionary in time.
+      ...['--hz', '1', '--maxmemory-eviction-tenacity', '100'],
+    );
+    const pages = await clientOf(running, 1);
+    await expect
+      .poll(async () => {
+        await storeRecords(pages, 2000);
+        return figure(client, 'compression_dictionary_bytes');
+      })
+      .toBeGreaterThan(MB);
+    const push = ['RPUSH', 'jobs', 'x'.repeat(10_000)];
+    const replies = await client.pipeline(Array.from({ length: 800 }, () => push));
+    expect(replies.filter((reply) => typeof reply === 'number').length).toBeGreaterThan(600);
+  },
+);
 
 test.each(['allkeys-lru', 'allkeys-adaptive'])(
   'with %s, a tier moves their strings and evicts none',

@@ -167,13 +167,15 @@ void Eviction::sample_evictable_keys() {
   }
   // One huge key must not be taken for thousands.
   ks.evictable_key_bytes = drawn < 2 ? bytes : (bytes - largest) / (drawn - 1);
-  if (from != KeyIndex::kAll || keys <= kDraws * kKeysPerDraw) return;
+  if (keys <= kDraws * kKeysPerDraw) return;
   // The sample misses a few large values among many small ones, but they show in the memory that the
-  // protected keys do not explain. Only half of that counts, because it includes buffers and indexes.
+  // protected keys do not explain. Only half of that counts, because it includes buffers and indexes. Only a
+  // quarter does if the policy spares some of the other keys, as on a server that protects no database.
+  const size_t parts = keys == ks.evictable_keys(KeyIndex::kAll) ? 2 : 4;
   const size_t used = std::min(used_memory(), static_cast<size_t>(settings.maxmemory));
-  if (keys * ks.evictable_key_bytes >= used / 2) return;
+  if (keys * ks.evictable_key_bytes >= used / parts) return;
   const size_t kept = estimate_slot_memory(ks, SlotMask().set(), KeyIndex::kAll, std::not_fn(is_evictable));
-  ks.evictable_key_bytes = std::max(ks.evictable_key_bytes, (used - std::min(used, kept)) / 2 / keys);
+  ks.evictable_key_bytes = std::max(ks.evictable_key_bytes, (used - std::min(used, kept)) / parts / keys);
 }
 
 bool Eviction::admit_growth(size_t input) {
@@ -299,6 +301,9 @@ EvictResult Eviction::evict(size_t bytes, uint64_t limit_us) {
     if (excess() == 0) break;
     if (waits) return EvictResult::kRunning;
     if (!(spares_cold ? pick_resident_first() : pick(sampler_))) {
+      // The databases that have just been emptied still have their dictionaries.
+      if (core_.compression != nullptr) core_.compression->drop_unused_dictionaries(core_.keyspace);
+      if (excess() == 0) break;
       backlog_.growth.lower_to_limit();
       return EvictResult::kFail;
     }

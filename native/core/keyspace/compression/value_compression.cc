@@ -241,11 +241,15 @@ void ValueCompression::review(Database& db, size_t min_percent) const {
   begin_pass(db, Recompression::kAll);
 }
 
-void ValueCompression::cron(Keyspace& ks) {
+void ValueCompression::drop_unused_dictionaries(Keyspace& ks) const {
   for (int i = 0; uses_dictionaries_ && i < ks.databases(); i++) {
     Database& db = ks.db(i);
     if (db.all_keys() == 0 && db.dictionary.encoder != nullptr) db.dictionary = {};
   }
+}
+
+void ValueCompression::cron(Keyspace& ks) {
+  drop_unused_dictionaries(ks);
   // The limit has been lowered.
   if (reads_level_ != SIZE_MAX && reads_level_ > growth_limit(limits_) / 100 * kUndoesExpansionsFromPercent)
     reads_level_ = 0;

@@ -58,8 +58,9 @@ class ValueCompression {
   // At the end of a file: takes one slice of the work after which its strings are as small as on the server
   // that wrote it. Returns false if none was left.
   bool finish_load(Keyspace& ks);
-  // Drops the dictionaries of databases that have lost all their keys, and follows the server's role and
-  // limits.
+  // Drops the dictionaries of databases that have lost all their keys.
+  void drop_unused_dictionaries(Keyspace& ks) const;
+  // Does that, and follows the server's role and limits.
   void cron(Keyspace& ks);
 
  private:
