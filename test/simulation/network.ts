@@ -199,7 +199,7 @@ export class Network {
       const stream = new PublishedStream(this.clock, {
         isClosed: () => end.closed,
         isAnswered: () => link.pongs > 0,
-        isDraining: () => this.#alive(end.peer!) && !end.peer!.node.frozen && !this.isPathBroken(link),
+        isDraining: () => this.#alive(end.peer!) && !end.peer!.node.frozen && !this.#isBroken(end),
         transmit: (message) => this.#send(end, message),
         emptied: () => this.#published.delete(end),
       });
@@ -213,7 +213,10 @@ export class Network {
   }
 
   isPathBroken(link: Link): boolean {
-    const end = link.handle as End;
+    return this.#isBroken(link.handle as End);
+  }
+
+  #isBroken(end: End): boolean {
     if (end.peer === null) return false;
     return this.#blackholed.has(end) || !end.peer.node.powered || this.#cutBetween(end.node, end.peer.node);
   }
@@ -314,9 +317,10 @@ export class Network {
   }
 
   /** A middlebox has forgotten the node's open bus connections, and drops their packets. New connections work. */
-  blackholeLinks(node: SimNode): void {
+  blackholeLinks(node: SimNode, which: 'all' | 'outbound' = 'all'): void {
     for (const end of node.ends) {
-      if (end.peer !== null) this.#blackholed.add(end).add(end.peer);
+      if (end.peer !== null && (which === 'all' || end.target !== undefined))
+        this.#blackholed.add(end).add(end.peer);
     }
   }
 

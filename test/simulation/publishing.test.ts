@@ -97,6 +97,29 @@ test.each([0, 100])(
   },
 );
 
+test.each([
+  ['packets are lost', false, 0],
+  ['packets are lost while messages wait', false, 100],
+  ['a proxy swallows the data', true, 0],
+  ['a proxy swallows the data while messages wait', true, 100],
+])('a primary that hears its peers replaces its own links if %s', (_, isProxied, count) => {
+  const { simulation, primaries, keepsLease } = start();
+  const [primary, ...others] = primaries;
+  if (isProxied) vi.spyOn(Network.prototype, 'isPathBroken').mockReturnValue(false);
+  simulation.network.blackholeLinks(primary, 'outbound');
+  primary.publish(count, 10_000);
+  const chatter = () => {
+    for (const node of simulation.nodes) if (node !== primary) node.publish(1, 10);
+  };
+  for (let passed = 0; passed < 4 * TIMEOUT; passed += 200) {
+    chatter();
+    simulation.run(200);
+  }
+  for (const { id } of others)
+    expect(primary.bus!.table.find(id)!.link!.createdAt).toBeGreaterThan(primary.now - 4 * TIMEOUT);
+  expect([primary.bus!.myself.votes, keepsLease(TIMEOUT)]).toEqual([true, true]);
+});
+
 test('messages for a frozen peer are dropped and counted once it has failed, and flow again when it answers', () => {
   const { simulation, primaries } = start();
   const [publisher, peer] = primaries;

@@ -182,17 +182,20 @@ export class Failures {
   }
 
   /**
-   * Closes a silent link, because the node may be healthy and only the connection broken. With TLS this waits longer: if the
-   * node is just busy, a new handshake also delays its answers to other nodes. So it does if a frozen node would lose
-   * published messages.
+   * Closes a link whose ping is unanswered, because the node may be healthy and only the connection broken. The write lease needs
+   * a pong on this link, so data on the node's own link does not keep it for ever. A node that may only be busy gets longer with
+   * TLS, since a new handshake also delays its answers to other nodes, and while published messages would be lost.
    */
   #closeSilentLink(node: ClusterNode, now: number, nodeTimeout: number): void {
     const { settings, world } = this.context;
     const { link } = node;
-    const silence = now - Math.max(node.pingSent, node.dataReceived);
-    if (link === null || silence <= nodeTimeout / 2 || now - link.createdAt <= nodeTimeout) return;
-    const isWorthWaiting = settings.tls || (world.backlog(link) !== null && !world.isPathBroken(link));
-    if (silence > nodeTimeout || !isWorthWaiting) this.links.close(link);
+    const waited = now - node.pingSent;
+    if (link === null || waited <= nodeTimeout / 2 || now - link.createdAt <= nodeTimeout) return;
+    const backlog = world.backlog(link);
+    const silence = Math.min(waited, now - node.dataReceived);
+    const patience = settings.tls || backlog !== null ? nodeTimeout : nodeTimeout / 2;
+    const isStuck = Math.min(waited, backlog?.sinceDrain ?? Infinity) > nodeTimeout;
+    if (silence > patience || isStuck || world.isPathBroken(link)) this.links.close(link);
   }
 
   /**
