@@ -171,6 +171,11 @@ spec:
                   {{- if .Values.tls.existingSecret }}
                   {{- include "kvasir.toolTlsOptions" . | nindent 18 }}
                   {{- end }}
+          {{- else if eq .Values.mode "group" }}
+          # The Service sends new connections here until every machine has learned that the pod is stopping.
+          lifecycle:
+            preStop:
+              exec: { command: [sleep, "3"] }
           {{- end }}
           resources:
             {{- include "kvasir.resources" . | nindent 12 }}
