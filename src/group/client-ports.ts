@@ -1,14 +1,18 @@
 /** The ports that a node of a group opens for clients, beside the server's own. */
 import type { InfoField } from '../base/info-field.js';
 import type { NodeRecord } from '../controller/metadata/state.js';
+import { LostRelays } from './lost-relays.js';
 import { PrimaryPort, type PrimaryPortDependencies } from './primary-port.js';
 import { SentinelPort, type SentinelPortDependencies } from './sentinel-port.js';
 
 export class ClientPorts {
   readonly #primaryPorts: PrimaryPort[] = [];
   #sentinel: SentinelPort | null = null;
+  readonly #lostRelays: LostRelays;
 
-  constructor(private readonly deps: SentinelPortDependencies & PrimaryPortDependencies) {}
+  constructor(private readonly deps: SentinelPortDependencies & PrimaryPortDependencies) {
+    this.#lostRelays = new LostRelays(deps);
+  }
 
   /** @throws ServerError */
   async listen(): Promise<void> {
@@ -41,6 +45,11 @@ export class ClientPorts {
     }
   }
 
+  /** `nodes` are the members of the group. They are taken to relay if this node does. */
+  watchRelays(nodes: Iterable<NodeRecord>): void {
+    if (this.#primaryPorts.length > 0) this.#lostRelays.update([...nodes]);
+  }
+
   /** Sends the relayed clients to other nodes, and refuses new ones until the next leadTo(). */
   stopRelaying(): void {
     for (const port of this.#primaryPorts) port.setSuspended(true);
@@ -66,5 +75,6 @@ export class ClientPorts {
 
   close(): void {
     for (const port of [...this.#primaryPorts, this.#sentinel]) port?.close();
+    this.#lostRelays.close();
   }
 }

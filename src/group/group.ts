@@ -360,6 +360,7 @@ export class Group implements ShardNode {
     if (this.#isLoaded && member !== null) this.dataFiles.update();
     this.#writeMap();
     if (member !== null) this.#announcer.update(member);
+    this.#ports.watchRelays(member?.node.store.state.nodes.values() ?? []);
     // Without its start entry, this process may run on a copy of a member's directory.
     this.#ports.leadTo(
       member?.announcedPrimary ?? null,

@@ -49,6 +49,8 @@ export interface ReactorBinding {
   closeListeners(kind: ListenerKind): void;
   /** Ends the connections to a former target. Without a target, a new one waits for up to `patienceMs`. */
   leadPortTo(tls: boolean, patienceMs: number, target?: PrimaryPortTarget): void;
+  /** Closes the connections from this IP address that wait in a blocking command. Returns their number. */
+  closeBlockedClientsOf(ip: string): number;
   /** Closes the relayed and the waiting connections of both ports now. */
   dropPrimaryPortClients(): void;
   primaryPortClients(): PrimaryPortClients;

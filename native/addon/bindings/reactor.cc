@@ -1,5 +1,6 @@
 // Implements src/native/reactor.ts.
 #include "generated.h"
+#include "net/sockets/address.h"
 #include "state/clients/client_info.h"
 
 namespace kvasir::js {
@@ -34,6 +35,16 @@ void ReactorBinding::lead_port_to(bool tls, int64_t patience_ms,
   std::optional<PrimaryTarget> to;
   if (target) to = {target->host, target->port, target->is_self, target->addresses, target->source};
   reactor.primary_port(tls).lead_to(std::move(to), patience_ms);
+}
+
+Number ReactorBinding::close_blocked_clients_of(const std::string& ip) {
+  int closed = 0;
+  reactor.connections().for_each([&](Connection& c) {
+    if (c.closing || c.blocked != Blocked::kKeys || peer_of(c.socket.fd()).ip != ip) return;
+    reactor.connections().close(c);
+    closed++;
+  });
+  return closed;
 }
 
 void ReactorBinding::drop_primary_port_clients() { reactor.drop_primary_port_sockets(); }

@@ -1,5 +1,6 @@
 /** failover-port on real nodes. test/unit/group/primary-port.test.ts has the relay's own tests. */
-import { mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { connect } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
@@ -176,7 +177,7 @@ test.each(['replica', 'primary'])(
     expect(await retry.readReply()).toBe('OK');
     // These connections are accepted after the attempts.
     for (const node of [first, second]) await (await set(node, 60, 'last')).readReply();
-    expect(await primary.send('GET', 59)).toBe('new');
+    expect(await primary.send('MGET', 0, 58, 59)).toEqual(['old', 'old', 'new']);
   },
 );
 
@@ -189,12 +190,84 @@ test('a stalled replica drops and counts the requests of a client that has given
   await expect.poll(() => readFileSync(`/proc/${replica.process!.pid}/stat`, 'latin1')).toMatch(/\) T /);
   client.write('SET key old\r\n');
   // The client's timeout.
-  await sleep(200);
+  await sleep(400);
   client.close();
   await client.closed();
   replica.signal('SIGCONT');
   await expect.poll(async () => (await replica.info()).dropped_waiting_clients).toBe('1');
   expect(await primary.send('GET', 'key')).toBeNull();
+});
+
+test('a busy primary runs the requests of clients that have closed meanwhile', async () => {
+  const { nodes, ports } = await startWith('--failover-port');
+  const [primary, replica] = nodes;
+  primary.signal('SIGSTOP');
+  const clients = [];
+  for (const port of [primary.port, ports.get(primary)!, ports.get(replica)!]) {
+    clients.push(await RespClient.connect({ port }));
+    clients.at(-1)!.write('INCR n\r\n');
+  }
+  await sleep(400);
+  for (const client of clients) client.close();
+  await replica.info();
+  primary.signal('SIGCONT');
+  await expect.poll(() => primary.send('GET', 'n')).toBe('3');
+});
+
+test('the blocking pops that a silent replica has relayed take no elements', async () => {
+  let host = 1;
+  const { nodes, ports } = await startWith('--failover-port', () => {
+    const ip = `127.0.0.${++host}`;
+    return [
+      '--bind',
+      '0.0.0.0',
+      '--cluster-announce-ip',
+      ip,
+      '--bind-source-addr',
+      ip,
+      '--cluster-node-timeout',
+      '1000',
+    ];
+  });
+  const [primary, lost, healthy] = nodes;
+  const workers = [];
+  for (const node of [lost, healthy]) {
+    workers.push(await RespClient.connect({ port: ports.get(node)! }));
+    const worker = workers.at(-1)!;
+    onTestFinished(() => worker.close());
+    worker.write('BLPOP jobs 0\r\n');
+  }
+  const blocked = async () => (await primary.info()).blocked_clients;
+  await expect.poll(blocked).toBe('2');
+  lost.signal('SIGSTOP');
+  await expect.poll(blocked).toBe('1');
+  await primary.send('RPUSH', 'jobs', 'a', 'b');
+  expect(await workers[1]!.readReply()).toEqual(['jobs', 'a']);
+  expect(await primary.send('LRANGE', 'jobs', 0, -1)).toEqual(['b']);
+});
+
+test('a burst of relayed clients cannot take the spare descriptors', async () => {
+  const { nodes, ports } = await startWith('--failover-port', () => [
+    '--max-new-connections-per-cycle',
+    '1000',
+  ]);
+  const [, replica] = nodes;
+  const { pid } = replica.process!;
+  const inUse = () => readdirSync(`/proc/${pid}/fd`).length;
+  const limit = inUse() + 164;
+  execFileSync('prlimit', ['--pid', `${pid}`, `--nofile=${limit}`]);
+  replica.signal('SIGSTOP');
+  const clients = [];
+  for (let i = 0; i < 120; i++) {
+    const client = await RespClient.connect({ port: ports.get(replica)! });
+    onTestFinished(() => client.close());
+    client.write('PING\r\n');
+    clients.push(client);
+  }
+  replica.signal('SIGCONT');
+  const replies = await Promise.all(clients.map((client) => client.readReply()));
+  expect(replies.filter((reply) => reply === 'PONG').length).toBeGreaterThan(40);
+  expect(limit - inUse()).toBeGreaterThan(50);
 });
 
 test('timeout closes a relayed client that does not read', async () => {

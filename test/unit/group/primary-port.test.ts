@@ -2,7 +2,6 @@
 import { spawn } from 'node:child_process';
 import { createHash, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { readdirSync } from 'node:fs';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
@@ -111,7 +110,7 @@ test.each(['a new', 'an open'])(
     await new Promise((resolve) => impatient.write('SET a old\r\n', resolve));
     halfClosed.end('SET b 1\r\n');
     // The client's timeout.
-    await sleep(100);
+    await sleep(400);
     await once(impatient.destroy(), 'close');
     native.testing.setFrozen(false);
     await readAll(halfClosed);
@@ -205,15 +204,6 @@ test.each(['another takes over', 'it listens again'])(
     expect(await readAll(client)).toBe('PING\r\n');
   },
 );
-
-test('a relay takes its second descriptor at once, so that a burst of clients cannot take the spare ones', async () => {
-  const { relay, open, target, clients } = await start(() => {});
-  await Promise.all(Array.from({ length: 5 }, () => once(open(), 'connect')));
-  await expect.poll(clients).toEqual({ relayed: 0, waiting: 5 });
-  const before = readdirSync('/proc/self/fd').length;
-  relay.leadTo(target);
-  expect(readdirSync('/proc/self/fd').length - before).toBe(5);
-});
 
 test('a client does not wait for ever for a primary that does not accept its connection', async () => {
   const { relay, open, target } = await start(() => {}, 1);

@@ -20,6 +20,8 @@ namespace kvasir {
 
 namespace {
 
+constexpr int kMaxEndedPerCycle = 1000;
+
 std::string errno_text() { return strerror(errno); }
 
 ListenResult failed(int fd, std::string what, int error_number = errno) {
@@ -48,7 +50,8 @@ class Listeners::Listener final : public Pollable {
   void suspend();
   void log_error(int error);
   void set_options(int accepted);
-  void pass_on(Socket accepted, bool loopback);
+  Connection* pass_on(Socket accepted, bool loopback);
+  bool read_if_ended(Connection* c);
 
   Listeners* owner_;
   int fd_;
@@ -116,6 +119,7 @@ void Listeners::Listener::on_ready(bool is_readable, bool /*writable*/, bool /*e
     owner_->backlogged_ = true;
     return suspend();
   }
+  int ended = 0;
   for (int64_t n = tls ? settings.max_new_tls_connections_per_cycle : settings.max_new_connections_per_cycle;
        n > 0; n--) {
     sockaddr_storage peer{};
@@ -132,23 +136,27 @@ void Listeners::Listener::on_ready(bool is_readable, bool /*writable*/, bool /*e
       return log_error(error);
     }
     if (kind_ != ListenerKind::kUnix) set_options(fd);
-    pass_on(Socket(fd), kind_ == ListenerKind::kUnix || is_loopback(peer));
+    Connection* const c = pass_on(Socket(fd), kind_ == ListenerKind::kUnix || is_loopback(peer));
+    if (read_if_ended(c) && ended++ < kMaxEndedPerCycle) n++;
   }
 }
 
-void Listeners::Listener::pass_on(Socket accepted, bool loopback) {
-  // A group's clients reach its primary through two accept queues, so after a stall a retry could be taken
-  // from one before the attempt that it replaces is taken from the other. A TLS client cannot have sent
-  // requests yet.
-  const bool is_plain = kind_ == ListenerKind::kTcp || kind_ == ListenerKind::kFailover;
-  if (is_plain && owner_->primary_port_.leads_here() && has_given_up(accepted)) {
-    owner_->core_.counters.dropped_clients++;
-    return;
-  }
+// Returns the connection, if the server serves the socket itself.
+Connection* Listeners::Listener::pass_on(Socket accepted, bool loopback) {
   if (kind_ == ListenerKind::kFailover) return owner_->primary_port_.accept(std::move(accepted), loopback);
   if (kind_ == ListenerKind::kFailoverTls)
     return owner_->primary_tls_port_.accept(std::move(accepted), loopback);
-  owner_->connections_.admit(std::move(accepted), kind_, loopback);
+  return owner_->connections_.admit(std::move(accepted), kind_, loopback);
+}
+
+// A group's clients reach its primary through two accept queues. After a stall, a retry from one queue must
+// not pass the attempt that it replaces in the other. So connections that have already ended are read at
+// once, and do not count as new. A TLS client cannot have sent requests yet.
+bool Listeners::Listener::read_if_ended(Connection* c) {
+  if (c == nullptr || c->over_tls() || !owner_->primary_port_.leads_here() || !has_hung_up(c->socket))
+    return false;
+  c->on_ready(true, false, true);
+  return true;
 }
 
 Listeners::Listeners(Core* core, Poller* poller, ConnectionTable* connections, PrimaryPort* primary_port,

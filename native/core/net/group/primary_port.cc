@@ -19,6 +19,7 @@ constexpr uint64_t kFarewellUs = 200'000;
 constexpr uint64_t kRetryUs = 250'000;
 // Left for files, links and the clients of the server's own port.
 constexpr size_t kSpareDescriptors = 64;
+constexpr int64_t kWarningIntervalS = 60;
 
 constexpr const char* kPortDenied =
     "DENIED Running in protected mode because protected mode is enabled and no password is set for the "
@@ -51,8 +52,7 @@ PrimaryPort::PrimaryPort(Core* core, Poller* poller, ConnectionTable* connection
       poller_(*poller),
       connections_(*connections),
       kind_(kind),
-      relays_(poller, &core->counters.dropped_clients,
-              [this](UnreadClient client) { waiting_.add(std::move(client)); }),
+      relays_(poller, [this](Relay& relay) { end_relay(relay); }),
       waiting_(poller, [this](Socket socket) { refuse(std::move(socket), kNoPrimary); }) {
   CHECK(kind == ListenerKind::kTcp || kind == ListenerKind::kTls);
 }
@@ -66,26 +66,29 @@ void PrimaryPort::lead_to(std::optional<PrimaryTarget> target, int64_t patience_
   poller_.wake();
 }
 
-void PrimaryPort::accept(Socket socket, bool loopback) {
+Connection* PrimaryPort::accept(Socket socket, bool loopback) {
   const bool is_denied = !loopback && connections_.is_protected();
   if (is_denied || is_full(socket)) {
     core_.counters.connections_rejected++;
-    return refuse(std::move(socket), is_denied ? kPortDenied : kMaxClientsError);
+    refuse(std::move(socket), is_denied ? kPortDenied : kMaxClientsError);
+    return nullptr;
   }
-  route({std::move(socket), loopback, mono_us() + patience_us_});
+  Connection* const served = route({std::move(socket), loopback, mono_us() + patience_us_});
   update_due();
+  return served;
 }
 
-// The kernel hands out the lowest free descriptor, so all below the accepted one are in use. Each waiting
-// client may yet need a second one.
+// The kernel hands out the lowest free descriptor, so all below the accepted one are in use. Each client
+// that waits, or whose relay is new, may yet need a second one.
 bool PrimaryPort::is_full(const Socket& accepted) const {
   if (std::cmp_greater_equal(relays_.size() + waiting_.size(), core_.settings.maxclients)) return true;
   rlimit limit{};
+  const size_t promised = kSpareDescriptors + waiting_.size() + relays_.count_new();
   return getrlimit(RLIMIT_NOFILE, &limit) == 0 &&
-         static_cast<rlim_t>(accepted.fd()) + kSpareDescriptors + waiting_.size() >= limit.rlim_cur;
+         static_cast<rlim_t>(accepted.fd()) + promised >= limit.rlim_cur;
 }
 
-void PrimaryPort::route(UnreadClient client) {
+Connection* PrimaryPort::route(UnreadClient client) {
   // On the primary, its addresses only decide whether a client on loopback counts as local.
   const bool needs_addresses = !leads_here() || client.loopback;
   if (!target_ || (target_->addresses.empty() && needs_addresses)) {
@@ -93,10 +96,11 @@ void PrimaryPort::route(UnreadClient client) {
   } else if (target_->port == 0) {
     refuse(std::move(client.socket), kNoPrimary);
   } else if (target_->is_self) {
-    serve_here(std::move(client), *target_);
+    return serve_here(std::move(client), *target_);
   } else {
     relay(std::move(client), *target_);
   }
+  return nullptr;
 }
 
 void PrimaryPort::release_waiting() {
@@ -106,15 +110,16 @@ void PrimaryPort::release_waiting() {
 
 // The client counts as local only if a relay to this node's address would. Its rights thus do not depend on
 // whether the node that it reaches is the primary.
-void PrimaryPort::serve_here(UnreadClient client, const PrimaryTarget& target) {
+Connection* PrimaryPort::serve_here(UnreadClient client, const PrimaryTarget& target) {
   const auto is_reached_on_loopback = [&] {
     const std::string& address = target.addresses.front();
     const std::string source = source_address(target, address, client);
     return is_loopback_ip(source.empty() ? address : source);
   };
   const bool is_local = client.loopback && is_reached_on_loopback();
-  if (Connection* const c = connections_.admit(std::move(client.socket), kind_, is_local))
-    c->from_primary_port = true;
+  Connection* const c = connections_.admit(std::move(client.socket), kind_, is_local);
+  if (c != nullptr) c->from_primary_port = true;
+  return c;
 }
 
 void PrimaryPort::relay(UnreadClient client, const PrimaryTarget& target) {
@@ -128,6 +133,18 @@ void PrimaryPort::relay(UnreadClient client, const PrimaryTarget& target) {
   }
   if (to.routes.empty()) return refuse(std::move(client.socket), kNoPrimary);
   relays_.add(std::move(client), std::move(to));
+}
+
+void PrimaryPort::end_relay(Relay& relay) {
+  if (relay.is_abandoned()) core_.counters.dropped_clients++;
+  if (relay.has_connected()) return;
+  if (relay.lacked_source_port() && core_.mono_s >= next_warning_s_) {
+    next_warning_s_ = core_.mono_s + kWarningIntervalS;
+    core_.log(LogLevel::kWarning,
+              "No source port is free to relay a client to the primary. Let clients keep their connections "
+              "open, or set sysctl net.ipv4.tcp_tw_reuse to 1.");
+  }
+  waiting_.add(relay.take_client());
 }
 
 void PrimaryPort::refuse(Socket socket, const char* error) {

@@ -35,7 +35,8 @@ class PrimaryPort {
   // A new socket waits up to `patience_ms` for a target. New `addresses` or a new `source` end no connection.
   void lead_to(std::optional<PrimaryTarget> target, int64_t patience_ms);
   [[nodiscard]] bool leads_here() const { return target_ && target_->is_self; }
-  void accept(Socket socket, bool loopback);
+  // Returns the connection if the server serves the socket itself, and else null.
+  Connection* accept(Socket socket, bool loopback);
   // Ends the relays and the waiting sockets now.
   void drop_sockets();
 
@@ -50,10 +51,11 @@ class PrimaryPort {
 
  private:
   [[nodiscard]] bool is_full(const Socket& accepted) const;
-  void route(UnreadClient client);
+  Connection* route(UnreadClient client);
   void release_waiting();
-  void serve_here(UnreadClient client, const PrimaryTarget& target);
+  Connection* serve_here(UnreadClient client, const PrimaryTarget& target);
   void relay(UnreadClient client, const PrimaryTarget& target);
+  void end_relay(Relay& relay);
   void refuse(Socket socket, const char* error);
   void dismiss_connections();
   void close_dismissed();
@@ -71,6 +73,7 @@ class PrimaryPort {
   uint64_t farewell_us_ = 0;  // when the dismissed connections and relays are closed; 0: there are none
   uint64_t retry_us_ = 0;     // when the waiting sockets next try the target
   uint64_t due_us_ = 0;
+  int64_t next_warning_s_ = 0;  // of exhausted source ports
 };
 
 }  // namespace kvasir

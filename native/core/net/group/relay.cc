@@ -61,8 +61,8 @@ Relay::Relay(Poller* poller, std::deque<Relay*>* ready, UnreadClient client, Rel
       deadline_us_(client.deadline_us) {
   if (!client_.open(std::move(client.socket))) destination_.routes.clear();
   if (destination_.timeout_s > 0) limit_unacknowledged(client_.socket.fd(), destination_.timeout_s * 1000);
-  // At once, so that the next client is admitted by the descriptors that are really left.
-  if (!connect_next()) enqueue();
+  // connect() takes milliseconds when few source ports are free, so it must count towards the relays' time.
+  enqueue();
 }
 
 UnreadClient Relay::take_client() {
@@ -79,6 +79,7 @@ bool Relay::connect_next() {
     const RelayRoute& route = destination_.routes[next_route_++];
     bool mptcp = false;
     const int fd = start_connecting(route.address, destination_.port, route.source, &mptcp);
+    lacked_source_port_ = fd < 0 && errno == (route.source.empty() ? EADDRNOTAVAIL : EADDRINUSE);
     if (fd < 0 || !server_.open(Socket(fd))) continue;
     const auto left_ms = static_cast<int64_t>(deadline_us_ / 1000) - mono_ms();
     limit_unacknowledged(fd, std::clamp<int64_t>(left_ms, 1, kMaxConnectMs));
@@ -149,7 +150,7 @@ bool Relay::move_requests(std::span<char> buffer) {
 }
 
 bool Relay::has_work() const {
-  if (phase_ == Phase::kUnreachable || is_abandoned_) return true;
+  if (is_new() || is_abandoned_) return true;
   if (phase_ == Phase::kConnecting) return server_.writable;
   return can_move(server_, client_) || (phase_ == Phase::kBothWays && can_move(client_, server_));
 }
@@ -157,7 +158,7 @@ bool Relay::has_work() const {
 bool Relay::step(std::span<char, kReadBytes> buffer) {
   CHECK(queued_);
   queued_ = false;
-  if (phase_ == Phase::kUnreachable || is_abandoned_) return false;
+  if (is_abandoned_ || (is_new() && !connect_next())) return false;
   for (int i = 0; i < kRelayReadsPerStep && has_work(); i++) {
     if (!has_connected()) {
       if (!finish_connecting()) return false;

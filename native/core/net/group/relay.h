@@ -40,9 +40,10 @@ class Relay {
   // in `ready`.
   [[nodiscard]] bool step(std::span<char, kReadBytes> buffer);
   // Until it has, nothing is read from the client.
-  [[nodiscard]] bool has_connected() const {
-    return phase_ != Phase::kUnreachable && phase_ != Phase::kConnecting;
-  }
+  [[nodiscard]] bool has_connected() const { return phase_ != Phase::kNew && phase_ != Phase::kConnecting; }
+  // It has had no step, and has no socket for the server yet.
+  [[nodiscard]] bool is_new() const { return phase_ == Phase::kNew; }
+  [[nodiscard]] bool lacked_source_port() const { return lacked_source_port_; }
   [[nodiscard]] bool is_abandoned() const { return is_abandoned_; }
   // Ends a relay that has not connected.
   UnreadClient take_client();
@@ -73,7 +74,7 @@ class Relay {
   };
 
   enum class Phase : uint8_t {
-    kUnreachable,  // no connection could be begun
+    kNew,
     kConnecting,
     kBothWays,
     kRepliesOnly,  // the client's input has ended, or the server takes no more of it
@@ -95,8 +96,9 @@ class Relay {
   const bool is_client_loopback_;
   const uint64_t deadline_us_;
   Side client_{this}, server_{this};
-  Phase phase_ = Phase::kUnreachable;
+  Phase phase_ = Phase::kNew;
   bool is_abandoned_ = false;  // the client's unread requests must not run
+  bool lacked_source_port_ = false;
   bool queued_ = false;
 };
 

@@ -1,5 +1,6 @@
 #include "net/group/relays.h"
 
+#include <algorithm>
 #include <array>
 #include <utility>
 
@@ -19,16 +20,15 @@ void Relays::run(uint64_t until_us) {
     Relay* const relay = ready_.front();
     ready_.pop_front();
     if (!relay->step(buffer)) {
-      if (relay->is_abandoned()) abandoned_++;
-      give_back_if_unread(*relay);
+      on_end_(*relay);
       relays_.erase(relay);
     }
     if (left > 1 && mono_us() > until_us) return;
   }
 }
 
-void Relays::give_back_if_unread(Relay& relay) {
-  if (!relay.has_connected()) give_back_(relay.take_client());
+size_t Relays::count_new() const {
+  return static_cast<size_t>(std::ranges::count_if(ready_, &Relay::is_new));
 }
 
 void Relays::dismiss() {
@@ -44,7 +44,7 @@ void Relays::remove_if(const std::function<bool(const Entry&)>& is_removed) {
   std::erase_if(ready_, [&](const Relay* relay) { return is_removed(relays_.at(relay)); });
   std::erase_if(relays_, [&](const auto& pair) {
     if (!is_removed(pair.second)) return false;
-    give_back_if_unread(*pair.second.relay);
+    on_end_(*pair.second.relay);
     return true;
   });
 }

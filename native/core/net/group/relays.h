@@ -12,13 +12,12 @@ namespace kvasir {
 
 class Relays {
  public:
-  // `give_back` gets the client of each relay that ends before it has connected.
-  // `abandoned` counts the relays that end because their client has given up.
-  Relays(Poller* poller, uint64_t* abandoned, std::function<void(UnreadClient)> give_back)
-      : poller_(*poller), abandoned_(*abandoned), give_back_(std::move(give_back)) {}
+  // `on_end` gets each relay before it is destroyed.
+  Relays(Poller* poller, std::function<void(Relay&)> on_end) : poller_(*poller), on_end_(std::move(on_end)) {}
 
   void add(UnreadClient client, RelayDestination destination);
   [[nodiscard]] size_t size() const { return relays_.size(); }
+  [[nodiscard]] size_t count_new() const;
 
   [[nodiscard]] bool has_work() const { return !ready_.empty(); }
   // Gives the relays that have work one step each, in order, until mono_us() passes `until_us`.
@@ -35,11 +34,9 @@ class Relays {
   };
 
   void remove_if(const std::function<bool(const Entry&)>& is_removed);
-  void give_back_if_unread(Relay& relay);
 
   Poller& poller_;
-  uint64_t& abandoned_;
-  std::function<void(UnreadClient)> give_back_;
+  std::function<void(Relay&)> on_end_;
   std::deque<Relay*> ready_;
   std::unordered_map<const Relay*, Entry> relays_;
 };

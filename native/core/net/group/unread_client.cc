@@ -1,12 +1,19 @@
 #include "net/group/unread_client.h"
 
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <sys/ioctl.h>
 
 namespace kvasir {
 
+bool has_hung_up(const Socket& socket) {
+  pollfd state{socket.fd(), POLLRDHUP, 0};
+  return poll(&state, 1, 0) > 0;
+}
+
 bool has_given_up(const Socket& socket) {
-  constexpr uint32_t kMinWaitMs = 20;
+  // Longer than a CPU quota stops a process, which is at most 100 ms.
+  constexpr uint32_t kMinWaitMs = 250;
   tcp_info info{};
   socklen_t size = sizeof info;
   int unread = 0;

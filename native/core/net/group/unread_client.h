@@ -13,6 +13,9 @@ struct UnreadClient {
   uint64_t deadline_us = 0;  // it is refused if it is still waiting at this mono_us()
 };
 
+// Whether the client has closed its connection, or the sending half of it.
+bool has_hung_up(const Socket& socket);
+
 // Whether the client sent requests, waited in vain for them to be read, and then closed. It may have
 // gone on through another node, and these requests would undo what it has written there. A client that only
 // closes its sending half, or that wants no replies, sends its FIN right after its requests.

@@ -1,7 +1,5 @@
 #include "net/group/waiting_sockets.h"
 
-#include <poll.h>
-
 #include <utility>
 #include <vector>
 
@@ -16,11 +14,6 @@ constexpr int kWaitingInputBytes = 4 << 20;
 
 void set_low_water_mark(const Socket& socket, int bytes) {
   setsockopt(socket.fd(), SOL_SOCKET, SO_RCVLOWAT, &bytes, sizeof bytes);
-}
-
-bool has_hung_up(const Socket& socket) {
-  pollfd state{socket.fd(), POLLRDHUP, 0};
-  return poll(&state, 1, 0) > 0;
 }
 
 }  // namespace

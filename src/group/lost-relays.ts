@@ -1,0 +1,38 @@
+/**
+ * A host that vanishes closes none of the connections that its node has relayed. Their blocking pops would take elements that no
+ * client gets, until TCP's keepalive ends them minutes later. So they are closed when the group finds that node silent.
+ */
+import { HostNames } from '../bus/host-names.js';
+import type { NodeRecord } from '../controller/metadata/state.js';
+import type { PrimaryPortDependencies } from './primary-port.js';
+
+export class LostRelays {
+  readonly #names = new HostNames();
+  /** The announced hosts that were lost at the last update. */
+  #lost = new Set<string>();
+
+  constructor(private readonly deps: PrimaryPortDependencies) {}
+
+  update(nodes: readonly NodeRecord[]): void {
+    const lost = new Set<string>();
+    for (const { health, description } of nodes) if (health === 'failed') lost.add(description.ip);
+    for (const { health, description } of nodes) if (health === 'up') lost.delete(description.ip);
+    for (const host of lost) if (host !== '' && !this.#lost.has(host)) this.#closeClientsOf(host);
+    this.#lost = lost;
+  }
+
+  close(): void {
+    this.#lost.clear();
+  }
+
+  #closeClientsOf(host: string): void {
+    const { boundary, config, native } = this.deps;
+    const found = (answer: string[] | string): void => {
+      if (typeof answer === 'string' || !this.#lost.has(host)) return;
+      const closed = answer.reduce((sum, ip) => sum + native.reactor.closeBlockedClientsOf(ip), 0);
+      if (closed > 0)
+        config.log('notice', `Closed ${closed} blocked clients from ${host}, whose node has failed.`);
+    };
+    this.#names.find(host, 0, boundary.wrap('the clients of a failed node', 'continue', found));
+  }
+}
