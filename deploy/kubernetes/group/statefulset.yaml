@@ -109,6 +109,10 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 3
+          # The Service sends new connections here until every machine has learned that the pod is stopping.
+          lifecycle:
+            preStop:
+              exec: { command: [sleep, "3"] }
           resources:
             limits:
               memory: 1536Mi
