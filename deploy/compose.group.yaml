@@ -4,7 +4,7 @@ name: kvasir-group
 
 x-node: &node
   build: ..
-  image: kvasir:0.7.0
+  image: kvasir:0.8.0
   command:
     - --failover-group
     - main
