@@ -1,7 +1,7 @@
 /** Finds disk space for loading the backup of a server that had a tier. */
 import { accessSync, constants, statfsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { resolve } from 'node:path';
+import { dirname, resolve } from 'node:path';
 import { readManifest } from '../../backup/archive/chain-reader.js';
 import { type RecordedTier, recordedTier } from '../../backup/archive/tier-settings.js';
 import type { Piece } from '../../backup/archive/timeline.js';
@@ -12,6 +12,7 @@ import { megabytes } from '../../client/room.js';
 import { MIN_TIER_SIZE } from '../../config/tier.js';
 import { IN_MEMORY } from '../../server/tier.js';
 import type { Report } from '../cluster/screen.js';
+import { isUndoCopy } from '../undo/shard-copy.js';
 
 const DISK_TMPDIR = '/var/tmp';
 /** Values fill half of a tier's file, so the rest of the free space holds an RDB file of them. */
@@ -33,20 +34,25 @@ interface Placement {
   readonly report: Report;
 }
 
-/** 0 unless this is a writable directory on a disk. */
-function freeDiskSpace(directory: string): number {
+/** 0 unless this is a writable directory, on a file system of another type than the `excluded` ones. */
+function freeSpace(directory: string, excluded: readonly number[] = []): number {
   try {
     accessSync(`${directory}/.`, constants.W_OK);
     const { type, bavail, bsize } = statfsSync(directory);
-    return IN_MEMORY.includes(type) ? 0 : bavail * bsize;
+    return excluded.includes(type) ? 0 : bavail * bsize;
   } catch (error) {
     if (errorCode(error) === undefined) throw error;
     return 0;
   }
 }
 
+const freeDiskSpace = (directory: string): number => freeSpace(directory, IN_MEMORY);
+
 /** The place for temporary files. The default is often in memory, which cannot hold the data of a tier. */
 export async function temporaryParent(store: Store, pieces: readonly Piece[]): Promise<string> {
+  // An undo copy is often elsewhere because the default is read-only or too small.
+  const besideCopy = dirname(store.location);
+  if (isUndoCopy(pieces[0]!.chain) && freeSpace(besideCopy) > 2 * freeSpace(tmpdir())) return besideCopy;
   if (process.env.TMPDIR || freeDiskSpace(tmpdir()) > 0) return tmpdir();
   for (const { chain } of pieces) {
     const tier = recordedTier(await readManifest(store, chain.name));

@@ -127,9 +127,11 @@ async function saveCluster(
   options: ImportOptions,
 ): Promise<UndoCopy | null> {
   if (!options.replace || options.undo === false) return null;
-  return Deployment.use({ address: seed, access }, async (target) =>
-    (await hasDataToLose(target, options)) ? UndoCopy.saveIfPossible(target, options, report) : null,
-  ).catch(beforeAnyWrite);
+  return beforeAnyWrite(() =>
+    Deployment.use({ address: seed, access }, async (target) =>
+      (await hasDataToLose(target, options)) ? UndoCopy.saveIfPossible(target, options, report) : null,
+    ),
+  );
 }
 
 /** @throws ToolError, which says what was deleted */

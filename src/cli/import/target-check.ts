@@ -1,6 +1,7 @@
 /** Finds the keys that the target would refuse, before any import or restore deletes or writes one. */
 import { randomUUID } from 'node:crypto';
 import { ReplyError } from '../../base/reply-reader.js';
+import type { Argument } from '../../client/connection.js';
 import type { DataRecord } from '../../native/import.js';
 import type { Deployment, Shard } from './deployment.js';
 import { EvictionGuard, hasRoomFor } from './eviction-guard.js';
@@ -30,6 +31,20 @@ async function isForbidden(target: Deployment, key: string): Promise<boolean> {
 async function mayEvictFor(shard: Shard, { key, data }: DataRecord): Promise<boolean> {
   if (data.length <= SMALL_REQUEST_BYTES || (await EvictionGuard.of(shard)) === null) return false;
   return !(await hasRoomFor(shard, key, data));
+}
+
+/** A server checks the permissions of a command when it queues it. Returns a phrase for each command that it refuses. */
+export async function queueAndDiscard(shard: Shard, commands: readonly Argument[][]): Promise<string[]> {
+  const canDiscard = /without MULTI/.test(`${await shard.request(['DISCARD'], 0)}`);
+  // Awaited, because the commands behind a refused MULTI would run.
+  if (!canDiscard || (await shard.refuses(['MULTI']))) return [];
+  const replies = await Promise.all(commands.map((args) => shard.request(args)));
+  await shard.ask(['DISCARD']);
+  return replies.flatMap((reply) =>
+    reply instanceof ReplyError && /^(NOPERM|ERR unknown command)/.test(reply.message)
+      ? `${shard.name} answers "${reply.message}"`
+      : [],
+  );
 }
 
 export class TargetCheck {
@@ -143,7 +158,6 @@ export class TargetCheck {
     return commands;
   }
 
-  /** A server checks the permissions of a command when it queues it. */
   async #tryCommands(record: DataRecord): Promise<string[]> {
     const shard = this.target.shardOf(record.key);
     // The queue counts against the target's limit on a client's input.
@@ -152,16 +166,7 @@ export class TargetCheck {
       ...[...sampleCommands(record).values()].map((args) => args.map(shorten)),
       ...(await this.#surroundingCommands(record)),
     ];
-    const canDiscard = /without MULTI/.test(`${await shard.request(['DISCARD'], 0)}`);
-    // Awaited, because the commands behind a refused MULTI would run.
-    if (!canDiscard || (await shard.refuses(['MULTI']))) return [];
-    const replies = await Promise.all(commands.map((args) => shard.request(args)));
-    await shard.ask(['DISCARD']);
-    return replies.flatMap((reply) =>
-      reply instanceof ReplyError && /^(NOPERM|ERR unknown command)/.test(reply.message)
-        ? `${shard.name} answers "${reply.message}"`
-        : [],
-    );
+    return queueAndDiscard(shard, commands);
   }
 
   /** A server decodes a payload whose deadline has passed, and then discards it. */

@@ -142,7 +142,10 @@ export class Transfer {
         Promise.all(links.map((link) => link.awaitSnapshot(isWhole ? 'whole' : 'begun'))),
       ]);
     await awaitSnapshots(!links.every(({ input }) => input.open()));
-    this.#undo = await UndoCopy.saveIfPossible(target, options, report, abort.signal);
+    this.#undo = await UndoCopy.saveIfPossible(target, options, report, {
+      signal: abort.signal,
+      readsRdbFile: this.source instanceof RdbFile,
+    });
     // This also notices a source that was lost meanwhile.
     await awaitSnapshots(this.#undo === null && options.undo !== false);
     this.#deletions = new Deletions(options);

@@ -19,7 +19,8 @@ import { Findings } from '../import/findings.js';
 import { readIndexes } from '../import/indexes.js';
 import { libraryConflict } from '../import/library.js';
 import { requireNoOpenSlots } from '../import/source.js';
-import { TargetCheck } from '../import/target-check.js';
+import { queueAndDiscard, TargetCheck } from '../import/target-check.js';
+import { reportingInterruption } from './deletions.js';
 import { warnOfShortage } from './memory-limit.js';
 import type { UndoOptions } from './options.js';
 import { type CopyContext, saveShard } from './shard-copy.js';
@@ -32,15 +33,19 @@ const isLost = (target: Deployment): boolean =>
 
 export class NotSavedError extends ToolError {}
 
-/** Rethrows the error of a failed save, for a tool that has written nothing yet. */
-export function beforeAnyWrite(error: unknown): never {
-  throw error instanceof ToolError ? new ToolError(`${error.message}\nNothing was written.`) : error;
+/** Runs `save` for a tool that has written nothing yet and handles no signals. A signal removes the unfinished copy. */
+export function beforeAnyWrite<T>(save: () => Promise<T>): Promise<T> {
+  return reportingInterruption(() => 'Interrupted. Nothing was written.', save).catch((error: unknown) => {
+    throw error instanceof ToolError ? new ToolError(`${error.message}\nNothing was written.`) : error;
+  });
 }
 
 interface SaveOptions {
   readonly signal?: AbortSignal | undefined;
   /** The run is itself an undo, and may need all the memory that the target has. */
   readonly isUndoing?: boolean;
+  /** The run's source is an RDB file, which may be the target's own. */
+  readonly readsRdbFile?: boolean;
 }
 
 /**
@@ -59,10 +64,18 @@ export async function hasDataToLose(
   return [...libraries].some((library) => libraryConflict(library, present) !== null);
 }
 
+/** Many servers rename or forbid it. With that argument it would delete nothing, even if it ran. */
+async function refusesFlush(target: Deployment): Promise<boolean> {
+  if (await target.lacksCommand('FLUSHALL')) return true;
+  const refusals = await target.each((shard) => queueAndDiscard(shard, [['flushall', 'invalid']]));
+  return refusals.flat().length > 0;
+}
+
 export class UndoCopy {
   private constructor(
     private readonly directory: string,
     private readonly address: string,
+    private readonly mayFlush: boolean,
   ) {}
 
   /**
@@ -73,7 +86,7 @@ export class UndoCopy {
     target: Deployment,
     parent: string,
     report: Report,
-    { signal = new AbortController().signal, isUndoing = false }: SaveOptions = {},
+    { signal = new AbortController().signal, isUndoing = false, readsRdbFile = false }: SaveOptions = {},
   ): Promise<UndoCopy> {
     report.step("Saving the target's data");
     let copy: UndoCopy | undefined;
@@ -84,10 +97,11 @@ export class UndoCopy {
       // On this host, a listed address may reach a server that is no cluster node.
       if (target.clustered) await target.each((shard) => shard.ask(['CLUSTER', 'SLOTS']));
       await requireNoOpenSlots(target);
+      const mayFlush = !(await refusesFlush(target));
       mkdirSync(parent, { recursive: true, mode: 0o700 });
       const directory = mkdtempSync(join(resolve(parent), 'kvasir-undo-'));
-      copy = new UndoCopy(directory, formatAddress(target.endpoint.address));
-      await writeCopy(target, directory, report, { signal, isUndoing });
+      copy = new UndoCopy(directory, formatAddress(target.endpoint.address), mayFlush);
+      await writeCopy(target, directory, report, { signal, isUndoing, readsRdbFile });
       syncDirectory(Buffer.from(dirname(directory)));
       isWritten = true;
       // The copy has only the slots that each primary owned when the tool connected.
@@ -116,11 +130,11 @@ export class UndoCopy {
     target: Deployment,
     { undo, undoDir }: UndoOptions,
     report: Report,
-    signal?: AbortSignal,
+    options: SaveOptions = {},
   ): Promise<UndoCopy | null> {
     if (undo === false) return null;
     try {
-      return await UndoCopy.save(target, undoDir ?? tmpdir(), report, { signal });
+      return await UndoCopy.save(target, undoDir ?? tmpdir(), report, options);
     } catch (error) {
       if (!(error instanceof NotSavedError) || undoDir !== undefined || isLost(target)) throw error;
       return warnOfNoCopy(error.message, report);
@@ -130,9 +144,12 @@ export class UndoCopy {
   /** Ends with the command. */
   get advice(): string {
     const words = [this.directory, this.address].map(shellWord).join(' ');
+    const effect = this.mayFlush
+      ? 'To return the whole target to its state before this run, which discards all later writes'
+      : 'The target refuses FLUSHALL, so an undo leaves the keys that were added. To give all others their values from before this run';
     return (
-      "To return the whole target to its state before this run, which discards all later writes, run this with the target's connection options:\n" +
-      `  kvasir backup restore ${words} --flush --replace`
+      `${effect}, run this with the target's connection options:\n` +
+      `  kvasir backup restore ${words} ${this.mayFlush ? '--flush ' : ''}--replace`
     );
   }
 
@@ -151,7 +168,7 @@ async function writeCopy(
   target: Deployment,
   directory: string,
   report: Report,
-  { signal, isUndoing }: Pick<CopyContext, 'signal' | 'isUndoing'>,
+  { signal, isUndoing, readsRdbFile }: Pick<CopyContext, keyof SaveOptions>,
 ): Promise<void> {
   const gaps = new Findings((line) => report.warning(`The undo cannot restore this: ${line}`));
   const check = await TargetCheck.of(target, { flush: true, replace: true, isRestore: true, isUndo: true });
@@ -164,6 +181,7 @@ async function writeCopy(
     check,
     signal,
     isUndoing,
+    readsRdbFile,
   };
   // The check sends RESTORE itself.
   const before = await readActivity(target, ['restore']);

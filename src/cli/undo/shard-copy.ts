@@ -47,6 +47,7 @@ export interface CopyContext {
   readonly check: TargetCheck;
   readonly signal: AbortSignal;
   readonly isUndoing: boolean;
+  readonly readsRdbFile: boolean;
 }
 
 interface Base {
@@ -68,12 +69,21 @@ export async function saveShard(shard: Shard, context: CopyContext): Promise<voi
   const stem = join(context.directory, name);
   const settings = { ...(await loadingSettings(shard)), ...(await heldMemorySettings(shard)) };
   const hasSnapshot =
+    !(await mayOverwriteSource(shard, context)) &&
     (await hasRoomForSync(shard, context)) &&
     (await awaitRunningSave(shard, context)) &&
     (await download(shard, `${stem}.rdb`, context));
   const base = hasSnapshot ? await fromSnapshot(shard, stem, context) : await fromScan(shard, stem, context);
   if (ownsSlots) await publish(shard, { name, base, settings }, context);
   rmSync(base.path);
+}
+
+/**
+ * Without repl-diskless-sync, SYNC saves over the server's RDB file. A container's paths do not show whether that is the
+ * source.
+ */
+async function mayOverwriteSource(shard: Shard, { readsRdbFile }: CopyContext): Promise<boolean> {
+  return readsRdbFile && (await shard.setting('repl-diskless-sync')) === 'no';
 }
 
 /** Except on Kvasir after 0.7.0, the first SYNC starts a replication backlog, which counts against maxmemory. */

@@ -62,7 +62,7 @@ function restore(context: Context, seed: Address, backup: Backup, options: Resto
       if (context.dryRun) return true;
       const mayLose = await hasDataToLose(target, options, live.plan.libraries);
       const undo = mayLose
-        ? await UndoCopy.saveIfPossible(target, options, report).catch(beforeAnyWrite)
+        ? await beforeAnyWrite(() => UndoCopy.saveIfPossible(target, options, report))
         : null;
       const isVerified = await live.run({ undo });
       if (undo !== null)

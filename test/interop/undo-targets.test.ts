@@ -1,0 +1,105 @@
+/** The undo on targets and hosts that restrict it, and what the copy itself must leave alone. */
+import { randomBytes } from 'node:crypto';
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { undoRestore } from '../support/backup.js';
+import { startCluster } from '../support/cluster.js';
+import { addressOf, run, startRelay, startServer, startTool } from '../support/moving.js';
+import { findRedisServer } from '../support/redis.js';
+import { infoField } from '../support/replication.js';
+import type { RespClient } from '../support/resp-client.js';
+import { temporaryDirectory } from '../support/tool-process.js';
+import { findValkeyServer } from '../support/valkey.js';
+
+const fill = (client: RespClient, count: number) =>
+  run(client, ...Array.from({ length: count }, (_, i) => ['SET', `own${i}`, randomBytes(1000)]));
+const digest = (client: RespClient) => client.send('DEBUG', 'DIGEST');
+const undoArguments = (output: string) => /^ {2}kvasir (backup restore .*)/m.exec(output)![1].split(' ');
+
+/** Kills an import once it has copied the keys, and returns its output. */
+async function importAndDie(target: { address: string; client: RespClient }, ...options: string[]) {
+  const source = await startServer('Kvasir');
+  await run(source.client, 'MSET own0 new added new');
+  const tool = startTool(['import', ...options, source.address, target.address]);
+  await tool.printed('Ready to switch');
+  tool.child.kill('SIGKILL');
+  await expect.poll(() => target.client.send('CONFIG', 'GET', 'import-mode')).not.toContain('yes');
+  return (await tool.ended).output;
+}
+
+/** A relay behind which the server refuses every RESTORE ... REPLACE. */
+const refusingRelay = (port: number) =>
+  startRelay(
+    port,
+    (reply) => reply,
+    (request) => request.replaceAll('\r\nREPLACE\r\n', '\r\nREFUSED\r\n'),
+  );
+
+test('an undo that has failed on a full server advises a command that works', async () => {
+  const target = await startServer('Kvasir');
+  const { client } = target;
+  await fill(client, 4000);
+  await run(client, `CONFIG SET maxmemory ${await infoField(client, 'used_memory')}`);
+  const before = await digest(client);
+  const output = await importAndDie(target, '--flush');
+  const failed = await startTool(undoArguments(output).with(3, await refusingRelay(target.port))).ended;
+  expect(failed.output).toMatch(/Run it again to continue\.\nDeleted from the target: 2 keys/);
+  await undoRestore(output);
+  expect(await digest(client)).toBe(before);
+});
+
+test('the undo of a copy in --undo-dir needs no TMPDIR', async () => {
+  const target = await startServer('Kvasir');
+  await fill(target.client, 10);
+  const before = await digest(target.client);
+  const output = await importAndDie(target, '--flush', '--undo-dir', temporaryDirectory());
+  expect(await startTool(undoArguments(output), { TMPDIR: '/dev/null/x' }).ended).toMatchObject({ code: 0 });
+  expect(await digest(target.client)).toBe(before);
+});
+
+test.each(['import', 'restore'])('Ctrl-C during the copy of cluster %s leaves no file', async (command) => {
+  const [source, [member]] = await Promise.all([startServer('Kvasir'), startCluster(1)]);
+  onTestFinished(() => member.server.kill());
+  const [address, backup, TMPDIR] = [addressOf(member.server), temporaryDirectory(), temporaryDirectory()];
+  await Promise.all([fill(source.client, 1), fill(member.client, 1)]);
+  expect(await startTool(['cluster', 'backup', address, backup]).ended).toMatchObject({ code: 0 });
+  await run(member.client, 'CONFIG SET repl-diskless-sync-delay 600');
+  const from = command === 'import' ? ['--from', source.address] : [backup];
+  const tool = startTool(['cluster', command, '--replace', address, ...from], { TMPDIR });
+  await expect.poll(() => readdirSync(TMPDIR, { recursive: true })).toHaveLength(2);
+  tool.child.kill('SIGINT');
+  expect(await tool.ended).toEqual({ code: 130, output: expect.stringContaining('Nothing was written') });
+  expect(readdirSync(TMPDIR)).toEqual([]);
+});
+
+describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefined)('the undo', () => {
+  test.each(['Kvasir', 'Valkey', 'Redis'] as const)(
+    'copy does not make %s save over the file that is imported',
+    async (kind) => {
+      const { client, port } = await startServer(kind, '--repl-diskless-sync', 'no');
+      await fill(client, 50);
+      await run(client, 'SAVE', 'FLUSHDB', 'SET later 1');
+      const [, directory] = (await client.send('CONFIG', 'GET', 'dir')) as string[];
+      const file = join(directory, 'dump.rdb');
+      const before = readFileSync(file);
+      const { code, output } = await startTool(['import', '--replace', file, await refusingRelay(port)])
+        .ended;
+      expect([code, output]).toEqual([1, expect.stringContaining('kvasir backup restore')]);
+      expect(readFileSync(file).equals(before)).toBe(true);
+    },
+  );
+
+  test.each([
+    ['Valkey', ['--rename-command', 'FLUSHALL', '']],
+    ['Redis', ['--user', 'default', 'on', 'nopass', '~*', '+@all', '-flushall']],
+    ['Kvasir', ['--user', 'default', 'on', 'nopass', '~*', '+@all', '-flushall']],
+  ] as const)('of --replace works on a %s that refuses FLUSHALL', async (kind, options) => {
+    const target = await startServer(kind, ...options);
+    await run(target.client, 'MSET own0 old own1 old');
+    const output = await importAndDie(target, '--replace');
+    expect(output).toContain('an undo leaves the keys that were added');
+    await undoRestore(output);
+    expect(await target.client.send('MGET', 'own0', 'own1', 'added')).toEqual(['old', 'old', 'new']);
+  });
+});
