@@ -28,7 +28,7 @@ const matches = (pattern: RegExp, args: Request): boolean => pattern.test(args.s
 
 /**
  * A reconnection restores only the login and the database. Send other connection state, such as MULTI, within
- * one askAll().
+ * one askAll(). A connection that is lost between WATCH and EXEC or UNWATCH is not replaced.
  */
 export class ReconnectingConnection implements Requester {
   readonly name: string;
@@ -43,6 +43,7 @@ export class ReconnectingConnection implements Requester {
   /** Requests wait for this in call order. It stays rejected after a failed reconnection. */
   #ready: Promise<void> = Promise.resolve();
   #database: Argument = 0;
+  #isWatching = false;
   #lastReplyAt = monotonicMs();
   #closed = false;
 
@@ -94,8 +95,11 @@ export class ReconnectingConnection implements Requester {
     try {
       const replies = await Promise.all(requests.map((args) => this.#connection.request(args, timeoutMs)));
       this.#lastReplyAt = monotonicMs();
-      for (const [i, [command, database]] of requests.entries())
+      for (const [i, [command, database]] of requests.entries()) {
         if (command === 'SELECT' && replies[i] === 'OK') this.#database = database!;
+        if (command === 'WATCH' && replies[i] === 'OK') this.#isWatching = true;
+        if (command === 'EXEC' || command === 'UNWATCH') this.#isWatching = false;
+      }
       return replies;
     } catch (error) {
       if (!(error instanceof ConnectionLostError) || this.#closed) throw error;
@@ -118,7 +122,8 @@ export class ReconnectingConnection implements Requester {
       });
       this.#lastReplyAt = monotonicMs();
     }
-    if (this.#closed || !(this.#connection.failure instanceof ConnectionLostError)) return;
+    if (this.#closed || this.#isWatching || !(this.#connection.failure instanceof ConnectionLostError))
+      return;
     const connection = await Connection.open(this.address, this.access);
     try {
       await this.verify(connection);

@@ -2,7 +2,7 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { startCluster } from '../support/cluster.js';
 import { runCli } from '../support/cluster-cli.js';
-import { addressOf, run, startServer } from '../support/moving.js';
+import { addressOf, run, startRelay, startServer, startTool } from '../support/moving.js';
 import { infoField } from '../support/replication.js';
 import { findValkeyServer } from '../support/valkey.js';
 
@@ -23,5 +23,56 @@ describe.skipIf(findValkeyServer() === undefined)('kvasir cluster import', () =>
     const { code } = await runCli(['import', addressOf(server), '--from', source.address], {});
     const evicted = await infoField(client, 'evicted_keys');
     expect([code, await source.client.send('DBSIZE'), evicted]).toEqual([1, 20, '0']);
+  });
+});
+
+describe.skipIf(findValkeyServer() === undefined)('the deletion of copied keys from the source', () => {
+  async function start() {
+    const [source, [member]] = await Promise.all([startServer('Valkey'), startCluster(1)]);
+    onTestFinished(() => member.server.kill());
+    await run(source.client, 'SET key copied');
+    await run(member.client, 'SET key own');
+    const move = (from: string) =>
+      startTool(['cluster', 'import', '--replace', addressOf(member.server), '--from', from]).ended;
+    return { source, member, move };
+  }
+
+  test('spares a new value after the connection that watched the key was lost', async () => {
+    const { source, member, move } = await start();
+    let step: 'copying' | 'watching' | 'lost' | 'written' = 'copying';
+    const relay = await startRelay(
+      source.port,
+      async (reply) => {
+        if (step === 'copying' || !reply.includes('copied')) return reply;
+        if (step === 'watching') {
+          step = 'lost';
+          throw new Error('dropped');
+        }
+        step = 'written';
+        await run(source.client, 'SET key later');
+        return reply;
+      },
+      (request) => {
+        if (step === 'copying' && request.includes('WATCH')) step = 'watching';
+        return request;
+      },
+    );
+    const { code, output } = await move(relay);
+    expect([code, await source.client.send('EXISTS', 'key')], output).toEqual([1, 1]);
+    expect(await move(source.address)).toMatchObject({ code: 0 });
+    expect(await member.client.send('EXISTS', 'key')).toBe(1);
+  });
+
+  test.each(['-@transaction', '-multi', '-exec'])('is counted for a user with %s', async (rule) => {
+    const { source, member, move } = await start();
+    await run(source.client, `ACL SETUSER default ${rule}`);
+    expect(await move(source.address)).toEqual({
+      code: 0,
+      output: expect.stringContaining('Deleted from the source: 1 key.'),
+    });
+    expect([await source.client.send('DBSIZE'), await member.client.send('GET', 'key')]).toEqual([
+      0,
+      'copied',
+    ]);
   });
 });

@@ -121,13 +121,14 @@ export class KeyImport {
     const copied = this.#copied;
     if (copied === null) return;
     await this.#requireNoEvictions();
+    const mayDelete = await allowsTransactions(this.source);
     this.#isDeleting = true;
     await this.#eachKey('Deleting', async ({ db, key, type, target }) => {
       if (!copied.has({ db, key })) return null;
       copied.delete({ db, key });
       await this.source.request(['WATCH', key]);
       const copy = await this.#compare(db, key, type, target);
-      const outcome = copy === 'same' ? await this.#delete(key) : copy;
+      const outcome = copy !== 'same' ? copy : mayDelete ? await this.#delete(key) : 'unknown';
       if (outcome === 'deleted') this.deleted++;
       else await this.source.request(['UNWATCH']);
       // MIGRATE deletes a key only after the cluster has taken it.
@@ -227,6 +228,13 @@ export class KeyImport {
       cursor = next;
     } while (cursor !== '0');
   }
+}
+
+/** The DEL behind a refused WATCH or MULTI would run whether or not the key has changed. */
+async function allowsTransactions(source: Requester): Promise<boolean> {
+  const requests = [['WATCH', ''], ['MULTI'], ['EXEC'], ['UNWATCH']];
+  const replies = await Promise.all(requests.map((args) => source.request(args)));
+  return !replies.some((reply) => reply instanceof ReplyError);
 }
 
 const isSameTtl = (a: number, b: number): boolean =>
