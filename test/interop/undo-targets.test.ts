@@ -1,6 +1,6 @@
 /** The undo on targets and hosts that restrict it, and what the copy itself must leave alone. */
 import { randomBytes } from 'node:crypto';
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { undoRestore } from '../support/backup.js';
@@ -16,6 +16,14 @@ const fill = (client: RespClient, count: number) =>
   run(client, ...Array.from({ length: count }, (_, i) => ['SET', `own${i}`, randomBytes(1000)]));
 const digest = (client: RespClient) => client.send('DEBUG', 'DIGEST');
 const undoArguments = (output: string) => /^ {2}kvasir (backup restore .*)/m.exec(output)![1].split(' ');
+
+/** Adds keys, and returns the RDB file that the server saves them to. */
+async function savedFile(client: RespClient, count = 50) {
+  await fill(client, count);
+  await run(client, 'SAVE');
+  const [, directory] = (await client.send('CONFIG', 'GET', 'dir')) as string[];
+  return join(directory, 'dump.rdb');
+}
 
 /** Kills an import once it has copied the keys, and returns its output. */
 async function importAndDie(target: { address: string; client: RespClient }, ...options: string[]) {
@@ -89,6 +97,59 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
       expect(readFileSync(file).equals(before)).toBe(true);
     },
   );
+
+  test('copy does not save over the imported file of a target that forbids CONFIG', async () => {
+    const { client, port } = await startServer('Valkey', '--repl-diskless-sync', 'no');
+    const file = await savedFile(client);
+    await run(client, 'FLUSHDB', 'SET later 1', 'ACL SETUSER default -config');
+    const before = readFileSync(file);
+    const { code, output } = await startTool(['import', '--replace', file, await refusingRelay(port)]).ended;
+    expect([code, output]).toEqual([1, expect.stringContaining('kvasir backup restore')]);
+    expect(readFileSync(file).equals(before)).toBe(true);
+  });
+
+  test.each(['Kvasir', 'Valkey', 'Redis'] as const)(
+    'keeps the imported file that a flush of %s empties under another path',
+    async (kind) => {
+      const { client, port } = await startServer(kind, '--save', '3600 1');
+      const file = await savedFile(client);
+      await run(client, 'FLUSHDB');
+      const before = readFileSync(file);
+      const container = await startRelay(
+        port,
+        (reply) => reply.replace(/(\ndir\r\n\$\d+\r\n\/)./, '$1_'),
+        (request) => request.replaceAll('\r\nREPLACE\r\n', '\r\nREFUSED\r\n'),
+      );
+      const options = ['--flush', '--replace', '--undo-dir', temporaryDirectory()];
+      const { code, output } = await startTool(['import', ...options, file, container]).ended;
+      expect([code, readFileSync(file).equals(before)]).toEqual([1, false]);
+      expect(readFileSync(/use its copy: (.*)/.exec(output)![1]).equals(before)).toBe(true);
+    },
+  );
+
+  test("keeps a replica's file that the flush has emptied, and no copy of another file", async () => {
+    const target = await startServer('Kvasir', '--save', '', '--repl-diskless-sync-delay', '0');
+    const replica = await startServer(
+      'Kvasir',
+      '--save',
+      '3600 1',
+      '--replicaof',
+      `127.0.0.1 ${target.port}`,
+    );
+    await expect.poll(() => infoField(replica.client, 'master_link_status')).toBe('up');
+    await fill(target.client, 50);
+    await run(target.client, 'WAIT 1 0');
+    const file = await savedFile(replica.client, 0);
+    const [before, TMPDIR, other] = [readFileSync(file), temporaryDirectory(), temporaryDirectory()];
+    writeFileSync(join(other, 'dump.rdb'), before);
+    const args = ['import', '--flush', '--replace'];
+    const { output } = await startTool([...args, file, await refusingRelay(target.port)], { TMPDIR: other })
+      .ended;
+    await expect.poll(() => readFileSync(file).equals(before)).toBe(false);
+    expect(readFileSync(/use its copy: (.*)/.exec(output)![1]).equals(before)).toBe(true);
+    const success = await startTool([...args, join(other, 'dump.rdb'), target.address], { TMPDIR }).ended;
+    expect([success.code, readdirSync(TMPDIR)]).toEqual([0, []]);
+  });
 
   test.each([
     ['Valkey', ['--rename-command', 'FLUSHALL', '']],

@@ -2,8 +2,8 @@
  * An RDB file as a source. It is read several times, so it stays open: a server or a backup that replaces the file meanwhile
  * does not change what is imported.
  */
-import { readdirSync, statSync } from 'node:fs';
-import { type FileHandle, open } from 'node:fs/promises';
+import { fstatSync, linkSync, readdirSync, realpathSync, rmSync, statSync } from 'node:fs';
+import { type FileHandle, open, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { fromUtf8, toUtf8 } from '../../base/bytes.js';
 import { errorCode, strerror } from '../../base/errno.js';
@@ -15,6 +15,7 @@ import { readText } from '../read-text.js';
 import type { Shard } from './deployment.js';
 
 const AOF_PART = /\.\d+\.(base|incr)\.(rdb|aof)$|\.manifest$/;
+const COPY_BYTES = 1 << 20;
 
 export interface RdbSelection {
   readonly path: string;
@@ -77,10 +78,27 @@ export class RdbFile {
       ['save', 'dir', 'dbfilename'].map((one) => shard.setting(one)),
     );
     if (!save || !dir || !name) return false;
-    const ours = await this.#files[0]!.handle.stat();
-    const theirs = ifAccessible(() => statSync(toUtf8(join(dir, name))));
     // Another link, such as a copy made with `ln`, keeps the file.
-    return theirs?.dev === ours.dev && theirs.ino === ours.ino && ours.nlink === 1;
+    return this.#isAt(toUtf8(join(dir, name))) && (await this.#files[0]!.handle.stat()).nlink === 1;
+  }
+
+  /** Whether the path still leads to the file that was opened. */
+  isInPlace(): boolean {
+    return this.#isAt(this.path);
+  }
+
+  /** Makes a hard link if it can, and otherwise a copy. A server replaces its file by a rename, so both keep the data. */
+  async saveAs(path: string, signal: AbortSignal): Promise<void> {
+    ifAccessible(() => linkSync(realpathSync(this.path), path));
+    if (this.#isAt(path)) return;
+    rmSync(path, { force: true });
+    await writeFile(path, readChunks(this.#files[0]!.handle), { mode: 0o600, flush: true, signal });
+  }
+
+  #isAt(path: string): boolean {
+    const ours = fstatSync(this.#files[0]!.handle.fd);
+    const theirs = ifAccessible(() => statSync(path));
+    return theirs?.dev === ours.dev && theirs.ino === ours.ino;
   }
 
   async close(): Promise<void> {
@@ -101,6 +119,15 @@ export function isAofPart(path: string): boolean {
       .some((line) => splitWords(line)?.slice(0, 2).join(' ') === `file ${fromUtf8(basename(path))}`);
   const names = ifAccessible(() => readdirSync(directory)) ?? [];
   return names.filter((name) => name.endsWith('.manifest')).some(listsFile);
+}
+
+async function* readChunks(handle: FileHandle): AsyncGenerator<Buffer> {
+  for (let position = 0; ; ) {
+    const { buffer, bytesRead } = await handle.read({ buffer: Buffer.allocUnsafe(COPY_BYTES), position });
+    if (bytesRead === 0) return;
+    position += bytesRead;
+    yield buffer.subarray(0, bytesRead);
+  }
 }
 
 function ifAccessible<T>(access: () => T): T | undefined {

@@ -8,6 +8,7 @@ import type { Progress, Report } from '../cluster/screen.js';
 import { hasDataToLose, UndoCopy } from '../undo/copy.js';
 import { Deletions } from '../undo/deletions.js';
 import type { UndoOptions } from '../undo/options.js';
+import { SourceCopy } from '../undo/source-copy.js';
 import { Deployment } from './deployment.js';
 import { EvictionGuard } from './eviction-guard.js';
 import { Findings } from './findings.js';
@@ -45,6 +46,7 @@ export class Transfer {
   /** Null unless the import may delete some of the target's own data. */
   #deletions: Deletions | null = null;
   #undo: UndoCopy | null = null;
+  #sourceCopy: SourceCopy | null = null;
 
   constructor(
     private readonly source: Source,
@@ -68,6 +70,9 @@ export class Transfer {
       await target.each(requireNoOtherImport);
       if (await hasDataToLose(target, options, this.plan.libraries))
         await this.#prepareDeletions(writer, stopped);
+      // After the undo copy, which has the first claim to the room. FLUSHDB saves no file.
+      if (source instanceof RdbFile && options.flush && !options.onlyDatabaseZero)
+        this.#sourceCopy = await SourceCopy.saveIfAtRisk(source, target, options, report, stop);
       if (stop.aborted) interrupted();
       // Only loading a library shows whether the target takes it, and a flush leaves libraries alone. A full cache makes
       // room for them only outside import-mode.
@@ -97,6 +102,7 @@ export class Transfer {
     if (this.#deletions !== null) report.line(this.#deletions.describe(true));
     if (this.#undo !== null) report.line('Removing the undo copy.');
     this.#undo?.remove();
+    this.#sourceCopy?.release(report);
     if (this.#skipped.count > 0) report.warning(`Skipped items: ${this.#skipped.count}.`);
     report.ok('The import is complete. Clients can switch to the target now.');
   }
@@ -104,6 +110,7 @@ export class Transfer {
   /** Says what a failure has left on the target, and how to go on. It removes an undo copy that is of no use. */
   #stateAfter(error: ToolError): string[] {
     const undo = this.#undo === null ? [] : [this.#undo.advice];
+    if (this.#written !== 'keys') this.#sourceCopy?.remove();
     if (this.#written === 'libraries' && this.options.replace)
       return ['No key was deleted or written.', ...undo];
     if (this.#written !== 'keys') {
@@ -122,6 +129,7 @@ export class Transfer {
       lines.push(
         'If that node has logged "Evicting client", raise its maxmemory-clients, or set it to 0 during the import.',
       );
+    if (this.#sourceCopy !== null) lines.push(this.#sourceCopy.advice);
     if (this.#deletions !== null) lines.push(this.#deletions.describe(this.#verified));
     return [...lines, ...undo];
   }

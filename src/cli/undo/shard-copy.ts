@@ -80,10 +80,10 @@ export async function saveShard(shard: Shard, context: CopyContext): Promise<voi
 
 /**
  * Without repl-diskless-sync, SYNC saves over the server's RDB file. A container's paths do not show whether that is the
- * source.
+ * source. A server that forbids CONFIG GET may be such a one.
  */
 async function mayOverwriteSource(shard: Shard, { readsRdbFile }: CopyContext): Promise<boolean> {
-  return readsRdbFile && (await shard.setting('repl-diskless-sync')) === 'no';
+  return readsRdbFile && (await shard.setting('repl-diskless-sync')) !== 'yes';
 }
 
 /** Except on Kvasir after 0.7.0, the first SYNC starts a replication backlog, which counts against maxmemory. */
