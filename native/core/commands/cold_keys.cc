@@ -23,7 +23,9 @@ bool can_load(const Call& call, size_t bytes) {
 void reply_copy(const Call& call, const StrBuf* loaded, Slice bytes) {
   Client& c = call.client;
   const size_t before = c.out.bytes() - c.out.ref_bytes();
-  loaded != nullptr ? call.reply().bulk(loaded, bytes) : call.reply().bulk(bytes);
+  // A reference would escape the bound on copies if the key were deleted or overwritten, as by GETDEL.
+  const bool refers = loaded != nullptr && !call.core.settings.bounds_reply_copies;
+  refers ? call.reply().bulk(loaded, bytes) : call.reply().bulk(bytes);
   const size_t copied = c.out.bytes() - c.out.ref_bytes() - before;
   if (c.flags.fake || copied == 0) return;
   c.reply_copies.add(copied, c.net_out, c.net_out + c.out.bytes());

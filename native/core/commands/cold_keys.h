@@ -33,8 +33,8 @@ inline constexpr const char* kTooMuchToLoad =
     "OOM command not allowed when the values that it loads from the tier do not fit in memory.";
 
 // Replies with bytes of a value that was cold or compressed, and charges the client for the copy. `loaded` is
-// the buffer that a cold value's key now holds, or nullptr. Decompressed bytes are never referenced: in the
-// arena they are sent as soon as it is crowded, and do not pile up until the turn ends.
+// the buffer that a cold value's key now holds, or nullptr. It is referenced only under an explicit
+// maxmemory-clients. Bytes in the arena are sent as soon as it is crowded, and do not pile up in a turn.
 void reply_copy(const Call& call, const StrBuf* loaded, Slice bytes);
 
 bool check_cold_keys_fit(const Call& call);

@@ -61,6 +61,44 @@ describe.skipIf(!CAN_COMPRESS).each([
     },
   );
 
+  test.each([
+    ['GETDEL', (key: string) => [['GETDEL', key]]],
+    ['SET with GET', (key: string) => [['SET', key, 'done', 'GET']]],
+    [
+      'GET and DEL',
+      (key: string) => [
+        ['GET', key],
+        ['DEL', key],
+      ],
+    ],
+  ])('a client that leaves the replies of %s unread is closed before keys are evicted', async (_, take) => {
+    const { server, client } = await start();
+    await fill(client, 'job', 1000, 50_000);
+    await fill(client, 'page', 400, 50_000);
+    await sendWithoutReading(server, times(1000, (i) => take(`job${i}`)).flat());
+    await expect.poll(() => figure(client, 'evicted_clients')).toBe(1);
+    expect(await figure(client, 'evicted_keys')).toBe(0);
+  });
+
+  test.each(['GET', 'GETDEL'])(
+    'many clients that %s in one turn, and read, keep their connections',
+    async (command) => {
+      const { server, client } = await start();
+      await fill(client, 'k', 2000, 30_000);
+      const readers = await Promise.all(times(400, () => server.connect()));
+      await Promise.all(readers.map((reader) => reader.send('PING')));
+      const pid = await figure(client, 'process_id');
+      process.kill(pid, 'SIGSTOP');
+      const replies = readers.map((reader, i) =>
+        reader.pipeline(times(3, (j) => [command, `k${3 * i + j}`])),
+      );
+      await new Promise(setImmediate);
+      process.kill(pid, 'SIGCONT');
+      expect((await Promise.all(replies)).flat()).toEqual(times(1200, (i) => valueFor(`k${i}`, 30_000)));
+      expect([await figure(client, 'evicted_clients'), await figure(client, 'evicted_keys')]).toEqual([0, 0]);
+    },
+  );
+
   test('an explicit limit of 0 lifts the bound', async () => {
     const { server, client } = await start();
     await client.send('CONFIG', 'SET', 'maxmemory-clients', 0, 'maxmemory-policy', 'noeviction');
@@ -105,6 +143,26 @@ describe.skipIf(!CAN_COMPRESS)('with compression', () => {
     await sendWithoutReading(server, [command]);
     await server.logged(/Evicting client/);
     expect(await figure(client, 'used_memory_peak')).toBeLessThan(16 * MB);
+  });
+
+  test.each([
+    ['a shared value', ['GET', 'plain']],
+    ['a list', ['LRANGE', 'list', 0, -1]],
+  ])('a client that is always behind is not closed for %s between its copies', async (_, other) => {
+    const { server, client } = await startCompressing('yes', ...LIMIT, '--maxmemory-policy', 'noeviction');
+    await client.send('SET', 'plain', randomBytes(MB));
+    await client.send('RPUSH', 'list', randomBytes(MB));
+    await fill(client, 'k', 1, 150_000);
+    const reader = await sendWithoutReading(server, []);
+    const pair = Buffer.concat([other, ['GET', 'k0']].map((command) => Buffer.from(encodeCommand(command))));
+    // It keeps about 20 MB of replies unread, of which under 3 MB are copies.
+    reader.write(Buffer.concat(times(17, () => pair)));
+    reader.socket.removeAllListeners('data');
+    for (let pairs = 0, bytes = 0; pairs < 120 && !reader.socket.readableEnded; ) {
+      bytes += reader.socket.read()?.length ?? 0;
+      for (; bytes >= MB + 150_000; bytes -= MB + 150_000, pairs++) reader.write(pair);
+      expect(await figure(client, 'evicted_clients')).toBe(0);
+    }
   });
 
   test('CONFIG REWRITE writes a limit of 0 only if it was given', async () => {
