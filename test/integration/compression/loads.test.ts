@@ -59,6 +59,17 @@ describe.skipIf(!CAN_COMPRESS)('a load', () => {
     }
   });
 
+  test('makes a dictionary for records that later keys have made rare', async () => {
+    const { client } = await startCompressing('dictionary');
+    const record = recordsOfKind(1);
+    await client.pipeline(Array.from({ length: 6000 }, (_, i) => ['SET', `record${i}`, record()]));
+    await expect.poll(() => figure(client, 'compression_dictionary_bytes')).toBeGreaterThan(0);
+    await client.send('DEBUG', 'POPULATE', 800_000);
+    const original = await figure(client, 'compressed_stored_bytes');
+    await client.send('DEBUG', 'RELOAD');
+    expect(await figure(client, 'compressed_stored_bytes')).toBeLessThan(1.5 * original);
+  });
+
   test.skipIf(SANITIZED).each([
     ['an RDB file', []],
     ['an AOF of commands', AOF_OF_COMMANDS],
@@ -114,5 +125,28 @@ describe.skipIf(!CAN_COMPRESS)('a replica', () => {
       ).toEqual(keys.map(() => 1));
     expect(await figure(replica.client, 'used_memory')).toBeLessThan(18 * MB);
     expect(await replica.client.send('DEBUG', 'DIGEST')).toBe(await primary.client.send('DEBUG', 'DIGEST'));
+  });
+
+  test('that is far above maxmemory begins a pass only after it has grown in proportion', async () => {
+    const primary = await startCompressing('yes');
+    const options = ['--maxmemory', '2mb', '--repl-backlog-size', '64kb', '--hz', '500'];
+    const replica = await startCompressing('yes', ...options);
+    const compressed = () => figure(replica.client, 'compressed_strings');
+    const addArrays = async (prefix: string, count: number) => {
+      for (let i = 0; i < count; i++)
+        await primary.client.pipeline([
+          ['SETBIT', `${prefix}${i}`, 400_000, 1],
+          ['WAIT', 1, 0],
+        ]);
+    };
+    await replica.client.send('REPLICAOF', '127.0.0.1', primary.server.port);
+    await expect.poll(() => infoField(replica.client, 'master_link_status')).toBe('up');
+    await addArrays('first', 1);
+    await primary.client.send('SETBIT', 'too long to compress', 8 * 20 * MB, 1);
+    await expect.poll(compressed).toBe(1);
+    await addArrays('few', 100);
+    expect(await compressed()).toBe(1);
+    await addArrays('many', 400);
+    await expect.poll(compressed).toBeGreaterThan(100);
   });
 });

@@ -11,6 +11,10 @@ namespace kvasir {
 namespace {
 
 constexpr size_t kKeysPerDictionaryDraw = 2000, kMaxDictionaryDraws = 10, kForcedSampleKeys = 8;
+// A copy of the data must find the original's dictionary again, also if other keys have since made the
+// strings rare. Strings that so many draws do not find take under a tenth of the memory of even the smallest
+// keys.
+constexpr size_t kMaxReviewDraws = 40;
 // About a thousand records, which show a kind that has a few percent of the memory.
 constexpr size_t kComparedBytes = size_t{3} << 19;
 
@@ -30,8 +34,8 @@ bool draw_strings(const Database& db, size_t keys, const Visit& visit) {
 }
 
 template <class Visit>
-void draw_enough_strings(const Database& db, const Visit& visit) {
-  size_t draws = db.all_keys() <= kKeysPerDictionaryDraw ? 1 : kMaxDictionaryDraws;
+void draw_enough_strings(const Database& db, size_t max_draws, const Visit& visit) {
+  size_t draws = db.all_keys() <= kKeysPerDictionaryDraw ? 1 : max_draws;
   while (draws > 0 && draw_strings(db, kKeysPerDictionaryDraw, visit)) draws--;
 }
 
@@ -42,9 +46,10 @@ auto adding_to(DictionarySamples* samples) {
   };
 }
 
-std::unique_ptr<DictionaryEncoder> make_dictionary(const Database& db, const DictionaryEncoder* to_beat) {
+std::unique_ptr<DictionaryEncoder> make_dictionary(const Database& db, size_t max_draws,
+                                                   const DictionaryEncoder* to_beat) {
   DictionarySamples samples;
-  draw_enough_strings(db, adding_to(&samples));
+  draw_enough_strings(db, max_draws, adding_to(&samples));
   return samples.make_better_than(to_beat);
 }
 
@@ -57,14 +62,14 @@ std::unique_ptr<DictionaryEncoder> make_any_dictionary(const Database& db) {
 }
 
 std::unique_ptr<DictionaryEncoder> make_better_dictionary(const Database& db) {
-  return make_dictionary(db, db.dictionary.encoder.get());
+  return make_dictionary(db, kMaxDictionaryDraws, db.dictionary.encoder.get());
 }
 
 std::unique_ptr<DictionaryEncoder> make_replacing_dictionary(const Database& db, size_t min_percent) {
-  std::unique_ptr<DictionaryEncoder> made = make_dictionary(db, nullptr);
+  std::unique_ptr<DictionaryEncoder> made = make_dictionary(db, kMaxReviewDraws, nullptr);
   if (made == nullptr) return nullptr;
   size_t compared = 0, before = 0, after = 0;
-  draw_enough_strings(db, [&](const Entry& e, Slice value) {
+  draw_enough_strings(db, kMaxDictionaryDraws, [&](const Entry& e, Slice value) {
     before += value_bytes(e, 1);
     after += plain_entry_bytes(e.key().size, value.size) -
              bytes_saved_by(compress_to_frame(value, made.get()), e.key().size, value.size);

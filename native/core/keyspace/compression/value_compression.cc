@@ -257,10 +257,11 @@ void ValueCompression::cron(Keyspace& ks) {
     replica_level_ = SIZE_MAX;
     return;
   }
-  // What the last passes have left above the limit is no reason for more.
-  const size_t excess = limit() / 100 * kReplicaExcessPercent;
+  // What the last passes have left above the limit is no reason for more. The step grows with that excess, or
+  // a replica whose limit is far too low would run passes without a pause.
   left_by_passes_ = std::min(left_by_passes_, used_memory());
-  replica_level_ = std::max(limit(), left_by_passes_) + excess;
+  const size_t base = std::max(limit(), left_by_passes_);
+  replica_level_ = base + std::max(limit() / 100 * kReplicaExcessPercent, (base - limit()) / 2);
 }
 
 bool ValueCompression::has_room_for_another_dictionary() const {
