@@ -29,9 +29,14 @@ const OF_BITNAMI = new RegExp(
 );
 const OF_REDIS_STACK = /^REDIS(EARCH|JSON|TIMESERIES|BLOOM|GRAPH)?_ARGS$/;
 
-/** The arguments to append. Valkey's image splits the variable at white space too, and gives quotes no meaning. */
-export function extraArguments(env: NodeJS.ProcessEnv): string[] {
-  return (env[APPLIED] ?? '').split(/[ \t\n]+/).filter((word) => word !== '');
+/**
+ * Appends the variable's arguments, unless a shell command or a restart has put them into `args` already. Valkey's image splits
+ * the variable at white space too, and gives quotes no meaning.
+ */
+export function withExtraArguments(args: readonly string[], env: NodeJS.ProcessEnv): readonly string[] {
+  const extra = (env[APPLIED] ?? '').split(/[ \t\n]+/).filter((word) => word !== '');
+  const isIncluded = args.some((_, at) => extra.every((word, i) => args[at + i] === word));
+  return isIncluded ? args : [...args, ...extra];
 }
 
 /** Logs no values, because they may be passwords. */

@@ -10,7 +10,7 @@ import { openAddon } from '../native/addon.js';
 import type { ServerSetup } from '../server/configure.js';
 import { lastValue } from './cluster/local/node-config.js';
 import { requireAccess, requireNoIgnoredData } from './container-checks.js';
-import { extraArguments, warnOfIgnoredVariables } from './container-variables.js';
+import { warnOfIgnoredVariables, withExtraArguments } from './container-variables.js';
 import { requireUsableVolume } from './container-volume.js';
 import type { ServerStart } from './server.js';
 
@@ -30,8 +30,8 @@ const OTHER_PROGRAM = /^(.*\/)?(sh|bash|kvasir|(valkey|redis)-cli)$/;
  */
 export function serverArguments(command: readonly string[]): readonly string[] {
   const [first = '', ...rest] = command;
-  if (SERVER_PROGRAM.test(first)) return [...rest, ...extraArguments(process.env)];
-  if (!OTHER_PROGRAM.test(first) || isConfigFile(first)) return [...command, ...extraArguments(process.env)];
+  if (SERVER_PROGRAM.test(first)) return withExtraArguments(rest, process.env);
+  if (!OTHER_PROGRAM.test(first) || isConfigFile(first)) return withExtraArguments(command, process.env);
   throw new Error(`${first}: ${openAddon().execute('/usr/bin/env', ['env', ...command])}`);
 }
 
@@ -45,8 +45,6 @@ export function inContainer(start: ServerStart): ServerStart {
   return {
     ...start,
     bare: false,
-    // A restart appends the environment's arguments again.
-    command: start.command.slice(0, start.command.length - extraArguments(process.env).length),
     defaults: DEFAULTS,
     tempTag: containerTag(),
     // A container ends with its first process, even if a mounted file asks for a daemon.

@@ -380,6 +380,13 @@ test('VALKEY_EXTRA_FLAGS follows the command, also after a restart', async () =>
   expect(server.stdout).not.toContain('ignores');
 });
 
+test('VALKEY_EXTRA_FLAGS applies once if the command has it already', async () => {
+  const flags = ['--requirepass', 'secret', '--user', 'app', 'on'];
+  const { start, cli } = await createContainer({ VALKEY_EXTRA_FLAGS: flags.join(' '), KVASIR_PASSWORD: '' });
+  await start('valkey-server', ...flags);
+  expect(await cli('-a', 'secret', 'acl', 'users')).toBe('app\ndefault');
+});
+
 test('the variables of other images are named, without their values, even if the start is refused', async () => {
   const { run } = await createContainer({
     KVASIR_PASSWORD: '',
