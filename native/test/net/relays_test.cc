@@ -17,10 +17,8 @@ TEST(connecting_counts_towards_the_time_of_relays) {
   Relays relays(&poller, [&](Relay& /*relay*/) { ended++; });
   // Without a route, each relay ends at its attempt to connect.
   for (int i = 0; i < 3; i++) relays.add({.socket = Socket(socket(AF_UNIX, SOCK_STREAM, 0))}, {});
-  CHECK_EQ(relays.count_new(), 3U);
   relays.run(0);
   CHECK_EQ(ended, 1);
-  CHECK_EQ(relays.count_new(), 2U);
   relays.run(UINT64_MAX);
   CHECK_EQ(ended, 3);
 }

@@ -1,5 +1,6 @@
 /** failover-port on real nodes. test/unit/group/primary-port.test.ts has the relay's own tests. */
 import { execFileSync } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { connect } from 'node:net';
 import { networkInterfaces } from 'node:os';
@@ -181,21 +182,42 @@ test.each(['replica', 'primary'])(
   },
 );
 
-test('a stalled replica drops and counts the requests of a client that has given up', async () => {
+test.each(['SIGSTOP', 'a slow command'])(
+  'after %s, a replica drops and counts the requests of a client that has sent until it gave up',
+  async (stall) => {
+    const { nodes, ports } = await startWith('--failover-port', () => ['--enable-debug-command', 'yes']);
+    const [primary, replica] = nodes;
+    const [client, slow] = [await RespClient.connect({ port: ports.get(replica)! }), await replica.connect()];
+    expect(await client.send('PING')).toBe('PONG');
+    replica.signal('SIGSTOP');
+    await expect.poll(() => readFileSync(`/proc/${replica.process!.pid}/stat`, 'latin1')).toMatch(/\) T /);
+    client.write('SET key old\r\n');
+    // The replica learns of both requests together.
+    if (stall !== 'SIGSTOP') {
+      slow.write('DEBUG SLEEP 1.5\r\n');
+      replica.signal('SIGCONT');
+    }
+    // The client's timeout.
+    await sleep(400);
+    client.write('SET key older\r\n');
+    await sleep(5);
+    client.close();
+    await client.closed();
+    replica.signal('SIGCONT');
+    await expect.poll(async () => (await replica.info()).dropped_waiting_clients).toBe('1');
+    expect(await primary.send('GET', 'key')).toBeNull();
+  },
+);
+
+test('a relay passes on the last request of a client that was idle, and closes after it', async () => {
   const { nodes, ports } = await startWith('--failover-port');
   const [primary, replica] = nodes;
-  const client = await RespClient.connect({ port: ports.get(replica)! });
-  expect(await client.send('PING')).toBe('PONG');
-  replica.signal('SIGSTOP');
-  await expect.poll(() => readFileSync(`/proc/${replica.process!.pid}/stat`, 'latin1')).toMatch(/\) T /);
-  client.write('SET key old\r\n');
-  // The client's timeout.
+  const socket = connect(ports.get(replica)!, '127.0.0.1');
+  socket.write('PING\r\n');
+  await once(socket, 'data');
   await sleep(400);
-  client.close();
-  await client.closed();
-  replica.signal('SIGCONT');
-  await expect.poll(async () => (await replica.info()).dropped_waiting_clients).toBe('1');
-  expect(await primary.send('GET', 'key')).toBeNull();
+  await once(socket.end('SET key last\r\n').resume(), 'close');
+  expect(await primary.send('GET', 'key')).toBe('last');
 });
 
 test('a busy primary runs the requests of clients that have closed meanwhile', async () => {
@@ -268,6 +290,44 @@ test('a burst of relayed clients cannot take the spare descriptors', async () =>
   const replies = await Promise.all(clients.map((client) => client.readReply()));
   expect(replies.filter((reply) => reply === 'PONG').length).toBeGreaterThan(40);
   expect(limit - inUse()).toBeGreaterThan(50);
+});
+
+test('relays that fill the gaps between other descriptors leave the spare ones', async () => {
+  const { nodes, ports } = await startWith('--failover-port');
+  const [, replica] = nodes;
+  const { pid } = replica.process!;
+  const inUse = () => readdirSync(`/proc/${pid}/fd`).length;
+  const direct = [];
+  for (let i = 0; i < 40; i++) direct.push(await replica.connect());
+  await Promise.all(direct.map((client) => client.send('PING')));
+  const limit = inUse() + 64;
+  execFileSync('prlimit', ['--pid', `${pid}`, `--nofile=${limit}`]);
+  for (const leaving of direct) {
+    await leaving.send('QUIT');
+    await leaving.closed();
+    const client = await RespClient.connect({ port: ports.get(replica)! });
+    onTestFinished(() => client.close());
+    await client.send('PING');
+  }
+  expect(limit - inUse()).toBeGreaterThan(50);
+});
+
+test('timeout spares a relayed subscriber that pauses', async () => {
+  const { nodes, ports } = await startWith('--failover-port', () => ['--timeout', '1']);
+  const [primary, replica] = nodes;
+  const socket = connect(ports.get(replica)!, '127.0.0.1');
+  onTestFinished(() => void socket.destroy());
+  socket.write('SUBSCRIBE c\r\n');
+  await once(socket, 'data');
+  socket.pause();
+  await primary.send('PUBLISH', 'c', 'x'.repeat(6 << 20));
+  await sleep(3000);
+  let received = 0;
+  socket.on('data', (bytes) => {
+    received += bytes.length;
+  });
+  socket.resume();
+  await expect.poll(() => received).toBeGreaterThan(6 << 20);
 });
 
 test('timeout closes a relayed client that does not read', async () => {

@@ -52,6 +52,8 @@ bool ClientCron::close_if_timed_out(Connection& c) {
              c.client_class() == ClientClass::kNormal && !c.flags.monitor && c.held.parts.empty() &&
              idle_s > core.settings.timeout_s) {
     core.log(LogLevel::kVerbose, "Closing idle client");
+    // A group's relay would learn of a FIN only after its client had read all replies.
+    if (core.commits.enabled) reset_if_unsent(c.socket.fd());
   } else {
     return false;
   }

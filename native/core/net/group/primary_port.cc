@@ -18,13 +18,19 @@ constexpr uint64_t kFarewellUs = 200'000;
 // How often the waiting sockets try a target that has refused them.
 constexpr uint64_t kRetryUs = 250'000;
 // Left for files, links and the clients of the server's own port.
-constexpr size_t kSpareDescriptors = 64;
+constexpr int64_t kSpareDescriptors = 64;
 constexpr int64_t kWarningIntervalS = 60;
 
 constexpr const char* kPortDenied =
     "DENIED Running in protected mode because protected mode is enabled and no password is set for the "
     "default user.";
 constexpr const char* kNoPrimary = "MASTERDOWN The group has no primary that this node can reach.";
+
+int64_t first_spare_descriptor() {
+  rlimit limit{};
+  if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return INT64_MAX;
+  return static_cast<int64_t>(std::min<rlim_t>(limit.rlim_cur, INT64_MAX)) - kSpareDescriptors;
+}
 
 bool is_loopback_ip(const std::string& ip) { return SocketAddress{.ip = ip}.loopback(); }
 bool is_ipv6(const std::string& ip) { return ip.find(':') != std::string::npos; }
@@ -78,14 +84,11 @@ Connection* PrimaryPort::accept(Socket socket, bool loopback) {
   return served;
 }
 
-// The kernel hands out the lowest free descriptor, so all below the accepted one are in use. Each client
-// that waits, or whose relay is new, may yet need a second one.
+// The kernel hands out the lowest free descriptor, so all below the accepted one are in use. Each waiting
+// client may yet need a second one.
 bool PrimaryPort::is_full(const Socket& accepted) const {
-  if (std::cmp_greater_equal(relays_.size() + waiting_.size(), core_.settings.maxclients)) return true;
-  rlimit limit{};
-  const size_t promised = kSpareDescriptors + waiting_.size() + relays_.count_new();
-  return getrlimit(RLIMIT_NOFILE, &limit) == 0 &&
-         static_cast<rlim_t>(accepted.fd()) + promised >= limit.rlim_cur;
+  return std::cmp_greater_equal(relays_.size() + waiting_.size(), core_.settings.maxclients) ||
+         accepted.fd() + static_cast<int64_t>(waiting_.size()) >= first_spare_descriptor();
 }
 
 Connection* PrimaryPort::route(UnreadClient client) {
@@ -125,7 +128,8 @@ Connection* PrimaryPort::serve_here(UnreadClient client, const PrimaryTarget& ta
 void PrimaryPort::relay(UnreadClient client, const PrimaryTarget& target) {
   RelayDestination to{.port = target.port,
                       .keepalive_s = core_.settings.tcp_keepalive_s,
-                      .timeout_s = core_.settings.timeout_s};
+                      .timeout_s = core_.settings.timeout_s,
+                      .first_spare_descriptor = first_spare_descriptor()};
   for (const std::string& address : target.addresses) {
     std::string source = source_address(target, address, client);
     if (client.loopback || source.empty() || !is_loopback_ip(source))
@@ -137,8 +141,12 @@ void PrimaryPort::relay(UnreadClient client, const PrimaryTarget& target) {
 
 void PrimaryPort::end_relay(Relay& relay) {
   if (relay.is_abandoned()) core_.counters.dropped_clients++;
-  if (relay.has_connected()) return;
-  if (relay.lacked_source_port() && core_.mono_s >= next_warning_s_) {
+  if (relay.is_abandoned() || relay.has_connected()) return;
+  if (relay.shortage() == Relay::Shortage::kDescriptor) {
+    core_.counters.connections_rejected++;
+    return refuse(relay.take_client().socket, kMaxClientsError);
+  }
+  if (relay.shortage() == Relay::Shortage::kSourcePort && core_.mono_s >= next_warning_s_) {
     next_warning_s_ = core_.mono_s + kWarningIntervalS;
     core_.log(LogLevel::kWarning,
               "No source port is free to relay a client to the primary. Let clients keep their connections "
@@ -197,10 +205,12 @@ void PrimaryPort::run(uint64_t until_us) {
 }
 
 void PrimaryPort::update_due() {
-  due_us_ = farewell_us_;
-  if (waiting_.size() == 0) return;
-  const uint64_t waiting_us = target_ ? std::min(waiting_.due_us(), retry_us_) : waiting_.due_us();
-  due_us_ = due_us_ == 0 ? waiting_us : std::min(due_us_, waiting_us);
+  const bool has_waiting = waiting_.size() > 0;
+  due_us_ = 0;
+  for (const uint64_t due_us : {farewell_us_, relays_.due_us(), has_waiting ? waiting_.due_us() : 0,
+                                has_waiting && target_ ? retry_us_ : 0}) {
+    if (due_us != 0 && (due_us_ == 0 || due_us < due_us_)) due_us_ = due_us;
+  }
 }
 
 }  // namespace kvasir

@@ -37,9 +37,10 @@ Socket Relay::Side::release() {
 }
 
 void Relay::Side::on_ready(bool can_read, bool can_write, bool ended) {
-  // Input that was known before has waited only for the server, which orders the requests of ended clients.
-  if (this == &relay_.client_ && ended && (!readable || !relay_.has_connected()) && has_given_up(socket))
-    relay_.is_abandoned_ = true;
+  // A connection can have waited in the accept queue through a stall that no relay has noticed.
+  if (ended && this == &relay_.client_ && !relay_.has_read_client_) relay_.abandon_if_given_up();
+  if (ended && this == &relay_.server_ && relay_.has_connected() && relay_.destination_.timeout_s > 0)
+    limit_unacknowledged(relay_.client_.socket.fd(), relay_.destination_.timeout_s * 1000);
   readable |= can_read;
   // After a reset, the next send reports the error.
   writable |= can_write || ended;
@@ -60,7 +61,6 @@ Relay::Relay(Poller* poller, std::deque<Relay*>* ready, UnreadClient client, Rel
       is_client_loopback_(client.loopback),
       deadline_us_(client.deadline_us) {
   if (!client_.open(std::move(client.socket))) destination_.routes.clear();
-  if (destination_.timeout_s > 0) limit_unacknowledged(client_.socket.fd(), destination_.timeout_s * 1000);
   // connect() takes milliseconds when few source ports are free, so it must count towards the relays' time.
   enqueue();
 }
@@ -68,6 +68,14 @@ Relay::Relay(Poller* poller, std::deque<Relay*>* ready, UnreadClient client, Rel
 UnreadClient Relay::take_client() {
   CHECK(!has_connected());
   return {client_.release(), is_client_loopback_, deadline_us_};
+}
+
+void Relay::abandon_if_given_up() {
+  const Socket& socket = client_.socket;
+  if (!has_hung_up(socket) || !has_unread_input(socket) || !(has_read_client_ || has_timed_out(socket)))
+    return;
+  is_abandoned_ = true;
+  enqueue();
 }
 
 void Relay::enqueue() {
@@ -78,9 +86,15 @@ bool Relay::connect_next() {
   while (next_route_ < destination_.routes.size()) {
     const RelayRoute& route = destination_.routes[next_route_++];
     bool mptcp = false;
-    const int fd = start_connecting(route.address, destination_.port, route.source, &mptcp);
-    lacked_source_port_ = fd < 0 && errno == (route.source.empty() ? EADDRNOTAVAIL : EADDRINUSE);
-    if (fd < 0 || !server_.open(Socket(fd))) continue;
+    Socket socket(start_connecting(route.address, destination_.port, route.source, &mptcp));
+    const int fd = socket.fd();
+    if (fd < 0) {
+      const bool lacks_port = errno == (route.source.empty() ? EADDRNOTAVAIL : EADDRINUSE);
+      shortage_ = lacks_port ? Shortage::kSourcePort : Shortage::kNone;
+      continue;
+    }
+    shortage_ = fd >= destination_.first_spare_descriptor ? Shortage::kDescriptor : Shortage::kNone;
+    if (shortage_ != Shortage::kNone || !server_.open(std::move(socket))) continue;
     const auto left_ms = static_cast<int64_t>(deadline_us_ / 1000) - mono_ms();
     limit_unacknowledged(fd, std::clamp<int64_t>(left_ms, 1, kMaxConnectMs));
     server_.await_writable();
@@ -98,7 +112,7 @@ bool Relay::finish_connecting() {
   limit_unacknowledged(fd, 0);
   set_nodelay(fd);
   set_keepalive(fd, destination_.keepalive_s);
-  destination_ = {};
+  destination_.routes = std::vector<RelayRoute>();
   phase_ = Phase::kBothWays;
   return true;
 }
@@ -132,6 +146,7 @@ Relay::Moved Relay::move(Side& from, Side& to, std::span<char> buffer) {
 }
 
 bool Relay::move_requests(std::span<char> buffer) {
+  has_read_client_ = true;
   switch (move(client_, server_, buffer)) {
     case Moved::kSome:
       return true;
@@ -150,7 +165,7 @@ bool Relay::move_requests(std::span<char> buffer) {
 }
 
 bool Relay::has_work() const {
-  if (is_new() || is_abandoned_) return true;
+  if (phase_ == Phase::kNew || is_abandoned_) return true;
   if (phase_ == Phase::kConnecting) return server_.writable;
   return can_move(server_, client_) || (phase_ == Phase::kBothWays && can_move(client_, server_));
 }
@@ -158,7 +173,7 @@ bool Relay::has_work() const {
 bool Relay::step(std::span<char, kReadBytes> buffer) {
   CHECK(queued_);
   queued_ = false;
-  if (is_abandoned_ || (is_new() && !connect_next())) return false;
+  if (is_abandoned_ || (phase_ == Phase::kNew && !connect_next())) return false;
   for (int i = 0; i < kRelayReadsPerStep && has_work(); i++) {
     if (!has_connected()) {
       if (!finish_connecting()) return false;

@@ -20,9 +20,10 @@ struct RelayDestination {
   std::vector<RelayRoute> routes;  // tried in order
   int port = 0;
   int64_t keepalive_s = 0;
-  // A client that takes no reply for so long is closed; 0: never. The server cannot do that, because its EOF
-  // comes after those replies.
+  // Once the server has reset its connection, a client that takes no reply for so long is closed; 0: never.
   int64_t timeout_s = 0;
+  // Descriptors from this one on are kept for other uses.
+  int64_t first_spare_descriptor = INT64_MAX;
 };
 
 class Relay {
@@ -41,9 +42,13 @@ class Relay {
   [[nodiscard]] bool step(std::span<char, kReadBytes> buffer);
   // Until it has, nothing is read from the client.
   [[nodiscard]] bool has_connected() const { return phase_ != Phase::kNew && phase_ != Phase::kConnecting; }
-  // It has had no step, and has no socket for the server yet.
-  [[nodiscard]] bool is_new() const { return phase_ == Phase::kNew; }
-  [[nodiscard]] bool lacked_source_port() const { return lacked_source_port_; }
+  // Why the last attempt to connect could not begin, if this host was the cause.
+  enum class Shortage : uint8_t { kNone, kSourcePort, kDescriptor };
+  [[nodiscard]] Shortage shortage() const { return shortage_; }
+  // Call after this node has stalled. A client that has closed meanwhile may have gone on through another
+  // node, and its unread requests would undo what it has written there. So the relay then ends without them.
+  // Only a client that has sent its first requests and closed at once is taken to want them run.
+  void abandon_if_given_up();
   [[nodiscard]] bool is_abandoned() const { return is_abandoned_; }
   // Ends a relay that has not connected.
   UnreadClient take_client();
@@ -98,7 +103,8 @@ class Relay {
   Side client_{this}, server_{this};
   Phase phase_ = Phase::kNew;
   bool is_abandoned_ = false;  // the client's unread requests must not run
-  bool lacked_source_port_ = false;
+  bool has_read_client_ = false;
+  Shortage shortage_ = Shortage::kNone;
   bool queued_ = false;
 };
 

@@ -1,6 +1,5 @@
 #include "net/group/relays.h"
 
-#include <algorithm>
 #include <array>
 #include <utility>
 
@@ -15,6 +14,7 @@ void Relays::add(UnreadClient client, RelayDestination destination) {
 }
 
 void Relays::run(uint64_t until_us) {
+  notice_stall();
   std::array<char, Relay::kReadBytes> buffer;
   for (size_t left = ready_.size(); left > 0; left--) {
     Relay* const relay = ready_.front();
@@ -27,8 +27,12 @@ void Relays::run(uint64_t until_us) {
   }
 }
 
-size_t Relays::count_new() const {
-  return static_cast<size_t>(std::ranges::count_if(ready_, &Relay::is_new));
+void Relays::notice_stall() {
+  constexpr uint64_t kMaxIdleUs = 100'000;
+  const uint64_t now_us = mono_us();
+  if (now_us >= next_run_us_) next_run_us_ = now_us + kMaxIdleUs;
+  if (now_us - std::exchange(last_run_us_, now_us) < uint64_t{kMinClientTimeoutMs} * 1000) return;
+  for (const auto& [relay, entry] : relays_) entry.relay->abandon_if_given_up();
 }
 
 void Relays::dismiss() {

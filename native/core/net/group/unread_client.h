@@ -16,9 +16,12 @@ struct UnreadClient {
 // Whether the client has closed its connection, or the sending half of it.
 bool has_hung_up(const Socket& socket);
 
-// Whether the client sent requests, waited in vain for them to be read, and then closed. It may have
-// gone on through another node, and these requests would undo what it has written there. A client that only
+// The shortest wait after which a client is taken to have timed out. A CPU quota stops a process for less.
+constexpr uint32_t kMinClientTimeoutMs = 250;
+
+bool has_unread_input(const Socket& socket);
+// Whether the client has closed so long after its last input that it has waited in vain. A client that only
 // closes its sending half, or that wants no replies, sends its FIN right after its requests.
-bool has_given_up(const Socket& socket);
+bool has_timed_out(const Socket& socket);
 
 }  // namespace kvasir

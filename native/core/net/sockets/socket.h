@@ -36,6 +36,9 @@ void limit_unsent(int fd, int bytes);
 // The connection fails once its SYN or its data have waited so long for the peer to take them; 0: the
 // default.
 void limit_unacknowledged(int fd, int64_t ms);
+// If the kernel still has unsent output, close() will reset the connection instead of queueing a FIN behind
+// it.
+void reset_if_unsent(int fd);
 // Whether the kernel has repeated a segment or a window probe twice without an answer. The host of a process
 // that has only stopped reading still answers.
 bool is_path_broken(int fd);
