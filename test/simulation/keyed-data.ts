@@ -56,6 +56,8 @@ export class KeyedData implements NodeData {
   loadedData: Pick<DataSet, 'offset' | 'trail'> = { offset: 0, trail: null };
   /** Those come from an AOF. It has every write of the last process, but the next one cannot know that. */
   #hasAof = false;
+  /** The last process ended while it waited for its replicas. */
+  #wasRecovering = false;
   /** The data are from an old file, and no full sync has replaced them yet. */
   #outdated = false;
   #acceptor: MigrationAcceptor | null = null;
@@ -133,7 +135,8 @@ export class KeyedData implements NodeData {
   /** Makes the next process load its data from an AOF, as after a reboot. Call it while the process is down. */
   keepAof(): void {
     this.keyspace.branch();
-    this.loadedData = { offset: this.keyspace.offset, trail: this.keyspace.trail };
+    // As in a server, the AOF keeps the loaded offset during a recovery, in which only abandoned imports are logged.
+    if (!this.#wasRecovering) this.loadedData = { offset: this.keyspace.offset, trail: this.keyspace.trail };
     this.#hasAof = true;
   }
 
@@ -177,7 +180,7 @@ export class KeyedData implements NodeData {
     for (const argv of this.keyspace.imports.values()) migrations.establish(argv, 0);
     this.loading = false;
     migrations.restored();
-    if (this.#hasAof) bus!.loaded(0, true, this.keyspace.offset);
+    if (this.#hasAof) bus!.loaded(0, true, this.loadedData.offset);
     else bus!.loaded(this.#outdated ? this.keyspace.offset : null);
     this.#hasAof = false;
     node.settle();
@@ -187,7 +190,9 @@ export class KeyedData implements NodeData {
     this.migrations!.adopt([...this.keyspace.adopted.values()]);
   }
 
-  end(): void {}
+  end(): void {
+    this.#wasRecovering = this.node.bus!.recovering;
+  }
 
   tick(): void {
     this.node.turn(() => {
