@@ -2,6 +2,7 @@
  * A primary as the target of `kvasir cluster import`. The source connects to it by itself, and on the source's host the
  * address may belong to another server, as a loopback address does. So no key is moved until a copy is seen to arrive.
  */
+import { parseInfo } from '../../base/info-text.js';
 import { ReplyError } from '../../base/reply-reader.js';
 import { type Address, formatAddress } from '../../client/address.js';
 import type { ClusterView, Member } from '../../client/cluster/view.js';
@@ -37,8 +38,8 @@ export class ImportTarget {
   /** Returns the reply to MIGRATE. Precondition: the source has selected `db`. @throws NodeError */
   async migrate(db: number, key: string, copy: boolean): Promise<Value> {
     const { replace = false } = this.options;
-    const had = this.#needsProof || replace ? await this.#has(db, key) : null;
-    const reply = await (had !== null && this.#needsProof
+    const had = (this.#needsProof || replace) && (await this.#has(db, key));
+    const reply = await (this.#needsProof
       ? this.#sendWithProof(db, key, had, copy)
       : this.#send(db, key, copy, replace));
     if (reply === 'OK' && had) this.overwritten++;
@@ -61,9 +62,12 @@ export class ImportTarget {
 
   async #sendWithProof(db: number, key: string, had: boolean, copy: boolean): Promise<Value> {
     const { replace = false } = this.options;
+    const refusals = had ? await this.#busyKeyCount() : null;
     const reply = await this.#send(db, key, true, false);
     if (reply !== 'OK' && !isBusyKey(reply)) return reply;
-    const isPlausible = (reply === 'OK') !== had && (await this.#has(db, key));
+    // Another server may have the key too, so BUSYKEY must be this primary's reply.
+    const isForeign = refusals !== null && refusals === (await this.#busyKeyCount());
+    const isPlausible = !isForeign && (reply === 'OK') !== had && (await this.#has(db, key));
     // A key that has just expired on either side proves nothing.
     if (!isPlausible && (await this.source.request(['EXISTS', key])) !== 0)
       throw new NodeError(
@@ -72,8 +76,8 @@ export class ImportTarget {
           `That server may now have a copy of ${quote(key)}. ` +
           'Make the nodes announce addresses that the source reaches, or use kvasir import.',
       );
+    this.#needsProof = !(isPlausible && (reply === 'OK' || refusals !== null));
     if (reply !== 'OK') return replace ? this.#send(db, key, copy, true) : reply;
-    this.#needsProof = !isPlausible;
     return copy ? reply : this.#send(db, key, false, true);
   }
 
@@ -87,10 +91,24 @@ export class ImportTarget {
     );
   }
 
-  /** Null if the primary does not say, as to a user who may only write. */
-  async #has(db: number, key: string): Promise<boolean | null> {
-    const [reply] = await this.read(db, [['EXISTS', key]]);
-    return reply instanceof ReplyError ? null : reply === 1;
+  /** @throws NodeError if the primary would refuse the key */
+  async #has(db: number, key: string): Promise<boolean> {
+    const [count] = await this.read(db, [['EXISTS', key]]);
+    if (!(count instanceof ReplyError)) return count === 1;
+    // A user who may only write has RESTORE, which looks for the key before it refuses the empty payload.
+    const [reply] = await this.read(db, [['RESTORE', key, '0', '']]);
+    if (isBusyKey(reply!)) return true;
+    if (reply instanceof ReplyError && !reply.message.includes('DUMP payload'))
+      throw new NodeError(this.primary.name, `key ${quote(key)}: ${reply.message}`);
+    return false;
+  }
+
+  /** How often the primary has replied with BUSYKEY. Null if it does not say. */
+  async #busyKeyCount(): Promise<string | null> {
+    const reply = await this.primary.connection.request(['INFO', 'errorstats']);
+    if (typeof reply !== 'string' || !reply.includes('# Errorstats') || reply.includes('ERRORSTATS_'))
+      return null;
+    return parseInfo(reply).errorstat_BUSYKEY ?? 'count=0';
   }
 }
 

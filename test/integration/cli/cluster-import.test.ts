@@ -187,22 +187,33 @@ test('with --copy it says that the cluster has evicted keys', async () => {
   expect((await runCli([...args, '--copy'])).stdout).toMatch(/The cluster has evicted \d+ keys/);
 });
 
-test.each([[[]], [['--replace']]])(
-  'it moves no key to another server at a listed address %j',
-  async (options) => {
-    const [source, other, [seed, peer]] = await Promise.all([
-      startServer('Kvasir'),
-      startServer('Kvasir'),
-      createCluster(2),
-    ]);
-    await run(source.client, 'SET b 1');
-    await run(seed!.client, `CONFIG SET cluster-announce-client-port ${other.port}`);
-    await expect.poll(() => nodesOf(peer!)).toContain(other.address);
-    // The second run finds the copy that the first has left on the other server.
-    for (const _ of [1, 2]) {
-      const output = await tool(1, 'import', addressOf(seed!.server), '--from', source.address, ...options);
-      expect(output).toContain(`it reaches another server at ${other.address}`);
-      expect(await source.client.send('GET', 'b')).toBe('1');
-    }
-  },
-);
+test.each([
+  [[], 'PING'],
+  [['--replace'], 'PING'],
+  [[], 'ACL SETUSER default -exists'],
+  [['--replace'], 'SET b own'],
+])('it moves no key to another server at a listed address, with %j after %s', async (options, setup) => {
+  const [source, other, [seed, peer]] = await Promise.all([
+    startServer('Kvasir'),
+    startServer('Kvasir'),
+    createCluster(2),
+  ]);
+  await run(source.client, 'SET b 1');
+  await run(seed!.client, setup, `CONFIG SET cluster-announce-client-port ${other.port}`);
+  await expect.poll(() => nodesOf(peer!)).toContain(other.address);
+  // The second run finds the copy that the first has left on the other server.
+  for (const _ of [1, 2]) {
+    const output = await tool(1, 'import', addressOf(seed!.server), '--from', source.address, ...options);
+    expect(output).toContain(`it reaches another server at ${other.address}`);
+    expect(await source.client.send('GET', 'b')).toBe('1');
+  }
+});
+
+test('a user who may not run EXISTS moves and overwrites keys', async () => {
+  const { source, member, args } = await start();
+  await run(source.client, 'SET new 1');
+  await run(member.client, 'SET k own', 'ACL SETUSER default -exists');
+  const { stdout } = await runCli([...args, '--replace'], {});
+  expect(stdout).toContain('Deleted from the source: 2 keys. Overwritten in the cluster: 1 key.');
+  expect([await member.client.send('GET', 'k'), await member.client.send('GET', 'new')]).toEqual(['1', '1']);
+});
