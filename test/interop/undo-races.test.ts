@@ -1,10 +1,21 @@
 /** What else happens on a target while a tool saves its undo copy, or takes it back. */
 import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
 import { readdirSync } from 'node:fs';
+import { type AddressInfo, connect, createServer } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { undoRestore } from '../support/backup.js';
 import { type Member, startCluster } from '../support/cluster.js';
-import { addressOf, run, startRelay, startServer, startTool } from '../support/moving.js';
+import {
+  addressOf,
+  run,
+  runImport,
+  startFollowing,
+  startRelay,
+  startServer,
+  startTool,
+} from '../support/moving.js';
+import { findRedisServer } from '../support/redis.js';
 import { infoField } from '../support/replication.js';
 import type { RespClient } from '../support/resp-client.js';
 import { fill as fillTier, TIER_DIR } from '../support/tier.js';
@@ -51,6 +62,78 @@ test.each([[[]], [['--no-undo']]])(
     expect([await to.client.send('GET', 'b'), readdirSync(TMPDIR)]).toEqual(['own', []]);
   },
 );
+
+test.for([
+  ['Kvasir', 'Kvasir'],
+  ['Valkey', 'Kvasir'],
+  ['Kvasir', 'Valkey'],
+  ['Kvasir', 'Redis'],
+] as const)('an import into %s is refused while another follows it into %s', async (kinds, { skip }) => {
+  const isMissing = { Kvasir: false, Valkey: lacksValkey, Redis: findRedisServer() === undefined };
+  skip(kinds.some((kind) => isMissing[kind]));
+  const [old, successor] = await Promise.all([startServer(kinds[0]), startServer(kinds[1])]);
+  await run(old.client, 'SET k 1');
+  const first = await startFollowing(old.address, successor.address);
+  await run(successor.client, 'SET later 1');
+  const back = [successor.address, old.address, '--flush', '--no-follow'];
+  expect(await runImport(1, ...back)).toMatch(/End that import first.*Nothing was written/s);
+  await first.finish();
+  await runImport(0, ...back);
+  for (const { client } of [old, successor]) expect(await client.send('DBSIZE')).toBe(2);
+});
+
+test('an import is refused while another follows a replica of its target, but not in a chain', async () => {
+  const [old, successor, third] = await Promise.all([
+    startServer('Kvasir'),
+    startServer('Kvasir'),
+    startServer('Kvasir'),
+  ]);
+  await run(old.client, 'SET k 1');
+  const startReplica = async ({ port }: { port: number }) => {
+    const replica = await startServer('Kvasir', '--replicaof', '127.0.0.1', `${port}`);
+    await expect.poll(() => infoField(replica.client, 'master_link_status'), { timeout: 10_000 }).toBe('up');
+    return replica;
+  };
+  const [replica] = await Promise.all([startReplica(old), startReplica(third)]);
+  await startFollowing(replica.address, successor.address);
+  expect(await runImport(1, successor.address, old.address, '--flush', '--no-follow')).toContain(
+    'End that import first',
+  );
+  await runImport(0, successor.address, third.address, '--flush', '--no-follow');
+  for (const { client } of [old, successor, third]) expect(await client.send('GET', 'k')).toBe('1');
+});
+
+test('cluster import deletes nothing from a source that an import follows into the cluster', async () => {
+  const [source, members] = await Promise.all([startServer('Kvasir'), startCluster(2)]);
+  for (const { server } of members) onTestFinished(() => server.kill());
+  const [{ server, client }] = members as [Member];
+  await run(source.client, 'SET b 1');
+  const first = await startFollowing(source.address, addressOf(server));
+  const args = ['cluster', 'import', addressOf(server), '--from', source.address, '--replace'];
+  const { code, output } = await startTool(args).ended;
+  expect([code, output]).toEqual([1, expect.stringContaining('End that import first')]);
+  await first.finish();
+  expect([await source.client.send('GET', 'b'), await client.send('GET', 'b')]).toEqual(['1', '1']);
+});
+
+test('the copy is of the server that is flushed, also if its address has passed to another', async () => {
+  const [target, successor] = await Promise.all([startServer('Kvasir'), startServer('Kvasir')]);
+  await run(target.client, 'SET own 1');
+  let connections = 0;
+  const proxy = createServer((socket) => {
+    const onward = connect((connections++ === 0 ? target : successor).port, '127.0.0.1');
+    socket.pipe(onward).pipe(socket);
+    for (const end of [socket, onward]) end.on('error', () => socket.destroy());
+    socket.on('close', () => onward.destroy());
+  });
+  await once(proxy.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void proxy.close());
+  const address = addressOf(proxy.address() as AddressInfo);
+  const output = await flushAndDie({ address, client: target.client });
+  expect(await target.client.send('DBSIZE')).toBe(0);
+  await undoRestore(output.replaceAll(address, target.address));
+  expect(await target.client.send('GET', 'own')).toBe('1');
+});
 
 test.skipIf(lacksValkey)('the copy does not share a snapshot that began before the run', async () => {
   const target = await startServer('Valkey', '--repl-diskless-sync', 'no');

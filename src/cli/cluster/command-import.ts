@@ -19,6 +19,7 @@ import {
   withoutCredentials,
 } from '../access.js';
 import { Deployment } from '../import/deployment.js';
+import { requireNoImportBetween } from '../import/import-mode.js';
 import { libraryName } from '../import/library.js';
 import { beforeAnyWrite, hasDataToLose, UndoCopy } from '../undo/copy.js';
 import { reportingInterruption } from '../undo/deletions.js';
@@ -77,6 +78,11 @@ async function importKeys(
 ): Promise<boolean> {
   const { report } = context;
   requireHealthy(context, view);
+  if (!options.copy)
+    await requireNoImportBetween(
+      [source],
+      view.primaries.map(({ connection }) => connection),
+    );
   await warnOfLibraries(context, view, source);
   if (await hidesRules(source))
     report.warning('The source forbids TYPE and TS.INFO, so any time series lose their compaction rules.');

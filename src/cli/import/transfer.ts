@@ -13,7 +13,7 @@ import { Deployment } from './deployment.js';
 import { EvictionGuard } from './eviction-guard.js';
 import { Findings } from './findings.js';
 import { Follower } from './follower.js';
-import { ImportMode, requireNoOtherImport } from './import-mode.js';
+import { ImportMode, requireNoImportBetween, requireNoOtherImport } from './import-mode.js';
 import { libraryName } from './library.js';
 import type { CopyPlan, PreflightOptions } from './preflight.js';
 import { SyncRefusedError } from './psync-link.js';
@@ -68,6 +68,7 @@ export class Transfer {
       const following = source instanceof RdbFile ? null : await this.#attach(source, stopped);
       const writer = following ?? new Writer(target, options, false, this.#skipped);
       await target.each(requireNoOtherImport);
+      if (source instanceof Deployment) await requireNoImportBetween(target.shards, source.shards);
       if (await hasDataToLose(target, options, this.plan.libraries))
         await this.#prepareDeletions(writer, stopped);
       // After the undo copy, which has the first claim to the room. FLUSHDB saves no file.
@@ -163,8 +164,9 @@ export class Transfer {
   /** @throws ToolError if a shard refuses it, and would therefore refuse a key */
   async #beginImportMode(): Promise<void> {
     const { withoutImportMode } = this.plan;
+    const [, replicationId] = this.#followers[0]!.link.reply;
     for (const shard of this.target.shards) {
-      if (!(await this.#importMode.begin(shard)) && withoutImportMode.length > 0)
+      if (!(await this.#importMode.begin(shard, replicationId!)) && withoutImportMode.length > 0)
         throw new ToolError([`${shard.name} refuses import-mode.`, ...withoutImportMode].join('\n'));
     }
   }

@@ -7,6 +7,7 @@ import { TIER_PARAMETERS, tierSettings } from '../../backup/archive/tier-setting
 import { DirectoryStore } from '../../backup/store/directory.js';
 import { ChainWriter } from '../../backup/upload/chain-writer.js';
 import { monotonicMs } from '../../base/clock.js';
+import { parseInfo } from '../../base/info-text.js';
 import { encodeRequest } from '../../base/request.js';
 import { union } from '../../base/slots.js';
 import { sleep } from '../../base/timers.js';
@@ -106,13 +107,17 @@ async function awaitRunningSave(shard: Shard, { signal }: CopyContext): Promise<
   return false;
 }
 
-/** False if the server refuses a snapshot, or fails to send it. */
+/** False if the server refuses a snapshot or fails to send it, or if its address now leads to another server. */
 async function download(shard: Shard, path: string, { target, signal }: CopyContext): Promise<boolean> {
   let connection: Connection | undefined;
   const close = (): void => connection?.close();
   const connect = async (): Promise<Connection> => {
     connection = await Connection.open(shard.address, target.endpoint.access);
     if (signal.aborted) close();
+    // After a failover, a proxy or a DNS name sends only new connections to the successor, which may lack keys.
+    const reached = parseInfo(String(await connection.request(['INFO', 'server'])));
+    if (reached.run_id !== (await shard.info('server')).run_id)
+      throw new NodeError(shard.name, 'the address leads to another server');
     return connection;
   };
   signal.addEventListener('abort', close);
@@ -124,6 +129,7 @@ async function download(shard: Shard, path: string, { target, signal }: CopyCont
     rmSync(path);
     return false;
   } finally {
+    close();
     signal.removeEventListener('abort', close);
   }
 }
