@@ -32,6 +32,8 @@ export interface RunOptions {
   readonly advice?: (isFlushed: boolean) => string;
   /** The keys will fill these shards to their maxmemory. */
   readonly shortages?: Shortages;
+  /** The last step. If it fails or is interrupted, the restore counts as incomplete. */
+  readonly finish?: () => Promise<void>;
 }
 
 const isKey = ({ kind }: DataRecord): boolean => kind === 'key';
@@ -71,6 +73,7 @@ export class LiveRestore {
     undo,
     advice = () => 'Run it again to continue.',
     shortages = new Map(),
+    finish,
   }: RunOptions): Promise<boolean> {
     const { target, options, report } = this;
     const deletions = options.flush || options.replace ? new Deletions(options) : null;
@@ -85,7 +88,9 @@ export class LiveRestore {
       const isVerified = await reportingInterruption(state, async () => {
         if (options.flush) await deletions?.flush(target, 'FLUSHALL');
         isFlushed = true;
-        return this.#writeAndVerify(options.flush ? null : deletions, shortages);
+        const isEqual = await this.#writeAndVerify(options.flush ? null : deletions, shortages);
+        await finish?.();
+        return isEqual;
       });
       if (deletions !== null) report.line(deletions.describe(true));
       return isVerified;

@@ -31,6 +31,10 @@ const shellWord = (word: string): string =>
 const isLost = (target: Deployment): boolean =>
   target.shards.some(({ connection }) => connection.failure !== null);
 
+/** The replies of a node that is failing over, moving a slot or busy. The next run can save its data. */
+const PASSING_REFUSAL = /(^|: )(MOVED|ASK|TRYAGAIN|CLUSTERDOWN|MASTERDOWN|REDIRECT|READONLY|LOADING|BUSY) /;
+
+/** The cause will last, so the only way on is without a copy, or with one in another place. */
 export class NotSavedError extends ToolError {}
 
 /** Runs `save` for a tool that has written nothing yet and handles no signals. A signal removes the unfinished copy. */
@@ -114,7 +118,10 @@ export class UndoCopy {
       if (!(error instanceof ToolError || error instanceof BackupError || errorCode(error))) throw error;
       // A slot that has moved also fails a copy by SCAN. That is no reason to go on without a copy.
       if (!isLost(target)) await target.requireUnchangedOwners();
-      throw new NotSavedError(`Cannot save the target's data: ${(error as Error).message}`);
+      const message = `Cannot save the target's data: ${(error as Error).message}`;
+      if (isLost(target) || PASSING_REFUSAL.test(message))
+        throw new ToolError(`${message}\nTry again when the target is stable.`);
+      throw new NotSavedError(message);
     } finally {
       process.off('exit', removePart);
     }
@@ -136,7 +143,7 @@ export class UndoCopy {
     try {
       return await UndoCopy.save(target, undoDir ?? tmpdir(), report, options);
     } catch (error) {
-      if (!(error instanceof NotSavedError) || undoDir !== undefined || isLost(target)) throw error;
+      if (!(error instanceof NotSavedError) || undoDir !== undefined) throw error;
       return warnOfNoCopy(error.message, report);
     }
   }

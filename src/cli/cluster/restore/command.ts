@@ -64,11 +64,11 @@ function restore(context: Context, seed: Address, backup: Backup, options: Resto
       const undo = mayLose
         ? await beforeAnyWrite(() => UndoCopy.saveIfPossible(target, options, report))
         : null;
-      const isVerified = await live.run({ undo });
+      // Until the replicas have the keys, a failover can leave a part of the restore.
+      const isVerified = await live.run({ undo, finish: () => waitForReplicas(context, view, target) });
       if (undo !== null)
         report.line(isVerified ? 'Removing the undo copy.' : `The undo copy is kept. ${undo.advice}`);
       if (isVerified) undo?.remove();
-      await waitForReplicas(context, view, target);
       report.ok(`${live.contents} restored${isVerified ? ' and verified' : ''}.`);
       return true;
     });
