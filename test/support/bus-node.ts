@@ -84,6 +84,7 @@ export async function startBusNode(
     send: (link, bytes) => outgoing.push([link.handle as Socket, bytes]),
     sendPublished: (link, bytes) => world.send(link, bytes),
     backlog: () => null,
+    isPathBroken: () => false,
     close: (link) => (link.handle as Socket).destroy(),
     buffered: (link) => (link.handle as Socket).writableLength,
     offset: () => node.offset,

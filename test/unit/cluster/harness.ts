@@ -124,6 +124,7 @@ export class Harness {
       },
       sendPublished: (link, bytes) => world.send(link, bytes),
       backlog: () => this.backlog,
+      isPathBroken: () => false,
       close: (link) => this.done.push(`close ${link.inbound ? 'from' : 'to'} ${link.node?.id[0] ?? '?'}`),
       buffered: () => this.buffered,
       offset: () => this.offset,
