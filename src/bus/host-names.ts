@@ -30,7 +30,6 @@ export class HostNames {
     if (known?.state === 'answered') return void setImmediate(found, known.addresses);
     if (known !== undefined) return void known.callers.push(found);
     const callers = [found];
-    this.#entries.set(key, { state: 'asking', callers });
     withRealTicks(() =>
       lookup(name, { all: true, family }, (error, results) => {
         const answer = error?.message ?? results.map(({ address }) => address);
@@ -40,5 +39,7 @@ export class HostNames {
         for (const caller of callers) caller(answer);
       }),
     );
+    // Only now, because a lookup that has thrown never answers.
+    this.#entries.set(key, { state: 'asking', callers });
   }
 }
