@@ -17,7 +17,8 @@ vi.mock('node:dns', async (original) => {
   const dns = await original<typeof import('node:dns')>();
   const both = [{ address: '127.0.0.2' }, { address: '127.0.0.1' }];
   return {
-    lookup: (name, ...rest) => (name === 'two' ? rest.at(-1)(null, both) : dns.lookup(name, ...rest)),
+    lookup: (name, ...rest) =>
+      name === 'two' ? process.nextTick(rest.at(-1), null, both) : dns.lookup(name, ...rest),
   };
 });
 
