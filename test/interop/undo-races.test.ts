@@ -103,6 +103,51 @@ test('an import is refused while another follows a replica of its target, but no
   for (const { client } of [old, successor, third]) expect(await client.send('GET', 'k')).toBe('1');
 });
 
+test.for(['Kvasir', 'Valkey'] as const)(
+  'an import into %s is refused while another follows it through failovers',
+  async (kind, { skip }) => {
+    skip(kind === 'Valkey' && lacksValkey);
+    const [old, successor] = await Promise.all([startServer(kind), startServer('Kvasir')]);
+    const replicas = await Promise.all(
+      [0, 1].map(() => startServer(kind, '--replicaof', '127.0.0.1', `${old.port}`)),
+    );
+    const [second, third] = replicas as [typeof old, typeof old];
+    const awaitLink = ({ client }: typeof old) =>
+      expect.poll(() => infoField(client, 'master_link_status'), { timeout: 20_000 }).toBe('up');
+    await Promise.all(replicas.map(awaitLink));
+    await startFollowing(old.address, successor.address);
+    // After the second one, no server remembers the ID with which the import began.
+    for (const [primary, others] of [
+      [second, [old, third]],
+      [third, [old, second]],
+    ] as const) {
+      await run(primary.client, 'REPLICAOF NO ONE');
+      for (const { client } of others) await run(client, `REPLICAOF 127.0.0.1 ${primary.port}`);
+      await Promise.all(others.map(awaitLink));
+      await run(primary.client, `SET k ${primary.port}`);
+      await expect.poll(() => successor.client.send('GET', 'k'), { timeout: 20_000 }).toBe(`${primary.port}`);
+      expect(await runImport(1, successor.address, primary.address, '--flush', '--no-follow')).toMatch(
+        /End that import first.*Nothing was written/s,
+      );
+    }
+  },
+);
+
+test('an import is refused if its target is followed, and its source cannot show an importer', async () => {
+  const [old, successor] = await Promise.all([startServer('Kvasir'), startServer('Kvasir')]);
+  const replica = await startServer('Kvasir', '--replicaof', '127.0.0.1', `${successor.port}`);
+  await run(old.client, 'SET k 1');
+  const first = await startFollowing(old.address, successor.address);
+  await expect.poll(() => replica.client.send('GET', 'k'), { timeout: 10_000 }).toBe('1');
+  await run(successor.client, 'ACL SETUSER default -client|list');
+  const back = [old.address, '--flush', '--no-follow'];
+  expect(await runImport(1, replica.address, ...back)).toContain("import from this replica's primary");
+  expect(await runImport(1, successor.address, ...back)).toContain('allow CLIENT LIST');
+  await first.finish();
+  await runImport(0, replica.address, ...back);
+  expect(await old.client.send('GET', 'k')).toBe('1');
+});
+
 test('cluster import deletes nothing from a source that an import follows into the cluster', async () => {
   const [source, members] = await Promise.all([startServer('Kvasir'), startCluster(2)]);
   for (const { server } of members) onTestFinished(() => server.kill());

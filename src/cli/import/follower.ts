@@ -6,6 +6,7 @@ import { ReplyReader } from '../../base/reply-reader.js';
 import { NodeError } from '../../client/errors.js';
 import type { DataRecord } from '../../native/import.js';
 import type { Shard } from './deployment.js';
+import { nameImporter } from './import-mode.js';
 import type { PsyncLink } from './psync-link.js';
 import { type ReplayContext, Replayer } from './replayer.js';
 import type { SourceGuard } from './source-guard.js';
@@ -149,6 +150,8 @@ export class Follower {
       }
       if (this.link.reply[0] === 'CONTINUE' && !this.#closed) {
         this.#id = this.link.reply[1] ?? this.#id;
+        // A failover changes the ID.
+        await this.context.writer.target.each((shard) => nameImporter(shard, this.#id));
         return;
       }
       this.link.input.close();

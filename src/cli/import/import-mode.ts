@@ -4,6 +4,7 @@
  * connection, and for other servers a watchdog process turns it off.
  */
 import { type Fields, infoRows, parseFields, parseInfo } from '../../base/info-text.js';
+import { ReplyError } from '../../base/reply-reader.js';
 import { NodeError } from '../../client/errors.js';
 import type { AskedServer } from '../../client/room.js';
 import type { Shard } from './deployment.js';
@@ -12,6 +13,11 @@ import { TemporarySettings } from './temporary-settings.js';
 const IMPORT_MODE = { name: 'import-mode', value: 'yes', usual: 'no', harm: ', or its keys will not expire' };
 /** The importer's connections to its target are named so, followed by a replication ID of its source. */
 const NAME_PREFIX = 'kvasir-import-';
+
+/** Lets other tools see which source is followed into this shard. A refusal is ignored. */
+export async function nameImporter(shard: Shard, sourceReplicationId: string): Promise<void> {
+  await shard.request(['CLIENT', 'SETNAME', NAME_PREFIX + sourceReplicationId]);
+}
 
 export class ImportMode {
   readonly #shards: Shard[] = [];
@@ -25,7 +31,7 @@ export class ImportMode {
 
   /** Returns false if the shard refuses the mode. */
   async begin(shard: Shard, sourceReplicationId: string): Promise<boolean> {
-    await shard.request(['CLIENT', 'SETNAME', NAME_PREFIX + sourceReplicationId]);
+    await nameImporter(shard, sourceReplicationId);
     const enable = ['CONFIG', 'SET', 'import-mode', 'yes'];
     const client = await shard.request(['CLIENT', 'ID']);
     const tied =
@@ -76,7 +82,7 @@ export class ImportMode {
  */
 export async function requireNoOtherImport(shard: Shard): Promise<void> {
   if ((await shard.setting('import-mode')) !== 'yes') return;
-  const other = await findImporter(shard);
+  const other = (await findImporters(shard))?.[0];
   if (other !== undefined)
     throw new NodeError(
       shard.name,
@@ -93,34 +99,48 @@ export async function requireNoImportBetween(
   from: readonly AskedServer[],
   to: readonly AskedServer[],
 ): Promise<void> {
-  const infos = await Promise.all(
-    from.map(async (server) => parseInfo(String(await server.request(['INFO', 'replication'])))),
-  );
+  const infos = await Promise.all(from.map(readReplication));
   if (!infos.some(({ connected_slaves }) => Number(connected_slaves) > 0)) return;
+  const consequence = 'With both running, keys would be deleted on both sides. End that import first';
+  const followed = from.find((_, i) => listsImporter(infos[i]!));
   for (const server of to) {
-    const importer = await findImporter(server);
-    if (importer === undefined) continue;
-    const origin = from.find((_, i) => mayFollow(importer, infos[i]!));
-    if (origin !== undefined)
+    const importers = await findImporters(server);
+    for (const importer of importers ?? []) {
+      const origin = followed ?? from.find((_, i) => isNamedAfter(importer, infos[i]!));
+      if (origin !== undefined)
+        throw new NodeError(
+          server.name,
+          `another import, run from ${importer.addr}, seems to apply the changes of ${origin.name} here. ${consequence}.`,
+        );
+    }
+    if (followed === undefined) continue;
+    // A replica does not show the clients of its primary.
+    const isReplica = (await readReplication(server)).role === 'slave';
+    if (isReplica || importers === null)
       throw new NodeError(
         server.name,
-        `another import, run from ${importer.addr}, seems to apply the changes of ${origin.name} here. With both running, keys would be deleted on both sides. End that import first.`,
+        `another import seems to follow ${followed.name}, and may apply its changes here. ${consequence}. If it has another target, ${isReplica ? "import from this replica's primary" : 'allow CLIENT LIST here'}.`,
       );
   }
 }
 
-/**
- * An importer's name also shows a source that it follows through a replica. But releases up to 0.7.0 set no name, and a
- * failover changes the ID. So any importer counts that the server lists, which it does as a replica without a valid port.
- */
-const mayFollow = ({ name }: Fields, replication: Fields): boolean =>
-  name === NAME_PREFIX + replication.master_replid ||
+const readReplication = async (server: AskedServer): Promise<Fields> =>
+  parseInfo(String(await server.request(['INFO', 'replication'])));
+
+/** An importer is listed as a replica without a valid port. This also shows releases up to 0.7.0, which set no name. */
+const listsImporter = (replication: Fields): boolean =>
   infoRows(replication, 'slave').some(([, { port }]) => Number(port) <= 0);
 
-/** The CLIENT LIST entry of an import that follows changes into this server. */
-async function findImporter(server: AskedServer): Promise<Fields | undefined> {
-  return String(await server.request(['CLIENT', 'LIST']))
+/** This also shows an importer that follows a replica. Just after a failover, it still has the former ID. */
+const isNamedAfter = ({ name }: Fields, { master_replid, master_replid2 }: Fields): boolean =>
+  [master_replid, master_replid2].some((id) => name === NAME_PREFIX + id);
+
+/** The CLIENT LIST entries of the imports that follow changes into this server. Null if it refuses that command. */
+async function findImporters(server: AskedServer): Promise<Fields[] | null> {
+  const reply = await server.request(['CLIENT', 'LIST']);
+  if (reply instanceof ReplyError) return null;
+  return String(reply)
     .split('\n')
     .map((line) => parseFields(line, ' '))
-    .find(({ flags, name }) => flags?.includes('I') || name?.startsWith(NAME_PREFIX));
+    .filter(({ flags, name }) => flags?.includes('I') || name?.startsWith(NAME_PREFIX));
 }
