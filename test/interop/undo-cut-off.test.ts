@@ -192,8 +192,8 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
         else expect(await client.send('DBSIZE')).toBe(1.25 * KEYS + 1);
         return;
       }
-      // The copy is removed once every key has arrived, before the first is deleted from the source.
-      if (tool.startsWith('cluster import') && output.includes('Removing the undo copy'))
+      // The copy is renamed once every key has arrived, before the first is deleted from the source.
+      if (tool.startsWith('cluster import') && output.includes('Renaming the undo copy'))
         return expect(await client.send('DBSIZE')).toBe(1.25 * KEYS + 1);
       const hasChanged = (await digest(client)) !== before;
       if (hasChanged && fault !== 'SIGKILL')

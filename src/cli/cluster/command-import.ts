@@ -114,7 +114,7 @@ async function importKeys(
   const undo = moving > 0 ? await saveCluster(context, seed, options) : null;
   const evictedBefore = await evictedKeys(view);
   const keys = await KeyImport.of(view, source, counts, { ...options, hasUndo: undo !== null }, report);
-  await transfer(context, keys, undo);
+  await transfer(context, keys, undo, options);
   const { imported } = keys;
   skipped += keys.skipped;
   const evicted = (await evictedKeys(view)) - evictedBefore;
@@ -122,6 +122,9 @@ async function importKeys(
     report.warning(
       `The cluster has evicted ${counted(evicted, 'key')} meanwhile, which may include its own. Raise its maxmemory.`,
     );
+  if (undo !== null)
+    report.line(skipped === 0 ? 'Removing the undo copy.' : `The undo copy is kept. ${undo.advice}`);
+  if (skipped === 0) undo?.remove();
   if (skipped === 0) report.ok(`${counted(imported, 'key')} imported.`);
   else report.error(`${counted(imported, 'key')} imported, ${skipped} skipped.`);
   return skipped === 0;
@@ -141,8 +144,12 @@ async function saveCluster(
 }
 
 /** @throws ToolError, which says what was deleted */
-async function transfer({ report }: Context, keys: KeyImport, copy: UndoCopy | null): Promise<void> {
-  let undo = copy;
+async function transfer(
+  { report }: Context,
+  keys: KeyImport,
+  undo: UndoCopy | null,
+  { copy }: ImportOptions,
+): Promise<void> {
   const state = (): string =>
     ['The import is incomplete. Run it again to continue.', keys.describeDeletions(false), undo?.advice]
       .filter(Boolean)
@@ -150,10 +157,7 @@ async function transfer({ report }: Context, keys: KeyImport, copy: UndoCopy | n
   try {
     await reportingInterruption(state, async () => {
       await keys.send();
-      // From here on, the undo would delete keys that the source no longer has.
-      if (undo !== null) report.line('Removing the undo copy.');
-      undo?.remove();
-      undo = null;
+      if (!copy) undo?.withdrawFullUndo(report);
       await keys.deleteCopied();
     });
   } catch (error) {

@@ -3,11 +3,11 @@
  * puts it back. See docs/reference/undo.md.
  */
 import { randomBytes } from 'node:crypto';
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { BackupError } from '../../backup/store/store.js';
-import { errorCode } from '../../base/errno.js';
+import { errorCode, strerror } from '../../base/errno.js';
 import { syncDirectory } from '../../base/sync-directory.js';
 import { formatAddress } from '../../client/address.js';
 import { counted } from '../../client/cluster/node-state.js';
@@ -76,8 +76,10 @@ async function refusesFlush(target: Deployment): Promise<boolean> {
 }
 
 export class UndoCopy {
+  #isWithdrawn = false;
+
   private constructor(
-    private readonly directory: string,
+    private directory: string,
     private readonly address: string,
     private readonly mayFlush: boolean,
   ) {}
@@ -151,6 +153,11 @@ export class UndoCopy {
   /** Ends with the command. */
   get advice(): string {
     const words = [this.directory, this.address].map(shellWord).join(' ');
+    if (this.#isWithdrawn)
+      return (
+        "A full undo would now delete keys that the source no longer has. To give some keys their values from before this run, run this with the target's connection options:\n" +
+        `  kvasir backup restore ${words} --replace --match PATTERN`
+      );
     const effect = this.mayFlush
       ? 'To return the whole target to its state before this run, which discards all later writes'
       : 'The target refuses FLUSHALL, so an undo leaves the keys that were added. To give all others their values from before this run';
@@ -158,6 +165,20 @@ export class UndoCopy {
       `${effect}, run this with the target's connection options:\n` +
       `  kvasir backup restore ${words} ${this.mayFlush ? '--flush ' : ''}--replace`
     );
+  }
+
+  /** Renames the copy, so that the command that was printed for a full undo fails. @throws ToolError */
+  withdrawFullUndo(report: Report): void {
+    const renamed = `${this.directory}-overwritten`;
+    report.line(`Renaming the undo copy to ${renamed}`);
+    try {
+      renameSync(this.directory, renamed);
+    } catch (error) {
+      throw new ToolError(`Cannot rename ${this.directory}: ${strerror(error)}`);
+    }
+    this.directory = renamed;
+    this.#isWithdrawn = true;
+    report.line(this.advice);
   }
 
   remove(): void {
