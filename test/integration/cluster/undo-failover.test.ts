@@ -35,9 +35,9 @@ test.each(['MOVED', 'CLUSTERDOWN'])(
     const args = ['cluster', 'import', addressOf(seed), '--from', source.address, '--replace'];
     const { ended } = startTool(args, { TMPDIR });
     await expect.poll(() => infoField(second.client, 'connected_slaves'), SLOW).toBe('2');
+    // The seed hears of the change late.
+    await run(seed.client, 'DEBUG DROP-CLUSTER-PACKET-FILTER -2');
     if (code === 'MOVED') {
-      // The seed hears of the failover late.
-      await run(seed.client, 'DEBUG DROP-CLUSTER-PACKET-FILTER -2');
       await run(replica.client, 'CLUSTER FAILOVER TAKEOVER');
       await expect.poll(() => infoField(second.client, 'role'), SLOW).toBe('slave');
     } else {
