@@ -148,6 +148,24 @@ test('an import is refused if its target is followed, and its source cannot show
   expect(await old.client.send('GET', 'k')).toBe('1');
 });
 
+test('an import keeps its copy if the source is flushed too, as by an import that it cannot see', async () => {
+  const [source, target] = await Promise.all([startServer('Kvasir'), startServer('Kvasir')]);
+  await run(source.client, 'SET k 1');
+  await run(target.client, 'SET own 1');
+  const { child, ended } = startTool(['import', source.address, target.address, '--flush'], {
+    TMPDIR: temporaryDirectory(),
+  });
+  let output = '';
+  child.stdout!.on('data', (chunk) => (output += chunk));
+  await expect.poll(() => output, { timeout: 20_000 }).toContain('Ready to switch');
+  await run(source.client, 'FLUSHALL');
+  child.kill('SIGINT');
+  const result = await ended;
+  expect(result).toEqual({ code: 0, output: expect.stringContaining('The undo copy is kept') });
+  await undoRestore(result.output);
+  expect(await target.client.send('GET', 'own')).toBe('1');
+});
+
 test('cluster import deletes nothing from a source that an import follows into the cluster', async () => {
   const [source, members] = await Promise.all([startServer('Kvasir'), startCluster(2)]);
   for (const { server } of members) onTestFinished(() => server.kill());

@@ -53,6 +53,8 @@ const MAX_WORD_BYTES = 64 << 20;
 export class Replayer {
   db = 0;
   changes = 0;
+  /** The source has run FLUSHALL or FLUSHDB since its snapshot. */
+  hasFlushed = false;
   /** When the last change other than a deletion was applied. */
   lastWriteMs = -Infinity;
   readonly #pending: Promise<unknown>[] = [];
@@ -97,6 +99,7 @@ export class Replayer {
       case 'flushall':
       case 'flushdb':
       case 'swapdb':
+        this.hasFlushed ||= name !== 'swapdb';
         return this.#applyToDatabases(name, words);
       case 'function':
         return this.#applyToLibraries(words);

@@ -63,6 +63,7 @@ export class Transfer {
   async run(stop: AbortSignal): Promise<void> {
     const { source, target, options, report } = this;
     const stopped = once(stop, 'abort');
+    let mayBeEchoed = false;
     try {
       this.#targetWasEmpty = options.flush === true || (await target.keyCounts()).keys === 0;
       const following = source instanceof RdbFile ? null : await this.#attach(source, stopped);
@@ -89,6 +90,7 @@ export class Transfer {
       );
       if (following === null) await Promise.race([stopped.then(interrupted), this.#copyOnce(writer)]);
       else await this.#replicate(source as Deployment, writer, stopped);
+      mayBeEchoed = options.flush === true && this.#followers.some(({ replayer }) => replayer.hasFlushed);
       // No change may be applied after the last check.
       this.#detach();
       if (source instanceof Deployment && source.clustered) await requireUnmovedSlots(source);
@@ -101,11 +103,23 @@ export class Transfer {
       await this.#importMode.end();
     }
     if (this.#deletions !== null) report.line(this.#deletions.describe(true));
-    if (this.#undo !== null) report.line('Removing the undo copy.');
-    this.#undo?.remove();
+    this.#releaseUndo(mayBeEchoed);
     this.#sourceCopy?.release(report);
     if (this.#skipped.count > 0) report.warning(`Skipped items: ${this.#skipped.count}.`);
     report.ok('The import is complete. Clients can switch to the target now.');
+  }
+
+  /** @param mayBeEchoed an import that the check could not see may have carried this one's flush to the source */
+  #releaseUndo(mayBeEchoed: boolean): void {
+    if (this.#undo === null) return;
+    if (mayBeEchoed) {
+      this.report.warning(
+        `The source was flushed during the import, perhaps by another import that follows the target. The undo copy is kept. ${this.#undo.advice}`,
+      );
+      return;
+    }
+    this.report.line('Removing the undo copy.');
+    this.#undo.remove();
   }
 
   /** Says what a failure has left on the target, and how to go on. It removes an undo copy that is of no use. */
