@@ -166,6 +166,25 @@ test('an import keeps its copy if the source is flushed too, as by an import tha
   expect(await target.client.send('GET', 'own')).toBe('1');
 });
 
+test('an import by SCAN keeps its copy if the replica that it reads is flushed too', async () => {
+  const [primary, target] = await Promise.all([startServer('Kvasir'), startServer('Kvasir')]);
+  const source = await startServer('Kvasir', '--replicaof', '127.0.0.1', `${primary.port}`);
+  await run(primary.client, 'SET k 1');
+  await expect.poll(() => source.client.send('GET', 'k'), { timeout: 20_000 }).toBe('1');
+  await run(target.client, 'SET own 1', 'CONFIG SET repl-diskless-sync-delay 600');
+  const { ended } = startTool(['import', source.address, target.address, '--flush', '--scan'], {
+    TMPDIR: temporaryDirectory(),
+  });
+  await expect.poll(() => infoField(target.client, 'connected_slaves'), { timeout: 20_000 }).toBe('1');
+  await run(primary.client, 'FLUSHALL');
+  await expect.poll(() => source.client.send('DBSIZE')).toBe(0);
+  await run(target.client, 'CONFIG SET repl-diskless-sync-delay 0');
+  const result = await ended;
+  expect(result).toEqual({ code: 0, output: expect.stringContaining('The undo copy is kept') });
+  await undoRestore(result.output);
+  expect(await target.client.send('GET', 'own')).toBe('1');
+});
+
 test('cluster import deletes nothing from a source that an import follows into the cluster', async () => {
   const [source, members] = await Promise.all([startServer('Kvasir'), startCluster(2)]);
   for (const { server } of members) onTestFinished(() => server.kill());

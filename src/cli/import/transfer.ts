@@ -9,6 +9,7 @@ import { hasDataToLose, UndoCopy } from '../undo/copy.js';
 import { Deletions } from '../undo/deletions.js';
 import type { UndoOptions } from '../undo/options.js';
 import { SourceCopy } from '../undo/source-copy.js';
+import { readActivity } from './activity.js';
 import { Deployment } from './deployment.js';
 import { EvictionGuard } from './eviction-guard.js';
 import { Findings } from './findings.js';
@@ -70,6 +71,7 @@ export class Transfer {
       const writer = following ?? new Writer(target, options, false, this.#skipped);
       await target.each(requireNoOtherImport);
       if (source instanceof Deployment) await requireNoImportBetween(target.shards, source.shards);
+      const wasSourceFlushed = options.flush ? await this.#watchForSourceFlush() : null;
       if (await hasDataToLose(target, options, this.plan.libraries))
         await this.#prepareDeletions(writer, stopped);
       // After the undo copy, which has the first claim to the room. FLUSHDB saves no file.
@@ -90,7 +92,7 @@ export class Transfer {
       );
       if (following === null) await Promise.race([stopped.then(interrupted), this.#copyOnce(writer)]);
       else await this.#replicate(source as Deployment, writer, stopped);
-      mayBeEchoed = options.flush === true && this.#followers.some(({ replayer }) => replayer.hasFlushed);
+      mayBeEchoed = (await wasSourceFlushed?.()) ?? false;
       // No change may be applied after the last check.
       this.#detach();
       if (source instanceof Deployment && source.clustered) await requireUnmovedSlots(source);
@@ -107,6 +109,15 @@ export class Transfer {
     this.#sourceCopy?.release(report);
     if (this.#skipped.count > 0) report.warning(`Skipped items: ${this.#skipped.count}.`);
     report.ok('The import is complete. Clients can switch to the target now.');
+  }
+
+  /** Returns a function that says whether the source has been flushed since. A copy by SCAN sees that only in INFO. */
+  async #watchForSourceFlush(): Promise<() => Promise<boolean>> {
+    const { source } = this;
+    if (source instanceof RdbFile || this.#followers.length > 0)
+      return async () => this.#followers.some(({ replayer }) => replayer.hasFlushed);
+    const { flushes } = await readActivity(source);
+    return async () => (await readActivity(source)).flushes !== flushes;
   }
 
   /** @param mayBeEchoed an import that the check could not see may have carried this one's flush to the source */
