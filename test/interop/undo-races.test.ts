@@ -185,6 +185,22 @@ test('an import by SCAN keeps its copy if the replica that it reads is flushed t
   expect(await target.client.send('GET', 'own')).toBe('1');
 });
 
+test('an import keeps its copy of a cluster that another import follows', async () => {
+  const [source, other] = await Promise.all([startServer('Kvasir'), startServer('Kvasir')]);
+  const members = await startCluster(2);
+  for (const { server } of members) onTestFinished(() => server.kill());
+  const [{ server, client }] = members as [Member];
+  await run(client, 'SET b own');
+  const first = await startFollowing(addressOf(server), other.address);
+  const result = await startTool(['import', source.address, addressOf(server), '--flush', '--scan'], {
+    TMPDIR: temporaryDirectory(),
+  }).ended;
+  await first.finish();
+  expect(result).toEqual({ code: 0, output: expect.stringContaining('The undo copy is kept') });
+  await undoRestore(result.output);
+  expect(await client.send('GET', 'b')).toBe('own');
+});
+
 test('cluster import deletes nothing from a source that an import follows into the cluster', async () => {
   const [source, members] = await Promise.all([startServer('Kvasir'), startCluster(2)]);
   for (const { server } of members) onTestFinished(() => server.kill());

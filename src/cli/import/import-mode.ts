@@ -131,6 +131,9 @@ const readReplication = async (server: AskedServer): Promise<Fields> =>
 const listsImporter = (replication: Fields): boolean =>
   infoRows(replication, 'slave').some(([, { port }]) => Number(port) <= 0);
 
+export const isFollowed = async (server: AskedServer): Promise<boolean> =>
+  listsImporter(await readReplication(server));
+
 /** This also shows an importer that follows a replica. Just after a failover, it still has the former ID. */
 const isNamedAfter = ({ name }: Fields, { master_replid, master_replid2 }: Fields): boolean =>
   [master_replid, master_replid2].some((id) => name === NAME_PREFIX + id);

@@ -14,7 +14,7 @@ import { Deployment } from './deployment.js';
 import { EvictionGuard } from './eviction-guard.js';
 import { Findings } from './findings.js';
 import { Follower } from './follower.js';
-import { ImportMode, requireNoImportBetween, requireNoOtherImport } from './import-mode.js';
+import { ImportMode, isFollowed, requireNoImportBetween, requireNoOtherImport } from './import-mode.js';
 import { libraryName } from './library.js';
 import type { CopyPlan, PreflightOptions } from './preflight.js';
 import { SyncRefusedError } from './psync-link.js';
@@ -64,14 +64,15 @@ export class Transfer {
   async run(stop: AbortSignal): Promise<void> {
     const { source, target, options, report } = this;
     const stopped = once(stop, 'abort');
-    let mayBeEchoed = false;
+    let echo: string | null = null;
     try {
       this.#targetWasEmpty = options.flush === true || (await target.keyCounts()).keys === 0;
       const following = source instanceof RdbFile ? null : await this.#attach(source, stopped);
       const writer = following ?? new Writer(target, options, false, this.#skipped);
       await target.each(requireNoOtherImport);
       if (source instanceof Deployment) await requireNoImportBetween(target.shards, source.shards);
-      const wasSourceFlushed = options.flush ? await this.#watchForSourceFlush() : null;
+      const findEcho =
+        options.flush && source instanceof Deployment ? await this.#watchForEcho(source) : null;
       if (await hasDataToLose(target, options, this.plan.libraries))
         await this.#prepareDeletions(writer, stopped);
       // After the undo copy, which has the first claim to the room. FLUSHDB saves no file.
@@ -92,7 +93,7 @@ export class Transfer {
       );
       if (following === null) await Promise.race([stopped.then(interrupted), this.#copyOnce(writer)]);
       else await this.#replicate(source as Deployment, writer, stopped);
-      mayBeEchoed = (await wasSourceFlushed?.()) ?? false;
+      echo = (await findEcho?.()) ?? null;
       // No change may be applied after the last check.
       this.#detach();
       if (source instanceof Deployment && source.clustered) await requireUnmovedSlots(source);
@@ -105,28 +106,36 @@ export class Transfer {
       await this.#importMode.end();
     }
     if (this.#deletions !== null) report.line(this.#deletions.describe(true));
-    this.#releaseUndo(mayBeEchoed);
+    this.#releaseUndo(echo);
     this.#sourceCopy?.release(report);
     if (this.#skipped.count > 0) report.warning(`Skipped items: ${this.#skipped.count}.`);
     report.ok('The import is complete. Clients can switch to the target now.');
   }
 
-  /** Returns a function that says whether the source has been flushed since. A copy by SCAN sees that only in INFO. */
-  async #watchForSourceFlush(): Promise<() => Promise<boolean>> {
-    const { source } = this;
-    if (source instanceof RdbFile || this.#followers.length > 0)
-      return async () => this.#followers.some(({ replayer }) => replayer.hasFlushed);
-    const { flushes } = await readActivity(source);
-    return async () => (await readActivity(source)).flushes !== flushes;
+  /**
+   * An import that the check could not see may carry this one's flush to the source. Returns a function that describes a sign
+   * of that, or gives null.
+   */
+  async #watchForEcho(source: Deployment): Promise<() => Promise<string | null>> {
+    // The flush of one shard among several arrives as single deletions, like those of any client.
+    if (this.target.shards.length > 1 && (await this.target.each(isFollowed)).includes(true))
+      return async () =>
+        'Another import follows the target. If it writes to the source, keys may be missing on both sides.';
+    const countFlushes = async (): Promise<number> =>
+      this.#followers.length > 0
+        ? this.#followers.filter(({ replayer }) => replayer.hasFlushed).length
+        : (await readActivity(source)).flushes;
+    const before = await countFlushes();
+    return async () =>
+      (await countFlushes()) === before
+        ? null
+        : 'The source was flushed during the import, perhaps by another import that follows the target.';
   }
 
-  /** @param mayBeEchoed an import that the check could not see may have carried this one's flush to the source */
-  #releaseUndo(mayBeEchoed: boolean): void {
+  #releaseUndo(echo: string | null): void {
     if (this.#undo === null) return;
-    if (mayBeEchoed) {
-      this.report.warning(
-        `The source was flushed during the import, perhaps by another import that follows the target. The undo copy is kept. ${this.#undo.advice}`,
-      );
+    if (echo !== null) {
+      this.report.warning(`${echo} The undo copy is kept. ${this.#undo.advice}`);
       return;
     }
     this.report.line('Removing the undo copy.');
