@@ -1,5 +1,6 @@
 /** LangChain's vector stores, and LangGraph's store and checkpointers, unmodified. */
 import { createRequire } from 'node:module';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Embeddings } from '@langchain/core/embeddings';
 import { Annotation, Command, emptyCheckpoint, interrupt, START, StateGraph } from '@langchain/langgraph';
 import { RedisSaver } from '@langchain/langgraph-checkpoint-redis';
@@ -126,6 +127,12 @@ test('a graph is interrupted and resumed with RedisSaver', async () => {
   const open = async () => {
     const checkpointer = await RedisSaver.fromUrl(url());
     onTestFinished(() => checkpointer.end());
+    // The saver orders checkpoints by their time in milliseconds, so two in the same one have no order.
+    const put = checkpointer.put.bind(checkpointer);
+    checkpointer.put = async (...args) => {
+      await sleep(2);
+      return put(...args);
+    };
     const graph = new StateGraph(State)
       .addNode('first', () => ({ log: ['first'] }))
       .addNode('ask', () => ({ log: [interrupt('name?')] }))
