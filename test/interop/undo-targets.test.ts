@@ -1,7 +1,7 @@
 /** The undo on targets and hosts that restrict it, and what the copy itself must leave alone. */
 import { randomBytes } from 'node:crypto';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { undoRestore } from '../support/backup.js';
 import { startCluster } from '../support/cluster.js';
@@ -133,13 +133,15 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
       'Kvasir',
       '--save',
       '3600 1',
+      '--dbfilename',
+      'replica.rdb',
       '--replicaof',
       `127.0.0.1 ${target.port}`,
     );
     await expect.poll(() => infoField(replica.client, 'master_link_status')).toBe('up');
     await fill(target.client, 50);
     await run(target.client, 'WAIT 1 0');
-    const file = await savedFile(replica.client, 0);
+    const file = join(dirname(await savedFile(replica.client, 0)), 'replica.rdb');
     const [before, TMPDIR, other] = [readFileSync(file), temporaryDirectory(), temporaryDirectory()];
     writeFileSync(join(other, 'dump.rdb'), before);
     const args = ['import', '--flush', '--replace'];

@@ -14,14 +14,11 @@ import type { Deployment, Shard } from '../import/deployment.js';
 import type { RdbFile } from '../import/rdb-file.js';
 import type { UndoOptions } from './options.js';
 
-const DEFAULT_NAME = 'dump.rdb';
-
 /** A setting that the server does not tell counts as a risk, and so do a replica's. */
 async function flushMaySave(shard: Shard, name: string): Promise<boolean> {
-  const isOwnName = (await shard.setting('dbfilename')) === fromUtf8(name);
-  if (!isOwnName && name !== DEFAULT_NAME) return false;
-  if ((await shard.setting('save')) !== '') return true;
-  return Number((await shard.info('replication')).connected_slaves) > 0;
+  if (Number((await shard.info('replication')).connected_slaves) > 0) return true;
+  if ((await shard.setting('save')) === '') return false;
+  return [undefined, fromUtf8(name)].includes(await shard.setting('dbfilename'));
 }
 
 export class SourceCopy {
