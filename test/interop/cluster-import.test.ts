@@ -3,6 +3,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { startCluster } from '../support/cluster.js';
 import { runCli } from '../support/cluster-cli.js';
 import { addressOf, run, startRelay, startServer, startTool } from '../support/moving.js';
+import { findRedisServer } from '../support/redis.js';
 import { infoField } from '../support/replication.js';
 import { findValkeyServer } from '../support/valkey.js';
 
@@ -76,3 +77,38 @@ describe.skipIf(findValkeyServer() === undefined)('the deletion of copied keys f
     ]);
   });
 });
+
+describe.skipIf(findValkeyServer() === undefined || findRedisServer() === undefined)(
+  'a repeated cluster import',
+  () => {
+    test.each(['Kvasir', 'Valkey', 'Redis'] as const)(
+      'deletes from %s only the streams and documents that are unchanged',
+      async (kind) => {
+        const [source, [member]] = await Promise.all([startServer(kind), startCluster(1)]);
+        onTestFinished(() => member.server.kill());
+        await run(member.client, 'CONFIG SET maxmemory 100mb maxmemory-policy allkeys-lru');
+        for (const key of ['same', 'changed']) {
+          for (let i = 1; i <= 250; i++) await run(source.client, `XADD ${key} ${i}-1 field${i % 3} ${i}`);
+          await run(
+            source.client,
+            `XDEL ${key} 7-1`,
+            `XGROUP CREATE ${key} g 0`,
+            `XREADGROUP GROUP g c COUNT 9 STREAMS ${key} >`,
+          );
+          if (kind === 'Kvasir')
+            await run(source.client, ['JSON.SET', `${key}.json`, '.', '[12345678901234567890]']);
+        }
+        const move = (...options: string[]) =>
+          startTool(['cluster', 'import', ...options, addressOf(member.server), '--from', source.address])
+            .ended;
+        expect((await move('--copy')).code).toBe(0);
+        await run(source.client, 'XCLAIM changed g c 0 1-1');
+        if (kind === 'Kvasir')
+          await run(source.client, ['JSON.SET', 'changed.json', '.', '[12345678901234567891]']);
+        await move();
+        const left = (await source.client.send('KEYS', '*')) as string[];
+        expect(left.sort()).toEqual(kind === 'Kvasir' ? ['changed', 'changed.json'] : ['changed']);
+      },
+    );
+  },
+);

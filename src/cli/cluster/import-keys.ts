@@ -21,7 +21,7 @@ const SCAN_COUNT = 100;
 /** MIGRATE sends a TTL, so a copy expires later by the time of its transfer. */
 const TTL_TOLERANCE_MS = 1000;
 /** The digest of a payload leaves out a part of these types, such as the counts of a top-k list. */
-const PARTLY_DIGESTED: readonly Value[] = ['TopK-TYPE', 'TDIS-TYPE', 'TSDB-TYPE'];
+const PARTLY_DIGESTED: readonly Value[] = ['TopK-TYPE', 'TDIS-TYPE', 'TSDB-TYPE', 'stream', 'ReJSON-RL'];
 
 interface Owner {
   readonly target: ImportTarget;
