@@ -442,4 +442,13 @@ TEST(the_empty_value_of_the_type_is_a_packed_hash) {
   kHashOps.destroy(c);
 }
 
+TEST(an_empty_text_may_have_the_address_of_the_hash) {
+  PackedHash hash = PackedHash::make();
+  const auto empty = [&] { return Slice(static_cast<const char*>(hash.data()), 0); };
+  hash.append(empty(), empty(), kNoExpiry);
+  hash.set_value(hash.begin(), empty());
+  check_packed(hash, {Field{}});
+  hash.destroy();
+}
+
 TEST_MAIN()

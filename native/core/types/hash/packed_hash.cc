@@ -53,7 +53,9 @@ struct PackedHashView::Part {
 
   [[nodiscard]] size_t size() const { return head_size + text.size; }
   [[nodiscard]] bool lies_in(const PackedHashView& hash) const {
-    return reinterpret_cast<uintptr_t>(text.data) - reinterpret_cast<uintptr_t>(hash.p_) < hash.own_bytes();
+    // An empty last argument points past the end of its request, where the hash may begin.
+    return text.size > 0 &&
+           reinterpret_cast<uintptr_t>(text.data) - reinterpret_cast<uintptr_t>(hash.p_) < hash.own_bytes();
   }
   // Returns the address after the last byte written.
   [[gnu::always_inline]] uint8_t* write(uint8_t* to) const {
