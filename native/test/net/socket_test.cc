@@ -49,7 +49,9 @@ TEST(a_path_is_broken_if_packets_are_lost_but_not_if_the_peer_stops_reading) {
   full_then_lost.drop_packets();
   lost.drop_packets();
   lost.fill();
-  while (!is_path_broken(lost.sender.fd()) || !is_path_broken(full_then_lost.sender.fd())) {
+  for (int polls = 0; !is_path_broken(lost.sender.fd()) || !is_path_broken(full_then_lost.sender.fd());
+       polls++) {
+    CHECK(polls < 6000);
     CHECK(!is_path_broken(unread.sender.fd()));
     usleep(10'000);
   }

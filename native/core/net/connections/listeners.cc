@@ -153,7 +153,7 @@ Connection* Listeners::Listener::pass_on(Socket accepted, bool loopback) {
 // not pass the attempt that it replaces in the other. So connections that have already ended are read at
 // once, and do not count as new. A TLS client cannot have sent requests yet.
 bool Listeners::Listener::read_if_ended(Connection* c) {
-  if (c == nullptr || c->over_tls() || !owner_->primary_port_.leads_here() || !has_hung_up(c->socket))
+  if (c == nullptr || c->over_tls() || !owner_->primary_port_.leads_here() || !has_hung_up(c->socket.fd()))
     return false;
   c->on_ready(true, false, true);
   return true;

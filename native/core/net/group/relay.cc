@@ -72,7 +72,8 @@ UnreadClient Relay::take_client() {
 
 void Relay::abandon_if_given_up() {
   const Socket& socket = client_.socket;
-  if (!has_hung_up(socket) || !has_unread_input(socket) || !(has_read_client_ || has_timed_out(socket)))
+  if (!has_hung_up(socket.fd()) || unread_bytes(socket.fd()) == 0 ||
+      !(has_read_client_ || has_timed_out(socket)))
     return;
   is_abandoned_ = true;
   enqueue();

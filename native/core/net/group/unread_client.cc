@@ -1,20 +1,8 @@
 #include "net/group/unread_client.h"
 
 #include <netinet/tcp.h>
-#include <poll.h>
-#include <sys/ioctl.h>
 
 namespace kvasir {
-
-bool has_hung_up(const Socket& socket) {
-  pollfd state{socket.fd(), POLLRDHUP, 0};
-  return poll(&state, 1, 0) > 0;
-}
-
-bool has_unread_input(const Socket& socket) {
-  int unread = 0;
-  return ioctl(socket.fd(), FIONREAD, &unread) == 0 && unread > 0;
-}
 
 bool has_timed_out(const Socket& socket) {
   tcp_info info{};

@@ -13,13 +13,9 @@ struct UnreadClient {
   uint64_t deadline_us = 0;  // it is refused if it is still waiting at this mono_us()
 };
 
-// Whether the client has closed its connection, or the sending half of it.
-bool has_hung_up(const Socket& socket);
-
 // The shortest wait after which a client is taken to have timed out. A CPU quota stops a process for less.
 constexpr uint32_t kMinClientTimeoutMs = 250;
 
-bool has_unread_input(const Socket& socket);
 // Whether the client has closed so long after its last input that it has waited in vain. A client that only
 // closes its sending half, or that wants no replies, sends its FIN right after its requests.
 bool has_timed_out(const Socket& socket);

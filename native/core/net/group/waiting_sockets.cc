@@ -55,7 +55,7 @@ void WaitingSockets::release(const std::function<void(UnreadClient)>& take) {
   while (!queue_.empty()) clients.push_back(remove(queue_.front()));
   for (UnreadClient& client : clients) {
     // The poller may not have reported it yet.
-    if (has_hung_up(client.socket)) {
+    if (has_hung_up(client.socket.fd())) {
       refuse_(std::move(client.socket));
     } else {
       take(std::move(client));

@@ -1,7 +1,6 @@
 #include "net/outbound/outbound_link.h"
 
 #include <poll.h>
-#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -24,11 +23,6 @@ constexpr size_t kLineReadBytes = 4096;
 // A link may read this much in a turn. During a payload or buffering, it may read all that was waiting in its
 // socket.
 constexpr size_t kMinBytesPerTurn = 1 << 20;
-
-size_t bytes_in_socket(int fd) {
-  int bytes = 0;
-  return ioctl(fd, FIONREAD, &bytes) == 0 ? static_cast<size_t>(bytes) : 0;
-}
 
 // The error text for EOF.
 const char kConnectionLost[] = "connection lost";
@@ -223,7 +217,7 @@ bool OutboundLink::turn(int64_t now_s) {
   // Time spent waiting for our own sink does not count toward the peer's timeout.
   if (waits_for_sink_) last_read_s_ = now_s;
   const bool bulk = readable_ && (phase_ == Phase::kPayload || phase_ == Phase::kBuffering);
-  const uint64_t limit = received_ + std::max(kMinBytesPerTurn, bulk ? bytes_in_socket(socket_.fd()) : 0);
+  const uint64_t limit = received_ + std::max(kMinBytesPerTurn, bulk ? unread_bytes(socket_.fd()) : 0);
   waits_for_sink_ = false;
   while (!closed()) {
     if (deliver()) continue;

@@ -3,6 +3,7 @@
 #include <linux/sockios.h>
 #include <netdb.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
 
@@ -113,6 +114,17 @@ bool is_path_broken(int fd) {
   socklen_t size = sizeof info;
   if (getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) != 0) return false;
   return info.tcpi_retransmits > 1 || info.tcpi_probes > 1;
+}
+
+size_t unread_bytes(int fd) {
+  int bytes = 0;
+  return ioctl(fd, FIONREAD, &bytes) == 0 ? static_cast<size_t>(bytes) : 0;
+}
+
+PeerClosed peer_closed(int fd) {
+  pollfd state{.fd = fd, .events = POLLRDHUP, .revents = 0};
+  if (poll(&state, 1, 0) <= 0) return PeerClosed::kNothing;
+  return (state.revents & (POLLHUP | POLLERR)) != 0 ? PeerClosed::kBoth : PeerClosed::kSending;
 }
 
 void Socket::close() {

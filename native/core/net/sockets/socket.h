@@ -42,6 +42,13 @@ void reset_if_unsent(int fd);
 // Whether the kernel has repeated a segment or a window probe twice without an answer. The host of a process
 // that has only stopped reading still answers.
 bool is_path_broken(int fd);
+// What the kernel has received, and the process has not read.
+size_t unread_bytes(int fd);
+
+// kSending: the peer has sent its FIN, and may still read. kBoth: it has reset the connection.
+enum class PeerClosed : uint8_t { kNothing, kSending, kBoth };
+PeerClosed peer_closed(int fd);
+inline bool has_hung_up(int fd) { return peer_closed(fd) != PeerClosed::kNothing; }
 
 // Owns the descriptor and the transport. On a plain socket, each call adds one branch to the system call.
 class Socket {

@@ -1,6 +1,5 @@
 #include "net/turn/request_reader.h"
 
-#include <sys/ioctl.h>
 #include <sys/uio.h>
 
 #include <algorithm>
@@ -46,8 +45,7 @@ bool waits_while_busy(const Connection& c) {
 }
 
 bool has_further_input(const Connection& c) {
-  int unread = 0;
-  return c.parser.has_pending() || (ioctl(c.socket.fd(), FIONREAD, &unread) == 0 && unread > 0);
+  return c.parser.has_pending() || unread_bytes(c.socket.fd()) > 0;
 }
 
 }  // namespace
