@@ -148,6 +148,40 @@ test('an import is refused if its target is followed, and its source cannot show
   expect(await old.client.send('GET', 'k')).toBe('1');
 });
 
+test.for(['Kvasir', 'Valkey'] as const)(
+  'an import between replicas of %s stops before it follows the flush of an opposite one',
+  async (kind, { skip }) => {
+    skip(kind === 'Valkey' && lacksValkey);
+    const startPair = async () => {
+      const primary = await startServer(kind);
+      const replica = await startServer(kind, '--replicaof', '127.0.0.1', `${primary.port}`);
+      await expect
+        .poll(() => infoField(replica.client, 'master_link_status'), { timeout: 20_000 })
+        .toBe('up');
+      return [primary, replica];
+    };
+    const [[old, oldReplica], [successor, itsReplica], third] = await Promise.all([
+      startPair(),
+      startPair(),
+      startServer('Kvasir'),
+    ]);
+    await run(old.client, 'SET k 1', 'WAIT 1 0');
+    const first = await startFollowing(oldReplica.address, successor.address);
+    // An import from elsewhere is no reason to stop.
+    await run(third.client, 'SET k 2');
+    await runImport(0, third.address, old.address, '--replace', '--no-follow');
+    await expect.poll(() => successor.client.send('GET', 'k'), { timeout: 20_000 }).toBe('2');
+    await run(successor.client, 'SET later 1', 'WAIT 1 0');
+    await runImport(0, itsReplica.address, old.address, '--flush', '--no-follow');
+    expect(await first.ended).toEqual({
+      code: 1,
+      output: expect.stringContaining('Another import has begun'),
+    });
+    for (const { client } of [old, successor])
+      expect(await client.send('MGET', 'k', 'later')).toEqual(['2', '1']);
+  },
+);
+
 test('an import keeps its copy if the source is flushed too, as by an import that it cannot see', async () => {
   const [source, target] = await Promise.all([startServer('Kvasir'), startServer('Kvasir')]);
   await run(source.client, 'SET k 1');

@@ -5,6 +5,7 @@ import { dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { undoRestore } from '../support/backup.js';
 import { startCluster } from '../support/cluster.js';
+import { freePort } from '../support/kvasir.js';
 import { addressOf, run, startRelay, startServer, startTool } from '../support/moving.js';
 import { findRedisServer } from '../support/redis.js';
 import { infoField } from '../support/replication.js';
@@ -157,6 +158,7 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
     ['Valkey', ['--rename-command', 'FLUSHALL', '']],
     ['Redis', ['--user', 'default', 'on', 'nopass', '~*', '+@all', '-flushall']],
     ['Kvasir', ['--user', 'default', 'on', 'nopass', '~*', '+@all', '-flushall']],
+    ['Valkey', ['--user', 'default', 'on', 'nopass', '~*', '+@all', '-flushall', '-multi']],
   ] as const)('of --replace works on a %s that refuses FLUSHALL', async (kind, options) => {
     const target = await startServer(kind, ...options);
     await run(target.client, 'MSET own0 old own1 old');
@@ -164,5 +166,42 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
     expect(output).toContain('an undo leaves the keys that were added');
     await undoRestore(output);
     expect(await target.client.send('MGET', 'own0', 'own1', 'added')).toEqual(['old', 'old', 'new']);
+  });
+
+  test('of --replace removes the added keys for a user who may flush, but run no transaction', async () => {
+    const target = await startServer('Valkey');
+    await run(target.client, 'MSET own0 old own1 old', 'ACL SETUSER default -multi');
+    const output = await importAndDie(target, '--replace');
+    expect(await target.client.send('GET', 'own1')).toBe('old');
+    await undoRestore(output);
+    expect(await target.client.send('MGET', 'own0', 'own1', 'added')).toEqual(['old', 'old', null]);
+  });
+
+  test.each([
+    ['Redis', 'has 1 key in slots that it does not own'],
+    ['Valkey', "Key 'foo' in database 0 is on"],
+  ] as const)('copy of %s by SCAN names the keys in slots without an owner', async (kind, named) => {
+    const cluster = ['--cluster-enabled', 'yes', '--cluster-require-full-coverage', 'no'];
+    const port = ['--cluster-port', `${await freePort()}`];
+    const [source, target] = await Promise.all([
+      startServer('Kvasir'),
+      startServer(kind, ...cluster, ...port),
+    ]);
+    const { client } = target;
+    await run(client, 'CLUSTER ADDSLOTSRANGE 0 16383', 'ACL SETUSER default -sync');
+    await expect.poll(() => client.send('SET', 'foo', 'stray'), { timeout: 20_000 }).toBe('OK');
+    await run(client, 'SET own0 old');
+    const strict = ['import', '--scan', '--undo-dir', temporaryDirectory(), source.address, target.address];
+    expect(await startTool([...strict, '--replace']).ended).toMatchObject({ code: 0 });
+
+    await run(client, 'CLUSTER DELSLOTS 12182');
+    const { code, output } = await startTool([...strict, '--flush']).ended;
+    expect([code, output, await client.send('DBSIZE')]).toEqual([1, expect.stringContaining(named), 2]);
+
+    // Without --undo-dir, the import goes on as in earlier releases, with a copy of the other keys.
+    const warned = await importAndDie(target, '--flush');
+    expect(warned).toMatch(new RegExp(`The undo cannot restore this: .*${named}.*Copying`, 's'));
+    await undoRestore(warned);
+    expect(await client.send('GET', 'own0')).toBe('old');
   });
 });

@@ -19,8 +19,8 @@ import {
   withoutCredentials,
 } from '../access.js';
 import { Deployment } from '../import/deployment.js';
-import { requireNoImportBetween } from '../import/import-mode.js';
 import { libraryName } from '../import/library.js';
+import { requireNoImportBetween } from '../import/other-imports.js';
 import { beforeAnyWrite, hasDataToLose, UndoCopy } from '../undo/copy.js';
 import { reportingInterruption } from '../undo/deletions.js';
 import { checkUndoOptions, type UndoOptions } from '../undo/options.js';
@@ -122,9 +122,7 @@ async function importKeys(
     report.warning(
       `The cluster has evicted ${counted(evicted, 'key')} meanwhile, which may include its own. Raise its maxmemory.`,
     );
-  if (undo !== null)
-    report.line(skipped === 0 ? 'Removing the undo copy.' : `The undo copy is kept. ${undo.advice}`);
-  if (skipped === 0) undo?.remove();
+  undo?.release(skipped === 0 ? null : 'Some keys were skipped.', report);
   if (skipped === 0) report.ok(`${counted(imported, 'key')} imported.`);
   else report.error(`${counted(imported, 'key')} imported, ${skipped} skipped.`);
   return skipped === 0;

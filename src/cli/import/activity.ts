@@ -17,12 +17,12 @@ export async function readActivity(target: Deployment, ignored: readonly string[
   const activity = { writes: 0, flushes: 0, evictions: 0 };
   for (const shard of target.shards) {
     activity.evictions += await evictedKeys(shard);
-    for (const [name, { calls }] of infoRows(
+    for (const [name, { calls, failed_calls = 0 }] of infoRows(
       infoFields(await shard.request(['INFO', 'commandstats'])),
       'cmdstat_',
     )) {
       const command = ignored.includes(name) ? undefined : commands.lookup(name);
-      if (name === 'flushall' || name === 'flushdb') activity.flushes += Number(calls);
+      if (name === 'flushall' || name === 'flushdb') activity.flushes += Number(calls) - Number(failed_calls);
       else if (command && command.flags & COMMAND_FLAG.write && command.keySpecFlags.length > 0)
         activity.writes += Number(calls);
     }

@@ -6,7 +6,7 @@ import { ReplyReader } from '../../base/reply-reader.js';
 import { NodeError } from '../../client/errors.js';
 import type { DataRecord } from '../../native/import.js';
 import type { Shard } from './deployment.js';
-import { nameImporter } from './import-mode.js';
+import { nameImporter } from './other-imports.js';
 import type { PsyncLink } from './psync-link.js';
 import { type ReplayContext, Replayer } from './replayer.js';
 import type { SourceGuard } from './source-guard.js';

@@ -12,6 +12,7 @@ import { type Deployment, type KeyName, type Shard, text } from './deployment.js
 import type { ImportMode } from './import-mode.js';
 import { describeKey } from './key-state.js';
 import { copyLibrary } from './library.js';
+import { requireNoOppositeImport } from './other-imports.js';
 import {
   destinationOf,
   dialectOf,
@@ -44,7 +45,7 @@ export const SLOTS_MOVED = 'The source cluster has moved slots or failed over du
  * Commands that are not replayed. MULTI and EXEC are dropped because a transaction can span shards of the
  * target.
  */
-const IGNORED = new Set(['ping', 'replconf', 'multi', 'exec', 'publish', 'spublish']);
+const IGNORED = new Set(['ping', 'replconf', 'multi', 'exec', 'spublish']);
 /** Expiry also propagates these commands, so they do not show that a client is writing to the source. */
 const DELETIONS = new Set(['del', 'unlink', 'hdel']);
 /** Longer arguments are not converted to text: they are values, and may exceed the maximum string length. */
@@ -76,6 +77,7 @@ export class Replayer {
     const words = args.map((arg) => arg.toString('latin1', 0, MAX_WORD_BYTES));
     const name = words[0]!.toLowerCase();
     if (IGNORED.has(name)) return;
+    if (name === 'publish') return requireNoOppositeImport(words, this.context.writer.target);
     if (name === 'select') {
       this.db = Number(words[1]);
       return;

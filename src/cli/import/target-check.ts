@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { ReplyError } from '../../base/reply-reader.js';
 import type { Argument } from '../../client/connection.js';
 import type { DataRecord } from '../../native/import.js';
-import type { Deployment, Shard } from './deployment.js';
+import type { Deployment, Reply, Shard } from './deployment.js';
 import { EvictionGuard, hasRoomFor } from './eviction-guard.js';
 import { describeKey, hasExpired, NO_DEADLINE, needsValkey9, temporaryName } from './key-state.js';
 import { readRestoreLimit, type SizeChecker, type SizeObstacle, sizeChecker } from './size-limits.js';
@@ -33,18 +33,25 @@ async function mayEvictFor(shard: Shard, { key, data }: DataRecord): Promise<boo
   return !(await hasRoomFor(shard, key, data));
 }
 
-/** A server checks the permissions of a command when it queues it. Returns a phrase for each command that it refuses. */
-export async function queueAndDiscard(shard: Shard, commands: readonly Argument[][]): Promise<string[]> {
-  const canDiscard = /without MULTI/.test(`${await shard.request(['DISCARD'], 0)}`);
-  // Awaited, because the commands behind a refused MULTI would run.
-  if (!canDiscard || (await shard.refuses(['MULTI']))) return [];
-  const replies = await Promise.all(commands.map((args) => shard.request(args)));
-  await shard.ask(['DISCARD']);
-  return replies.flatMap((reply) =>
+/** A phrase for each reply which says that the server forbids or lacks the command. */
+export const refusalsIn = (shard: Shard, replies: readonly Reply[]): string[] =>
+  replies.flatMap((reply) =>
     reply instanceof ReplyError && /^(NOPERM|ERR unknown command)/.test(reply.message)
       ? `${shard.name} answers "${reply.message}"`
       : [],
   );
+
+/** A server checks the permissions of a command when it queues it. Returns refusalsIn(), or null if it allows no transactions. */
+export async function queueAndDiscard(
+  shard: Shard,
+  commands: readonly Argument[][],
+): Promise<string[] | null> {
+  const canDiscard = /without MULTI/.test(`${await shard.request(['DISCARD'], 0)}`);
+  // Awaited, because the commands behind a refused MULTI would run.
+  if (!canDiscard || (await shard.refuses(['MULTI']))) return null;
+  const replies = await Promise.all(commands.map((args) => shard.request(args)));
+  await shard.ask(['DISCARD']);
+  return refusalsIn(shard, replies);
 }
 
 export class TargetCheck {
@@ -166,7 +173,7 @@ export class TargetCheck {
       ...[...sampleCommands(record).values()].map((args) => args.map(shorten)),
       ...(await this.#surroundingCommands(record)),
     ];
-    return queueAndDiscard(shard, commands);
+    return (await queueAndDiscard(shard, commands)) ?? [];
   }
 
   /** A server decodes a payload whose deadline has passed, and then discards it. */

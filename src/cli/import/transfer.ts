@@ -14,8 +14,9 @@ import { Deployment } from './deployment.js';
 import { EvictionGuard } from './eviction-guard.js';
 import { Findings } from './findings.js';
 import { Follower } from './follower.js';
-import { ImportMode, isFollowed, requireNoImportBetween, requireNoOtherImport } from './import-mode.js';
+import { ImportMode } from './import-mode.js';
 import { libraryName } from './library.js';
+import { announceImport, isFollowed, requireNoImportBetween, requireNoOtherImport } from './other-imports.js';
 import type { CopyPlan, PreflightOptions } from './preflight.js';
 import { SyncRefusedError } from './psync-link.js';
 import { RdbFile } from './rdb-file.js';
@@ -86,6 +87,8 @@ export class Transfer {
       // The undo copy and the deletions rely on the slot map.
       if (options.flush || options.replace) await target.requireAgreement();
       if (stop.aborted) interrupted();
+      if ((options.flush || options.replace) && source instanceof Deployment)
+        await announceImport(source, target);
       if (options.flush) await this.#flush(writer, lacksLibraries);
       this.#written = 'keys';
       this.#evictionGuards = (await target.each((shard) => EvictionGuard.of(shard))).filter(
@@ -106,7 +109,7 @@ export class Transfer {
       await this.#importMode.end();
     }
     if (this.#deletions !== null) report.line(this.#deletions.describe(true));
-    this.#releaseUndo(echo);
+    this.#undo?.release(echo, report);
     this.#sourceCopy?.release(report);
     if (this.#skipped.count > 0) report.warning(`Skipped items: ${this.#skipped.count}.`);
     report.ok('The import is complete. Clients can switch to the target now.');
@@ -130,16 +133,6 @@ export class Transfer {
       (await countFlushes()) === before
         ? null
         : 'The source was flushed during the import, perhaps by another import that follows the target.';
-  }
-
-  #releaseUndo(echo: string | null): void {
-    if (this.#undo === null) return;
-    if (echo !== null) {
-      this.report.warning(`${echo} The undo copy is kept. ${this.#undo.advice}`);
-      return;
-    }
-    this.report.line('Removing the undo copy.');
-    this.#undo.remove();
   }
 
   /** Says what a failure has left on the target, and how to go on. It removes an undo copy that is of no use. */

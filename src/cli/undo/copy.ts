@@ -19,11 +19,11 @@ import { Findings } from '../import/findings.js';
 import { readIndexes } from '../import/indexes.js';
 import { libraryConflict } from '../import/library.js';
 import { requireNoOpenSlots } from '../import/source.js';
-import { queueAndDiscard, TargetCheck } from '../import/target-check.js';
+import { queueAndDiscard, refusalsIn, TargetCheck } from '../import/target-check.js';
 import { reportingInterruption } from './deletions.js';
 import { warnOfShortage } from './memory-limit.js';
 import type { UndoOptions } from './options.js';
-import { type CopyContext, saveShard } from './shard-copy.js';
+import { type SaveOptions, saveShard } from './shard-copy.js';
 
 const shellWord = (word: string): string =>
   /^[\w./:-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
@@ -42,14 +42,6 @@ export function beforeAnyWrite<T>(save: () => Promise<T>): Promise<T> {
   return reportingInterruption(() => 'Interrupted. Nothing was written.', save).catch((error: unknown) => {
     throw error instanceof ToolError ? new ToolError(`${error.message}\nNothing was written.`) : error;
   });
-}
-
-interface SaveOptions {
-  readonly signal?: AbortSignal | undefined;
-  /** The run is itself an undo, and may need all the memory that the target has. */
-  readonly isUndoing?: boolean;
-  /** The run's source is an RDB file, which may be the target's own. */
-  readonly readsRdbFile?: boolean;
 }
 
 /**
@@ -71,7 +63,12 @@ export async function hasDataToLose(
 /** Many servers rename or forbid it. With that argument it would delete nothing, even if it ran. */
 async function refusesFlush(target: Deployment): Promise<boolean> {
   if (await target.lacksCommand('FLUSHALL')) return true;
-  const refusals = await target.each((shard) => queueAndDiscard(shard, [['flushall', 'invalid']]));
+  const probe = ['flushall', 'invalid'];
+  // Queued if possible, because a call shows in MONITOR and in the command statistics.
+  const refusals = await target.each(
+    async (shard) =>
+      (await queueAndDiscard(shard, [probe])) ?? refusalsIn(shard, [await shard.request(probe)]),
+  );
   return refusals.flat().length > 0;
 }
 
@@ -92,8 +89,9 @@ export class UndoCopy {
     target: Deployment,
     parent: string,
     report: Report,
-    { signal = new AbortController().signal, isUndoing = false, readsRdbFile = false }: SaveOptions = {},
+    options: SaveOptions = {},
   ): Promise<UndoCopy> {
+    const { signal = new AbortController().signal } = options;
     report.step("Saving the target's data");
     let copy: UndoCopy | undefined;
     let isWritten = false;
@@ -107,7 +105,7 @@ export class UndoCopy {
       mkdirSync(parent, { recursive: true, mode: 0o700 });
       const directory = mkdtempSync(join(resolve(parent), 'kvasir-undo-'));
       copy = new UndoCopy(directory, formatAddress(target.endpoint.address), mayFlush);
-      await writeCopy(target, directory, report, { signal, isUndoing, readsRdbFile });
+      await writeCopy(target, directory, report, { ...options, signal });
       syncDirectory(Buffer.from(dirname(directory)));
       isWritten = true;
       // The copy has only the slots that each primary owned when the tool connected.
@@ -143,7 +141,10 @@ export class UndoCopy {
   ): Promise<UndoCopy | null> {
     if (undo === false) return null;
     try {
-      return await UndoCopy.save(target, undoDir ?? tmpdir(), report, options);
+      return await UndoCopy.save(target, undoDir ?? tmpdir(), report, {
+        ...options,
+        mayLackKeys: undoDir === undefined,
+      });
     } catch (error) {
       if (!(error instanceof NotSavedError) || undoDir !== undefined) throw error;
       return warnOfNoCopy(error.message, report);
@@ -181,6 +182,15 @@ export class UndoCopy {
     report.line(this.advice);
   }
 
+  /** Ends a run that has succeeded. @param doubt says why the copy may still be needed; with null it is removed */
+  release(doubt: string | null, report: Report): void {
+    if (doubt === null) {
+      report.line('Removing the undo copy.');
+      this.remove();
+    } else report.warning(`${doubt} The undo copy is kept. ${this.advice}`);
+  }
+
+  /** For a run that has deleted nothing. */
   remove(): void {
     rmSync(this.directory, { recursive: true, force: true });
   }
@@ -196,7 +206,7 @@ async function writeCopy(
   target: Deployment,
   directory: string,
   report: Report,
-  { signal, isUndoing, readsRdbFile }: Pick<CopyContext, keyof SaveOptions>,
+  options: SaveOptions & { readonly signal: AbortSignal },
 ): Promise<void> {
   const gaps = new Findings((line) => report.warning(`The undo cannot restore this: ${line}`));
   const check = await TargetCheck.of(target, { flush: true, replace: true, isRestore: true, isUndo: true });
@@ -207,9 +217,7 @@ async function writeCopy(
     now: target.now(),
     gaps,
     check,
-    signal,
-    isUndoing,
-    readsRdbFile,
+    ...options,
   };
   // The check sends RESTORE itself.
   const before = await readActivity(target, ['restore']);
@@ -225,5 +233,5 @@ async function writeCopy(
     report.warning(
       `Clients have made ${counted(writes, 'write')} on the target meanwhile. The copy may lack those, and lacks all later ones.`,
     );
-  signal.throwIfAborted();
+  options.signal.throwIfAborted();
 }

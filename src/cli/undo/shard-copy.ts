@@ -11,13 +11,14 @@ import { parseInfo } from '../../base/info-text.js';
 import { encodeRequest } from '../../base/request.js';
 import { union } from '../../base/slots.js';
 import { sleep } from '../../base/timers.js';
+import { counted } from '../../client/cluster/node-state.js';
 import { Connection } from '../../client/connection.js';
 import { NodeError, ToolError } from '../../client/errors.js';
 import { readRoom } from '../../client/room.js';
 import { openAddon } from '../../native/addon.js';
 import type { DataRecord } from '../../native/import.js';
 import { decodeStrings } from '../../search/records.js';
-import { type Deployment, type KeyName, SCAN_BATCH_BYTES, type Shard, text } from '../import/deployment.js';
+import { type Deployment, SCAN_BATCH_BYTES, type Shard, text } from '../import/deployment.js';
 import type { Findings } from '../import/findings.js';
 import { readIndexes } from '../import/indexes.js';
 import { describeKey, NO_DEADLINE, readKey } from '../import/key-state.js';
@@ -27,6 +28,7 @@ import { libraryRecord, readValues } from '../import/source.js';
 import type { TargetCheck } from '../import/target-check.js';
 import { downloadRdb } from '../rdb-download.js';
 import { heldMemorySettings } from './memory-limit.js';
+import { countHiddenKeys, describeStray, STRAY_REMEDY } from './stray-keys.js';
 
 const UNDO_RUN = 'undo';
 /** A backlog that SYNC starts may take this share of the free memory, so that the rest is left for the new keys. */
@@ -38,7 +40,17 @@ const POLL_MS = 50;
 
 export const isUndoCopy = ({ run }: ChainSummary): boolean => run === UNDO_RUN;
 
-export interface CopyContext {
+export interface SaveOptions {
+  readonly signal?: AbortSignal | undefined;
+  /** The run is itself an undo, and may need all the memory that the target has. */
+  readonly isUndoing?: boolean;
+  /** The run's source is an RDB file, which may be the target's own. */
+  readonly readsRdbFile?: boolean;
+  /** The run would go on without a copy, so one that lacks some keys is better than none. */
+  readonly mayLackKeys?: boolean;
+}
+
+interface CopyContext extends SaveOptions {
   readonly target: Deployment;
   readonly directory: string;
   readonly id: string;
@@ -47,8 +59,6 @@ export interface CopyContext {
   readonly gaps: Findings;
   readonly check: TargetCheck;
   readonly signal: AbortSignal;
-  readonly isUndoing: boolean;
-  readonly readsRdbFile: boolean;
 }
 
 interface Base {
@@ -58,10 +68,6 @@ interface Base {
 
 const isUnsupported = ({ kind }: DataRecord): boolean =>
   kind === 'unsupported-key' || kind === 'unsupported-data';
-
-/** A key that a cluster node has in a slot of another node. No command reads or restores it, but FLUSHALL deletes it. */
-const describeStray = (shard: Shard, name: KeyName): string =>
-  `Key ${describeKey(name)} is on ${shard.name}, which does not own its slot.`;
 
 export async function saveShard(shard: Shard, context: CopyContext): Promise<void> {
   const ownsSlots = context.target.slotsOf(shard).length > 0;
@@ -84,7 +90,7 @@ export async function saveShard(shard: Shard, context: CopyContext): Promise<voi
  * source. A server that forbids CONFIG GET may be such a one.
  */
 async function mayOverwriteSource(shard: Shard, { readsRdbFile }: CopyContext): Promise<boolean> {
-  return readsRdbFile && (await shard.setting('repl-diskless-sync')) !== 'yes';
+  return readsRdbFile === true && (await shard.setting('repl-diskless-sync')) !== 'yes';
 }
 
 /** Except on Kvasir after 0.7.0, the first SYNC starts a replication backlog, which counts against maxmemory. */
@@ -178,12 +184,11 @@ async function fromScan(shard: Shard, stem: string, context: CopyContext): Promi
     const free = (await readRoom(shard))?.free.memory ?? Infinity;
     const batchBytes = Math.min(SCAN_BATCH_BYTES, Math.max(LEAST_BATCH_BYTES, free / 8));
     for await (const names of shard.scan(batchBytes)) {
-      const stray = names.find(({ key }) => !target.owns(shard, key));
-      if (stray !== undefined)
-        throw new ToolError(
-          `${describeStray(shard, stray)} Only a snapshot can save it. "kvasir cluster fix --search-multiple-owners" moves it to the owner.`,
-        );
-      const batch = await readValues(target, names, true);
+      for (const name of names)
+        if (!target.owns(shard, name.key))
+          leaveOut(`${describeStray(shard, name)} Only a snapshot can save it. ${STRAY_REMEDY}`, context);
+      const owned = names.filter(({ key }) => target.owns(shard, key));
+      const batch = await readValues(target, owned, true);
       for (const record of batch.filter(isUnsupported)) {
         const { data } = await readKey(target, record);
         if (data !== null)
@@ -195,8 +200,20 @@ async function fromScan(shard: Shard, stem: string, context: CopyContext): Promi
       await inspect(batch, `Its RESTORE command is in ${unsupported}, for kvasir cli --pipe.`, context);
       yield batch;
     }
+    const hidden = await countHiddenKeys(shard, target);
+    if (hidden > 0)
+      leaveOut(
+        `${shard.name} has ${counted(hidden, 'key')} in slots that it does not own. Only a snapshot can save such keys.`,
+        context,
+      );
   }
   return writeCommands(stem, records());
+}
+
+/** @throws ToolError unless the copy may lack keys */
+function leaveOut(keys: string, { gaps, mayLackKeys }: CopyContext): void {
+  if (!mayLackKeys) throw new ToolError(keys);
+  gaps.add(`${keys} With --undo-dir, the tool would stop here.`);
 }
 
 /** @param elsewhere says where unsupported data are kept */

@@ -165,3 +165,14 @@ test('a restore that is not verified keeps its undo copy', async () => {
   expect(output).toMatch(/Keys that differ from the backup: 1.*The undo copy is kept/s);
   expect(readdirSync(undoDir)).toHaveLength(1);
 });
+
+test('a restore that may not wait for the replicas succeeds, and keeps its undo copy', async () => {
+  const [primary] = (await createCluster(1, 1, '--cluster-databases', '3')) as [Member];
+  await primary.client.send('SET', 'k1', 'mine');
+  await primary.client.send('ACL', 'SETUSER', 'default', '-wait');
+  const undoDir = temporaryDirectory();
+  const output = await tool(0, 'restore', addressOf(primary), RELEASED, '--replace', '--undo-dir', undoDir);
+  expect(output).toMatch(/refuses WAIT.*The undo copy is kept/s);
+  expect(readdirSync(undoDir)).toHaveLength(1);
+  await expectContents([primary]);
+});
