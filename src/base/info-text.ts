@@ -16,10 +16,16 @@ export function parseInfo(text: string): Fields {
   return parseFields(text, '\r\n', ':');
 }
 
-/** The compound fields whose names start with `prefix`, such as `cmdstat_`, with the rest of each name. */
+/**
+ * The compound fields whose names start with `prefix`, such as `cmdstat_`, with the rest of each name. After a prefix without an
+ * underscore at its end, that must be a number: Redis 8 has `db0_distrib_strings_sizes` beside `db0`.
+ */
 export function infoRows(info: Fields, prefix: string): [name: string, fields: Fields][] {
+  const rest = prefix.endsWith('_') ? /./ : /^\d+$/;
   return Object.keys(info)
-    .filter((name) => name.startsWith(prefix) && info[name]!.includes('='))
+    .filter(
+      (name) => name.startsWith(prefix) && rest.test(name.slice(prefix.length)) && info[name]!.includes('='),
+    )
     .map((name) => [name.slice(prefix.length), parseFields(info[name]!)]);
 }
 

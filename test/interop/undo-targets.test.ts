@@ -168,6 +168,18 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
     expect(await target.client.send('MGET', 'own0', 'own1', 'added')).toEqual(['old', 'old', 'new']);
   });
 
+  test.each(['Kvasir', 'Valkey', 'Redis'] as const)(
+    'is not needed if a %s is far too small',
+    async (kind) => {
+      const [source, target] = await Promise.all([startServer('Kvasir'), startServer(kind)]);
+      await Promise.all([fill(source.client, 8000), fill(target.client, 10)]);
+      const limit = Number(await infoField(target.client, 'used_memory')) + 1_000_000;
+      await run(target.client, `CONFIG SET maxmemory ${limit}`);
+      const { code, output } = await startTool(['import', '--flush', source.address, target.address]).ended;
+      expect([code, output]).toEqual([1, expect.stringMatching(/do not fit.*Nothing was written/s)]);
+    },
+  );
+
   test('of --replace removes the added keys for a user who may flush, but run no transaction', async () => {
     const target = await startServer('Valkey');
     await run(target.client, 'MSET own0 old own1 old', 'ACL SETUSER default -multi');
