@@ -50,7 +50,12 @@ export async function runImport(context: Context, seed: Address, options: Import
   const access = accessOf({ ...withoutCredentials(options), ...own, host: options.from.host }, 'from');
   const source = await ReconnectingConnection.open(options.from, access);
   try {
-    const info = await readInfo(source);
+    const info = await readInfo(source).catch((error: unknown) => {
+      const needsPassword = error instanceof NodeError && /\bNOAUTH /.test(error.detail);
+      throw needsPassword
+        ? new ToolError(`${error.message}\nGive the source's password with --from-password.`)
+        : error;
+    });
     requireDataServer(source.name, info);
     source.verify = async (reopened) => {
       // A SCAN cursor is valid only in the process that returned it. Another process would omit keys.
@@ -148,18 +153,25 @@ async function transfer(
   undo: UndoCopy | null,
   { copy }: ImportOptions,
 ): Promise<void> {
-  const state = (): string =>
-    ['The import is incomplete. Run it again to continue.', keys.describeDeletions(false), undo?.advice]
+  const state = (remedy = 'Run it again to continue.'): string =>
+    [`The import is incomplete. ${remedy}`, keys.describeDeletions(false), undo?.advice]
       .filter(Boolean)
       .join('\n');
   try {
-    await reportingInterruption(state, async () => {
-      await keys.send();
-      if (!copy) undo?.withdrawFullUndo(report);
-      await keys.deleteCopied();
-    });
+    await reportingInterruption(
+      () => state(),
+      async () => {
+        await keys.send();
+        if (!copy) undo?.withdrawFullUndo(report);
+        await keys.deleteCopied();
+      },
+    );
   } catch (error) {
-    throw error instanceof ToolError ? new ToolError(`${error.message}\n${state()}`) : error;
+    if (!(error instanceof ToolError)) throw error;
+    const remedy = error.message.includes('DUMP payload version')
+      ? "The cluster cannot read this source's values. Use kvasir import, which converts them."
+      : undefined;
+    throw new ToolError(`${error.message}\n${state(remedy)}`);
   }
   if (keys.describeDeletions(true) !== '') report.line(keys.describeDeletions(true));
 }

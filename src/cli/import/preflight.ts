@@ -1,17 +1,14 @@
 /** Finds what would not carry over, without writing anything. */
 
 import type { Fields } from '../../base/info-text.js';
-import { ReplyError } from '../../base/reply-reader.js';
 import { formatAddress } from '../../client/address.js';
 import { addressOf, parseGroup } from '../../client/cluster/group.js';
 import { NodeError, ToolError } from '../../client/errors.js';
 import { requireDataServer } from '../../client/info.js';
-import { builtInModule } from '../../commands/modules.js';
-import { CommandTable, KNOWN_GROUPS } from '../../commands/registry.js';
 import type { DataRecord } from '../../native/import.js';
 import type { Report } from '../cluster/screen.js';
 import { Capacity, MemoryForecast } from './capacity.js';
-import { CLOCK_TOLERANCE_MS, Deployment, infoFields, type Reply, text } from './deployment.js';
+import { Deployment, text } from './deployment.js';
 import { Findings } from './findings.js';
 import { readIndexes } from './indexes.js';
 import { describeKey, hasExpired, readKey } from './key-state.js';
@@ -19,6 +16,7 @@ import { libraryConflict, libraryName } from './library.js';
 import { RdbFile } from './rdb-file.js';
 import { compareRestored } from './restored-state.js';
 import { isSeries, readRules, ruleObstacle, UNCHECKED_RULES } from './series.js';
+import { serverWarnings } from './server-warnings.js';
 import {
   readRecords,
   readsAffectEviction,
@@ -69,27 +67,6 @@ export interface CopyPlan {
 
 /** The first version of Redis that reads the payloads that the importer sends. */
 const OLDEST_TARGET = 7.2;
-/** Applications notice when these differ. */
-const COMPARED_SETTINGS = [
-  'appendonly',
-  'maxmemory',
-  'maxmemory-policy',
-  'noeviction-databases',
-  'notify-keyspace-events',
-];
-/** Redis logs the creation of a key without these, so the target applies its own. */
-const CREATION_SETTINGS = [
-  'cf-bucket-size',
-  'cf-expansion-factor',
-  'cf-initial-size',
-  'cf-max-iterations',
-  'ts-compaction-policy',
-  'ts-duplicate-policy',
-  'ts-ignore-max-time-diff',
-  'ts-ignore-max-val-diff',
-  'ts-retention-policy',
-];
-const QUERIES_BY_LABEL = ['ts.mget', 'ts.mrange', 'ts.mrevrange', 'ts.queryindex'];
 
 /** @throws ToolError if the import cannot succeed with these options */
 export async function preflight(
@@ -111,7 +88,8 @@ export async function preflight(
     await requireServedKeys(source);
     if (!(await requireNoOpenSlots(source)))
       report.warning('The source refuses CLUSTER NODES. Make sure that none of its slots is being migrated.');
-    for await (const warning of serverWarnings(source, target)) report.warning(warning);
+    for await (const warning of serverWarnings(source, target, options.scan === true))
+      report.warning(warning);
   }
   if (target !== null) {
     for (const shard of target.shards) {
@@ -323,92 +301,4 @@ async function conflictFinder(
     const differs = present.data !== null && compareRestored(record, present, target) !== null;
     return differs ? `Key ${describeKey(record)} exists with another value or TTL.` : null;
   };
-}
-
-/** @param used The commands that the source's clients have used. */
-function* seriesWarnings(
-  source: Deployment,
-  target: Deployment | null,
-  used: readonly string[],
-): Generator<string> {
-  if (source.info.valkey_version === undefined && used.some((name) => /^ts\.(in|de)crby$/.test(name)))
-    yield 'Redis replicates TS.INCRBY and TS.DECRBY without its clock. Unless clients give a TIMESTAMP, the increments during the import get the time at which they reach the target.';
-  if (!target?.clustered) return;
-  // The check reads no values from such a source.
-  if (source.readsTouchKeys && used.some((name) => name.startsWith('ts.'))) yield UNCHECKED_RULES;
-  const refused = QUERIES_BY_LABEL.filter((name) => used.includes(name));
-  if (refused.length > 0)
-    yield `Clients of the source have used commands that a Kvasir cluster refuses: ${refused.join(', ').toUpperCase()}.`;
-}
-
-const UNIT_MS: Readonly<Record<string, number>> = { m: 1, s: 1000, M: 60_000, h: 3_600_000, d: 86_400_000 };
-
-/** Redis reports numbers and durations in its own spelling. */
-function normalized(name: string, value: string): string {
-  if (name === 'ts-ignore-max-val-diff') return String(Number(value));
-  if (name !== 'ts-compaction-policy') return value;
-  return value.replace(/(\d+)([msMhd])/g, (_, count, unit) => String(count * UNIT_MS[unit]!)).toLowerCase();
-}
-
-/** Hosted servers forbid some of these commands, so none of them is required. */
-async function* serverWarnings(source: Deployment, target: Deployment | null): AsyncGenerator<string> {
-  const from = source.shards[0]!;
-  const to = target?.shards[0];
-  const commands = new CommandTable(KNOWN_GROUPS);
-  const stats = await source.each(async (shard) =>
-    Object.keys(infoFields(await shard.request(['INFO', 'commandstats']))),
-  );
-  const used = [...new Set(stats.flat())].flatMap((field) => /^cmdstat_(.+)/.exec(field)?.[1] ?? []);
-  const missing = used.filter((name) => commands.lookup(name) === undefined);
-  if (missing.length > 0)
-    yield `Clients of the source have used commands that Kvasir lacks: ${missing
-      .map((name) => name.toUpperCase())
-      .sort()
-      .join(', ')}.`;
-  yield* seriesWarnings(source, target, used);
-
-  if (source.readsTouchKeys)
-    yield 'The source refuses CLIENT NO-TOUCH. A copy by SCAN makes its keys recently used; a copy by replication does not, but takes a second snapshot to verify.';
-
-  for (const shard of source.shards) {
-    const failed = Number(infoFields(await shard.request(['INFO', 'stats'])).unexpected_error_replies);
-    if (failed > 0)
-      yield `Commands from the AOF or a primary that failed on ${shard.name}: ${failed}. Its log says what is missing.`;
-  }
-
-  // Every Valkey 9.1 has lua built in.
-  const modules = (await from.list(['MODULE', 'LIST']))
-    .map((fields) => text((fields as Reply[])[1]))
-    .filter((name) => name !== 'lua' && !builtInModule(name));
-  if (modules.length > 0) yield `Modules and their indexes do not carry over: ${modules.join(', ')}.`;
-
-  const indexes = await from.request(['FT._LIST']);
-  if (Array.isArray(indexes) && indexes.length > 0)
-    yield `A copy by SCAN would leave out these search indexes: ${indexes.map(text).join(', ')}. A snapshot brings them.`;
-
-  const functions = await from.request(['FUNCTION', 'LIST']);
-  if (functions instanceof ReplyError && source.version >= 7)
-    yield `The source refuses FUNCTION LIST, so a copy by SCAN has no function libraries: ${functions.message}`;
-
-  const known = ['default', ...((await to?.list(['ACL', 'USERS'])) ?? []).map(text)];
-  const users = (await from.list(['ACL', 'USERS'])).map(text).filter((user) => !known.includes(user));
-  if (users.length > 0) yield `ACL users are not copied: ${users.join(', ')}. Create them on the target.`;
-
-  if (target?.clustered && !source.clustered)
-    yield 'The target is a cluster. A command such as RENAME with keys in different slots stops the import.';
-  if (target === null || to === undefined) return;
-  const aheadMs = target.clockOffsetMs - source.clockOffsetMs;
-  if (Math.abs(aheadMs) > CLOCK_TOLERANCE_MS)
-    yield `Keys will expire ${Math.round(Math.abs(aheadMs) / 1000)} s ${aheadMs > 0 ? 'early' : 'late'} on the target, because its clock differs from the source's.`;
-  for (const name of [...COMPARED_SETTINGS, ...CREATION_SETTINGS]) {
-    const [theirs, ours] = [await from.setting(name), await to.setting(name)];
-    if (name === 'ts-compaction-policy' && theirs && target.clustered)
-      yield 'In a cluster, ts-compaction-policy needs a hash tag in the key of each new series.';
-    if (theirs === undefined || ours === undefined || normalized(name, theirs) === normalized(name, ours))
-      continue;
-    const advice = CREATION_SETTINGS.includes(name)
-      ? ' Make them equal, or new keys will differ, which can stop the import.'
-      : '';
-    yield `${name} is '${theirs}' on the source and '${ours}' on the target.${advice}`;
-  }
 }

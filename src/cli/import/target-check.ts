@@ -138,7 +138,8 @@ export class TargetCheck {
     const isClassic = !isModuleValue(data) && !needsValkey9(data);
     const lacking: string[] = [];
     for (const name of isClassic ? [] : commandsThatBuild(record))
-      if (await target.lacksCommand(name)) lacking.push(`it lacks ${name}`);
+      if (await target.lacksCommand(name))
+        lacking.push(`it lacks ${name}. Load that module there, or leave such keys out of the source`);
     if (lacking.length > 0) return lacking;
     const { flush, replace } = this.options;
     if (!(await isRestored(target, record, this.restoreLimit)))

@@ -153,6 +153,8 @@ export class Transfer {
       ? '--replace, which keeps the keys that the source has deleted since. Only if no client has written to the target, --flush starts afresh'
       : "--replace. --flush would also delete the target's own keys";
     const lines = [`${state} To repeat it, add ${remedy}.`];
+    if (error instanceof NodeError && error.detail.includes(' failed: OOM '))
+      lines.push("First raise that node's maxmemory, or lower its repl-backlog-size if it has a backlog.");
     if (error instanceof ConnectionLostError && !this.#verified)
       lines.push(
         'If that node has logged "Evicting client", raise its maxmemory-clients, or set it to 0 during the import.',
