@@ -166,7 +166,9 @@ export class LiveRestore {
       this.#refused.delete(library);
     } catch (error) {
       if (!(error instanceof NodeError)) throw error;
-      this.#refused.set(library, { record, error });
+      // A server can hold a library that it would not load, such as JavaScript with js-functions-enabled no.
+      if (await this.target.holdsLibrary(library)) this.#refused.delete(library);
+      else this.#refused.set(library, { record, error });
     }
   }
 

@@ -108,6 +108,20 @@ export async function replay<T>(
   }
 }
 
+/** Downloads the base of a piece that has no log, and returns its path. Null unless that base is an RDB file. */
+export async function downloadSnapshot(
+  piece: Piece,
+  { store, scratch, report }: ReplayContext,
+): Promise<string | null> {
+  const chain = await readManifest(store, piece.chain.name);
+  if (chain.baseFormat !== 'rdb') return null;
+  report.step(`Reading chain ${chain.name}`);
+  const { base } = neededParts(piece, await listParts(store, chain));
+  const path = join(mkdtempSync(join(scratch, 'chain-')), DEFAULT_NAMES.dbfilename);
+  await writeFile(path, readParts(store, chain, base));
+  return path;
+}
+
 function configLines(file: string): string[][] {
   return fromUtf8(readText(file))
     .split('\n')

@@ -36,7 +36,14 @@ import { checkUndoOptions, type UndoOptions } from '../undo/options.js';
 import { isUndoCopy } from '../undo/shard-copy.js';
 import { howToContinue } from './advice.js';
 import { LiveRestore } from './live-restore.js';
-import { createAof, type FileNames, fileNames, type ReplayContext, replay } from './replay.js';
+import {
+  createAof,
+  downloadSnapshot,
+  type FileNames,
+  fileNames,
+  type ReplayContext,
+  replay,
+} from './replay.js';
 import {
   countKeys,
   footprintOf,
@@ -147,10 +154,11 @@ async function fillTarget(name: string, job: Job): Promise<void> {
       const isOwnBackup = infos.some(({ backup_id: id = '' }) => job.writers.has(id));
       const selected = file.filter(await libraryFilter(target, job, isOwnBackup));
       const held = options.flush ? await heldMemory(job, target) : null;
+      const mayLackEngines = isUndoCopy(job.pieces[0]!.chain);
       const live = await LiveRestore.prepare(
         selected,
         target,
-        { ...options, ...REMEDIES, allowsEviction, isUndo: held !== null },
+        { ...options, ...REMEDIES, allowsEviction, mayLackEngines, isUndo: held !== null },
         report,
       );
       const { keys, expired } = live.plan;
@@ -321,10 +329,15 @@ async function replayAll(
   const footprints: Footprint[] = [];
   const selections: RdbSelection[] = [];
   for (const piece of job.pieces) {
-    const path = await replay(piece, { ...job, scratch }, (server) => {
-      footprints.push(footprintOf(server));
-      return server.save();
-    });
+    const context = { ...job, scratch };
+    // A load runs the function libraries, and Kvasir may refuse one that the target had.
+    const skipsLoad = isUndoCopy(piece.chain) && job.options.dir === undefined;
+    const path =
+      (skipsLoad ? await downloadSnapshot(piece, context) : null) ??
+      (await replay(piece, context, (server) => {
+        footprints.push(footprintOf(server));
+        return server.save();
+      }));
     const databases = databasesOf(piece);
     if (databases !== null) job.report.line(`Restoring only database ${databases.join(' and ')}.`);
     const slots = new SlotSet();

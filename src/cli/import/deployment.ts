@@ -360,6 +360,11 @@ export class Deployment {
     return !(await this.each((shard) => shard.refuses(['FUNCTION', 'LIST']))).includes(true);
   }
 
+  /** Whether every shard has a function library with this source. */
+  async holdsLibrary(library: string): Promise<boolean> {
+    return (await this.each((shard) => shard.libraries())).every((sources) => sources.includes(library));
+  }
+
   /** The sources of the function libraries on any shard. */
   async libraries(): Promise<Set<string>> {
     return new Set((await this.each((shard) => shard.libraries())).flat());

@@ -42,6 +42,8 @@ export interface PreflightOptions extends WritePolicy {
   readonly keepExisting?: boolean;
   /** The target has no keys of its own to lose. */
   readonly allowsEviction?: boolean;
+  /** The keys are restored even if the target cannot load a function library. */
+  readonly mayLackEngines?: boolean;
   /** Sentences that name the caller's options. */
   readonly conflictRemedy?: string;
   readonly engineRemedy?: string;
@@ -149,7 +151,9 @@ export async function preflight(
       if (kind === 'library' && target !== null) {
         const library = data.toString('latin1');
         plan.libraries.add(library);
-        if (await lacksEngine(target, library))
+        const needsEngine =
+          !options.mayLackEngines && !(options.isRestore && (await target.holdsLibrary(library)));
+        if (needsEngine && (await lacksEngine(target, library)))
           obstacles.push(
             `The target has no engine for function library '${libraryName(library)}'. ${options.engineRemedy ?? 'Delete it on the source.'}`,
           );
