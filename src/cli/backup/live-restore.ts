@@ -17,6 +17,7 @@ import { requireNoOtherImport } from '../import/other-imports.js';
 import { type CopyPlan, type PreflightOptions, preflight } from '../import/preflight.js';
 import type { RdbFile } from '../import/rdb-file.js';
 import { compareRestored } from '../import/restored-state.js';
+import { readReplyLimit } from '../import/size-limits.js';
 import { Writer } from '../import/writer.js';
 import type { UndoCopy } from '../undo/copy.js';
 import { Deletions, reportingInterruption } from '../undo/deletions.js';
@@ -66,7 +67,7 @@ export class LiveRestore {
   }
 
   /**
-   * Returns false if clients or evictions have changed keys before they were compared.
+   * Returns false if clients or evictions have changed keys before they were compared, or a key is too large to read.
    * @throws ToolError
    */
   async run({
@@ -188,13 +189,20 @@ export class LiveRestore {
     const { target, report } = this;
     const lines: string[] = [];
     const differences = new Findings((line) => lines.push(line));
+    const replyLimit = await readReplyLimit(target);
+    let unread = 0;
     const compare = async (record: DataRecord): Promise<void> => {
       if (keptKeys?.has(record) || hasExpired(record.deadline, target.now())) return;
+      if (record.data.length > replyLimit) return void unread++;
       const difference = compareRestored(record, await readKey(target, record), target);
       if (difference !== null) differences.add(`Key ${describeKey(record)} ${difference}.`);
     };
     await this.#eachBatch('Verifying', (records) => Promise.all(records.filter(isKey).map(compare)));
-    if (differences.count === 0) return true;
+    if (unread > 0)
+      report.warning(
+        `Not verified, because they exceed the target's maxmemory-clients: ${counted(unread, 'key')}.`,
+      );
+    if (differences.count === 0) return unread === 0;
     const after = await readActivity(target);
     const evictions = after.evictions - before.evictions;
     const writes = after.writes - before.writes - sentCommands;

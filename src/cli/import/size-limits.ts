@@ -44,6 +44,10 @@ const restoreLimit = ({ bytes }: Limit): number => Math.min(MAX_RESTORE_BYTES, M
 export const readRestoreLimit = async (target: Deployment): Promise<number> =>
   restoreLimit(await lowest(target, [BULK_LIMIT, ...BUFFER_LIMITS]));
 
+/** The server closes a connection that is owed a larger reply. Infinity if it has no such limit. */
+export const readReplyLimit = async (target: Deployment): Promise<number> =>
+  (await lowest(target, ['maxmemory-clients'])).bytes;
+
 /** The longest string and the longest request among the commands that build a value. */
 function largestPieces({ key, data }: DataRecord): { bulk: number; request: number } {
   const largest = { bulk: 0, request: 0 };

@@ -18,6 +18,7 @@ import type { Deployment } from '../import/deployment.js';
 import { Findings } from '../import/findings.js';
 import { readIndexes } from '../import/indexes.js';
 import { libraryConflict } from '../import/library.js';
+import { readReplyLimit } from '../import/size-limits.js';
 import { requireNoOpenSlots } from '../import/source.js';
 import { queueAndDiscard, refusalsIn, TargetCheck } from '../import/target-check.js';
 import { reportingInterruption } from './deletions.js';
@@ -36,6 +37,9 @@ const PASSING_REFUSAL = /(^|: )(MOVED|ASK|TRYAGAIN|CLUSTERDOWN|MASTERDOWN|REDIRE
 
 /** The cause will last, so the only way on is without a copy, or with one in another place. */
 export class NotSavedError extends ToolError {}
+
+/** The target has closed the connection, perhaps because a reply to DUMP exceeded its maxmemory-clients. */
+export class ReplyLimitError extends ToolError {}
 
 /** Runs `save` for a tool that has written nothing yet and handles no signals. A signal removes the unfinished copy. */
 export function beforeAnyWrite<T>(save: () => Promise<T>): Promise<T> {
@@ -95,12 +99,14 @@ export class UndoCopy {
     report.step("Saving the target's data");
     let copy: UndoCopy | undefined;
     let isWritten = false;
+    let limitsReplies = false;
     const removePart = (): void => copy?.remove();
     process.on('exit', removePart);
     try {
       // On this host, a listed address may reach a server that is no cluster node.
       if (target.clustered) await target.each((shard) => shard.ask(['CLUSTER', 'SLOTS']));
       await requireNoOpenSlots(target);
+      limitsReplies = (await readReplyLimit(target)) < Infinity;
       const mayFlush = !(await refusesFlush(target));
       mkdirSync(parent, { recursive: true, mode: 0o700 });
       const directory = mkdtempSync(join(resolve(parent), 'kvasir-undo-'));
@@ -119,6 +125,10 @@ export class UndoCopy {
       // A slot that has moved also fails a copy by SCAN. That is no reason to go on without a copy.
       if (!isLost(target)) await target.requireUnchangedOwners();
       const message = `Cannot save the target's data: ${(error as Error).message}`;
+      if (isLost(target) && limitsReplies)
+        throw new ReplyLimitError(
+          `${message}\nIf that node has logged "Evicting client", raise its maxmemory-clients. Otherwise try again when it is stable.`,
+        );
       if (isLost(target) || PASSING_REFUSAL.test(message))
         throw new ToolError(`${message}\nTry again when the target is stable.`);
       throw new NotSavedError(message);

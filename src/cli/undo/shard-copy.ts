@@ -44,6 +44,8 @@ export interface SaveOptions {
   readonly signal?: AbortSignal | undefined;
   /** The run is itself an undo, and may need all the memory that the target has. */
   readonly isUndoing?: boolean;
+  /** A copy by SCAN has failed, so a snapshot is worth its backlog. */
+  readonly needsSnapshot?: boolean;
   /** The run's source is an RDB file, which may be the target's own. */
   readonly readsRdbFile?: boolean;
   /** The run would go on without a copy, so one that lacks some keys is better than none. */
@@ -94,7 +96,8 @@ async function mayOverwriteSource(shard: Shard, { readsRdbFile }: CopyContext): 
 }
 
 /** Except on Kvasir after 0.7.0, the first SYNC starts a replication backlog, which counts against maxmemory. */
-async function hasRoomForSync(shard: Shard, { isUndoing }: CopyContext): Promise<boolean> {
+async function hasRoomForSync(shard: Shard, { isUndoing, needsSnapshot }: CopyContext): Promise<boolean> {
+  if (needsSnapshot) return true;
   const room = await readRoom(shard);
   const { repl_backlog_active, repl_backlog_size } = await shard.info('replication');
   if (room === null || !room.isRough || repl_backlog_active === '1') return true;

@@ -1,0 +1,49 @@
+/** The undo on a server whose maxmemory-clients is smaller than one of its values. */
+import { randomBytes } from 'node:crypto';
+import { describe, expect, test } from 'vitest';
+import { undoRestore } from '../support/backup.js';
+import { run, startServer, startTool } from '../support/moving.js';
+import type { RespClient } from '../support/resp-client.js';
+import { temporaryDirectory } from '../support/tool-process.js';
+import { findValkeyServer } from '../support/valkey.js';
+
+async function pushLargeList(client: RespClient): Promise<void> {
+  for (let i = 0; i < 60; i++)
+    await client.send('RPUSH', 'list', ...Array.from({ length: 100 }, () => randomBytes(1000)));
+}
+
+/** Kills an import with --flush once it has copied the keys, and returns its output. */
+async function flushAndDie(target: string): Promise<string> {
+  const source = await startServer('Kvasir');
+  const tool = startTool(['import', '--flush', source.address, target], { TMPDIR: temporaryDirectory() });
+  await tool.printed('Ready to switch');
+  tool.child.kill('SIGKILL');
+  return (await tool.ended).output;
+}
+
+describe.skipIf(findValkeyServer() === undefined)('the undo', () => {
+  test.each(['Kvasir', 'Valkey'] as const)('restores a value that %s cannot send back', async (kind) => {
+    const { client, address } = await startServer(kind, '--maxmemory-clients', '2mb');
+    await pushLargeList(client);
+    const before = await client.send('DEBUG', 'DIGEST');
+    expect(await undoRestore(await flushAndDie(address))).toContain('The restore is complete.');
+    expect(await client.send('DEBUG', 'DIGEST')).toBe(before);
+  });
+
+  test('saves such a value by a snapshot before it flushes', async () => {
+    const { client, address } = await startServer(
+      'Valkey',
+      '--maxmemory',
+      '50mb',
+      '--maxmemory-clients',
+      '2mb',
+    );
+    await run(client, 'SET own old');
+    const output = await flushAndDie(address);
+    await pushLargeList(client);
+    const second = await undoRestore(output);
+    expect(await run(client, 'GET own', 'DBSIZE')).toEqual(['old', 1]);
+    await undoRestore(second);
+    expect(await client.send('LLEN', 'list')).toBe(6000);
+  });
+});
