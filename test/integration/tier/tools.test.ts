@@ -31,10 +31,14 @@ test('a backup is verified and restored with a tier, also where tier-dir is miss
   expect(await backup('verify', ...source)).toContain(usesTier);
 
   await node.client.send('DEL', 'k1', 'k2');
-  const output = await store.restore(addressOf(node), { at: source[2], replace: true });
-  expect(await wrongKeys(node.client, 'k', KEYS, SIZE)).toEqual([]);
-  expect(await undoRestore(output)).toContain(usesTier);
-  expect(await wrongKeys(node.client, 'k', KEYS, SIZE)).toEqual(['k1', 'k2']);
+  for (const permission of ['+sync', '-sync']) {
+    await node.client.send('ACL', 'SETUSER', 'default', permission);
+    const output = await store.restore(addressOf(node), { at: source[2], replace: true });
+    expect(await wrongKeys(node.client, 'k', KEYS, SIZE)).toEqual([]);
+    // A snapshot is read without being loaded.
+    expect(await undoRestore(output)).toContain(permission === '-sync' ? usesTier : 'Reading chain');
+    expect(await wrongKeys(node.client, 'k', KEYS, SIZE)).toEqual(['k1', 'k2']);
+  }
 
   remove();
   expect(await backup('verify', ...source, '--tier-dir', '')).not.toContain('as a tier');
