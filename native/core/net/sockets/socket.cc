@@ -121,10 +121,9 @@ size_t unread_bytes(int fd) {
   return ioctl(fd, FIONREAD, &bytes) == 0 ? static_cast<size_t>(bytes) : 0;
 }
 
-PeerClosed peer_closed(int fd) {
+bool has_hung_up(int fd) {
   pollfd state{.fd = fd, .events = POLLRDHUP, .revents = 0};
-  if (poll(&state, 1, 0) <= 0) return PeerClosed::kNothing;
-  return (state.revents & (POLLHUP | POLLERR)) != 0 ? PeerClosed::kBoth : PeerClosed::kSending;
+  return poll(&state, 1, 0) > 0;
 }
 
 void Socket::close() {

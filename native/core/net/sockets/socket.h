@@ -44,11 +44,8 @@ void reset_if_unsent(int fd);
 bool is_path_broken(int fd);
 // What the kernel has received, and the process has not read.
 size_t unread_bytes(int fd);
-
-// kSending: the peer has sent its FIN, and may still read. kBoth: it has reset the connection.
-enum class PeerClosed : uint8_t { kNothing, kSending, kBoth };
-PeerClosed peer_closed(int fd);
-inline bool has_hung_up(int fd) { return peer_closed(fd) != PeerClosed::kNothing; }
+// Whether the peer has closed its connection, or the sending half of it.
+bool has_hung_up(int fd);
 
 // Owns the descriptor and the transport. On a plain socket, each call adds one branch to the system call.
 class Socket {
