@@ -1,4 +1,4 @@
-/** The undo on a server whose maxmemory-clients is smaller than one of its values. */
+/** The undo on a server that allows its clients less memory than one of its values takes. */
 import { randomBytes } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
 import { undoRestore } from '../support/backup.js';
@@ -22,8 +22,13 @@ async function flushAndDie(target: string): Promise<string> {
 }
 
 describe.skipIf(findValkeyServer() === undefined)('the undo', () => {
-  test.each(['Kvasir', 'Valkey'] as const)('restores a value that %s cannot send back', async (kind) => {
-    const { client, address } = await startServer(kind, '--maxmemory-clients', '2mb');
+  test.each([
+    ['Kvasir', 'maxmemory-clients', '2mb'],
+    ['Valkey', 'maxmemory-clients', '2mb'],
+    ['Valkey', 'client-output-buffer-limit', 'normal 2mb 0 0'],
+  ] as const)('restores a value that %s cannot send back under its %s', async (kind, name, limit) => {
+    const { client, address } = await startServer(kind);
+    await run(client, ['CONFIG', 'SET', name, limit]);
     await pushLargeList(client);
     const before = await client.send('DEBUG', 'DIGEST');
     expect(await undoRestore(await flushAndDie(address))).toContain('The restore is complete.');

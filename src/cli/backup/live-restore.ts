@@ -200,7 +200,7 @@ export class LiveRestore {
     await this.#eachBatch('Verifying', (records) => Promise.all(records.filter(isKey).map(compare)));
     if (unread > 0)
       report.warning(
-        `Not verified, because they exceed the target's maxmemory-clients: ${counted(unread, 'key')}.`,
+        `Not verified, because they exceed the target's maxmemory-clients or client-output-buffer-limit: ${counted(unread, 'key')}.`,
       );
     if (differences.count === 0) return unread === 0;
     const after = await readActivity(target);

@@ -45,8 +45,11 @@ export const readRestoreLimit = async (target: Deployment): Promise<number> =>
   restoreLimit(await lowest(target, [BULK_LIMIT, ...BUFFER_LIMITS]));
 
 /** The server closes a connection that is owed a larger reply. Infinity if it has no such limit. */
-export const readReplyLimit = async (target: Deployment): Promise<number> =>
-  (await lowest(target, ['maxmemory-clients'])).bytes;
+export async function readReplyLimit(target: Deployment): Promise<number> {
+  const classes = await target.each((shard) => shard.setting('client-output-buffer-limit'));
+  const hardLimits = classes.map((text = '') => Number(/normal (\d+)/.exec(text)?.[1]) || Infinity);
+  return Math.min((await lowest(target, ['maxmemory-clients'])).bytes, ...hardLimits);
+}
 
 /** The longest string and the longest request among the commands that build a value. */
 function largestPieces({ key, data }: DataRecord): { bulk: number; request: number } {

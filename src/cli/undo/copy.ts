@@ -38,7 +38,7 @@ const PASSING_REFUSAL = /(^|: )(MOVED|ASK|TRYAGAIN|CLUSTERDOWN|MASTERDOWN|REDIRE
 /** The cause will last, so the only way on is without a copy, or with one in another place. */
 export class NotSavedError extends ToolError {}
 
-/** The target has closed the connection, perhaps because a reply to DUMP exceeded its maxmemory-clients. */
+/** The target has closed the connection, perhaps because a reply to DUMP exceeded a limit on clients' buffers. */
 export class ReplyLimitError extends ToolError {}
 
 /** Runs `save` for a tool that has written nothing yet and handles no signals. A signal removes the unfinished copy. */
@@ -127,7 +127,7 @@ export class UndoCopy {
       const message = `Cannot save the target's data: ${(error as Error).message}`;
       if (isLost(target) && limitsReplies)
         throw new ReplyLimitError(
-          `${message}\nIf that node has logged "Evicting client", raise its maxmemory-clients. Otherwise try again when it is stable.`,
+          `${message}\nIf that node has logged why it closed the client, raise its maxmemory-clients or client-output-buffer-limit. Otherwise try again when it is stable.`,
         );
       if (isLost(target) || PASSING_REFUSAL.test(message))
         throw new ToolError(`${message}\nTry again when the target is stable.`);
