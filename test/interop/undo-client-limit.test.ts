@@ -35,6 +35,30 @@ describe.skipIf(findValkeyServer() === undefined)('the undo', () => {
     expect(await client.send('DEBUG', 'DIGEST')).toBe(before);
   });
 
+  test.each([1_040_000, 1_500_000, 2_090_000])(
+    'restores strings of %i bytes to a Valkey that allows its clients 2 MB',
+    async (bytes) => {
+      const { client, address } = await startServer('Valkey');
+      // In small requests, because this client's buffer counts against the limit too.
+      for (const key of ['a', 'b', 'c'])
+        for (let at = 0; at < bytes; at += 10_000) await client.send('APPEND', key, randomBytes(10_000));
+      await run(client, 'CONFIG SET maxmemory-clients 2mb');
+      const before = await client.send('DEBUG', 'DIGEST');
+      await undoRestore(await flushAndDie(address));
+      expect(await client.send('DEBUG', 'DIGEST')).toBe(before);
+    },
+  );
+
+  test.each(['Kvasir', 'Valkey'] as const)('passes such a value on %s without --flush', async (kind) => {
+    const { client, address } = await startServer(kind, '--client-output-buffer-limit', 'normal 2mb 0 0');
+    await pushLargeList(client);
+    await run(client, 'SET own old');
+    const output = await flushAndDie(address);
+    await pushLargeList(client);
+    await undoRestore(output.replace('--flush --replace', '--replace'));
+    expect(await run(client, 'GET own', 'LLEN list')).toEqual(['old', 6000]);
+  });
+
   test('saves such a value by a snapshot before it flushes', async () => {
     const { client, address } = await startServer(
       'Valkey',

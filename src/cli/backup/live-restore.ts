@@ -11,13 +11,13 @@ import type { Deployment } from '../import/deployment.js';
 import { EvictionGuard, payloadMemory } from '../import/eviction-guard.js';
 import { Findings } from '../import/findings.js';
 import { KeySet } from '../import/key-set.js';
-import { describeKey, hasExpired, readKey } from '../import/key-state.js';
+import { describeKey, hasExpired, isUnfinishedKey, readKey } from '../import/key-state.js';
 import { libraryConflict, libraryName } from '../import/library.js';
 import { requireNoOtherImport } from '../import/other-imports.js';
 import { type CopyPlan, type PreflightOptions, preflight } from '../import/preflight.js';
 import type { RdbFile } from '../import/rdb-file.js';
 import { compareRestored } from '../import/restored-state.js';
-import { readReplyLimit } from '../import/size-limits.js';
+import { CLIENT_SHARE, readReplyLimit } from '../import/size-limits.js';
 import { Writer } from '../import/writer.js';
 import type { UndoCopy } from '../undo/copy.js';
 import { Deletions, reportingInterruption } from '../undo/deletions.js';
@@ -60,8 +60,10 @@ export class LiveRestore {
   ): Promise<LiveRestore> {
     await target.addPrimariesWithoutSlots();
     await target.each(requireNoOtherImport);
-    const plan = await preflight(file, target, { ...options, isRestore: true }, report);
-    const restore = new LiveRestore(file, target, options, report, plan);
+    // This restore may need such a name itself, and the two values would mix.
+    const finished = file.filter(({ kind, key }) => kind !== 'key' || !isUnfinishedKey(key));
+    const plan = await preflight(finished, target, { ...options, isRestore: true }, report);
+    const restore = new LiveRestore(finished, target, options, report, plan);
     await restore.#printPlan();
     return restore;
   }
@@ -189,7 +191,7 @@ export class LiveRestore {
     const { target, report } = this;
     const lines: string[] = [];
     const differences = new Findings((line) => lines.push(line));
-    const replyLimit = await readReplyLimit(target);
+    const replyLimit = (await readReplyLimit(target)) * CLIENT_SHARE;
     let unread = 0;
     const compare = async (record: DataRecord): Promise<void> => {
       if (keptKeys?.has(record) || hasExpired(record.deadline, target.now())) return;
@@ -200,7 +202,7 @@ export class LiveRestore {
     await this.#eachBatch('Verifying', (records) => Promise.all(records.filter(isKey).map(compare)));
     if (unread > 0)
       report.warning(
-        `Not verified, because they exceed the target's maxmemory-clients or client-output-buffer-limit: ${counted(unread, 'key')}.`,
+        `Not verified, because they exceed a third of the target's maxmemory-clients or client-output-buffer-limit: ${counted(unread, 'key')}.`,
       );
     if (differences.count === 0) return unread === 0;
     const after = await readActivity(target);

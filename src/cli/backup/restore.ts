@@ -154,11 +154,11 @@ async function fillTarget(name: string, job: Job): Promise<void> {
       const isOwnBackup = infos.some(({ backup_id: id = '' }) => job.writers.has(id));
       const selected = file.filter(await libraryFilter(target, job, isOwnBackup));
       const held = options.flush ? await heldMemory(job, target) : null;
-      const mayLackEngines = isUndoCopy(job.pieces[0]!.chain);
+      const readsUndoCopy = isUndoCopy(job.pieces[0]!.chain);
       const live = await LiveRestore.prepare(
         selected,
         target,
-        { ...options, ...REMEDIES, allowsEviction, mayLackEngines, isUndo: held !== null },
+        { ...options, ...REMEDIES, allowsEviction, readsUndoCopy, isUndo: held !== null },
         report,
       );
       const { keys, expired } = live.plan;

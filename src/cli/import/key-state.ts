@@ -45,6 +45,12 @@ export function temporaryName(key: string, isClustered: boolean, purpose = 'rest
   }
 }
 
+/** Whether an interrupted restore has left this key, which holds a part of another's value. */
+export function isUnfinishedKey(name: string): boolean {
+  const key = /^(.*):kvasir-restoring-[0-9a-z]+$/s.exec(name)?.[1];
+  return key !== undefined && [false, true].some((isClustered) => temporaryName(key, isClustered) === name);
+}
+
 /** Before version 7, Redis has no PEXPIRETIME, and replicates TTLs instead of deadlines. */
 export const hasRelativeTtls = ({ version }: Deployment): boolean => version < 7;
 

@@ -17,6 +17,7 @@ import { RdbFile } from './rdb-file.js';
 import { compareRestored } from './restored-state.js';
 import { isSeries, readRules, ruleObstacle, UNCHECKED_RULES } from './series.js';
 import { serverWarnings } from './server-warnings.js';
+import { readReplyLimit } from './size-limits.js';
 import {
   readRecords,
   readsAffectEviction,
@@ -42,8 +43,8 @@ export interface PreflightOptions extends WritePolicy {
   readonly keepExisting?: boolean;
   /** The target has no keys of its own to lose. */
   readonly allowsEviction?: boolean;
-  /** The keys are restored even if the target cannot load a function library. */
-  readonly mayLackEngines?: boolean;
+  /** The source is an undo copy, so neither a function library nor a value on the target may block the keys. */
+  readonly readsUndoCopy?: boolean;
   /** Sentences that name the caller's options. */
   readonly conflictRemedy?: string;
   readonly engineRemedy?: string;
@@ -108,7 +109,9 @@ export async function preflight(
     else if (options.check) report.warning(`Would be skipped: ${line}`);
   }, limit);
   const findConflict =
-    target === null || (options.replace && !options.isRestore) ? null : await conflictFinder(target, options);
+    target !== null && (await comparesKeys(target, options, report))
+      ? await conflictFinder(target, options)
+      : null;
   const databases = new Set<number>();
   const obstacles: string[] = [];
   const capacity =
@@ -152,7 +155,7 @@ export async function preflight(
         const library = data.toString('latin1');
         plan.libraries.add(library);
         const needsEngine =
-          !options.mayLackEngines && !(options.isRestore && (await target.holdsLibrary(library)));
+          !options.readsUndoCopy && !(options.isRestore && (await target.holdsLibrary(library)));
         if (needsEngine && (await lacksEngine(target, library)))
           obstacles.push(
             `The target has no engine for function library '${libraryName(library)}'. ${options.engineRemedy ?? 'Delete it on the source.'}`,
@@ -285,6 +288,15 @@ async function lacksEngine(target: Deployment, library: string): Promise<boolean
   const engines = named.length > 0 ? named : (await shard.list(['FUNCTION', 'STATS'])).at(-1);
   const needed = /^#!(\S+)/.exec(library)?.[1]?.toLowerCase();
   return Array.isArray(engines) && !engines.some((engine) => text(engine).toLowerCase() === needed);
+}
+
+/** With --replace, a restore compares keys only for its plan. An undo must not lose its connection for that. */
+async function comparesKeys(target: Deployment, options: PreflightOptions, report: Report): Promise<boolean> {
+  if (!options.replace) return true;
+  if (!options.isRestore) return false;
+  if (options.flush || !options.readsUndoCopy || (await readReplyLimit(target)) === Infinity) return true;
+  report.line('The keys that will be overwritten are not listed, because the target limits its replies.');
+  return false;
 }
 
 async function conflictFinder(

@@ -8,6 +8,11 @@ import { describeKey } from './key-state.js';
 import { hasModuleType, isBuiltByRestore } from './target-types.js';
 
 const MAX_RESTORE_BYTES = 32 << 20;
+/**
+ * The share of a limit on a client's memory that one value may take. Valkey and Redis count a large argument twice, as itself
+ * and as the buffer for the next one, and round both up.
+ */
+export const CLIENT_SHARE = 1 / 3;
 const BULK_LIMIT = 'proto-max-bulk-len';
 /** CLIENT NO-EVICT is no way round maxmemory-clients, because the target would close its other clients instead. */
 const BUFFER_LIMITS = ['client-query-buffer-limit', 'maxmemory-clients'];
@@ -37,12 +42,13 @@ async function lowest(target: Deployment, names: readonly string[]): Promise<Lim
   return limits.flat().reduce((a, b) => (b.bytes < a.bytes ? b : a));
 }
 
-/** Half of the limit leaves room for the key and for the requests that follow. */
-const restoreLimit = ({ bytes }: Limit): number => Math.min(MAX_RESTORE_BYTES, Math.floor(bytes / 2));
-
 /** A larger payload is built with ordinary commands instead of RESTORE. */
-export const readRestoreLimit = async (target: Deployment): Promise<number> =>
-  restoreLimit(await lowest(target, [BULK_LIMIT, ...BUFFER_LIMITS]));
+export async function readRestoreLimit(target: Deployment): Promise<number> {
+  const request = await lowest(target, [BULK_LIMIT, ...BUFFER_LIMITS]);
+  const client = await lowest(target, ['maxmemory-clients']);
+  // Half of the limit leaves room for the key and for the requests that follow.
+  return Math.floor(Math.min(MAX_RESTORE_BYTES, request.bytes / 2, client.bytes * CLIENT_SHARE));
+}
 
 /** The server closes a connection that is owed a larger reply. Infinity if it has no such limit. */
 export async function readReplyLimit(target: Deployment): Promise<number> {
@@ -84,7 +90,7 @@ export async function sizeChecker(target: Deployment): Promise<SizeChecker> {
     lowest(target, [DOCUMENT_LIMIT]),
     lowest(target, [FILTER_LIMIT]),
   ]);
-  const maxRestore = Math.min(restoreLimit(bulk), restoreLimit(buffer));
+  const maxRestore = await readRestoreLimit(target);
   return (record) => {
     const { key, data } = record;
     if (data.length <= maxRestore) return null;

@@ -242,11 +242,12 @@ export class Writer {
   async #sendCommands(record: DataRecord): Promise<boolean> {
     const { key, data, deadline } = record;
     const bytes = openAddon().payloadCommands(data, key)!;
+    const limit = await this.#restoreLimit!;
     const replies: Promise<boolean>[] = [];
     const afterwards: Argument[][] = [];
     const parser = new ReplyReader((reply) => {
       const args = reply as Buffer[];
-      replies.push(this.send(record, args));
+      for (const piece of stringPieces(args, limit)) replies.push(this.send(record, piece));
       const repeated = groupPosition(args);
       if (repeated !== null) afterwards.push(repeated);
     });
@@ -257,6 +258,14 @@ export class Writer {
     await Promise.all(afterwards.map((args) => this.send(record, args)));
     return deadline === NO_DEADLINE || this.send(record, ['PEXPIREAT', key, deadline]);
   }
+}
+
+/** Splits a SET or APPEND of more than `limit` bytes. Any other command stays as it is. */
+function* stringPieces(args: readonly Buffer[], limit: number): Generator<readonly Argument[]> {
+  const [command, key, value] = args as [Buffer, Buffer, Buffer];
+  if (args.length !== 3 || value.length <= limit || !/^(SET|APPEND)$/.test(`${command}`)) return yield args;
+  for (let at = 0; at < value.length; at += limit)
+    yield [at === 0 ? command : 'APPEND', key, value.subarray(at, at + limit)];
 }
 
 /** TS.MADD reports each sample, and a source logs only those that it took. Other batches are logged with their failures. */

@@ -21,6 +21,7 @@ import { libraryConflict } from '../import/library.js';
 import { readReplyLimit } from '../import/size-limits.js';
 import { requireNoOpenSlots } from '../import/source.js';
 import { queueAndDiscard, refusalsIn, TargetCheck } from '../import/target-check.js';
+import { announce } from './announce.js';
 import { reportingInterruption } from './deletions.js';
 import { warnOfShortage } from './memory-limit.js';
 import type { UndoOptions } from './options.js';
@@ -135,7 +136,7 @@ export class UndoCopy {
     } finally {
       process.off('exit', removePart);
     }
-    report.line(copy.advice);
+    await announce(report, copy.advice);
     return copy;
   }
 

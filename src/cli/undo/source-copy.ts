@@ -12,6 +12,7 @@ import { ToolError } from '../../client/errors.js';
 import type { Report } from '../cluster/screen.js';
 import type { Deployment, Shard } from '../import/deployment.js';
 import type { RdbFile } from '../import/rdb-file.js';
+import { announce } from './announce.js';
 import type { UndoOptions } from './options.js';
 
 /** A setting that the server does not tell counts as a risk, and so do a replica's. */
@@ -57,7 +58,7 @@ export class SourceCopy {
       report.warning(`${reason}\nGoing on without that copy. With --undo-dir, the tool would stop here.`);
       return null;
     }
-    report.line(copy.advice);
+    await announce(report, copy.advice);
     return copy;
   }
 
