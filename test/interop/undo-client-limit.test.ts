@@ -3,9 +3,12 @@ import { randomBytes } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
 import { undoRestore } from '../support/backup.js';
 import { run, startServer, startTool } from '../support/moving.js';
+import { findRedisServer } from '../support/redis.js';
 import type { RespClient } from '../support/resp-client.js';
 import { temporaryDirectory } from '../support/tool-process.js';
 import { findValkeyServer } from '../support/valkey.js';
+
+const HSET = "return redis.call('HSET', 'hash', 'field', table.concat(parts))";
 
 async function pushLargeList(client: RespClient): Promise<void> {
   for (let i = 0; i < 60; i++)
@@ -21,7 +24,44 @@ async function flushAndDie(target: string): Promise<string> {
   return (await tool.ended).output;
 }
 
-describe.skipIf(findValkeyServer() === undefined)('the undo', () => {
+async function undoWithoutConfigSet(client: RespClient, output: string): Promise<string> {
+  await run(client, 'ACL SETUSER default -config|set');
+  return undoRestore(output);
+}
+
+describe.skipIf(findValkeyServer() === undefined || findRedisServer() === undefined)('the undo', () => {
+  test.each(['Kvasir', 'Valkey', 'Redis'] as const)(
+    'lifts the limits of %s, and changes them back',
+    async (kind) => {
+      const { client, address } = await startServer(kind, '--maxmemory', '100mb');
+      // By a script, because this client's buffer counts against the limit too.
+      await run(client, [
+        'EVAL',
+        `local parts = {} for i = 1, 75000 do parts[i] = redis.sha1hex(i) end ${HSET}`,
+        0,
+      ]);
+      await pushLargeList(client);
+      await run(client, [
+        'CONFIG',
+        'SET',
+        'maxmemory-clients',
+        '2%',
+        'client-output-buffer-limit',
+        'normal 2mb 1mb 5',
+      ]);
+      const readState = () =>
+        run(client, 'DEBUG DIGEST', 'CONFIG GET maxmemory-clients', 'CONFIG GET client-output-buffer-limit');
+      const before = await readState();
+      const output = await flushAndDie(address);
+      expect(output).not.toContain('will be refused');
+      await pushLargeList(client);
+      expect(await undoRestore(output)).toContain('The restore is complete and verified.');
+      expect(await readState()).toEqual(before);
+    },
+  );
+});
+
+describe.skipIf(findValkeyServer() === undefined)('an undo that may not run CONFIG SET', () => {
   test.each([
     ['Kvasir', 'maxmemory-clients', '2mb'],
     ['Valkey', 'maxmemory-clients', '2mb'],
@@ -31,7 +71,9 @@ describe.skipIf(findValkeyServer() === undefined)('the undo', () => {
     await run(client, ['CONFIG', 'SET', name, limit]);
     await pushLargeList(client);
     const before = await client.send('DEBUG', 'DIGEST');
-    expect(await undoRestore(await flushAndDie(address))).toContain('The restore is complete.');
+    expect(await undoWithoutConfigSet(client, await flushAndDie(address))).toContain(
+      'The restore is complete.',
+    );
     expect(await client.send('DEBUG', 'DIGEST')).toBe(before);
   });
 
@@ -44,7 +86,7 @@ describe.skipIf(findValkeyServer() === undefined)('the undo', () => {
         for (let at = 0; at < bytes; at += 10_000) await client.send('APPEND', key, randomBytes(10_000));
       await run(client, 'CONFIG SET maxmemory-clients 2mb');
       const before = await client.send('DEBUG', 'DIGEST');
-      await undoRestore(await flushAndDie(address));
+      await undoWithoutConfigSet(client, await flushAndDie(address));
       expect(await client.send('DEBUG', 'DIGEST')).toBe(before);
     },
   );
@@ -55,7 +97,7 @@ describe.skipIf(findValkeyServer() === undefined)('the undo', () => {
     await run(client, 'SET own old');
     const output = await flushAndDie(address);
     await pushLargeList(client);
-    await undoRestore(output.replace('--flush --replace', '--replace'));
+    await undoWithoutConfigSet(client, output.replace('--flush --replace', '--replace'));
     expect(await run(client, 'GET own', 'LLEN list')).toEqual(['old', 6000]);
   });
 
@@ -70,7 +112,7 @@ describe.skipIf(findValkeyServer() === undefined)('the undo', () => {
     await run(client, 'SET own old');
     const output = await flushAndDie(address);
     await pushLargeList(client);
-    const second = await undoRestore(output);
+    const second = await undoWithoutConfigSet(client, output);
     expect(await run(client, 'GET own', 'DBSIZE')).toEqual(['old', 1]);
     await undoRestore(second);
     expect(await client.send('LLEN', 'list')).toBe(6000);

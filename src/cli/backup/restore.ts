@@ -30,7 +30,8 @@ import { Findings } from '../import/findings.js';
 import { libraryConflict, libraryName } from '../import/library.js';
 import { RdbFile, type RdbSelection } from '../import/rdb-file.js';
 import { Writer } from '../import/writer.js';
-import { NotSavedError, ReplyLimitError, UndoCopy } from '../undo/copy.js';
+import { withoutClientLimits } from '../undo/client-limits.js';
+import { NotSavedError, UndoCopy } from '../undo/copy.js';
 import { HeldMemory, type Shortages } from '../undo/memory-limit.js';
 import { checkUndoOptions, type UndoOptions } from '../undo/options.js';
 import { isUndoCopy } from '../undo/shard-copy.js';
@@ -148,13 +149,13 @@ async function fillTarget(name: string, job: Job): Promise<void> {
       scratch,
       options.beforeFlush && !options.flush ? flushedDatabases : undefined,
     );
-    const fill = async (target: Deployment, needsSnapshot: boolean): Promise<void> => {
+    const readsUndoCopy = isUndoCopy(job.pieces[0]!.chain);
+    const fill = async (target: Deployment): Promise<void> => {
       const allowsEviction = options.flush || (await target.keyCounts()).keys === 0;
       const infos = await target.each((shard) => shard.info('backup'));
       const isOwnBackup = infos.some(({ backup_id: id = '' }) => job.writers.has(id));
       const selected = file.filter(await libraryFilter(target, job, isOwnBackup));
       const held = options.flush ? await heldMemory(job, target) : null;
-      const readsUndoCopy = isUndoCopy(job.pieces[0]!.chain);
       const live = await LiveRestore.prepare(
         selected,
         target,
@@ -167,16 +168,14 @@ async function fillTarget(name: string, job: Job): Promise<void> {
         throw new ToolError(
           'That flush deleted no keys. Use --at with the time of an earlier one, without --before-flush. Nothing was written.',
         );
-      if (keys === expired && options.flush && !isUndoCopy(job.pieces[0]!.chain))
+      if (keys === expired && options.flush && !readsUndoCopy)
         throw new ToolError(
           'The backup has no keys at that time, or only expired ones, so --flush would only empty the target. See "kvasir backup list". Nothing was written.',
         );
       if (keys === 0 && !options.flush) report.warning(NO_KEYS);
       if (options.dryRun) return report.ok(DRY_RUN);
       const savesTarget = overwrites && options.undo !== false;
-      const undo = savesTarget
-        ? await saveTarget(target, options.undoDir ?? parent, job, needsSnapshot)
-        : null;
+      const undo = savesTarget ? await saveTarget(target, options.undoDir ?? parent, job) : null;
       const advice = (isFlushed: boolean): string =>
         howToContinue(job.pieces, options, { isOwnBackup, isFlushed });
       // A tool that is killed can give no advice.
@@ -190,13 +189,10 @@ async function fillTarget(name: string, job: Job): Promise<void> {
           `Not restored, because the target has another value: ${counted(live.plan.differing, 'key')}. A queue or counter among them may not match the restored keys; restore it with --replace --match while its clients are stopped.`,
         );
     };
-    const attempt = async (needsSnapshot: boolean): Promise<void> =>
-      Deployment.use(await findPrimary(endpoint), (target) => fill(target, needsSnapshot));
-    await attempt(false)
-      .catch((error: unknown) => {
-        if (!(error instanceof ReplyLimitError && isUndoCopy(job.pieces[0]!.chain))) throw error;
-        report.warning('The target has closed the connection during the copy. Trying again with a snapshot.');
-        return attempt(true);
+    await findPrimary(endpoint)
+      .then((primary) => {
+        const work = (): Promise<void> => Deployment.use(primary, fill);
+        return readsUndoCopy && !options.dryRun ? withoutClientLimits(primary, report, work) : work();
       })
       .finally(() => file.close());
   });
@@ -210,25 +206,16 @@ async function heldMemory({ store, pieces }: Job, target: Deployment): Promise<H
 }
 
 /** Unlike an import's copy, this one stays after a success: the restored time may have been the wrong one. */
-async function saveTarget(
-  target: Deployment,
-  parent: string,
-  { pieces, report }: Job,
-  needsSnapshot: boolean,
-): Promise<UndoCopy> {
+async function saveTarget(target: Deployment, parent: string, { pieces, report }: Job): Promise<UndoCopy> {
   const isUndoing = isUndoCopy(pieces[0]!.chain);
-  const undo = await UndoCopy.save(target, parent, report, { isUndoing, needsSnapshot }).catch(
-    (error: unknown) => {
-      if (!(error instanceof ToolError)) throw error;
-      if (error instanceof ReplyLimitError)
-        throw new ReplyLimitError(`${error.message}\nNothing was written.`);
-      const remedy =
-        error instanceof NotSavedError
-          ? 'The copy needs room in --undo-dir, and SYNC or else SCAN and DUMP. --no-undo restores without it. '
-          : '';
-      throw new ToolError(`${error.message}\n${remedy}Nothing was written.`);
-    },
-  );
+  const undo = await UndoCopy.save(target, parent, report, { isUndoing }).catch((error: unknown) => {
+    if (!(error instanceof ToolError)) throw error;
+    const remedy =
+      error instanceof NotSavedError
+        ? 'The copy needs room in --undo-dir, and SYNC or else SCAN and DUMP. --no-undo restores without it. '
+        : '';
+    throw new ToolError(`${error.message}\n${remedy}Nothing was written.`);
+  });
   report.line('Delete that directory when you no longer need it.');
   return undo;
 }

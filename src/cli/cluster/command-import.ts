@@ -162,7 +162,7 @@ async function transfer(
       () => state(),
       async () => {
         await keys.send();
-        if (!copy) undo?.withdrawFullUndo(report);
+        if (!copy) await undo?.withdrawFullUndo(report);
         await keys.deleteCopied();
       },
     );

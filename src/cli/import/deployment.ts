@@ -113,6 +113,11 @@ export class Shard {
     return (await this.list(['CONFIG', 'GET', name])).map(text)[1];
   }
 
+  /** It changes nothing. Only a server that would take a valid value says what is wrong with this one. */
+  async allowsConfigSet(): Promise<boolean> {
+    return `${await this.request(['CONFIG', 'SET', 'maxmemory', 'invalid'])}`.includes('memory value');
+  }
+
   /** The sources of the function libraries. */
   async libraries(): Promise<string[]> {
     return (await this.list(['FUNCTION', 'LIST', 'WITHCODE'])).map((fields) =>

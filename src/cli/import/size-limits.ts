@@ -14,8 +14,10 @@ const MAX_RESTORE_BYTES = 32 << 20;
  */
 export const CLIENT_SHARE = 1 / 3;
 const BULK_LIMIT = 'proto-max-bulk-len';
-/** CLIENT NO-EVICT is no way round maxmemory-clients, because the target would close its other clients instead. */
-const BUFFER_LIMITS = ['client-query-buffer-limit', 'maxmemory-clients'];
+const QUERY_LIMIT = 'client-query-buffer-limit';
+/** CLIENT NO-EVICT is no way round it, because the target would close its other clients instead. */
+const CLIENTS_LIMIT = 'maxmemory-clients';
+const BUFFER_LIMITS = [QUERY_LIMIT, CLIENTS_LIMIT];
 const DOCUMENT_LIMIT = 'json.max-document-size';
 const FILTER_LIMIT = 'bf.bloom-memory-usage-limit';
 const FILTER_TYPES = ['bloomfltr', 'MBbloom--', 'MBbloomCF'];
@@ -45,7 +47,7 @@ async function lowest(target: Deployment, names: readonly string[]): Promise<Lim
 /** A larger payload is built with ordinary commands instead of RESTORE. */
 export async function readRestoreLimit(target: Deployment): Promise<number> {
   const request = await lowest(target, [BULK_LIMIT, ...BUFFER_LIMITS]);
-  const client = await lowest(target, ['maxmemory-clients']);
+  const client = await lowest(target, [CLIENTS_LIMIT]);
   // Half of the limit leaves room for the key and for the requests that follow.
   return Math.floor(Math.min(MAX_RESTORE_BYTES, request.bytes / 2, client.bytes * CLIENT_SHARE));
 }
@@ -54,7 +56,7 @@ export async function readRestoreLimit(target: Deployment): Promise<number> {
 export async function readReplyLimit(target: Deployment): Promise<number> {
   const classes = await target.each((shard) => shard.setting('client-output-buffer-limit'));
   const hardLimits = classes.map((text = '') => Number(/normal (\d+)/.exec(text)?.[1]) || Infinity);
-  return Math.min((await lowest(target, ['maxmemory-clients'])).bytes, ...hardLimits);
+  return Math.min((await lowest(target, [CLIENTS_LIMIT])).bytes, ...hardLimits);
 }
 
 /** The longest string and the longest request among the commands that build a value. */
@@ -83,10 +85,15 @@ export interface SizeObstacle {
 /** Says why the target would refuse a key for its size, or returns null. */
 export type SizeChecker = (record: DataRecord) => SizeObstacle | null;
 
-export async function sizeChecker(target: Deployment): Promise<SizeChecker> {
+/** @param isUndo an undo lifts maxmemory-clients if it may */
+export async function sizeChecker(target: Deployment, isUndo = false): Promise<SizeChecker> {
+  const isLifted =
+    isUndo &&
+    (await lowest(target, [CLIENTS_LIMIT])).bytes < Infinity &&
+    (await target.each((shard) => shard.allowsConfigSet())).every(Boolean);
   const [bulk, buffer, document, filter] = await Promise.all([
     lowest(target, [BULK_LIMIT]),
-    lowest(target, BUFFER_LIMITS),
+    lowest(target, isLifted ? [QUERY_LIMIT] : BUFFER_LIMITS),
     lowest(target, [DOCUMENT_LIMIT]),
     lowest(target, [FILTER_LIMIT]),
   ]);

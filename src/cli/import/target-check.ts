@@ -78,7 +78,7 @@ export class TargetCheck {
     return new TargetCheck(
       target,
       options,
-      await sizeChecker(target),
+      await sizeChecker(target, options.isUndo),
       await readRestoreLimit(target),
       checksNames,
     );

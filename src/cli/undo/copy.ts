@@ -39,9 +39,6 @@ const PASSING_REFUSAL = /(^|: )(MOVED|ASK|TRYAGAIN|CLUSTERDOWN|MASTERDOWN|REDIRE
 /** The cause will last, so the only way on is without a copy, or with one in another place. */
 export class NotSavedError extends ToolError {}
 
-/** The target has closed the connection, perhaps because a reply to DUMP exceeded a limit on clients' buffers. */
-export class ReplyLimitError extends ToolError {}
-
 /** Runs `save` for a tool that has written nothing yet and handles no signals. A signal removes the unfinished copy. */
 export function beforeAnyWrite<T>(save: () => Promise<T>): Promise<T> {
   return reportingInterruption(() => 'Interrupted. Nothing was written.', save).catch((error: unknown) => {
@@ -127,7 +124,7 @@ export class UndoCopy {
       if (!isLost(target)) await target.requireUnchangedOwners();
       const message = `Cannot save the target's data: ${(error as Error).message}`;
       if (isLost(target) && limitsReplies)
-        throw new ReplyLimitError(
+        throw new ToolError(
           `${message}\nIf that node has logged why it closed the client, raise its maxmemory-clients or client-output-buffer-limit. Otherwise try again when it is stable.`,
         );
       if (isLost(target) || PASSING_REFUSAL.test(message))
@@ -180,7 +177,7 @@ export class UndoCopy {
   }
 
   /** Renames the copy, so that the command that was printed for a full undo fails. @throws ToolError */
-  withdrawFullUndo(report: Report): void {
+  async withdrawFullUndo(report: Report): Promise<void> {
     const renamed = `${this.directory}-overwritten`;
     report.line(`Renaming the undo copy to ${renamed}`);
     try {
@@ -190,7 +187,7 @@ export class UndoCopy {
     }
     this.directory = renamed;
     this.#isWithdrawn = true;
-    report.line(this.advice);
+    await announce(report, this.advice);
   }
 
   /** Ends a run that has succeeded. @param doubt says why the copy may still be needed; with null it is removed */

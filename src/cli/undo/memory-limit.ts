@@ -41,10 +41,7 @@ export async function warnOfShortage(shard: Shard, report: Report): Promise<void
   const lacking = BUFFER_BYTES + room.unfilledBacklog - room.free.memory;
   if (lacking <= 0) return;
   const limit = await limitOf(shard);
-  // Only a server that would take a valid value says what is wrong with this one.
-  const mayRaise = `${await shard.request(['CONFIG', 'SET', 'maxmemory', 'invalid'])}`.includes(
-    'memory value',
-  );
+  const mayRaise = await shard.allowsConfigSet();
   if (mayRaise && (await highestLimit(shard, limit)) >= limit + lacking) return;
   const evicts = room.evicts !== 'none';
   if (!evicts && !(await shard.refuses(['EVAL', `${ALLOW_OOM}return 1`, 0]))) return;

@@ -24,6 +24,7 @@ import { readIndexes } from '../import/indexes.js';
 import { describeKey, NO_DEADLINE, readKey } from '../import/key-state.js';
 import { RdbFile } from '../import/rdb-file.js';
 import { readRules } from '../import/series.js';
+import { readReplyLimit } from '../import/size-limits.js';
 import { libraryRecord, readValues } from '../import/source.js';
 import type { TargetCheck } from '../import/target-check.js';
 import { downloadRdb } from '../rdb-download.js';
@@ -44,8 +45,6 @@ export interface SaveOptions {
   readonly signal?: AbortSignal | undefined;
   /** The run is itself an undo, and may need all the memory that the target has. */
   readonly isUndoing?: boolean;
-  /** A copy by SCAN has failed, so a snapshot is worth its backlog. */
-  readonly needsSnapshot?: boolean;
   /** The run's source is an RDB file, which may be the target's own. */
   readonly readsRdbFile?: boolean;
   /** The run would go on without a copy, so one that lacks some keys is better than none. */
@@ -96,14 +95,15 @@ async function mayOverwriteSource(shard: Shard, { readsRdbFile }: CopyContext): 
 }
 
 /** Except on Kvasir after 0.7.0, the first SYNC starts a replication backlog, which counts against maxmemory. */
-async function hasRoomForSync(shard: Shard, { isUndoing, needsSnapshot }: CopyContext): Promise<boolean> {
-  if (needsSnapshot) return true;
+async function hasRoomForSync(shard: Shard, { target, isUndoing }: CopyContext): Promise<boolean> {
   const room = await readRoom(shard);
   const { repl_backlog_active, repl_backlog_size } = await shard.info('replication');
   if (room === null || !room.isRough || repl_backlog_active === '1') return true;
+  // A reply to DUMP could exceed the limit.
+  const limitsReplies = (await readReplyLimit(target)) < Infinity;
   // The memory that is free now is for the keys that come back.
-  if (isUndoing) return false;
-  const share = (await readIndexes(shard)) === null ? 1 : BACKLOG_SHARE;
+  if (isUndoing) return limitsReplies;
+  const share = limitsReplies || (await readIndexes(shard)) === null ? 1 : BACKLOG_SHARE;
   return Number(repl_backlog_size) <= room.free.memory * share;
 }
 
