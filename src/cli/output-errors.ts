@@ -5,15 +5,10 @@ const READER_GONE = ['EPIPE', 'ECONNRESET', 'EIO'];
 const EXIT_SIGPIPE = 141;
 
 let reported = false;
-let isLost = false;
-
-/** Whether a write to standard output has failed. */
-export const isOutputLost = (): boolean => isLost;
 
 const isReaderGone = ({ code = '' }: NodeJS.ErrnoException): boolean => READER_GONE.includes(code);
 
 function onOutputError(error: NodeJS.ErrnoException): void {
-  isLost = true;
   if (reported || isReaderGone(error)) return;
   reported = true;
   process.stderr.write(`Cannot write to standard output: ${error.message}\n`);

@@ -1,4 +1,7 @@
 /** The undo copy after an interrupted restore, and when standard output has failed. */
+import { readdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { undoRestore } from '../support/backup.js';
 import { run, startFollowing, startServer } from '../support/moving.js';
@@ -27,4 +30,56 @@ test.each(['> /dev/full', '| true'])('the copy is named on standard error after 
     TMPDIR: temporaryDirectory(),
   }).finish();
   expect(stderr).toMatch(/^ {2}kvasir backup restore \S+kvasir-undo-/m);
+});
+
+/** Runs `import --flush` as "$@" of a shell script. The target has the key `own`. */
+async function importInShell(script: string) {
+  const source = await startServer('Kvasir');
+  const { client, address } = await startServer('Kvasir');
+  await run(client, 'SET own old');
+  const TMPDIR = temporaryDirectory();
+  const words = ['import', '--flush', '--no-follow', source.address, address];
+  const tool = new ToolProcess(['sh', '-c', script, 'sh', ...KVASIR, ...words], { TMPDIR });
+  const copies = () => readdirSync(TMPDIR).filter((name) => name.startsWith('kvasir-undo-'));
+  return { client, tool, copies, TMPDIR };
+}
+
+test.each(['> /dev/full 2>&1', '2>&1 | true'])('nothing is deleted after %s', async (redirection) => {
+  const { client, tool, copies } = await importInShell(`"$@" ${redirection}`);
+  await tool.finish();
+  expect(await client.send('DBSIZE')).toBe(1);
+  expect(copies()).toEqual([]);
+});
+
+test("nothing is deleted while the copy's name waits for a full pipe", async () => {
+  const reader = 'for i in $(seq 300); do [ -e "$TMPDIR/read" ] || sleep 0.1; done; tr -d "\\0"';
+  const { client, tool, copies, TMPDIR } = await importInShell(
+    `{ head -c 1000000 /dev/zero & "$@"; } | { ${reader}; }`,
+  );
+  await expect.poll(copies, { timeout: 20_000 }).toHaveLength(1);
+  await sleep(1500);
+  const keys = await client.send('DBSIZE');
+  writeFileSync(join(TMPDIR, 'read'), '');
+  expect((await tool.finish()).stdout).toContain('The import is complete.');
+  expect([keys, await client.send('DBSIZE')]).toEqual([1, 0]);
+});
+
+test.each([
+  ['> /dev/full', 'old'],
+  ['| true', 'old'],
+  ['> /dev/full 2>&1', 'new'],
+  ['2>&1 | true', 'new'],
+])('backup restore names its copy or deletes nothing after %s', async (redirection, value) => {
+  const source = await startServer('Kvasir');
+  const { client, address } = await startServer('Kvasir');
+  await run(client, 'SET own old');
+  const importer = await startFollowing('--flush', source.address, address);
+  importer.child.kill('SIGKILL');
+  const words = /^ {2}kvasir (backup restore .*)$/m.exec((await importer.ended).output)![1]!.split(' ');
+  await run(client, 'SET own new');
+  const { stderr } = await new ToolProcess(['sh', '-c', `"$@" ${redirection}`, 'sh', ...KVASIR, ...words], {
+    TMPDIR: temporaryDirectory(),
+  }).finish();
+  expect(await run(client, 'GET own')).toEqual([value]);
+  expect(/^ {2}kvasir backup restore /m.test(stderr)).toBe(value === 'old');
 });

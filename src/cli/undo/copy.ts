@@ -115,6 +115,7 @@ export class UndoCopy {
       // The copy has only the slots that each primary owned when the tool connected.
       await requireNoOpenSlots(target);
       await target.requireAgreement();
+      await announce(report, copy.advice);
     } catch (error) {
       removePart();
       signal.throwIfAborted();
@@ -133,7 +134,6 @@ export class UndoCopy {
     } finally {
       process.off('exit', removePart);
     }
-    await announce(report, copy.advice);
     return copy;
   }
 
@@ -179,7 +179,7 @@ export class UndoCopy {
   /** Renames the copy, so that the command that was printed for a full undo fails. @throws ToolError */
   async withdrawFullUndo(report: Report): Promise<void> {
     const renamed = `${this.directory}-overwritten`;
-    report.line(`Renaming the undo copy to ${renamed}`);
+    await announce(report, `Renaming the undo copy to ${renamed}`);
     try {
       renameSync(this.directory, renamed);
     } catch (error) {

@@ -49,6 +49,7 @@ export class SourceCopy {
       copy = new SourceCopy(file, join(mkdtempSync(join(parent, 'kvasir-source-')), name));
       await file.saveAs(copy.path, signal);
       for (const directory of [dirname(copy.path), parent]) syncDirectory(Buffer.from(directory));
+      await announce(report, copy.advice);
     } catch (error) {
       copy?.remove();
       if (signal.aborted) throw new ToolError('Interrupted.');
@@ -58,7 +59,6 @@ export class SourceCopy {
       report.warning(`${reason}\nGoing on without that copy. With --undo-dir, the tool would stop here.`);
       return null;
     }
-    await announce(report, copy.advice);
     return copy;
   }
 
