@@ -1,6 +1,9 @@
 /** The undo on a server that allows its clients less memory than one of its values takes. */
 import { randomBytes } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
+import { endpointOf, parseServer } from '../../src/cli/access.js';
+import { Report } from '../../src/cli/cluster/screen.js';
+import { withoutClientLimits } from '../../src/cli/undo/client-limits.js';
 import { undoRestore } from '../support/backup.js';
 import { run, startServer, startTool } from '../support/moving.js';
 import { findRedisServer } from '../support/redis.js';
@@ -91,6 +94,22 @@ describe.skipIf(findValkeyServer() === undefined)('an undo that may not run CONF
     },
   );
 
+  test.each([
+    ['Kvasir', 'maxmemory-clients', '--flush --replace'],
+    ['Valkey', 'maxmemory-clients', '--replace'],
+    ['Kvasir', 'client-query-buffer-limit', '--replace'],
+    ['Valkey', 'client-query-buffer-limit', '--flush --replace'],
+  ] as const)('passes a string on %s that exceeds %s, with %s', async (kind, name, options) => {
+    const { client, address } = await startServer(kind, `--${name}`, '2mb');
+    await run(client, 'ACL SETUSER default -config|set');
+    for (let i = 0; i < 300; i++) await client.send('APPEND', 'string', randomBytes(10_000));
+    const before = await client.send('DEBUG', 'DIGEST');
+    const output = await flushAndDie(address);
+    expect(output).not.toContain('will be refused');
+    await undoRestore(output.replace('--flush --replace', options));
+    expect(await client.send('DEBUG', 'DIGEST')).toBe(before);
+  });
+
   test.each(['Kvasir', 'Valkey'] as const)('passes such a value on %s without --flush', async (kind) => {
     const { client, address } = await startServer(kind, '--client-output-buffer-limit', 'normal 2mb 0 0');
     await pushLargeList(client);
@@ -117,4 +136,18 @@ describe.skipIf(findValkeyServer() === undefined)('an undo that may not run CONF
     await undoRestore(second);
     expect(await client.send('LLEN', 'list')).toBe(6000);
   });
+});
+
+test('an undo that cannot change a limit back prints a command that does', async () => {
+  const { client, address } = await startServer('Kvasir');
+  await run(client, ['CONFIG', 'SET', 'client-output-buffer-limit', 'normal 2000000 0 0']);
+  let output = '';
+  const print = (text: string): void => {
+    output += text;
+  };
+  const report = new Report({ out: print, err: print, columns: () => null, ask: async () => null });
+  await withoutClientLimits(endpointOf({ ...parseServer(address), timeout: 10_000 }), report, () =>
+    run(client, 'ACL SETUSER default -config|set'),
+  );
+  expect(output).toContain('Run CONFIG SET client-output-buffer-limit "normal 2000000 0 0" on');
 });

@@ -59,8 +59,15 @@ export async function readReplyLimit(target: Deployment): Promise<number> {
   return Math.min((await lowest(target, [CLIENTS_LIMIT])).bytes, ...hardLimits);
 }
 
-/** The longest string and the longest request among the commands that build a value. */
-function largestPieces({ key, data }: DataRecord): { bulk: number; request: number } {
+/** Whether the command writes a string, or a part of one, so that Writer can split it. */
+export const writesString = (args: readonly Buffer[]): boolean =>
+  args.length === 3 && /^(SET|APPEND)$/.test(`${args[0]}`);
+
+/**
+ * The longest string and the longest request among the commands that build a value.
+ * @param stringPiece the most bytes of a string that one request carries
+ */
+function largestPieces({ key, data }: DataRecord, stringPiece: number): { bulk: number; request: number } {
   const largest = { bulk: 0, request: 0 };
   new ReplyReader((reply) => {
     const args = reply as Buffer[];
@@ -71,6 +78,7 @@ function largestPieces({ key, data }: DataRecord): { bulk: number; request: numb
       largest.bulk = Math.max(largest.bulk, length);
       bytes += length;
     }
+    if (writesString(args)) bytes -= Math.max(0, args[2]!.length - stringPiece);
     largest.request = Math.max(largest.request, bytes);
   }).push(openAddon().payloadCommands(data, key)!);
   return largest;
@@ -85,7 +93,7 @@ export interface SizeObstacle {
 /** Says why the target would refuse a key for its size, or returns null. */
 export type SizeChecker = (record: DataRecord) => SizeObstacle | null;
 
-/** @param isUndo an undo lifts maxmemory-clients if it may */
+/** @param isUndo an undo lifts maxmemory-clients if it may, and reads no value that is too large for it */
 export async function sizeChecker(target: Deployment, isUndo = false): Promise<SizeChecker> {
   const isLifted =
     isUndo &&
@@ -111,7 +119,7 @@ export async function sizeChecker(target: Deployment, isUndo = false): Promise<S
     const isFilter = FILTER_TYPES.some((type) => hasModuleType(data, type));
     const largest = isBuiltByRestore(record)
       ? { bulk: data.length, request: data.length }
-      : largestPieces(record);
+      : largestPieces(record, isUndo ? maxRestore : Infinity);
     const ofModule =
       above(filter, isFilter ? payloadMemory(key, data).bytes : 0) ??
       above(document, hasModuleType(data, 'ReJSON-RL') ? largest.bulk : 0);

@@ -19,6 +19,8 @@ interface CheckOptions {
   readonly isRestore?: boolean;
   /** The target has held these values itself. */
   readonly isUndo?: boolean;
+  /** Also true for an undo without --flush, or on a smaller target. */
+  readonly readsUndoCopy?: boolean;
 }
 
 /** Stores nothing, because no payload is empty. */
@@ -78,7 +80,7 @@ export class TargetCheck {
     return new TargetCheck(
       target,
       options,
-      await sizeChecker(target, options.isUndo),
+      await sizeChecker(target, options.isUndo || options.readsUndoCopy),
       await readRestoreLimit(target),
       checksNames,
     );

@@ -5,6 +5,7 @@ import { packageRoot } from '../../base/package-root.js';
 import { ReplyError } from '../../base/reply-reader.js';
 import { Connection } from '../../client/connection.js';
 import { NodeError } from '../../client/errors.js';
+import { quoteIfNeeded } from '../../config/quoting.js';
 import type { Endpoint } from '../access.js';
 import type { Shard } from './deployment.js';
 
@@ -27,6 +28,9 @@ export interface WatchRequest extends Endpoint {
   readonly acceptsAnyName: boolean;
   readonly setting: Setting;
 }
+
+const commandToChangeBack = ({ name, usual }: Setting): string =>
+  `CONFIG SET ${name} ${quoteIfNeeded(usual)}`;
 
 export class TemporarySettings {
   readonly #changed: { shard: Shard; setting: Setting }[] = [];
@@ -63,9 +67,7 @@ export class TemporarySettings {
         connection.close();
         const failure = await changeBack(connection, setting);
         if (failure !== null)
-          this.warn(
-            `Run CONFIG SET ${setting.name} ${setting.usual} on ${name}${setting.harm ?? ''}: ${failure}`,
-          );
+          this.warn(`Run ${commandToChangeBack(setting)} on ${name}${setting.harm ?? ''}: ${failure}`);
       }),
     );
     this.#watchdog?.kill('SIGKILL');
@@ -95,8 +97,7 @@ export class TemporarySettings {
       if (!watchdog.connected) resolve(false);
       else watchdog.send(request);
     });
-    if (!watched)
-      this.warn(`If this tool is killed, run CONFIG SET ${setting.name} ${setting.usual} on ${name}.`);
+    if (!watched) this.warn(`If this tool is killed, run ${commandToChangeBack(setting)} on ${name}.`);
   }
 }
 

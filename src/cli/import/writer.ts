@@ -13,7 +13,7 @@ import { IndexCopier } from './indexes.js';
 import { KeySet } from './key-set.js';
 import { describeKey, hasExpired, NO_DEADLINE, temporaryName } from './key-state.js';
 import { copyLibrary, libraryConflict } from './library.js';
-import { readRestoreLimit } from './size-limits.js';
+import { readRestoreLimit, writesString } from './size-limits.js';
 import { isRestored } from './target-types.js';
 
 export interface WritePolicy {
@@ -263,7 +263,7 @@ export class Writer {
 /** Splits a SET or APPEND of more than `limit` bytes. Any other command stays as it is. */
 function* stringPieces(args: readonly Buffer[], limit: number): Generator<readonly Argument[]> {
   const [command, key, value] = args as [Buffer, Buffer, Buffer];
-  if (args.length !== 3 || value.length <= limit || !/^(SET|APPEND)$/.test(`${command}`)) return yield args;
+  if (!writesString(args) || value.length <= limit) return yield args;
   for (let at = 0; at < value.length; at += limit)
     yield [at === 0 ? command : 'APPEND', key, value.subarray(at, at + limit)];
 }
