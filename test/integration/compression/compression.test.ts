@@ -63,10 +63,9 @@ describe.skipIf(!CAN_COMPRESS)('value-compression', () => {
       [['DEBUG', 'RELOAD'], 'OK'],
     ] as const)
       expect(await client.send(...command)).toEqual(reply);
-    expect([
-      await figure(client, 'compressed_stored_bytes'),
-      await figure(client, 'compression_expansions'),
-    ]).toEqual([stored, 0]);
+    // The reload frees the old values in the background.
+    await expect.poll(() => figure(client, 'compressed_stored_bytes')).toBe(stored);
+    expect(await figure(client, 'compression_expansions')).toBe(0);
     await client.pipeline([
       ['APPEND', 'k1', 'a'],
       ['APPEND', 'k1', 'b'],
