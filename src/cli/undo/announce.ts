@@ -20,10 +20,12 @@ async function deliver(stream: NodeJS.WriteStream, write: () => void): Promise<b
 
 /**
  * Returns once a kill can no longer lose the text. If standard output has failed, the text goes to standard error.
- * @throws ToolError if that has failed too
+ * @param isRequired false for a run that would also go on without a copy
+ * @throws ToolError if both have failed
  */
-export async function announce(report: Report, text: string): Promise<void> {
+export async function announce(report: Report, text: string, isRequired: boolean): Promise<void> {
   if (await deliver(process.stdout, () => report.line(text))) return;
   if (await deliver(process.stderr, () => report.screen.err(`${text}\n`))) return;
-  throw new ToolError('Cannot name the copy, because standard output and standard error have failed.');
+  if (isRequired)
+    throw new ToolError('Cannot name the copy, because standard output and standard error have failed.');
 }

@@ -115,7 +115,7 @@ export class UndoCopy {
       // The copy has only the slots that each primary owned when the tool connected.
       await requireNoOpenSlots(target);
       await target.requireAgreement();
-      await announce(report, copy.advice);
+      await announce(report, copy.advice, !options.isOptional);
     } catch (error) {
       removePart();
       signal.throwIfAborted();
@@ -151,7 +151,7 @@ export class UndoCopy {
     try {
       return await UndoCopy.save(target, undoDir ?? tmpdir(), report, {
         ...options,
-        mayLackKeys: undoDir === undefined,
+        isOptional: undoDir === undefined,
       });
     } catch (error) {
       if (!(error instanceof NotSavedError) || undoDir !== undefined) throw error;
@@ -179,7 +179,7 @@ export class UndoCopy {
   /** Renames the copy, so that the command that was printed for a full undo fails. @throws ToolError */
   async withdrawFullUndo(report: Report): Promise<void> {
     const renamed = `${this.directory}-overwritten`;
-    await announce(report, `Renaming the undo copy to ${renamed}`);
+    await announce(report, `Renaming the undo copy to ${renamed}`, false);
     try {
       renameSync(this.directory, renamed);
     } catch (error) {
@@ -187,7 +187,7 @@ export class UndoCopy {
     }
     this.directory = renamed;
     this.#isWithdrawn = true;
-    await announce(report, this.advice);
+    await announce(report, this.advice, false);
   }
 
   /** Ends a run that has succeeded. @param doubt says why the copy may still be needed; with null it is removed */

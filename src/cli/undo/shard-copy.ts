@@ -47,8 +47,8 @@ export interface SaveOptions {
   readonly isUndoing?: boolean;
   /** The run's source is an RDB file, which may be the target's own. */
   readonly readsRdbFile?: boolean;
-  /** The run would go on without a copy, so one that lacks some keys is better than none. */
-  readonly mayLackKeys?: boolean;
+  /** The run would go on without a copy, so one that lacks some keys, or cannot be named, is better than none. */
+  readonly isOptional?: boolean;
 }
 
 interface CopyContext extends SaveOptions {
@@ -214,8 +214,8 @@ async function fromScan(shard: Shard, stem: string, context: CopyContext): Promi
 }
 
 /** @throws ToolError unless the copy may lack keys */
-function leaveOut(keys: string, { gaps, mayLackKeys }: CopyContext): void {
-  if (!mayLackKeys) throw new ToolError(keys);
+function leaveOut(keys: string, { gaps, isOptional }: CopyContext): void {
+  if (!isOptional) throw new ToolError(keys);
   gaps.add(`${keys} With --undo-dir, the tool would stop here.`);
 }
 

@@ -49,7 +49,7 @@ export class SourceCopy {
       copy = new SourceCopy(file, join(mkdtempSync(join(parent, 'kvasir-source-')), name));
       await file.saveAs(copy.path, signal);
       for (const directory of [dirname(copy.path), parent]) syncDirectory(Buffer.from(directory));
-      await announce(report, copy.advice);
+      await announce(report, copy.advice, undoDir !== undefined);
     } catch (error) {
       copy?.remove();
       if (signal.aborted) throw new ToolError('Interrupted.');
