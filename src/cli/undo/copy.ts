@@ -95,6 +95,8 @@ export class UndoCopy {
   ): Promise<UndoCopy> {
     const { signal = new AbortController().signal } = options;
     report.step("Saving the target's data");
+    // Outside the block below, because an open slot is no reason to go on without a copy.
+    await requireNoOpenSlots(target);
     let copy: UndoCopy | undefined;
     let isWritten = false;
     let limitsReplies = false;
@@ -103,7 +105,6 @@ export class UndoCopy {
     try {
       // On this host, a listed address may reach a server that is no cluster node.
       if (target.clustered) await target.each((shard) => shard.ask(['CLUSTER', 'SLOTS']));
-      await requireNoOpenSlots(target);
       limitsReplies = (await readReplyLimit(target)) < Infinity;
       const mayFlush = !(await refusesFlush(target));
       mkdirSync(parent, { recursive: true, mode: 0o700 });
@@ -121,8 +122,11 @@ export class UndoCopy {
       signal.throwIfAborted();
       if (isWritten) throw error;
       if (!(error instanceof ToolError || error instanceof BackupError || errorCode(error))) throw error;
-      // A slot that has moved also fails a copy by SCAN. That is no reason to go on without a copy.
-      if (!isLost(target)) await target.requireUnchangedOwners();
+      // A slot that moves also fails a copy by SCAN. That is no reason to go on without a copy.
+      if (!isLost(target)) {
+        await target.requireUnchangedOwners();
+        await requireNoOpenSlots(target);
+      }
       const message = `Cannot save the target's data: ${(error as Error).message}`;
       if (isLost(target) && limitsReplies)
         throw new ToolError(

@@ -89,3 +89,22 @@ test.each([
   expect(await run(second.client, 'GET a', 'GET b')).toEqual(['own', 'own']);
   expect([await source.client.send('GET', 'a'), readdirSync(TMPDIR)]).toEqual(['new', []]);
 });
+
+test.each([
+  ['import', '--flush'],
+  ['import', '--replace'],
+  ['backup restore', '--flush'],
+] as const)('%s %s deletes nothing while a slot of the target is open', async (command, option) => {
+  const { first, second, seed } = await startTarget();
+  const store = new TestStore();
+  const source = await startServer('Kvasir', ...store.options);
+  await run(source.client, 'SET b new');
+  if (command === 'backup restore') await backedUp(source.client);
+  await run(first.client, `CLUSTER SETSLOT ${SLOT + 1} MIGRATING ${second.id}`);
+  const args = command === 'import' ? [source.address, seed, '--no-follow'] : [store.path, seed];
+  const TMPDIR = temporaryDirectory();
+  const { code, output } = await startTool([...command.split(' '), ...args, option], { TMPDIR }).ended;
+  expect([code, output]).toEqual([1, expect.stringMatching(/is being migrated.*Nothing was written/s)]);
+  expect(output).not.toContain('--no-undo');
+  expect([await first.client.send('GET', 'b'), readdirSync(TMPDIR)]).toEqual(['own', []]);
+});
