@@ -70,7 +70,8 @@ export function searchServer(options: string[] = []): { server: RunningKvasir; c
     fixture.client = await fixture.server.connect();
   });
   beforeEach(async () => {
-    await must(fixture.client, 'SELECT 0', 'FLUSHALL');
+    // Without SYNC, used_memory could still count the keys of the previous test.
+    await must(fixture.client, 'SELECT 0', 'FLUSHALL SYNC');
   });
   afterAll(async () => {
     fixture.client.close();
