@@ -118,7 +118,7 @@ export class LiveRestore {
       report.line(`Left as they were on the target: ${counted(writer.keptKeys.size, 'key')}.`);
     const isVerified = await this.#verify(writer, before);
     await target.requireStillPrimaries();
-    this.#reportRefusedLibraries();
+    this.#reportRefusals(writer);
     return isVerified;
   }
 
@@ -176,13 +176,15 @@ export class LiveRestore {
   }
 
   /** @throws ToolError */
-  #reportRefusedLibraries(): void {
+  #reportRefusals({ indexes }: Writer): void {
     const failures: string[] = [];
     for (const [library, { error }] of this.#refused) {
       const line = `Function library '${libraryName(library)}' is not restored. ${error.message}`;
       if (this.options.keepExisting && error.detail.endsWith('already exists')) this.report.warning(line);
       else failures.push(line);
     }
+    if (this.options.readsUndoCopy && indexes.refused > 0)
+      failures.push('The search indexes are not all restored.');
     if (failures.length > 0) throw new ToolError([...failures, 'The keys are restored.'].join('\n'));
   }
 

@@ -319,6 +319,13 @@ export class Deployment {
     );
   }
 
+  get assignedSlots(): Slots {
+    return union(
+      this.shards.flatMap((shard) => this.slotsOf(shard)),
+      [],
+    );
+  }
+
   shardOf(key: string): Shard {
     if (this.#owners === null) return this.shards[0]!;
     const slot = openAddon().keySlot(key);

@@ -28,6 +28,8 @@ export async function readIndexes(shard: Shard): Promise<DataRecord[] | null> {
 }
 
 export class IndexCopier {
+  /** The commands that failed for another reason than that the target has the index or alias. */
+  refused = 0;
   /** Every shard of a source repeats the definitions. */
   readonly #seen = new Set<string>();
   /** The indexes that were created here. The target's own keep their definitions, and get the aliases that are free. */
@@ -59,10 +61,10 @@ export class IndexCopier {
       : new ReplyError('the target lacks the database');
     // The failure of FT.CREATE has been reported.
     if (wasSkipped) return;
-    if (reply instanceof ReplyError)
-      this.warn(
-        `${command} failed for search index ${JSON.stringify(name)} of database ${db}: ${reply.message}`,
-      );
-    else this.#created.add(`${db} ${name}`);
+    if (!(reply instanceof ReplyError)) return void this.#created.add(`${db} ${name}`);
+    if (!/already exists/i.test(reply.message)) this.refused++;
+    this.warn(
+      `${command} failed for search index ${JSON.stringify(name)} of database ${db}: ${reply.message}`,
+    );
   }
 }

@@ -12,6 +12,8 @@ import { commandsThatBuild, encodingOf, isModuleValue, isRestored, sampleCommand
 const LONGEST_COMMAND_NAME = 32;
 /** A request of this size takes no more memory than a connection does. */
 const SMALL_REQUEST_BYTES = 32 << 10;
+const REFUSES_COMMAND = /^(NOPERM|ERR unknown command)/;
+const REFUSES_WRITES = /^(NOREPLICAS|MISCONF)/;
 
 interface CheckOptions {
   readonly flush?: boolean;
@@ -35,25 +37,33 @@ async function mayEvictFor(shard: Shard, { key, data }: DataRecord): Promise<boo
   return !(await hasRoomFor(shard, key, data));
 }
 
-/** A phrase for each reply which says that the server forbids or lacks the command. */
-export const refusalsIn = (shard: Shard, replies: readonly Reply[]): string[] =>
+/** A phrase for each error reply that matches. By default these say that the server forbids or lacks the command. */
+export const refusalsIn = (shard: Shard, replies: readonly Reply[], pattern = REFUSES_COMMAND): string[] =>
   replies.flatMap((reply) =>
-    reply instanceof ReplyError && /^(NOPERM|ERR unknown command)/.test(reply.message)
+    reply instanceof ReplyError && pattern.test(reply.message)
       ? `${shard.name} answers "${reply.message}"`
       : [],
   );
 
-/** A server checks the permissions of a command when it queues it. Returns refusalsIn(), or null if it allows no transactions. */
-export async function queueAndDiscard(
-  shard: Shard,
-  commands: readonly Argument[][],
-): Promise<string[] | null> {
+/** A server checks whether a command may run when it queues it. Returns the replies, or null if it allows no transactions. */
+async function queueAndDiscard(shard: Shard, commands: readonly Argument[][]): Promise<Reply[] | null> {
   const canDiscard = /without MULTI/.test(`${await shard.request(['DISCARD'], 0)}`);
   // Awaited, because the commands behind a refused MULTI would run.
   if (!canDiscard || (await shard.refuses(['MULTI']))) return null;
   const replies = await Promise.all(commands.map((args) => shard.request(args)));
   await shard.ask(['DISCARD']);
-  return refusalsIn(shard, replies);
+  return replies;
+}
+
+/** As refusalsIn(), for each shard's reply to a FLUSHALL whose argument keeps it from deleting anything. */
+export async function flushRefusals(target: Deployment, pattern = REFUSES_COMMAND): Promise<string[]> {
+  const probe = ['flushall', 'invalid'];
+  const refusals = await target.each(async (shard) => {
+    // Queued if possible, because a call shows in MONITOR and in the command statistics.
+    const replies = (await queueAndDiscard(shard, [probe])) ?? [await shard.request(probe)];
+    return refusalsIn(shard, replies, pattern);
+  });
+  return refusals.flat();
 }
 
 export class TargetCheck {
@@ -121,6 +131,10 @@ export class TargetCheck {
     const obstacles = [...this.#obstaclesByEncoding.values()].flat();
     if (this.#forbidden !== undefined)
       obstacles.push(`The target's user may not write keys such as ${this.#forbidden}.`);
+    // The other shards would be flushed, also if this one is to get no key.
+    if (this.options.flush && this.target.shards.length > 1 && obstacles.length === 0)
+      for (const refusal of await flushRefusals(this.target, REFUSES_WRITES))
+        obstacles.push(`A shard of the target takes no writes: ${refusal}`);
     return obstacles;
   }
 
@@ -147,7 +161,7 @@ export class TargetCheck {
     if (!(await isRestored(target, record, this.restoreLimit)))
       return flush || replace ? this.#tryCommands(record) : [];
     // Every target has the classic types, but it may refuse RESTORE itself.
-    return flush || isModuleValue(data) ? this.#tryRestore(record) : [];
+    return flush || replace || isModuleValue(data) ? this.#tryRestore(record) : [];
   }
 
   async #buildsAside(record: DataRecord): Promise<boolean> {
@@ -176,7 +190,8 @@ export class TargetCheck {
       ...[...sampleCommands(record).values()].map((args) => args.map(shorten)),
       ...(await this.#surroundingCommands(record)),
     ];
-    return (await queueAndDiscard(shard, commands)) ?? [];
+    const replies = (await queueAndDiscard(shard, commands)) ?? [];
+    return [...refusalsIn(shard, replies), ...refusalsIn(shard, replies, REFUSES_WRITES).slice(0, 1)];
   }
 
   /** A server decodes a payload whose deadline has passed, and then discards it. */

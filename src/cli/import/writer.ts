@@ -51,9 +51,9 @@ export class Writer {
   allowedExcess = new Map<Shard, number>();
   /** The keys that the target had and the source has not overwritten. Empty until listOwnKeys(). */
   ownKeys = new KeySet(0);
+  readonly indexes: IndexCopier;
   /** The names of the keys that were left out, by database. */
   readonly #skippedKeys = new Map<number, Set<string>>();
-  readonly #indexes: IndexCopier;
   /** The target's function libraries before the first one was copied. */
   #ownLibraries: Promise<Set<string>> | null = null;
   /** The copies to a target that refuses FUNCTION LIST, by source. */
@@ -70,7 +70,7 @@ export class Writer {
     private readonly following: boolean,
     readonly skipped: Findings,
   ) {
-    this.#indexes = new IndexCopier(target, (text) => skipped.add(`Skipped: ${text}`));
+    this.indexes = new IndexCopier(target, (text) => skipped.add(`Skipped: ${text}`));
   }
 
   /** Precondition: nothing has been written yet. */
@@ -90,7 +90,7 @@ export class Writer {
       const { kind, data } = record;
       if (kind === 'slot-import') throw new ToolError(UNFINISHED_MIGRATION);
       if (kind === 'library' && this.libraryRefusal === null) await this.writeLibrary(data);
-      else if (kind === 'index') await this.#indexes.copy(record.db, data);
+      else if (kind === 'index') await this.indexes.copy(record.db, data);
       else if (kind === 'unsupported-key') this.skip(data.toString('latin1'), record);
       else if (kind === 'unsupported-data') this.skip(data.toString('latin1'));
     }

@@ -6,8 +6,10 @@ import { randomBytes } from 'node:crypto';
 import { mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
+import { ALL_SLOTS } from '../../backup/archive/manifest.js';
 import { BackupError } from '../../backup/store/store.js';
 import { errorCode, strerror } from '../../base/errno.js';
+import { subtract } from '../../base/slots.js';
 import { syncDirectory } from '../../base/sync-directory.js';
 import { formatAddress } from '../../client/address.js';
 import { counted } from '../../client/cluster/node-state.js';
@@ -17,10 +19,10 @@ import { readActivity } from '../import/activity.js';
 import type { Deployment } from '../import/deployment.js';
 import { Findings } from '../import/findings.js';
 import { readIndexes } from '../import/indexes.js';
-import { libraryConflict } from '../import/library.js';
+import { libraryConflict, libraryName } from '../import/library.js';
 import { readReplyLimit } from '../import/size-limits.js';
 import { requireNoOpenSlots } from '../import/source.js';
-import { queueAndDiscard, refusalsIn, TargetCheck } from '../import/target-check.js';
+import { flushRefusals, TargetCheck } from '../import/target-check.js';
 import { announce } from './announce.js';
 import { reportingInterruption } from './deletions.js';
 import { warnOfShortage } from './memory-limit.js';
@@ -62,17 +64,9 @@ export async function hasDataToLose(
   return [...libraries].some((library) => libraryConflict(library, present) !== null);
 }
 
-/** Many servers rename or forbid it. With that argument it would delete nothing, even if it ran. */
-async function refusesFlush(target: Deployment): Promise<boolean> {
-  if (await target.lacksCommand('FLUSHALL')) return true;
-  const probe = ['flushall', 'invalid'];
-  // Queued if possible, because a call shows in MONITOR and in the command statistics.
-  const refusals = await target.each(
-    async (shard) =>
-      (await queueAndDiscard(shard, [probe])) ?? refusalsIn(shard, [await shard.request(probe)]),
-  );
-  return refusals.flat().length > 0;
-}
+/** Many servers rename or forbid it. */
+const refusesFlush = async (target: Deployment): Promise<boolean> =>
+  (await target.lacksCommand('FLUSHALL')) || (await flushRefusals(target)).length > 0;
 
 export class UndoCopy {
   #isWithdrawn = false;
@@ -213,6 +207,19 @@ function warnOfNoCopy(reason: string, report: Report): null {
   return null;
 }
 
+/** What the copy holds, but a restore cannot give back to this cluster. */
+async function gapsOfCluster(target: Deployment): Promise<string[]> {
+  if (!target.clustered) return [];
+  const libraries = await target.libraries();
+  const uneven = [...libraries].filter((library) => libraryConflict(library, libraries) !== null);
+  const gaps = [...new Set(uneven.map(libraryName))].map(
+    (name) => `Function library '${name}' differs between the shards. All will get the same version.`,
+  );
+  if (subtract(ALL_SLOTS, target.assignedSlots).length > 0 && (await readIndexes(target.shards[0]!))?.length)
+    gaps.push('The search indexes, until every slot of the cluster is assigned.');
+  return gaps;
+}
+
 /** Also names what the copy lacks, and what would keep the target from taking it back. */
 async function writeCopy(
   target: Deployment,
@@ -237,6 +244,7 @@ async function writeCopy(
   // Let every write end before a failure removes the directory.
   await Promise.allSettled(saves);
   await Promise.all(saves);
+  for (const gap of await gapsOfCluster(target)) gaps.add(gap);
   for (const obstacle of [...check.oversized.map(({ message }) => message), ...(await check.obstacles())])
     report.warning(`The undo will be refused until this is changed: ${obstacle}`);
   for (const shard of target.shards) await warnOfShortage(shard, report);

@@ -9,7 +9,6 @@ import { ChainWriter } from '../../backup/upload/chain-writer.js';
 import { monotonicMs } from '../../base/clock.js';
 import { parseInfo } from '../../base/info-text.js';
 import { encodeRequest } from '../../base/request.js';
-import { union } from '../../base/slots.js';
 import { sleep } from '../../base/timers.js';
 import { counted } from '../../client/cluster/node-state.js';
 import { Connection } from '../../client/connection.js';
@@ -281,10 +280,7 @@ async function publish(
   { name, base, settings }: { name: string; base: Base; settings: Record<string, string> },
   { target, directory, id, now, signal }: CopyContext,
 ): Promise<void> {
-  const assigned = union(
-    target.shards.flatMap((one) => target.slotsOf(one)),
-    [],
-  );
+  const assigned = target.assignedSlots;
   const closed = new Int32Array(1);
   const close = (): void => void closed.fill(1);
   signal.addEventListener('abort', close);
