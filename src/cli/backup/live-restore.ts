@@ -19,9 +19,10 @@ import type { RdbFile } from '../import/rdb-file.js';
 import { compareRestored } from '../import/restored-state.js';
 import { CLIENT_SHARE, readReplyLimit } from '../import/size-limits.js';
 import { Writer } from '../import/writer.js';
-import type { UndoCopy } from '../undo/copy.js';
+import { beforeAnyWrite, type UndoCopy } from '../undo/copy.js';
 import { Deletions, reportingInterruption } from '../undo/deletions.js';
 import type { Shortages } from '../undo/memory-limit.js';
+import { Replicas } from '../undo/replicas.js';
 
 /** A target that has no memory to spare gets requests of about this size in all, before the tool waits for their replies. */
 const TIGHT_BATCH_BYTES = 8 << 10;
@@ -33,8 +34,8 @@ export interface RunOptions {
   readonly advice?: (isFlushed: boolean) => string;
   /** The keys will fill these shards to their maxmemory. */
   readonly shortages?: Shortages;
-  /** The last step. If it fails or is interrupted, the restore counts as incomplete. */
-  readonly finish?: () => Promise<void>;
+  /** How long the target's replicas may make no progress at the end. */
+  readonly patienceMs?: number;
 }
 
 const isKey = ({ kind }: DataRecord): boolean => kind === 'key';
@@ -49,6 +50,7 @@ export class LiveRestore {
     private readonly options: PreflightOptions,
     private readonly report: Report,
     readonly plan: CopyPlan,
+    private readonly replicas: Replicas,
   ) {}
 
   /** Checks the files against the target, and prints the plan. It writes nothing. @throws ToolError */
@@ -60,28 +62,30 @@ export class LiveRestore {
   ): Promise<LiveRestore> {
     await target.addPrimariesWithoutSlots();
     await target.each(requireNoOtherImport);
+    const replicas = await Replicas.of(target.shards, target.clustered);
     // This restore may need such a name itself, and the two values would mix.
     const finished = file.filter(({ kind, key }) => kind !== 'key' || !isUnfinishedKey(key));
     const plan = await preflight(finished, target, { ...options, isRestore: true }, report);
-    const restore = new LiveRestore(finished, target, options, report, plan);
+    const restore = new LiveRestore(finished, target, options, report, plan, replicas);
     await restore.#printPlan();
     return restore;
   }
 
   /**
-   * Returns false if clients or evictions have changed keys before they were compared, or a key is too large to read.
+   * Returns false if clients or evictions have changed keys before they were compared, if a key is too large to read, or
+   * if a replica is not known to have the keys.
    * @throws ToolError
    */
   async run({
     undo,
     advice = () => 'Run it again to continue.',
     shortages = new Map(),
-    finish,
+    patienceMs,
   }: RunOptions): Promise<boolean> {
     const { target, options, report } = this;
     const deletions = options.flush || options.replace ? new Deletions(options) : null;
     // The undo copy and the deletions rely on the slot map.
-    if (deletions !== null) await target.requireAgreement();
+    if (deletions !== null) await beforeAnyWrite(() => target.requireAgreement());
     let isFlushed = false;
     const state = (): string =>
       [`The restore is incomplete. ${advice(isFlushed)}`, deletions?.describe(false), undo?.advice]
@@ -92,8 +96,11 @@ export class LiveRestore {
         if (options.flush) await deletions?.flush(target, 'FLUSHALL');
         isFlushed = true;
         const isEqual = await this.#writeAndVerify(options.flush ? null : deletions, shortages);
-        await finish?.();
-        return isEqual;
+        const lag = await this.replicas.findLag(patienceMs);
+        if (lag === null) return isEqual;
+        await target.requireStillPrimaries();
+        report.warning(lag);
+        return false;
       });
       if (deletions !== null) report.line(deletions.describe(true));
       return isVerified;

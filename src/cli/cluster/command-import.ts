@@ -99,6 +99,8 @@ async function importKeys(
     report.warning(
       `This deletes ${counted(moving, 'key')} from ${source.name}. To keep the source as it is, add --copy or use kvasir import.`,
     );
+    for (const { name } of view.absent.filter(({ replica }) => replica))
+      report.warning(`The replica ${name} does not answer. A failover to it would lose the moved keys.`);
     // Ask only on a terminal, because scripts written for valkey-cli expect no question.
     const ask = process.stdin.isTTY && !context.yes && !context.dryRun;
     if (ask && !(await report.confirm(`Move the keys and delete them from ${source.name}?`))) return false;
@@ -119,7 +121,7 @@ async function importKeys(
   const undo = moving > 0 ? await saveCluster(context, seed, options) : null;
   const evictedBefore = await evictedKeys(view);
   const keys = await KeyImport.of(view, source, counts, { ...options, hasUndo: undo !== null }, report);
-  await transfer(context, keys, undo, options);
+  const lag = await transfer(context, keys, undo, options);
   const { imported } = keys;
   skipped += keys.skipped;
   const evicted = (await evictedKeys(view)) - evictedBefore;
@@ -127,7 +129,11 @@ async function importKeys(
     report.warning(
       `The cluster has evicted ${counted(evicted, 'key')} meanwhile, which may include its own. Raise its maxmemory.`,
     );
-  undo?.release(skipped === 0 ? null : 'Some keys were skipped.', report);
+  if (lag !== null) report.warning(lag);
+  undo?.release(
+    skipped === 0 ? lag && 'The cluster may lack imported keys.' : 'Some keys were skipped.',
+    report,
+  );
   if (skipped === 0) report.ok(`${counted(imported, 'key')} imported.`);
   else report.error(`${counted(imported, 'key')} imported, ${skipped} skipped.`);
   return skipped === 0;
@@ -146,13 +152,14 @@ async function saveCluster(
   );
 }
 
-/** @throws ToolError, which says what was deleted */
+/** Returns a sentence on the replicas that lack keys, or null. @throws ToolError, which says what was deleted */
 async function transfer(
-  { report }: Context,
+  { report, waitMs }: Context,
   keys: KeyImport,
   undo: UndoCopy | null,
   { copy }: ImportOptions,
-): Promise<void> {
+): Promise<string | null> {
+  let lag: string | null = null;
   const state = (remedy = 'Run it again to continue.'): string =>
     [`The import is incomplete. ${remedy}`, keys.describeDeletions(false), undo?.advice]
       .filter(Boolean)
@@ -162,6 +169,7 @@ async function transfer(
       () => state(),
       async () => {
         await keys.send();
+        lag = await keys.awaitReplicas(waitMs);
         if (!copy) await undo?.withdrawFullUndo(report);
         await keys.deleteCopied();
       },
@@ -174,6 +182,7 @@ async function transfer(
     throw new ToolError(`${error.message}\n${state(remedy)}`);
   }
   if (keys.describeDeletions(true) !== '') report.line(keys.describeDeletions(true));
+  return lag;
 }
 
 /** Only warns, because it assumes that the keys spread evenly over the slots. */

@@ -1,18 +1,20 @@
 /**
- * The keys of `kvasir cluster import`. MIGRATE moves each at once, unless the cluster could lose it again: by an eviction, or by
- * the undo of a failed --replace. Then all keys are copied first, and each is deleted from the source once its copy is found.
+ * The keys of `kvasir cluster import`. MIGRATE moves each at once, unless the cluster could lose it again: by an eviction, a
+ * failover, or the undo of a failed --replace. Then all keys are copied first, and each is deleted from the source once its copy
+ * is found.
  */
 import { ReplyError } from '../../base/reply-reader.js';
 import { counted } from '../../client/cluster/node-state.js';
 import type { ClusterView } from '../../client/cluster/view.js';
 import type { Requester, Value } from '../../client/connection.js';
-import { NodeError } from '../../client/errors.js';
+import { NodeError, ToolError } from '../../client/errors.js';
 import { quote } from '../../config/quoting.js';
 import { openAddon } from '../../native/addon.js';
 import type { PayloadMemory } from '../../native/import.js';
 import type { KeyName } from '../import/deployment.js';
 import { EvictionGuard, payloadMemory } from '../import/eviction-guard.js';
 import { KeySet } from '../import/key-set.js';
+import { Replicas } from '../undo/replicas.js';
 import { ImportTarget, isBusyKey, type MigrateOptions } from './import-target.js';
 import { mayHaveRule } from './linked-series.js';
 import type { Report } from './screen.js';
@@ -26,6 +28,8 @@ const PARTLY_DIGESTED: readonly Value[] = ['TopK-TYPE', 'TDIS-TYPE', 'TSDB-TYPE'
 interface Owner {
   readonly target: ImportTarget;
   readonly guard: EvictionGuard | null;
+  /** Also true if the primary forbids INFO. */
+  readonly mayEvict: boolean;
 }
 
 interface ScannedKey extends Owner, KeyName {
@@ -51,10 +55,12 @@ export class KeyImport {
     /** The number of keys in each database to import. */
     private readonly counts: ReadonlyMap<number, number>,
     private readonly owners: readonly Owner[],
+    private readonly replicas: Replicas,
     private readonly options: MigrateOptions & { readonly hasUndo: boolean },
     private readonly report: Report,
   ) {
-    const copiesFirst = !options.copy && (options.hasUndo || owners.some(({ guard }) => guard !== null));
+    const copiesFirst =
+      !options.copy && (options.hasUndo || replicas.exist || owners.some(({ mayEvict }) => mayEvict));
     const keys = [...counts.values()].reduce((sum, count) => sum + count, 0);
     // Clients may add keys meanwhile.
     this.#copied = copiesFirst ? new KeySet(Math.ceil(1.25 * keys) + 10 * SCAN_COUNT) : null;
@@ -68,12 +74,18 @@ export class KeyImport {
     report: Report,
   ): Promise<KeyImport> {
     const owners = await Promise.all(
-      view.primaries.map(async (primary) => ({
-        target: new ImportTarget(view, primary, source, options),
-        guard: options.copy ? null : await EvictionGuard.of(primary.connection),
-      })),
+      view.primaries.map(async (primary) => {
+        const target = new ImportTarget(view, primary, source, options);
+        if (options.copy || !(await target.watchClients())) return { target, guard: null, mayEvict: true };
+        const guard = await EvictionGuard.of(primary.connection);
+        return { target, guard, mayEvict: guard !== null };
+      }),
     );
-    return new KeyImport(view, source, counts, owners, options, report);
+    const replicas = await Replicas.of(
+      view.primaries.map(({ connection }) => connection),
+      true,
+    );
+    return new KeyImport(view, source, counts, owners, replicas, options, report);
   }
 
   /** @param isComplete no request is still on its way */
@@ -116,6 +128,13 @@ export class KeyImport {
     });
   }
 
+  /** Call it after send(). Returns a sentence on the replicas that lack a key which stays on the source. @throws ToolError */
+  async awaitReplicas(patienceMs: number): Promise<string | null> {
+    const lag = await this.replicas.findLag(patienceMs);
+    if (lag !== null && this.#copied !== null) throw new ToolError(lag);
+    return lag;
+  }
+
   /** Deletes from the source what send() has only copied. @throws ToolError */
   async deleteCopied(): Promise<void> {
     const copied = this.#copied;
@@ -131,6 +150,10 @@ export class KeyImport {
       const outcome = copy !== 'same' ? copy : mayDelete ? await this.#delete(key) : 'unknown';
       if (outcome === 'deleted') this.deleted++;
       else await this.source.request(['UNWATCH']);
+      if (copy === 'unknown' && !this.options.replace && (await target.hasClientWrites())) {
+        this.imported--;
+        return 'cannot be compared with its copy, which a client may have changed, and stays on the source.';
+      }
       // MIGRATE deletes a key only after the cluster has taken it.
       if (outcome === 'unknown' && this.#hasArrived(key, await target.moveAgain(db, key))) this.deleted++;
       if (outcome !== 'different') return null;

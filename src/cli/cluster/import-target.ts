@@ -9,6 +9,7 @@ import type { ClusterView, Member } from '../../client/cluster/view.js';
 import type { Requester, Value } from '../../client/connection.js';
 import { NodeError } from '../../client/errors.js';
 import { quote } from '../../config/quoting.js';
+import { readActivity } from '../import/activity.js';
 import { credentials } from './key-mover.js';
 
 export interface MigrateOptions {
@@ -25,6 +26,7 @@ export class ImportTarget {
   overwritten = 0;
   readonly #address: Address;
   #needsProof = true;
+  #writesBefore: number | null = null;
 
   constructor(
     view: ClusterView,
@@ -49,6 +51,21 @@ export class ImportTarget {
   /** Moves a key over the copy that migrate() has made. */
   moveAgain(db: number, key: string): Promise<Value> {
     return this.#send(db, key, false, true);
+  }
+
+  /** Begins the period of hasClientWrites(). False if the primary forbids INFO. */
+  async watchClients(): Promise<boolean> {
+    if ((await this.primary.connection.request(['INFO', 'stats'])) instanceof ReplyError) return false;
+    this.#writesBefore = await this.#clientWrites();
+    return true;
+  }
+
+  async hasClientWrites(): Promise<boolean> {
+    return this.#writesBefore !== null && this.#writesBefore !== (await this.#clientWrites());
+  }
+
+  async #clientWrites(): Promise<number> {
+    return (await readActivity({ shards: [this.primary.connection] }, ['restore', 'restore-asking'])).writes;
   }
 
   /** The primary's replies, errors included. */

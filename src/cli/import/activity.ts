@@ -1,8 +1,8 @@
 /** Counters of what changes a target's keys, summed over its shards. */
-import { infoRows } from '../../base/info-text.js';
+import { infoRows, parseInfo } from '../../base/info-text.js';
+import type { AskedServer } from '../../client/room.js';
 import { CommandTable } from '../../commands/registry.js';
 import { COMMAND_FLAG } from '../../commands/spec.js';
-import { type Deployment, infoFields } from './deployment.js';
 import { evictedKeys } from './eviction-guard.js';
 
 export interface Activity {
@@ -11,14 +11,19 @@ export interface Activity {
   evictions: number;
 }
 
+let commands: CommandTable | undefined;
+
 /** @param ignored the names of commands that do not count */
-export async function readActivity(target: Deployment, ignored: readonly string[] = []): Promise<Activity> {
-  const commands = new CommandTable();
+export async function readActivity(
+  target: { readonly shards: readonly AskedServer[] },
+  ignored: readonly string[] = [],
+): Promise<Activity> {
+  commands ??= new CommandTable();
   const activity = { writes: 0, flushes: 0, evictions: 0 };
   for (const shard of target.shards) {
     activity.evictions += await evictedKeys(shard);
     for (const [name, { calls, failed_calls = 0 }] of infoRows(
-      infoFields(await shard.request(['INFO', 'commandstats'])),
+      parseInfo(String(await shard.request(['INFO', 'commandstats']))),
       'cmdstat_',
     )) {
       const command = ignored.includes(name) ? undefined : commands.lookup(name);

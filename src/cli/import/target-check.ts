@@ -38,7 +38,7 @@ async function mayEvictFor(shard: Shard, { key, data }: DataRecord): Promise<boo
 }
 
 /** A phrase for each error reply that matches. By default these say that the server forbids or lacks the command. */
-export const refusalsIn = (shard: Shard, replies: readonly Reply[], pattern = REFUSES_COMMAND): string[] =>
+const refusalsIn = (shard: Shard, replies: readonly Reply[], pattern = REFUSES_COMMAND): string[] =>
   replies.flatMap((reply) =>
     reply instanceof ReplyError && pattern.test(reply.message)
       ? `${shard.name} answers "${reply.message}"`

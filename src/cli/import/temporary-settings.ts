@@ -1,10 +1,12 @@
 /** Parameters that a tool changes on its target for a while. If the tool is killed, a watchdog process changes them back. */
 import { type ChildProcess, fork } from 'node:child_process';
 import { join } from 'node:path';
+import { type Fields, parseInfo } from '../../base/info-text.js';
 import { packageRoot } from '../../base/package-root.js';
 import { ReplyError } from '../../base/reply-reader.js';
 import { Connection } from '../../client/connection.js';
 import { NodeError } from '../../client/errors.js';
+import type { AskedServer } from '../../client/room.js';
 import { quoteIfNeeded } from '../../config/quoting.js';
 import type { Endpoint } from '../access.js';
 import type { Shard } from './deployment.js';
@@ -20,6 +22,22 @@ export interface Setting {
   readonly harm?: string;
 }
 
+/** A server at the time of a change. */
+interface ServerState {
+  readonly runId: string | undefined;
+  /** Its statistics of CONFIG REWRITE, which Sentinel runs in a failover. */
+  readonly rewrites: string | undefined;
+}
+
+async function readState(server: Pick<AskedServer, 'request'>): Promise<ServerState> {
+  const info = async (section: string): Promise<Fields> =>
+    parseInfo(String(await server.request(['INFO', section])));
+  return {
+    runId: (await info('server')).run_id,
+    rewrites: (await info('commandstats'))['cmdstat_config|rewrite'],
+  };
+}
+
 /**
  * The IPC message that tells the watchdog about a target. It cannot carry a function, so `acceptsAnyName`
  * replaces the TLS callback that skips the host name check.
@@ -27,22 +45,24 @@ export interface Setting {
 export interface WatchRequest extends Endpoint {
   readonly acceptsAnyName: boolean;
   readonly setting: Setting;
+  readonly before: ServerState;
 }
 
 const commandToChangeBack = ({ name, usual }: Setting): string =>
   `CONFIG SET ${name} ${quoteIfNeeded(usual)}`;
 
 export class TemporarySettings {
-  readonly #changed: { shard: Shard; setting: Setting }[] = [];
+  readonly #changed: { shard: Shard; setting: Setting; before: ServerState | null }[] = [];
   #watchdog: ChildProcess | null = null;
 
   constructor(private readonly warn: (line: string) => void) {}
 
   /** Returns false if the shard refuses the value. */
   async set(shard: Shard, setting: Setting): Promise<boolean> {
-    await this.#watch(shard, setting);
+    const before = await readState(shard);
+    await this.#watch(shard, setting, before);
     // Noted first, because the command may run without a reply.
-    this.adopt(shard, setting);
+    this.#changed.push({ shard, setting, before });
     const isRefused = await shard.refuses(['CONFIG', 'SET', setting.name, setting.value]);
     if (isRefused) this.#changed.pop();
     return !isRefused;
@@ -50,7 +70,7 @@ export class TemporarySettings {
 
   /** Leaves it to end() to change back a setting that needs no watchdog. */
   adopt(shard: Shard, setting: Setting): void {
-    this.#changed.push({ shard, setting });
+    this.#changed.push({ shard, setting, before: null });
   }
 
   /** Makes end() set another value than the usual one. False if the parameter was not changed. */
@@ -63,9 +83,9 @@ export class TemporarySettings {
   /** Closes the connections of the changed shards. */
   async end(): Promise<void> {
     await Promise.all(
-      this.#changed.splice(0).map(async ({ shard: { name, connection }, setting }) => {
+      this.#changed.splice(0).map(async ({ shard: { name, connection }, setting, before }) => {
         connection.close();
-        const failure = await changeBack(connection, setting);
+        const failure = await changeBack(connection, setting, before);
         if (failure !== null)
           this.warn(`Run ${commandToChangeBack(setting)} on ${name}${setting.harm ?? ''}: ${failure}`);
       }),
@@ -77,7 +97,11 @@ export class TemporarySettings {
    * Resolves once the watchdog has received the shard's address. The watchdog runs in its own session, so
    * signals to the tool's process group do not reach it.
    */
-  async #watch({ name, connection: { address, access } }: Shard, setting: Setting): Promise<void> {
+  async #watch(
+    { name, connection: { address, access } }: Shard,
+    setting: Setting,
+    before: ServerState,
+  ): Promise<void> {
     this.#watchdog ??= fork(WATCHDOG, {
       detached: true,
       stdio: 'ignore',
@@ -91,6 +115,7 @@ export class TemporarySettings {
       access: { ...access, tls: access.tls ? tls : null },
       acceptsAnyName: checkServerIdentity !== undefined,
       setting,
+      before,
     };
     const watched = await new Promise<boolean>((resolve) => {
       watchdog.once('message', () => resolve(true)).once('disconnect', () => resolve(false));
@@ -105,13 +130,24 @@ export class TemporarySettings {
 export async function changeBack(
   { address, access }: Endpoint,
   { name, usual }: Setting,
+  before: ServerState | null,
 ): Promise<string | null> {
+  let connection: Connection | undefined;
   try {
-    const connection = await Connection.open(address, access);
-    const reply = await connection.request(['CONFIG', 'SET', name, usual]).finally(() => connection.close());
-    return reply instanceof ReplyError ? reply.message : null;
+    connection = await Connection.open(address, access);
+    if (before !== null && before.runId !== (await readState(connection)).runId)
+      return 'that address now leads to another process. If the first one still runs, use its own address';
+    const reply = await connection.request(['CONFIG', 'SET', name, usual]);
+    if (reply instanceof ReplyError) return reply.message;
+    if (before === null || before.rewrites === (await readState(connection)).rewrites) return null;
+    const rewritten = await connection.request(['CONFIG', 'REWRITE']);
+    return rewritten instanceof ReplyError
+      ? `its configuration file may have the temporary value, so also run CONFIG REWRITE (${rewritten.message})`
+      : null;
   } catch (error) {
     if (!(error instanceof NodeError)) throw error;
     return error.detail;
+  } finally {
+    connection?.close();
   }
 }

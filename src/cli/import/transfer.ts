@@ -8,6 +8,7 @@ import type { Progress, Report } from '../cluster/screen.js';
 import { hasDataToLose, UndoCopy } from '../undo/copy.js';
 import { Deletions } from '../undo/deletions.js';
 import type { UndoOptions } from '../undo/options.js';
+import { Replicas } from '../undo/replicas.js';
 import { SourceCopy } from '../undo/source-copy.js';
 import { readActivity } from './activity.js';
 import { Deployment } from './deployment.js';
@@ -66,7 +67,9 @@ export class Transfer {
     const { source, target, options, report } = this;
     const stopped = once(stop, 'abort');
     let echo: string | null = null;
+    let lag: string | null = null;
     try {
+      const replicas = await Replicas.of(target.shards, target.clustered);
       this.#targetWasEmpty = options.flush === true || (await target.keyCounts()).keys === 0;
       const following = source instanceof RdbFile ? null : await this.#attach(source, stopped);
       const writer = following ?? new Writer(target, options, false, this.#skipped);
@@ -100,6 +103,8 @@ export class Transfer {
       // No change may be applied after the last check.
       this.#detach();
       if (source instanceof Deployment && source.clustered) await requireUnmovedSlots(source);
+      lag = await replicas.findLag();
+      if (lag !== null) await target.requireStillPrimaries();
     } catch (error) {
       if (!(error instanceof ToolError)) throw error;
       throw new ToolError([error.message, ...this.#stateAfter(error)].join('\n'));
@@ -109,10 +114,13 @@ export class Transfer {
       await this.#importMode.end();
     }
     if (this.#deletions !== null) report.line(this.#deletions.describe(true));
-    this.#undo?.release(echo, report);
-    this.#sourceCopy?.release(report);
+    if (lag !== null) report.warning(lag);
+    this.#undo?.release(echo ?? (lag && 'The target may lack imported keys.'), report);
+    if (lag === null) this.#sourceCopy?.release(report);
+    else if (this.#sourceCopy !== null) report.warning(this.#sourceCopy.advice);
     if (this.#skipped.count > 0) report.warning(`Skipped items: ${this.#skipped.count}.`);
-    report.ok('The import is complete. Clients can switch to the target now.');
+    if (lag === null) report.ok('The import is complete. Clients can switch to the target now.');
+    else report.warning('The import is complete on the primary. Check its replicas before clients switch.');
   }
 
   /**

@@ -10,4 +10,6 @@ process.on('message', (request: WatchRequest) => {
   requests.push({ ...request, access: { ...access, tls } });
   process.send?.('watching', () => {});
 });
-process.on('disconnect', () => Promise.all(requests.map((request) => changeBack(request, request.setting))));
+process.on('disconnect', () =>
+  Promise.all(requests.map((request) => changeBack(request, request.setting, request.before))),
+);

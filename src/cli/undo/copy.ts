@@ -6,10 +6,8 @@ import { randomBytes } from 'node:crypto';
 import { mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
-import { ALL_SLOTS } from '../../backup/archive/manifest.js';
 import { BackupError } from '../../backup/store/store.js';
 import { errorCode, strerror } from '../../base/errno.js';
-import { subtract } from '../../base/slots.js';
 import { syncDirectory } from '../../base/sync-directory.js';
 import { formatAddress } from '../../client/address.js';
 import { counted } from '../../client/cluster/node-state.js';
@@ -17,17 +15,17 @@ import { ToolError } from '../../client/errors.js';
 import type { Report } from '../cluster/screen.js';
 import { readActivity } from '../import/activity.js';
 import type { Deployment } from '../import/deployment.js';
-import { Findings } from '../import/findings.js';
 import { readIndexes } from '../import/indexes.js';
-import { libraryConflict, libraryName } from '../import/library.js';
+import { libraryConflict } from '../import/library.js';
 import { readReplyLimit } from '../import/size-limits.js';
-import { requireNoOpenSlots } from '../import/source.js';
 import { flushRefusals, TargetCheck } from '../import/target-check.js';
 import { announce } from './announce.js';
 import { reportingInterruption } from './deletions.js';
+import { Gaps } from './gaps.js';
 import { warnOfShortage } from './memory-limit.js';
 import type { UndoOptions } from './options.js';
 import { type SaveOptions, saveShard } from './shard-copy.js';
+import { watchSlots } from './slot-moves.js';
 
 const shellWord = (word: string): string =>
   /^[\w./:-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
@@ -89,8 +87,8 @@ export class UndoCopy {
   ): Promise<UndoCopy> {
     const { signal = new AbortController().signal } = options;
     report.step("Saving the target's data");
-    // Outside the block below, because an open slot is no reason to go on without a copy.
-    await requireNoOpenSlots(target);
+    // Outside the block below, because a migration is no reason to go on without a copy.
+    const requireUnmovedSlots = await watchSlots(target);
     let copy: UndoCopy | undefined;
     let isWritten = false;
     let limitsReplies = false;
@@ -108,7 +106,7 @@ export class UndoCopy {
       syncDirectory(Buffer.from(dirname(directory)));
       isWritten = true;
       // The copy has only the slots that each primary owned when the tool connected.
-      await requireNoOpenSlots(target);
+      await requireUnmovedSlots();
       await target.requireAgreement();
       await announce(report, copy.advice, !options.isOptional);
     } catch (error) {
@@ -117,10 +115,7 @@ export class UndoCopy {
       if (isWritten) throw error;
       if (!(error instanceof ToolError || error instanceof BackupError || errorCode(error))) throw error;
       // A slot that moves also fails a copy by SCAN. That is no reason to go on without a copy.
-      if (!isLost(target)) {
-        await target.requireUnchangedOwners();
-        await requireNoOpenSlots(target);
-      }
+      if (!isLost(target)) await requireUnmovedSlots();
       const message = `Cannot save the target's data: ${(error as Error).message}`;
       if (isLost(target) && limitsReplies)
         throw new ToolError(
@@ -207,19 +202,6 @@ function warnOfNoCopy(reason: string, report: Report): null {
   return null;
 }
 
-/** What the copy holds, but a restore cannot give back to this cluster. */
-async function gapsOfCluster(target: Deployment): Promise<string[]> {
-  if (!target.clustered) return [];
-  const libraries = await target.libraries();
-  const uneven = [...libraries].filter((library) => libraryConflict(library, libraries) !== null);
-  const gaps = [...new Set(uneven.map(libraryName))].map(
-    (name) => `Function library '${name}' differs between the shards. All will get the same version.`,
-  );
-  if (subtract(ALL_SLOTS, target.assignedSlots).length > 0 && (await readIndexes(target.shards[0]!))?.length)
-    gaps.push('The search indexes, until every slot of the cluster is assigned.');
-  return gaps;
-}
-
 /** Also names what the copy lacks, and what would keep the target from taking it back. */
 async function writeCopy(
   target: Deployment,
@@ -227,7 +209,7 @@ async function writeCopy(
   report: Report,
   options: SaveOptions & { readonly signal: AbortSignal },
 ): Promise<void> {
-  const gaps = new Findings((line) => report.warning(`The undo cannot restore this: ${line}`));
+  const gaps = new Gaps(report);
   const check = await TargetCheck.of(target, { flush: true, replace: true, isRestore: true, isUndo: true });
   const context = {
     target,
@@ -244,7 +226,7 @@ async function writeCopy(
   // Let every write end before a failure removes the directory.
   await Promise.allSettled(saves);
   await Promise.all(saves);
-  for (const gap of await gapsOfCluster(target)) gaps.add(gap);
+  await gaps.finish(target);
   for (const obstacle of [...check.oversized.map(({ message }) => message), ...(await check.obstacles())])
     report.warning(`The undo will be refused until this is changed: ${obstacle}`);
   for (const shard of target.shards) await warnOfShortage(shard, report);

@@ -18,7 +18,6 @@ import { openAddon } from '../../native/addon.js';
 import type { DataRecord } from '../../native/import.js';
 import { decodeStrings } from '../../search/records.js';
 import { type Deployment, SCAN_BATCH_BYTES, type Shard, text } from '../import/deployment.js';
-import type { Findings } from '../import/findings.js';
 import { readIndexes } from '../import/indexes.js';
 import { describeKey, NO_DEADLINE, readKey } from '../import/key-state.js';
 import { RdbFile } from '../import/rdb-file.js';
@@ -27,6 +26,7 @@ import { readReplyLimit } from '../import/size-limits.js';
 import { libraryRecord, readValues } from '../import/source.js';
 import type { TargetCheck } from '../import/target-check.js';
 import { downloadRdb } from '../rdb-download.js';
+import type { Gaps } from './gaps.js';
 import { heldMemorySettings } from './memory-limit.js';
 import { countHiddenKeys, describeStray, STRAY_REMEDY } from './stray-keys.js';
 
@@ -55,8 +55,7 @@ interface CopyContext extends SaveOptions {
   readonly directory: string;
   readonly id: string;
   readonly now: number;
-  /** Takes a sentence on each item that the undo cannot restore. */
-  readonly gaps: Findings;
+  readonly gaps: Gaps;
   readonly check: TargetCheck;
   readonly signal: AbortSignal;
 }
@@ -157,8 +156,10 @@ async function fromSnapshot(shard: Shard, stem: string, context: CopyContext): P
     for await (const records of file.records(true)) {
       const strays = records.filter(isStray);
       isRestorable &&= strays.length === 0 && !records.some(isUnsupported);
-      for (const stray of strays) gaps.add(`${describeStray(shard, stray)} ${elsewhere}`);
+      for (const stray of strays)
+        gaps.addOneOf('keys in foreign slots', shard, `${describeStray(shard, stray)} ${elsewhere}`);
       await inspect(
+        shard,
         strays.length === 0 ? records : records.filter((record) => !isStray(record)),
         elsewhere,
         context,
@@ -188,7 +189,11 @@ async function fromScan(shard: Shard, stem: string, context: CopyContext): Promi
     for await (const names of shard.scan(batchBytes)) {
       for (const name of names)
         if (!target.owns(shard, name.key))
-          leaveOut(`${describeStray(shard, name)} Only a snapshot can save it. ${STRAY_REMEDY}`, context);
+          leaveOut(
+            shard,
+            `${describeStray(shard, name)} Only a snapshot can save it. ${STRAY_REMEDY}`,
+            context,
+          );
       const owned = names.filter(({ key }) => target.owns(shard, key));
       const batch = await readValues(target, owned, true);
       for (const record of batch.filter(isUnsupported)) {
@@ -199,12 +204,18 @@ async function fromScan(shard: Shard, stem: string, context: CopyContext): Promi
             flush: true,
           });
       }
-      await inspect(batch, `Its RESTORE command is in ${unsupported}, for kvasir cli --pipe.`, context);
+      await inspect(
+        shard,
+        batch,
+        `Its RESTORE command is in ${unsupported}, for kvasir cli --pipe.`,
+        context,
+      );
       yield batch;
     }
     const hidden = await countHiddenKeys(shard, target);
     if (hidden > 0)
       leaveOut(
+        shard,
         `${shard.name} has ${counted(hidden, 'key')} in slots that it does not own. Only a snapshot can save such keys.`,
         context,
       );
@@ -213,21 +224,24 @@ async function fromScan(shard: Shard, stem: string, context: CopyContext): Promi
 }
 
 /** @throws ToolError unless the copy may lack keys */
-function leaveOut(keys: string, { gaps, isOptional }: CopyContext): void {
+function leaveOut(shard: Shard, keys: string, { gaps, isOptional }: CopyContext): void {
   if (!isOptional) throw new ToolError(keys);
-  gaps.add(`${keys} With --undo-dir, the tool would stop here.`);
+  gaps.addOneOf('keys in foreign slots', shard, `${keys} With --undo-dir, the tool would stop here.`);
 }
 
 /** @param elsewhere says where unsupported data are kept */
 async function inspect(
+  shard: Shard,
   records: readonly DataRecord[],
   elsewhere: string,
   { target, gaps, check, signal }: CopyContext,
 ): Promise<void> {
   signal.throwIfAborted();
   for (const record of records) {
-    if (isUnsupported(record)) gaps.add(`${record.data.toString('latin1')} ${elsewhere}`);
-    else if (record.kind === 'notice') gaps.add(record.data.toString('latin1'));
+    if (isUnsupported(record))
+      gaps.addOneOf('unsupported items', shard, `${record.data.toString('latin1')} ${elsewhere}`);
+    else if (record.kind === 'notice')
+      gaps.addOneOf('parts of values', shard, record.data.toString('latin1'));
   }
   // Redis drops them from the payloads that it is sent.
   if (target.info.valkey_version === undefined) {
@@ -236,7 +250,11 @@ async function inspect(
       return [];
     });
     for (const rule of rules)
-      gaps.add(`The compaction rule from ${describeKey(rule)} to '${rule.destination}'.`);
+      gaps.addOneOf(
+        'compaction rules',
+        shard,
+        `The compaction rule from ${describeKey(rule)} to '${rule.destination}'.`,
+      );
   }
   await check.add(records.filter(({ kind }) => kind === 'key'));
 }

@@ -9,6 +9,7 @@ import { databases } from '../cluster/keys.js';
 import { type Member, readMember } from '../cluster/view.js';
 import type { Value } from '../connection.js';
 import { NodeError } from '../errors.js';
+import type { AskedServer } from '../room.js';
 
 const POLL_MS = 100;
 
@@ -98,16 +99,19 @@ export async function migrations({ connection }: Pick<Member, 'connection'>): Pr
   return (Array.isArray(reply) ? reply : []).map(parseMigration);
 }
 
-/** The exports that have not ended. A node without atomic migration has none. */
+/** The running and recent ones. A node without atomic migration has none. */
+export async function listMigrations(node: Pick<AskedServer, 'request'>): Promise<Migration[]> {
+  const reply = await node.request(['CLUSTER', 'GETSLOTMIGRATIONS']);
+  return Array.isArray(reply) ? reply.map(parseMigration) : [];
+}
+
+/** Whether it is an export that has not ended. */
+export const isRunning = ({ operation, state }: Migration): boolean =>
+  operation === 'EXPORT' && !['success', 'failed', 'cancelled'].includes(state);
+
 export async function runningMigrations(primaries: readonly Member[]): Promise<Migration[]> {
-  const replies = await Promise.all(
-    primaries.map(({ connection }) => connection.request(['CLUSTER', 'GETSLOTMIGRATIONS'])),
-  );
-  return replies
-    .flatMap((reply) => (Array.isArray(reply) ? reply.map(parseMigration) : []))
-    .filter(
-      ({ operation, state }) => operation === 'EXPORT' && !['success', 'failed', 'cancelled'].includes(state),
-    );
+  const lists = await Promise.all(primaries.map(({ connection }) => listMigrations(connection)));
+  return lists.flat().filter(isRunning);
 }
 
 /** `entry` is a map, which RESP2 sends as a flat array of names and values. */

@@ -166,13 +166,13 @@ test('a restore that is not verified keeps its undo copy', async () => {
   expect(readdirSync(undoDir)).toHaveLength(1);
 });
 
-test('a restore that may not wait for the replicas succeeds, and keeps its undo copy', async () => {
-  const [primary] = (await createCluster(1, 1, '--cluster-databases', '3')) as [Member];
+test('a restore waits for the replicas although WAIT is forbidden', async () => {
+  const [primary, replica] = (await createCluster(1, 1, '--cluster-databases', '3')) as [Member, Member];
   await primary.client.send('SET', 'k1', 'mine');
   await primary.client.send('ACL', 'SETUSER', 'default', '-wait');
   const undoDir = temporaryDirectory();
   const output = await tool(0, 'restore', addressOf(primary), RELEASED, '--replace', '--undo-dir', undoDir);
-  expect(output).toMatch(/refuses WAIT.*The undo copy is kept/s);
-  expect(readdirSync(undoDir)).toHaveLength(1);
+  expect(output).toContain('Removing the undo copy');
+  expect(await replica.client.send('INFO', 'keyspace')).toContain('db2:keys=');
   await expectContents([primary]);
 });

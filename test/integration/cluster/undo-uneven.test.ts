@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest';
 import { backedUp, backupTool, TestStore, undoRestore } from '../../support/backup.js';
 import type { Member } from '../../support/cluster.js';
-import { run, startServer, startTool } from '../../support/moving.js';
-import { addressOf, createCluster } from '../../support/tool-cluster.js';
+import { run, startRelay, startServer, startTool } from '../../support/moving.js';
+import { addressOf, createCluster, tool } from '../../support/tool-cluster.js';
 import { temporaryDirectory } from '../../support/tool-process.js';
 
 /** The first shard has the key `b`, and the second `a`. The source has a newer `b`. */
@@ -74,4 +74,30 @@ test('the undo fails until an unassigned slot no longer keeps it from creating a
   await expect.poll(() => second.client.send('CLUSTER', 'INFO')).toContain('cluster_slots_assigned:16384');
   await undoRestore(output);
   expect(await first.client.send('FT._LIST')).toEqual(['own']);
+});
+
+test('cluster import works for a user without INFO', async () => {
+  const { first, second, seed, source } = await start();
+  await run(source.client, 'RENAME b {b}2');
+  for (const { client } of [first, second]) await run(client, 'ACL SETUSER default -info');
+  await tool(0, 'import', seed, '--from', source.address);
+  expect([await source.client.send('DBSIZE'), await first.client.send('GET', '{b}2')]).toEqual([0, 'new']);
+});
+
+test.each([true, false])("cluster import without DUMP keeps a client's write: %s", async (writes) => {
+  const { first, seed, source } = await start('--maxmemory', '100mb', '--maxmemory-policy', 'allkeys-lru');
+  await run(source.client, 'RENAME b {b}2');
+  await run(first.client, 'ACL SETUSER default -dump');
+  let written: Promise<unknown> | undefined;
+  // The source's first reply after the copy.
+  const relay = await startRelay(source.port, async (chunk) => {
+    if (writes && (await first.client.send('EXISTS', '{b}2')) === 1)
+      written ??= run(first.client, 'SET {b}2 newer');
+    await written;
+    return chunk;
+  });
+  await tool(writes ? 1 : 0, 'import', seed, '--from', relay);
+  expect([await source.client.send('DBSIZE'), await first.client.send('GET', '{b}2')]).toEqual(
+    writes ? [1, 'newer'] : [0, 'new'],
+  );
 });

@@ -1,15 +1,13 @@
 /** `kvasir cluster restore`: writes the keys and functions of a backup to whichever primaries own their slots now. */
-import { ReplyError } from '../../../base/reply-reader.js';
 import type { Address } from '../../../client/address.js';
 import { counted } from '../../../client/cluster/node-state.js';
 import { ClusterView } from '../../../client/cluster/view.js';
-import { NodeError, ToolError } from '../../../client/errors.js';
+import { ToolError } from '../../../client/errors.js';
 import { runningMigrations } from '../../../client/moves/atomic.js';
 import { LiveRestore } from '../../backup/live-restore.js';
 import { Deployment } from '../../import/deployment.js';
 import { describeKey } from '../../import/key-state.js';
 import { libraryName } from '../../import/library.js';
-import { refusalsIn } from '../../import/target-check.js';
 import { beforeAnyWrite, hasDataToLose, UndoCopy } from '../../undo/copy.js';
 import { checkUndoOptions, type UndoOptions } from '../../undo/options.js';
 import { requireEqualSettings, requireHealthy } from '../command-check.js';
@@ -66,13 +64,8 @@ function restore(context: Context, seed: Address, backup: Backup, options: Resto
       const undo = mayLose
         ? await beforeAnyWrite(() => UndoCopy.saveIfPossible(target, options, report))
         : null;
-      let isReplicated = false;
-      // Until the replicas have the keys, a failover can leave a part of the restore.
-      const finish = async (): Promise<void> => {
-        isReplicated = await waitForReplicas(context, view, target);
-      };
-      const isVerified = await live.run({ undo, finish });
-      undo?.release(isVerified && isReplicated ? null : 'The cluster may lack restored keys.', report);
+      const isVerified = await live.run({ undo, patienceMs: context.waitMs });
+      undo?.release(isVerified ? null : 'The cluster may lack restored keys.', report);
       report.ok(`${live.contents} restored${isVerified ? ' and verified' : ''}.`);
       return true;
     });
@@ -102,31 +95,4 @@ async function checkFiles({ report }: Context, backup: Backup, options: RestoreO
       'Clients could not see them. --skip-stray-keys leaves them out.',
     );
   if (obstacles.length > 0) throw new ToolError([...obstacles, 'Nothing was written.'].join('\n'));
-}
-
-/** False if a replica is not known to have the keys. */
-async function waitForReplicas(
-  { report, access, waitMs }: Context,
-  view: ClusterView,
-  target: Deployment,
-): Promise<boolean> {
-  const outcomes = await target.each(async (shard) => {
-    const id = String(await shard.ask(['CLUSTER', 'MYID']));
-    const replicas = view.replicasOf(id).length;
-    if (replicas === 0) return true;
-    // Use short WAIT timeouts, because a keepalive PING on this connection is queued behind the WAIT.
-    const stepMs = Math.ceil(Math.min(1000, access.timeoutMs / 2));
-    for (let waitedMs = 0; waitedMs < waitMs; waitedMs += stepMs) {
-      const reply = await shard.request(['WAIT', replicas, stepMs]);
-      if (refusalsIn(shard, [reply]).length > 0) {
-        report.warning(`${shard.name} refuses WAIT, so its replicas may not have the restored keys yet.`);
-        return false;
-      }
-      if (reply instanceof ReplyError) throw new NodeError(shard.name, `WAIT failed: ${reply.message}`);
-      if (Number(reply) >= replicas) return true;
-    }
-    report.warning(`Not every replica of ${shard.name} has the restored keys yet.`);
-    return false;
-  });
-  return outcomes.every(Boolean);
 }

@@ -1,0 +1,31 @@
+/** The shards are saved at different moments, so a slot that moves meanwhile can be in no shard's copy, even if it moves back. */
+import { ToolError } from '../../client/errors.js';
+import { isRunning, listMigrations } from '../../client/moves/atomic.js';
+import { type Deployment, infoFields } from '../import/deployment.js';
+import { requireNoOpenSlots } from '../import/source.js';
+
+/** A text that every migration changes. @throws ToolError if one is running */
+async function readMoves(target: Deployment): Promise<string> {
+  if (!target.clustered) return '';
+  await requireNoOpenSlots(target);
+  const moves = await target.each(async (shard) => {
+    const migrations = await listMigrations(shard);
+    if (migrations.some(isRunning))
+      throw new ToolError('Slots of the target are being migrated. Try again when that has ended.');
+    const statistics = infoFields(await shard.request(['INFO', 'commandstats']));
+    return [statistics['cmdstat_cluster|setslot'], ...migrations.map(({ name }) => name)];
+  });
+  return moves.join();
+}
+
+/** Returns a function that throws if a slot has moved since this call, or since the tool connected. @throws ToolError */
+export async function watchSlots(target: Deployment): Promise<() => Promise<void>> {
+  const before = await readMoves(target);
+  return async () => {
+    await target.requireUnchangedOwners();
+    if ((await readMoves(target)) !== before)
+      throw new ToolError(
+        'A slot of the target has moved during the copy. Try again when no slot is being moved.',
+      );
+  };
+}
