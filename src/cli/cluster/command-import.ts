@@ -169,7 +169,7 @@ async function transfer(
       () => state(),
       async () => {
         await keys.send();
-        lag = await keys.awaitReplicas(waitMs);
+        lag = await keys.confirm(waitMs);
         if (!copy) await undo?.withdrawFullUndo(report);
         await keys.deleteCopied();
       },

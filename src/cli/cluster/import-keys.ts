@@ -128,18 +128,34 @@ export class KeyImport {
     });
   }
 
-  /** Call it after send(). Returns a sentence on the replicas that lack a key which stays on the source. @throws ToolError */
-  async awaitReplicas(patienceMs: number): Promise<string | null> {
+  /**
+   * Call it after send(). Returns a sentence on the replicas that lack keys, or null.
+   * @throws ToolError if deleteCopied() would not be safe
+   */
+  async confirm(patienceMs: number): Promise<string | null> {
     const lag = await this.replicas.findLag(patienceMs);
-    if (lag !== null && this.#copied !== null) throw new ToolError(lag);
-    return lag;
+    const copied = this.#copied;
+    if (copied === null) return lag;
+    if (lag !== null) throw new ToolError(lag);
+    // Without INFO, only a missing key shows an eviction.
+    if (this.owners.some(({ guard, mayEvict }) => mayEvict && guard === null))
+      await this.#eachKey('Checking', async ({ db, key, target }) => {
+        const isMissing = copied.has({ db, key }) && !(await target.has(db, key));
+        if (isMissing && (await this.source.request(['EXISTS', key])) !== 0)
+          throw new NodeError(
+            target.primary.name,
+            `it has evicted or deleted ${quote(key)}. Raise its maxmemory.`,
+          );
+        return null;
+      });
+    await this.#requireNoEvictions();
+    return null;
   }
 
   /** Deletes from the source what send() has only copied. @throws ToolError */
   async deleteCopied(): Promise<void> {
     const copied = this.#copied;
     if (copied === null) return;
-    await this.#requireNoEvictions();
     const mayDelete = await allowsTransactions(this.source);
     this.#isDeleting = true;
     await this.#eachKey('Deleting', async ({ db, key, type, target }) => {

@@ -40,7 +40,7 @@ export class ImportTarget {
   /** Returns the reply to MIGRATE. Precondition: the source has selected `db`. @throws NodeError */
   async migrate(db: number, key: string, copy: boolean): Promise<Value> {
     const { replace = false } = this.options;
-    const had = (this.#needsProof || replace) && (await this.#has(db, key));
+    const had = (this.#needsProof || replace) && (await this.has(db, key));
     const reply = await (this.#needsProof
       ? this.#sendWithProof(db, key, had, copy)
       : this.#send(db, key, copy, replace));
@@ -84,7 +84,7 @@ export class ImportTarget {
     if (reply !== 'OK' && !isBusyKey(reply)) return reply;
     // Another server may have the key too, so BUSYKEY must be this primary's reply.
     const isForeign = refusals !== null && refusals === (await this.#busyKeyCount());
-    const isPlausible = !isForeign && (reply === 'OK') !== had && (await this.#has(db, key));
+    const isPlausible = !isForeign && (reply === 'OK') !== had && (await this.has(db, key));
     // A key that has just expired on either side proves nothing.
     if (!isPlausible && (await this.source.request(['EXISTS', key])) !== 0)
       throw new NodeError(
@@ -109,7 +109,7 @@ export class ImportTarget {
   }
 
   /** @throws NodeError if the primary would refuse the key */
-  async #has(db: number, key: string): Promise<boolean> {
+  async has(db: number, key: string): Promise<boolean> {
     const [count] = await this.read(db, [['EXISTS', key]]);
     if (!(count instanceof ReplyError)) return count === 1;
     // A user who may only write has RESTORE, which looks for the key before it refuses the empty payload.

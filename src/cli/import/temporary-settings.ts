@@ -136,7 +136,7 @@ export async function changeBack(
   try {
     connection = await Connection.open(address, access);
     if (before !== null && before.runId !== (await readState(connection)).runId)
-      return 'that address now leads to another process. If the first one still runs, use its own address';
+      return "use the server's own address for that, because this one now leads to another process";
     const reply = await connection.request(['CONFIG', 'SET', name, usual]);
     if (reply instanceof ReplyError) return reply.message;
     if (before === null || before.rewrites === (await readState(connection)).rewrites) return null;

@@ -101,3 +101,11 @@ test.each([true, false])("cluster import without DUMP keeps a client's write: %s
     writes ? [1, 'newer'] : [0, 'new'],
   );
 });
+
+test('cluster import without INFO deletes nothing from its source if a copy is evicted', async () => {
+  const { first, seed, source } = await start('--maxmemory', '8mb', '--maxmemory-policy', 'allkeys-lru');
+  await run(source.client, 'FLUSHALL', 'DEBUG POPULATE 150 {b} 100000');
+  await run(first.client, 'ACL SETUSER default -info');
+  expect(await tool(1, 'import', seed, '--from', source.address)).toContain('has evicted or deleted');
+  expect(await source.client.send('DBSIZE')).toBe(150);
+});
