@@ -1,11 +1,14 @@
-/** A tool lets go of the undo copy, and of the source's keys, only when the target's replicas have what it wrote. */
+/** A tool lets go of the undo copy, and of its copy of the source, only when the target's replicas have what it wrote. */
 import { readdirSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { endpointOf } from '../../src/cli/access.js';
+import { Deployment } from '../../src/cli/import/deployment.js';
+import { Replicas } from '../../src/cli/undo/replicas.js';
 import { backedUp, TestStore, undoRestore } from '../support/backup.js';
 import type { Member } from '../support/cluster.js';
 import { run, startServer, startTool } from '../support/moving.js';
 import { infoField } from '../support/replication.js';
-import { addressOf, createCluster, tool } from '../support/tool-cluster.js';
+import { addressOf, createCluster } from '../support/tool-cluster.js';
 import { temporaryDirectory } from '../support/tool-process.js';
 
 const SLOW = { timeout: 20_000 };
@@ -49,16 +52,50 @@ test('import removes its copy once the replica has the keys, also without WAIT',
   expect([await replica.client.send('GET', 'k'), readdirSync(TMPDIR)]).toEqual(['new', []]);
 });
 
-test('cluster import deletes nothing from its source until the replicas have the keys', async () => {
+test.each([
+  ['lags', []],
+  ['lags', ['--replace']],
+  ['is down', []],
+  ['cannot be asked', []],
+])('cluster import keeps a copy of its source if a replica %s %j', async (state, options) => {
+  const [primary, replica] = (await createCluster(1, 1, '--repl-diskless-sync-delay', '0')) as [
+    Member,
+    Member,
+  ];
+  const source = await startServer('Kvasir');
+  await run(source.client, 'MSET a 1 b 2');
+  await run(primary.client, 'SET own 0');
+  // It still answers queries, but applies no writes.
+  if (state === 'lags') await run(replica.client, 'CLIENT PAUSE 60000 WRITE');
+  else if (state === 'is down') await replica.server.kill();
+  else await run(primary.client, 'ACL SETUSER default -info');
+  const args = ['cluster', 'import', addressOf(primary), '--from', source.address, '--wait', '1', ...options];
+  const { code, output } = await startTool(args).ended;
+  expect([code, await source.client.send('DBSIZE')], output).toEqual([0, 0]);
+  // As after a failover, and a later write.
+  await run(primary.client, 'ACL SETUSER default +info', 'DEL a', 'SET b newer');
+  if (state === 'lags') await run(replica.client, 'CLIENT UNPAUSE');
+  await undoRestore(output.slice(output.indexOf('The copy of the source is kept')));
+  expect(await run(primary.client, 'GET a', 'GET b', 'GET own')).toEqual(['1', 'newer', '0']);
+});
+
+test('cluster import removes the copy of its source once the replica has the keys', async () => {
   const [primary, replica] = (await createCluster(1, 1)) as [Member, Member];
   const source = await startServer('Kvasir');
   await run(source.client, 'MSET a 1 b 2');
-  // It still answers queries, but applies no writes.
-  await run(replica.client, 'CLIENT PAUSE 60000 WRITE');
-  const args = ['import', addressOf(primary), '--from', source.address];
-  expect(await tool(1, ...args, '--wait', 1)).toMatch(/Not every replica.*Deleted from the source: 0 keys/s);
-  expect(await source.client.send('DBSIZE')).toBe(2);
-  await run(replica.client, 'CLIENT UNPAUSE');
-  await tool(0, ...args);
-  expect([await source.client.send('DBSIZE'), await replica.client.send('DBSIZE')]).toEqual([0, 2]);
+  const TMPDIR = temporaryDirectory();
+  const args = ['cluster', 'import', addressOf(primary), '--from', source.address];
+  const { code, output } = await startTool(args, { TMPDIR }).ended;
+  expect([code, output]).toEqual([0, expect.stringMatching(/kvasir-source-.*Moving 2 keys/s)]);
+  expect([await replica.client.send('DBSIZE'), readdirSync(TMPDIR)]).toEqual([2, []]);
+});
+
+test('a replica that waits for its first snapshot does not count as having the keys', async () => {
+  const primary = await startServer('Kvasir', '--repl-diskless-sync-delay', '600');
+  await startServer('Kvasir', '--replicaof', '127.0.0.1', `${primary.port}`);
+  await expect.poll(() => infoField(primary.client, 'connected_slaves')).toBe('1');
+  const lag = await Deployment.use(endpointOf({ port: primary.port, timeout: 10_000 }), async (target) =>
+    (await Replicas.ofTarget(target)).findLag(100),
+  );
+  expect(lag).toContain('Not every replica');
 });

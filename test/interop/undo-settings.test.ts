@@ -16,7 +16,9 @@ function whileRaised(port: number, meanwhile: () => Promise<unknown>): Promise<s
   return Deployment.use(endpointOf({ port, timeout: 10_000 }), async ({ shards }) => {
     const warnings: string[] = [];
     const settings = new TemporarySettings((line) => warnings.push(line));
-    expect(await settings.set(shards[0]!, { name: 'maxmemory', value: '200mb', usual: '100mb' })).toBe(true);
+    expect(await settings.set(shards[0]!, { name: 'maxmemory', value: `${200 << 20}`, usual: '100mb' })).toBe(
+      true,
+    );
     await meanwhile().finally(() => settings.end());
     return warnings;
   });
@@ -50,4 +52,16 @@ test('another server at the same address is left alone, and the tool warns', asy
   });
   expect(warnings).toEqual([expect.stringMatching(/Run CONFIG SET maxmemory 100mb.*another process/)]);
   expect(await second.client.send('CONFIG', 'GET', 'maxmemory')).toEqual(['maxmemory', `${300 << 20}`]);
+});
+
+test('a server that has restarted with the temporary value gets its own back', async () => {
+  const config = join(temporaryDirectory(), 'kvasir.conf');
+  writeFileSync(config, 'maxmemory 100mb\n');
+  const { server, client } = await startServer([], { config });
+  const restart = async () => {
+    await run(client, 'CONFIG REWRITE');
+    await server.restart();
+  };
+  expect(await whileRaised(server.port, restart)).toEqual([]);
+  expect(readFileSync(config, 'utf8')).toMatch(/^maxmemory 100mb$/m);
 });

@@ -62,7 +62,7 @@ export class LiveRestore {
   ): Promise<LiveRestore> {
     await target.addPrimariesWithoutSlots();
     await target.each(requireNoOtherImport);
-    const replicas = await Replicas.of(target.shards, target.clustered);
+    const replicas = await Replicas.ofTarget(target);
     // This restore may need such a name itself, and the two values would mix.
     const finished = file.filter(({ kind, key }) => kind !== 'key' || !isUnfinishedKey(key));
     const plan = await preflight(finished, target, { ...options, isRestore: true }, report);

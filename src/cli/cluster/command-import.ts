@@ -23,7 +23,9 @@ import { libraryName } from '../import/library.js';
 import { requireNoImportBetween } from '../import/other-imports.js';
 import { beforeAnyWrite, hasDataToLose, UndoCopy } from '../undo/copy.js';
 import { reportingInterruption } from '../undo/deletions.js';
+import { MovedKeys } from '../undo/moved-keys.js';
 import { checkUndoOptions, type UndoOptions } from '../undo/options.js';
+import { Replicas } from '../undo/replicas.js';
 import { requireHealthy } from './command-check.js';
 import type { Context } from './context.js';
 import { KeyImport } from './import-keys.js';
@@ -99,8 +101,6 @@ async function importKeys(
     report.warning(
       `This deletes ${counted(moving, 'key')} from ${source.name}. To keep the source as it is, add --copy or use kvasir import.`,
     );
-    for (const { name } of view.absent.filter(({ replica }) => replica))
-      report.warning(`The replica ${name} does not answer. A failover to it would lose the moved keys.`);
     // Ask only on a terminal, because scripts written for valkey-cli expect no question.
     const ask = process.stdin.isTTY && !context.yes && !context.dryRun;
     if (ask && !(await report.confirm(`Move the keys and delete them from ${source.name}?`))) return false;
@@ -118,10 +118,17 @@ async function importKeys(
   }
   if (context.dryRun) return true;
   await source.request(NO_TOUCH);
+  const primaries = view.primaries.map(({ connection }) => connection);
+  const replicas = await Replicas.of(primaries, context.access);
   const undo = moving > 0 ? await saveCluster(context, seed, options) : null;
+  const hasReplicas = [...view.members, ...view.absent].some(({ replica }) => replica);
+  const moved =
+    moving > 0 && hasReplicas && !options.copy
+      ? await beforeAnyWrite(() => MovedKeys.saveIfPossible(source, seed, options, report))
+      : null;
   const evictedBefore = await evictedKeys(view);
   const keys = await KeyImport.of(view, source, counts, { ...options, hasUndo: undo !== null }, report);
-  const lag = await transfer(context, keys, undo, options);
+  const lag = await transfer(context, keys, { undo, moved, replicas }, options);
   const { imported } = keys;
   skipped += keys.skipped;
   const evicted = (await evictedKeys(view)) - evictedBefore;
@@ -130,6 +137,9 @@ async function importKeys(
       `The cluster has evicted ${counted(evicted, 'key')} meanwhile, which may include its own. Raise its maxmemory.`,
     );
   if (lag !== null) report.warning(lag);
+  const down = view.absent.find(({ replica }) => replica);
+  if (moved !== null && down !== undefined) report.warning(`The replica ${down.name} does not answer.`);
+  moved?.release(lag !== null || down !== undefined, report);
   undo?.release(
     skipped === 0 ? lag && 'The cluster may lack imported keys.' : 'Some keys were skipped.',
     report,
@@ -152,26 +162,37 @@ async function saveCluster(
   );
 }
 
+interface Safeguards {
+  readonly undo: UndoCopy | null;
+  readonly moved: MovedKeys | null;
+  readonly replicas: Replicas;
+}
+
 /** Returns a sentence on the replicas that lack keys, or null. @throws ToolError, which says what was deleted */
 async function transfer(
   { report, waitMs }: Context,
   keys: KeyImport,
-  undo: UndoCopy | null,
+  { undo, moved, replicas }: Safeguards,
   { copy }: ImportOptions,
 ): Promise<string | null> {
   let lag: string | null = null;
-  const state = (remedy = 'Run it again to continue.'): string =>
-    [`The import is incomplete. ${remedy}`, keys.describeDeletions(false), undo?.advice]
+  /** It removes a copy of the source that is of no use. */
+  const state = (remedy = 'Run it again to continue.'): string => {
+    if (keys.isSourceWhole) moved?.remove();
+    const advice = [keys.isSourceWhole ? '' : moved?.advice, undo?.advice];
+    return [`The import is incomplete. ${remedy}`, keys.describeDeletions(false), ...advice]
       .filter(Boolean)
       .join('\n');
+  };
   try {
     await reportingInterruption(
       () => state(),
       async () => {
         await keys.send();
-        lag = await keys.confirm(waitMs);
+        await keys.confirm();
         if (!copy) await undo?.withdrawFullUndo(report);
         await keys.deleteCopied();
+        lag = await replicas.findLag(waitMs);
       },
     );
   } catch (error) {

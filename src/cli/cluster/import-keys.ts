@@ -1,26 +1,27 @@
 /**
- * The keys of `kvasir cluster import`. MIGRATE moves each at once, unless the cluster could lose it again: by an eviction, a
- * failover, or the undo of a failed --replace. Then all keys are copied first, and each is deleted from the source once its copy
- * is found.
+ * The keys of `kvasir cluster import`. MIGRATE moves each at once, unless the cluster could lose it again: by an eviction, or by
+ * the undo of a failed --replace. Then all keys are copied first, and each is deleted from the source once its copy is found.
  */
 import { ReplyError } from '../../base/reply-reader.js';
 import { counted } from '../../client/cluster/node-state.js';
 import type { ClusterView } from '../../client/cluster/view.js';
 import type { Requester, Value } from '../../client/connection.js';
-import { NodeError, ToolError } from '../../client/errors.js';
+import { NodeError } from '../../client/errors.js';
 import { quote } from '../../config/quoting.js';
 import { openAddon } from '../../native/addon.js';
 import type { PayloadMemory } from '../../native/import.js';
 import type { KeyName } from '../import/deployment.js';
 import { EvictionGuard, payloadMemory } from '../import/eviction-guard.js';
 import { KeySet } from '../import/key-set.js';
-import { Replicas } from '../undo/replicas.js';
+import { CLIENT_SHARE, readReplyLimit } from '../import/size-limits.js';
 import { ImportTarget, isBusyKey, type MigrateOptions } from './import-target.js';
 import { mayHaveRule } from './linked-series.js';
 import type { Report } from './screen.js';
 
 const SCAN_COUNT = 100;
-/** MIGRATE sends a TTL, so a copy expires later by the time of its transfer. */
+/** A reply to PTTL. */
+const NO_KEY = -2;
+/** MIGRATE sends a TTL, so a copy expires later by the time of its transfer. This is allowed on top of that. */
 const TTL_TOLERANCE_MS = 1000;
 /** The digest of a payload leaves out a part of these types, such as the counts of a top-k list. */
 const PARTLY_DIGESTED: readonly Value[] = ['TopK-TYPE', 'TDIS-TYPE', 'TSDB-TYPE', 'stream', 'ReJSON-RL'];
@@ -28,7 +29,7 @@ const PARTLY_DIGESTED: readonly Value[] = ['TopK-TYPE', 'TDIS-TYPE', 'TSDB-TYPE'
 interface Owner {
   readonly target: ImportTarget;
   readonly guard: EvictionGuard | null;
-  /** Also true if the primary forbids INFO. */
+  /** Also true if the primary forbids INFO, but lets the copies be compared. */
   readonly mayEvict: boolean;
 }
 
@@ -55,15 +56,14 @@ export class KeyImport {
     /** The number of keys in each database to import. */
     private readonly counts: ReadonlyMap<number, number>,
     private readonly owners: readonly Owner[],
-    private readonly replicas: Replicas,
-    private readonly options: MigrateOptions & { readonly hasUndo: boolean },
+    /** The reply to DUMP of a larger key could exceed a limit on clients, on either side. */
+    private readonly dumpLimit: number,
+    private readonly options: MigrateOptions & { readonly copiesFirst: boolean },
     private readonly report: Report,
   ) {
-    const copiesFirst =
-      !options.copy && (options.hasUndo || replicas.exist || owners.some(({ mayEvict }) => mayEvict));
     const keys = [...counts.values()].reduce((sum, count) => sum + count, 0);
     // Clients may add keys meanwhile.
-    this.#copied = copiesFirst ? new KeySet(Math.ceil(1.25 * keys) + 10 * SCAN_COUNT) : null;
+    this.#copied = options.copiesFirst ? new KeySet(Math.ceil(1.25 * keys) + 10 * SCAN_COUNT) : null;
   }
 
   static async of(
@@ -76,27 +76,32 @@ export class KeyImport {
     const owners = await Promise.all(
       view.primaries.map(async (primary) => {
         const target = new ImportTarget(view, primary, source, options);
-        if (options.copy || !(await target.watchClients())) return { target, guard: null, mayEvict: true };
+        if (options.copy) return { target, guard: null, mayEvict: false };
+        if (!(await target.watchClients()))
+          return { target, guard: null, mayEvict: await target.allowsDump() };
         const guard = await EvictionGuard.of(primary.connection);
         return { target, guard, mayEvict: guard !== null };
       }),
     );
-    const replicas = await Replicas.of(
-      view.primaries.map(({ connection }) => connection),
-      true,
-    );
-    return new KeyImport(view, source, counts, owners, replicas, options, report);
+    const shards = [source, ...view.primaries.map(({ connection }) => connection)];
+    const copiesFirst = !options.copy && (options.hasUndo || owners.some(({ mayEvict }) => mayEvict));
+    const dumpLimit = copiesFirst ? (await readReplyLimit({ shards })) * CLIENT_SHARE : Infinity;
+    return new KeyImport(view, source, counts, owners, dumpLimit, { ...options, copiesFirst }, report);
+  }
+
+  /** No key has been deleted from the source, or is about to be. */
+  get isSourceWhole(): boolean {
+    return this.#copied !== null && !this.#isDeleting;
   }
 
   /** @param isComplete no request is still on its way */
   describeDeletions(isComplete: boolean): string {
     const least = isComplete ? '' : 'at least ';
     const overwritten = this.owners.reduce((sum, { target }) => sum + target.overwritten, 0);
-    const isSourceWhole = this.#copied !== null && !this.#isDeleting;
     return [
       ...(this.options.copy
         ? []
-        : [`Deleted from the source: ${isSourceWhole ? '' : least}${counted(this.deleted, 'key')}.`]),
+        : [`Deleted from the source: ${this.isSourceWhole ? '' : least}${counted(this.deleted, 'key')}.`]),
       ...(this.options.replace
         ? [`Overwritten in the cluster: ${least}${counted(overwritten, 'key')}.`]
         : []),
@@ -113,7 +118,7 @@ export class KeyImport {
       // Moved one at a time, the keys of a compaction rule would lose it, and the buckets that close meanwhile.
       if (await mayHaveRule(source, key, type))
         return 'has a compaction rule, or TS.INFO is forbidden; use kvasir import, or delete the rule.';
-      await guard?.reserve(await keyBytes(source, key));
+      await guard?.reserve(await keyBytes(source, key, this.dumpLimit));
       const reply = await target.migrate(db, key, keeps);
       // An earlier run has left that copy.
       const wasCopied =
@@ -128,15 +133,10 @@ export class KeyImport {
     });
   }
 
-  /**
-   * Call it after send(). Returns a sentence on the replicas that lack keys, or null.
-   * @throws ToolError if deleteCopied() would not be safe
-   */
-  async confirm(patienceMs: number): Promise<string | null> {
-    const lag = await this.replicas.findLag(patienceMs);
+  /** Call it after send(). @throws ToolError if the cluster has evicted keys */
+  async confirm(): Promise<void> {
     const copied = this.#copied;
-    if (copied === null) return lag;
-    if (lag !== null) throw new ToolError(lag);
+    if (copied === null) return;
     // Without INFO, only a missing key shows an eviction.
     if (this.owners.some(({ guard, mayEvict }) => mayEvict && guard === null))
       await this.#eachKey('Checking', async ({ db, key, target }) => {
@@ -149,7 +149,6 @@ export class KeyImport {
         return null;
       });
     await this.#requireNoEvictions();
-    return null;
   }
 
   /** Deletes from the source what send() has only copied. @throws ToolError */
@@ -172,7 +171,8 @@ export class KeyImport {
       }
       // MIGRATE deletes a key only after the cluster has taken it.
       if (outcome === 'unknown' && this.#hasArrived(key, await target.moveAgain(db, key))) this.deleted++;
-      if (outcome !== 'different') return null;
+      // A key that has just expired looks changed.
+      if (outcome !== 'different' || (await this.source.request(['EXISTS', key])) === 0) return null;
       this.imported--;
       return 'has changed on one side since it was copied, and stays on the source.';
     });
@@ -185,24 +185,23 @@ export class KeyImport {
     return reply === 'OK';
   }
 
-  /** 'unknown' if a side refuses DUMP or PTTL, or Kvasir cannot read the value. */
+  /** 'unknown' if a side refuses DUMP or PTTL, if the value is too large for a reply, or if Kvasir cannot read it. */
   async #compare(
     db: number,
     key: string,
     type: Value,
     target: ImportTarget,
   ): Promise<'same' | 'different' | 'gone' | 'unknown'> {
-    const requests = [
-      ['DUMP', key],
-      ['PTTL', key],
-    ];
-    const [[dump, ttl], [copy, copyTtl]] = await Promise.all([
-      Promise.all(requests.map((args) => this.source.request(args))),
-      target.read(db, requests),
+    const isReadable = this.dumpLimit === Infinity || (await memoryUsage(this.source, key)) <= this.dumpLimit;
+    // The TTL first, because DUMP can take seconds.
+    const requests = [['PTTL', key], ...(isReadable ? [['DUMP', key]] : [])];
+    const [[ttl, dump], [copyTtl, copy]] = await Promise.all([
+      Promise.all(requests.map((args) => this.source.request(args, 0))),
+      target.read(db, requests, 0),
     ]);
-    if (dump === null) return 'gone';
-    if (copy === null) return 'different';
-    if (typeof ttl === 'number' && typeof copyTtl === 'number' && !isSameTtl(ttl, copyTtl))
+    if (dump === null || ttl === NO_KEY) return 'gone';
+    if (copy === null || copyTtl === NO_KEY) return 'different';
+    if (typeof ttl === 'number' && typeof copyTtl === 'number' && !isSameTtl(ttl, copyTtl, target.slowestMs))
       return 'different';
     const now = Date.now();
     const [ours, theirs] = [dump, copy].map((payload) =>
@@ -276,8 +275,8 @@ async function allowsTransactions(source: Requester): Promise<boolean> {
   return !replies.some((reply) => reply instanceof ReplyError);
 }
 
-const isSameTtl = (a: number, b: number): boolean =>
-  (a === -1) === (b === -1) && Math.abs(a - b) <= TTL_TOLERANCE_MS;
+const isSameTtl = (a: number, b: number, transferMs: number): boolean =>
+  (a === -1) === (b === -1) && Math.abs(a - b) <= transferMs + TTL_TOLERANCE_MS;
 
 /** A text that is equal for equal values, whichever server has encoded them. Undefined if Kvasir cannot read the payload. */
 function comparable(payload: Buffer, type: Value, now: number): string | undefined {
@@ -286,13 +285,17 @@ function comparable(payload: Buffer, type: Value, now: number): string | undefin
   return typeof converted === 'string' ? undefined : converted.toString('latin1');
 }
 
+/** 0 if the server refuses to say. */
+async function memoryUsage(server: Requester, key: string): Promise<number> {
+  const usage = await server.request(['MEMORY', 'USAGE', key, 'SAMPLES', 0], 0);
+  return typeof usage === 'number' ? usage : 0;
+}
+
 /** The larger of the key's size on the source and in Kvasir. MEMORY USAGE alone may be refused, or count a compressed list. */
-async function keyBytes(source: Requester, key: string): Promise<PayloadMemory> {
-  const [usage, dump] = await Promise.all([
-    source.request(['MEMORY', 'USAGE', key, 'SAMPLES', 0]),
-    source.ask(['DUMP', key]),
-  ]);
-  if (typeof dump !== 'string') return { bytes: 0, tierable: 0 };
+async function keyBytes(source: Requester, key: string, dumpLimit: number): Promise<PayloadMemory> {
+  const usage = await memoryUsage(source, key);
+  const dump = usage > dumpLimit ? null : await source.ask(['DUMP', key], 0);
+  if (typeof dump !== 'string') return { bytes: usage, tierable: 0 };
   const { bytes, tierable } = payloadMemory(key, Buffer.from(dump, 'latin1'));
-  return { bytes: Math.max(bytes, typeof usage === 'number' ? usage : 0), tierable };
+  return { bytes: Math.max(bytes, usage), tierable };
 }

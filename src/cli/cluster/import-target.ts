@@ -2,6 +2,7 @@
  * A primary as the target of `kvasir cluster import`. The source connects to it by itself, and on the source's host the
  * address may belong to another server, as a loopback address does. So no key is moved until a copy is seen to arrive.
  */
+import { monotonicMs } from '../../base/clock.js';
 import { parseInfo } from '../../base/info-text.js';
 import { ReplyError } from '../../base/reply-reader.js';
 import { type Address, formatAddress } from '../../client/address.js';
@@ -24,6 +25,8 @@ export const isBusyKey = (reply: Value): boolean =>
 export class ImportTarget {
   /** The keys of the cluster that --replace is known to have overwritten. */
   overwritten = 0;
+  /** The longest that a key has taken to arrive. */
+  slowestMs = 0;
   readonly #address: Address;
   #needsProof = true;
   #writesBefore: number | null = null;
@@ -41,9 +44,11 @@ export class ImportTarget {
   async migrate(db: number, key: string, copy: boolean): Promise<Value> {
     const { replace = false } = this.options;
     const had = (this.#needsProof || replace) && (await this.has(db, key));
+    const startedMs = monotonicMs();
     const reply = await (this.#needsProof
       ? this.#sendWithProof(db, key, had, copy)
       : this.#send(db, key, copy, replace));
+    this.slowestMs = Math.max(this.slowestMs, monotonicMs() - startedMs);
     if (reply === 'OK' && had) this.overwritten++;
     return reply;
   }
@@ -60,8 +65,15 @@ export class ImportTarget {
     return true;
   }
 
+  /** Also true if that is not known. */
   async hasClientWrites(): Promise<boolean> {
-    return this.#writesBefore !== null && this.#writesBefore !== (await this.#clientWrites());
+    return this.#writesBefore === null || this.#writesBefore !== (await this.#clientWrites());
+  }
+
+  /** A server checks the permission before the slot. */
+  async allowsDump(): Promise<boolean> {
+    const reply = await this.primary.connection.request(['DUMP', '']);
+    return !(reply instanceof ReplyError && /^(NOPERM .*command|ERR unknown command)/.test(reply.message));
   }
 
   async #clientWrites(): Promise<number> {
@@ -69,10 +81,10 @@ export class ImportTarget {
   }
 
   /** The primary's replies, errors included. */
-  async read(db: number, requests: readonly (readonly string[])[]): Promise<Value[]> {
+  async read(db: number, requests: readonly (readonly string[])[], timeoutMs?: number): Promise<Value[]> {
     const { connection } = this.primary;
     if (db > 0) await connection.ask(['SELECT', db]);
-    const replies = await Promise.all(requests.map((args) => connection.request(args)));
+    const replies = await Promise.all(requests.map((args) => connection.request(args, timeoutMs)));
     if (db > 0) await connection.ask(['SELECT', 0]);
     return replies;
   }

@@ -1,4 +1,5 @@
 /** `kvasir import`: copies an RDB file, a server or a cluster into a server or a cluster. */
+
 import { existsSync, statSync } from 'node:fs';
 import type { Command } from 'commander';
 import { ToolError } from '../../client/errors.js';
@@ -7,6 +8,7 @@ import { positive } from '../arguments.js';
 import { processScreen, Report } from '../cluster/screen.js';
 import { STOP_SIGNALS } from '../undo/deletions.js';
 import { addUndoOptions, checkUndoOptions } from '../undo/options.js';
+import { Replicas } from '../undo/replicas.js';
 import { checkConfigFile, isConfigFile } from './config-check.js';
 import { Deployment } from './deployment.js';
 import { parseEndpoint, passwordVariable } from './endpoint.js';
@@ -89,8 +91,10 @@ async function runImport(
   await useSource(from, options, (source) =>
     Deployment.use(endpoint, async (target) => {
       await target.addPrimariesWithoutSlots();
+      const replicas = await Replicas.ofTarget(target);
       const plan = await preflight(source, target, options, report);
-      if (!options.check) await new Transfer(source, target, plan, options, report).run(stopSignal());
+      if (!options.check)
+        await new Transfer(source, target, replicas, plan, options, report).run(stopSignal());
     }),
   );
 }

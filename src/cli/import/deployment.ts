@@ -7,6 +7,7 @@ import { isReplica, parseNodes } from '../../client/cluster/nodes-text.js';
 import { type Access, type Argument, Connection } from '../../client/connection.js';
 import { NodeError, ToolError } from '../../client/errors.js';
 import { requireServing } from '../../client/info.js';
+import type { AskedServer } from '../../client/room.js';
 import { openAddon } from '../../native/addon.js';
 import type { Endpoint } from '../access.js';
 
@@ -45,6 +46,15 @@ export const explain = ({ code, message }: ReplyError): string =>
 /** An error reply has no fields. */
 export const infoFields = (reply: Reply | undefined): Fields =>
   parseInfo(reply instanceof ReplyError ? '' : text(reply));
+
+/** Undefined if the server lacks the parameter or forbids CONFIG GET. */
+export async function readSetting(
+  server: Pick<AskedServer, 'request'>,
+  name: string,
+): Promise<string | undefined> {
+  const reply = await server.request(['CONFIG', 'GET', name]);
+  return Array.isArray(reply) ? reply.map(text)[1] : undefined;
+}
 
 /** A pipelined connection to one primary. Requests go out in call order, those of one tick in one write. */
 export class Shard {
@@ -108,9 +118,8 @@ export class Shard {
     return infoFields(await this.ask(['INFO', section]));
   }
 
-  /** Undefined if the server lacks the parameter or forbids CONFIG GET. */
-  async setting(name: string): Promise<string | undefined> {
-    return (await this.list(['CONFIG', 'GET', name])).map(text)[1];
+  setting(name: string): Promise<string | undefined> {
+    return readSetting(this, name);
   }
 
   /** It changes nothing. Only a server that would take a valid value says what is wrong with this one. */

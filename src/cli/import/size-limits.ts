@@ -1,8 +1,9 @@
 /** The target's limits on the size of a request and of a value. */
 import { ReplyReader } from '../../base/reply-reader.js';
+import type { AskedServer } from '../../client/room.js';
 import { openAddon } from '../../native/addon.js';
 import type { DataRecord } from '../../native/import.js';
-import type { Deployment } from './deployment.js';
+import { type Deployment, readSetting } from './deployment.js';
 import { payloadMemory } from './eviction-guard.js';
 import { describeKey } from './key-state.js';
 import { hasModuleType, isBuiltByRestore } from './target-types.js';
@@ -27,21 +28,25 @@ interface Limit {
   readonly bytes: number;
 }
 
+interface Servers {
+  readonly shards: readonly AskedServer[];
+}
+
 /** The lowest of these parameters on any shard. Infinity if they are off or cannot be read. */
-async function lowest(target: Deployment, names: readonly string[]): Promise<Limit> {
-  const limits = await target.each((shard) =>
-    Promise.all(
+async function lowest({ shards }: Servers, names: readonly string[]): Promise<Limit> {
+  const limits = await Promise.all(
+    shards.flatMap((shard) =>
       names.map(async (name) => {
-        const limit = await shard.setting(name);
+        const limit = await readSetting(shard, name);
         const bytes = limit?.endsWith('%')
-          ? (Number.parseInt(limit, 10) / 100) * Number(await shard.setting('maxmemory'))
+          ? (Number.parseInt(limit, 10) / 100) * Number(await readSetting(shard, 'maxmemory'))
           : Number(limit);
         const isOff = bytes === 0 && name !== FILTER_LIMIT;
         return { name, bytes: isOff || Number.isNaN(bytes) ? Infinity : bytes };
       }),
     ),
   );
-  return limits.flat().reduce((a, b) => (b.bytes < a.bytes ? b : a));
+  return limits.reduce((a, b) => (b.bytes < a.bytes ? b : a));
 }
 
 /** A larger payload is built with ordinary commands instead of RESTORE. */
@@ -53,8 +58,10 @@ export async function readRestoreLimit(target: Deployment): Promise<number> {
 }
 
 /** The server closes a connection that is owed a larger reply. Infinity if it has no such limit. */
-export async function readReplyLimit(target: Deployment): Promise<number> {
-  const classes = await target.each((shard) => shard.setting('client-output-buffer-limit'));
+export async function readReplyLimit(target: Servers): Promise<number> {
+  const classes = await Promise.all(
+    target.shards.map((shard) => readSetting(shard, 'client-output-buffer-limit')),
+  );
   const hardLimits = classes.map((text = '') => Number(/normal (\d+)/.exec(text)?.[1]) || Infinity);
   return Math.min((await lowest(target, [CLIENTS_LIMIT])).bytes, ...hardLimits);
 }

@@ -9,7 +9,7 @@ import { NodeError } from '../../client/errors.js';
 import type { AskedServer } from '../../client/room.js';
 import { quoteIfNeeded } from '../../config/quoting.js';
 import type { Endpoint } from '../access.js';
-import type { Shard } from './deployment.js';
+import { readSetting, type Shard } from './deployment.js';
 
 const WATCHDOG = join(packageRoot, 'dist/bundle/cli/import/watchdog-main.js');
 
@@ -25,6 +25,8 @@ export interface Setting {
 /** A server at the time of a change. */
 interface ServerState {
   readonly runId: string | undefined;
+  /** Its port and configuration file, which a restart keeps. */
+  readonly place: string;
   /** Its statistics of CONFIG REWRITE, which Sentinel runs in a failover. */
   readonly rewrites: string | undefined;
 }
@@ -32,8 +34,10 @@ interface ServerState {
 async function readState(server: Pick<AskedServer, 'request'>): Promise<ServerState> {
   const info = async (section: string): Promise<Fields> =>
     parseInfo(String(await server.request(['INFO', section])));
+  const { run_id, tcp_port, config_file } = await info('server');
   return {
-    runId: (await info('server')).run_id,
+    runId: run_id,
+    place: `${tcp_port} ${config_file}`,
     rewrites: (await info('commandstats'))['cmdstat_config|rewrite'],
   };
 }
@@ -129,17 +133,25 @@ export class TemporarySettings {
 /** Uses a new connection, because the tool may have failed by losing the old one. Returns why it failed, or null. */
 export async function changeBack(
   { address, access }: Endpoint,
-  { name, usual }: Setting,
+  { name, value, usual }: Setting,
   before: ServerState | null,
 ): Promise<string | null> {
   let connection: Connection | undefined;
   try {
     connection = await Connection.open(address, access);
-    if (before !== null && before.runId !== (await readState(connection)).runId)
-      return "use the server's own address for that, because this one now leads to another process";
+    const now = await readState(connection);
+    const isSameProcess = before === null || before.runId === now.runId;
+    if (!isSameProcess) {
+      // After a restart, the temporary value can only come from a rewritten file.
+      const present = await readSetting(connection, name);
+      if (before.place !== now.place || !present?.startsWith(value))
+        return 'unless that server has restarted, use its own address, because this one leads to another process';
+    }
     const reply = await connection.request(['CONFIG', 'SET', name, usual]);
     if (reply instanceof ReplyError) return reply.message;
-    if (before === null || before.rewrites === (await readState(connection)).rewrites) return null;
+    const { rewrites } = await readState(connection);
+    if (isSameProcess && (before === null || rewrites === undefined || rewrites === before.rewrites))
+      return null;
     const rewritten = await connection.request(['CONFIG', 'REWRITE']);
     return rewritten instanceof ReplyError
       ? `its configuration file may have the temporary value, so also run CONFIG REWRITE (${rewritten.message})`

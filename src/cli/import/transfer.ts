@@ -8,7 +8,7 @@ import type { Progress, Report } from '../cluster/screen.js';
 import { hasDataToLose, UndoCopy } from '../undo/copy.js';
 import { Deletions } from '../undo/deletions.js';
 import type { UndoOptions } from '../undo/options.js';
-import { Replicas } from '../undo/replicas.js';
+import type { Replicas } from '../undo/replicas.js';
 import { SourceCopy } from '../undo/source-copy.js';
 import { readActivity } from './activity.js';
 import { Deployment } from './deployment.js';
@@ -54,6 +54,7 @@ export class Transfer {
   constructor(
     private readonly source: Source,
     private readonly target: Deployment,
+    private readonly replicas: Replicas,
     private readonly plan: CopyPlan,
     private readonly options: TransferOptions,
     private readonly report: Report,
@@ -69,7 +70,6 @@ export class Transfer {
     let echo: string | null = null;
     let lag: string | null = null;
     try {
-      const replicas = await Replicas.of(target.shards, target.clustered);
       this.#targetWasEmpty = options.flush === true || (await target.keyCounts()).keys === 0;
       const following = source instanceof RdbFile ? null : await this.#attach(source, stopped);
       const writer = following ?? new Writer(target, options, false, this.#skipped);
@@ -103,7 +103,7 @@ export class Transfer {
       // No change may be applied after the last check.
       this.#detach();
       if (source instanceof Deployment && source.clustered) await requireUnmovedSlots(source);
-      lag = await replicas.findLag();
+      lag = await this.replicas.findLag();
       if (lag !== null) await target.requireStillPrimaries();
     } catch (error) {
       if (!(error instanceof ToolError)) throw error;

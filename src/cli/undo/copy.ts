@@ -27,8 +27,12 @@ import type { UndoOptions } from './options.js';
 import { type SaveOptions, saveShard } from './shard-copy.js';
 import { watchSlots } from './slot-moves.js';
 
-const shellWord = (word: string): string =>
+export const shellWord = (word: string): string =>
   /^[\w./:-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+
+/** Whether it comes from a server or the disk. */
+export const isSaveFailure = (error: unknown): error is Error =>
+  error instanceof ToolError || error instanceof BackupError || errorCode(error) !== undefined;
 
 const isLost = (target: Deployment): boolean =>
   target.shards.some(({ connection }) => connection.failure !== null);
@@ -113,10 +117,10 @@ export class UndoCopy {
       removePart();
       signal.throwIfAborted();
       if (isWritten) throw error;
-      if (!(error instanceof ToolError || error instanceof BackupError || errorCode(error))) throw error;
+      if (!isSaveFailure(error)) throw error;
       // A slot that moves also fails a copy by SCAN. That is no reason to go on without a copy.
       if (!isLost(target)) await requireUnmovedSlots();
-      const message = `Cannot save the target's data: ${(error as Error).message}`;
+      const message = `Cannot save the target's data: ${error.message}`;
       if (isLost(target) && limitsReplies)
         throw new ToolError(
           `${message}\nIf that node has logged why it closed the client, raise its maxmemory-clients or client-output-buffer-limit. Otherwise try again when it is stable.`,

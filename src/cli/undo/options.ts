@@ -16,7 +16,7 @@ export const addUndoOptions = (command: Command): Command =>
       '--undo-dir <directory>',
       "where the target's data are saved before any is deleted (default: TMPDIR)",
     )
-    .option('--no-undo', "do not save the target's data");
+    .option('--no-undo', 'save no copy of the data that will be deleted');
 
 /** @throws ToolError if --undo-dir would have no effect */
 export function checkUndoOptions({ flush, replace, undo, undoDir }: UndoOptions): void {

@@ -1,77 +1,118 @@
 /**
- * Waits until a target's replicas have what a tool has written. Until then a failover can lose it, so the tool must keep the
- * undo copy, and the source's keys. Sentinel promotes a replica seconds before it tells the old primary.
+ * Waits until a target's replicas have what a tool has written. Until then a failover can lose it, so the tool must keep its
+ * copies. Sentinel promotes a replica seconds before it tells the old primary.
  */
 import { monotonicMs } from '../../base/clock.js';
 import { type Fields, infoRows, parseInfo } from '../../base/info-text.js';
 import { ReplyError } from '../../base/reply-reader.js';
 import { sleep } from '../../base/timers.js';
+import type { Address } from '../../client/address.js';
 import { healthOf, parseNodes } from '../../client/cluster/nodes-text.js';
+import { type Access, Connection } from '../../client/connection.js';
+import { NodeError } from '../../client/errors.js';
 import type { AskedServer } from '../../client/room.js';
+import type { Deployment } from '../import/deployment.js';
 
-const POLL_MS = 20;
+const POLL_MS = 50;
 const PATIENCE_MS = 10_000;
+const NO_OFFSET = -1;
+
+/** Gives the offset of one replica, or NO_OFFSET. @param primary its INFO replication */
+type Probe = (primary: Fields) => Promise<number>;
 
 /** No fields if the server forbids INFO. */
-const readReplication = async (server: AskedServer): Promise<Fields> =>
+const readReplication = async (server: Pick<AskedServer, 'request'>): Promise<Fields> =>
   parseInfo(String(await server.request(['INFO', 'replication'])));
 
 /** An importer or a download of a snapshot is listed too, without a valid port. */
-const replicaOffsets = (replication: Fields): number[] =>
-  infoRows(replication, 'slave').flatMap(([, { port, offset }]) => (Number(port) > 0 ? Number(offset) : []));
+function attachedReplicas(replication: Fields): Probe[] {
+  const rows = (info: Fields): Fields[] => infoRows(info, 'slave').map(([, row]) => row);
+  return rows(replication)
+    .filter(({ port }) => Number(port) > 0)
+    .map(({ ip, port }) => async (primary) => {
+      const row = rows(primary).find((one) => one.ip === ip && one.port === port && one.state === 'online');
+      return Number(row?.offset ?? NO_OFFSET);
+    });
+}
 
-/** A cluster can also promote a replica that is not connected just now. */
-async function countReplicas(primary: AskedServer, isClustered: boolean): Promise<number> {
-  const replication = await readReplication(primary);
-  if (replication.master_repl_offset === undefined) return 0;
-  const reply = isClustered ? await primary.request(['CLUSTER', 'NODES']) : '';
-  const lines = reply instanceof ReplyError ? [] : parseNodes(String(reply));
+/** Asks the replica itself, because its primary may know it by another address. */
+async function askReplica(address: Address, access: Access, primary: Fields): Promise<number> {
+  try {
+    const connection = await Connection.open(address, access);
+    const info = await readReplication(connection).finally(() => connection.close());
+    const follows = info.master_link_status === 'up' && info.master_replid === primary.master_replid;
+    return follows ? Number(info.slave_repl_offset) : NO_OFFSET;
+  } catch (error) {
+    if (error instanceof NodeError) return NO_OFFSET;
+    throw error;
+  }
+}
+
+/** A cluster can also promote a replica that is not connected just now. Null if the node refuses CLUSTER NODES. */
+async function listedReplicas(primary: AskedServer, access: Access): Promise<Probe[] | null> {
+  const reply = await primary.request(['CLUSTER', 'NODES']);
+  if (reply instanceof ReplyError) return null;
+  const lines = parseNodes(String(reply));
   const id = lines.find(({ flags }) => flags.has('myself'))?.id;
-  const listed = lines.filter((line) => line.primaryId === id && healthOf(line) !== 'down');
-  return Math.max(listed.length, replicaOffsets(replication).length);
+  return lines
+    .filter((line) => line.primaryId === id && healthOf(line) !== 'down')
+    .flatMap(({ address }) => (address === null ? [] : (info: Fields) => askReplica(address, access, info)));
 }
 
 /** It compares offsets, because WAIT covers only the writes of its own connection, and may be forbidden. */
-async function awaitReplicas(primary: AskedServer, count: number, patienceMs: number): Promise<boolean> {
+async function awaitReplicas(
+  primary: AskedServer,
+  probes: readonly Probe[],
+  patienceMs: number,
+): Promise<boolean> {
   const goal = Number((await readReplication(primary)).master_repl_offset);
-  let farthest = -1;
+  if (Number.isNaN(goal)) return false;
+  let farthest = -Infinity;
   for (let deadline = Infinity; monotonicMs() < deadline; ) {
-    const offsets = replicaOffsets(await readReplication(primary)).map((offset) => Math.min(offset, goal));
-    if (offsets.filter((offset) => offset === goal).length >= count) return true;
+    const info = await readReplication(primary);
+    const offsets = await Promise.all(probes.map(async (probe) => Math.min(await probe(info), goal)));
+    if (offsets.every((offset) => offset === goal)) return true;
     const progress = offsets.reduce((sum, offset) => sum + offset, 0);
-    if (progress > farthest) [farthest, deadline] = [progress, monotonicMs() + patienceMs];
+    if (deadline === Infinity || progress > farthest)
+      [farthest, deadline] = [progress, monotonicMs() + patienceMs];
     // Unless WAIT asks them, replicas report only once a second.
-    await Promise.all([primary.request(['WAIT', count, POLL_MS]), sleep(POLL_MS)]);
+    await Promise.all([primary.request(['WAIT', probes.length, POLL_MS]), sleep(POLL_MS)]);
   }
   return false;
 }
 
 export class Replicas {
-  private constructor(private readonly counts: readonly (readonly [AskedServer, number])[]) {}
+  private constructor(private readonly shards: readonly { primary: AskedServer; probes: Probe[] }[]) {}
 
-  /** Call it before the first write, so that a replica that is promoted later is missed. */
-  static async of(primaries: readonly AskedServer[], isClustered: boolean): Promise<Replicas> {
-    const counts = await Promise.all(
-      primaries.map(async (primary) => [primary, await countReplicas(primary, isClustered)] as const),
+  /**
+   * Call it early, because a replica that has been promoted is no longer listed.
+   * @param clusterAccess null for a standalone server or a group
+   */
+  static async of(primaries: readonly AskedServer[], clusterAccess: Access | null): Promise<Replicas> {
+    const shards = await Promise.all(
+      primaries.map(async (primary) => {
+        const listed = clusterAccess && (await listedReplicas(primary, clusterAccess));
+        return { primary, probes: listed ?? attachedReplicas(await readReplication(primary)) };
+      }),
     );
-    return new Replicas(counts.filter(([, count]) => count > 0));
+    return new Replicas(shards.filter(({ probes }) => probes.length > 0));
   }
 
-  get exist(): boolean {
-    return this.counts.length > 0;
+  static ofTarget({ shards, clustered, endpoint }: Deployment): Promise<Replicas> {
+    return Replicas.of(shards, clustered ? endpoint.access : null);
   }
 
   /**
-   * Returns null once they have all writes so far, or else a sentence on those that do not.
+   * Returns null once they have all writes so far, or else a sentence on those that may not.
    * @param patienceMs how long they may make no progress
    */
   async findLag(patienceMs = PATIENCE_MS): Promise<string | null> {
     const haveAll = await Promise.all(
-      this.counts.map(([primary, count]) => awaitReplicas(primary, count, patienceMs)),
+      this.shards.map(({ primary, probes }) => awaitReplicas(primary, probes, patienceMs)),
     );
-    const names = this.counts.filter((_, i) => !haveAll[i]).map(([{ name }]) => name);
+    const names = this.shards.filter((_, i) => !haveAll[i]).map(({ primary }) => primary.name);
     return names.length === 0
       ? null
-      : `Not every replica of ${names.join(', ')} has the keys, so a failover would lose some, or already has.`;
+      : `Not every replica of ${names.join(', ')} is known to have the keys, so a failover can lose some, or already has.`;
   }
 }

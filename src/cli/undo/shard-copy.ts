@@ -56,7 +56,8 @@ interface CopyContext extends SaveOptions {
   readonly id: string;
   readonly now: number;
   readonly gaps: Gaps;
-  readonly check: TargetCheck;
+  /** Null if the copy is for another server. */
+  readonly check: TargetCheck | null;
   readonly signal: AbortSignal;
 }
 
@@ -256,7 +257,7 @@ async function inspect(
         `The compaction rule from ${describeKey(rule)} to '${rule.destination}'.`,
       );
   }
-  await check.add(records.filter(({ kind }) => kind === 'key'));
+  await check?.add(records.filter(({ kind }) => kind === 'key'));
 }
 
 const select = ({ db }: DataRecord): Buffer => encodeRequest(['SELECT', db]);

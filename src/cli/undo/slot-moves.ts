@@ -10,10 +10,16 @@ async function readMoves(target: Deployment): Promise<string> {
   await requireNoOpenSlots(target);
   const moves = await target.each(async (shard) => {
     const migrations = await listMigrations(shard);
-    if (migrations.some(isRunning))
+    const cluster = infoFields(await shard.request(['CLUSTER', 'INFO']));
+    // The field is Redis's.
+    if (migrations?.some(isRunning) || Number(cluster.cluster_slot_migration_active_tasks) > 0)
       throw new ToolError('Slots of the target are being migrated. Try again when that has ended.');
     const statistics = infoFields(await shard.request(['INFO', 'commandstats']));
-    return [statistics['cmdstat_cluster|setslot'], ...migrations.map(({ name }) => name)];
+    // The epoch is the second choice, because it also changes while a new cluster settles.
+    return [
+      statistics['cmdstat_cluster|setslot'],
+      migrations?.map(({ name }) => name) ?? cluster.cluster_my_epoch,
+    ];
   });
   return moves.join();
 }

@@ -99,10 +99,10 @@ export async function migrations({ connection }: Pick<Member, 'connection'>): Pr
   return (Array.isArray(reply) ? reply : []).map(parseMigration);
 }
 
-/** The running and recent ones. A node without atomic migration has none. */
-export async function listMigrations(node: Pick<AskedServer, 'request'>): Promise<Migration[]> {
+/** The running and recent ones. Null if the node lacks or forbids the command. */
+export async function listMigrations(node: Pick<AskedServer, 'request'>): Promise<Migration[] | null> {
   const reply = await node.request(['CLUSTER', 'GETSLOTMIGRATIONS']);
-  return Array.isArray(reply) ? reply.map(parseMigration) : [];
+  return Array.isArray(reply) ? reply.map(parseMigration) : null;
 }
 
 /** Whether it is an export that has not ended. */
@@ -111,7 +111,7 @@ export const isRunning = ({ operation, state }: Migration): boolean =>
 
 export async function runningMigrations(primaries: readonly Member[]): Promise<Migration[]> {
   const lists = await Promise.all(primaries.map(({ connection }) => listMigrations(connection)));
-  return lists.flat().filter(isRunning);
+  return lists.flatMap((list) => list ?? []).filter(isRunning);
 }
 
 /** `entry` is a map, which RESP2 sends as a flat array of names and values. */

@@ -109,28 +109,33 @@ test.each([
   expect([await first.client.send('GET', 'b'), readdirSync(TMPDIR)]).toEqual(['own', []]);
 });
 
-test('backup restore deletes nothing if a slot moves away and back during its copy', async () => {
-  const { first, second, seed } = await startTarget();
-  const store = new TestStore();
-  const source = await startServer('Kvasir', ...store.options);
-  await run(source.client, 'SET b new');
-  await backedUp(source.client);
-  await run(second.client, 'CONFIG SET repl-diskless-sync-delay 600');
-  const { ended } = startTool(['backup', 'restore', store.path, seed, '--flush']);
-  await expect.poll(() => infoField(second.client, 'connected_slaves'), { timeout: 20_000 }).toBe('1');
-  for (const [from, to] of [
-    [first, second],
-    [second, first],
-  ] as const) {
-    await run(from.client, `CLUSTER MIGRATESLOTS SLOTSRANGE ${SLOT} ${SLOT} NODE ${to.id}`);
-    await expect.poll(() => to.client.send('GET', 'b')).toBe('own');
-    await expect.poll(() => from.client.send('DBSIZE')).toBe(0);
-  }
-  await run(second.client, 'CONFIG SET repl-diskless-sync-delay 0');
-  const { code, output } = await ended;
-  expect([code, output]).toEqual([1, expect.stringMatching(/Nothing was written/)]);
-  expect(await first.client.send('GET', 'b')).toBe('own');
-});
+test.each(['+', '-'])(
+  'backup restore deletes nothing if a slot moves away and back, with %sgetslotmigrations',
+  async (sign) => {
+    const { first, second, seed } = await startTarget();
+    for (const { client } of [first, second])
+      await run(client, `ACL SETUSER default ${sign}cluster|getslotmigrations`);
+    const store = new TestStore();
+    const source = await startServer('Kvasir', ...store.options);
+    await run(source.client, 'SET b new');
+    await backedUp(source.client);
+    await run(second.client, 'CONFIG SET repl-diskless-sync-delay 600');
+    const { ended } = startTool(['backup', 'restore', store.path, seed, '--flush']);
+    await expect.poll(() => infoField(second.client, 'connected_slaves'), { timeout: 20_000 }).toBe('1');
+    for (const [from, to] of [
+      [first, second],
+      [second, first],
+    ] as const) {
+      await run(from.client, `CLUSTER MIGRATESLOTS SLOTSRANGE ${SLOT} ${SLOT} NODE ${to.id}`);
+      await expect.poll(() => to.client.send('GET', 'b')).toBe('own');
+      await expect.poll(() => from.client.send('DBSIZE')).toBe(0);
+    }
+    await run(second.client, 'CONFIG SET repl-diskless-sync-delay 0');
+    const { code, output } = await ended;
+    expect([code, output]).toEqual([1, expect.stringMatching(/Nothing was written/)]);
+    expect(await first.client.send('GET', 'b')).toBe('own');
+  },
+);
 
 test('many keys that the undo cannot restore do not hide those of another shard', async () => {
   const { first, second, seed } = await startTarget();

@@ -1,4 +1,5 @@
 /** Imports and restores into a cluster whose shards are not all in the same state. */
+import { randomBytes } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { backedUp, backupTool, TestStore, undoRestore } from '../../support/backup.js';
 import type { Member } from '../../support/cluster.js';
@@ -108,4 +109,53 @@ test('cluster import without INFO deletes nothing from its source if a copy is e
   await run(first.client, 'ACL SETUSER default -info');
   expect(await tool(1, 'import', seed, '--from', source.address)).toContain('has evicted or deleted');
   expect(await source.client.send('DBSIZE')).toBe(150);
+});
+
+test('cluster import overwrites nothing for a user without INFO and DUMP', async () => {
+  const { first, second, seed, source } = await start();
+  await run(source.client, 'RENAME b {b}2');
+  for (const { client } of [first, second]) await run(client, 'ACL SETUSER default -info -dump');
+  expect(await tool(0, 'import', seed, '--from', source.address)).toContain('Moving 1 key');
+  expect([await source.client.send('DBSIZE'), await first.client.send('GET', '{b}2')]).toEqual([0, 'new']);
+});
+
+test.each(['source', 'cluster'])(
+  'cluster import moves a value above the limit on replies of the %s',
+  async (side) => {
+    const { first, seed, source } = await start('--maxmemory', '200mb', '--maxmemory-policy', 'allkeys-lru');
+    await run(source.client, 'DEL b', ['SET', '{b}2', randomBytes(8 << 20)]);
+    const { client } = side === 'source' ? source : first;
+    await run(client, ['CONFIG', 'SET', 'client-output-buffer-limit', 'normal 1mb 0 0']);
+    await tool(0, 'import', seed, '--from', source.address);
+    expect([await source.client.send('DBSIZE'), await first.client.send('STRLEN', '{b}2')]).toEqual([
+      0,
+      8 << 20,
+    ]);
+  },
+);
+
+test('cluster import allows for the time by which a slow transfer extends a TTL', async () => {
+  const { first, seed, source } = await start('--maxmemory', '200mb', '--maxmemory-policy', 'allkeys-lru');
+  await run(source.client, 'DEL b', 'SET {b}1 v', 'SET {b}2 v');
+  await run(source.client, 'EXPIRE {b}1 1000', 'EXPIRE {b}2 1000');
+  // Delays the first RESTORE.
+  await run(first.client, 'CLIENT PAUSE 3000 WRITE');
+  await tool(0, 'import', seed, '--from', source.address);
+  expect(await source.client.send('DBSIZE')).toBe(0);
+});
+
+test('a key that expires while cluster import compares it is no conflict', async () => {
+  const { seed, source } = await start('--maxmemory', '200mb', '--maxmemory-policy', 'allkeys-lru');
+  await run(source.client, 'RENAME b {b}2');
+  let isCompared = false;
+  const expire = async (chunk: string) => {
+    if (isCompared) await run(source.client, 'PEXPIRE {b}2 0');
+    return chunk;
+  };
+  const relay = await startRelay(source.port, expire, (request) => {
+    isCompared ||= request.includes('PTTL');
+    return request;
+  });
+  await tool(0, 'import', seed, '--from', relay);
+  expect(isCompared).toBe(true);
 });
