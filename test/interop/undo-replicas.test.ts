@@ -72,11 +72,8 @@ test.each([
   const args = ['cluster', 'import', addressOf(primary), '--from', source.address, '--wait', '1', ...options];
   const { code, output } = await startTool(args).ended;
   expect([code, await source.client.send('DBSIZE')], output).toEqual([0, 0]);
-  // As after a failover, and a later write.
-  await run(primary.client, 'ACL SETUSER default +info', 'DEL a', 'SET b newer');
-  if (state === 'lags') await run(replica.client, 'CLIENT UNPAUSE');
   await undoRestore(output.slice(output.indexOf('The copy of the source is kept')));
-  expect(await run(primary.client, 'GET a', 'GET b', 'GET own')).toEqual(['1', 'newer', '0']);
+  expect(await run(source.client, 'GET a', 'GET b')).toEqual(['1', '2']);
 });
 
 test('cluster import removes the copy of its source once the replica has the keys', async () => {
@@ -98,4 +95,55 @@ test('a replica that waits for its first snapshot does not count as having the k
     (await Replicas.ofTarget(target)).findLag(100),
   );
   expect(lag).toContain('Not every replica');
+});
+
+const findLag = (port: number, meanwhile: () => Promise<unknown>) =>
+  Deployment.use(endpointOf({ port, timeout: 60_000 }), async (target) => {
+    const replicas = await Replicas.ofTarget(target);
+    await meanwhile();
+    return replicas.findLag(1000);
+  });
+
+async function addReplica(primary: { port: number }, ...options: string[]) {
+  const replica = await startServer('Kvasir', '--replicaof', '127.0.0.1', `${primary.port}`, ...options);
+  await expect.poll(() => infoField(replica.client, 'master_link_status'), SLOW).toBe('up');
+  return replica;
+}
+
+test('replicas that have followed their primary into another history do not count', async () => {
+  const primary = await startServer('Kvasir');
+  await addReplica(primary);
+  expect(await findLag(primary.port, () => run(primary.client, 'SET k v'))).toBeNull();
+  expect(await findLag(primary.port, () => run(primary.client, 'DEBUG CHANGE-REPL-ID'))).toContain(
+    'Not every',
+  );
+});
+
+test('two replicas at one listed address both count', async () => {
+  const primary = await startServer('Kvasir');
+  await addReplica(primary, '--replica-announce-port', '1');
+  const second = await addReplica(primary, '--replica-announce-port', '1');
+  process.kill(second.server.pid, 'SIGSTOP');
+  expect(await findLag(primary.port, () => run(primary.client, 'SET k v'))).toContain('Not every');
+});
+
+test("a cluster's hung replica holds up the wait for less than the timeout of a request", async () => {
+  const [primary, replica] = (await createCluster(1, 1)) as [Member, Member];
+  const hang = async () => process.kill(replica.server.pid, 'SIGSTOP');
+  expect(await findLag(primary.server.port, hang)).toContain('Not every');
+});
+
+test('cluster import keeps the copy of its source in --undo-dir if a replica is marked as failed', async () => {
+  const [primary, replica] = (await createCluster(1, 1)) as [Member, Member];
+  const source = await startServer('Kvasir');
+  await run(source.client, 'SET a 1');
+  await run(primary.client, 'CONFIG SET cluster-node-timeout 500');
+  // It still answers clients.
+  await run(replica.client, 'DEBUG DROP-CLUSTER-PACKET-FILTER -2');
+  await expect.poll(() => primary.client.send('CLUSTER', 'NODES'), SLOW).toContain('slave,fail');
+  const undoDir = temporaryDirectory();
+  const args = ['cluster', 'import', addressOf(primary), '--from', source.address, '--undo-dir', undoDir];
+  const { code, output } = await startTool(args).ended;
+  expect([code, output]).toEqual([0, expect.stringContaining('may yet be promoted')]);
+  expect(readdirSync(undoDir)).toHaveLength(1);
 });

@@ -217,3 +217,19 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
     expect(await client.send('GET', 'own0')).toBe('old');
   });
 });
+
+test.skipIf(findValkeyServer() === undefined).each(['--check', '--replace'])(
+  'reading large values for %s does not make a full cache evict keys',
+  async (option) => {
+    const [cache, other] = await Promise.all([startServer('Valkey'), startServer('Kvasir')]);
+    await run(other.client, 'SET new v');
+    await run(cache.client, 'DEBUG POPULATE 2000 small 1000');
+    for (const key of ['a', 'b', 'c']) await run(cache.client, ['SET', key, randomBytes(2 << 20)]);
+    const used = Number(await infoField(cache.client, 'used_memory', 'memory'));
+    await run(cache.client, `CONFIG SET maxmemory ${used + 500_000} maxmemory-policy allkeys-lru`);
+    const servers = option === '--check' ? [cache.address] : [other.address, cache.address, '--scan'];
+    const { code, output } = await startTool(['import', ...servers, option]).ended;
+    expect(code, output).toBe(0);
+    expect(await infoField(cache.client, 'evicted_keys', 'stats')).toBe('0');
+  },
+);

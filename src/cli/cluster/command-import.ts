@@ -21,11 +21,10 @@ import {
 import { Deployment } from '../import/deployment.js';
 import { libraryName } from '../import/library.js';
 import { requireNoImportBetween } from '../import/other-imports.js';
-import { beforeAnyWrite, hasDataToLose, UndoCopy } from '../undo/copy.js';
+import { beforeAnyWrite, hasDataToLose, UndoCopy, warnOfNoCopy } from '../undo/copy.js';
 import { reportingInterruption } from '../undo/deletions.js';
-import { MovedKeys } from '../undo/moved-keys.js';
 import { checkUndoOptions, type UndoOptions } from '../undo/options.js';
-import { Replicas } from '../undo/replicas.js';
+import { PATIENCE_MS, Replicas } from '../undo/replicas.js';
 import { requireHealthy } from './command-check.js';
 import type { Context } from './context.js';
 import { KeyImport } from './import-keys.js';
@@ -46,7 +45,8 @@ const NO_TOUCH = ['CLIENT', 'NO-TOUCH', 'ON'];
 
 /** Returns false if a key was not imported. Such a key stays on the source. */
 export async function runImport(context: Context, seed: Address, options: ImportOptions): Promise<boolean> {
-  checkUndoOptions(options);
+  // Without --copy, it deletes from the source.
+  checkUndoOptions({ ...options, flush: !options.copy });
   // The source shares the cluster's TLS options, but never gets its password.
   const own = await withAskedPassword(optionsOfSide(options, 'from'), 'Password of the source: ');
   const access = accessOf({ ...withoutCredentials(options), ...own, host: options.from.host }, 'from');
@@ -121,11 +121,8 @@ async function importKeys(
   const primaries = view.primaries.map(({ connection }) => connection);
   const replicas = await Replicas.of(primaries, context.access);
   const undo = moving > 0 ? await saveCluster(context, seed, options) : null;
-  const hasReplicas = [...view.members, ...view.absent].some(({ replica }) => replica);
-  const moved =
-    moving > 0 && hasReplicas && !options.copy
-      ? await beforeAnyWrite(() => MovedKeys.saveIfPossible(source, seed, options, report))
-      : null;
+  const mayFailOver = moving > 0 && !options.copy && replicas.exist;
+  const moved = mayFailOver ? await saveSource(context, source, options) : null;
   const evictedBefore = await evictedKeys(view);
   const keys = await KeyImport.of(view, source, counts, { ...options, hasUndo: undo !== null }, report);
   const lag = await transfer(context, keys, { undo, moved, replicas }, options);
@@ -137,9 +134,8 @@ async function importKeys(
       `The cluster has evicted ${counted(evicted, 'key')} meanwhile, which may include its own. Raise its maxmemory.`,
     );
   if (lag !== null) report.warning(lag);
-  const down = view.absent.find(({ replica }) => replica);
-  if (moved !== null && down !== undefined) report.warning(`The replica ${down.name} does not answer.`);
-  moved?.release(lag !== null || down !== undefined, report);
+  const doubt = lag === null ? replicas.describeFailed() : 'The cluster may lack moved keys.';
+  moved?.release(doubt, report);
   undo?.release(
     skipped === 0 ? lag && 'The cluster may lack imported keys.' : 'Some keys were skipped.',
     report,
@@ -162,9 +158,32 @@ async function saveCluster(
   );
 }
 
+/** MIGRATE deletes a key once the primary has it, so a failover could leave it on neither side. */
+async function saveSource(
+  { report }: Context,
+  source: Requester,
+  options: ImportOptions,
+): Promise<UndoCopy | null> {
+  if (options.undo === false) return null;
+  let isConnected = false;
+  const save = (server: Deployment): Promise<UndoCopy | null> => {
+    isConnected = true;
+    return UndoCopy.saveIfPossible(server, options, report, { side: 'source' });
+  };
+  return beforeAnyWrite(() =>
+    Deployment.use(source, save).catch(async (error: unknown) => {
+      if (isConnected || !(error instanceof NodeError) || options.undoDir !== undefined) throw error;
+      // It still answers, but takes no further connection.
+      await source.ask(['PING']);
+      return warnOfNoCopy(`Cannot save the source's data: ${error.message}`, report);
+    }),
+  );
+}
+
 interface Safeguards {
   readonly undo: UndoCopy | null;
-  readonly moved: MovedKeys | null;
+  /** The copy of the source. */
+  readonly moved: UndoCopy | null;
   readonly replicas: Replicas;
 }
 
@@ -192,7 +211,7 @@ async function transfer(
         await keys.confirm();
         if (!copy) await undo?.withdrawFullUndo(report);
         await keys.deleteCopied();
-        lag = await replicas.findLag(waitMs);
+        if (undo !== null || moved !== null) lag = await replicas.findLag(Math.min(waitMs, PATIENCE_MS));
       },
     );
   } catch (error) {

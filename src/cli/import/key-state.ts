@@ -71,9 +71,10 @@ export function toKeyState(deployment: Deployment, dump: Reply, time: Reply): Ke
 export async function readKey(deployment: Deployment, { db, key }: KeyName): Promise<KeyState> {
   const shard = deployment.shardOf(key);
   const start = monotonicMs();
-  const [dump, time] = await Promise.all([
-    shard.ask(['DUMP', key], db),
+  // DUMP is last, for the reason in value-reader.ts.
+  const [time, dump] = await Promise.all([
     shard.ask([deadlineCommand(deployment), key], db),
+    shard.ask(['DUMP', key], db),
   ]);
   deployment.longestReadMs = Math.max(deployment.longestReadMs, Math.ceil(monotonicMs() - start));
   return toKeyState(deployment, dump, time);

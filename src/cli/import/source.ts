@@ -10,6 +10,7 @@ import type { DataRecord } from '../../native/import.js';
 import { type Deployment, type KeyName, type Shard, text } from './deployment.js';
 import { describeKey, NO_DEADLINE, readKey } from './key-state.js';
 import { RdbFile } from './rdb-file.js';
+import { ValueReader } from './value-reader.js';
 
 export type Source = RdbFile | Deployment;
 
@@ -90,17 +91,21 @@ export const libraryRecord = (library: string): DataRecord => ({
 
 async function* scanRecords(source: Deployment, payloads: boolean): AsyncGenerator<DataRecord[]> {
   for (const library of await source.libraries()) yield [libraryRecord(library)];
-  for (const shard of source.shards)
-    for await (const names of shard.scan()) yield await readValues(source, names, payloads);
+  for (const shard of source.shards) {
+    const reader = await ValueReader.of(shard);
+    for await (const names of shard.scan(reader.batchBytes))
+      yield await readValues(source, reader, names, payloads);
+  }
 }
 
 /** The records of those keys that still exist. */
 export async function readValues(
   source: Deployment,
+  reader: ValueReader,
   names: readonly KeyName[],
   payloads: boolean,
 ): Promise<DataRecord[]> {
-  const records = await Promise.all(names.map((name) => readRecord(source, name, payloads)));
+  const records = await reader.map(names, (name) => readRecord(source, name, payloads));
   return records.filter((record) => record !== null);
 }
 

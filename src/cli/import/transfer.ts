@@ -103,7 +103,11 @@ export class Transfer {
       // No change may be applied after the last check.
       this.#detach();
       if (source instanceof Deployment && source.clustered) await requireUnmovedSlots(source);
-      lag = await this.replicas.findLag();
+      // The signal that ends the following of changes does not end this wait.
+      lag = await Promise.race([
+        this.replicas.findLag(),
+        ...(stop.aborted ? [] : [stopped.then(interrupted)]),
+      ]);
       if (lag !== null) await target.requireStillPrimaries();
     } catch (error) {
       if (!(error instanceof ToolError)) throw error;

@@ -24,14 +24,14 @@ import { reportingInterruption } from './deletions.js';
 import { Gaps } from './gaps.js';
 import { warnOfShortage } from './memory-limit.js';
 import type { UndoOptions } from './options.js';
-import { type SaveOptions, saveShard } from './shard-copy.js';
+import { type SaveOptions, type Side, saveShard } from './shard-copy.js';
 import { watchSlots } from './slot-moves.js';
 
-export const shellWord = (word: string): string =>
+const shellWord = (word: string): string =>
   /^[\w./:-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 
 /** Whether it comes from a server or the disk. */
-export const isSaveFailure = (error: unknown): error is Error =>
+const isSaveFailure = (error: unknown): error is Error =>
   error instanceof ToolError || error instanceof BackupError || errorCode(error) !== undefined;
 
 const isLost = (target: Deployment): boolean =>
@@ -77,6 +77,7 @@ export class UndoCopy {
     private directory: string,
     private readonly address: string,
     private readonly mayFlush: boolean,
+    private readonly side: Side,
   ) {}
 
   /**
@@ -89,8 +90,8 @@ export class UndoCopy {
     report: Report,
     options: SaveOptions = {},
   ): Promise<UndoCopy> {
-    const { signal = new AbortController().signal } = options;
-    report.step("Saving the target's data");
+    const { signal = new AbortController().signal, side = 'target' } = options;
+    report.step(`Saving the ${side}'s data`);
     // Outside the block below, because a migration is no reason to go on without a copy.
     const requireUnmovedSlots = await watchSlots(target);
     let copy: UndoCopy | undefined;
@@ -104,8 +105,10 @@ export class UndoCopy {
       limitsReplies = (await readReplyLimit(target)) < Infinity;
       const mayFlush = !(await refusesFlush(target));
       mkdirSync(parent, { recursive: true, mode: 0o700 });
-      const directory = mkdtempSync(join(resolve(parent), 'kvasir-undo-'));
-      copy = new UndoCopy(directory, formatAddress(target.endpoint.address), mayFlush);
+      const directory = mkdtempSync(
+        join(resolve(parent), side === 'target' ? 'kvasir-undo-' : 'kvasir-source-'),
+      );
+      copy = new UndoCopy(directory, formatAddress(target.endpoint.address), mayFlush, side);
       await writeCopy(target, directory, report, { ...options, signal });
       syncDirectory(Buffer.from(dirname(directory)));
       isWritten = true;
@@ -120,13 +123,13 @@ export class UndoCopy {
       if (!isSaveFailure(error)) throw error;
       // A slot that moves also fails a copy by SCAN. That is no reason to go on without a copy.
       if (!isLost(target)) await requireUnmovedSlots();
-      const message = `Cannot save the target's data: ${error.message}`;
+      const message = `Cannot save the ${side}'s data: ${error.message}`;
       if (isLost(target) && limitsReplies)
         throw new ToolError(
           `${message}\nIf that node has logged why it closed the client, raise its maxmemory-clients or client-output-buffer-limit. Otherwise try again when it is stable.`,
         );
       if (isLost(target) || PASSING_REFUSAL.test(message))
-        throw new ToolError(`${message}\nTry again when the target is stable.`);
+        throw new ToolError(`${message}\nTry again when the ${side} is stable.`);
       throw new NotSavedError(message);
     } finally {
       process.off('exit', removePart);
@@ -164,11 +167,12 @@ export class UndoCopy {
         "A full undo would now delete keys that the source no longer has. To give some keys their values from before this run, run this with the target's connection options:\n" +
         `  kvasir backup restore ${words} --replace --match PATTERN`
       );
+    const { side } = this;
     const effect = this.mayFlush
-      ? 'To return the whole target to its state before this run, which discards all later writes'
-      : 'The target refuses FLUSHALL, so an undo leaves the keys that were added. To give all others their values from before this run';
+      ? `To return the whole ${side} to its state before this run, which discards all later writes`
+      : `The ${side} refuses FLUSHALL, so an undo leaves the keys that were added. To give all others their values from before this run`;
     return (
-      `${effect}, run this with the target's connection options:\n` +
+      `${effect}, run this with the ${side}'s connection options:\n` +
       `  kvasir backup restore ${words} ${this.mayFlush ? '--flush ' : ''}--replace`
     );
   }
@@ -189,10 +193,11 @@ export class UndoCopy {
 
   /** Ends a run that has succeeded. @param doubt says why the copy may still be needed; with null it is removed */
   release(doubt: string | null, report: Report): void {
+    const name = this.side === 'target' ? 'undo copy' : 'copy of the source';
     if (doubt === null) {
-      report.line('Removing the undo copy.');
+      report.line(`Removing the ${name}.`);
       this.remove();
-    } else report.warning(`${doubt} The undo copy is kept. ${this.advice}`);
+    } else report.warning(`${doubt} The ${name} is kept. ${this.advice}`);
   }
 
   /** For a run that has deleted nothing. */
@@ -201,7 +206,7 @@ export class UndoCopy {
   }
 }
 
-function warnOfNoCopy(reason: string, report: Report): null {
+export function warnOfNoCopy(reason: string, report: Report): null {
   report.warning(`${reason}\nGoing on without an undo copy. With --undo-dir, the tool would stop here.`);
   return null;
 }
@@ -234,10 +239,16 @@ async function writeCopy(
   for (const obstacle of [...check.oversized.map(({ message }) => message), ...(await check.obstacles())])
     report.warning(`The undo will be refused until this is changed: ${obstacle}`);
   for (const shard of target.shards) await warnOfShortage(shard, report);
-  const writes = (await readActivity(target, ['restore'])).writes - before.writes;
+  const after = await readActivity(target, ['restore']);
+  const [writes, evictions] = [after.writes - before.writes, after.evictions - before.evictions];
+  const { side = 'target' } = options;
+  if (evictions > 0)
+    report.warning(
+      `The ${side} has evicted ${counted(evictions, 'key')} meanwhile. The copy may lack those.`,
+    );
   if (writes > 0)
     report.warning(
-      `Clients have made ${counted(writes, 'write')} on the target meanwhile. The copy may lack those, and lacks all later ones.`,
+      `Clients have made ${counted(writes, 'write')} on the ${side} meanwhile. The copy may lack those, and lacks all later ones.`,
     );
   options.signal.throwIfAborted();
 }

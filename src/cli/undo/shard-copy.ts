@@ -17,7 +17,7 @@ import { readRoom } from '../../client/room.js';
 import { openAddon } from '../../native/addon.js';
 import type { DataRecord } from '../../native/import.js';
 import { decodeStrings } from '../../search/records.js';
-import { type Deployment, SCAN_BATCH_BYTES, type Shard, text } from '../import/deployment.js';
+import { type Deployment, type Shard, text } from '../import/deployment.js';
 import { readIndexes } from '../import/indexes.js';
 import { describeKey, NO_DEADLINE, readKey } from '../import/key-state.js';
 import { RdbFile } from '../import/rdb-file.js';
@@ -25,6 +25,7 @@ import { readRules } from '../import/series.js';
 import { readReplyLimit } from '../import/size-limits.js';
 import { libraryRecord, readValues } from '../import/source.js';
 import type { TargetCheck } from '../import/target-check.js';
+import { ValueReader } from '../import/value-reader.js';
 import { downloadRdb } from '../rdb-download.js';
 import type { Gaps } from './gaps.js';
 import { heldMemorySettings } from './memory-limit.js';
@@ -33,12 +34,12 @@ import { countHiddenKeys, describeStray, STRAY_REMEDY } from './stray-keys.js';
 const UNDO_RUN = 'undo';
 /** A backlog that SYNC starts may take this share of the free memory, so that the rest is left for the new keys. */
 const BACKLOG_SHARE = 0.1;
-/** So much fits into the buffer that every connection has. */
-const LEAST_BATCH_BYTES = 8 << 10;
 const SAVE_WAIT_MS = 60_000;
 const POLL_MS = 50;
 
 export const isUndoCopy = ({ run }: ChainSummary): boolean => run === UNDO_RUN;
+
+export type Side = 'source' | 'target';
 
 export interface SaveOptions {
   readonly signal?: AbortSignal | undefined;
@@ -48,6 +49,8 @@ export interface SaveOptions {
   readonly readsRdbFile?: boolean;
   /** The run would go on without a copy, so one that lacks some keys, or cannot be named, is better than none. */
   readonly isOptional?: boolean;
+  /** What the messages call the server. By default the target. */
+  readonly side?: Side;
 }
 
 interface CopyContext extends SaveOptions {
@@ -56,8 +59,7 @@ interface CopyContext extends SaveOptions {
   readonly id: string;
   readonly now: number;
   readonly gaps: Gaps;
-  /** Null if the copy is for another server. */
-  readonly check: TargetCheck | null;
+  readonly check: TargetCheck;
   readonly signal: AbortSignal;
 }
 
@@ -147,9 +149,9 @@ async function download(shard: Shard, path: string, { target, signal }: CopyCont
  * base that has the rest.
  */
 async function fromSnapshot(shard: Shard, stem: string, context: CopyContext): Promise<Base> {
-  const { target, gaps } = context;
+  const { target, gaps, side = 'target' } = context;
   const path = `${stem}.rdb`;
-  const elsewhere = `It is in ${path}, which ${target.clustered ? 'a standalone server' : 'the target'} can load at a start.`;
+  const elsewhere = `It is in ${path}, which ${target.clustered ? 'a standalone server' : `the ${side}`} can load at a start.`;
   const isStray = ({ kind, key }: DataRecord): boolean => kind === 'key' && !target.owns(shard, key);
   const file = await RdbFile.open(path);
   try {
@@ -184,10 +186,8 @@ async function fromScan(shard: Shard, stem: string, context: CopyContext): Promi
     if (indexes === null)
       gaps.add(`The search indexes of ${shard.name}, which only its snapshot would have.`);
     yield indexes ?? [];
-    // Replies count against maxmemory, so a full cache would evict keys for them before they are saved.
-    const free = (await readRoom(shard))?.free.memory ?? Infinity;
-    const batchBytes = Math.min(SCAN_BATCH_BYTES, Math.max(LEAST_BATCH_BYTES, free / 8));
-    for await (const names of shard.scan(batchBytes)) {
+    const reader = await ValueReader.of(shard);
+    for await (const names of shard.scan(reader.batchBytes)) {
       for (const name of names)
         if (!target.owns(shard, name.key))
           leaveOut(
@@ -196,7 +196,7 @@ async function fromScan(shard: Shard, stem: string, context: CopyContext): Promi
             context,
           );
       const owned = names.filter(({ key }) => target.owns(shard, key));
-      const batch = await readValues(target, owned, true);
+      const batch = await readValues(target, reader, owned, true);
       for (const record of batch.filter(isUnsupported)) {
         const { data } = await readKey(target, record);
         if (data !== null)
@@ -257,7 +257,7 @@ async function inspect(
         `The compaction rule from ${describeKey(rule)} to '${rule.destination}'.`,
       );
   }
-  await check?.add(records.filter(({ kind }) => kind === 'key'));
+  await check.add(records.filter(({ kind }) => kind === 'key'));
 }
 
 const select = ({ db }: DataRecord): Buffer => encodeRequest(['SELECT', db]);
