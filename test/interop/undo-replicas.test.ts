@@ -1,4 +1,5 @@
 /** A tool lets go of the undo copy, and of its copy of the source, only when the target's replicas have what it wrote. */
+import { randomBytes } from 'node:crypto';
 import { readdirSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { endpointOf } from '../../src/cli/access.js';
@@ -6,10 +7,12 @@ import { Deployment } from '../../src/cli/import/deployment.js';
 import { Replicas } from '../../src/cli/undo/replicas.js';
 import { backedUp, TestStore, undoRestore } from '../support/backup.js';
 import type { Member } from '../support/cluster.js';
+import { freePort } from '../support/kvasir.js';
 import { run, startServer, startTool } from '../support/moving.js';
 import { infoField } from '../support/replication.js';
 import { addressOf, createCluster } from '../support/tool-cluster.js';
 import { temporaryDirectory } from '../support/tool-process.js';
+import { findValkeyServer } from '../support/valkey.js';
 
 const SLOW = { timeout: 20_000 };
 
@@ -147,3 +150,36 @@ test('cluster import keeps the copy of its source in --undo-dir if a replica is 
   expect([code, output]).toEqual([0, expect.stringContaining('may yet be promoted')]);
   expect(readdirSync(undoDir)).toHaveLength(1);
 });
+
+test.skipIf(findValkeyServer() === undefined).each(['a full cache', 'a replica', 'one that limits replies'])(
+  'cluster import saves no copy of %s, and says so',
+  async (kind) => {
+    const [primary] = (await createCluster(1, 1)) as [Member];
+    const source = await startServer('Valkey');
+    // A large request would leave a buffer that counts as used for a while.
+    for (let i = 0; i < 128; i++) await run(source.client, ['APPEND', 'a', randomBytes(64 << 10)]);
+    const used = Number(await infoField(source.client, 'used_memory', 'memory'));
+    if (kind === 'a full cache')
+      await run(source.client, `CONFIG SET maxmemory ${used + 1_000_000} maxmemory-policy allkeys-lru`);
+    else if (kind === 'a replica')
+      await run(source.client, 'CONFIG SET replica-read-only no', `REPLICAOF 127.0.0.1 ${await freePort()}`);
+    else
+      await run(source.client, 'ACL SETUSER default -sync', [
+        'CONFIG',
+        'SET',
+        'client-output-buffer-limit',
+        'normal 1mb 0 0',
+      ]);
+    await run(primary.client, 'SET own v');
+    const args = ['cluster', 'import', addressOf(primary), '--from', source.address];
+    const undoDir = temporaryDirectory();
+    const refused = await startTool([...args, '--replace', '--undo-dir', undoDir]).ended;
+    expect([refused.code, readdirSync(undoDir), await source.client.send('DBSIZE')]).toEqual([1, [], 1]);
+    const { code, output } = await startTool(args).ended;
+    expect([code, output]).toEqual([
+      0,
+      expect.stringMatching(/Cannot save the source's data.*Going on without/s),
+    ]);
+    expect(await primary.client.send('STRLEN', 'a')).toBe(8 << 20);
+  },
+);

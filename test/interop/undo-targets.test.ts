@@ -218,16 +218,26 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
   });
 });
 
-test.skipIf(findValkeyServer() === undefined).each(['--check', '--replace'])(
+test.skipIf(findValkeyServer() === undefined).each(['--check', '--replace', '--scan'])(
   'reading large values for %s does not make a full cache evict keys',
   async (option) => {
     const [cache, other] = await Promise.all([startServer('Valkey'), startServer('Kvasir')]);
     await run(other.client, 'SET new v');
     await run(cache.client, 'DEBUG POPULATE 2000 small 1000');
-    for (const key of ['a', 'b', 'c']) await run(cache.client, ['SET', key, randomBytes(2 << 20)]);
+    const writer = await cache.server.connect();
+    for (const key of ['a', 'b', 'c']) await run(writer, ['SET', key, randomBytes(2 << 20)]);
+    // A sample of its fields does not show its size.
+    const fields = Array.from({ length: 100 }, (_, i) => [`f${i}`, i === 0 ? randomBytes(2 << 20) : 'v']);
+    await run(writer, ['HSET', 'skewed', ...fields.flat()]);
+    // That frees its buffer.
+    await run(cache.client, 'CLIENT KILL TYPE normal');
     const used = Number(await infoField(cache.client, 'used_memory', 'memory'));
-    await run(cache.client, `CONFIG SET maxmemory ${used + 500_000} maxmemory-policy allkeys-lru`);
-    const servers = option === '--check' ? [cache.address] : [other.address, cache.address, '--scan'];
+    await run(cache.client, `CONFIG SET maxmemory ${used + 600_000} maxmemory-policy allkeys-lru`);
+    const servers = {
+      '--check': [cache.address],
+      '--replace': [other.address, cache.address, '--scan'],
+      '--scan': [cache.address, other.address],
+    }[option]!;
     const { code, output } = await startTool(['import', ...servers, option]).ended;
     expect(code, output).toBe(0);
     expect(await infoField(cache.client, 'evicted_keys', 'stats')).toBe('0');

@@ -18,6 +18,7 @@ import { type CopyPlan, type PreflightOptions, preflight } from '../import/prefl
 import type { RdbFile } from '../import/rdb-file.js';
 import { compareRestored } from '../import/restored-state.js';
 import { CLIENT_SHARE, readReplyLimit } from '../import/size-limits.js';
+import { ValueReader } from '../import/value-reader.js';
 import { Writer } from '../import/writer.js';
 import { beforeAnyWrite, type UndoCopy } from '../undo/copy.js';
 import { Deletions, reportingInterruption } from '../undo/deletions.js';
@@ -201,6 +202,7 @@ export class LiveRestore {
     const lines: string[] = [];
     const differences = new Findings((line) => lines.push(line));
     const replyLimit = (await readReplyLimit(target)) * CLIENT_SHARE;
+    const reader = await ValueReader.of(target);
     let unread = 0;
     const compare = async (record: DataRecord): Promise<void> => {
       if (keptKeys?.has(record) || hasExpired(record.deadline, target.now())) return;
@@ -208,7 +210,7 @@ export class LiveRestore {
       const difference = compareRestored(record, await readKey(target, record), target);
       if (difference !== null) differences.add(`Key ${describeKey(record)} ${difference}.`);
     };
-    await this.#eachBatch('Verifying', (records) => Promise.all(records.filter(isKey).map(compare)));
+    await this.#eachBatch('Verifying', (records) => reader.map(records.filter(isKey), compare));
     if (unread > 0)
       report.warning(
         `Not verified, because they exceed a third of the target's maxmemory-clients or client-output-buffer-limit: ${counted(unread, 'key')}.`,

@@ -18,10 +18,9 @@ import {
   withAskedPassword,
   withoutCredentials,
 } from '../access.js';
-import { Deployment } from '../import/deployment.js';
 import { libraryName } from '../import/library.js';
 import { requireNoImportBetween } from '../import/other-imports.js';
-import { beforeAnyWrite, hasDataToLose, UndoCopy, warnOfNoCopy } from '../undo/copy.js';
+import type { UndoCopy } from '../undo/copy.js';
 import { reportingInterruption } from '../undo/deletions.js';
 import { checkUndoOptions, type UndoOptions } from '../undo/options.js';
 import { PATIENCE_MS, Replicas } from '../undo/replicas.js';
@@ -29,6 +28,7 @@ import { requireHealthy } from './command-check.js';
 import type { Context } from './context.js';
 import { KeyImport } from './import-keys.js';
 import type { MigrateOptions } from './import-target.js';
+import { saveCopies } from './import-undo.js';
 import { hidesRules } from './linked-series.js';
 
 export interface ImportOptions extends AccessOptions, MigrateOptions, UndoOptions {
@@ -120,9 +120,13 @@ async function importKeys(
   await source.request(NO_TOUCH);
   const primaries = view.primaries.map(({ connection }) => connection);
   const replicas = await Replicas.of(primaries, context.access);
-  const undo = moving > 0 ? await saveCluster(context, seed, options) : null;
-  const mayFailOver = moving > 0 && !options.copy && replicas.exist;
-  const moved = mayFailOver ? await saveSource(context, source, options) : null;
+  // MIGRATE deletes a key once the primary has it, so a failover could leave it on neither side.
+  const savesSource =
+    !options.copy && (replicas.exist || (options.undoDir !== undefined && !options.replace));
+  const { cluster: undo, source: moved } =
+    moving > 0
+      ? await saveCopies(context, seed, savesSource ? source : null, options)
+      : { cluster: null, source: null };
   const evictedBefore = await evictedKeys(view);
   const keys = await KeyImport.of(view, source, counts, { ...options, hasUndo: undo !== null }, report);
   const lag = await transfer(context, keys, { undo, moved, replicas }, options);
@@ -145,41 +149,6 @@ async function importKeys(
   return skipped === 0;
 }
 
-async function saveCluster(
-  { access, report }: Context,
-  seed: Address,
-  options: ImportOptions,
-): Promise<UndoCopy | null> {
-  if (!options.replace || options.undo === false) return null;
-  return beforeAnyWrite(() =>
-    Deployment.use({ address: seed, access }, async (target) =>
-      (await hasDataToLose(target, options)) ? UndoCopy.saveIfPossible(target, options, report) : null,
-    ),
-  );
-}
-
-/** MIGRATE deletes a key once the primary has it, so a failover could leave it on neither side. */
-async function saveSource(
-  { report }: Context,
-  source: Requester,
-  options: ImportOptions,
-): Promise<UndoCopy | null> {
-  if (options.undo === false) return null;
-  let isConnected = false;
-  const save = (server: Deployment): Promise<UndoCopy | null> => {
-    isConnected = true;
-    return UndoCopy.saveIfPossible(server, options, report, { side: 'source' });
-  };
-  return beforeAnyWrite(() =>
-    Deployment.use(source, save).catch(async (error: unknown) => {
-      if (isConnected || !(error instanceof NodeError) || options.undoDir !== undefined) throw error;
-      // It still answers, but takes no further connection.
-      await source.ask(['PING']);
-      return warnOfNoCopy(`Cannot save the source's data: ${error.message}`, report);
-    }),
-  );
-}
-
 interface Safeguards {
   readonly undo: UndoCopy | null;
   /** The copy of the source. */
@@ -198,7 +167,10 @@ async function transfer(
   /** It removes a copy of the source that is of no use. */
   const state = (remedy = 'Run it again to continue.'): string => {
     if (keys.isSourceWhole) moved?.remove();
-    const advice = [keys.isSourceWhole ? '' : moved?.advice, undo?.advice];
+    const advice = [
+      moved && (keys.isSourceWhole ? 'The copy of the source is not needed, and was removed.' : moved.advice),
+      undo?.advice,
+    ];
     return [`The import is incomplete. ${remedy}`, keys.describeDeletions(false), ...advice]
       .filter(Boolean)
       .join('\n');

@@ -27,6 +27,7 @@ import {
   sourceReplication,
 } from './source.js';
 import { TargetCheck } from './target-check.js';
+import { ValueReader } from './value-reader.js';
 import { beyondDatabaseZero, missingDatabase, UNFINISHED_MIGRATION, type WritePolicy } from './writer.js';
 
 const NAMED_DIFFERENCES = 10;
@@ -69,7 +70,7 @@ export interface CopyPlan {
 }
 
 /** The first version of Redis that reads the payloads that the importer sends. */
-const OLDEST_TARGET = 7.2;
+export const OLDEST_TARGET = 7.2;
 
 /** @throws ToolError if the import cannot succeed with these options */
 export async function preflight(
@@ -112,6 +113,8 @@ export async function preflight(
     target !== null && (await comparesKeys(target, options, report))
       ? await conflictFinder(target, options)
       : null;
+  // Only a restore reads the target's values.
+  const reader = findConflict && target && options.isRestore ? await ValueReader.of(target) : null;
   const databases = new Set<number>();
   const obstacles: string[] = [];
   const capacity =
@@ -174,7 +177,10 @@ export async function preflight(
         ))
           brokenRules.add(line);
     }
-    const found = findConflict === null ? [] : await Promise.all(records.map(findConflict));
+    const found =
+      findConflict === null
+        ? []
+        : await (reader?.map(records, findConflict) ?? Promise.all(records.map(findConflict)));
     for (const [i, conflict] of found.entries()) {
       if (conflict === null) continue;
       if (records[i]!.kind === 'key' && plan.differing++ < NAMED_DIFFERENCES)

@@ -91,11 +91,9 @@ export const libraryRecord = (library: string): DataRecord => ({
 
 async function* scanRecords(source: Deployment, payloads: boolean): AsyncGenerator<DataRecord[]> {
   for (const library of await source.libraries()) yield [libraryRecord(library)];
-  for (const shard of source.shards) {
-    const reader = await ValueReader.of(shard);
-    for await (const names of shard.scan(reader.batchBytes))
-      yield await readValues(source, reader, names, payloads);
-  }
+  const reader = await ValueReader.of(source);
+  for (const shard of source.shards)
+    for await (const names of shard.scan()) yield await readValues(source, reader, names, payloads);
 }
 
 /** The records of those keys that still exist. */

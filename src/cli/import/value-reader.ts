@@ -1,31 +1,34 @@
 /**
- * Reads a shard's values by DUMP. A reply counts against maxmemory until it is sent, so a full cache would evict keys at the
+ * Reads values by DUMP. A reply counts against maxmemory until it is sent, so a full cache would evict keys at the
  * command behind it. On a cache, replies therefore stay small in all, and a large value is read alone.
  */
+import { ReplyError } from '../../base/reply-reader.js';
 import { readRoom } from '../../client/room.js';
-import { type KeyName, SCAN_BATCH_BYTES, type Shard } from './deployment.js';
+import { type Deployment, type KeyName, SCAN_BATCH_BYTES } from './deployment.js';
 
 /** So much fits into the buffer that every connection has. */
 const LEAST_BATCH_BYTES = 8 << 10;
 
 export class ValueReader {
   private constructor(
-    private readonly shard: Shard,
+    private readonly deployment: Deployment,
     private readonly evicts: boolean,
     readonly batchBytes: number,
   ) {}
 
-  static async of(shard: Shard): Promise<ValueReader> {
-    const room = await readRoom(shard);
-    const batchBytes = Math.min(
-      SCAN_BATCH_BYTES,
-      Math.max(LEAST_BATCH_BYTES, (room?.free.memory ?? Infinity) / 8),
+  static async of(deployment: Deployment): Promise<ValueReader> {
+    const rooms = (await deployment.each(readRoom)).filter((room) => room !== null);
+    const share = Math.min(...rooms.map(({ free }) => free.memory / 8));
+    const evicts = rooms.some((room) => room.evicts !== 'none');
+    return new ValueReader(
+      deployment,
+      evicts,
+      Math.min(SCAN_BATCH_BYTES, Math.max(LEAST_BATCH_BYTES, share)),
     );
-    return new ValueReader(shard, room !== null && room.evicts !== 'none', batchBytes);
   }
 
-  /** Calls `read` for each key, and for as many at once as the shard has room for. */
-  async map<T>(names: readonly KeyName[], read: (name: KeyName) => Promise<T>): Promise<T[]> {
+  /** Calls `read` for each key, and for as many at once as there is room for. */
+  async map<Name extends KeyName, T>(names: readonly Name[], read: (name: Name) => Promise<T>): Promise<T[]> {
     if (!this.evicts) return Promise.all(names.map(read));
     const sizes = await Promise.all(names.map((name) => this.#sizeOf(name)));
     const results: T[] = [];
@@ -39,7 +42,9 @@ export class ValueReader {
   }
 
   async #sizeOf({ db, key }: KeyName): Promise<number> {
-    const usage = await this.shard.request(['MEMORY', 'USAGE', key], db);
-    return typeof usage === 'number' ? usage : LEAST_BATCH_BYTES;
+    // Records of other kinds have no key, and a database may be missing.
+    if (key === '' || !(await this.deployment.hasDatabase(db))) return 0;
+    const usage = await this.deployment.shardOf(key).request(['MEMORY', 'USAGE', key, 'SAMPLES', 0], db);
+    return usage instanceof ReplyError ? LEAST_BATCH_BYTES : Number(usage);
   }
 }

@@ -24,6 +24,7 @@ import { libraryName } from './library.js';
 import { RdbFile } from './rdb-file.js';
 import { isAggregatedDifferently } from './series.js';
 import { type Source, sourceOffset } from './source.js';
+import { ValueReader } from './value-reader.js';
 import type { Writer } from './writer.js';
 
 /** What a verification has covered, as phrases for the user. */
@@ -125,12 +126,13 @@ export class Verifier {
   }
 
   async #compareByScan(source: Deployment): Promise<void> {
+    const reader = await ValueReader.of(source);
     await source.each(async (shard) => {
       for await (const batch of shard.scan()) {
         const names = batch.filter((name) => !this.writer.isSkipped(name));
         if (names.length > 0) await this.writer.requireDatabase(names[0]!.db);
-        const results = await Promise.all(
-          names.map(async (name) => this.#compare(name, await readKey(source, name))),
+        const results = await reader.map(names, async (name) =>
+          this.#compare(name, await readKey(source, name)),
         );
         await this.#confirm(
           source,

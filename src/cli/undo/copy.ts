@@ -124,8 +124,9 @@ export class UndoCopy {
       // A slot that moves also fails a copy by SCAN. That is no reason to go on without a copy.
       if (!isLost(target)) await requireUnmovedSlots();
       const message = `Cannot save the ${side}'s data: ${error.message}`;
+      // The import can go on after this connection to the source is lost.
       if (isLost(target) && limitsReplies)
-        throw new ToolError(
+        throw new (side === 'source' ? NotSavedError : ToolError)(
           `${message}\nIf that node has logged why it closed the client, raise its maxmemory-clients or client-output-buffer-limit. Otherwise try again when it is stable.`,
         );
       if (isLost(target) || PASSING_REFUSAL.test(message))

@@ -186,7 +186,7 @@ async function fromScan(shard: Shard, stem: string, context: CopyContext): Promi
     if (indexes === null)
       gaps.add(`The search indexes of ${shard.name}, which only its snapshot would have.`);
     yield indexes ?? [];
-    const reader = await ValueReader.of(shard);
+    const reader = await ValueReader.of(target);
     for await (const names of shard.scan(reader.batchBytes)) {
       for (const name of names)
         if (!target.owns(shard, name.key))
