@@ -71,9 +71,9 @@ test('a library that throws is kept without functions, and can be replaced', asy
 });
 
 test.skipIf(SANITIZED)('a library that lacked memory at the start is loaded once it fits', async () => {
-  // It runs long enough for the watchdog's thread to get a core on a busy machine.
+  // It runs long enough for the watchdog's thread to get a core on a busy machine, but within a retry's time limit.
   const table = js(
-    'const table = new Uint8Array(20 << 20); for (let i = 0, last = 0; i < 200; ) if (last !== Date.now()) { last = Date.now(); table[i++] = 1; }',
+    'const table = new Uint8Array(20 << 20); for (let i = 0, last = 0, end = Date.now() + 200; i < 30 || last < end; ) if (last !== Date.now()) { last = Date.now(); table[i++] = 1; }',
   );
   const env = cgroupOf(48 << 20);
   const server = await startKvasir(['--dir', aofDirectory([table]), '--appendonly', 'yes'], {
