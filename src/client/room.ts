@@ -126,6 +126,10 @@ export async function readRoom(server: AskedServer): Promise<Room | null> {
   };
 }
 
+/** False also under a volatile policy if no key has a TTL. */
+export const hasEvictableKeys = (room: Room | null): room is Room =>
+  room !== null && room.evicts !== 'none' && room.evicting.memory > room.free.memory;
+
 /** What a source says of its keys. */
 export type SourceNeed = Omit<KeysNeed, 'tierable' | 'extrapolated'> & Pick<Need, 'tierable'>;
 

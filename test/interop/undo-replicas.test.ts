@@ -151,7 +151,9 @@ test('cluster import keeps the copy of its source in --undo-dir if a replica is 
   expect(readdirSync(undoDir)).toHaveLength(1);
 });
 
-test.skipIf(findValkeyServer() === undefined).each(['a full cache', 'a replica', 'one that limits replies'])(
+test
+  .skipIf(findValkeyServer() === undefined)
+  .each(['a full cache', 'a cache without room for a backlog', 'a replica', 'one that limits replies'])(
   'cluster import saves no copy of %s, and says so',
   async (kind) => {
     const [primary] = (await createCluster(1, 1)) as [Member];
@@ -159,8 +161,9 @@ test.skipIf(findValkeyServer() === undefined).each(['a full cache', 'a replica',
     // A large request would leave a buffer that counts as used for a while.
     for (let i = 0; i < 128; i++) await run(source.client, ['APPEND', 'a', randomBytes(64 << 10)]);
     const used = Number(await infoField(source.client, 'used_memory', 'memory'));
-    if (kind === 'a full cache')
-      await run(source.client, `CONFIG SET maxmemory ${used + 1_000_000} maxmemory-policy allkeys-lru`);
+    const free = kind === 'a full cache' ? 1_000_000 : 6_000_000;
+    if (kind.includes('cache'))
+      await run(source.client, `CONFIG SET maxmemory ${used + free} maxmemory-policy allkeys-lru`);
     else if (kind === 'a replica')
       await run(source.client, 'CONFIG SET replica-read-only no', `REPLICAOF 127.0.0.1 ${await freePort()}`);
     else
@@ -183,3 +186,45 @@ test.skipIf(findValkeyServer() === undefined).each(['a full cache', 'a replica',
     expect(await primary.client.send('STRLEN', 'a')).toBe(8 << 20);
   },
 );
+
+test('cluster import saves its source again if a connection is lost there', async () => {
+  const [primary] = (await createCluster(1, 0)) as [Member];
+  const source = await startServer(
+    'Kvasir',
+    '--maxmemory-clients',
+    '1gb',
+    '--repl-diskless-sync-delay',
+    '600',
+  );
+  await run(source.client, 'SET a 1');
+  const args = ['cluster', 'import', addressOf(primary), '--from', source.address];
+  const { ended } = startTool([...args, '--undo-dir', temporaryDirectory()]);
+  await expect.poll(() => infoField(source.client, 'connected_slaves'), SLOW).toBe('1');
+  await run(source.client, 'CLIENT KILL TYPE normal', 'CONFIG SET repl-diskless-sync-delay 0');
+  const { code, output } = await ended;
+  expect([code, output]).toEqual([0, expect.stringContaining('Removing the copy of the source')]);
+});
+
+test('cluster import reads no value from a cache that has no room for the reply', async () => {
+  const [primary] = (await createCluster(
+    1,
+    0,
+    '--maxmemory',
+    '200mb',
+    '--maxmemory-policy',
+    'allkeys-lru',
+  )) as [Member];
+  const source = await startServer('Kvasir');
+  await run(source.client, `SETRANGE a ${8 << 20} x`);
+  const used = Number(await infoField(source.client, 'used_memory', 'memory'));
+  await run(source.client, `CONFIG SET maxmemory ${used + 2_000_000} maxmemory-policy allkeys-lru`);
+  const { code, output } = await startTool([
+    'cluster',
+    'import',
+    addressOf(primary),
+    '--from',
+    source.address,
+  ]).ended;
+  expect([code, await primary.client.send('DBSIZE')], output).toEqual([0, 1]);
+  expect(await source.client.send('INFO', 'commandstats')).not.toContain('cmdstat_dump');
+});

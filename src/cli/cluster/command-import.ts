@@ -120,6 +120,7 @@ async function importKeys(
   await source.request(NO_TOUCH);
   const primaries = view.primaries.map(({ connection }) => connection);
   const replicas = await Replicas.of(primaries, context.access);
+  const evictedBefore = await Promise.all([evictedKeys(primaries), evictedKeys([source])]);
   // MIGRATE deletes a key once the primary has it, so a failover could leave it on neither side.
   const savesSource =
     !options.copy && (replicas.exist || (options.undoDir !== undefined && !options.replace));
@@ -127,19 +128,23 @@ async function importKeys(
     moving > 0
       ? await saveCopies(context, seed, savesSource ? source : null, options)
       : { cluster: null, source: null };
-  const evictedBefore = await evictedKeys(view);
   const keys = await KeyImport.of(view, source, counts, { ...options, hasUndo: undo !== null }, report);
   const lag = await transfer(context, keys, { undo, moved, replicas }, options);
   const { imported } = keys;
   skipped += keys.skipped;
-  const evicted = (await evictedKeys(view)) - evictedBefore;
+  const evicted = (await evictedKeys(primaries)) - evictedBefore[0];
+  const evictedOnSource = (await evictedKeys([source])) - evictedBefore[1];
+  if (evictedOnSource > 0)
+    report.warning(
+      `The source has evicted ${counted(evictedOnSource, 'key')} meanwhile, which the cluster may lack.`,
+    );
   if (evicted > 0)
     report.warning(
       `The cluster has evicted ${counted(evicted, 'key')} meanwhile, which may include its own. Raise its maxmemory.`,
     );
   if (lag !== null) report.warning(lag);
   const doubt = lag === null ? replicas.describeFailed() : 'The cluster may lack moved keys.';
-  moved?.release(doubt, report);
+  moved?.release(doubt ?? (evictedOnSource > 0 ? 'It may have the evicted keys.' : null), report);
   undo?.release(
     skipped === 0 ? lag && 'The cluster may lack imported keys.' : 'Some keys were skipped.',
     report,
@@ -236,8 +241,8 @@ async function listLibraries(server: Requester): Promise<string[]> {
   return Array.isArray(reply) ? reply.map((fields) => String((fields as Value[]).at(-1))) : [];
 }
 
-/** A primary that forbids INFO counts as 0. */
-async function evictedKeys({ primaries }: ClusterView): Promise<number> {
-  const replies = await Promise.all(primaries.map(({ connection }) => connection.request(['INFO', 'stats'])));
+/** A server that forbids INFO counts as 0. */
+async function evictedKeys(servers: readonly Requester[]): Promise<number> {
+  const replies = await Promise.all(servers.map((server) => server.request(['INFO', 'stats'])));
   return replies.reduce<number>((sum, reply) => sum + Number(parseInfo(String(reply)).evicted_keys ?? 0), 0);
 }

@@ -7,6 +7,7 @@ import { counted } from '../../client/cluster/node-state.js';
 import type { ClusterView } from '../../client/cluster/view.js';
 import type { Requester, Value } from '../../client/connection.js';
 import { NodeError } from '../../client/errors.js';
+import { hasEvictableKeys, readRoom } from '../../client/room.js';
 import { quote } from '../../config/quoting.js';
 import { openAddon } from '../../native/addon.js';
 import type { PayloadMemory } from '../../native/import.js';
@@ -19,6 +20,8 @@ import { mayHaveRule } from './linked-series.js';
 import type { Report } from './screen.js';
 
 const SCAN_COUNT = 100;
+/** A server sends this much before it runs another command. */
+const SMALL_REPLY_BYTES = 64 << 10;
 /** A reply to PTTL. */
 const NO_KEY = -2;
 /** MIGRATE sends a TTL, so a copy expires later by the time of its transfer. This is allowed on top of that. */
@@ -56,7 +59,7 @@ export class KeyImport {
     /** The number of keys in each database to import. */
     private readonly counts: ReadonlyMap<number, number>,
     private readonly owners: readonly Owner[],
-    /** The reply to DUMP of a larger key could exceed a limit on clients, on either side. */
+    /** The reply to DUMP of a larger key could exceed a limit on clients, or make the source evict keys. */
     private readonly dumpLimit: number,
     private readonly options: MigrateOptions & { readonly copiesFirst: boolean },
     private readonly report: Report,
@@ -85,7 +88,9 @@ export class KeyImport {
     );
     const shards = [source, ...view.primaries.map(({ connection }) => connection)];
     const copiesFirst = !options.copy && (options.hasUndo || owners.some(({ mayEvict }) => mayEvict));
-    const dumpLimit = copiesFirst ? (await readReplyLimit({ shards })) * CLIENT_SHARE : Infinity;
+    const dumpLimit = copiesFirst
+      ? Math.min((await readReplyLimit({ shards })) * CLIENT_SHARE, await roomForReply(source))
+      : Infinity;
     return new KeyImport(view, source, counts, owners, dumpLimit, { ...options, copiesFirst }, report);
   }
 
@@ -157,7 +162,7 @@ export class KeyImport {
     if (copied === null) return;
     const mayDelete = await allowsTransactions(this.source);
     this.#isDeleting = true;
-    await this.#eachKey('Deleting', async ({ db, key, type, target }) => {
+    await this.#eachKey('Deleting', async ({ db, key, type, target, guard }) => {
       if (!copied.has({ db, key })) return null;
       copied.delete({ db, key });
       await this.source.request(['WATCH', key]);
@@ -169,6 +174,7 @@ export class KeyImport {
         this.imported--;
         return 'cannot be compared with its copy, which a client may have changed, and stays on the source.';
       }
+      if (outcome === 'unknown') await guard?.reserve(await keyBytes(this.source, key, this.dumpLimit));
       // MIGRATE deletes a key only after the cluster has taken it.
       if (outcome === 'unknown' && this.#hasArrived(key, await target.moveAgain(db, key))) this.deleted++;
       // A key that has just expired looks changed.
@@ -283,6 +289,11 @@ function comparable(payload: Buffer, type: Value, now: number): string | undefin
   if (!PARTLY_DIGESTED.includes(type)) return openAddon().payloadDigest(payload, now);
   const converted = openAddon().convertPayload(payload, '', 0);
   return typeof converted === 'string' ? undefined : converted.toString('latin1');
+}
+
+async function roomForReply(server: Requester): Promise<number> {
+  const room = await readRoom(server);
+  return hasEvictableKeys(room) ? Math.max(SMALL_REPLY_BYTES, room.free.memory / 2) : Infinity;
 }
 
 /** 0 if the server refuses to say. */

@@ -2,10 +2,10 @@
 import type { Address } from '../../client/address.js';
 import type { Requester } from '../../client/connection.js';
 import { NodeError, ToolError } from '../../client/errors.js';
-import { readRoom } from '../../client/room.js';
+import { hasEvictableKeys, readRoom } from '../../client/room.js';
 import { Deployment } from '../import/deployment.js';
 import { OLDEST_TARGET } from '../import/preflight.js';
-import { beforeAnyWrite, hasDataToLose, UndoCopy, warnOfNoCopy } from '../undo/copy.js';
+import { beforeAnyWrite, hasDataToLose, MayExceedLimitError, UndoCopy, warnOfNoCopy } from '../undo/copy.js';
 import type { UndoOptions } from '../undo/options.js';
 import type { Context } from './context.js';
 
@@ -46,6 +46,7 @@ async function saveSource(
   source: Requester,
   options: UndoOptions,
   report: Context['report'],
+  isRetry = false,
 ): Promise<UndoCopy | null> {
   const goOnWithout = (cause: string): null => {
     const reason = `Cannot save the source's data: ${cause}`;
@@ -53,7 +54,7 @@ async function saveSource(
     return warnOfNoCopy(reason, report);
   };
   const room = await readRoom(source);
-  if (room?.isRough && room.evicts !== 'none' && room.free.memory < LEAST_FREE_BYTES)
+  if (hasEvictableKeys(room) && room.isRough && room.free.memory < LEAST_FREE_BYTES)
     return goOnWithout('it is so full that it would evict keys for that. Raise its maxmemory.');
   let isConnected = false;
   return Deployment.use(source, async (server) => {
@@ -62,6 +63,10 @@ async function saveSource(
     if (server.info.role !== 'master') return goOnWithout('it is a replica, which takes no undo.');
     return UndoCopy.saveIfPossible(server, options, report, { side: 'source' });
   }).catch(async (error: unknown) => {
+    if (error instanceof MayExceedLimitError)
+      return isRetry
+        ? goOnWithout('it closes the connection. A value may exceed its limit on replies.')
+        : saveSource(source, options, report, true);
     if (isConnected || !(error instanceof NodeError)) throw error;
     // It still answers, but takes no further connection.
     await source.ask(['PING']);

@@ -64,6 +64,7 @@ export class Shard {
   /** The server lacks or forbids CLIENT NO-TOUCH, so reading a key changes its LRU or LFU data. */
   readsTouchKeys = true;
   #db = 0;
+  #unanswered = 0;
 
   private constructor(
     readonly address: Address,
@@ -71,7 +72,11 @@ export class Shard {
   ) {
     this.name = connection.name;
     // Keeps the server's `timeout` from closing the connection. The next request reports a failure.
-    const keepalive = setInterval(() => this.request(['PING']).catch(() => {}), KEEPALIVE_MS);
+    // Behind a large reply, it would make a full cache evict keys (value-reader.ts).
+    const keepalive = setInterval(
+      () => this.#unanswered === 0 && this.request(['PING']).catch(() => {}),
+      KEEPALIVE_MS,
+    );
     this.closed = new Promise<NodeError>((resolve) => {
       connection.onClose = resolve;
     }).finally(() => clearInterval(keepalive));
@@ -85,6 +90,14 @@ export class Shard {
 
   /** Resolves with error replies too. The database must exist. */
   request(args: readonly Argument[], db: number = this.#db): Promise<Reply> {
+    const reply = this.#send(args, db);
+    const settle = (): void => void this.#unanswered--;
+    this.#unanswered++;
+    reply.then(settle, settle);
+    return reply;
+  }
+
+  #send(args: readonly Argument[], db: number): Promise<Reply> {
     const { socket } = this.connection;
     if (socket.writableCorked === 0) {
       socket.cork();

@@ -3,7 +3,7 @@
  * command behind it. On a cache, replies therefore stay small in all, and a large value is read alone.
  */
 import { ReplyError } from '../../base/reply-reader.js';
-import { readRoom } from '../../client/room.js';
+import { hasEvictableKeys, readRoom } from '../../client/room.js';
 import { type Deployment, type KeyName, SCAN_BATCH_BYTES } from './deployment.js';
 
 /** So much fits into the buffer that every connection has. */
@@ -19,7 +19,7 @@ export class ValueReader {
   static async of(deployment: Deployment): Promise<ValueReader> {
     const rooms = (await deployment.each(readRoom)).filter((room) => room !== null);
     const share = Math.min(...rooms.map(({ free }) => free.memory / 8));
-    const evicts = rooms.some((room) => room.evicts !== 'none');
+    const evicts = rooms.some(hasEvictableKeys);
     return new ValueReader(
       deployment,
       evicts,

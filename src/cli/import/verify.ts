@@ -131,9 +131,8 @@ export class Verifier {
       for await (const batch of shard.scan()) {
         const names = batch.filter((name) => !this.writer.isSkipped(name));
         if (names.length > 0) await this.writer.requireDatabase(names[0]!.db);
-        const results = await reader.map(names, async (name) =>
-          this.#compare(name, await readKey(source, name)),
-        );
+        const states = await reader.map(names, (name) => readKey(source, name));
+        const results = await Promise.all(names.map((name, i) => this.#compare(name, states[i]!)));
         await this.#confirm(
           source,
           names.filter((_, i) => results[i] !== null),

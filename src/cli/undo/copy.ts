@@ -43,6 +43,9 @@ const PASSING_REFUSAL = /(^|: )(MOVED|ASK|TRYAGAIN|CLUSTERDOWN|MASTERDOWN|REDIRE
 /** The cause will last, so the only way on is without a copy, or with one in another place. */
 export class NotSavedError extends ToolError {}
 
+/** A server that limits replies has closed the connection, perhaps for that reason. */
+export class MayExceedLimitError extends ToolError {}
+
 /** Runs `save` for a tool that has written nothing yet and handles no signals. A signal removes the unfinished copy. */
 export function beforeAnyWrite<T>(save: () => Promise<T>): Promise<T> {
   return reportingInterruption(() => 'Interrupted. Nothing was written.', save).catch((error: unknown) => {
@@ -124,9 +127,8 @@ export class UndoCopy {
       // A slot that moves also fails a copy by SCAN. That is no reason to go on without a copy.
       if (!isLost(target)) await requireUnmovedSlots();
       const message = `Cannot save the ${side}'s data: ${error.message}`;
-      // The import can go on after this connection to the source is lost.
       if (isLost(target) && limitsReplies)
-        throw new (side === 'source' ? NotSavedError : ToolError)(
+        throw new MayExceedLimitError(
           `${message}\nIf that node has logged why it closed the client, raise its maxmemory-clients or client-output-buffer-limit. Otherwise try again when it is stable.`,
         );
       if (isLost(target) || PASSING_REFUSAL.test(message))

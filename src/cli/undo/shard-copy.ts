@@ -13,7 +13,7 @@ import { sleep } from '../../base/timers.js';
 import { counted } from '../../client/cluster/node-state.js';
 import { Connection } from '../../client/connection.js';
 import { NodeError, ToolError } from '../../client/errors.js';
-import { readRoom } from '../../client/room.js';
+import { hasEvictableKeys, readRoom } from '../../client/room.js';
 import { openAddon } from '../../native/addon.js';
 import type { DataRecord } from '../../native/import.js';
 import { decodeStrings } from '../../search/records.js';
@@ -82,6 +82,10 @@ export async function saveShard(shard: Shard, context: CopyContext): Promise<voi
     (await hasRoomForSync(shard, context)) &&
     (await awaitRunningSave(shard, context)) &&
     (await download(shard, `${stem}.rdb`, context));
+  if (!hasSnapshot && context.side === 'source' && hasEvictableKeys(await readRoom(shard)))
+    throw new ToolError(
+      'it sends no snapshot, or lacks room for a backlog, and DUMP could make it evict keys.',
+    );
   const base = hasSnapshot ? await fromSnapshot(shard, stem, context) : await fromScan(shard, stem, context);
   if (ownsSlots) await publish(shard, { name, base, settings }, context);
   rmSync(base.path);
