@@ -11,7 +11,7 @@ import type { Deployment } from '../import/deployment.js';
 import { EvictionGuard, payloadMemory } from '../import/eviction-guard.js';
 import { Findings } from '../import/findings.js';
 import { KeySet } from '../import/key-set.js';
-import { describeKey, hasExpired, isUnfinishedKey, readKey } from '../import/key-state.js';
+import { describeKey, hasExpired, isUnfinishedKey, readKey, refusesReadKey } from '../import/key-state.js';
 import { libraryConflict, libraryName } from '../import/library.js';
 import { requireNoOtherImport } from '../import/other-imports.js';
 import { type CopyPlan, type PreflightOptions, preflight } from '../import/preflight.js';
@@ -73,7 +73,7 @@ export class LiveRestore {
   }
 
   /**
-   * Returns false if clients or evictions have changed keys before they were compared, if a key is too large to read, or
+   * Returns false if clients or evictions have changed keys before they were compared, if a key cannot be read, or
    * if a replica is not known to have the keys.
    * @throws ToolError
    */
@@ -199,6 +199,10 @@ export class LiveRestore {
   /** The target has acknowledged every key. So a difference is a fault only if nothing else explains it. */
   async #verify({ keptKeys, sentCommands }: Writer, before: Activity): Promise<boolean> {
     const { target, report } = this;
+    if (this.options.readsUndoCopy && (await refusesReadKey(target))) {
+      report.warning('Not verified, because the target refuses DUMP or PEXPIRETIME.');
+      return false;
+    }
     const lines: string[] = [];
     const differences = new Findings((line) => lines.push(line));
     const replyLimit = (await readReplyLimit(target)) * CLIENT_SHARE;

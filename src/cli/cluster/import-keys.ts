@@ -26,6 +26,8 @@ const SMALL_REPLY_BYTES = 64 << 10;
 const NO_KEY = -2;
 /** MIGRATE sends a TTL, so a copy expires later by the time of its transfer. This is allowed on top of that. */
 const TTL_TOLERANCE_MS = 1000;
+const UNCOMPARED_REMEDY =
+  "Allow DUMP, raise the source's maxmemory and any limit on replies, or use --replace.";
 /** The digest of a payload leaves out a part of these types, such as the counts of a top-k list. */
 const PARTLY_DIGESTED: readonly Value[] = ['TopK-TYPE', 'TDIS-TYPE', 'TSDB-TYPE', 'stream', 'ReJSON-RL'];
 
@@ -126,8 +128,9 @@ export class KeyImport {
       await guard?.reserve(await keyBytes(source, key, this.dumpLimit));
       const reply = await target.migrate(db, key, keeps);
       // An earlier run has left that copy.
-      const wasCopied =
-        isBusyKey(reply) && this.#copied !== null && (await this.#compare(db, key, type, target)) === 'same';
+      const found = isBusyKey(reply) && this.#copied !== null && (await this.#compare(db, key, type, target));
+      const wasCopied = found === 'same';
+      if (found === 'unknown') return `exists in the cluster, and cannot be compared. ${UNCOMPARED_REMEDY}`;
       if (isBusyKey(reply) && !wasCopied) return 'exists in the cluster; --replace overwrites it.';
       if (!wasCopied && !this.#hasArrived(key, reply)) return null;
       if (this.#copied?.add({ db, key }) === false)
@@ -138,7 +141,7 @@ export class KeyImport {
     });
   }
 
-  /** Call it after send(). @throws ToolError if the cluster has evicted keys */
+  /** Call it after send(). @throws ToolError if the cluster has evicted keys, or deleteCopied() could make it */
   async confirm(): Promise<void> {
     const copied = this.#copied;
     if (copied === null) return;
@@ -154,6 +157,7 @@ export class KeyImport {
         return null;
       });
     await this.#requireNoEvictions();
+    await Promise.all(this.owners.map(({ guard }) => guard?.reserveLargestAgain()));
   }
 
   /** Deletes from the source what send() has only copied. @throws ToolError */
@@ -172,7 +176,7 @@ export class KeyImport {
       else await this.source.request(['UNWATCH']);
       if (copy === 'unknown' && !this.options.replace && (await target.hasClientWrites())) {
         this.imported--;
-        return 'cannot be compared with its copy, which a client may have changed, and stays on the source.';
+        return `cannot be compared with its copy, which a client may have changed, and stays on the source. ${UNCOMPARED_REMEDY}`;
       }
       if (outcome === 'unknown') await guard?.reserve(await keyBytes(this.source, key, this.dumpLimit));
       // MIGRATE deletes a key only after the cluster has taken it.
@@ -230,7 +234,8 @@ export class KeyImport {
   }
 
   async #requireNoEvictions(): Promise<void> {
-    await Promise.all(this.owners.map(({ guard }) => guard?.check()));
+    const consequence = this.deleted > 0 ? ', which may include some that the source no longer has' : '';
+    await Promise.all(this.owners.map(({ guard }) => guard?.check(consequence)));
   }
 
   async #eachKey(verb: string, step: KeyStep): Promise<void> {

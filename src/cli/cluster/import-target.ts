@@ -11,6 +11,7 @@ import type { Requester, Value } from '../../client/connection.js';
 import { NodeError } from '../../client/errors.js';
 import { quote } from '../../config/quoting.js';
 import { readActivity } from '../import/activity.js';
+import { isRefusedCommand } from '../import/key-state.js';
 import { credentials } from './key-mover.js';
 
 export interface MigrateOptions {
@@ -72,8 +73,7 @@ export class ImportTarget {
 
   /** A server checks the permission before the slot. */
   async allowsDump(): Promise<boolean> {
-    const reply = await this.primary.connection.request(['DUMP', '']);
-    return !(reply instanceof ReplyError && /^(NOPERM .*command|ERR unknown command)/.test(reply.message));
+    return !isRefusedCommand(await this.primary.connection.request(['DUMP', '']));
   }
 
   async #clientWrites(): Promise<number> {

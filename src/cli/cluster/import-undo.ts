@@ -3,11 +3,14 @@ import type { Address } from '../../client/address.js';
 import type { Requester } from '../../client/connection.js';
 import { NodeError, ToolError } from '../../client/errors.js';
 import { hasEvictableKeys, readRoom } from '../../client/room.js';
+import type { Endpoint } from '../access.js';
 import { Deployment } from '../import/deployment.js';
 import { OLDEST_TARGET } from '../import/preflight.js';
 import { beforeAnyWrite, hasDataToLose, MayExceedLimitError, UndoCopy, warnOfNoCopy } from '../undo/copy.js';
 import type { UndoOptions } from '../undo/options.js';
+import type { Side } from '../undo/shard-copy.js';
 import type { Context } from './context.js';
+import type { Report } from './screen.js';
 
 /** Connections, replies and the statistics of each new command take memory on Valkey and Redis. */
 const LEAST_FREE_BYTES = 4 << 20;
@@ -26,9 +29,7 @@ export function saveCopies(
 ): Promise<Copies> {
   return beforeAnyWrite(async () => {
     if (options.undo === false) return { cluster: null, source: null };
-    const saveCluster = async (target: Deployment): Promise<UndoCopy | null> =>
-      (await hasDataToLose(target, options)) ? UndoCopy.saveIfPossible(target, options, report) : null;
-    const cluster = options.replace ? await Deployment.use({ address: seed, access }, saveCluster) : null;
+    const cluster = options.replace ? await saveCluster({ address: seed, access }, options, report) : null;
     const remove = (): void => cluster?.remove();
     process.on('exit', remove);
     try {
@@ -42,17 +43,30 @@ export function saveCopies(
   });
 }
 
+/** @throws ToolError with --undo-dir */
+function goOnWithoutCopy(side: Side, cause: string, { undoDir }: UndoOptions, report: Report): null {
+  const reason = `Cannot save the ${side}'s data: ${cause}`;
+  if (undoDir !== undefined) throw new ToolError(reason);
+  return warnOfNoCopy(reason, report);
+}
+
+function saveCluster(seed: Endpoint, options: UndoOptions, report: Report): Promise<UndoCopy | null> {
+  return Deployment.use(seed, async (target) =>
+    (await hasDataToLose(target, options)) ? UndoCopy.saveIfPossible(target, options, report) : null,
+  ).catch((error: unknown) => {
+    // The import itself needs neither INFO nor CLUSTER SLOTS.
+    if (!(error instanceof NodeError) || !/NOPERM|ERR unknown/.test(error.detail)) throw error;
+    return goOnWithoutCopy('target', error.message, options, report);
+  });
+}
+
 async function saveSource(
   source: Requester,
   options: UndoOptions,
-  report: Context['report'],
+  report: Report,
   isRetry = false,
 ): Promise<UndoCopy | null> {
-  const goOnWithout = (cause: string): null => {
-    const reason = `Cannot save the source's data: ${cause}`;
-    if (options.undoDir !== undefined) throw new ToolError(reason);
-    return warnOfNoCopy(reason, report);
-  };
+  const goOnWithout = (cause: string): null => goOnWithoutCopy('source', cause, options, report);
   const room = await readRoom(source);
   if (hasEvictableKeys(room) && room.isRough && room.free.memory < LEAST_FREE_BYTES)
     return goOnWithout('it is so full that it would evict keys for that. Raise its maxmemory.');

@@ -29,6 +29,7 @@ export const evictedKeys = async (target: AskedServer): Promise<number> =>
 export class EvictionGuard {
   /** A low estimate, which is counted down so that few values need a question. Null if it is out of date. */
   #free: MemorySpace | null = null;
+  #largest: PayloadMemory = { bytes: 0, tierable: 0 };
 
   private constructor(
     private readonly target: AskedServer,
@@ -44,6 +45,7 @@ export class EvictionGuard {
   /** @throws ToolError if the target may have to evict keys for this value */
   async reserve(value: PayloadMemory): Promise<void> {
     const { target } = this;
+    if (value.bytes > this.#largest.bytes) this.#largest = value;
     if (this.#free === null || spaceAfter(this.#free, value).memory < 0)
       this.#free = (await readRoom(target))?.free ?? { memory: Infinity, tier: 0 };
     this.#free = spaceAfter(this.#free, value);
@@ -51,12 +53,19 @@ export class EvictionGuard {
       throw new ToolError(`${target.name} may have to evict keys to take more. Raise its maxmemory.`);
   }
 
-  /** @throws ToolError if the target has evicted keys */
-  async check(): Promise<void> {
+  /** A value also takes memory while it is read back or sent again. @throws ToolError as reserve() does */
+  reserveLargestAgain(): Promise<void> {
+    return this.reserve(this.#largest);
+  }
+
+  /** @param consequence continues the sentence @throws ToolError if the target has evicted keys */
+  async check(consequence = ''): Promise<void> {
     const { target } = this;
     const evicted = (await evictedKeys(target)) - this.evictedBefore;
     if (evicted > 0)
-      throw new ToolError(`${target.name} has evicted ${counted(evicted, 'key')}. Raise its maxmemory.`);
+      throw new ToolError(
+        `${target.name} has evicted ${counted(evicted, 'key')}${consequence}. Raise its maxmemory.`,
+      );
     // Clients take memory too.
     this.#free = null;
   }

@@ -1,5 +1,7 @@
 /** Reads and compares the value and deadline of a key. */
+import { randomUUID } from 'node:crypto';
 import { monotonicMs } from '../../base/clock.js';
+import { ReplyError } from '../../base/reply-reader.js';
 import { quote } from '../../config/quoting.js';
 import { openAddon } from '../../native/addon.js';
 import { type Deployment, type KeyName, type Reply, text } from './deployment.js';
@@ -79,6 +81,17 @@ export async function readKey(deployment: Deployment, { db, key }: KeyName): Pro
   deployment.longestReadMs = Math.max(deployment.longestReadMs, Math.ceil(monotonicMs() - start));
   return toKeyState(deployment, dump, time);
 }
+
+/** Whether a shard forbids or lacks a command of readKey(). A server checks that before the key and its slot. */
+export async function refusesReadKey(deployment: Deployment): Promise<boolean> {
+  const replies = await deployment.each((shard) =>
+    Promise.all([deadlineCommand(deployment), 'DUMP'].map((name) => shard.request([name, randomUUID()]))),
+  );
+  return replies.flat().some(isRefusedCommand);
+}
+
+export const isRefusedCommand = (reply: unknown): boolean =>
+  reply instanceof ReplyError && /^(NOPERM .*command|ERR unknown command)/.test(reply.message);
 
 /** Says how the target differs, or returns null. Keys and fields that have expired at `now` count as absent. */
 export function compareStates(

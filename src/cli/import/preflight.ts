@@ -11,7 +11,7 @@ import { Capacity, MemoryForecast } from './capacity.js';
 import { Deployment, text } from './deployment.js';
 import { Findings } from './findings.js';
 import { readIndexes } from './indexes.js';
-import { describeKey, hasExpired, readKey } from './key-state.js';
+import { describeKey, hasExpired, readKey, refusesReadKey } from './key-state.js';
 import { libraryConflict, libraryName } from './library.js';
 import { RdbFile } from './rdb-file.js';
 import { compareRestored } from './restored-state.js';
@@ -296,12 +296,15 @@ async function lacksEngine(target: Deployment, library: string): Promise<boolean
   return Array.isArray(engines) && !engines.some((engine) => text(engine).toLowerCase() === needed);
 }
 
-/** With --replace, a restore compares keys only for its plan. An undo must not lose its connection for that. */
+/** With --replace, a restore compares keys only for its plan. An undo must not fail for that. */
 async function comparesKeys(target: Deployment, options: PreflightOptions, report: Report): Promise<boolean> {
   if (!options.replace) return true;
   if (!options.isRestore) return false;
-  if (options.flush || !options.readsUndoCopy || (await readReplyLimit(target)) === Infinity) return true;
-  report.line('The keys that will be overwritten are not listed, because the target limits its replies.');
+  if (options.flush || !options.readsUndoCopy) return true;
+  const isRefused = await refusesReadKey(target);
+  if (!isRefused && (await readReplyLimit(target)) === Infinity) return true;
+  const cause = isRefused ? 'refuses DUMP or PEXPIRETIME' : 'limits its replies';
+  report.line(`The keys that will be overwritten are not listed, because the target ${cause}.`);
   return false;
 }
 

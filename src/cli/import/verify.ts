@@ -44,10 +44,18 @@ const NEVER_COMPARED = [
   'the links of vector sets',
 ];
 
+const readStates = (
+  source: Deployment,
+  reader: ValueReader,
+  names: readonly KeyName[],
+): Promise<(KeyName & KeyState)[]> =>
+  reader.map(names, async (name) => ({ ...name, ...(await readKey(source, name)) }));
+
 export class Verifier {
   /** The largest difference between two deadlines of a key that was accepted. */
   #deadlineErrorMs = 0;
   #targetWasEmpty = true;
+  #targetReader!: ValueReader;
   readonly #warnings: string[] = [];
   readonly #inexact = new Findings((line) => this.#warnings.push(line));
 
@@ -64,6 +72,7 @@ export class Verifier {
   async run(targetWasEmpty: boolean): Promise<Coverage> {
     const { source, writer } = this;
     this.#targetWasEmpty = targetWasEmpty;
+    this.#targetReader = await ValueReader.of(writer.target);
     const libraries =
       source instanceof RdbFile ? await this.#compareFile(source) : await this.#compareServer(source);
     const within = this.#deadlineErrorMs > 0 ? ` (to within ${this.#deadlineErrorMs} ms)` : '';
@@ -121,7 +130,7 @@ export class Verifier {
   async #compareRecords(records: readonly DataRecord[]): Promise<void> {
     const keys = records.filter((record) => record.kind === 'key' && !this.writer.isSkipped(record));
     for (const db of new Set(keys.map((key) => key.db))) await this.writer.requireDatabase(db);
-    await Promise.all(keys.map(async (key) => this.#report(key, await this.#compare(key, key))));
+    await this.#targetReader.map(keys, async (key) => this.#report(key, await this.#compare(key, key)));
     this.onCompared(keys.length);
   }
 
@@ -131,8 +140,8 @@ export class Verifier {
       for await (const batch of shard.scan()) {
         const names = batch.filter((name) => !this.writer.isSkipped(name));
         if (names.length > 0) await this.writer.requireDatabase(names[0]!.db);
-        const states = await reader.map(names, (name) => readKey(source, name));
-        const results = await Promise.all(names.map((name, i) => this.#compare(name, states[i]!)));
+        const states = await readStates(source, reader, names);
+        const results = await this.#targetReader.map(states, (state) => this.#compare(state, state));
         await this.#confirm(
           source,
           names.filter((_, i) => results[i] !== null),
@@ -206,8 +215,10 @@ export class Verifier {
   /** Looks again at keys that seemed to differ: they may have changed or expired between the two reads. */
   async #confirm(source: Deployment, names: readonly KeyName[]): Promise<void> {
     if (this.followers.length === 0) {
-      await Promise.all(
-        names.map(async (name) => this.#report(name, await this.#compare(name, await readKey(source, name)))),
+      if (names.length === 0) return;
+      const states = await readStates(source, await ValueReader.of(source), names);
+      await this.#targetReader.map(states, async (state) =>
+        this.#report(state, await this.#compare(state, state)),
       );
       return;
     }

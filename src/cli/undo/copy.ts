@@ -239,7 +239,11 @@ async function writeCopy(
   await Promise.allSettled(saves);
   await Promise.all(saves);
   await gaps.finish(target);
-  for (const obstacle of [...check.oversized.map(({ message }) => message), ...(await check.obstacles())])
+  const obstacles = [...check.oversized.map(({ message }) => message), ...(await check.obstacles())];
+  for (const db of new Set((await target.each((shard) => shard.databases())).flat().map(([db]) => db)))
+    if (!(await target.hasDatabase(db)))
+      obstacles.push(`The user may not select database ${db}, which has keys.`);
+  for (const obstacle of obstacles)
     report.warning(`The undo will be refused until this is changed: ${obstacle}`);
   for (const shard of target.shards) await warnOfShortage(shard, report);
   const after = await readActivity(target, ['restore']);

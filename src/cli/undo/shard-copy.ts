@@ -19,7 +19,7 @@ import type { DataRecord } from '../../native/import.js';
 import { decodeStrings } from '../../search/records.js';
 import { type Deployment, type Shard, text } from '../import/deployment.js';
 import { readIndexes } from '../import/indexes.js';
-import { describeKey, NO_DEADLINE, readKey } from '../import/key-state.js';
+import { describeKey, NO_DEADLINE, readKey, refusesReadKey } from '../import/key-state.js';
 import { RdbFile } from '../import/rdb-file.js';
 import { readRules } from '../import/series.js';
 import { readReplyLimit } from '../import/size-limits.js';
@@ -77,12 +77,15 @@ export async function saveShard(shard: Shard, context: CopyContext): Promise<voi
   const name = newChainName(context.now);
   const stem = join(context.directory, name);
   const settings = { ...(await loadingSettings(shard)), ...(await heldMemorySettings(shard)) };
-  const hasSnapshot =
+  const needsSnapshot = context.side === 'source' && hasEvictableKeys(await readRoom(shard));
+  const trySnapshot = async (): Promise<boolean> =>
     !(await mayOverwriteSource(shard, context)) &&
     (await hasRoomForSync(shard, context)) &&
     (await awaitRunningSave(shard, context)) &&
     (await download(shard, `${stem}.rdb`, context));
-  if (!hasSnapshot && context.side === 'source' && hasEvictableKeys(await readRoom(shard)))
+  // A lost connection looks like a refusal.
+  const hasSnapshot = (await trySnapshot()) || (needsSnapshot && (await trySnapshot()));
+  if (!hasSnapshot && needsSnapshot)
     throw new ToolError(
       'it sends no snapshot, or lacks room for a backlog, and DUMP could make it evict keys.',
     );
@@ -107,7 +110,7 @@ async function hasRoomForSync(shard: Shard, { target, isUndoing }: CopyContext):
   // A reply to DUMP could exceed the limit.
   const limitsReplies = (await readReplyLimit(target)) < Infinity;
   // The memory that is free now is for the keys that come back.
-  if (isUndoing) return limitsReplies;
+  if (isUndoing) return limitsReplies || refusesReadKey(target);
   const share = limitsReplies || (await readIndexes(shard)) === null ? 1 : BACKLOG_SHARE;
   return Number(repl_backlog_size) <= room.free.memory * share;
 }
