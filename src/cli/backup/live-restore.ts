@@ -11,7 +11,7 @@ import type { Deployment } from '../import/deployment.js';
 import { EvictionGuard, payloadMemory } from '../import/eviction-guard.js';
 import { Findings } from '../import/findings.js';
 import { KeySet } from '../import/key-set.js';
-import { describeKey, hasExpired, isUnfinishedKey, readKey, refusesReadKey } from '../import/key-state.js';
+import { describeKey, hasExpired, isUnfinishedKey, readKey, readKeyIfAllowed } from '../import/key-state.js';
 import { libraryConflict, libraryName } from '../import/library.js';
 import { requireNoOtherImport } from '../import/other-imports.js';
 import { type CopyPlan, type PreflightOptions, preflight } from '../import/preflight.js';
@@ -199,19 +199,18 @@ export class LiveRestore {
   /** The target has acknowledged every key. So a difference is a fault only if nothing else explains it. */
   async #verify({ keptKeys, sentCommands }: Writer, before: Activity): Promise<boolean> {
     const { target, report } = this;
-    if (this.options.readsUndoCopy && (await refusesReadKey(target))) {
-      report.warning('Not verified, because the target refuses DUMP or PEXPIRETIME.');
-      return false;
-    }
+    const read = this.options.readsUndoCopy ? readKeyIfAllowed : readKey;
     const lines: string[] = [];
     const differences = new Findings((line) => lines.push(line));
     const replyLimit = (await readReplyLimit(target)) * CLIENT_SHARE;
     const reader = await ValueReader.of(target);
-    let unread = 0;
+    let [unread, refused] = [0, 0];
     const compare = async (record: DataRecord): Promise<void> => {
       if (keptKeys?.has(record) || hasExpired(record.deadline, target.now())) return;
       if (record.data.length > replyLimit) return void unread++;
-      const difference = compareRestored(record, await readKey(target, record), target);
+      const present = await read(target, record);
+      if (present === null) return void refused++;
+      const difference = compareRestored(record, present, target);
       if (difference !== null) differences.add(`Key ${describeKey(record)} ${difference}.`);
     };
     await this.#eachBatch('Verifying', (records) => reader.map(records.filter(isKey), compare));
@@ -219,7 +218,11 @@ export class LiveRestore {
       report.warning(
         `Not verified, because they exceed a third of the target's maxmemory-clients or client-output-buffer-limit: ${counted(unread, 'key')}.`,
       );
-    if (differences.count === 0) return unread === 0;
+    if (refused > 0)
+      report.warning(
+        `Not verified, because the target refuses DUMP or PEXPIRETIME: ${counted(refused, 'key')}.`,
+      );
+    if (differences.count === 0) return unread + refused === 0;
     const after = await readActivity(target);
     const evictions = after.evictions - before.evictions;
     const writes = after.writes - before.writes - sentCommands;

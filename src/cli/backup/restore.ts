@@ -32,7 +32,7 @@ import { RdbFile, type RdbSelection } from '../import/rdb-file.js';
 import { Writer } from '../import/writer.js';
 import { withoutClientLimits } from '../undo/client-limits.js';
 import { NotSavedError, UndoCopy } from '../undo/copy.js';
-import { HeldMemory, type Shortages } from '../undo/memory-limit.js';
+import { BUFFER_BYTES, HeldMemory, type Shortages } from '../undo/memory-limit.js';
 import { checkUndoOptions, type UndoOptions } from '../undo/options.js';
 import { isUndoCopy } from '../undo/shard-copy.js';
 import { howToContinue } from './advice.js';
@@ -155,11 +155,13 @@ async function fillTarget(name: string, job: Job): Promise<void> {
       const infos = await target.each((shard) => shard.info('backup'));
       const isOwnBackup = infos.some(({ backup_id: id = '' }) => job.writers.has(id));
       const selected = file.filter(await libraryFilter(target, job, isOwnBackup));
-      const held = options.flush ? await heldMemory(job, target) : null;
+      const held = await heldMemory(job, target);
+      // Without a flush, the keys that were added since may have taken the room.
+      const room = held && (options.flush ? { isUndo: true } : { headroom: BUFFER_BYTES });
       const live = await LiveRestore.prepare(
         selected,
         target,
-        { ...options, ...REMEDIES, allowsEviction, readsUndoCopy, isUndo: held !== null },
+        { ...options, ...REMEDIES, allowsEviction, readsUndoCopy, ...room },
         report,
       );
       const { keys, expired } = live.plan;
@@ -199,9 +201,10 @@ async function fillTarget(name: string, job: Job): Promise<void> {
 }
 
 /** Null unless the pieces are an undo copy, and the target is as large as the one that it was saved from. */
-async function heldMemory({ store, pieces }: Job, target: Deployment): Promise<HeldMemory | null> {
+async function heldMemory({ store, pieces, options }: Job, target: Deployment): Promise<HeldMemory | null> {
   if (!isUndoCopy(pieces[0]!.chain)) return null;
-  const held = new HeldMemory(await Promise.all(pieces.map(({ chain }) => readManifest(store, chain.name))));
+  const manifests = await Promise.all(pieces.map(({ chain }) => readManifest(store, chain.name)));
+  const held = new HeldMemory(manifests, !options.flush);
   return (await held.isKnownToFit(target)) ? held : null;
 }
 

@@ -1,6 +1,7 @@
 /** `kvasir cluster import`: a standalone server sends its keys to their primaries with MIGRATE. */
 
 import { parseInfo } from '../../base/info-text.js';
+import { ReplyError } from '../../base/reply-reader.js';
 import { SLOTS } from '../../base/slots.js';
 import type { Address } from '../../client/address.js';
 import { databases, keysByDatabase } from '../../client/cluster/keys.js';
@@ -94,9 +95,9 @@ async function importKeys(
   if (await hidesRules(source))
     report.warning('The source forbids TYPE and TS.INFO, so any time series lose their compaction rules.');
   await reportRoom(context, view, source);
-  const available = await databases(view.members[0]!.connection);
   const counts = await keysByDatabase(source);
-  const moving = [...counts].reduce((sum, [db, keys]) => sum + (db < available ? keys : 0), 0);
+  const refusals = await refusedDatabases(view, counts.keys());
+  const moving = [...counts].reduce((sum, [db, keys]) => sum + (refusals.has(db) ? 0 : keys), 0);
   if (!options.copy && moving > 0) {
     report.warning(
       `This deletes ${counted(moving, 'key')} from ${source.name}. To keep the source as it is, add --copy or use kvasir import.`,
@@ -107,8 +108,8 @@ async function importKeys(
   }
   let skipped = 0;
   for (const [db, keys] of counts) {
-    if (db >= available) {
-      report.warning(`Skipping database ${db}: cluster-databases is ${available}.`);
+    if (refusals.has(db)) {
+      report.warning(`Skipping database ${db}: ${refusals.get(db)}.`);
       skipped += keys;
       counts.delete(db);
     } else if (context.dryRun)
@@ -121,12 +122,14 @@ async function importKeys(
   const primaries = view.primaries.map(({ connection }) => connection);
   const replicas = await Replicas.of(primaries, context.access);
   const evictedBefore = await Promise.all([evictedKeys(primaries), evictedKeys([source])]);
-  // MIGRATE deletes a key once the primary has it, so a failover could leave it on neither side.
+  const hidesEvictions = (await statistics(primaries)).some((reply) => reply instanceof ReplyError);
+  // A key is deleted once the primary has it, so a failover or an eviction could leave it on neither side.
   const savesSource =
-    !options.copy && (replicas.exist || (options.undoDir !== undefined && !options.replace));
+    !options.copy &&
+    (replicas.exist || hidesEvictions || (options.undoDir !== undefined && !options.replace));
   const { cluster: undo, source: moved } =
     moving > 0
-      ? await saveCopies(context, seed, savesSource ? source : null, options)
+      ? await saveCopies(context, { seed, primaries }, savesSource ? source : null, options)
       : { cluster: null, source: null };
   const keys = await KeyImport.of(view, source, counts, { ...options, hasUndo: undo !== null }, report);
   const lag = await transfer(context, keys, { undo, moved, replicas }, options);
@@ -143,8 +146,12 @@ async function importKeys(
       `The cluster has evicted ${counted(evicted, 'key')} meanwhile, which may include its own. Raise its maxmemory.`,
     );
   if (lag !== null) report.warning(lag);
-  const doubt = lag === null ? replicas.describeFailed() : 'The cluster may lack moved keys.';
-  moved?.release(doubt ?? (evictedOnSource > 0 ? 'It may have the evicted keys.' : null), report);
+  const doubts = [
+    lag === null ? replicas.describeFailed() : 'The cluster may lack moved keys.',
+    evicted + evictedOnSource > 0 && 'It may have the evicted keys.',
+    hidesEvictions && 'The cluster forbids INFO, so it may have evicted moved keys unnoticed.',
+  ];
+  moved?.release(doubts.find(Boolean) || null, report);
   undo?.release(
     skipped === 0 ? lag && 'The cluster may lack imported keys.' : 'Some keys were skipped.',
     report,
@@ -241,8 +248,28 @@ async function listLibraries(server: Requester): Promise<string[]> {
   return Array.isArray(reply) ? reply.map((fields) => String((fields as Value[]).at(-1))) : [];
 }
 
+/** The reason for each database that a primary refuses. Valkey's MIGRATE would put such a key into another one. */
+async function refusedDatabases(view: ClusterView, used: Iterable<number>): Promise<Map<number, string>> {
+  const available = await databases(view.members[0]!.connection);
+  const owners = view.primaries.filter(({ slots }) => slots.count > 0);
+  const reasons = new Map<number, string>();
+  for (const db of used) {
+    if (db >= available) reasons.set(db, `cluster-databases is ${available}`);
+    else if (db > 0)
+      for (const { name, connection } of owners) {
+        const reply = await connection.request(['SELECT', db]);
+        if (reply instanceof ReplyError) reasons.set(db, `${name} answers "${reply.message}"`);
+        else await connection.ask(['SELECT', 0]);
+      }
+  }
+  return reasons;
+}
+
+const statistics = (servers: readonly Requester[]): Promise<Value[]> =>
+  Promise.all(servers.map((server) => server.request(['INFO', 'stats'])));
+
 /** A server that forbids INFO counts as 0. */
 async function evictedKeys(servers: readonly Requester[]): Promise<number> {
-  const replies = await Promise.all(servers.map((server) => server.request(['INFO', 'stats'])));
+  const replies = await statistics(servers);
   return replies.reduce<number>((sum, reply) => sum + Number(parseInfo(String(reply)).evicted_keys ?? 0), 0);
 }

@@ -43,6 +43,9 @@ interface ScannedKey extends Owner, KeyName {
   readonly type: Value;
 }
 
+/** Without INFO, only a missing key shows an eviction. */
+const evictsUnseen = ({ guard, mayEvict }: Owner): boolean => mayEvict && guard === null;
+
 /** Handles one key. It returns why the key stays on the source, or null. */
 type KeyStep = (key: ScannedKey) => Promise<string | null>;
 
@@ -145,15 +148,9 @@ export class KeyImport {
   async confirm(): Promise<void> {
     const copied = this.#copied;
     if (copied === null) return;
-    // Without INFO, only a missing key shows an eviction.
-    if (this.owners.some(({ guard, mayEvict }) => mayEvict && guard === null))
-      await this.#eachKey('Checking', async ({ db, key, target }) => {
-        const isMissing = copied.has({ db, key }) && !(await target.has(db, key));
-        if (isMissing && (await this.source.request(['EXISTS', key])) !== 0)
-          throw new NodeError(
-            target.primary.name,
-            `it has evicted or deleted ${quote(key)}. Raise its maxmemory.`,
-          );
+    if (this.owners.some(evictsUnseen))
+      await this.#eachKey('Checking', async (scanned) => {
+        if (copied.has(scanned)) await this.#requireCopy(scanned);
         return null;
       });
     await this.#requireNoEvictions();
@@ -166,7 +163,8 @@ export class KeyImport {
     if (copied === null) return;
     const mayDelete = await allowsTransactions(this.source);
     this.#isDeleting = true;
-    await this.#eachKey('Deleting', async ({ db, key, type, target, guard }) => {
+    await this.#eachKey('Deleting', async (scanned) => {
+      const { db, key, type, target, guard } = scanned;
       if (!copied.has({ db, key })) return null;
       copied.delete({ db, key });
       await this.source.request(['WATCH', key]);
@@ -183,9 +181,20 @@ export class KeyImport {
       if (outcome === 'unknown' && this.#hasArrived(key, await target.moveAgain(db, key))) this.deleted++;
       // A key that has just expired looks changed.
       if (outcome !== 'different' || (await this.source.request(['EXISTS', key])) === 0) return null;
+      if (evictsUnseen(scanned)) await this.#requireCopy(scanned);
       this.imported--;
       return 'has changed on one side since it was copied, and stays on the source.';
     });
+  }
+
+  /** @throws NodeError if only the source has the key */
+  async #requireCopy({ db, key, target }: ScannedKey): Promise<void> {
+    if ((await target.has(db, key)) || (await this.source.request(['EXISTS', key])) === 0) return;
+    const others = this.deleted > 0 ? ', and perhaps keys that the source no longer has' : '';
+    throw new NodeError(
+      target.primary.name,
+      `it has evicted or deleted ${quote(key)}${others}. Raise its maxmemory.`,
+    );
   }
 
   /** False if the source no longer had the key. @throws NodeError */
@@ -228,7 +237,9 @@ export class KeyImport {
       const replies = await this.source.askAll([['MULTI'], ['DEL', key], ['EXEC']]);
       return replies.at(-1) === null ? 'different' : 'deleted';
     } catch (error) {
-      if (error instanceof NodeError && /^(NOPERM|ERR unknown command)/.test(error.detail)) return 'unknown';
+      // A full Redis 7.0 refuses every command in a transaction.
+      if (error instanceof NodeError && /^(NOPERM|ERR unknown command|OOM)/.test(error.detail))
+        return 'unknown';
       throw error;
     }
   }
@@ -310,7 +321,7 @@ async function memoryUsage(server: Requester, key: string): Promise<number> {
 /** The larger of the key's size on the source and in Kvasir. MEMORY USAGE alone may be refused, or count a compressed list. */
 async function keyBytes(source: Requester, key: string, dumpLimit: number): Promise<PayloadMemory> {
   const usage = await memoryUsage(source, key);
-  const dump = usage > dumpLimit ? null : await source.ask(['DUMP', key], 0);
+  const dump = usage > dumpLimit ? null : await source.request(['DUMP', key], 0);
   if (typeof dump !== 'string') return { bytes: usage, tierable: 0 };
   const { bytes, tierable } = payloadMemory(key, Buffer.from(dump, 'latin1'));
   return { bytes: Math.max(bytes, usage), tierable };

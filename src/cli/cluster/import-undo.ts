@@ -23,13 +23,15 @@ export interface Copies {
 /** @param source null if it needs no copy @throws ToolError */
 export function saveCopies(
   { access, report }: Context,
-  seed: Address,
+  { seed, primaries }: { readonly seed: Address; readonly primaries: readonly Requester[] },
   source: Requester | null,
   options: UndoOptions,
 ): Promise<Copies> {
   return beforeAnyWrite(async () => {
     if (options.undo === false) return { cluster: null, source: null };
-    const cluster = options.replace ? await saveCluster({ address: seed, access }, options, report) : null;
+    const cluster = options.replace
+      ? await saveCluster({ address: seed, access }, primaries, options, report)
+      : null;
     const remove = (): void => cluster?.remove();
     process.on('exit', remove);
     try {
@@ -50,12 +52,27 @@ function goOnWithoutCopy(side: Side, cause: string, { undoDir }: UndoOptions, re
   return warnOfNoCopy(reason, report);
 }
 
-function saveCluster(seed: Endpoint, options: UndoOptions, report: Report): Promise<UndoCopy | null> {
-  return Deployment.use(seed, async (target) =>
-    (await hasDataToLose(target, options)) ? UndoCopy.saveIfPossible(target, options, report) : null,
-  ).catch((error: unknown) => {
+function saveCluster(
+  seed: Endpoint,
+  primaries: readonly Requester[],
+  options: UndoOptions,
+  report: Report,
+  isRetry = false,
+): Promise<UndoCopy | null> {
+  let isConnected = false;
+  return Deployment.use(seed, async (target) => {
+    const hasData = await hasDataToLose(target, options);
+    isConnected = true;
+    return hasData ? UndoCopy.saveIfPossible(target, options, report) : null;
+  }).catch(async (error: unknown) => {
+    if (!(error instanceof NodeError)) throw error;
     // The import itself needs neither INFO nor CLUSTER SLOTS.
-    if (!(error instanceof NodeError) || !/NOPERM|ERR unknown/.test(error.detail)) throw error;
+    if (!/NOPERM|ERR unknown/.test(error.detail)) {
+      if (isConnected) throw error;
+      // They still answer, but one may take no further connection.
+      await Promise.all(primaries.map((primary) => primary.ask(['PING'])));
+      if (!isRetry) return saveCluster(seed, primaries, options, report, true);
+    }
     return goOnWithoutCopy('target', error.message, options, report);
   });
 }

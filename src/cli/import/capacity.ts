@@ -144,8 +144,9 @@ export class Capacity {
    * A message for each shard on which the keys do not fit, or may not.
    * @param isStrict the estimate's error is no reason to try, because a failure would leave a live target with a part of the keys
    * @param isRestore the keys were a server's own, so they are not refused if they would fit with a dictionary
+   * @param headroom the bytes by which the keys may exceed the room
    */
-  verdict(isStrict: boolean, isRestore: boolean): { obstacles: string[]; doubts: string[] } {
+  verdict(isStrict: boolean, isRestore: boolean, headroom = 0): { obstacles: string[]; doubts: string[] } {
     const obstacles: string[] = [];
     const doubts: string[] = [];
     for (const { room, keys, sameEncodings, otherBytes, loggedBytes } of this.budgets.values()) {
@@ -166,7 +167,8 @@ export class Capacity {
       const least = { ...need, bytes: need.bytes - hopedFor, ...(isStrict && { low: 1 }) };
       if (fit !== 'yes' && lacksSavings)
         doubts.push(`${text} That leaves out its compression, which could not be estimated.`);
-      else if (fits(least, room, space) === 'no') obstacles.push(`${text} Raise ${limitOf(room)}.`);
+      else if (fits(least, room, { ...space, memory: space.memory + headroom }) === 'no')
+        obstacles.push(`${text} Raise ${limitOf(room)}.`);
       else if (this.#hasUnknownSizes)
         doubts.push(
           `The keys may not fit: the source refuses MEMORY USAGE, and ${describeRoom(room, space)}.`,

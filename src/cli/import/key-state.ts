@@ -1,7 +1,7 @@
 /** Reads and compares the value and deadline of a key. */
-import { randomUUID } from 'node:crypto';
 import { monotonicMs } from '../../base/clock.js';
 import { ReplyError } from '../../base/reply-reader.js';
+import { NodeError } from '../../client/errors.js';
 import { quote } from '../../config/quoting.js';
 import { openAddon } from '../../native/addon.js';
 import { type Deployment, type KeyName, type Reply, text } from './deployment.js';
@@ -82,13 +82,16 @@ export async function readKey(deployment: Deployment, { db, key }: KeyName): Pro
   return toKeyState(deployment, dump, time);
 }
 
-/** Whether a shard forbids or lacks a command of readKey(). A server checks that before the key and its slot. */
-export async function refusesReadKey(deployment: Deployment): Promise<boolean> {
-  const replies = await deployment.each((shard) =>
-    Promise.all([deadlineCommand(deployment), 'DUMP'].map((name) => shard.request([name, randomUUID()]))),
-  );
-  return replies.flat().some(isRefusedCommand);
-}
+/** Whether Shard.ask() has failed because the server forbids or lacks the command, or forbids its key. */
+export const isRefusal = (error: unknown): boolean =>
+  error instanceof NodeError && /(^|: )(NOPERM|ERR unknown command)/.test(error.detail);
+
+/** Null if the server refuses. */
+export const readKeyIfAllowed = (deployment: Deployment, name: KeyName): Promise<KeyState | null> =>
+  readKey(deployment, name).catch((error: unknown) => {
+    if (!isRefusal(error)) throw error;
+    return null;
+  });
 
 export const isRefusedCommand = (reply: unknown): boolean =>
   reply instanceof ReplyError && /^(NOPERM .*command|ERR unknown command)/.test(reply.message);

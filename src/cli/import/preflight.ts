@@ -3,6 +3,7 @@
 import type { Fields } from '../../base/info-text.js';
 import { formatAddress } from '../../client/address.js';
 import { addressOf, parseGroup } from '../../client/cluster/group.js';
+import { counted } from '../../client/cluster/node-state.js';
 import { NodeError, ToolError } from '../../client/errors.js';
 import { requireDataServer } from '../../client/info.js';
 import type { DataRecord } from '../../native/import.js';
@@ -11,7 +12,7 @@ import { Capacity, MemoryForecast } from './capacity.js';
 import { Deployment, text } from './deployment.js';
 import { Findings } from './findings.js';
 import { readIndexes } from './indexes.js';
-import { describeKey, hasExpired, readKey, refusesReadKey } from './key-state.js';
+import { describeKey, hasExpired, readKey, readKeyIfAllowed } from './key-state.js';
 import { libraryConflict, libraryName } from './library.js';
 import { RdbFile } from './rdb-file.js';
 import { compareRestored } from './restored-state.js';
@@ -40,6 +41,8 @@ export interface PreflightOptions extends WritePolicy {
   readonly isRestore?: boolean;
   /** The target has held these keys, with as much memory as it has now. So they are not estimated. */
   readonly isUndo?: boolean;
+  /** An undo raises maxmemory. So only keys that surely exceed the room by more than these bytes are refused. */
+  readonly headroom?: number;
   /** The target's keys stay, and are no conflict. */
   readonly keepExisting?: boolean;
   /** The target has no keys of its own to lose. */
@@ -109,9 +112,10 @@ export async function preflight(
     if (!options.skipUnsupported) report.error(line);
     else if (options.check) report.warning(`Would be skipped: ${line}`);
   }, limit);
+  let unread = 0;
   const findConflict =
     target !== null && (await comparesKeys(target, options, report))
-      ? await conflictFinder(target, options)
+      ? await conflictFinder(target, options, () => unread++)
       : null;
   // Only a restore reads the target's values.
   const reader = findConflict && target && options.isRestore ? await ValueReader.of(target) : null;
@@ -191,6 +195,8 @@ export async function preflight(
     await targetCheck?.add(written);
     if (capacity !== null) await Promise.all(written.map((key) => capacity.addKey(key)));
   }
+  if (unread > 0)
+    report.line(`Not compared, because the target refuses DUMP or PEXPIRETIME: ${counted(unread, 'key')}.`);
   if (forecast !== null && plan.keys > 0) report.line(forecast.describe());
   for (const db of databases)
     if (target !== null && !(await target.hasDatabase(db))) obstacles.push(missingDatabase(target, db));
@@ -209,8 +215,9 @@ export async function preflight(
     }
   }
   const memory = capacity?.verdict(
-    options.isRestore === true && !options.allowsEviction,
+    options.isRestore === true && !options.allowsEviction && !options.headroom,
     options.isRestore === true,
+    options.headroom,
   ) ?? {
     obstacles: [],
     doubts: [],
@@ -301,16 +308,15 @@ async function comparesKeys(target: Deployment, options: PreflightOptions, repor
   if (!options.replace) return true;
   if (!options.isRestore) return false;
   if (options.flush || !options.readsUndoCopy) return true;
-  const isRefused = await refusesReadKey(target);
-  if (!isRefused && (await readReplyLimit(target)) === Infinity) return true;
-  const cause = isRefused ? 'refuses DUMP or PEXPIRETIME' : 'limits its replies';
-  report.line(`The keys that will be overwritten are not listed, because the target ${cause}.`);
+  if ((await readReplyLimit(target)) === Infinity) return true;
+  report.line('The keys that will be overwritten are not listed, because the target limits its replies.');
   return false;
 }
 
 async function conflictFinder(
   target: Deployment,
-  { flush, isRestore }: PreflightOptions,
+  { flush, replace, isRestore, readsUndoCopy }: PreflightOptions,
+  onUnread: () => void,
 ): Promise<(record: DataRecord) => Promise<string | null>> {
   const libraries = await target.libraries();
   const occupied = new Set(
@@ -322,8 +328,10 @@ async function conflictFinder(
       return null;
     if (!isRestore)
       return (await target.exists(record)) ? `Key ${describeKey(record)} exists on the target.` : null;
-    const present = await readKey(target, record);
-    const differs = present.data !== null && compareRestored(record, present, target) !== null;
+    const present = await (readsUndoCopy && replace ? readKeyIfAllowed : readKey)(target, record);
+    if (present === null) onUnread();
+    const differs =
+      present !== null && present.data !== null && compareRestored(record, present, target) !== null;
     return differs ? `Key ${describeKey(record)} exists with another value or TTL.` : null;
   };
 }

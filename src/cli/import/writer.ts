@@ -207,8 +207,9 @@ export class Writer {
     const { deletions } = this;
     const type = deletions && this.target.shardOf(name.key).request(['TYPE', name.key], name.db);
     const [old, isDone] = await Promise.all([type, this.send(name, args, tolerated)]);
-    if (deletions !== null && isDone && !(old instanceof ReplyError) && text(old) !== 'none')
-      deletions.overwritten++;
+    if (deletions === null || !isDone) return isDone;
+    if (old instanceof ReplyError) deletions.hasUncounted = true;
+    else if (text(old) !== 'none') deletions.overwritten++;
     return isDone;
   }
 

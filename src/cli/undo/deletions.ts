@@ -12,6 +12,8 @@ export class Deletions {
   flushed = 0;
   /** The keys whose old value --replace is known to have removed. */
   overwritten = 0;
+  /** The target has refused to say whether some key existed. */
+  hasUncounted = false;
 
   constructor(private readonly options: { readonly flush?: boolean }) {}
 
@@ -34,7 +36,7 @@ export class Deletions {
   /** @param isComplete no write is still on its way */
   describe(isComplete: boolean): string {
     if (this.options.flush) return `Deleted from the target: ${counted(this.flushed, 'key')}.`;
-    return `Overwritten on the target: ${isComplete ? '' : 'at least '}${counted(this.overwritten, 'key')}.`;
+    return `Overwritten on the target: ${isComplete && !this.hasUncounted ? '' : 'at least '}${counted(this.overwritten, 'key')}.`;
   }
 }
 

@@ -16,7 +16,7 @@ const USED = 'undo-used-memory';
 /** For tables that are being resized, and values that are encoded in another way. */
 const GROWTH = 1.25;
 /** For a batch of requests and its replies. */
-const BUFFER_BYTES = 4 << 20;
+export const BUFFER_BYTES = 4 << 20;
 /** For the connections that a server gets after the undo. */
 const SPARE_BYTES = 256 << 10;
 
@@ -79,7 +79,11 @@ export type Shortages = ReadonlyMap<Shard, number>;
 
 /** What the shards of an undo copy took. Releases up to 0.7.0 did not record it, and are assumed to have been full. */
 export class HeldMemory {
-  constructor(private readonly manifests: readonly Manifest[]) {}
+  /** @param keepsKeys the undo does not flush the target */
+  constructor(
+    private readonly manifests: readonly Manifest[],
+    private readonly keepsKeys: boolean,
+  ) {}
 
   /** Whether the target is as large as the one that was saved, so that no estimate is needed. */
   async isKnownToFit(target: Deployment): Promise<boolean> {
@@ -108,7 +112,10 @@ export class HeldMemory {
       for (const shard of target.shards) {
         const limit = await limitOf(shard);
         limits.set(shard, limit);
-        const used = Math.max(...this.manifests.map(({ settings }) => Number(settings[USED] ?? limit)));
+        const used = Math.max(
+          this.keepsKeys ? countedMemory(await shard.info('memory')) : 0,
+          ...this.manifests.map(({ settings }) => Number(settings[USED] ?? limit)),
+        );
         const { repl_backlog_active, repl_backlog_size } = await shard.info('replication');
         const backlog = repl_backlog_active === '1' ? Number(repl_backlog_size) : 0;
         const buffers = backlog + 2 * largestPayload + BUFFER_BYTES;

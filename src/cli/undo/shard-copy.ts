@@ -19,7 +19,7 @@ import type { DataRecord } from '../../native/import.js';
 import { decodeStrings } from '../../search/records.js';
 import { type Deployment, type Shard, text } from '../import/deployment.js';
 import { readIndexes } from '../import/indexes.js';
-import { describeKey, NO_DEADLINE, readKey, refusesReadKey } from '../import/key-state.js';
+import { describeKey, isRefusal, NO_DEADLINE, readKey } from '../import/key-state.js';
 import { RdbFile } from '../import/rdb-file.js';
 import { readRules } from '../import/series.js';
 import { readReplyLimit } from '../import/size-limits.js';
@@ -78,9 +78,9 @@ export async function saveShard(shard: Shard, context: CopyContext): Promise<voi
   const stem = join(context.directory, name);
   const settings = { ...(await loadingSettings(shard)), ...(await heldMemorySettings(shard)) };
   const needsSnapshot = context.side === 'source' && hasEvictableKeys(await readRoom(shard));
-  const trySnapshot = async (): Promise<boolean> =>
+  const trySnapshot = async (isOnlyWay = false): Promise<boolean> =>
     !(await mayOverwriteSource(shard, context)) &&
-    (await hasRoomForSync(shard, context)) &&
+    (await hasRoomForSync(shard, context, isOnlyWay)) &&
     (await awaitRunningSave(shard, context)) &&
     (await download(shard, `${stem}.rdb`, context));
   // A lost connection looks like a refusal.
@@ -89,7 +89,13 @@ export async function saveShard(shard: Shard, context: CopyContext): Promise<voi
     throw new ToolError(
       'it sends no snapshot, or lacks room for a backlog, and DUMP could make it evict keys.',
     );
-  const base = hasSnapshot ? await fromSnapshot(shard, stem, context) : await fromScan(shard, stem, context);
+  const base = hasSnapshot
+    ? await fromSnapshot(shard, stem, context)
+    : await fromScan(shard, stem, context).catch(async (error: unknown) => {
+        if (!isRefusal(error) || !(await trySnapshot(true))) throw error;
+        rmSync(`${stem}.aof`, { force: true });
+        return fromSnapshot(shard, stem, context);
+      });
   if (ownsSlots) await publish(shard, { name, base, settings }, context);
   rmSync(base.path);
 }
@@ -103,15 +109,19 @@ async function mayOverwriteSource(shard: Shard, { readsRdbFile }: CopyContext): 
 }
 
 /** Except on Kvasir after 0.7.0, the first SYNC starts a replication backlog, which counts against maxmemory. */
-async function hasRoomForSync(shard: Shard, { target, isUndoing }: CopyContext): Promise<boolean> {
+async function hasRoomForSync(
+  shard: Shard,
+  { target, isUndoing }: CopyContext,
+  isOnlyWay: boolean,
+): Promise<boolean> {
   const room = await readRoom(shard);
   const { repl_backlog_active, repl_backlog_size } = await shard.info('replication');
   if (room === null || !room.isRough || repl_backlog_active === '1') return true;
   // A reply to DUMP could exceed the limit.
-  const limitsReplies = (await readReplyLimit(target)) < Infinity;
+  const isNeeded = isOnlyWay || (await readReplyLimit(target)) < Infinity;
   // The memory that is free now is for the keys that come back.
-  if (isUndoing) return limitsReplies || refusesReadKey(target);
-  const share = limitsReplies || (await readIndexes(shard)) === null ? 1 : BACKLOG_SHARE;
+  if (isUndoing) return isNeeded;
+  const share = isNeeded || (await readIndexes(shard)) === null ? 1 : BACKLOG_SHARE;
   return Number(repl_backlog_size) <= room.free.memory * share;
 }
 

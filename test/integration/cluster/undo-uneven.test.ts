@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import { backedUp, backupTool, TestStore, undoRestore } from '../../support/backup.js';
 import type { Member } from '../../support/cluster.js';
 import { run, startRelay, startServer, startTool } from '../../support/moving.js';
+import { infoField } from '../../support/replication.js';
 import { addressOf, createCluster, tool } from '../../support/tool-cluster.js';
 import { temporaryDirectory } from '../../support/tool-process.js';
 
@@ -158,4 +159,25 @@ test('a key that expires while cluster import compares it is no conflict', async
   });
   await tool(0, 'import', seed, '--from', relay);
   expect(isCompared).toBe(true);
+});
+
+test('cluster import finishes from a full source that refuses DEL in a transaction, as Redis 7.0 does', async () => {
+  const { first, seed, source } = await start();
+  await run(source.client, 'ACL SETUSER default -del');
+  const relay = await startRelay(source.port, (chunk) =>
+    chunk.replace(/-NOPERM .*'del'.*/, "-OOM command not allowed when used memory > 'maxmemory'."),
+  );
+  await tool(0, 'import', seed, '--from', relay, '--replace');
+  expect([await source.client.send('DBSIZE'), await first.client.send('GET', 'b')]).toEqual([0, 'new']);
+});
+
+test('cluster import --replace goes on without a copy if a primary takes no further connection', async () => {
+  const { first, seed, source } = await start();
+  const clients = Number(await infoField(first.client, 'connected_clients', 'clients'));
+  // One for the tool, and one for the source.
+  await run(first.client, `CONFIG SET maxclients ${clients + 2}`);
+  expect(await tool(0, 'import', seed, '--from', source.address, '--replace')).toContain(
+    'Going on without an undo copy',
+  );
+  expect(await first.client.send('GET', 'b')).toBe('new');
 });
