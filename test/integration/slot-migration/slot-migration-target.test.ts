@@ -130,6 +130,8 @@ test('a full sync closes the slots that the primary has closed', async () => {
 test('a replica whose full sync began while SETSLOT waited keeps the imported keys', async () => {
   const [source, target, slow] = await startShards();
   const replica = await addMember();
+  // A node can know another before it knows that node's slots.
+  await up(members);
   process.kill(slow.server.pid, 'SIGSTOP');
   const client = await target.server.connect();
   const opened = setSlot({ ...target, client }, SLOT, 'IMPORTING', source.id, 'TIMEOUT', 60_000);
