@@ -1,7 +1,9 @@
 /** A user with few rights can run the undo, or is told beforehand why not. */
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { backedUp, TestStore, undoRestore } from '../support/backup.js';
+import { Certificates } from '../support/certificates.js';
 import type { Member } from '../support/cluster.js';
+import { freePort } from '../support/kvasir.js';
 import { run, startServer, startTool } from '../support/moving.js';
 import { infoField } from '../support/replication.js';
 import { addressOf, createCluster, tool } from '../support/tool-cluster.js';
@@ -9,12 +11,12 @@ import { temporaryDirectory } from '../support/tool-process.js';
 import { findValkeyServer } from '../support/valkey.js';
 
 /** Overwrites a key of the target, and returns the output. */
-async function restoreTo(target) {
+async function restoreTo(target, ...options: string[]) {
   const store = new TestStore();
   const source = await startServer('Kvasir', ...store.options);
   await run(source.client, 'SET k new');
   await backedUp(source.client);
-  const args = ['backup', 'restore', store.path, target.address, '--replace'];
+  const args = ['backup', 'restore', store.path, target.address, '--replace', ...options];
   const { code, output } = await startTool(args, { TMPDIR: temporaryDirectory() }).ended;
   expect(code, output).toBe(0);
   return output;
@@ -123,3 +125,14 @@ test.skipIf(findValkeyServer() === undefined)(
     ]);
   },
 );
+
+test('the printed undo keeps the TLS of the target', async () => {
+  const [certificates, port] = [new Certificates(), await freePort()];
+  onTestFinished(() => certificates.remove());
+  certificates.issue('server');
+  const target = await startServer('Kvasir', ...certificates.serverOptions(port), '--tls-auth-clients', 'no');
+  await run(target.client, 'SET k own');
+  const output = await restoreTo({ address: `rediss://127.0.0.1:${port}` }, '--cacert', certificates.ca);
+  await undoRestore(output.replace('--flush', `--cacert ${certificates.ca} --flush`));
+  expect(await target.client.send('GET', 'k')).toBe('own');
+});

@@ -117,7 +117,8 @@ export class LiveRestore {
     const writer = new Writer(target, options, false, new Findings((line) => report.warning(line)));
     writer.keptKeys = new KeySet(options.replace ? 0 : plan.keys);
     writer.deletions = deletions;
-    writer.allowedExcess = new Map(shortages);
+    writer.ceilings = shortages;
+    writer.deletesExpired = Boolean(options.readsUndoCopy && options.replace && !options.flush);
     await this.#write(writer, shortages.size > 0);
     report.ok(
       `Copied ${writer.copied} keys.${writer.expired > 0 ? ` ${writer.expired} more had expired.` : ''}`,

@@ -184,7 +184,7 @@ async function fillTarget(name: string, job: Job): Promise<void> {
       if (isOwnBackup) report.line(`If this is interrupted: ${advice(true)}`);
       const run = (shortages: Shortages = new Map()): Promise<boolean> =>
         live.run({ undo, advice, shortages });
-      const isVerified = await (held?.withRoom(target, live.plan.largestPayload, report, run) ?? run());
+      const isVerified = await (held?.withRoom(target, live.plan, report, run) ?? run());
       report.ok(`The restore is complete${isVerified ? ' and verified' : ''}.`);
       if (options.keepExisting && live.plan.differing > 0)
         report.warning(
@@ -201,10 +201,9 @@ async function fillTarget(name: string, job: Job): Promise<void> {
 }
 
 /** Null unless the pieces are an undo copy, and the target is as large as the one that it was saved from. */
-async function heldMemory({ store, pieces, options }: Job, target: Deployment): Promise<HeldMemory | null> {
+async function heldMemory({ store, pieces }: Job, target: Deployment): Promise<HeldMemory | null> {
   if (!isUndoCopy(pieces[0]!.chain)) return null;
-  const manifests = await Promise.all(pieces.map(({ chain }) => readManifest(store, chain.name)));
-  const held = new HeldMemory(manifests, !options.flush);
+  const held = new HeldMemory(await Promise.all(pieces.map(({ chain }) => readManifest(store, chain.name))));
   return (await held.isKnownToFit(target)) ? held : null;
 }
 

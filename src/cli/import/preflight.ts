@@ -10,6 +10,7 @@ import type { DataRecord } from '../../native/import.js';
 import type { Report } from '../cluster/screen.js';
 import { Capacity, MemoryForecast } from './capacity.js';
 import { Deployment, text } from './deployment.js';
+import { payloadMemory } from './eviction-guard.js';
 import { Findings } from './findings.js';
 import { readIndexes } from './indexes.js';
 import { describeKey, hasExpired, readKey, readKeyIfAllowed } from './key-state.js';
@@ -65,6 +66,8 @@ export interface CopyPlan {
   mayNotFit: boolean;
   /** In bytes. */
   largestPayload: number;
+  /** The memory of the keys in Kvasir. Null without the option `headroom`. */
+  addedBytes: number | null;
   /** Obstacles that hold only if the copy cannot use import-mode. */
   readonly withoutImportMode: string[];
   readonly keysByShard: Map<string, number>;
@@ -147,6 +150,7 @@ export async function preflight(
     differences: [],
     mayNotFit: false,
     largestPayload: 0,
+    addedBytes: options.headroom ? 0 : null,
     withoutImportMode: [],
     keysByShard: new Map(),
     libraries: new Set(),
@@ -247,6 +251,7 @@ export async function preflight(
 function countKey(plan: CopyPlan, { key, deadline, data }: DataRecord, target: Deployment | null): void {
   plan.keys++;
   plan.largestPayload = Math.max(plan.largestPayload, data.length);
+  if (plan.addedBytes !== null) plan.addedBytes += payloadMemory(key, data).bytes;
   if (target === null) return;
   const { name } = target.shardOf(key);
   if (hasExpired(deadline, target.now())) plan.expired++;

@@ -3,6 +3,7 @@
 import { ReplyError, ReplyReader } from '../../base/reply-reader.js';
 import type { Argument } from '../../client/connection.js';
 import { NodeError, ToolError } from '../../client/errors.js';
+import { countedMemory } from '../../client/room.js';
 import { openAddon } from '../../native/addon.js';
 import type { DataRecord } from '../../native/import.js';
 import type { Deletions } from '../undo/deletions.js';
@@ -11,7 +12,7 @@ import { hasRoomFor } from './eviction-guard.js';
 import type { Findings } from './findings.js';
 import { IndexCopier } from './indexes.js';
 import { KeySet } from './key-set.js';
-import { describeKey, hasExpired, NO_DEADLINE, temporaryName } from './key-state.js';
+import { describeKey, hasExpired, isRefusal, NO_DEADLINE, temporaryName } from './key-state.js';
 import { copyLibrary, libraryConflict } from './library.js';
 import { readRestoreLimit, writesString } from './size-limits.js';
 import { isRestored } from './target-types.js';
@@ -47,8 +48,10 @@ export class Writer {
   keptKeys: KeySet | null = null;
   /** If set, it counts the keys that are overwritten. */
   deletions: Deletions | null = null;
-  /** The bytes of keys that a shard may still be sent after it has refused them for lack of memory. */
-  allowedExcess = new Map<Shard, number>();
+  /** A shard that refuses a key for lack of memory is still sent it, until it uses this much. */
+  ceilings: ReadonlyMap<Shard, number> = new Map();
+  /** Whether a record that has expired deletes the target's key. */
+  deletesExpired = false;
   /** The keys that the target had and the source has not overwritten. Empty until listOwnKeys(). */
   ownKeys = new KeySet(0);
   readonly indexes: IndexCopier;
@@ -166,6 +169,7 @@ export class Writer {
     const { data, deadline } = record;
     if (!this.following && hasExpired(deadline, this.target.now())) {
       this.expired++;
+      if (this.deletesExpired) await this.#deleteExpired(record);
       return;
     }
     this.ownKeys.delete(record);
@@ -177,6 +181,15 @@ export class Writer {
     else if (this.following)
       throw new ToolError(`Key ${describeKey(record)} has appeared on the target during the import.`);
     else this.keptKeys?.add(record);
+  }
+
+  async #deleteExpired(name: KeyName): Promise<void> {
+    await this.#overwrite(name, ['UNLINK', name.key]).catch((error: unknown) => {
+      if (!isRefusal(error)) throw error;
+      this.skipped.add(
+        `Key ${describeKey(name)} has expired in the copy, and the target refuses to delete it.`,
+      );
+    });
   }
 
   /** False if the key exists and must stay. */
@@ -192,9 +205,9 @@ export class Writer {
     } catch (error) {
       if (!(error instanceof NodeError && error.detail.includes(' failed: OOM '))) throw error;
       const shard = this.target.shardOf(key);
-      const left = (this.allowedExcess.get(shard) ?? 0) - key.length - data.length;
-      if (left < 0) throw error;
-      this.allowedExcess.set(shard, left);
+      const ceiling = this.ceilings.get(shard);
+      if (ceiling === undefined || countedMemory(await shard.info('memory')) + data.length > ceiling)
+        throw error;
       // If the server refuses the script too, the lack of memory is what the user has to change.
       return send('EVAL', RESTORE_WHEN_FULL, 1).catch((refusal: unknown) => {
         throw shard.connection.failure === null ? error : refusal;

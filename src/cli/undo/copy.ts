@@ -111,7 +111,9 @@ export class UndoCopy {
       const directory = mkdtempSync(
         join(resolve(parent), side === 'target' ? 'kvasir-undo-' : 'kvasir-source-'),
       );
-      copy = new UndoCopy(directory, formatAddress(target.endpoint.address), mayFlush, side);
+      const { address, access } = target.endpoint;
+      const url = `${access.tls ? 'rediss://' : ''}${formatAddress(address)}`;
+      copy = new UndoCopy(directory, url, mayFlush, side);
       await writeCopy(target, directory, report, { ...options, signal });
       syncDirectory(Buffer.from(dirname(directory)));
       isWritten = true;
@@ -167,13 +169,13 @@ export class UndoCopy {
     const words = [this.directory, this.address].map(shellWord).join(' ');
     if (this.#isWithdrawn)
       return (
-        "A full undo would now delete keys that the source no longer has. To give some keys their values from before this run, run this with the target's connection options:\n" +
+        "A full undo would now delete keys that the source no longer has. To give some keys their values from before this run, if there is room beside the added ones, run this with the target's connection options:\n" +
         `  kvasir backup restore ${words} --replace --match PATTERN`
       );
     const { side } = this;
     const effect = this.mayFlush
       ? `To return the whole ${side} to its state before this run, which discards all later writes`
-      : `The ${side} refuses FLUSHALL, so an undo leaves the keys that were added. To give all others their values from before this run`;
+      : `The ${side} refuses FLUSHALL, so an undo leaves the keys that were added, and needs room beside them. To give all others their values from before this run`;
     return (
       `${effect}, run this with the ${side}'s connection options:\n` +
       `  kvasir backup restore ${words} ${this.mayFlush ? '--flush ' : ''}--replace`

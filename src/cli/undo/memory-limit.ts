@@ -3,10 +3,11 @@
  * backlog count against maxmemory too. So the undo raises that limit while it runs.
  */
 import type { Manifest } from '../../backup/archive/manifest.js';
-import { countedMemory, megabytes, readRoom } from '../../client/room.js';
+import { countedMemory, megabytes, ROUGH, readRoom } from '../../client/room.js';
 import { TIER_RATIO } from '../../config/tier.js';
 import type { Report } from '../cluster/screen.js';
 import type { Deployment, Shard } from '../import/deployment.js';
+import type { CopyPlan } from '../import/preflight.js';
 import { TemporarySettings } from '../import/temporary-settings.js';
 import { ALLOW_OOM } from '../import/writer.js';
 
@@ -74,16 +75,17 @@ async function settleLimit(
     );
 }
 
-/** The shards that lack the room that the undo wants, each with the bytes that it may be sent beyond its maxmemory. */
+/** The shards that lack the room that the undo wants, each with the memory that it may use in spite of its maxmemory. */
 export type Shortages = ReadonlyMap<Shard, number>;
+
+interface MemoryNeed {
+  readonly keys: number;
+  readonly backlog: number;
+}
 
 /** What the shards of an undo copy took. Releases up to 0.7.0 did not record it, and are assumed to have been full. */
 export class HeldMemory {
-  /** @param keepsKeys the undo does not flush the target */
-  constructor(
-    private readonly manifests: readonly Manifest[],
-    private readonly keepsKeys: boolean,
-  ) {}
+  constructor(private readonly manifests: readonly Manifest[]) {}
 
   /** Whether the target is as large as the one that was saved, so that no estimate is needed. */
   async isKnownToFit(target: Deployment): Promise<boolean> {
@@ -101,7 +103,7 @@ export class HeldMemory {
    */
   async withRoom<T>(
     target: Deployment,
-    largestPayload: number,
+    { largestPayload, addedBytes }: Pick<CopyPlan, 'largestPayload' | 'addedBytes'>,
     report: Report,
     work: (shortages: Shortages) => Promise<T>,
   ): Promise<T> {
@@ -112,23 +114,21 @@ export class HeldMemory {
       for (const shard of target.shards) {
         const limit = await limitOf(shard);
         limits.set(shard, limit);
-        const used = Math.max(
-          this.keepsKeys ? countedMemory(await shard.info('memory')) : 0,
-          ...this.manifests.map(({ settings }) => Number(settings[USED] ?? limit)),
-        );
-        const { repl_backlog_active, repl_backlog_size } = await shard.info('replication');
-        const backlog = repl_backlog_active === '1' ? Number(repl_backlog_size) : 0;
-        const buffers = backlog + 2 * largestPayload + BUFFER_BYTES;
-        const wanted = Math.ceil(used * GROWTH + buffers);
+        if (limit === Infinity) continue;
+        const buffers = 2 * largestPayload + BUFFER_BYTES;
+        const need = await (addedBytes === null
+          ? this.#needAfterFlush(shard, limit)
+          : needBeside(shard, limit, addedBytes));
+        const wanted = Math.ceil(need.keys + need.backlog + buffers);
         if (wanted <= limit) continue;
         const usual = (await shard.setting('maxmemory')) ?? `${limit}`;
         const raised = Math.min(wanted, await highestLimit(shard, limit));
         if (!(await settings.set(shard, { name: 'maxmemory', value: `${raised}`, usual }))) {
-          shortages.set(shard, buffers);
+          shortages.set(shard, limit + need.backlog + buffers);
           continue;
         }
         // This user may change the limit, and only the tier's ratio is in the way.
-        if (raised < wanted) shortages.set(shard, wanted - raised);
+        if (raised < wanted) shortages.set(shard, wanted);
         if (raised > limit)
           report.line(
             `Raising maxmemory on ${shard.name} from ${limit} to ${raised} until the undo has ended.`,
@@ -141,4 +141,20 @@ export class HeldMemory {
       await settings.end();
     }
   }
+
+  async #needAfterFlush(shard: Shard, limit: number): Promise<MemoryNeed> {
+    const used = Math.max(...this.manifests.map(({ settings }) => Number(settings[USED] ?? limit)));
+    const { repl_backlog_active, repl_backlog_size } = await shard.info('replication');
+    return { keys: used * GROWTH, backlog: repl_backlog_active === '1' ? Number(repl_backlog_size) : 0 };
+  }
+}
+
+/** For keys that join those of the shard. Clients may fill what the undo does not need, so it is bounded. */
+async function needBeside(shard: Shard, limit: number, addedBytes: number): Promise<MemoryNeed> {
+  const used = countedMemory(await shard.info('memory'));
+  const most = addedBytes * ROUGH.high;
+  return {
+    keys: Math.min(used + most, limit * GROWTH),
+    backlog: Math.min(most, (await readRoom(shard))?.unfilledBacklog ?? 0),
+  };
 }
