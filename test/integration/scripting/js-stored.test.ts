@@ -71,10 +71,11 @@ test('a library that throws is kept without functions, and can be replaced', asy
 });
 
 test.skipIf(SANITIZED)('a library that lacked memory at the start is loaded once it fits', async () => {
-  // It runs long enough for the watchdog's thread to get a core on a busy machine, but within a retry's time limit.
-  const table = js(
-    'const table = new Uint8Array(20 << 20); for (let i = 0, last = 0, end = Date.now() + 200; i < 30 || last < end; ) if (last !== Date.now()) { last = Date.now(); table[i++] = 1; }',
-  );
+  // A stored library's growth counts from the watchdog's first check, and is refused at a later one if it exceeds 16 MB.
+  // Each wait lets that thread get a core on a busy machine, and both fit into a retry's time limit.
+  const wait =
+    'for (let i = 0, last = 0, end = Date.now() + 100; i < 30 || last < end; ) if (last !== Date.now()) { last = Date.now(); i++; }';
+  const table = js(`${wait} const table = new Uint8Array(30 << 20); ${wait} table[0] = 1;`);
   const env = cgroupOf(48 << 20);
   const server = await startKvasir(['--dir', aofDirectory([table]), '--appendonly', 'yes'], {
     env,
