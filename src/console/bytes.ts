@@ -1,43 +1,11 @@
 /** Converts between byte strings and the text that people read and type. */
+import { decodeUtf8, hex, printable, SHORT_ESCAPES } from '../base/printable.js';
 import type { Bytes } from '../http/api/contract.js';
 
-/**
- * Characters that must be escaped because they are invisible or ambiguous: controls, direction overrides,
- * line separators and the backslash.
- */
-const NEEDS_ESCAPE = /[\p{C}\p{Zl}\p{Zp}\\]/u;
-const SHORT_ESCAPES: Readonly<Record<string, string>> = {
-  '\n': '\\n',
-  '\r': '\\r',
-  '\t': '\\t',
-  '\\': '\\\\',
-};
-const UTF8_SEQUENCE =
-  /[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3}|[^ -[\]-~]/g;
-const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
-
-export const hex = (byte: string): string => byte.charCodeAt(0).toString(16).padStart(2, '0');
+export { decodeUtf8, hex, printable };
 
 export function encodeUtf8(text: string): Bytes {
   return Array.from(new TextEncoder().encode(text), (byte) => String.fromCharCode(byte)).join('');
-}
-
-/** Null if the bytes are not UTF-8. */
-export function decodeUtf8(bytes: Bytes): string | null {
-  try {
-    return decoder.decode(Uint8Array.from(bytes, (byte) => byte.charCodeAt(0)));
-  } catch {
-    return null;
-  }
-}
-
-/** Visible UTF-8 stays text, and all else becomes an escape such as `\xff`. Characters in `keep` stay as they are. */
-export function printable(bytes: Bytes, keep = ''): string {
-  return bytes.replace(UTF8_SEQUENCE, (sequence) => {
-    const char = decodeUtf8(sequence);
-    if (char !== null && (keep.includes(char) || !NEEDS_ESCAPE.test(char))) return char;
-    return SHORT_ESCAPES[sequence] ?? Array.from(sequence, (byte) => `\\x${hex(byte)}`).join('');
-  });
 }
 
 function unescapeByte(sequence: string, hexDigits: string | undefined): string | undefined {

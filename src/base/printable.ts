@@ -1,0 +1,44 @@
+/** Users' text in the output of the tools and the console. Names arrive as latin1 bytes. */
+
+/**
+ * Characters that must be escaped because they are invisible or ambiguous: controls, direction overrides,
+ * line separators and the backslash.
+ */
+const NEEDS_ESCAPE = /[\p{C}\p{Zl}\p{Zp}\\]/u;
+export const SHORT_ESCAPES: Readonly<Record<string, string>> = {
+  '\n': '\\n',
+  '\r': '\\r',
+  '\t': '\\t',
+  '\\': '\\\\',
+};
+const UTF8_SEQUENCE =
+  /[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3}|[^ -[\]-~]/g;
+const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+
+export const hex = (byte: string): string => byte.charCodeAt(0).toString(16).padStart(2, '0');
+
+/** Null if the bytes are not UTF-8. */
+export function decodeUtf8(bytes: string): string | null {
+  try {
+    return decoder.decode(Uint8Array.from(bytes, (byte) => byte.charCodeAt(0)));
+  } catch {
+    return null;
+  }
+}
+
+/** Visible UTF-8 stays text, and all else becomes an escape such as `\xff`. Characters in `keep` stay as they are. */
+export function printable(bytes: string, keep = ''): string {
+  return bytes.replace(UTF8_SEQUENCE, (sequence) => {
+    const char = decodeUtf8(sequence);
+    if (char !== null && (keep.includes(char) || !NEEDS_ESCAPE.test(char))) return char;
+    return SHORT_ESCAPES[sequence] ?? Array.from(sequence, (byte) => `\\x${hex(byte)}`).join('');
+  });
+}
+
+/** A path or other text as one word of a shell command. */
+export function shellWord(word: string): string {
+  if (/^[\w./:@+,=-]+$/.test(word)) return word;
+  if (!/\p{Cc}/u.test(word)) return `'${word.replaceAll("'", "'\\''")}'`;
+  const bytes = String.fromCharCode(...new TextEncoder().encode(word));
+  return `$'${printable(bytes).replaceAll("'", "\\'")}'`;
+}
