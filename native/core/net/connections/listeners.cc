@@ -32,6 +32,15 @@ ListenResult failed(int fd, std::string what, int error_number = errno) {
   return r;
 }
 
+// Whether the path is a socket on which nothing listens, as a crash leaves it.
+bool is_abandoned_socket(const sockaddr_un& address) {
+  struct stat file {};
+  if (::stat(address.sun_path, &file) != 0 || !S_ISSOCK(file.st_mode)) return false;
+  const Socket probe(socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+  return connect(probe.fd(), reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0 &&
+         errno == ECONNREFUSED;
+}
+
 }  // namespace
 
 class Listeners::Listener final : public Pollable {
@@ -73,8 +82,9 @@ Listeners::Listener::Listener(Listeners* owner, int fd, ListenerKind kind, std::
 
 Listeners::Listener::~Listener() {
   if (handle_ != nullptr) owner_->poller_.remove(handle_);
-  ::close(fd_);
+  // Removed first: once the socket is closed, another server may take the path.
   if (kind_ == ListenerKind::kUnix) ::unlink(path_.c_str());
+  ::close(fd_);
 }
 
 bool Listeners::Listener::start() {
@@ -245,7 +255,7 @@ ListenResult Listeners::listen_unix(const std::string& path, int mode, const std
   memcpy(a.sun_path, path.c_str(), path.size() + 1);
   const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   if (fd < 0) return failed(-1, "creating socket: " + errno_text());
-  ::unlink(path.c_str());
+  if (is_abandoned_socket(a)) ::unlink(path.c_str());
   if (bind(fd, reinterpret_cast<sockaddr*>(&a), sizeof a) != 0) return failed(fd, "bind: " + errno_text());
   if (mode != 0) ::chmod(path.c_str(), static_cast<mode_t>(mode));
   if (!group.empty()) {
