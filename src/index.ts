@@ -10,8 +10,10 @@ export { type TestServer, useServer } from './embedded/testing/use-server.js';
 export type {
   Address,
   CloseOptions,
+  Command,
   CommandArgument,
   ListenOptions,
+  ReplicaState,
   RestEndpoint,
   ServerConfig,
   ServerOptions,

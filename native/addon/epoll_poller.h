@@ -48,6 +48,7 @@ class EpollPoller final : public Poller {
   void poll() override;
   void wake() override { waking_ = true; }
   void wake_after(uint64_t ms) override;
+  [[nodiscard]] bool is_frozen() const { return frozen_; }
   // JavaScript has called into the server, and may have queued work. The next iteration runs a turn.
   void note_call() { called_ = true; }
 

@@ -2,6 +2,7 @@
 #include <napi.h>
 
 #include "bindings/context.h"
+#include "direct_values.h"
 #include "program_values.h"
 #include "server_object.h"
 
@@ -16,6 +17,7 @@ static Napi::Object init(Napi::Env env, Napi::Object exports) {
     }
   }
   kvasir::define_text_functions(env, exports);
+  kvasir::define_reply_queue(env, exports);
   return exports;
 }
 

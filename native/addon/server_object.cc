@@ -55,7 +55,11 @@ void write_reply(Reply& reply, Slice bytes) {
 }
 
 Napi::Function ServerObject::define(Napi::Env env) {
-  return DefineClass(env, "NativeServer", {InstanceMethod<&ServerObject::stop>("stop")});
+  return DefineClass(
+      env, "NativeServer",
+      {InstanceMethod<&ServerObject::stop>("stop"), InstanceMethod<&ServerObject::open_pipe>("openPipe"),
+       InstanceMethod<&ServerObject::make_caller>("makeCaller"),
+       InstanceMethod<&ServerObject::close_direct_clients>("closeDirectClients")});
 }
 
 namespace {
@@ -107,6 +111,7 @@ ServerObject::~ServerObject() {
   const AccountScope account(*account_);
   if (engine_ && crash_subject() == &engine_->core) set_crash_subject(nullptr);
   kept_.aof_loader.reset();
+  direct_.reset();
   reactor_.reset();
   kept_.bus.reset();
   poller_.reset();
@@ -120,9 +125,14 @@ ServerObject::~ServerObject() {
 
 void ServerObject::turn() {
   in_turn_ = true;
-  if (kept_.reports_turns) [[unlikely]]
-    emit(TurnEvent{});
-  reactor_->turn();
+  {
+    const ServerAtWork at_work;
+    if (kept_.reports_turns) [[unlikely]]
+      emit(TurnEvent{});
+    if (direct_ != nullptr) direct_->before_turn();
+    reactor_->turn();
+    if (direct_ != nullptr && direct_->take_news()) report_pipe_news();
+  }
   in_turn_ = false;
   if (scope_) {
     scope_.reset();
@@ -306,6 +316,7 @@ Napi::Value ServerObject::call_binding(const js::Method<js::BindingContext>& met
                                        const Napi::CallbackInfo& info) {
   if (!reactor_) throw Napi::Error::New(Env(), "the server is closed");
   const AccountScope account(*account_);
+  const ServerAtWork at_work;
   poller_->note_call();
   const Napi::Value result = method.invoke({Env(), *this, *engine_, engine_->core, *reactor_, kept_}, info);
   if (wakes_loop) poller_->wake();
@@ -318,6 +329,7 @@ Napi::Value ServerObject::stop(const Napi::CallbackInfo& info) {
     const AccountScope account(*account_);
     kept_.aof_loader.reset();
     reactor_->shutdown();
+    direct_.reset();
     reactor_.reset();
     kept_.bus.reset();
     poller_.reset();
@@ -330,6 +342,7 @@ Napi::Value ServerObject::stop(const Napi::CallbackInfo& info) {
     on_task_.Reset();
     on_log_.Reset();
     on_event_.Reset();
+    on_pipe_news_.Reset();
     offsets_.Reset();
     reply_constants_.reset();
     if (crash_subject() == &engine_->core) set_crash_subject(nullptr);

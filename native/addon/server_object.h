@@ -9,13 +9,31 @@
 
 #include "base/memory/memory_account.h"
 #include "bindings/generated.h"
+#include "direct_values.h"
 #include "engine/engine.h"
 #include "epoll_poller.h"
+#include "net/direct/direct_clients.h"
 #include "net/reactor.h"
 #include "program_values.h"
 #include "script_supervisor.h"
 
 namespace kvasir {
+
+// Exists while a server is at work on this thread. Application code that runs meanwhile, such as a replaced
+// `Date`, cannot run a command on any server, because the servers share NativeCallbacks::offsets.
+class ServerAtWork {
+ public:
+  ServerAtWork() { depth_++; }
+  ~ServerAtWork() { depth_--; }
+  ServerAtWork(const ServerAtWork&) = delete;
+  ServerAtWork& operator=(const ServerAtWork&) = delete;
+
+  [[nodiscard]] bool is_nested() const { return depth_ > 1; }
+
+ private:
+  static inline thread_local int thread_depth = 0;
+  int& depth_ = thread_depth;
+};
 
 class ServerObject final : public Napi::ObjectWrap<ServerObject>, public Hooks {
  public:
@@ -39,6 +57,16 @@ class ServerObject final : public Napi::ObjectWrap<ServerObject>, public Hooks {
   Napi::Value call_binding(const js::Method<js::BindingContext>& method, bool wakes_loop,
                            const Napi::CallbackInfo& info);
   Napi::Value stop(const Napi::CallbackInfo& info);
+
+  // Defined in server_direct.cc.
+  struct Caller;
+  DirectClients& direct();
+  Napi::Value open_pipe(const Napi::CallbackInfo& info);
+  Napi::Value make_caller(const Napi::CallbackInfo& info);
+  Napi::Value close_direct_clients(const Napi::CallbackInfo& info);
+  static napi_value call_synchronously(napi_env env, napi_callback_info info);
+  napi_value run_synchronously(Caller& caller, std::span<const napi_value> args);
+  void report_pipe_news();
 
   // Defined in server_script.cc.
   Napi::Value script_caller(bool text);
@@ -73,7 +101,9 @@ class ServerObject final : public Napi::ObjectWrap<ServerObject>, public Hooks {
   std::unique_ptr<EpollPoller> poller_;
   js::BindingState kept_;
   std::unique_ptr<Reactor> reactor_;
-  Napi::FunctionReference on_upcall_, on_program_, on_terminated_, on_task_, on_log_, on_event_;
+  std::unique_ptr<DirectClients> direct_;  // since the application's first call
+  Napi::FunctionReference on_upcall_, on_program_, on_terminated_, on_task_, on_log_, on_event_,
+      on_pipe_news_;
   Napi::Reference<Napi::Int32Array> offsets_;
   std::span<int32_t> ends_;  // the contents of offsets_
   std::string argument_bytes_;

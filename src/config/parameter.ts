@@ -141,30 +141,36 @@ export type Parameter =
   // biome-ignore lint/suspicious/noExplicitAny: the value type is the parameter's own and never leaves its functions
   | SpecialParameter<string, any>;
 
-interface Details {
+interface Details<A extends string> {
   /** Markdown for docs/reference/configuration.md. */
   description: string;
   /** `valkey` by default. Any other implies HIDDEN, so that `CONFIG GET *` gives Valkey's reply. */
   origin?: Origin;
   flags?: number;
-  alias?: string;
+  alias?: A;
 }
 
-interface ScalarDetails extends Details {
+interface ScalarDetails<A extends string> extends Details<A> {
   /** The C++ variable that follows the value, below `core` or `engine`. `npm run bindings` generates its setter. */
   variable?: string;
 }
 
-function common<N extends string>(name: N, details: ScalarDetails): Common<N> {
+/** Keeps the literal type of an alias, for the options of an embedded server. */
+type Aliased<P, A extends string> = P & { readonly alias: NoInfer<A> | null };
+
+function common<N extends string, A extends string>(
+  name: N,
+  details: ScalarDetails<A>,
+): Aliased<Common<N>, A> {
   const { description, origin = 'valkey', flags = 0, alias = null, variable = null } = details;
   return { name, alias, flags: origin === 'valkey' ? flags : flags | HIDDEN, origin, description, variable };
 }
 
-export function bool<const N extends string>(
+export function bool<const N extends string, const A extends string = never>(
   name: N,
   initial: boolean,
-  details: ScalarDetails & { valid?: (value: boolean) => Verdict },
-): BoolParameter<N> {
+  details: ScalarDetails<A> & { valid?: (value: boolean) => Verdict },
+): Aliased<BoolParameter<N>, A> {
   return {
     type: 'bool',
     ...common(name, details),
@@ -173,12 +179,12 @@ export function bool<const N extends string>(
   };
 }
 
-export function choice<const N extends string, const V extends string>(
+export function choice<const N extends string, const V extends string, const A extends string = never>(
   name: N,
   values: readonly V[],
   initial: NoInfer<V>,
-  details: Details & { synonyms?: Readonly<Record<string, NoInfer<V>>> },
-): ChoiceParameter<N, V> {
+  details: Details<A> & { synonyms?: Readonly<Record<string, NoInfer<V>>> },
+): Aliased<ChoiceParameter<N, V>, A> {
   return {
     type: 'choice',
     ...common(name, details),
@@ -188,21 +194,23 @@ export function choice<const N extends string, const V extends string>(
   };
 }
 
-export function flagSet<const N extends string, const V extends string>(
+export function flagSet<const N extends string, const V extends string, const A extends string = never>(
   name: N,
   values: readonly V[],
-  details: Details & { valid?: (value: readonly string[]) => Verdict },
-): FlagSetParameter<N, V> {
+  details: Details<A> & { valid?: (value: readonly string[]) => Verdict },
+): Aliased<FlagSetParameter<N, V>, A> {
   return { type: 'flags', ...common(name, details), values, valid: details.valid ?? null };
 }
 
-type TextDetails = ScalarDetails & { valid?: (value: string, environment: ValidationContext) => Verdict };
+type TextDetails<A extends string> = ScalarDetails<A> & {
+  valid?: (value: string, environment: ValidationContext) => Verdict;
+};
 
-export function text<const N extends string>(
+export function text<const N extends string, const A extends string = never>(
   name: N,
   initial: string | null,
-  details: TextDetails,
-): TextParameter<N> {
+  details: TextDetails<A>,
+): Aliased<TextParameter<N>, A> {
   return {
     type: 'text',
     ...common(name, details),
@@ -212,21 +220,21 @@ export function text<const N extends string>(
   };
 }
 
-export function bytes<const N extends string>(
+export function bytes<const N extends string, const A extends string = never>(
   name: N,
   initial: string | null,
-  details: TextDetails,
-): TextParameter<N> {
+  details: TextDetails<A>,
+): Aliased<TextParameter<N>, A> {
   return { ...text(name, initial, details), binary: true };
 }
 
-export function int<const N extends string>(
+export function int<const N extends string, const A extends string = never>(
   name: N,
   min: number | bigint,
   max: number | bigint,
   initial: number,
-  details: ScalarDetails & { unit?: Unit; unsigned?: boolean; clamp?: Clamp; auto?: boolean },
-): IntParameter<N> {
+  details: ScalarDetails<A> & { unit?: Unit; unsigned?: boolean; clamp?: Clamp; auto?: boolean },
+): Aliased<IntParameter<N>, A> {
   return {
     type: 'int',
     ...common(name, details),
@@ -248,11 +256,11 @@ export interface Codec<V> {
   rewrite(name: string, value: V): readonly RewrittenLine[] | null;
 }
 
-export function special<const N extends string, V>(
+export function special<const N extends string, V, const A extends string = never>(
   name: N,
   codec: Codec<V>,
-  details: Details,
-): SpecialParameter<N, V> {
+  details: Details<A>,
+): Aliased<SpecialParameter<N, V>, A> {
   return { type: 'special', ...common(name, details), ...codec };
 }
 

@@ -47,6 +47,7 @@ export const parameters: readonly Entry[] = [...Object.values(PARAMETER_SECTIONS
 
 type NamesOf<T extends Entry['type']> = Extract<Entry, { type: T }>['name'];
 
+export type ParameterEntry = Entry;
 export type ParameterName = Entry['name'];
 export type BoolName = NamesOf<'bool'>;
 export type IntName = NamesOf<'int'>;

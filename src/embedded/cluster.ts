@@ -8,7 +8,7 @@ import { SLOTS } from '../base/slots.js';
 import { sleep } from '../base/timers.js';
 import { votersFor } from '../client/cluster/controller.js';
 import { parseDurableState } from '../client/cluster/durable.js';
-import { closedError } from './instance.js';
+import { closedError } from './errors.js';
 import { checkOptions, FILE_OPTIONS, invalidArgument } from './options.js';
 import { EmbeddedServer } from './server.js';
 import { shareClock } from './testing/clock.js';
@@ -66,11 +66,11 @@ export class EmbeddedCluster {
   }
 
   /** As EmbeddedServer.call() on the first node that answers, following MOVED redirects. */
-  async call(command: string, ...args: CommandArgument[]): Promise<CommandReply> {
+  async call<Reply = CommandReply>(command: string, ...args: CommandArgument[]): Promise<Reply> {
     let server = this.servers.find((one) => one.address !== undefined && answers(one));
     for (let redirects = 0; server !== undefined; redirects++) {
       try {
-        return await server.call(command, ...args);
+        return await server.call<Reply>(command, ...args);
       } catch (error) {
         if (!(error instanceof ReplyError) || error.code !== 'MOVED' || redirects === MAX_REDIRECTS)
           throw error;

@@ -2,7 +2,7 @@
 import { parseInfo } from '../base/info-text.js';
 import type { CommandReply } from '../base/reply-reader.js';
 import { type GroupState, isComplete, parseGroup } from '../client/cluster/group.js';
-import { closedError } from './instance.js';
+import { closedError } from './errors.js';
 import { checkOptions, FILE_OPTIONS, invalidArgument } from './options.js';
 import { EmbeddedServer } from './server.js';
 import { shareClock } from './testing/clock.js';
@@ -71,8 +71,8 @@ export class EmbeddedGroup {
   }
 
   /** As EmbeddedServer.call() on the primary. */
-  async call(command: string, ...args: CommandArgument[]): Promise<CommandReply> {
-    return (await this.primary()).call(command, ...args);
+  async call<Reply = CommandReply>(command: string, ...args: CommandArgument[]): Promise<Reply> {
+    return (await this.primary()).call<Reply>(command, ...args);
   }
 
   /** Closes every node and discards the data. */

@@ -9,11 +9,15 @@ import { PrivateDirectory } from '../config/directory.js';
 import { checkDescriptor } from '../native/descriptors.js';
 import { SHARE_ONE_SERVER } from '../server/rdb-lock.js';
 import { Server, type StartOptions } from '../server/server.js';
+import { type Channel, openPipe } from './calls/channels.js';
+import { type Callers, makeCallers, wouldBlock } from './calls/synchronous.js';
+import { closedError } from './errors.js';
 import { configureEmbedded, type DirectiveLine, type EmbeddedSetup } from './options.js';
+import { ReplicaWatch } from './replica-watch.js';
 import { type ClockSetting, SYSTEM_CLOCK } from './testing/clock-setting.js';
 import type { AskKit } from './testing/control.js';
 import { Kit } from './testing/kit.js';
-import type { Address, ListenOptions, RestEndpoint } from './types.js';
+import type { Address, ListenOptions, ReplicaState, RestEndpoint } from './types.js';
 
 /** How many of the latest log warnings are quoted in an error. */
 const QUOTED_WARNINGS = 5;
@@ -42,14 +46,19 @@ export interface Endpoint {
   readonly rest: RestEndpoint | undefined;
 }
 
+/** It may be called inside the server's work. */
+export type ReplicaListener = (state: ReplicaState | undefined) => void;
+
 /** Implemented on the caller's thread by LocalInstance, and across threads by WorkerInstance. */
 export interface Instance {
   /** If it rejects, the instance ends. */
   start(): Promise<Endpoint>;
   /** If it rejects, the instance keeps serving. */
   stop(save: boolean): Promise<void>;
-  /** Opens a connection for call() and returns its descriptor. */
-  connect(): Promise<number>;
+  /** Opens a connection for call(). */
+  connect(onNews: () => void): Channel;
+  /** @throws ServerError unless the server is serving on the caller's thread. */
+  callers(): Callers;
   readonly ask: AskKit;
   /** Undefined unless the server is serving. */
   readonly endpoint: Endpoint | undefined;
@@ -57,20 +66,18 @@ export interface Instance {
   readonly stopped: Promise<Error | null>;
 }
 
-export function closedError(): ServerError {
-  return new ServerError('ERR_SERVER_NOT_RUNNING', 'The server is not running.');
-}
-
 export class LocalInstance implements Instance {
   readonly stopped: Promise<Error | null>;
   readonly #server: Server;
   readonly #kit: Kit;
+  /** Undefined while the server is constructed. */
+  readonly #replica: ReplicaWatch | undefined;
   readonly #listen: ListenOptions;
   readonly #startOptions: StartOptions;
   #warnings: string[] = [];
   #endpoint: Endpoint | undefined;
 
-  constructor(spec: InstanceSpec, ownsThread: boolean) {
+  constructor(spec: InstanceSpec, ownsThread: boolean, onReplicaState: ReplicaListener) {
     const directory = new PrivateDirectory(fromUtf8(spec.cwd));
     const setup = configureEmbedded(spec.lines, directory);
     if (spec.resumes) setup.config.assign('dir', fromUtf8(spec.scratch));
@@ -84,7 +91,19 @@ export class LocalInstance implements Instance {
       restPort: spec.restPort,
       skipLoad: !setup.usesFiles && !spec.resumes,
     };
-    this.#server = new Server(setup, { ownsThread, onTurn: () => this.#kit.clock.follow() });
+    const watchReplica = (): void => this.#replica?.update();
+    this.#server = new Server(setup, {
+      ownsThread,
+      onTurn: () => this.#kit.clock.follow(),
+      onRoleChange: watchReplica,
+      onReplicationChange: watchReplica,
+      onCron: () => {
+        watchReplica();
+        return false;
+      },
+    });
+    const isTransient = !setup.usesFiles || this.#startOptions.ephemeralPort === true;
+    this.#replica = new ReplicaWatch(this.#server, isTransient, onReplicaState);
     this.#kit = new Kit(this.#server);
     if (spec.clock.mode !== SYSTEM_CLOCK.mode || spec.clock.ms !== 0) this.#kit.setClock(spec.clock, 0);
     this.stopped = this.#server.stopped.then((error) => error && this.#withWarnings(error));
@@ -97,7 +116,9 @@ export class LocalInstance implements Instance {
   }
 
   async start(): Promise<Endpoint> {
+    this.#replica?.update();
     await Promise.allSettled([this.#server.start(this.#startOptions)]);
+    this.#replica?.update();
     const { endpoint } = this;
     if (endpoint === undefined) throw (await this.stopped) ?? closedError();
     this.#kit.state.started();
@@ -140,7 +161,18 @@ export class LocalInstance implements Instance {
     );
   }
 
-  async connect(): Promise<number> {
+  connect(onNews: () => void): Channel {
+    if (this.#server.ended) throw closedError();
+    return openPipe(this.#server.native, onNews);
+  }
+
+  callers(): Callers {
+    if (!this.#server.serving) throw this.#server.ended ? closedError() : wouldBlock('starting');
+    return makeCallers(this.#server.native);
+  }
+
+  /** Opens a connection for the call() of another thread, and returns its descriptor. */
+  async connectSocket(): Promise<number> {
     if (this.#server.ended) throw closedError();
     return checkDescriptor(this.#server.native.reactor.connectLocal(), 'socketpair');
   }

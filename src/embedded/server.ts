@@ -11,8 +11,11 @@ import { ServerError } from '../base/server-error.js';
 import { PrivateDirectory } from '../config/directory.js';
 import { openAddon } from '../native/addon.js';
 import { FOREIGN_RUNTIME } from '../native/load.js';
-import { closedError, type Endpoint, type Instance, LocalInstance } from './instance.js';
-import { decodeUtf8, encodeCommand, LocalClient } from './local-client.js';
+import { LocalClient } from './calls/client.js';
+import { checkCommand, encodeCommand, encodeTransaction, toWord, toWords } from './calls/requests.js';
+import type { Callers } from './calls/synchronous.js';
+import { closedError } from './errors.js';
+import { type Endpoint, type Instance, LocalInstance } from './instance.js';
 import {
   checkOptions,
   configureEmbedded,
@@ -29,10 +32,11 @@ import type { Clock, Snapshot } from './testing/types.js';
 import type {
   Address,
   CloseOptions,
+  Command,
   CommandArgument,
   ListenOptions,
+  ReplicaState,
   RestEndpoint,
-  ServerConfig,
   ServerOptions,
 } from './types.js';
 import { WorkerInstance } from './worker-instance.js';
@@ -50,6 +54,7 @@ interface Run {
   /** listen() has succeeded. */
   listened?: boolean;
   client?: LocalClient;
+  callers?: Callers;
   readonly scratch: string;
   frozen?: boolean;
   /** The latest close(), while it is pending. */
@@ -59,13 +64,21 @@ interface Run {
 }
 
 /** A server inside a Node.js program. After close() it can listen again. */
-export class EmbeddedServer extends EventEmitter<{ listening: [Address]; close: []; error: [Error] }> {
+export class EmbeddedServer extends EventEmitter<{
+  listening: [Address];
+  close: [];
+  error: [Error];
+  replicaState: [ReplicaState | undefined];
+}> {
   readonly #lines: readonly DirectiveLine[];
   readonly #inWorker: boolean;
   readonly #usesFiles: boolean;
   readonly #servesRest: boolean;
   #run: Run | undefined;
   #referenced = true;
+  #replicaState: ReplicaState | undefined;
+  /** The pending calls of synced(). */
+  #syncWaiters: (() => void)[] = [];
   /** Unsettled calls of listen(), call() and close(). They keep the process alive despite unref(). */
   #operations = 0;
   #clock: Clock & { setting: ClockSetting };
@@ -77,7 +90,7 @@ export class EmbeddedServer extends EventEmitter<{ listening: [Address]; close: 
   #remains: string | undefined;
 
   /** @throws TypeError for an unknown option or an invalid value. */
-  constructor(options: ServerOptions | ServerConfig = {}) {
+  constructor(options: ServerOptions = {}) {
     super();
     const { worker = false, rest = false, ...directives } = checkOptions(options ?? {});
     if (typeof worker !== 'boolean') throw invalidArgument('worker: expected true or false');
@@ -130,6 +143,22 @@ export class EmbeddedServer extends EventEmitter<{ listening: [Address]; close: 
     return { ...endpoint.rest };
   }
 
+  /** How far the reads of a replica can be trusted. Undefined unless the server is a running replica. */
+  get replicaState(): ReplicaState | undefined {
+    return this.#replicaState;
+  }
+
+  /** Resolves when a replica's state is 'current', however long its primary takes. For a primary, it waits only for listen(). */
+  async synced(): Promise<void> {
+    const run = this.#run;
+    await run?.started;
+    while (run?.instance.endpoint !== undefined) {
+      if (this.#replicaState === undefined || this.#replicaState === 'current') return;
+      await this.#track(new Promise<void>((resolve) => this.#syncWaiters.push(resolve)));
+    }
+    throw closedError();
+  }
+
   /** Resolves when the data are loaded and clients are served. */
   listen(where?: number | ListenOptions, host?: string): Promise<Address>;
   listen(options?: ListenOptions): Promise<Address>;
@@ -159,20 +188,78 @@ export class EmbeddedServer extends EventEmitter<{ listening: [Address]; close: 
     return endpoint.address;
   }
 
-  /** Runs a command with full permissions. Bulk strings are decoded as UTF-8; an error reply rejects with a ReplyError. */
-  async call(command: string, ...args: CommandArgument[]): Promise<CommandReply> {
-    return decodeUtf8(await this.callBuffer(command, ...args));
+  /**
+   * Runs a command with full permissions. Bulk strings are decoded as UTF-8; an error reply rejects with a ReplyError.
+   * `Reply` is the type that you expect, and is not checked.
+   */
+  call<Reply = CommandReply>(command: string, ...args: CommandArgument[]): Promise<Reply> {
+    return this.#call(command, args, false) as Promise<Reply>;
   }
 
   /** As call(), with bulk strings as Buffers. */
-  async callBuffer(command: string, ...args: CommandArgument[]): Promise<CommandReply<Buffer>> {
-    const request = encodeCommand([command, ...args]);
+  callBuffer<Reply = CommandReply<Buffer>>(command: string, ...args: CommandArgument[]): Promise<Reply> {
+    return this.#call(command, args, true) as Promise<Reply>;
+  }
+
+  /**
+   * As call(), but runs the command at once, as a client of its own. No other client's command starts between two of these
+   * without an `await` between them. Blocking commands do not block.
+   * @throws an error with the code ERR_KVASIR_WOULD_BLOCK if the command would have to wait, as with `worker: true`.
+   */
+  callSync<Reply = CommandReply>(command: string, ...args: CommandArgument[]): Reply;
+  callSync(command: string, ...args: unknown[]): unknown {
+    const name = toWord(command, 1, 'callSync');
+    toWords(args, 'callSync');
+    checkCommand(name, args[0], 'callSync');
+    return this.#callers().text(name, ...args);
+  }
+
+  /** As callSync(), with bulk strings as Buffers. */
+  callBufferSync<Reply = CommandReply<Buffer>>(command: string, ...args: CommandArgument[]): Reply;
+  callBufferSync(command: string, ...args: unknown[]): unknown {
+    const name = toWord(command, 1, 'callSync');
+    toWords(args, 'callSync');
+    checkCommand(name, args[0], 'callSync');
+    return this.#callers().buffers(name, ...args);
+  }
+
+  /**
+   * Runs the commands as one transaction, in order with call(). Resolves to their replies, with a ReplyError in the place of a
+   * command that failed while it ran. If the server refuses to queue one, it rejects and none runs.
+   */
+  async multi<Replies extends unknown[] = CommandReply[]>(commands: readonly Command[]): Promise<Replies> {
+    const requests = encodeTransaction(commands);
+    return (await this.#client().transact(requests)) as Replies;
+  }
+
+  #call(command: string, args: unknown[], asBuffers: boolean): Promise<unknown> {
+    return new Promise((resolve, reject) => {
+      const name = toWord(command, 1, 'call');
+      toWords(args, 'call');
+      const notable = checkCommand(name, args[0], 'call');
+      const client = this.#client();
+      client.send(encodeCommand(name, args), asBuffers, resolve, reject);
+      if (notable !== '') client.noteCommand(notable, args.length);
+    });
+  }
+
+  #client(): LocalClient {
     const run = this.#run;
     if (run === undefined) throw closedError();
-    if (run.client === undefined || run.client.closed) {
-      run.client = new LocalClient(run.started.then(() => run.instance.connect()));
-    }
-    return this.#track(run.client.send(request));
+    if (run.client?.isUsable()) return run.client;
+    run.client = new LocalClient({
+      started: run.instance.endpoint === undefined ? run.started : undefined,
+      connect: (onNews) => run.instance.connect(onNews),
+      onBusy: (isBusy) => this.#countOperations(isBusy ? 1 : -1),
+    });
+    return run.client;
+  }
+
+  #callers(): Callers {
+    const run = this.#run;
+    if (run === undefined) throw closedError();
+    run.callers ??= run.instance.callers();
+    return run.callers;
   }
 
   /** For tests: records the data, scripts, users, settings, subscriptions and clock, for reset(). */
@@ -197,8 +284,9 @@ export class EmbeddedServer extends EventEmitter<{ listening: [Address]; close: 
     if (saved === undefined)
       throw invalidArgument('reset(): expected a snapshot of this server, or no argument.');
     await this.#finishCommands();
-    // The next call() gets a connection without a selected database, a transaction or a blocked command.
+    // The next calls get connections without a selected database, a transaction or a blocked command.
     this.#run?.client?.close();
+    this.#run?.callers?.reset();
     const follows = snapshot === undefined && this.#clock.setting.mode === 'following';
     const clock: ClockSetting = follows ? { mode: 'following', ms: 0 } : { ...saved.clock };
     await this.#ask('restore', saved.state, clock, how);
@@ -257,7 +345,9 @@ export class EmbeddedServer extends EventEmitter<{ listening: [Address]; close: 
     };
     let instance: Instance;
     try {
-      instance = this.#inWorker ? new WorkerInstance(spec, this.#usesFiles) : new LocalInstance(spec, false);
+      instance = this.#inWorker
+        ? new WorkerInstance(spec, this.#usesFiles, this.#onReplicaState)
+        : new LocalInstance(spec, false, this.#onReplicaState);
     } catch (error) {
       removeScratch(scratch);
       throw error;
@@ -274,11 +364,24 @@ export class EmbeddedServer extends EventEmitter<{ listening: [Address]; close: 
         if (scratch !== this.#remains) removeScratch(scratch);
         clearInterval(run.keepAlive);
         this.#run = undefined;
+        this.#replicaState = undefined;
+        this.#wakeSyncWaiters();
         // A run that never listened is reported by the rejection of listen().
         if (run.listened) this.#emitEnd(error);
       }),
     };
     return run;
+  }
+
+  readonly #onReplicaState = (state: ReplicaState | undefined): void => {
+    this.#replicaState = state;
+    this.#wakeSyncWaiters();
+    // Listeners must run outside the server's work.
+    setImmediate(() => this.emit('replicaState', state));
+  };
+
+  #wakeSyncWaiters(): void {
+    for (const wake of this.#syncWaiters.splice(0)) wake();
   }
 
   /** Avoids needless awaits, because programs call close() in an 'exit' listener or just before process.exit(). */
@@ -370,14 +473,17 @@ export class EmbeddedServer extends EventEmitter<{ listening: [Address]; close: 
   }
 
   async #track<T>(operation: Promise<T>): Promise<T> {
-    this.#operations++;
-    this.#updateKeepAlive();
+    this.#countOperations(1);
     try {
       return await operation;
     } finally {
-      this.#operations--;
-      this.#updateKeepAlive();
+      this.#countOperations(-1);
     }
+  }
+
+  #countOperations(change: number): void {
+    this.#operations += change;
+    this.#updateKeepAlive();
   }
 
   #updateKeepAlive(): void {
@@ -412,6 +518,6 @@ function removeScratch(path: string): void {
 }
 
 /** @throws TypeError for an unknown option or an invalid value. */
-export function createServer(options: ServerOptions | ServerConfig = {}): EmbeddedServer {
+export function createServer(options: ServerOptions = {}): EmbeddedServer {
   return new EmbeddedServer(options);
 }

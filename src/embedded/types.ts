@@ -1,20 +1,29 @@
 /** The argument and result types of the embedding API. */
-import type { ChoiceName, ChoiceValue, ParameterName } from '../config/parameters.js';
+import type { ParameterEntry } from '../config/parameters.js';
 
-/** Configuration parameters by their names in valkey.conf. */
-export type ServerConfig = Record<string, string | number | boolean | readonly string[]>;
+/** Any text, as from an environment variable. Unlike `string`, it keeps the suggestions of a union. */
+type Text = string & {};
+type Word = Text | number | bigint | boolean;
 
-type Word = (string & {}) | number | bigint | boolean;
+/** One value, the words of one line, or several lines. */
+type Lines = Word | readonly Word[] | readonly (readonly Word[])[];
 
-/** One value, the words of one line, or several lines. `undefined` means "not given". */
-type OptionValue = Word | readonly Word[] | readonly (readonly Word[])[] | undefined;
+type ValueOf<Entry extends ParameterEntry> = Entry extends { type: 'bool' }
+  ? boolean | Text
+  : Entry extends { type: 'int' }
+    ? number | bigint | Text
+    : Entry extends { type: 'text' }
+      ? number | bigint | Text
+      : Entry extends { type: 'choice' }
+        ? Entry['default'] | boolean | Text
+        : Lines;
 
-/** The directives of valkey.conf, `worker` and `rest`. */
-export type ServerOptions = {
-  [Name in ParameterName | 'include' | 'rename-command' | 'user' | 'role']?:
-    | OptionValue
-    | (Name extends ChoiceName ? ChoiceValue<Name> : never);
-} & {
+/** The directives of valkey.conf. `undefined` means "not given". */
+export type ServerConfig = {
+  [Entry in ParameterEntry as Entry['name'] | NonNullable<Entry['alias']>]?: ValueOf<Entry> | undefined;
+} & { [Name in 'include' | 'loadmodule' | 'rename-command' | 'user' | 'role']?: Lines | undefined };
+
+export type ServerOptions = ServerConfig & {
   /** Serve from a worker thread, so that the application and the server do not block each other. */
   worker?: boolean | undefined;
   /** Serve Upstash's HTTP protocol, on `rest-port` or else on a free port. See `EmbeddedServer.rest`. */
@@ -23,7 +32,6 @@ export type ServerOptions = {
   password?: string | undefined;
   /** Another name for `bind`. */
   host?: string | undefined;
-  [alias: string]: OptionValue;
 };
 
 export interface ListenOptions {
@@ -56,3 +64,13 @@ export interface RestEndpoint {
 
 /** Strings are sent as UTF-8. */
 export type CommandArgument = string | number | bigint | Uint8Array;
+
+/** A command's name and its arguments. */
+export type Command = readonly CommandArgument[];
+
+/**
+ * - `syncing`: the replica has no copy of its primary's data, so reads fail.
+ * - `current`: it receives the primary's writes.
+ * - `stale`: it serves its copy, but the link is down, or a write of the primary could not be applied.
+ */
+export type ReplicaState = 'syncing' | 'current' | 'stale';

@@ -3,7 +3,10 @@ import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { packageRoot } from '../base/package-root.js';
 import { ServerError } from '../base/server-error.js';
-import { closedError, type Endpoint, type Instance, type InstanceSpec } from './instance.js';
+import { type Channel, SocketChannel } from './calls/channels.js';
+import { wouldBlock } from './calls/synchronous.js';
+import { closedError } from './errors.js';
+import type { Endpoint, Instance, InstanceSpec, ReplicaListener } from './instance.js';
 import type { AskKit } from './testing/control.js';
 import {
   claim,
@@ -31,14 +34,16 @@ export class WorkerInstance implements Instance {
   #failure: Error | null = null;
   #exited = false;
 
-  constructor(spec: InstanceSpec, usesFiles: boolean) {
+  constructor(spec: InstanceSpec, usesFiles: boolean, onReplicaState: ReplicaListener) {
     this.#usesFiles = usesFiles;
     // The application's loaders and flags, such as --input-type, do not apply to this file.
     this.#worker = new Worker(join(packageRoot, 'dist/bundle/embedded/worker.js'), {
       workerData: spec,
       execArgv: [],
     });
-    this.#worker.on('message', (message: WorkerMessage) => this.#onMessage(message));
+    this.#worker.on('message', (message: WorkerMessage) =>
+      message.type === 'replica' ? onReplicaState(message.state) : this.#onMessage(message),
+    );
     this.#worker.on('error', (error: Error) => {
       this.#failure = fromWireError(toWireError(error));
     });
@@ -58,8 +63,12 @@ export class WorkerInstance implements Instance {
     return this.endpoint;
   }
 
-  connect(): Promise<number> {
-    return this.#request({ method: 'connect' }) as Promise<number>;
+  connect(onNews: () => void): Channel {
+    return new SocketChannel(this.#request({ method: 'connectSocket' }) as Promise<number>, onNews);
+  }
+
+  callers(): never {
+    throw wouldBlock('worker');
   }
 
   readonly ask: AskKit = (name, ...args) => this.#request({ method: 'ask', name, args }) as Promise<never>;
@@ -97,6 +106,8 @@ export class WorkerInstance implements Instance {
       this.#failure = fromWireError(message.error);
       return;
     }
+    // Under `node --watch`, Node itself posts the files that the worker imports.
+    if (message.type !== 'resolved' && message.type !== 'rejected') return;
     const { resolve, reject } = this.#pending.get(message.id)!;
     this.#pending.delete(message.id);
     if (message.type === 'resolved') resolve(message.value);

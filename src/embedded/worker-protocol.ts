@@ -3,9 +3,10 @@
 import { errorCode } from '../base/errno.js';
 import { ServerError } from '../base/server-error.js';
 import type { KitRequests } from './testing/kit.js';
+import type { ReplicaState } from './types.js';
 
 export type WorkerRequest =
-  | { readonly method: 'start' | 'connect' }
+  | { readonly method: 'start' | 'connectSocket' }
   | { readonly method: 'ask'; readonly name: keyof KitRequests; readonly args: readonly unknown[] }
   /**
    * Both threads race to claim() `ticket`, and the worker stops only if it wins. The application's thread
@@ -22,6 +23,7 @@ export interface WireError {
 export type WorkerMessage =
   | { readonly type: 'resolved'; readonly id: number; readonly value: unknown }
   | { readonly type: 'rejected'; readonly id: number; readonly error: WireError }
+  | { readonly type: 'replica'; readonly state: ReplicaState | undefined }
   /** The server ended because of this error. The thread exits next. */
   | { readonly type: 'failed'; readonly error: WireError };
 

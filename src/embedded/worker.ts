@@ -3,7 +3,9 @@ import { parentPort, workerData } from 'node:worker_threads';
 import { type InstanceSpec, LocalInstance } from './instance.js';
 import { claim, toWireError, type WorkerMessage, type WorkerRequest } from './worker-protocol.js';
 
-const instance = new LocalInstance(workerData as InstanceSpec, true);
+const instance = new LocalInstance(workerData as InstanceSpec, true, (state) =>
+  post({ type: 'replica', state }),
+);
 
 function post(message: WorkerMessage): void {
   parentPort!.postMessage(message);

@@ -12,6 +12,7 @@ import type { CommandsBinding } from './commands.js';
 import type { CompressionBinding } from './compression.js';
 import type { DebugBinding } from './debug.js';
 import type { DebuggerBinding } from './debugger.js';
+import type { DirectMethods, ReplyFactories, ReplyQueue } from './direct.js';
 import type { DurableBinding } from './durable.js';
 import type { NativeEvent } from './events.js';
 import type { FilesBinding } from './files.js';
@@ -110,7 +111,7 @@ export interface ServerBindings {
   readonly tls: TlsBinding;
 }
 
-export interface NativeServer extends ServerBindings {
+export interface NativeServer extends ServerBindings, DirectMethods {
   /** Closes all sockets and frees the data. A second call does nothing. */
   stop(): void;
 }
@@ -120,6 +121,7 @@ export interface Addon extends FilesBinding, ImportBinding, LuaBinding, ProcessB
   /** Converts between latin1 byte strings and text (native/core/base/strings/text.h). */
   textOf(bytes: string): string;
   bytesOf(text: string): string;
+  createReplyQueue(factories: ReplyFactories): ReplyQueue;
 }
 
 let addon: Addon | undefined;

@@ -20,7 +20,7 @@ export interface TestingBinding {
   reportTurns: Setter<boolean, 'kept.reports_turns'>;
   /** While frozen, the core runs no turn and leaves its sockets alone, like a stopped process. */
   setFrozen(frozen: boolean): void;
-  /** Whether a client is connected, apart from replication links and those of `reactor.connectLocal`. */
+  /** Whether a client is connected, apart from replication links and the application's own. */
   hasClients(): boolean;
   /** A number that changes whenever a client connects or sends. */
   activity(): number;

@@ -20,6 +20,8 @@ export interface ServerHost {
   /** Precedes every turn, while `native.testing.reportTurns` is on. */
   onTurn?(): void;
   onRoleChange?(): void;
+  /** A link to the primary or to a replica has begun to stream, or has ended. */
+  onReplicationChange?(): void;
   onShutdownRequested?(): void;
   /** Progress of a shutdown, for a supervisor. */
   onShutdownStatus?(status: string): void;

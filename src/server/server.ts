@@ -454,6 +454,7 @@ export class Server implements ServerContext {
   #replicationChanged(): void {
     this.cluster?.replicasChanged();
     this.group?.settleSoon();
+    this.#host.onReplicationChange?.();
   }
 
   // ------------------------------------------------------------------ composition

@@ -33,3 +33,13 @@ await server.clock.set(new Date(fixture.time));
 
 // @ts-expect-error An object is not a value of any option.
 createServer({ maxclients: {} });
+// @ts-expect-error There is no such parameter.
+createServer({ maxmemroy: '1gb' });
+// @ts-expect-error Nor beside one that exists.
+await createCluster({ shards: 3, maxmemroy: '1gb' });
+// @ts-expect-error It takes a number.
+createServer({ maxclients: true });
+
+const length: number = server.callSync<number>('LLEN', 'list');
+const [items] = await server.multi<[string[]]>([['LRANGE', 'list', 0, length]]);
+await server.call<'OK'>('SET', 'k', items.join());

@@ -402,7 +402,8 @@ Delay Admission::find_write_delay(const Client& c, const Pending& p, uint64_t fl
   const uint64_t first_ended = core_.delays.first_ended_client;
   if (first_ended == c.id) return Delay::kNone;
   const bool is_exempt = is_exempt_from_throttle(c, p);
-  if (first_ended != 0 && !is_exempt && !is_queued(c, command) &&
+  // The synchronous client cannot wait, and has no earlier connection whose writes it could pass.
+  if (first_ended != 0 && !is_exempt && !c.flags.no_blocking && !is_queued(c, command) &&
       may_have_flag(c, command, flags, kCmdWrite) && !is_part_of_index_change(c, command)) {
     return Delay::kEndedClient;
   }

@@ -102,16 +102,17 @@ bool Background::run_long_command(uint64_t clients_us) {
   return more;
 }
 
-bool Background::between_turns() {
+bool Background::run_slices(Commands commands) {
+  const bool may_start = commands == Commands::kMayStart;
   DCHECK(core_.execution == nullptr);
   if (std::exchange(flushed_, false)) core_.hooks->emit(FlushedEvent{});
   // The length of a slice depends on clients_us, the CPU time used since the previous slices ended. Counting
   // those slices, or time in which the thread was preempted, would lengthen slices on an idle server too.
   const uint64_t clients_us = slices_ended_cpu_us_ == 0 ? 0 : thread_cpu_us() - slices_ended_cpu_us_;
-  bool more = parts_.loading.run();
+  bool more = may_start && parts_.loading.run();
   if (run_long_command(clients_us)) more = true;
   // Before the next long command starts, so that the queries that waited for the last one get their turn.
-  if (core_.search->run()) more = true;
+  if (may_start && core_.search->run()) more = true;
   if (parts_.saves.run()) more = true;
   // A failover waits for the replica to reach the primary's offset, so the slot sweeper must not advance that
   // offset by deleting keys.
@@ -128,7 +129,7 @@ bool Background::between_turns() {
       parts_.latency.sample("active-defrag-cycle", static_cast<int64_t>(parts_.defrag.run_slice()));
     }
   }
-  parts_.sliced.start_queued();
+  if (may_start) parts_.sliced.start_queued();
   const bool compresses = core_.compression != nullptr && !core_.is_loading() &&
                           core_.compression->run(core_.keyspace, core_.mono_us, clients_us);
   if (parts_.tier != nullptr) {

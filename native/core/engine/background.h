@@ -44,7 +44,9 @@ class Background {
   // Deletes every key and field whose time has come, however long that takes. For a clock that a test moves.
   void expire_all_due();
   // The slice at the end of a turn. True: there is more, and the loop should turn again soon.
-  bool between_turns();
+  bool between_turns() { return run_slices(Commands::kMayStart); }
+  // The same, but no client's command starts, and no loaded data appear.
+  void between_synchronous_requests() { run_slices(Commands::kWait); }
   // Whether no background work is due and no message is waiting to be sent.
   [[nodiscard]] bool is_idle() const;
   // When between_turns() must run next, as mono_us(); 0: no deadline.
@@ -54,6 +56,9 @@ class Background {
   void report_flush() { flushed_ = true; }
 
  private:
+  enum class Commands : uint8_t { kMayStart, kWait };
+
+  bool run_slices(Commands commands);
   // A slice of the running long command. True: the loop should turn again soon.
   bool run_long_command(uint64_t clients_us);
   [[nodiscard]] bool tier_wants_time() const;

@@ -424,14 +424,18 @@ void Reactor::run_cron() {
   engine_->load.cron(core.counters, cron_hz_);
   core.client_peaks.advance(core.mono_s);
   if (engine_->admission.refresh_pauses()) runner_.resume_postponed();
-  io_threads_.cron();
-  client_cron_.run(asleep_ ? 1 : cron_hz_);
+  // Only between synchronous requests can others have been read. Their input must stay where it is.
+  const bool may_move_input = !reader_.has_read_requests();
+  if (may_move_input) {
+    io_threads_.cron();
+    client_cron_.run(asleep_ ? 1 : cron_hz_);
+  }
   if (core.commits.enabled) {
     engine_->committer.cron();
     if (core.commits.announcement_requested) poller_->wake();
   }
   mem_upkeep(began);
-  if (core.mono_s != trimmed_s_) {
+  if (core.mono_s != trimmed_s_ && may_move_input) {
     trimmed_s_ = core.mono_s;
     reader_.trim();
     migrate_links_.close_idle();

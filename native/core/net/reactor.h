@@ -70,6 +70,9 @@ class Reactor final : private ConnectionHandler {
   IoThreads& io_threads() { return io_threads_; }
 
  private:
+  // Orders the same phases for a synchronous request.
+  friend class DirectClients;
+
   void collect_handshakes();
   void resume_waiting_clients();
   void catch_up_with_primary();

@@ -12,7 +12,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Cluster } from 'ioredis';
-import { createCluster, createServer, type ServerConfig, type ServerOptions } from 'kvasir';
+import { createCluster, createServer, type ServerOptions } from 'kvasir';
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { freePort } from '../../support/kvasir-process.js';
 import { RespClient, RespError } from '../../support/resp-client.js';
@@ -23,7 +23,7 @@ beforeEach(() => {
   onTestFinished(() => rmSync(dir, { recursive: true }));
 });
 
-function create(options: ServerOptions | ServerConfig = {}) {
+function create(options: ServerOptions = {}) {
   const server = createServer({ loglevel: 'nothing', ...options });
   onTestFinished(() => server.close({ save: false }));
   return server;

@@ -59,6 +59,18 @@ char* write_character(char* out, uint32_t code) {
 bool is_ascii(Slice bytes) {
   const char* p = bytes.data;
   size_t left = bytes.size;
+  // One vector register on every CPU.
+  using Words = uint64_t __attribute__((vector_size(16)));
+  constexpr uint64_t kHighBits = 0x8080808080808080;
+  for (; left >= 8 * sizeof(Words); p += 8 * sizeof(Words), left -= 8 * sizeof(Words)) {
+    const auto w = [p](size_t i) {
+      Words words;
+      memcpy(&words, p + i * sizeof words, sizeof words);
+      return words;
+    };
+    const Words some = (w(0) | w(1)) | (w(2) | w(3)) | (w(4) | w(5)) | (w(6) | w(7));
+    if (((some[0] | some[1]) & kHighBits) != 0) return false;
+  }
   uint64_t all = 0;
   for (; left >= 8; p += 8, left -= 8) {
     uint64_t word;
@@ -66,7 +78,7 @@ bool is_ascii(Slice bytes) {
     all |= word;
   }
   for (; left > 0; p++, left--) all |= static_cast<uint8_t>(*p);
-  return (all & 0x8080808080808080) == 0;
+  return (all & kHighBits) == 0;
 }
 
 void decode_text(Slice bytes, std::u16string* text) {

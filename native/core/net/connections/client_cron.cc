@@ -48,7 +48,7 @@ bool ClientCron::close_if_timed_out(Connection& c) {
   const int64_t idle_s = core.mono_s - c.last_interaction_s;
   if (c.handshaking && idle_s > kHandshakeTimeoutSeconds) {
     core.log(LogLevel::kVerbose, "Closing client that did not finish its TLS handshake");
-  } else if (core.settings.timeout_s > 0 && !c.suspended && !c.has_backlog &&
+  } else if (core.settings.timeout_s > 0 && !c.suspended && !c.has_backlog && !c.in_process &&
              c.client_class() == ClientClass::kNormal && !c.flags.monitor && c.held.parts.empty() &&
              idle_s > core.settings.timeout_s) {
     core.log(LogLevel::kVerbose, "Closing idle client");

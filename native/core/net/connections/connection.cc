@@ -53,7 +53,7 @@ const std::string& Connection::peer_address() const {
   return peer_;
 }
 std::string Connection::local_address() const {
-  if (local_.empty()) local_ = local_of(socket.fd()).text();
+  if (local_.empty()) local_ = (in_process ? SocketAddress() : local_of(socket.fd())).text();
   return local_;
 }
 std::string Connection::peer_ip() const {

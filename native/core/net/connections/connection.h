@@ -58,7 +58,7 @@ class Connection final : public Client, public Pollable {
   [[nodiscard]] std::string local_ip() const override;
   [[nodiscard]] bool peer_is_loopback() const override { return loopback; }
   [[nodiscard]] bool over_ipv6() const override;
-  [[nodiscard]] bool over_tls() const override { return socket.transport() != nullptr; }
+  [[nodiscard]] bool over_tls() const override { return socket.transport() != nullptr && !in_process; }
   [[nodiscard]] size_t object_size() const override { return sizeof(Connection); }
   [[nodiscard]] int descriptor() const override { return socket.fd(); }
   [[nodiscard]] size_t query_size() const override {
@@ -140,6 +140,7 @@ class Connection final : public Client, public Pollable {
   size_t buffered_at = 0, buffered_bytes = 0;
   bool loopback = false;           // counts as local, as a peer on loopback or a Unix socket does
   bool from_primary_port = false;  // see net/group/primary_port.h
+  bool in_process = false;         // has no descriptor: see net/direct/direct_clients.h
   bool writing = false;            // waits for the socket to become writable
   bool flush_queued = false;       // see ReplyWriter::queue_flush()
   bool closing = false;            // see ConnectionTable::close()

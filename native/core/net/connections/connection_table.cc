@@ -120,8 +120,8 @@ void ConnectionTable::destroy(std::unique_ptr<Connection> c) {
 Connection* ConnectionTable::insert(std::unique_ptr<Connection> c) {
   Core& core = engine_->core;
   Connection* const added = c.get();
-  added->poll_handle = poller_->add(added->socket.fd(), added, true);
-  if (added->poll_handle == nullptr) {
+  if (!added->in_process) added->poll_handle = poller_->add(added->socket.fd(), added, true);
+  if (!added->in_process && added->poll_handle == nullptr) {
     core.log(LogLevel::kWarning, "Error registering fd event for the new client connection: %s",
              strerror(errno));
     destroy(std::move(c));
@@ -193,6 +193,17 @@ int ConnectionTable::connect_local() {
     c->reply.resp = 2;
   }
   return ends[1];
+}
+
+Connection& ConnectionTable::connect_in_process(std::unique_ptr<Transport> transport) {
+  Socket socket;
+  socket.wrap(std::move(transport));
+  auto c = create(std::move(socket));
+  c->in_process = c->loopback = true;
+  c->flags.unix_socket = true;
+  c->flags.authenticated = c->flags.ever_authenticated = true;
+  engine_->core.counters.connections_received++;
+  return *insert(std::move(c));
 }
 
 Connection* ConnectionTable::adopt(Socket socket, std::deque<std::string> received,

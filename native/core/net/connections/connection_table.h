@@ -42,6 +42,8 @@ class ConnectionTable {
   // Connects a client of the embedding program through a socket pair. It has no ACL user, so it may run every
   // command. Returns the caller's end, or a negated errno.
   int connect_local();
+  // The same for a client without a descriptor, which `maxclients` never refuses. `transport` may be nullptr.
+  Connection& connect_in_process(std::unique_ptr<Transport> transport);
   // Makes a client without an ACL user from a socket that we connected. `received` is executed before further
   // input, and `prepare` sets the client's flags. Returns nullptr on failure.
   Connection* adopt(Socket socket, std::deque<std::string> received,

@@ -111,7 +111,7 @@ bool ReplyWriter::drop_unsendable(Connection& c, size_t bytes) {
 bool ReplyWriter::flush(Connection& c) {
   io_threads_.recall(c);
   const size_t held = c.out.bytes() - sendable_bytes(c);
-  const size_t backlog = std::min(c.output_backlog, c.out.bytes());
+  const size_t backlog = c.in_process ? 0 : std::min(c.output_backlog, c.out.bytes());
   const size_t kept = std::max(held, backlog - std::min(backlog, kBacklogPerFlush));
   while (c.out.bytes() > kept && !c.end.is_peer_gone()) {
     iovec iov[kReplyIovecs];

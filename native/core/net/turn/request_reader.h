@@ -3,6 +3,7 @@
 // parser.
 #pragma once
 
+#include <algorithm>
 #include <vector>
 
 #include "engine/dispatcher.h"
@@ -59,6 +60,11 @@ class RequestReader {
   void queue_resume(Connection& c) { queue_.emplace_back(c).state = QueuedRequest::State::kResume; }
 
   [[nodiscard]] bool has_requests() const { return !queue_.empty(); }
+  // Whether a queued request refers to the input of its connection or of the turn.
+  [[nodiscard]] bool has_read_requests() const {
+    return std::ranges::any_of(
+        queue_, [](const QueuedRequest& item) { return item.state != QueuedRequest::State::kResume; });
+  }
   void requeue(const QueuedRequest& item) { queue_.push_back(item); }
   void swap_queue(std::vector<QueuedRequest>* other) { queue_.swap(*other); }
 

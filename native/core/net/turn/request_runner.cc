@@ -236,6 +236,20 @@ void RequestRunner::run_queued_while_busy() {
   }
 }
 
+void RequestRunner::run_queued_of(const Connection& c, std::vector<QueuedRequest>* others) {
+  while (reader_.has_requests()) {
+    std::vector<QueuedRequest> items;
+    reader_.swap_queue(&items);
+    for (QueuedRequest& item : items) {
+      if (item.state == QueuedRequest::State::kResume && item.connection.get() != &c) {
+        others->push_back(item);
+      } else {
+        run_alone(item);
+      }
+    }
+  }
+}
+
 void RequestRunner::run_alone(QueuedRequest& item) {
   DispatchBatch decisions;
   run(item, &decisions);
@@ -295,6 +309,20 @@ inline void RequestRunner::execute(Connection& c, Pending& p, DispatchBatch* dec
   decisions->was_plain() ? finish_request<true>(c, p) : finish_request(c, p);
   if (c.has_unparsed && !c.closing) [[unlikely]]
     reader_.parse_rest(c);
+}
+
+Delay RequestRunner::run_unless_delayed(Connection& c, Pending& p) {
+  if (c.closing || !begin_request(c, p)) return Delay::kNone;
+  const Executed how = parts_.dispatcher.execute(c, p);
+  CHECK(how != Executed::kBlocked);
+  if (how == Executed::kDone) {
+    finish_request(c, p);
+    return Delay::kNone;
+  }
+  const Delay reason = c.delay.reason;
+  parts_.core.delays.set(&c.delay, {});
+  c.blocked = Blocked::kNo;
+  return reason;
 }
 
 bool RequestRunner::others_fill_held_replies(const Connection& c) const {

@@ -52,6 +52,12 @@ class RequestRunner {
   // During a long command: runs the reader's requests and leaves the interrupted batch alone.
   void run_queued_while_busy();
 
+  // Runs the reader's requests, which must all be those of `c`. The clients that they unblock go to `others`.
+  void run_queued_of(const Connection& c, std::vector<QueuedRequest>* others);
+  // Runs a request of a client that cannot block. If admission delays it, returns the reason and keeps
+  // nothing.
+  Delay run_unless_delayed(Connection& c, Pending& p);
+
   // Requests that wait while EndedDrain runs. run_remaining_except() includes them.
   std::vector<QueuedRequest>& set_aside() { return set_aside_; }
 

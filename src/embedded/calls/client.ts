@@ -1,0 +1,176 @@
+/** One connection of call() and multi(): pairs replies with their promises, and drains before close(). */
+import { type CommandReply, ReplyError } from '../../base/reply-reader.js';
+import { ServerError } from '../../base/server-error.js';
+import { sleep } from '../../base/timers.js';
+import type { Word } from '../../native/direct.js';
+import { connectionReset } from '../errors.js';
+import type { Channel } from './channels.js';
+import { encodeCommand } from './requests.js';
+
+const DRAIN_POLL_MS = 5;
+const DRAIN_IDLE_POLLS = 50;
+const MULTI = encodeCommand('MULTI', []);
+const EXEC = encodeCommand('EXEC', []);
+
+/** A request without a reply, in a list from the oldest to the newest. */
+interface Waiter {
+  readonly resolve: (reply: CommandReply<Buffer>) => void;
+  readonly reject: (error: Error) => void;
+  readonly asBuffers: boolean;
+  next: Waiter | undefined;
+}
+
+export interface ClientHost {
+  /** Undefined if the server is serving. */
+  readonly started: Promise<unknown> | undefined;
+  connect(onNews: () => void): Channel;
+  /** Called when the first request begins to wait, and when the last one has been settled. */
+  onBusy(isBusy: boolean): void;
+}
+
+export class LocalClient {
+  readonly #host: ClientHost;
+  #channel: Channel | undefined;
+  /** The requests that wait for the server to start. */
+  #early: Word[] = [];
+  #first: Waiter | undefined;
+  #last: Waiter | undefined;
+  #sent = 0;
+  #received = 0;
+  #closed = false;
+  /** call() has sent MULTI, and nothing that ends the transaction. */
+  #isInTransaction = false;
+  #onIdle: (() => void)[] = [];
+
+  /** @throws ServerError if the server has ended. */
+  constructor(host: ClientHost) {
+    this.#host = host;
+    const connect = (): void => {
+      if (this.#closed) return;
+      this.#channel = host.connect(this.#settle);
+      for (const request of this.#early.splice(0)) this.#channel.write(request);
+    };
+    if (host.started === undefined) connect();
+    else host.started.then(connect).catch((error: Error) => this.#end(error));
+  }
+
+  /** If false, every pending request has been settled, and the client must not be used again. */
+  isUsable(): boolean {
+    if (!this.#closed && this.#channel?.isOpen() === false) {
+      this.#settle();
+      this.#closed = true;
+    }
+    return !this.#closed;
+  }
+
+  send(request: Word, asBuffers: boolean, resolve: Waiter['resolve'], reject: Waiter['reject']): void {
+    if (this.#channel === undefined) this.#early.push(request);
+    else this.#channel.write(request);
+    const waiter: Waiter = { resolve, reject, asBuffers, next: undefined };
+    if (this.#last === undefined) {
+      this.#first = waiter;
+      this.#host.onBusy(true);
+    } else {
+      this.#last.next = waiter;
+    }
+    this.#last = waiter;
+    this.#sent++;
+  }
+
+  /** Follows send() for a command that checkCommand() has named. */
+  noteCommand(name: string, argumentCount: number): void {
+    if (name === 'exec') this.#isInTransaction = false;
+    else if (argumentCount === 0 && ['multi', 'discard', 'reset'].includes(name))
+      this.#isInTransaction = name === 'multi';
+  }
+
+  /** Sends MULTI, the requests and EXEC together. */
+  transact(requests: readonly Word[]): Promise<CommandReply<Buffer>[]> {
+    if (this.#isInTransaction) {
+      throw new ServerError(
+        'ERR_KVASIR_TRANSACTION',
+        "multi() cannot run between call('MULTI') and call('EXEC'), because it shares their connection.",
+      );
+    }
+    return new Promise((resolve, reject) => {
+      let cause: Error | undefined;
+      const onRefused = (error: Error): void => {
+        cause ??= error;
+      };
+      for (const request of [MULTI, ...requests]) this.send(request, false, () => {}, onRefused);
+      this.send(
+        EXEC,
+        false,
+        (replies) => {
+          if (Array.isArray(replies)) resolve(replies);
+          else reject(new ServerError('ERR_KVASIR_WATCH', 'A watched key has changed, so nothing has run.'));
+        },
+        (error) => {
+          const isAborted = error instanceof ReplyError && cause instanceof ReplyError;
+          reject(
+            isAborted
+              ? Object.assign(new ReplyError(`${error.message} ${cause?.message}`), { cause })
+              : error,
+          );
+        },
+      );
+    });
+  }
+
+  /** Resolves when every request has been answered or rejected. To be called after the server has ended. */
+  async settled(): Promise<void> {
+    this.#settle();
+    if (this.#first !== undefined) await new Promise<void>((resolve) => this.#onIdle.push(resolve));
+  }
+
+  /** Waits for the replies to the requests so far. Gives up when none arrives for a while, as behind a blocking command. */
+  async drain(): Promise<void> {
+    const target = this.#sent;
+    for (let idle = 0; !this.#closed && this.#received < target && idle < DRAIN_IDLE_POLLS; ) {
+      const before = this.#received;
+      await sleep(DRAIN_POLL_MS);
+      idle = this.#received === before ? idle + 1 : 0;
+    }
+  }
+
+  /** Rejects the pending requests. */
+  close(): void {
+    this.#end(connectionReset());
+  }
+
+  readonly #settle = (): void => {
+    const channel = this.#channel;
+    if (channel === undefined) return;
+    try {
+      while (this.#first !== undefined) {
+        const reply = channel.next(this.#first.asBuffers);
+        if (reply === undefined) break;
+        const { resolve, reject } = this.#shift();
+        this.#received++;
+        if (typeof reply !== 'object' || reply === null || !('message' in reply)) resolve(reply);
+        else reject(reply);
+      }
+    } catch (cause) {
+      this.#end(connectionReset(cause));
+    }
+    if (this.#first !== undefined && !channel.isOpen()) this.#end(channel.failure ?? connectionReset());
+  };
+
+  #shift(): Waiter {
+    const waiter = this.#first!;
+    this.#first = waiter.next;
+    if (this.#first === undefined) {
+      this.#last = undefined;
+      this.#host.onBusy(false);
+      while (this.#onIdle.length > 0) this.#onIdle.pop()!();
+    }
+    return waiter;
+  }
+
+  #end(error: Error): void {
+    this.#closed = true;
+    this.#early = [];
+    this.#channel?.close();
+    while (this.#first !== undefined) this.#shift().reject(error);
+  }
+}
