@@ -24,6 +24,26 @@ test('the alerts have every rule of deploy/prometheus', () => {
   expect(rendered({ alerts: { enabled: true } }, 'PrometheusRule').spec.groups).toEqual(groups);
 });
 
+test.each(['group', 'cluster'])('a section without entries counts as absent in the mode %s', (mode) => {
+  const { properties } = JSON.parse(readFileSync(join(CHART, 'values.schema.json'), 'utf8'));
+  const sections = Object.keys(properties).filter((name) => /object|array/.test(properties[name].type));
+  const empty = Object.fromEntries(sections.filter((name) => name !== 'image').map((name) => [name, null]));
+  expect(empty).toMatchObject({ config: null, auth: null, tolerations: null, global: null });
+  // The Job's name is a hash of the values as they are given.
+  const objects = (values: object) => render({ mode, ...values }).replace(/(?<=-form-)\w{8}/, '');
+  expect(objects(empty)).toBe(objects({}));
+
+  const alerts = { enabled: true };
+  const serviceMonitor = { enabled: true };
+  const nested = {
+    alerts: { ...alerts, labels: null },
+    metrics: { serviceMonitor: { ...serviceMonitor, labels: null, relabelings: null } },
+    service: { annotations: null, labels: null, loadBalancerSourceRanges: null },
+    affinity: { nodeAffinity: null, podAntiAffinity: null },
+  };
+  expect(objects(nested)).toBe(objects({ alerts, metrics: { serviceMonitor } }));
+});
+
 test('parameters are written as the server reads them', () => {
   const config = {
     appendonly: false,

@@ -1,3 +1,4 @@
+{{- include "kvasir.restoreEmptySections" . -}}
 {{- if and .Values.backup.s3 .Values.backup.existingClaim }}
 {{- fail "Set only one of backup.s3 and backup.existingClaim." }}
 {{- end }}

@@ -1,3 +1,4 @@
+{{- include "kvasir.restoreEmptySections" . -}}
 apiVersion: v1
 kind: ConfigMap
 metadata:

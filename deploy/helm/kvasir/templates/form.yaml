@@ -1,3 +1,4 @@
+{{- include "kvasir.restoreEmptySections" . -}}
 {{- $name := include "kvasir.name" . -}}
 {{- if eq .Values.mode "cluster" }}
 # Creates the cluster. On later runs it adds the pods that are new or have lost their volume.
@@ -18,7 +19,7 @@ spec:
       # As PID 1 the command would ignore SIGTERM, and run on after the Job is deleted.
       shareProcessNamespace: true
       {{- include "kvasir.podSettings" . | nindent 6 }}
-      {{- include "kvasir.fields" (list 6 (dict "affinity" (pick (.Values.affinity | default dict) "nodeAffinity"))) }}
+      {{- include "kvasir.fields" (list 6 (dict "affinity" (and .Values.affinity.nodeAffinity (pick .Values.affinity "nodeAffinity")))) }}
       containers:
         - name: form
           {{- include "kvasir.containerSettings" . | nindent 10 }}

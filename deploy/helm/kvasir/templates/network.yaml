@@ -1,3 +1,4 @@
+{{- include "kvasir.restoreEmptySections" . -}}
 {{- $name := include "kvasir.name" . -}}
 {{- $service := .Values.service | default dict -}}
 # The name of each pod. Nodes must find each other before they are ready.

@@ -1,3 +1,4 @@
+{{- include "kvasir.restoreEmptySections" . -}}
 {{- $monitor := (.Values.metrics).serviceMonitor | default dict }}
 {{- if $monitor.enabled }}
 {{- $name := include "kvasir.name" . }}

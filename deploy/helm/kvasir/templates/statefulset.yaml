@@ -1,3 +1,4 @@
+{{- include "kvasir.restoreEmptySections" . -}}
 {{- $name := include "kvasir.name" . -}}
 {{- $needsTmp := true -}}
 {{- range .Values.extraVolumeMounts }}{{ if eq (clean .mountPath) "/tmp" }}{{ $needsTmp = false }}{{ end }}{{ end -}}
