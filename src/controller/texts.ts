@@ -12,6 +12,8 @@ export interface Terms {
   readonly discard: string;
   /** The files with the node's identity. */
   readonly files: string;
+  /** The file that marks a directory as a copy. */
+  readonly copyMark: string;
   /** The setting that keeps a replica from being promoted. */
   readonly noFailover: string;
 }
@@ -66,7 +68,7 @@ export function describeWait(wait: Wait, terms: Terms): WaitText {
     case 'copy':
       return {
         reason: `this directory is a copy: another process with its ID has answered at ${wait.address}`,
-        advice: `To use the data elsewhere, remove ${terms.files} here and restart. To move the node here, stop that process and restart this one`,
+        advice: `To use the data elsewhere, remove ${terms.files} here and restart. To move the node here, stop that process, remove ${terms.copyMark} here and restart`,
       };
     case 'confirmation':
       return {

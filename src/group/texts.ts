@@ -16,6 +16,7 @@ export const GROUP_TERMS: Terms = {
   reset: 'GROUP RESET',
   discard: 'GROUP RESET',
   files: 'group.conf and group.conf.controller',
+  copyMark: 'group.conf.copy',
   noFailover: 'replica-priority 0',
 };
 

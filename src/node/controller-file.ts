@@ -32,6 +32,11 @@ export class ControllerFile implements StateFile {
     return path === null ? null : `${path}.controller`;
   }
 
+  get #markPath(): string | null {
+    const path = this.nodesConf();
+    return path === null ? null : `${path}.copy`;
+  }
+
   /** @throws NodesFileError */
   read(): Buffer | null {
     try {
@@ -106,6 +111,26 @@ export class ControllerFile implements StateFile {
       this.wake();
     });
     return Object.assign(write, { cancel });
+  }
+
+  markAsCopyOf(node: string): void {
+    const path = this.#markPath;
+    const failure = path === null ? null : this.disk.replace(path, Buffer.from(`${node}\n`), false);
+    if (failure !== null)
+      this.warn(
+        `Could not ${failure.step} ${path}: ${failure.reason}. After a restart, this copy could take its original's place.`,
+      );
+  }
+
+  /** A mark with another ID is left from a membership that has ended. One that cannot be read counts. */
+  isMarkedAsCopyOf(node: string): boolean {
+    const path = this.#markPath;
+    try {
+      return path !== null && this.disk.read(path)?.includes(node) === true;
+    } catch (error) {
+      this.warn(`Could not read ${path}: ${strerror(error)}`);
+      return true;
+    }
   }
 
   remove(): void {

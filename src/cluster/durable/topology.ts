@@ -36,6 +36,7 @@ const CLUSTER_TERMS: Terms = {
   reset: 'CLUSTER RESET',
   discard: 'CLUSTER REPLICATE',
   files: 'the cluster configuration file',
+  copyMark: 'the .copy file beside the cluster configuration file',
   noFailover: 'cluster-replica-no-failover',
 };
 

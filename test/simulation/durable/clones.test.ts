@@ -29,10 +29,22 @@ describe.each(['primary', 'replica'])('a copy of a %s', (role) => {
     simulation.until('its return', () => original.stance === 'replica', 3000);
   });
 
-  test('replaces a stopped original after a restart', () => {
+  test.each(['group', 'cluster'] as const)('stays out of its %s after a restart', (kind) => {
+    const { simulation, original, twin } = cloned(kind);
+    original.crash();
+    twin.crash();
+    twin.start();
+    simulation.run(20_000);
+    expect([twin.node.store.isRegistered, twin.node.waits.current?.type]).toEqual([false, 'copy']);
+    original.start();
+    simulation.until('its return', () => original.stance === 'replica', 3000);
+  });
+
+  test('replaces a stopped original once its mark is removed', () => {
     const { simulation, original, twin } = cloned('group');
     original.crash();
     twin.crash();
+    twin.directory.copyMark = null;
     twin.start();
     simulation.until('the move', () => twin.stance === 'replica');
     original.start();

@@ -38,6 +38,7 @@ export interface Directory {
   controller: Buffer[] | null;
   /** The number of parts of `controller` that a power loss keeps. */
   controllerSynced: number;
+  copyMark: Buffer | null;
   /** `id` stands for the hash of the base. Another program's changes have no offset. A power loss keeps `synced` changes. */
   aof: {
     readonly id: string;
@@ -50,7 +51,7 @@ export interface Directory {
 }
 
 export function emptyDirectory(): Directory {
-  return { nodesConf: null, controller: null, controllerSynced: 0, aof: null, rdb: null };
+  return { nodesConf: null, controller: null, controllerSynced: 0, copyMark: null, aof: null, rdb: null };
 }
 
 export function copyOf(directory: Directory): Directory {

@@ -1,11 +1,13 @@
 /** A simulated server's disk and data files. The real counterparts are src/shard/disk.ts and src/persistence. */
 import { NO_RETENTION, type Retention, rdbMark } from '../../../src/shard/copy.js';
 import type { Disk } from '../../../src/shard/disk.js';
-import { type Change, examine, hasAof, type Snapshot } from './data.js';
+import { type Change, type Directory, examine, hasAof, type Snapshot } from './data.js';
 import type { Host } from './host.js';
 import type { SimServer } from './server.js';
 
-/** Holds the controller's file. */
+const isCopyMark = (path: string) => path.endsWith('.copy');
+
+/** Holds the controller's file, and the mark of a copy. */
 export function simulatedDisk(server: SimServer): Disk {
   const { host, simulation } = server;
   const afterSync = (work: () => void) => {
@@ -23,15 +25,19 @@ export function simulatedDisk(server: SimServer): Disk {
     host.diskCall((directory) =>
       Object.assign(directory, { controllerSynced: directory.controller?.length ?? 0 }),
     );
-  const install = (bytes: Buffer) =>
-    host.diskCall((directory) => Object.assign(directory, { controller: [bytes], controllerSynced: 1 }))
+  const store = (files: Partial<Directory>) =>
+    host.diskCall((directory) => Object.assign(directory, files))
       ? null
       : { step: 'write', reason: 'No space left on device' };
+  const install = (bytes: Buffer) => store({ controller: [bytes], controllerSynced: 1 });
   return {
-    read: () => host.directory.controller && Buffer.concat(host.directory.controller),
-    replace: (_, bytes) => {
+    read: (path) => {
+      const { controller, copyMark } = host.directory;
+      return isCopyMark(path) ? copyMark : controller && Buffer.concat(controller);
+    },
+    replace: (path, bytes) => {
       host.blockOnSync();
-      return install(bytes);
+      return isCopyMark(path) ? store({ copyMark: bytes }) : install(bytes);
     },
     append: (_, bytes, syncs) => {
       if (syncs) host.blockOnSync();

@@ -1,8 +1,8 @@
 /**
  * Tells a copied directory from a moved one. A process is a copy if the recorded process with its ID still answers, unless it runs
- * at the address that its own directory had. Nothing is saved, so a restart after the original has stopped makes it a moved node.
+ * at the address that its own directory had. The directory is then marked, because after a restart it could pass for a moved one.
  */
-import { addressOf, type Description } from '../../metadata/state.js';
+import { addressOf, type Description, type NodeRecord } from '../../metadata/state.js';
 import type { Peers } from '../peers/peers.js';
 import type { Session } from '../peers/session.js';
 import type { Store } from '../storage/store.js';
@@ -29,6 +29,7 @@ export class TwinCheck {
     private readonly peers: Peers,
   ) {
     this.#home = store.myself?.description;
+    if (store.myself !== undefined && world.file.isMarkedAsCopyOf(store.id)) this.#endAsCopy(store.myself);
   }
 
   update(): void {
@@ -49,12 +50,17 @@ export class TwinCheck {
   /** Another process with our ID has answered us. */
   answered(own: Description): void {
     const { isRegistered, myself } = this.store;
-    if (isRegistered || myself === undefined) return;
+    if (isRegistered || this.session.isCopy || myself === undefined) return;
     const isStopping = myself.description.leaving && !myself.description.failingDisk;
     if (isStopping) return;
     // A copy may have started while we were down.
     if (isSamePlace(own, this.#home) && !isSamePlace(own, myself.description)) return;
+    this.world.file.markAsCopyOf(myself.id);
+    this.#endAsCopy(myself);
+  }
+
+  #endAsCopy(original: NodeRecord): void {
     this.session.endAsCopy();
-    this.world.report({ type: 'twin', address: addressOf(myself) });
+    this.world.report({ type: 'twin', address: addressOf(original) });
   }
 }
