@@ -14,6 +14,7 @@ import { describeNotice } from '../controller/texts.js';
 import type { PrimaryNode } from '../replication/replica-types.js';
 import { NO_RETENTION } from '../shard/copy.js';
 import type { GroupLinks } from './links.js';
+import { Reachability } from './reachability.js';
 import { Readers } from './readers.js';
 import { dataShard, hasSuccessor, replacedNode, usableVoters, whyFailoverIsManual } from './roster.js';
 import type { Standing } from './standing.js';
@@ -65,6 +66,7 @@ const NO_DATA: DataPlane = {
 
 export class Member {
   readonly node: ControllerNode;
+  readonly reachability: Reachability;
   readonly readers = new Readers(
     () => this.world.now(),
     (id) => this.#mayBeLinked(id),
@@ -116,6 +118,12 @@ export class Member {
       stateChanged: nothing,
     };
     this.node = new ControllerNode(host, process, saved);
+    this.reachability = new Reachability(world, this.node);
+  }
+
+  /** The time until settle() next has work, in ms. */
+  get wakeIn(): number {
+    return Math.min(this.node.wakeIn, Math.max(1, this.reachability.dueAt - this.world.now()));
   }
 
   /** Null unless this node is the group's primary. */
@@ -219,7 +227,9 @@ export class Member {
     const { cluster, from, message } = envelope;
     if (REFUSED.includes(message.type)) return;
     node.received(link, envelope);
-    if (message.type !== 'switch-over' || cluster !== node.store.state.header.cluster) return;
+    if (cluster !== node.store.state.header.cluster) return;
+    this.reachability.heard(from);
+    if (message.type !== 'switch-over') return;
     const successor = this.leading?.switchover.successor;
     if (successor === undefined || !node.store.state.nodes.has(from) || this.leading!.switchover.isPending)
       return;
@@ -244,6 +254,7 @@ export class Member {
   settle(): void {
     this.#forgetReplacedNode();
     this.node.settle();
+    this.reachability.update();
     this.readers.update(this.node.store.state, this.node.pulses.caughtUp);
     this.#proceedOpening();
     this.#warnIfManual();

@@ -77,7 +77,7 @@ export class GroupPlane {
   get wakeIn(): number {
     const dueAt = this.discovery.dueAt(this.#isSearching);
     const dueIn = Math.max(1, dueAt - this.world.now());
-    return Math.min(dueIn, this.member?.node.wakeIn ?? dueIn);
+    return Math.min(dueIn, this.member?.wakeIn ?? dueIn);
   }
 
   get #isSearching(): boolean {

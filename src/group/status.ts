@@ -58,7 +58,7 @@ export function groupFields(plane: GroupPlane, config: Config): InfoField[] {
       ip: escapeListValue(host),
       port,
       role: isWitness(state, node) ? 'witness' : node.id === shard?.primary ? 'primary' : 'replica',
-      health: node.health,
+      health: phase.reachability.healthOf(node),
       in_sync: Number(shard?.inSync.includes(node.id)),
       voter: Number(isVoter(state, node)),
       offset: node.id === store.id ? phase.node.role.report.offset : (session.offsets.get(node.id) ?? 0),

@@ -22,6 +22,11 @@ export function findInstance(
   return instances.find((one) => one.kind === kind && one.node.id === id);
 }
 
+/** Clients that ask for replicas are told to read from it. */
+export function isUsableReplica({ kind, node, downSince }: Instance): boolean {
+  return kind === 'slave' && downSince === null && !node.description.unlisted;
+}
+
 /** The first instance is the primary, or the last one if there is none now. Times carry over from `before`. */
 export function watch(member: Member, before: readonly Instance[]): Instance[] {
   const { session, store } = member.node;
@@ -30,7 +35,7 @@ export function watch(member: Member, before: readonly Instance[]): Instance[] {
   const instance = (kind: Instance['kind'], id: string, isUsable: boolean): Instance => {
     const node = store.state.nodes.get(id)!;
     const last = findInstance(before, kind, id);
-    const isUp = isUsable && node.health === 'up';
+    const isUp = isUsable && member.reachability.healthOf(node) === 'up';
     return { kind, node, since: last?.since ?? now, downSince: isUp ? null : (last?.downSince ?? now) };
   };
   const isInformed = member.announcedPrimary !== null || session.isInformed;

@@ -61,7 +61,7 @@ export function warnIfManual(report: Report, { manual }: GroupState): void {
 
 type Contact = { readonly connection: Connection; readonly offset: number } | { readonly failure: string };
 
-/** The group's record of a node is not enough: it lags, and does not change at all without a majority. */
+/** The group's record of a node is not enough, because it lags. */
 async function contact(node: GroupNode, { access }: Endpoint): Promise<Contact> {
   let connection: Connection | undefined;
   try {
@@ -76,12 +76,15 @@ async function contact(node: GroupNode, { access }: Endpoint): Promise<Contact> 
   }
 }
 
-/** Contacts the nodes that count as up. Returns the present offsets of those that answer, and warnings of the others and of what differs. */
+/** No majority has recorded it as down. */
+const mayRun = ({ health }: GroupNode): boolean => health === 'up' || health === 'unreachable';
+
+/** Contacts the nodes that may run. Returns the present offsets of those that answer, and warnings of the others and of what differs. */
 async function survey(
   { nodes }: GroupState,
   seed: Endpoint,
 ): Promise<{ offsets: Map<GroupNode, number>; findings: string[]; backupErrors: readonly string[] }> {
-  const running = nodes.filter(({ health }) => health === 'up');
+  const running = nodes.filter(mayRun);
   const offsets = new Map<GroupNode, number>();
   const failures: string[] = [];
   const opened: BackupNode[] = [];
@@ -116,7 +119,10 @@ export async function runStatus(report: Report, endpoint: Endpoint): Promise<boo
   const { offsets, findings, backupErrors } = await survey(group, endpoint);
   for (const node of group.nodes) {
     const offset = node.role === 'witness' ? '' : `, offset ${offsets.get(node) ?? node.offset}`;
-    const mark = node.health === 'up' && !offsets.has(node) ? ' (not reached; its last known state)' : '';
+    const mark =
+      mayRun(node) && !offsets.has(node)
+        ? ` (not reached${node.health === 'up' ? '; its last known state' : ''})`
+        : '';
     report.line(`${describeNode(node)}${offset}, ID ${node.id}${mark}`);
   }
   warnIfManual(report, group);

@@ -13,7 +13,7 @@ export interface GroupNode {
   readonly tlsPort: number;
   /** primary, replica or witness */
   readonly role: string;
-  /** up, gone or failed */
+  /** up, gone or failed; or unreachable, for a node that does not answer while no majority can record that */
   readonly health: string;
   readonly inSync: boolean;
   /** It was removed from the in-sync set for a short lag, and joins as soon as it is needed. */

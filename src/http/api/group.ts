@@ -22,7 +22,7 @@ export const listMembers: Endpoint<'group'> = async (session) => {
     name: formatAddress(node),
     role: node.role,
     isServingPrimary: node === group.primary,
-    canTakeOver: node.role === 'replica' && node.health === 'up' && node.inSync,
+    canTakeOver: group.hasMajority && node.role === 'replica' && node.health === 'up' && node.inSync,
   }));
 };
 

@@ -7,7 +7,7 @@ import { packageRoot } from '../../../src/base/package-root.js';
 import { CLOSED } from '../../support/errors.js';
 import { errorOf, NAME, settled, startGroup, startWith } from '../../support/group.js';
 import { findOnPath, httpClient } from '../../support/http.js';
-import { ToolProcess, temporaryDirectory } from '../../support/tool-process.js';
+import { KVASIR, ToolProcess, temporaryDirectory } from '../../support/tool-process.js';
 
 const RULES = join(packageRoot, 'deploy/prometheus/group.rules.yaml');
 const promtool = findOnPath('promtool');
@@ -39,6 +39,25 @@ test('two nodes of three promise no failover, and the last one recovers by TAKEO
   await settled(nodes);
   expect(await lost.send('GET', 'a')).toBe('1');
   await expect.poll(metrics).toContain('\nkvasir_group_failover_automatic 1');
+});
+
+test('without a majority, every view shows the nodes that do not answer as down', async () => {
+  const { nodes, ports } = await startWith('--http-port');
+  const [primary, ...replicas] = nodes;
+  const http = httpClient(ports.get(primary)!);
+  for (const node of replicas) node.signal('SIGSTOP');
+  for (const node of replicas) await node.kill();
+  const upMetrics = async () =>
+    (await http.get('/metrics')).body.match(/(?<=^kvasir_group_node_up.* )\d$/gm)?.sort();
+  await expect.poll(upMetrics).toEqual(['0', '0', '1']);
+  expect(await http.api('group')).toMatchObject(nodes.map(() => ({ canTakeOver: false })));
+  expect((await http.api('stats')).info.match(/health=unreachable/g)).toHaveLength(2);
+  expect(`${await primary.send('SENTINEL', 'SENTINELS', NAME)}`.match(/s_down/g)).toHaveLength(2);
+  const { stdout } = await new ToolProcess([...KVASIR, 'group', 'status', primary.address]).exited;
+  for (const { address } of replicas) expect(stdout).toContain(`${address}: replica, down`);
+
+  for (const node of replicas) await node.start();
+  await expect.poll(upMetrics).toEqual(['1', '1', '1']);
 });
 
 test('a replica that hears from no node fails its probes', async () => {
