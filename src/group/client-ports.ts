@@ -2,6 +2,7 @@
 import type { InfoField } from '../base/info-field.js';
 import type { NodeRecord } from '../controller/metadata/state.js';
 import { LostRelays } from './lost-relays.js';
+import type { Member } from './member.js';
 import { PrimaryPort, type PrimaryPortDependencies } from './primary-port.js';
 import { SentinelPort, type SentinelPortDependencies } from './sentinel-port.js';
 
@@ -9,6 +10,10 @@ export class ClientPorts {
   readonly #primaryPorts: PrimaryPort[] = [];
   #sentinel: SentinelPort | null = null;
   readonly #lostRelays: LostRelays;
+  /** The ports that lead to the primary accept connections. */
+  #isOpen = false;
+  /** The server is about to stop. It takes no client that it would have to relay. */
+  isStopping = false;
 
   constructor(private readonly deps: SentinelPortDependencies & PrimaryPortDependencies) {
     this.#lostRelays = new LostRelays(deps);
@@ -35,23 +40,34 @@ export class ClientPorts {
   /** A node that may not relay refuses connections, so that clients try another. */
   leadTo(primary: NodeRecord | null, myId: string, mayRelay: boolean): void {
     const { ip = '', tcpPort = 0, tlsPort = 0 } = primary?.description ?? {};
+    const isSelf = primary?.id === myId;
+    const isOpen = mayRelay && (isSelf || !this.isStopping);
+    if (this.#isOpen && !isOpen) this.#drain();
+    this.#isOpen = isOpen;
     for (const port of this.#primaryPorts) {
-      port.setSuspended(!mayRelay);
-      port.leadTo(
-        mayRelay && ip !== ''
-          ? { host: ip, port: port.isTls ? tlsPort : tcpPort, isSelf: primary?.id === myId }
-          : null,
-      );
+      port.setSuspended(!isOpen);
+      port.leadTo(mayRelay && ip !== '' ? { host: ip, port: port.isTls ? tlsPort : tcpPort, isSelf } : null);
     }
   }
 
-  /** `nodes` are the members of the group. They are taken to relay if this node does. */
-  watchRelays(nodes: Iterable<NodeRecord>): void {
-    if (this.#primaryPorts.length > 0) this.#lostRelays.update([...nodes]);
+  /** The other members are taken to relay if this node does. */
+  watchRelays(member: Member): void {
+    if (this.#primaryPorts.length > 0) this.#lostRelays.update(member);
   }
 
-  /** Sends the relayed clients to other nodes, and refuses new ones until the next leadTo(). */
+  /** A client may still get a reply through this node. */
+  get hasRelays(): boolean {
+    return this.#primaryPorts.length > 0 && this.deps.native.reactor.primaryPortClients().relayed > 0;
+  }
+
+  /** The primary goes on serving, and may have taken a job for a relayed client. So the relays pass on its last replies. */
+  #drain(): void {
+    if (this.#primaryPorts.length > 0) this.deps.native.reactor.drainPrimaryPortClients();
+  }
+
+  /** Closes the relayed clients now, and refuses new ones until the next leadTo(). */
   stopRelaying(): void {
+    this.#isOpen = false;
     for (const port of this.#primaryPorts) port.setSuspended(true);
     this.deps.native.reactor.dropPrimaryPortClients();
   }
@@ -67,6 +83,12 @@ export class ClientPorts {
 
   publish(channel: string, message: string): void {
     this.#sentinel?.publish(channel, message);
+  }
+
+  /** For a node that leaves its group, and goes on running. */
+  release(): void {
+    this.#drain();
+    this.close();
   }
 
   rebind(): void {

@@ -19,7 +19,7 @@ import type { ShardNode } from '../node/shard-node.js';
 import type { ClusterStatus } from '../replication/durable-replication.js';
 import type { PrimaryNode } from '../replication/replica-types.js';
 import type { Standby } from '../replication/replication.js';
-import type { ShardHost } from '../shard/host.js';
+import type { Departure, ShardHost } from '../shard/host.js';
 import { Announcer } from './announcer.js';
 import { busKeys, explainRefusal, type PasswordsOf } from './bus-keys.js';
 import { ClientPorts } from './client-ports.js';
@@ -182,6 +182,20 @@ export class Group implements ShardNode {
     this.host.settle();
   }
 
+  /** A node that stops also waits until its relayed clients have their replies. */
+  readonly departure: Departure = {
+    begin: (failover) => {
+      this.#ports.isStopping = true;
+      this.host.departure.begin(failover);
+    },
+    isDone: () => this.host.departure.isDone() && !this.#ports.hasRelays,
+    isNeeded: () => this.host.departure.isNeeded() || this.#ports.hasRelays,
+    cancel: () => {
+      this.#ports.isStopping = false;
+      this.host.departure.cancel();
+    },
+  };
+
   /** The final save blocks this thread, so clients must not reach the primary through this node meanwhile. */
   beforeFinalSave(): void {
     this.#ports.stopRelaying();
@@ -221,6 +235,7 @@ export class Group implements ShardNode {
     config.assign('failover-tls-port', '0');
     config.assign('failover-sentinel-port', '0');
     config.assign('failover-sentinel-password', '');
+    this.#ports.release();
     this.close();
   }
 
@@ -359,8 +374,10 @@ export class Group implements ShardNode {
     const { member } = this.plane;
     if (this.#isLoaded && member !== null) this.dataFiles.update();
     this.#writeMap();
-    if (member !== null) this.#announcer.update(member);
-    this.#ports.watchRelays(member?.node.store.state.nodes.values() ?? []);
+    if (member !== null) {
+      this.#announcer.update(member);
+      this.#ports.watchRelays(member);
+    }
     // Without its start entry, this process may run on a copy of a member's directory.
     this.#ports.leadTo(
       member?.announcedPrimary ?? null,

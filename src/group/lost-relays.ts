@@ -1,9 +1,10 @@
 /**
  * A host that vanishes closes none of the connections that its node has relayed. Their blocking pops would take elements that no
- * client gets, until TCP's keepalive ends them minutes later. So they are closed when the group finds that node silent.
+ * client gets, until TCP's keepalive ends them minutes later. So they are closed once that host accepts no
+ * connection, or its node has failed. A node that has only ended has closed them itself.
  */
 import { HostNames } from '../bus/host-names.js';
-import type { NodeRecord } from '../controller/metadata/state.js';
+import type { Member } from './member.js';
 import type { PrimaryPortDependencies } from './primary-port.js';
 
 export class LostRelays {
@@ -13,10 +14,13 @@ export class LostRelays {
 
   constructor(private readonly deps: PrimaryPortDependencies) {}
 
-  update(nodes: readonly NodeRecord[]): void {
-    const lost = new Set<string>();
-    for (const { health, description } of nodes) if (health === 'failed') lost.add(description.ip);
-    for (const { health, description } of nodes) if (health === 'up') lost.delete(description.ip);
+  update({ node: { store, table } }: Member): void {
+    const [lost, running] = [new Set<string>(), new Set<string>()];
+    for (const node of store.state.nodes.values()) {
+      if (node.health === 'failed' || table.verdictOn(node) === 'lost') lost.add(node.description.ip);
+      else if (node.health === 'up') running.add(node.description.ip);
+    }
+    for (const host of running) lost.delete(host);
     for (const host of lost) if (host !== '' && !this.#lost.has(host)) this.#closeClientsOf(host);
     this.#lost = lost;
   }
@@ -31,7 +35,7 @@ export class LostRelays {
       if (typeof answer === 'string' || !this.#lost.has(host)) return;
       const closed = answer.reduce((sum, ip) => sum + native.reactor.closeBlockedClientsOf(ip), 0);
       if (closed > 0)
-        config.log('notice', `Closed ${closed} blocked clients from ${host}, whose node has failed.`);
+        config.log('notice', `Closed ${closed} blocked clients from ${host}, whose node is lost.`);
     };
     this.#names.find(host, 0, boundary.wrap('the clients of a failed node', 'continue', found));
   }

@@ -625,7 +625,7 @@ export class Server implements ServerContext {
       requestTick: () => this.#loop.scheduleCron(),
       isLoading: () => this.loading,
       timeoutMs: () => this.config.int('shutdown-timeout') * 1000,
-      departure: () => this.node?.host.departure ?? null,
+      departure: () => this.group?.departure ?? this.node?.host.departure ?? null,
       drain: this.replication.drain,
       steps: [
         (flags) =>

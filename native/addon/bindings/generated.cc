@@ -1979,6 +1979,7 @@ constexpr Method<BindingContext> kReactorBinding[] = {
   {"closeListeners", invoke_method<&ReactorBinding::close_listeners>},
   {"leadPortTo", invoke_method<&ReactorBinding::lead_port_to>},
   {"closeBlockedClientsOf", invoke_method<&ReactorBinding::close_blocked_clients_of>},
+  {"drainPrimaryPortClients", invoke_method<&ReactorBinding::drain_primary_port_clients>},
   {"dropPrimaryPortClients", invoke_method<&ReactorBinding::drop_primary_port_clients>},
   {"primaryPortClients", invoke_method<&ReactorBinding::primary_port_clients>},
   {"reservePort", invoke_method<&ReactorBinding::reserve_port>},

@@ -648,6 +648,7 @@ struct ReactorBinding : BindingContext {
   void close_listeners(const ListenerKind& kind);
   void lead_port_to(bool tls, int64_t patience_ms, const std::optional<PrimaryPortTarget>& target);
   Number close_blocked_clients_of(const std::string& ip);
+  void drain_primary_port_clients();
   void drop_primary_port_clients();
   PrimaryPortClients primary_port_clients();
   int reserve_port();

@@ -47,6 +47,10 @@ Number ReactorBinding::close_blocked_clients_of(const std::string& ip) {
   return closed;
 }
 
+void ReactorBinding::drain_primary_port_clients() {
+  for (const bool tls : {false, true}) reactor.primary_port(tls).drain_sockets();
+}
+
 void ReactorBinding::drop_primary_port_clients() { reactor.drop_primary_port_sockets(); }
 
 PrimaryPortClients ReactorBinding::primary_port_clients() {

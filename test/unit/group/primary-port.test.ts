@@ -1,9 +1,10 @@
 /** The core's relay, between a client and a stand-in for the primary. */
-import { spawn } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
 import { createHash, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { ErrorBoundary } from '../../../src/base/error-boundary.js';
 import { Log } from '../../../src/base/log.js';
@@ -11,6 +12,7 @@ import { Config } from '../../../src/config/config.js';
 import { PrimaryPort } from '../../../src/group/primary-port.js';
 import { openAddon } from '../../../src/native/addon.js';
 import { freePort } from '../../support/kvasir.js';
+import { namespaceObstacle } from '../../support/namespaces.js';
 
 /** A relay without a target, and a primary that serves each connection with `serve`. */
 async function start(serve: (socket: Socket) => void, nodeTimeout = 600_000) {
@@ -35,6 +37,7 @@ async function start(serve: (socket: Socket) => void, nodeTimeout = 600_000) {
   await relay.listen(port, 'failover');
   relay.leadTo(null);
   return {
+    config,
     native,
     relay,
     open: () => connect({ port, host: '127.0.0.1', allowHalfOpen: true }).on('error', () => {}),
@@ -52,18 +55,99 @@ async function readAll(socket: Socket): Promise<string> {
 
 const sets = (count: number) => Array.from({ length: count }, (_, i) => `SET a ${i}\r\n`).join('');
 
-test('a former primary is not told that a client has closed its side while that client still listens', async () => {
+test('a former primary gets no further request, and one that never closes is given up', async () => {
+  let upstream: Promise<string> | undefined;
   const { relay, open, target } = await start((socket) => {
-    socket.on('end', () => socket.end('-ERR the client closed its connection\r\n'));
-    socket.resume().write('+OK\r\n');
+    upstream = readAll(socket);
+    socket.write('+OK\r\n');
   });
   relay.leadTo(target);
-
   const client = open();
   const received = readAll(client);
   await once(client, 'data');
   relay.leadTo(null);
-  expect(await received).toBe('+OK\r\n');
+  client.write('DEL a\r\n');
+  expect([await upstream, await received]).toEqual(['', '+OK\r\n']);
+});
+
+test.each(['drained', 'led elsewhere'])(
+  'a relay that is %s passes on the last replies to a client that reads late and keeps sending',
+  async (how) => {
+    const reply = 'x'.repeat(8 << 20);
+    const { relay, open, target, native, clients } = await start((socket) => {
+      socket
+        .resume()
+        .on('end', () => socket.end('+last\r\n'))
+        .write(reply);
+    });
+    relay.leadTo(target);
+    const client = open();
+    await once(client, 'readable');
+    if (how === 'drained') native.reactor.drainPrimaryPortClients();
+    else relay.leadTo(null);
+    const sending = setInterval(() => client.write('PING\r\n'), 1);
+    onTestFinished(() => clearInterval(sending));
+    // Longer than a silent primary is given.
+    await sleep(400);
+    const received = await readAll(client);
+    expect([received.length, received.slice(-7)]).toEqual([reply.length + 7, '+last\r\n']);
+    await expect.poll(clients).toEqual({ relayed: 0, waiting: 0 });
+  },
+);
+
+test('a drained relay does not wait for ever for a client that does not read', async () => {
+  const { relay, open, target, native, clients } = await start(
+    (socket) => socket.write('x'.repeat(32 << 20)),
+    1,
+  );
+  relay.leadTo(target);
+  await once(open(), 'readable');
+  native.reactor.drainPrimaryPortClients();
+  await expect.poll(clients).toEqual({ relayed: 0, waiting: 0 });
+});
+
+test.each(['', '127.0.0.3'])(
+  'short connections share few source ports (bind-source-addr %j)',
+  async (source) => {
+    const ports = new Set<number>();
+    const { relay, open, target, config } = await start((socket) => {
+      ports.add(socket.remotePort!);
+      socket.resume().on('end', () => socket.end('+OK\r\n'));
+    });
+    config.assign('bind-source-addr', source);
+    relay.leadTo(target);
+    for (let i = 0; i < 300; i++) expect(await readAll(open().end())).toBe('+OK\r\n');
+    expect(ports.size).toBeLessThan(100);
+  },
+);
+
+test.skipIf(namespaceObstacle() !== undefined)(
+  'a client reaches a named primary of either IP family',
+  async () => {
+    const program = [process.execPath, 'scripts/run.mjs', 'test/unit/group/relay-families.ts'];
+    const { stdout } = await promisify(execFile)('unshare', ['--net', ...program]);
+    expect(stdout).toBe('+OK\n'.repeat(4));
+  },
+);
+
+test('after a stall, the last write of a client that has logged in runs if the client closed at once', async () => {
+  const received: string[] = [];
+  const { relay, open, target, native } = await start(async (socket) => {
+    received.push(await readAll(socket.once('data', () => socket.write('+OK\r\n'))));
+    socket.end();
+  });
+  relay.leadTo(target);
+  const [quick, impatient] = [open(), open()];
+  for (const client of [quick, impatient]) client.write('AUTH x\r\n');
+  await Promise.all([quick, impatient].map((client) => once(client, 'data')));
+  native.testing.setFrozen(true);
+  quick.end('SET a 1\r\n');
+  impatient.write('SET b old\r\n');
+  // The client's timeout.
+  await sleep(400);
+  await once(impatient.end('SET b older\r\n'), 'finish');
+  native.testing.setFrozen(false);
+  await expect.poll(() => received.sort()).toEqual(['AUTH x\r\n', 'AUTH x\r\nSET a 1\r\n']);
 });
 
 test.each([10, 100_000])(

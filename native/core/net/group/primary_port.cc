@@ -13,8 +13,10 @@ namespace kvasir {
 
 namespace {
 
-// How long the last replies on a connection to a former target may take.
+// How long the last replies of this node as a former target may take.
 constexpr uint64_t kFarewellUs = 200'000;
+// How long a relay waits for a former target that sends nothing. Its host may be lost.
+constexpr uint64_t kFormerTargetSilenceUs = 100'000;
 // How often the waiting sockets try a target that has refused them.
 constexpr uint64_t kRetryUs = 250'000;
 // Left for files, links and the clients of the server's own port.
@@ -34,6 +36,7 @@ int64_t first_spare_descriptor() {
 
 bool is_loopback_ip(const std::string& ip) { return SocketAddress{.ip = ip}.loopback(); }
 bool is_ipv6(const std::string& ip) { return ip.find(':') != std::string::npos; }
+bool is_link_local(const std::string& ip) { return ip.starts_with("fe80:"); }
 
 bool is_same_server(const PrimaryTarget& a, const PrimaryTarget& b) {
   return a.host == b.host && a.port == b.port && a.is_self == b.is_self;
@@ -41,12 +44,16 @@ bool is_same_server(const PrimaryTarget& a, const PrimaryTarget& b) {
 
 // The address from which a client's connection to `address` comes; "" leaves it to the kernel. The primary
 // trusts loopback connections: in protected mode, and for DEBUG and protected parameters. So a client from
-// another host keeps the address at which it reached this node, if the primary may be on loopback.
+// another host keeps the address at which it reached this node, if the primary may be on loopback and
+// that address can reach it.
 std::string source_address(const PrimaryTarget& target, const std::string& address,
                            const UnreadClient& client) {
   const bool is_name = address != target.host;
-  if (!client.loopback && (is_name || is_loopback_ip(address))) return local_of(client.socket.fd()).ip;
-  const bool is_usable = !is_name && !target.source.empty() && is_ipv6(target.source) == is_ipv6(address) &&
+  if (!client.loopback && (is_name || is_loopback_ip(address))) {
+    std::string reached = local_of(client.socket.fd()).ip;
+    if (is_ipv6(reached) == is_ipv6(address) && !is_link_local(reached)) return reached;
+  }
+  const bool is_usable = !target.source.empty() && is_ipv6(target.source) == is_ipv6(address) &&
                          (client.loopback || !is_loopback_ip(target.source));
   return is_usable ? target.source : "";
 }
@@ -149,8 +156,8 @@ void PrimaryPort::end_relay(Relay& relay) {
   if (relay.shortage() == Relay::Shortage::kSourcePort && core_.mono_s >= next_warning_s_) {
     next_warning_s_ = core_.mono_s + kWarningIntervalS;
     core_.log(LogLevel::kWarning,
-              "No source port is free to relay a client to the primary. Let clients keep their connections "
-              "open, or set sysctl net.ipv4.tcp_tw_reuse to 1.");
+              "No source port is free to relay a client to the primary. Set sysctl net.ipv4.tcp_timestamps "
+              "to 1, and widen net.ipv4.ip_local_port_range.");
   }
   waiting_.add(relay.take_client());
 }
@@ -161,10 +168,8 @@ void PrimaryPort::refuse(Socket socket, const char* error) {
   socket.discard_input();
 }
 
-// A relay is not half-closed meanwhile: the server would take that for its client's EOF, and answer a waiting
-// command with an error.
 void PrimaryPort::dismiss_connections() {
-  relays_.dismiss();
+  relays_.dismiss(kFormerTargetSilenceUs, patience_us_);
   connections_.for_each([this](Connection& c) {
     if (c.closing || !c.from_primary_port || c.over_tls() != (kind_ == ListenerKind::kTls)) return;
     if (c.handshaking) return connections_.close(c);
@@ -179,15 +184,21 @@ void PrimaryPort::dismiss_connections() {
 
 void PrimaryPort::close_dismissed() {
   farewell_us_ = 0;
-  relays_.close_dismissed();
   for (const ConnectionHandle handle : std::exchange(dismissed_, {})) {
     if (Connection* const c = handle.get()) connections_.close(*c);
   }
 }
 
+// The primary may hold a reply until it has removed a failed replica, which takes up to the node timeout.
+void PrimaryPort::drain_sockets() {
+  relays_.dismiss(patience_us_, patience_us_);
+  waiting_.expire(UINT64_MAX);
+  update_due();
+  poller_.wake();
+}
+
 void PrimaryPort::drop_sockets() {
-  relays_.dismiss();
-  relays_.close_dismissed();
+  relays_.drop();
   waiting_.expire(UINT64_MAX);
   update_due();
 }

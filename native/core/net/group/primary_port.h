@@ -37,6 +37,9 @@ class PrimaryPort {
   [[nodiscard]] bool leads_here() const { return target_ && target_->is_self; }
   // Returns the connection if the server serves the socket itself, and else null.
   Connection* accept(Socket socket, bool loopback);
+  // Refuses the waiting sockets, and ends the relays once they have passed on the primary's replies. For a
+  // node that stops relaying while the primary goes on serving.
+  void drain_sockets();
   // Ends the relays and the waiting sockets now.
   void drop_sockets();
 
@@ -70,7 +73,7 @@ class PrimaryPort {
   Relays relays_;
   WaitingSockets waiting_;
   std::vector<ConnectionHandle> dismissed_;
-  uint64_t farewell_us_ = 0;  // when the dismissed connections and relays are closed; 0: there are none
+  uint64_t farewell_us_ = 0;  // when the dismissed connections are closed; 0: there are none
   uint64_t retry_us_ = 0;     // when the waiting sockets next try the target
   uint64_t due_us_ = 0;
   int64_t next_warning_s_ = 0;  // of exhausted source ports

@@ -38,7 +38,9 @@ Socket Relay::Side::release() {
 
 void Relay::Side::on_ready(bool can_read, bool can_write, bool ended) {
   // A connection can have waited in the accept queue through a stall that no relay has noticed.
-  if (ended && this == &relay_.client_ && !relay_.has_read_client_) relay_.abandon_if_given_up();
+  if (ended && this == &relay_.client_ && !relay_.has_read_client_) relay_.abandon_if_given_up(0);
+  // A blocking pop must not take an element for a client that has gone.
+  if (ended && this == &relay_.client_ && relay_.has_stopped_requests_) relay_.half_close();
   if (ended && this == &relay_.server_ && relay_.has_connected() && relay_.destination_.timeout_s > 0)
     limit_unacknowledged(relay_.client_.socket.fd(), relay_.destination_.timeout_s * 1000);
   readable |= can_read;
@@ -54,9 +56,11 @@ void Relay::Side::await_writable() {
   if (!std::exchange(watches_writes_, true)) relay_.poller_.watch(handle_, true, true);
 }
 
-Relay::Relay(Poller* poller, std::deque<Relay*>* ready, UnreadClient client, RelayDestination destination)
+Relay::Relay(Poller* poller, std::deque<Relay*>* ready, SourcePorts* ports, UnreadClient client,
+             RelayDestination destination)
     : poller_(*poller),
       ready_(*ready),
+      ports_(*ports),
       destination_(std::move(destination)),
       is_client_loopback_(client.loopback),
       deadline_us_(client.deadline_us) {
@@ -65,18 +69,47 @@ Relay::Relay(Poller* poller, std::deque<Relay*>* ready, UnreadClient client, Rel
   enqueue();
 }
 
+Relay::~Relay() {
+  if (source_port_ != 0) ports_.release(source_port_);
+}
+
 UnreadClient Relay::take_client() {
   CHECK(!has_connected());
   return {client_.release(), is_client_loopback_, deadline_us_};
 }
 
-void Relay::abandon_if_given_up() {
+void Relay::abandon_if_given_up(uint64_t stall_ms) {
   const Socket& socket = client_.socket;
-  if (!has_hung_up(socket.fd()) || unread_bytes(socket.fd()) == 0 ||
-      !(has_read_client_ || has_timed_out(socket)))
-    return;
+  if (phase_ > Phase::kBothWays || !has_hung_up(socket.fd()) || unread_bytes(socket.fd()) == 0) return;
+  // A client that keeps sending until it gives up has no pause before its FIN. It may have waited since the
+  // stall began.
+  const bool may_have_waited =
+      has_read_client_ && stall_ms >= uint64_t{ms_since_close(socket)} + kMinClientTimeoutMs;
+  if (!may_have_waited && !has_timed_out(socket)) return;
   is_abandoned_ = true;
   enqueue();
+}
+
+void Relay::stop_requests() {
+  CHECK(has_connected());
+  has_stopped_requests_ = true;
+  if (phase_ == Phase::kBothWays && !has_hung_up(client_.socket.fd())) phase_ = Phase::kRepliesOnly;
+}
+
+// A relay that still passes on requests does this when it finds their end.
+void Relay::half_close() {
+  if (phase_ == Phase::kRepliesOnly) shutdown(server_.socket.fd(), SHUT_WR);
+}
+
+Relay::Progress Relay::poll_progress() {
+  // A client may read its replies only once it has sent all its requests.
+  if (phase_ != Phase::kBothWays) client_.socket.discard_input();
+  const bool is_delivered = client_.unsent.empty() && unacknowledged_bytes(client_.socket.fd()) == 0;
+  if (phase_ == Phase::kDelivering)
+    return is_delivered || has_hung_up(client_.socket.fd()) ? Progress::kDone : Progress::kReplying;
+  const bool has_moved = std::exchange(has_moved_replies_, false);
+  return has_moved || !is_delivered || unread_bytes(server_.socket.fd()) > 0 ? Progress::kReplying
+                                                                             : Progress::kSilent;
 }
 
 void Relay::enqueue() {
@@ -86,11 +119,10 @@ void Relay::enqueue() {
 bool Relay::connect_next() {
   while (next_route_ < destination_.routes.size()) {
     const RelayRoute& route = destination_.routes[next_route_++];
-    bool mptcp = false;
-    Socket socket(start_connecting(route.address, destination_.port, route.source, &mptcp));
+    Socket socket = ports_.connect(route.address, destination_.port, route.source);
     const int fd = socket.fd();
     if (fd < 0) {
-      const bool lacks_port = errno == (route.source.empty() ? EADDRNOTAVAIL : EADDRINUSE);
+      const bool lacks_port = errno == EADDRINUSE || (errno == EADDRNOTAVAIL && route.source.empty());
       shortage_ = lacks_port ? Shortage::kSourcePort : Shortage::kNone;
       continue;
     }
@@ -109,7 +141,9 @@ bool Relay::finish_connecting() {
   const int fd = server_.socket.fd();
   if (server_.socket.take_error() != 0) return connect_next();
   // Servers trust loopback connections, so only a client that is local itself may be given one.
-  if (!is_client_loopback_ && local_of(fd).loopback()) return connect_next();
+  const SocketAddress source = local_of(fd);
+  if (!is_client_loopback_ && source.loopback()) return connect_next();
+  source_port_ = source.port;
   limit_unacknowledged(fd, 0);
   set_nodelay(fd);
   set_keepalive(fd, destination_.keepalive_s);
@@ -165,9 +199,22 @@ bool Relay::move_requests(std::span<char> buffer) {
   return true;
 }
 
+bool Relay::move_replies(std::span<char> buffer) {
+  has_moved_replies_ = true;
+  const Moved moved = move(server_, client_, buffer);
+  if (moved == Moved::kSome) return true;
+  client_.socket.discard_input();
+  if (!has_stopped_requests_ || moved == Moved::kWriteFailed) return false;
+  // A closed socket answers the client's next request with a reset, and drops the replies that it still has.
+  shutdown(client_.socket.fd(), SHUT_WR);
+  phase_ = Phase::kDelivering;
+  return true;
+}
+
 bool Relay::has_work() const {
   if (phase_ == Phase::kNew || is_abandoned_) return true;
   if (phase_ == Phase::kConnecting) return server_.writable;
+  if (phase_ == Phase::kDelivering) return false;
   return can_move(server_, client_) || (phase_ == Phase::kBothWays && can_move(client_, server_));
 }
 
@@ -181,9 +228,7 @@ bool Relay::step(std::span<char, kReadBytes> buffer) {
       continue;
     }
     if (phase_ == Phase::kBothWays && can_move(client_, server_) && !move_requests(buffer)) return false;
-    if (!can_move(server_, client_) || move(server_, client_, buffer) == Moved::kSome) continue;
-    client_.socket.discard_input();
-    return false;
+    if (can_move(server_, client_) && !move_replies(buffer)) return false;
   }
   if (has_work()) enqueue();
   return true;

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "net/group/source_ports.h"
 #include "net/group/unread_client.h"
 #include "net/poller.h"
 
@@ -33,7 +34,9 @@ class Relay {
   static constexpr size_t kReadBytes = 32 * 1024;
 
   // The relay appends itself to `ready` when it has work, at most once until the next step().
-  Relay(Poller* poller, std::deque<Relay*>* ready, UnreadClient client, RelayDestination destination);
+  Relay(Poller* poller, std::deque<Relay*>* ready, SourcePorts* ports, UnreadClient client,
+        RelayDestination destination);
+  ~Relay();
   Relay(const Relay&) = delete;
   Relay& operator=(const Relay&) = delete;
 
@@ -45,13 +48,22 @@ class Relay {
   // Why the last attempt to connect could not begin, if this host was the cause.
   enum class Shortage : uint8_t { kNone, kSourcePort, kDescriptor };
   [[nodiscard]] Shortage shortage() const { return shortage_; }
-  // Call after this node has stalled. A client that has closed meanwhile may have gone on through another
-  // node, and its unread requests would undo what it has written there. So the relay then ends without them.
-  // Only a client that has sent its first requests and closed at once is taken to want them run.
-  void abandon_if_given_up();
+  // Call after the relays have not run for `stall_ms`. A client that has timed out meanwhile may have gone on
+  // through another node, and its unread requests would undo what it has written there. So the relay then
+  // ends without them. A client that has closed too soon to have timed out is taken to want them run.
+  void abandon_if_given_up(uint64_t stall_ms);
   [[nodiscard]] bool is_abandoned() const { return is_abandoned_; }
   // Ends a relay that has not connected.
   UnreadClient take_client();
+
+  // A connected relay ends without losing a reply in three steps; see Relays::dismiss().
+  // 1. No further request is passed on, unless the client has closed and so cannot learn of that.
+  void stop_requests();
+  // 2. The server finds EOF. It ends a blocking command, sends its last replies, and closes.
+  void half_close();
+  // 3. Called at intervals. `kReplying`: replies have moved since the last call, or are on their way.
+  enum class Progress : uint8_t { kSilent, kReplying, kDone };
+  Progress poll_progress();
 
  private:
   // The poller is edge-triggered, so a side remembers the events that it has not acted on.
@@ -82,13 +94,15 @@ class Relay {
     kNew,
     kConnecting,
     kBothWays,
-    kRepliesOnly,  // the client's input has ended, or the server takes no more of it
+    kRepliesOnly,  // the client's input has ended, or is not passed on any more
+    kDelivering,   // the server has closed, and the client's host has yet to acknowledge the last replies
   };
   enum class Moved : uint8_t { kSome, kEof, kReadFailed, kWriteFailed };
 
   bool connect_next();
   bool finish_connecting();
   bool move_requests(std::span<char> buffer);
+  bool move_replies(std::span<char> buffer);
   static Moved move(Side& from, Side& to, std::span<char> buffer);
   static bool can_move(const Side& from, const Side& to);
   [[nodiscard]] bool has_work() const;
@@ -96,6 +110,8 @@ class Relay {
 
   Poller& poller_;
   std::deque<Relay*>& ready_;
+  SourcePorts& ports_;
+  int source_port_ = 0;  // once connected
   RelayDestination destination_;
   size_t next_route_ = 0;
   const bool is_client_loopback_;
@@ -104,6 +120,8 @@ class Relay {
   Phase phase_ = Phase::kNew;
   bool is_abandoned_ = false;  // the client's unread requests must not run
   bool has_read_client_ = false;
+  bool has_stopped_requests_ = false;
+  bool has_moved_replies_ = false;  // since poll_progress()
   Shortage shortage_ = Shortage::kNone;
   bool queued_ = false;
 };

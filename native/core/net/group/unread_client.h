@@ -19,5 +19,7 @@ constexpr uint32_t kMinClientTimeoutMs = 250;
 // Whether the client has closed so long after its last input that it has waited in vain. A client that only
 // closes its sending half, or that wants no replies, sends its FIN right after its requests.
 bool has_timed_out(const Socket& socket);
+// How long ago the client has closed. The kernel keeps no time of a reset, which thus counts as 0.
+uint32_t ms_since_close(const Socket& socket);
 
 }  // namespace kvasir

@@ -24,13 +24,15 @@ Addresses find_address(const std::string& address, int port, int family, int fla
   hints.ai_socktype = SOCK_STREAM;
   hints.ai_flags = flags | AI_NUMERICSERV;
   addrinfo* found = nullptr;
-  if (getaddrinfo(address.c_str(), std::to_string(port).c_str(), &hints, &found) != 0) found = nullptr;
+  const char* const host = address.empty() && (flags & AI_PASSIVE) != 0 ? nullptr : address.c_str();
+  if (getaddrinfo(host, std::to_string(port).c_str(), &hints, &found) != 0) found = nullptr;
   return {found, freeaddrinfo};
 }
 
 }  // namespace
 
-int start_connecting(const std::string& address, int port, const std::string& source, bool* mptcp) {
+int start_connecting(const std::string& address, int port, const std::string& source, bool* mptcp,
+                     std::optional<int> reusable_port) {
   const Addresses to = find_address(address, port, AF_UNSPEC, AI_NUMERICHOST);
   if (to == nullptr) {
     errno = EINVAL;
@@ -41,11 +43,14 @@ int start_connecting(const std::string& address, int port, const std::string& so
   *mptcp = fd >= 0;
   if (fd < 0) fd = socket(to->ai_family, kType, IPPROTO_TCP);
   if (fd < 0) return -1;
+  const int on = 1;
+  if (reusable_port) setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+  const int source_port = reusable_port.value_or(0);
   bool bound = true;
-  if (!source.empty()) {
+  if (!source.empty() || source_port != 0) {
     // Resolving the source name blocks, as it does for `bind`. The name is this machine's, so it is usually
     // in /etc/hosts.
-    const Addresses from = find_address(source, 0, to->ai_family, 0);
+    const Addresses from = find_address(source, source_port, to->ai_family, AI_PASSIVE);
     if (from == nullptr) errno = EINVAL;
     bound = from != nullptr && bind(fd, from->ai_addr, from->ai_addrlen) == 0;
   }
@@ -119,6 +124,11 @@ bool is_path_broken(int fd) {
 size_t unread_bytes(int fd) {
   int bytes = 0;
   return ioctl(fd, FIONREAD, &bytes) == 0 ? static_cast<size_t>(bytes) : 0;
+}
+
+size_t unacknowledged_bytes(int fd) {
+  int bytes = 0;
+  return ioctl(fd, SIOCOUTQ, &bytes) == 0 ? static_cast<size_t>(bytes) : 0;
 }
 
 bool has_hung_up(int fd) {

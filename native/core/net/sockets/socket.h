@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -22,7 +23,9 @@ namespace kvasir {
 
 // Begins a non-blocking connection to a numeric address, from `source` unless that is empty. Clears *mptcp if
 // it uses plain TCP. Returns the socket, or -1 with errno set.
-int start_connecting(const std::string& address, int port, const std::string& source, bool* mptcp);
+// With `reusable_port`, the socket has SO_REUSEADDR and that source port; 0 leaves the choice to the kernel.
+int start_connecting(const std::string& address, int port, const std::string& source, bool* mptcp,
+                     std::optional<int> reusable_port = std::nullopt);
 // Whether accept() failed only for the connection that it took, so that the next call may succeed. Linux
 // passes on a new connection's pending network errors, and a firewall's refusal as EPERM.
 bool concerns_one_connection(int error);
@@ -44,6 +47,8 @@ void reset_if_unsent(int fd);
 bool is_path_broken(int fd);
 // What the kernel has received, and the process has not read.
 size_t unread_bytes(int fd);
+// What the process has written, and the peer's host has not acknowledged.
+size_t unacknowledged_bytes(int fd);
 // Whether the peer has closed its connection, or the sending half of it.
 bool has_hung_up(int fd);
 
