@@ -1,17 +1,23 @@
 /** Publishes the events of a Sentinel that watches a failover without leading it. Each node tells only its own subscribers. */
 
+import { monotonicMs } from '../base/clock.js';
 import type { Config } from '../config/config.js';
 import type { Metadata } from '../controller/metadata/state.js';
 import { instanceAddress, PLAIN } from './addresses.js';
 import type { Member } from './member.js';
 import { dataShard, majorityOf } from './roster.js';
-import { findInstance, type Instance, watch } from './watch.js';
+import { findInstance, type Instance, isUsableReplica, watch } from './watch.js';
+
+/** How long after an answer without a usable replica the replicas are announced again, in ms. */
+const REMINDERS = [1000, 3000, 7000, 15_000];
 
 export class Announcer {
   /** As of the last update. */
   instances: readonly Instance[] = [];
   /** What subscribers have been told. Null until the first primary. */
   #told: { primary: Instance; others: readonly Instance[]; term: number } | null = null;
+  /** When the next reminders are due. */
+  #reminders: number[] = [];
 
   constructor(
     private readonly config: Config,
@@ -42,6 +48,25 @@ export class Announcer {
     // After a switch, Sentinel announces every replica anew.
     const known = told.others.filter(({ kind }) => isSame || kind === 'sentinel');
     for (const other of others) this.#announce(findInstance(known, other.kind, other.node.id), other);
+    this.#remind(others);
+  }
+
+  /**
+   * A client was told that no replica is usable. node-redis subscribes only after it has asked, and asks again only after an event.
+   * If it missed the `-sdown` in between, its reads from replicas would fail for good.
+   */
+  listedNoReplica(): void {
+    const now = monotonicMs();
+    const due = REMINDERS.map((delay) => now + delay);
+    // Clients that keep asking must not put off the next reminder.
+    this.#reminders = [Math.min(due[0]!, this.#reminders[0] ?? Infinity), ...due.slice(1)];
+  }
+
+  #remind(others: readonly Instance[]): void {
+    const now = monotonicMs();
+    if (now < (this.#reminders[0] ?? Infinity)) return;
+    this.#reminders = this.#reminders.filter((time) => time > now);
+    for (const replica of others.filter(isUsableReplica)) this.publish('+slave', this.#describe(replica));
   }
 
   get #name(): string {

@@ -29,6 +29,7 @@ export interface CommandHost {
   readonly login: ReplicaLogin;
   readonly isStalled: boolean;
   readonly instances: readonly Instance[];
+  listedNoReplica(): void;
   settleSoon(): void;
   release(): void;
 }
@@ -75,6 +76,7 @@ export class GroupCommands {
     switch (subcommand) {
       case 'replicas':
       case 'slaves':
+        if (!replies.hasUsableReplica) this.host.listedNoReplica();
         return replies.replicas();
       case 'sentinels':
         return replies.sentinels();

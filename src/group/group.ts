@@ -318,6 +318,10 @@ export class Group implements ShardNode {
     return this.#announcer.instances;
   }
 
+  listedNoReplica(): void {
+    this.#announcer.listedNoReplica();
+  }
+
   get isSwitching(): boolean {
     return this.plane.member?.leading?.switchover.isPending ?? false;
   }

@@ -28,10 +28,14 @@ const WHILE_SUBSCRIBED = /^(p?(un)?subscribe|ping|quit)$/;
 const ARGUMENTS = new Map<string, readonly [number, number]>([
   ['auth', [1, 2]],
   ['client', [1, Infinity]],
+  ['client|capa', [1, Infinity]],
   ['client|getname', [0, 0]],
   ['client|id', [0, 0]],
+  ['client|no-evict', [1, 1]],
+  ['client|no-touch', [1, 1]],
   ['client|setinfo', [2, 2]],
   ['client|setname', [1, 1]],
+  ['client|tracking', [1, Infinity]],
   ['hello', [0, Infinity]],
   ['info', [0, Infinity]],
   ['ping', [0, 1]],
@@ -164,6 +168,12 @@ export class SentinelSession {
       case 'client|setname':
         this.#name = args[2]!;
         return OK;
+      // Clients send a Sentinel their usual handshake. This port has no keys to track or touch, evicts no client, and redirects none.
+      case 'client|no-evict':
+      case 'client|no-touch':
+      case 'client|tracking':
+        return /^(on|off)$/i.test(args[2]!) ? OK : SYNTAX_ERROR;
+      case 'client|capa':
       case 'client|setinfo':
       case 'quit':
         return OK;

@@ -10,7 +10,7 @@ import { clientAddress, instanceAddress, type Transport } from './addresses.js';
 import type { Member } from './member.js';
 import { dataShard, majorityOf, usableVoters } from './roster.js';
 import { slowDisksText } from './texts.js';
-import type { Instance } from './watch.js';
+import { type Instance, isUsableReplica } from './watch.js';
 
 /** The connection is closed instead, where possible. Some clients believe a null reply, and ask no other node. */
 export const UNKNOWN_PRIMARY = new NullArray();
@@ -49,6 +49,10 @@ export class SentinelReplies {
 
   get isCutOff(): boolean {
     return this.serving === null && !this.member.node.session.isConnected;
+  }
+
+  get hasUsableReplica(): boolean {
+    return this.instances.some(isUsableReplica);
   }
 
   address(): Reply {

@@ -59,6 +59,32 @@ test('the port is a Sentinel with its own login and channels, and no data', asyn
   expect(await open.send('UNSUBSCRIBE')).toEqual(['unsubscribe', '+switch-master', 1]);
 });
 
+test("the port accepts valkey-go's handshake", async () => {
+  const port = await freePort();
+  await startGroup(1, '--failover-sentinel-port', `${port}`);
+  const client = await RespClient.connect({ port });
+  await client.send('HELLO', 3);
+  for (const line of ['TRACKING ON OPTIN', 'NO-TOUCH ON', 'NO-EVICT ON', 'CAPA redirect', 'TRACKING off'])
+    expect(await client.send('CLIENT', ...line.split(' '))).toBe('OK');
+  expect(errorOf(await client.send('CLIENT', 'NO-TOUCH', 'maybe'))).toMatch(/syntax/);
+});
+
+test('a client that found no usable replica gets an event, although it subscribes after their return', async () => {
+  const { nodes, ports } = await startWith('--failover-sentinel-port', () => ['--replica-announced', 'no']);
+  const [primary, replica] = nodes;
+  const client = await RespClient.connect({ port: ports.get(primary)! });
+  const replicas = () => client.send('SENTINEL', 'REPLICAS', NAME);
+  expect(await replicas()).toEqual([]);
+  await replica.send('CONFIG', 'SET', 'replica-announced', 'yes');
+  await expect.poll(replicas).toHaveLength(1);
+  await client.send('SUBSCRIBE', '+slave');
+  expect(await client.readReply()).toEqual([
+    'message',
+    '+slave',
+    expect.stringContaining(`slave ${replica.address} `),
+  ]);
+});
+
 test('with tls-cluster, the port checks certificates and names the TLS port', async () => {
   const certificates = new Certificates();
   onTestFinished(() => certificates.remove());
