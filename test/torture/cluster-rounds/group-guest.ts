@@ -3,12 +3,17 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseGroup } from '../../../src/client/cluster/group.js';
 import type { Random } from '../../interop/differential/random.js';
 import { eventually } from '../walk/process.js';
-import type { Cluster } from './cluster.js';
+import type { Cluster, Node } from './cluster.js';
 import { GROUP_NAME } from './plan.js';
 
 const RETRY_MS = 300;
 
-export async function visitGroup(cluster: Cluster, random: Random, durationMs: number): Promise<void> {
+export async function visitGroup(
+  cluster: Cluster,
+  random: Random,
+  durationMs: number,
+  joined?: (guest: Node) => void,
+): Promise<void> {
   const { patienceMs } = cluster.settings;
   const guest = cluster.addGuest(0);
   guest.isWitness = random.chance(0.3);
@@ -22,6 +27,7 @@ export async function visitGroup(cluster: Cluster, random: Random, durationMs: n
     patienceMs,
     async () => (await record()) !== undefined,
   );
+  joined?.(guest);
   await sleep(durationMs);
   const leaves = random.chance(0.5);
   await eventually(
@@ -37,5 +43,7 @@ export async function visitGroup(cluster: Cluster, random: Random, durationMs: n
       return false;
     },
   );
+  // Its relays may still be passing on replies.
+  await cluster.shutDown(guest);
   await cluster.removeGuest(guest);
 }

@@ -13,6 +13,7 @@ import { describeCounts, type Loss, noCounts, type SlotData } from './history.js
 import { JobQueue, QUEUE_NAME, QUEUE_PREFIX, type Verdicts } from './job-queue.js';
 import type { RoundResult } from './launch.js';
 import { drawPlan, isDurable, type RoundSettings } from './plan.js';
+import { runPlannedActions } from './planned-actions.js';
 import { Searches } from './searches.js';
 import { type Checkpoint, settle, type View } from './settle.js';
 import { runSingleFault } from './single-fault.js';
@@ -97,6 +98,10 @@ export class ClusterRound {
     this.#checkpoint = await this.#settle();
     if (isDurable(this.settings.mode)) {
       await runSingleFault(cluster, this.#random, this.#random.pick(this.#checkpoint.view.primaries));
+      this.#checkpoint = await this.#settle();
+    }
+    if (cluster.isGroup) {
+      await runPlannedActions(cluster, this.#random);
       this.#checkpoint = await this.#settle();
     }
     this.#queue.open();

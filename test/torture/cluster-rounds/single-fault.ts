@@ -9,7 +9,7 @@ import { type RespArgument, RespClient, type RespValue } from '../../support/res
 import { eventually, Finding } from '../walk/process.js';
 import { BARRIER_KEYS, type Cluster, type Node } from './cluster.js';
 
-const DEFAULT_NODE_TIMEOUT = 15_000;
+export const DEFAULT_NODE_TIMEOUT = 15_000;
 /** Added to each target, in ms, because the nodes may share a few cores. The sum stays far below the node timeout. */
 const ALLOWANCE = 2000;
 const TARGETS = { 'frozen replica': 150, 'lost replica': 3000, 'lost primary': 3000 };
@@ -34,7 +34,8 @@ async function pipeline({ address }: Node, commands: Command[]): Promise<RespVal
   return replies;
 }
 
-const ask = async (node: Node, ...commands: Command[]) => (await pipeline(node, commands)).at(-1);
+export const ask = async (node: Node, ...commands: Command[]): Promise<RespValue | undefined> =>
+  (await pipeline(node, commands)).at(-1);
 
 /**
  * Waits until the node has run the commands, although it may hold their replies. The connection takes `name`
