@@ -65,7 +65,8 @@ export interface ImportBinding {
   payloadCommands(payload: Buffer, key: string): Buffer | undefined;
   /**
    * A hash of the value that does not depend on its encoding. Hash fields that expired before `nowMs` are left out, and ''
-   * means that none remains. Undefined for a payload that cannot be converted.
+   * means that none remains. Its second half covers only a stream's delivery counts. Undefined for a payload that cannot be
+   * converted.
    */
   payloadDigest(payload: Buffer, nowMs: number): string | undefined;
   /** Undefined for a payload that cannot be converted. */

@@ -1,4 +1,5 @@
 // Implements src/native/import.ts.
+#include <charconv>
 #include <cmath>
 
 #include "base/compression/compressed_string.h"
@@ -66,9 +67,9 @@ bool mix_field_deadlines(CollectionView hash, int64_t now_ms, Sha1::Digest* dige
   return any;
 }
 
-// Omits the state that a primary changes without replicating it: delivery times and counts, read counters,
-// and consumers that have nothing pending.
-void mix_stream_groups(const Stream& stream, Sha1::Digest* digest) {
+// Omits delivery times, read counters, and consumers that have nothing pending. The delivery counts have a
+// digest of their own, because a primary does not replicate all their changes.
+void mix_stream_groups(const Stream& stream, Sha1::Digest* digest, Sha1::Digest* deliveries) {
   digest_mix(digest, StreamIdText(stream.last_id).slice());
   for (StreamGroups::Place g = stream.first_group(); g; g.next()) {
     digest_mix(digest, g.key()->name());
@@ -76,14 +77,32 @@ void mix_stream_groups(const Stream& stream, Sha1::Digest* digest) {
     for (PendingEntries::Place p = g.key()->pending().first(); p; p.next()) {
       digest_mix(digest, StreamIdText(p.key()).slice());
       digest_mix(digest, p.value().consumer_name());
+      digest_mix(deliveries, std::to_string(p.value().deliveries));
     }
   }
+}
+
+// The digits of a number before its exponent, without trailing zeros.
+std::string significant_digits(std::string_view number) {
+  std::string digits(number.substr(0, number.find('e')));
+  std::erase(digits, '.');
+  digits.erase(digits.find_last_not_of('0') + 1);
+  return digits;
+}
+
+// Whether the text is an integer that would be printed with other digits after a conversion to a double.
+bool is_rounded_integer(std::string_view text, double real) {
+  if (text.find_first_of(".eE") != std::string_view::npos || real == 0) return false;
+  char shortest[kDoubleChars];
+  const char* end = std::to_chars(shortest, shortest + kDoubleChars, real, std::chars_format::scientific).ptr;
+  return significant_digits(text) != significant_digits({shortest, static_cast<size_t>(end - shortest)});
 }
 
 // Returns the same text for all notations of a number.
 std::string canonical_number(json::Value number) {
   if (number.kind() == json::Kind::kInteger) return std::to_string(number.integer());
   const double real = number.real();
+  if (is_rounded_integer(number.text().view(), real)) return number.text().str();
   if (real == std::trunc(real) && real >= -0x1p63 && real < 0x1p63)
     return std::to_string(static_cast<int64_t>(real));
   char text[kDoubleChars];
@@ -174,9 +193,11 @@ std::optional<std::string> ImportBinding::payload_digest(const Bytes& payload, i
   } else {
     value_mix(*entry, &digest, now_ms);
   }
-  if (entry->type() == Type::kStream) mix_stream_groups(Stream::of(entry->collection()), &digest);
+  Sha1::Digest deliveries{};
+  if (entry->type() == Type::kStream)
+    mix_stream_groups(Stream::of(entry->collection()), &digest, &deliveries);
   if (entry->type() == Type::kHash && !mix_field_deadlines(entry->collection(), now_ms, &digest)) return "";
-  return std::string(digest.begin(), digest.end());
+  return std::string(digest.begin(), digest.end()).append(deliveries.begin(), deliveries.end());
 }
 
 std::optional<PayloadMemory> ImportBinding::payload_memory(const Bytes& payload, const std::string& key) {
