@@ -89,7 +89,7 @@ export async function bundle(root: string): Promise<void> {
         'index.js',
         'embedded/worker.js',
         'backup/upload/worker.js',
-        'cli/import/watchdog-main.js',
+        'transfer/follow/watchdog-main.js',
       ],
       outdir: 'bundle',
       splitting: true,

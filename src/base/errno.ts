@@ -40,3 +40,13 @@ export function strerror(error: unknown): string {
   if (code !== undefined && texts[code] !== undefined) return texts[code];
   return error instanceof Error ? error.message : String(error);
 }
+
+/** Undefined if a system call fails. */
+export function ifAccessible<T>(access: () => T): T | undefined {
+  try {
+    return access();
+  } catch (error) {
+    if (errorCode(error) === undefined) throw error;
+    return undefined;
+  }
+}

@@ -29,6 +29,8 @@ export interface ReplyDecoder<T> {
   readonly resp3?: boolean;
   /** `bytes` is null for every kind of null reply. */
   scalar(type: string, bytes: Buffer | null): T;
+  /** A faster way than scalar() for integers of up to 15 digits. */
+  integer?(value: number): T;
   /** The items of a map are its keys and values in turn. */
   aggregate(type: string, items: T[]): T;
 }
@@ -42,6 +44,7 @@ export const BUFFER_REPLIES: ReplyDecoder<CommandReply<Buffer>> = {
     if (type !== ':') return text;
     return Number.isSafeInteger(Number(text)) ? Number(text) : BigInt(text);
   },
+  integer: (value) => value,
   aggregate: (_type, items) => items,
 };
 
@@ -52,7 +55,30 @@ const RESP2_TYPES = '+-:$*';
 const RESP3_TYPES = `${LINE_TYPES}${BULK_TYPES}${PAIR_TYPES}*~>`;
 const LF = 10;
 const CR = 13;
+const MINUS = 45;
+const ZERO = 48;
+const SAFE_DIGITS = 15;
 const INVALID = 'the reply is not valid RESP';
+
+/** The position of the next CRLF, or -1. Most lines are too short to pay for a call of indexOf(). */
+function findLineEnd(bytes: Buffer, from: number): number {
+  const end = Math.min(bytes.length - 1, from + 2 * SAFE_DIGITS);
+  for (let at = from; at < end; at++) if (bytes[at] === CR && bytes[at + 1] === LF) return at;
+  return bytes.indexOf('\r\n', end);
+}
+
+/** NaN unless the range is a decimal integer of up to SAFE_DIGITS digits. */
+function parseInteger(bytes: Buffer, start: number, end: number): number {
+  const first = bytes[start] === MINUS ? start + 1 : start;
+  if (first === end || end - first > SAFE_DIGITS) return Number.NaN;
+  let value = 0;
+  for (let at = first; at < end; at++) {
+    const digit = bytes[at]! - ZERO;
+    if (digit < 0 || digit > 9) return Number.NaN;
+    value = value * 10 + digit;
+  }
+  return first === start ? value : -value;
+}
 
 /** RESP3 attributes are skipped. */
 export class ReplyReader<T = CommandReply<Buffer>> {
@@ -91,15 +117,17 @@ export class ReplyReader<T = CommandReply<Buffer>> {
     const type = String.fromCharCode(bytes[at]!);
     const types = this.decoder.resp3 ? RESP3_TYPES : RESP2_TYPES;
     if (!types.includes(type)) throw new Error(INVALID);
-    const lineEnd = bytes.indexOf('\r\n', at);
+    const lineEnd = findLineEnd(bytes, at);
     if (lineEnd < 0) return null;
     const next = lineEnd + 2;
     if (LINE_TYPES.includes(type)) {
       this.#offset += next - at;
-      this.#emit(this.decoder.scalar(type, type === '_' ? null : bytes.subarray(at + 1, lineEnd)));
+      const integer = type === ':' ? parseInteger(bytes, at + 1, lineEnd) : Number.NaN;
+      if (this.decoder.integer && !Number.isNaN(integer)) this.#emit(this.decoder.integer(integer));
+      else this.#emit(this.decoder.scalar(type, type === '_' ? null : bytes.subarray(at + 1, lineEnd)));
       return next;
     }
-    const length = Number(bytes.toString('latin1', at + 1, lineEnd));
+    const length = parseInteger(bytes, at + 1, lineEnd);
     if (!Number.isInteger(length) || length < -1) throw new Error(INVALID);
     if (length >= 0 && BULK_TYPES.includes(type))
       return this.#parseBulk(type, bytes, at, next, next + length);

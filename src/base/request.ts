@@ -13,16 +13,29 @@ export function requestText(words: readonly string[]): string {
 export const command = (...words: readonly string[]): string => requestText(words);
 
 /** For arguments that may be too long for a string. */
-export function encodeRequest(args: readonly Argument[]): Buffer {
-  const parts: Buffer[] = [];
-  let text = `*${args.length}\r\n`;
-  for (const arg of args) {
-    if (typeof arg === 'object') {
-      parts.push(Buffer.from(`${text}$${arg.length}\r\n`, 'latin1'), arg);
-      text = '\r\n';
-    } else {
-      text += bulk(`${arg}`);
+export const encodeRequest = (args: readonly Argument[]): Buffer => encodeRequests([args]);
+
+export function encodeRequests(requests: readonly (readonly Argument[])[]): Buffer {
+  const parts: (string | Buffer)[] = [];
+  let text = '';
+  for (const args of requests) {
+    text += `*${args.length}\r\n`;
+    for (const arg of args) {
+      if (typeof arg === 'object') {
+        parts.push(`${text}$${arg.length}\r\n`, arg);
+        text = '\r\n';
+      } else {
+        text += bulk(`${arg}`);
+      }
     }
   }
-  return Buffer.concat([...parts, Buffer.from(text, 'latin1')]);
+  parts.push(text);
+  const bytes = Buffer.allocUnsafe(parts.reduce((sum, { length }) => sum + length, 0));
+  let at = 0;
+  for (const part of parts) {
+    if (typeof part === 'string') bytes.write(part, at, 'latin1');
+    else bytes.set(part, at);
+    at += part.length;
+  }
+  return bytes;
 }

@@ -2,8 +2,8 @@
 
 import type { Command } from 'commander';
 import { fromUtf8 } from '../base/bytes.js';
-import { type Address, parseAddress } from '../client/address.js';
-import type { Access } from '../client/connection.js';
+import { parseAddress } from '../client/address.js';
+import type { Access, Endpoint } from '../client/connection.js';
 import { ToolError } from '../client/errors.js';
 import { addAlias, port } from './arguments.js';
 import { askPassword } from './prompt.js';
@@ -33,10 +33,7 @@ export interface ServerOptions extends AccessOptions {
   readonly protocol?: number;
 }
 
-export interface Endpoint {
-  readonly address: Address;
-  readonly access: Access;
-}
+export type { Endpoint };
 
 /**
  * The role of a server in a command that connects to two. It is also the prefix of that server's options, as

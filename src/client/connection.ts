@@ -2,7 +2,7 @@
 import { connect, isIP, type Socket } from 'node:net';
 import { type ConnectionOptions, checkServerIdentity, connect as tlsConnect } from 'node:tls';
 import { type ReplyDecoder, ReplyError, ReplyReader } from '../base/reply-reader.js';
-import { type Argument, encodeRequest } from '../base/request.js';
+import { type Argument, encodeRequest, encodeRequests } from '../base/request.js';
 import { type Address, formatAddress } from './address.js';
 import { ConnectionLostError, NodeError } from './errors.js';
 
@@ -18,6 +18,11 @@ export interface Access {
   readonly addresses?: ReadonlyMap<string, Address>;
   /** Called when a node refuses a query that the tool can do without. `refusal` is from describeRefusal(). */
   readonly onRefusal?: (node: string, refusal: string) => void;
+}
+
+export interface Endpoint {
+  readonly address: Address;
+  readonly access: Access;
 }
 
 export interface TlsSettings extends ConnectionOptions {
@@ -47,7 +52,8 @@ export const TEXT_REPLIES: ReplyDecoder<Value> = {
 };
 
 interface PendingRequest<T> {
-  readonly resolve: (value: T) => void;
+  /** Takes a reply. Returns false if the request is a batch that awaits more. */
+  readonly take: (reply: T) => boolean;
   readonly reject: (error: NodeError) => void;
 }
 
@@ -68,6 +74,8 @@ export class Connection<T = Value> {
   onClose: (error: NodeError) => void = () => {};
   /** By sequence number. */
   readonly #pending = new Map<number, PendingRequest<T>>();
+  /** The timeouts of the pending batches. Whatever arrives restarts them. */
+  readonly #batchTimers = new Set<NodeJS.Timeout>();
   #answered = 0;
   #failure: NodeError | null = null;
 
@@ -82,6 +90,7 @@ export class Connection<T = Value> {
     this.ip = (socket.remoteAddress ?? address.host).replace(/^::ffff:/i, '');
     const reader = new ReplyReader((reply: T) => this.#onReply(reply), decoder);
     socket.on('data', (chunk: Buffer) => {
+      for (const timer of this.#batchTimers) timer.refresh();
       try {
         reader.push(chunk);
       } catch (error) {
@@ -140,10 +149,41 @@ export class Connection<T = Value> {
   /** Sends one encoded request, without a timeout. @throws NodeError */
   send(request: Buffer): Promise<T> {
     return new Promise((resolve, reject) => {
-      if (this.#failure !== null) return reject(this.#failure);
-      this.#pending.set(this.#answered + this.#pending.size, { resolve, reject });
-      this.socket.write(request);
+      const take = (reply: T): boolean => {
+        resolve(reply);
+        return true;
+      };
+      this.#submit(request, { take, reject });
     });
+  }
+
+  /** As request(), with one write, one promise and one timer for all. Precondition: there is a request. */
+  requestAll(requests: readonly (readonly Argument[])[]): Promise<T[]> {
+    const replies: T[] = [];
+    const all = new Promise<T[]>((resolve, reject) => {
+      const take = (reply: T): boolean => {
+        if (replies.push(reply) < requests.length) return false;
+        resolve(replies);
+        return true;
+      };
+      this.#submit(encodeRequests(requests), { take, reject });
+    });
+    const { timeoutMs } = this.access;
+    if (timeoutMs === 0) return all;
+    const timer = setTimeout(
+      () => this.#fail(`no answer to ${nameOf(requests[replies.length]!)} in ${timeoutMs} ms`),
+      timeoutMs,
+    );
+    this.#batchTimers.add(timer);
+    return all.finally(() => {
+      clearTimeout(timer);
+      this.#batchTimers.delete(timer);
+    });
+  }
+
+  /** Whether every request has been answered. */
+  get isIdle(): boolean {
+    return this.#pending.size === 0;
   }
 
   /** @throws NodeError, also for an error reply */
@@ -158,6 +198,15 @@ export class Connection<T = Value> {
     return Promise.all(requests.map((args) => this.ask(args)));
   }
 
+  #submit(bytes: Buffer, request: PendingRequest<T>): void {
+    if (this.#failure !== null) {
+      request.reject(this.#failure);
+      return;
+    }
+    this.#pending.set(this.#answered + this.#pending.size, request);
+    this.socket.write(bytes);
+  }
+
   #onReply(reply: T): void {
     if (this.onPush(reply)) return;
     const request = this.#pending.get(this.#answered);
@@ -166,8 +215,7 @@ export class Connection<T = Value> {
       if (reply instanceof ReplyError) this.#fail(reply.message);
       return;
     }
-    this.#pending.delete(this.#answered++);
-    request.resolve(reply);
+    if (request.take(reply)) this.#pending.delete(this.#answered++);
   }
 
   #fail(reason: string, Failure = NodeError): void {

@@ -14,3 +14,18 @@ export class NodeError extends ToolError {
 
 /** The connection was closed or reset, as opposed to a timeout or an invalid reply. */
 export class ConnectionLostError extends NodeError {}
+
+/** A node's error reply. `code` is the first word of that reply, such as OOM. */
+export class RefusalError extends NodeError {
+  constructor(
+    node: string,
+    detail: string,
+    readonly reply: { readonly code: string; readonly message: string },
+  ) {
+    super(node, detail);
+  }
+
+  get code(): string {
+    return this.reply.code;
+  }
+}

@@ -2,7 +2,6 @@
 import { randomBytes } from 'node:crypto';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { startCluster } from '../support/cluster.js';
-import { freePort } from '../support/kvasir.js';
 import { addressOf, run, runImport, startRelay, startServer, startTool } from '../support/moving.js';
 import { findRedisServer } from '../support/redis.js';
 import { infoField } from '../support/replication.js';
@@ -28,9 +27,7 @@ test('an import that runs out of memory says what to change', async () => {
   const withoutLimit = await startRelay(target.port, (reply) =>
     reply.replace('\nmaxmemory:', '\nmaxmemorx:'),
   );
-  expect(await runImport(1, '--scan', source.address, withoutLimit)).toMatch(
-    /OOM.*raise that node's maxmemory/s,
-  );
+  expect(await runImport(1, '--scan', source.address, withoutLimit)).toMatch(/OOM.*CONFIG SET maxmemory/s);
 });
 
 describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefined)('beside peers', () => {
@@ -59,18 +56,5 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
     expect(await runImport(0, '--check', source.address, target.address)).toMatch(
       /lacks FT.CREATE.*products/,
     );
-  });
-
-  test('cluster import names a tool that works if the cluster cannot read the payloads', async () => {
-    const cluster = ['--cluster-enabled', 'yes', '--cluster-port', `${await freePort()}`];
-    const [source, target] = await Promise.all([startServer('Kvasir'), startServer('Redis', ...cluster)]);
-    await run(source.client, 'SET k 1');
-    await run(target.client, 'CLUSTER ADDSLOTSRANGE 0 16383');
-    await expect.poll(() => target.client.send('SET', 'own', 1), { timeout: 20_000 }).toBe('OK');
-    const { code, output } = await startTool(['cluster', 'import', target.address, '--from', source.address])
-      .ended;
-    expect([code, output]).toEqual([1, expect.stringContaining('Use kvasir import')]);
-    await runImport(0, '--scan', source.address, target.address);
-    expect(await target.client.send('GET', 'k')).toBe('1');
   });
 });

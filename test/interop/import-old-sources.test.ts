@@ -7,17 +7,18 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { Deployment } from '../../src/cli/import/deployment.js';
 import { parseEndpoint } from '../../src/cli/import/endpoint.js';
-import { Findings } from '../../src/cli/import/findings.js';
-import { ImportMode } from '../../src/cli/import/import-mode.js';
-import { Replayer } from '../../src/cli/import/replayer.js';
-import { Writer } from '../../src/cli/import/writer.js';
+import { policyOf } from '../../src/cli/transfer-options.js';
 import { CommandTable } from '../../src/commands/registry.js';
 import { readRdbFile } from '../../src/persistence/rdb-records.js';
+import { ImportMode } from '../../src/transfer/follow/import-mode.js';
+import { Replayer } from '../../src/transfer/follow/replayer.js';
+import { Deployment } from '../../src/transfer/server/deployment.js';
+import { Writer } from '../../src/transfer/write/writer.js';
 import { startCluster } from '../support/cluster.js';
 import { addressOf, run, runImport, shardOf, startRelay, startServer } from '../support/moving.js';
 import { findRedisServer } from '../support/redis.js';
+import { SILENT } from '../support/restore-check.js';
 import { WAIT_MS } from '../support/timeouts.js';
 import { temporaryDirectory } from '../support/tool-process.js';
 import { findValkeyServer } from '../support/valkey.js';
@@ -49,7 +50,11 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
     const to = await parseEndpoint('target', addressOf(members[0]!.server), { timeout: WAIT_MS });
     await Deployment.use(await parseEndpoint('source', address, { timeout: WAIT_MS }), (source) =>
       Deployment.use(to, async (target) => {
-        const writer = new Writer(target, {}, true, new Findings(() => {}));
+        const writer = new Writer(target, policyOf({}), {
+          deletions: null,
+          isFollowing: true,
+          report: SILENT,
+        });
         const context = {
           source,
           writer,

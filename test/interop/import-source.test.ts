@@ -12,6 +12,7 @@ import {
   runImport,
   type ServerKind,
   startFollowing,
+  startRelay,
   startServer,
 } from '../support/moving.js';
 import { findRedisServer } from '../support/redis.js';
@@ -176,4 +177,27 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
       ((await sentinel.send('SENTINEL', 'REPLICAS', 'm')) as string[][]).map((fields) => fields[1]);
     await expect.poll(names).toEqual([replica.address]);
   });
+});
+
+test('the changes that arrive during a round trip to the target go there as one batch, and the lag is shown', async () => {
+  const [source, target] = await Promise.all([startServer('Kvasir'), startServer('Kvasir')]);
+  let held = Promise.resolve();
+  let replies = 0;
+  const relay = await startRelay(target.port, async (chunk) => {
+    replies++;
+    await held;
+    return chunk;
+  });
+  const tool = await startFollowing(source.address, relay);
+  let release = () => {};
+  held = new Promise((resolve) => {
+    release = resolve;
+  });
+  replies = 0;
+  for (let i = 0; i < 500; i++) await run(source.client, 'INCR n');
+  await tool.printed('with a lag of 1');
+  release();
+  await expect.poll(() => target.client.send('GET', 'n')).toBe('500');
+  expect(replies).toBeLessThan(50);
+  await tool.finish();
 });

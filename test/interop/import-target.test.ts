@@ -1,4 +1,5 @@
 /** Tests the checks that `kvasir import` runs on the target beforehand, and the target's state afterwards. */
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { Certificates } from '../support/certificates.js';
@@ -12,11 +13,12 @@ import {
   startFollowing,
   startRelay,
   startServer,
+  startTool,
 } from '../support/moving.js';
 import { findRedisServer } from '../support/redis.js';
 import { infoField } from '../support/replication.js';
 import type { RespClient } from '../support/resp-client.js';
-import { temporaryDirectory } from '../support/tool-process.js';
+import { ToolProcess, temporaryDirectory } from '../support/tool-process.js';
 import { findValkeyServer } from '../support/valkey.js';
 
 const MB = 2 ** 20;
@@ -158,3 +160,18 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
     await expect.poll(mode).toContain('no');
   });
 });
+
+test.skipIf(findValkeyServer() === undefined)(
+  "import-mode does not stay in Valkey's file after a CONFIG REWRITE",
+  async () => {
+    const [file, port] = [join(temporaryDirectory(), 'valkey.conf'), await freePort()];
+    writeFileSync(file, `bind 127.0.0.1\nport ${port}\nsave ""\n`);
+    const valkey = new ToolProcess([findValkeyServer()!, file]);
+    await valkey.printed('Ready to accept');
+    const tool = await startFollowing((await startServer('Kvasir')).address, addressOf({ port }));
+    await startTool(['cli', '-p', `${port}`, 'CONFIG', 'REWRITE']).ended;
+    expect(readFileSync(file, 'utf8')).toContain('import-mode yes');
+    await tool.finish();
+    expect(readFileSync(file, 'utf8')).not.toContain('import-mode yes');
+  },
+);

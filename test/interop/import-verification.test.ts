@@ -1,13 +1,16 @@
 /** The verification of `kvasir import` notices each difference that it claims to look for, on each kind of target. */
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { Deployment } from '../../src/cli/import/deployment.js';
 import { parseEndpoint } from '../../src/cli/import/endpoint.js';
-import { Findings } from '../../src/cli/import/findings.js';
-import { compareStates } from '../../src/cli/import/key-state.js';
-import { RdbFile } from '../../src/cli/import/rdb-file.js';
-import { Verifier } from '../../src/cli/import/verify.js';
-import { Writer } from '../../src/cli/import/writer.js';
+import { policyOf } from '../../src/cli/transfer-options.js';
+import { Findings } from '../../src/transfer/report.js';
+import { Deployment } from '../../src/transfer/server/deployment.js';
+import { compareStates } from '../../src/transfer/server/key-state.js';
+import type { Source } from '../../src/transfer/source.js';
+import { RdbFile } from '../../src/transfer/sources/rdb-file.js';
+import { ServerSource } from '../../src/transfer/sources/server-source.js';
+import { verify as verifyTransfer } from '../../src/transfer/verify.js';
+import { Writer } from '../../src/transfer/write/writer.js';
 import { startCluster } from '../support/cluster.js';
 import {
   addressOf,
@@ -22,6 +25,7 @@ import {
   startTool,
 } from '../support/moving.js';
 import { findRedisServer } from '../support/redis.js';
+import { SILENT } from '../support/restore-check.js';
 import { WAIT_MS } from '../support/timeouts.js';
 import { temporaryDirectory } from '../support/tool-process.js';
 import { findValkeyServer } from '../support/valkey.js';
@@ -53,11 +57,13 @@ const CLASSIC: Cases = {
   group: [stream('group'), 'XGROUP CREATE group h 0'],
   pending: [stream('pending'), 'XACK pending g 1-1'],
   owner: [stream('owner'), 'XCLAIM owner g d 0 1-1'],
+  deliveries: [stream('deliveries'), 'XCLAIM deliveries g c 0 1-1 RETRYCOUNT 7'],
   position: [stream('position'), 'XGROUP SETID position g 0'],
   last: [stream('last'), 'XSETID last 9-9'],
 };
 const KVASIR_ONLY: Cases = {
   json: ['JSON.SET json $ {"a":[1,2]}', 'JSON.SET json $.a [2,1]'],
+  huge: ['JSON.SET huge $ [18446744073709551615]', 'JSON.SET huge $ [18446744073709551614]'],
   bloom: ['BF.ADD bloom a', 'BF.ADD bloom b'],
   cuckoo: ['CF.ADD cuckoo a', 'CF.ADD cuckoo b'],
   counts: ['CMS.INITBYDIM counts 4 2', 'CMS.INCRBY counts a 1'],
@@ -81,14 +87,23 @@ async function startTarget(kind: ServerKind | 'Kvasir cluster') {
 async function verify(from: string, to: string, copied: number) {
   const lines: string[] = [];
   await Deployment.use(await parseEndpoint('target', to, { timeout: WAIT_MS }), async (target) => {
-    const writer = new Writer(target, {}, false, new Findings(() => {}));
+    const writer = new Writer(target, policyOf({}), { deletions: null, isFollowing: false, report: SILENT });
     writer.copied = copied;
     const differences = new Findings((line) => lines.push(line), Infinity);
-    const compare = (source: RdbFile | Deployment) =>
-      new Verifier(source, writer, [], differences, () => {}).run(true);
+    const compare = (source: Source) =>
+      verifyTransfer({
+        source,
+        writer,
+        replication: null,
+        targetWasEmpty: true,
+        differences,
+        onCompared() {},
+      });
     await (from.endsWith('.rdb')
       ? RdbFile.open(from).then((file) => compare(file).finally(() => file.close()))
-      : Deployment.use(await parseEndpoint('source', from, { timeout: WAIT_MS }), compare));
+      : Deployment.use(await parseEndpoint('source', from, { timeout: WAIT_MS }), (server) =>
+          compare(new ServerSource(server, false)),
+        ));
   });
   return lines;
 }

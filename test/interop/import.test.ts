@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { compareStates } from '../../src/cli/import/key-state.js';
+import { compareStates } from '../../src/transfer/server/key-state.js';
 import { type RunningKvasir, startKvasir } from '../support/kvasir.js';
 import { addressOf, expectEqualData, run, runImport, startFollowing } from '../support/moving.js';
 import { findRedisServer, startRedis } from '../support/redis.js';

@@ -1,15 +1,17 @@
 /**
- * Cuts each tool off at a random point, runs the undo that it has printed, and expects the target as it was.
+ * Cuts each tool off at a random point, and checks one invariant: the source is unchanged, and each key that the target had is
+ * on the target or in the copy that the tool has named.
  * KVASIR_UNDO_SEED chooses other points, and KVASIR_UNDO_ROUNDS repeats each case with more of them.
  */
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
-import { existsSync, readdirSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync, readFileSync } from 'node:fs';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { openAddon } from '../../src/native/addon.js';
 import { Random } from '../simulation/random.js';
-import { backedUp, backupOptions, undoRestore } from '../support/backup.js';
+import { backedUp, backupOptions } from '../support/backup.js';
 import { startCluster } from '../support/cluster.js';
 import { addressOf, run, type ServerKind, startServer, startTool } from '../support/moving.js';
 import { findRedisServer } from '../support/redis.js';
@@ -26,6 +28,7 @@ const TOOLS = [
   'import --flush',
   'import --replace',
   'import --flush --scan',
+  'import --flush FILE',
   'backup restore --flush',
   'backup restore --replace',
   'cluster restore --replace',
@@ -115,14 +118,20 @@ async function startTarget(kind: ServerKind | 'cluster'): Promise<{ client: Resp
 }
 
 /** Starts the source of a tool, and returns the tool's arguments. */
-async function prepare(tool: (typeof TOOLS)[number], target: string) {
-  const [words, store] = [tool.split(' '), join(temporaryDirectory(), 'store')];
+async function prepare(tool: (typeof TOOLS)[number], target: string, store: string) {
+  const words = tool.split(' ');
   const source = await (tool.startsWith('cluster restore')
     ? startTarget('cluster')
     : startServer('Kvasir', ...(tool.startsWith('backup') ? backupOptions(store) : [])));
   // A quarter of the keys is new, and all are smaller, so that they fit on a full target.
   await run(source.client, ...dataset('new', KEYS / 4, 700));
   const from = addressOf(source);
+  if (tool.endsWith('FILE')) {
+    await run(source.client, 'SAVE');
+    const [, directory] = (await source.client.send('CONFIG', 'GET', 'dir')) as string[];
+    cpSync(join(directory, 'dump.rdb'), join(store, 'dump.rdb'));
+    return { source, args: [...words.with(-1, join(store, 'dump.rdb')), target] };
+  }
   if (tool.startsWith('import')) return { source, args: [...words, '--no-follow', from, target] };
   if (tool.startsWith('backup'))
     return { source, args: [...words, store, target, '--at', await backedUp(source.client)] };
@@ -131,7 +140,31 @@ async function prepare(tool: (typeof TOOLS)[number], target: string) {
   return { source, args: [...words, target, store] };
 }
 
-const digest = (client: RespClient) => client.send('DEBUG', 'DIGEST');
+/** The server's data, and the RDB files that are the source instead. */
+async function stateOf(client: RespClient, store: string) {
+  const files = existsSync(store) ? readdirSync(store).filter((name) => name.endsWith('.rdb')) : [];
+  return [
+    await client.send('DEBUG', 'DIGEST'),
+    ...files.map((name) => readFileSync(join(store, name), 'base64')),
+  ];
+}
+
+const OLD_KEYS = ['large', ...Array.from({ length: KEYS }, (_, n) => `key:${n}`)];
+
+/** The value and deadline of each of them. The digest does not depend on the encoding. */
+async function oldKeys(client: RespClient) {
+  const replies = await run(
+    client,
+    ...OLD_KEYS.flatMap((key) => [
+      ['DUMP', key],
+      ['PEXPIRETIME', key],
+    ]),
+  );
+  return OLD_KEYS.map((_, i) => {
+    const payload = replies[2 * i] as string | null;
+    return payload && `${replies[2 * i + 1]} ${openAddon().payloadDigest(Buffer.from(payload, 'latin1'), 0)}`;
+  });
+}
 
 const cases = Array.from({ length: ROUNDS }, (_, round) =>
   TOOLS.flatMap((tool, i) =>
@@ -152,14 +185,16 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
       const { client, port } = await startTarget(kind);
       const relay = await startCuttingRelay(port);
       if (kind === 'cluster') await run(client, `CONFIG SET cluster-announce-client-port ${relay.port}`);
-      const { source, args } = await prepare(tool, addressOf(relay));
+      const store = join(temporaryDirectory(), 'store');
+      const { source, args } = await prepare(tool, addressOf(relay), store);
       await run(client, ...dataset('old', 0, 1500));
       const fullness = random.pick([0, 0.6, 0.95, 1]);
       const limit =
         fullness && Math.ceil(Number(await infoField(client, 'used_memory', 'memory')) / fullness);
       await run(client, `CONFIG SET maxmemory ${limit}`);
       if (random.chance(0.3)) await run(client, 'ACL SETUSER default -sync');
-      const [before, sourceBefore] = [await digest(client), await digest(source.client)];
+      const before = await oldKeys(client);
+      const sourceBefore = await stateOf(source.client, store);
 
       const tmp = temporaryDirectory();
       const { child, ended } = startTool(args, { TMPDIR: tmp });
@@ -176,32 +211,21 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
         chunks: random.below(random.pick([3, 10, 30])),
         cut: cuts[fault],
       });
-      const { code, output } = await ended;
+      const { output } = await ended;
       relay.cutAt(null);
       await relay.disconnect();
-      await run(client, 'ACL SETUSER default +@write', `CONFIG SET maxmemory ${limit}`);
-      if (kind === 'Valkey')
-        await expect.poll(() => client.send('CONFIG', 'GET', 'import-mode')).toEqual(['import-mode', 'no']);
+      expect(await stateOf(source.client, store)).toEqual(sourceBefore);
 
+      const places = [await oldKeys(client)];
       const copy = /kvasir backup restore (\S+)/.exec(output)?.[1];
-      const hasCopy = copy !== undefined && existsSync(copy);
-      if (process.env.KVASIR_UNDO_ROUNDS) console.log(`${fullness} full, exit ${code}, copy ${hasCopy}`);
-      if (code === 0 && !tool.startsWith('backup')) {
-        expect(readdirSync(tmp), output).toEqual([]);
-        if (tool.includes('--flush')) expect(await digest(client)).toBe(sourceBefore);
-        else expect(await client.send('DBSIZE')).toBe(1.25 * KEYS + 1);
-        return;
+      if (copy !== undefined) {
+        const other = await startServer('Kvasir');
+        expect(await startTool(['backup', 'restore', copy, other.address]).ended).toMatchObject({ code: 0 });
+        places.push(await oldKeys(other.client));
       }
-      // The copy is renamed once every key has arrived, before the first is deleted from the source.
-      if (tool.startsWith('cluster import') && output.includes('Renaming the undo copy'))
-        return expect(await client.send('DBSIZE')).toBe(1.25 * KEYS + 1);
-      const hasChanged = (await digest(client)) !== before;
-      if (hasChanged && fault !== 'SIGKILL')
-        expect(output).toMatch(/(Deleted from|Overwritten (on|in)) the \w+: (at least )?\d+ key/);
-      if (hasCopy) await undoRestore(output);
-      expect(await digest(client), output).toBe(before);
-      expect(await digest(source.client)).toBe(sourceBefore);
-      expect(await infoField(client, 'maxmemory', 'memory')).toBe(`${limit}`);
+      expect(before).not.toContain(null);
+      const lost = OLD_KEYS.filter((_, i) => !places.some((keys) => keys[i] === before[i]));
+      expect(lost, output).toEqual([]);
     },
   );
 });

@@ -44,20 +44,11 @@ async function importInShell(script: string) {
   return { client, tool, copies, TMPDIR };
 }
 
-test.each(['> /dev/full 2>&1', '2>&1 | true'])(
-  'with --undo-dir, nothing is deleted after %s',
-  async (redirection) => {
-    const { client, tool, copies } = await importInShell(`"$@" --undo-dir "$TMPDIR" ${redirection}`);
-    await tool.finish();
-    expect(await client.send('DBSIZE')).toBe(1);
-    expect(copies()).toEqual([]);
-  },
-);
-
-test('without --undo-dir, an import finishes after its output is closed, as in earlier releases', async () => {
-  const { client, tool, copies } = await importInShell('"$@" 2>&1 | true');
+test.each(['> /dev/full 2>&1', '2>&1 | true'])('nothing is deleted after %s', async (redirection) => {
+  const { client, tool, copies } = await importInShell(`"$@" ${redirection}`);
   await tool.finish();
-  expect([await client.send('DBSIZE'), copies()]).toEqual([0, []]);
+  expect(await client.send('DBSIZE')).toBe(1);
+  expect(copies()).toEqual([]);
 });
 
 test("nothing is deleted while the copy's name waits for a full pipe", async () => {

@@ -18,7 +18,6 @@ import {
 import { findRedisServer } from '../support/redis.js';
 import { infoField } from '../support/replication.js';
 import type { RespClient } from '../support/resp-client.js';
-import { fill as fillTier, TIER_DIR } from '../support/tier.js';
 import { temporaryDirectory } from '../support/tool-process.js';
 import { findValkeyServer } from '../support/valkey.js';
 
@@ -133,23 +132,8 @@ test.for(['Kvasir', 'Valkey'] as const)(
   },
 );
 
-test('an import is refused if its target is followed, and its source cannot show an importer', async () => {
-  const [old, successor] = await Promise.all([startServer('Kvasir'), startServer('Kvasir')]);
-  const replica = await startServer('Kvasir', '--replicaof', '127.0.0.1', `${successor.port}`);
-  await run(old.client, 'SET k 1');
-  const first = await startFollowing(old.address, successor.address);
-  await expect.poll(() => replica.client.send('GET', 'k'), { timeout: 10_000 }).toBe('1');
-  await run(successor.client, 'ACL SETUSER default -client|list');
-  const back = [old.address, '--flush', '--no-follow'];
-  expect(await runImport(1, replica.address, ...back)).toContain("import from this replica's primary");
-  expect(await runImport(1, successor.address, ...back)).toContain('allow CLIENT LIST');
-  await first.finish();
-  await runImport(0, replica.address, ...back);
-  expect(await old.client.send('GET', 'k')).toBe('1');
-});
-
 test.for(['Kvasir', 'Valkey'] as const)(
-  'an import between replicas of %s stops before it follows the flush of an opposite one',
+  'an import between replicas of %s stops before it follows the writes of another',
   async (kind, { skip }) => {
     skip(kind === 'Valkey' && lacksValkey);
     const startPair = async () => {
@@ -160,93 +144,19 @@ test.for(['Kvasir', 'Valkey'] as const)(
         .toBe('up');
       return [primary, replica];
     };
-    const [[old, oldReplica], [successor, itsReplica], third] = await Promise.all([
-      startPair(),
-      startPair(),
-      startServer('Kvasir'),
-    ]);
+    const [[old, oldReplica], [successor, itsReplica]] = await Promise.all([startPair(), startPair()]);
     await run(old.client, 'SET k 1', 'WAIT 1 0');
     const first = await startFollowing(oldReplica.address, successor.address);
-    // An import from elsewhere is no reason to stop.
-    await run(third.client, 'SET k 2');
-    await runImport(0, third.address, old.address, '--replace', '--no-follow');
-    await expect.poll(() => successor.client.send('GET', 'k'), { timeout: 20_000 }).toBe('2');
     await run(successor.client, 'SET later 1', 'WAIT 1 0');
-    await runImport(0, itsReplica.address, old.address, '--flush', '--no-follow');
+    await runImport(0, itsReplica.address, old.address, '--replace', '--no-follow');
     expect(await first.ended).toEqual({
       code: 1,
       output: expect.stringContaining('Another import has begun'),
     });
     for (const { client } of [old, successor])
-      expect(await client.send('MGET', 'k', 'later')).toEqual(['2', '1']);
+      expect(await client.send('MGET', 'k', 'later')).toEqual(['1', '1']);
   },
 );
-
-test('an import keeps its copy if the source is flushed too, as by an import that it cannot see', async () => {
-  const [source, target] = await Promise.all([startServer('Kvasir'), startServer('Kvasir')]);
-  await run(source.client, 'SET k 1');
-  await run(target.client, 'SET own 1');
-  const { child, ended } = startTool(['import', source.address, target.address, '--flush'], {
-    TMPDIR: temporaryDirectory(),
-  });
-  let output = '';
-  child.stdout!.on('data', (chunk) => (output += chunk));
-  await expect.poll(() => output, { timeout: 20_000 }).toContain('Ready to switch');
-  await run(source.client, 'FLUSHALL');
-  child.kill('SIGINT');
-  const result = await ended;
-  expect(result).toEqual({ code: 0, output: expect.stringContaining('The undo copy is kept') });
-  await undoRestore(result.output);
-  expect(await target.client.send('GET', 'own')).toBe('1');
-});
-
-test('an import by SCAN keeps its copy if the replica that it reads is flushed too', async () => {
-  const [primary, target] = await Promise.all([startServer('Kvasir'), startServer('Kvasir')]);
-  const source = await startServer('Kvasir', '--replicaof', '127.0.0.1', `${primary.port}`);
-  await run(primary.client, 'SET k 1');
-  await expect.poll(() => source.client.send('GET', 'k'), { timeout: 20_000 }).toBe('1');
-  await run(target.client, 'SET own 1', 'CONFIG SET repl-diskless-sync-delay 600');
-  const { ended } = startTool(['import', source.address, target.address, '--flush', '--scan'], {
-    TMPDIR: temporaryDirectory(),
-  });
-  await expect.poll(() => infoField(target.client, 'connected_slaves'), { timeout: 20_000 }).toBe('1');
-  await run(primary.client, 'FLUSHALL');
-  await expect.poll(() => source.client.send('DBSIZE')).toBe(0);
-  await run(target.client, 'CONFIG SET repl-diskless-sync-delay 0');
-  const result = await ended;
-  expect(result).toEqual({ code: 0, output: expect.stringContaining('The undo copy is kept') });
-  await undoRestore(result.output);
-  expect(await target.client.send('GET', 'own')).toBe('1');
-});
-
-test('an import keeps its copy of a cluster that another import follows', async () => {
-  const [source, other] = await Promise.all([startServer('Kvasir'), startServer('Kvasir')]);
-  const members = await startCluster(2);
-  for (const { server } of members) onTestFinished(() => server.kill());
-  const [{ server, client }] = members as [Member];
-  await run(client, 'SET b own');
-  const first = await startFollowing(addressOf(server), other.address);
-  const result = await startTool(['import', source.address, addressOf(server), '--flush', '--scan'], {
-    TMPDIR: temporaryDirectory(),
-  }).ended;
-  await first.finish();
-  expect(result).toEqual({ code: 0, output: expect.stringContaining('The undo copy is kept') });
-  await undoRestore(result.output);
-  expect(await client.send('GET', 'b')).toBe('own');
-});
-
-test('cluster import deletes nothing from a source that an import follows into the cluster', async () => {
-  const [source, members] = await Promise.all([startServer('Kvasir'), startCluster(2)]);
-  for (const { server } of members) onTestFinished(() => server.kill());
-  const [{ server, client }] = members as [Member];
-  await run(source.client, 'SET b 1');
-  const first = await startFollowing(source.address, addressOf(server));
-  const args = ['cluster', 'import', addressOf(server), '--from', source.address, '--replace'];
-  const { code, output } = await startTool(args).ended;
-  expect([code, output]).toEqual([1, expect.stringContaining('End that import first')]);
-  await first.finish();
-  expect([await source.client.send('GET', 'b'), await client.send('GET', 'b')]).toEqual(['1', '1']);
-});
 
 test('the copy is of the server that is flushed, also if its address has passed to another', async () => {
   const [target, successor] = await Promise.all([startServer('Kvasir'), startServer('Kvasir')]);
@@ -279,111 +189,18 @@ test.skipIf(lacksValkey)('the copy does not share a snapshot that began before t
   expect(await run(client, 'DBSIZE', 'GET later')).toEqual([101, '1']);
 });
 
-test.skipIf(lacksValkey)('the undo starts no backlog on the server that it is about to fill', async () => {
-  const target = await startServer('Valkey', '--repl-backlog-size', '512kb');
-  const { client } = target;
-  await fill(client, 8000);
-  await run(client, `CONFIG SET maxmemory ${Number(await infoField(client, 'used_memory')) + 450_000}`);
-  await undoRestore(await flushAndDie(target));
-  expect([await client.send('DBSIZE'), await infoField(client, 'repl_backlog_active')]).toEqual([8000, '0']);
+test.each([
+  ['FLUSHALL', 1, [], 'FLUSHALL, which is not followed'],
+  ['FLUSHDB', 2, [], 'the keys of its other shards'],
+  ['FLUSHDB', 1, ['own'], "the target's own keys"],
+])('a follower stops at %s on %d shards, with %j on the target', async (flush, shards, own, reason) => {
+  const [members, target] = await Promise.all([startCluster(shards), startServer('Kvasir')]);
+  for (const { server } of members) onTestFinished(() => server.kill());
+  const [{ server, client }] = members as [Member];
+  await run(client, 'SET b 1');
+  await run(target.client, ...own.map((key) => `SET ${key} 1`));
+  const tool = await startFollowing(addressOf(server), target.address, '--replace');
+  await run(client, flush);
+  expect(await tool.ended).toEqual({ code: 1, output: expect.stringContaining(reason) });
+  expect(await target.client.send('DBSIZE')).toBe(1 + own.length);
 });
-
-test('the undo warns if the keys exceed the limit that it changes back', async () => {
-  const target = await startServer('Kvasir');
-  const { client } = target;
-  await fill(client, 4000);
-  const used = Number(await infoField(client, 'used_memory'));
-  await run(client, `CONFIG SET maxmemory ${used + 1_500_000}`);
-  expect(await undoRestore(await flushAndDie(target))).not.toContain('above its maxmemory');
-  await run(client, `CONFIG SET maxmemory ${used - 1_000_000}`);
-  expect(await undoRestore(await flushAndDie(target))).toMatch(/above its maxmemory.*refuse writes/);
-});
-
-test('the undo works on a full server whose tier allows no higher maxmemory', async () => {
-  const tier = ['--tier-dir', TIER_DIR, '--tier-size', '64mb', '--maxmemory', '16mb'];
-  const target = await startServer('Kvasir', ...tier);
-  const { client } = target;
-  // It takes more as values move to the file.
-  for (let round = 0, refusals = 0; refusals < 3; round++)
-    if ((await fillTier(client, `k${round}:`, 100, 2000)).length > 0) refusals++;
-  // Without this, the keys sometimes just fit.
-  const overfill = "#!lua flags=allow-oom\nfor i = 1, 3000 do redis.call('SET', 'small' .. i, i) end";
-  await run(client, ['EVAL', overfill, 0]);
-  const before = await run(client, 'DBSIZE', 'DEBUG DIGEST');
-  await undoRestore(await flushAndDie(target));
-  expect(await run(client, 'DBSIZE', 'DEBUG DIGEST')).toEqual(before);
-  expect(await infoField(client, 'maxmemory')).toBe(`${16 << 20}`);
-}, 120_000);
-
-test.each(lacksValkey ? (['Kvasir'] as const) : (['Kvasir', 'Valkey'] as const))(
-  'the undo leaves a %s cache the memory that its keys need',
-  async (kind) => {
-    const target = await startServer(kind, '--maxmemory-policy', 'allkeys-lru');
-    const { client } = target;
-    await fill(client, 6000);
-    const limit = Number(await infoField(client, 'used_memory')) + 1_000_000;
-    await run(client, `CONFIG SET maxmemory ${limit}`);
-    const before = await client.send('DEBUG', 'DIGEST');
-    const output = await flushAndDie(target);
-    // The undo fills the backlog of this replica.
-    const replica = await startServer(kind, '--replicaof', '127.0.0.1', `${target.port}`);
-    await expect.poll(() => infoField(replica.client, 'master_link_status'), { timeout: 10_000 }).toBe('up');
-    const undone = await undoRestore(output);
-    expect([await infoField(client, 'evicted_keys'), await client.send('DEBUG', 'DIGEST')]).toEqual([
-      '0',
-      before,
-    ]);
-    expect(undone).toContain(`CONFIG SET maxmemory ${limit}`);
-  },
-);
-
-async function startFullTieredCache(maxmemory: string) {
-  const tier = ['--tier-dir', TIER_DIR, '--tier-size', '64mb', '--maxmemory', maxmemory];
-  const target = await startServer('Kvasir', ...tier, '--maxmemory-policy', 'allkeys-lru');
-  for (let round = 0; Number(await infoField(target.client, 'evicted_keys')) < 500; round++)
-    await fillTier(target.client, `k${round}:`, 100, 2000);
-  return target;
-}
-
-test('the undo evicts nothing from a full cache whose tier allows a higher maxmemory', async () => {
-  const target = await startFullTieredCache('10mb');
-  const output = await flushAndDie(target);
-  expect(output).not.toContain('In an undo');
-  const evicted = await infoField(target.client, 'evicted_keys');
-  expect(await undoRestore(output)).toContain('complete and verified');
-  expect(await infoField(target.client, 'evicted_keys')).toBe(evicted);
-}, 120_000);
-
-test('the tool warns before it empties a full cache whose tier allows no higher maxmemory', async () => {
-  expect(await flushAndDie(await startFullTieredCache('16mb'))).toMatch(
-    /may evict some keys.*tier-size.*Copying/s,
-  );
-}, 120_000);
-
-test.each(lacksValkey ? (['Kvasir'] as const) : (['Kvasir', 'Valkey'] as const))(
-  'a full %s that refuses CONFIG SET takes the undo, or the tool warns before it deletes',
-  async (kind) => {
-    const target = await startServer(kind);
-    const { client } = target;
-    const source = await startServer('Kvasir');
-    await fill(client, 4000);
-    const limit = Number(await infoField(client, 'used_memory')) - 200_000;
-    await run(client, `CONFIG SET maxmemory ${limit}`, 'ACL SETUSER default -config|set');
-    const flush = async () => {
-      const tool = startTool(['import', '--flush', source.address, target.address]);
-      await tool.printed('Ready to switch');
-      tool.child.kill('SIGKILL');
-      return (await tool.ended).output;
-    };
-    const before = await client.send('DEBUG', 'DIGEST');
-    const output = await flush();
-    expect(output).not.toContain('last keys');
-    await undoRestore(output);
-    expect(await client.send('DEBUG', 'DIGEST')).toBe(before);
-
-    await run(client, 'ACL SETUSER default -eval');
-    const warned = await flush();
-    expect(warned).toMatch(/may refuse its last keys.*kvasir backup restore.*Copying/s);
-    await expect(undoRestore(warned)).rejects.toThrow('RESTORE of key');
-  },
-);

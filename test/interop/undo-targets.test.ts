@@ -1,6 +1,6 @@
 /** The undo on targets and hosts that restrict it, and what the copy itself must leave alone. */
 import { randomBytes } from 'node:crypto';
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { undoRestore } from '../support/backup.js';
@@ -45,19 +45,6 @@ const refusingRelay = (port: number) =>
     (request) => request.replaceAll('\r\nREPLACE\r\n', '\r\nREFUSED\r\n'),
   );
 
-test('an undo that has failed on a full server advises a command that works', async () => {
-  const target = await startServer('Kvasir');
-  const { client } = target;
-  await fill(client, 4000);
-  await run(client, `CONFIG SET maxmemory ${await infoField(client, 'used_memory')}`);
-  const before = await digest(client);
-  const output = await importAndDie(target, '--flush');
-  const failed = await startTool(undoArguments(output).with(3, await refusingRelay(target.port))).ended;
-  expect(failed.output).toMatch(/Run it again to continue\.\nDeleted from the target: 2 keys/);
-  await undoRestore(output);
-  expect(await digest(client)).toBe(before);
-});
-
 test('the undo of a copy in --undo-dir needs no TMPDIR', async () => {
   const target = await startServer('Kvasir');
   await fill(target.client, 10);
@@ -78,7 +65,10 @@ test.each(['import', 'restore'])('Ctrl-C during the copy of cluster %s leaves no
   const tool = startTool(['cluster', command, '--replace', address, ...from], { TMPDIR });
   await expect.poll(() => readdirSync(TMPDIR, { recursive: true })).toHaveLength(2);
   tool.child.kill('SIGINT');
-  expect(await tool.ended).toEqual({ code: 130, output: expect.stringContaining('Nothing was written') });
+  expect(await tool.ended).toEqual({
+    code: command === 'import' ? 1 : 130,
+    output: expect.stringContaining('Nothing was written'),
+  });
   expect(readdirSync(TMPDIR)).toEqual([]);
 });
 
@@ -124,11 +114,11 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
       const options = ['--flush', '--replace', '--undo-dir', temporaryDirectory()];
       const { code, output } = await startTool(['import', ...options, file, container]).ended;
       expect([code, readFileSync(file).equals(before)]).toEqual([1, false]);
-      expect(readFileSync(/use its copy: (.*)/.exec(output)![1]).equals(before)).toBe(true);
+      expect(readFileSync(/It is also there, as (.*)/.exec(output)![1]).equals(before)).toBe(true);
     },
   );
 
-  test("keeps a replica's file that the flush has emptied, and no copy of another file", async () => {
+  test("keeps a replica's file that the flush has emptied", async () => {
     const target = await startServer('Kvasir', '--save', '', '--repl-diskless-sync-delay', '0');
     const replica = await startServer(
       'Kvasir',
@@ -143,15 +133,11 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
     await fill(target.client, 50);
     await run(target.client, 'WAIT 1 0');
     const file = join(dirname(await savedFile(replica.client, 0)), 'replica.rdb');
-    const [before, TMPDIR, other] = [readFileSync(file), temporaryDirectory(), temporaryDirectory()];
-    writeFileSync(join(other, 'dump.rdb'), before);
+    const before = readFileSync(file);
     const args = ['import', '--flush', '--replace'];
-    const { output } = await startTool([...args, file, await refusingRelay(target.port)], { TMPDIR: other })
-      .ended;
+    const { output } = await startTool([...args, file, await refusingRelay(target.port)]).ended;
     await expect.poll(() => readFileSync(file).equals(before)).toBe(false);
-    expect(readFileSync(/use its copy: (.*)/.exec(output)![1]).equals(before)).toBe(true);
-    const success = await startTool([...args, join(other, 'dump.rdb'), target.address], { TMPDIR }).ended;
-    expect([success.code, readdirSync(TMPDIR)]).toEqual([0, []]);
+    expect(readFileSync(/It is also there, as (.*)/.exec(output)![1]).equals(before)).toBe(true);
   });
 
   test.each([
@@ -163,8 +149,8 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
     const target = await startServer(kind, ...options);
     await run(target.client, 'MSET own0 old own1 old');
     const output = await importAndDie(target, '--replace');
-    expect(output).toContain('an undo leaves the keys that were added');
-    await undoRestore(output);
+    await expect(undoRestore(output)).rejects.toThrow('leave out --flush');
+    await undoRestore(output.replaceAll(' --flush', ''));
     expect(await target.client.send('MGET', 'own0', 'own1', 'added')).toEqual(['old', 'old', 'new']);
   });
 
@@ -179,15 +165,6 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
       expect([code, output]).toEqual([1, expect.stringMatching(/do not fit.*Nothing was written/s)]);
     },
   );
-
-  test('of --replace removes the added keys for a user who may flush, but run no transaction', async () => {
-    const target = await startServer('Valkey');
-    await run(target.client, 'MSET own0 old own1 old', 'ACL SETUSER default -multi');
-    const output = await importAndDie(target, '--replace');
-    expect(await target.client.send('GET', 'own1')).toBe('old');
-    await undoRestore(output);
-    expect(await target.client.send('MGET', 'own0', 'own1', 'added')).toEqual(['old', 'old', null]);
-  });
 
   test.each([
     ['Redis', 'has 1 key in slots that it does not own'],
@@ -209,12 +186,6 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
     await run(client, 'CLUSTER DELSLOTS 12182');
     const { code, output } = await startTool([...strict, '--flush']).ended;
     expect([code, output, await client.send('DBSIZE')]).toEqual([1, expect.stringContaining(named), 2]);
-
-    // Without --undo-dir, the import goes on as in earlier releases, with a copy of the other keys.
-    const warned = await importAndDie(target, '--flush');
-    expect(warned).toMatch(new RegExp(`The undo cannot restore this: .*${named}.*Copying`, 's'));
-    await undoRestore(warned);
-    expect(await client.send('GET', 'own0')).toBe('old');
   });
 });
 

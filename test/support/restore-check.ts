@@ -1,13 +1,14 @@
 /** The check that precedes a restore, run without the restore. */
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import type { Report } from '../../src/cli/cluster/screen.js';
-import { Deployment } from '../../src/cli/import/deployment.js';
 import { parseEndpoint } from '../../src/cli/import/endpoint.js';
-import { preflight } from '../../src/cli/import/preflight.js';
-import { RdbFile } from '../../src/cli/import/rdb-file.js';
+import { policyOf } from '../../src/cli/transfer-options.js';
+import { preflight } from '../../src/transfer/check/preflight.js';
+import type { Report } from '../../src/transfer/report.js';
+import { Deployment } from '../../src/transfer/server/deployment.js';
+import { RdbFile } from '../../src/transfer/sources/rdb-file.js';
 
-const SILENT = { step() {}, ok() {}, warning() {} } as unknown as Report;
+export const SILENT = { line() {}, step() {}, ok() {}, warning() {} } as unknown as Report;
 
 /** Checks the `dump.rdb` in `directory` against the server at `address`. */
 export async function checkRestore(
@@ -18,6 +19,6 @@ export async function checkRestore(
   const file = await RdbFile.open(join(directory, 'dump.rdb'));
   onTestFinished(() => file.close());
   return Deployment.use(await parseEndpoint('target', address, { timeout: 60_000 }), (target) =>
-    preflight(file, target, { isRestore: true, ...options }, SILENT),
+    preflight(file, target, { ...policyOf(options), expectsClients: true }, SILENT),
   );
 }

@@ -20,11 +20,17 @@ const LAYERS = [
   ['backup'],
   ['observability', 'client'],
   ['search'],
-  ['handlers', 'http'],
+  ['handlers', 'http', 'transfer'],
   ['server'],
   ['embedded'],
   ['index.ts', 'cli', 'console'],
 ];
+
+/** The same for the subfolders of these folders. The files beside them are shared helpers and entry points. */
+const INNER_LAYERS: Record<string, string[][]> = {
+  cli: [['process'], ['launch', 'shell'], ['cluster'], ['functions', 'group', 'import'], ['backup']],
+  transfer: [['server'], ['save'], ['write'], ['check', 'follow'], ['sources']],
+};
 
 const src = join(packageRoot, 'src');
 
@@ -57,6 +63,27 @@ test('a folder imports only from lower layers', () => {
   );
   expect(upward).toEqual([]);
 });
+
+test.each(Object.entries(INNER_LAYERS))(
+  'a subfolder of %s imports only from lower ones',
+  (folder, layers) => {
+    const isInside = (file: string) => folderOf(file) === folder && file.split('/').length > 2;
+    const subfolderOf = (file: string) => file.split('/')[1]!;
+    const levelOf = (file: string) => layers.findIndex((layer) => layer.includes(subfolderOf(file)));
+    const inside = files.filter(isInside);
+    expect(new Set(inside.map(subfolderOf))).toEqual(new Set(layers.flat()));
+    const upward = inside.flatMap((file) =>
+      imports
+        .get(file)!
+        .filter(
+          (target) =>
+            isInside(target) && subfolderOf(target) !== subfolderOf(file) && levelOf(target) >= levelOf(file),
+        )
+        .map((target) => `${file} -> ${target}`),
+    );
+    expect(upward).toEqual([]);
+  },
+);
 
 function cyclesIn(graph: ReadonlyMap<string, readonly string[]>): string[] {
   const cycles: string[] = [];

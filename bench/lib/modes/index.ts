@@ -36,6 +36,7 @@ import { testKitBench } from './test-kit/main.js';
 import { threadsBench } from './threads.js';
 import { planCores } from './threads-curve.js';
 import { tierBench } from './tier/main.js';
+import { transferBench } from './transfer.js';
 import { TYPE_WORKLOADS, typesBench } from './types/main.js';
 
 export interface Mode {
@@ -209,6 +210,12 @@ export const MODES = {
     measures: 'the cost of backup-to, and a restore',
     run: backupBench,
     seconds: (s) => 60 + s.rounds * 70,
+  },
+  transfer: {
+    measures: 'imports and restores beside a full sync; --only strings,hashes,large,zsets,tenfold,follow',
+    times: { rounds: 3, seconds: 1 },
+    run: transferBench,
+    seconds: (s) => 30 + s.keys * (0.0006 + 0.0002 * s.rounds),
   },
   costs: {
     measures: 'INFO, cluster commands, the bus and Lua',

@@ -1,7 +1,7 @@
 /** Says how to continue a restore to a running target. The same command may by then select other data. */
+
 import { formatTime } from '../../backup/archive/manifest.js';
 import type { Piece } from '../../backup/archive/timeline.js';
-import { isUndoCopy } from '../undo/shard-copy.js';
 import { flushedDatabases, type SelectOptions } from './select.js';
 
 /** @param isOwnBackup the target writes this backup, whose newest data will be those of the unfinished restore */
@@ -14,8 +14,7 @@ export function howToContinue(
   if (isOwnBackup || beforeFlush || (at ?? 'latest') !== 'latest')
     changes.push(` with --at ${formatTime(secondOf(pieces))}`);
   const needsFlush = flush && beforeFlush && pieces.some((piece) => flushedDatabases(piece) !== null);
-  // Only with --flush does an undo get the memory that a full server lacks.
-  if (flush && isFlushed && !needsFlush && !isUndoCopy(pieces[0]!.chain)) changes.push(' without --flush');
+  if (flush && isFlushed && !needsFlush) changes.push(' without --flush');
   const note = needsFlush ? ' Only --flush restores all databases, and it empties the target again.' : '';
   return `Run it again${changes.join(' and')} to continue.${note}`;
 }

@@ -7,7 +7,7 @@ import { packageRoot } from '../../base/package-root.js';
 import { addAccessOptions } from '../access.js';
 import { positive } from '../arguments.js';
 import { compileCached } from '../launch/code-cache.js';
-import { addUndoOptions } from '../undo/options.js';
+import { addUndoOptions } from '../transfer-options.js';
 import type { ListOptions } from './list.js';
 import type { NowOptions } from './now.js';
 import type { RestoreOptions } from './restore.js';

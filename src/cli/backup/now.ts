@@ -1,13 +1,15 @@
 /** `kvasir backup now`: returns when the store has every write that was acknowledged before. */
+
 import { monotonicMs } from '../../base/clock.js';
 import type { Fields } from '../../base/info-text.js';
 import { ReplyError } from '../../base/reply-reader.js';
 import { sleep } from '../../base/timers.js';
 import { NodeError, ToolError } from '../../client/errors.js';
+import { Deployment } from '../../transfer/server/deployment.js';
+import { requireNoOpenSlots } from '../../transfer/server/scan.js';
+import type { Shard } from '../../transfer/server/shard.js';
 import { type AccessOptions, endpointOf, parseServer, withAskedPassword } from '../access.js';
 import type { Report } from '../cluster/screen.js';
-import { Deployment, type Shard } from '../import/deployment.js';
-import { requireNoOpenSlots } from '../import/source.js';
 import { findPrimary } from './target.js';
 import { describeTime } from './time.js';
 

@@ -108,17 +108,18 @@ export async function replay<T>(
   }
 }
 
-/** Downloads the base of a piece that has no log, and returns its path. Null unless that base is an RDB file. */
+/** Downloads a piece that is only an RDB file, and returns its path. Null for one that has to be replayed. */
 export async function downloadSnapshot(
   piece: Piece,
   { store, scratch, report }: ReplayContext,
 ): Promise<string | null> {
   const chain = await readManifest(store, piece.chain.name);
   if (chain.baseFormat !== 'rdb') return null;
+  const { base, logLength } = neededParts(piece, await listParts(store, chain));
+  if (logLength > 0) return null;
   report.step(`Reading chain ${chain.name}`);
-  const { base } = neededParts(piece, await listParts(store, chain));
   const path = join(mkdtempSync(join(scratch, 'chain-')), DEFAULT_NAMES.dbfilename);
-  await writeFile(path, readParts(store, chain, base));
+  await writeFile(path, readParts(store, chain, base), { mode: 0o600 });
   return path;
 }
 

@@ -1,4 +1,5 @@
 /** `kvasir backup restore`: replays each piece by itself into an RDB file, and installs or imports the result. */
+
 import {
   chmodSync,
   copyFileSync,
@@ -23,20 +24,19 @@ import { ToolError } from '../../client/errors.js';
 import { SlotSet } from '../../cluster/view/slot-set.js';
 import { openAddon } from '../../native/addon.js';
 import type { DataRecord } from '../../native/import.js';
+import type { Policy } from '../../transfer/policy.js';
+import { planRestore } from '../../transfer/restore.js';
+import { isUndoCopy } from '../../transfer/save/shard-copy.js';
+import { Deployment } from '../../transfer/server/deployment.js';
+import { describeKey } from '../../transfer/server/key-state.js';
+import { libraryConflict, libraryName } from '../../transfer/server/library.js';
+import { RdbFile, type RdbSelection } from '../../transfer/sources/rdb-file.js';
+import { Writer } from '../../transfer/write/writer.js';
 import { type AccessOptions, endpointOf, parseServer, withAskedPassword } from '../access.js';
 import type { Report } from '../cluster/screen.js';
-import { Deployment } from '../import/deployment.js';
-import { Findings } from '../import/findings.js';
-import { libraryConflict, libraryName } from '../import/library.js';
-import { RdbFile, type RdbSelection } from '../import/rdb-file.js';
-import { Writer } from '../import/writer.js';
-import { withoutClientLimits } from '../undo/client-limits.js';
-import { NotSavedError, UndoCopy } from '../undo/copy.js';
-import { BUFFER_BYTES, HeldMemory, type Shortages } from '../undo/memory-limit.js';
-import { checkUndoOptions, type UndoOptions } from '../undo/options.js';
-import { isUndoCopy } from '../undo/shard-copy.js';
+import { runUntilSignal } from '../interruption.js';
+import { checkUndoOptions, policyOf, type TransferOptions } from '../transfer-options.js';
 import { howToContinue } from './advice.js';
-import { LiveRestore } from './live-restore.js';
 import {
   createAof,
   downloadSnapshot,
@@ -63,20 +63,16 @@ import {
 } from './select.js';
 import { findPrimary } from './target.js';
 
-export interface RestoreOptions extends SelectOptions, AccessOptions, UndoOptions {
+export interface RestoreOptions extends SelectOptions, AccessOptions, TransferOptions {
   readonly dir?: string;
   readonly match?: readonly string[];
-  readonly keepExisting?: boolean;
   readonly dryRun?: boolean;
   readonly tierDir?: string;
   readonly config?: string;
 }
 
 const DRY_RUN = 'This was a dry run. Nothing was written.';
-const REMEDIES = {
-  conflictRemedy: '--keep-existing leaves them as they are, and --replace overwrites them.',
-  engineRemedy: "--match '*' restores only keys.",
-};
+const CONFLICT_REMEDY = '--keep-existing leaves them as they are, and --replace overwrites them.';
 const NO_MATCH = 'No key matches at that time. Nothing was written.';
 const NO_KEYS =
   'The backup has no keys at that time. If the server was flushed or started empty, choose an earlier time from "kvasir backup list" with --at.';
@@ -144,82 +140,57 @@ async function fillTarget(name: string, job: Job): Promise<void> {
   await findPrimary(endpoint);
   const parent = await temporaryParent(job.store, job.pieces);
   await withScratchDirectory(parent, async (scratch) => {
-    const { file } = await replayAll(
+    const { file, strays } = await replayAll(
       job,
       scratch,
       options.beforeFlush && !options.flush ? flushedDatabases : undefined,
     );
-    const readsUndoCopy = isUndoCopy(job.pieces[0]!.chain);
     const fill = async (target: Deployment): Promise<void> => {
       const allowsEviction = options.flush || (await target.keyCounts()).keys === 0;
       const infos = await target.each((shard) => shard.info('backup'));
       const isOwnBackup = infos.some(({ backup_id: id = '' }) => job.writers.has(id));
       const selected = file.filter(await libraryFilter(target, job, isOwnBackup));
-      const held = await heldMemory(job, target);
-      // Without a flush, the keys that were added since may have taken the room.
-      const room = held && (options.flush ? { isUndo: true } : { headroom: BUFFER_BYTES });
-      const live = await LiveRestore.prepare(
-        selected,
-        target,
-        { ...options, ...REMEDIES, allowsEviction, readsUndoCopy, ...room },
-        report,
-      );
-      const { keys, expired } = live.plan;
+      const policy: Policy = {
+        ...policyOf(options),
+        onUnsupported: 'fail-last',
+        undoDir: options.undoDir ?? parent,
+        allowsEviction,
+        conflictRemedy: CONFLICT_REMEDY,
+      };
+      const transfer = await planRestore(selected, target, policy, report);
+      const { keys, expired, differing } = transfer.plan;
       if (keys === 0 && options.match !== undefined) throw new ToolError(NO_MATCH);
       if (keys === 0 && options.beforeFlush)
         throw new ToolError(
           'That flush deleted no keys. Use --at with the time of an earlier one, without --before-flush. Nothing was written.',
         );
-      if (keys === expired && options.flush && !readsUndoCopy)
+      if (keys === expired && options.flush && job.pieces.some(({ span }) => span.end > 0))
         throw new ToolError(
           'The backup has no keys at that time, or only expired ones, so --flush would only empty the target. See "kvasir backup list". Nothing was written.',
         );
-      if (keys === 0 && !options.flush) report.warning(NO_KEYS);
+      if (keys === 0) report.warning(NO_KEYS);
       if (options.dryRun) return report.ok(DRY_RUN);
-      const savesTarget = overwrites && options.undo !== false;
-      const undo = savesTarget ? await saveTarget(target, options.undoDir ?? parent, job) : null;
       const advice = (isFlushed: boolean): string =>
         howToContinue(job.pieces, options, { isOwnBackup, isFlushed });
       // A tool that is killed can give no advice.
       if (isOwnBackup) report.line(`If this is interrupted: ${advice(true)}`);
-      const run = (shortages: Shortages = new Map()): Promise<boolean> =>
-        live.run({ undo, advice, shortages });
-      const isVerified = await (held?.withRoom(target, live.plan, report, run) ?? run());
-      report.ok(`The restore is complete${isVerified ? ' and verified' : ''}.`);
-      if (options.keepExisting && live.plan.differing > 0)
+      const { isVerified, isReplicated } = await runUntilSignal(transfer, {
+        advise: ({ isFlushed }) => `The restore is incomplete. ${advice(isFlushed)}`,
+      });
+      if (strays.size > 0)
+        throw new ToolError(
+          `Keys in slots that their node did not own: ${strays.size}, such as ${[...strays][0]}. They are not restored. Everything else is on the target.`,
+        );
+      report.ok(`The restore is complete${isVerified && isReplicated ? ' and verified' : ''}.`);
+      if (options.keepExisting && differing > 0)
         report.warning(
-          `Not restored, because the target has another value: ${counted(live.plan.differing, 'key')}. A queue or counter among them may not match the restored keys; restore it with --replace --match while its clients are stopped.`,
+          `Not restored, because the target has another value: ${counted(differing, 'key')}. A queue or counter among them may not match the restored keys; restore it with --replace --match while its clients are stopped.`,
         );
     };
     await findPrimary(endpoint)
-      .then((primary) => {
-        const work = (): Promise<void> => Deployment.use(primary, fill);
-        return readsUndoCopy && !options.dryRun ? withoutClientLimits(primary, report, work) : work();
-      })
+      .then((primary) => Deployment.use(primary, fill))
       .finally(() => file.close());
   });
-}
-
-/** Null unless the pieces are an undo copy, and the target is as large as the one that it was saved from. */
-async function heldMemory({ store, pieces }: Job, target: Deployment): Promise<HeldMemory | null> {
-  if (!isUndoCopy(pieces[0]!.chain)) return null;
-  const held = new HeldMemory(await Promise.all(pieces.map(({ chain }) => readManifest(store, chain.name))));
-  return (await held.isKnownToFit(target)) ? held : null;
-}
-
-/** Unlike an import's copy, this one stays after a success: the restored time may have been the wrong one. */
-async function saveTarget(target: Deployment, parent: string, { pieces, report }: Job): Promise<UndoCopy> {
-  const isUndoing = isUndoCopy(pieces[0]!.chain);
-  const undo = await UndoCopy.save(target, parent, report, { isUndoing }).catch((error: unknown) => {
-    if (!(error instanceof ToolError)) throw error;
-    const remedy =
-      error instanceof NotSavedError
-        ? 'The copy needs room in --undo-dir, and SYNC or else SCAN and DUMP. --no-undo restores without it. '
-        : '';
-    throw new ToolError(`${error.message}\n${remedy}Nothing was written.`);
-  });
-  report.line('Delete that directory when you no longer need it.');
-  return undo;
 }
 
 /**
@@ -277,8 +248,9 @@ async function writeDirectory(dir: string, job: Job): Promise<void> {
     const tier = recorded ? placeMergedTier(recorded, footprints, { ...job, scratch }) : null;
     return withScratchServer({ directory: scratch, chain, lines, time, tier }, async (server) => {
       await Deployment.use(server.endpoint, async (target) => {
-        const writer = new Writer(target, {}, false, new Findings((line) => report.warning(line)));
+        const writer = new Writer(target, policyOf({}), { deletions: null, isFollowing: false, report });
         for await (const records of file.records(true)) await writer.write(records);
+        for (const refusal of writer.libraries.refusals.values()) throw refusal;
       });
       return install(server);
     }).finally(() => file.close());
@@ -329,15 +301,17 @@ async function replayAll(
   job: Job,
   scratch: string,
   databasesOf: (piece: Piece) => readonly number[] | null = () => null,
-): Promise<{ file: RdbFile; footprints: Footprint[] }> {
+): Promise<{ file: RdbFile; footprints: Footprint[]; strays: Set<string> }> {
   const patterns = job.options.match?.map((pattern) => fromUtf8(pattern));
   const libraries = new Map<string | undefined, string>();
   const footprints: Footprint[] = [];
+  // In a backup, the owner's chain has such keys. An undo copy has them only there.
+  const strays = new Set<string>();
   const selections: RdbSelection[] = [];
   for (const piece of job.pieces) {
     const context = { ...job, scratch };
-    // A load runs the function libraries, and Kvasir may refuse one that the target had.
-    const skipsLoad = isUndoCopy(piece.chain) && job.options.dir === undefined;
+    // The size of a merged directory's tier is taken from the loads.
+    const skipsLoad = job.options.dir === undefined;
     const path =
       (skipsLoad ? await downloadSnapshot(piece, context) : null) ??
       (await replay(piece, context, (server) => {
@@ -348,13 +322,15 @@ async function replayAll(
     if (databases !== null) job.report.line(`Restoring only database ${databases.join(' and ')}.`);
     const slots = new SlotSet();
     for (const [first, last] of piece.slots) slots.addRange(first, last);
+    const hasAllSlots = subtract(ALL_SLOTS, piece.slots).length === 0;
     const keeps = ({ kind, db, key, data }: DataRecord): boolean => {
       if (databases !== null && (kind === 'library' || !databases.includes(db))) return false;
-      if (kind === 'key')
-        return (
-          slots.has(openAddon().keySlot(key)) &&
-          (patterns?.some((pattern) => globMatch(pattern, key)) ?? true)
-        );
+      if (kind === 'key' || kind === 'unsupported-key') {
+        if (patterns !== undefined && !patterns.some((pattern) => globMatch(pattern, key))) return false;
+        if (hasAllSlots || slots.has(openAddon().keySlot(key))) return true;
+        if (isUndoCopy(piece.chain)) strays.add(describeKey({ db, key }));
+        return false;
+      }
       if (patterns !== undefined || kind === 'slot-import') return false;
       if (kind !== 'library') return true;
       // Shards may have different versions of a library. The first piece is the newest.
@@ -364,5 +340,5 @@ async function replayAll(
     };
     selections.push({ path, keeps });
   }
-  return { file: await RdbFile.select(selections), footprints };
+  return { file: await RdbFile.select(selections), footprints, strays };
 }

@@ -1,4 +1,5 @@
 /** Finds disk space for loading the backup of a server that had a tier. */
+
 import { accessSync, constants, statfsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, resolve } from 'node:path';
@@ -11,8 +12,8 @@ import { ToolError } from '../../client/errors.js';
 import { megabytes } from '../../client/room.js';
 import { MIN_TIER_SIZE } from '../../config/tier.js';
 import { IN_MEMORY } from '../../server/tier.js';
+import { isUndoCopy } from '../../transfer/save/shard-copy.js';
 import type { Report } from '../cluster/screen.js';
-import { isUndoCopy } from '../undo/shard-copy.js';
 
 const DISK_TMPDIR = '/var/tmp';
 /** Values fill half of a tier's file, so the rest of the free space holds an RDB file of them. */

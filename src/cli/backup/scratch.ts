@@ -18,7 +18,7 @@ import type { AofSections } from '../../persistence/aof-load.js';
 import type { ServerSetup } from '../../server/configure.js';
 import { Server } from '../../server/server.js';
 import type { Endpoint } from '../access.js';
-import { STOP_SIGNALS } from '../undo/deletions.js';
+import { STOP_SIGNALS } from '../interruption.js';
 import type { Footprint } from './scratch-tier.js';
 
 const QUOTED_WARNINGS = 5;

@@ -1,8 +1,8 @@
 /** The running deployment that a subcommand names. */
 import { ToolError } from '../../client/errors.js';
+import { Deployment } from '../../transfer/server/deployment.js';
 import type { Endpoint } from '../access.js';
 import { readMembers } from '../group/status.js';
-import { Deployment } from '../import/deployment.js';
 
 /** Any member stands for its group. @throws ToolError */
 export async function findPrimary(endpoint: Endpoint): Promise<Endpoint> {

@@ -6,7 +6,7 @@ import { formatSlots } from '../../client/cluster/node-state.js';
 import { ClusterView, type Member, reopen } from '../../client/cluster/view.js';
 import { Connection } from '../../client/connection.js';
 import { ToolError } from '../../client/errors.js';
-import { downloadRdb } from '../rdb-download.js';
+import { downloadRdb } from '../../client/rdb-download.js';
 import { readText } from '../read-text.js';
 import { type FileContent, writeFiles } from '../write-files.js';
 import { showFindings } from './command-check.js';

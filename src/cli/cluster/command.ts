@@ -10,14 +10,14 @@ import {
 } from '../access.js';
 import { address, count, integer, port, positive } from '../arguments.js';
 import { runTool } from '../exit-code.js';
-import { addUndoOptions } from '../undo/options.js';
+import { addUndoOptions } from '../transfer-options.js';
 import { runBackup } from './command-backup.js';
 import { type CallOptions, runCall, runSetTimeout } from './command-call.js';
 import { type CheckOptions, runCheck, runInfo } from './command-check.js';
 import { runCreate } from './command-create.js';
 import { runFix } from './command-fix.js';
 import { runForm } from './command-form.js';
-import { IMPORT_HELP, type ImportOptions, runImport } from './command-import.js';
+import { IMPORT_HELP, type ImportOptions, runClusterImport } from './command-import.js';
 import { runAddNode, runDelNode } from './command-nodes.js';
 import {
   DEFAULT_SAMPLE_KEYS,
@@ -273,19 +273,17 @@ export function addClusterCommand(program: Command, screen: Screen = processScre
     );
 
   const importing = withSeed(
-    add(
-      'import',
-      'move the keys of a standalone server into the cluster, deleting them from that server',
-      true,
-    ),
+    add('import', 'copy the keys of another server into the cluster, and verify them', true),
   )
     .requiredOption('--from <host:port>', 'the source server', address)
-    .option('--copy', 'keep the keys on the source instead of deleting them')
+    .option('--copy', 'the default: the source keeps its keys')
     .option('--replace', 'overwrite keys that exist in the cluster')
-    .option('--migrate-timeout <ms>', 'idle timeout of MIGRATE', positive, 60_000)
-    .option('-y, --yes', 'do not ask for confirmation')
+    .option('--skip-unsupported', 'leave out data that Kvasir cannot hold')
+    .option('--scan', 'copy by SCAN, which needs no snapshot')
+    .option('--migrate-timeout <ms>', 'timeout for each reply during the copy', positive, 60_000)
+    .addOption(new Option('-y, --yes').hideHelp())
     .addHelpText('after', IMPORT_HELP)
-    .action(onSeed<ImportOptions>(runImport));
+    .action(onSeed<ImportOptions>(runClusterImport));
   addUndoOptions(importing);
   addAccessOptions(importing.optionsGroup('Connection to the source:'), 'from');
 

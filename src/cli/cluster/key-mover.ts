@@ -93,7 +93,7 @@ export class KeyMover {
 }
 
 /** The AUTH arguments of MIGRATE. */
-export function credentials({ user, password }: Access): string[] {
+function credentials({ user, password }: Access): string[] {
   if (password === null) return [];
   return user === null ? ['AUTH', password] : ['AUTH2', user, password];
 }

@@ -1,9 +1,5 @@
 /** The time series that compaction rules join, which must move together. */
-import { ReplyError } from '../../base/reply-reader.js';
 import type { Requester, Value } from '../../client/connection.js';
-
-const isForbidden = (reply: Value): boolean =>
-  reply instanceof ReplyError && /^NOPERM .* command/.test(reply.message);
 
 /** The other keys of the rules in a reply to TS.INFO. */
 function linksIn(info: Value): string[] {
@@ -21,18 +17,4 @@ export async function withLinkedSeries(source: Requester, keys: readonly string[
     for (const other of linksIn(info)) all.add(other);
   }
   return [...all];
-}
-
-/** Whether the key has a rule, or is a series whose rules may not be read. `type` is the reply to TYPE. */
-export async function mayHaveRule(source: Requester, key: string, type: Value): Promise<boolean> {
-  if (typeof type === 'string' && type !== 'TSDB-TYPE') return false;
-  const info = await source.request(['TS.INFO', key]);
-  return linksIn(info).length > 0 || (type === 'TSDB-TYPE' && isForbidden(info));
-}
-
-/** Whether mayHaveRule() cannot recognize a series. */
-export async function hidesRules(source: Requester): Promise<boolean> {
-  return (await Promise.all(['TYPE', 'TS.INFO'].map((name) => source.request([name, ''])))).every(
-    isForbidden,
-  );
 }

@@ -3,22 +3,27 @@
 import { existsSync, statSync } from 'node:fs';
 import type { Command } from 'commander';
 import { ToolError } from '../../client/errors.js';
+import { preflight } from '../../transfer/check/preflight.js';
+import { runImport } from '../../transfer/import.js';
+import { Deployment } from '../../transfer/server/deployment.js';
+import type { Source } from '../../transfer/source.js';
+import { RdbFile } from '../../transfer/sources/rdb-file.js';
+import { ServerSource } from '../../transfer/sources/server-source.js';
+import { Transfer } from '../../transfer/transfer.js';
 import { type AccessOptions, addAccessOptions, parseServer, withAskedPassword } from '../access.js';
 import { positive } from '../arguments.js';
 import { processScreen, Report } from '../cluster/screen.js';
-import { STOP_SIGNALS } from '../undo/deletions.js';
-import { addUndoOptions, checkUndoOptions } from '../undo/options.js';
-import { Replicas } from '../undo/replicas.js';
+import { stopSignal } from '../interruption.js';
+import { addUndoOptions, checkUndoOptions, policyOf, type TransferOptions } from '../transfer-options.js';
+import { isAofPart } from './aof-part.js';
 import { checkConfigFile, isConfigFile } from './config-check.js';
-import { Deployment } from './deployment.js';
 import { parseEndpoint, passwordVariable } from './endpoint.js';
-import { preflight } from './preflight.js';
-import { isAofPart, RdbFile } from './rdb-file.js';
-import type { Source } from './source.js';
-import { Transfer, type TransferOptions } from './transfer.js';
 
 interface ImportOptions extends TransferOptions, AccessOptions {
+  readonly check?: boolean;
   readonly config?: string;
+  readonly follow: boolean;
+  readonly scan?: boolean;
 }
 
 const HELP = `
@@ -53,7 +58,7 @@ export function addImportCommand(program: Command): void {
     addAccessOptions(command.optionsGroup(`Connection to the ${side}:`), side, [passwordVariable(side)]);
   command.action(async (source: string, target: string | undefined, options: ImportOptions) => {
     try {
-      await runImport(source, target, await withAskedPassword(options), new Report(processScreen));
+      await importData(source, target, await withAskedPassword(options), new Report(processScreen));
     } catch (error) {
       if (!(error instanceof ToolError)) throw error;
       processScreen.err(`${error.message}\n`);
@@ -62,17 +67,18 @@ export function addImportCommand(program: Command): void {
   });
 }
 
-async function runImport(
+async function importData(
   from: string,
   to: string | undefined,
-  given: ImportOptions,
+  options: ImportOptions,
   report: Report,
 ): Promise<void> {
-  checkUndoOptions(given);
+  checkUndoOptions(options);
   const namesDatabaseZero = [from, to].some(namesDatabase);
   // Without these options nothing that the target has is deleted or overwritten, in any database.
-  const options = { ...given, onlyDatabaseZero: namesDatabaseZero && Boolean(given.flush || given.replace) };
-  if (namesDatabaseZero && !options.onlyDatabaseZero)
+  const onlyDatabaseZero = namesDatabaseZero && Boolean(options.flush || options.replace);
+  const policy = { ...policyOf(options), onlyDatabaseZero, listsAll: options.check };
+  if (namesDatabaseZero && !onlyDatabaseZero)
     report.warning('A URL names database 0, but an import covers all databases.');
   const configOnly = isConfigFile(from);
   for (const file of [configOnly ? from : undefined, options.config]) {
@@ -84,17 +90,15 @@ async function runImport(
   if (configOnly) return;
   if (to === undefined) {
     if (!options.check) throw new ToolError('Name a target, or add --check.');
-    await useSource(from, options, (source) => preflight(source, null, options, report));
+    await useSource(from, options, (source) => preflight(source, null, policy, report));
     return;
   }
   const endpoint = await parseEndpoint('target', to, options);
   await useSource(from, options, (source) =>
     Deployment.use(endpoint, async (target) => {
-      await target.addPrimariesWithoutSlots();
-      const replicas = await Replicas.ofTarget(target);
-      const plan = await preflight(source, target, options, report);
-      if (!options.check)
-        await new Transfer(source, target, replicas, plan, options, report).run(stopSignal());
+      const transfer = await Transfer.check(source, target, policy, report);
+      const job = { target, policy, report, sourcePath: source.server === null ? from : undefined };
+      if (!options.check) await runImport(transfer, job, { stop: stopSignal(), follows: options.follow });
     }),
   );
 }
@@ -114,7 +118,9 @@ async function useSource<T>(
     return work(file).finally(() => file.close());
   }
   if (!name.includes(':')) throw new ToolError(`There is no file ${name}. For a server, give host:port.`);
-  return Deployment.use(await parseEndpoint('source', name, options), work);
+  return Deployment.use(await parseEndpoint('source', name, options), (server) =>
+    work(new ServerSource(server, !options.scan)),
+  );
 }
 
 function reportConfig(file: string, report: Report): void {
@@ -123,11 +129,4 @@ function reportConfig(file: string, report: Report): void {
   for (const problem of problems) report.error(problem);
   if (problems.length > 0) process.exitCode = 1;
   else report.ok('Kvasir accepts every line.');
-}
-
-/** Repeated signals are ignored: npx and sudo pass on a Ctrl-C that the process has also received itself. */
-function stopSignal(): AbortSignal {
-  const stop = new AbortController();
-  for (const signal of STOP_SIGNALS) process.on(signal, () => stop.abort());
-  return stop.signal;
 }

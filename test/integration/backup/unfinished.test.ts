@@ -30,7 +30,7 @@ test('a function that has moved to another library costs no key', async () => {
   await move('renamed', 'f');
   const error = await store.restore(address, options).catch(String);
   expect(await client.send('GET', 'k')).toBe('v');
-  expect(error).toMatch(/library 'a'.*already exists.*The keys are restored/s);
+  expect(error).toMatch(/library 'a'.*already exists.*Everything else is on the target/s);
   for (const [name, functionName] of ['ag', 'bf']) {
     await move(name!, functionName!);
     await store.restore(address, options);

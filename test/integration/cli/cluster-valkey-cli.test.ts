@@ -105,10 +105,9 @@ test('import restores a backup, and overwrites only with --cluster-replace', asy
   const source = await startKvasir(['--dir', directory, '--dbfilename', file, '--requirepass', 'pw']);
   onTestFinished(() => source.stop());
   const command = `import ${a.address} --cluster-from 127.0.0.1:${source.port} --cluster-from-pass pw`;
-  expect(await cluster(`${command} --cluster-copy`, 1)).toContain('1 key imported, 1 skipped');
+  expect(await cluster(`${command} --cluster-copy`, 1)).toContain('Already on the target: 1.');
   expect(await b.client.send('GET', 'foo')).toBe('newer');
-  expect(await cluster(`${command} --cluster-replace`)).toContain('2 keys imported');
-  expect(await cluster(command)).toContain('0 keys imported');
+  expect(await cluster(`${command} --cluster-replace --no-undo`)).toContain('Copied 2 keys');
   expect(await shell('get foo\nselect 1\nexpiretime "{foo}\\xff"\n')).toBe('stray\nOK\n9999999999\n');
 });
 

@@ -116,7 +116,7 @@ test.each(['--no-follow', '--scan'])('a target above its maxmemory gets its keys
   const args = ['--flush', mode, source.address, target.address];
   await run(source.client, 'SET k new', load('renamed'));
   await run(target.client, load('former'), ...overfill);
-  expect(await runImport(1, ...args)).toMatch(/Function f already exists\nThe keys are copied/);
+  expect(await runImport(1, ...args)).toMatch(/Function f already exists\nEverything else is on the target/);
   expect(await run(target.client, 'GET k', 'DBSIZE')).toEqual(['new', 1]);
   await run(target.client, 'FUNCTION DELETE former', ...overfill);
   await runImport(0, ...args);

@@ -162,7 +162,7 @@ test('a restore that is not verified keeps its undo copy', async () => {
   const undoDir = temporaryDirectory();
   const output = await tool(0, 'restore', addressOf(node), RELEASED, '--replace', '--undo-dir', undoDir);
   expect(await popped).toEqual(['k0', 'x']);
-  expect(output).toMatch(/Keys that differ from the backup: 1.*The undo copy is kept/s);
+  expect(output).toMatch(/Keys that differ from the backup: 1.*kvasir backup restore.*restored\.\n/s);
   expect(readdirSync(undoDir)).toHaveLength(1);
 });
 
@@ -172,7 +172,7 @@ test('a restore waits for the replicas although WAIT is forbidden', async () => 
   await primary.client.send('ACL', 'SETUSER', 'default', '-wait');
   const undoDir = temporaryDirectory();
   const output = await tool(0, 'restore', addressOf(primary), RELEASED, '--replace', '--undo-dir', undoDir);
-  expect(output).toContain('Removing the undo copy');
+  expect(output).toContain('restored and verified');
   expect(await replica.client.send('INFO', 'keyspace')).toContain('db2:keys=');
   await expectContents([primary]);
 });

@@ -1,5 +1,5 @@
 /** The undo copy of a target that fails over, or does not serve for a while, during a run. */
-import { existsSync, readdirSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { packageRoot } from '../../../src/base/package-root.js';
@@ -51,23 +51,6 @@ test.each(['MOVED', 'CLUSTERDOWN'])(
     expect([await source.client.send('GET', 'b'), readdirSync(TMPDIR)]).toEqual(['new', []]);
   },
 );
-
-test('cluster import keeps its copy if the source fails over while keys are deleted there', async () => {
-  const [primary] = (await createCluster(1, 0, ...OPTIONS)) as [Member];
-  const [source, successor] = await Promise.all([startServer('Kvasir'), startServer('Kvasir')]);
-  await run(source.client, 'DEBUG POPULATE 3000', 'SET b new');
-  await run(primary.client, 'SET b own');
-  const args = ['cluster', 'import', addressOf(primary), '--from', source.address, '--replace'];
-  const { ended } = startTool(args, { TMPDIR: temporaryDirectory() });
-  await expect.poll(() => source.client.send('DBSIZE'), { ...SLOW, interval: 1 }).toBeLessThan(3001);
-  await run(source.client, `REPLICAOF 127.0.0.1 ${successor.port}`);
-  const { code, output } = await ended;
-  expect([code, await primary.client.send('GET', 'b')], output).toEqual([1, 'new']);
-  const [full, ...later] = output.match(/^ {2}kvasir backup restore .*/gm)!;
-  expect(existsSync(/restore (\S+)/.exec(full)![1]!)).toBe(false);
-  await undoRestore(later.at(-1)!.replace('PATTERN', 'b'));
-  expect(await run(primary.client, 'DBSIZE', 'GET b')).toEqual([3001, 'own']);
-});
 
 test('cluster restore keeps its copy if a primary dies while it waits for the replica', async () => {
   const [primary] = (await createCluster(1, 0, ...OPTIONS)) as [Member];

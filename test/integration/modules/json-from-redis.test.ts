@@ -1,6 +1,6 @@
 /** JSON writes and dumps in the forms that Redis's module gives them. They are assembled here, not recorded. */
 import { expect, onTestFinished, test } from 'vitest';
-import { compareStates, NO_DEADLINE } from '../../../src/cli/import/key-state.js';
+import { compareStates, NO_DEADLINE } from '../../../src/transfer/server/key-state.js';
 import { startKvasir } from '../../support/kvasir.js';
 import { run } from '../../support/moving.js';
 

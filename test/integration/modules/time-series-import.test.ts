@@ -4,15 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { startCluster } from '../../support/cluster.js';
 import { startKvasir } from '../../support/kvasir.js';
-import {
-  addressOf,
-  run,
-  runImport,
-  startFollowing,
-  startRelay,
-  startServer,
-  startTool,
-} from '../../support/moving.js';
+import { addressOf, run, runImport, startFollowing, startRelay, startServer } from '../../support/moving.js';
 import { checkRestore } from '../../support/restore-check.js';
 
 const CREATE = ['TS.CREATE raw', 'TS.CREATE hourly', 'TS.CREATERULE raw hourly AGGREGATION sum 10 3'];
@@ -33,32 +25,6 @@ test('a copy by SCAN creates the rules that the payloads lack, with their open b
   expect(await runImport(0, '--scan', '--flush', withoutRules, target.address)).toContain(
     "open bucket of 'hourly'",
   );
-});
-
-test.each([
-  ['+@all', ['other']],
-  ['-type', ['other']],
-  ['resetkeys ~?*', ['other']],
-  ['-ts.info', []],
-])('cluster import leaves the keys of a rule on a source with %s', async (rights, moved) => {
-  const [source, [target]] = await Promise.all([startServer('Kvasir'), startCluster(1)]);
-  onTestFinished(() => target!.server.kill());
-  await run(source.client, ...CREATE, 'TS.CREATE other', `ACL SETUSER default ${rights}`);
-  const tool = startTool(['cluster', 'import', addressOf(target!.server), '--from', source.address]);
-  const { code, output } = await tool.ended;
-  expect(output).toContain('has a compaction rule');
-  expect(output).not.toContain('forbids TYPE');
-  expect(code).toBe(1);
-  expect(await run(source.client, 'EXISTS raw hourly', 'DBSIZE')).toEqual([2, 3 - moved.length]);
-  expect(await run(target!.client, 'KEYS *')).toEqual([moved]);
-});
-
-test('cluster import warns if it cannot recognize a series', async () => {
-  const [source, [target]] = await Promise.all([startServer('Kvasir'), startCluster(1)]);
-  onTestFinished(() => target!.server.kill());
-  await run(source.client, 'SET a 1', 'ACL SETUSER default -type -ts.info');
-  const tool = startTool(['cluster', 'import', addressOf(target!.server), '--from', source.address]);
-  expect(await tool.ended).toMatchObject({ code: 0, output: expect.stringContaining('forbids TYPE') });
 });
 
 test('into a cluster, the check names what stops working, and TS.MADD is split', async () => {

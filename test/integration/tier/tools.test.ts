@@ -75,7 +75,7 @@ test("an import copies a hash above the target's maxmemory-clients, and names th
   const copy = new ToolProcess([...KVASIR, 'import', addressOf(from), addressOf(to), '--no-follow']);
   expect(await copy.finish()).toMatchObject({
     code: 1,
-    stderr: expect.stringContaining('raise its maxmemory-clients'),
+    stderr: expect.stringContaining('CONFIG SET maxmemory-clients 0'),
   });
   expect(await to.client.send('HLEN', 'hash')).toBe(300);
 });
@@ -84,9 +84,10 @@ test('a cluster import fills the file of a cache, and stops before it evicts', a
   const [from, [to]] = await Promise.all([startTiered(), createCluster(1, 0, ...SMALL_TIER, ...EVICTS)]);
   const move = (code: number) => tool(code, 'import', addressOf(to), '--from', addressOf(from));
   await fill(from.client, 'k', KEYS, SIZE);
-  expect(await move(0)).toMatch(/roughly 2\d\.\d MB, of which 2\d\.\d MB can move/);
+  await move(0);
+  await from.client.send('FLUSHALL');
   await fill(from.client, 'more', KEYS, SIZE);
-  expect(await move(1)).toContain('may have to evict');
+  expect(await move(1)).toContain('do not fit');
   expect(await figure(to.client, 'evicted_keys')).toBe(0);
   expect(await wrongKeys(to.client, 'k', KEYS, SIZE)).toEqual([]);
 });

@@ -5,12 +5,12 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { ReplyReader } from '../../../src/base/reply-reader.js';
 import { expandUrl } from '../../../src/cli/access.js';
 import { Progress } from '../../../src/cli/cluster/screen.js';
-import { extractRdb } from '../../../src/cli/rdb-download.js';
 import { formatReply } from '../../../src/cli/shell/format.js';
 import { FRAMES, type Frame } from '../../../src/cli/shell/frame.js';
 import { loadHistory, saveToHistory } from '../../../src/cli/shell/history.js';
 import type { ShellOptions } from '../../../src/cli/shell/options.js';
 import { complete, hintFor } from '../../../src/cli/shell/suggestions.js';
+import { extractRdb } from '../../../src/client/rdb-download.js';
 import { temporaryDirectory } from '../../support/tool-process.js';
 
 const cut = (bytes: string, size: number) =>

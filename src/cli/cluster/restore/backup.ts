@@ -1,4 +1,5 @@
 /** Reads a directory that `kvasir cluster backup` or `valkey-cli --cluster backup` has written. */
+
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { SLOTS } from '../../../base/slots.js';
@@ -6,8 +7,8 @@ import { ToolError } from '../../../client/errors.js';
 import { validSlot } from '../../../cluster/view/slot-set.js';
 import { openAddon } from '../../../native/addon.js';
 import type { DataRecord } from '../../../native/import.js';
-import type { KeyName } from '../../import/deployment.js';
-import { RdbFile } from '../../import/rdb-file.js';
+import type { KeyName } from '../../../transfer/server/shard.js';
+import { RdbFile } from '../../../transfer/sources/rdb-file.js';
 import { readText } from '../../read-text.js';
 
 /** An entry of nodes.json. */

@@ -1,26 +1,26 @@
 /** `kvasir cluster restore`: writes the keys and functions of a backup to whichever primaries own their slots now. */
+
 import type { Address } from '../../../client/address.js';
 import { counted } from '../../../client/cluster/node-state.js';
 import { ClusterView } from '../../../client/cluster/view.js';
 import { ToolError } from '../../../client/errors.js';
 import { runningMigrations } from '../../../client/moves/atomic.js';
-import { LiveRestore } from '../../backup/live-restore.js';
-import { Deployment } from '../../import/deployment.js';
-import { describeKey } from '../../import/key-state.js';
-import { libraryName } from '../../import/library.js';
-import { beforeAnyWrite, hasDataToLose, UndoCopy } from '../../undo/copy.js';
-import { checkUndoOptions, type UndoOptions } from '../../undo/options.js';
+import { describeContents, planRestore } from '../../../transfer/restore.js';
+import { Deployment } from '../../../transfer/server/deployment.js';
+import { describeKey } from '../../../transfer/server/key-state.js';
+import { libraryName } from '../../../transfer/server/library.js';
+import { runUntilSignal } from '../../interruption.js';
+import { checkUndoOptions, policyOf, type TransferOptions } from '../../transfer-options.js';
 import { requireEqualSettings, requireHealthy } from '../command-check.js';
 import type { Context } from '../context.js';
 import { Backup } from './backup.js';
 
 const SKIP_FUNCTIONS = '--skip-functions restores only keys.';
 
-export interface RestoreOptions extends UndoOptions {
+export interface RestoreOptions extends TransferOptions {
   readonly allowIncomplete?: boolean;
   readonly skipStrayKeys?: boolean;
   readonly skipFunctions?: boolean;
-  readonly skipUnsupported?: boolean;
 }
 
 export function runRestore(
@@ -46,13 +46,13 @@ function restore(context: Context, seed: Address, backup: Backup, options: Resto
     await checkFiles(context, backup, options);
     return Deployment.use({ address: seed, access }, async (target) => {
       const file = backup.contents().filter(({ kind }) => kind !== 'library' || !options.skipFunctions);
-      const live = await LiveRestore.prepare(
+      const transfer = await planRestore(
         file,
         target,
-        { ...options, engineRemedy: SKIP_FUNCTIONS },
+        { ...policyOf(options), engineRemedy: SKIP_FUNCTIONS },
         report,
       );
-      const repeated = [...live.plan.libraries]
+      const repeated = [...transfer.plan.libraries]
         .map(libraryName)
         .find((name, i, all) => all.indexOf(name) < i);
       if (repeated !== undefined)
@@ -60,13 +60,13 @@ function restore(context: Context, seed: Address, backup: Backup, options: Resto
           `The backup has several versions of function library '${repeated}'. ${SKIP_FUNCTIONS}\nNothing was written.`,
         );
       if (context.dryRun) return true;
-      const mayLose = await hasDataToLose(target, options, live.plan.libraries);
-      const undo = mayLose
-        ? await beforeAnyWrite(() => UndoCopy.saveIfPossible(target, options, report))
-        : null;
-      const isVerified = await live.run({ undo, patienceMs: context.waitMs });
-      undo?.release(isVerified ? null : 'The cluster may lack restored keys.', report);
-      report.ok(`${live.contents} restored${isVerified ? ' and verified' : ''}.`);
+      const { isVerified, isReplicated } = await runUntilSignal(transfer, {
+        advise: () => 'The restore is incomplete. Run it again to continue.',
+        patienceMs: context.waitMs,
+      });
+      report.ok(
+        `${describeContents(transfer.plan)} restored${isVerified && isReplicated ? ' and verified' : ''}.`,
+      );
       return true;
     });
   });

@@ -1,0 +1,30 @@
+/** What a transfer may do, and what it does about an obstacle. */
+
+export interface Policy {
+  /** For a key or function library that the target already has. */
+  readonly onConflict: 'refuse' | 'keep' | 'replace';
+  /** For data that cannot be copied. With 'fail-last', the rest is copied before the transfer fails. */
+  readonly onUnsupported: 'refuse' | 'skip' | 'fail-last';
+  /** Empties the target first. */
+  readonly flush?: boolean | undefined;
+  /** A URL names database 0, so the user does not expect a deletion in any other. */
+  readonly onlyDatabaseZero?: boolean | undefined;
+  /**
+   * Clients may use the target meanwhile. A value then appears whole or not at all, a key that already has the right value is
+   * no conflict, and a difference that a client may have caused is no failure.
+   */
+  readonly expectsClients?: boolean | undefined;
+  /** The target may evict keys, because it has none of its own to lose. */
+  readonly allowsEviction?: boolean | undefined;
+  /** False: deletes without a copy. */
+  readonly undo?: boolean | undefined;
+  /** Where the copy goes. By default TMPDIR. */
+  readonly undoDir?: string | undefined;
+  /** The check lists every finding, and the memory that the keys would take. */
+  readonly listsAll?: boolean | undefined;
+  /** Sentences that name the caller's options. */
+  readonly conflictRemedy?: string;
+  readonly engineRemedy?: string;
+}
+
+export const deletes = ({ flush, onConflict }: Policy): boolean => flush === true || onConflict === 'replace';

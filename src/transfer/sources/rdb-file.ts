@@ -1,0 +1,120 @@
+import { fstatSync, linkSync, realpathSync, rmSync, statSync } from 'node:fs';
+import { type FileHandle, open, writeFile } from 'node:fs/promises';
+import { basename, join } from 'node:path';
+import { toUtf8 } from '../../base/bytes.js';
+import { errorCode, ifAccessible, strerror } from '../../base/errno.js';
+import { ToolError } from '../../client/errors.js';
+import type { DataRecord } from '../../native/import.js';
+import { RdbFormatError, readChunks, readOpenRdbFile } from '../../persistence/rdb-records.js';
+import type { Policy } from '../policy.js';
+import type { Deployment } from '../server/deployment.js';
+import type { Shard } from '../server/shard.js';
+import type { Source } from '../source.js';
+
+export interface RdbSelection {
+  readonly path: string;
+  readonly keeps: (record: DataRecord) => boolean;
+}
+
+export class RdbFile implements Source {
+  readonly server = null;
+  readonly mayFollow = false;
+  readonly #files: (RdbSelection & { readonly handle: FileHandle })[] = [];
+
+  private constructor(readonly path: string) {}
+
+  /** @throws ToolError */
+  static open(path: string): Promise<RdbFile> {
+    return RdbFile.select([{ path, keeps: () => true }]);
+  }
+
+  /** Some records of several files, read as if they were one file. @throws ToolError */
+  static async select(selections: readonly RdbSelection[]): Promise<RdbFile> {
+    const file = new RdbFile(selections[0]!.path);
+    for (const selection of selections) {
+      try {
+        file.#files.push({ ...selection, handle: await open(selection.path) });
+      } catch (error) {
+        await file.close();
+        throw toToolError(selection.path, error);
+      }
+    }
+    return file;
+  }
+
+  /** The result shares the handles of `files`, and needs no close(). */
+  static join(files: readonly RdbFile[]): RdbFile {
+    const joined = new RdbFile(files[0]?.path ?? '');
+    joined.#files.push(...files.flatMap((file) => file.#files));
+    return joined;
+  }
+
+  /** The result shares this file's handles, and needs no close(). */
+  filter(keeps: RdbSelection['keeps']): RdbFile {
+    const filtered = new RdbFile(this.path);
+    for (const file of this.#files)
+      filtered.#files.push({ ...file, keeps: (record) => file.keeps(record) && keeps(record) });
+    return filtered;
+  }
+
+  async *preview(
+    target: Deployment | null,
+    { flush, onlyDatabaseZero }: Policy,
+  ): AsyncGenerator<DataRecord[]> {
+    if (
+      flush &&
+      !onlyDatabaseZero &&
+      (await target?.each((shard) => this.#isReplacedByFlush(shard)))?.includes(true)
+    )
+      throw new ToolError(
+        `${this.path} is the target's own file, which --flush would empty. Import a copy of it.\nNothing was written.`,
+      );
+    yield* this.records();
+  }
+
+  /** Without `payloads`, the records of keys have no data. @throws ToolError */
+  async *records(payloads = true): AsyncGenerator<DataRecord[]> {
+    for (const { path, handle, keeps } of this.#files) {
+      try {
+        for await (const records of readOpenRdbFile(handle, payloads)) yield records.filter(keeps);
+      } catch (error) {
+        throw toToolError(path, error);
+      }
+    }
+  }
+
+  /** Whether FLUSHALL on the shard would save its empty data set over this file. False if that cannot be seen from here. */
+  async #isReplacedByFlush(shard: Shard): Promise<boolean> {
+    const [save, dir, name] = await Promise.all(
+      ['save', 'dir', 'dbfilename'].map((one) => shard.setting(one)),
+    );
+    if (!save || !dir || !name) return false;
+    // Another link, such as a copy made with `ln`, keeps the file.
+    return this.#isAt(toUtf8(join(dir, name))) && (await this.#files[0]!.handle.stat()).nlink === 1;
+  }
+
+  /** A server replaces its file by a rename, so a hard link keeps the data as a copy does. */
+  async saveIn(directory: string, signal: AbortSignal): Promise<string> {
+    const path = join(directory, `source-${basename(this.path)}`);
+    ifAccessible(() => linkSync(realpathSync(this.path), path));
+    if (this.#isAt(path)) return path;
+    rmSync(path, { force: true });
+    await writeFile(path, readChunks(this.#files[0]!.handle), { mode: 0o600, flush: true, signal });
+    return path;
+  }
+
+  #isAt(path: string): boolean {
+    const ours = fstatSync(this.#files[0]!.handle.fd);
+    const theirs = ifAccessible(() => statSync(path));
+    return theirs?.dev === ours.dev && theirs.ino === ours.ino;
+  }
+
+  async close(): Promise<void> {
+    await Promise.all(this.#files.map(({ handle }) => handle.close()));
+  }
+}
+
+function toToolError(path: string, error: unknown): unknown {
+  if (error instanceof RdbFormatError) return new ToolError(`Cannot import ${path}:\n${error.message}`);
+  return errorCode(error) ? new ToolError(`Cannot read ${path}: ${strerror(error)}`) : error;
+}
