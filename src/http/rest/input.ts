@@ -3,15 +3,8 @@ import { isAscii, isUtf8 } from 'node:buffer';
 import type { IncomingMessage } from 'node:http';
 import { fromUtf8 } from '../../base/bytes.js';
 import { HttpError } from '../errors.js';
-import {
-  type HeldBytes,
-  MAX_ARGUMENTS,
-  MAX_BODY_MB,
-  MAX_COMMANDS,
-  MB,
-  overloaded,
-  SMALL_BYTES,
-} from './limits.js';
+import { checkShape } from './body-shape.js';
+import { type HeldBytes, MAX_BODY_MB, MB, overloaded, SMALL_BYTES } from './limits.js';
 
 export type Words = readonly string[];
 
@@ -24,8 +17,6 @@ export interface RestUrl {
 
 /** May match a number whose text JSON.parse() does not keep. */
 const INEXACT_NUMBER = /[[,\s](?:-0|-?\d{16}|-?\d{1,15}[.eE])/;
-
-export const BAD_ARGUMENT = 'An argument must be a string, a number or a boolean.';
 
 export const badRequest = (reason: string): HttpError => new HttpError(400, `ERR ${reason}`);
 
@@ -105,8 +96,6 @@ function parseList(text: string, isList: boolean): unknown[] {
   if (!isList) return [value];
   if (!Array.isArray(value) || value.length === 0)
     throw badRequest('The body must be a JSON array of one or more commands.');
-  if (value.length > MAX_COMMANDS)
-    throw new HttpError(413, `ERR A request has at most ${MAX_COMMANDS} commands.`);
   return value;
 }
 
@@ -118,14 +107,11 @@ const hasNumber = (command: unknown): boolean =>
  * @param isList whether the body is an array of commands, or one command
  */
 export function parseCommands(body: Buffer, isList: boolean): (Words | null)[] {
+  checkShape(body, isList);
   const text = body.toString();
   const isAsciiOnly = isAscii(body) && !text.includes('\\u');
   if (!isAsciiOnly && !isUtf8(body)) throw badRequest('The body is not valid UTF-8.');
   let commands = parseList(text, isList);
-  let count = 0;
-  for (const command of commands) if (Array.isArray(command)) count += command.length - 1;
-  if (count > MAX_ARGUMENTS)
-    throw new HttpError(413, `ERR A request has at most ${MAX_ARGUMENTS} arguments.`);
   if (commands.some(hasNumber) && INEXACT_NUMBER.test(text)) commands = parseList(quoteNumbers(text), isList);
   return commands.map((command) => wordsOf(command, isAsciiOnly));
 }

@@ -1,4 +1,5 @@
 /** Answers requests in Upstash's HTTP protocol. See docs/guides/serverless.md. */
+
 import { once } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { monotonicMs } from '../../base/clock.js';
@@ -7,16 +8,9 @@ import { HttpError } from '../errors.js';
 import { Stopped } from '../pool.js';
 import { admitCaller } from './access.js';
 import type { RestBackend } from './backend.js';
+import { BAD_ARGUMENT } from './body-shape.js';
 import { runAcrossFailover, untilServed } from './failover.js';
-import {
-  BAD_ARGUMENT,
-  badRequest,
-  parseCommands,
-  parseUrl,
-  type RestUrl,
-  readBody,
-  type Words,
-} from './input.js';
+import { badRequest, parseCommands, parseUrl, type RestUrl, readBody, type Words } from './input.js';
 import { HeldBytes, MAX_LOAD_WAIT_S, MAX_SUBSCRIBERS, SMALL_BYTES } from './limits.js';
 import { Links } from './links.js';
 import { ReplyCursor, splitReplies } from './resp.js';
