@@ -143,3 +143,10 @@ test.each(['avg', 'twa', 'first', 'range'])(
     ).toEqual(replies);
   },
 );
+
+test('a filter has at most 500 matchers', async () => {
+  await run(client, 'TS.CREATE k LABELS a 1');
+  const query = (count: number) => client.send('TS.QUERYINDEX', ...Array(count).fill('a=1'));
+  expect(await query(500)).toEqual(['k']);
+  expect(await query(501)).toMatchObject({ message: expect.stringContaining('at most 500 matchers') });
+});

@@ -253,6 +253,9 @@ bool parse_range(const Call& call, Words words, RangeQuery* out) {
 }
 
 bool parse_matchers(const Call& call, Words words, std::vector<Matcher>* out) {
+  // Each matcher is tested against each label of each candidate.
+  constexpr size_t kMaxMatchers = 500;
+  if (words.size() > kMaxMatchers) return fail(call, "a filter has at most 500 matchers");
   for (const Slice word : words) {
     if (!parse_matcher(word.view(), &out->emplace_back())) return fail(call, "failed parsing labels");
   }
