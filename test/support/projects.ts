@@ -50,7 +50,13 @@ const SHORT_FILES: Record<string, string[]> = {
 const LONG_FILES: Record<string, string[]> = {
   'test/docs/': ['recipes', 'transcripts'],
   'test/integration/clients/': ['bullmq-resharding'],
-  'test/integration/commands/': ['execution', 'interleaving', 'long-commands', 'path-hash-keys'],
+  'test/integration/commands/': [
+    'dependent-pipelines',
+    'execution',
+    'interleaving',
+    'long-commands',
+    'path-hash-keys',
+  ],
   'test/integration/connections/': [
     'busy-reconnects',
     'connection-endings',

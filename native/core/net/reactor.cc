@@ -48,6 +48,9 @@ bool needs_upkeep(Keyspace& keyspace) {
 
 Reactor::Reactor(Engine* engine, Poller* poller) : engine_(engine), poller_(poller) {
   engine_->core.migrate_transport = &migrate_links_;
+  engine_->sliced.has_dependent_write = [this](const Call& call) {
+    return runner_.has_dependent_write(call);
+  };
   // Allocates the shared arena now. If an eviction message were the first to use it, the allocation would
   // raise used_memory and evict more keys.
   replies_.shared();

@@ -86,6 +86,7 @@ Slicing SlicedCommands::request(const Call& call) {
   if (call.execution.origin == Origin::kPrimary) return job_ == nullptr ? Slicing::kSliced : Slicing::kWhole;
   if (call.execution.origin != Origin::kClient || !call.may_block()) return Slicing::kWhole;
   if (call.client.id == core_.delays.first_ended_client || is_overdue(call.client)) return Slicing::kWhole;
+  if (has_dependent_write(call)) return Slicing::kWhole;
   if (&call.client == granted_ || may_start_command()) return Slicing::kSliced;
   begin_waiting(call);
   queue_.push_back(&call.client);
@@ -114,6 +115,8 @@ Reply& SlicedCommands::start(const Call& call, SlicedWork work) {
 Slicing SlicedCommands::request_query(const Call& call, Slice subject, uint64_t deadline_us) {
   if (must_run_whole(call) || call.execution.origin != Origin::kClient || !call.may_block())
     return Slicing::kWhole;
+  // Only a search in one value has a key. A search of an index may never end, so it is always sliced.
+  if (call.command.single_key() && has_dependent_write(call)) return Slicing::kWhole;
   return queries_.admit(call.client, subject, deadline_us) ? Slicing::kSliced : block_in_queue(call.client);
 }
 

@@ -10,6 +10,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 
 #include "engine/slicing/sliced_queries.h"
@@ -57,6 +58,9 @@ class SlicedCommands final : private KeyHolder {
   [[nodiscard]] size_t working_bytes() const;
   // The client is being closed. Its command goes on without a reply.
   void forget(Client& c);
+
+  // Set by the reactor: RequestRunner::has_dependent_write().
+  std::function<bool(const Call&)> has_dependent_write = [](const Call&) { return false; };
 
  private:
   // Postponed requests get a whole turn before the next command starts, so that they cannot starve.

@@ -228,6 +228,18 @@ void RequestRunner::run_remaining_except(const Connection* busy) {
   for (QueuedRequest& item : others) run_alone(item);
 }
 
+bool RequestRunner::has_dependent_write(const Call& call) const {
+  RequestKeys used;
+  used.add(call.command, call.argv);
+  for (const QueuedRequest& item : running_) {
+    const Command* const command = item.pending.command;
+    if (&item <= running_item_ || item.connection.get() != &call.client || command == nullptr) continue;
+    if (!used.empty() && used.affects(*command, item.pending.args())) return true;
+    if (!command->may_write()) used.add(*command, item.pending.args());
+  }
+  return false;
+}
+
 void RequestRunner::run_queued_while_busy() {
   while (reader_.has_requests()) {
     std::vector<QueuedRequest> items;

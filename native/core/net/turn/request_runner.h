@@ -61,6 +61,10 @@ class RequestRunner {
   // Requests that wait while EndedDrain runs. run_remaining_except() includes them.
   std::vector<QueuedRequest>& set_aside() { return set_aside_; }
 
+  // Whether the client's requests of this batch, from `call` on, include a write to a key that an earlier one
+  // uses. Such a packet must not be suspended, or other clients' writes could come between the two.
+  [[nodiscard]] bool has_dependent_write(const Call& call) const;
+
   // Runs a blocked client's request again.
   void rerun(Connection& c);
   // Resumes a blocked client whose request has been answered.
