@@ -102,8 +102,16 @@ export const infoSections: readonly InfoSection[] = [
     fields: ({ native }) => native.info.search(),
   },
   { names: ['keyspace'], title: 'Keyspace', fields: ({ native }) => native.info.keyspace() },
+  { names: ['metrics'], title: 'Metrics', hidden: true, fields: metricsFields },
   { names: ['debug'], title: 'Debug', hidden: true, fields: ({ native }) => native.info.debug() },
 ];
+
+/** What a scrape would otherwise need CONFIG GET and SLOWLOG GET for, which show passwords and values. */
+function metricsFields({ config, native }: ObservedServer): string {
+  const [id = 0, , usec = 0] = native.commandlog.get(0, 1)[0] ?? [];
+  const databases = config.int(config.bool('cluster-enabled') ? 'cluster-databases' : 'databases');
+  return `databases:${databases}\r\nslowlog_last_id:${id}\r\nslowlog_last_usec:${usec}\r\n`;
+}
 
 const VERSION_FIELDS = `\
 server_name:valkey\r

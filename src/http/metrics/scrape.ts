@@ -30,30 +30,43 @@ function numeric(text: string | undefined): number {
   return STATUS_VALUES[text ?? ''] ?? Number(text);
 }
 
-export async function scrape({ home, clustered }: Session): Promise<Exposition> {
+/** The fields of INFO metrics, from a server that lacks that section. Those that the user may not read are missing. */
+async function askForMetricsFields({ home, clustered }: Session): Promise<Fields> {
   const databases = clustered ? 'cluster-databases' : 'databases';
-  const [text, config, histograms, spikes, slowLength, slowest, clusterText, migrations] = await Promise.all([
-    home.ask(['INFO', 'all', 'debug', 'search']),
+  const [config, slowest] = await Promise.all([
     home.request(['CONFIG', 'GET', databases, 'io-threads']).then(recordOf),
+    home.request(['SLOWLOG', 'GET', 1]),
+  ]);
+  const [id = 0, , usec = 0] = listOf(listOf(slowest)[0]);
+  return {
+    databases: `${config[databases] ?? 1}`,
+    ...(Number(config['io-threads']) > 0 && { io_threads: `${config['io-threads']}` }),
+    ...(Array.isArray(slowest) && { slowlog_last_id: `${id}`, slowlog_last_usec: `${usec}` }),
+  };
+}
+
+export async function scrape(session: Session): Promise<Exposition> {
+  const { home, clustered } = session;
+  const [text, histograms, spikes, slowLength, clusterText, migrations] = await Promise.all([
+    home.ask(['INFO', 'all', 'debug', 'search', 'metrics']),
     home.request(['LATENCY', 'HISTOGRAM']),
     home.request(['LATENCY', 'LATEST']),
     home.request(['SLOWLOG', 'LEN']),
-    home.request(['SLOWLOG', 'GET', 1]),
     clustered ? home.request(['CLUSTER', 'INFO']) : null,
     clustered ? readMigrations(home) : null,
   ]);
   const info = parseInfo(`${text}\r\n${typeof clusterText === 'string' ? clusterText : ''}`);
+  if (info.databases === undefined) Object.assign(info, await askForMetricsFields(session));
   const metrics = new Exposition();
   addInstance(metrics, info);
-  const ioThreads = config['io-threads'] === 'auto' ? info.io_threads : config['io-threads'];
-  metrics.gauge('redis_config_io_threads', 'The parameter io-threads.')(Number(ioThreads));
+  metrics.gauge('redis_config_io_threads', 'The parameter io-threads.')(Number(info.io_threads));
   // `kvasir console` also serves Valkey, which measures the fields that are constant in Kvasir.
   const isKvasir = 'mem_snapshots' in info;
   for (const { field, name, type, help, divisor } of isKvasir ? KVASIR_METRICS : FIELD_METRICS)
     metrics.family(name, type, help)(numeric(info[field]) / divisor);
-  addKeyspace(metrics, info, Number(config[databases] ?? 1));
+  addKeyspace(metrics, info, Number(info.databases));
   addCommands(metrics, info, histograms);
-  addSlowEvents(metrics, spikes, slowLength, slowest);
+  addSlowEvents(metrics, info, spikes, slowLength);
   addReplication(metrics, info);
   addDurable(metrics, info);
   addGroup(metrics, info);
@@ -131,7 +144,7 @@ function addCommands(metrics: Exposition, info: Fields, histograms: Value): void
   }
 }
 
-function addSlowEvents(metrics: Exposition, spikes: Value, slowLength: Value, slowest: Value): void {
+function addSlowEvents(metrics: Exposition, info: Fields, spikes: Value, slowLength: Value): void {
   const time = metrics.gauge('redis_latency_spike_last', 'Unix time of the latest latency event.');
   const duration = metrics.gauge(
     'redis_latency_spike_duration_seconds',
@@ -142,10 +155,11 @@ function addSlowEvents(metrics: Exposition, spikes: Value, slowLength: Value, sl
     duration(Number(ms) / 1000, { event_name: String(event) });
   }
   metrics.gauge('redis_slowlog_length', 'Entries in the slow log.')(countOf(slowLength));
-  if (!Array.isArray(slowest)) return;
-  const [id = 0, , usec = 0] = listOf(slowest[0]).map(Number);
-  metrics.gauge('redis_slowlog_last_id', 'Id of the latest slow command.')(id);
-  metrics.gauge('redis_last_slow_execution_duration_seconds', 'Time of the latest slow command.')(usec / 1e6);
+  metrics.gauge('redis_slowlog_last_id', 'Id of the latest slow command.')(info.slowlog_last_id);
+  metrics.gauge(
+    'redis_last_slow_execution_duration_seconds',
+    'Time of the latest slow command.',
+  )(Number(info.slowlog_last_usec) / 1e6);
 }
 
 function addReplication(metrics: Exposition, info: Fields): void {
