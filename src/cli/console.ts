@@ -1,13 +1,16 @@
 /** `kvasir console HOST:PORT`: the console and /metrics for a Kvasir or Valkey server, on a local port. */
-import type { AddressInfo } from 'node:net';
+import type { IncomingMessage } from 'node:http';
+import type { AddressInfo, Socket } from 'node:net';
 import type { Command } from 'commander';
 import { strerror } from '../base/errno.js';
 import { formatAddress } from '../client/address.js';
 import { dial } from '../client/connection.js';
 import { ToolError } from '../client/errors.js';
 import { CommandTable } from '../commands/registry.js';
+import { HttpError } from '../http/errors.js';
 import { type AccessOptions, addTlsOptions, endpointOf, parseServer } from './access.js';
 import { runTool } from './exit-code.js';
+import { isFromOwnAccount } from './own-account.js';
 import type { Terminal } from './server.js';
 
 /**
@@ -35,6 +38,19 @@ export function addConsoleCommand(program: Command, terminal: Terminal): void {
     );
 }
 
+/** The server may take the certificate in place of a password, and every account can reach a loopback port. */
+function admitOwnAccount(): (request: IncomingMessage) => void {
+  const admitted = new WeakSet<Socket>();
+  return ({ socket }) => {
+    if (!admitted.has(socket) && !isFromOwnAccount(socket))
+      throw new HttpError(
+        403,
+        'This console uses a client certificate, so it serves only the account that started it.',
+      );
+    admitted.add(socket);
+  };
+}
+
 async function serveConsole(target: string, options: ConsoleOptions, terminal: Terminal): Promise<void> {
   const server = parseServer(target);
   if (server.password !== undefined)
@@ -55,6 +71,7 @@ async function serveConsole(target: string, options: ConsoleOptions, terminal: T
     allowedHosts: () => [],
     commands: new CommandTable(),
     readOnlyReason: () => (options.allowWrites ? null : READ_ONLY),
+    ...(options.cert !== undefined && { admit: admitOwnAccount() }),
     logError: (message) => terminal.err(`${message}\n`),
   });
   const listener = await service.listen({ host: HOST, port }).catch((error) => {
