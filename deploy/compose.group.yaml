@@ -1,4 +1,5 @@
-# A group of three: KVASIR_PASSWORD=... docker compose -f deploy/compose.group.yaml up. See docs/guides/group.md.
+# A group of three: KVASIR_PASSWORD=... KVASIR_BUS_PASSWORD=... docker compose -f deploy/compose.group.yaml up.
+# See docs/guides/group.md.
 # Other services connect to kvasir:6380, which leads to the primary, or use the three nodes as Sentinels for "main".
 name: kvasir-group
 
@@ -17,10 +18,14 @@ x-node: &node
     # A container's address vanishes with it, so only this timeout shows a crash.
     - --cluster-node-timeout
     - '5000'
+    # A change of users on one node reaches all. KVASIR_PASSWORD only supplies the first password.
+    - --shared-users
+    - 'yes'
     - --maxmemory
     - 1gb
   environment:
     KVASIR_PASSWORD: ${KVASIR_PASSWORD:?Set KVASIR_PASSWORD in the environment or in .env}
+    KVASIR_BUS_PASSWORD: ${KVASIR_BUS_PASSWORD:?Set KVASIR_BUS_PASSWORD to a second long random password. To upgrade a running group, see CHANGELOG.md}
   networks:
     default:
       aliases: [kvasir]

@@ -25,12 +25,7 @@ export const parseObjects = (text: string) =>
 
 /** Kustomize sets the image's tag and tracks the configuration itself. It has no revisions to name a Job by. */
 function renderPlain(values: object, template: string): string {
-  // A rolling update could not introduce the bus password that shared users need.
-  const text = render(
-    { ...values, auth: { sharedUsers: false } },
-    `--show-only=templates/${template}`,
-    '--namespace=default',
-  )
+  const text = render(values, `--show-only=templates/${template}`, '--namespace=default')
     .replace(/^# Source: .*\n/gm, '')
     .replace(/^---\n/, '')
     .replace(/\n+---/g, '\n---')

@@ -38,6 +38,10 @@ export interface AclOptions {
 /** The user as which nodes log in to each other while users are shared. Only the data plane has it. */
 export const NODE_USER = '@node';
 
+/** Valkey's CONFIG REWRITE and ACL SAVE write such a line on a server without a password. */
+const NOPASS_CONFLICT =
+  "A 'user default' line has nopass, so requirepass would have no effect. Remove that line, or replace its nopass with the password.";
+
 /** A draft has no data plane. */
 const NO_DATA_PLANE: AclOptions['native'] = {
   acl: { setUser: () => {}, removeUser: () => {}, userOf: () => undefined },
@@ -52,6 +56,8 @@ export class Acl {
   readonly log = new AclLog();
   /** By client ID: the address of the HTTP peer on whose behalf an in-process client acts. */
   readonly origins = new Map<number, string>();
+  /** Called after each change of the default user. */
+  onDefaultUser = (): void => {};
   readonly #options: AclOptions;
   readonly #context: RuleContext;
   #users = new Map<string, User>();
@@ -64,7 +70,6 @@ export class Acl {
   #hasDefaultLine = false;
   #isLocked = false;
   #hasNodeUser = false;
-  #hasWarnedOfJavaScript = false;
   /** Removed users that the data plane still has, without rights. */
   readonly #retired = new Set<string>();
 
@@ -122,6 +127,11 @@ export class Acl {
     return user;
   }
 
+  #opensDespitePassword(users: ReadonlyMap<string, User>): boolean {
+    const isGiven = this.#options.config.str('requirepass') !== '' && !this.#requirepassWins;
+    return isGiven && users.get(DEFAULT_USER)?.isOpen === true;
+  }
+
   /** Settles a conflict between `requirepass` and a `user default` line that has just been loaded. */
   #reconcileRequirepass(): void {
     const { config, log } = this.#options;
@@ -134,7 +144,7 @@ export class Acl {
       return;
     }
     log.warning(
-      `WARNING: requirepass has no effect, because a 'user default' line overrides it.${user.isOpen ? ' Clients need no password.' : ''} Remove that line, or put the password into it.`,
+      `WARNING: requirepass has no effect, because a 'user default' line overrides it. Remove that line, or put the password into it.`,
     );
   }
 
@@ -160,6 +170,7 @@ export class Acl {
       }
       this.#put(user);
     }
+    if (this.#opensDespitePassword(users)) throw new AclFatal(NOPASS_CONFLICT);
     if (declared.users.length > 0) this.#reconcileRequirepass();
     const errors = file ? this.load() : null;
     if (errors !== null) throw new AclFatal(`Aborting Valkey startup because of ACL errors: ${errors}`);
@@ -203,6 +214,12 @@ export class Acl {
 
   get(name: string): User | undefined {
     return this.#users.get(name);
+  }
+
+  /** The hashes of the passwords with which the user can log in; null if it needs none. */
+  passwordsOf(name: string): readonly string[] | null {
+    const user = this.#users.get(name);
+    return user?.isOpen ? null : user?.enabled ? user.passwords : [];
   }
 
   /** Whether the user has the command, by its own rules or by a role. */
@@ -319,6 +336,7 @@ export class Acl {
     const parsed = parseAclFile(text, file, this.#context);
     if (typeof parsed === 'string') return parsed;
     const { users, roles } = parsed;
+    if (!this.#isDraft && this.#opensDespitePassword(users)) return NOPASS_CONFLICT;
     if (!users.has(DEFAULT_USER))
       users.set(
         DEFAULT_USER,
@@ -457,20 +475,7 @@ export class Acl {
     const compiled = { ...user.compile(this.#roles), enabled: user.enabled && !this.#isLocked };
     if (user.roles.length > 0 || this.#subscribable.has(user.name)) this.#revokeSubscriptions(user, compiled);
     this.#options.native.acl.setUser(compiled);
-    this.#warnOfJavaScript(user);
-  }
-
-  /** On Valkey, the same rules allow only Lua. */
-  #warnOfJavaScript({ name, enabled }: User): void {
-    const { config, log } = this.#options;
-    if (this.#hasWarnedOfJavaScript || this.#isDraft || !enabled) return;
-    if (config.wasLoaded('js-functions-enabled') || config.choice('js-functions-enabled') !== 'yes') return;
-    if (this.allows(name, 'acl|setuser')) return;
-    if (!this.allows(name, 'function|load') && !this.allows(name, 'function|restore')) return;
-    this.#hasWarnedOfJavaScript = true;
-    log.warning(
-      `WARNING: The user '${name}' is no administrator, but may load JavaScript libraries, which are not confined as Lua is. Start with js-functions-enabled admin to prevent that, or with js-functions-enabled yes to accept it.`,
-    );
+    if (user.name === DEFAULT_USER) this.onDefaultUser();
   }
 
   /**

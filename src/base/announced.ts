@@ -78,5 +78,5 @@ export function isAcceptable({ hostname, nodename, clientIpv4, clientIpv6 }: Ann
 }
 
 export function isLoopback(ip: string): boolean {
-  return ip.startsWith('127.') || ip === '::1';
+  return /^(::1$|(::ffff:)?127\.\d)/.test(ip);
 }

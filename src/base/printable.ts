@@ -35,6 +35,11 @@ export function printable(bytes: string, keep = ''): string {
   });
 }
 
+/** For a whole message, which may quote a server's error: it keeps its lines, but cannot control the terminal. */
+export function withoutControls(text: string): string {
+  return text.replace(/[^\P{Cc}\n\t]/gu, (char) => `\\x${hex(char)}`);
+}
+
 /** A path or other text as one word of a shell command. */
 export function shellWord(word: string): string {
   if (/^[\w./:@+,=-]+$/.test(word)) return word;

@@ -7,3 +7,6 @@ export function productOf(info: Fields): string {
   if (info.mem_allocator?.startsWith('kvasir')) return `Kvasir 0.1.0 (${info.redis_git_sha1})`;
   return info.valkey_version === undefined ? `Redis ${info.redis_version}` : `Valkey ${info.valkey_version}`;
 }
+
+/** The `lib-name` of `kvasir group call`, whose changes of users reach all nodes. */
+export const CALLS_EVERY_NODE = 'kvasir-group-call';

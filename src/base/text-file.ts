@@ -48,14 +48,19 @@ export interface KeptAccess {
   readonly copyPosixAcl: (path: string, fd: number) => boolean;
 }
 
+const WITHOUT_ACL: KeptAccess = { secret: false, copyPosixAcl: () => true };
+
+/** Before the umask is applied. Other accounts cannot read the server's files. */
+export const NEW_FILE_MODE = 0o640;
+
 export interface ReplaceOptions {
   /** In the same directory as the file. */
   readonly temporary: string;
   /** Fail if the temporary file exists. */
   readonly exclusive?: boolean;
-  /** The mode of the new file, before the umask is applied. */
-  readonly mode?: number;
-  /** Overrides `mode`. */
+  /** Only the owner gets access, whatever the old file allowed. */
+  readonly isPrivate?: boolean;
+  /** By default the POSIX ACL is not copied. */
   readonly access?: KeptAccess;
   /**
    * Whether the rename is synced too. Otherwise a power loss may bring back the old file. The contents are
@@ -69,7 +74,7 @@ export interface ReplaceOptions {
  * Copies the old file's owner, group, mode and ACL, as far as the process and the file system allow. If a
  * part cannot be copied, the new file gets fewer permissions.
  */
-function copyAccess(fd: number, path: string, { uid, gid, mode }: Stats, access: KeptAccess): void {
+export function copyAccess(fd: number, path: string, { uid, gid, mode }: Stats, access: KeptAccess): void {
   const succeeds = (change: () => void): boolean => {
     try {
       change();
@@ -103,15 +108,22 @@ export function replaceTextFile(
 export function* replaceSteps(
   path: string,
   text: string | Buffer,
-  { temporary, exclusive = false, mode = 0o644, access, sync = true, beforeRename }: ReplaceOptions,
+  {
+    temporary,
+    exclusive = false,
+    isPrivate = false,
+    access = WITHOUT_ACL,
+    sync = true,
+    beforeRename,
+  }: ReplaceOptions,
 ): FileSteps<ReplaceFailure | null> {
   let step: ReplaceStep = 'open';
   try {
-    const old = access && statSync(toPath(path), { throwIfNoEntry: false });
-    const initialMode = old || access?.secret ? 0o600 : mode;
+    const old = isPrivate ? undefined : statSync(toPath(path), { throwIfNoEntry: false });
+    const initialMode = old || isPrivate || access.secret ? 0o600 : NEW_FILE_MODE;
     const fd = openSync(toPath(temporary), exclusive ? 'wx' : 'w', initialMode);
     try {
-      if (access && old) copyAccess(fd, path, old, access);
+      if (old) copyAccess(fd, path, old, access);
       step = 'write';
       writeFileSync(fd, text, 'latin1');
       step = 'sync';

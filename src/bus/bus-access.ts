@@ -1,20 +1,22 @@
 /** Decides which sockets of the bus need a password (bus-password.ts), and closes those that may not use it. */
 
+import { isLoopback } from '../base/announced.js';
 import { monotonicMs } from '../base/clock.js';
 import type { ErrorBoundary } from '../base/error-boundary.js';
-import { type BusKeys, type ChannelEnds, PasswordChannel } from './bus-password.js';
+import { type BusKeys, type ChannelEnds, offersPassword, PasswordChannel } from './bus-password.js';
 import type { BusSocket } from './bus-socket.js';
 
 const TASK = 'a cluster bus link';
 /** The shortest interval between warnings, in ms. Nodes reconnect many times a second. */
 const WARN_EVERY = 30_000;
 const MAX_DESTINATIONS = 4096;
-const LOOPBACK = /^(::1$|(::ffff:)?127\.)/;
+/** A refusal is reported for this long, in ms. */
+const REFUSAL_LASTS = 5000;
 
 export interface BusAccessRules {
   keys(): BusKeys;
   /** Links without a password are accepted only from this host. */
-  isProtected?(): boolean;
+  isProtected(): boolean;
   warn(text: string): void;
 }
 
@@ -23,6 +25,7 @@ export class BusAccess {
   readonly #channels = new Map<BusSocket, PasswordChannel | null>();
   /** While passwords are being introduced: the destinations to try without one. */
   readonly #withoutPassword = new Set<string>();
+  #refusal: { readonly peer: string; readonly at: number } | null = null;
   #warnedAt = Number.NEGATIVE_INFINITY;
 
   constructor(
@@ -39,7 +42,7 @@ export class BusAccess {
     const own = this.rules.keys();
     const isInbound = destination === null;
     const peer = destination ?? (socket.remoteAddress || 'an unknown address');
-    const isShutOut = isInbound && this.rules.isProtected?.() === true && !LOOPBACK.test(peer);
+    const isShutOut = isInbound && this.rules.isProtected() && !isLoopback(peer);
     const allowsNone = own.allowsNone && !isShutOut;
     const isPlain = allowsNone && (own.keys.length === 0 || this.#withoutPassword.has(destination ?? ''));
     const write = (bytes: Buffer) => socket.write(bytes);
@@ -58,20 +61,42 @@ export class BusAccess {
       if (this.#withoutPassword.size >= MAX_DESTINATIONS) this.#withoutPassword.clear();
       if (allowsNone && channel !== null) this.#withoutPassword.add(peer);
       else this.#withoutPassword.delete(peer);
-      if (!allowsNone && socket.hasEnded) this.#warn(`${peer} does not accept our password for the bus.`);
+      if (!allowsNone && socket.hasEnded)
+        this.#refused(peer, `${peer} does not accept our password for the bus.`);
     };
     socket.once('connect', this.boundary.wrap(TASK, 'continue', connected));
     socket.once('close', this.boundary.wrap(TASK, 'continue', closed));
-    if (channel === null) return ends.deliver;
+    if (channel === null) return isInbound ? this.#plainInput(peer, ends.deliver) : ends.deliver;
     return (chunk) => {
       if (channel.receive(chunk)) return;
       socket.destroy();
-      this.#warn(
+      this.#refused(
+        peer,
         isShutOut
           ? `Refusing ${peer} on the bus in protected mode. Set requirepass on every node, or protected-mode no.`
           : `Refusing ${peer} on the bus: it has no password that this node accepts.`,
       );
     };
+  }
+
+  /** The bus closes a link that begins with the handshake, but cannot tell why it is invalid. */
+  #plainInput(peer: string, deliver: (bytes: Buffer) => void): (chunk: Buffer) => void {
+    let isFirst = true;
+    return (chunk) => {
+      if (isFirst && offersPassword(chunk))
+        this.#refused(
+          peer,
+          `${peer} uses a password on the bus, but this node has none. Give all nodes the same one.`,
+        );
+      isFirst = false;
+      deliver(chunk);
+    };
+  }
+
+  /** The address of a node with which this one has just failed to agree on a password. */
+  get refusedPeer(): string | null {
+    const refusal = this.#refusal;
+    return refusal !== null && monotonicMs() - refusal.at < REFUSAL_LASTS ? refusal.peer : null;
   }
 
   /** The socket waits for the far end to prove its password. */
@@ -99,7 +124,8 @@ export class BusAccess {
     }
   }
 
-  #warn(text: string): void {
+  #refused(peer: string, text: string): void {
+    this.#refusal = { peer, at: monotonicMs() };
     if (monotonicMs() - this.#warnedAt < WARN_EVERY) return;
     this.#warnedAt = monotonicMs();
     this.rules.warn(text);

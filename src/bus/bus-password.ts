@@ -63,6 +63,11 @@ function sign(key: string | Buffer, ...parts: (string | Buffer)[]): Buffer {
   return hmac.digest().subarray(0, TAG);
 }
 
+/** Whether the first bytes of an inbound link begin the handshake. */
+export function offersPassword(input: Buffer): boolean {
+  return input.subarray(0, MAGIC.length).equals(MAGIC);
+}
+
 export interface ChannelEnds {
   write(bytes: Buffer): void;
   /** Returns false to stop. */
@@ -141,7 +146,7 @@ export class PasswordChannel {
 
   #readGreeting(input: Buffer): number | null {
     if (input.length < MAGIC.length) return 0;
-    if (!input.subarray(0, MAGIC.length).equals(MAGIC)) {
+    if (!offersPassword(input)) {
       if (!this.isInbound || !this.own.allowsNone) return null;
       this.#establish('plain');
       return this.#step(input);

@@ -250,6 +250,11 @@ export class BusSockets<Link extends BusLink = BusLink> {
     this.#access.enforce();
   }
 
+  /** See BusAccess. */
+  get refusedPeer(): string | null {
+    return this.#access.refusedPeer;
+  }
+
   close(link: Link): void {
     (link.handle as BusSocket | null)?.destroy();
     this.#queuedBeforeConnect.delete(link);

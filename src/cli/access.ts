@@ -7,6 +7,7 @@ import type { Access, Endpoint } from '../client/connection.js';
 import { ToolError } from '../client/errors.js';
 import { addAlias, port } from './arguments.js';
 import { askPassword } from './prompt.js';
+import { readSecret } from './secret-variables.js';
 import { type TlsOptions, tlsSettings } from './tls-settings.js';
 
 const PASSWORD_VARIABLES = ['KVASIR_PASSWORD', 'VALKEYCLI_AUTH', 'REDISCLI_AUTH'];
@@ -203,7 +204,7 @@ export function accessOf(
   // Treat empty values as absent: scripts pass -a "$PASSWORD" and --user "$USERNAME" even if the variables
   // are empty.
   const user = options.user || undefined;
-  const password = options.password ?? variables.map((name) => process.env[name]).find(Boolean);
+  const password = options.password ?? variables.map(readSecret).find(Boolean);
   if (user !== undefined && password === undefined)
     throw new ToolError(
       `--${prefix}user needs --${prefix}password${side && variables[0] ? ` or ${variables[0]}` : ''}`,

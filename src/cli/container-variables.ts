@@ -39,6 +39,16 @@ export function withExtraArguments(args: readonly string[], env: NodeJS.ProcessE
   return isIncluded ? args : [...args, ...extra];
 }
 
+/** The variables that would give another image's server a password. */
+export function findIgnoredPasswords(env: NodeJS.ProcessEnv): string[] {
+  const givesPassword = (name: string, value: string): boolean =>
+    /^(REDIS|VALKEY)_(PASSWORD|ACLFILE)(_FILE)?$/.test(name) ||
+    (/^REDIS_(ARGS|EXTRA_FLAGS)$/.test(name) && /\b(requirepass|aclfile|user\s+["']?default)\b/i.test(value));
+  return Object.keys(env)
+    .filter((name) => env[name] && givesPassword(name, env[name]))
+    .sort();
+}
+
 /** Logs no values, because they may be passwords. */
 export function warnOfIgnoredVariables(env: NodeJS.ProcessEnv, log: Log): void {
   const names = Object.keys(env).filter(

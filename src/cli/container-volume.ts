@@ -2,6 +2,7 @@
 import { accessSync, constants } from 'node:fs';
 import { toPath } from '../base/bytes.js';
 import { errorCode, strerror } from '../base/errno.js';
+import { shellWord } from '../base/printable.js';
 import type { Config } from '../config/config.js';
 import { joinPath } from '../config/directory.js';
 import { ConfigError } from '../config/file.js';
@@ -56,7 +57,7 @@ function requireRight(volume: string, path: string, mode: number): void {
     if (errorCode(error) !== 'EACCES') return;
     throw new ConfigError(
       `${problem} Start the container as the volume's owner (--user), set the pod's fsGroup, or change the owner: ` +
-        `docker run --rm --user 0 --volume VOLUME:${volume} --entrypoint chown IMAGE -R ${uid}:${gid} ${volume}`,
+        `docker run --rm --user 0 --volume VOLUME:${shellWord(volume)} --entrypoint chown IMAGE -R ${uid}:${gid} ${shellWord(volume)}`,
     );
   }
 }

@@ -4,21 +4,21 @@ import { constants, statSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { hostname } from 'node:os';
 import { fromUtf8 } from '../base/bytes.js';
+import { ToolError } from '../client/errors.js';
 import { parseBindAddress } from '../config/bind-address.js';
 import type { Config } from '../config/config.js';
+import { ConfigError } from '../config/file.js';
+import { implyAof } from '../config/implied-aof.js';
 import { openAddon } from '../native/addon.js';
 import type { ServerSetup } from '../server/configure.js';
 import { lastValue } from './cluster/local/node-config.js';
-import { requireAccess, requireNoIgnoredData } from './container-checks.js';
+import { requireAccess } from './container-checks.js';
 import { warnOfIgnoredVariables, withExtraArguments } from './container-variables.js';
 import { requireUsableVolume } from './container-volume.js';
+import { readSecret } from './secret-variables.js';
 import type { ServerStart } from './server.js';
 
-const DEFAULTS = [
-  ['appendonly', 'yes'],
-  ['http-port', '9121'],
-  ['js-functions-enabled', 'admin'],
-];
+const DEFAULTS = [['http-port', '9121']];
 
 /** Compose files and charts for Valkey and Redis begin their command with one of these. */
 const SERVER_PROGRAM = /^(.*\/)?(valkey|redis|kvasir)-server$/;
@@ -42,6 +42,9 @@ function isConfigFile(path: string): boolean {
 }
 
 export function inContainer(start: ServerStart): ServerStart {
+  // As in Valkey's image, the files are private unless the container was given a umask.
+  const umask = process.umask(0o077);
+  if (umask !== 0o022) process.umask(umask);
   return {
     ...start,
     bare: false,
@@ -51,14 +54,23 @@ export function inContainer(start: ServerStart): ServerStart {
     options: `daemonize no\n${start.options}`,
     complete: (setup) => {
       warnOfIgnoredVariables(process.env, setup.log);
-      applyPassword(setup, fromUtf8(process.env.KVASIR_PASSWORD ?? ''), start.options.split('\n'));
-      applyBusPassword(setup.config, fromUtf8(process.env.KVASIR_BUS_PASSWORD ?? ''));
+      applyPassword(setup, secretOf('KVASIR_PASSWORD'), start.options.split('\n'));
+      applyBusPassword(setup.config, secretOf('KVASIR_BUS_PASSWORD'));
+      implyAof(setup.config);
       deriveHttpBind(setup.config);
       requireUsableVolume(setup.config);
       requireAccess(setup);
-      requireNoIgnoredData(setup);
     },
   };
+}
+
+/** Latin1 bytes; empty if it is not set. */
+function secretOf(name: string): string {
+  try {
+    return fromUtf8(readSecret(name) ?? '');
+  } catch (error) {
+    throw error instanceof ToolError ? new ConfigError(fromUtf8(error.message)) : error;
+  }
 }
 
 /**

@@ -1,4 +1,5 @@
 import { InvalidArgumentError } from 'commander';
+import { withoutControls } from '../base/printable.js';
 import { ToolError } from '../client/errors.js';
 import { AddonError } from '../native/load.js';
 
@@ -14,7 +15,7 @@ export async function runTool(
     const isExpected =
       error instanceof ToolError || error instanceof InvalidArgumentError || error instanceof AddonError;
     if (!(isSystemError || isExpected)) throw error;
-    printError(`${error.message}\n`);
+    printError(`${withoutControls(error.message)}\n`);
     process.exitCode = 1;
   }
 }

@@ -2,6 +2,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createSecureContext, DEFAULT_CIPHERS, type SecureContextOptions } from 'node:tls';
+import { shellWord } from '../base/printable.js';
 import type { TlsSettings } from '../client/connection.js';
 import { ToolError } from '../client/errors.js';
 
@@ -59,7 +60,7 @@ function readAuthorities(directory: string): Buffer[] {
     .map((name) => join(directory, name))
     .filter(existsSync);
   if (files.length === 0)
-    throw new Error(`${directory} has no hashed certificates. Run: openssl rehash ${directory}`);
+    throw new Error(`${directory} has no hashed certificates. Run: openssl rehash ${shellWord(directory)}`);
   return files.map((file) => readFileSync(file));
 }
 

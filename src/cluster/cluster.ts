@@ -7,7 +7,6 @@ import { type LookupAddress, lookup } from 'node:dns';
 import { monotonicMs } from '../base/clock.js';
 import { ServerError } from '../base/server-error.js';
 import { subtract, union } from '../base/slots.js';
-import { configuredKeys } from '../bus/bus-password.js';
 import { BusSockets } from '../bus/bus-sockets.js';
 import { frameKind } from '../bus/frames.js';
 import type { SlotFields } from '../native/rdb.js';
@@ -20,6 +19,7 @@ import { type Hosted, type NodeDependencies, serverHost } from '../node/server-h
 import { busPortOf, HIGHEST_PORT } from '../node/settings.js';
 import type { ShardNode } from '../node/shard-node.js';
 import type { ShardHost } from '../shard/host.js';
+import { BUS_PROTECTION_PARAMETERS, BusProtection } from './bus-protection.js';
 import { ControlPlane, type PlaneHost, type TopologyWorld } from './control-plane.js';
 import { dataPlane } from './data-plane.js';
 import type { Level, PrimaryAddress } from './gossip/world.js';
@@ -32,7 +32,7 @@ import type { Topology, TopologySettings } from './topology.js';
 import { TopologyReplies } from './topology-replies.js';
 import { lacksOnlyOtherShards } from './view/cluster-view.js';
 import type { ClusterNode, Link } from './view/node.js';
-import { parseNodesConf, type SavedCluster } from './view/nodes-conf.js';
+import { parseNodesConf, type SavedCluster, withBusPassword } from './view/nodes-conf.js';
 
 const TICK = 100;
 /** Added to the monotonic clock, because the bus treats time 0 as long ago. */
@@ -69,6 +69,7 @@ export class Cluster implements ShardNode {
   /** Null on a server that keeps no files. */
   #file: NodesFile | null;
   readonly #sockets: BusSockets<Link>;
+  readonly #protection: BusProtection;
   readonly #map: ClusterMapWriter;
   readonly #plane: ControlPlane;
   replies: TopologyReplies;
@@ -103,6 +104,9 @@ export class Cluster implements ShardNode {
     const { config, log, native } = deps;
     this.#file = config.directory.scratch !== null ? null : this.#nodesFile();
     const saved = this.#load();
+    this.#protection = new BusProtection(deps);
+    const refusal = this.#protection.startRefusal(saved);
+    if (refusal !== null) throw new ClusterFatal(refusal);
     this.dataFiles = new DataFiles(
       {
         topology: () => this.topology,
@@ -120,10 +124,7 @@ export class Cluster implements ShardNode {
     this.#plane = this.#fatalOnFileError(
       () => new ControlPlane(world, this.#planeHost(world), this.#settings(), saved),
     );
-    this.#sockets = new BusSockets(this.#plane, () => this.#afterLinkEvent(), deps, {
-      keys: () => configuredKeys(config),
-      warn: (text) => log.warning(text),
-    });
+    this.#sockets = new BusSockets(this.#plane, () => this.#afterLinkEvent(), deps, this.#protection);
     this.replies = new TopologyReplies(this.topology.views);
     this.#wasPrimary = this.topology.isPrimary;
     this.migrations = new Migrations(
@@ -153,7 +154,9 @@ export class Cluster implements ShardNode {
       }
       if (names.includes('cluster-allow-reads-when-down')) this.#pushReadsWhenDown();
       if (names.includes('bind')) this.#sockets.rebind();
+      // Operators change the server's password node by node, so that closes no link.
       if (names.includes('cluster-bus-password')) this.#sockets.enforcePassword();
+      if (names.some((name) => BUS_PROTECTION_PARAMETERS.includes(name))) this.host.saveConfWithin(0);
       if (names.some(isTopologyParameter)) {
         this.#plane.configured(this.#settings());
         // The bus itself changes parameters when it switches primaries, so this may run inside the bus. Defer
@@ -399,9 +402,14 @@ export class Cluster implements ShardNode {
 
   /** Returns null, or why nodes.conf was not saved. A failure of CLUSTER SAVECONFIG loses no change, so it is not fatal. */
   save(fsync = true): string | null {
-    const failure = this.#file?.save(this.topology.nodesConfBytes(this.dataFiles.durability), fsync) ?? null;
+    const failure = this.#file?.save(this.#nodesConf(), fsync) ?? null;
     if (failure === null) this.dataFiles.saved();
     return failure;
+  }
+
+  #nodesConf(): Buffer {
+    const bytes = this.topology.nodesConfBytes(this.dataFiles.durability);
+    return this.#protection.hasPassword ? withBusPassword(bytes) : bytes;
   }
 
   #applyChanges(): void {
@@ -522,6 +530,12 @@ export class Cluster implements ShardNode {
     return !this.#restored || this.topology.refusesSyncs;
   }
 
+  /** The text of CLUSTER INFO. */
+  info(): string {
+    const peer = this.#sockets.refusedPeer;
+    return this.topology.views.info() + (peer === null ? '' : `cluster_bus_password_mismatch:${peer}\r\n`);
+  }
+
   get linkCount(): number {
     return this.#sockets.count;
   }
@@ -550,10 +564,7 @@ export class Cluster implements ShardNode {
       saveConf: () => this.save() === null,
       saveConfInBackground: (failed) => {
         if (this.#file?.isSaving) return false;
-        this.#file?.saveInBackground(
-          this.topology.nodesConfBytes(this.dataFiles.durability),
-          (isSaved) => isSaved || failed(),
-        );
+        this.#file?.saveInBackground(this.#nodesConf(), (isSaved) => isSaved || failed());
         return true;
       },
       flush: () => {

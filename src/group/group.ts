@@ -10,6 +10,7 @@ import { ServerError } from '../base/server-error.js';
 import { BusSockets } from '../bus/bus-sockets.js';
 import { NO_WRITABLE_REPLICAS } from '../config/group.js';
 import { durableStatus } from '../controller/status.js';
+import { busKeys, explainRefusal, isInProtectedMode } from '../node/bus-keys.js';
 import { DataFiles } from '../node/data-files.js';
 import { NodesFileError } from '../node/nodes-file.js';
 import { checkSeal } from '../node/seal-check.js';
@@ -21,7 +22,6 @@ import type { PrimaryNode } from '../replication/replica-types.js';
 import type { Standby } from '../replication/replication.js';
 import type { Departure, ShardHost } from '../shard/host.js';
 import { Announcer } from './announcer.js';
-import { busKeys, explainRefusal, type PasswordsOf } from './bus-keys.js';
 import { ClientPorts } from './client-ports.js';
 import { GroupCommands } from './commands.js';
 import { checkEmptiness, checkKind, checkName, openFiles } from './directory-checks.js';
@@ -40,7 +40,6 @@ import type { GroupSettings, GroupWorld } from './world.js';
 const CLOCK_START = 2 ** 40;
 export interface GroupDependencies extends NodeDependencies {
   readonly runId: string;
-  passwordsOf: PasswordsOf;
   /** Anyone may run any command. */
   isUnrestricted(): boolean;
 }
@@ -340,7 +339,7 @@ export class Group implements ShardNode {
   }
 
   get #isProtected(): boolean {
-    return this.#deps.config.bool('protected-mode') && this.#deps.passwordsOf('default') === null;
+    return isInProtectedMode(this.#deps.config, this.#deps.passwordsOf);
   }
 
   /** Keeps a member's primary from CONFIG REWRITE. In an emptied directory, an old `replicaof` would count again. */

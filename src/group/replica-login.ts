@@ -2,8 +2,8 @@
 
 import { hashOf } from '../bus/bus-password.js';
 import { findParameter } from '../config/config.js';
+import { type PasswordsOf, stalePasswordWarning } from '../node/bus-keys.js';
 import type { NodeDependencies } from '../node/server-host.js';
-import { type PasswordsOf, stalePasswordWarning } from './bus-keys.js';
 
 export class ReplicaLogin {
   #warning: string | null = null;

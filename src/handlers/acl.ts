@@ -10,6 +10,8 @@ import { parseInteger } from '../config/numbers.js';
 import type { AclChange } from '../node/shared-users.js';
 import type { CommandCall } from './context.js';
 
+import { refuseLocalChange } from './local-users.js';
+
 const DEFAULT_LOG_COUNT = 10;
 const PASSWORD_BITS = 256;
 const MAX_PASSWORD_BITS = 4096;
@@ -29,7 +31,7 @@ function redactFrom({ server }: CommandCall, args: readonly string[], first: num
 }
 
 function changeUsers({ server, client }: CommandCall, run: AclChange): Reply | Promise<Reply> {
-  return server.users.change(client, run);
+  return refuseLocalChange({ server, client }) ?? server.users.change(client, run);
 }
 
 /** ACL CAT [category] */

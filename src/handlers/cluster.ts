@@ -379,7 +379,7 @@ export const clusterHandlers = {
   ),
   'cluster|getslotmigrations': getSlotMigrations,
   'cluster|migrateslots': migrateSlots,
-  'cluster|info': handler((cluster) => new Verbatim('txt', cluster.topology.views.info())),
+  'cluster|info': handler((cluster) => new Verbatim('txt', cluster.info())),
   'cluster|links': links,
   'cluster|meet': meet,
   'cluster|myid': handler((cluster) => cluster.topology.views.myId),

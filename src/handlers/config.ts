@@ -7,6 +7,7 @@ import { configGet, configRewrite, configSet } from '../config/commands.js';
 import { findParameter, isSensitive } from '../config/config.js';
 import { configInfo } from '../config/info.js';
 import type { CommandCall } from './context.js';
+import { refuseLocalChange } from './local-users.js';
 
 export function configGetCommand({ server, client }: CommandCall, args: string[]): Reply {
   const values = configGet(server.config, args.slice(2));
@@ -36,6 +37,8 @@ export function configSetCommand({ server, client }: CommandCall, args: string[]
       local: client.local,
     });
   const setsPassword = args.some((name, i) => i % 2 === 0 && findParameter(name)?.name === 'requirepass');
+  const refusal = setsPassword ? refuseLocalChange({ server, client }) : null;
+  if (refusal !== null) return refusal;
   if (!setsPassword || !server.users.isControlled || args.length % 2 !== 0) return set();
   // The other parameters could not be undone if the controller refused the password.
   if (args.length > 4)
@@ -47,7 +50,11 @@ export function configSetCommand({ server, client }: CommandCall, args: string[]
 }
 
 export function configRewriteCommand({ server }: CommandCall): Reply {
-  return configRewrite(server.config, server.acl.configLines);
+  const { acl, config } = server;
+  // After ACL SETUSER default nopass, a file that still had the password would not start.
+  if (acl.get(DEFAULT_USER)!.isOpen && config.str('requirepass') !== '') config.markDerived('requirepass');
+  else config.retain('requirepass');
+  return configRewrite(config, acl.configLines);
 }
 
 export function configResetStatCommand({ server }: CommandCall): Reply {

@@ -12,7 +12,7 @@ export function checkDescriptor(result: number, operation: string): number {
   throw Object.assign(new Error(`${code}: ${operation}`), { code });
 }
 
-/** As open(2) with mode 0666. */
+/** As open(2) with mode 0640. */
 export function openForCore(path: Buffer, flags: number): number {
   return checkDescriptor(openAddon().openDescriptor(path.toString('latin1'), flags), `open '${path}'`);
 }

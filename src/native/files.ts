@@ -38,6 +38,14 @@ export interface RdbFindings {
   readonly profiles: readonly (readonly RdbProfile[])[];
 }
 
+/** What the header of an RDB file says of its making. */
+export interface RdbOrigin {
+  /** The Unix time at which the snapshot began; 0 if unknown. */
+  readonly created: number;
+  /** SaveFileOptions.aofState; '' if the file has none. */
+  readonly aofState: string;
+}
+
 export interface FilesBinding {
   /** See descriptors.ts. Returns a descriptor, or a negated errno. */
   openDescriptor(path: string, flags: Int): Int;
@@ -52,6 +60,7 @@ export interface FilesBinding {
    * False if that failed.
    */
   copyPosixAcl(path: string, fd: Int): boolean;
+  readRdbOrigin(path: string): RdbOrigin;
   /** Reads an RDB file to its end; undefined if it cannot be opened. `profiled` adds statistics of the values. */
   checkRdb(path: string, profiled: boolean): RdbFindings | undefined;
 }

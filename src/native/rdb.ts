@@ -100,6 +100,8 @@ export interface SaveFileOptions {
   slotImports?: readonly SlotImportRecord[];
   /** RDB only: slots in a key-by-key migration (native/core/persist/rdb/load_types.h). */
   openSlots?: string;
+  /** RDB only: the state of the AOF beside the file (src/server/newest-data.ts). */
+  aofState?: string;
 }
 
 /** The migrations that a data file records. */

@@ -9,6 +9,7 @@ import type { ReplicationFields } from '../native/rdb.js';
 import { rdbMark } from '../shard/copy.js';
 import { aofMarkOf } from '../shard/file-marks.js';
 import { type HostClock, type HostedPlane, type HostWorld, ShardHost } from '../shard/host.js';
+import type { PasswordsOf } from './bus-keys.js';
 import { type CoreDependencies, serverCore } from './server-core.js';
 
 /** The parts of a server that a cluster or a group uses. */
@@ -16,6 +17,7 @@ export interface NodeDependencies extends Omit<CoreDependencies, 'dataFiles'> {
   readonly log: Log;
   readonly boundary: ErrorBoundary;
   readonly users: UsersHost;
+  readonly passwordsOf: PasswordsOf;
   /** The TLS options for connections to other nodes; null for plain TCP. */
   readonly tls: () => PeerTls | null;
 }

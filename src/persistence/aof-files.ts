@@ -97,7 +97,7 @@ export class AofFiles {
     let created = false;
     try {
       if (statSync(path, { throwIfNoEntry: false })?.isDirectory()) return true;
-      mkdirSync(path, { mode: 0o755 });
+      mkdirSync(path, { mode: 0o750 });
       created = true;
       syncDirectory(toPath(this.#place.root()));
       return true;
@@ -178,10 +178,7 @@ export class AofFiles {
     const name = `${this.#place.appendfilename}.manifest`;
     const temporary = `temp-${name}`;
     const pathOf = (file: string): string => joinPath(this.#place.root(), this.inside(file));
-    const failure = replaceTextFile(pathOf(name), manifest.format(), {
-      temporary: pathOf(temporary),
-      mode: 0o666,
-    });
+    const failure = replaceTextFile(pathOf(name), manifest.format(), { temporary: pathOf(temporary) });
     if (failure !== null) {
       const messages: Record<ReplaceStep, string> = {
         open: `Can't open the AOF manifest file ${temporary}`,

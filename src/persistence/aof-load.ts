@@ -65,6 +65,8 @@ export interface AofLoadResult {
   readonly baseSize: number;
 }
 
+const nothing = (outcome: AofLoaded): AofLoadResult => ({ outcome, size: 0, baseSize: 0 });
+
 export async function loadAof(manifest: Manifest, deps: AofLoadDependencies): Promise<AofLoadResult> {
   const steps = loadAll(manifest, deps, false);
   let arg: RdbPart | undefined;
@@ -73,6 +75,37 @@ export async function loadAof(manifest: Manifest, deps: AofLoadDependencies): Pr
     if (done) return value;
     arg = await (value ?? new Promise<undefined>((resolve) => setImmediate(() => resolve(undefined))));
   }
+}
+
+/** A snapshot whose data the AOF must load to. Otherwise the start fails with `refusal`. */
+export interface RivalSnapshot {
+  readonly path: Buffer;
+  readonly refusal: Error;
+}
+
+/** As loadAof(), after a load of the rival that leaves only its digest. @throws its refusal */
+export async function loadAofLike(
+  rival: RivalSnapshot,
+  manifest: Manifest,
+  deps: AofLoadDependencies,
+  isClosed: () => boolean,
+): Promise<AofLoadResult> {
+  const { native, log } = deps;
+  // Taken in the loading state, in which nothing expires.
+  const digest = (): string => native.debug.digest() + native.aof.digestDocuments();
+  log.notice('Checking that the AOF has the same data as the RDB file, which is newer');
+  native.aof.setLoading(true, 0);
+  const end = await deps.loadRdb(rival.path, false);
+  if (isClosed()) return nothing('failed');
+  const expected = end === null ? null : digest();
+  deps.clear();
+  native.aof.setLoading(false, 0);
+  const loaded = await loadAof(manifest, deps);
+  if (isClosed()) return loaded;
+  native.aof.extendLoading(true);
+  if (loaded.outcome === 'failed' || digest() !== expected) throw rival.refusal;
+  native.aof.extendLoading(false);
+  return loaded;
 }
 
 /** As loadAof(), but blocks the event loop. */
@@ -87,7 +120,6 @@ export function loadAofNow(manifest: Manifest, deps: AofLoadDependencies): AofLo
 function* loadAll(manifest: Manifest, deps: AofLoadDependencies, now: boolean): Steps<AofLoadResult> {
   const { files, log, native } = deps;
   const list = manifest.files;
-  const nothing = (outcome: AofLoaded): AofLoadResult => ({ outcome, size: 0, baseSize: 0 });
   if (list.length === 0) return nothing('missing');
   const sizes: number[] = [];
   for (const file of list) {

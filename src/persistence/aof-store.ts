@@ -13,6 +13,7 @@ import type { NativeServer } from '../native/addon.js';
 import { closeUnused } from '../native/descriptors.js';
 import { AofFatal, AofFiles } from './aof-files.js';
 import { Manifest } from './aof-manifest.js';
+import { createLike } from './file-access.js';
 import type { AofMode } from './rewrite-schedule.js';
 import { holdTemporaryFile } from './temporary-files.js';
 
@@ -106,6 +107,19 @@ export class AofStore {
 
   get listedPaths(): AofPaths {
     return this.#pathsOf(this.#manifest);
+  }
+
+  /** Creates a file for this AOF with the access of its newest file, or else of the RDB file. Takes a path relative to `dir`. */
+  create(path: string): void {
+    const { files } = this;
+    const newest = this.#manifest.files.at(-1);
+    const model = newest === undefined ? this.#config.str('dbfilename') : files.inside(newest.name);
+    createLike(files.absolute(path), files.absolute(model), true);
+  }
+
+  #openNewIncrement(name: string): number | null {
+    this.create(this.files.inside(name));
+    return this.files.openIncrement(name, true);
   }
 
   #pathsOf({ base, increments }: Manifest): AofPaths {
@@ -250,6 +264,7 @@ export class AofStore {
       manifest = manifest.withBase(this.#name, format);
       const { name } = manifest.base!;
       const temporary = `temp-rewriteaof-${this.tempTag}.aof`;
+      this.create(temporary);
       const release = holdTemporaryFile(files.absolute(temporary));
       const written = await writeBase(temporary);
       const error = written ? files.rename(temporary, files.inside(name)) : null;
@@ -266,7 +281,7 @@ export class AofStore {
     const continued = manifest.increments.length > 0;
     if (!continued) manifest = manifest.withIncrement(this.#name);
     const { name } = manifest.increments.at(-1)!;
-    const fd = files.openIncrement(name, !continued);
+    const fd = continued ? files.openIncrement(name, false) : this.#openNewIncrement(name);
     if (fd === null) throw new AofFatal();
     const size = files.size(name);
     if (size === null || !(continued ? this.#syncDirectories() : this.#commit(manifest))) {
@@ -294,7 +309,7 @@ export class AofStore {
     const name = manifest === null ? files.temporaryIncrement : manifest.increments.at(-1)!.name;
     // Start the fsync of the current increment now, so that it overlaps with the fsyncs of the manifest.
     aof.startSync();
-    const fd = files.openIncrement(name, true);
+    const fd = this.#openNewIncrement(name);
     if (fd === null) return false;
     if (manifest !== null && !this.#commit(manifest)) {
       // Writes stay in the current increment, which both manifests name.
@@ -350,7 +365,7 @@ export class AofStore {
       this.#log.warning(`Error trying to rename the RDB file ${rdb} into ${files.inside(name)}: ${error}`);
       return false;
     }
-    const fd = files.openIncrement(manifest.increments.at(-1)!.name, true);
+    const fd = this.#openNewIncrement(manifest.increments.at(-1)!.name);
     if (fd === null || !this.#commit(manifest)) {
       if (fd !== null) closeUnused(fd);
       const undoError = this.#manifest === manifest ? null : files.rename(files.inside(name), rdb);

@@ -20,8 +20,10 @@ import {
   type AofLoadResult,
   type AofSections,
   loadAof,
+  loadAofLike,
   loadAofNow,
   type RdbPart,
+  type RivalSnapshot,
 } from './aof-load.js';
 import { type AofObserver, type AofPaths, AofStore, type BaseFormat, type BaseWatcher } from './aof-store.js';
 import { error, monotonicSeconds, type ReplyEffect, replyOf, status } from './effects.js';
@@ -183,7 +185,11 @@ export class AppendOnlyFile {
    * all of it or no AOF. With `sections`, the AOF stays off after the load.
    * @throws ServerError, after logging why.
    */
-  async start(loadRdb: () => Promise<void>, sections?: AofSections): Promise<void> {
+  async start(
+    loadRdb: () => Promise<void>,
+    rival: RivalSnapshot | null,
+    sections?: AofSections,
+  ): Promise<void> {
     const { config, log } = this.#deps;
     const store = this.#store;
     const enabled = config.bool('appendonly');
@@ -200,7 +206,11 @@ export class AppendOnlyFile {
     const began = performance.now();
     store.upgrade();
     store.recoverManifest();
-    const loaded = await loadAof(store.manifest, { ...this.#loadDependencies(true), sections });
+    // Truncating a torn file would make the AOF newer than its rival.
+    const deps = { ...this.#loadDependencies(rival === null), sections };
+    const loaded = await (rival === null
+      ? loadAof(store.manifest, deps)
+      : loadAofLike(rival, store.manifest, deps, () => this.#closed));
     // If the server closed during the load, the lock is released and another server may own the files.
     if (this.#closed) return;
     if (loaded.outcome === 'failed') throw new AofFatal();
@@ -474,6 +484,7 @@ export class AppendOnlyFile {
     if (!this.#claim()) return false;
     const { mode } = this.#state;
     if (mode !== 'off' && !this.#store.startIncrement(mode)) return false;
+    this.#store.create(this.#temporaryBase);
     this.#releaseTemporaryBase = holdTemporaryFile(this.#store.files.absolute(this.#temporaryBase));
     this.#rewrites++;
     this.#rewriteBegan = monotonicSeconds();

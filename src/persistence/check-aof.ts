@@ -13,7 +13,7 @@ import {
   statSync,
 } from 'node:fs';
 import { dirname } from 'node:path';
-import { fromUtf8, toPath, toUtf8 } from '../base/bytes.js';
+import { escapeControls, fromUtf8, toPath, toUtf8 } from '../base/bytes.js';
 import { strerror } from '../base/errno.js';
 import { manifestErrorLines } from './aof-files.js';
 import { Manifest, ManifestError } from './aof-manifest.js';
@@ -301,7 +301,7 @@ export class AofCheck {
     const line = reader.line(LINE_MAX - 1);
     if (line === null) return null;
     if (line[0] !== prefix) {
-      this.#fail(`Expected prefix '${prefix}', got: '${line[0]}'`);
+      this.#fail(`Expected prefix '${prefix}', got: '${escapeControls(`${line[0]}`)}'`);
       return null;
     }
     const digits = /^[ \t\n\v\f\r]*[+-]?\d+/.exec(line.slice(1))?.[0] ?? '';

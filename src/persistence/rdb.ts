@@ -24,6 +24,7 @@ import {
   saveStep,
 } from './background-save.js';
 import { error, monotonicSeconds, type ReplyEffect, replyOf, status, unixTime } from './effects.js';
+import { createLike } from './file-access.js';
 import { RdbLoader, type RdbLoaderDependencies } from './rdb-loader.js';
 import { removeFile, replaceFile } from './replace-file.js';
 import {
@@ -49,6 +50,8 @@ export interface RdbDependencies extends RdbLoaderDependencies {
   history: () => ReplicationFields | null;
   /** The append-only file is being rewritten, which a background save has to wait for. */
   rewriting: () => boolean;
+  /** For SaveFileOptions.aofState. */
+  aofState: () => string;
 }
 
 /** Statistics for INFO persistence. Times are in seconds, or -1. */
@@ -140,13 +143,16 @@ export class Rdb {
     const fileOptions = {
       ...this.#fileOptions({ keepCache, unlogged }),
       installAs: files.path,
+      aofState: this.#deps.aofState(),
       interrupt,
     };
+    const keepMode = this.#createTemporary(files);
     const failure = native.rdb.saveNow(files.temporaryPath, fileOptions);
     if (failure !== undefined) {
       this.#discardFailed(failure, files);
       return false;
     }
+    keepMode();
     this.#deps.log.notice('DB saved on disk');
     native.rdb.markSaved(Number.MAX_SAFE_INTEGER);
     this.#replaced = false;
@@ -293,7 +299,8 @@ export class Rdb {
     const name = this.#deps.config.str('dbfilename');
     let step = `rename the temp DB into ${name}`;
     try {
-      replaceFile(temporaryPath, toPath(this.#path(name)));
+      createLike(temporaryPath, this.path, false)(temporaryPath);
+      replaceFile(temporaryPath, this.path);
       this.#received = this.#file;
       step = `sync DB directory ${name}`;
       syncDirectory(this.#directory);
@@ -330,7 +337,9 @@ export class Rdb {
     const fileOptions = {
       ...this.#fileOptions({ keepCache: forReplicas, forReplicas }),
       installAs: files.path,
+      aofState: this.#deps.aofState(),
     };
+    const keepMode = this.#createTemporary(files);
     const job = jobs.startFile(files.temporaryPath, fileOptions);
     if ('operation' in job) {
       this.#discardFailed(job, files);
@@ -340,6 +349,7 @@ export class Rdb {
     job.onEnd((outcome) => {
       switch (outcome.kind) {
         case 'done':
+          keepMode();
           log.notice('DB saved on disk');
           native.rdb.markSaved(changes);
           this.#replaced = false;
@@ -402,6 +412,12 @@ export class Rdb {
     const temporaryName = `temp-${tempTagFor(config.directory, this.#file.name, 'dump.rdb')}.rdb`;
     const directory = path === '' ? 'unknown' : path;
     return { ...this.#file, directory, temporaryName, temporaryPath: this.#path(temporaryName) };
+  }
+
+  /** Returns the step that follows a successful save. */
+  #createTemporary({ path, temporaryPath }: SaveFiles): () => void {
+    const finish = createLike(toPath(temporaryPath), toPath(path), false);
+    return () => finish(toPath(path));
   }
 
   #fileOptions({ keepCache = false, forReplicas = false, unlogged = false }): SaveFileOptions {

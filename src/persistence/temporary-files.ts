@@ -8,6 +8,7 @@ import { close, constants, openSync } from 'node:fs';
 import { toPath, toUtf8 } from '../base/bytes.js';
 import { errorCode, strerror } from '../base/errno.js';
 import type { Log } from '../base/log.js';
+import { NEW_FILE_MODE } from '../base/text-file.js';
 import type { Config } from '../config/config.js';
 import { joinPath } from '../config/directory.js';
 import { openAddon } from '../native/addon.js';
@@ -29,7 +30,7 @@ const TEMPORARY_NAME = new RegExp(`^(${TEMPORARY_NAMES.join('|')})$`);
 export function holdTemporaryFile(path: Buffer): () => void {
   let fd = -1;
   try {
-    fd = openSync(path, constants.O_WRONLY | constants.O_CREAT | constants.O_NONBLOCK);
+    fd = openSync(path, constants.O_WRONLY | constants.O_CREAT | constants.O_NONBLOCK, NEW_FILE_MODE);
   } catch {
     // The writer reports why the file cannot be opened.
   }

@@ -238,6 +238,10 @@ export class Functions {
     this.retained.add('function', library.size);
     if (library.errorInValkey)
       this.log.warning(`Function library '${library.name}': ${library.errorInValkey}. ${NOT_PORTABLE}`);
+    if (library.engine.disabled !== undefined && library.functions.length === 0)
+      this.log.warning(
+        `Function library '${library.name}' is kept without functions. ${library.engine.disabled}.`,
+      );
     if (library.loadError !== undefined) {
       this.#retry = { at: performance.now() + RETRY_MS.first, pauseMs: RETRY_MS.first };
       const advice =

@@ -22,25 +22,30 @@ const CONTEXT_BYTES = 200_000;
 /** js-functions-enabled */
 type JsAccess = 'no' | 'admin' | 'yes';
 
+const DISABLED =
+  'JavaScript functions are disabled (js-functions-enabled is no, the default where remote clients need no password). ' +
+  'Set a password, and restart with js-functions-enabled admin';
+
 export class JsFunctions implements FunctionEngine {
   readonly name = 'JS';
   readonly isText = true;
   readonly mayLoadDifferently = true;
-  readonly disabled: string | undefined;
   readonly #engine: JsEngine;
 
   constructor(
     private readonly host: JsHost,
     private readonly supervision: Supervision,
-    private readonly access: JsAccess,
+    private readonly access: () => JsAccess,
   ) {
-    this.disabled =
-      access !== 'no' ? undefined : 'JavaScript functions are disabled (js-functions-enabled is no)';
     this.#engine = new JsEngine(supervision);
   }
 
+  get disabled(): string | undefined {
+    return this.access() === 'no' ? DISABLED : undefined;
+  }
+
   get needsAdministrator(): boolean {
-    return this.access === 'admin';
+    return this.access() === 'admin';
   }
 
   loadLibrary(source: string, name: string): CompiledLibrary {

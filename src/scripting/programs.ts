@@ -84,7 +84,7 @@ export class Programs {
         sha1hex: digestOf,
       },
       this.execution,
-      deps.config.choice('js-functions-enabled'),
+      () => deps.config.choice('js-functions-enabled'),
     );
     this.functions = new Functions(native, log, deps.commands, this.#table, this.execution, this.retained, [
       lua,

@@ -1,10 +1,12 @@
 /** The server as the services in src/http see it. */
+
 import { readSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { Socket } from 'node:net';
 import { hostname } from 'node:os';
 import { TLSSocket } from 'node:tls';
 import { DEFAULT_USER } from '../acl/user.js';
+import { isLoopback } from '../base/announced.js';
 import { errorCode } from '../base/errno.js';
 import type { Address } from '../client/address.js';
 import { parseBindAddress } from '../config/bind-address.js';
@@ -16,8 +18,6 @@ import { checkDescriptor } from '../native/descriptors.js';
 import type { Tls } from './tls.js';
 
 export type HttpDependencies = ServerContext & { readonly tls: Tls; readonly loading: boolean };
-
-const LOOPBACK = /^(::1$|(::ffff:)?127\.)/;
 
 /** @param tlsParameter the parameter that turns on HTTPS for the service */
 export function createBackend(
@@ -92,7 +92,7 @@ function admit(
   if (
     noPassword &&
     config.bool('protected-mode') &&
-    (!LOOPBACK.test(socket.remoteAddress ?? '') || isForwarded(request))
+    (!isLoopback(socket.remoteAddress ?? '') || isForwarded(request))
   ) {
     throw new HttpError(
       403,

@@ -18,6 +18,7 @@ import { Cluster } from '../cluster/cluster.js';
 import type { CommandTable } from '../commands/registry.js';
 import type { Config } from '../config/config.js';
 import { deriveGroupTls } from '../config/group.js';
+import { implyAof } from '../config/implied-aof.js';
 import type { ShutdownFlags } from '../config/shutdown-flags.js';
 import type { Group } from '../group/group.js';
 import type { ServerContext } from '../handlers/context.js';
@@ -47,6 +48,8 @@ import { endAbandonedImportMode } from './import-mode.js';
 import { closeListeners, openClusterBus, openListeners } from './listen.js';
 import { Loop } from './loop.js';
 import { followConfig, pushIoThreads } from './native-settings.js';
+import { aofState, checkDataFiles, findRivalSnapshot } from './newest-data.js';
+import { disableJavaScriptOnceOpen } from './open-server.js';
 import { lockRdbFile } from './rdb-lock.js';
 import { Shutdown } from './shutdown.js';
 import { openTier } from './tier.js';
@@ -101,7 +104,7 @@ export class Server implements ServerContext {
   readonly #httpServices: Promise<() => void>[] = [];
   #resolveStopped!: (outcome: Promise<Error | null>) => void;
 
-  /** @throws ServerError if the ACL users, nodes.conf, the locale or the hash seed are unusable. */
+  /** @throws ServerError if the ACL users, the data files, nodes.conf, the locale or the hash seed are unusable. */
   constructor({ config, log, commands, acl }: ServerSetup, host: ServerHost) {
     this.config = config;
     this.log = log;
@@ -117,6 +120,8 @@ export class Server implements ServerContext {
     this.stopped = new Promise((resolve) => {
       this.#resolveStopped = resolve;
     });
+    if (config.str('failover-group') !== '' && config.value('save').length > 0) implyAof(config);
+    checkDataFiles(config);
     seedHashes(config.str('hash-seed'));
     this.#loop = this.#createLoop();
     const { native } = this.#loop;
@@ -144,6 +149,7 @@ export class Server implements ServerContext {
       this.acl = new Acl({ config, log, commands, native });
       this.acl.start(acl);
       this.users = this.#createUsers();
+      disableJavaScriptOnceOpen(config, this.acl, log);
       if (config.bool('cluster-enabled')) {
         this.cluster = this.#createCluster();
         this.search = this.#createSearch(this.cluster);
@@ -305,7 +311,10 @@ export class Server implements ServerContext {
       this.replication.restored();
     };
     if (!this.config.bool('appendonly')) await loadRdb();
-    await this.aof.start(loadRdb, aofSections);
+    // A replica's RDB file may be one that its primary sent, and that the AOF was about to adopt.
+    const isReplica = this.node?.isReplica || this.config.value('replicaof') !== null;
+    const rival = this.config.bool('appendonly') && !isReplica ? findRivalSnapshot(this.config) : null;
+    await this.aof.start(loadRdb, rival, aofSections);
   }
 
   /** Ends the server as a crash would: nothing is saved, and no pending reply or cluster vote is sent. */
@@ -503,6 +512,9 @@ export class Server implements ServerContext {
       native,
       jobs: this.#snapshots,
       rewriting: () => this.aof.rewriting,
+      // A replica's AOF lags only during a full sync, which a restart repeats.
+      aofState: () =>
+        aofState(config, this.aof.hasBase || (config.bool('appendonly') && this.replication.following)),
       history: () => {
         const own = () =>
           this.cluster === null ? this.replication.fields() : this.cluster.dataFiles.filePosition();
@@ -575,6 +587,7 @@ export class Server implements ServerContext {
       rdb,
       replication,
       users: this.users,
+      passwordsOf: (name) => this.acl.passwordsOf(name),
       port: () => this.port,
       tls: () => this.tls.peer,
       fatal: () => this.#fail('ERR_KVASIR_FATAL', 'The cluster configuration file cannot be written.'),
@@ -588,10 +601,6 @@ export class Server implements ServerContext {
     if (this.ended) return;
     const { acl, boundary, config, log, native, aof, rdb, replication } = this;
     if (!ephemeralPort) deriveGroupTls(config);
-    const passwordsOf = (name: string) => {
-      const user = acl.get(name);
-      return user?.isOpen ? null : user?.enabled ? user.passwords : [];
-    };
     const tls = () => this.tls.peer;
     const isUnrestricted = () => acl.isUnrestricted && this.commands.currentName('sentinel') === 'sentinel';
     this.#group = new Group({
@@ -604,7 +613,7 @@ export class Server implements ServerContext {
       rdb,
       replication,
       tls,
-      passwordsOf,
+      passwordsOf: (name) => acl.passwordsOf(name),
       users: this.users,
       isUnrestricted,
     });

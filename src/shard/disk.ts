@@ -28,7 +28,7 @@ export interface Disk {
 function replacing(path: string, bytes: Buffer, isSecret: boolean): FileSteps<ReplaceFailure | null> {
   return replaceSteps(path, bytes, {
     temporary: `${path}.tmp${isSecret ? '-private' : ''}`,
-    mode: isSecret ? 0o600 : 0o644,
+    isPrivate: isSecret,
   });
 }
 

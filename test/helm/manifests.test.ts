@@ -229,8 +229,12 @@ test('the usual values reach their objects', () => {
   });
   const monitor = find('ServiceMonitor').spec;
   expect(monitor.endpoints).toMatchObject([
-    { port: 'http', interval: '5s', basicAuth: { password: { name: 'cache' } } },
+    { port: 'http', interval: '5s', basicAuth: { password: { name: 'cache', key: 'metrics-password' } } },
   ]);
+  expect(find('Secret').stringData).toEqual({ username: 'prometheus' });
+  expect(template.spec.containers[0].args.join(' ')).toContain(
+    '--user prometheus on >$(METRICS_PASSWORD) +info +latency|',
+  );
   expect(find('Service', /nodes/).metadata.labels).toMatchObject(monitor.selector.matchLabels);
 });
 

@@ -8,7 +8,7 @@ import { parseInfo } from '../../src/base/info-text.js';
 import type { Certificates } from '../support/certificates.js';
 import { History } from '../support/history.js';
 import { freePort, KVASIR_SERVER, KvasirProcess } from '../support/kvasir-process.js';
-import type { RespArgument, RespClient, RespValue } from '../support/resp-client.js';
+import type { RespArgument, RespClient, RespClientOptions, RespValue } from '../support/resp-client.js';
 import { releasedServer } from './releases.js';
 
 export type Version = 'release' | 'current';
@@ -23,6 +23,8 @@ export class Node {
   id = '';
   readonly directory = mkdtempSync(join(tmpdir(), 'kvasir-upgrade-'));
   readonly processes: KvasirProcess[] = [];
+  /** For the next starts. */
+  addedOptions: readonly string[] = [];
   #client: RespClient | null = null;
 
   private constructor(
@@ -55,6 +57,7 @@ export class Node {
     const options = [
       ...['--cluster-enabled', 'yes', '--cluster-port', `${this.bus}`, '--cluster-node-timeout', '3000'],
       ...['--repl-diskless-sync-delay', '0', '--enable-debug-command', 'yes', ...this.options],
+      ...this.addedOptions,
     ];
     const settings = {
       port: this.port,
@@ -62,8 +65,15 @@ export class Node {
     };
     this.processes.push(await KvasirProcess.launch(this.directory, options, settings));
     await this.process.ready();
-    this.#client = await this.process.connect();
+    this.#client = await this.connect();
     this.id = String(await this.send('CLUSTER', 'MYID'));
+  }
+
+  async connect(options: RespClientOptions = {}): Promise<RespClient> {
+    const client = await this.process.connect(options);
+    const at = this.options.indexOf('--requirepass');
+    if (at >= 0) await client.send('AUTH', this.options[at + 1]!);
+    return client;
   }
 
   async stop(signal: NodeJS.Signals = 'SIGTERM'): Promise<void> {
@@ -189,8 +199,8 @@ export class ReleaseCluster {
   /** Tries the next node after any failure. */
   async #write(list: string): Promise<void> {
     for (let turn = 0; this.#isWriting; turn++) {
-      const { process } = this.nodes[turn % this.nodes.length]!;
-      const client = await process.connect({ timeoutMs: 10_000 }).catch(() => null);
+      const node = this.nodes[turn % this.nodes.length]!;
+      const client = await node.connect({ timeoutMs: 10_000 }).catch(() => null);
       while (this.#isWriting && client !== null) {
         const element = this.#history.next(list);
         if (typeof (await client.send('RPUSH', list, element).catch(() => null)) !== 'number') break;

@@ -7,7 +7,7 @@ import { LISTS, type Node, type Options, ReleaseCluster } from './release-cluste
 
 const OLDEST = '0.2.0';
 const WITHOUT_SKETCHES = [OLDEST, '0.5.0'];
-const WITH_SKETCHES = ['0.6.0', '0.7.0'];
+const WITH_SKETCHES = ['0.6.0', '0.7.0', '0.8.0'];
 const RELEASES = [...WITHOUT_SKETCHES, ...WITH_SKETCHES];
 const DURABLE = ['--durable-replication', 'yes'];
 const AOF = ['--appendonly', 'yes'];
@@ -121,6 +121,32 @@ describe('node by node', () => {
   });
 });
 
+test.each([
+  ['gossip', []],
+  ['durable', DURABLE],
+])(
+  'a %s cluster of 0.8.0 with a password gets it on its bus by the steps of the changelog',
+  async (_, mode) => {
+    const options = [...mode, ...AOF, '--requirepass', 'secret', '--primaryauth', 'secret'];
+    const cluster = await ReleaseCluster.start('0.8.0', 3, options, options);
+    const forgotten = cluster.shards[0]![1]!;
+    await forgotten.stop();
+    await expect(forgotten.start('current')).rejects.toThrow('cluster-bus-password "PASSWORD nopass"');
+    for (const node of cluster.nodes) node.addedOptions = ['--cluster-bus-password', 'secret nopass'];
+    for (const [primary, replica] of cluster.shards as [Node, Node][]) {
+      await restart(cluster, replica);
+      await runTool('hand-over', primary, '-a', 'secret');
+      await restart(cluster, primary);
+    }
+    for (const node of cluster.nodes) {
+      expect(await node.send('CONFIG', 'SET', 'cluster-bus-password', '')).toBe('OK');
+      node.addedOptions = [];
+    }
+    await restart(cluster, cluster.shards[0]![0]!);
+    await cluster.verify();
+  },
+);
+
 describe('a durable cluster stopped as a whole', () => {
   test.each<[string, NodeJS.Signals, string[][]]>([
     ['with an AOF', 'SIGTERM', [AOF, AOF]],
@@ -210,7 +236,7 @@ test.each<[string, string, Options]>([
     [version, 'durable cluster', DURABLE],
   ]),
   // The bus has had other sockets since 0.7.0.
-  ...['0.6.0', '0.7.0'].flatMap((version) => [
+  ...WITH_SKETCHES.flatMap((version) => [
     [version, 'gossip cluster with TLS', [TLS]],
     [version, 'gossip cluster with a bus password', PASSWORD],
     [version, 'durable cluster with TLS and a bus password', [...DURABLE, TLS, ...PASSWORD]],

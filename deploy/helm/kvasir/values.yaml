@@ -39,6 +39,8 @@ auth:
   sharedUsers: true
   # The key of the same Secret with the password of the bus, which shared users need.
   busPasswordKey: bus-password
+  # The key of the same Secret with the password of the user "prometheus", which the ServiceMonitor needs.
+  metricsPasswordKey: metrics-password
 
 tls:
   # A Secret with ca.crt, tls.crt and tls.key. It turns on TLS for every port.

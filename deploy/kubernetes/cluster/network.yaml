@@ -1,5 +1,5 @@
 # Generated from deploy/helm/kvasir by "npm run manifests". Copy deploy/kubernetes to adapt it.
-# The cluster bus has no password unless cluster-bus-password is set, so only the nodes may reach it.
+# Only the nodes need the cluster bus.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -82,6 +82,9 @@ spec:
             - name: KVASIR_PASSWORD
               valueFrom:
                 secretKeyRef: { name: "kvasir", key: "password" }
+            - name: KVASIR_BUS_PASSWORD
+              valueFrom:
+                secretKeyRef: { name: "kvasir", key: "bus-password" }
             - name: POD_NAME
               valueFrom:
                 fieldRef: { fieldPath: metadata.name }

@@ -34,7 +34,7 @@ RdbProfile summarize(const kvasir::RdbProfile& p) {
 }  // namespace
 
 int FilesBinding::open_descriptor(const std::string& path, int flags) {
-  const int fd = ::open(path.c_str(), flags | O_CLOEXEC, 0666);
+  const int fd = ::open(path.c_str(), flags | O_CLOEXEC, 0640);
   return fd < 0 ? -errno : fd;
 }
 
@@ -70,6 +70,19 @@ bool FilesBinding::copy_posix_acl(const std::string& path, int fd) {
     if (acl[at] == kMaskTag || acl[at] == kOtherTag) acl[at + 2] = 0;
   }
   return fsetxattr(fd, kName, acl.data(), acl.size(), 0) == 0;
+}
+
+RdbOrigin FilesBinding::read_rdb_origin(const std::string& path) {
+  RdbOrigin origin{.created = 0, .aof_state = ""};
+  const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  if (fd < 0) return origin;
+  for (RdbField& field :
+       RdbCheck(fd, regular_file_size(fd).value_or(RdbSource::kUnknown), false).read_header()) {
+    if (field.name == "ctime") origin.created = std::strtod(field.value.c_str(), nullptr);
+    if (field.name == kAofStateField) origin.aof_state = std::move(field.value);
+  }
+  ::close(fd);
+  return origin;
 }
 
 std::optional<RdbFindings> FilesBinding::check_rdb(const std::string& path, bool profiled) {

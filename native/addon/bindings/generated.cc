@@ -995,6 +995,7 @@ SaveFileOptions from_js(const Napi::Value& value) {
     get_property<std::optional<int>>(value, "streamDb"),
     get_property<std::optional<std::vector<SlotImportRecord>>>(value, "slotImports"),
     get_property<std::optional<std::string>>(value, "openSlots"),
+    get_property<std::optional<std::string>>(value, "aofState"),
   };
 }
 
@@ -1407,6 +1408,20 @@ TlsAuthClientsUser from_js(const Napi::Value& value) {
   if (name == "URI") return TlsAuthClientsUser::kUri;
   if (name == "off") return TlsAuthClientsUser::kOff;
   throw Napi::TypeError::New(value.Env(), "invalid TlsAuthClientsUser: " + name);
+}
+
+template <>
+Napi::Value to_js(Napi::Env env, const RdbOrigin& value) {
+  return make_object(env, "("
+    "_created,"
+    "_aof_state,"
+  ") => ({"
+    "'created': _created,"
+    "'aofState': _aof_state,"
+  "})", {
+    field_to_js(env, value.created),
+    field_to_js(env, value.aof_state),
+  });
 }
 
 template <>
@@ -2110,6 +2125,7 @@ constexpr Method<ModuleContext> kFilesBinding[] = {
   {"closeDescriptor", invoke_method<&FilesBinding::close_descriptor>},
   {"isFileUnused", invoke_method<&FilesBinding::is_file_unused>},
   {"copyPosixAcl", invoke_method<&FilesBinding::copy_posix_acl>},
+  {"readRdbOrigin", invoke_method<&FilesBinding::read_rdb_origin>},
   {"checkRdb", invoke_method<&FilesBinding::check_rdb>},
 };
 

@@ -574,6 +574,7 @@ struct SaveFileOptions {
   std::optional<int> stream_db;
   std::optional<std::vector<SlotImportRecord>> slot_imports;
   std::optional<std::string> open_slots;
+  std::optional<std::string> aof_state;
 };
 
 struct OpenFailure {
@@ -865,6 +866,11 @@ struct TlsBinding : BindingContext {
   void set_client_auth(const TlsAuthClients& certificate, const TlsAuthClientsUser& user);
 };
 
+struct RdbOrigin {
+  Number created;
+  std::string aof_state;
+};
+
 struct RdbProfile {
   Number keys;
   Number expires;
@@ -900,6 +906,7 @@ struct FilesBinding : ModuleContext {
   void close_descriptor(int fd);
   bool is_file_unused(const std::string& path);
   bool copy_posix_acl(const std::string& path, int fd);
+  RdbOrigin read_rdb_origin(const std::string& path);
   std::optional<RdbFindings> check_rdb(const std::string& path, bool profiled);
 };
 

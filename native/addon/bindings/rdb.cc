@@ -75,6 +75,7 @@ RdbFileTarget::Options target_options(const Core& core, const SaveFileOptions& h
     to.header.fields = search::definition_fields(*core.search);
     to.trailer = search::graph_fields(*core.search);
   }
+  if (how.aof_state) to.header.fields.insert(to.header.fields.begin(), {kAofStateField, *how.aof_state});
   return to;
 }
 
@@ -95,7 +96,7 @@ SaveFailure save_failure(const char* operation, int error) {
 }  // namespace
 
 std::optional<SaveFailure> RdbBinding::save_now(const std::string& path, const SaveFileOptions& how) {
-  const int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
+  const int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0640);
   if (fd < 0) return save_failure("open", errno);
   std::optional<ExitOnInterrupt> interrupt;
   if (how.interrupt) {

@@ -1,5 +1,6 @@
 /** `kvasir cluster check` and `kvasir cluster info`: list the nodes and their problems. */
 
+import { printable } from '../../base/printable.js';
 import { productOf } from '../../base/product.js';
 import { SLOTS } from '../../base/slots.js';
 import type { Address } from '../../client/address.js';
@@ -13,6 +14,7 @@ import { ClusterView, type Member } from '../../client/cluster/view.js';
 import { ToolError } from '../../client/errors.js';
 import { readInfo, reportsFailure } from '../../client/info.js';
 import { runningMigrations } from '../../client/moves/atomic.js';
+import { findBusMismatches } from './bus-mismatches.js';
 import type { Context } from './context.js';
 import { repairPlacement, showExposures, showPlacement } from './placement.js';
 import { showDurable } from './show-durable.js';
@@ -31,9 +33,10 @@ export function runCheck(context: Context, seed: Address, options: CheckOptions)
       if (slots.count > 0 && (await reportsFailure(connection)))
         context.report.warning(`${name} reports cluster_state:fail, as it does for a while after a restart.`);
     }
+    for (const text of await findBusMismatches(view)) context.report.warning(text);
     const strays = options.searchMultipleOwners ? await showStraySlots(context, view) : [];
     const settingsMatch = await showSettings(context, view.members);
-    for (const text of await compareDefinitions(view.members)) context.report.warning(text);
+    for (const text of await compareDefinitions(view.members)) context.report.warning(printable(text));
     const durabilityProblems = await showDurable(context, view);
     for (const text of durabilityProblems) context.report.error(text);
     const backups = await checkBackups(
@@ -144,8 +147,8 @@ export function requireHealthy(context: Context, view: Pick<ClusterView, 'member
 /** False if the nodes differ in a setting that must be equal. */
 async function showSettings({ report }: Context, members: readonly Member[]): Promise<boolean> {
   const { errors, warnings } = await compareSettings(members);
-  for (const text of warnings) report.warning(text);
-  for (const text of errors) report.error(text);
+  for (const text of warnings) report.warning(printable(text));
+  for (const text of errors) report.error(printable(text));
   return errors.length === 0;
 }
 

@@ -3,6 +3,7 @@
  * announce the new owner. An interruption leaves the slot open.
  */
 
+import { printable } from '../../base/printable.js';
 import { ReplyError } from '../../base/reply-reader.js';
 import type { Address } from '../../client/address.js';
 import { inEachDatabase } from '../../client/cluster/keys.js';
@@ -121,7 +122,7 @@ async function requireSameValues(
   if (different.length === 0) return;
   throw new NodeError(
     target.name,
-    `these keys already exist with a different value than on ${source.name}: ${different.join(' ')}. ` +
+    `these keys already exist with a different value than on ${source.name}: ${different.map((key) => printable(key)).join(' ')}. ` +
       `Delete one copy of each, or use --replace to keep the values of ${source.name}.`,
   );
 }

@@ -1,4 +1,5 @@
 /** The tool's output and prompts: progress bars and colours on a terminal, plain lines otherwise. */
+import { withoutControls } from '../../base/printable.js';
 import { readLine } from '../prompt.js';
 
 export interface Screen {
@@ -68,7 +69,8 @@ export class Report {
   }
 
   #coloured(colour: string, text: string): string {
-    return this.screen.columns() === null ? text : `\x1b[${colour}m${text}\x1b[0m`;
+    const plain = withoutControls(text);
+    return this.screen.columns() === null ? plain : `\x1b[${colour}m${plain}\x1b[0m`;
   }
 }
 

@@ -9,6 +9,7 @@ import type { ClusterView } from '../../client/cluster/view.js';
 import type { Requester } from '../../client/connection.js';
 import { readInfo, servesClients } from '../../client/info.js';
 import { runningMigrations } from '../../client/moves/atomic.js';
+import { findBusMismatches } from './bus-mismatches.js';
 import type { Context } from './context.js';
 
 const PERIOD_MS = 100;
@@ -30,7 +31,15 @@ export async function until(
 
 /** Waits until all nodes know each other and agree on slot ownership. */
 export function waitForJoin(context: Context, view: ClusterView): Promise<boolean> {
-  return until(context, view, ({ members }) => joined(members));
+  let hasWarned = false;
+  return until(context, view, async (now) => {
+    if (joined(now.members)) return true;
+    for (const text of hasWarned ? [] : await findBusMismatches(now)) {
+      context.report.warning(text);
+      hasWarned = true;
+    }
+    return false;
+  });
 }
 
 /** Waits until all nodes agree on slot ownership. */

@@ -1,4 +1,5 @@
 /** Parses and formats the reply of FUNCTION LIST. */
+import { printable } from '../../base/printable.js';
 import type { Requester, Value } from '../../client/connection.js';
 
 interface FunctionEntry {
@@ -23,7 +24,7 @@ export async function librariesOf(server: Requester, name?: string): Promise<Lib
       engine: text(engine),
       functions: (functions as Value[]).map((one) => {
         const { name, description, flags } = fieldsOf(one);
-        const about = description === null ? null : text(description);
+        const about = description === null ? null : printable(`${description}`);
         return { name: text(name), description: about, flags: (flags as Value[]).map(text) };
       }),
     };

@@ -1,4 +1,5 @@
 /** `kvasir group call` */
+import { CALLS_EVERY_NODE } from '../../base/product.js';
 import { formatAddress } from '../../client/address.js';
 import { Connection } from '../../client/connection.js';
 import type { Endpoint } from '../access.js';
@@ -12,7 +13,11 @@ export async function runCall(report: Report, seed: Endpoint, words: readonly st
   const { endpoints } = await readMembers(seed);
   const targets = [...endpoints.values()].map(({ address, access }) => ({
     name: formatAddress(address),
-    open: () => Connection.openWith(address, access, FRAMES),
+    open: async () => {
+      const connection = await Connection.openWith(address, access, FRAMES);
+      await connection.request(['CLIENT', 'SETINFO', 'LIB-NAME', CALLS_EVERY_NODE]);
+      return connection;
+    },
   }));
   return callNodes(report, targets, words, seed.access.timeoutMs);
 }

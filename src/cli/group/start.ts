@@ -4,10 +4,11 @@ import { sleep } from '../../base/timers.js';
 import { type GroupState, isComplete, problemsOf } from '../../client/cluster/group.js';
 import { ToolError } from '../../client/errors.js';
 import type { Endpoint } from '../access.js';
-import { parameterValue, type StartOptions } from '../cluster/local/layout.js';
+import { parameterValue, parseParameters, type StartOptions } from '../cluster/local/layout.js';
 import { type Running, superviseNodes } from '../cluster/local/supervise.js';
 import { clientFlags } from '../cluster/local/tls.js';
 import type { Report } from '../cluster/screen.js';
+import { applyGivenUsers } from './given-users.js';
 import { describeNode, readGroup, warnIfManual } from './status.js';
 
 const POLL_MS = 50;
@@ -19,10 +20,16 @@ export function runGroupStart(
   serverArguments: readonly string[],
 ): Promise<boolean> {
   return superviseNodes(report, 'group', options, serverArguments, async (running) => {
+    const { manifest, nodes, access } = running;
+    if (parameterValue(manifest, 'shared-users')?.toLowerCase() === 'yes') {
+      const endpoint = { address: nodes[0]!.layout.address, access };
+      await waitForGroup(endpoint, nodes.length);
+      await applyGivenUsers(endpoint, parseParameters(serverArguments, options.password));
+    }
     try {
       await announce(report, options.dir, running);
     } catch (error) {
-      // For example, the password may have been changed at run time.
+      // Without shared users, the password may have been changed at run time.
       if (!(error instanceof ToolError)) throw error;
       report.warning(`Could not check the state of the group: ${error.message}`);
     }

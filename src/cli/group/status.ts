@@ -1,6 +1,7 @@
 /** `kvasir group status` */
 
 import { parseInfo } from '../../base/info-text.js';
+import { printable } from '../../base/printable.js';
 import { formatAddress } from '../../client/address.js';
 import { type BackupNode, checkBackups } from '../../client/cluster/backup-health.js';
 import { describeExposures } from '../../client/cluster/exposures.js';
@@ -106,7 +107,11 @@ async function survey(
   try {
     const { errors, warnings } = await checkBackups(opened);
     const differences = opened.length < 2 ? [] : await compareNodes(opened, 'group');
-    return { offsets, findings: [...differences, ...failures, ...warnings], backupErrors: errors };
+    return {
+      offsets,
+      findings: [...differences.map((text) => printable(text)), ...failures, ...warnings],
+      backupErrors: errors,
+    };
   } finally {
     for (const { connection } of opened) connection.close();
   }

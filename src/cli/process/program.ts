@@ -15,6 +15,7 @@ import { openAddon } from '../../native/addon.js';
 import { claimHeap } from '../../scripting/heap.js';
 import { configure, type ServerSetup } from '../../server/configure.js';
 import { ListenError } from '../../server/listen.js';
+import { isOpenToNetwork } from '../../server/open-server.js';
 import { Server } from '../../server/server.js';
 import type { ServerStart } from '../server.js';
 import { disableCodeGeneration } from './code-generation.js';
@@ -69,13 +70,13 @@ export async function serve(start: ServerStart): Promise<void> {
   try {
     const pidFile = new PidFile(log, config.str('pidfile'), daemon !== null);
     const server = hostServer(start, setup, supervisor, pidFile);
+    checkUnusedPassword(server, log);
     // The signal handlers must be installed by now: a tool that reads the pid file or the banner may send a
     // signal at once.
     log.notice(`monotonic clock: ${addon.clockName()}`);
     pidFile.create();
     applyCpuLists(addon, config.str('server-cpulist'), config.str('bio-cpulist'));
     announce(start, setup);
-    warnOfUnusedPassword(server, log);
     if (!(await server.start())) return;
   } catch (error) {
     if (!(error instanceof ServerError)) throw error;
@@ -89,12 +90,15 @@ export async function serve(start: ServerStart): Promise<void> {
 }
 
 /** The variable may be meant for the tools alone, so a server that took its password from it would lock clients out. */
-function warnOfUnusedPassword({ acl }: Server, log: Log): void {
-  if (!process.env.KVASIR_PASSWORD || !acl.get(DEFAULT_USER)?.isOpen) return;
-  log.warning(
-    'WARNING The default user has no password. KVASIR_PASSWORD is set, but only containers and the tools read it. ' +
-      'Set requirepass in the configuration file.',
-  );
+function checkUnusedPassword({ acl, config }: Server, log: Log): void {
+  const name = ['KVASIR_PASSWORD', 'KVASIR_PASSWORD_FILE'].find((one) => process.env[one]);
+  if (name === undefined || !acl.get(DEFAULT_USER)?.isOpen) return;
+  const text =
+    `The default user has no password. ${name} is set, but only containers and the tools read it. ` +
+    'Set requirepass in the configuration file';
+  if (isOpenToNetwork(config, acl))
+    throw new ServerError('ERR_KVASIR_CONFIG', `${text}, or unset the variable.`);
+  log.warning(`WARNING ${text}.`);
 }
 
 function readConfiguration(start: ServerStart): ServerSetup {

@@ -4,7 +4,7 @@
  *   <id> <ip>:<port>@<bus port>,[hostname],[aux=value,...] <flags> <primary|-> <ping ms> <pong ms> <epoch> <link> [slots]
  *   vars currentEpoch <n> lastVoteEpoch <n> [doubtfulSlots <first>-<last>,...] [durability <word>]
  *        [historyStart <offset> unsyncedNodes <id>,...] [historyInAof 1] [recoveryOffset <offset>]
- *        [controller <word>] [promisedController <word>] [endedController <word>]
+ *        [controller <word>] [promisedController <word>] [endedController <word>] [busPassword 1]
  *
  * The variables in brackets are Kvasir's. Valkey skips unknown variables.
  */
@@ -70,6 +70,8 @@ export interface SavedCluster {
   readonly history?: SavedHistory;
   /** See BusContext.recoveryOffset. */
   readonly recoveryOffset?: number;
+  /** The node had a password for the bus. */
+  readonly hasBusPassword?: true;
   /** Those of CONTROLLER_VARS that the file has. */
   readonly vars: ReadonlyMap<string, string>;
 }
@@ -80,6 +82,11 @@ export type ParsedNodes =
   | { readonly ok: false; readonly reason: string; readonly line: string };
 
 // ---------------------------------------------------------------------- writing
+
+/** Adds the variable to a whole file, whose last line has the variables. */
+export function withBusPassword(file: Buffer): Buffer {
+  return Buffer.concat([file.subarray(0, -1), Buffer.from(' busPassword 1\n')]);
+}
 
 /** Every field of another node that this function reads must also be compared in nodes-conf-writer.ts. */
 export function savedLine(view: ClusterView, node: ClusterNode): string {
@@ -205,6 +212,7 @@ class Parser {
   #recoveryOffset: number | null = null;
   readonly #doubtful: number[] = [];
   #durability: string | null = null;
+  #hasBusPassword = false;
   readonly #controllerVars = new Map<string, string>();
 
   constructor(private readonly tls: boolean) {}
@@ -229,6 +237,7 @@ class Parser {
       doubtful: this.#doubtful,
       ...(this.#history === null ? {} : { history: this.#history }),
       ...(this.#recoveryOffset === null ? {} : { recoveryOffset: this.#recoveryOffset }),
+      ...(this.#hasBusPassword && { hasBusPassword: true }),
       vars: this.#controllerVars,
       ...(this.#durability === null ? {} : { durability: this.#durability }),
     };
@@ -247,6 +256,7 @@ class Parser {
       else if (name === 'unsyncednodes') this.#amendHistory({ unsynced: fields[i + 1]!.split(',') });
       else if (name === 'historyinaof') this.#amendHistory({ isInAof: natural(fields[i + 1]!) !== 0 });
       else if (name === 'recoveryoffset') this.#recoveryOffset = natural(fields[i + 1]!);
+      else if (name === 'buspassword') this.#hasBusPassword = natural(fields[i + 1]!) !== 0;
       else if (controllerVar !== undefined) this.#controllerVars.set(controllerVar, fields[i + 1]!);
       // Release 0.2 wrote `inSync`, which is no longer used.
       else if (name !== 'insync') this.log.push(`Skipping unknown cluster config variable '${fields[i]}'`);

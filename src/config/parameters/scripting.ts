@@ -7,9 +7,9 @@ export const scripting = [
     description: 'Milliseconds until a running script makes other clients get BUSY.',
     alias: 'lua-time-limit',
   }),
-  choice('js-functions-enabled', jsAccess, 'yes', {
+  choice('js-functions-enabled', jsAccess, 'admin', {
     description:
-      'Allow function libraries in JavaScript; with `admin`, only [administrators](scripting.md#security) may load them.',
+      'Allow function libraries in JavaScript; with `admin`, only [administrators](scripting.md#security) may load them. Unless given, it becomes `no` on a server that is open to the network.',
     origin: 'kvasir',
     flags: IMMUTABLE,
   }),

@@ -2,8 +2,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { packageRoot } from '../../../src/base/package-root.js';
-import { inContainer } from '../../../src/cli/container.js';
 import { type KvasirSettings, startKvasir } from '../../support/kvasir.js';
 import { type RespArgument, RespError } from '../../support/resp-client.js';
 import { temporaryDirectory } from '../../support/tool-process.js';
@@ -17,15 +15,8 @@ async function start(options: string[], settings?: KvasirSettings) {
   return { server, client: await server.connect() };
 }
 
-test('with js-functions-enabled admin, only administrators load JavaScript', async () => {
-  const options = [
-    '--js-functions-enabled',
-    'admin',
-    '--appendonly',
-    'yes',
-    '--repl-diskless-sync-delay',
-    '0',
-  ];
+test('by default, only administrators load JavaScript', async () => {
+  const options = ['--appendonly', 'yes', '--repl-diskless-sync-delay', '0'];
   const [{ server, client }, replica] = await Promise.all([start(options), start(options)]);
   await replica.client.send('REPLICAOF', '127.0.0.1', server.port);
   await expect.poll(() => replica.client.send('INFO')).toContain('master_link_status:up');
@@ -72,12 +63,6 @@ test('a function runs the command that it names, whatever rename-command has nam
   expect(await client.send('FCALL', 'f', 0)).toEqual(['OK', 2, 'ab']);
 });
 
-test('the shipped configurations admit only administrators', () => {
-  for (const file of ['deploy/kvasir.conf', 'deploy/kubernetes/cluster/kvasir.conf'])
-    expect(readFileSync(join(packageRoot, file), 'utf8')).toMatch(/^js-functions-enabled admin$/m);
-  expect(inContainer({ options: '' } as never).defaults).toContainEqual(['js-functions-enabled', 'admin']);
-});
-
 test('no object of the standalone server compiles code, but Lua and JavaScript still load', async () => {
   const probe = join(temporaryDirectory(), 'probe.cjs');
   writeFileSync(
@@ -108,21 +93,46 @@ test('a library with names that differ only in case can be deleted', async () =>
   expect(await client.send('FCALL', 'f', 0)).toMatchObject({ message: 'ERR Function not found' });
 });
 
+const OPEN = ['--protected-mode', 'no', '--bind', '0.0.0.0'];
+
 test.each([
-  [[], ['app']],
-  [['--js-functions-enabled', 'yes'], []],
-  [['--js-functions-enabled', 'admin'], []],
-])('with the options %j, the log warns of the users %j', async (options, named) => {
-  const { server, client } = await start(options);
-  for (const rules of [
-    'admin on +@all',
-    'reader on +@read',
-    'gone off +@write',
-    'app on +@all -@dangerous',
-    'next on +@write',
-  ])
-    await client.send('ACL', 'SETUSER', ...rules.split(' '));
-  await client.send('EVAL', "redis.log(redis.LOG_WARNING, 'users are set')", 0);
-  await server.logged(/users are set/);
-  expect(server.log.match(/(?<=The user ')\w+(?=.*js-functions-enabled admin)/g) ?? []).toEqual(named);
+  [[], true],
+  [['--protected-mode', 'no'], true],
+  [['--bind', '0.0.0.0'], true],
+  [OPEN, false],
+  [[...OPEN, '--js-functions-enabled', 'admin'], true],
+])('with the options %j, the default user loads JavaScript: %s', async (options, loads) => {
+  const { client } = await start(options);
+  expect(await client.send('FUNCTION', 'LOAD', JS)).toEqual(
+    loads
+      ? 'js'
+      : expect.objectContaining({ message: expect.stringContaining('js-functions-enabled admin') }),
+  );
+});
+
+test.each([
+  ['CONFIG SET protected-mode no', ['--bind', '0.0.0.0']],
+  ['CONFIG SET bind 0.0.0.0', ['--protected-mode', 'no']],
+  ['ACL SETUSER default nopass', [...OPEN, '--requirepass', 'secret']],
+])('after %s opens a server, JavaScript stays off', async (command, options) => {
+  const config = join(temporaryDirectory(), 'kvasir.conf');
+  writeFileSync(config, '');
+  const { client } = await start(options, { config });
+  await client.send('AUTH', 'default', 'secret');
+  expect(await client.send('FUNCTION', 'LOAD', JS)).toBe('js');
+  expect(await client.send(...command.split(' '))).toBe('OK');
+  await client.send('CONFIG', 'SET', 'requirepass', 'mine');
+  expect(await client.send('FUNCTION', 'LOAD', 'REPLACE', JS)).toBeInstanceOf(RespError);
+  await client.send('CONFIG', 'REWRITE');
+  expect(readFileSync(config, 'utf8')).toMatch(/^js-functions-enabled no$/m);
+});
+
+test('an open server keeps the JavaScript of its primary without running it', async () => {
+  const primary = await start(['--repl-diskless-sync-delay', '0']);
+  await primary.client.send('FUNCTION', 'LOAD', JS);
+  const { server, client } = await start([...OPEN, '--replicaof', '127.0.0.1', `${primary.server.port}`]);
+  await server.logged(/library 'js' is kept without functions.*js-functions-enabled admin/);
+  await expect
+    .poll(() => client.send('FCALL_RO', 'f', 0))
+    .toMatchObject({ message: 'ERR Function not found' });
 });

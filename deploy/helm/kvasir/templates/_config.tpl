@@ -63,9 +63,6 @@ shared-users yes
 # The names under which the Services lead to the HTTP ports.
 http-allowed-hosts {{ include "kvasir.httpHosts" . }}
 
-# Only users who may run ACL SETUSER can load JavaScript libraries.
-js-functions-enabled admin
-
 {{- if and (eq .Values.mode "server") (not (include "kvasir.isPersistent" .)) }}
 
 # The pod has no persistent volume.

@@ -123,6 +123,21 @@ securityContext:
     secretKeyRef: { name: {{ include "kvasir.secretName" . }}, key: {{ quote .Values.auth.passwordKey }} }
 {{- end -}}
 
+{{/* The ServiceMonitor logs in as the chart's own user, unless it is given a Secret with another. */}}
+{{- define "kvasir.hasMetricsUser" -}}
+{{- $monitor := (.Values.metrics).serviceMonitor | default dict -}}
+{{- if and $monitor.enabled (not $monitor.existingSecret) }}yes{{ end -}}
+{{- end -}}
+
+{{/* They read no secret and no value. */}}
+{{- define "kvasir.metricsRules" -}}
++info +latency|histogram +latency|latest +slowlog|len +cluster|info +cluster|getslotmigrations
+{{- end -}}
+
+{{- define "kvasir.metricsPassword" -}}
+{ name: {{ include "kvasir.secretName" . }}, key: {{ .Values.auth.metricsPasswordKey | default "metrics-password" | quote }} }
+{{- end -}}
+
 {{- define "kvasir.toolTlsOptions" -}}
 - --tls
 - --cacert=/tls/ca.crt

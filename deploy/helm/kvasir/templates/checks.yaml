@@ -8,6 +8,9 @@
 {{- if and (include "kvasir.sharesUsers" .) (hasKey .Values.config "cluster-bus-password") }}
 {{- fail "With auth.sharedUsers, cluster-bus-password grants every command. Put it into the Secret, under auth.busPasswordKey." }}
 {{- end }}
+{{- if and (include "kvasir.hasMetricsUser" .) (hasKey .Values.config "aclfile") }}
+{{- fail "With config.aclfile, put a user for Prometheus into that file, and its login into metrics.serviceMonitor.existingSecret." }}
+{{- end }}
 {{- if eq (toString .Values.enabled) "false" }}
 {{- fail "enabled is false. Give the parent chart's dependency the condition kvasir.enabled." }}
 {{- end }}

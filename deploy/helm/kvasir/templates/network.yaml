@@ -68,7 +68,7 @@ spec:
     - { name: http, port: 9121, targetPort: http }
 {{- if eq .Values.mode "cluster" }}
 ---
-# The cluster bus has no password unless cluster-bus-password is set, so only the nodes may reach it.
+# Only the nodes need the cluster bus.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -10,7 +10,7 @@ metadata:
   name: {{ $name }}-metrics
   {{- include "kvasir.metadata" (list $ dict dict) }}
 stringData:
-  username: default
+  username: prometheus
 ---
 {{- end }}
 apiVersion: monitoring.coreos.com/v1
@@ -31,7 +31,7 @@ spec:
         password: { name: {{ quote . }}, key: password }
         {{- else }}
         username: { name: {{ $name }}-metrics, key: username }
-        password: { name: {{ include "kvasir.secretName" . }}, key: {{ quote .Values.auth.passwordKey }} }
+        password: {{ include "kvasir.metricsPassword" . }}
         {{- end }}
       {{- with .Values.tls.existingSecret }}
       scheme: https

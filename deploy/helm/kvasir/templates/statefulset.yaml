@@ -96,12 +96,23 @@ spec:
             - --backup-to
             - {{ .Values.backup.s3 | default "/backups/" | quote }}
             {{- end }}
+            {{- if include "kvasir.hasMetricsUser" . }}
+            - --user
+            {{- range concat (list "prometheus" "on" ">$(METRICS_PASSWORD)") (include "kvasir.metricsRules" . | splitList " ") }}
+            - {{ quote . }}
+            {{- end }}
+            {{- end }}
           {{- with .Values.backup.existingSecret }}
           envFrom:
             - secretRef: { name: {{ quote . }} }
           {{- end }}
           env:
             {{- include "kvasir.password" . | nindent 12 }}
+            {{- if include "kvasir.hasMetricsUser" . }}
+            - name: METRICS_PASSWORD
+              valueFrom:
+                secretKeyRef: {{ include "kvasir.metricsPassword" . }}
+            {{- end }}
             {{- if include "kvasir.sharesUsers" . }}
             - name: KVASIR_BUS_PASSWORD
               valueFrom:

@@ -21,7 +21,7 @@ class FileLock {
   // Creates the file if needed. Returns "" on success, "busy" if the lock is already held, or the errno text.
   // The lock belongs to the file, not to the path.
   std::string take(const std::string& path) {
-    const int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
+    const int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0640);
     if (fd < 0) return strerror(errno);
     if (::flock(fd, LOCK_EX | LOCK_NB) != 0) {
       std::string error = errno == EWOULDBLOCK ? "busy" : strerror(errno);

@@ -51,7 +51,7 @@ BackgroundSaves::BackgroundSaves(Core* core, const Parts& parts) : core_(*core),
 BackgroundSaves::~BackgroundSaves() = default;
 
 int BackgroundSaves::begin(const std::string& path, const Options& options, int* id) {
-  const int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
+  const int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0640);
   if (fd < 0) return errno;
   Options at_path = options;
   at_path.file.path = path;

@@ -34,6 +34,20 @@ void record_index_definition(std::vector<RdbRecord>* records, Slice definition) 
     records->push_back({RdbRecord::Kind::kIndex, db, "", -1, in.rest().str()});
 }
 
+// A line may quote a key or a field, whose control characters must not end it or reach the terminal.
+void append_line(std::string* text, const std::string& line) {
+  constexpr std::string_view kDigits = "0123456789abcdef";
+  for (const char c : line) {
+    const auto byte = static_cast<unsigned char>(c);
+    if (byte >= ' ' && byte != 0x7f) {
+      text->push_back(c);
+    } else {
+      text->append({'\\', 'x', kDigits[byte >> 4U], kDigits[byte & 0xfU]});
+    }
+  }
+  text->push_back('\n');
+}
+
 }  // namespace
 
 void RdbCheck::record(RdbRecord::Kind kind, std::string data) {
@@ -51,13 +65,14 @@ void RdbCheck::report_unsupported(RdbRecord::Kind kind, const std::string& messa
 
 void RdbCheck::add_line(const std::string& what) {
   if (records_ != nullptr) return;
-  text_.append("[offset ").append(std::to_string(offset())).append("] ").append(what).append("\n");
+  text_.append("[offset ").append(std::to_string(offset())).append("] ");
+  append_line(&text_, what);
 }
 
 RdbCheck::Verdict RdbCheck::fail(const std::string& error) {
   for (const std::string& line :
        rdb_error_lines({offset(), activity_, has_key_ ? &key_ : nullptr, type_, version()}, error)) {
-    text_.append(line).append("\n");
+    append_line(&text_, line);
   }
   return Verdict::kBad;
 }
@@ -99,6 +114,20 @@ RdbCheck::Verdict RdbCheck::run() {
         return Verdict::kBad;
     }
   }
+}
+
+std::vector<RdbField> RdbCheck::read_header() {
+  std::vector<RdbField> fields;
+  Slice bytes;
+  if (!source_.read_magic(&bytes)) return fields;
+  uint8_t type = 0;
+  while (source_.byte(&type) && type == static_cast<uint8_t>(RdbOpcode::kField)) {
+    if (!source_.string(&bytes, &scratch_) || bytes.view().starts_with(kSearchFieldPrefix)) break;
+    std::string name = bytes.str();
+    if (!source_.string(&bytes, &scratch_)) break;
+    fields.push_back({std::move(name), bytes.str()});
+  }
+  return fields;
 }
 
 RdbCheck::Verdict RdbCheck::check_sum() {

@@ -17,6 +17,9 @@
 
 namespace kvasir {
 
+// The AUX field in which a snapshot records the state of the AOF beside it (src/server/newest-data.ts).
+inline constexpr char kAofStateField[] = "kvasir-aof";
+
 // One item of an RDB, for copying it to another server.
 struct RdbRecord {
   enum class Kind : uint8_t {
@@ -51,6 +54,8 @@ class RdbCheck final : private RdbSource::Pacer {
     kBroken,  // a value is inconsistent: valkey-check-rdb exits immediately
   };
   Verdict run();
+  // Instead of run(): the AUX fields at the start of the file, up to those of search indexes.
+  std::vector<RdbField> read_header();
 
   // The report, as newline-terminated lines.
   [[nodiscard]] const std::string& text() const { return text_; }

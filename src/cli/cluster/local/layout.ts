@@ -1,4 +1,5 @@
 /** The directory of a local cluster or group: cluster.json or group.json, and a subdirectory for each node, named after its port. */
+import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join, resolve } from 'node:path';
@@ -99,21 +100,34 @@ export function resolveManifest(
   ];
   const kept = saved?.parameters.filter((line) => !given.map(nameOf).includes(nameOf(line))) ?? [];
   const password = lastValue(given, 'requirepass');
+  const parameters = [
+    ...kept.map((line) => (password === undefined ? line : withPassword(line, password))),
+    ...given,
+  ];
   const manifest: Manifest = {
     shards: pick('shards'),
     replicas: pick('replicas'),
     host: pick('host'),
     port: pick('port'),
     ...(kind === 'group' && { name: pick('name')!, witnesses: pick('witnesses')! }),
-    parameters: [
-      ...kept.map((line) => (password === undefined ? line : withPassword(line, password))),
-      ...given,
-    ],
+    parameters: kind === 'group' ? withSharedUsers(parameters) : parameters,
     ...(tls !== undefined && { tls }),
     created: saved?.created ?? false,
   };
   checkShape(manifest);
   return manifest;
+}
+
+/** Unless told otherwise, a group shares its users, so that a deleted one does not return at a failover. */
+function withSharedUsers(parameters: readonly string[]): readonly string[] {
+  const choice = lastValue(parameters, 'shared-users')?.toLowerCase();
+  const busLine = parameters.findLast((line) => nameOf(line) === 'cluster-bus-password');
+  if (choice === 'no' || (choice === undefined && /\bnopass\b/.test(busLine ?? ''))) return parameters;
+  return [
+    ...parameters,
+    ...(choice === undefined ? ['shared-users yes'] : []),
+    ...(busLine === undefined ? [`cluster-bus-password ${randomBytes(32).toString('hex')}`] : []),
+  ];
 }
 
 export function saveManifest(directory: string, manifest: Manifest): Promise<void> {
@@ -181,7 +195,7 @@ function checkShape(manifest: Manifest): void {
     );
 }
 
-function parseParameters(serverArguments: readonly string[], password: string | undefined): string[] {
+export function parseParameters(serverArguments: readonly string[], password: string | undefined): string[] {
   const { file, stdin, options } = parseArguments(serverArguments);
   if (file !== null || stdin) throw new ToolError('Expected server parameters, as in: -- --maxmemory 1gb');
   const lines = options

@@ -15,7 +15,6 @@ import { openAddon } from '../../../native/addon.js';
 const NODE_CONFIG = `# This node's own settings. The parameters in the JSON file of the parent directory take precedence.
 appendonly yes
 repl-diskless-sync-delay 0
-js-functions-enabled admin
 `;
 
 export const nameOf = (line: string): string => splitWords(line)?.[0]?.toLowerCase() ?? '';
@@ -53,7 +52,9 @@ export function prepareConfig(configFile: string, overrides: readonly string[]):
     (lastValue(own, 'primaryuser', 'masteruser') || 'default') !== 'default' &&
     lastValue(own, 'primaryauth', 'masterauth') !== undefined;
   const login = password === undefined || hasOwnLogin ? [] : [`primaryauth ${quote(password)}`];
-  return `${[...login, ...overrides].join('\n')}\n`;
+  // All nodes restart together, so their bus can change its password at once.
+  const bus = own.some((line) => nameOf(line) === 'cluster-bus-password') ? [] : ['cluster-bus-password ""'];
+  return `${[...login, ...bus, ...overrides].join('\n')}\n`;
 }
 
 /** Whether a line must be removed from the node's file, because a later line would not override it. */

@@ -2,6 +2,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { fromUtf8, toUtf8 } from '../../../base/bytes.js';
+import { shellWord } from '../../../base/printable.js';
 import type { TlsSettings } from '../../../client/connection.js';
 import { ToolError } from '../../../client/errors.js';
 import { quote } from '../../../config/quoting.js';
@@ -110,6 +111,6 @@ export function supervisorTls(nodeDirectory: string, overrides: readonly string[
 /** The TLS options of `kvasir cli` for this cluster. */
 export function clientFlags(root: string, parameters: readonly string[]): string {
   if (hasOwnCertificate(parameters)) return '--tls --cacert CA --cert CERT --key KEY';
-  const file = (name: string): string => join(root, 'tls', name);
+  const file = (name: string): string => shellWord(join(root, 'tls', name));
   return `--tls --cacert ${file('ca.crt')} --cert ${file('client.crt')} --key ${file('client.key')}`;
 }

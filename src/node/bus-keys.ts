@@ -1,4 +1,4 @@
-/** The keys of a group's bus come from `cluster-bus-password`, or else from the replication user's passwords. */
+/** The keys of the bus come from `cluster-bus-password`, or else from the replication user's passwords. */
 import { type BusKeys, configuredKeys, hashOf, keysOf } from '../bus/bus-password.js';
 import type { Config } from '../config/config.js';
 
@@ -13,6 +13,11 @@ export function busKeys(config: Config, passwordsOf: PasswordsOf): BusKeys {
   // Replicas may log in by their certificates alone, which the bus checks too.
   const usesCertificates = accepted?.length === 0 && own === '' && config.bool('tls-cluster');
   return { ...keysOf(passwords, accepted ?? []), allowsNone: accepted === null || usesCertificates };
+}
+
+/** The bus accepts links without a password only from this host. */
+export function isInProtectedMode(config: Config, passwordsOf: PasswordsOf): boolean {
+  return config.bool('protected-mode') && passwordsOf('default') === null;
 }
 
 /** Null unless this node logs in with a password that it would refuse itself. */

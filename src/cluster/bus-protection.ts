@@ -1,0 +1,70 @@
+/** What admits a node to a cluster's bus, and whether a starting node could still reach its cluster. */
+
+import { isLoopback } from '../base/announced.js';
+import type { BusAccessRules } from '../bus/bus-access.js';
+import { type BusKeys, configuredKeys } from '../bus/bus-password.js';
+import { busKeys, explainRefusal, isInProtectedMode } from '../node/bus-keys.js';
+import type { NodeDependencies } from '../node/server-host.js';
+import type { SavedCluster } from './view/nodes-conf.js';
+
+export const BUS_PROTECTION_PARAMETERS: readonly string[] = [
+  'cluster-bus-password',
+  'primaryauth',
+  'primaryuser',
+  'requirepass',
+  'tls-cluster',
+];
+
+const FOR_VALKEY =
+  'Nodes of Valkey prove no password: for them, set cluster-bus-password nopass on every Kvasir node.';
+
+export class BusProtection implements BusAccessRules {
+  constructor(private readonly deps: Pick<NodeDependencies, 'config' | 'log' | 'passwordsOf'>) {}
+
+  /** With TLS, the certificates admit the nodes. */
+  keys(): BusKeys {
+    const { config, passwordsOf } = this.deps;
+    return config.bool('tls-cluster') ? configuredKeys(config) : busKeys(config, passwordsOf);
+  }
+
+  isProtected(): boolean {
+    const { config, passwordsOf } = this.deps;
+    return !config.bool('tls-cluster') && isInProtectedMode(config, passwordsOf);
+  }
+
+  warn(text: string): void {
+    const keys = this.keys();
+    this.deps.log.warning(`${explainRefusal(keys, text)}${keys.allowsNone ? '' : ` ${FOR_VALKEY}`}`);
+  }
+
+  /** For nodes.conf: the other nodes accept a password that this node proves. */
+  get hasPassword(): boolean {
+    return this.keys().keys.length > 0;
+  }
+
+  /** Why the node would run cut off, or null. */
+  startRefusal(saved: SavedCluster | null): string | null {
+    const { config } = this.deps;
+    const { keys, allowsNone } = this.keys();
+    if (keys.length === 0 && !allowsNone)
+      return (
+        'This node has no password to prove on the cluster bus, because ACL rules give it only hashes. ' +
+        'Set cluster-bus-password on every node, or give primaryauth or requirepass the password with which replicas log in.'
+      );
+    const members = saved?.nodes.filter(({ id }) => id !== saved.myself) ?? [];
+    if (members.length === 0) return null;
+    const file = config.str('cluster-config-file');
+    if (!allowsNone && !saved!.hasBusPassword && !config.wasLoaded('cluster-bus-password'))
+      return (
+        `The cluster bus now requires the server's password, but the nodes in ${file} ran without one, and may refuse it. ` +
+        'Start each node with cluster-bus-password "PASSWORD nopass", where PASSWORD is that of the server, and remove the ' +
+        `parameter once all run that way. If all nodes restart together, give each cluster-bus-password "" instead. ${FOR_VALKEY}`
+      );
+    if (keys.length === 0 && this.isProtected() && members.some(({ ip }) => ip !== '' && !isLoopback(ip)))
+      return (
+        `Protected mode would refuse the nodes on other hosts that ${file} lists. ` +
+        'Give every node a password, or set protected-mode no.'
+      );
+    return null;
+  }
+}

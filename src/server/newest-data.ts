@@ -1,0 +1,140 @@
+/**
+ * Keeps a start from serving older data and then saving over the newer, in a directory that has both a snapshot and an AOF
+ * (docs/internals/persistence.md). The checks only read. Paths are latin1 bytes.
+ */
+import { readFileSync, statSync } from 'node:fs';
+import { toPath, toUtf8 } from '../base/bytes.js';
+import { ServerError } from '../base/server-error.js';
+import type { Config } from '../config/config.js';
+import { joinPath } from '../config/directory.js';
+import { groupFileName } from '../config/group.js';
+import { openAddon } from '../native/addon.js';
+import type { RivalSnapshot } from '../persistence/aof-load.js';
+import { Manifest } from '../persistence/aof-manifest.js';
+import { hasData, sizeOf } from '../persistence/file-contents.js';
+import { sealOf } from '../shard/file-marks.js';
+
+interface FoundAof {
+  /** For messages: a path or pattern relative to `dir` that covers its files. */
+  readonly name: string;
+  /** Null for a single file, as before Redis 7. */
+  readonly manifest: Manifest | null;
+  readonly paths: readonly string[];
+}
+
+const inDir = (config: Config, name: string): string => joinPath(config.directory.path, name);
+
+/** Null also for an AOF whose manifest cannot be read, which the load reports. */
+function findAof(config: Config): FoundAof | null {
+  const [directory, name] = [config.str('appenddirname'), config.str('appendfilename')];
+  const pathOf = (file: string): string => inDir(config, joinPath(directory, file));
+  if (sizeOf(pathOf(`${name}.manifest`)) === undefined) {
+    const single = inDir(config, name);
+    return sizeOf(single) === undefined ? null : { name, manifest: null, paths: [single] };
+  }
+  try {
+    const manifest = Manifest.parse(readFileSync(toPath(pathOf(`${name}.manifest`)), 'latin1'));
+    return {
+      name: `${directory}/${name}*`,
+      manifest,
+      paths: manifest.files.map((file) => pathOf(file.name)),
+    };
+  } catch {
+    return null;
+  }
+}
+
+function stateOf(aof: FoundAof | null, isOn: boolean): string {
+  return `${isOn ? 'yes' : 'no'} ${(aof && sealOf(aof.paths.map(toPath))) ?? 'none'}`;
+}
+
+/** What a snapshot records: whether the AOF has its data too, and the mark of the AOF beside it. */
+export function aofState(config: Config, isOn: boolean): string {
+  return stateOf(findAof(config), isOn);
+}
+
+/** Whether the AOF is still as a first start in an empty directory creates it. */
+function isUnusedAof({ manifest, paths: [base = '', ...increments] }: FoundAof): boolean {
+  if (manifest === null) return sizeOf(base) === 0;
+  return manifest.base?.seq === 1 && increments.every((path) => sizeOf(path) === 0) && !hasData(base);
+}
+
+/** A replica that was killed in its first sync has a snapshot beside an unused AOF, and synchronizes again. */
+function mayBeReplica(config: Config): boolean {
+  if (config.bool('cluster-enabled') || config.value('replicaof') !== null) return true;
+  return config.str('failover-group') !== '' && Boolean(sizeOf(inDir(config, groupFileName(config))));
+}
+
+function lastWriteMs(paths: readonly string[]): number {
+  return Math.max(...paths.map((path) => statSync(toPath(path), { throwIfNoEntry: false })?.mtimeMs ?? 0));
+}
+
+function refusal(text: string): ServerError {
+  return new ServerError('ERR_KVASIR_CONFIG', toUtf8(text));
+}
+
+function hiddenByAof(config: Config, file: string, aof: FoundAof, reason: string): ServerError {
+  return refusal(
+    `The data in ${inDir(config, file)} would be lost, because the AOF is loaded instead, and ${reason}. ` +
+      `To start from ${file}, move ${aof.name} away. To start from the AOF, move ${file} away.`,
+  );
+}
+
+/** @throws ServerError */
+export function checkDataFiles(config: Config): void {
+  const aof = config.directory.scratch === null ? findAof(config) : null;
+  if (aof === null) return;
+  if (config.bool('appendonly')) checkSnapshotIsNotHidden(config, aof);
+  else if (!config.wasLoaded('appendonly')) checkAofIsNotIgnored(config, aof);
+}
+
+function checkSnapshotIsNotHidden(config: Config, aof: FoundAof): void {
+  const snapshot = config.str('dbfilename');
+  const path = inDir(config, snapshot);
+  if (openAddon().readRdbOrigin(path).aofState === stateOf(aof, false) && hasData(path))
+    throw hiddenByAof(config, snapshot, aof, `${snapshot} was saved later, with the AOF off`);
+  if (!isUnusedAof(aof) || (aof.manifest !== null && mayBeReplica(config))) return;
+  const hidden = [config.str('appendfilename'), snapshot].find((name) => hasData(inDir(config, name)));
+  if (hidden !== undefined) throw hiddenByAof(config, hidden, aof, 'it has never had any data');
+}
+
+/** The AOF was turned on by CONFIG SET, or by a setting that is gone. */
+function checkAofIsNotIgnored(config: Config, aof: FoundAof): void {
+  // BGREWRITEAOF leaves no increment if the AOF is off.
+  if (!aof.manifest?.increments.length || isUnusedAof(aof)) return;
+  const snapshot = config.str('dbfilename');
+  const path = inDir(config, snapshot);
+  const recorded = openAddon().readRdbOrigin(path).aofState;
+  const isAhead =
+    sizeOf(path) === undefined
+      ? config.value('save').length > 0
+      : recorded.startsWith('yes ') &&
+        recorded !== stateOf(aof, true) &&
+        lastWriteMs(aof.paths) >= lastWriteMs([path]);
+  if (!isAhead) return;
+  throw refusal(
+    `The AOF ${inDir(config, aof.name)} has writes that ${snapshot} lacks, but appendonly is not set. ` +
+      `Set appendonly yes to start from the AOF, or appendonly no to start without those writes.`,
+  );
+}
+
+/**
+ * A snapshot of Valkey or of a release before 0.9 records nothing of the AOF. If it is the newer file, either a clean
+ * shutdown wrote it, or the AOF was abandoned. Only their data tell which, so an implied AOF must load to the same data.
+ */
+export function findRivalSnapshot(config: Config): RivalSnapshot | null {
+  const aof = config.wasLoaded('appendonly') ? null : findAof(config);
+  if (aof === null) return null;
+  const snapshot = config.str('dbfilename');
+  const path = inDir(config, snapshot);
+  const { aofState: recorded, created } = openAddon().readRdbOrigin(path);
+  // A copy has a new modification time, and `created` is rounded down to a second.
+  const savedMs = Math.min(lastWriteMs([path]), created === 0 ? Infinity : (created + 1) * 1000);
+  if (recorded !== '' || savedMs < lastWriteMs(aof.paths)) return null;
+  const found = openAddon().checkRdb(path, false);
+  if (found?.verdict !== 'sound' || found.keys + found.functions === 0) return null;
+  return {
+    path: toPath(path),
+    refusal: hiddenByAof(config, snapshot, aof, 'it is older and has other data'),
+  };
+}

@@ -1,0 +1,213 @@
+/** A directory has a snapshot and an AOF. A start serves the newer data, or refuses and leaves both alone. */
+import {
+  chmodSync,
+  cpSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
+import { join } from 'node:path';
+import { createServer } from 'kvasir';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { KvasirProcess } from '../../support/kvasir-process.js';
+import { temporaryDirectory } from '../../support/tool-process.js';
+
+const [ON, OFF, IMPLIED] = [{ appendonly: true }, { appendonly: false }, {}];
+
+/** Returns the value of `order` at the start. */
+async function run(dir: string, options: object, commands: string[] = [], { save = true } = {}) {
+  const server = createServer({ dir, loglevel: 'nothing', ...options });
+  await server.listen();
+  try {
+    const found = await server.call('GET', 'order');
+    for (const [name, ...args] of commands.map((line) => line.split(' '))) await server.call(name!, ...args);
+    return found;
+  } finally {
+    await server.close({ save });
+  }
+}
+
+const filesIn = (dir: string) =>
+  readdirSync(dir, { recursive: true, encoding: 'utf8' })
+    .map((name) => join(dir, name))
+    .filter((path) => statSync(path).isFile());
+
+const contents = (dir: string) =>
+  filesIn(dir).map((path) => [path, statSync(path).mtimeMs, readFileSync(path, 'latin1')]);
+
+async function expectRefusal(dir: string, options: object, reason: string) {
+  const before = contents(dir);
+  await expect(run(dir, options)).rejects.toThrow(
+    new RegExp(`${reason}.*move .*aof.* away.*move .*rdb away`),
+  );
+  expect(contents(dir)).toEqual(before);
+}
+
+/** Makes the snapshot one of Valkey's, which records nothing of the AOF. */
+function dropRecord(dir: string) {
+  const path = join(dir, 'dump.rdb');
+  const bytes = readFileSync(path, 'latin1').replace('kvasir-aof', 'other-name');
+  writeFileSync(path, `${bytes.slice(0, -8)}${'\0'.repeat(8)}`, 'latin1');
+}
+
+function ageAof(dir: string) {
+  for (const path of filesIn(join(dir, 'appendonlydir'))) utimesSync(path, 1e9, 1e9);
+}
+
+describe.each([
+  ['given', ON],
+  ['implied', IMPLIED],
+])('with the AOF %s, a start', (_, options) => {
+  test.each<[string, (dir: string) => Promise<unknown>]>([
+    [
+      'a run without the AOF',
+      async (dir) => run(dir, ON, ['SET order old']).then(() => run(dir, OFF, ['SET order new'])),
+    ],
+    [
+      'CONFIG SET appendonly no',
+      (dir) => run(dir, ON, ['SET order old', 'CONFIG SET appendonly no', 'SET order new']),
+    ],
+  ])('is refused after %s, and both remedies work', async (_, history) => {
+    const [dir, copy] = [temporaryDirectory(), temporaryDirectory()];
+    await history(dir);
+    cpSync(dir, copy, { recursive: true });
+    for (const each of [dir, copy]) await expectRefusal(each, options, 'with the AOF off');
+    rmSync(join(dir, 'appendonlydir'), { recursive: true });
+    rmSync(join(copy, 'dump.rdb'));
+    expect([await run(dir, options), await run(copy, options)]).toEqual(['new', 'old']);
+  });
+
+  test('is refused if a snapshot was copied in beside an unused AOF', async () => {
+    const [dir, other] = [temporaryDirectory(), temporaryDirectory()];
+    await run(dir, ON);
+    await run(other, OFF, ['SET order new']);
+    cpSync(join(other, 'dump.rdb'), join(dir, 'dump.rdb'));
+    await expectRefusal(dir, options, 'never had any data');
+  });
+
+  test('loads the AOF beside an empty snapshot that a run without it has saved', async () => {
+    const dir = temporaryDirectory();
+    await run(dir, ON, ['SET order new'], { save: false });
+    await run(dir, OFF);
+    expect(await run(dir, options)).toBe('new');
+  });
+
+  test('loads the AOF that began from a snapshot, after any number of unsaved runs', async () => {
+    const dir = temporaryDirectory();
+    await run(dir, OFF, ['SET order old']);
+    expect(await run(dir, options, [], { save: false })).toBe('old');
+    expect(await run(dir, options, ['SET order new'], { save: false })).toBe('old');
+    expect(await run(dir, options)).toBe('new');
+  });
+});
+
+describe('a newer snapshot without a record', () => {
+  const WRITES = [
+    'SET order old',
+    'SET soon 1 PX 1000000',
+    'HSET h f 1',
+    'HPEXPIRE h 1 FIELDS 1 f',
+    'JSON.SET j $ [1.50]',
+  ];
+
+  test('of a clean shutdown lets an implied AOF load', async () => {
+    const dir = temporaryDirectory();
+    await run(dir, ON, WRITES);
+    dropRecord(dir);
+    ageAof(dir);
+    expect(await run(dir, IMPLIED)).toBe('old');
+  });
+
+  test.each([0, 3])(
+    'with other data stops an implied AOF that lacks its last %d bytes, but not a given one',
+    async (cut) => {
+      const dir = temporaryDirectory();
+      await run(dir, ON, WRITES);
+      await run(dir, OFF, ['SET order new']);
+      const increment = filesIn(dir).find((path) => path.endsWith('.incr.aof'))!;
+      writeFileSync(increment, readFileSync(increment).subarray(0, -cut || undefined));
+      dropRecord(dir);
+      ageAof(dir);
+      await expectRefusal(dir, IMPLIED, 'has other data');
+      expect(await run(dir, ON)).toBe('old');
+    },
+  );
+
+  test('is not newer because it was copied last', async () => {
+    const dir = temporaryDirectory();
+    await run(dir, ON, ['SET order old', 'SAVE', 'SET order new'], { save: false });
+    dropRecord(dir);
+    for (const path of filesIn(dir)) utimesSync(path, 4e9, path.endsWith('dump.rdb') ? 4e9 + 1 : 4e9);
+    expect(await run(dir, IMPLIED)).toBe('new');
+  });
+});
+
+test.each([
+  ['no snapshot', ['SET order new']],
+  ['an older snapshot', ['SET order old', 'SAVE', 'SET order new']],
+])('kvasir-server without appendonly does not ignore an AOF beside %s', async (_, commands) => {
+  const dir = temporaryDirectory();
+  await run(dir, ON, commands, { save: false });
+  const refused = await KvasirProcess.launch(dir, ['--save', '3600 1']);
+  expect(await refused.exited).toBe(1);
+  expect(refused.log).toMatch(/Set appendonly yes to start from the AOF, or appendonly no/);
+  expect(await run(dir, ON)).toBe('new');
+  const started = await KvasirProcess.start(dir, ['--save', '3600 1']);
+  onTestFinished(() => started.kill());
+  expect(await (await started.connect()).send('GET', 'order')).toBe('new');
+});
+
+test('embedded servers in one directory keep their own writes without a save', async () => {
+  const dir = temporaryDirectory();
+  const names = ['dump.rdb', 'a.rdb', 'b c.rdb'];
+  for (const dbfilename of names)
+    await run(dir, { dbfilename }, [`SET order ${names.indexOf(dbfilename)}`], { save: false });
+  for (const options of [IMPLIED, ON])
+    for (const [i, dbfilename] of names.entries())
+      expect(await run(dir, { dbfilename, ...options }, [], { save: false })).toBe(`${i}`);
+});
+
+test.each([{ save: '' }, OFF])('an embedded server with %j has no AOF', async (options) => {
+  const dir = temporaryDirectory();
+  await run(dir, options, ['SET order 1'], { save: false });
+  expect(readdirSync(dir)).toEqual([]);
+});
+
+test('new files are not for other accounts, and a replaced file keeps its mode', async () => {
+  const dir = temporaryDirectory();
+  const modes = () =>
+    Object.fromEntries(
+      filesIn(dir).map((path) => [
+        /\w+$/.exec(path.replace('.base.rdb', '.base'))![0],
+        statSync(path).mode & 0o777,
+      ]),
+    );
+  const server = await KvasirProcess.launch(dir, ['--appendonly', 'yes'], {
+    wrapper: ['sh', '-c', 'umask 022; exec "$@"', 'sh'],
+  });
+  onTestFinished(() => server.kill());
+  await server.ready();
+  const client = await server.connect();
+  await client.pipeline([['SET', 'k', 1], ['SAVE']]);
+  expect(modes()).toEqual({ rdb: 0o640, base: 0o640, aof: 0o640, manifest: 0o640 });
+  for (const [mode, save] of [
+    [0o600, 'SAVE'],
+    [0o644, 'BGSAVE'],
+    [0o400, 'BGSAVE'],
+  ] as const) {
+    const aofMode = (mode | 0o200) & 0o770;
+    for (const path of filesIn(dir)) chmodSync(path, path.endsWith('dump.rdb') ? mode : aofMode);
+    for (const [command, done] of [
+      [save, /DB saved on disk/],
+      ['BGREWRITEAOF', /rewrite finished successfully/],
+    ] as const) {
+      const from = server.log.length;
+      await client.send(command);
+      await server.logged(done, from);
+    }
+    await expect.poll(modes).toEqual({ rdb: mode, base: aofMode, aof: aofMode, manifest: aofMode });
+  }
+});
