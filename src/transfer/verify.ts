@@ -123,6 +123,7 @@ class Verifier {
 
   /** Returns the source's libraries, or null if it does not list them. */
   async #compareServer(source: Deployment): Promise<Set<string> | null> {
+    const changes = this.job.replication?.changes;
     if (source.readsTouchKeys && this.#followers.length > 0) {
       await Promise.all(
         this.#followers.map(async (follower) => {
@@ -132,7 +133,8 @@ class Verifier {
     } else {
       await this.#compareByScan(source);
     }
-    if (this.job.targetWasEmpty) await this.#findSurplus(source);
+    if (this.job.targetWasEmpty && !(await this.#hasSameCount(source, changes)))
+      await this.#findSurplus(source);
     if (source.version >= 7 && !(await source.listsLibraries())) return null;
     const libraries = await source.libraries();
     for (const follower of this.#followers) await follower.reach(await sourceOffset(follower.shard));
@@ -160,6 +162,15 @@ class Verifier {
         onCompared(names.length);
       }
     });
+  }
+
+  /** A target that has every key of an unchanged source, and as many keys, has no others. Expiry would blur the counts. */
+  async #hasSameCount(source: Deployment, changesBefore: number | undefined): Promise<boolean> {
+    const { writer, replication, differences } = this.job;
+    const [theirs, ours] = await Promise.all([source.keyCounts(), writer.target.keyCounts()]);
+    const hasEveryKey =
+      differences.count === 0 && writer.unsupported === 0 && replication?.changes === changesBefore;
+    return hasEveryKey && theirs.keys === theirs.permanent && ours.keys === theirs.keys;
   }
 
   /** Reports keys that only the target has. */
