@@ -200,7 +200,7 @@ test.each([
   await run(client, 'SET b 1');
   await run(target.client, ...own.map((key) => `SET ${key} 1`));
   const tool = await startFollowing(addressOf(server), target.address, '--replace');
-  await run(client, flush);
+  await run(client, 'SET {b}last 1', flush);
   expect(await tool.ended).toEqual({ code: 1, output: expect.stringContaining(reason) });
-  expect(await target.client.send('DBSIZE')).toBe(1 + own.length);
+  expect(await target.client.send('DBSIZE')).toBe(2 + own.length);
 });

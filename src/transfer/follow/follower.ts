@@ -129,7 +129,13 @@ export class Follower {
         const end = this.#sent + encodedLength(args);
         if (end > this.#limit) await this.#drain(replayer);
         while (end > this.#limit) await once(this.#events, 'limit');
-        await replayer.apply(args);
+        try {
+          await replayer.apply(args);
+        } catch (error) {
+          // The target still gets the changes before the one that cannot be followed.
+          await replayer.drain();
+          throw error;
+        }
         this.#sent = end;
       }
       await this.#drain(replayer);

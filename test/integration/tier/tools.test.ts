@@ -35,8 +35,8 @@ test('a backup is verified and restored with a tier, also where tier-dir is miss
     await node.client.send('ACL', 'SETUSER', 'default', permission);
     const output = await store.restore(addressOf(node), { at: source[2], replace: true });
     expect(await wrongKeys(node.client, 'k', KEYS, SIZE)).toEqual([]);
-    // A snapshot is read without being loaded.
-    expect(await undoRestore(output)).toContain(permission === '-sync' ? usesTier : 'Reading chain');
+    // The copy is read without being loaded.
+    expect(await undoRestore(output)).toContain('Reading chain');
     expect(await wrongKeys(node.client, 'k', KEYS, SIZE)).toEqual(['k1', 'k2']);
   }
 
