@@ -198,8 +198,8 @@ async function follow(settings: ModeSettings, source: BenchServer, target: Bench
   while (child.exitCode === null && performance.now() - began < readyMs + 1000 * FOLLOW_SECONDS) {
     const load = {
       work,
-      clients: 10,
-      pipeline: 4,
+      clients: 20,
+      pipeline: 64,
       seconds: 2,
       warmup: 0,
       seed: rates.length + 1,

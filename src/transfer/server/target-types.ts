@@ -90,7 +90,15 @@ function differsBeyondDigest({ db, key, data }: DataRecord, present: Buffer, tar
 
 /** Says how the target's key differs from the record of a file, or returns null. */
 export function compareRecord(record: DataRecord, present: KeyState, target: Deployment): string | null {
-  const difference = compareStates(record, present, target.now());
+  const { db, key, data } = record;
+  // A record is not compressed. Converting the target's payload too costs less than two digests.
+  const plain =
+    present.data && present.data.length < data.length && openAddon().convertPayload(present.data, key, db);
+  const difference = compareStates(
+    record,
+    Buffer.isBuffer(plain) ? { ...present, data: plain } : present,
+    target.now(),
+  );
   if (difference !== null || present.data === null) return difference;
   return differsBeyondDigest(record, present.data, target) ? ANOTHER_VALUE : null;
 }
