@@ -17,6 +17,9 @@ constexpr int64_t kMaxSafeInteger = (int64_t{1} << 53) - 1;
 constexpr size_t kItemsPerCall = 2048;
 // A longer string is measured first, instead of getting the room that any string of its length could need.
 constexpr size_t kMaxUnmeasuredUnits = 256 * 1024;
+// A string of this range of sizes is taken for ASCII if it begins with a sample of that, and is checked
+// later.
+constexpr size_t kMinCopiedFirst = 4096, kMaxCachedBytes = 512 * 1024, kSampleBytes = 512;
 
 // Parses the digits of a line that the server wrote.
 int64_t number_in(Slice digits) {
@@ -194,10 +197,23 @@ napi_value ReplyConverter::call(const Napi::FunctionReference& function, std::sp
 
 napi_value ReplyConverter::string(Slice bytes) {
   napi_value value = nullptr;
-  if ((is_ascii(bytes) ? napi_create_string_latin1 : napi_create_string_utf8)(env_, bytes.data, bytes.size,
-                                                                              &value) == napi_ok) {
-    return value;
+  if (bytes.size >= kMinCopiedFirst && bytes.size <= kMaxCachedBytes &&
+      is_ascii({bytes.data, kSampleBytes})) {
+    // The copy brings the bytes into the cache sooner than the check would.
+    check_status(env_, napi_create_string_latin1(env_, bytes.data, bytes.size, &value));
+    if (is_ascii(bytes)) return value;
+  } else if (is_ascii(bytes)) {
+    if (napi_create_string_latin1(env_, bytes.data, bytes.size, &value) == napi_ok) return value;
   }
+  // V8's own decoder takes several times as long. It is left the invalid bytes, and texts too long to copy.
+  if (bytes.size <= kMaxCachedBytes) {
+    if (units_.size() < bytes.size + kDecodeSlack) units_.resize(bytes.size + kDecodeSlack);
+    if (const std::optional<size_t> count = decode_valid_text(bytes, units_.data())) {
+      check_status(env_, napi_create_string_utf16(env_, units_.data(), *count, &value));
+      return value;
+    }
+  }
+  if (napi_create_string_utf8(env_, bytes.data, bytes.size, &value) == napi_ok) return value;
   const Napi::Error error =
       Napi::Error::New(env_, "The reply is too long for a JavaScript string. Ask for it as a Buffer.");
   error.Set("code", "ERR_STRING_TOO_LONG");

@@ -48,6 +48,7 @@ class ReplyConverter {
   Napi::FunctionReference array_, append_, allocate_, error_;
   std::vector<napi_value> items_;  // of the open arrays, outermost first
   std::vector<OpenArray> open_;
+  std::vector<char16_t> units_;
 };
 
 // Returns the `next` function of a ReplySource, which takes replies from `bytes`.

@@ -70,3 +70,26 @@ TEST(whatever_is_read_can_be_written) {
 }
 
 TEST_MAIN()
+
+TEST(valid_text_is_decoded_alike_and_other_bytes_are_refused) {
+  const char* const pieces[] = {"a",    "0123456789", "\xC3\xA4", "\xE2\x82\xAC", "\xF0\x9F\x98\x80",
+                                "\xC1", "\xE0\x9F",   "\xED\xA0", "\xBF"};
+  Rng rng(1);
+  for (int round = 0; round < 20000; round++) {
+    std::string bytes;
+    for (uint64_t n = rng.below(12); n > 0; n--) bytes += pieces[rng.below(rng.below(8) == 0 ? 9 : 5)];
+    std::u16string units(bytes.size() + kDecodeSlack, u'\0');
+    const std::optional<size_t> count = decode_valid_text(slice(bytes), units.data());
+    const std::u16string expected = text_of(slice(bytes));
+    bool is_valid = true;
+    for (size_t i = 0; i < expected.size(); i++) {
+      if ((expected[i] & 0xFC00) == 0xD800) {
+        i++;
+      } else if ((expected[i] & 0xFC00) == 0xDC00) {
+        is_valid = false;
+      }
+    }
+    CHECK_EQ(count.has_value(), is_valid);
+    if (count) CHECK(units.substr(0, *count) == expected);
+  }
+}

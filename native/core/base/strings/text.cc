@@ -1,5 +1,6 @@
 #include "base/strings/text.h"
 
+#include <bit>
 #include <cstdint>
 #include <cstring>
 
@@ -8,6 +9,7 @@ namespace kvasir {
 namespace {
 
 constexpr char16_t kEscaped = 0xDC00;  // an invalid byte decodes to this plus its value
+constexpr uint64_t kHighBits = 0x8080808080808080;
 
 bool is_continuation(uint8_t byte) { return (byte & 0xC0) == 0x80; }
 
@@ -32,6 +34,12 @@ Character read_character(const uint8_t* p, size_t left) {
   if (size == 3 && (code < 0x800 || (code >= 0xD800 && code < 0xE000))) return kNone;
   if (size == 4 && (code < 0x10000 || code > 0x10FFFF)) return kNone;
   return {.code = code, .size = size};
+}
+
+char16_t* write_units(char16_t* out, uint32_t code) {
+  if (code >= 0x10000) *out++ = static_cast<char16_t>(0xD7C0 + (code >> 10));
+  *out++ = static_cast<char16_t>(code < 0x10000 ? code : 0xDC00 | (code & 0x3FF));
+  return out;
 }
 
 char* write_character(char* out, uint32_t code) {
@@ -61,7 +69,6 @@ bool is_ascii(Slice bytes) {
   size_t left = bytes.size;
   // One vector register on every CPU.
   using Words = uint64_t __attribute__((vector_size(16)));
-  constexpr uint64_t kHighBits = 0x8080808080808080;
   for (; left >= 8 * sizeof(Words); p += 8 * sizeof(Words), left -= 8 * sizeof(Words)) {
     const auto w = [p](size_t i) {
       Words words;
@@ -94,16 +101,52 @@ void decode_text(Slice bytes, std::u16string* text) {
       text->push_back(kEscaped + *p);
     } else {
       size = c.size;
-      if (c.code < 0x10000) {
-        text->push_back(static_cast<char16_t>(c.code));
-      } else {
-        text->push_back(static_cast<char16_t>(0xD7C0 + (c.code >> 10)));
-        text->push_back(static_cast<char16_t>(0xDC00 | (c.code & 0x3FF)));
-      }
+      char16_t units[2];
+      text->append(units, write_units(units, c.code));
     }
     p += size;
     left -= size;
   }
+}
+
+std::optional<size_t> decode_valid_text(Slice bytes, char16_t* text) {
+  static_assert(std::endian::native == std::endian::little && kDecodeSlack == sizeof(uint64_t));
+  using Bytes = uint8_t __attribute__((vector_size(kDecodeSlack)));
+  using Units = uint16_t __attribute__((vector_size(2 * kDecodeSlack)));
+  const auto* p = reinterpret_cast<const uint8_t*>(bytes.data);
+  const uint8_t* const end = p + bytes.size;
+  char16_t* out = text;
+  while (p < end) {
+    // The common cases need eight readable bytes.
+    if (static_cast<size_t>(end - p) >= sizeof(uint64_t)) [[likely]] {
+      uint64_t word;
+      memcpy(&word, p, sizeof word);
+      if ((word & 0x80) == 0) {
+        const Units units = __builtin_convertvector(__builtin_bit_cast(Bytes, word), Units);
+        memcpy(out, &units, sizeof units);
+        const int ascii = std::countr_zero(word & kHighBits) / 8;
+        p += ascii;
+        out += ascii;
+        continue;
+      }
+      if ((word & 0xC0E0) == 0x80C0 && (word & 0x1E) != 0) {
+        *out++ = static_cast<char16_t>((word & 0x1F) << 6 | (word >> 8 & 0x3F));
+        p += 2;
+        continue;
+      }
+      const uint64_t code = (word & 0x0F) << 12 | (word >> 2 & 0xFC0) | (word >> 16 & 0x3F);
+      if ((word & 0xC0C0F0) == 0x8080E0 && code >= 0x800 && (code & 0xF800) != 0xD800) {
+        *out++ = static_cast<char16_t>(code);
+        p += 3;
+        continue;
+      }
+    }
+    const Character c = *p < 0x80 ? Character{*p, 1} : read_character(p, static_cast<size_t>(end - p));
+    if (c.size == 0) return std::nullopt;
+    out = write_units(out, c.code);
+    p += c.size;
+  }
+  return static_cast<size_t>(out - text);
 }
 
 bool encode_ascii(std::u16string_view text, char* bytes) {

@@ -14,6 +14,8 @@ using OutcomeKind = DirectClients::Outcome::Kind;
 
 // How often a loop of synchronous requests does the work that otherwise follows a turn.
 constexpr uint64_t kUpkeepEveryUs = 1000;
+// How long the requests of a loop share one reading of the clocks, as those of a turn do.
+constexpr uint64_t kClockLifeUs = 10;
 
 // Whether the client's next request would not get exactly one reply. The application's side refuses the
 // commands that lead here, but knows them only by their original names.
@@ -66,7 +68,7 @@ Connection& DirectClients::synchronous() {
 DirectClients::Outcome DirectClients::run_request(const Request& request) {
   CHECK(!reactor_.turn_.running && engine_.core.execution == nullptr);
   reactor_.turn_.running = true;
-  engine_.core.update_clock();
+  update_clock();
   if (upkeep_due_us_ == 0) upkeep_due_us_ = engine_.core.mono_us + kUpkeepEveryUs;
   if (engine_.admission.refresh_pauses()) reactor_.runner_.resume_postponed();
   if (Connection* const c = piped();
@@ -196,6 +198,20 @@ bool DirectClients::work_off(Delay delay, Connection& c) {
   const bool has_ended = engine_.sliced.complete_for(c);
   engine_.core.update_clock();
   return has_ended;
+}
+
+// A reading is not kept past its millisecond, so no command sees an earlier time than Date.now() has given.
+void DirectClients::update_clock() {
+  Core& core = engine_.core;
+  const uint64_t now = ticks();
+  if (core.mono_us == clock_us_ && now >= clock_ticks_ && ticks_to_us(now - clock_ticks_) < kClockLifeUs &&
+      static_cast<uint64_t>(core.wall_us % 1000) < 1000 - 2 * kClockLifeUs) {
+    core.last_ticks = now;
+    return;
+  }
+  core.update_clock();
+  clock_ticks_ = now;
+  clock_us_ = core.mono_us;
 }
 
 void DirectClients::run_upkeep() {

@@ -58,6 +58,7 @@ class DirectClients {
   void run_piped_requests(Connection& c);
   bool end_suspension(Connection& c);
   bool work_off(Delay delay, Connection& c);
+  void update_clock();
   void run_upkeep();
 
   Reactor& reactor_;
@@ -69,6 +70,8 @@ class DirectClients {
   // A piped request has had to wait, so those behind it must not run before the next turn.
   bool is_pipe_stalled_ = false;
   uint64_t upkeep_due_us_ = 0;
+  // The last update_clock() that read the system's clocks: its ticks(), and its Core::mono_us.
+  uint64_t clock_ticks_ = 0, clock_us_ = 0;
 };
 
 }  // namespace kvasir
