@@ -14,6 +14,8 @@ import { consoleBench } from './console.js';
 import { costsBench } from './costs/main.js';
 import { sweepBench } from './costs/sweep.js';
 import { durableBench } from './durable.js';
+import { embeddedBench } from './embedded/main.js';
+import { ROWS as EMBEDDED_ROWS } from './embedded/rows.js';
 import { featuresBench } from './features/main.js';
 import { groupBench } from './group/main.js';
 import { jsonBench } from './json.js';
@@ -221,6 +223,12 @@ export const MODES = {
     measures: 'INFO, cluster commands, the bus and Lua',
     run: costsBench,
     seconds: (s) => 60 + (3 + s.rounds) * 40 * s.seconds,
+  },
+  embedded: {
+    measures: 'calls into an embedded server beside lmdb-js, better-sqlite3 and ioredis; --only picks rows',
+    times: { rounds: 5, seconds: 0.3, warmup: 0.5 },
+    run: embeddedBench,
+    seconds: (s) => 4 * EMBEDDED_ROWS.length * (1 + s.warmup + s.rounds * s.seconds),
   },
   'test-kit': {
     measures: 'a test suite on an embedded server beside ioredis-mock and a spawned Valkey',

@@ -12,6 +12,7 @@ export const PUBLISHED_RUNS: readonly string[] = [
   '--compression --rounds 3',
   '--costs --rounds 3 --seconds 0.5',
   '--durable --rounds 3',
+  '--embedded',
   '--features --rounds 3',
   '--gossip --rounds 3',
   '--group --rounds 3',

@@ -1,6 +1,6 @@
 /** Compares an embedded server in a test suite with ioredis-mock and a spawned Valkey. */
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { ModeSettings } from '../../options.js';
@@ -13,6 +13,7 @@ import {
   versions,
 } from '../../report/format.js';
 import { median } from '../../report/stats.js';
+import { installPackages } from '../../servers/packages.js';
 import { freePort } from '../../servers/server.js';
 import type { SuiteSpec, SuiteTimes } from './suite.js';
 
@@ -27,16 +28,6 @@ const SUBJECTS: readonly (readonly [SuiteSpec['server'], string])[] = [
   ['valkey', 'A spawned Valkey, `FLUSHALL`'],
 ];
 
-/** ioredis-mock needs ioredis 5, so it cannot be a development dependency beside ours. */
-function installMock(root: string): string {
-  const folder = join(root, `.cache/bench/ioredis-mock-${MOCK_VERSION}`);
-  if (existsSync(join(folder, 'node_modules/.package-lock.json'))) return folder;
-  mkdirSync(folder, { recursive: true });
-  const flags = ['--prefix', folder, '--ignore-scripts', '--no-audit', '--no-fund', '--prefer-offline'];
-  execFileSync('npm', ['install', ...flags, `ioredis-mock@${MOCK_VERSION}`], { stdio: ['ignore', 2, 2] });
-  return folder;
-}
-
 export async function testKitBench({
   programs,
   root,
@@ -49,7 +40,8 @@ export async function testKitBench({
     tests: TESTS,
     fixtureKeys: FIXTURE_KEYS,
     root,
-    mockFolder: installMock(root),
+    // ioredis-mock needs ioredis 5, so it cannot be a development dependency beside ours.
+    mockFolder: installPackages(root, 'mock', [`ioredis-mock@${MOCK_VERSION}`]),
     valkey: programs[1]!.path,
   };
   const suite = fileURLToPath(new URL('suite.js', import.meta.url));
