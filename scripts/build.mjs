@@ -132,7 +132,7 @@ async function bundleConsole() {
  * need their own copy of the declarations.
  */
 function copyDeclarationsForCommonJs() {
-  const files = new Set(['index.d.ts']);
+  const files = new Set(['index.d.ts', 'embedded/keyv.d.ts']);
   for (const file of files) {
     const source = join(root, 'dist', file);
     cpSync(source, join(root, 'dist/cjs', file));

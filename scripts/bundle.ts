@@ -87,6 +87,7 @@ export async function bundle(root: string): Promise<void> {
     {
       entryPoints: [
         'index.js',
+        'embedded/keyv.js',
         'embedded/worker.js',
         'backup/upload/worker.js',
         'transfer/follow/watchdog-main.js',
@@ -96,7 +97,7 @@ export async function bundle(root: string): Promise<void> {
       format: 'esm',
     },
     {
-      entryPoints: ['index.js'],
+      entryPoints: ['index.js', 'embedded/keyv.js'],
       outdir: 'bundle',
       outExtension: { '.js': '.cjs' },
       format: 'cjs',

@@ -24,6 +24,8 @@ test.each([false, true])(
       '#!js name=lib\nserver.registerFunction("f", () => server.call("MGET", "k"));',
     );
     expect(await server.call('FCALL', 'f', 0)).toEqual(['v']);
+    const replies = [await server.call('MGET', 'k'), ...(worker ? [] : [server.callSync('MGET', 'k')])];
+    for (const reply of replies) expect(reply).toBeInstanceOf(Array);
     await server.close();
   },
   60_000,

@@ -1,5 +1,6 @@
 // Type-checked by scripts/pack-test.mjs against the installed package.
 import * as nodeTest from 'node:test';
+import { Keyv } from 'keyv';
 import {
   createCluster,
   createGroup,
@@ -10,6 +11,7 @@ import {
   type Snapshot,
   useServer,
 } from 'kvasir';
+import { KeyvKvasir } from 'kvasir/keyv';
 
 const config: ServerConfig = { maxclients: 10, save: ['60', '1'] };
 await createServer(config).listen({ port: 0 });
@@ -43,3 +45,4 @@ createServer({ maxclients: true });
 const length: number = server.callSync<number>('LLEN', 'list');
 const [items] = await server.multi<[string[]]>([['LRANGE', 'list', 0, length]]);
 await server.call<'OK'>('SET', 'k', items.join());
+await new Keyv(new KeyvKvasir(server)).set('k', 1);
