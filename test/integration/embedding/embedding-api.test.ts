@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import {
   existsSync,
+  linkSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -173,6 +174,19 @@ describe('files', () => {
     expect(existsSync(join(dir, readdirSync(dir)[0]!, 'dump.rdb'))).toBe(true);
     await primary.close();
     expect(readdirSync(dir)).toEqual([]);
+  });
+
+  test('listen() takes over neither a socket that is in use nor a file', async () => {
+    const [first, second, path, file] = [create(), create(), join(dir, 'store.sock'), join(dir, 'notes')];
+    await first.listen({ path });
+    writeFileSync(file, 'kept');
+    for (const taken of [path, file])
+      await expect(second.listen({ path: taken })).rejects.toMatchObject({ code: 'EADDRINUSE' });
+    expect(readFileSync(file, 'utf8')).toBe('kept');
+    // A second name for the socket outlasts its server, as the socket of a crashed one does.
+    linkSync(path, join(dir, 'abandoned.sock'));
+    await first.close();
+    await second.listen({ path: join(dir, 'abandoned.sock') });
   });
 
   test('close() waits for the first AOF rewrite', async () => {

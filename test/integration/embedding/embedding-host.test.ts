@@ -56,6 +56,28 @@ test.each([false, true])('after unref() only pending calls keep the process aliv
   expect(output).toBe('null');
 });
 
+// Under --watch, newer versions of Node set this variable, and a worker then posts the files that it imports.
+test('a worker starts under node --watch', () => {
+  const body = `const server = createServer({ worker: true }).unref();
+    await server.listen();
+    console.log(await server.call('PING'));`;
+  expect(run(body, ['env', 'WATCH_REPORT_DEPENDENCIES=1'])).toBe('PONG');
+});
+
+test('callSync() near the end of the stack throws or answers, and the server goes on', () => {
+  const output = run(`
+    const server = createServer({ loglevel: 'nothing' }).unref();
+    await server.listen();
+    const script = 'local function f(n) return n == 0 and redis.call("INCR", "n") or 0 + f(n - 1) end return f(100)';
+    let answers = 0;
+    (function descend() {
+      try { descend(); } catch {}
+      if (answers < 100 && server.callSync('INFO') && server.callSync('EVAL', script, 0)) answers++;
+    })();
+    console.log(answers, await server.call('EVAL', 'return 1', 0));`);
+  expect(output).toBe('100 1');
+});
+
 const STALLED_REPLICA = `
   const replica = createServer({ replicaof: ['127.0.0.1', server.address.port] });
   await replica.listen();
