@@ -174,6 +174,10 @@ export const keyspaceEventBits = {
   K: 1 << 0,
   E: 1 << 1,
   m: 1 << 11,
+  S: 1 << 19,
+  T: 1 << 20,
+  I: 1 << 21,
+  V: 1 << 22,
 } as const;
 
 /** What `A` stands for: every class but key misses and new keys. */

@@ -53,6 +53,7 @@ const LONG_FILES: Record<string, string[]> = {
   'test/integration/commands/': [
     'dependent-pipelines',
     'execution',
+    'field-events',
     'interleaving',
     'long-commands',
     'path-hash-keys',

@@ -24,6 +24,7 @@ class KeyspaceSignals final : public Signals {
   KeyspaceSignals(Core* core, const Parts& parts) : core_(*core), parts_(parts) {}
 
   void notify(uint32_t klass, const char* event, Slice key, int db) override;
+  void notify_fields(const char* event, Slice key, std::span<const Slice> fields, int db) override;
   void propagate_delete(Database& db, Slice key, bool lazy) override;
   void record_expiry_latency(int64_t us) override;
   void propagate_field_delete(Database& db, Slice key, std::span<const Slice> fields, bool key_gone,
@@ -31,9 +32,16 @@ class KeyspaceSignals final : public Signals {
   void flushed(int db) override;
 
  private:
+  [[nodiscard]] bool has_subscribers() const;
+  // Sets channel_ to "<kind><db>__:<name>".
+  void name_channel(Slice kind, int db, Slice name);
+  void publish(Slice message);
+  void publish_fields(Slice event, Slice key, std::span<const Slice> fields, int db);
+
   Core& core_;
   const Parts parts_;
   std::string channel_;  // buffer for a notification's channel name
+  std::string message_;  // buffer for a message that lists fields
 };
 
 }  // namespace kvasir

@@ -78,8 +78,9 @@ size_t Keyspace::expire_fields(Database& db, size_t max, bool* looked) {
   for (size_t i = 0; i < n; i++) names[i] = due[i]->field();
   stats.expired_fields += n;
   signals_->propagate_field_delete(db, key, {names.data(), n}, emptied, lazyfree_expire);
-  for (size_t i = 0; i < n; i++) HashField::destroy(due[i]);
   notify(kNotifyExpired, "hexpired", key, db);
+  if (notifies_fields()) signals_->notify_fields("hexpired", key, {names.data(), n}, db.id());
+  for (size_t i = 0; i < n; i++) HashField::destroy(due[i]);
   if (emptied) {
     remove(db, k, lazyfree_server_del);
     notify(kNotifyGeneric, "del", key, db);

@@ -86,7 +86,32 @@ void KeyWriter::queue_event(uint32_t event_class, const char* event) {
   if ((pending_ & kEvents) == 0) event_count_ = 0;
   pending_ |= kEvents;
   CHECK(event_count_ < kMaxEvents);
-  events_[event_count_++] = {event_class, event};
+  events_[event_count_++] = {event_class, static_cast<uint32_t>(ks_.event_fields_.size()), event};
+}
+
+void KeyWriter::name_field(Slice field) {
+  if (ks_.notifies_fields()) ks_.event_fields_.push_back(field);
+}
+
+void KeyWriter::queue_field_event(const char* event, std::span<const Slice> fields, size_t step) {
+  if (ks_.notifies_fields()) {
+    for (size_t i = 0; i < fields.size(); i += step) ks_.event_fields_.push_back(fields[i]);
+  }
+  queue_event(kNotifyHash, event);
+}
+
+[[gnu::noinline]] void KeyWriter::send_events() {
+  std::vector<Slice>& fields = ks_.event_fields_;
+  size_t sent = 0;
+  for (const QueuedEvent& event : std::span(events_, event_count_)) {
+    ks_.notify(event.event_class, event.name, key_.key, db_);
+    if (event.fields_end == sent) continue;
+    ks_.signals_->notify_fields(event.name, key_.key, {&fields[sent], event.fields_end - sent}, db_.id());
+    sent = event.fields_end;
+  }
+  DCHECK(sent == fields.size());
+  fields.clear();
+  if (fields.capacity() > Keyspace::kMaxFields) fields = std::vector<Slice>();
 }
 
 void KeyWriter::finish_pending() {
@@ -109,10 +134,7 @@ void KeyWriter::finish_pending() {
   const uint8_t pending = std::exchange(pending_, 0);
   if ((pending & kNotifyObservers) != 0) ks_.modified(db_, key_.key, key_.hash, (pending & kByServer) == 0);
   if ((pending & kWake) != 0 && exists()) ks_.ready(db_, key_.key, entry_->type());
-  if ((pending & kEvents) != 0) {
-    for (size_t i = 0; i < event_count_; i++)
-      ks_.notify(events_[i].event_class, events_[i].name, key_.key, db_);
-  }
+  if ((pending & kEvents) != 0) send_events();
   if (emptied) ks_.notify(kNotifyGeneric, "del", key_.key, db_);
 }
 

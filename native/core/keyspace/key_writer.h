@@ -12,6 +12,7 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 
 #include "base/check.h"
 #include "keyspace/keyspace.h"
@@ -153,6 +154,15 @@ class KeyWriter {
     if ((event_class & ks_.interest_notify) != 0) [[unlikely]]
       queue_event(event_class, event);
   }
+  // As add_event(), for an event of a hash that names every `step`th of `fields`. Their bytes must outlive
+  // the writer. Only one open writer may name fields.
+  [[gnu::always_inline]] void add_field_event(const char* event, std::span<const Slice> fields,
+                                              size_t step = 1) {
+    if ((kNotifyHash & ks_.interest_notify) != 0) [[unlikely]]
+      queue_field_event(event, fields, step);
+  }
+  // Names a field in the next event, which must be queued by add_field_event().
+  void name_field(Slice field);
   // Lets the clients that block on this existing key try again. Adding a key does not need this call.
   void wake_blocked() { pending_ |= kWake; }
   // Marks the change as made by the server, not by the running command's client. That client then gets an
@@ -177,6 +187,7 @@ class KeyWriter {
   };
   struct QueuedEvent {
     uint32_t event_class;
+    uint32_t fields_end;  // in Keyspace::event_fields_, where its fields follow those of the previous event
     const char* name;
   };
   static constexpr size_t kMaxEvents = 5;
@@ -197,6 +208,8 @@ class KeyWriter {
   [[nodiscard]] EntrySlot slot() const;
   void store_collection();
   void queue_event(uint32_t event_class, const char* event);
+  void queue_field_event(const char* event, std::span<const Slice> fields, size_t step);
+  void send_events();
   void finish_pending();
   void finish_all();
   void inform_observers() {

@@ -38,7 +38,15 @@ enum NotifyClass : uint32_t {
   kNotifyStream = 1 << 10,
   kNotifyKeyMiss = 1 << 11,
   kNotifyNew = 1 << 14,
-  kNotifyPathHash = 1 << 18,  // our own number
+  // The numbers from here on are our own.
+  kNotifyPathHash = 1 << 18,
+  // The channels of events that name a hash's fields: the flags S, T, I and V.
+  kNotifySubkeyspace = 1 << 19,
+  kNotifySubkeyevent = 1 << 20,
+  kNotifySubkeyspaceItem = 1 << 21,
+  kNotifySubkeyspaceEvent = 1 << 22,
+  kNotifyAnySubkey =
+      kNotifySubkeyspace | kNotifySubkeyevent | kNotifySubkeyspaceItem | kNotifySubkeyspaceEvent,
 };
 
 struct KeyspaceStats {
@@ -61,6 +69,8 @@ class Signals {
   virtual ~Signals() = default;
   // A keyspace event of a class in Keyspace::interest_notify.
   virtual void notify(uint32_t klass, const char* event, Slice key, int db) {}
+  // The fields of a hash's event, at least one. Called only while Keyspace::notifies_fields().
+  virtual void notify_fields(const char* event, Slice key, std::span<const Slice> fields, int db) {}
   // The key expired and is being deleted: replicas and the AOF get a DEL or UNLINK.
   virtual void propagate_delete(Database& db, Slice key, bool lazy) {}
   // Fields expired and have been removed, and the key with them if none was left.
@@ -289,6 +299,9 @@ class Keyspace : public AccessContext {
   size_t evictable_key_bytes = 0;
   bool time_expiry = false;  // the latency monitor is on
   uint32_t interest_notify = 0;
+  [[nodiscard]] bool notifies_fields() const {
+    return (interest_notify & kNotifyAnySubkey) != 0 && (interest_notify & kNotifyHash) != 0;
+  }
   KeyObservers observers;
   KeyspaceStats stats;
 
@@ -419,6 +432,7 @@ class Keyspace : public AccessContext {
   std::vector<Database*> evictable_;
   uint32_t protection_version_ = 0;
   std::vector<const KeyWriter*> open_writers_;  // checked builds only
+  std::vector<Slice> event_fields_;             // named by the events that a KeyWriter has queued
 };
 
 }  // namespace kvasir

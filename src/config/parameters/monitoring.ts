@@ -81,6 +81,7 @@ export const monitoring = [
   }),
   special('latency-tracking-info-percentiles', s.percentiles, { description: 'Percentiles shown by INFO.' }),
   special('notify-keyspace-events', s.keyspaceEvents, {
-    description: 'Classes of key events to publish, such as `KEA`.',
+    description:
+      'Classes of key events to publish, such as `KEA`. `S`, `T`, `I` and `V` name the fields of hashes.',
   }),
 ] as const;

@@ -49,7 +49,7 @@ class Pairs {
 // This is also how HINCRBYFLOAT reaches a replica.
 [[gnu::noinline]] int64_t set_one_pair_undoably(const Call& call, HashWriter& hash) {
   const HashStored stored = hash.set_field_undoably(call.arg(2), hash.input(3));
-  hash.changed(kNotifyHash, "hset");
+  hash.changed_field("hset", stored);
   return stored == HashStored::kUpdated ? 0 : 1;
 }
 
@@ -71,10 +71,14 @@ int64_t set_pairs(const Call& call) {
     const HashStored stored =
         hash.set_field(call.arg(i), hash.input(i + 1), kNoExpiry, false, call.known_hash(i));
     if (stored != HashStored::kUpdated) added++;
-    if (stored == HashStored::kRevived) revived++;
+    if (stored == HashStored::kRevived) [[unlikely]] {
+      hash.name_field(call.arg(i));
+      revived++;
+    }
   }
   hash.report_expired(revived);
-  hash.changed(kNotifyHash, "hset", pairs.count());
+  hash.changed_without_event(pairs.count());
+  hash.add_field_event("hset", call.argv.subspan(2), 2);
   return added;
 }
 
@@ -94,8 +98,7 @@ void hsetnx_command(Call& call) {
   if (hash.has_field(field, call.known_hash(2))) return call.reply().integer(0);
   Pairs(call).prepare(hash);
   const HashStored stored = hash.set_field(field, hash.input(3), kNoExpiry, false, call.known_hash(2));
-  hash.report_expired(stored == HashStored::kRevived ? 1 : 0);
-  hash.changed(kNotifyHash, "hset");
+  hash.changed_field("hset", stored);
   // Propagate as HSET: a replica may still have a field that has expired here.
   if (hash.had_deadlines() && call.propagating()) {
     call.propagation().rewrite({"HSET", hash.name(), field, call.arg(3)});
@@ -266,7 +269,7 @@ void hdel_command(Call& call) {
     deleted.add(call.arg(i));
     if (hash_size(hash.view()) == 0) break;
   }
-  hash.changed(kNotifyHash, "hdel", deleted.count());
+  deleted.declare(hash, "hdel");
   if (deleted.count() > 0) deleted.propagate_removal();
   call.reply().integer(static_cast<int64_t>(deleted.count()));
 }

@@ -16,8 +16,7 @@ void store_sum(const Call& call, HashWriter& hash, Slice digits, int64_t deadlin
   const HashStored stored = hash.prefers_undo()
                                 ? hash.set_field_undoably(call.arg(2), {digits})
                                 : hash.set_field(call.arg(2), {digits}, deadline, false, call.known_hash(2));
-  hash.report_expired(stored == HashStored::kRevived ? 1 : 0);
-  hash.changed(kNotifyHash, event);
+  hash.changed_field(event, stored);
 }
 
 // Propagates the result and the deadline, since the field may have expired on only one of primary and

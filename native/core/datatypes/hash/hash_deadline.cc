@@ -87,7 +87,7 @@ void expire_hash_fields(const Call& call, TimeUnit unit, int64_t base_ms) {
   } else {
     changed.propagate_deadline(deadline);
   }
-  hash.changed(kNotifyHash, expired ? "hexpired" : "hexpire", changed.count());
+  changed.declare(hash, expired ? "hexpired" : "hexpire");
 }
 
 void hexpire_command(Call& call) { expire_hash_fields(call, TimeUnit::kSeconds, call.ks().now_ms); }
@@ -110,7 +110,7 @@ void hpersist_command(Call& call) {
   }
   if (changed.count() == 0) return;
   changed.propagate_deadline(kNoExpiry);
-  hash.changed(kNotifyHash, "hpersist", changed.count());
+  changed.declare(hash, "hpersist");
 }
 
 // HTTL key FIELDS numfields field ...: -2: no such field, -1: no deadline.

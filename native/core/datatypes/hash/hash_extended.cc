@@ -81,6 +81,7 @@ class SetWithDeadline {
       const HashStored stored = hash.set_field(call_.arg(i), hash.input(i + 1), deadline_, keep);
       if (stored == HashStored::kRevived) revived.push_back(call_.arg(i));
     }
+    for (const Slice field : revived) hash.name_field(field);
     hash.report_expired(revived.size());
     if (call_.propagating()) {
       // With KEEPTTL, the removal of the expired fields that were overwritten is propagated first, or a
@@ -88,8 +89,14 @@ class SetWithDeadline {
       if (keep && !revived.empty()) propagate_expiry(hash, revived);
       propagate_set();
     }
-    hash.changed(kNotifyHash, "hset", fields);
-    if (options_.has(kOptAnyTime)) hash.add_event(kNotifyHash, "hexpire");
+    hash.changed_without_event(fields);
+    add_event(hash, "hset");
+    if (options_.has(kOptAnyTime)) add_event(hash, "hexpire");
+  }
+
+  // Queues an event that names all the command's fields.
+  void add_event(HashWriter& hash, const char* event) const {
+    hash.add_field_event(event, call_.argv.subspan(static_cast<size_t>(list_.first)), 2);
   }
 
   // The deadline has passed, so this deletes those of the fields that exist.
@@ -104,7 +111,7 @@ class SetWithDeadline {
     if (removed.count() > 0) removed.propagate_removal();
     // For a missing key, the events are those of a hash that was created and emptied.
     if (!hash.exists()) hash.add_event(kNotifyNew, "new");
-    for (const char* event : {"hset", "hexpire", "hexpired"}) hash.add_event(kNotifyHash, event);
+    for (const char* event : {"hset", "hexpire", "hexpired"}) add_event(hash, event);
     if (!hash.exists()) hash.add_event(kNotifyGeneric, "del");
   }
 
@@ -213,7 +220,7 @@ class GetWithDeadline {
     const char* event = action_ == Action::kRemove ? "hexpired"
                         : action_ == Action::kDate ? "hexpire"
                                                    : "hpersist";
-    hash.changed(kNotifyHash, event, changed.count());
+    changed.declare(hash, event);
     if (changed.count() == 0) return;
     if (action_ == Action::kRemove) call_.ks().stats.expired_fields += changed.count();
     action_ == Action::kRemove ? changed.propagate_removal() : changed.propagate_deadline(deadline_);
@@ -244,7 +251,7 @@ void hgetdel_command(Call& call) {
     reply_field(call, hash.view_or_none(), call.arg(i), hash.clock());
     if (hash.remove_field(call.arg(i))) deleted.add(call.arg(i));
   }
-  hash.changed(kNotifyHash, "hdel", deleted.count());
+  deleted.declare(hash, "hdel");
   if (deleted.count() > 0) deleted.propagate_removal();
 }
 

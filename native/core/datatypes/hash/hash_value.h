@@ -75,11 +75,21 @@ class HashWriter : public KeyWriter {
     last_added_or_removed_ = field;
     return true;
   }
-  // Reports expired fields that were overwritten, as if they had expired now.
+  // Reports expired fields that were overwritten, as if they had expired now. Pass each to name_field()
+  // first.
   void report_expired(size_t fields) {
     if (fields == 0) return;
     call_.ks().stats.expired_fields += fields;
-    add_event(kNotifyHash, "hexpired");
+    add_field_event("hexpired", {});
+  }
+  // Declares that the field in argument 2 was stored.
+  [[gnu::always_inline]] void changed_field(const char* event, HashStored stored) {
+    if (stored == HashStored::kRevived) [[unlikely]] {
+      name_field(call_.arg(2));
+      report_expired(1);
+    }
+    changed_without_event();
+    add_field_event(event, call_.argv.subspan(2, 1));
   }
 
  private:
@@ -97,15 +107,22 @@ class HashWriter : public KeyWriter {
 // a command, so it would also change the expired fields that the command skipped here.
 class ChangedFields {
  public:
-  // `rewrite` false: only counts, and the command is propagated unchanged.
+  // `rewrite` false: the command is propagated unchanged.
   explicit ChangedFields(const Call& call, bool rewrite = true)
-      : call_(call), rewrite_(rewrite && call.propagating()) {}
+      : call_(call),
+        rewrite_(rewrite && call.propagating()),
+        listed_(rewrite_ || call.ks().notifies_fields()) {}
 
   void add(Slice field) {
     count_++;
-    if (rewrite_) fields_.push_back(field);
+    if (listed_) fields_.push_back(field);
   }
   [[nodiscard]] uint64_t count() const { return count_; }
+  // Declares the changes, if any, with an event that names the fields.
+  [[gnu::always_inline]] void declare(HashWriter& hash, const char* event) const {
+    hash.changed_without_event(count_);
+    if (count_ > 0) hash.add_field_event(event, fields_);
+  }
   // Propagates the changed fields as HDEL.
   void propagate_removal() const;
   // Propagates the changed fields as HPEXPIREAT, or as HPERSIST for kNoExpiry.
@@ -114,6 +131,7 @@ class ChangedFields {
  private:
   const Call& call_;
   bool rewrite_;
+  bool listed_;  // fields_ is kept, for the rewritten command or for events
   uint64_t count_ = 0;
   std::vector<Slice> fields_;
 };
