@@ -170,10 +170,18 @@ export class PrimarySide {
     };
     // A replica without `capa eof` gets the RDB file in the version that is on disk.
     if (!link.eof && !config.bool('repl-diskless-sync')) requirements.rdbVersion = RDB_VERSION;
-    // `valkey-cli --rdb` announces no version, and the old RDB version cannot hold this data.
-    if (link.rdbOnly && !link.withoutData && neededVersion > RDB_VERSION)
-      requirements.rdbVersion = RDB_VERSION;
+    if (isBackup(link) && this.#exceedsOldVersion()) requirements.rdbVersion = RDB_VERSION;
     this.#step({ type: 'sync', client, now: monotonicMs(), requirements, busy: this.#busy });
+  }
+
+  /** Whether the old RDB version cannot hold the data: path hashes, field TTLs or an unfinished slot import. */
+  #exceedsOldVersion(): boolean {
+    const { native, rdb } = this.#deps;
+    return (
+      native.rdb.neededVersion() > RDB_VERSION ||
+      /keys_with_volatile_items=[1-9]/.test(native.info.keyspace()) ||
+      (rdb.replicaOptions().slotImports ?? []).length > 0
+    );
   }
 
   /** Creates the backlog when the first replica attaches. */
@@ -493,7 +501,10 @@ export class PrimarySide {
 
   #saveToSockets(plan: SavePlan): SyncSnapshot | null {
     const { log, native, rdb } = this.#deps;
-    const { rdbVersion: version, withoutData, withoutFunctions } = plan;
+    const { withoutData, withoutFunctions } = plan;
+    // The data may have changed while the backups waited for this save.
+    const areBackups = plan.clients.every((id) => isBackup(native.replication.describe(id)));
+    const version = areBackups && this.#exceedsOldVersion() ? RDB_VERSION : plan.rdbVersion;
     const options: SaveFileOptions = { ...rdb.replicaOptions(), version, withoutData, withoutFunctions };
     if (withoutData) options.slotImports = [];
     options.skipChecksum = plan.clients.every((id) => native.replication.describe(id)?.skipChecksum);
@@ -533,6 +544,11 @@ export class PrimarySide {
     log.warning(`SYNC failed. Can't open DB after BGSAVE: ${problem}`);
     native.replication.close(client);
   }
+}
+
+/** Whether the client only stores the data's file, as `valkey-cli --rdb` does, which announces no version. */
+function isBackup(link: ReplicaInfo | undefined): boolean {
+  return link?.rdbOnly === true && !link.rdbChannel && !link.withoutData;
 }
 
 /**

@@ -209,6 +209,29 @@ describe.skipIf(binary === undefined)('a Valkey replica of data with a path hash
     expect(readFileSync(path, 'latin1')).toMatch(/^VALKEY081.*paths/s);
   });
 
+  test('valkey-cli --rdb gets the old RDB version until a field has a TTL', async () => {
+    const { server, client } = await primary();
+    const path = join(server.directory, 'backup.rdb');
+    const download = async () => {
+      await promisify(execFile)(join(dirname(binary!), 'valkey-cli'), [
+        '-p',
+        `${server.port}`,
+        '--rdb',
+        path,
+      ]);
+      return readFileSync(path, 'latin1');
+    };
+    await client.send('HSET', 'session', 'token', 't');
+    expect(await download()).toMatch(/^REDIS0011.*token/s);
+    await client.send('CONFIG', 'SET', 'repl-diskless-sync', 'yes', 'repl-diskless-sync-delay', 1000);
+    const waiting = download();
+    await expect.poll(() => infoField(client, 'sync_full')).toBe('2');
+    await client.send('HEXPIRE', 'session', 9000, 'FIELDS', 1, 'token');
+    await client.send('CONFIG', 'SET', 'repl-diskless-sync-delay', 0);
+    expect(await waiting).toMatch(/^VALKEY080.*token/s);
+    expect(await download()).toMatch(/^VALKEY080.*token/s);
+  });
+
   test('cannot join a save that holds a deleted path hash, while a backup is served', async () => {
     const source = await primary('--repl-diskless-sync', 'no', '--rdb-key-save-delay', '1000000000');
     await source.client.pipeline([PATH_HASH, ['SET', 'k', 'v']]);
