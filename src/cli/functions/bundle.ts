@@ -6,10 +6,11 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
-import { basename, dirname, extname, join, parse, resolve } from 'node:path';
+import { dirname, join, parse, resolve } from 'node:path';
 import type { BuildFailure } from 'esbuild';
 import { packageRoot } from '../../base/package-root.js';
 import { ToolError } from '../../client/errors.js';
+import { nameAfter, readLuaLibrary } from './lua.js';
 
 /** The language level of functions. Newer APIs are not available to them. */
 const LANGUAGE = 'es2023';
@@ -28,10 +29,12 @@ export async function bundle(
 ): Promise<Bundle> {
   const path = resolve(file);
   if (!existsSync(path)) throw new ToolError(`${file}: no such file`);
+  const lua = readLuaLibrary(file, options.name);
+  if (lua !== null) return lua;
   if (options.check && /\.[cm]?ts$/.test(path)) checkTypes(path);
   const text = await build(path);
   const [, declaredName] = /^#!js .*\bname=(\w+).*\n/.exec(text) ?? [];
-  const name = options.name ?? declaredName ?? basename(path, extname(path)).replace(/\W/g, '_');
+  const name = options.name ?? declaredName ?? nameAfter(path);
   const code = text.replace(/^#!.*\n/, '');
   return { name, source: Buffer.from(`#!js name=${name}\n${code}`, 'utf8').toString('latin1') };
 }

@@ -26,6 +26,7 @@ const EXAMPLES = `
 Examples:
   kvasir functions deploy rate-limiter.ts
   kvasir functions deploy src/users.ts --host 10.0.0.1 --port 7000 --name users --replace
+  kvasir functions deploy counter.lua
   kvasir functions list
 `;
 
@@ -48,9 +49,9 @@ export function addFunctionsCommand(program: Command, screen: Screen = processSc
       .description(description)
       .option('--timeout <ms>', 'timeout for connecting and for each reply', positive, 10_000);
 
-  add('deploy', 'bundle a TypeScript or JavaScript file with its imports and load it as a library')
+  add('deploy', 'load a library: a Lua file, or a TypeScript or JavaScript file with its imports')
     .argument('<file>', 'entry file that registers the functions')
-    .option('--name <name>', 'library name (default: the name in the #!js line, or the file name)')
+    .option('--name <name>', 'library name (default: the name in the #! line, or the file name)')
     .option('--replace', 'replace an existing library with the same name')
     .option('--no-check', 'skip type checking')
     .action((file: string, options: DeployOptions) =>

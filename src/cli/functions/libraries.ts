@@ -48,7 +48,6 @@ function fieldsOf(entry: Value): Record<string, Value | undefined> {
   return fields;
 }
 
-/** Decodes UTF-8. Connections return one character per byte. */
 function text(bytes: Value | undefined): string {
-  return Buffer.from(`${bytes}`, 'latin1').toString('utf8');
+  return printable(`${bytes}`);
 }

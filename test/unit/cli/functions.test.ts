@@ -131,6 +131,16 @@ it.each([
   expect(process.exitCode).toBe(1);
 });
 
+it.each([
+  ['a.lua', '#!lua name=said\nreturn', [], '#!lua name=said\nreturn'],
+  ['a.lua', '\ufeff#!lua name=said\r\nreturn', [], '#!lua name=said\nreturn'],
+  ['a.txt', '#!lua name=said\nreturn', ['--name', 'given'], '#!lua name=given\nreturn'],
+  ['my-lib.lua', '-- é', [], '#!lua name=my_lib\n-- \xc3\xa9'],
+])('sends the Lua file %s %j without bundling it', async (name, text, options, source) => {
+  await functions('deploy', file(name, text), ...options);
+  expect(requests[1]).toEqual(['FUNCTION', 'LOAD', source]);
+});
+
 it('reports why the server rejected a library', async () => {
   const detail = await functions('deploy', file('a.js', `server.registerFunction('f-g', () => 1);`));
   expect(detail).toContain('Function names can only contain letters');
