@@ -47,3 +47,11 @@ export function shellWord(word: string): string {
   const bytes = String.fromCharCode(...new TextEncoder().encode(word));
   return `$'${printable(bytes).replaceAll("'", "\\'")}'`;
 }
+
+/** At most `limit` bytes from the start, without half a UTF-8 character at the end. */
+export function startOf(bytes: string, limit: number): string {
+  const start = bytes.slice(0, limit);
+  if (!/^[\x80-\xbf]/.test(bytes.charAt(limit))) return start;
+  const split = /(?:[\xc2-\xf4]|[\xe0-\xf4][\x80-\xbf]|[\xf0-\xf4][\x80-\xbf]{2})$/.exec(start.slice(-3));
+  return start.slice(0, limit - (split?.[0].length ?? 0));
+}

@@ -15,6 +15,7 @@ Examples:
   kvasir cli --json hgetall user:1
   kvasir cli -x set logo < logo.png
   kvasir cli --scan --pattern 'session:*'
+  kvasir cli --delete --pattern 'session:*'
   kvasir cli -p 7000 -c --memkeys
 `;
 
@@ -68,7 +69,7 @@ export function addShellCommand(program: Command): void {
     .option('-r, --repeat <n>', 'run it n times; -1 for ever', (text) => integer(text, -1))
     .option(
       '-i, --interval <seconds>',
-      'pause between repeats; also paces --scan and the diagnostics',
+      'pause between repeats; also paces --scan, --delete and the diagnostics',
       seconds,
     )
     .addOption(new Option('-x, --stdin', 'read its last argument from standard input').conflicts('stdinTag'))
@@ -85,6 +86,10 @@ export function addShellCommand(program: Command): void {
     // Accepted and ignored. valkey-cli uses it only with --cluster, and our cluster commands are always
     // verbose.
     .addOption(new Option('--verbose').hideHelp())
+    .optionsGroup('Deleting keys (on every primary of a cluster):')
+    .option('--delete', 'count the keys that match --pattern, show some, ask, and delete them')
+    .option('--yes', 'with --delete: do not ask')
+    .option('--dry-run', 'with --delete: only count the keys and show some')
     .optionsGroup('Diagnostics (with -c, of every primary):')
     .option('--bigkeys', 'find the key of each type with the most elements')
     .option('--memkeys', 'find the key of each type that takes the most memory')
@@ -109,14 +114,14 @@ export function addShellCommand(program: Command): void {
         latency: true,
       }),
     )
-    .optionsGroup('With --scan, --bigkeys, --memkeys or --hotkeys:')
+    .optionsGroup('With --scan, --delete, --bigkeys, --memkeys or --hotkeys:')
     .option('--pattern <glob>', 'only matching keys')
     .addOption(
       new Option('--quoted-pattern <glob>', 'as --pattern, with quotes and escapes').conflicts('pattern'),
     )
     .option(
       '--count <n>',
-      'COUNT of each SCAN call (default: 1000 with --scan; otherwise 100, or 10 with -i)',
+      'COUNT of each SCAN call (default: 1000 with --scan and --delete; otherwise 100, or 10 with -i)',
       positive,
     )
     .action((words: string[], given: ShellOptions) =>
@@ -141,16 +146,21 @@ export function addShellCommand(program: Command): void {
 
 /** The arguments for `kvasir cluster`, or null without --cluster. */
 function clusterArguments(options: ShellOptions, words: readonly string[]): string[] | null {
-  if (options.cluster !== undefined) return [options.cluster, ...accessFlags(options), ...words];
+  if (options.cluster !== undefined) return [options.cluster, ...sharedFlags(options), ...words];
   // Parsing stops at an option such as --cluster-yes, which may come before --cluster.
   const at = words.indexOf('--cluster');
   const [command, ...rest] = words.slice(at + 1);
   if (at < 0 || command === undefined || !words[0]!.startsWith('--cluster-')) return null;
-  return [command, ...accessFlags(options), ...rest, ...words.slice(0, at)];
+  return [command, ...sharedFlags(options), ...rest, ...words.slice(0, at)];
 }
 
-/** The connection options that came before --cluster, as `kvasir cluster` takes them. */
-function accessFlags(options: ShellOptions): string[] {
+/** The options that `kvasir cli` has parsed itself, as `kvasir cluster` takes them. */
+function sharedFlags(options: ShellOptions): string[] {
   const timeout = Math.ceil(options.timeout * 1000);
-  return [...accessArguments(options), ...(timeout > 0 ? [`--timeout=${timeout}`] : [])];
+  return [
+    ...accessArguments(options),
+    ...(timeout > 0 ? [`--timeout=${timeout}`] : []),
+    ...(options.yes ? ['--yes'] : []),
+    ...(options.dryRun ? ['--dry-run'] : []),
+  ];
 }

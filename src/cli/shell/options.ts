@@ -30,6 +30,9 @@ export interface ShellOptions extends ServerOptions {
   readonly quotedInput?: boolean;
   readonly eval?: string;
   readonly scan?: boolean;
+  readonly delete?: boolean;
+  readonly yes?: boolean;
+  readonly dryRun?: boolean;
   readonly pattern?: string;
   readonly quotedPattern?: string;
   readonly count?: number;

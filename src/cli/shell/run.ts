@@ -10,10 +10,11 @@ import { Connection } from '../../client/connection.js';
 import { ToolError } from '../../client/errors.js';
 import { downloadRdb } from '../../client/rdb-download.js';
 import { withAskedPassword } from '../access.js';
-import { exitOnOutputError } from '../output-errors.js';
+import { continueAfterOutputError, exitOnOutputError } from '../output-errors.js';
 import { originalCommandLine } from '../process/title.js';
 import { writeFiles } from '../write-files.js';
 import { BatchShell } from './batch.js';
+import { deleteKeys } from './deletion.js';
 import { runDiagnostic } from './diagnostics/run.js';
 import { withoutByteOrderMark } from './input.js';
 import { InteractiveShell } from './interactive.js';
@@ -23,13 +24,14 @@ import { helpFor } from './suggestions.js';
 const KEY_REPORTS = ['bigkeys', 'memkeys', 'hotkeys'] as const;
 const DIAGNOSTICS = [...KEY_REPORTS, 'stat', 'latency'] as const;
 const SINGLE_SERVER_MODES = ['scan', 'pipe', 'rdb', 'functionsRdb'] as const;
-const MODES = [...DIAGNOSTICS, ...SINGLE_SERVER_MODES] as const;
+const MODES = [...DIAGNOSTICS, ...SINGLE_SERVER_MODES, 'delete'] as const;
 
 /** Returns false if the exit code must be 1. @throws ToolError */
 export async function runShell(words: readonly string[], options: ShellOptions): Promise<boolean> {
   const hasCommand = words.length > 0 || options.eval !== undefined;
   checkOptions(options, hasCommand);
-  exitOnOutputError();
+  if (options.delete) continueAfterOutputError();
+  else exitOnOutputError();
   if (options.password && options.authWarning) {
     process.stderr.write(
       'Warning: other users can see a password on the command line. Use KVASIR_PASSWORD or --askpass.\n',
@@ -45,6 +47,10 @@ export async function runShell(words: readonly string[], options: ShellOptions):
   }
   const style = outputStyle(options);
   const { count = 1000, repeat = 1, interval = 0, pipeTimeout = 30 } = options;
+  if (options.delete) {
+    const mode = options.dryRun ? 'count' : options.yes ? 'delete' : 'ask';
+    return deleteKeys(settings, { pattern: keyPattern(options), count, intervalMs: interval * 1000, mode });
+  }
   const batch = new BatchShell(settings, style, options.exitOnError ?? false);
 
   if (options.scan) return batch.finish(batch.scan(keyPattern(options), count, interval * 1000));
@@ -81,16 +87,21 @@ function checkOptions(options: ShellOptions, hasCommand: boolean): void {
       '-r, -x, -X and --quoted-input need a command.',
     ],
     [
-      given('interval') && !given('repeat', 'scan', ...DIAGNOSTICS),
-      '-i needs -r, --scan or a diagnostic mode.',
+      given('interval') && !given('repeat', 'scan', 'delete', ...DIAGNOSTICS),
+      '-i needs -r, --scan, --delete or a diagnostic mode.',
     ],
     [
-      given('pattern', 'quotedPattern', 'count') && !given('scan', ...KEY_REPORTS),
-      '--pattern and --count need --scan, --bigkeys, --memkeys or --hotkeys.',
+      given('pattern', 'quotedPattern', 'count') && !given('scan', 'delete', ...KEY_REPORTS),
+      '--pattern and --count need --scan, --delete, --bigkeys, --memkeys or --hotkeys.',
     ],
     [
-      given('csv', 'json', 'quotedJson') && given('stat', ...KEY_REPORTS),
+      given('csv', 'json', 'quotedJson') && given('stat', 'delete', ...KEY_REPORTS),
       `${mode} has no CSV or JSON output.`,
+    ],
+    [given('yes', 'dryRun') && !options.delete, '--yes and --dry-run need --delete.'],
+    [
+      given('delete') && !(given('pattern', 'quotedPattern') && keyPattern(options) !== ''),
+      "--delete needs a --pattern. To delete every key, give '*'.",
     ],
     [given('pipeTimeout') && !options.pipe, '--pipe-timeout needs --pipe.'],
   ];

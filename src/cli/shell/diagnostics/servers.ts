@@ -1,4 +1,4 @@
-/** The servers that a diagnostic mode queries: the one that the user named, or with -c the primaries of its cluster. */
+/** The servers that --delete or a diagnostic mode covers: the one that the user named, or with -c the primaries of its cluster. */
 import { ReplyError } from '../../../base/reply-reader.js';
 import { type Address, formatAddress } from '../../../client/address.js';
 import { isReplica, type NodeLine, parseNodes } from '../../../client/cluster/nodes-text.js';
@@ -125,9 +125,10 @@ export class Servers {
   }
 
   async #discover(informant: Server): Promise<void> {
-    const reply = await (await informant.connect()).request(['CLUSTER', 'NODES']);
+    const connection = await informant.connect();
+    const reply = await connection.request(['CLUSTER', 'NODES']);
     if (reply instanceof ReplyError) {
-      if (!this.clustered && NOT_A_CLUSTER.test(reply.message)) return;
+      if (!this.clustered && (NOT_A_CLUSTER.test(reply.message) || (await isStandalone(connection)))) return;
       throw new NodeError(informant.name, reply.message);
     }
     const lines = parseNodes(String(reply)).filter(holdsKeys);
@@ -143,6 +144,12 @@ export class Servers {
     this.all = primaries.sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
     this.clustered = true;
   }
+}
+
+/** Asks with HELLO, which every user may run. */
+async function isStandalone(connection: Connection): Promise<boolean> {
+  const hello = await connection.request(['HELLO']);
+  return Array.isArray(hello) && hello[hello.indexOf('mode') + 1] === 'standalone';
 }
 
 function holdsKeys(line: NodeLine): boolean {
