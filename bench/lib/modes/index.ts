@@ -13,10 +13,12 @@ import { compressionBench } from './compression/main.js';
 import { consoleBench } from './console.js';
 import { costsBench } from './costs/main.js';
 import { sweepBench } from './costs/sweep.js';
+import { deletionBench } from './deletion.js';
 import { durableBench } from './durable.js';
 import { embeddedBench } from './embedded/main.js';
 import { ROWS as EMBEDDED_ROWS } from './embedded/rows.js';
 import { featuresBench } from './features/main.js';
+import { fieldEventsBench } from './field-events.js';
 import { groupBench } from './group/main.js';
 import { jsonBench } from './json.js';
 import { memoryBench } from './memory.js';
@@ -163,6 +165,20 @@ export const MODES = {
       return redisLoadBench(settings, redis);
     },
     seconds: (s) => 30 + s.rounds * 6,
+  },
+  'field-events': {
+    measures: "the events that name a hash's fields beside Redis, with a tenth of --keys",
+    run(settings, flags) {
+      const redis = secondPeer(flags['redis-server']);
+      if (redis === null) throw new Error('--field-events needs a Redis server');
+      return fieldEventsBench(settings, redis);
+    },
+    seconds: (s) => s.rounds * (5 + s.keys / 60_000),
+  },
+  deletion: {
+    measures: 'kvasir cli --delete beside valkey-cli --scan with xargs',
+    run: deletionBench,
+    seconds: (s) => s.rounds * (2 + s.keys / 60_000),
   },
   json: {
     measures: 'JSON documents beside valkey-json',
